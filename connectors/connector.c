@@ -222,6 +222,14 @@ bool connector_skips(struct connector_statement *list, size_t i)
 	return true;
 }
 
+bool capture_forwards(const struct capture_setup *s, uint32_t task_id)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (echo_is_forwarded(&s->tables[i].echoes, task_id))
+			return true;
+	return false;
+}
+
 int connector_table_gone(const struct connector_table *t, struct err *e)
 {
 	return err_set_about(e, ERR_SCHEMA, t->side->table, NULL,

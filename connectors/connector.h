@@ -146,6 +146,16 @@ struct connector {
 	/* Reach it: log in, ask its version. text: one line for people. */
 	int (*test)(const struct connector_target *t, char *text, size_t cap,
 		    struct err *e);
+	/* A text that is equal for all connections to one database at this
+	 * moment, and differs for its clones. NULL: only addresses are
+	 * compared. */
+	int (*identify)(const struct connector_target *t, char *text,
+			size_t cap, struct err *e);
+	/* The index or topic that a table is written to, or NULL if that is not
+	 * fixed. Without this function, it is the table's name. */
+	const char *(*destination)(const struct connector_target *t,
+				   const struct connector_table *table,
+				   struct arena *arena);
 	/* Logs in and times a few requests that cost the server nothing; gives
 	 * the shortest. NULL: the distance to it is not measured. */
 	int (*round_trip)(const struct connector_target *t, int64_t *us,

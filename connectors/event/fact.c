@@ -29,7 +29,7 @@ const struct fact fact_list[] = {
 	{"source", "txId", FACT_TXN_ID, "int64", false, PG},
 	{"source", "lsn", FACT_LSN, "int64", false, PG},
 	{"source", "xmin", FACT_NULL, "int64", false, PG},
-	{"source", "origin", FACT_NULL, "string", false, PG},
+	{"source", "origin", FACT_ORIGIN, "string", false, PG},
 	{"source", "origin_lsn", FACT_NULL, "int64", false, PG},
 	{"source", "server_id", FACT_SERVER, "int64", true, MY},
 	{"source", "gtid", FACT_GTID, "string", false, MY},
@@ -97,6 +97,19 @@ static const char *snapshot_of(const struct fact_source *s)
 	return "true";
 }
 
+/* The sync that wrote the row in the source, or NULL. */
+static const char *origin_of(const struct fact_source *s)
+{
+	if (!s->place->sync_id)
+		return NULL;
+	const Synod__Definition__Definition *d = s->row->table->definition;
+
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		if (d->syncs[i]->id == s->place->sync_id)
+			return d->syncs[i]->name;
+	return "(removed)";
+}
+
 /* NULL: the fact is no such text. */
 static const char *text_of(enum fact_way way, const struct fact_source *s)
 {
@@ -115,6 +128,8 @@ static const char *text_of(enum fact_way way, const struct fact_source *s)
 		return s->origin->table;
 	case FACT_SNAPSHOT:
 		return snapshot_of(s);
+	case FACT_ORIGIN:
+		return origin_of(s);
 	case FACT_ID:
 		return s->id;
 	case FACT_DELETED:

@@ -136,7 +136,9 @@ static int read_added(struct draft *d, const char *list,
 				d->b.data[k] = '_';
 		out[i] = (struct layout_header){
 			end_text(d),
-			fact_is_of(f, &d->l->origin) ? f->way : FACT_NULL};
+			fact_is_of(f, &d->l->origin) || f->way == FACT_ORIGIN
+				? f->way
+				: FACT_NULL};
 		if (types)
 			types[i] = f->type;
 	}

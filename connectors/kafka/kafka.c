@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/digest.h"
 #include "connectors/avro/options.h"
 #include "connectors/avro/registry.h"
 #include "connectors/event/convert.h"
@@ -150,6 +151,57 @@ static int kafka_test(const struct connector_target *t, char *text, size_t cap,
 	return rc ? rc : test_registry(&o, text, cap, e);
 }
 
+static int kafka_identify(const struct connector_target *t, char *text,
+			  size_t cap, struct err *e)
+{
+	const struct option_source o = kafka_options(t);
+	struct kafka_client c = {.options = &o};
+	const struct rd_kafka_metadata *m = NULL;
+	int rc = kafka_client_open(&c, NULL, e);
+
+	rc = rc ? rc : kafka_client_metadata(&c, NULL, &m, e);
+	if (rc == 0) {
+		char *id = rd_kafka_clusterid(c.rk, 0);
+
+		/* Container images give many clusters the same ID. */
+		uint64_t brokers = 0;
+
+		for (int i = 0; i < m->broker_cnt; i++)
+			brokers += digest64_seed(m->brokers[i].host,
+						 strlen(m->brokers[i].host),
+						 (uint64_t)m->brokers[i].port);
+		(void)snprintf(text, cap, "%s %llu", id ? id : "",
+			       (unsigned long long)brokers);
+		rd_kafka_mem_free(c.rk, id);
+		rd_kafka_metadata_destroy(m);
+	}
+	kafka_client_close(&c);
+	return rc;
+}
+
+/* A routed topic, or one for all tables, is meant to have several writers. */
+static const char *name_destination(const struct connector_target *t,
+				    const struct connector_table *table,
+				    struct arena *arena)
+{
+	const struct option_source o = kafka_options(t);
+	const struct apply_setup setup = {
+		.target = *t, .tables = table, .n_tables = 1};
+	struct event_maker *m = NULL;
+	struct err e = {0};
+
+	if (!strstr(option_find(&o, "topic"), "{table}") ||
+	    option_find(&o, "routes") ||
+	    event_open(&setup, &o, &kafka_manner, &m, &e))
+		return NULL;
+	const char *topic = event_is_routed(m, 0)
+				    ? NULL
+				    : arena_strdup(arena, event_topic(m, 0));
+
+	event_close(m);
+	return topic;
+}
+
 static int remove_records(const struct option_source *o,
 			  struct kafka_records *records,
 			  const struct map *topics, struct err *e)
@@ -213,6 +265,8 @@ const struct connector connector_kafka = {
 	.meters = {EVENT_METERS, [METER_REPEATS] = true, [METER_READ] = true,
 		   [METER_WAITING] = true},
 	.test = kafka_test,
+	.identify = kafka_identify,
+	.destination = name_destination,
 	.addressing = kafka_addressing,
 	.check = kafka_check,
 	.forget = kafka_forget,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "connectors/mongodb/batch.h"
+#include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/worth.h"
 
@@ -15,8 +16,6 @@ enum {
 	COMMAND_BYTES = 4 << 20,
 	OUT_OF_DISK_SPACE = 14031,
 };
-
-#define LOCK_FIELD "_synod_lock"
 
 enum phase {
 	PHASE_DELETE,
@@ -327,9 +326,10 @@ static void add_temporary_values(struct writer *w,
 static void add_lock(struct writer *w, const struct batch_item *item)
 {
 	add_update(w, PHASE_LOCK, item,
-		   BCON_NEW("$set", "{", LOCK_FIELD, BCON_BOOL(true), "}"));
+		   BCON_NEW("$set", "{", MONGODB_LOCK_FIELD, BCON_BOOL(true),
+			    "}"));
 	add_update(w, PHASE_LOCK, item,
-		   BCON_NEW("$unset", "{", LOCK_FIELD, "", "}"));
+		   BCON_NEW("$unset", "{", MONGODB_LOCK_FIELD, "", "}"));
 }
 
 static int add_item(struct writer *w, const struct batch_item *item,

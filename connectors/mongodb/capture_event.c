@@ -130,7 +130,8 @@ static void set_place(struct capture_handle *h,
 	struct value_buf text = {0};
 	bson_t session;
 
-	w->place = (struct origin_place){.at = event->time};
+	w->place = (struct origin_place){.at = event->time,
+					 .sync_id = task_sync(h->at.echo_task)};
 	if (!element_view(event->session, &session))
 		return;
 	(void)extjson_write_document(
@@ -168,6 +169,21 @@ static void report_missing_images(struct capture_handle *h,
 	desk->event(desk->ctx, "images_missing", &what);
 }
 
+/* An apply task locks a document by setting a field and removing it again. */
+static bool is_forwarded(const struct mongodb_source *s,
+			 const struct mongodb_event *event, uint32_t task_id)
+{
+	bson_iter_t it;
+	bson_t update;
+
+	return echo_is_forwarded(&s->table->echoes, task_id) &&
+	       !(element_view(event->update, &update) &&
+		 (element_find(&update, "updatedFields." MONGODB_LOCK_FIELD,
+			       &it) ||
+		  (element_find(&update, "removedFields.0", &it) &&
+		   strcmp(element_text(&it), MONGODB_LOCK_FIELD) == 0)));
+}
+
 static int take_change(struct capture_handle *h,
 		       const struct mongodb_event *event,
 		       const struct load_room *room, struct err *e)
@@ -187,6 +203,8 @@ static int take_change(struct capture_handle *h,
 
 	n = 0;
 	for (const struct mongodb_source *s = first; s && !rc; s = s->next) {
+		if (h->at.echo_task && !is_forwarded(s, event, h->at.echo_task))
+			continue;
 		report_missing_images(h, s, event);
 		rc = make_rows(h, s, event, &rows[n], e);
 		size += rows_size(rows[n].list, rows[n].n);
@@ -227,7 +245,10 @@ static void take_checkpoint(struct capture_handle *h,
 		omitted_list_add(&w->omitted, echo.task_id, echo.index,
 				 echo.mark);
 	change_echo(w, echo.task_id, echo.index);
-	h->echo_time = event->time;
+	if (capture_forwards(&h->setup, echo.task_id))
+		h->at.echo_task = echo.task_id;
+	else
+		h->echo_time = event->time;
 }
 
 static bool is_captured(const struct capture_handle *h, const char *database,
@@ -316,8 +337,10 @@ static int step_event(struct capture_handle *h, const struct load_room *room,
 		h->next_event++;
 		return 0;
 	}
-	if (event->time != h->at.time || !event->session.len)
+	if (event->time != h->at.time || !event->session.len) {
 		end_transaction(h, w);
+		h->at.echo_task = 0;
+	}
 	if (!h->at.n_open && change_writer_bytes(w) >= room->bytes_max)
 		return STOP;
 	const int rc = take_event(h, event, room, e);

@@ -137,6 +137,30 @@ int mongodb_test(const struct connector_target *t, char *text, size_t cap,
 	return rc;
 }
 
+int mongodb_identify(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e)
+{
+	struct mongodb_client c;
+	bson_t reply = BSON_INITIALIZER;
+	bson_iter_t it;
+	char process[2 * sizeof(bson_oid_t) + 1];
+	int rc = mongodb_client_open(&c, t, e);
+
+	rc = rc ? rc
+		: mongodb_command(&c, BCON_NEW("hello", BCON_INT32(1)), &reply,
+				  e);
+	if (rc == 0 && element_find(&reply, "topologyVersion.processId", &it) &&
+	    BSON_ITER_HOLDS_OID(&it)) {
+		bson_oid_to_string(bson_iter_oid(&it), process);
+		(void)snprintf(text, cap, "%s %s", process, c.database);
+	} else if (rc == 0) {
+		rc = err_set(e, ERR_NOTFOUND, "the server has no process ID");
+	}
+	bson_destroy(&reply);
+	mongodb_client_close(&c);
+	return rc;
+}
+
 int mongodb_round_trip(const struct connector_target *t, int64_t *us,
 		       struct err *e)
 {

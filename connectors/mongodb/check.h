@@ -7,6 +7,8 @@
 
 int mongodb_test(const struct connector_target *t, char *text, size_t cap,
 		 struct err *e);
+int mongodb_identify(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e);
 int mongodb_round_trip(const struct connector_target *t, int64_t *us,
 		       struct err *e);
 const char *mongodb_account(const struct connector_target *t,

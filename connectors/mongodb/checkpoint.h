@@ -11,6 +11,7 @@
 #include "connectors/fence/fence.h"
 #include "connectors/mongodb/client.h"
 
+#define MONGODB_LOCK_FIELD "_synod_lock"
 #define MONGODB_CHECKPOINTS "synod_checkpoint"
 
 struct mongodb_echo {

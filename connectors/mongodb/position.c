@@ -6,7 +6,7 @@
 #include "base/base64.h"
 #include "connectors/mongodb/element.h"
 
-enum { POSITION_FORMAT = 1 };
+enum { POSITION_FORMAT = 1, POSITION_FORMAT_IN_ECHO };
 /* A token begins with the type byte of a timestamp, and 8 bytes of it. */
 enum { TOKEN_TYPE_DIGITS = 2, TOKEN_HEAD_DIGITS = 18 };
 
@@ -56,7 +56,12 @@ static const struct position_codec codec = {write_table, read_table};
 void mongodb_position_write(const struct mongodb_position *p,
 			    struct value_buf *out)
 {
-	value_buf_varint(out, POSITION_FORMAT);
+	const bool is_in_echo = p->n_open && p->echo_task;
+
+	value_buf_varint(out, is_in_echo ? POSITION_FORMAT_IN_ECHO
+					 : POSITION_FORMAT);
+	if (is_in_echo)
+		value_buf_varint(out, p->echo_task);
 	value_buf_varint(out, p->time);
 	value_buf_bytes(out, value_buf_view(&p->token));
 	value_buf_varint(out, p->is_by_time);
@@ -72,7 +77,11 @@ static int read_position(struct mongodb_position *p, struct bytes encoded,
 	struct value_reader r = value_reader(encoded);
 
 	mongodb_position_free(p);
-	if (value_read_varint(&r) != POSITION_FORMAT)
+	const uint64_t format = value_read_varint(&r);
+
+	if (format == POSITION_FORMAT_IN_ECHO)
+		p->echo_task = read_below(&r, UINT32_MAX);
+	else if (format != POSITION_FORMAT)
 		return ERR_CORRUPT;
 	p->time = value_read_varint(&r);
 	value_buf_set(&p->token, value_read_bytes(&r));

@@ -17,6 +17,9 @@ struct mongodb_position {
 	bool is_by_time;
 	/* Not 0: the transaction at `time` may have more than these events. */
 	uint64_t n_open;
+	/* The apply task that wrote that transaction, if some of its rows are
+	 * forwarded; otherwise 0. */
+	uint32_t echo_task;
 	uint64_t term; /* of the replica set; a restore can lower it */
 	/* Counts answers to probes, which leave the rest unchanged. */
 	uint64_t n_answers;

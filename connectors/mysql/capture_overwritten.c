@@ -151,6 +151,8 @@ int my_capture_overwritten(struct capture_handle *h,
 		struct rows_out out;
 		size_t n = 0;
 
+		if (echo_is_forwarded(&t->echoes, h->txn.echo_task))
+			continue;
 		if (!may_hold_uncaptured(h, t)) {
 			if (h->in.n_rows == 0 && counter_is_in(t->table))
 				note_written(h, t->table->id,

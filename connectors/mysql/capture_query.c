@@ -163,7 +163,7 @@ static int take_names(struct capture_handle *h, const struct statement *s,
 static int roll_back(struct capture_handle *h, struct change_writer *w,
 		     bool is_whole, struct err *e)
 {
-	bool has_rows = !h->txn.is_echo &&
+	bool has_rows = (!h->txn.is_echo || h->txn.has_forwarded) &&
 			(h->txn.is_given || (w->is_open && w->n_txn_changes));
 
 	/* A load of a table without a key may have queued changes of it. */

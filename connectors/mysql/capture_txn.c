@@ -370,13 +370,13 @@ struct origin_place my_capture_origin(struct capture_handle *h)
 		.thread_id = h->txn.thread_id,
 		.time_s = h->txn.is_timed ? 0 : h->in.event.time_s,
 		.row = (uint32_t)h->in.n_rows,
-		.order = h->txn.n_rows + 1};
+		.order = h->txn.n_rows + 1,
+		.sync_id = task_sync(h->txn.echo_task)};
 }
 
 void my_capture_turn(struct capture_handle *h, struct change_writer *w)
 {
-	if (!w->is_open)
-		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
+	change_turn(w, TXN_LOCAL, h->txn.stamp_us);
 	w->place = my_capture_origin(h);
 }
 
@@ -397,7 +397,11 @@ static int make_txn_room(struct capture_handle *h, size_t size,
 	struct change_writer *w = room->w;
 
 	if (!load_has_room(room, size)) {
-		if (load_cut(w))
+		const bool is_report = w->is_open && w->kind == TXN_OVERWRITTEN;
+
+		if (is_report)
+			change_end(w);
+		if (is_report || load_cut(w))
 			my_capture_cut(h);
 		return 0;
 	}
@@ -437,12 +441,16 @@ static int take_binlog_row(struct capture_handle *h,
 			my_capture_note(h, t->table->id, out.old_key);
 		if (is_moved || cells.op == BINLOG_DELETE)
 			my_capture_cascade(h, table->uses[i].table);
+		if (h->txn.is_echo &&
+		    !echo_is_forwarded(&t->echoes, h->txn.echo_task))
+			continue;
 		for (size_t j = 0; j < out.n; j++)
 			list[n++] = out.list[j];
 	}
 	room->w->n_left_out += !h->txn.is_echo && table->n_uses && n == 0;
-	if (h->txn.is_echo || n == 0)
+	if (n == 0)
 		return 1;
+	h->txn.has_forwarded = h->txn.is_echo;
 	if (!make_txn_room(h, rows_size(list, n), room))
 		return 0;
 	for (size_t i = 0; i < n; i++)

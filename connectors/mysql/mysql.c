@@ -68,6 +68,22 @@ static int mysql_test(const struct connector_target *t, char *text, size_t cap,
 	return end_visit(&v, error);
 }
 
+/* The upper bits of UUID_SHORT() are the time at which the server started. */
+static int mysql_identify(const struct connector_target *t, char *text,
+			  size_t cap, struct err *e)
+{
+	struct visit v;
+	const int error = begin_visit(&v, t, e);
+
+	return error ? error
+		     : end_visit(&v, my_session_text(
+					     &v.session,
+					     "SELECT CONCAT_WS(' ', "
+					     "UUID_SHORT() >> 24, @@server_id, "
+					     "@@port, DATABASE(), @@hostname)",
+					     text, cap, e));
+}
+
 static int mysql_round_trip(const struct connector_target *t, int64_t *us,
 			    struct err *e)
 {
@@ -326,6 +342,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.describe_all = mysql_describe_all, .tables = mysql_tables,    \
 		.refuses = mysql_refuses, .check = mysql_check,                \
 		.forget = mysql_forget, .kind = NATIVE_MARIADB,                \
+		.identify = mysql_identify, .capture.forwards_echoes = true,   \
 		.capture.open = my_capture_open,                               \
 		.capture.start = my_capture_start,                             \
 		.capture.poll = my_capture_poll,                               \

@@ -201,15 +201,16 @@ static int set_path(struct apply_handle *h, struct err *e)
 }
 
 /* The log has what is applied until it hears that it is safe here: commits need
- * not wait for the disk one by one. In a two-way sync they do. Its ledger waits
- * for our echo, and a source tells only what it has flushed. */
+ * not wait for the disk one by one. They do if a capture waits for them,
+ * because a server only streams what it has flushed. */
 static int be_lazy(struct apply_handle *h, struct err *e)
 {
 	if (h->setup.is_application ||
 	    strcmp(h->options.synchronous_commit, "auto") != 0)
 		return 0;
 	for (size_t i = 0; i < h->setup.n_tables; i++)
-		if (h->setup.tables[i].is_two_way)
+		if (h->setup.tables[i].is_two_way ||
+		    h->setup.tables[i].has_consumer)
 			return 0;
 	h->is_lazy = true;
 	return pg_session_run(&h->session, "set synchronous_commit = off", e);

@@ -138,7 +138,7 @@ static void take_checkpoint(struct capture_handle *h, const struct relation *r,
 	const char *mine = h->setup.target.cluster;
 	uint64_t task_id, index;
 
-	if (m->kind == PGOUTPUT_DELETE || h->txn.is_given)
+	if (m->kind == PGOUTPUT_DELETE)
 		return;
 	for (uint16_t i = 0; pgoutput_next_value(&at, &v); i++) {
 		if (i == r->cluster_at)
@@ -156,7 +156,9 @@ static void take_checkpoint(struct capture_handle *h, const struct relation *r,
 	    !number_in_value(&task, &task_id) ||
 	    !number_in_value(&applied, &index))
 		return;
-	if (w->is_open)
+	/* Rows may precede it, in a part of a parallel apply. */
+	if (w->is_open && !h->txn.is_given &&
+	    !capture_forwards(&h->setup, (uint32_t)task_id))
 		change_abort(w);
 	h->txn.is_echo = true;
 	h->txn.echo_task = (uint32_t)task_id;
@@ -244,10 +246,12 @@ static int make_txn_room(struct capture_handle *h, size_t size,
 	}
 	if (!w->is_open)
 		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
-	w->place = (struct origin_place){.txn_id = h->txn.own_xid,
-					 .at = h->txn.row_lsn,
-					 .commit_before = h->at.anchor.lsn,
-					 .order = h->txn.n_rows + 1};
+	w->place =
+		(struct origin_place){.txn_id = h->txn.own_xid,
+				      .at = h->txn.row_lsn,
+				      .commit_before = h->at.anchor.lsn,
+				      .order = h->txn.n_rows + 1,
+				      .sync_id = task_sync(h->txn.echo_task)};
 	return 1;
 }
 
@@ -325,17 +329,21 @@ static bool is_rest(const struct capture_handle *h, const struct relation *r,
 			     &h->setup.tables[r->uses[0].table], m, out);
 }
 
-/* The rows of an echo matter only to a read of their table that is in progress.
- */
-static bool is_row_needed(struct capture_handle *h, const struct relation *r)
+static bool is_captured(const struct capture_handle *h, size_t table)
 {
-	for (size_t i = 0; h->txn.is_echo && i < r->n_uses; i++) {
-		const uint32_t id = h->setup.tables[r->uses[i].table].table->id;
+	return !h->txn.is_echo ||
+	       echo_is_forwarded(&h->setup.tables[table].echoes,
+				 h->txn.echo_task);
+}
 
-		if (is_being_read(h, id) || is_looked_up(h, id))
-			return true;
-	}
-	return !h->txn.is_echo;
+/* The other rows of an echo matter only to a read of their table that is in
+ * progress. */
+static bool is_row_needed(struct capture_handle *h, size_t table)
+{
+	const uint32_t id = h->setup.tables[table].table->id;
+
+	return is_captured(h, table) || is_being_read(h, id) ||
+	       is_looked_up(h, id);
 }
 
 static int take_stream_row(struct capture_handle *h, const struct relation *r,
@@ -360,16 +368,20 @@ static int take_stream_row(struct capture_handle *h, const struct relation *r,
 			       .arena = &h->arena,
 			       .tells_heirs = h->setup.level >= LEVEL_HEIRS}};
 		struct rows_out out;
+
+		if (!is_row_needed(h, r->uses[i].table))
+			continue;
 		int error =
 			pg_rows_decode(&source, is_moved ? &whole : m, &out, e);
 		if (error)
 			return error;
 		note_row(h, r->uses[i].table, &out);
-		for (size_t j = 0; j < out.n; j++)
+		for (size_t j = 0;
+		     j < out.n && is_captured(h, r->uses[i].table); j++)
 			list[n++] = out.list[j];
 	}
 	w->n_left_out += !h->txn.is_echo && r->n_uses && n == 0;
-	if (h->txn.is_echo || n == 0)
+	if (n == 0)
 		return 1;
 	if (is_moved && !load_has_room(room, rows_size(list, n))) {
 		pg_moved_forget(&h->moved);
@@ -422,6 +434,21 @@ enum copy_order pg_capture_place_batch(const struct capture_healing *table,
 	return is_later ? COPY_IS_LATER : is_written ? COPY_MAY_LACK : COPY_HAS;
 }
 
+static bool is_truncation_captured(struct capture_handle *h,
+				   struct bytes relations)
+{
+	uint32_t oid = 0;
+
+	while (h->txn.is_echo && pgoutput_next_relation(&relations, &oid)) {
+		const struct relation *r = pg_relation_find(&h->relations, oid);
+
+		for (size_t i = 0; r && i < r->n_uses; i++)
+			if (is_captured(h, r->uses[i].table))
+				return true;
+	}
+	return !h->txn.is_echo;
+}
+
 static int take_truncation(struct capture_handle *h,
 			   const struct pgoutput_message *m,
 			   const struct load_room *room, struct err *e)
@@ -429,7 +456,7 @@ static int take_truncation(struct capture_handle *h,
 	struct bytes at = m->relations;
 	uint32_t oid;
 
-	if (!h->txn.is_echo && !make_txn_room(h, 64, room))
+	if (is_truncation_captured(h, at) && !make_txn_room(h, 64, room))
 		return 0;
 	while (pgoutput_next_relation(&at, &oid)) {
 		const struct relation *r = pg_relation_find(&h->relations, oid);
@@ -446,12 +473,29 @@ static int take_truncation(struct capture_handle *h,
 			    is_looked_up(h, t->table->id))
 				note_history(h, t->table->id, (struct bytes){0},
 					     false);
-			if (!h->txn.is_echo &&
+			if (is_captured(h, r->uses[i].table) &&
 			    pg_capture_add(h, room->w, &row, e))
 				return ERR_LIMIT;
 		}
 	}
 	return 1;
+}
+
+/* It was captured before a restart, but may show whose transaction this is. */
+static void skip_message(struct capture_handle *h,
+			 const struct pgoutput_message *m,
+			 struct change_writer *w)
+{
+	const struct relation *r =
+		m->kind == PGOUTPUT_TRUNCATE
+			? NULL
+			: pg_relation_find(&h->relations, m->relation);
+
+	if (r && r->is_checkpoint)
+		take_checkpoint(h, r, m, w);
+	else if (r)
+		note_echoed(h, r);
+	h->txn.n_rows++;
 }
 
 /* A message that counts in n_cut. */
@@ -468,7 +512,7 @@ static int take_counted_message(struct capture_handle *h,
 	if (h->is_anchor_due)
 		return 1;
 	if (h->txn.n_rows < h->txn.n_skip) {
-		h->txn.n_rows++;
+		skip_message(h, m, room->w);
 		return 1;
 	}
 	if (m->kind == PGOUTPUT_TRUNCATE) {
@@ -492,7 +536,7 @@ static int take_counted_message(struct capture_handle *h,
 		note_echoed(h, r);
 		if (r->is_checkpoint)
 			take_checkpoint(h, r, m, room->w);
-		else if (is_row_needed(h, r))
+		else
 			taken = take_stream_row(h, r, m, room, e);
 	}
 	if (taken > 0)

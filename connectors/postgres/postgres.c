@@ -71,6 +71,27 @@ static int postgres_test(const struct connector_target *t, char *text,
 	return end_visit(&v, error);
 }
 
+/* A clone has the system identifier of its original, but not its start time. */
+static int postgres_identify(const struct connector_target *t, char *text,
+			     size_t cap, struct err *e)
+{
+	struct visit v;
+	PGresult *r = NULL;
+	int error = begin_visit(&v, t, e);
+
+	if (error)
+		return error;
+	error = pg_session_query(&v.session,
+				 "select concat_ws(' ', extract(epoch from "
+				 "pg_postmaster_start_time()), "
+				 "current_setting('port'), current_database())",
+				 &r, e);
+	if (!error)
+		(void)snprintf(text, cap, "%s", PQgetvalue(r, 0, 0));
+	PQclear(r);
+	return end_visit(&v, error);
+}
+
 static int postgres_round_trip(const struct connector_target *t, int64_t *us,
 			       struct err *e)
 {
@@ -334,6 +355,8 @@ const struct connector connector_postgres = {
 	.refuses = pg_types_refuses,
 	.check = postgres_check,
 	.forget = postgres_forget,
+	.identify = postgres_identify,
+	.capture.forwards_echoes = true,
 	.capture.open = pg_capture_open,
 	.capture.start = pg_capture_start,
 	.capture.poll = pg_capture_poll,

@@ -55,6 +55,8 @@ struct capture_setup {
 	struct capture_desk desk;
 };
 bool capture_is_paused(const struct capture_setup *s, uint32_t table_id);
+/* Does any table get the rows that this apply task writes? */
+bool capture_forwards(const struct capture_setup *s, uint32_t task_id);
 /* The ID that a table of a stored position has now, after any key changes. */
 uint32_t capture_current_id(const struct capture_setup *s, uint32_t table_id);
 /* Reports that a table has this canonical name now. Returns ERR_SCHEMA. */
@@ -183,7 +185,7 @@ struct connector_capture {
 		     struct err *e);
 	/* Whole transactions, echoes and chunks of the load, about bytes_max of
 	 * them, into w. A transaction in which a checkpoint of ours moved is an
-	 * echo of that task and nothing else of it counts. One that is larger
+	 * echo of that task (see forwards_echoes). One that is larger
 	 * than bytes_max is cut (change_segment), and position then stands
 	 * within it. position (appended to an empty buf) is where the source
 	 * stands behind them. Waits up to wait_ms for the first. Nothing new: 0
@@ -253,6 +255,9 @@ struct connector_capture {
 	bool (*owes)(struct bytes position, uint32_t table_id, uint32_t load);
 	/* So long a table may have a gap before a position says so. */
 	int gap_unnoticed_ms;
+	/* Beside an echo, poll gives the rows that connector_table.echoes lets
+	 * pass. */
+	bool forwards_echoes;
 	/* NULL: this type of source has no full exports. */
 	const struct connector_exports *exports;
 	/* -- spans; all of these, or NULL -- */

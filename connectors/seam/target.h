@@ -8,6 +8,7 @@
 #include "connectors/seam/node.h"
 #include "connectors/seam/origin.h"
 #include "proto/change.h"
+#include "proto/echo_filter.h"
 #include "proto/ids.h"
 #include "proto/resend.h"
 
@@ -68,6 +69,11 @@ struct connector_table {
 	 * when the capture is opened without it. */
 	bool is_load_put_off;
 	bool is_two_way;
+	struct echo_filter echoes; /* capture */
+	/* Apply: another sync captures some table of this task. */
+	bool has_consumer;
+	/* For the names of other syncs; may be NULL. */
+	const Synod__Definition__Definition *definition;
 	/* Apply: the table has another key and ID by now. Its remaining changes
 	 * are written by the old key, even if that has lost its index. */
 	bool is_superseded;

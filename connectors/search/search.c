@@ -4,6 +4,7 @@
 
 #include "connectors/event/kind.h"
 #include "connectors/search/state.h"
+#include "connectors/search/table.h"
 
 enum { LEVEL = 4, BATCH_ROWS_MAX = 10000, BATCH_KIB_MAX = 100 << 10 };
 
@@ -108,6 +109,33 @@ static int search_test(const struct connector_target *t, char *text, size_t cap,
 	return rc;
 }
 
+static int search_identify(const struct connector_target *t, char *text,
+			   size_t cap, struct err *e)
+{
+	struct search_client *c = NULL;
+	struct search_request r = {.method = "GET"};
+	int rc = search_client_open(t, &c, e);
+
+	rc = rc ? rc : search_client_call(c, &r, e);
+	if (rc == 0)
+		search_json_text(search_json_get(r.response, "cluster_uuid"),
+				 text, cap);
+	if (rc == 0 && !text[0])
+		rc = search_report_malformed(&r, e);
+	search_client_close(c);
+	return rc;
+}
+
+static const char *search_destination(const struct connector_target *t,
+				      const struct connector_table *table,
+				      struct arena *arena)
+{
+	struct search_table out;
+	struct err e = {0};
+
+	return search_table_init(&out, t, table, arena, &e) ? NULL : out.index;
+}
+
 static int search_round_trip(const struct connector_target *t, int64_t *us,
 			     struct err *e)
 {
@@ -158,7 +186,8 @@ static int search_forget(const struct connector_target *t, uint32_t task_id,
 		.account = search_account, .describe = event_describe,        \
 		.describe_all = event_describe_all, .tables = event_tables,   \
 		.refuses = event_refuses, .check = search_check,              \
-		.forget = search_forget,                                      \
+		.forget = search_forget, .identify = search_identify,         \
+		.destination = search_destination,                            \
 		.apply = {.open = search_apply_open,                          \
 			  .write = search_apply_write,                        \
 			  .refer = search_apply_refer,                        \

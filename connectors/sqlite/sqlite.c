@@ -283,6 +283,7 @@ const struct connector connector_sqlite = {
 	.refuses = column_refuses,
 	.check = sqlite_check,
 	.forget = forget_task,
+	.capture.forwards_echoes = true,
 	.capture.open = sqlite_capture_open,
 	.capture.start = sqlite_capture_start,
 	.capture.poll = sqlite_capture_poll,

@@ -75,6 +75,22 @@ static void create_echo(const struct triggers *g, struct sql *s)
 		id, (int)TRIGGERS_ECHO, sqlite_triggers_at);
 }
 
+/* An apply task moves its checkpoint before it writes any row. */
+static void create_writer(const struct triggers *g, struct sql *s)
+{
+	const long long id = (long long)g->id;
+
+	sql_add(s,
+		"CREATE TABLE IF NOT EXISTS \"_synod_%lld_writer\"(id INTEGER "
+		"PRIMARY KEY, task); "
+		"INSERT OR IGNORE INTO \"_synod_%lld_writer\" VALUES (1, 0); "
+		"CREATE TRIGGER IF NOT EXISTS \"_synod_%lld_writing\" AFTER "
+		"UPDATE ON \"_synod_checkpoint\" "
+		"BEGIN UPDATE \"_synod_%lld_writer\" SET task = NEW.task WHERE "
+		"task <> NEW.task; END;",
+		id, id, id, id);
+}
+
 bool sqlite_triggers_tell(const struct connector_table *ct)
 {
 	return (ct->is_two_way || ct->wants_events || keyless_is(ct->table)) &&
@@ -110,6 +126,8 @@ int sqlite_triggers_prepare(const struct triggers *g, size_t n_fields,
 
 	create_tables(g, &s);
 	create_echo(g, &s);
+	if (g->tracks_columns)
+		create_writer(g, &s);
 	int rc = run_built(g, &s, e);
 	sql_free(&s);
 	if (rc == 0)

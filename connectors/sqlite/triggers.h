@@ -13,6 +13,8 @@
  * - _synod_N_t<id>_<hash>_<event>: the triggers; the hash is that of their
  *   text, so that another version has other names.
  * - _synod_N_echo: the trigger on _synod_checkpoint.
+ * - _synod_N_writer: one row, with the apply task that wrote last. The trigger
+ *   _synod_N_writing sets it.
  *
  * There is one writer at a time, so seq is the order of the commits. A row is
  * read back from the table rather than taken from NEW: when another trigger of

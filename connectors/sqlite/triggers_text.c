@@ -198,6 +198,20 @@ static void put_record(struct sql *s, const struct maker *m,
 		image_values(s, m, "OLD", true);
 }
 
+/* Tasks of other connections have another tag, so they need not be listed. */
+static void put_forwarded(struct sql *s, const struct maker *m)
+{
+	const struct echo_filter *f = &m->ct->echoes;
+	const uint32_t id = m->g->target->connection->id;
+
+	sql_add(s, " OR (SELECT task FROM \"_synod_%lld_writer\") NOT IN (%u",
+		(long long)m->g->id, task_apply_id(f->sync_id, id));
+	for (size_t i = 0; i < f->n_skipped; i++)
+		if (task_connection(f->skipped[i]) == id)
+			sql_add(s, ", %u", f->skipped[i]);
+	sql_add(s, ")");
+}
+
 static void put_trigger_head(struct sql *s, const struct maker *m,
 			     const char *event)
 {
@@ -206,8 +220,11 @@ static void put_trigger_head(struct sql *s, const struct maker *m,
 	sqlite_bookkeeping_name(m->g->target, side);
 	sqlite_sql_add(s,
 		       " %s ON {%s} WHEN (SELECT applying FROM "
-		       "\"_synod_state\") IS NOT {'%s'} BEGIN",
+		       "\"_synod_state\") IS NOT {'%s'}",
 		       event, m->table->name, side);
+	if (m->ct->echoes.sync_id && m->g->tracks_columns)
+		put_forwarded(s, m);
+	sql_add(s, " BEGIN");
 }
 
 /* -- suspects -------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
+#include "cluster/core/topology.h"
 #include "cluster/core/write_gate.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
@@ -185,6 +186,9 @@ static struct goal goal_of(const struct view *view, uint32_t task_id,
 		}
 	}
 	goal.concern = digest_value(d);
+	if (all)
+		goal.concern += topology_digest(catalog_topology(view->catalog),
+						task_id);
 	digest_free(d);
 	return goal;
 }

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/key_change.h"
+#include "cluster/core/topology.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
@@ -248,6 +249,31 @@ static void add_resting(struct task_tables *t, const struct task_spec *spec,
 	t->paused[t->n_paused++] = table->table->id;
 }
 
+static void link_syncs(struct task_tables *t, const struct task_spec *spec)
+{
+	const struct topology *g = catalog_topology(spec->catalog);
+	const bool is_apply = task_kind(spec->id) == TASK_APPLY;
+	const bool has_consumer =
+		is_apply && topology_next_consumer(g, spec->id, 0);
+	struct echo_filter f = {0};
+
+	for (size_t i = 0; i < t->n; i++) {
+		struct connector_table *x = &t->list[i];
+		const uint32_t sync_id =
+			catalog_table(spec->catalog, x->table->id)->sync->id;
+
+		x->has_consumer = has_consumer;
+		x->definition = catalog_definition(spec->catalog);
+		if (is_apply)
+			continue;
+		if (f.sync_id != sync_id)
+			f = topology_sync_filter(g, sync_id,
+						 task_connection(spec->id),
+						 &t->arena);
+		x->echoes = topology_table_filter(g, f, x->side, &t->arena);
+	}
+}
+
 void task_tables_read(struct task_tables *t, const struct task_spec *spec,
 		      const struct task_ports *ports)
 {
@@ -264,6 +290,8 @@ void task_tables_read(struct task_tables *t, const struct task_spec *spec,
 		else if (is_resting(t, spec, ports, table))
 			add_resting(t, spec, table);
 	}
+	if (t->n && spec->level >= LEVEL_COMPLETE_LOG)
+		link_syncs(t, spec);
 	if (task_kind(spec->id) == TASK_APPLY)
 		add_behind(t, spec, ports);
 }
