@@ -40,6 +40,8 @@ synod_room(synod_define
     flags.c
     follow.c
     former.c
+    graph.c
+    graph_identity.c
     grow.c
     holds.c
     join.c

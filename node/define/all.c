@@ -73,7 +73,6 @@ static const char *candidate_key(struct search *q, size_t side,
 	return names_fold(arena, part, compile_is_alike(q->sync, q->item));
 }
 
-/* Several syncs may read a table that none of them writes. */
 static void tell_used(struct search *q, size_t side, const struct use *use)
 {
 	const char *way = "; it can still be replicated one-way from there to "

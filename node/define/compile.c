@@ -16,6 +16,7 @@
 #include "node/define/breaker.h"
 #include "node/define/create.h"
 #include "node/define/flags.h"
+#include "node/define/graph.h"
 #include "node/define/lend.h"
 #include "node/define/links.h"
 #include "node/define/mirror.h"
@@ -270,7 +271,13 @@ bool compile_take(struct compile *c, struct sync_work *w,
 
 	if (!t)
 		return false;
+	const uint32_t next_id = c->out->next_table_id;
+
 	give_id(c, w->old, w->out, t);
+	if (!c->text->is_diff && !graph_add(c, w->out, t, text->node->place)) {
+		c->out->next_table_id = next_id;
+		return false;
+	}
 	t->has_joined |= w->is_joining && !lookup_table(w->old, t->id) &&
 			 !lookup_table_named(w->old, t->name);
 	for (size_t i = 0; i < t->n_sides; i++)
@@ -555,6 +562,8 @@ static int compile_all(struct compile *c, struct err *e)
 	if (has_problems(c))
 		return 0;
 	compile_test(c);
+	if (!c->text->is_diff)
+		graph_identify(c);
 	take_syncs(c);
 	if (c->text->is_diff)
 		return end_diff(c, e);

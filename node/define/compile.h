@@ -14,8 +14,9 @@ struct compile_connection {
 	Synod__Definition__Connection *definition;
 	const struct connector *connector;
 	struct config_place place;
-	bool is_used; /* by a sync of the text */
-	bool is_down; /* nothing can be asked there */
+	uint32_t database_id; /* the lowest ID that reaches its database */
+	bool is_used;         /* by a sync of the text */
+	bool is_down;         /* nothing can be asked there */
 	/* Of a site that is away: why, and who answers for it. Else NULL. */
 	const struct err *away;
 	const struct compile_connection *stand_in;

@@ -85,6 +85,8 @@ static void add_connection(struct compile *c,
 	c->connections[n] = (struct compile_connection){
 		.definition = definition,
 		.connector = connector_in(c->env->connector, definition->type),
+		.database_id = definition->same_as ? definition->same_as
+						   : definition->id,
 		.place = place};
 }
 

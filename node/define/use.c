@@ -125,19 +125,6 @@ static void advise_targets(const struct use *a, const struct use *b, char *out,
 			 a->connection);
 }
 
-/* What we write to a table no capture tells: it would go round in circles. */
-static void advise_copy(const struct use *writer, char *out, size_t cap)
-{
-	snprintf(out, cap,
-		 "a cluster does not capture its own writes, so changes that "
-		 "sync '%.64s' writes there would not reach the replica; %s",
-		 writer->sync,
-		 writer->is_source
-			 ? "for a broker or files, use a second cluster; for a "
-			   "database, add it to that sync's 'between'"
-			 : "add the replica to that sync's 'to' instead");
-}
-
 static void advise_sharing(const struct use *a, const struct use *b, char *out,
 			   size_t cap)
 {
@@ -147,21 +134,20 @@ static void advise_sharing(const struct use *a, const struct use *b, char *out,
 			"to replicate it in another form, use a separate sync");
 	else if (!a->is_source && !b->is_source)
 		advise_targets(a, b, out, cap);
-	else if (!a->is_target || !b->is_target)
-		advise_copy(a->is_target ? a : b, out, cap);
 	else
 		snprintf(out, cap,
-			 "list all of its sides in one 'between', and use "
-			 "'holds' to select each side's rows");
+			 "a replica cannot also be written by a bidirectional "
+			 "sync; list all of its sides in one 'between'");
 }
 
-static bool may_share(const struct use *a, const struct use *b)
+bool use_may_share(const struct use *a, const struct use *b)
 {
 	const struct use_constant *c = find_apart(a, b);
 
 	if (strcmp(a->sync, b->sync) == 0)
 		return false;
-	return (!a->is_target && !b->is_target) || (c && c->is_key);
+	return !a->is_target || !b->is_target ||
+	       (a->is_source && b->is_source) || (c && c->is_key);
 }
 
 bool use_check(struct config_problems *problems, const struct use *first,
@@ -170,7 +156,7 @@ bool use_check(struct config_problems *problems, const struct use *first,
 {
 	char way[320], where[32] = "";
 
-	if (may_share(first, second))
+	if (use_may_share(first, second))
 		return true;
 	advise_sharing(first, second, way, sizeof way);
 	if (line)

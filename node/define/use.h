@@ -1,6 +1,6 @@
-/* Uses: which syncs may have one table of a connection together. It may be the
- * source of any number of one-way syncs, or the target of several whose
- * constants tell their rows apart; nothing else is shared. Pure. */
+/* Uses: which syncs may have one table of a connection together. Any number may
+ * read it. Several may write it if all are bidirectional, or if constants tell
+ * their rows apart. graph.h checks the paths that result. Pure. */
 #ifndef NODE_DEFINE_USE_H
 #define NODE_DEFINE_USE_H
 
@@ -26,7 +26,8 @@ struct use use_of_text(const struct define_sync *s,
 /* The constants become those of a side that is compiled. */
 void use_take_constants(struct use *u, const Synod__Definition__Side *side,
 			struct arena *arena);
-/* May the table have both? If not that is reported at the place of the second
+bool use_may_share(const struct use *a, const struct use *b);
+/* Likewise. If they may not, that is reported at the place of the second
  * one, with the way out. line: of the first one; 0: it is not known. */
 bool use_check(struct config_problems *problems, const struct use *first,
 	       unsigned line, const struct use *second,

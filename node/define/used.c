@@ -4,10 +4,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/define/graph.h"
 #include "node/define/mirror.h"
 #include "node/define/names.h"
 #include "node/define/table_inner.h"
 #include "node/define/use.h"
+#include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
@@ -79,6 +81,7 @@ void compile_use(struct compile *c, const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < s->n_tables; i++)
 		use_table(c, s->name, s->tables[i]);
+	graph_add_active(c, s);
 }
 
 /* -- of the text ----------------------------------------------------------- */
@@ -114,77 +117,6 @@ bool define_is_same_address(const struct connector *connector,
 	return has_address;
 }
 
-/* Two hosts can have different files at one path. */
-static bool is_same_database(const struct compile_connection *a,
-			     const struct compile_connection *b)
-{
-	return a != b && a->connector && a->connector == b->connector &&
-	       !a->connector->traits.is_on_one_host &&
-	       define_is_same_address(a->connector, a->definition,
-				      b->definition);
-}
-
-static bool is_in_force(struct compile *c, const struct use *use)
-{
-	const Synod__Definition__Sync *s =
-		lookup_sync_named(c->env->current, use->sync);
-	const struct compile_connection *k =
-		compile_connection(c, use->connection);
-
-	for (size_t i = 0; s && k && i < s->n_tables; i++) {
-		const Synod__Definition__Side *side =
-			lookup_side(s->tables[i], k->definition->id);
-
-		if (side && strcmp(side->table, use->table) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* One that is in force stays, because earlier releases accepted it. */
-static bool is_chain(struct compile *c, const struct use *a,
-		     const struct use *b)
-{
-	return strcmp(a->sync, b->sync) != 0 &&
-	       ((a->is_target && b->is_source) ||
-		(a->is_source && b->is_target)) &&
-	       !(is_in_force(c, a) && is_in_force(c, b));
-}
-
-/* A capture skips what the cluster writes, through whichever connection. */
-static bool is_chained(struct table_work *w, const struct table_side *s,
-		       const struct use *use)
-{
-	struct compile *c = w->c;
-	const struct compile_connection *k =
-		compile_connection(c, use->connection);
-
-	for (size_t i = 0; k && i < c->out->n_connections; i++) {
-		const char *other = c->out->connections[i]->name;
-		const struct used *u = is_same_database(k, &c->connections[i])
-					       ? find_used(c, other, use->table)
-					       : NULL;
-
-		while (u && !is_chain(c, &u->use, use))
-			u = u->next;
-		if (!u)
-			continue;
-		config_problem_add(c->problems, s->node->place,
-				   PROBLEM_CONFLICT,
-				   "table '%.100s' of '%.64s' is synced twice",
-				   use->table, use->connection);
-		config_problem_note(
-			c->problems,
-			"'%.64s' is the same database and has it in sync "
-			"'%.64s'; the changes that one sync writes would not "
-			"reach the other, so replicate from the original "
-			"source in one sync",
-			other, u->use.sync);
-		return true;
-	}
-	return false;
-}
-
 static bool may_use(struct table_work *w, const struct table_side *s,
 		    const struct use *use)
 {
@@ -214,8 +146,7 @@ void table_use(struct table_work *w)
 		} else if (!s->lacks || !mirror_creates(w->c, w->sync)) {
 			continue;
 		}
-		if (may_use(w, s, &sides[i].use) &&
-		    !is_chained(w, s, &sides[i].use))
+		if (may_use(w, s, &sides[i].use))
 			add_used(w->c, &sides[i]);
 		else
 			w->is_bad = true;
@@ -242,6 +173,42 @@ static bool is_brought(struct compile *c, const struct define_sync *s,
 	return false;
 }
 
+static const Synod__Definition__Table *
+find_active(const Synod__Definition__Sync *s, uint32_t connection_id,
+	    const char *table)
+{
+	for (size_t i = 0; s && i < s->n_tables; i++) {
+		const Synod__Definition__Side *side =
+			lookup_side(s->tables[i], connection_id);
+
+		if (side && strcmp(side->table, table) == 0)
+			return s->tables[i];
+	}
+	return NULL;
+}
+
+/* May a pattern of s write the table that another sync reads? Earlier releases
+ * left such a table out, so an active pattern does not take it now. */
+static bool may_feed(struct compile *c, const struct define_sync *s,
+		     const struct use *u)
+{
+	const struct compile_connection *k =
+		compile_connection(c, u->connection);
+	const Synod__Definition__Sync *own =
+		lookup_sync_named(c->env->current, s->name);
+
+	if (!u->is_source || (u->is_target && !s->is_two_way) ||
+	    !k->connector->capture.forwards_echoes ||
+	    c->env->level < LEVEL_COMPLETE_LOG)
+		return false;
+	const uint32_t id = k->definition->id;
+	const Synod__Definition__Table *read = find_active(
+		lookup_sync_named(c->env->current, u->sync), id, u->table);
+
+	return !own || !own->takes_tables || !lookup_takes_part(own, id) ||
+	       !read || read->has_joined || find_active(own, id, u->table);
+}
+
 const struct use *compile_used_by(struct compile *c,
 				  const struct define_sync *s,
 				  const struct define_table *pattern,
@@ -254,8 +221,8 @@ const struct use *compile_used_by(struct compile *c,
 
 	for (const struct used *u = find_used(c, s->members[side].text, table);
 	     u; u = u->next)
-		if (!is_open || strcmp(u->use.sync, s->name) == 0 ||
-		    is_brought(c, s, u))
+		if (strcmp(u->use.sync, s->name) == 0 || is_brought(c, s, u) ||
+		    !(is_open || may_feed(c, s, &u->use)))
 			return &u->use;
 	return NULL;
 }

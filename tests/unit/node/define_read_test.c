@@ -276,16 +276,15 @@ static void test_table_twice_is_refused(void **state)
 	static const char *const expected[] = {
 		"t.yaml:12:19: error: table 'items' of 'a' is synced twice "
 		"[config.conflict]",
-		"it is already in sync 's' on line 8; a cluster does not "
-		"capture its own writes, so changes that sync 's' "
-		"writes there would not reach the replica",
+		"it is already in sync 's' on line 8; a replica cannot also be "
+		"written by a bidirectional sync",
 		NULL,
 	};
 
 	assert_says(HEAD "    between: [a, b]\n    tables: [items]\n"
 			 "  other:\n"
-			 "    from: a\n"
-			 "    to: b\n"
+			 "    from: b\n"
+			 "    to: a\n"
 			 "    tables: [{ a: items, b: copy }]\n",
 		    expected);
 }

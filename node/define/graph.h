@@ -1,0 +1,21 @@
+/* The graph of a definition that is being compiled. Its vertices are tables,
+ * indexes and topics, whichever connection or file names them, and each table
+ * of a sync connects some of them (docs/internals/design/chains.md). */
+#ifndef NODE_DEFINE_GRAPH_H
+#define NODE_DEFINE_GRAPH_H
+
+#include "node/define/compile.h"
+
+/* -- graph_identity.c ------------------------------------------------------ */
+/* Finds the connections that reach the same database, before any table is
+ * added. */
+void graph_identify(struct compile *c);
+
+/* -- graph.c --------------------------------------------------------------- */
+void graph_add_active(struct compile *c, const Synod__Definition__Sync *s);
+/* False: the table would close a cycle, be a second writer, or miss another
+ * sync's changes. That is reported at `place`. */
+bool graph_add(struct compile *c, const Synod__Definition__Sync *s,
+	       const Synod__Definition__Table *t, struct config_place place);
+
+#endif
