@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/topology.h"
 #include "connectors/odd.h"
 
 char *overview_text(struct overview *o, const char *fmt, ...)
@@ -195,6 +196,24 @@ static void count_ledger(const struct kv *kv, void *ctx)
 }
 
 /* -- the answer ------------------------------------------------------------ */
+static void list_consumers(struct overview *o,
+			   const Synod__Admin__OverviewResponse *body)
+{
+	const struct topology *g = catalog_topology(o->view->catalog);
+
+	for (size_t i = 0; i < body->n_tasks; i++) {
+		Synod__Admin__TaskInfo *t = body->tasks[i];
+
+		for (uint32_t id = topology_next_consumer(g, t->id, 0); id;
+		     id = topology_next_consumer(g, t->id, id)) {
+			t->consumer_ids =
+				arena_widen(o->arena, t->consumer_ids,
+					    t->n_consumer_ids, 1, sizeof id);
+			t->consumer_ids[t->n_consumer_ids++] = id;
+		}
+	}
+}
+
 static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
 		     const char *only)
 {
@@ -211,6 +230,8 @@ static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
 	for (size_t i = 0; i < tasks->n; i++)
 		body->tasks[body->n_tasks++] =
 			overview_task_info(o, &tasks->list[i]);
+	if (n_syncs > 1)
+		list_consumers(o, body);
 	body->connections =
 		overview_list(o, n_connections, sizeof(body->connections[0]));
 	for (size_t i = 0; i < n_connections; i++)

@@ -10,7 +10,8 @@ add_library(synod_ctl STATIC
   encryption.c
   explain.c health.c health_secrets.c health_work.c health_zones.c help.c
     history.c lines.c link.c man.c members.c members_set.c metrics.c moves.c
-  node.c options.c output.c output_cell.c output_text.c overview.c pages.c schema.c status.c stop.c
+  node.c options.c output.c output_cell.c output_text.c overview.c pages.c schema.c status.c
+  status_chains.c stop.c
   connection_login.c redirect.c secret.c
   snapshot.c sync.c sync_act.c sync_compare.c sync_cutover.c
     sync_tap.c tail.c token.c types.c view.c watch.c work.c)

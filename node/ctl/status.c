@@ -203,9 +203,10 @@ static void put_summary(struct output *o, const struct screen *s)
 }
 
 /* The work in front of the nodes: that is what people come for. */
-static void put_work(struct output *o,
-		     const Synod__Admin__OverviewResponse *all)
+static void put_work(struct output *o, const struct overview *overview)
 {
+	const Synod__Admin__OverviewResponse *all = overview->all;
+
 	output_aside_begin(o, "syncs", work_sync_columns, work_n_sync_columns);
 	for (size_t i = 0; all && i < all->n_syncs; i++)
 		work_sync_row(o, all->syncs[i]);
@@ -213,6 +214,7 @@ static void put_work(struct output *o,
 	output_aside_end(o);
 	if (is_gap)
 		fputc('\n', o->file);
+	work_put_chains(o, overview);
 	reconcile_put_summary(o, all);
 	output_aside_begin(o, "tasks", work_task_columns, work_n_task_columns);
 	for (size_t i = 0; !output_is_table(o) && all && i < all->n_tasks; i++)
@@ -298,7 +300,7 @@ static void show_screen(struct ctl *c, struct screen *s)
 	put_summary(o, s);
 	if (output_is_table(o))
 		put_status_head(c, s);
-	put_work(o, s->overview.all);
+	put_work(o, &s->overview);
 	if (output_is_json(o))
 		put_certificates(o, &s->ask.view);
 	view_rows(&s->ask.view, o);

@@ -36,4 +36,8 @@ bool work_healing(const Synod__Admin__TaskInfo *t,
  * it. */
 char *work_values(Synod__Admin__Cell *const *cells, size_t n);
 
+/* -- status_chains.c ------------------------------------------------------- */
+struct overview;
+void work_put_chains(struct output *o, const struct overview *overview);
+
 #endif

@@ -5,7 +5,7 @@
 /* Defined next to their columns in node/ctl. */
 extern const struct shape shape_action, shape_alert, shape_appended_value,
 	shape_audit_chain, shape_audit_record, shape_batch_schedule,
-	shape_breaker, shape_certificate, shape_check,
+	shape_breaker, shape_certificate, shape_chain, shape_check,
 	shape_combined_definition, shape_compared_row, shape_compared_table,
 	shape_conflict, shape_conflict_field, shape_conflict_version,
 	shape_connection, shape_connection_column, shape_connection_table,
@@ -100,6 +100,7 @@ SUMMARY(status, TEXT("cluster"), TEXT("cluster_id"), TEXT("leader"),
 	NUMBER("problems_left_out"),
 	ROWS("waiting_columns", &shape_health_problem), NUMBER("revision"),
 	TEXT("revision_author"), ROWS("syncs", &shape_sync),
+	ROWS("chains", &shape_chain),
 	ROWS("verification", &shape_sync_verification),
 	ROWS("tasks", &shape_task), ROWS("certificates", &shape_certificate));
 SUMMARY(doctor, NUMBER("ok"), NUMBER("warn"), NUMBER("fail"));

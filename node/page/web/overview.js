@@ -1,4 +1,5 @@
 // The first page: health, syncs and nodes.
+import { drawChains } from './chains.js';
 import { drawFailovers } from './failovers.js';
 import { drawHealth } from './health.js';
 import { drawNodesBrief } from './nodes.js';
@@ -6,4 +7,4 @@ import { columns } from './parts.js';
 import { drawSyncs } from './syncs.js';
 import { drawVerification } from './verification.js';
 
-export const drawOverview = () => [drawHealth(), drawSyncs(), drawNodesBrief(), columns('history', drawVerification(), drawFailovers())];
+export const drawOverview = ({ query }) => [drawHealth(), drawSyncs(), drawChains(query), drawNodesBrief(), columns('history', drawVerification(), drawFailovers())];
