@@ -3,6 +3,7 @@ synod_program(synod-sim-product
   SOURCES api.c api_judge.c apply.c capture.c connector.c database.c judge.c log.c main.c member.c people.c runner.c service.c world.c
     breaker.c
     excuse.c
+    graph.c
     speculation.c
     migration/client.c
     migration/client_apply.c
@@ -75,6 +76,15 @@ sim_test(sim.product_speculate_reconcile LABEL sim
   COMMAND synod-sim-product --speculate --reconcile --seeds 450 --covered)
 sim_test(sim.product_speculate_night LABEL nightly
   COMMAND synod-sim-product --speculate --seeds 50000 --from 1000000 --covered)
+sim_test(sim.product_graph_smoke LABEL unit
+  COMMAND synod-sim-product --graph --seeds 15 --covered)
+# A forwarded change is older than the load that it follows.
+foreach(seed 790 2983 3289)
+  sim_test(sim.product_graph_${seed} LABEL unit
+    COMMAND synod-sim-product --graph --seed ${seed})
+endforeach()
+sim_test(sim.product_graph LABEL sim
+  COMMAND synod-sim-product --graph --seeds 10000 --covered)
 sim_test(sim.product_veil LABEL unit
   COMMAND synod-sim-product --veil --seeds 30)
 sim_test(sim.product_api_veil LABEL unit

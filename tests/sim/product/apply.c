@@ -99,7 +99,8 @@ static bool is_newer(const struct apply_handle *h, const struct apply_row *row)
 		return false;
 	for (uint64_t i = h->known; i < d->n; i++) {
 		const struct commit *c = &d->stream[i];
-		for (size_t k = 0; c->echo_task == 0 && k < c->n; k++)
+		for (size_t k = 0; c->echo_task != h->link.task_id && k < c->n;
+		     k++)
 			if (c->ops[k].table_id == table_id &&
 			    bytes_compare(c->ops[k].key, row->change.key) == 0)
 				return true;

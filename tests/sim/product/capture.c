@@ -87,23 +87,22 @@ int sim_capture_start(struct capture_handle *h, struct bytes position,
 	return 0;
 }
 
-/* Its id in the revision in force; 0: it is not captured. */
-static uint32_t captured_id(const struct capture_handle *h, uint32_t physical)
-{
-	for (size_t i = 0; i < h->n_tables; i++)
-		if (world_physical(h->tables[i].table->id) == physical)
-			return h->tables[i].table->id;
-	return 0;
-}
-
+/* For each sync that captures it. */
 static void add_captured(const struct capture_handle *h,
-			 struct change_writer *w, const struct op *op)
+			 struct change_writer *w, const struct op *op,
+			 uint32_t echo_task)
 {
-	struct op x = *op;
+	for (size_t i = 0; i < h->n_tables; i++) {
+		struct op x = *op;
 
-	x.table_id = captured_id(h, op->table_id);
-	if (x.table_id)
+		x.table_id = h->tables[i].table->id;
+		if (world_physical(x.table_id) != op->table_id ||
+		    (echo_task &&
+		     !echo_is_forwarded(&h->tables[i].echoes, echo_task)))
+			continue;
+		h->link.w->counts.forwarded += echo_task != 0;
 		link_add(w, &x, x.op);
+	}
 }
 
 /* Some transactions of three rows and more come in two parts. True: stop. */
@@ -111,21 +110,14 @@ static bool read_commit(struct capture_handle *h, struct change_writer *w)
 {
 	struct world *sim = h->link.w;
 	const struct commit *c = &h->link.d->stream[h->seq];
-
-	if (c->echo_task && !sim->off.echo) {
-		change_echo(w, c->echo_task, c->echo_index);
-		if (!sim->off.mark)
-			omitted_list_add(&w->omitted, c->echo_task,
-					 c->echo_index, c->mark);
-		h->seq++;
-		return false;
-	}
+	const uint32_t echo_task = sim->off.echo ? 0 : c->echo_task;
 	size_t last = c->n;
+
 	if (h->offset == 0 && c->n >= 3 && c->stamp_us % 3 == 0)
 		last = 2;
 	change_begin(w, TXN_LOCAL, c->stamp_us);
 	for (size_t i = h->offset; i < last; i++)
-		add_captured(h, w, &c->ops[i]);
+		add_captured(h, w, &c->ops[i], echo_task);
 	h->offset = 0;
 	if (last < c->n && w->n_txn_changes) {
 		change_segment(w);
@@ -134,8 +126,13 @@ static bool read_commit(struct capture_handle *h, struct change_writer *w)
 		return true;
 	}
 	for (size_t i = last; i < c->n; i++)
-		add_captured(h, w, &c->ops[i]);
+		add_captured(h, w, &c->ops[i], echo_task);
 	change_end(w);
+	if (echo_task)
+		change_echo(w, echo_task, c->echo_index);
+	if (echo_task && !sim->off.mark)
+		omitted_list_add(&w->omitted, echo_task, c->echo_index,
+				 c->mark);
 	h->seq++;
 	return false;
 }

@@ -28,6 +28,7 @@ static const char help[] =
 	"--api: the third side is an API, behind the clerk.\n"
 	"--breaker: the syncs have a circuit breaker with a webhook.\n"
 	"--speculate: apply tasks write before their entry is committed.\n"
+	"--graph: random syncs chain up to five databases.\n"
 	"--skip: bidirectional sides are skipped at the backlog limit.\n"
 	"--veil: on the way, the state begins to hide the keys of rows.\n"
 	"--reconcile: faults make the sides differ, and they are repaired.\n"
@@ -53,7 +54,7 @@ struct args {
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 	bool reconciles, has_fault;
-	bool has_breaker, speculates, skips;
+	bool has_breaker, speculates, skips, is_graph;
 	uint32_t ingredients; /* of --migrate */
 	enum fault fault;
 	enum promise promise;
@@ -99,6 +100,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_RARE_COUNTS(COUNT)
 	COUNT(resynchronizations)
 	COUNT(skips)
+	COUNT(forwarded)
 #undef COUNT
 	to->drain_ms_max = most;
 }
@@ -120,6 +122,8 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 		migration_run(w, a->ingredients);
 	else if (a->reconciles)
 		scenario_run(w, a->promise);
+	else if (a->is_graph)
+		graph_run(w);
 	else
 		world_run(w);
 	excuse_add_run(sum->excuses, w);
@@ -203,6 +207,10 @@ static bool is_covered(const struct counts *c, const struct args *a)
 	}
 	if (a->skips) {
 		COVERED(skips)
+	} else if (a->is_graph) {
+		COVERED(forwarded)
+		COVERED(parts)
+		COVERED(crashes)
 	} else if (a->speculates) {
 		WORLD_SPECULATION_COUNTS(COVERED)
 	} else if (a->ingredients) {
@@ -291,6 +299,8 @@ static bool parse(int option, struct args *a)
 		return a->has_breaker = true;
 	case 'S':
 		return a->speculates = true;
+	case 'g':
+		return a->is_graph = true;
 	case 'k':
 		return a->skips = true;
 	case 'v':
@@ -323,6 +333,7 @@ int main(int argc, char **argv)
 		{"api", no_argument, NULL, 'a'},
 		{"breaker", no_argument, NULL, 'B'},
 		{"speculate", no_argument, NULL, 'S'},
+		{"graph", no_argument, NULL, 'g'},
 		{"skip", no_argument, NULL, 'k'},
 		{"veil", no_argument, NULL, 'v'},
 		{"reconcile", no_argument, NULL, 'R'},

@@ -197,6 +197,8 @@ static bool port_may_load(void *ctx, uint32_t table_id)
 
 	if (pause_of(r, t))
 		return false;
+	if (r->w->is_graph) /* no table replaces another */
+		return true;
 	for (uint32_t id = 1; t && table_id > WORLD_TABLES && id <= WORLD_DBS;
 	     id++) {
 		const struct task *a = tasks_find(

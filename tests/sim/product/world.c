@@ -205,7 +205,7 @@ void world_free(struct world *w)
 {
 	for (uint64_t id = 1; id <= WORLD_NODES; id++)
 		member_free(&w->members[id]);
-	for (uint32_t id = 1; id <= WORLD_DBS; id++)
+	for (uint32_t id = 1; id <= WORLD_DBS_MAX; id++)
 		database_free(&w->dbs[id]);
 	api_free(w->api);
 	migration_free(w->migration);
@@ -393,10 +393,10 @@ static void hurt(struct world *w)
 }
 
 /* -- the end of all faults ------------------------------------------------- */
-static void heal(struct world *w)
+void world_end_faults(struct world *w)
 {
 	w->is_calm = true;
-	for (uint32_t id = 1; id <= WORLD_DBS; id++) {
+	for (uint32_t id = 1; id <= WORLD_DBS_MAX; id++) {
 		w->dbs[id].down_until_us = 0;
 		w->dbs[id].is_poisoned = false;
 	}
@@ -563,7 +563,7 @@ void world_run(struct world *w)
 		if (world_chance(w, 0.01))
 			people_replay(w);
 	}
-	heal(w);
+	world_end_faults(w);
 	drain(w);
 	if (!w->is_bad)
 		judge_end(w);

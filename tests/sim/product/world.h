@@ -18,6 +18,7 @@
 enum {
 	WORLD_NODES = 3,
 	WORLD_DBS = 3,
+	WORLD_DBS_MAX = 5, /* with --graph */
 	WORLD_TABLES = 4,
 	WORLD_RUNNERS = 16,
 	WORLD_WHY = 256,
@@ -109,6 +110,7 @@ struct counts {
 	WORLD_BREAKER_COUNTS(COUNT)
 	WORLD_SPECULATION_COUNTS(COUNT)
 	COUNT(skips)
+	COUNT(forwarded)
 	WORLD_RECONCILE_COUNTS(COUNT)
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
@@ -260,6 +262,7 @@ struct world {
 	bool has_api;
 	/* At some time the veil is drawn, and moves two records an entry. */
 	bool has_veil;
+	bool is_graph;    /* graph.c */
 	bool has_breaker; /* breaker.h */
 	bool skips;       /* bidirectional sides reach the backlog limit */
 	bool speculates;  /* speculation.h */
@@ -275,7 +278,7 @@ struct world {
 	double pace; /* the chance of a side to be written in a millisecond */
 	int64_t now_us;
 	struct arena arena;
-	struct database dbs[WORLD_DBS + 1];
+	struct database dbs[WORLD_DBS_MAX + 1];
 	struct member members[WORLD_NODES + 1];
 	struct entry *log; /* from 1 */
 	size_t n_log, cap_log;
@@ -291,6 +294,8 @@ struct world {
 };
 
 void world_run(struct world *w);
+void graph_run(struct world *w);
+void world_end_faults(struct world *w);
 /* For a mode with databases of its own: the nodes, without a definition. */
 void world_init(struct world *w);
 /* Time jumps to the next event, at most to until_us. */
