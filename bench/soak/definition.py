@@ -20,15 +20,22 @@ class Definition:
 
     def render(self) -> str:
         """Returns JSON, which is also YAML."""
+        syncs = {f"{SYNC}{number or ''}": self._render_sync(shape)
+                 for number, shape in enumerate(self.shape.syncs)}
+        return json.dumps({"synod": 1, "connections": self.connections,
+                           "syncs": syncs}, indent=2)
+
+    def _render_sync(self, shape: Shape) -> dict[str, object]:
         sync = dict(self.sync_options)
         sync["tables"] = [{"table": name, "except": columns} if columns
                           else name for name, columns in self.tables.items()]
-        if self.shape.is_bidirectional:
-            sync["between"] = self.shape.sources
+        if "schema_from" in sync:
+            sync["schema_from"] = shape.sources[0]
+        if shape.is_bidirectional:
+            sync["between"] = shape.sources
             sync["conflicts"] = {
                 "fields": {"balance": {"merge": "add-deltas"}}}
         else:
-            sync["from"] = self.shape.sources[0]
-            sync["to"] = self.shape.targets
-        return json.dumps({"synod": 1, "connections": self.connections,
-                           "syncs": {SYNC: sync}}, indent=2)
+            sync["from"] = shape.sources[0]
+            sync["to"] = shape.targets
+        return sync

@@ -16,6 +16,7 @@ class Options:
     """The command-line options that affect the result of a seed."""
 
     shape: Shape | None = None
+    graphs: bool = False
     only: frozenset[str] = frozenset()
     without: frozenset[str] = frozenset()
     seconds: int = 20
@@ -34,7 +35,9 @@ class Plan:
     def __init__(self, seed: int, options: Options) -> None:
         self.seed = seed
         self.options = options
-        self.shape = options.shape or SHAPES[(seed - 1) % len(SHAPES)]
+        self.shape = options.shape or (
+            Shape.draw_graph(Random(f"graph {seed}")) if options.graphs
+            else SHAPES[(seed - 1) % len(SHAPES)])
         self.steps = {kind: self._draw(kind) for kind in Kind}
 
     def includes(self, function: Function) -> bool:

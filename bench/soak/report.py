@@ -25,7 +25,9 @@ def arguments(plan: Plan) -> list[str]:
     words = [str(plan.seed)]
     for option in dataclasses.fields(Options):
         value = getattr(plan.options, option.name)
-        if value != option.default:
+        if value is True:
+            words.append(f"--{option.name}")
+        elif value != option.default:
             words += [f"--{option.name}", ",".join(sorted(value))
                       if isinstance(value, frozenset) else str(value)]
     return words

@@ -56,10 +56,11 @@ class Testbed:
     def _create_tables(self, n_writers: int) -> Record:
         rng, shape = random.Random(f"{self.run.seed} schema"), self.shape
         # MariaDB's cascades are not in its binlog, so no stream can have them.
-        is_unlogged = isinstance(self.sources[0], MariadbSide)
+        unlogged = [sync for sync in shape.syncs if sync.targets
+                    and SIDE_TYPES[sync.sources[0]] is MariadbSide]
         cascades = (self.run.seed % 3 != 2
-                    and not (is_unlogged and shape.has_stream))
-        if cascades and is_unlogged and not shape.is_bidirectional:
+                    and not any(sync.has_stream for sync in unlogged))
+        if cascades and unlogged:
             self.exemptions.unlogged_cascades.add("line")
         keyless = rng.random() < 0.4 and not shape.is_bidirectional
         log_old_rows = rng.random() < 0.4 or shape.is_bidirectional

@@ -31,7 +31,7 @@ class Monitor:
             if table.access is Access.OWNED or not bed.shape.is_bidirectional]
         self._lock = threading.Lock()  # Guards the next four fields.
         self._stream = StreamChecker(bed.record, self._atomic_tables,
-                                     bed.exemptions)
+                                     bed.exemptions, bool(bed.shape.chain))
         self._last_entry = "0-0"
         self._alarms: set[str] = set()
         self._resynchronizations: set[str] = set()
@@ -39,7 +39,7 @@ class Monitor:
     def start(self) -> None:
         """Starts the continuous checks, once the initial load is done."""
         bed = self._bed
-        for side in bed.replicas or bed.sources:
+        for side in bed.sides if bed.shape.is_bidirectional else bed.replicas:
             bed.run.start(functools.partial(self._watch_side, side))
         bed.run.start(self._watch_events)
         if bed.broker:
@@ -89,9 +89,10 @@ class Monitor:
 
     def _check_health(self) -> None:
         cluster = self._bed.cluster
-        state = cluster.rows("sync", "list")[0]["state"]
-        if state != "running":
-            raise NotYet(f"the rows are right, but the sync is {state}", state)
+        for sync in cluster.rows("sync", "list"):
+            if (state := sync["state"]) != "running":
+                raise NotYet(f"the rows are right, but {sync['name']} is "
+                             f"{state}", state)
         status = cluster.attempt("status", "--exit-code", "-o", "table")
         if status.returncode:
             self._acknowledge_true_notices()
@@ -112,7 +113,8 @@ class Monitor:
                 f"payment on {STREAM}:" in line and "has no key" in line
                 or f"on {bed.sources[0].name}: writes may be missing" in line
                 for line in problems):
-            bed.cluster.ctl("sync", "acknowledge", SYNC)
+            for sync in bed.cluster.rows("sync", "list"):
+                bed.cluster.ctl("sync", "acknowledge", str(sync["name"]))
             bed.run.count("notices", len(problems))
 
     def _watch_side(self, side: Side) -> None:

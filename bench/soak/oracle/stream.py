@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 from ..run import Failure, Verdict
 from ..workload.model import Effect, Model
 from ..workload.record import Record
-from ..workload.schema import COUNTER, COUNTER_ALIAS, KEY_RANGE, Key, Table
+from ..workload.schema import (COUNTER, COUNTER_ALIAS, KEY_RANGE, Key, Row,
+                               Table)
 from .compare import differences
 from .exemptions import Exemptions
 
@@ -17,7 +18,9 @@ class StreamChecker:
     writers are idle and before the sync exists."""
 
     def __init__(self, record: Record, tables: Sequence[Table],
-                 exemptions: Exemptions) -> None:
+                 exemptions: Exemptions, is_chained: bool = False) -> None:
+        # An earlier sync merges transactions, so only old rows are checked.
+        self._is_chained = is_chained
         # This is the copy of the tables that a consumer would build.
         self.copy = Model(record.schema)
         self._record = record
@@ -38,8 +41,11 @@ class StreamChecker:
             return
         row = event["after"] or event["before"]
         effect = Effect(table.name, table.key_of(row), event["after"])
+        is_exact = event["op"] != "r" and not self._exemptions.resynchronized
+        if is_exact and self._is_chained:
+            self._check_old_row(effect, event["op"], event["before"])
         self.copy.store(effect)
-        if event["op"] != "r" and not self._exemptions.resynchronized:
+        if is_exact and not self._is_chained:
             self._pending.append(effect)
             if table.name == "txn":
                 self._end_transaction(row["id"])
@@ -49,6 +55,15 @@ class StreamChecker:
         if not self._exemptions.resynchronized:
             self._expect("the end of the stream", self._overdue,
                          self._pending)
+
+    def _check_old_row(self, effect: Effect, op: str, old: Row | None) -> None:
+        """A missing or repeated change would not continue from the copy."""
+        table = self._tables.get(effect.table)
+        held = self.copy.rows[effect.table].get(effect.key)
+        if table and held and op != "d" and (
+                not old or table.format(old) != table.format(held)):
+            raise Failure(Verdict.WRONG, f"the stream changes {old} in "
+                          f"{table.name}, but had sent {held}")
 
     def _end_transaction(self, txn_id: int) -> None:
         writer, index = divmod(txn_id, KEY_RANGE)

@@ -76,10 +76,11 @@ def set_parallelism(bed: Testbed, rng: Random) -> None:
     bed.apply_definition()
 
 
-@step(Kind.ACTION, suits=lambda shape: not shape.is_bidirectional)
+@step(Kind.ACTION, suits=lambda shape: bool(shape.syncs[0].targets))
 def snapshot(bed: Testbed, rng: Random) -> None:
     """Starts an incremental snapshot of a table."""
-    table, target = rng.choice(BUSY_TABLES), rng.choice(bed.shape.targets)
+    table = rng.choice(BUSY_TABLES)
+    target = rng.choice(bed.shape.syncs[0].targets)
     bed.run.log(f"  sending {table} to {target}")
     bed.cluster.ctl("sync", "snapshot", SYNC, "--table", table, "--to", target)
 
@@ -100,6 +101,8 @@ def verify(bed: Testbed, rng: Random) -> None:
 
 def _uncaptured_sides(shape: Shape) -> list[str]:
     """Returns the sides that can be edited without Synod replicating it."""
+    if shape.chain:
+        return []
     return [name for name in shape.databases if name in shape.targets
             or shape.is_bidirectional and SIDE_TYPES[name].UNCAPTURED]
 
