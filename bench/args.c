@@ -210,6 +210,11 @@ static int args_check(const struct args *a, struct err *e)
 			       "--vs native is not supported here: PostgreSQL "
 			       "15 replicates applied changes back; use "
 			       "pglogical for bidirectional replication");
+	if (a->has_rival && a->rival == RELAY_CHAINED &&
+	    (a->scenario != SCENARIO_LATENCY || a->workload))
+		return err_set(
+			e, ERR_INVALID,
+			"--vs chained is only for latency, without --workload");
 	if (a->has_rival && a->rival != RELAY_SYNOD &&
 	    a->rival != RELAY_ENCRYPTED &&
 	    (a->scenario == SCENARIO_EVENTS) !=

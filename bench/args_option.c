@@ -94,11 +94,12 @@ static int set_rival(struct args *a, const char *value, struct err *e)
 		a->has_rival = true;
 		return 0;
 	}
-	return err_set(e, ERR_INVALID,
-		       "--vs %s: expected native, pglogical, encrypted or "
-		       "synod (to measure the machine's noise); for events, "
-		       "debezium, debezium-defaults or avro",
-		       value);
+	return err_set(
+		e, ERR_INVALID,
+		"--vs %s: expected native, pglogical, encrypted, chained or "
+		"synod (to measure the machine's noise); for events, "
+		"debezium, debezium-defaults or avro",
+		value);
 }
 
 static int set_changes(struct args *a, const char *value, struct err *e)
@@ -433,7 +434,8 @@ const struct option args_options[] = {
 	 "same load against three etcd processes, runs alternate"},
 	{"--vs", "RELAY", IN_CONTESTS, set_rival,
 	 "native (CREATE SUBSCRIPTION, or a MariaDB replica), pglogical, or "
-	 "encrypted (synod with a key), runs alternate"},
+	 "encrypted (synod with a key); for latency also chained (two hops); "
+	 "runs alternate"},
 	{"--workload", "NAME", IN_CONTESTS, args_set_workload,
 	 "pgbench, shop or tpcc on PostgreSQL, or sysbench on MariaDB (one "
 	 "table)"},

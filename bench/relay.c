@@ -38,6 +38,8 @@ static const struct {
 		{"encrypted",
 		 "fsync on 2 of 3 nodes, then the source is confirmed", "",
 		 &relay_synod},
+	[RELAY_CHAINED] = {"chained", "fsync on 2 of 3 nodes in each hop", "",
+			   &relay_synod},
 	[RELAY_AVRO] = {"avro",
 			"fsync on 2 of 3 nodes, then the source is confirmed",
 			"", &relay_synod},

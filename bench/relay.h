@@ -25,7 +25,8 @@ enum relay_kind {
 	RELAY_ENCRYPTED, /* Synod with a key for its data at rest */
 	RELAY_DEBEZIUM,  /* tuned */
 	RELAY_DEBEZIUM_DEFAULTS,
-	RELAY_AVRO, /* Synod, writing Avro to Kafka in place of JSON */
+	RELAY_AVRO,    /* Synod, writing Avro to Kafka in place of JSON */
+	RELAY_CHAINED, /* Synod, in two hops through a third database */
 	RELAY__N,
 };
 

@@ -31,12 +31,50 @@ static void close_fleet(struct relay *r)
 	fleet_close(r->fleet);
 	r->fleet = NULL;
 	relay_leave(r);
+	if (r->spec.kind == RELAY_CHAINED &&
+	    relay_wait_zero(
+		    r->links[1],
+		    "SELECT count(*) FROM pg_replication_slots WHERE active",
+		    NULL) == 0)
+		(void)side_run(r->links[1],
+			       "SELECT pg_drop_replication_slot(slot_name) "
+			       "FROM pg_replication_slots",
+			       NULL);
+}
+
+/* The database in the middle is on the second server. */
+static int begin_chain(struct relay *r, struct err *e)
+{
+	const struct side_server server = {
+		.host = pg_server_host(r->spec.servers[1]),
+		.port = r->ports[1],
+		.user = PG_SERVER_USER};
+	struct relay middle = {.spec = r->spec};
+	char name[64], text[4096];
+
+	(void)snprintf(name, sizeof name, "%s_hop", r->spec.database);
+	(void)snprintf(text, sizeof text, "CREATE DATABASE %s", name);
+	side_postgres(&middle.sides[1], "hop", name, &server);
+	int rc = side_run(r->links[1], text, e);
+
+	rc = rc ? rc : side_open(&middle.sides[1], &middle.links[1], e);
+	rc = rc ? rc : r->spec.create_tables(&middle, 1, r->spec.ctx, e);
+	side_hang_up(middle.links[1]);
+	(void)snprintf(text, sizeof text,
+		       "synod: 1\nconnections:\n%s%s%ssyncs:\n"
+		       "  first: { from: a, to: hop, tables: [item] }\n"
+		       "  pair: { from: hop, to: b, tables: [item] }\n",
+		       r->sides[0].yaml, r->sides[1].yaml,
+		       middle.sides[1].yaml);
+	return rc ? rc : work_define(r->fleet, text, e);
 }
 
 static int begin_nodes(struct relay *r, struct err *e)
 {
 	char text[4096], avro[128] = "", tables[64] = "all";
 
+	if (r->spec.kind == RELAY_CHAINED)
+		return begin_chain(r, e);
 	if (r->spec.kind == RELAY_AVRO)
 		snprintf(avro, sizeof(avro), ", encoding: avro, registry: '%s'",
 			 r->spec.registry);
