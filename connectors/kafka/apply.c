@@ -33,17 +33,36 @@ static void reject(struct apply_rejects *rejects, size_t row, const char *why,
 	apply_rejects_add(rejects, &r);
 }
 
-static int topic_takes(const struct kafka_topic *t,
+/* The brokers measure a batch as it is sent. The producer gives a message that
+ * fits only when compressed a batch of its own. */
+static int check_size(const struct kafka_topic *t, enum kafka_codec codec,
+		      const struct event_message *m, struct err *e)
+{
+	size_t n = kafka_message_bytes(m);
+
+	if (n <= t->bytes_max)
+		return 0;
+	if (n > KAFKA_MESSAGE_BYTES_MAX)
+		return err_set(
+			e, ERR_DATA,
+			"the message is %zu bytes, but Synod sends at most %d; "
+			"omit its large columns with the table's `except`",
+			n, KAFKA_MESSAGE_BYTES_MAX);
+	n = kafka_compressed_bytes(m, codec);
+	if (n <= t->bytes_max)
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "the message is %zu bytes%s, but topic %s accepts at "
+		       "most %zu; raise the topic's max.message.bytes",
+		       n, codec ? " after compression" : "", t->name,
+		       t->bytes_max);
+}
+
+static int topic_takes(const struct kafka_topic *t, enum kafka_codec codec,
 		       const struct event_message *m, struct err *e)
 {
-	const size_t n = kafka_message_bytes(m);
-
-	if (n > t->bytes_max)
-		return err_set(e, ERR_DATA,
-			       "the message is %zu bytes, but topic %s accepts "
-			       "at most %zu; raise the topic's "
-			       "max.message.bytes",
-			       n, t->name, t->bytes_max);
+	if (check_size(t, codec, m, e))
+		return ERR_DATA;
 	if (t->is_compacted && !m->key.data)
 		return err_set(e, ERR_DATA,
 			       "the message has no key, but topic %s is "
@@ -152,7 +171,7 @@ static int find_output(struct pass *p, const struct event_message *m,
 			       : rc;
 	if (*out >= h->n_fixed)
 		h->outputs[*out].table = p->table;
-	return topic_takes(&h->outputs[*out].topic, m, e);
+	return topic_takes(&h->outputs[*out].topic, p->producer->codec, m, e);
 }
 
 static int find_outputs(struct pass *p, const struct event_messages *made,
@@ -188,7 +207,7 @@ static int send_meta(void *ctx, enum meta_topic topic,
 		return rc;
 	const struct kafka_topic *t = &h->outputs[output].topic;
 
-	if (topic_takes(t, m, e))
+	if (topic_takes(t, p->producer->codec, m, e))
 		return refuse_meta(topic, e);
 	return topic == META_HEARTBEAT
 		       ? kafka_producer_send(p->producer, m, 0, t->bytes_max, e)

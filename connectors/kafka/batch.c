@@ -270,3 +270,16 @@ void kafka_batch_finish(struct kafka_batch *b, const struct kafka_identity *id,
 	kafka_set_int(h + AT_CRC, KAFKA_INT32,
 		      crc32c(h + AT_ATTRIBUTES, b->data.len - AT_ATTRIBUTES));
 }
+
+size_t kafka_compressed_bytes(const struct event_message *m,
+			      enum kafka_codec codec)
+{
+	struct kafka_batch b = {0};
+
+	kafka_batch_add(&b, m, 0);
+	kafka_batch_finish(&b, &(struct kafka_identity){0}, 0, codec);
+	const size_t n = b.data.len;
+
+	value_buf_free(&b.data);
+	return n;
+}

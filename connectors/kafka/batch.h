@@ -31,6 +31,9 @@ struct kafka_batch {
 
 /* An upper bound for the size of a batch that has only this message. */
 size_t kafka_message_bytes(const struct event_message *m);
+/* The exact size of that batch, which takes as long as compressing it. */
+size_t kafka_compressed_bytes(const struct event_message *m,
+			      enum kafka_codec codec);
 void kafka_batch_add(struct kafka_batch *b, const struct event_message *m,
 		     int64_t time_ms);
 /* Completes `data`, after which nothing may be added. The records stay

@@ -9,7 +9,6 @@
 
 enum {
 	BYTES_PRESET = 1048588, /* Kafka's own */
-	BYTES_MAX = 64 << 20,   /* whatever a topic allows */
 	ARENA_BYTES = 4096,
 	WHAT_BYTES = KAFKA_TOPIC_NAME_MAX + 40,
 };
@@ -292,7 +291,9 @@ static void take_setting(struct kafka_topic *t,
 	if (value && strcmp(name, "max.message.bytes") == 0) {
 		unsigned long n = strtoul(value, NULL, 10);
 
-		t->bytes_max = n < BYTES_MAX ? n : BYTES_MAX;
+		t->bytes_max = n < KAFKA_MESSAGE_BYTES_MAX
+				       ? n
+				       : KAFKA_MESSAGE_BYTES_MAX;
 	} else if (value && strcmp(name, "cleanup.policy") == 0) {
 		t->is_compacted = strstr(value, "compact") != NULL;
 		t->is_expiring = strstr(value, "delete") != NULL;

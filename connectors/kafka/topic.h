@@ -6,6 +6,8 @@
 #include "connectors/kafka/creation.h"
 
 enum { KAFKA_TOPIC_NAME_MAX = 249 };
+/* Before compression, whatever a topic allows. */
+enum { KAFKA_MESSAGE_BYTES_MAX = 64 << 20 };
 
 struct kafka_topic {
 	const char *name; /* borrowed */
