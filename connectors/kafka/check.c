@@ -476,6 +476,30 @@ static void tell_promise(struct survey *s)
 	connector_find_label(s->out, FINDING_NOTE);
 }
 
+/* Asking for a coordinator would create the topic, and a plan changes nothing.
+ */
+static void check_transactions(struct survey *s)
+{
+	const struct kafka_transaction_log log =
+		kafka_topic_transaction_log(&s->tail.asker);
+
+	if (log.n_replicas > log.n_brokers)
+		connector_find(s->out, log.is_missing, NULL, NULL,
+			       "the brokers cannot run transactions, because "
+			       "transaction.state.log.replication.factor is "
+			       "%ld and the number of running brokers is %ld; "
+			       "lower it and transaction.state.log.min.isr, "
+			       "add brokers, or set delivery: quick",
+			       log.n_replicas, log.n_brokers);
+	else if (log.n_replicas && log.min_in_sync > log.n_replicas)
+		connector_find(s->out, false, NULL, NULL,
+			       "the brokers may reject transactions, because "
+			       "transaction.state.log.min.isr is %ld and the "
+			       "log's replication factor is %ld; lower the "
+			       "former, or set delivery: quick",
+			       log.min_in_sync, log.n_replicas);
+}
+
 static int open_registry(struct survey *s, struct err *e)
 {
 	struct err why = {0};
@@ -516,6 +540,8 @@ static int check_target(struct survey *s, struct err *e)
 	if (event_open(&s->setup, &s->options, &kafka_manner, &s->maker, &why))
 		return 0;
 	tell_promise(s);
+	if (!is_quick(s))
+		check_transactions(s);
 	int rc = check_checkpoints(s, e);
 	rc = rc ? rc : check_schemas(s, e);
 	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)

@@ -54,6 +54,10 @@ static const struct meaning {
 	 "the topic has too few in-sync replicas, so check that its brokers "
 	 "are running"},
 	{CODE(CONCURRENT_TRANSACTIONS), ERR_BUSY, NULL},
+	{CODE(COORDINATOR_NOT_AVAILABLE), ERR_NETWORK,
+	 "check that all brokers are running; with fewer than their "
+	 "transaction.state.log.replication.factor or min.isr, a target needs "
+	 "delivery: quick"},
 	{CODE(TOPIC_EXCEPTION), ERR_INVALID,
 	 "a topic name must have at most 249 characters from A-Z, a-z, 0-9 and "
 	 "._-"},

@@ -304,42 +304,107 @@ static void take_setting(struct kafka_topic *t,
 	}
 }
 
+/* The response to DescribeConfigs. The entries belong to the event. */
+struct description {
+	rd_kafka_event_t *answer;
+	rd_kafka_resp_err_t code;
+	const rd_kafka_ConfigEntry_t **entries;
+	size_t n_entries;
+};
+
+/* Destroys the resource. */
+static int describe(struct kafka_client *c, rd_kafka_ConfigResource_t *resource,
+		    int32_t broker, struct description *out, struct err *e)
+{
+	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->rk);
+	rd_kafka_AdminOptions_t *how = rd_kafka_AdminOptions_new(
+		c->rk, RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS);
+	size_t n = 0;
+
+	*out = (struct description){0};
+	/* Else it would wait for a controller, which this does not need. */
+	rd_kafka_AdminOptions_set_broker(how, broker, NULL, 0);
+	rd_kafka_DescribeConfigs(c->rk, &resource, 1, how, queue);
+	rd_kafka_AdminOptions_destroy(how);
+	const int rc =
+		await_answer(c, queue, rd_kafka_ConfigResource_name(resource),
+			     &out->answer, e);
+
+	rd_kafka_ConfigResource_destroy(resource);
+	if (rc)
+		return rc;
+	out->code = rd_kafka_event_error(out->answer);
+	const rd_kafka_ConfigResource_t **results =
+		out->code ? NULL
+			  : rd_kafka_DescribeConfigs_result_resources(
+				    out->answer, &n);
+
+	if (results && n) {
+		out->code = rd_kafka_ConfigResource_error(results[0]);
+		out->entries = rd_kafka_ConfigResource_configs(results[0],
+							       &out->n_entries);
+	}
+	return 0;
+}
+
+static long number_in(const struct description *d, const char *name)
+{
+	for (size_t i = 0; i < d->n_entries; i++) {
+		const char *value = rd_kafka_ConfigEntry_value(d->entries[i]);
+
+		if (value &&
+		    strcmp(rd_kafka_ConfigEntry_name(d->entries[i]), name) == 0)
+			return strtol(value, NULL, 10);
+	}
+	return 0;
+}
+
+struct kafka_transaction_log kafka_topic_transaction_log(struct kafka_client *c)
+{
+	struct kafka_topic t = {.name = "__transaction_state", .broker = -1};
+	struct kafka_transaction_log log = {0};
+	const struct rd_kafka_metadata *m = NULL;
+	struct description d;
+	struct err why = {0};
+	char id[sizeof "-2147483648"];
+
+	log.is_missing = !kafka_topic_count(c, &t, &why) && !t.n_partitions;
+	if (t.n_partitions || t.broker < 0 || kafka_client_brokers(c, &m, &why))
+		return log;
+	log.n_brokers = m->broker_cnt;
+	rd_kafka_metadata_destroy(m);
+	snprintf(id, sizeof id, "%" PRId32, t.broker);
+	if (describe(c,
+		     rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_BROKER, id),
+		     t.broker, &d, &why))
+		return log;
+	log.n_replicas =
+		number_in(&d, "transaction.state.log.replication.factor");
+	log.min_in_sync = number_in(&d, "transaction.state.log.min.isr");
+	rd_kafka_event_destroy(d.answer);
+	return log;
+}
+
 int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 		      struct err *e)
 {
-	rd_kafka_ConfigResource_t *wish =
-		rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, t->name);
-	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->rk);
-	rd_kafka_event_t *answer = NULL;
-	size_t n = 0, n_entries = 0;
+	struct description d;
+	const int rc = describe(
+		c,
+		rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, t->name),
+		t->broker, &d, e);
 
-	rd_kafka_AdminOptions_t *how = rd_kafka_AdminOptions_new(
-		c->rk, RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS);
-	/* Else it would wait for a controller, which this does not need. */
-	rd_kafka_AdminOptions_set_broker(how, t->broker, NULL, 0);
-	rd_kafka_DescribeConfigs(c->rk, &wish, 1, how, queue);
-	rd_kafka_AdminOptions_destroy(how);
-	rd_kafka_ConfigResource_destroy(wish);
-	int rc = await_answer(c, queue, t->name, &answer, e);
 	if (rc)
 		return rc;
-	rd_kafka_resp_err_t code = rd_kafka_event_error(answer);
-	const rd_kafka_ConfigResource_t **results =
-		code ? NULL
-		     : rd_kafka_DescribeConfigs_result_resources(answer, &n);
-	const rd_kafka_ConfigEntry_t **entries =
-		results && n ? rd_kafka_ConfigResource_configs(results[0],
-							       &n_entries)
-			     : NULL;
-	if (results && n)
-		code = rd_kafka_ConfigResource_error(results[0]);
+	const rd_kafka_resp_err_t code = d.code;
+
 	t->bytes_max = BYTES_PRESET;
 	t->is_compacted = t->is_expiring = t->is_broker_time = false;
 	t->past_ms_max = t->future_ms_max = 0;
 	t->is_secret = code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
 		       code == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE;
-	for (size_t i = 0; i < n_entries; i++)
-		take_setting(t, entries[i]);
-	rd_kafka_event_destroy(answer);
+	for (size_t i = 0; i < d.n_entries; i++)
+		take_setting(t, d.entries[i]);
+	rd_kafka_event_destroy(d.answer);
 	return code && !t->is_secret ? fail(c, code, t->name, e) : 0;
 }

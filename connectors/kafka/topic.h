@@ -45,6 +45,15 @@ int kafka_topic_try_settings(struct kafka_client *c, const char *name,
 int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 		      struct err *e);
 
+/* How the brokers would create their topic for transactions. The numbers are 0
+ * if it exists, or if the brokers do not reveal them. */
+struct kafka_transaction_log {
+	bool is_missing; /* for certain */
+	long n_brokers, n_replicas, min_in_sync;
+};
+struct kafka_transaction_log
+kafka_topic_transaction_log(struct kafka_client *c);
+
 /* ERR_DATA: the topic would refuse a message with this timestamp now. */
 int kafka_topic_takes_time(const struct kafka_topic *t, int64_t time_ms,
 			   struct err *e);
