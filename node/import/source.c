@@ -171,10 +171,7 @@ static void choose_snapshot(struct translation *t)
 
 void import_source(struct translation *t)
 {
-	const struct import_option *prefix = import_get(t, "topic.prefix");
-
-	t->is_version_1 =
-		prefix && strcmp(prefix->name, prefix->finding.option) != 0;
+	import_find_version(t);
 	if (t->type == SOURCE_MONGODB)
 		import_mongodb(t);
 	else

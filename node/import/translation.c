@@ -110,6 +110,41 @@ static const char *current_name(struct translation *t, const char *key)
 	return key;
 }
 
+/* Debezium 2 introduced topic.prefix and dropped the old names of the lists. */
+void import_find_version(struct translation *t)
+{
+	const struct import_option *prefix = import_get(t, "topic.prefix");
+	bool has_old_prefix = false;
+
+	t->is_version_1 =
+		prefix && strcmp(prefix->name, prefix->finding.option) != 0;
+	if (!prefix || t->is_version_1)
+		return;
+	for (size_t i = 0; i < t->n_options; i++)
+		has_old_prefix |= has_name("database.server.name mongodb.name",
+					   t->options[i].finding.option);
+	for (size_t i = 0; i < t->n_options; i++) {
+		struct import_option *o = &t->options[i];
+
+		if (o->finding.detail || !*o->value ||
+		    strcmp(o->name, o->finding.option) == 0)
+			continue;
+		if (has_old_prefix) {
+			import_mark(t, o, IMPORT_DIFFERS,
+				    "it is applied as in Debezium 1, but later "
+				    "versions ignore it; remove it, or rename "
+				    "it to %s",
+				    o->name);
+			continue;
+		}
+		import_mark(t, o, IMPORT_NOT_NEEDED,
+			    "Debezium 2 and later ignore it; to apply it, "
+			    "rename it to %s",
+			    o->name);
+		o->name = "";
+	}
+}
+
 static void supersede(struct translation *t, struct import_option *old,
 		      const char *key)
 {

@@ -59,6 +59,9 @@ struct pattern_list import_split(struct translation *t, const char *text,
 /* Adds an option, or replaces the value of one with the same key. */
 int import_add(struct translation *t, const char *key, const char *value,
 	       bool is_worker, struct err *e);
+/* After the last import_add: sets aside the options that this version ignores.
+ */
+void import_find_version(struct translation *t);
 /* The option with that name, or NULL. An empty one counts. */
 struct import_option *import_find(struct translation *t, const char *name,
 				  bool is_worker);

@@ -158,7 +158,7 @@ static void test_all_formats_give_one_definition(void **state)
 		"database.user=j\xfcrgen\ndatabase.dbname=c\\u0072m\n"
 		"database.server.name=old\ntopic.prefix=shop\n"
 		"tombstones.on.delete=FALSE\n"
-		"table.whitelist=public\\\\.a,\\\r\n   public.b"};
+		"table.include.list=public\\\\.a,\\\r\n   public.b"};
 	const struct import_result first = translate(texts[0], NULL, NULL);
 
 	assert_has(&first, "port: 5433 database: crm user: \"j\xc3\xbcrgen\"");
@@ -249,7 +249,8 @@ static void test_tables(void **state)
 		 ""},
 		{MYSQL, "database: \"FILL_IN(database)\"",
 		 "database.include.list:missing"},
-		{MONGODB "mongodb.hosts=rs0/m1\ncollection.whitelist=crm.item",
+		{MONGODB
+		 "mongodb.hosts=rs0/m1\ncollection.include.list=crm.item",
 		 "tables: [item]", ""}};
 
 	check_examples(examples, N_OF(examples));
