@@ -11,11 +11,13 @@
 #include "connectors/postgres/pace.h"
 #include "connectors/session/option.h"
 #include "connectors/stream/after.h"
+#include "proto/level.h"
 
 enum { APPLY_SESSIONS_LEVEL = 4 };
 
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
 					"verify-ca", "verify-full", NULL};
+static const char *const partitions_words[] = {"root", "tables", NULL};
 static const char *const commit_words[] = {
 	"auto", "on", "off", "local", "remote_write", "remote_apply", NULL};
 
@@ -59,6 +61,13 @@ const struct connector_option pg_options_list[] = {
 	{.name = "publication",
 	 .doc = "Name of a publication that you manage. By default, Synod "
 		"creates and maintains its own."},
+	{.name = "partitions",
+	 .doc = "What `all` and table patterns select of a partitioned table: "
+		"the whole table (root), or each partition as a table of its "
+		"own (tables), as Debezium does by default.",
+	 .preset = "root",
+	 .words = partitions_words,
+	 .level = LEVEL_COMPLETE_LOG},
 	{.name = "after_slot",
 	 .doc = "Replication slot of a stopped Debezium connector. On the "
 		"first start, capture continues from this slot's position. The "
@@ -219,6 +228,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 		return error;
 	}
 	choose_names(o, t);
+	o->lists_partitions =
+		strcmp(option_find(&s, "partitions"), "tables") == 0;
 	return 0;
 }
 

@@ -25,6 +25,7 @@ struct options {
 	char slot[OPTIONS_NAME_MAX], publication[OPTIONS_NAME_MAX];
 	bool is_own_publication; /* named by us: we may change it */
 	bool is_slot_named;
+	bool lists_partitions; /* in place of partitioned tables */
 	/* Of the reader behind which the capture begins (after.h); or "". */
 	char after_slot[OPTIONS_NAME_MAX], after_publication[OPTIONS_NAME_MAX];
 	uint64_t after_lsn; /* 0: where its slot stands */

@@ -1,5 +1,7 @@
 #include "connectors/postgres/partition.h"
 
+#include <stdlib.h>
+
 #include "connectors/postgres/sql.h"
 
 #define TRIGGER "synod_partitions"
@@ -90,4 +92,55 @@ void pg_partition_follow(struct session *s, const struct schema_table *tables,
 		pg_session_run(s, PQgetvalue(r, i, 0), NULL);
 	PQclear(r);
 	sql_free(&oids);
+}
+
+/* The server reports a change under the topmost table that is published. Synod
+ * removes from its own publication what is no longer captured. */
+static const char hidden_sql[] =
+	"select t.n - 1, min(a.relid::text) from unnest($1::oid[]) with "
+	"ordinality t (id, n), pg_partition_ancestors(t.id) a where a.relid <> "
+	"t.id and (a.relid = any ($1::oid[]) or exists (select from "
+	"pg_publication p where pubname = $2 and (puballtables or not $3 and "
+	"a.relid in (select prrelid from pg_publication_rel where prpubid = "
+	"p.oid)))) group by 1 order by 1";
+
+int pg_partition_check(struct session *s, const struct publication_spec *p,
+		       struct connector_findings *out, struct err *e)
+{
+	const struct options *o = p->options;
+	struct sql oids = {0};
+	PGresult *r = NULL;
+
+	sql_add(&oids, "{");
+	for (size_t i = 0; i < p->n; i++) {
+		sql_add(&oids, "%s%u", i ? "," : "", p->tables[i].oid);
+		if (o->lists_partitions && p->tables[i].kind == 'p')
+			connector_find(
+				out, false, p->tables[i].path, NULL,
+				"the partitioned table is listed by name, so "
+				"it is captured as one table despite "
+				"partitions: tables; list a pattern for its "
+				"partitions, or remove that option");
+	}
+	sql_add(&oids, "}");
+	const struct session_call call = {
+		hidden_sql,
+		3,
+		{oids.text, o->publication, o->is_own_publication ? "t" : "f"}};
+	const int error = pg_session_call(s, &call, &r, e);
+
+	for (int i = 0; !error && i < PQntuples(r); i++) {
+		const size_t table = strtoul(PQgetvalue(r, i, 0), NULL, 10);
+
+		if (table < p->n)
+			connector_find(
+				out, true, p->tables[table].path, NULL,
+				"the table is a partition of %s, under whose "
+				"name publication %s would report its changes; "
+				"capture and publish only one of the two",
+				PQgetvalue(r, i, 1), o->publication);
+	}
+	PQclear(r);
+	sql_free(&oids);
+	return error;
 }

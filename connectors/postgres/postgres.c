@@ -225,7 +225,7 @@ static int postgres_tables(const struct connector_target *t,
 	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	int n = pg_schema_list(&v.session, v.options.schema, arena, &list, e);
+	int n = pg_schema_list(&v.session, &v.options, arena, &list, e);
 	return end_visit(&v, n);
 }
 

@@ -688,6 +688,8 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		error = pg_preflight_ranges(p, e);
 	if (!error)
 		error = pg_preflight_ddl(p, false, e);
+	if (!error && spec.n && !server.is_too_old)
+		error = pg_partition_check(p->session, &spec, p->findings, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)
 		error = check_publication(p, &server, &spec, e);
 	if (!error && has_source(p) && !server.is_too_old && !server.is_standby)

@@ -453,18 +453,21 @@ const struct schema_column *pg_schema_find(const struct schema_table *t,
 	return NULL;
 }
 
-int pg_schema_list(struct session *s, const char *ours, struct arena *arena,
-		   struct schema_names *out, struct err *e)
+int pg_schema_list(struct session *s, const struct options *o,
+		   struct arena *arena, struct schema_names *out, struct err *e)
 {
 	static const char query[] =
 		"select n.nspname, c.relname from pg_class c join "
 		"pg_namespace n on n.oid = c.relnamespace where c.relkind in "
-		"('r', 'p') and not c.relispartition and c.relpersistence <> "
-		"'t' and n.nspname !~ '^pg_' and n.nspname not in "
+		"('r', 'p') and case when $2 then c.relkind = 'r' else not "
+		"c.relispartition end and c.relpersistence <> 't' and "
+		"n.nspname !~ '^pg_' and n.nspname not in "
 		"('information_schema', $1) order by 1, 2";
+	const struct session_call call = {
+		query, 2, {o->schema, o->lists_partitions ? "t" : "f"}};
 	PGresult *r;
 
-	int error = pg_session_query_with(s, query, ours, &r, e);
+	int error = pg_session_call(s, &call, &r, e);
 	if (error)
 		return error;
 	int n = 0;

@@ -104,8 +104,9 @@ struct schema_names {
 	const char **names;
 	size_t max;
 };
-int pg_schema_list(struct session *s, const char *ours, struct arena *arena,
-		   struct schema_names *out, struct err *e);
+int pg_schema_list(struct session *s, const struct options *o,
+		   struct arena *arena, struct schema_names *out,
+		   struct err *e);
 /* Are values of this type read from the column and written to it? Its own one
  * is, and others by the contract of types: numeric(20,0) carries UINT64. */
 bool pg_schema_carries(const struct schema_column *c, enum value_type type);

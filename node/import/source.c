@@ -96,6 +96,9 @@ static const struct import_rule connection_rules[] = {
 	     "disable allow=prefer prefer require verify-ca verify-full"),
 	 .sources = SOURCE_POSTGRESQL},
 	{COPY("database.sslrootcert", "ca"), .sources = SOURCE_POSTGRESQL},
+	{MAP("publish.via.partition.root", "partitions",
+	     "true=root false=tables"),
+	 .sources = SOURCE_POSTGRESQL},
 	{MAP("database.ssl.mode", "tls",
 	     "disabled=disable disable preferred=prefer required=require "
 	     "trust=require verify_ca=verify-full verify-ca=verify-full "

@@ -82,8 +82,6 @@ static const struct import_rule capture_rules[] = {
 		"Synod creates its own; pass --offsets to continue from the "
 		"connector's position")},
 	{IGNORE("plugin.name", "Synod always uses pgoutput")},
-	{ONLY("publish.via.partition.root", "true",
-	      "a partitioned table has one topic, not one for each partition")},
 	{ONLY("slot.failover", "false",
 	      "Synod manages its own slot; docs/connectors/postgresql.md says "
 	      "what happens in a failover")},
@@ -240,10 +238,13 @@ static void add_defaults(struct translation *t)
 			    "the events of Debezium 3, which have more fields");
 	if (t->type != SOURCE_POSTGRESQL)
 		return;
-	if (!import_get(t, "publish.via.partition.root"))
+	if (!import_get(t, "publish.via.partition.root")) {
+		import_put(t, NULL, t->source, "partitions", "tables");
 		import_note(t, "publish.via.partition.root", IMPORT_DEFAULT,
-			    "a partitioned table has one topic, where Debezium "
-			    "has one for each partition");
+			    "partitions: tables, so each partition has a "
+			    "topic; remove that if the connector's publication "
+			    "has publish_via_partition_root");
+	}
 	if (!import_get(t, "include.unknown.datatypes"))
 		import_note(t, "include.unknown.datatypes", IMPORT_DEFAULT,
 			    "columns of types that Debezium omits, such as "
