@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "connectors/mysql/primary.h"
+#include "connectors/session/heartbeat.h"
 
 enum { CAPTURE_NAME_BYTES = 64 };
 
@@ -82,10 +83,57 @@ int my_capture_open(const struct capture_setup *setup,
 	return 0;
 }
 
+struct heartbeat_link {
+	struct my_options options; /* borrows the password */
+	struct my_session session;
+};
+
+static int run_heartbeat(void *ctx, const char *sql,
+			 const struct wait_bell *bell, struct err *e)
+{
+	struct heartbeat_link *link = ctx;
+	struct my_session *s = &link->session;
+	const struct my_session_spec spec = {.options = &link->options,
+					     .bell = bell,
+					     .name = "synod:heartbeat"};
+	int error = my_session_is_open(s) ? 0 : my_primary_open(s, &spec, e);
+
+	s->silent_ms = HEARTBEAT_QUERY_TIMEOUT_MS;
+	if (!error)
+		error = my_session_run(s, sql, e);
+	if (error)
+		my_session_close(s);
+	return error;
+}
+
+static void close_heartbeat(void *ctx)
+{
+	struct heartbeat_link *link = ctx;
+
+	my_session_close(&link->session);
+	free(link);
+}
+
+int my_capture_start_heartbeat(struct capture_handle *h, struct err *e)
+{
+	const struct option_source options = {&h->setup.target,
+					      my_options_list};
+
+	if (h->heartbeat)
+		return 0;
+	struct heartbeat_link *link = mem_zero(1, sizeof *link);
+	const struct heartbeat_session session = {link, run_heartbeat,
+						  close_heartbeat};
+
+	link->options = h->options;
+	return heartbeat_query_start(&options, session, &h->heartbeat, e);
+}
+
 void my_capture_close(struct capture_handle *h)
 {
 	if (!h)
 		return;
+	heartbeat_query_stop(h->heartbeat);
 	my_stream_close(&h->stream);
 	my_capture_drop_echoes(h);
 	my_session_close(&h->side);

@@ -105,6 +105,7 @@ struct capture_handle {
 	struct my_options options;
 	struct wait_bell bell;
 	struct my_session side; /* everything that is not the stream */
+	struct heartbeat_query *heartbeat; /* or NULL */
 	struct stream stream;
 	bool is_streaming;
 	struct my_schema_table *schemas; /* one a table, in schema_arena */
@@ -200,6 +201,8 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id);
 void my_capture_figures(struct capture_handle *h, struct capture_figures *out);
 void my_capture_interrupt(struct capture_handle *h);
 void my_capture_close(struct capture_handle *h);
+/* Starts running heartbeat_query, once its writes are sure to be captured. */
+int my_capture_start_heartbeat(struct capture_handle *h, struct err *e);
 
 /* -- between its files ----------------------------------------------------- */
 /* An event of the stream into the writer, or what is left of the one that is

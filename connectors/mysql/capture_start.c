@@ -240,6 +240,8 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 		error = my_capture_xa_start(h, e);
 	if (!error)
 		error = open_stream(h, e);
+	if (!error)
+		error = my_capture_start_heartbeat(h, e);
 	if (error) {
 		/* Broken or not: the next try begins with new connections. */
 		my_stream_close(&h->stream);

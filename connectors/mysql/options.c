@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
+#include "connectors/session/heartbeat.h"
 #include "connectors/session/option.h"
 #include "connectors/stream/after.h"
 #include "proto/level.h"
@@ -63,6 +64,7 @@ const struct connector_option my_options_list[] = {
 	 .max = UINT32_MAX,
 	 .is_number = true,
 	 .level = AFTER_LEVEL},
+	HEARTBEAT_QUERY_OPTIONS,
 	{.name = NULL},
 };
 
@@ -159,6 +161,8 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 		error = read_number_option(&o->server_id, &s, "server_id", e);
 	if (!error)
 		error = read_after(o, &s, e);
+	if (!error)
+		error = heartbeat_query_check(&s, e);
 	if (!error)
 		error = option_read_login(&s, &o->password, e);
 	if (error) {

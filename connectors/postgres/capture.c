@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/postgres/slot.h"
+#include "connectors/session/heartbeat.h"
 
 int pg_capture_side(struct capture_handle *h, struct err *e)
 {
@@ -85,10 +86,59 @@ int pg_capture_open(const struct capture_setup *setup,
 	return 0;
 }
 
+struct heartbeat_link {
+	struct options options; /* borrows the password */
+	struct session session;
+};
+
+static int run_heartbeat(void *ctx, const char *sql,
+			 const struct wait_bell *bell, struct err *e)
+{
+	struct heartbeat_link *link = ctx;
+	struct session *s = &link->session;
+	const struct session_spec spec = {.options = &link->options,
+					  .bell = bell,
+					  .name = "synod:heartbeat",
+					  .has_own_zone = true,
+					  .has_own_path = true};
+	int error = pg_session_is_open(s) ? 0 : pg_session_open(s, &spec, e);
+
+	s->silent_ms = HEARTBEAT_QUERY_TIMEOUT_MS;
+	if (!error)
+		error = pg_session_run(s, sql, e);
+	if (error)
+		pg_session_close(s);
+	return error;
+}
+
+static void close_heartbeat(void *ctx)
+{
+	struct heartbeat_link *link = ctx;
+
+	pg_session_close(&link->session);
+	free(link);
+}
+
+int pg_capture_start_heartbeat(struct capture_handle *h, struct err *e)
+{
+	const struct option_source options = {&h->setup.target,
+					      pg_options_list};
+
+	if (h->heartbeat)
+		return 0;
+	struct heartbeat_link *link = mem_zero(1, sizeof *link);
+	const struct heartbeat_session session = {link, run_heartbeat,
+						  close_heartbeat};
+
+	link->options = h->options;
+	return heartbeat_query_start(&options, session, &h->heartbeat, e);
+}
+
 void pg_capture_close(struct capture_handle *h)
 {
 	if (!h)
 		return;
+	heartbeat_query_stop(h->heartbeat);
 	pg_stream_close(&h->stream);
 	pg_session_close(&h->side);
 	wait_bell_close(&h->bell);

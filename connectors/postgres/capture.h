@@ -53,6 +53,7 @@ struct capture_handle {
 	struct options options;
 	struct wait_bell bell;
 	struct session side; /* everything that is not the stream */
+	struct heartbeat_query *heartbeat; /* or NULL */
 	struct stream stream;
 	bool is_streaming;
 	struct schema_table *schemas; /* one a table, in schema_arena */
@@ -140,6 +141,8 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id);
 void pg_capture_figures(struct capture_handle *h, struct capture_figures *out);
 void pg_capture_interrupt(struct capture_handle *h);
 void pg_capture_close(struct capture_handle *h);
+/* Starts running heartbeat_query, once its writes are sure to be captured. */
+int pg_capture_start_heartbeat(struct capture_handle *h, struct err *e);
 
 /* -- between its files ----------------------------------------------------- */
 /* A frame of the stream into the writer. 1: taken; 0: there is no room for it,

@@ -354,6 +354,8 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 		tracker_store(&h->tracker);
 		error = learn_publication(h, e);
 	}
+	if (!error)
+		error = pg_capture_start_heartbeat(h, e);
 	if (error) {
 		/* Broken or not: the next try begins with new connections. */
 		pg_stream_close(&h->stream);

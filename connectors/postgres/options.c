@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "connectors/postgres/pace.h"
+#include "connectors/session/heartbeat.h"
 #include "connectors/session/option.h"
 #include "connectors/stream/after.h"
 #include "proto/level.h"
@@ -100,6 +101,7 @@ const struct connector_option pg_options_list[] = {
 	 .max = PARTS_MAX,
 	 .is_number = true,
 	 .level = APPLY_SESSIONS_LEVEL},
+	HEARTBEAT_QUERY_OPTIONS,
 	{.name = NULL},
 };
 
@@ -221,6 +223,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 		error = read_after(o, &s, e);
 	if (!error)
 		error = read_sessions(o, &s, e);
+	if (!error)
+		error = heartbeat_query_check(&s, e);
 	if (!error)
 		error = option_read_login(&s, &o->password, e);
 	if (error) {

@@ -12,10 +12,10 @@
  * the application would be refused. */
 int pg_partition_lacks(struct session *s, const struct schema_table *t,
 		       const char **out, bool *stops, struct err *e);
-/* SQL of the event trigger, for a superuser. Safe to repeat. */
 /* Reports the source tables whose changes would arrive under another name. */
 int pg_partition_check(struct session *s, const struct publication_spec *p,
 		       struct connector_findings *out, struct err *e);
+/* SQL of the event trigger, for a superuser. Safe to repeat. */
 const char *pg_partition_repair(const struct options *o, struct arena *arena);
 /* Give it to those that have come since, as far as we may. */
 void pg_partition_follow(struct session *s, const struct schema_table *tables,

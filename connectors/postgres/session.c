@@ -20,7 +20,7 @@ static const char settings[] =
 	"-c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 "
 	"-c bytea_output=hex -c standard_conforming_strings=on "
 	"-c lc_monetary=C -c xmloption=content -c array_nulls=on "
-	"-c row_security=off -c search_path= -c statement_timeout=0 "
+	"-c row_security=off -c statement_timeout=0 "
 	"-c lock_timeout=5000 -c idle_in_transaction_session_timeout=10000 "
 	"-c default_transaction_isolation=read\\ committed "
 	"-c default_transaction_deferrable=off -c wal_sender_timeout=60000 "
@@ -76,8 +76,8 @@ static void start_connection(struct session *s, const struct session_spec *spec,
 
 	/* A database that takes no writes may have been frozen for a move: what
 	 * was written until then is still told, and nothing else comes in. */
-	snprintf(options, sizeof options, "%s%s%s%s -c synchronous_commit=%s",
-		 settings,
+	snprintf(options, sizeof options, "%s%s%s%s%s -c synchronous_commit=%s",
+		 settings, spec->has_own_path ? "" : " -c search_path=",
 		 spec->kind == SESSION_REPLICATION ? "" : unread_setting,
 		 spec->has_own_zone ? "" : " -c timezone=UTC",
 		 spec->is_local ? " -c default_transaction_read_only=off" : "",
@@ -285,7 +285,7 @@ int pg_session_open_at(struct session *s, const struct session_spec *spec,
 				  PQerrorMessage(s->conn), e);
 	if (!error)
 		PQsetNoticeReceiver(s->conn, ignore_notice, NULL);
-	if (!error && spec->kind != SESSION_REPLICATION)
+	if (!error && spec->kind != SESSION_REPLICATION && !spec->has_own_path)
 		error = check_own(s, at->name, e);
 	if (!error)
 		error = set_encoding(s, e);

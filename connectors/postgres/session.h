@@ -51,6 +51,8 @@ struct session_spec {
 	/* Its time zone is what applications of this database begin with, and
 	 * not UTC: for who asks for just that. */
 	bool has_own_zone;
+	/* It keeps the search_path of its role, for SQL that a user wrote. */
+	bool has_own_path;
 };
 /* With the primary, where the options name several hosts: primary.c. */
 int pg_session_open(struct session *s, const struct session_spec *spec,

@@ -159,6 +159,11 @@ static json_t *make_definition(struct translation *t)
 		if (*database)
 			json_object_set_new(source, "database",
 					    json_string(database));
+		/* The query runs once for the server. */
+		if (json_object_size(syncs)) {
+			json_object_del(source, "heartbeat_query");
+			json_object_del(source, "heartbeat_interval");
+		}
 		name_expressions(t, json_object_get(tables, "tables"), to);
 		json_object_update(sync, tables);
 		json_object_update(sync, t->sync);

@@ -96,8 +96,9 @@ static const struct import_rule capture_rules[] = {
 		"flush.lsn.source lsn.flush.* offset.mismatch.strategy "
 		"status.update.interval.ms",
 		"Synod manages its own slot and publication")},
-	{IGNORE("heartbeat.action.query", "Synod advances its position even if "
-					  "no captured table changes")},
+	{IGNORE("heartbeat.action.query",
+		"Debezium runs it only with heartbeat.interval.ms, and not on "
+		"MongoDB")},
 	{IGNORE("database.server.id database.server.id.offset",
 		"Synod generates its own, so that both can run at once")},
 	{REJECT("gtid.source.includes gtid.source.excludes",

@@ -55,6 +55,7 @@ static void add_heartbeats(struct translation *t, const char *delimiter)
 	struct import_option *interval = import_get(t, "heartbeat.interval.ms");
 	struct import_option *name = import_get(t, "topic.heartbeat.name");
 	struct import_option *prefix = import_get(t, "topic.heartbeat.prefix");
+	struct import_option *query = import_get(t, "heartbeat.action.query");
 
 	if (!interval || import_is(interval, "0")) {
 		import_mark(t, interval, IMPORT_NOT_NEEDED,
@@ -65,6 +66,12 @@ static void add_heartbeats(struct translation *t, const char *delimiter)
 	}
 	import_put(t, interval, t->kafka, "heartbeat",
 		   import_format(t, "%sms", interval->value));
+	if (query && t->type & SOURCE_SQL) {
+		import_put(t, query, t->source, "heartbeat_query",
+			   query->value);
+		import_put(t, NULL, t->source, "heartbeat_interval",
+			   import_text(t->kafka, "heartbeat"));
+	}
 	if (name) {
 		import_put(t, name, t->kafka, "heartbeat_topic", name->value);
 		import_mark(t, prefix, IMPORT_NOT_NEEDED, "overridden by %s",
