@@ -79,10 +79,11 @@ int avro_check_target(const struct avro_check *c, const struct event_maker *m,
 {
 	const struct layout *l = &m->layouts[table];
 	const char *name = l->table->side->table;
-	const struct event_datum key = {
-		.topic = l->topic, .is_key = true, .schema = l->key_schema};
+	const struct event_datum key = {.topic = l->topic,
+					.is_key = true,
+					.schema = l->sent.key_schema};
 	const struct event_datum value = {.topic = l->topic,
-					  .schema = l->value_schema};
+					  .schema = l->sent.value_schema};
 	int64_t value_id;
 	int rc = 0;
 
@@ -96,8 +97,7 @@ int avro_check_target(const struct avro_check *c, const struct event_maker *m,
 		connector_find_label(c->out, FINDING_NOTE | FINDING_ALIKE);
 		return 0;
 	}
-	if (m->style.key.encoding == ENCODING_AVRO && key.schema &&
-	    key.schema->root.n_children) {
+	if (m->style.key.encoding == ENCODING_AVRO && key.schema) {
 		*key_id = AVRO_UNREGISTERED;
 		rc = check_subject(c, name, &key, key_id, e);
 	}

@@ -210,7 +210,7 @@ static int check_schema(const struct serializer *s,
 	struct arena arena;
 	uint32_t id;
 
-	if (!schema || (is_key && !schema->root.n_children) ||
+	if (!schema ||
 	    (is_key ? style->key : style->value).encoding != ENCODING_AVRO)
 		return 0;
 	arena_init(&arena, ARENA_BYTES);
@@ -226,9 +226,9 @@ static int check_schema(const struct serializer *s,
 
 static int check_layout(const struct serializer *s, const struct layout *l)
 {
-	const int rc = check_schema(s, l->key_schema, true);
+	const int rc = check_schema(s, l->sent.key_schema, true);
 
-	return rc ? rc : check_schema(s, l->value_schema, false);
+	return rc ? rc : check_schema(s, l->sent.value_schema, false);
 }
 
 /* The row's own version is checked last, because the operator may have just

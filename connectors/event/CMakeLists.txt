@@ -4,5 +4,5 @@ synod_room(synod_event
     form.c form_preset.c kind.c layout.c make.c meta.c meta_ddl.c meta_txn.c nested.c outbox.c outbox_init.c
     parcel.c partition.c pattern.c payload.c plain.c put.c
     route.c route_check.c route_options.c route_row.c route_rules.c
-    schema.c style.c
+    schema.c style.c date_format.c transform.c transform_rules.c transform_value.c
   NEEDS synod_connectors PkgConfig::PCRE2)

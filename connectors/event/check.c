@@ -261,6 +261,7 @@ void event_check(const struct option_source *options,
 	check_style(&m->style, out);
 	check_topics(m, out);
 	route_check(m, out);
+	transform_check(m, out);
 	for (size_t i = 0; i < setup.n_tables; i++) {
 		check_keyless(&m->style, &m->layouts[i], out);
 		for (size_t k = 0; k < sizeof losses / sizeof losses[0]; k++)

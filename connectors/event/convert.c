@@ -22,7 +22,8 @@ static bool is_plain(const struct style_converter *c)
 
 bool event_needs_schemas(const struct event_maker *m)
 {
-	return !is_plain(&m->style.key) || !is_plain(&m->style.value);
+	return m->transforms || !is_plain(&m->style.key) ||
+	       !is_plain(&m->style.value);
 }
 
 const struct event_schema *event_schema(struct event_maker *m,

@@ -88,7 +88,8 @@ int event_open(const struct apply_setup *setup,
 	m->schemas = map_new();
 	arena_init(&m->arena, ARENA_BYTES);
 	if (style_read(options, manner, &m->style, e) || read_headers(m, e) ||
-	    route_rules_read(options, manner, &m->arena, &m->rules, e))
+	    route_rules_read(options, manner, &m->arena, &m->rules, e) ||
+	    transform_read(options, &m->style, &m->arena, &m->transforms, e))
 		goto fail;
 	make_names(m);
 	m->layouts = arena_zero(&m->arena, setup->n_tables, sizeof *m->layouts);
@@ -167,6 +168,8 @@ bool event_is_key(const struct event_maker *m, size_t table, size_t field)
 {
 	const struct route *r = &m->layouts[table].route;
 
+	if (m->layouts[table].sent.is_key)
+		return m->layouts[table].sent.is_key[field];
 	for (size_t i = 0; i < r->n_keys; i++)
 		if (r->keys[i]->field == field)
 			return true;

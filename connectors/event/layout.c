@@ -511,6 +511,7 @@ static void lay_messages(struct draft *d)
 	d->l->steps = arena_zero(d->arena, STEPS_MAX, sizeof *d->l->steps);
 	if (event_needs_schemas(d->m))
 		make_schemas(d);
+	transform_layout(d->m, d->l);
 	if (d->s->format == FORMAT_ROW)
 		lay_row(d);
 	else if (d->s->format == FORMAT_CLOUDEVENTS)
@@ -542,6 +543,7 @@ int layout_init(struct layout *l, struct event_maker *m,
 			       "collection %.64s has no schema for format: "
 			       "row; declare its fields in the table's types",
 			       l->origin.table);
+	l->unrouted_topic = l->topic;
 	const int rc = route_init(l, m, e);
 	if (rc)
 		return rc;

@@ -31,7 +31,7 @@ struct layout_header {
 struct layout {
 	const struct connector_table *table;
 	struct origin_table origin;
-	const char *topic;
+	const char *topic, *unrouted_topic;
 	bool is_routed; /* see event_is_routed */
 	struct route route;
 	const char *schema_name; /* what the names of its schemas begin with */
@@ -46,6 +46,12 @@ struct layout {
 	size_t n_keys;
 	/* NULL unless a converter needs them. */
 	const struct event_schema *key_schema, *value_schema;
+	/* After the option `transforms`. */
+	struct layout_sent {
+		const struct event_schema *key_schema, *value_schema;
+		bool *is_key; /* by field, after key_from; otherwise NULL */
+		const char *problem; /* why they do not fit; or NULL */
+	} sent;
 	struct step *steps;
 	struct layout_header headers[STYLE_ITEMS_MAX];
 	size_t n_headers;

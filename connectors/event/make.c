@@ -608,8 +608,10 @@ int event_make(struct event_maker *m, const struct apply_row *row,
 	if (tells_transaction(&w))
 		find_round(&w);
 	int rc = tell_change(&w, &row->change);
-	for (size_t i = 0; rc == 0 && i < out->n; i++)
-		rc = event_convert(m, &out->list[i], arena, e);
+	for (size_t i = 0; rc == 0 && i < out->n; i++) {
+		rc = transform_message(m, w.l, &out->list[i], arena, e);
+		rc = rc ? rc : event_convert(m, &out->list[i], arena, e);
+	}
 	if (rc)
 		out->n = 0;
 	if (rc == ERR_SCHEMA)

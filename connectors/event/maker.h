@@ -3,6 +3,7 @@
 #define CONNECTORS_EVENT_MAKER_H
 
 #include "connectors/event/layout.h"
+#include "connectors/event/transform.h"
 
 /* What is counted of the transaction at hand. */
 struct maker_count {
@@ -21,6 +22,7 @@ struct event_maker {
 	const struct apply_setup *setup;
 	struct style style;
 	struct route_rules rules;
+	struct transform *transforms; /* the first, or NULL */
 	struct arena arena;
 	struct layout *layouts; /* one a table of the setup */
 	const char *id_head, *run_id;

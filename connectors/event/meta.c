@@ -176,6 +176,7 @@ int meta_send(struct event_meta *x, const struct meta_draft *d, struct err *e)
 		x->txn.last = d->place;
 	}
 	add_headers(x, d, &m);
+	(void)transform_message(x->maker, NULL, &m, &x->scratch, NULL);
 	int rc = event_convert(x->maker, &m, &x->scratch, e);
 
 	if (rc == ERR_DATA) {

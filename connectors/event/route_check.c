@@ -104,6 +104,10 @@ static enum connector_addressing addressing_of(const struct layout *l)
 {
 	if (l->route.outbox)
 		return ADDRESSING_OUTBOX;
+	for (size_t i = 0; l->sent.is_key && i < l->n_forms; i++)
+		if (l->sent.is_key[l->forms[i].field] &&
+		    !is_primary(l, &l->forms[i]))
+			return ADDRESSING_ROW;
 	for (size_t i = 0; i < l->route.n_keys; i++)
 		if (!is_primary(l, l->route.keys[i]))
 			return ADDRESSING_ROW;

@@ -118,6 +118,44 @@ int schema_parse(struct bytes text, struct arena *arena, struct schema *out,
 	return 0;
 }
 
+static void put_if_set(struct value_buf *b, const char *head, struct bytes json)
+{
+	put_raw(b, json.len ? head : "");
+	put_bytes(b, json);
+}
+
+void schema_put(struct value_buf *b, const struct schema *s)
+{
+	put_raw(b, "{\"type\":");
+	put_text(b, type_names[s->type]);
+	put_raw(b, s->type == SCHEMA_STRUCT ? ",\"fields\":[" : "");
+	for (size_t i = 0; i < s->n_children; i++) {
+		if (s->type == SCHEMA_STRUCT)
+			put_raw(b, i ? "," : "");
+		else if (s->type == SCHEMA_MAP)
+			put_raw(b, i ? ",\"values\":" : ",\"keys\":");
+		else
+			put_raw(b, ",\"items\":");
+		schema_put(b, &s->children[i]);
+	}
+	put_raw(b, s->type == SCHEMA_STRUCT ? "]" : "");
+	put_raw(b,
+		s->is_optional ? ",\"optional\":true" : ",\"optional\":false");
+	if (s->name) {
+		put_raw(b, ",\"name\":");
+		put_text(b, s->name);
+	}
+	put_if_set(b, ",\"version\":", s->version);
+	put_if_set(b, ",\"doc\":", s->doc);
+	put_if_set(b, ",\"parameters\":", s->parameters);
+	put_if_set(b, ",\"default\":", s->preset);
+	if (s->field) {
+		put_raw(b, ",\"field\":");
+		put_text(b, s->field);
+	}
+	put_char(b, '}');
+}
+
 bool schema_is_named(const struct schema *s, const char *name)
 {
 	return s->name && strcmp(s->name, name) == 0;

@@ -41,6 +41,8 @@ struct schema {
 /* `out` borrows the text. ERR_DATA: it is not a Connect schema. */
 int schema_parse(struct bytes text, struct arena *arena, struct schema *out,
 		 struct err *e);
+/* Appends its JSON, as JsonConverter writes it. */
+void schema_put(struct value_buf *b, const struct schema *s);
 bool schema_is_named(const struct schema *s, const char *name);
 /* A parameter that is a decimal integer, or `otherwise`. */
 int64_t schema_number(const struct schema *s, const char *parameter,

@@ -145,6 +145,18 @@ static const char *excerpt(struct survey *s, struct bytes key, size_t from)
 	return text;
 }
 
+/* A single field as a string or as bytes has no structure to compare. */
+static bool is_bare(const struct survey *s, struct bytes key)
+{
+	static const char head[] = "Struct{";
+
+	return (kafka_option_is(&s->options, "key_encoding", "string") ||
+		kafka_option_is(&s->options, "key_encoding", "bytes")) &&
+	       !(key.len && (key.data[0] == '{' || key.data[0] == '"')) &&
+	       (key.len < strlen(head) ||
+		memcmp(key.data, head, strlen(head)) != 0);
+}
+
 static bool has_our_bytes(struct survey *s, struct bytes ours,
 			  struct bytes theirs, struct bytes *rebuilt)
 {
@@ -153,6 +165,8 @@ static bool has_our_bytes(struct survey *s, struct bytes ours,
 	struct bytes key = value_buf_end(&b, &s->arena);
 
 	*rebuilt = is_rebuilt ? key : ours;
+	if (is_bare(s, ours))
+		return is_bare(s, theirs);
 	return is_rebuilt ? bytes_compare(key, theirs) == 0
 			  : kafka_key_is_same_struct(ours, theirs);
 }

@@ -9,6 +9,7 @@
 #include "connectors/event/convert.h"
 #include "connectors/event/kind.h"
 #include "connectors/event/meta.h"
+#include "connectors/event/transform.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 
@@ -71,6 +72,7 @@ static const struct connector_option options[] = {
 	 .words = keys_words},
 	EVENT_OPTIONS,
 	META_OPTIONS,
+	TRANSFORM_OPTIONS,
 	CONVERT_OPTIONS,
 	AVRO_OPTIONS,
 	INFLOW_OPTIONS,

@@ -36,23 +36,34 @@ static int form_of(struct bytes value)
 	return c == 'f' ? 't' : c;
 }
 
+/* Appends from *at up to our value, and theirs in its place. */
+static bool substitute(const uint8_t **at, struct bytes ours,
+		       struct bytes theirs, struct value_buf *out)
+{
+	if (!theirs.len || form_of(theirs) != form_of(ours))
+		return false;
+	value_buf_put(out, *at, (size_t)(ours.data - *at));
+	value_buf_put(out, theirs.data, theirs.len);
+	*at = ours.data + ours.len;
+	return true;
+}
+
 bool kafka_key_rebuild(struct bytes ours, struct bytes theirs,
 		       struct value_buf *out)
 {
 	struct bytes our_row = payload_of(ours), their_row = payload_of(theirs);
 	const uint8_t *at = ours.data;
 
-	if (!our_row.len || our_row.data[0] != '{')
+	if (!our_row.len)
 		return false;
-	struct json_walk w = json_walk(our_row);
-	while (json_walk_next(&w)) {
-		struct bytes value = member_of(their_row, w.name);
-
-		if (!value.len || form_of(value) != form_of(w.value))
-			return false;
-		value_buf_put(out, at, (size_t)(w.value.data - at));
-		value_buf_put(out, value.data, value.len);
-		at = w.value.data + w.value.len;
+	if (our_row.data[0] == '{') {
+		for (struct json_walk w = json_walk(our_row);
+		     json_walk_next(&w);)
+			if (!substitute(&at, w.value,
+					member_of(their_row, w.name), out))
+				return false;
+	} else if (!substitute(&at, our_row, their_row, out)) {
+		return false;
 	}
 	value_buf_put(out, at, (size_t)(ours.data + ours.len - at));
 	return true;

@@ -183,6 +183,16 @@ class Avro(KafkaStory):
                          for v in self.registry.versions(s)] for s in subjects)
         self.assertEqual("\n".join(theirs), "\n".join(ours))
 
+    def test_transforms_change_the_schemas(self):
+        db = self.shop("item")
+        text = self.outflow(db, ["item"], format="row", transforms=[
+            {"part": "key", "extract": "id"}, {"rename": "word:term"}, {"cast": "id:string"}])
+        self.cluster.apply(text)
+        [found] = self.registry.decode(self.broker.wait_records(1, "shop.public.item"))
+        self.assertEqual((found.key, found.value), (1, {"id": "1", "term": "first"}))
+        done = self.cluster.plan(text.replace('"format"', '"compression": "lz4", "format"'))
+        self.assertEqual(done.returncode, 0, done)
+
     def test_all_types_of_postgresql(self):
         self.check_types(Postgres(self).database("shop"), "postgresql.sql",
                          {"rare": ["tiny"]}, ["rare", "unknown"])

@@ -101,6 +101,8 @@ synod_test(connectors.avro LABELS unit
   SOURCES avro_test.c event_bed.c NEEDS synod_avro m)
 synod_test(connectors.event LABELS unit
   SOURCES event_test.c event_bed.c NEEDS synod_event m)
+synod_test(connectors.transform LABELS unit
+  SOURCES transform_test.c event_bed.c NEEDS synod_event m)
 synod_test(connectors.event_meta LABELS unit
   SOURCES event_meta_test.c event_bed.c NEEDS synod_event m)
 synod_test(connectors.route LABELS unit

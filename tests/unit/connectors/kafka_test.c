@@ -74,6 +74,9 @@ static void test_key_is_ours_with_other_values_only(void **state)
 		"{\"schema\":{\"name\":\"K\"},\"payload\":{\"a\":1}}",
 		"{\"schema\":null,\"payload\":null}"};
 
+	assert_true(is_ours("1", bytes_of_text("-22")));
+	assert_false(is_ours("1", bytes_of_text("\"22\"")));
+	assert_false(is_ours("1", bytes_of_text(plain)));
 	assert_true(is_ours(plain, bytes_of_text("{\"a\":-22,\"b\":\"}\"}")));
 	assert_true(
 		is_ours(wrapped, bytes_of_text("{\"schema\":{\"name\":\"k\"},"
