@@ -72,9 +72,11 @@ static void use_plain(struct translation *t, const struct converter *c)
 	};
 
 	import_apply(t, rules, c->scope, t->kafka);
-	if (!json_object_get(t->kafka, "outbox"))
+	if (!json_object_get(t->kafka, "outbox") &&
+	    !import_has_transform(t, "extract", c->part))
 		import_mark(t, c->option, IMPORT_DIFFERS,
-			    "this converter suits outbox messages; for change "
+			    "this converter suits outbox messages and single "
+			    "fields; for change "
 			    "events, use JSON or Avro");
 }
 

@@ -114,6 +114,7 @@ int import_debezium(const struct import_request *request, struct arena *arena,
 		import_topics(&t);
 		import_transforms(&t);
 		import_converters(&t);
+		import_check_fields(&t);
 		import_tables(&t);
 		import_source_rules(&t);
 		import_route_metadata(&t);

@@ -254,7 +254,14 @@ void import_route_metadata(struct translation *t)
 					      at + strlen(prefix));
 		const char *renamed = routed(t, topic);
 
-		if (strcmp(renamed, topic) != 0)
-			import_put(t, NULL, t->kafka, key, renamed);
+		if (strcmp(renamed, topic) == 0)
+			continue;
+		import_put(t, NULL, t->kafka, key, renamed);
+		if (import_has_transform(t, "before_routes", NULL))
+			import_mark(t, import_get(t, "transforms"),
+				    IMPORT_DIFFERS,
+				    "field transforms see the metadata topic "
+				    "%s under its new name",
+				    topic);
 	}
 }

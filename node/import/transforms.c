@@ -1,31 +1,10 @@
 /* Single message transforms and their predicates.
  *
- * Synod's order is fixed: the outbox, the routes as listed, then the format. A
- * chain whose order gives another result is reported. */
+ * Synod's order is fixed: the outbox, the routes as listed, the format, then
+ * the fields. A chain whose order gives another result is reported. */
+#include "node/import/transforms.h"
+
 #include <string.h>
-
-#include "node/import/translation.h"
-
-struct transform {
-	const char *prefix;         /* "transforms.ALIAS." */
-	struct import_option *type; /* Its class. */
-	/* The predicate: its option, and what it tests. */
-	struct import_option *predicate;
-	const char *topics; /* An expression for the topics that pass. */
-	bool is_tombstone;
-};
-
-static struct import_option *member(struct translation *t,
-				    const struct transform *x, const char *name)
-{
-	return import_get(t, "%s%s", x->prefix, name);
-}
-
-static void apply(struct translation *t, const struct transform *x,
-		  const struct import_rule *rules, json_t *target)
-{
-	import_apply(t, rules, (struct import_scope){x->prefix, false}, target);
-}
 
 static bool is_flattened(const struct translation *t)
 {
@@ -76,6 +55,7 @@ static json_t *add_rename(struct translation *t, const struct transform *x,
 			    "it needs %s and %s", regex_name, replacement_name);
 		return NULL;
 	}
+	import_fields_before_rename(t, x);
 	json_t *route = add_route(t, x);
 
 	import_put(t, regex, route, "match",
@@ -110,6 +90,7 @@ static void logical_router(struct translation *t, const struct transform *x)
 
 	if (!route)
 		return;
+	import_fields_before_reader(t, x, true);
 	import_put(t, NULL, route, "merge", "true");
 	if (strstr(x->type->value, "ToLogicalTopicRouter"))
 		import_put(t, NULL, route, "key_field",
@@ -137,6 +118,7 @@ static void partition_router(struct translation *t, const struct transform *x)
 		{0},
 	};
 
+	import_fields_before_reader(t, x, false);
 	apply(t, x, rules, add_route(t, x));
 	if (is_flattened(t))
 		import_mark(t, x->type, IMPORT_DIFFERS,
@@ -190,6 +172,7 @@ static void outbox(struct translation *t, const struct transform *x)
 		   x->topics ? x->topics : ".*");
 	import_mark(t, x->type, IMPORT_TRANSLATED, "outbox");
 	apply(t, x, rules, target);
+	import_fields_before_reader(t, x, true);
 	if (json_object_get(t->kafka, "routes") || is_flattened(t))
 		import_mark(t, x->type, IMPORT_DIFFERS,
 			    "Synod applies the outbox before the transforms "
@@ -268,6 +251,7 @@ static void flatten(struct translation *t, const struct transform *x)
 					       "add.headers.prefix"};
 
 	import_put(t, x->type, t->kafka, "format", "row");
+	import_fields_before_reader(t, x, false);
 	choose_deletes(t, x);
 	for (size_t i = 0; i < 2; i++) {
 		struct import_option *o = import_find(
@@ -359,6 +343,13 @@ static const struct transform_class {
 	{DEBEZIUM "UnwrapFromEnvelope", flatten, 0, NULL},
 	{"io.debezium.connector.mongodb.transforms.ExtractNewDocumentState",
 	 flatten_document, 0, NULL},
+	{KAFKA "ExtractField", import_extract_field, TAKES_TOPICS, NULL},
+	{KAFKA "InsertField", import_insert_field, TAKES_TOPICS, NULL},
+	{KAFKA "ReplaceField", import_replace_field, TAKES_TOPICS, NULL},
+	{KAFKA "MaskField", import_mask_field, TAKES_TOPICS, NULL},
+	{KAFKA "Cast", import_cast, TAKES_TOPICS, NULL},
+	{KAFKA "ValueToKey", import_value_to_key, TAKES_TOPICS, NULL},
+	{KAFKA "TimestampConverter", import_timestamp, TAKES_TOPICS, NULL},
 	{KAFKA "InsertHeader", insert_header, 0, NULL},
 	{KAFKA "Filter", filter, TAKES_TOPICS | TAKES_TOMBSTONES, NULL},
 	{DEBEZIUM "Filter",
@@ -367,25 +358,7 @@ static const struct transform_class {
 	{DEBEZIUM "ContentBasedRouter",
 	 .advice = "rewrite the script as an `expression` in `routes` "
 		   "(docs/guides/route-events.md)"},
-	{KAFKA "MaskField",
-	 .advice =
-		 "the fields are not masked until you give them an expression "
-		 "(docs/reference/expressions.md)"},
-	{KAFKA "ReplaceField",
-	 .advice =
-		 "the fields are sent unchanged until you omit or rename them "
-		 "with the table's `except` and `fields`"},
-	{KAFKA "ValueToKey", .advice = "choose the key with `message_keys`"},
-	{KAFKA "ExtractField",
-	 .advice =
-		 "keys and values stay objects; move the transform to the sink "
-		 "connector"},
-	{KAFKA "InsertField",
-	 .advice = "use `add_fields`, `headers` or a constant field"},
 	{KAFKA "HeaderFrom", .advice = "use `add_headers`"},
-	{KAFKA "Cast", .advice = use_expression},
-	{KAFKA "TimestampConverter",
-	 .advice = "choose the form of all dates and times with `time`"},
 	{DEBEZIUM "TimezoneConverter", .advice = use_expression},
 };
 
@@ -484,7 +457,7 @@ void import_transforms(struct translation *t)
 			 "Kafka Connect ignores it, because `transforms` does "
 			 "not list its alias");
 	import_mark(t, import_get(t, "predicates"), IMPORT_NOT_NEEDED,
-		    "a condition is a part of its route or outbox");
+		    "a condition is a part of its route, outbox or transform");
 	import_mark_rest(t, "predicates.", false, IMPORT_NOT_NEEDED,
 			 "no translated transform uses it");
 }

@@ -155,6 +155,12 @@ int import_read_properties(struct translation *t, const char *text,
 json_t *import_read_json(struct translation *t, const struct import_file *file,
 			 struct err *e);
 
+/* -- fields.c -------------------------------------------------------------- */
+/* Whether an entry of `transforms` has this key and changes this part, which is
+ * "key" or "value". NULL stands for any. */
+bool import_has_transform(const struct translation *t, const char *key,
+			  const char *part);
+
 /* -- The steps, in their order --------------------------------------------- */
 int import_source_type(struct translation *t, struct err *e);
 void import_source(struct translation *t);
@@ -165,6 +171,8 @@ void import_client(struct translation *t);
 void import_topics(struct translation *t);
 void import_transforms(struct translation *t);
 void import_converters(struct translation *t);
+/* Reports field transforms that do not fit the format. */
+void import_check_fields(struct translation *t);
 void import_tables(struct translation *t);
 /* Applies the tables of source_rules.c to all that is left. */
 void import_source_rules(struct translation *t);

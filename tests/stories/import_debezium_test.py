@@ -11,6 +11,8 @@ from harness.mongodb import Mongodb
 
 NOT_HONORED = {"differs", "unsupported", "unknown", "missing"}
 TRANSFORMS = "org.apache.kafka.connect.transforms."
+UNWRAP = "io.debezium.transforms.ExtractNewRecordState"
+WITH_SCHEMAS = {"key.converter": JSON_CONVERTER, "value.converter": JSON_CONVERTER}
 # Which row is the first or last of a snapshot depends on the order of tables.
 SNAPSHOT_ORDER = [r"value\.source\.snapshot"]
 
@@ -36,6 +38,21 @@ def statuses(report, wanted=NOT_HONORED):
 def transform(alias, kind, **options):
     return {f"transforms.{alias}.{name.replace('_', '.')}": value
             for name, value in {"type": kind, **options}.items()}
+
+
+def chain(*steps):
+    """Each step is a class and its options. `on` restricts it to a table."""
+    config, predicates = {}, []
+    for i, (kind, options) in enumerate(steps):
+        options = dict(options)
+        if "on" in options:
+            predicates.append(options.setdefault("predicate", f"p{i}"))
+            config[f"predicates.p{i}.type"] = TRANSFORMS + "predicates.TopicNameMatches"
+            config[f"predicates.p{i}.pattern"] = r"shop\.public\." + options.pop("on")
+        config.update(transform(
+            f"t{i}", kind if "." in kind else TRANSFORMS + kind, **options))
+    return {**config, "predicates": ",".join(predicates),
+            "transforms": ",".join(f"t{i}" for i in range(len(steps)))}
 
 
 class CommandLine(Story):
@@ -113,18 +130,20 @@ class BesideDebezium(KafkaStory):
         for secret in report["summary"]["secrets"]:
             cluster.secret(secret["name"], config[secret["option"]])
         cluster.apply(report["summary"]["definition"])
+        return cluster
 
     def compare(self, db, options, workload, counts, not_honored=None):
         """`counts` are the records after the snapshot and at the end."""
         config = debezium_config(db, "shop", options)
         self.connect.add("shop", config)
         self.broker.wait_records(counts[0], prefix=THEIRS)
-        self.start_synod(config, not_honored=not_honored)
+        cluster = self.start_synod(config, not_honored=not_honored)
         self.broker.wait_records(counts[0], prefix="shop")
         db.sql(workload)
         assert_same_records(self.broker.wait_records(counts[1], prefix=THEIRS),
                             self.broker.wait_records(counts[1], prefix="shop"),
                             SNAPSHOT_ORDER, by_key=True)
+        return cluster
 
     def test_tables_and_columns(self):
         db = Postgres(self).database("crm")
@@ -185,6 +204,173 @@ class BesideDebezium(KafkaStory):
         self.assertEqual(self.broker.topics("shop"), ["shop-item", "shop.crm.part"])
         self.assertEqual(self.broker.topic_config("shop-item")["cleanup.policy"], "compact")
 
+    def test_fields_are_selected_and_masked(self):
+        db = Postgres(self).database("crm")
+        db.sql("""
+            CREATE TABLE item (id serial PRIMARY KEY, name text DEFAULT 'x', pin int,
+                               card text, tags int[], ok bool, f real, gone text);
+            CREATE TABLE part (id int PRIMARY KEY, code text NOT NULL, n numeric, z int);
+            INSERT INTO item VALUES (1, 'Jü"', 7, '4111', '{1}', true, 1.5, 'g');
+            INSERT INTO part VALUES (1, 'a', 1.5, 0)""")
+        self.compare(db, {**WITH_SCHEMAS, **chain(
+            ("ExtractField$Key", dict(field="id", on="item")),
+            (UNWRAP, dict(add_fields="op", delete_tombstone_handling_mode="rewrite")),
+            ("ReplaceField$Value", dict(exclude="gone", renames="name:title,n:amount")),
+            ("ReplaceField$Value", dict(include="amount, code,id", on="part")),
+            ("MaskField$Value", dict(fields="pin,tags,ok,f,title,absent")),
+            ("MaskField$Value", dict(fields="card", replacement="****")),
+            ("InsertField$Value", dict(static_field="site!", static_value="1.50",
+                                       topic_field="from")),
+            ("ValueToKey", dict(fields="code,site", on="part")),
+            ("Cast$Key", dict(spec="string", on="item")),
+            ("RegexRouter", dict(regex=r"shop\.public\.(.*)", replacement="shop-$1")),
+        )}, """
+            INSERT INTO item (id, name) VALUES (2, NULL); DELETE FROM item WHERE id = 1;
+            UPDATE item SET id = 3; UPDATE part SET code = 'b'""", (2, 7))
+
+    def test_fields_of_the_envelope(self):
+        db = Postgres(self).database("crm")
+        for table in "item", "part":
+            db.sql(f"CREATE TABLE {table} (id int PRIMARY KEY, n int);"
+                   f"INSERT INTO {table} VALUES (1, 2)")
+        self.compare(db, {
+            "key.converter": "org.apache.kafka.connect.storage.StringConverter",
+            **chain(("ExtractField$Key", dict(field="id")),
+                    ("ReplaceField$Value", dict(exclude="source,transaction")),
+                    ("ExtractField$Value", dict(field="after.n", on="part",
+                                                field_syntax_version="V2")))
+        }, "DELETE FROM item; DELETE FROM part", (2, 6))
+
+    def test_casts(self):
+        types = "boolean int8 int16 int32 INT64 float32 float64 string".split()
+        columns = {
+            "bigint DEFAULT 300": ["-5000000129", "0", "9223372036854775807"],
+            "real": ["0.1", "-1e20", "NaN"], "float8": ["1e300", "-300.9", "1e-5"],
+            "numeric(30,8)": ["-12345678901234567890.5", "0", "0.00000012"],
+            "text": ["12", "-128", "+7"], "bool": ["t", "f", "t"],
+            "date": ["2026-02-28", "1960-01-01", "1970-01-01"],
+            "time(3)": ["01:02:03.4", "00:00", "23:59:59"],
+            "timestamp(3)": ["2026-01-02 03:04:05.678", "2026-01-02", "1969-01-01 01:00"]}
+        cells = [(f"c{i}_{to.lower()}", native, to)
+                 for i, native in enumerate(columns) for to in types
+                 # Java 17 prints these numbers with a needless digit.
+                 if (native, to) != ("timestamp(3)", "float32")]
+        db = Postgres(self).database("crm")
+        db.sql("CREATE TABLE item (id int PRIMARY KEY, data bytea, %s)" % ", ".join(
+            f"{name} {native}" for name, native, _ in cells))
+        db.sql("INSERT INTO item (id) VALUES (9)")
+        spec = "data:string," + ",".join(f"{name}:{to}" for name, _, to in cells)
+        self.compare(db, {
+            **WITH_SCHEMAS, "time.precision.mode": "connect",
+            **chain((UNWRAP, {}), ("Cast$Value", dict(spec=spec)))
+        }, "".join(f"INSERT INTO item VALUES ({i}, 'ab', %s);" % ", ".join(
+            f"'{columns[native][i]}'" for _, native, _ in cells) for i in range(3)), (1, 4))
+
+    def test_timestamps(self):
+        pattern = "yyyy-MM-dd'T'HH:mm:ss.SSSXXX"
+        columns = {
+            "bigint DEFAULT 5": ["1767225599123456", "-1500", "-62135596800000000"],
+            "date": ["2024-02-29", "1582-10-01", "9999-12-31"],
+            "time(3)": ["01:02:03.4", "00:00", "23:59:59"],
+            "timestamp(3)": ["2000-03-01", "1900-02-28 23:59:59.999", "1969-12-31 01:00"],
+            "text": ["2026-01-02T03:04:05.123456Z", "1500-02-29T00:00:00.0-05:30 x",
+                     "2026-14-32T25:00:00.000+01:00"]}
+        cells = [(f"c{i}_{to.lower()}", native, to) for i, native in enumerate(columns)
+                 for to in ("string", "unix", "Date", "Time", "Timestamp")]
+        db = Postgres(self).database("crm")
+        db.sql("CREATE TABLE item (id bigint PRIMARY KEY, %s)" % ", ".join(
+            f"{name} {native}" for name, native, _ in cells))
+        db.sql("INSERT INTO item (id) VALUES (9)")
+        self.compare(db, {**WITH_SCHEMAS, "time.precision.mode": "connect", **chain(
+            (UNWRAP, {}), ("ExtractField$Key", dict(field="id")),
+            *[("TimestampConverter$Key", dict(target_type=to, unix_precision="seconds",
+                                              format="yyyyMMddHHmmssZ 'o''clock'"))
+              for to in ("string", "unix", "string")],
+            *[("TimestampConverter$Value", dict(
+                field=name, target_type=to, format=pattern, unix_precision="microseconds"))
+              for name, _, to in cells])
+        }, "".join(f"INSERT INTO item VALUES ({i}, %s);" % ", ".join(
+            f"'{columns[native][i]}'" for _, native, _ in cells) for i in range(3)), (1, 4))
+
+    def test_plan_checks_transforms_and_their_keys(self):
+        db = Postgres(self).database("crm")
+        db.sql("CREATE TABLE item (id int PRIMARY KEY, code text)")
+        self.broker.produce("shop.public.item", "abc", "{}")
+        cluster = Cluster(self)
+        by_code = [{"key_from": "code"}, {"part": "key", "extract": "code"}]
+        for transforms, is_accepted, text in [
+                (by_code, True, "outside the primary key"),
+                (by_code + [{"mask": "pin"}], True, "entry 3 matches no field"),
+                (by_code[:1], False, "keys in a different format"),
+                (by_code[1:], False, "field 'code' does not exist")]:
+            done = cluster.plan(self.definition(
+                db, "item", format="row", key_encoding="string", transforms=transforms))
+            self.assertIn(text, " ".join((done.stdout + done.stderr).split()))
+            self.assertEqual(done.returncode == 0, is_accepted, done)
+
+    def definition(self, db, tables, **options):
+        return (f"synod: 1\nconnections:\n  db: {db.connection()}\n"
+                f"  shop: {self.broker.connection(**options)}\n"
+                f"syncs:\n  s: {{ from: db, to: shop, tables: [{tables}] }}\n")
+
+    def partitioned(self):
+        db = Postgres(self).database("crm")
+        db.sql("""
+            CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1);
+            CREATE TABLE sale (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
+            CREATE TABLE sale_1 PARTITION OF sale FOR VALUES FROM (0) TO (10);
+            CREATE TABLE sale_2 PARTITION OF sale FOR VALUES FROM (10) TO (20);
+            INSERT INTO sale VALUES (1, 1), (11, 1)""")
+        return db
+
+    def test_partitions(self):
+        db = self.partitioned()
+        cluster = self.compare(db, {
+            "table.whitelist": "public.item",  # It has no effect.
+            "table.exclude.list": "public.sale"}, """
+            INSERT INTO sale VALUES (2, 2); UPDATE sale SET n = 3 WHERE id = 11;
+            UPDATE sale SET id = 12 WHERE id = 1""", (3, 8))
+        db.sql("""CREATE TABLE sale_3 PARTITION OF sale FOR VALUES FROM (20) TO (30);
+                  INSERT INTO sale VALUES (21, 1); DROP TABLE sale_1;
+                  INSERT INTO sale VALUES (13, 1)""")
+        self.broker.wait_records(1, "shop.public.sale_3")
+        self.broker.wait_records(4, "shop.public.sale_2")
+        cluster.wait_running()
+
+    def test_partition_and_its_root_are_refused(self):
+        done = Cluster(self).plan(self.definition(self.partitioned(), "sale, sale_1"))
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("a partition of public.sale",
+                      " ".join((done.stdout + done.stderr).split()))
+
+    def test_heartbeat_query(self):
+        db = Postgres(self).database("crm")
+        self.check_heartbeat_query(db, "shop.public.beat")
+
+    def test_heartbeat_query_on_mariadb(self):
+        self.check_heartbeat_query(Mariadb(self).database("crm"), "shop.crm.beat")
+
+    def check_heartbeat_query(self, db, topic):
+        db.sql("CREATE TABLE beat (id int PRIMARY KEY, n int); INSERT INTO beat VALUES (1, 0)")
+        cluster = self.start_synod(debezium_config(db, "shop", {
+            "heartbeat.interval.ms": "100",
+            "heartbeat.action.query": "SELECT * FROM later;\nUPDATE beat SET n = n + 1;"}))
+        wait_until(lambda: "heartbeat_query_failed" in cluster.logs(), "the warning")
+        self.broker.wait_records(1, topic)
+        db.sql("CREATE TABLE later (id int PRIMARY KEY)")
+        counts = [json.loads(record.value)["after"]["n"]
+                  for record in self.broker.wait_records(5, topic)]
+        self.assertEqual(counts[:5], [0, 1, 2, 3, 4])
+
+    def test_old_heartbeat_prefix_is_ignored(self):
+        db = self.partitioned()
+        config = debezium_config(db, "shop", {
+            "heartbeat.interval.ms": "100", "heartbeat.topics.prefix": "old"})
+        self.connect.add("shop", config)
+        self.start_synod(config)
+        for prefix in THEIRS, "":
+            self.broker.wait_records(1, prefix + "__debezium-heartbeat.shop")
+
     def test_two_databases(self):
         server = Mariadb(self)
         for name in "crm", "erp", "other":
@@ -231,9 +417,18 @@ class BesideDebezium(KafkaStory):
             DELETE FROM outbox; INSERT INTO item VALUES (2)""", (1, 3))
 
     def test_short_taking_over(self):
+        self.take_over("CREATE TABLE item (id int PRIMARY KEY)", {})
+
+    def test_taking_over_a_partition_with_plain_keys(self):
+        self.take_over("""
+            CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY RANGE (id);
+            CREATE TABLE item PARTITION OF whole DEFAULT""",
+            chain(("ExtractField$Key", dict(field="id"))))
+
+    def take_over(self, schema, options):
         db = Postgres(self).database("crm")
-        db.sql("CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1)")
-        config = debezium_config(db, "shop")
+        db.sql(f"{schema}; INSERT INTO item VALUES (1)")
+        config = debezium_config(db, "shop", options)
         self.connect.add("shop", config, topic_prefix="")
         self.broker.wait_records(1, "shop.public.item")
         db.sql("INSERT INTO item VALUES (2)")

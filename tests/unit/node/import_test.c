@@ -328,7 +328,7 @@ static void test_values(void **state)
 		{POSTGRES "database.user=a: \"b\"\\n#c",
 		 "user: \"a: \\\"b\\\"\\u000a#c\"", ""},
 		{POSTGRES
-		 "heartbeat.interval.ms=500\nheartbeat.topics.prefix=hb\n"
+		 "heartbeat.interval.ms=500\ntopic.heartbeat.prefix=hb\n"
 		 "provide.transaction.metadata=true\ntopic.transaction=tx",
 		 "transaction_topic: \"{prefix}.tx\" transaction_events: true "
 		 "heartbeat: 500ms heartbeat_topic: \"hb.{prefix}\"",
@@ -380,6 +380,34 @@ static void test_transforms(void **state)
 		 "transaction_topic: eu.shop.transaction", ""},
 		{POSTGRES "transforms=x", "synod: 1",
 		 "transforms:unsupported"}};
+
+	check_examples(examples, N_OF(examples));
+}
+
+static void test_same_tables_and_fields(void **state)
+{
+	static const struct example examples[] = {
+		{POSTGRES "table.whitelist=public.a", "tables: [all]", ""},
+		{POSTGRES "table.whitelist=public.a\ndatabase.server.name=x",
+		 "tables: [public.a]", "table.whitelist:differs"},
+		{POSTGRES, "partitions: tables", ""},
+		{POSTGRES "publish.via.partition.root=true", "partitions: root",
+		 ""},
+		{POSTGRES "heartbeat.interval.ms=5\nheartbeat.action.query=a b",
+		 "heartbeat_query: \"a b\" heartbeat_interval: ", ""},
+		{POSTGRES SMT "ExtractField$Key\ntransforms.x.field=id",
+		 "transforms: - extract: id part: key", ""},
+		{POSTGRES SMT "Cast$Value\ntransforms.x.spec=A:INT8,B:String",
+		 "A:int8,B:string", ""},
+		{POSTGRES SMT "MaskField$Value", "synod: 1",
+		 "transforms.x.type:unsupported"},
+		{POSTGRES SMT "TimestampConverter$Value\n"
+			      "transforms.x.target.type=Date\n"
+			      "transforms.x.format=MMM",
+		 "timestamp: date", "transforms.x.format:unsupported"},
+		{POSTGRES UNWRAP "transforms=y,x\ntransforms.y.fields=op\n"
+				 "transforms.y.type=MaskField$Value",
+		 "mask: op", "transforms.x.type:differs"}};
 
 	check_examples(examples, N_OF(examples));
 }
@@ -509,6 +537,7 @@ int main(void)
 		cmocka_unit_test(test_hidden_columns_stay_hidden),
 		cmocka_unit_test(test_values),
 		cmocka_unit_test(test_transforms),
+		cmocka_unit_test(test_same_tables_and_fields),
 		cmocka_unit_test(test_passwords_become_secrets),
 		cmocka_unit_test(test_the_worker_provides_defaults),
 		cmocka_unit_test(test_offsets_give_the_position)};
