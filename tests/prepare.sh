@@ -33,6 +33,7 @@ install_servers() {
 	[ "$tier" != ci ] || return 0
 	trackers_install
 	scripting_install
+	older_kafka_install 2.8.2 3.9.1
 	keycloak_install
 	vault_install
 	mongosh_install

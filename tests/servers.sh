@@ -249,6 +249,19 @@ kafka_make() {
 		-DoutputDirectory="$home/jars"
 }
 
+# older_kafka_install VERSION...: each broker into build/kafkaMAJOR.MINOR.
+older_kafka_install() {
+	for version in "$@"; do
+		server_install "Kafka $version" "kafka${version%.*}" mvn \
+			older_kafka_make "$version"
+	done
+}
+
+older_kafka_make() {
+	mvn -q -B -f tests/kafka/broker-pom.xml dependency:copy-dependencies \
+		-Dkafka="$1" -DoutputDirectory="$home/jars"
+}
+
 # Debezium's ContentBasedRouter and a language for it, for tests/stories.
 scripting_install() {
 	server_install debezium-scripting scripting mvn scripting_make

@@ -46,10 +46,14 @@ CONNECTORS = {
 THEIRS = "dbz-"
 
 
+def release_home(release):
+    return (BUILD.parent / f"kafka{release}").resolve()
+
+
 def _write_properties(path, properties):
     path.write_text("".join(
         f"{key}={value}".replace("\\", "\\\\") + "\n"
-        for key, value in properties.items()))
+        for key, value in properties.items() if value is not None))
     return path
 
 
@@ -118,15 +122,18 @@ class Broker:
     listeners to their protocols, as in {"SCRAM": "SASL_PLAINTEXT"}, and
     self.listeners then has their addresses. With `attach`, it uses the broker
     that already runs at that address. With `join`, which is a Broker and a new
-    node ID, it becomes another broker of that cluster.
+    node ID, it becomes another broker of that cluster. `release` names an older
+    Kafka of older_kafka_install, such as "3.9".
     """
 
     def __init__(self, story, properties=None, listeners=None, jars=(),
-                 java_options=(), attach=None, join=None):
+                 java_options=(), attach=None, join=None, release=""):
         self.story = story
         self._first, self._node = join or (self, 1)
         self.brokers = attach
-        self._java = {"jars": jars, "options": java_options}
+        self._install = release_home(release)
+        self._java = {"jars": jars, "options": java_options,
+                      "base": self._install / "jars"}
         if not attach:
             self._configure(properties or {}, listeners or {})
             self._format()
@@ -170,16 +177,17 @@ class Broker:
 
     def _format(self):
         """Formatting takes a JVM, so its result is kept beside the jars."""
-        blank = HOME / ("blank" if self._node == 1 else f"blank{self._node}")
+        blank = self._install / ("blank" if self._node == 1 else f"blank{self._node}")
         if blank.exists():
             shutil.copytree(blank, self.home / "data")
             return
         subprocess.run(
-            ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{HOME}/jars/*",
+            ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{self._install}/jars/*",
              "kafka.tools.StorageTool", "format", "-c", self._file,
              "--cluster-id=U3lub2RUZXN0Q2x1c3Rlcg"],
             check=True, capture_output=True)
-        draft = shutil.copytree(self.home / "data", HOME / f"blank-{os.getpid()}")
+        draft = shutil.copytree(self.home / "data",
+                                self._install / f"blank-{os.getpid()}")
         try:
             draft.rename(blank)
         except OSError:  # Another story was faster.
@@ -294,6 +302,40 @@ class Broker:
             assert len(records) >= count, f"there are {len(records)}"
             return [records]
         return wait_until(read_enough, f"{count} records in {topics or prefix}")[0]
+
+
+class ZooKeeperBroker(Broker):
+    """A broker with its own ZooKeeper, which Kafka 2 needs for transactions."""
+
+    def _configure(self, properties, listeners):
+        port, own = self.story.port(), f"127.0.0.1:{self.story.port()}"
+        super()._configure({
+            **dict.fromkeys(["process.roles", "node.id", "controller.quorum.voters",
+                             "controller.listener.names", "advertised.listeners"]),
+            "broker.id": 1, "listeners": f"PLAINTEXT://{own}",
+            "zookeeper.connect": f"127.0.0.1:{port}",
+            "zookeeper.session.timeout.ms": 6000,
+            "zookeeper.connection.timeout.ms": START_S * 1000, **properties}, {})
+        self.brokers, self._keeper_port = own, port
+        settings = _write_properties(self.home / "zookeeper.properties", {
+            "dataDir": self.home / "zookeeper", "clientPort": port,
+            "clientPortAddress": "127.0.0.1", "admin.enableServer": "false",
+            "4lw.commands.whitelist": "dump"})
+        keeper = _Jvm(self.story, "zookeeper", [
+            "org.apache.zookeeper.server.ZooKeeperServerMain", settings], **self._java)
+        keeper.wait_for(lambda: _accepts(port), "ZooKeeper")
+
+    def _format(self):
+        pass
+
+    def _is_registered(self):
+        with socket.create_connection(("127.0.0.1", self._keeper_port)) as keeper:
+            keeper.sendall(b"dump")
+            return b"/brokers/ids/1" in keeper.makefile("rb").read()
+
+    def start(self):
+        wait_until(lambda: not self._is_registered(), "the old session to expire")
+        super().start()
 
 
 class Connect:
