@@ -209,6 +209,9 @@ def connector_sections():
     for name in rows:
         own = [row for row in rows[name] if owners[row] not in shared]
         yield f"### {name}"
+        if name == "http":
+            yield "See [HTTP connection options](http-options.md)."
+            continue
         for names in (names for names in shared if name in names):
             yield f"See {'also ' * bool(own)}{link(titles[names])}."
         if own:
@@ -216,6 +219,10 @@ def connector_sections():
     for names in shared:
         yield f"### {titles[names]}"
         yield table(KEY_HEAD, shared[names])
+
+
+def http_options_page():
+    yield table(KEY_HEAD, list(option_rows(TABLES["connectors"]["http"])))
 
 
 def definition_page():
@@ -281,6 +288,7 @@ PAGES = {
     "definition.md": definition_page,
     "metrics.md": metrics_page,
     "node-file.md": node_file_page,
+    "http-options.md": http_options_page,
 }
 
 
