@@ -76,7 +76,11 @@ static void read_document(struct bytes data, struct arena *arena)
 						.fields = fields};
 	const struct connector_table of = {.table = &table};
 	struct search_column columns[N_COLUMNS];
-	const struct search_table t = {&of, "t", columns, N_COLUMNS, N_KEYS};
+	const struct search_table t = {.of = &of,
+				       .index = "t",
+				       .columns = columns,
+				       .n_columns = N_COLUMNS,
+				       .n_keys = N_KEYS};
 	const size_t half = data.len / 2;
 	const struct value parts[N_KEYS] = {
 		{VALUE_SET, VALUE_TEXT, .bytes = {data.data, half}},
