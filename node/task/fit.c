@@ -48,7 +48,7 @@ static void find_limit(enum native_kind kind, const struct connector_table *t,
 	const connection_set own = (connection_set)1 << t->side->connection_id;
 	const char *why;
 
-	c->has_limit = !is_translated(t->side, i) &&
+	c->has_limit = kind != NATIVE_NONE && !is_translated(t->side, i) &&
 		       limit_of(&native, (enum value_type)field->type,
 				field->is_key, &c->limit, &why);
 	/* The padding of char(n) is then part of the text (pg_apply_limit). */
@@ -84,7 +84,8 @@ static int check_fit_value(const struct fit *f, size_t i, const struct value *v,
 {
 	const struct fit_column *c = &f->columns[i];
 
-	if (v->state == VALUE_ABSENT || v->state == VALUE_UNCHANGED)
+	if (v->state == VALUE_ABSENT || v->state == VALUE_UNCHANGED ||
+	    !f->table->side->columns[i][0])
 		return 0;
 	if (!c->column)
 		return err_set(e, ERR_DATA,

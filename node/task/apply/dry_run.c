@@ -70,6 +70,14 @@ uint64_t dry_run_read_position(const struct apply *a, uint64_t *position)
 }
 
 /* -- the target's tables --------------------------------------------------- */
+/* Other targets create the tables and fields that they lack. */
+static bool has_fixed_columns(const struct apply *a)
+{
+	const struct connector_traits *t = &a->spec->connector->traits;
+
+	return !t->takes_what_comes && !t->has_documents;
+}
+
 /* After an error the earlier descriptions remain. They also remain if a table
  * has just vanished, because the old job may be replacing it. */
 static int describe_target(struct apply *a, struct err *e)
@@ -172,7 +180,7 @@ static int check_row(struct apply *a, const struct apply_row *row,
 	if (rejects.n)
 		err_set(e, ERR_DATA, "%s", rejects.list[0].text);
 	apply_rejects_clear(&rejects);
-	if (rc)
+	if (rc || !has_fixed_columns(a))
 		return rc;
 	if (!target->fit)
 		return err_set(e, ERR_DATA, "%s", target->why);
