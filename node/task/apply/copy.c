@@ -282,10 +282,14 @@ bool copy_gives_up(struct apply *a)
 bool copy_begin(struct apply *a, uint64_t applied)
 {
 	const Synod__Definition__Sync *sync = apply_sync(a);
+	const bool can_look = a->spec->connector->apply.look != NULL;
 	struct copy *x = &a->copy;
 
-	x->is_on = a->spec->level >= LEVEL_SITES && a->ports->state &&
-		   a->spec->connector->apply.look && sync && !sync->is_two_way;
+	/* Flags need copy_resynchronize even if the target has no `look`. */
+	x->is_on = a->spec->level >= LEVEL_SITES && a->ports->state && sync &&
+		   !sync->is_two_way &&
+		   (can_look ||
+		    (a->spec->connector->read.open && flags_are_used(a)));
 	if (!x->is_on)
 		return false;
 	/* What was begun without a load may differ on purpose. */
@@ -296,9 +300,9 @@ bool copy_begin(struct apply *a, uint64_t applied)
 		forget_rows(&x->tables[i]);
 	for (size_t i = 0; applied != a->applied && i < x->n; i++)
 		sample_forget_recent(&x->tables[i].sample);
-	x->is_fresh = true;
+	x->is_fresh = can_look;
 	x->next = 0;
-	x->due_us = 0;
+	x->due_us = can_look ? 0 : INT64_MAX;
 	x->problem = x->told = (struct err){0};
 	x->applied = applied;
 	if (applied == 0 && a->applied > 0 && !x->skip_to)

@@ -226,7 +226,8 @@ void event_pair(struct apply *a, size_t n)
 		const struct apply_row *gone = &a->group.rows[at - 1];
 		if (gone->index != row->index || !apply_is_first_half(gone) ||
 		    gone->change.table_id != row->change.table_id ||
-		    bytes_compare(gone->change.heir, row->change.key) != 0)
+		    bytes_compare(gone->change.heir, row->change.key) != 0 ||
+		    flags_is_key_off(a, gone))
 			continue;
 		row->change.is_key_changed = row->change.is_insert = true;
 		row->change.old_key = gone->change.key;

@@ -34,16 +34,21 @@ void flags_end(struct flags *f)
 	*f = (struct flags){0};
 }
 
-void flags_begin(struct apply *a)
+bool flags_are_used(const struct apply *a)
 {
 	const uint32_t sync_id = task_sync(a->spec->id);
 	bool is_used =
 		write_gate_at(a->spec->catalog, sync_id, UINT64_MAX).from != 0;
 
-	flags_end(&a->flags);
 	for (size_t i = 0; i < a->tables.n && !is_used; i++)
 		is_used = flag_has_any(a->tables.list[i].table);
-	if (!is_used)
+	return is_used;
+}
+
+void flags_begin(struct apply *a)
+{
+	flags_end(&a->flags);
+	if (!flags_are_used(a))
 		return;
 	a->flags.n = a->tables.n;
 	a->flags.tables = mem_zero(a->flags.n + 1, sizeof *a->flags.tables);
@@ -121,6 +126,14 @@ bool flags_restrict(struct apply *a, const struct apply_row *row)
 static uint32_t bucket_in(const struct flags_table *t, struct bytes key)
 {
 	return t->has_share ? bucket_of_key(key) : 0;
+}
+
+bool flags_is_key_off(struct apply *a, const struct apply_row *row)
+{
+	const struct flags_table *t =
+		a->flags.tables ? flags_of_row(a, row) : NULL;
+
+	return t && !flag_is_on(t->off_percent, bucket_in(t, row->change.key));
 }
 
 /* -- fields ---------------------------------------------------------------- */
@@ -222,7 +235,7 @@ static void remove_old_key(struct change *c, struct bytes key)
 			     .stamp_us = c->stamp_us};
 }
 
-/* A MOVE, or the PUT that is the second half of a change of key. */
+/* A MOVE, or the second half of a change of key. */
 static bool filter_new_key(struct filter *f, struct flags_table *t,
 			   struct apply_row *row, struct bytes old_key)
 {
@@ -251,7 +264,7 @@ static bool filter_new_key(struct filter *f, struct flags_table *t,
 		c->op = CHANGE_PUT;
 		c->old_key = (struct bytes){0};
 		c->is_key_changed = c->is_early = false;
-	} else if (c->op == CHANGE_MOVE && may_lack_row) {
+	} else if (c->op != CHANGE_PUT && may_lack_row) {
 		c->is_early = true;
 	}
 	mask_row(f->a, t, row, to);
@@ -263,8 +276,11 @@ static bool filter_row(struct filter *f, struct apply_row *row)
 	struct flags_table *t = flags_of_row(f->a, row);
 	struct change *c = &row->change;
 	const struct bytes old_key = f->old_key;
-	const bool is_second_half = c->op == CHANGE_PUT && f->new_key.len &&
-				    bytes_compare(f->new_key, c->key) == 0;
+	/* A target of events gets a MOVE as a DELETE and a PATCH. */
+	const bool is_second_half =
+		(c->op == CHANGE_PUT ||
+		 (c->op == CHANGE_PATCH && apply_tells_events(f->a))) &&
+		f->new_key.len && bytes_compare(f->new_key, c->key) == 0;
 
 	f->old_key = c->key;
 	f->new_key = c->heir;

@@ -25,6 +25,8 @@ struct flags {
 	uint64_t from, end; /* the period of the write gate that they are of */
 };
 
+/* Has the sync ever had a flag or a mode? */
+bool flags_are_used(const struct apply *a);
 /* The target was opened, or closed. */
 void flags_begin(struct apply *a);
 void flags_end(struct flags *f);
@@ -36,6 +38,8 @@ bool flags_filter(struct apply *a, size_t *n);
 void flags_mask(struct apply *a, size_t n);
 /* Is all of the table at this place off at this index? */
 bool flags_is_table_off(struct apply *a, size_t place, uint64_t index);
+/* Is the row's key off at its index? */
+bool flags_is_key_off(struct apply *a, const struct apply_row *row);
 /* Is any part of the row's table off at its index? */
 bool flags_restrict(struct apply *a, const struct apply_row *row);
 
