@@ -9,6 +9,7 @@
 #include "base/advice.h"
 #include "connectors/duckdb/duckdb.h"
 #include "connectors/refs.h"
+#include "proto/flag.h"
 
 enum {
 	/* Beyond: they are merged, within the transaction. */
@@ -32,12 +33,21 @@ struct apply_handle {
 	size_t n_staged_bytes;
 };
 
+/* Such a table belongs to the old job, so it is not created or altered, except
+ * by a transaction that has rows from before the switch. */
+static bool is_switched_off(const struct mirror *m)
+{
+	return flag_is_table_off(m->table.of->table);
+}
+
 static void leave_file(struct apply_handle *h)
 {
 	struct stat s;
 
-	for (size_t i = 0; i < h->n_mirrors; i++)
+	for (size_t i = 0; i < h->n_mirrors; i++) {
 		mirror_leave(&h->mirrors[i]);
+		h->mirrors[i].is_unshaped = is_switched_off(&h->mirrors[i]);
+	}
 	duck_close(&h->duck);
 	if (stat(h->duck.path, &s) == 0)
 		meter_set(h->meters, METER_FILE_SIZE, (uint64_t)s.st_size);
@@ -122,6 +132,10 @@ static int shape_tables(struct apply_handle *h, struct err *e)
 		struct mirror *m = &h->mirrors[i];
 		bool is_known = false;
 
+		if (is_switched_off(m)) {
+			(void)mirror_learn(m, &h->arena, &(struct err){0});
+			continue;
+		}
 		for (size_t j = 0; j < known.n; j++)
 			is_known |=
 				number_in(&known, j) == m->table.of->table->id;
@@ -164,11 +178,13 @@ static int take_over(struct apply_handle *h, uint64_t known_index,
 		 "%" PRIu64 ", %" PRIu64 ");",
 		 d->catalog, h->cluster, h->task_id, h->epoch, applied);
 	for (size_t i = 0; i < h->n_mirrors; i++)
-		duck_add(d,
-			 "INSERT INTO {%s}._synod.tables VALUES ({'%s'}, %u, "
-			 "%u);",
-			 d->catalog, h->cluster, h->task_id,
-			 h->mirrors[i].table.of->table->id);
+		if (!is_switched_off(&h->mirrors[i]))
+			duck_add(d,
+				 "INSERT INTO {%s}._synod.tables VALUES "
+				 "({'%s'}, %u, "
+				 "%u);",
+				 d->catalog, h->cluster, h->task_id,
+				 h->mirrors[i].table.of->table->id);
 	duck_add(d, "COMMIT");
 	if ((rc = duck_run(d, NULL, e)) == 0)
 		*applied_index = applied;
@@ -286,7 +302,11 @@ static int stage_row(struct apply_handle *h, const struct apply_row *row,
 	arena_clear(&h->row_arena);
 	if (is_trial)
 		return mirror_stage(m, row, true, &h->row_arena, e);
-	if (m->n_staged == 0)
+	if (m->is_unshaped)
+		rc = about_table(m, mirror_shape(m, false, &h->row_arena, e),
+				 e);
+	m->is_unshaped = false;
+	if (rc == 0 && m->n_staged == 0)
 		rc = merge_twins(h, m, e);
 	if (rc == 0)
 		rc = about_table(

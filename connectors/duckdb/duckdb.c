@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "connectors/event/kind.h"
+#include "proto/flag.h"
 
 enum {
 	MEMORY_MIB_MAX = 1 << 20,
@@ -177,6 +178,24 @@ static void check_file(struct duck *d, struct mirror *mirrors, size_t n,
 				       "%s", why.text);
 }
 
+/* Only a comparison finds the deletes that shadow mode or a flag has skipped.
+ */
+static void check_comparison(const struct warehouse_table *t,
+			     struct connector_findings *out)
+{
+	const bool is_needed =
+		!t->of->side->is_target || flag_has_any(t->of->table);
+	struct err why = {0};
+
+	if (mart_can_read(t, &why))
+		connector_find(
+			out, is_needed, t->of->side->table, NULL, "%s; %s",
+			why.text,
+			is_needed ? "shadow mode and flags need a comparison"
+				  : "deletes may be missed after a lost "
+				    "replication position or a pause");
+}
+
 static int mart_check(const struct connector_target *t,
 		      const struct connector_table *tables, size_t n,
 		      struct connector_findings *out, struct err *e)
@@ -206,11 +225,7 @@ static int mart_check(const struct connector_target *t,
 			(struct mirror){.duck = &d, .table = table, .own = own};
 		check_names(&table, own, out);
 		warehouse_check_texts(&table, out);
-		if (mart_can_read(&table, &why))
-			connector_find(out, false, tables[i].side->table, NULL,
-				       "%s; deletes may be missed after a lost "
-				       "replication position or a pause",
-				       why.text);
+		check_comparison(&table, out);
 	}
 	check_twins(mirrors, n, out);
 	check_file(&d, mirrors, n, out);

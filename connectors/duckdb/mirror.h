@@ -24,6 +24,7 @@ struct mirror {
 	const char *const *own; /* their names; NULL: it has no such column */
 	char stage[DUCK_WORD_BYTES];
 
+	bool is_unshaped; /* mirror_shape must precede its next row */
 	/* What mirror_learn did not find in the file. */
 	bool lacks_table, lacks_flag;
 	bool *lacks_column; /* one for each column */
