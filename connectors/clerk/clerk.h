@@ -57,6 +57,7 @@ bool clerk_apply_has_marks(const struct apply_handle *h);
 void clerk_apply_interrupt(struct apply_handle *h);
 void clerk_apply_close(struct apply_handle *h);
 
+void clerk_reader_include_foreign(struct reader_handle *h);
 int clerk_reader_next(struct reader_handle *h, size_t max,
 		      const struct reader_sink *sink, struct err *e);
 int clerk_reader_find(struct reader_handle *h, const struct bytes *keys,
@@ -68,33 +69,34 @@ void clerk_reader_interrupt(struct reader_handle *h);
 void clerk_reader_close(struct reader_handle *h);
 
 /* The three groups of struct connector. */
-#define CLERK_GROUPS(capture_open, reader_open, apply_refer) \
-	.capture = {.open = (capture_open),                  \
-		    .start = clerk_start,                    \
-		    .poll = clerk_poll,                      \
-		    .confirm = clerk_confirm,                \
-		    .catch_up = clerk_catch_up,              \
-		    .leave_gap = clerk_leave_gap,            \
-		    .healing = clerk_healing,                \
-		    .probe = clerk_probe,                    \
-		    .has_loaded = clerk_has_loaded,          \
-		    .owes = clerk_owes,                      \
-		    .figures = clerk_figures,                \
-		    .interrupt = clerk_interrupt,            \
-		    .close = clerk_close},                   \
-	.apply = {.open = clerk_apply_open,                  \
-		  .write = clerk_apply_write,                \
-		  .await = clerk_apply_await,                \
-		  .refer = (apply_refer),                    \
-		  .has_marks = clerk_apply_has_marks,        \
-		  .interrupt = clerk_apply_interrupt,        \
-		  .close = clerk_apply_close},               \
-	.read = {.open = (reader_open),                      \
-		 .next = clerk_reader_next,                  \
-		 .find = clerk_reader_find,                  \
-		 .normalize = clerk_reader_normalize,        \
-		 .estimate = clerk_reader_estimate,          \
-		 .interrupt = clerk_reader_interrupt,        \
+#define CLERK_GROUPS(capture_open, reader_open, apply_refer)      \
+	.capture = {.open = (capture_open),                       \
+		    .start = clerk_start,                         \
+		    .poll = clerk_poll,                           \
+		    .confirm = clerk_confirm,                     \
+		    .catch_up = clerk_catch_up,                   \
+		    .leave_gap = clerk_leave_gap,                 \
+		    .healing = clerk_healing,                     \
+		    .probe = clerk_probe,                         \
+		    .has_loaded = clerk_has_loaded,               \
+		    .owes = clerk_owes,                           \
+		    .figures = clerk_figures,                     \
+		    .interrupt = clerk_interrupt,                 \
+		    .close = clerk_close},                        \
+	.apply = {.open = clerk_apply_open,                       \
+		  .write = clerk_apply_write,                     \
+		  .await = clerk_apply_await,                     \
+		  .refer = (apply_refer),                         \
+		  .has_marks = clerk_apply_has_marks,             \
+		  .interrupt = clerk_apply_interrupt,             \
+		  .close = clerk_apply_close},                    \
+	.read = {.open = (reader_open),                           \
+		 .next = clerk_reader_next,                       \
+		 .find = clerk_reader_find,                       \
+		 .include_foreign = clerk_reader_include_foreign, \
+		 .normalize = clerk_reader_normalize,             \
+		 .estimate = clerk_reader_estimate,               \
+		 .interrupt = clerk_reader_interrupt,             \
 		 .close = clerk_reader_close}
 
 #endif

@@ -43,8 +43,8 @@ struct reader_handle {
 	struct value_buf cursor;
 	unsigned n_pauses;
 
-	/* Of a verification. */
-	bool must_list;
+	/* Of a verification or a cut-over. */
+	bool must_list, includes_foreign;
 	struct map *given; /* keys that the listing has given */
 	struct map *hints; /* ids that the owner was told of */
 };
@@ -145,7 +145,7 @@ static bool has_paused(struct reader_handle *h, int rc)
 
 	h->n_pauses = rc == ERR_BUSY ? h->n_pauses + 1 : 0;
 	if (rc != ERR_BUSY || h->n_pauses > PAUSES_MAX ||
-	    !h->source.table->wants_unknown)
+	    !(h->source.table->wants_unknown || h->includes_foreign))
 		return false;
 	h->service.figures(h->service.ctx, &figures);
 	if (figures.is_circuit_open || figures.rest_us > PAUSE_MAX_US)
@@ -345,7 +345,8 @@ static int take_unknown(struct reader_handle *h, const struct record *r,
 
 		return entry.key.len ? give_by_id(h, &entry, 1, sink, e) : 0;
 	}
-	if (!h->node->knock || map_count(h->hints) == HINTS_MAX ||
+	if (!h->node->knock ||
+	    (map_count(h->hints) == HINTS_MAX && !h->includes_foreign) ||
 	    ((t->is_on_demand || r->is_excluded) &&
 	     (r->state != RECORD_WHOLE || r->values[0].state != VALUE_SET)) ||
 	    (!is_source &&
@@ -376,6 +377,8 @@ static void await_hints(struct reader_handle *h)
 		clerk_tray_rest(h->tray, HINT_LOOK_US, &h->is_woken);
 		waited_us += HINT_LOOK_US;
 	}
+	map_free(h->hints);
+	h->hints = map_new();
 }
 
 static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
@@ -409,7 +412,8 @@ static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
 		return rc;
 	value_buf_set(&h->cursor, page.cursor);
 	h->must_list = !page.is_last;
-	if (page.is_last)
+	if (page.is_last ||
+	    (h->includes_foreign && map_count(h->hints) >= HINTS_MAX))
 		await_hints(h);
 	return 1;
 }
@@ -477,6 +481,12 @@ static int list_adoptable(struct reader_handle *h,
 }
 
 /* -- the reader ------------------------------------------------------------ */
+void clerk_reader_include_foreign(struct reader_handle *h)
+{
+	h->includes_foreign = true;
+	h->must_list = h->entries.table->can_get && h->entries.table->can_list;
+}
+
 int clerk_reader_next(struct reader_handle *h, size_t max,
 		      const struct reader_sink *sink, struct err *e)
 {

@@ -203,6 +203,18 @@ bool api_is_unreadable(const Synod__Definition__Connection *connection,
 	return test_table(connection, table, has_no_reads);
 }
 
+static bool lists_no_keys(const struct service_table *t)
+{
+	return t->is_push || !t->can_get || !t->can_list || t->parent_field ||
+	       (t->key != SERVICE_KEY_ID && t->key != SERVICE_KEY_FIELD);
+}
+
+bool api_hides_foreign(const Synod__Definition__Connection *connection,
+		       const char *table)
+{
+	return test_table(connection, table, lists_no_keys);
+}
+
 /* A write reaches an existing record only through its key. */
 static bool has_unread_writes(const struct service_table *t)
 {

@@ -281,6 +281,8 @@ const char *api_refuse_move(const Synod__Definition__Connection *old,
 			    struct arena *arena);
 bool api_is_unreadable(const Synod__Definition__Connection *connection,
 		       const char *table);
+bool api_hides_foreign(const Synod__Definition__Connection *connection,
+		       const char *table);
 bool api_writes_unread(const Synod__Definition__Connection *connection,
 		       const char *table);
 void api_carry_over(struct connector_tree *options,
@@ -295,6 +297,7 @@ void api_carry_over(struct connector_tree *options,
 					  api_sample,        \
 					  api_refuse_move,   \
 					  api_is_unreadable, \
+					  api_hides_foreign, \
 					  api_writes_unread, \
 					  api_carry_over}
 

@@ -330,6 +330,7 @@ int directory_read_next(struct reader_handle *h, size_t max,
 int directory_read_find(struct reader_handle *h, const struct bytes *keys,
 			size_t n, const struct reader_sink *sink,
 			struct err *e);
+void directory_read_include_foreign(struct reader_handle *h);
 int directory_read_adopted(struct reader_handle *h,
 			   const struct reader_row *row,
 			   const struct reader_sink *sink, struct err *e);

@@ -368,7 +368,8 @@ static void tell_promises(struct checked *k)
 {
 	promise(k, "each row is one entry that holds its latest state; entries "
 		   "are written one by one, not in transactions; entries whose "
-		   "key never belonged to a row are not modified");
+		   "key never belonged to a row are not modified, except by a "
+		   "cut-over");
 	promise(k, "if a node freezes or is cut off during a write, that write "
 		   "can arrive after those of the node that took over; Synod "
 		   "repairs this, but in rare cases only synodctl sync compare "
@@ -477,6 +478,7 @@ const struct connector connector_ldap = {
 		 .next = directory_read_next,
 		 .find = directory_read_find,
 		 .find_adopted = directory_read_adopted,
+		 .include_foreign = directory_read_include_foreign,
 		 .estimate = directory_read_estimate,
 		 .interrupt = directory_read_interrupt,
 		 .close = directory_read_close},

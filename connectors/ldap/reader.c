@@ -1,17 +1,18 @@
 /* Entries as rows, to be compared with their source. Those whose rows were
  * deleted are none, and neither are those without a key of the table's type.
  * What is listed and has no row is deleted, so other people's entries are only
- * told to who asks for their keys. */
+ * told to who asks for their keys, and for a cut-over. */
 #include <stdlib.h>
 #include <strings.h>
 
-#include "connectors/ldap/directory.h"
+#include "connectors/ldap/row_inner.h"
 
 struct reader_handle {
 	struct directory d;
 	struct shape shape;
 	struct map *keys; /* NULL: they are not listed yet */
 	struct value_buf last;
+	bool includes_foreign;
 };
 
 static enum value_type type_of(const struct shape *s, size_t field)
@@ -113,6 +114,10 @@ static int read_row(struct reader_handle *h, struct bytes key,
 	if (rc || (rc = shape_find(d, s, text, &entry, e)) || !entry.dn ||
 	    (rc = row_is_gone(d, s, &entry, text, e)))
 		return rc > 0 || rc == ERR_DATA ? 0 : rc;
+	/* A disabled foreign entry is one that the old job has deleted. */
+	if (h->includes_foreign && account_is_off(d, &entry) &&
+	    (rc = account_is_ours(d, s, text, e)) <= 0)
+		return rc;
 	return give_entry(h, key, &entry, sink, e);
 }
 
@@ -217,6 +222,11 @@ int directory_read_open(const struct connector_target *t,
 	return 0;
 }
 
+void directory_read_include_foreign(struct reader_handle *h)
+{
+	h->includes_foreign = true;
+}
+
 int directory_read_next(struct reader_handle *h, size_t max,
 			const struct reader_sink *sink, struct err *e)
 {
@@ -232,7 +242,8 @@ int directory_read_next(struct reader_handle *h, size_t max,
 			      &none))
 			return 0;
 		value_buf_set(&h->last, key);
-		rc = read_own_row(h, key, sink, e);
+		rc = h->includes_foreign ? read_row(h, key, sink, e)
+					 : read_own_row(h, key, sink, e);
 	}
 	return rc ? rc : 1;
 }

@@ -93,6 +93,10 @@ struct connector_read {
 	int (*find_adopted)(struct reader_handle *h,
 			    const struct reader_row *row,
 			    const struct reader_sink *sink, struct err *e);
+	/* Of a target whose `next` gives only the rows that Synod has written
+	 * or adopted; otherwise NULL. Called before `next`, it adds the rows
+	 * that others have written with a key of the table. */
+	void (*include_foreign)(struct reader_handle *h);
 	/* Optional. In any order; afterwards `next` must not be called. */
 	int (*find_by)(struct reader_handle *h,
 		       const struct reader_match *match,

@@ -97,6 +97,9 @@ struct connector_trees {
 	/* Is the table only written, so that its reader gives no rows? */
 	bool (*is_unreadable)(const Synod__Definition__Connection *connection,
 			      const char *table);
+	/* Is read.include_foreign unable to find the table's rows? Optional. */
+	bool (*hides_foreign)(const Synod__Definition__Connection *connection,
+			      const char *table);
 	/* Can a write replace a record that could not be read before? */
 	bool (*writes_unread)(const Synod__Definition__Connection *connection,
 			      const char *table);

@@ -82,6 +82,7 @@ static bool is_rewritten(const struct overwrites *o, struct impact_request *r)
 		return false;
 	r->deletes = o->resumed_id ||
 		     ledger_copy_is_resynchronized(o->before, t, r->target);
+	r->includes_foreign = ledger_copy_cuts_over(o->before, t);
 	r->source = r->deletes ? t->table->sides[0] : winning_side(t);
 	if (r->deletes)
 		return true;

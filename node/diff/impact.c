@@ -115,6 +115,9 @@ static int open_side(struct counting *k, size_t side, struct err *e)
 	/* This keeps a table without a key from being read in one snapshot. */
 	if (r->read->seek)
 		r->read->seek(r->handle, (struct bytes){0});
+	if (side == TARGET && k->request->includes_foreign &&
+	    r->read->include_foreign)
+		r->read->include_foreign(r->handle);
 	k->readers[side] = r;
 	return 0;
 }

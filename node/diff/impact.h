@@ -14,7 +14,8 @@ enum { IMPACT_KEYS_MAX = 10000 };
 struct impact_request {
 	const struct catalog_table *table;
 	const Synod__Definition__Side *source, *target;
-	bool deletes; /* the rows that the source lacks */
+	bool deletes;          /* the rows that the source lacks */
+	bool includes_foreign; /* as read.include_foreign */
 	/* Only rows with a value in this field or a later one count. */
 	size_t first_field;
 };

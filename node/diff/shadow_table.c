@@ -193,10 +193,12 @@ int shadow_table_open(struct shadow_table *t, Synod__Admin__DiffTable *result,
 		return rc;
 	if (sides->list[0].scope == COMPARE_ON)
 		sides->list[0].scope = COMPARE_OFF;
+	t->describe.includes_foreign = true;
 	t->compare = compare_new(&(struct compare_spec){
 		.sides = sides->list,
 		.n_sides = sides->n,
 		.folder = job->spec.scratch,
+		.includes_foreign = true,
 		.ctx = t,
 		.watermark = no_watermark,
 		.has_arrived = has_always_arrived,

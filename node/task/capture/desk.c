@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
 #include "proto/level.h"
@@ -80,20 +81,26 @@ static uint64_t desk_confirmed_index(void *ctx)
 	return ((const struct capture *)ctx)->desk.confirmed_index;
 }
 
+/* A capture stores keys in the new records of a table that is also written.
+ * Shadow mode must not cause that. */
 static bool desk_is_written(void *ctx, const char *table)
 {
 	const struct capture *c = ctx;
 	const struct catalog_table *t;
+	bool is_source = false, is_target = false;
 
 	for (size_t i = 0; (t = catalog_at(c->spec->catalog, i)); i++) {
 		const Synod__Definition__Side *side =
 			catalog_side(t, capture_connection(c));
 
-		if (t->is_current && side && side->is_target &&
-		    strcmp(side->table, table) == 0)
+		if (!t->is_current || !side || strcmp(side->table, table) != 0)
+			continue;
+		if (side->is_target && !write_gate_is_closed(t))
 			return true;
+		is_source |= side->is_source != 0;
+		is_target |= side->is_target != 0;
 	}
-	return false;
+	return is_target && !is_source;
 }
 
 static bool desk_is_mapped(void *ctx, const char *table, const char *column)

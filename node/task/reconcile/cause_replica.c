@@ -160,6 +160,8 @@ static void read_replica_request(const struct kv *kv, void *arg)
 	q->item.index = ledger_copy_asked(kv, copy_of_item(&q->item));
 	q->skipped_since = backlog_skipped_since(kv, q->item.table->table->id,
 						 q->item.replica_id);
+	q->rules.includes_foreign =
+		ledger_copy_is_cut_over(kv, copy_of_item(&q->item));
 	q->rules.spares_others =
 		ledger_copy_is_doubt(kv, copy_of_item(&q->item));
 }

@@ -42,7 +42,8 @@ struct compare_side {
 struct compare_spec {
 	const struct compare_side *sides; /* [0]: the one in question */
 	size_t n_sides;
-	const char *folder; /* of the spool */
+	const char *folder;    /* of the spool */
+	bool includes_foreign; /* of the other sides: read.include_foreign */
 	void *ctx;
 	/* A watermark that is reached when everything that is on its way
 	 * between the sides now has arrived; and is it? */

@@ -37,6 +37,9 @@ int compare_open_side(struct compare *c, size_t side, struct err *e)
 		return rc;
 	if (c->is_keyless && !c->needs_snapshot && s->connector->read.seek)
 		s->connector->read.seek(h, (struct bytes){0});
+	if (side > 0 && c->spec.includes_foreign &&
+	    s->connector->read.include_foreign)
+		s->connector->read.include_foreign(h);
 	exchange_handle(c, side, h);
 	return 0;
 }

@@ -96,6 +96,9 @@ static int open_reader(struct describe *d, size_t side, struct err *e)
 	close_reader(d);
 	const int rc = s->connector->read.open(&s->target, s->table, &h, e);
 
+	if (rc == 0 && side > 0 && d->includes_foreign &&
+	    s->connector->read.include_foreign)
+		s->connector->read.include_foreign(h);
 	set_reader(d, side, h);
 	return rc;
 }

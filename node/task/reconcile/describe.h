@@ -18,6 +18,7 @@ struct describe {
 	size_t side;                /* that was read last, or that failed */
 	pthread_mutex_t lock;       /* of side and reader */
 	struct reader_handle *reader;
+	bool includes_foreign; /* as in compare_spec; set after opening */
 };
 
 /* Borrows its arguments and connects to nothing yet. Of the spec it needs the

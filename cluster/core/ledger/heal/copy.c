@@ -15,6 +15,9 @@ enum {
 	SIGHT_BYTES = 8 + 8 + 1 + 1
 };
 
+/* The last byte of a request. */
+enum request_kind { REQUEST_PLAIN, REQUEST_DOUBT, REQUEST_CUT_OVER };
+
 static struct key copy_key(enum key_letter letter, struct ledger_copy copy)
 {
 	struct key key = key_of_u32(letter, copy.table_id);
@@ -75,7 +78,16 @@ bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
 {
 	struct bytes v;
 
-	return !key_get(kv, copy_key(KEY_COPY_ASKED, copy), &v) || v.data[8];
+	return !key_get(kv, copy_key(KEY_COPY_ASKED, copy), &v) ||
+	       v.data[8] == REQUEST_DOUBT;
+}
+
+bool ledger_copy_is_cut_over(const struct kv *kv, struct ledger_copy copy)
+{
+	struct bytes v;
+
+	return key_get(kv, copy_key(KEY_COPY_ASKED, copy), &v) &&
+	       v.data[8] == REQUEST_CUT_OVER;
 }
 
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
@@ -91,8 +103,8 @@ uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
 }
 
 /* -- commands -------------------------------------------------------------- */
-static void ask_comparison(const struct ledger_world *w,
-			   struct ledger_copy copy, bool is_doubt)
+static void store_request(const struct ledger_world *w, struct ledger_copy copy,
+			  enum request_kind kind)
 {
 	const struct key key = copy_key(KEY_COPY_ASKED, copy);
 	uint8_t v[ASKED_BYTES];
@@ -100,8 +112,20 @@ static void ask_comparison(const struct ledger_world *w,
 	if (write_gate_is_closed(catalog_table(w->catalog, copy.table_id)))
 		return;
 	put_u64(v, w->index);
-	v[8] = is_doubt && ledger_copy_is_doubt(w->kv, copy);
+	v[8] = (uint8_t)kind;
 	key_put(w->kv, key, (struct bytes){v, sizeof v});
+}
+
+/* A new request never weakens the pending one. */
+static void ask_comparison(const struct ledger_world *w,
+			   struct ledger_copy copy, bool is_doubt)
+{
+	if (ledger_copy_is_cut_over(w->kv, copy))
+		store_request(w, copy, REQUEST_CUT_OVER);
+	else if (is_doubt && ledger_copy_is_doubt(w->kv, copy))
+		store_request(w, copy, REQUEST_DOUBT);
+	else
+		store_request(w, copy, REQUEST_PLAIN);
 }
 
 void ledger_copy_request(const struct ledger_world *w, struct ledger_copy copy)
@@ -241,7 +265,11 @@ static void inherit_requests(const struct ledger_world *w)
 		struct ledger_copy copy = old;
 
 		copy.table_id = t ? t->successor_id : 0;
-		if (side_of_copy(w->catalog, copy))
+		if (!side_of_copy(w->catalog, copy))
+			continue;
+		if (ledger_copy_is_cut_over(w->kv, old))
+			store_request(w, copy, REQUEST_CUT_OVER);
+		else
 			ask_comparison(w, copy,
 				       ledger_copy_is_doubt(w->kv, old));
 	}
@@ -301,6 +329,17 @@ static bool was_gate_closed(const struct catalog *before,
 		   : sync_is_shadow(catalog_sync(before, t->sync->id));
 }
 
+bool ledger_copy_cuts_over(const struct catalog *before,
+			   const struct catalog_table *t)
+{
+	const struct catalog_table *old = catalog_current(before, t->table->id);
+
+	return !t->is_two_way && !write_gate_is_closed(t) &&
+	       !catalog_is_load_off(t->sync) &&
+	       (was_gate_closed(before, t) ||
+		(old && flag_gains(old->table, t->table)));
+}
+
 bool ledger_copy_is_resynchronized(const struct catalog *before,
 				   const struct catalog_table *t,
 				   const Synod__Definition__Side *s)
@@ -355,5 +394,9 @@ void ledger_copy_follow(const struct ledger_world *w,
 				ask_comparison(w, copy, false);
 			follow_where(w, before, t, s);
 			follow_gate(w, before, t, copy);
+			if (w->level >= LEVEL_COMPLETE_LOG &&
+			    ledger_copy_asked(w->kv, copy) == w->index &&
+			    ledger_copy_cuts_over(before, t))
+				store_request(w, copy, REQUEST_CUT_OVER);
 		}
 }

@@ -7,7 +7,8 @@
  *       u32 0                       last loss, u8 it had rows, u8 its columns
  *                                   that were taken out are cleared
  *   "V" u32 table, u32 connection,  u64 the entry that asked for a comparison,
- *       u32 source                  u8 all that asked were doubts
+ *       u32 source                  u8 1: all that asked were doubts;
+ *                                   2 (level 5): one was a cut-over
  *
  * Pure; readers take any kv. */
 #ifndef CLUSTER_CORE_LEDGER_HEAL_COPY_H
@@ -33,6 +34,9 @@ uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy);
 /* Has nothing but Sight.is_doubt or another `where` asked for it? Then it
  * deletes nothing. */
 bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy);
+/* Has a cut-over asked for it? Then it also covers the rows that only the old
+ * job has written. */
+bool ledger_copy_is_cut_over(const struct kv *kv, struct ledger_copy copy);
 /* The next one behind *copy for which one is due; zeroes are in front of all.
  * As ledger_copy_asked. */
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy);
@@ -68,5 +72,8 @@ void ledger_copy_follow(const struct ledger_world *w,
 bool ledger_copy_is_resynchronized(const struct catalog *before,
 				   const struct catalog_table *t,
 				   const Synod__Definition__Side *s);
+/* Likewise: does it take the table, or a part of it, over from an old job? */
+bool ledger_copy_cuts_over(const struct catalog *before,
+			   const struct catalog_table *t);
 
 #endif
