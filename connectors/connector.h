@@ -118,6 +118,9 @@ struct connector_traits {
 	bool wants_versions;
 	/* A text or bytes of no length are NULL there. */
 	bool drops_empty;
+	/* It changes a row by reading it and writing all of it, which undoes
+	 * another writer's change of any field in between. */
+	bool replaces_rows;
 
 	/* It can keep nothing of ours, so the cluster keeps a book for it
 	 * (proto/book.h). It has a capture also where it is only written, which

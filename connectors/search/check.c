@@ -302,6 +302,15 @@ static int check_tables(struct checking *k,
 	return 0;
 }
 
+/* As in shadow mode, which stores no checkpoint. */
+static bool is_only_read(const struct connector_table *tables, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (tables[i].side->is_target)
+			return false;
+	return n > 0;
+}
+
 int search_check(const struct connector_target *t,
 		 const struct connector_table *tables, size_t n,
 		 struct connector_findings *out, struct err *e)
@@ -311,7 +320,7 @@ int search_check(const struct connector_target *t,
 
 	if (rc == 0)
 		rc = search_client_connect(k.client, &k.server, e);
-	if (rc == 0)
+	if (rc == 0 && !is_only_read(tables, n))
 		rc = check_state_index(&k, e);
 	if (rc == 0)
 		rc = check_tables(&k, tables, n, e);

@@ -178,7 +178,8 @@ static int search_forget(const struct connector_target *t, uint32_t task_id,
 #define SEARCH_CONNECTOR(name)                                                \
 	{                                                                     \
 		.type = (name), .options = search_options,                    \
-		.traits = {EVENT_TRAITS, .stores_checkpoint = true},          \
+		.traits = {EVENT_TRAITS, .stores_checkpoint = true,           \
+			   .replaces_rows = true},                            \
 		.meters = {EVENT_METERS, [METER_REPEATS] = true,              \
 			   [METER_THROTTLED] = true, [METER_DELETES] = true}, \
 		.types = types, .n_types = sizeof types / sizeof *types,      \

@@ -1,6 +1,6 @@
 #include "node/define/batching.h"
 
-#include "connectors/netted.h"
+#include "connectors/features.h"
 #include "node/config/value.h"
 #include "proto/batching.h"
 #include "proto/level.h"
@@ -62,7 +62,7 @@ Synod__Definition__Batching *compile_batching(struct compile *c,
 static void note_target(struct compile *c, const Synod__Definition__Sync *s,
 			const struct compile_connection *k)
 {
-	const char *why = netted_refuses_type(k->connector);
+	const char *why = feature_obstacle(k->connector, FEATURE_NET_BATCHES);
 	const char *name = k->definition->name;
 
 	if (why) {
@@ -79,7 +79,7 @@ static void note_target(struct compile *c, const Synod__Definition__Sync *s,
 		const Synod__Definition__Side *side =
 			lookup_side(t, k->definition->id);
 
-		why = side ? netted_refuses_table(t, side) : NULL;
+		why = side ? feature_netting_obstacle(t, side) : NULL;
 		if (why)
 			line_add(c->plan, LINE_NOTE,
 				 of_table(c->plan, s->name, t->name),

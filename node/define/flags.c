@@ -4,10 +4,10 @@
 
 #include "connectors/references.h"
 #include "node/config/nearest.h"
+#include "node/define/mode.h"
 #include "node/script/bucket.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
-#include "proto/level.h"
 #include "proto/lookup.h"
 
 const struct config_field flags_fields[] = {
@@ -245,6 +245,26 @@ static void check_default(struct compile *c, const struct define_named *flag,
 	}
 }
 
+static void check_field(struct compile *c, const struct define_named *flag,
+			struct part part)
+{
+	for (size_t i = 1; i < part.table->n_sides; i++) {
+		const struct compile_connection *k = compile_connection_of(
+			c, part.table->sides[i]->connection_id);
+		const char *why =
+			feature_obstacle(k->connector, FEATURE_FIELD_FLAGS);
+
+		if (why)
+			refuse_flag(c, flag,
+				    line_format(c->plan,
+						"names a field, which '%.64s' "
+						"does not support because %s",
+						k->definition->name, why),
+				    "put the flag on the table instead");
+	}
+	check_default(c, flag, part);
+}
+
 static void check_part(struct compile *c, const struct define_named *flag,
 		       struct part part)
 {
@@ -267,7 +287,7 @@ static void check_part(struct compile *c, const struct define_named *flag,
 	if (flag_is_share(off_percent))
 		check_share(c, flag, part.table);
 	if (part.field)
-		check_default(c, flag, part);
+		check_field(c, flag, part);
 }
 
 static void check_names(struct compile *c, const struct define_sync *s,
@@ -299,34 +319,6 @@ static void check_names(struct compile *c, const struct define_sync *s,
 							s->flags[j].name),
 					    "remove one of them");
 	}
-}
-
-static bool check_targets(struct compile *c, const struct define_sync *s)
-{
-	if (c->env->level < LEVEL_FLAGS) {
-		define_conflict(c->problems, s->flags_key,
-				"'flags' requires all nodes to be upgraded",
-				"finish the upgrade, or remove it");
-		return false;
-	}
-	for (size_t i = 1; i < s->n_members; i++) {
-		const struct connector *k =
-			compile_connection(c, s->members[i].text)->connector;
-
-		if (k->kind != NATIVE_NONE && !k->traits.wants_events &&
-		    !k->traits.has_book)
-			continue;
-		define_conflict(
-			c->problems, s->flags_key,
-			line_format(c->plan,
-				    "'flags' is not supported for target "
-				    "'%.64s', which is of type %.32s",
-				    s->members[i].text, k->type),
-			"flags need PostgreSQL, MariaDB, MySQL or SQLite "
-			"targets; move the others to a sync of their own");
-		return false;
-	}
-	return true;
 }
 
 /* -- foreign keys ---------------------------------------------------------- */
@@ -431,7 +423,8 @@ void flags_check(struct compile *c, const struct define_sync *s,
 {
 	bool has_any = false;
 
-	if (s->n_flags == 0 || c->text->is_diff || !check_targets(c, s))
+	if (s->n_flags == 0 || c->text->is_diff ||
+	    !mode_check_targets(c, s, FEATURE_FLAGS))
 		return;
 	check_names(c, s, out);
 	for (size_t i = 0; i < out->n_tables; i++)

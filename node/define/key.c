@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/features.h"
 #include "connectors/references.h"
 #include "connectors/reshape.h"
 #include "node/define/table_inner.h"
@@ -198,20 +199,15 @@ void table_choose_key(struct table_work *w)
 }
 
 /* -- without any key ------------------------------------------------------- */
-static bool is_sql_database(const struct connector *k)
-{
-	return k->kind != NATIVE_NONE && !k->traits.wants_events;
-}
-
-/* The first side that cannot do without a key; NULL: all can. A target of
- * events can, unless it keeps the current rows. */
+/* The first side that cannot do without a key; NULL: all can. The source must
+ * be an SQL database. */
 static const struct table_side *find_key_user(const struct table_work *w)
 {
 	for (size_t i = 0; i < w->n_sides; i++) {
 		const struct connector *k = w->sides[i].connection->connector;
 
-		if (!is_sql_database(k) &&
-		    (i == 0 || !k->traits.wants_events || k->read.open))
+		if (i == 0 ? k->kind == NATIVE_NONE
+			   : !feature_is_supported(k, FEATURE_KEYLESS))
 			return &w->sides[i];
 	}
 	return NULL;

@@ -7,7 +7,6 @@
 #include "connectors/seam/export.h"
 #include "node/define/compare.h"
 #include "proto/keyless.h"
-#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
@@ -22,13 +21,48 @@ void mode_check_text(const struct define_sync *s,
 				"without writing, use synodctl reconcile diff");
 }
 
-/* The cut-over compares the target, so it must have tables of its own that can
- * be read without any state of Synod's. */
-static bool can_shadow(const struct connector *k)
+static const char *setting_of(enum feature f)
 {
-	return k->read.open && k->describe_all && k->traits.has_transactions &&
-	       k->traits.stores_checkpoint && !k->traits.takes_what_comes &&
-	       !k->traits.wants_events && !k->traits.has_book;
+	return f == FEATURE_SHADOW ? "mode: shadow" : "flags";
+}
+
+bool mode_check_targets(struct compile *c, const struct define_sync *s,
+			enum feature f)
+{
+	for (size_t i = 1; i < s->n_members; i++) {
+		const struct compile_connection *k =
+			compile_connection(c, s->members[i].text);
+
+		if (!k || !k->connector)
+			continue;
+		const char *why = feature_obstacle(k->connector, f);
+
+		if (why) {
+			config_problem_add(
+				c->problems, s->members[i].node->place,
+				PROBLEM_CONFLICT,
+				"'%.64s' is of type %s, which does not support "
+				"'%s' because %s",
+				k->definition->name, k->connector->type,
+				setting_of(f), why);
+			config_problem_note(c->problems,
+					    "move it to a sync of its own");
+			return false;
+		}
+		if (c->env->level < feature_cut_over_level(k->connector, f)) {
+			config_problem_add(c->problems,
+					   (f == FEATURE_SHADOW ? s->mode_key
+								: s->flags_key)
+						   ->place,
+					   PROBLEM_CONFLICT,
+					   "'%s' requires all nodes to be "
+					   "upgraded; finish the upgrade first "
+					   "(synodctl node list -o wide)",
+					   setting_of(f));
+			return false;
+		}
+	}
+	return true;
 }
 
 void mode_compile(struct compile *c, const struct define_sync *s,
@@ -36,31 +70,46 @@ void mode_compile(struct compile *c, const struct define_sync *s,
 {
 	if (!mode_is_shadow(s) || c->text->is_diff)
 		return;
-	if (c->env->level < LEVEL_SHADOW)
-		config_problem_add(c->problems, s->mode_key->place,
-				   PROBLEM_CONFLICT,
-				   "'mode: shadow' requires all nodes to be "
-				   "upgraded; finish the upgrade first "
-				   "(synodctl node list -o wide)");
-	for (size_t i = 1; i < s->n_members; i++) {
-		const struct compile_connection *k =
-			compile_connection(c, s->members[i].text);
-
-		if (k && k->connector && !can_shadow(k->connector))
-			config_problem_add(
-				c->problems, s->members[i].node->place,
-				PROBLEM_CONFLICT,
-				"'%.64s' is of type %s, which does not support "
-				"'mode: shadow'; it needs a PostgreSQL, "
-				"MariaDB, MySQL or SQLite target, so remove "
-				"'mode', or write to a second destination",
-				k->definition->name, k->connector->type);
-	}
+	(void)mode_check_targets(c, s, FEATURE_SHADOW);
 	if (!out->gate) {
 		out->gate = arena_alloc(c->arena, sizeof *out->gate);
 		synod__definition__write_gate__init(out->gate);
 	}
 	out->gate->is_shadow = true;
+}
+
+static void check_target_tables(struct compile *c, const struct sync_work *w,
+				const Synod__Definition__Table *t)
+{
+	const enum feature f =
+		sync_is_shadow(w->out) ? FEATURE_SHADOW : FEATURE_FLAGS;
+
+	for (size_t i = 1; i < t->n_sides; i++) {
+		const struct compile_connection *k =
+			compile_connection(c, w->text->members[i].text);
+		const char *why = feature_cut_over_obstacle(
+			k->connector, k->definition, t->sides[i]);
+
+		if (why)
+			config_problem_add(
+				c->problems, w->text->members[i].node->place,
+				PROBLEM_CONFLICT,
+				"table '%.64s' of '%.64s' does not support "
+				"'%s' because %s",
+				t->sides[i]->table, k->definition->name,
+				setting_of(f), why);
+	}
+}
+
+/* Such a target adopts a row when it is sent, and a comparison does not send
+ * equal rows. Later comparisons and truncations would overlook them. */
+static bool has_adopting_target(struct compile *c, const struct define_sync *s)
+{
+	for (size_t i = 1; i < s->n_members; i++)
+		if (compile_connection(c, s->members[i].text)
+			    ->connector->read.include_foreign)
+			return true;
+	return false;
 }
 
 void mode_catch_up(struct compile *c, const struct sync_work *w,
@@ -71,11 +120,17 @@ void mode_catch_up(struct compile *c, const struct sync_work *w,
 	const Synod__Definition__Table *was =
 		w->old ? lookup_table(w->old, t->id) : NULL;
 
-	if (!was || !k || !k->connector ||
-	    !k->connector->traits.gives_what_fits || sync_is_shadow(w->out) ||
+	if (sync_is_shadow(w->out) || flag_has_any(t))
+		check_target_tables(c, w, t);
+	if (!was || !k || !k->connector || sync_is_shadow(w->out) ||
 	    w->out->initial->is_off ||
 	    !(sync_is_shadow(w->old) || flag_gains(was, t)))
 		return;
+	if (!k->connector->traits.gives_what_fits) {
+		if (has_adopting_target(c, w->text) && !flag_is_table_off(t))
+			resend_request_reload(t->sides[0], c->env->level);
+		return;
+	}
 	const struct connector_exports *x = k->connector->capture.exports;
 
 	if (x && x->is_on(k->definition))

@@ -3,6 +3,7 @@
 #ifndef NODE_DEFINE_MODE_H
 #define NODE_DEFINE_MODE_H
 
+#include "connectors/features.h"
 #include "node/define/compile.h"
 
 struct compare;
@@ -18,9 +19,13 @@ void mode_check_text(const struct define_sync *s,
 /* Sets Sync.gate, or adds a problem. The sync's connections must be known. */
 void mode_compile(struct compile *c, const struct define_sync *s,
 		  Synod__Definition__Sync *out);
-/* A source without a schema cannot be compared when more of a table is switched
- * on. Has its full export read again, or warns. The table has its ID and flags.
+/* Do all targets have FEATURE_SHADOW or FEATURE_FLAGS? If not, adds a problem.
  */
+bool mode_check_targets(struct compile *c, const struct define_sync *s,
+			enum feature f);
+/* Refuses a table that could not be caught up when more of it is switched on.
+ * At such a switch, has the table read again where a comparison is not enough,
+ * or warns. The table has its ID and flags. */
 void mode_catch_up(struct compile *c, const struct sync_work *w,
 		   Synod__Definition__Table *t);
 /* The line of a switch. was: NULL for a new sync. */

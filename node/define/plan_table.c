@@ -312,6 +312,9 @@ static void compare_grown(struct compare *k, struct line_subject what,
 				: side_settings[i].fate);
 		is_moved = !is_off;
 	}
+	if (l.len == 0 && !sync_is_shadow(s) && is_loaded(was, t, true) &&
+	    sync_is_shadow(lookup_sync_of(k->compile->env->current, t->id)))
+		line_put(&l, "all rows are read again for the cut-over");
 	if (l.len == 0)
 		line_put(&l, "%s",
 			 has_other_names(was, t)

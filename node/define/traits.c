@@ -1,4 +1,5 @@
 /* What the kind of a connection is like, as far as a plan has to know it. */
+#include "connectors/features.h"
 #include "connectors/seam/export.h"
 #include "node/define/compile.h"
 #include "node/define/mirror.h"
@@ -29,27 +30,21 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	const struct connector_traits *t = &k->traits;
 	bool is_target = s->is_two_way || member > 0;
 
-	if ((s->is_two_way || member == 0) && !k->capture.open)
+	if ((s->is_two_way || member == 0) &&
+	    !feature_is_supported(k, FEATURE_SOURCE))
 		return "cannot be a source; it can only be listed in 'to'";
-	if (t->gives_what_fits && s->is_two_way)
-		return "cannot be synced bidirectionally; use 'from' and 'to'";
-	if (t->gives_what_fits && member == 0 && define_has_pattern(s))
+	if (t->gives_what_fits && !is_target && define_has_pattern(s))
 		return "cannot list its tables for 'all' or a pattern; list "
 		       "each table by name";
 	if (!is_target)
 		return NULL;
-	if (!k->apply.open)
+	if (!feature_is_supported(k, FEATURE_TARGET))
 		return "cannot be a target; it can only be listed in 'from'";
-	/* Our own changes are known by the checkpoint that moves with them, and
-	 * sides that lost track of each other are compared. With a book, the
-	 * capture itself says where the checkpoint moved. */
-	if (s->is_two_way &&
-	    ((!t->has_transactions && !t->has_book) || !t->stores_checkpoint ||
-	     t->takes_what_comes || !k->read.open))
+	if (s->is_two_way && !feature_is_supported(k, FEATURE_BIDIRECTIONAL))
 		return "cannot be synced bidirectionally; use 'from' and 'to'";
 	/* Where the text describes the tables, each of them is asked. */
-	if (mirror_text_evolves(s) && !t->has_documents &&
-	    !t->takes_what_comes && !k->trees.vet && !k->alter.column)
+	if (mirror_text_evolves(s) && !k->trees.vet &&
+	    !feature_is_supported(k, FEATURE_EVOLVE))
 		return "does not support adding columns; remove 'schema: "
 		       "evolve'";
 	return NULL;

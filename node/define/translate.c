@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/features.h"
 #include "node/define/lend.h"
 #include "node/define/links.h"
 #include "node/define/table_inner.h"
@@ -406,7 +407,8 @@ static bool may_declare(const struct declared *d, const char *table)
 	struct table_work *w = d->w;
 	const char *why = NULL;
 
-	if (!d->side->connection->connector->read.open_beside)
+	if (!feature_is_supported(d->side->connection->connector,
+				  FEATURE_REFERENCES))
 		why = "these keys are for PostgreSQL, MySQL, MariaDB and "
 		      "SQLite; declare the references of an API in the "
 		      "`tables` of its connection";

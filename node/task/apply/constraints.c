@@ -2,9 +2,10 @@
 
 #include <string.h>
 
-#include "connectors/netted.h"
+#include "connectors/features.h"
 #include "node/task/apply/inner.h"
 #include "node/task/table_keys.h"
+#include "proto/keyless.h"
 
 enum { FRESH_US = 2 * 1000 * 1000, BLOCK_BYTES = 16 * 1024 };
 
@@ -66,7 +67,7 @@ static struct model_facts state_facts(const struct reading *x, size_t place)
 		.is_exact = exact,
 		.has_exact_key = !keyless_is(t->table),
 		.forbids_merging =
-			netted_refuses_table(t->table, t->side) != NULL,
+			feature_netting_obstacle(t->table, t->side) != NULL,
 		.has_only_fields = true,
 		.has_unknown_children = x->a->rebuild.kin.is_noted[place]};
 }

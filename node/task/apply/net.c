@@ -5,7 +5,7 @@
 
 #include "base/budget.h"
 #include "cluster/core/write_gate.h"
-#include "connectors/netted.h"
+#include "connectors/features.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 
@@ -59,7 +59,7 @@ bool net_begin(struct apply *a, uint64_t first, uint64_t goal)
 	struct err e = {0};
 
 	if (first <= a->net.ordered_upto ||
-	    netted_refuses_type(a->spec->connector))
+	    feature_obstacle(a->spec->connector, FEATURE_NET_BATCHES))
 		return false;
 	/* The changes that are merged into one must have the same gate. */
 	const struct write_gate_period gate =

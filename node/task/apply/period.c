@@ -1,7 +1,6 @@
 /* Periods of a target that is written seldom (apply.period_us). Rows wait in
  * the log and nowhere else: the group does not end before its time, and is then
  * one transaction of the target, a large one if need be. */
-#include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/task/apply/inner.h"
 
 enum {
@@ -49,17 +48,17 @@ int64_t period_left_us(const struct apply *a)
 	return p->written_us && left_us > 0 ? left_us : 0;
 }
 
-static void hasten_for_barrier(const struct kv *kv, void *arg)
+static void hasten_for_comparison(const struct kv *kv, void *arg)
 {
 	struct apply *a = arg;
 
-	if (ledger_barrier_awaited(kv, task_sync(a->spec->id)) > a->upto)
+	if (schedule_delays_comparison(a, kv))
 		a->period.every_us = PERIOD_HASTE_US;
 }
 
 /* A source compares nothing before all that it has told is written, on every
  * side: a long period would hold up the healing and the verification of all of
- * them. */
+ * them. An old job waits likewise for the rows before a switch. */
 static void hasten_for_heal(struct apply *a)
 {
 	struct period *p = &a->period;
@@ -68,10 +67,10 @@ static void hasten_for_heal(struct apply *a)
 	    apply_now(a) - p->asked_us < PERIOD_HASTE_US)
 		return;
 	p->asked_us = apply_now(a);
-	if (apply_do_others_heal(a))
+	if (apply_do_others_heal(a) || schedule_delays_switch(a, a->upto + 1))
 		p->every_us = PERIOD_HASTE_US;
 	else if (a->ports->state && a->spec->connector->read.open)
-		a->ports->state(a->ports->ctx, hasten_for_barrier, a);
+		a->ports->state(a->ports->ctx, hasten_for_comparison, a);
 }
 
 void period_look(struct apply *a)

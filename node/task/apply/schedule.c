@@ -3,7 +3,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/write_gate.h"
-#include "connectors/netted.h"
+#include "connectors/features.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "proto/batching.h"
@@ -37,7 +37,7 @@ void schedule_begin(struct apply *a)
 		return;
 	s->batching = sync->batching;
 	if (!s->batching && sync->breaker &&
-	    !netted_refuses_type(a->spec->connector))
+	    feature_is_supported(a->spec->connector, FEATURE_NET_BATCHES))
 		s->fallback = sync->breaker->fallback;
 }
 
@@ -113,17 +113,23 @@ struct awaiting {
 	bool is_awaited;
 };
 
+bool schedule_delays_comparison(const struct apply *a, const struct kv *kv)
+{
+	struct ledger_copy copy = {0};
+	bool is_awaited =
+		ledger_barrier_awaited(kv, task_sync(a->spec->id)) > a->upto;
+
+	while (!is_awaited && ledger_copy_next(kv, &copy))
+		is_awaited = copy.connection_id == apply_connection(a) &&
+			     task_tables_find(&a->tables, copy.table_id);
+	return is_awaited;
+}
+
 static void read_awaited(const struct kv *kv, void *arg)
 {
 	struct awaiting *x = arg;
-	const struct apply *a = x->a;
-	struct ledger_copy copy = {0};
 
-	x->is_awaited =
-		ledger_barrier_awaited(kv, task_sync(a->spec->id)) > a->upto;
-	while (!x->is_awaited && ledger_copy_next(kv, &copy))
-		x->is_awaited = copy.connection_id == apply_connection(a) &&
-				task_tables_find(&a->tables, copy.table_id);
+	x->is_awaited = schedule_delays_comparison(x->a, kv);
 }
 
 /* A table that replaces another is loaded when that one is written. */
@@ -140,10 +146,9 @@ static bool delays_load(const struct apply *a)
 }
 
 /* After a switch of the mode or a flag, another job may write these rows. */
-static bool delays_switch(const struct apply *a)
+bool schedule_delays_switch(const struct apply *a, uint64_t first)
 {
-	return write_gate_at(a->spec->catalog, task_sync(a->spec->id),
-			     a->schedule.first)
+	return write_gate_at(a->spec->catalog, task_sync(a->spec->id), first)
 		       .end != UINT64_MAX;
 }
 
@@ -158,7 +163,8 @@ static bool is_awaited(struct apply *a)
 	a->schedule.asked_us = apply_now(a);
 	if (p->state)
 		p->state(p->ctx, read_awaited, &x);
-	return x.is_awaited || delays_load(a) || delays_switch(a) ||
+	return x.is_awaited || delays_load(a) ||
+	       schedule_delays_switch(a, a->schedule.first) ||
 	       apply_do_others_heal(a) ||
 	       (p->is_log_pinned && p->is_log_pinned(p->ctx));
 }

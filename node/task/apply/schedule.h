@@ -44,4 +44,9 @@ int64_t schedule_left_us(const struct apply *a);
  * choice is not lag. */
 int64_t schedule_late_us(const struct apply *a, int64_t stamp_us);
 
+/* Would rows that wait hold up a comparison of the target? Or, if they begin at
+ * the entry `first`, a switch of the mode or of a flag? */
+bool schedule_delays_comparison(const struct apply *a, const struct kv *kv);
+bool schedule_delays_switch(const struct apply *a, uint64_t first);
+
 #endif

@@ -164,6 +164,21 @@ static void test_kind_without_alter_gets_no_columns_or_tables(void **state)
 	       "Synod cannot create tables on a connection of type other");
 }
 
+static void test_cut_over_needs_a_readable_target_and_its_level(void **state)
+{
+	other.kind = NATIVE_SQLITE;
+	fake_world.level = LEVEL_COMPLETE_LOG - 1;
+	expect("other", TO ", mode: shadow, flags: { items: off }", "");
+	other.kind = NATIVE_NONE;
+	expect("other", TO ", mode: shadow", "requires all nodes");
+	expect("other", TO ", flags: { items: off }", "requires all nodes");
+	fake_world.level = LEVEL_COMPLETE_LOG;
+	expect("other", TO ", mode: shadow, flags: { items: off }", "");
+	other.read = (struct connector_read){0};
+	expect("other", TO ", mode: shadow", "cannot be read back");
+	expect("other", TO ", flags: { items: off }", "cannot be read back");
+}
+
 static void test_kind_that_takes_what_comes_needs_no_table(void **state)
 {
 	other.traits.takes_what_comes = true;
@@ -336,6 +351,7 @@ int main(void)
 		TEST(test_kind_without_apply_is_no_target),
 		TEST(test_two_ways_need_a_checkpoint_and_a_comparison),
 		TEST(test_kind_without_alter_gets_no_columns_or_tables),
+		TEST(test_cut_over_needs_a_readable_target_and_its_level),
 		TEST(test_kind_that_takes_what_comes_needs_no_table),
 		TEST(test_missing_key_is_told_of_the_source_alone),
 		TEST(test_place_for_one_writer_gets_no_second),
