@@ -243,6 +243,19 @@ def node_file_page():
     yield table(KEY_HEAD, key_rows(TABLES["node"]))
 
 
+# -- features.md ---------------------------------------------------------------------------------
+
+
+def features_page():
+    types = TABLES["features"]
+    reasons = list(dict.fromkeys(why for cells in types.values() for why in cells.values() if why))
+    yield "## Support"
+    yield table(("Type", *types["sqlite"]), [
+        (f"`{name}`", *(f"no ({reasons.index(why) + 1})" if why else "yes" for why in row.values()))
+        for name, row in types.items()])
+    yield "\n".join(f"{i}. {sentence(why)}" for i, why in enumerate(reasons, 1))
+
+
 # -- metrics.md ----------------------------------------------------------------------------------
 
 # By the word after synod_. The last section takes all other metrics.
@@ -286,6 +299,7 @@ PAGES = {
     "api.md": api_page,
     "commands.md": commands_page,
     "definition.md": definition_page,
+    "features.md": features_page,
     "metrics.md": metrics_page,
     "node-file.md": node_file_page,
     "http-options.md": http_options_page,
@@ -303,13 +317,15 @@ def differences(name, path):
     if MISSING and name == "definition.md":
         # The page has more types than this build, and therefore other shared sections.
         return ["+" + line for line in new if line not in old and "Options of" not in line]
+    if MISSING and name == "features.md":
+        return []  # With fewer types, the reasons have other numbers.
     return list(difflib.unified_diff(old, new, lineterm="", n=0))[2:]
 
 
 def update(is_writing):
     for name in PAGES:
         path = manual.ROOT / "docs/reference" / name
-        if is_writing and MISSING and name == "definition.md":
+        if is_writing and MISSING and name in ("definition.md", "features.md"):
             yield f"{name} was not written: this build lacks {', '.join(sorted(MISSING))}"
         elif is_writing:
             path.write_text(generate(name), encoding="utf-8")

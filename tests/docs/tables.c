@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "connectors/features.h"
 #include "node/config/config.h"
 #include "node/ctl/command.h"
 #include "node/define/define.h"
@@ -141,6 +142,24 @@ static json_t *list_connectors(void)
 	return out;
 }
 
+/* For each type and feature, why it is lacking, or null. */
+static json_t *list_features(void)
+{
+	json_t *out = json_object();
+
+	for (size_t i = 0; connectors_at(i); i++) {
+		json_t *cells = json_object();
+
+		for (enum feature f = 0; f < FEATURE__N; f++)
+			json_object_set_new(
+				cells, feature_name(f),
+				json_pack("s?", feature_obstacle(
+							connectors_at(i), f)));
+		json_object_set_new(out, connectors_at(i)->type, cells);
+	}
+	return out;
+}
+
 /* -- metrics --------------------------------------------------------------- */
 
 static json_t *list_metrics(void)
@@ -168,6 +187,7 @@ int main(void)
 		list_keys(node_config_fields()), "connectors",
 		list_connectors(), "metrics", list_metrics());
 
+	json_object_set_new(all, "features", list_features());
 	json_object_set_new(all, "openapi", openapi_document());
 	json_object_set_new(all, "api", openapi_index());
 	const int rc = json_dumpf(all, stdout, 0);
