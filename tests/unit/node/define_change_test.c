@@ -397,8 +397,8 @@ static void test_kept_sync_holds_its_tables(void **state)
 		      "    tables: [items]\n",
 		  a.plan.definition, false);
 
-	assert_contains(b.shown, "table 'items' of 'a' is synced twice");
-	assert_contains(b.shown, "it is already in sync 'stock'");
+	assert_contains(b.shown,
+			"cycle: b.items -(twin)-> a.items -(stock)-> b.items");
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
 }

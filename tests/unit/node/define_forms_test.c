@@ -171,14 +171,10 @@ static void test_what_a_sync_writes_is_no_source(void **state)
 {
 	refused(THREE "  s: { between: [a, b], tables: [sale] }\n" SHOP(
 			"a", "sale", "x"),
-		NULL,
-		"changes that sync 's' writes there would not reach the "
-		"replica");
+		NULL, "Synod does not capture its own writes");
 	refused(THREE "  s: { from: b, to: a, tables: [sale] }\n" SHOP(
 			"a", "sale", "x"),
-		NULL,
-		"changes that sync 's' writes there would not reach the "
-		"replica");
+		NULL, "Synod does not capture its own writes");
 	refused(THREE "  s: { from: a, to: c, tables: [{ a: sale, c: flat }, { "
 		      "a: sale, c: till }] }\n",
 		NULL, "in another form, use a separate sync");

@@ -317,12 +317,13 @@ static void test_table_under_two_names_is_one_table(void **state)
 	"  t: { from: q, to: b, tables: [{ q: customer, b: people,\n" \
 	"       key: { q: id, b: person }, fields: [country] }] }\n"
 
+/* The fake connectors cannot capture the writes of another sync. */
 static void test_a_second_connection_does_not_allow_a_chain(void **state)
 {
 	struct fake_plan p;
 
 	assert_shows(CHAIN("database: crm, host: localhost", "between: [p, a]"),
-		     "'p' is the same database and has it in sync 's'");
+		     "sync 's' has it too");
 
 	fake_first(&p, CHAIN("database: erp", "between: [p, a]"));
 	assert_string_equal(p.shown, "");
