@@ -68,7 +68,8 @@ static int mysql_test(const struct connector_target *t, char *text, size_t cap,
 	return end_visit(&v, error);
 }
 
-/* The upper bits of UUID_SHORT() are the time at which the server started. */
+/* The upper bits of UUID_SHORT() are the time at which the server started.
+ * The first line is the same for all of its databases. */
 static int mysql_identify(const struct connector_target *t, char *text,
 			  size_t cap, struct err *e)
 {
@@ -76,12 +77,14 @@ static int mysql_identify(const struct connector_target *t, char *text,
 	const int error = begin_visit(&v, t, e);
 
 	return error ? error
-		     : end_visit(&v, my_session_text(
-					     &v.session,
-					     "SELECT CONCAT_WS(' ', "
-					     "UUID_SHORT() >> 24, @@server_id, "
-					     "@@port, DATABASE(), @@hostname)",
-					     text, cap, e));
+		     : end_visit(
+			       &v,
+			       my_session_text(
+				       &v.session,
+				       "SELECT CONCAT_WS(' ', "
+				       "UUID_SHORT() >> 24, @@server_id, "
+				       "@@port, @@hostname, '\n', DATABASE())",
+				       text, cap, e));
 }
 
 static int mysql_round_trip(const struct connector_target *t, int64_t *us,

@@ -14,6 +14,7 @@ struct compile_connection {
 	Synod__Definition__Connection *definition;
 	const struct connector *connector;
 	struct config_place place;
+	const char *identity; /* NULL: not asked yet; "": unknown */
 	uint32_t database_id; /* the lowest ID that reaches its database */
 	bool is_used;         /* by a sync of the text */
 	bool is_down;         /* nothing can be asked there */

@@ -31,8 +31,10 @@ struct vertex {
 /* These keys begin with a line break, unlike the others in compile.uses. */
 static struct vertex *find_vertex(struct compile *c, const struct end *e)
 {
-	const struct bytes key = bytes_of_text(
-		schema_text(c->arena, "\n%u %s", e->k->database_id, e->name));
+	const char *name = e->name;
+	const uint32_t id = graph_locate(c, e->k, &name);
+	const struct bytes key =
+		bytes_of_text(schema_text(c->arena, "\n%u %s", id, name));
 	struct bytes found;
 	void *v = NULL;
 
@@ -131,6 +133,10 @@ static const char *find_obstacle(struct compile *c, const struct end *a,
 {
 	const struct use x = use_of_end(c, a), y = use_of_end(c, b);
 
+	/* A directory takes any writer's files, and its reader gets them all.
+	 */
+	if (a->k != b->k && a->k->connector->traits.is_on_one_host)
+		return NULL;
 	if (!use_may_share(&x, &y))
 		return schema_text(c->arena,
 				   "it would have two writers, %s and %s; give "
@@ -176,7 +182,9 @@ static bool check_sharing(struct compile *c, const struct end *e,
 		if (!why || (is_active(c, e) && is_active(c, other)))
 			continue;
 		config_problem_add(c->problems, place, PROBLEM_CONFLICT,
-				   "table '%.100s' of '%.64s' is synced twice",
+				   "%s '%.100s' of '%.64s' is synced twice",
+				   e->k->connector->destination ? "destination"
+								: "table",
 				   e->name, e->k->definition->name);
 		config_problem_note(c->problems, "%s", why);
 		return false;

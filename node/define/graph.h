@@ -10,6 +10,10 @@
 /* Finds the connections that reach the same database, before any table is
  * added. */
 void graph_identify(struct compile *c);
+/* Returns the ID of the table's database, and its name there. In MariaDB and
+ * MySQL, a qualified name can lead to another connection's database. */
+uint32_t graph_locate(struct compile *c, struct compile_connection *k,
+		      const char **table);
 
 /* -- graph.c --------------------------------------------------------------- */
 void graph_add_active(struct compile *c, const Synod__Definition__Sync *s);

@@ -12,8 +12,6 @@ struct member {
 	struct compile_connection *k;
 	const char *first_sync; /* NULL: none uses it */
 	bool has_more_syncs, is_target;
-	bool is_asked, is_known;
-	char identity[CONNECTOR_TEXT_MAX];
 };
 
 static void note_sync(struct compile *c, struct member *members,
@@ -69,44 +67,45 @@ static struct member *list_members(struct compile *c)
 	return members;
 }
 
-static const char *database_name(const struct member *m)
+static const char *database_name(const Synod__Definition__Connection *k)
 {
-	const Synod__Definition__Connection *k = m->k->definition;
-
 	for (size_t i = 0; i < k->n_options; i++)
 		if (strcmp(k->options[i]->name, "database") == 0)
 			return k->options[i]->value;
 	return "";
 }
 
-/* Would it matter if they were one? Two hosts can have different files at one
- * path, and sites are different by definition. */
+/* Would it matter if they were one? Two hosts can have different databases at
+ * one path, and sites are different by definition. */
 static bool may_meet(const struct member *a, const struct member *b)
 {
 	const struct connector *x = a->k->connector, *y = b->k->connector;
 
 	return x && y &&
 	       (x == y || (x->identify && x->identify == y->identify)) &&
-	       !x->traits.is_on_one_host && a->first_sync && b->first_sync &&
+	       (!x->traits.is_on_one_host || x->traits.gives_what_fits) &&
+	       a->first_sync && b->first_sync &&
 	       (a->is_target || b->is_target) &&
 	       (a->has_more_syncs || b->has_more_syncs ||
 		strcmp(a->first_sync, b->first_sync) != 0) &&
 	       !a->k->definition->list[0] && !b->k->definition->list[0];
 }
 
-static bool identify(struct compile *c, struct member *m)
+static bool identify(struct compile *c, struct compile_connection *k)
 {
-	const struct connector_target target = compile_target(c, m->k);
+	const struct connector_target target = compile_target(c, k);
+	char text[CONNECTOR_TEXT_MAX];
 	struct err e = {0};
 
-	if (!m->is_asked)
-		m->is_known =
-			m->k->connector->identify && !m->k->is_down &&
-			!m->k->node &&
-			m->k->connector->identify(&target, m->identity,
-						  sizeof m->identity, &e) == 0;
-	m->is_asked = true;
-	return m->is_known;
+	if (!k->identity)
+		k->identity =
+			k->connector->identify && !k->is_down && !k->node &&
+					k->connector->identify(&target, text,
+							       sizeof text,
+							       &e) == 0
+				? arena_strdup(c->arena, text)
+				: "";
+	return k->identity[0] != '\0';
 }
 
 /* As the active definition has it; 0 if the connection is new or has moved. */
@@ -131,12 +130,13 @@ static bool is_same(struct compile *c, struct member *a, struct member *b)
 	const bool is_worth_asking =
 		(a->k->is_used && b->k->is_used) ||
 		((a->k->is_used || b->k->is_used) &&
-		 strcmp(database_name(a), database_name(b)) == 0);
+		 strcmp(database_name(a->k->definition),
+			database_name(b->k->definition)) == 0);
 
-	if (!is_worth_asking || !identify(c, a) || !identify(c, b))
+	if (!is_worth_asking || !identify(c, a->k) || !identify(c, b->k))
 		return find_recorded(c, a) &&
 		       find_recorded(c, a) == find_recorded(c, b);
-	return strcmp(a->identity, b->identity) == 0;
+	return strcmp(a->k->identity, b->k->identity) == 0;
 }
 
 void graph_identify(struct compile *c)
@@ -169,4 +169,34 @@ void graph_identify(struct compile *c)
 						 ? 0
 						 : k->database_id;
 	}
+}
+
+static bool is_same_server(struct compile *c, struct compile_connection *a,
+			   struct compile_connection *b)
+{
+	return a == b || (identify(c, a) && identify(c, b) &&
+			  strncmp(a->identity, b->identity,
+				  strcspn(a->identity, "\n") + 1) == 0);
+}
+
+uint32_t graph_locate(struct compile *c, struct compile_connection *k,
+		      const char **table)
+{
+	if (k->connector->kind != NATIVE_MARIADB || !strchr(*table, '.'))
+		return k->database_id;
+	const size_t n = strcspn(*table, ".");
+
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *other = &c->connections[i];
+		const char *name = database_name(other->definition);
+
+		if (other->connector &&
+		    other->connector->kind == NATIVE_MARIADB &&
+		    strlen(name) == n && strncmp(name, *table, n) == 0 &&
+		    is_same_server(c, k, other)) {
+			*table += n + 1;
+			return other->database_id;
+		}
+	}
+	return k->database_id;
 }

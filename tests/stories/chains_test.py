@@ -1,6 +1,7 @@
 """Syncs that read what other syncs write, and the plan's view of their graph."""
 
 import json
+import os
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.mongodb import Mongodb
@@ -128,6 +129,20 @@ class Chains(Story):
 
     def test_mariadb_aliases(self):
         self.recognize_aliases(Mariadb(self))
+
+    def test_cycle_through_a_qualified_name(self):
+        server = Mariadb(self)
+        self.open(server.database("a"), Sqlite(self, "b"), server.database("c"))
+        self.assertIn("cycle", self.refusal(define(
+            self.dbs, there="from: a, to: b", back="from: b, to: c, tables: [{ b: item, c: a.item }]")))
+
+    def test_cycle_through_a_directory(self):
+        a, = self.open(Sqlite(self, "a"))
+        os.mkdir(f"{a.path}.out")
+        files = f"type: files, path: {a.path}.out"
+        self.assertIn("cycle", self.refusal(define(
+            {"a": a, "out": f"{{ {files}, every: 1s }}", "inbox": f"{{ {files} }}"},
+            there="from: a, to: out", back="from: inbox, to: a")))
 
     def test_side_effects_do_not_return(self):
         a, b = self.open(Sqlite(self, "a"), Sqlite(self, "b"))
