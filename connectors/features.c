@@ -33,6 +33,15 @@ static const char *why_one_way(const struct connector *k)
 	return why_unreadable(k);
 }
 
+static const char *why_no_bidirectional_shadow(const struct connector *k)
+{
+	if (why_one_way(k))
+		return why_one_way(k);
+	return k->traits.has_book ? "as a bidirectional side, its capture "
+				    "links records and stores keys in them"
+				  : NULL;
+}
+
 static const char *why_no_field_flags(const struct connector *k)
 {
 	if (k->traits.replaces_rows)
@@ -85,6 +94,8 @@ static const struct {
 	[FEATURE_VERIFICATION] = {"Verification", why_unreadable},
 	/* These skip changes, and catch up by comparing the target. */
 	[FEATURE_SHADOW] = {"Shadow mode", why_unreadable},
+	[FEATURE_BIDIRECTIONAL_SHADOW] = {"Bidirectional shadow",
+					  why_no_bidirectional_shadow},
 	[FEATURE_FLAGS] = {"Flags", why_unreadable},
 	[FEATURE_FIELD_FLAGS] = {"Field flags", why_no_field_flags},
 	[FEATURE_NET_BATCHES] = {"Net batches", why_not_netted},
@@ -111,7 +122,7 @@ uint32_t feature_cut_over_level(const struct connector *k, enum feature f)
 
 	if (f == FEATURE_SHADOW && (is_sql || k->traits.has_documents))
 		return LEVEL_SHADOW;
-	return is_sql ? LEVEL_FLAGS : LEVEL_COMPLETE_LOG;
+	return f == FEATURE_FLAGS && is_sql ? LEVEL_FLAGS : LEVEL_COMPLETE_LOG;
 }
 
 const char *

@@ -9,7 +9,6 @@
 #include "node/define/flags.h"
 #include "node/define/links.h"
 #include "node/define/mirror.h"
-#include "node/define/mode.h"
 #include "node/define/names.h"
 #include "node/define/text.h"
 #include "node/define/use.h"
@@ -347,7 +346,6 @@ static void check_sync(struct check *c, struct define_sync *s)
 	if (s->initial.authority)
 		define_check_member(c->problems, s, s->initial.authority,
 				    s->initial.authority_key->value->place);
-	mode_check_text(s, c->problems);
 	mirror_check_text(s, c->problems);
 }
 

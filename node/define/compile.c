@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
 #include "node/define/absent.h"
@@ -184,14 +185,17 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 			!new->initial->is_off && c->env->level >= LEVEL_SITES,
 	};
 
-	for (size_t i = 0; old && i < old->n_tables; i++)
+	/* A bidirectional table has no row versions in shadow mode. */
+	const bool may_continue = old && old->is_two_way == new->is_two_way &&
+				  !(new->is_two_way &&sync_is_shadow(old) &&
+				    !sync_is_shadow(new));
+
+	for (size_t i = 0; may_continue && i < old->n_tables; i++)
 		if (strcmp(old->tables[i]->name, t->name) == 0 &&
-		    old->is_two_way == new->is_two_way &&
 		    follow_named(c, old->tables[i], t, spec))
 			return;
-	for (size_t i = 0; old && i < old->n_tables; i++)
-		if (old->is_two_way == new->is_two_way &&
-		    !lookup_table(new, old->tables[i]->id) &&
+	for (size_t i = 0; may_continue && i < old->n_tables; i++)
+		if (!lookup_table(new, old->tables[i]->id) &&
 		    follow_moved(c, old->tables[i], t, &spec))
 			return;
 	t->id = c->out->next_table_id++;

@@ -10,26 +10,15 @@
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
-void mode_check_text(const struct define_sync *s,
-		     struct config_problems *problems)
-{
-	if (s->mode_key && mode_is_shadow(s) && s->is_two_way)
-		define_conflict(problems, s->mode_key,
-				"'mode: shadow' is only allowed in one-way "
-				"syncs",
-				"use 'from' and 'to'; to compare the sides "
-				"without writing, use synodctl reconcile diff");
-}
-
 static const char *setting_of(enum feature f)
 {
-	return f == FEATURE_SHADOW ? "mode: shadow" : "flags";
+	return f == FEATURE_FLAGS ? "flags" : "mode: shadow";
 }
 
 bool mode_check_targets(struct compile *c, const struct define_sync *s,
 			enum feature f)
 {
-	for (size_t i = 1; i < s->n_members; i++) {
+	for (size_t i = !s->is_two_way; i < s->n_members; i++) {
 		const struct compile_connection *k =
 			compile_connection(c, s->members[i].text);
 
@@ -51,8 +40,8 @@ bool mode_check_targets(struct compile *c, const struct define_sync *s,
 		}
 		if (c->env->level < feature_cut_over_level(k->connector, f)) {
 			config_problem_add(c->problems,
-					   (f == FEATURE_SHADOW ? s->mode_key
-								: s->flags_key)
+					   (f == FEATURE_FLAGS ? s->flags_key
+							       : s->mode_key)
 						   ->place,
 					   PROBLEM_CONFLICT,
 					   "'%s' requires all nodes to be "
@@ -65,12 +54,34 @@ bool mode_check_targets(struct compile *c, const struct define_sync *s,
 	return true;
 }
 
+static bool is_still_writing(const struct define_env *env,
+			     const Synod__Definition__Sync *was)
+{
+	for (size_t i = 0; i < env->n_draining; i++)
+		if (env->draining_ids[i] == was->id)
+			return true;
+	return !sync_is_shadow(was);
+}
+
 void mode_compile(struct compile *c, const struct define_sync *s,
 		  Synod__Definition__Sync *out)
 {
 	if (!mode_is_shadow(s) || c->text->is_diff)
 		return;
-	(void)mode_check_targets(c, s, FEATURE_SHADOW);
+	const Synod__Definition__Sync *old =
+		lookup_sync_named(c->env->current, s->name);
+
+	(void)mode_check_targets(c, s,
+				 s->is_two_way ? FEATURE_BIDIRECTIONAL_SHADOW
+					       : FEATURE_SHADOW);
+	/* A change in flight could overwrite a newer one unnoticed. */
+	if (s->is_two_way && old && is_still_writing(c->env, old))
+		define_conflict(
+			c->problems, s->mode_key,
+			"a bidirectional sync can only start in shadow mode",
+			"to go back, stop the applications' writes, wait until "
+			"the sync has no lag, and remove it; then apply this "
+			"file");
 	if (!out->gate) {
 		out->gate = arena_alloc(c->arena, sizeof *out->gate);
 		synod__definition__write_gate__init(out->gate);
@@ -177,7 +188,12 @@ static void add_cut_over(struct compare *k, const Synod__Definition__Sync *s)
 
 	line_put(&l, "mode  shadow  ->  live: changes after this revision are "
 		     "written");
-	if (!catalog_is_load_off(s))
+	if (!catalog_is_load_off(s) && s->is_two_way)
+		line_put(
+			&l,
+			", and the sides are merged as in a new sync, so a row "
+			"whose delete the old job has not copied comes back");
+	else if (!catalog_is_load_off(s))
 		put_resynchronization(&l, s);
 	line_put(&l, "; stop the job that writes these tables first");
 	line_add(k->plan, LINE_LOAD, of_sync(s->name), "%s", l.text);
@@ -293,15 +309,6 @@ static void defer_finding(struct connector_findings *out,
 	f.lacks = NULL;
 	connector_find(out, false, NULL, NULL, "%s", "");
 	out->list[out->n - 1] = f;
-}
-
-static bool is_still_writing(const struct define_env *env,
-			     const Synod__Definition__Sync *was)
-{
-	for (size_t i = 0; i < env->n_draining; i++)
-		if (env->draining_ids[i] == was->id)
-			return true;
-	return !sync_is_shadow(was);
 }
 
 /* The sync that the finding would keep from completing its switch, or NULL. */

@@ -14,13 +14,10 @@ static inline bool mode_is_shadow(const struct define_sync *s)
 	return s->mode != 0;
 }
 
-void mode_check_text(const struct define_sync *s,
-		     struct config_problems *problems);
 /* Sets Sync.gate, or adds a problem. The sync's connections must be known. */
 void mode_compile(struct compile *c, const struct define_sync *s,
 		  Synod__Definition__Sync *out);
-/* Do all targets have FEATURE_SHADOW or FEATURE_FLAGS? If not, adds a problem.
- */
+/* Do all targets have shadow mode or flags? If not, adds a problem. */
 bool mode_check_targets(struct compile *c, const struct define_sync *s,
 			enum feature f);
 /* Refuses a table that could not be caught up when more of it is switched on.

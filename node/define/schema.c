@@ -462,9 +462,9 @@ static const struct config_field sync_fields[] = {
 	 .fields = name_fields},
 	{.name = "mode",
 	 .kind = FIELD_WORD,
-	 .doc = "With `shadow`, a one-way sync captures and checks changes but "
-		"writes nothing. Changing it to `live` resynchronizes the "
-		"targets and deletes rows that only they have.",
+	 .doc = "With `shadow`, a sync captures and checks changes but writes "
+		"nothing. Changing it to `live` resynchronizes one-way targets "
+		"and deletes rows that only they have.",
 	 .preset = "live",
 	 KEYED(define_sync, mode, mode_key),
 	 .words = modes},

@@ -382,7 +382,8 @@ Synod__Admin__DiffRow *asof_judge(struct asof *a, const struct asof_row *row,
 		arena);
 	Synod__Admin__CompareRow *found = m.difference;
 
-	if (is_unchanged && found && seems_equal(a, row, at))
+	if (is_unchanged && found && !a->is_bidirectional &&
+	    seems_equal(a, row, at))
 		doubt = "the source changed the row without logging it, so the "
 			"time is not known";
 	if (m.doubt == unlogged_doubt)

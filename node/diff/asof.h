@@ -42,6 +42,7 @@ struct asof {
 	struct describe *describe; /* the source and one target */
 	struct vote_period run;
 	struct unlogged unlogged;
+	bool is_bidirectional; /* so a version may be the target's own */
 	/* Not NULL: why the run may be wrong. Then no difference is certain. */
 	const char *doubt;
 	/* After asof_vote: the target has a version that began this late. */

@@ -47,7 +47,7 @@ bool shadow_report_covers(const Synod__Definition__Sync *sync,
 
 static void add_pairs(struct shadow_report *r, const struct catalog_table *t)
 {
-	for (size_t i = 0; i < t->table->n_sides; i++) {
+	for (size_t i = 1; i < t->table->n_sides; i++) {
 		const Synod__Definition__Side *side = t->table->sides[i];
 
 		if (!side->is_target)

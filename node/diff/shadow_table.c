@@ -13,7 +13,8 @@ enum {
 	SHADOW_BATCH_BYTES = 8 << 20,
 	SHADOW_POLL_US = 10 * 1000,
 	SHADOW_CATCH_UP_S = 120,
-	SHADOW_SKEW_S = 3600 /* that a source's clock may be ahead */
+	SHADOW_OLD_LAG_S = 60, /* allowed to a bidirectional job by default */
+	SHADOW_SKEW_S = 3600   /* that a source's clock may be ahead */
 };
 
 enum shadow_phase {
@@ -41,7 +42,8 @@ struct shadow_table {
 	struct past *past;
 	struct asof asof;
 	struct vote vote;
-	int64_t deadline_us;
+	int64_t opened_us, deadline_us;
+	size_t awaited; /* the side whose capture has to catch up */
 
 	/* Rows that are looked up together. */
 	struct arena batch;
@@ -69,6 +71,7 @@ struct shadow_table *shadow_table_new(const struct shadow_job *job,
 	arena_init(&t->batch, 65536);
 	arena_init(&t->schema, 16384);
 	asof_init(&t->asof, job->spec.catalog, &t->describe);
+	t->asof.is_bidirectional = table->is_two_way;
 	return t;
 }
 
@@ -188,6 +191,7 @@ int shadow_table_open(struct shadow_table *t, Synod__Admin__DiffTable *result,
 			       e);
 
 	t->result = result;
+	t->opened_us = job->ports.wall_us(job->ports.ctx);
 	if (rc || (rc = check_captured(t, e)) ||
 	    (rc = past_open(&query, &t->past, e)))
 		return rc;
@@ -315,6 +319,13 @@ static int step_catch_up(struct shadow_table *t, int64_t *wait_us,
 			 struct err *e)
 {
 	if (t->job->has_caught_up(t->job->ports.ctx)) {
+		if (t->pair.is_two_way && t->awaited == SHADOW_SOURCE) {
+			t->awaited = SHADOW_TARGET;
+			t->job->catch_up(
+				t->job->ports.ctx,
+				t->sides[SHADOW_TARGET]->connection_id);
+			return 1;
+		}
 		int rc = check_captured(t, e);
 
 		if (rc == 0)
@@ -329,7 +340,7 @@ static int step_catch_up(struct shadow_table *t, int64_t *wait_us,
 		       "the capture of %s has not caught up within %d s, so "
 		       "recent changes would look like differences; check "
 		       "synodctl status",
-		       side_name(t, SHADOW_SOURCE), SHADOW_CATCH_UP_S);
+		       side_name(t, t->awaited), SHADOW_CATCH_UP_S);
 }
 
 static void begin_judging(struct shadow_table *t, struct vote_period run)
@@ -370,6 +381,16 @@ static int step_read(struct shadow_table *t, struct err *e)
 	}
 	if (known.to_us < known.from_us)
 		known.to_us = known.from_us;
+	/* Each side's state is in the log, so a vote would excuse any. */
+	if (t->pair.is_two_way) {
+		const int64_t from_us =
+			t->opened_us - SHADOW_OLD_LAG_S * 1000000LL;
+
+		known.from_us =
+			from_us > known.from_us ? from_us : known.from_us;
+		begin_judging(t, known);
+		return 1;
+	}
 	known.to_us += SHADOW_SKEW_S * 1000000LL;
 	vote_init(&t->vote, known);
 	past_rewind(t->past);

@@ -122,7 +122,6 @@ class Features(Story):
 
     def run_bidirectional(self):
         way = "between: [src, dst]"
-        self.assert_refused("only allowed in one-way", "mode: shadow", way)
         self.assert_refused("only allowed in one-way", "flags: { item: off }", way)
         self.src.sql("ALTER TABLE item REPLICA IDENTITY FULL")
         self.cluster.apply(self.text(way=way))
@@ -131,6 +130,24 @@ class Features(Story):
         both = {"a": ("new", "note"), "b": ("theirs", "note")}
         self.wait_equal(self.source_rows, both)
         self.wait_rows(both)
+
+    def run_bidirectional_shadow(self):
+        way = "between: [src, dst]"
+        self.src.sql("ALTER TABLE item REPLICA IDENTITY FULL")
+        self.insert("a")
+        self.cluster.apply(self.text("mode: shadow", way))
+        self.dst.put("b", "theirs", "note")
+        wait_until(lambda: all(t["written"] for t in self.show()["dry_run"]), "both dry runs")
+        self.assertEqual(self.shadow_report(), {"a": "missing", "b": "extra"})
+        self.assertEqual((set(self.source_rows()), set(self.dst.rows())), ({"a"}, {"b"}))
+        self.cluster.apply(self.text(way=way))
+        both = {"a": ("new", "note"), "b": ("theirs", "note")}
+        self.wait_equal(self.source_rows, both)
+        self.wait_rows(both)
+
+    def refuse_bidirectional_shadow(self):
+        self.assert_refused("not support 'mode: shadow'|bidirectional|cannot be a source",
+                            "mode: shadow", "between: [src, dst]")
 
     def refuse_bidirectional(self):
         self.assert_refused("cannot be (a source|synced bidirectionally)",

@@ -18,6 +18,7 @@
 #include "cluster/core/ledger/repair/watch.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/successor.h"
+#include "cluster/core/write_gate.h"
 #include "proto/book.h"
 #include "proto/codec.h"
 #include "proto/delta.h"
@@ -277,6 +278,12 @@ static void emit_early(struct ledger_turn *t, const struct change *c)
 		  value_buf_view(&t->m->image));
 }
 
+/* In shadow mode, the old job's copy of a change would look like a conflict. */
+static bool is_bidirectional_shadow(const struct catalog_table *table)
+{
+	return table->is_two_way && sync_is_shadow(table->sync);
+}
+
 static void take_plain(struct ledger_turn *t, uint32_t source_id,
 		       const struct change *c, const struct change_txn *txn)
 {
@@ -299,7 +306,7 @@ static void take_plain(struct ledger_turn *t, uint32_t source_id,
 		unread_end(t, source_id, c->table_id, c->old_key);
 	if (c->op == CHANGE_MOVE && t->has_backfills)
 		backfill_take_move(t, c);
-	if (t->table->parts)
+	if (t->table->parts && !is_bidirectional_shadow(t->table))
 		part_pass(t, c, txn->kind);
 	else if (t->served)
 		turn_emit(t, t->others & ~t->served, (struct bytes){0});
@@ -403,7 +410,8 @@ static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
 		backfill_take(t, source_id, c);
 	else if (c->op == CHANGE_UNREAD)
 		unread_take(t, source_id, c);
-	else if (!t->table->is_two_way || c->op == CHANGE_MOVE ||
+	else if (!t->table->is_two_way || is_bidirectional_shadow(t->table) ||
+		 c->op == CHANGE_MOVE ||
 		 (c->key.len == 0 && c->op != CHANGE_TRUNCATE))
 		take_plain(t, source_id, c, txn);
 	else

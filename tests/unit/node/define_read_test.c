@@ -179,13 +179,11 @@ static void test_what_is_not_built_is_named(void **state)
 	static const char *const expected[] = {
 		("t.yaml:4:17: error: this program was built without support "
 		 "for type 'kafka'"),
-		("t.yaml:8:5: error: 'mode: shadow' is only allowed in "
-		 "one-way syncs"),
 		"t.yaml:14:5: error: 'delivery' is not implemented yet",
 		("t.yaml:17:5: error: 'flags' is only allowed in one-way "
 		 "syncs"),
 		"t.yaml:18:5: error: 'alerts' has no threshold",
-		"t.yaml: 5 problems",
+		"t.yaml: 4 problems",
 		NULL,
 	};
 
