@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cluster/core/catalog.h"
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
 #include "connectors/schema/model.h"
@@ -127,6 +128,69 @@ static struct use use_of_end(struct compile *c, const struct end *e)
 	return u;
 }
 
+static const Synod__Definition__Field *
+find_field(const struct end *e, const char *column, size_t *at)
+{
+	for (*at = 0; column[0] && *at < e->side->n_columns; ++*at)
+		if (strcmp(e->side->columns[*at], column) == 0)
+			return e->table->fields[*at];
+	return NULL;
+}
+
+/* Which sync undoes a write of the column at `start`, because another side is
+ * its authority? It is start's own, one beyond that, or NULL. */
+static const char *find_undoing_sync(const struct end *start,
+				     const char *column)
+{
+	struct {
+		const struct end *end;
+		const char *column;
+	} queue[CATALOG_CONNECTIONS] = {{start, column}};
+
+	for (size_t i = 0, n = 1, at = 0; i < n; i++) {
+		const struct end *e = queue[i].end;
+		const Synod__Definition__Field *f =
+			find_field(e, queue[i].column, &at);
+
+		if (!f || f->authority_id == e->side->connection_id)
+			continue;
+		if (f->authority_id)
+			return e->sync->name;
+		for (const struct end *s = e->sides;
+		     s < e->sides + e->table->n_sides; s++)
+			for (const struct end *o = s == e ? NULL
+							  : s->vertex->ends;
+			     o && n < CATALOG_CONNECTIONS; o = o->next) {
+				queue[n].end = o;
+				queue[n].column = s->side->columns[at];
+				n += o != s && o->sync->is_two_way;
+			}
+	}
+	return NULL;
+}
+
+static const char *find_rival_authorities(struct compile *c,
+					  const struct end *a,
+					  const struct end *b)
+{
+	for (size_t i = 0; a->sync->is_two_way && b->sync->is_two_way &&
+			   i < a->side->n_columns;
+	     i++) {
+		const char *column = a->side->columns[i];
+		const char *x = find_undoing_sync(a, column),
+			   *y = x ? find_undoing_sync(b, column) : NULL;
+
+		if (y)
+			return schema_text(c->arena,
+					   "syncs '%s' and '%s' give column "
+					   "'%s' different authorities, and "
+					   "would undo each other's writes "
+					   "without end; name one authority",
+					   x, y, column);
+	}
+	return NULL;
+}
+
 /* Returns advice if the two cannot share their vertex, and otherwise NULL. */
 static const char *find_obstacle(struct compile *c, const struct end *a,
 				 const struct end *b)
@@ -175,11 +239,15 @@ static bool check_sharing(struct compile *c, const struct end *e,
 {
 	for (const struct end *other = e->vertex->ends; other;
 	     other = other->next) {
-		const char *why = other->sync->id == e->sync->id
-					  ? NULL
-					  : find_obstacle(c, other, e);
+		if (other->sync->id == e->sync->id)
+			continue;
+		const char *why = other->k == e->k
+					  ? find_rival_authorities(c, other, e)
+					  : NULL;
 
-		if (!why || (is_active(c, e) && is_active(c, other)))
+		if (!why && !(is_active(c, e) && is_active(c, other)))
+			why = find_obstacle(c, other, e);
+		if (!why)
 			continue;
 		config_problem_add(c->problems, place, PROBLEM_CONFLICT,
 				   "%s '%.100s' of '%.64s' is synced twice",
