@@ -131,11 +131,14 @@ static size_t find_sync(const struct topology *t, uint32_t id)
 	return i;
 }
 
-/* The other databases that a change can reach once the sync has read it. */
+/* The other databases that a change can reach once a bidirectional sync has
+ * read it. They run their own triggers on its tables, which a replica must not.
+ */
 static connection_set find_downstream(const struct topology *t, size_t sync,
 				      connection_set here)
 {
-	connection_set reached = t->targets[sync] & ~here;
+	connection_set reached =
+		t->d->syncs[sync]->is_two_way ? t->targets[sync] & ~here : 0;
 
 	for (connection_set before = 0; before != reached;) {
 		before = reached;

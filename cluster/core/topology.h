@@ -29,8 +29,9 @@ const struct topology *catalog_topology(const struct catalog *c);
 const struct topology_use *topology_uses(const struct topology *t,
 					 const Synod__Definition__Side *side);
 
-/* For the tables that the sync captures through the connection. It skips a
- * writer if the effects of its triggers and cascades could return to it. */
+/* For the tables that the sync captures through the connection. A bidirectional
+ * one skips a writer if the effects of its triggers and cascades could return
+ * to it. */
 struct echo_filter topology_sync_filter(const struct topology *t,
 					uint32_t sync_id,
 					uint32_t connection_id,

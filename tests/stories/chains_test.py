@@ -144,16 +144,35 @@ class Chains(Story):
             {"a": a, "out": f"{{ {files}, every: 1s }}", "inbox": f"{{ {files} }}"},
             there="from: a, to: out", back="from: inbox, to: a")))
 
-    def test_side_effects_do_not_return(self):
+    def test_rival_authorities(self):
+        self.open(*(Sqlite(self, name) for name in "abc"))
+        self.dbs["d"] = Sqlite(self, "d")
+        self.dbs["d"].sql(ITEM)
+
+        def text(authority):
+            rule = "conflicts: {{ fields: {{ n: {{ authority: {} }} }} }}".format
+            return define(self.dbs, west=f"between: [a, b], {rule('a')}", middle="between: [b, c]",
+                          east=f"between: [c, d], {rule(authority)}")
+
+        self.cluster.apply(text("c"))
+        self.assertIn("give column 'n' different authorities", self.refusal(text("d")))
+
+    def return_side_effects(self, way, expected):
         a, b = self.open(Sqlite(self, "a"), Sqlite(self, "b"))
         for db in a, b:
             db.sql("CREATE TABLE log (id integer PRIMARY KEY)")
-        self.cluster.apply(define(self.dbs, there="from: a, to: b", back="from: b, to: a, tables: [log]"))
+        self.cluster.apply(define(self.dbs, there="from: a, to: b", back=f"{way}, tables: [log]"))
         b.sql("CREATE TRIGGER t AFTER INSERT ON item BEGIN INSERT INTO log VALUES (NEW.id); END")
         a.sql("INSERT INTO item VALUES (1, 1, '')")
         self.expect((1, 1))
         b.sql("INSERT INTO log VALUES (2)")
-        self.wait_equal(lambda: a.sql("SELECT id FROM log"), [("2",)])
+        self.wait_equal(lambda: a.sql("SELECT id FROM log ORDER BY id"), expected)
+
+    def test_side_effects_return_to_a_replica(self):
+        self.return_side_effects("from: b, to: a", [("1",), ("2",)])
+
+    def test_side_effects_do_not_return_to_a_side(self):
+        self.return_side_effects("between: [b, a]", [("2",)])
 
     def test_migration_does_not_split_a_transaction_of_two_syncs(self):
         server = Postgres(self)
