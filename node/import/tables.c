@@ -324,6 +324,20 @@ static void shorten(struct translation *t, json_t *tables)
 	json_decref(all);
 }
 
+static void note_new_tables(struct translation *t,
+			    const struct table_names *included)
+{
+	bool has_pattern = false;
+
+	for (size_t i = 0; i < included->n; i++)
+		has_pattern |= is_pattern(included->items[i]);
+	if (has_pattern)
+		import_note(t, "(new tables)", IMPORT_DEFAULT,
+			    "a new table or partition joins within 30 s, with "
+			    "its rows of that time as `r` events; create it "
+			    "ahead of its first write to get every change");
+}
+
 void import_tables(struct translation *t)
 {
 	const char *schema =
@@ -341,6 +355,7 @@ void import_tables(struct translation *t)
 
 	for (size_t i = 0; i < s.included.n; i++)
 		write_table(t, &s, rules, s.included.items[i]);
+	note_new_tables(t, &s.included);
 	if (s.included.is_incomplete) {
 		json_object_clear(t->databases);
 		import_note(t, "(tables)", IMPORT_UNSUPPORTED,
