@@ -107,8 +107,7 @@ static const struct {
 } rules[] = {
 	{"syncs", FIELD_NAMES,
 	 "{'if': {'required': ['between']},"
-	 " 'then': {'propertyNames': {'not': {'enum': ['from', 'to']}},"
-	 " 'properties': {'mode': {'enum': ['live']}}},"
+	 " 'then': {'propertyNames': {'not': {'enum': ['from', 'to']}}},"
 	 " 'else': {'required': ['from', 'to']}}"},
 	{"default", FIELD_BLOCK,
 	 "{'minProperties': 1, 'maxProperties': 1, 'propertyNames':"

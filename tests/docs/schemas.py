@@ -94,7 +94,7 @@ DEFINITION_CASES = [
     ("connections.own.tables.t.webhook.secret", ["[secret://a, secret://b]"], ["[a]", "-"]),
     ("syncs.both.between", [], ["a", "[a]", "-"]),
     ("syncs.both.from", [], ["a"]),
-    ("syncs.both.mode", ["live"], ["shadow"]),
+    ("syncs.both.mode", ["live", "shadow"], []),
     ("syncs.one.mode", ["live", "shadow"], ["dry"]),
     ("syncs.both.retry", [], ["1"]),
     ("syncs.both.conflicts.default", ["queue", "{last-write-wins: at}"], ["last", "{}"]),
