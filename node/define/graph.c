@@ -191,6 +191,33 @@ static const char *find_rival_authorities(struct compile *c,
 	return NULL;
 }
 
+static bool is_counter(const Synod__Definition__Field *f)
+{
+	return f->policy &&
+	       f->policy->rule == SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
+}
+
+static void warn_counters(struct compile *c, const struct end *a,
+			  const struct end *b)
+{
+	for (size_t i = 0, at = 0; a->sync->is_two_way && b->sync->is_two_way &&
+				   i < a->side->n_columns;
+	     i++) {
+		const char *column = a->side->columns[i];
+		const Synod__Definition__Field *f = find_field(b, column, &at);
+
+		if (f && is_counter(f) != is_counter(a->table->fields[i]))
+			line_warn(c->plan, of_sync(b->sync->name),
+				  b->table->name,
+				  schema_text(c->arena,
+					      "column '%s' has `add-deltas` in "
+					      "only one of this sync and '%s', "
+					      "so concurrent increments are "
+					      "lost; set it in both",
+					      column, a->sync->name));
+	}
+}
+
 /* Returns advice if the two cannot share their vertex, and otherwise NULL. */
 static const char *find_obstacle(struct compile *c, const struct end *a,
 				 const struct end *b)
@@ -241,6 +268,7 @@ static bool check_sharing(struct compile *c, const struct end *e,
 	     other = other->next) {
 		if (other->sync->id == e->sync->id)
 			continue;
+		warn_counters(c, other, e);
 		const char *why = other->k == e->k
 					  ? find_rival_authorities(c, other, e)
 					  : NULL;

@@ -157,6 +157,13 @@ class Chains(Story):
         self.cluster.apply(text("c"))
         self.assertIn("give column 'n' different authorities", self.refusal(text("d")))
 
+    def test_counter_in_one_sync_only(self):
+        self.open(*(Sqlite(self, name) for name in "abc"))
+        done = self.cluster.plan(define(
+            self.dbs, west="between: [a, b], conflicts: { fields: { n: { merge: add-deltas } } }",
+            east="between: [b, c]"))
+        self.assertIn("concurrent increments are lost", " ".join(done.stdout.split()))
+
     def return_side_effects(self, way, expected):
         a, b = self.open(Sqlite(self, "a"), Sqlite(self, "b"))
         for db in a, b:
