@@ -1,5 +1,7 @@
 #include "node/run/join.h"
 
+#include <string.h>
+
 #include "base/log.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/migration.h"
@@ -210,6 +212,19 @@ static bool has_finished(const struct kv *kv, const struct dropped_reading *r,
 	       (has_rows || r->sync->mirrored_id);
 }
 
+/* Where partitions are captured as tables, dropping one is routine. */
+static bool follows_drops(struct running *run, const Synod__Definition__Sync *s)
+{
+	const Synod__Definition__Connection *k =
+		catalog_connection(runner_catalog(run), s->connection_ids[0]);
+
+	for (size_t i = 0; !s->is_two_way && i < k->n_options; i++)
+		if (strcmp(k->options[i]->name, "partitions") == 0 &&
+		    strcmp(k->options[i]->value, "tables") == 0)
+			return true;
+	return mirror_origin_id(s) != 0;
+}
+
 static void read_dropped(const struct kv *kv, void *ctx)
 {
 	const struct dropped_reading *r = ctx;
@@ -222,7 +237,8 @@ static void read_dropped(const struct kv *kv, void *ctx)
 		bool is_finished =
 			p && p->blind && migration_is_drop_final(r->run, p);
 
-		for (size_t j = 0; is_finished && j < s->n_connection_ids; j++)
+		for (size_t j = !s->is_two_way;
+		     is_finished && j < s->n_connection_ids; j++)
 			is_finished =
 				s->connection_ids[j] == mirror_origin_id(s) ||
 				has_finished(kv, r, s->connection_ids[j], id);
@@ -271,7 +287,7 @@ void joiner_turn(struct running *run)
 		if (!p || !p->blind)
 			capture_tables_add(&ask.captured, s->tables[i]->id);
 	}
-	if (mirror_origin_id(s))
+	if (follows_drops(run, s))
 		state_read(run->ground->state, read_dropped,
 			   &(struct dropped_reading){run, s, &ask});
 	ask.needs_ranges = needs_ranges(run, s);

@@ -335,6 +335,8 @@ class BesideDebezium(KafkaStory):
                   INSERT INTO sale VALUES (13, 1)""")
         self.broker.wait_records(1, "shop.public.sale_3")
         self.broker.wait_records(4, "shop.public.sale_2")
+        wait_until(lambda: "sale_1" not in str(cluster.ctl("sync", "show", "shop")["summary"]["tables"]),
+                   "the dropped partition to leave", 90)
         cluster.wait_running()
 
     def test_partition_and_its_root_are_refused(self):
