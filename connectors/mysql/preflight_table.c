@@ -313,7 +313,7 @@ int my_preflight_table(const struct my_preflight *p,
 		error = my_preflight_triggers(p, planned, &t, e);
 	if (!error && planned->side->is_target)
 		check_unsynced(p, &t, planned);
-	if (!error && planned->is_two_way)
+	if (!error && planned->is_two_way && planned->side->is_target)
 		error = check_numbers(p, &t, planned, e);
 	return error ? error : check_foreign_keys(p, &t, e);
 }

@@ -262,6 +262,7 @@ static struct connector_table *only_read_tables(const struct mode_check *m,
 
 		side->is_target = false;
 		list[i].side = side;
+		list[i].wants_new_ranges = false;
 	}
 	return list;
 }

@@ -77,6 +77,18 @@ class Shadow(Story):
         self.b.sql("UPDATE item SET note = 9 WHERE id = 3")
         self.expect("SELECT note FROM item ORDER BY id", (1,), (9,))
 
+    def test_setup_leaves_key_generators_alone(self):
+        server = Mariadb(self)
+        self.a, self.b = server.database("a"), server.database("b")
+        self.copy("CREATE TABLE item (id int AUTO_INCREMENT PRIMARY KEY, n int)")
+        cluster = Cluster(self)
+
+        def script(mode):
+            return cluster.run("connection", "setup", "b", "--sql", "-f", "-", stdin=self.text(mode)).stdout
+
+        self.assertRegex(script("live"), "(?m)^CALL .* AUTO_INCREMENT")
+        self.assertNotRegex(script("shadow"), "(?m)^CALL .* AUTO_INCREMENT")
+
     def test_lost_slot(self):
         self.start(Sqlite(self, "b"))
         self.cluster.kill("n1")
