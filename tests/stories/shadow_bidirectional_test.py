@@ -77,6 +77,17 @@ class Shadow(Story):
         self.b.sql("UPDATE item SET note = 9 WHERE id = 3")
         self.expect("SELECT note FROM item ORDER BY id", (1,), (9,))
 
+    def test_cut_over_follows_the_authority(self):
+        self.start(Sqlite(self, "b"))
+        self.a.sql("UPDATE item SET n = 1 WHERE id = 1; INSERT INTO item VALUES (4, 4)")
+        self.b.sql("UPDATE item SET n = 2 WHERE id = 2; INSERT INTO item VALUES (5, 5)")
+        live = self.text("live, initial: { authority: b }")
+        plan = " ".join(self.cluster.plan(live).stdout.split())
+        self.assertIn("rows in a will be overwritten to match b", plan)
+        self.assertNotIn("to match a", plan)
+        self.cluster.apply(live)
+        self.expect("SELECT id, n FROM item ORDER BY id", (1, 0), (2, 2), (3, 0), (4, 4), (5, 5))
+
     def test_setup_leaves_key_generators_alone(self):
         server = Mariadb(self)
         self.a, self.b = server.database("a"), server.database("b")

@@ -324,9 +324,12 @@ static bool was_gate_closed(const struct catalog *before,
 			    const struct catalog_table *t)
 {
 	const struct catalog_table *old = catalog_current(before, t->table->id);
+	const Synod__Definition__Sync *was = catalog_sync(before, t->sync->id);
 
-	return old ? write_gate_is_closed(old)
-		   : sync_is_shadow(catalog_sync(before, t->sync->id));
+	if (old)
+		return write_gate_is_closed(old);
+	/* Bidirectional sides are merged by their load, not resynchronized. */
+	return sync_is_shadow(was) && !(was->is_two_way && t->is_two_way);
 }
 
 bool ledger_copy_cuts_over(const struct catalog *before,
