@@ -188,10 +188,9 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 	if (rc == 0)
 		counts = counts_of(o, r, &found);
 	/* The plan cannot tell which records are in the ID map. */
-	const bool spares_unmapped =
-		total->connection->has_book && counts.n_deleted;
+	const bool has_id_map = total->connection->has_book && counts.n_deleted;
 
-	if (spares_unmapped && counts.accuracy == LINE_EXACT)
+	if (has_id_map && counts.accuracy == LINE_EXACT)
 		counts.accuracy = LINE_AT_MOST;
 	counts.sync = total->sync->name;
 	counts.table = r->table->table->name;
@@ -202,9 +201,12 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 		line_put(&l, "; they could not be counted: %s", e.text);
 	else
 		put_basis(&l, &found);
-	if (spares_unmapped)
-		line_put(&l, "; records that Synod has never written or "
-			     "matched are kept");
+	if (has_id_map)
+		line_put(&l, r->includes_foreign
+				     ? "; this includes records that Synod has "
+				       "never written, if they have a key"
+				     : "; records that Synod has never written "
+				       "or matched are kept");
 	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
 	if (is_resolved_by_rules(r))
 		return;

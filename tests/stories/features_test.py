@@ -181,8 +181,9 @@ class Features(Story):
         self.wait_dry_run(4, 1)
         self.assertEqual(self.shadow_report(),
                          {"stale": "changed", "missing": "missing", "leaver": "extra"})
-        self.assertRegex(self.plan("mode: live")[1],
-                         "1 row in dst will be overwritten, and (up to )?1 deleted")
+        plan = self.plan("mode: live")[1]
+        self.assertRegex(plan, "1 row in dst will be overwritten, and (up to )?1 deleted")
+        self.assertNotIn("are kept", plan)
         self.assertEqual(self.dst.dump(), before)
         self.switch("live")
         self.wait_rows(self.source_rows())
