@@ -204,7 +204,8 @@ static void put_forwarded(struct sql *s, const struct maker *m)
 	const struct echo_filter *f = &m->ct->echoes;
 	const uint32_t id = m->g->target->connection->id;
 
-	sql_add(s, " OR (SELECT task FROM \"_synod_%lld_writer\") NOT IN (%u",
+	sql_add(s,
+		" OR (SELECT task FROM \"_synod_%lld_writer\") NOT IN (0, %u",
 		(long long)m->g->id, task_apply_id(f->sync_id, id));
 	for (size_t i = 0; i < f->n_skipped; i++)
 		if (task_connection(f->skipped[i]) == id)
