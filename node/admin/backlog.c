@@ -106,6 +106,23 @@ static void add_route(struct backlog *b, const struct catalog *after,
 	b->routes[b->n++] = r;
 }
 
+static connection_set find_going_live(const struct catalog *before,
+				      const struct catalog *after)
+{
+	const struct catalog_table *t;
+	connection_set sides = 0;
+
+	for (size_t i = 0; (t = catalog_at(before, i)); i++) {
+		const Synod__Definition__Sync *next =
+			catalog_sync(after, t->sync->id);
+
+		if (t->is_current && t->is_two_way && sync_is_shadow(t->sync) &&
+		    next && !sync_is_shadow(next))
+			sides |= t->sources;
+	}
+	return sides;
+}
+
 struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
 			    uint32_t base_revision, uint32_t level)
 {
@@ -126,8 +143,11 @@ struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
 				  (struct route){
 					  .table = t,
 					  .target_id = connection_first(rest)});
+	b->going_live = find_going_live(b->base->catalog, after);
+	b->sources |= b->going_live;
 	catalog_free(after);
-	if (b->n && catalog_revision(b->base->catalog) <= base_revision)
+	if ((b->n || b->going_live) &&
+	    catalog_revision(b->base->catalog) <= base_revision)
 		return b;
 	backlog_free(b);
 	return NULL;
@@ -163,7 +183,9 @@ static struct route *find_route(struct backlog *b, uint32_t table_id,
 {
 	const uint64_t key = route_key(table_id, target_id);
 
-	return bsearch(&key, b->routes, b->n, sizeof *b->routes, compare_route);
+	return b->n ? bsearch(&key, b->routes, b->n, sizeof *b->routes,
+			      compare_route)
+		    : NULL;
 }
 
 static void count_entry(struct backlog *b, const struct history_entry *entry,

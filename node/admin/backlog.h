@@ -6,7 +6,8 @@
  * (cluster/core/ledger/reconcile/barrier.h), so that they are captured and
  * written. What remains is reported as discarded. If the direction is reversed,
  * it fails the plan instead, because the new load would revert those changes
- * in the only database that has them.
+ * in the only database that has them. A bidirectional sync must also pass the
+ * barrier to leave shadow mode, or it would replicate the old job's writes.
  *
  * The definer's thread, unless a function says otherwise. */
 #ifndef NODE_ADMIN_BACKLOG_H

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/admin/backlog_inner.h"
+#include "node/define/line.h"
 
 enum {
 	/* If all apply tasks go on, only the captures are waited for. */
@@ -87,7 +88,7 @@ static bool awaits_captures(struct backlog *b)
 				  (r->is_incomplete &&
 				   !backlog_apply_obstacle(b, r));
 	}
-	return awaits;
+	return awaits || (b->token && (b->unpassed & b->going_live));
 }
 
 static bool awaits_targets(struct backlog *b)
@@ -120,11 +121,25 @@ static bool is_reversal_delivered(const struct backlog *b)
 	return b->has_reversal;
 }
 
+static void refuse_lagging_sides(struct backlog *b)
+{
+	for (connection_set rest = b->unpassed & b->going_live; rest;
+	     rest &= rest - 1)
+		line_add(b->plan, LINE_FAILED,
+			 of_connection(catalog_name(
+				 b->base->catalog, connection_first(rest), "")),
+			 "its capture has not caught up, so going live would "
+			 "repeat changes that the old job has copied; see "
+			 "synodctl status, and apply again");
+}
+
 bool backlog_deliver(struct backlog *b, uint64_t token)
 {
 	const int64_t until_us =
-		thread_now_us() +
-		(int64_t)(b->needs_targets ? DELIVERY_S : CAPTURE_S) * 1000000;
+		thread_now_us() + (int64_t)(b->needs_targets || b->going_live
+						    ? DELIVERY_S
+						    : CAPTURE_S) *
+					  1000000;
 
 	b->token = token;
 	b->unpassed = b->has_barriers ? b->sources : 0;
@@ -136,6 +151,7 @@ bool backlog_deliver(struct backlog *b, uint64_t token)
 		poll(NULL, 0, QUIET_MS);
 		return false;
 	}
+	refuse_lagging_sides(b);
 	backlog_report_routes(b, true);
 	return true;
 }

@@ -32,6 +32,7 @@ struct backlog {
 	struct route *routes;     /* by table and target */
 	size_t n, cap;
 	connection_set sources;
+	connection_set going_live; /* of these: bidirectional, in shadow mode */
 	bool has_barriers, has_reversal, needs_targets;
 
 	uint64_t token;

@@ -2,6 +2,8 @@
 
 import datetime
 import json
+import os
+import signal
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
@@ -87,6 +89,21 @@ class Shadow(Story):
         self.assertNotIn("to match a", plan)
         self.cluster.apply(live)
         self.expect("SELECT id, n FROM item ORDER BY id", (1, 0), (2, 2), (3, 0), (4, 4), (5, 5))
+
+    def test_cut_over_waits_for_the_captures(self):
+        self.start(Sqlite(self, "b"))
+        sender = int(self.a.value("SELECT active_pid FROM pg_replication_slots"))
+        os.kill(sender, signal.SIGSTOP)
+        try:
+            self.copy("UPDATE item SET n = n + 100")
+            done = self.cluster.run("config", "apply", "--yes", "-f", "-", stdin=self.text("live"))
+        finally:
+            os.kill(sender, signal.SIGCONT)
+        self.assertIn("has not caught up", " ".join((done.stdout + done.stderr).split()))
+        self.assertEqual(self.cluster.ctl("sync", "list")["result"][0]["mode"], "shadow")
+        self.cluster.apply(self.text("live"))
+        self.a.sql("UPDATE item SET n = n + 1")
+        self.expect("SELECT DISTINCT n FROM item", (101,))
 
     def test_setup_leaves_key_generators_alone(self):
         server = Mariadb(self)
