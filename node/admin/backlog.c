@@ -132,6 +132,7 @@ struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
 
 	b->admin = admin;
 	b->plan = plan;
+	b->routes = mem_room(NULL, 0, &b->cap, sizeof *b->routes);
 	b->log = &admin->run->runner.history;
 	b->base = decided_view(&admin->ground->machine.decided);
 	b->has_barriers = level >= LEVEL_RECONCILE;
@@ -183,9 +184,7 @@ static struct route *find_route(struct backlog *b, uint32_t table_id,
 {
 	const uint64_t key = route_key(table_id, target_id);
 
-	return b->n ? bsearch(&key, b->routes, b->n, sizeof *b->routes,
-			      compare_route)
-		    : NULL;
+	return bsearch(&key, b->routes, b->n, sizeof *b->routes, compare_route);
 }
 
 static void count_entry(struct backlog *b, const struct history_entry *entry,
