@@ -16,7 +16,7 @@ enum {
 };
 
 /* The last byte of a request. */
-enum request_kind { REQUEST_PLAIN, REQUEST_DOUBT, REQUEST_CUT_OVER };
+enum request_kind { REQUEST_PLAIN, REQUEST_KEEP_EXTRA, REQUEST_CUT_OVER };
 
 static struct key copy_key(enum key_letter letter, struct ledger_copy copy)
 {
@@ -79,7 +79,7 @@ bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
 	struct bytes v;
 
 	return !key_get(kv, copy_key(KEY_COPY_ASKED, copy), &v) ||
-	       v.data[8] == REQUEST_DOUBT;
+	       v.data[8] == REQUEST_KEEP_EXTRA;
 }
 
 bool ledger_copy_is_cut_over(const struct kv *kv, struct ledger_copy copy)
@@ -123,7 +123,7 @@ static void ask_comparison(const struct ledger_world *w,
 	if (ledger_copy_is_cut_over(w->kv, copy))
 		store_request(w, copy, REQUEST_CUT_OVER);
 	else if (is_doubt && ledger_copy_is_doubt(w->kv, copy))
-		store_request(w, copy, REQUEST_DOUBT);
+		store_request(w, copy, REQUEST_KEEP_EXTRA);
 	else
 		store_request(w, copy, REQUEST_PLAIN);
 }

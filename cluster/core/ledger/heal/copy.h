@@ -7,7 +7,7 @@
  *       u32 0                       last loss, u8 it had rows, u8 its columns
  *                                   that were taken out are cleared
  *   "V" u32 table, u32 connection,  u64 the entry that asked for a comparison,
- *       u32 source                  u8 1: all that asked were doubts;
+ *       u32 source                  u8 1: all requests keep extra rows;
  *                                   2 (level 5): one was a cut-over
  *
  * Pure; readers take any kv. */
