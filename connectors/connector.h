@@ -159,6 +159,11 @@ struct connector {
 	const char *(*destination)(const struct connector_target *t,
 				   const struct connector_table *table,
 				   struct arena *arena);
+	/* Lists the tables that are parts of others, each as the canonical
+	 * names from its root down to itself, with a line break after each.
+	 * Returns how many, or an error. NULL: tables never overlap. */
+	int (*partitions)(const struct connector_target *t, struct arena *arena,
+			  const char ***paths, struct err *e);
 	/* Logs in and times a few requests that cost the server nothing; gives
 	 * the shortest. NULL: the distance to it is not measured. */
 	int (*round_trip)(const struct connector_target *t, int64_t *us,

@@ -144,3 +144,35 @@ int pg_partition_check(struct session *s, const struct publication_spec *p,
 	sql_free(&oids);
 	return error;
 }
+
+int pg_partition_paths(struct session *s, struct arena *arena,
+		       const char ***paths, struct err *e)
+{
+	PGresult *r = NULL;
+	const char *path = "";
+	int n = 0;
+	const int error = pg_session_query(
+		s,
+		"select nspname, c.relname, a.depth = 1 from pg_class p, "
+		"pg_partition_ancestors(p.oid) with ordinality a (id, depth) "
+		"join pg_class c on c.oid = a.id join pg_namespace n on n.oid "
+		"= c.relnamespace where p.relispartition and p.relkind in "
+		"('r', 'p') order by p.oid, a.depth desc",
+		&r, e);
+
+	if (error)
+		return error;
+	*paths = (const char **)arena_zero(arena, (size_t)PQntuples(r) + 1,
+					   sizeof(char *));
+	for (int i = 0; i < PQntuples(r); i++) {
+		path = pg_sql_print(arena, "%s%s\n", path,
+				    pg_sql_path(arena, PQgetvalue(r, i, 0),
+						PQgetvalue(r, i, 1)));
+		if (PQgetvalue(r, i, 2)[0] != 't')
+			continue;
+		(*paths)[n++] = path;
+		path = "";
+	}
+	PQclear(r);
+	return n;
+}

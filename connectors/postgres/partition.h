@@ -15,6 +15,9 @@ int pg_partition_lacks(struct session *s, const struct schema_table *t,
 /* Reports the source tables whose changes would arrive under another name. */
 int pg_partition_check(struct session *s, const struct publication_spec *p,
 		       struct connector_findings *out, struct err *e);
+/* As connector.partitions. */
+int pg_partition_paths(struct session *s, struct arena *arena,
+		       const char ***paths, struct err *e);
 /* SQL of the event trigger, for a superuser. Safe to repeat. */
 const char *pg_partition_repair(const struct options *o, struct arena *arena);
 /* Give it to those that have come since, as far as we may. */

@@ -13,6 +13,7 @@
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/objects.h"
 #include "connectors/postgres/own_type.h"
+#include "connectors/postgres/partition.h"
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/reader.h"
@@ -229,6 +230,18 @@ static int postgres_tables(const struct connector_target *t,
 	return end_visit(&v, n);
 }
 
+static int postgres_partitions(const struct connector_target *t,
+			       struct arena *arena, const char ***paths,
+			       struct err *e)
+{
+	struct visit v;
+	const int error = begin_visit(&v, t, e);
+
+	return error ? error
+		     : end_visit(&v, pg_partition_paths(&v.session, arena,
+							paths, e));
+}
+
 /* p lacks what a visit gives. */
 static int visit_to_check(const struct connector_target *t, struct preflight p,
 			  int (*check)(const struct preflight *, struct err *),
@@ -356,6 +369,7 @@ const struct connector connector_postgres = {
 	.check = postgres_check,
 	.forget = postgres_forget,
 	.identify = postgres_identify,
+	.partitions = postgres_partitions,
 	.capture.forwards_echoes = true,
 	.capture.open = pg_capture_open,
 	.capture.start = pg_capture_start,

@@ -16,10 +16,11 @@ struct end {
 	const Synod__Definition__Table *table;
 	const Synod__Definition__Side *side;
 	struct compile_connection *k;
-	const char *name; /* of the table, index or topic */
-	struct vertex *vertex;
-	struct end *next;  /* of the same vertex */
-	struct end *sides; /* all of its table */
+	const char *name;      /* of the table, index or topic */
+	const char *path;      /* graph_path */
+	struct vertex *vertex; /* A table shares it with its partitions. */
+	struct end *next;      /* of the same vertex */
+	struct end *sides;     /* all of its table */
 	/* The search that has reached it last, and from which target. */
 	const struct end *search, *previous;
 	struct end *queued;
@@ -30,12 +31,15 @@ struct vertex {
 };
 
 /* These keys begin with a line break, unlike the others in compile.uses. */
-static struct vertex *find_vertex(struct compile *c, const struct end *e)
+static struct vertex *find_vertex(struct compile *c, struct end *e)
 {
 	const char *name = e->name;
 	const uint32_t id = graph_locate(c, e->k, &name);
-	const struct bytes key =
-		bytes_of_text(schema_text(c->arena, "\n%u %s", id, name));
+
+	e->path = graph_path(c, id, name);
+	const struct bytes key = bytes_of_text(
+		schema_text(c->arena, "\n%u %.*s", id,
+			    (int)strcspn(e->path, "\n"), e->path));
 	struct bytes found;
 	void *v = NULL;
 
@@ -46,6 +50,13 @@ static struct vertex *find_vertex(struct compile *c, const struct end *e)
 	v = arena_zero(c->arena, 1, sizeof(struct vertex));
 	map_put(c->uses, key, (struct bytes){(const uint8_t *)&v, sizeof v});
 	return v;
+}
+
+static bool share_rows(const struct end *a, const struct end *b)
+{
+	return a->vertex == b->vertex &&
+	       (a == b || strncmp(a->path, b->path, strlen(a->path)) == 0 ||
+		strncmp(a->path, b->path, strlen(b->path)) == 0);
 }
 
 static const char *name_end(struct compile *c, const struct end *e)
@@ -163,7 +174,8 @@ static const char *find_undoing_sync(const struct end *start,
 			     o && n < CATALOG_CONNECTIONS; o = o->next) {
 				queue[n].end = o;
 				queue[n].column = s->side->columns[at];
-				n += o != s && o->sync->is_two_way;
+				n += o != s && o->sync->is_two_way &&
+				     share_rows(o, s);
 			}
 	}
 	return NULL;
@@ -226,7 +238,8 @@ static const char *find_obstacle(struct compile *c, const struct end *a,
 
 	/* A directory takes any writer's files, and its reader gets them all.
 	 */
-	if (a->k != b->k && a->k->connector->traits.is_on_one_host)
+	if (a->k != b->k && a->k->connector->traits.is_on_one_host &&
+	    a->k->connector->traits.wants_events)
 		return NULL;
 	if (!use_may_share(&x, &y))
 		return schema_text(c->arena,
@@ -266,7 +279,7 @@ static bool check_sharing(struct compile *c, const struct end *e,
 {
 	for (const struct end *other = e->vertex->ends; other;
 	     other = other->next) {
-		if (other->sync->id == e->sync->id)
+		if (other->sync->id == e->sync->id || !share_rows(other, e))
 			continue;
 		warn_counters(c, other, e);
 		const char *why = other->k == e->k
@@ -318,10 +331,11 @@ static const struct end *find_cycle(struct end *start)
 		     i++)
 			if (&start->sides[i] != start &&
 			    start->sides[i].side->is_source &&
-			    start->sides[i].vertex == at->vertex)
+			    share_rows(&start->sides[i], at))
 				return at;
 		for (const struct end *e = at->vertex->ends; e; e = e->next)
-			if (e->side->is_source && e->sync->id != at->sync->id)
+			if (e->side->is_source && e->sync->id != at->sync->id &&
+			    share_rows(e, at))
 				last = enqueue_targets(at, e, last);
 	}
 	return NULL;

@@ -14,6 +14,9 @@ void graph_identify(struct compile *c);
  * MySQL, a qualified name can lead to another connection's database. */
 uint32_t graph_locate(struct compile *c, struct compile_connection *k,
 		      const char **table);
+/* The table and those that it is a part of, as in connector.partitions. */
+const char *graph_path(struct compile *c, uint32_t database_id,
+		       const char *table);
 
 /* -- graph.c --------------------------------------------------------------- */
 void graph_add_active(struct compile *c, const Synod__Definition__Sync *s);

@@ -2,8 +2,10 @@
  * servers are asked who they are. Their answers are only compared with each
  * other, because a restart or a failover changes them. */
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cluster/core/catalog.h"
+#include "connectors/schema/model.h"
 #include "node/define/graph.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -67,15 +69,16 @@ static struct member *list_members(struct compile *c)
 	return members;
 }
 
-static const char *database_name(const Synod__Definition__Connection *k)
+static const char *find_option(const struct compile_connection *k,
+			       const char *name)
 {
-	for (size_t i = 0; i < k->n_options; i++)
-		if (strcmp(k->options[i]->name, "database") == 0)
-			return k->options[i]->value;
+	for (size_t i = 0; i < k->definition->n_options; i++)
+		if (strcmp(k->definition->options[i]->name, name) == 0)
+			return k->definition->options[i]->value;
 	return "";
 }
 
-/* Would it matter if they were one? Two hosts can have different databases at
+/* Would it matter if they were one? Two zones can have different files at
  * one path, and sites are different by definition. */
 static bool may_meet(const struct member *a, const struct member *b)
 {
@@ -83,12 +86,27 @@ static bool may_meet(const struct member *a, const struct member *b)
 
 	return x && y &&
 	       (x == y || (x->identify && x->identify == y->identify)) &&
-	       (!x->traits.is_on_one_host || x->traits.gives_what_fits) &&
+	       (!x->traits.is_on_one_host ||
+		strcmp(a->k->definition->zone, b->k->definition->zone) == 0) &&
 	       a->first_sync && b->first_sync &&
 	       (a->is_target || b->is_target) &&
 	       (a->has_more_syncs || b->has_more_syncs ||
 		strcmp(a->first_sync, b->first_sync) != 0) &&
 	       !a->k->definition->list[0] && !b->k->definition->list[0];
+}
+
+/* "": this host does not have it. */
+static const char *identify_file(struct compile *c, const char *path,
+				 const char *base_dir)
+{
+	struct stat s;
+
+	if (path[0] != '/' && base_dir && base_dir[0])
+		path = schema_text(c->arena, "%s/%s", base_dir, path);
+	return stat(path, &s)
+		       ? ""
+		       : schema_text(c->arena, "%ju %ju", (uintmax_t)s.st_dev,
+				     (uintmax_t)s.st_ino);
 }
 
 static bool identify(struct compile *c, struct compile_connection *k)
@@ -97,6 +115,10 @@ static bool identify(struct compile *c, struct compile_connection *k)
 	char text[CONNECTOR_TEXT_MAX];
 	struct err e = {0};
 
+	if (!k->identity && k->connector->traits.is_on_one_host &&
+	    find_option(k, "path")[0])
+		k->identity = identify_file(c, find_option(k, "path"),
+					    target.base_dir);
 	if (!k->identity)
 		k->identity =
 			k->connector->identify && !k->is_down && !k->node &&
@@ -130,13 +152,53 @@ static bool is_same(struct compile *c, struct member *a, struct member *b)
 	const bool is_worth_asking =
 		(a->k->is_used && b->k->is_used) ||
 		((a->k->is_used || b->k->is_used) &&
-		 strcmp(database_name(a->k->definition),
-			database_name(b->k->definition)) == 0);
+		 strcmp(find_option(a->k, "database"),
+			find_option(b->k, "database")) == 0);
 
 	if (!is_worth_asking || !identify(c, a->k) || !identify(c, b->k))
 		return find_recorded(c, a) &&
 		       find_recorded(c, a) == find_recorded(c, b);
 	return strcmp(a->k->identity, b->k->identity) == 0;
+}
+
+/* These keys of compile.uses begin with two line breaks. */
+static struct bytes name_partition(struct compile *c, uint32_t database_id,
+				   const char *table)
+{
+	return bytes_of_text(schema_text(c->arena, "\n\n%u %.*s", database_id,
+					 (int)strcspn(table, "\n"), table));
+}
+
+static void list_partitions(struct compile *c,
+			    const struct compile_connection *k)
+{
+	const struct connector_target target = compile_target(c, k);
+	const char **paths = NULL;
+	struct err e = {0};
+
+	if (!k->is_used || k->is_down || k->node || !k->connector ||
+	    !k->connector->partitions)
+		return;
+	for (int i = k->connector->partitions(&target, c->arena, &paths, &e);
+	     i-- > 0;) {
+		const char *name = paths[i];
+
+		while (strchr(name, '\n')[1])
+			name = strchr(name, '\n') + 1;
+		map_put(c->uses, name_partition(c, k->database_id, name),
+			bytes_of_text(paths[i]));
+	}
+}
+
+const char *graph_path(struct compile *c, uint32_t database_id,
+		       const char *table)
+{
+	struct bytes path;
+
+	return map_get(c->uses, name_partition(c, database_id, table), &path)
+		       ? schema_text(c->arena, "%.*s", (int)path.len,
+				     (const char *)path.data)
+		       : schema_text(c->arena, "%s\n", table);
 }
 
 void graph_identify(struct compile *c)
@@ -156,7 +218,11 @@ void graph_identify(struct compile *c)
 		for (size_t j = 0; j < n; j++)
 			if (members[j].k->database_id == high)
 				members[j].k->database_id = low;
+		a->has_more_syncs = b->has_more_syncs = true;
 	}
+	for (size_t i = 0; i < n; i++)
+		if (members[i].has_more_syncs)
+			list_partitions(c, members[i].k);
 	/* A connection that the file lacks is borrowed from the active
 	 * definition. */
 	for (size_t i = 0; c->env->level >= LEVEL_COMPLETE_LOG && i < n; i++) {
@@ -164,10 +230,12 @@ void graph_identify(struct compile *c)
 
 		k->definition = c->out->connections[i] = arena_copy(
 			c->arena, k->definition, sizeof *k->definition);
-		k->definition->same_as = k->database_id == k->definition->id ||
-							 !k->connector->identify
-						 ? 0
-						 : k->database_id;
+		k->definition->same_as =
+			k->database_id == k->definition->id ||
+					!(k->connector->identify ||
+					  k->connector->capture.forwards_echoes)
+				? 0
+				: k->database_id;
 	}
 }
 
@@ -188,7 +256,7 @@ uint32_t graph_locate(struct compile *c, struct compile_connection *k,
 
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		struct compile_connection *other = &c->connections[i];
-		const char *name = database_name(other->definition);
+		const char *name = find_option(other, "database");
 
 		if (other->connector &&
 		    other->connector->kind == NATIVE_MARIADB &&
