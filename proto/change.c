@@ -462,6 +462,7 @@ void change_echo(struct change_writer *w, uint32_t task_id,
 	value_buf_put(&w->buf, &byte, 1);
 	value_buf_varint(&w->buf, task_id);
 	value_buf_varint(&w->buf, applied_index);
+	w->echo_task_id = task_id;
 }
 
 size_t change_writer_bytes(const struct change_writer *w)

@@ -154,7 +154,8 @@ struct change_writer {
 	uint32_t n_txn_changes, n_changes;
 	enum txn_kind kind;
 	int64_t stamp_us;
-	int64_t latest_us; /* the highest of the closed transactions */
+	int64_t latest_us;     /* the highest of the closed transactions */
+	uint32_t echo_task_id; /* of the latest echo; 0: there was none */
 	bool is_open;
 	/* Texts and the like of one change beyond it go apart, into cargo
 	 * (cargo.h); 0: they all stand in it. Set it before the first one. */

@@ -90,6 +90,7 @@ synod_room(synod_task
     capture/halt.c
     capture/pause.c
     capture/refused.c
+    capture/replicated.c
     capture/sift.c
     capture/span.c
     capture/stall.c

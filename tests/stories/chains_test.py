@@ -139,10 +139,47 @@ class Chains(Story):
     def test_cycle_through_a_directory(self):
         a, = self.open(Sqlite(self, "a"))
         os.mkdir(f"{a.path}.out")
-        files = f"type: files, path: {a.path}.out"
+        os.symlink(f"{a.path}.out", f"{a.path}.in")
+        files = f"type: files, path: {a.path}"
         self.assertIn("cycle", self.refusal(define(
-            {"a": a, "out": f"{{ {files}, every: 1s }}", "inbox": f"{{ {files} }}"},
+            {"a": a, "out": f"{{ {files}.out, every: 1s }}", "inbox": f"{{ {files}.in }}"},
             there="from: a, to: out", back="from: inbox, to: a")))
+
+    def test_cycle_through_a_partition(self):
+        a, _ = self.open(Postgres(self).database("a"), Sqlite(self, "b"))
+        a.sql("CREATE TABLE whole (LIKE item INCLUDING ALL) PARTITION BY RANGE (id);"
+              "ALTER TABLE whole ATTACH PARTITION item FOR VALUES FROM (0) TO (9);"
+              "CREATE TABLE rest PARTITION OF whole DEFAULT")
+
+        def text(table):
+            return define(self.dbs, back=f"from: b, to: a, tables: [{{ b: item, a: {table} }}]")
+
+        self.cluster.apply(define(self.dbs, there="from: a, to: b"))
+        self.assertIn("cycle", self.refusal(text("whole")))
+        self.cluster.apply(text("rest"))
+
+    def test_file_under_two_paths(self):
+        a, b, _ = self.open(*(Sqlite(self, name) for name in "abc"))
+        alias = f"{{ type: sqlite, path: /.{b.path} }}"
+        self.cluster.apply(define({**self.dbs, "b2": alias}, first="from: a, to: b",
+                                  onward="from: b2, to: c"))
+        for n in 1, 2:
+            a.sql(f"REPLACE INTO item VALUES (1, {n}, '')")
+            self.expect((1, n))
+
+    def test_reader_of_a_server_replica_is_reported(self):
+        primary, replica = Mariadb(self), Mariadb(self, log_slave_updates=1)
+        a, _, c = self.open(Sqlite(self, "a"), primary.database("b"), Sqlite(self, "c"))
+        copy = replica.database("b")
+        copy.sql(f"{ITEM}; SET GLOBAL gtid_slave_pos = '{self.dbs['b'].value('SELECT @@gtid_binlog_pos')}';"
+                 f"CHANGE MASTER TO master_host = '127.0.0.1', master_port = {primary.port},"
+                 " master_user = 'root', master_use_gtid = slave_pos; START SLAVE")
+        self.cluster.apply(define({"copy": copy, "c": c}, onward="from: copy, to: c"))
+        self.cluster.apply(define({"a": a, "b": self.dbs["b"]}, first="from: a, to: b"))
+        self.cluster.restart("n1")
+        a.sql("INSERT INTO item VALUES (1, 1, '')")
+        wait_until(lambda: "sync onward skips them" in " ".join(
+            self.cluster.run("status").stdout.split()), "the warning")
 
     def test_rival_authorities(self):
         self.open(*(Sqlite(self, name) for name in "abc"))

@@ -193,6 +193,7 @@ void capture_batch_propose(struct capture *c)
 	int64_t limit_us = c->ports->wall_us(c->ports->ctx) + CAPTURE_AHEAD_US;
 
 	CHECK(!c->writer.is_open);
+	capture_check_writer(c, c->writer.echo_task_id);
 	size_next_batch(c);
 	if (c->writer.latest_us > limit_us)
 		clamp_stamps(&c->writer, limit_us);

@@ -19,9 +19,18 @@ static void set_word(struct capture_word *w, const struct err *e,
 
 void capture_report(struct capture *c, const struct err *e, const char *hint)
 {
+	if (!e && c->desk.standing.e.code)
+		e = &c->desk.standing.e;
 	set_word(&c->desk.own, e, hint);
 	if (!c->desk.problem.e.code)
 		task_report(c->ports, e, hint);
+}
+
+void capture_warn(struct capture *c, const struct err *e)
+{
+	set_word(&c->desk.standing, e, NULL);
+	if (!c->desk.own.e.code)
+		capture_report(c, NULL, NULL);
 }
 
 /* Only a note: the node asks the handle for its figures with each report. */

@@ -108,7 +108,7 @@ struct capture_asked {
 	struct capture_word {
 		struct err e;
 		char hint[TASK_TEXT_MAX];
-	} problem, own;
+	} problem, own, standing;
 	bool has_news;
 	/* By this entry the other sides had told their rows. */
 	struct capture_loaded {
@@ -182,8 +182,9 @@ struct capture {
 	int64_t full_since_us;
 	struct capture_pause *pauses;
 	size_t n_pauses;
-	bool is_clock_off;     /* the source's times say nothing */
-	int64_t clock_look_us; /* not before */
+	uint32_t checked_writer; /* the apply task of the latest foreign echo */
+	bool is_clock_off;       /* the source's times say nothing */
+	int64_t clock_look_us;   /* not before */
 	struct capture_stall stall;
 	struct capture_halt halt;
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
@@ -234,10 +235,16 @@ static inline bool capture_has_book(const struct capture *c)
 struct capture_desk capture_desk(struct capture *c);
 /* As task_report. It is put off while the connector says what is in its way. */
 void capture_report(struct capture *c, const struct err *e, const char *hint);
+/* Is reported whenever nothing else is, for as long as the task runs. */
+void capture_warn(struct capture *c, const struct err *e);
 /* Behind calls of the handle: tell what it has said. */
 void capture_desk_step(struct capture *c);
 /* The handle is closed: what it said holds no more. */
 void capture_desk_end(struct capture *c);
+
+/* -- capture/replicated.c -------------------------------------------------- */
+/* Takes the apply task of an echo, or 0. */
+void capture_check_writer(struct capture *c, uint32_t task_id);
 
 /* -- capture/batch.c: what was read becomes a proposal --------------------- */
 /* Seal what stands in writer and position behind proposed, and propose it. */
