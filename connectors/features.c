@@ -33,15 +33,6 @@ static const char *why_one_way(const struct connector *k)
 	return why_unreadable(k);
 }
 
-static const char *why_no_bidirectional_shadow(const struct connector *k)
-{
-	if (why_one_way(k))
-		return why_one_way(k);
-	return k->traits.has_book ? "as a bidirectional side, its capture "
-				    "links records and stores keys in them"
-				  : NULL;
-}
-
 static const char *why_no_field_flags(const struct connector *k)
 {
 	if (k->traits.replaces_rows)
@@ -94,8 +85,7 @@ static const struct {
 	[FEATURE_VERIFICATION] = {"Verification", why_unreadable},
 	/* These skip changes, and catch up by comparing the target. */
 	[FEATURE_SHADOW] = {"Shadow mode", why_unreadable},
-	[FEATURE_BIDIRECTIONAL_SHADOW] = {"Bidirectional shadow",
-					  why_no_bidirectional_shadow},
+	[FEATURE_BIDIRECTIONAL_SHADOW] = {"Bidirectional shadow", why_one_way},
 	[FEATURE_FLAGS] = {"Flags", why_unreadable},
 	[FEATURE_FIELD_FLAGS] = {"Field flags", why_no_field_flags},
 	[FEATURE_NET_BATCHES] = {"Net batches", why_not_netted},

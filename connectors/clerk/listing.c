@@ -96,7 +96,7 @@ static bool may_load(struct clerk *c, const struct shelf *s,
 
 	if (!position_of(c, load)->key_len && awaits_parents(c, s, true))
 		return false;
-	if (!s->pairs || !load->table->is_two_way ||
+	if (!s->pairs || !s->is_written || !load->table->is_two_way ||
 	    position_of(c, load)->key_len)
 		return true;
 	if (s->is_surveyed &&

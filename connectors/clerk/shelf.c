@@ -60,7 +60,6 @@ static int add_source(struct clerk *c, const struct connector_table *t,
 	*source = (struct source){
 		.table = t, .of = s->table, .shelf = s, .next = s->sources};
 	s->sources = source;
-	s->is_two_way |= t->is_two_way;
 	return clerk_shelf_fields(s->table, t, &c->life, &source->fields, e);
 }
 
@@ -78,9 +77,14 @@ static void open_shelf(struct clerk *c, size_t place)
 		.arena = &c->turn,
 		.ranks = arena_zero(&c->life, t->n_fields, sizeof(uint32_t))};
 	s->is_written = c->setup.desk.is_written(c->setup.desk.ctx, t->name);
+	for (size_t i = 0; i < c->setup.n_tables; i++)
+		s->is_two_way |=
+			c->setup.tables[i].is_two_way &&
+			strcmp(c->setup.tables[i].side->table, t->name) == 0;
 	for (size_t i = 0; i < t->n_fields; i++)
 		s->pairs |= (t->fields[i].is_matched || t->gives_numbers) &&
-			    s->is_written && t->key != SERVICE_KEY_ID &&
+			    (s->is_written || s->is_two_way) &&
+			    t->key != SERVICE_KEY_ID &&
 			    t->key != SERVICE_KEY_PARTS && t->can_get;
 }
 

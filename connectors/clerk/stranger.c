@@ -314,7 +314,9 @@ bool clerk_stranger_is_pairing(const struct clerk *c,
 		is_loaded &= !to->table->is_two_way ||
 			     position_has_loaded(position_find(
 				     &c->tables, to->table->table->id));
-	return s->pairs && !seen->load && !is_loaded;
+	/* A key given in shadow mode would prevent a match at the cut-over. */
+	return (s->is_two_way && !s->is_written) ||
+	       (s->pairs && !seen->load && !is_loaded);
 }
 
 /* -- who it is ------------------------------------------------------------- */

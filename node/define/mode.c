@@ -95,7 +95,7 @@ static void check_target_tables(struct compile *c, const struct sync_work *w,
 	const enum feature f =
 		sync_is_shadow(w->out) ? FEATURE_SHADOW : FEATURE_FLAGS;
 
-	for (size_t i = 1; i < t->n_sides; i++) {
+	for (size_t i = !w->text->is_two_way; i < t->n_sides; i++) {
 		const struct compile_connection *k =
 			compile_connection(c, w->text->members[i].text);
 		const char *why = feature_cut_over_obstacle(

@@ -434,6 +434,22 @@ class Http(Features):
         self.switch("live")
         self.wait_rows(self.source_rows())
 
+    def test_http_bidirectional_shadow_gives_no_keys(self):
+        way = "between: [dst, src]"
+        self.dst.options["tables"][self.dst.table]["match"] = ["name"]
+        self.src.sql("ALTER TABLE item REPLICA IDENTITY FULL")
+        self.insert("a", name="both")
+        self.dst.api.add({"code": None, "name": "both", "note": "note"})
+        self.dst.put("b", "theirs", "note")
+        self.cluster.apply(self.text("mode: shadow", way))
+        wait_until(lambda: all(t["written"] for t in self.show()["dry_run"]), "both dry runs")
+        self.assertEqual(self.shadow_report(), {"a": "extra", "b": "missing"})
+        self.assertEqual({request.split()[0] for request in self.dst.api.requests}, {"GET"})
+        self.cluster.apply(self.text(way=way))
+        both = {"a": ("both", "note"), "b": ("theirs", "note")}
+        self.wait_rows(both)
+        self.wait_equal(self.source_rows, both)
+
     def test_http_table_that_cannot_be_listed(self):
         del self.dst.options["tables"][self.dst.table]["changes"]
         for settings in "mode: shadow", "flags: { item: off }":
