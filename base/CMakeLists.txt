@@ -4,8 +4,8 @@ synod_room(synod_base
     budget.c cgroup.c cpus.c digest_set.c fault.c fingerprint.c secret_file.c
     histogram.c kv.c log.c log_json.c log_quote.c log_recent.c mailbox.c map.c
     metrics.c metrics_expose.c phrase.c progress.c rng.c shell.c siphash.c
-    subprocess.c thread.c wakeup.c
-  NEEDS Threads::Threads PkgConfig::XXHASH m)
+    dynlib.c subprocess.c thread.c wakeup.c
+  NEEDS Threads::Threads PkgConfig::XXHASH m ${CMAKE_DL_LIBS})
 
 # One file for processors that have AVX2; digest.c asks at run time.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|amd64|AMD64")

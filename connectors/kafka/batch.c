@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/dynlib.h"
 #include "base/log.h"
 #include "connectors/kafka/protocol.h"
 
@@ -182,7 +183,7 @@ static __typeof__(snappy_compress) *snappy;
 
 static void load_snappy(void)
 {
-	void *library = dlopen("libsnappy.so.1", RTLD_NOW | RTLD_LOCAL);
+	void *library = dynlib_open("libsnappy.so.1");
 	const void *symbol = library ? dlsym(library, "snappy_compress") : NULL;
 
 	memcpy((void *)&snappy, (const void *)&symbol, sizeof symbol);

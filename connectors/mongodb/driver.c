@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/dynlib.h"
 
 #define LIBRARY "libmongoc-1.0.so.0"
 #define ENTRY(name) {"mongoc_" #name, (void *)&libmongoc.name},
@@ -18,7 +19,7 @@ static void load(void)
 		const char *name;
 		void *pointer;
 	} functions[] = {LIBMONGOC_FUNCTIONS(ENTRY)};
-	void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
+	void *library = dynlib_open(LIBRARY);
 
 	for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++) {
 		const void *symbol =

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/dynlib.h"
 #include "connectors/richtext/document.h"
 
 #include <libxml/HTMLparser.h>
@@ -35,7 +36,7 @@ static bool find_function(void *library, const char *name, void *function)
 
 static void load_libxml(void)
 {
-	void *library = dlopen("libxml2.so.2", RTLD_NOW | RTLD_LOCAL);
+	void *library = dynlib_open("libxml2.so.2");
 
 	libxml.is_loaded =
 		library &&

@@ -1,12 +1,15 @@
 #include "node/run/runner.h"
 
+#include <limits.h>
 #include <malloc.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/dynlib.h"
 #include "base/log.h"
 #include "base/rng.h"
 #include "cluster/core/command.h"
+#include "connectors/session/option.h"
 #include "node/run/external_secrets.h"
 #include "node/run/runner_forget.h"
 #include "node/run/runner_task.h"
@@ -21,6 +24,28 @@ enum {
 	 */
 	CALM_US = 2500 * 1000
 };
+
+/* Tasks and probes start in any order, so this precedes them all. */
+static void register_libraries(const struct running *run)
+{
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
+		const Synod__Definition__Connection *c =
+			catalog_connection(run->runner.view->catalog, id);
+		const struct connector *k = c ? connectors_find(c->type) : NULL;
+
+		if (!k || !k->options)
+			continue;
+		const struct connector_target target = {
+			.connection = c,
+			.base_dir = ground_base_dir(run->ground)};
+		const struct option_source o = {&target, k->options};
+		char path[PATH_MAX];
+
+		if (option_path(path, sizeof path, &o, "library", NULL) == 0 &&
+		    path[0])
+			dynlib_prefer(path);
+	}
+}
 
 int runner_open(struct running *run, struct err *e)
 {
@@ -38,6 +63,7 @@ int runner_open(struct running *run, struct err *e)
 	secrets_init(&r->secrets, run->ground->config.secrets,
 		     run->ground->config_path, run->ground->config.data);
 	r->view = decided_view(&run->ground->machine.decided);
+	register_libraries(run);
 	r->secrets.ask_cluster = external_secrets_get;
 	r->secrets.ctx = run->ground;
 	r->secrets_port = secrets_port(&r->secrets);
@@ -426,6 +452,8 @@ static void look_at_view(struct running *run, unsigned changed, int64_t now_us)
 	struct view *before = r->view;
 
 	r->view = decided_view(&run->ground->machine.decided);
+	if (r->view->shared != before->shared)
+		register_libraries(run);
 	if (changed & CONTROL_CHANGED_DEFINITION)
 		runner_forget_removed(run, before, r->view);
 	size_t stopping = converge_tasks(run, before, now_us);
