@@ -377,8 +377,71 @@ static void await_hints(struct reader_handle *h)
 		clerk_tray_rest(h->tray, HINT_LOOK_US, &h->is_woken);
 		waited_us += HINT_LOOK_US;
 	}
+}
+
+static int get_record(struct reader_handle *h, struct record *r, struct err *e)
+{
+	while (r->state == RECORD_UNASKED) {
+		const struct service_call call = call_of(h);
+		const int rc = translator_get(&h->translator, &call, r, 1, e);
+
+		if (!has_paused(h, rc) && rc)
+			return rc;
+	}
+	return 0;
+}
+
+/* The ID map has one record for each key, so a comparison would overlook a
+ * second one. Both are read again, because a listing may be out of date. */
+static int check_duplicate(struct reader_handle *h, struct bytes id,
+			   struct err *e)
+{
+	struct record r = {.id = id};
+	struct clerk_entry entry;
+
+	arena_clear(&h->turn);
+	if (clerk_register_by_id(&h->entries, id, &entry))
+		return 0;
+	int rc = get_record(h, &r, e);
+
+	if (rc || r.state != RECORD_WHOLE)
+		return rc;
+	const struct bytes key = clerk_key_pack(&r.values[0], &h->turn);
+
+	if (!key.len || !clerk_register_get(&h->entries, key, &entry) ||
+	    bytes_compare(entry.id, id) == 0 ||
+	    clerk_inactive_is_gone(&h->entries, key, &r))
+		return 0;
+	struct record holder = {.id = entry.id};
+
+	if ((rc = get_record(h, &holder, e)) || holder.state != RECORD_WHOLE)
+		return rc;
+	const struct bytes text = clerk_key_text(key, &h->turn);
+
+	return err_set(
+		e, ERR_DATA,
+		"duplicate key %.*s: Synod uses record %.*s and ignores record "
+		"%.*s; delete the latter in the API, or clear its key",
+		(int)text.len, (const char *)text.data, (int)entry.id.len,
+		(const char *)entry.id.data, (int)id.len,
+		(const char *)id.data);
+}
+
+/* Only a verification fails at a duplicate: a cut-over or a repair goes on. In
+ * a source, such a record becomes a row of its own. */
+static int finish_hints(struct reader_handle *h, struct err *e)
+{
+	const struct connector_table *t = h->source.table;
+	struct bytes id = {0}, none;
+	int rc = 0;
+
+	await_hints(h);
+	while (rc == 0 && t->wants_unknown && !t->side->is_source &&
+	       map_seek(h->hints, id, true, &id, &none))
+		rc = check_duplicate(h, id, e);
 	map_free(h->hints);
 	h->hints = map_new();
+	return rc;
 }
 
 static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
@@ -414,8 +477,8 @@ static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
 	h->must_list = !page.is_last;
 	if (page.is_last ||
 	    (h->includes_foreign && map_count(h->hints) >= HINTS_MAX))
-		await_hints(h);
-	return 1;
+		rc = finish_hints(h, e);
+	return rc < 0 ? rc : 1;
 }
 
 /* -- the listing of a plan ------------------------------------------------- */

@@ -198,6 +198,7 @@ int shadow_table_open(struct shadow_table *t, Synod__Admin__DiffTable *result,
 	if (sides->list[0].scope == COMPARE_ON)
 		sides->list[0].scope = COMPARE_OFF;
 	t->describe.includes_foreign = true;
+	sides->tables[SHADOW_TARGET].wants_unknown = true;
 	t->compare = compare_new(&(struct compare_spec){
 		.sides = sides->list,
 		.n_sides = sides->n,
