@@ -39,7 +39,8 @@ static const struct {
 	"install libduckdb.so 1.4 or a later 1.x (from duckdb.org) on every " \
 	"host, and set the option `library` to its path"
 
-/* A process has one libstdc++, and libxml2 may have loaded the system's. */
+/* A process has one libstdc++, and may have loaded the system's before it knew
+ * of this library (base/dynlib.h). */
 static int explain_dlerror(struct err *e)
 {
 	/* In glibc each thread has its own.
@@ -149,11 +150,16 @@ static const struct {
 	 "; give the user that runs synodd write access"},
 	{"Out of Memory", ERR_LIMIT, "; raise the option memory_mib"},
 	{"not a valid DuckDB", ERR_INVALID, "; check the option `path`"},
-	{"Binder Error", ERR_SCHEMA, ""},
-	{"Catalog Error", ERR_SCHEMA, ""},
+	{"Cannot change the type", ERR_SCHEMA,
+	 "; re-create the table without that index or constraint"},
+	{"Binder Error", ERR_SCHEMA,
+	 "; make the table's columns match the source's"},
+	{"Catalog Error", ERR_SCHEMA,
+	 "; check that the table exists and has the source's columns"},
 	{"Constraint Error", ERR_SCHEMA,
-	 "; drop the constraint from the table"},
-	{"Dependency Error", ERR_SCHEMA, ""},
+	 "; re-create the table without the constraint"},
+	{"Dependency Error", ERR_SCHEMA,
+	 "; remove the table's indexes and the foreign keys that reference it"},
 };
 
 static int fail(struct duck *d, const char *text, struct err *e)

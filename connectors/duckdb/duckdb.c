@@ -158,6 +158,38 @@ static void check_own(const struct option_source *o,
 			       "`deletes: remove`; remove one of the two");
 }
 
+/* In shadow mode and with flags, the old job writes the table too. */
+static bool has_old_job(const struct connector_table *t)
+{
+	return !t->side->is_target || flag_has_any(t->table);
+}
+
+static void check_existing_table(struct mirror *m,
+				 struct connector_findings *out)
+{
+	const struct connector_table *t = m->table.of;
+	const char *name = t->side->table;
+	struct err why = {0};
+
+	if (mirror_check_foreign_keys(m, out->arena, &why))
+		connector_find(out, false, name, NULL, "%s", why.text);
+	if (mirror_learn(m, out->arena, &why)) {
+		/* Shadow mode repeats the check as if the sync were live. */
+		if (!connector_is_only_read(t))
+			connector_find(out, !flag_is_table_off(t->table), name,
+				       NULL, "%s", why.text);
+		return;
+	}
+	if (has_old_job(t) && mirror_check_exists(m, out->arena, &why))
+		connector_find(out, false, name, NULL, "%s", why.text);
+	if (m->blocked)
+		connector_find(out, false, name, NULL,
+			       "column %s needs a wider type, but an index or "
+			       "a constraint prevents the change, which stops "
+			       "the sync; remove it before Synod writes",
+			       m->blocked->name);
+}
+
 /* Tables that are there already have to take what comes. */
 static void check_file(struct duck *d, struct mirror *mirrors, size_t n,
 		       struct connector_findings *out)
@@ -172,10 +204,7 @@ static void check_file(struct duck *d, struct mirror *mirrors, size_t n,
 	if (rc && rc != ERR_BUSY)
 		connector_find(out, true, NULL, NULL, "%s", why.text);
 	for (size_t i = 0; rc == 0 && i < n; i++)
-		if (mirror_learn(&mirrors[i], out->arena, &why))
-			connector_find(out, true,
-				       mirrors[i].table.of->side->table, NULL,
-				       "%s", why.text);
+		check_existing_table(&mirrors[i], out);
 }
 
 /* Only a comparison finds the deletes that shadow mode or a flag has skipped.
@@ -183,8 +212,7 @@ static void check_file(struct duck *d, struct mirror *mirrors, size_t n,
 static void check_comparison(const struct warehouse_table *t,
 			     struct connector_findings *out)
 {
-	const bool is_needed =
-		!t->of->side->is_target || flag_has_any(t->of->table);
+	const bool is_needed = has_old_job(t->of);
 	struct err why = {0};
 
 	if (mart_can_read(t, &why))

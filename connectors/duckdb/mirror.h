@@ -28,6 +28,8 @@ struct mirror {
 	/* What mirror_learn did not find in the file. */
 	bool lacks_table, lacks_flag;
 	bool *lacks_column; /* one for each column */
+	/* A column whose type must change but cannot; or NULL. */
+	const struct warehouse_column *blocked;
 
 	/* -- while the file is open -- */
 	void *appender; /* NULL: there is no stage */
@@ -47,6 +49,12 @@ int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 		 struct err *e);
 /* Only the learning: the file stays as it is. */
 int mirror_learn(struct mirror *m, struct arena *arena, struct err *e);
+/* After mirror_learn. ERR_SCHEMA names the missing table or column. */
+int mirror_check_exists(const struct mirror *m, struct arena *arena,
+			struct err *e);
+/* ERR_SCHEMA: the table has a foreign key, or is referenced by one. */
+int mirror_check_foreign_keys(const struct mirror *m, struct arena *arena,
+			      struct err *e);
 
 /* -- mirror.c -------------------------------------------------------------- */
 /* ERR_DATA: a column does not hold a value. With is_trial nothing is staged. */

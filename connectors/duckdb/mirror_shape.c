@@ -63,28 +63,50 @@ void mirror_add_type(struct duck *d, const struct warehouse_column *c)
 }
 
 /* -- what is there --------------------------------------------------------- */
-enum { COLUMN_NAME, COLUMN_TYPE, COLUMN_COMMENT, COLUMN__N };
+enum { COLUMN_NAME, COLUMN_TYPE, COLUMN_COMMENT, COLUMN_PINNED, COLUMN__N };
+
+/* DuckDB cannot change the type of a column that has a constraint, or of any
+ * column of a table that is indexed or referenced. */
+static const char pinned_sql[] =
+	"c.table_oid IN (SELECT table_oid FROM duckdb_indexes()) OR EXISTS "
+	"(FROM duckdb_constraints() k WHERE k.schema_oid = c.schema_oid AND "
+	"(lower(k.referenced_table) = lower(c.table_name) OR "
+	"k.table_oid = c.table_oid AND k.constraint_type <> 'NOT NULL' AND "
+	"list_contains(k.constraint_column_names, c.column_name)))";
 
 /* None: there is no such table. */
 static int read_columns(const struct mirror *m, const char *name,
 			struct duck_rows *out, struct err *e)
 {
 	duck_add(m->duck,
-		 "SELECT column_name, data_type, comment FROM "
-		 "duckdb_columns() WHERE "
+		 "SELECT column_name, data_type, comment, %s FROM "
+		 "duckdb_columns() c WHERE "
 		 "database_name = current_database() AND lower(schema_name) = "
 		 "lower({'%s'}) AND lower(table_name) = lower({'%s'})",
-		 schema_of(m), name);
+		 pinned_sql, schema_of(m), name);
 	return duck_run(m->duck, out, e);
 }
 
-static const char *type_in(const struct duck_rows *columns, const char *name)
+static const char *cell_in(const struct duck_rows *columns, const char *name,
+			   size_t cell)
 {
 	for (size_t i = 0; i < columns->n; i++)
 		if (!strcasecmp(columns->cells[COLUMN__N * i + COLUMN_NAME],
 				name))
-			return columns->cells[COLUMN__N * i + COLUMN_TYPE];
+			return columns->cells[COLUMN__N * i + cell];
 	return NULL;
+}
+
+static const char *type_in(const struct duck_rows *columns, const char *name)
+{
+	return cell_in(columns, name, COLUMN_TYPE);
+}
+
+static bool is_pinned(const struct duck_rows *columns, const char *name)
+{
+	const char *cell = cell_in(columns, name, COLUMN_PINNED);
+
+	return cell && strcmp(cell, "true") == 0;
 }
 
 static const char *flag_in(const struct duck_rows *columns)
@@ -301,6 +323,9 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 			"column %.100s has type %.60s in DuckDB but receives "
 			"values of type %s; change its type in DuckDB",
 			c->name, type, type_names[c->type]);
+	/* A narrow integer then rejects only the values that do not fit. */
+	if (now.type == VALUE_INT64 && is_pinned(there, c->name))
+		now.max = was.max;
 	c->type = now.type;
 	c->precision = now.precision;
 	c->scale = now.scale;
@@ -308,6 +333,8 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 	if (now.type == was.type && now.precision == was.precision &&
 	    now.scale == was.scale && now.max == was.max)
 		return 0;
+	if (is_pinned(there, c->name))
+		m->blocked = c;
 	add_alter(m);
 	duck_add(d, " ALTER COLUMN {%s} TYPE ", c->name);
 	mirror_add_type(d, c);
@@ -471,4 +498,72 @@ int mirror_learn(struct mirror *m, struct arena *arena, struct err *e)
 	for (size_t i = 0; i < m->table.n; i++)
 		m->lacks_column[i] = !type_in(&there, m->table.columns[i].name);
 	return 0;
+}
+
+/* -- tables that another program has created ------------------------------- */
+static int report_missing_table(const struct mirror *m, struct arena *arena,
+				struct err *e)
+{
+	struct duck_rows other = {.arena = arena};
+
+	duck_add(m->duck,
+		 "SELECT schema_name FROM duckdb_tables() WHERE "
+		 "database_name = current_database() AND "
+		 "lower(table_name) = lower({'%s'}) ORDER BY 1 LIMIT 1",
+		 m->table.name);
+	const int rc = duck_run(m->duck, &other, e);
+
+	if (rc)
+		return rc;
+	if (other.n)
+		return err_set(e, ERR_SCHEMA,
+			       "the table is not in DuckDB's schema %.64s, but "
+			       "schema %.64s has one of that name; to use it, "
+			       "name it %.64s.%.100s for this connection in "
+			       "the sync's `tables`",
+			       schema_of(m), other.cells[0], other.cells[0],
+			       m->table.name);
+	return err_set(e, ERR_SCHEMA,
+		       "the table does not exist in DuckDB, so it cannot be "
+		       "compared; create it, or correct the option `path` or "
+		       "its name in the sync's `tables`");
+}
+
+int mirror_check_exists(const struct mirror *m, struct arena *arena,
+			struct err *e)
+{
+	if (m->lacks_table)
+		return report_missing_table(m, arena, e);
+	for (size_t i = 0; i < m->table.n; i++)
+		if (m->lacks_column[i])
+			return err_set(
+				e, ERR_SCHEMA,
+				"column %.100s does not exist in DuckDB, so "
+				"the table cannot be compared; add the column, "
+				"or map or omit it in `fields`",
+				m->table.columns[i].name);
+	return 0;
+}
+
+int mirror_check_foreign_keys(const struct mirror *m, struct arena *arena,
+			      struct err *e)
+{
+	struct duck_rows key = {.arena = arena};
+
+	duck_add(m->duck,
+		 "SELECT table_name, referenced_table FROM "
+		 "duckdb_constraints() WHERE constraint_type = 'FOREIGN KEY' "
+		 "AND lower(schema_name) = lower({'%s'}) AND lower({'%s'}) IN "
+		 "(lower(table_name), lower(referenced_table)) "
+		 "ORDER BY ALL LIMIT 1",
+		 schema_of(m), m->table.name);
+	const int rc = duck_run(m->duck, &key, e);
+
+	if (rc || key.n == 0)
+		return rc;
+	return err_set(e, ERR_SCHEMA,
+		       "the foreign key from %.100s to %.100s can make DuckDB "
+		       "reject valid changes, which stops the sync; re-create "
+		       "%.100s without it before Synod writes",
+		       key.cells[0], key.cells[1], key.cells[0]);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/phrase.h"
 #include "connectors/duckdb/duckdb.h"
 #include "connectors/text.h"
 #include "connectors/where.h"
@@ -14,6 +15,8 @@ enum {
 	PAGE_BYTES = 8 << 20, /* and the row that goes beyond */
 	CELL_BYTES = 32,      /* what a value costs beside its text */
 	NULL_KEY_ROWS_MAX = 1000,
+	KEY_LIST_BYTES = 80,
+	KEYS_LISTED = 3,
 	ARENA_BYTES = 16384
 };
 
@@ -27,6 +30,9 @@ struct reader_handle {
 	const char *
 		*last; /* in page_arena: the cells of the last row of next */
 	struct value_buf key;
+	/* Found by the scan of a verification. */
+	size_t n_duplicate_keys, n_null_keys;
+	char duplicate_keys[KEY_LIST_BYTES];
 };
 
 static const Synod__Definition__Field *field_of(const struct warehouse_table *t,
@@ -93,6 +99,13 @@ int mart_reader_open(const struct connector_target *t,
 	return rc;
 }
 
+/* A plan reads before the table or its new columns are created, whereas
+ * verification must report that they are missing. */
+static bool is_strict(const struct mirror *m)
+{
+	return m->table.of->refuses_null_keys || m->table.of->wants_unknown;
+}
+
 static int enter(struct reader_handle *h, struct err *e)
 {
 	int rc = access(h->duck.path, F_OK)
@@ -101,6 +114,8 @@ static int enter(struct reader_handle *h, struct err *e)
 
 	if (rc == 0 && !h->has_learnt)
 		rc = mirror_learn(&h->mirror, &h->arena, e);
+	if (rc == 0 && is_strict(&h->mirror))
+		rc = mirror_check_exists(&h->mirror, &h->arena, e);
 	h->has_learnt |= rc == 0;
 	if (rc)
 		duck_close(&h->duck);
@@ -114,27 +129,26 @@ static void add_keys(const struct mirror *m)
 		duck_add(m->duck, "%sc%zu", i ? ", " : "", i);
 }
 
-/* The rows that are there as "t", with the columns of a stage. A plan reads
- * before the table or its new columns are created, whereas verification must
- * report that they are missing. */
+/* The rows that are there as "t", with the columns of a stage. */
 static void add_living(const struct mirror *m)
 {
 	struct duck *d = m->duck;
-	const bool may_lack =
-		!m->table.of->refuses_null_keys && !m->table.of->wants_unknown;
 
 	duck_add(d, "WITH t AS NOT MATERIALIZED (SELECT ");
 	for (size_t i = 0; i < m->table.n; i++) {
-		if (may_lack && m->lacks_column[i] &&
+		if (m->lacks_column[i] &&
 		    (m->lacks_table || i >= m->table.n_keys)) {
 			duck_add(d, "NULL::");
 			mirror_add_type(d, &m->table.columns[i]);
 		} else {
 			duck_add(d, "{%s}", m->table.columns[i].name);
 		}
+		/* The column may not have been widened to text yet. */
+		if (m->table.columns[i].type == VALUE_TEXT)
+			duck_add(d, "::VARCHAR");
 		duck_add(d, " AS c%zu%s", i, i + 1 < m->table.n ? ", " : "");
 	}
-	if (may_lack && m->lacks_table) {
+	if (m->lacks_table) {
 		duck_add(d, " WHERE false)");
 		return;
 	}
@@ -290,14 +304,16 @@ static int give_row(struct reader_handle *h, const char *const *cells,
 	h->key.len = 0;
 	change_key_read(&h->key, values, (uint32_t)t->n_keys);
 	/* Nobody else can have a row without one. */
-	if (h->key.len == 0 && !t->of->refuses_null_keys)
+	if (h->key.len == 0 && !is_strict(&h->mirror))
 		return 0;
 	const int where = where_is_met(t->of, values, n, e);
 
 	if (where < 0)
 		return where;
-	if (h->key.len == 0)
-		return where == WHERE_TRUE ? connector_null_key(t->of, e) : 0;
+	if (h->key.len == 0) {
+		h->n_null_keys += where == WHERE_TRUE;
+		return 0;
+	}
 	sink->row(sink->ctx,
 		  &(struct reader_row){value_buf_view(&h->key), values, n,
 				       where == WHERE_TRUE});
@@ -317,7 +333,48 @@ static int give_rows(struct reader_handle *h, struct duck_rows *rows,
 	return rc;
 }
 
-static int check_null_keys(struct reader_handle *h,
+/* -- duplicate and NULL keys ----------------------------------------------- */
+static bool has_previous_key(const struct warehouse_table *t,
+			     const struct duck_rows *page, size_t row)
+{
+	for (size_t i = 0; row && i < t->n_keys; i++)
+		if (strcmp(page->cells[row * t->n + i],
+			   page->cells[(row - 1) * t->n + i]) != 0)
+			return false;
+	return row > 0;
+}
+
+static void list_duplicate_key(struct reader_handle *h,
+			       const char *const *cells)
+{
+	const struct warehouse_table *t = &h->mirror.table;
+	const char *lead = h->duplicate_keys[0] ? ", " : "";
+
+	for (size_t i = 0; i < t->n_keys; i++, lead = " ") {
+		const struct value v =
+			value_of(field_of(t, i), cells[i], &h->row_arena);
+		char text[KEY_LIST_BYTES];
+
+		phrase_add(h->duplicate_keys, sizeof h->duplicate_keys,
+			   "%s%s=%s", lead, t->columns[i].name,
+			   value_print(&v, text, sizeof text));
+	}
+}
+
+/* A page is sorted, and has all rows of each of its keys. */
+static void count_duplicate_keys(struct reader_handle *h,
+				 const struct duck_rows *page)
+{
+	const struct warehouse_table *t = &h->mirror.table;
+
+	for (size_t i = 1; i < page->n; i++)
+		if (has_previous_key(t, page, i) &&
+		    !has_previous_key(t, page, i - 1) &&
+		    h->n_duplicate_keys++ < KEYS_LISTED)
+			list_duplicate_key(h, page->cells + i * t->n);
+}
+
+static int count_null_keys(struct reader_handle *h,
 			   const struct reader_sink *sink, struct err *e)
 {
 	struct duck_rows rows = {.arena = &h->page_arena};
@@ -331,6 +388,38 @@ static int check_null_keys(struct reader_handle *h,
 	add_has_key(&h->mirror);
 	duck_add(&h->duck, ") LIMIT %d", NULL_KEY_ROWS_MAX);
 	return give_rows(h, &rows, sink, e);
+}
+
+/* A comparison by key would overlook such rows, and no repair removes them. */
+static int check_keys(struct reader_handle *h, const struct reader_sink *sink,
+		      struct err *e)
+{
+	const struct connector_table *t = h->mirror.table.of;
+	const int rc = count_null_keys(h, sink, e);
+	char found[ERR_TEXT_MAX / 2] = "";
+
+	if (rc)
+		return rc;
+	/* `reconcile diff` looks for duplicates itself. */
+	if (t->refuses_null_keys)
+		return h->n_null_keys ? connector_null_key(t, e) : 0;
+	if (h->n_duplicate_keys)
+		phrase_add(found, sizeof found, "%zu duplicate key%s (%s%s)",
+			   h->n_duplicate_keys, phrase_s(h->n_duplicate_keys),
+			   h->duplicate_keys,
+			   h->n_duplicate_keys > KEYS_LISTED ? ", ..." : "");
+	if (h->n_null_keys)
+		phrase_add(found, sizeof found, "%s%zu%s row%s with a NULL key",
+			   found[0] ? " and " : "", h->n_null_keys,
+			   h->n_null_keys == NULL_KEY_ROWS_MAX ? " or more"
+							       : "",
+			   phrase_s(h->n_null_keys));
+	if (!found[0])
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "the table has %s; delete the surplus rows in DuckDB, "
+		       "because Synod does not",
+		       found);
 }
 
 int mart_reader_next(struct reader_handle *h, size_t max,
@@ -350,9 +439,8 @@ int mart_reader_next(struct reader_handle *h, size_t max,
 	if ((rc = give_rows(h, &rows, sink, e)))
 		return rc;
 	if (rows.n == 0)
-		return h->mirror.table.of->refuses_null_keys
-			       ? check_null_keys(h, sink, e)
-			       : 0;
+		return is_strict(&h->mirror) ? check_keys(h, sink, e) : 0;
+	count_duplicate_keys(h, &rows);
 	h->last = rows.cells + (rows.n - 1) * h->mirror.table.n;
 	return 1;
 }

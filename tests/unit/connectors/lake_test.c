@@ -476,6 +476,7 @@ static void test_check_looks_into_the_file_of_duckdb(void **state)
 	assert_int_equal(take_over(&o, 1, 0), 0);
 	kind->apply.close(o.handle);
 
+	side.is_target = true;
 	id.type = VALUE_UUID;
 	assert_refused(&table, 1, "column id has type BIGINT");
 	put_file("mart.duckdb", "a note");
