@@ -103,6 +103,19 @@ class Features(Story):
         return {row["key"].partition("=")[2].strip('"'): row["kind"]
                 for row in json.loads(done.stdout)["result"]}
 
+    def assert_not_compared(self, reason, *command):
+        done = self.cluster.run(*command, "s")
+        self.assertNotEqual(done.returncode, 0, done.stdout)
+        self.assertRegex(" ".join((done.stdout + done.stderr).split()), reason)
+
+    def cut_over_with_duplicates(self, reason):
+        self.insert("a", "b", "c")
+        self.switch("shadow")
+        self.wait_dry_run(3, 0)
+        self.assert_not_compared(reason, "shadow", "report")
+        self.switch("live")
+        self.assert_not_compared(reason, "reconcile", "run")
+
     # -- the features ----------------------------------------------------------------------------
 
     def run_source(self):
@@ -359,6 +372,78 @@ class Duckdb(Features):
         self.cluster.apply(self.text("flags: { item: off }"))
         self.assertEqual(len(self.dst.sql("FROM pragma_table_info('item')")), 3)
 
+    def assert_warned(self, reason, settings="mode: shadow"):
+        code, text = self.plan(settings)
+        self.assertEqual(code, 0, text)
+        self.assertRegex(text, reason)
+
+    def test_duckdb_duplicate_and_null_keys(self):
+        self.dst.sql("INSERT INTO item SELECT unnest(['a', 'b', 'a', 'b', 'a', NULL]),"
+                     " 'new', 'note'")
+        self.cut_over_with_duplicates(r"2 duplicate keys \(id=.*a.*b.*\) and 1 row with a NULL key")
+        self.dst.sql("DELETE FROM item WHERE id IS NULL OR rowid NOT IN"
+                     " (SELECT min(rowid) FROM item GROUP BY id)")
+        self.cluster.ctl("reconcile", "run", "s")
+
+    def test_duckdb_missing_table_or_column(self):
+        self.dst.table = "public.item"
+        self.insert("a")
+        self.switch("shadow")
+        self.wait_dry_run(1, 0)
+        for change, reason in (
+                ("CREATE SCHEMA public", "name it main.item"),
+                ("DROP TABLE item", "table does not exist in DuckDB"),
+                ("CREATE TABLE public.item (id text, name text)", "column note does not exist")):
+            self.dst.sql(change)
+            self.assert_warned(reason)
+            self.assert_not_compared(reason, "shadow", "report")
+
+    def test_duckdb_column_of_another_type(self):
+        self.insert("a", "b")
+        self.src.sql("ALTER TABLE item ADD total numeric(10, 2) DEFAULT 1.5")
+        self.dst.sql("ALTER TABLE item ADD total double; INSERT INTO item VALUES"
+                     " ('a', 'new', 'note', 1.5), ('b', 'new', 'note', 2)")
+        reason = "column total has type DOUBLE"
+        self.assert_warned("needed to go live: " + reason)
+        self.switch("shadow")
+        self.wait_dry_run(2, 0)
+        self.assertEqual(self.shadow_report(), {"b": "changed"})
+        self.assert_refused(reason)
+        self.cluster.apply(self.text("flags: { item: off }"))
+        done = self.cluster.run("flag", "set", "s", "item", "on", "--yes")
+        self.assertIn(reason, done.stdout + done.stderr)
+        self.assertNotEqual(done.returncode, 0)
+
+    def test_duckdb_foreign_keys_and_indexes(self):
+        self.insert("a")
+        self.src.sql("ALTER TABLE item ADD unit integer DEFAULT 1")
+        self.dst.sql("CREATE TABLE unit (id int PRIMARY KEY); CREATE OR REPLACE TABLE item"
+                     " (id text, name text, note int UNIQUE, unit int REFERENCES unit (id))")
+        self.assert_warned("foreign key from item to unit.*column note needs a wider type")
+        self.dst.sql("DROP TABLE item; CREATE TABLE item (id text, name text, note text, unit int);"
+                     "CREATE INDEX by_name ON item (name)")
+        self.assertNotRegex(self.plan()[1], "foreign key|wider type")
+        self.cluster.apply(self.text())
+        self.wait_rows({"a": ("new", "note")})
+
+    def test_duckdb_loads_after_mongodb_at_a_restart(self):
+        mongodb = SYSTEMS["mongodb"](self, "mongodb")
+        mongodb.open("other")
+        link = self.dir / "link"
+        link.symlink_to(self.dst.path.parent)
+        self.dst.options["path"] = str(link / self.dst.path.name)
+        self.run_target()
+        self.cluster.apply(self.text().replace(
+            "syncs:\n", f"  docs: {json.dumps(mongodb.options)}\nsyncs:\n"
+            f"  m: {{ from: src, to: docs, tables: [{{ src: item, docs: {mongodb.table} }}] }}\n"))
+        # Without its directory, the connection does not load its library.
+        link.unlink()
+        self.cluster.restart("n1")
+        self.insert("b")
+        wait_until(lambda: "b" in mongodb.rows(), "the row in MongoDB")
+        link.symlink_to(self.dst.path.parent)
+        self.wait_rows(self.source_rows())
+
     def test_duckdb_key_that_cannot_be_compared(self):
         self.dst.sql("DROP TABLE item")
         self.src.sql("ALTER TABLE item ALTER id TYPE numeric USING 0")
@@ -411,6 +496,14 @@ class Http(Features):
 
     def test_short_http_cut_over(self):
         self.cut_over()
+
+    def test_http_duplicate_keys(self):
+        for _ in range(2):
+            self.dst.api.add({"code": "a", "name": "new", "note": "note"})
+        first, second = self.dst.api.records
+        self.cut_over_with_duplicates(f"duplicate key a: .* {first} and ignores record {second};")
+        del self.dst.api.records[second]
+        self.cluster.ctl("reconcile", "run", "s")
 
     def test_http_many_records_of_the_old_job(self):
         keys = [f"k{i}" for i in range(1200)]
