@@ -5,6 +5,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/primary.h"
+#include "connectors/session/heartbeat.h"
 #include "proto/keyless.h"
 
 enum {
@@ -379,6 +380,7 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return err_set(
 			e, ERR_NETWORK,
 			"the binlog stream was interrupted" ADVICE_RETRY);
+	heartbeat_query_report(h->heartbeat, &h->setup.desk);
 	/* The position remembers what was missed, and not why it stopped. */
 	int n = h->stop.code ? 0 : my_capture_missed(h, e);
 	if (n < 0)

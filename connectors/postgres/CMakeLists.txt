@@ -4,7 +4,8 @@ synod_room(synod_postgres
           checkpoint.c collation.c publication.c slot.c numbers.c partition.c preflight.c preflight_catalog.c preflight_right.c preflight_server.c
           pgoutput_decode.c position.c history.c identity.c relation.c rows.c moved.c fetch.c fetch_key.c filter.c stream.c
           load.c gap.c altered.c probe.c capture.c capture_start.c capture_txn.c
-          capture_check.c capture_poll.c capture_spans.c span.c
+          capture_check.c capture_message.c
+    capture_poll.c capture_spans.c span.c
   span_copy.c span_plan.c span_worker.c apply_span.c capture_gone.c capture_heal.c capture_tail.c capture_altered.c reader.c alter.c
           apply.c apply_write.c apply_pipe.c apply_model.c apply_plan.c apply_ranges.c apply_set.c apply_compare.c apply_copy.c binary.c apply_sql.c
           apply_send.c apply_reject.c apply_screen.c apply_ahead.c apply_rule.c apply_newer.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_denied.c writers.c watch.c watchdog.c heir.c

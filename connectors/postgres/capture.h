@@ -39,6 +39,7 @@ struct capture_txn {
 	bool is_open;
 	bool is_given; /* some of it stands in the writer or was given */
 	bool is_echo;
+	bool has_message; /* a logical decoding message */
 	uint64_t final_lsn, xid;
 	uint64_t row_lsn; /* of the message at hand */
 	uint32_t own_xid; /* as the stream tells it */
@@ -54,6 +55,7 @@ struct capture_handle {
 	struct wait_bell bell;
 	struct session side; /* everything that is not the stream */
 	struct heartbeat_query *heartbeat; /* or NULL */
+	struct err skipped_message;        /* a warning, if it has a text */
 	struct stream stream;
 	bool is_streaming;
 	struct schema_table *schemas; /* one a table, in schema_arena */
@@ -114,6 +116,9 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct change_writer *w, struct value_buf *position,
 		    struct err *e);
+void pg_capture_skip_message(struct capture_handle *h, const char *prefix);
+/* Reports skipped messages, or else a failing heartbeat query. */
+void pg_capture_warn(struct capture_handle *h);
 int pg_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e);
 int pg_capture_is_visible(struct capture_handle *h, struct err *e);

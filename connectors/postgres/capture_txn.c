@@ -96,8 +96,11 @@ static void commit_txn(struct capture_handle *h,
 	h->txn.is_open = false;
 	h->at.lsn = m->end_lsn;
 	h->at.cut_lsn = h->at.n_cut = 0;
-	h->at.anchor = (struct position_anchor){
-		.lsn = m->end_lsn, .xid = h->txn.own_xid, .us = m->commit_us};
+	/* An anchor must be sent again whatever logical_messages is then. */
+	if (h->txn.n_rows || !h->txn.has_message)
+		h->at.anchor = (struct position_anchor){.lsn = m->end_lsn,
+							.xid = h->txn.own_xid,
+							.us = m->commit_us};
 	if (m->end_lsn > h->passed_lsn)
 		h->passed_lsn = m->end_lsn;
 	h->figures.position_us = m->commit_us;
@@ -570,7 +573,10 @@ static int take_message(struct capture_handle *h,
 	case PGOUTPUT_DELETE:
 	case PGOUTPUT_TRUNCATE:
 		return take_counted_message(h, m, room, e);
-	default: /* origins, types, others' messages */
+	case PGOUTPUT_MESSAGE:
+		pg_capture_skip_message(h, m->name);
+		break;
+	default: /* origins, types */
 		break;
 	}
 	return error ? error : 1;

@@ -19,6 +19,7 @@ enum { APPLY_SESSIONS_LEVEL = 4 };
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
 					"verify-ca", "verify-full", NULL};
 static const char *const partitions_words[] = {"root", "tables", NULL};
+static const char *const messages_words[] = {"ignore", "warn", NULL};
 static const char *const commit_words[] = {
 	"auto", "on", "off", "local", "remote_write", "remote_apply", NULL};
 
@@ -68,6 +69,13 @@ const struct connector_option pg_options_list[] = {
 		"own (tables), as Debezium does by default.",
 	 .preset = "root",
 	 .words = partitions_words,
+	 .level = LEVEL_COMPLETE_LOG},
+	{.name = "logical_messages",
+	 .doc = "Messages from pg_logical_emit_message are not replicated. "
+		"With warn, an event and `synodctl status` report that an "
+		"application writes them (PostgreSQL 14 or later).",
+	 .preset = "ignore",
+	 .words = messages_words,
 	 .level = LEVEL_COMPLETE_LOG},
 	{.name = "after_slot",
 	 .doc = "Replication slot of a stopped Debezium connector. On the "
@@ -232,6 +240,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 		return error;
 	}
 	choose_names(o, t);
+	o->warns_of_messages =
+		strcmp(option_find(&s, "logical_messages"), "warn") == 0;
 	o->lists_partitions =
 		strcmp(option_find(&s, "partitions"), "tables") == 0;
 	return 0;

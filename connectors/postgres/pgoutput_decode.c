@@ -228,9 +228,14 @@ static void take_body(struct cursor *c, struct pgoutput_message *m)
 	case PGOUTPUT_TRUNCATE:
 		take_truncate_body(c, m);
 		break;
+	case PGOUTPUT_MESSAGE:
+		(void)take_u8(c);  /* flags */
+		(void)take_u64(c); /* LSN */
+		m->name = take_string(c);
+		take_rest(c);
+		break;
 	case PGOUTPUT_ORIGIN:
 	case PGOUTPUT_TYPE:
-	case PGOUTPUT_MESSAGE:
 		take_rest(c);
 		break;
 	default:

@@ -82,7 +82,7 @@ struct pgoutput_message {
 	uint32_t xid;
 	/* RELATION, INSERT, UPDATE, DELETE */
 	uint32_t relation;
-	const char *schema, *name; /* RELATION */
+	const char *schema, *name; /* RELATION; MESSAGE: name is its prefix */
 	char identity;             /* RELATION: d n f i */
 	uint16_t n_columns;
 	struct bytes columns;

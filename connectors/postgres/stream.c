@@ -163,7 +163,10 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 		(uint32_t)(lsn >> 32), (uint32_t)lsn);
 	/* The replication grammar knows plain literals only; a quote is
 	 * doubled, and nothing else is special there. */
-	pg_sql_add(&sql, "{'%s'})", names.text);
+	pg_sql_add(&sql, "{'%s'}", names.text);
+	if (o->warns_of_messages && PQserverVersion(s->session.conn) >= 140000)
+		sql_add(&sql, ", messages 'true'");
+	sql_add(&sql, ")");
 	int error = 0;
 	if (!PQsendQuery(s->session.conn, sql.text))
 		error = err_set(e, ERR_NETWORK,

@@ -1,6 +1,8 @@
 #include "connectors/session/heartbeat.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/log.h"
@@ -18,7 +20,9 @@ struct heartbeat_query {
 	int64_t interval_ms;
 	struct thread thread;
 	struct wait_bell bell;
-	atomic_bool is_stopping;
+	atomic_bool is_stopping, has_news;
+	pthread_mutex_t lock;
+	struct err warning; /* Guarded by lock. No text: the query works. */
 };
 
 /* 0: it is not valid. */
@@ -42,6 +46,30 @@ int heartbeat_query_check(const struct option_source *options, struct err *e)
 		       "to 7d, such as 10s");
 }
 
+static void set_warning(struct heartbeat_query *q, const struct err *failure)
+{
+	pthread_mutex_lock(&q->lock);
+	q->warning.text[0] = 0;
+	if (failure)
+		(void)snprintf(q->warning.text, sizeof q->warning.text,
+			       "heartbeat_query failed: %.300s", failure->text);
+	pthread_mutex_unlock(&q->lock);
+	atomic_store(&q->has_news, true);
+}
+
+void heartbeat_query_report(struct heartbeat_query *q,
+			    const struct capture_desk *desk)
+{
+	if (!q || !desk->report || !atomic_exchange(&q->has_news, false))
+		return;
+	pthread_mutex_lock(&q->lock);
+	const struct err warning = q->warning;
+	pthread_mutex_unlock(&q->lock);
+	desk->report(desk->ctx, warning.text[0] ? &warning : NULL,
+		     "check heartbeat_query and the user's privileges; capture "
+		     "continues");
+}
+
 static void *run_queries(void *ctx)
 {
 	struct heartbeat_query *q = ctx;
@@ -56,6 +84,7 @@ static void *run_queries(void *ctx)
 
 		if (atomic_load(&q->is_stopping))
 			break;
+		set_warning(q, rc ? &e : NULL);
 		if (rc && wait_now_ms() >= warn_at_ms) {
 			warn_at_ms = wait_now_ms() + WARN_MS;
 			log_event(LOG_WARN, "heartbeat_query_failed",
@@ -84,6 +113,7 @@ int heartbeat_query_start(const struct option_source *options,
 	}
 	struct heartbeat_query *q = mem_zero(1, sizeof *q);
 
+	pthread_mutex_init(&q->lock, NULL);
 	q->session = session;
 	q->connection = mem_strdup(options->target->connection->name);
 	q->sql = mem_strdup(sql);
@@ -108,6 +138,7 @@ void heartbeat_query_stop(struct heartbeat_query *q)
 	thread_join(&q->thread);
 	q->session.close(q->session.ctx);
 	wait_bell_close(&q->bell);
+	pthread_mutex_destroy(&q->lock);
 	free(q->connection);
 	free(q->sql);
 	free(q);

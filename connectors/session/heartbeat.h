@@ -38,6 +38,10 @@ int heartbeat_query_check(const struct option_source *options, struct err *e);
 int heartbeat_query_start(const struct option_source *options,
 			  struct heartbeat_session session,
 			  struct heartbeat_query **out, struct err *e);
+/* Makes a failure of the last run a warning of the task, or withdraws the
+ * warning. Accepts NULL. */
+void heartbeat_query_report(struct heartbeat_query *q,
+			    const struct capture_desk *desk);
 /* Interrupts a running query. Accepts NULL. */
 void heartbeat_query_stop(struct heartbeat_query *q);
 

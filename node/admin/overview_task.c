@@ -138,7 +138,7 @@ static void fill_stall(struct overview *o, Synod__Admin__TaskInfo *out)
 	if (!out->stuck_us || strcmp(out->state, "running") != 0)
 		return;
 	out->state = command_text("stalled");
-	if (!out->problem[0])
+	if (!out->code)
 		out->problem = overview_text(
 			o, "no progress for %llu s: %s",
 			(unsigned long long)(out->stuck_us / 1000000),
@@ -208,6 +208,8 @@ Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
 	else if (t->code)
 		out->problem =
 			overview_text(o, "%s: %s", err_name(t->code), t->text);
+	else if (t->text[0] && strcmp(out->state, "running") == 0)
+		out->problem = overview_text(o, "warning: %s", t->text);
 	out->hint = overview_text(o, "%s", t->hint);
 	out->since_us = t->assigned_us;
 	if (t->pinned_id)

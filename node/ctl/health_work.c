@@ -43,7 +43,8 @@ static const char *cause_of(const struct overview *o, const char *connection)
 {
 	for (size_t i = 0; i < o->all->n_tasks; i++) {
 		const Synod__Admin__TaskInfo *t = o->all->tasks[i];
-		if (strcmp(t->connection, connection) == 0 && t->problem[0])
+		if (strcmp(t->connection, connection) == 0 && t->problem[0] &&
+		    (t->code || t->stuck_us))
 			return t->problem;
 	}
 	return "";
@@ -442,7 +443,7 @@ static bool is_problem_told(const Synod__Admin__SyncInfo *s)
 {
 	for (size_t i = 0; i < s->n_tasks; i++)
 		if (strcmp(s->tasks[i]->state, "running") != 0 ||
-		    s->tasks[i]->problem[0])
+		    s->tasks[i]->code)
 			return true;
 	for (size_t i = 0; i < s->n_tables; i++)
 		if (s->tables[i]->is_paused)

@@ -394,7 +394,11 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 		t->running_us = ground_now_us(t->run->ground);
 	t->state = state;
 	t->code = e ? e->code : 0;
-	advice_copy(t->text, sizeof(t->text), e && e->code ? e->text : "");
+	/* A running capture can have a warning, which has no code. */
+	advice_copy(t->text, sizeof(t->text),
+		    e && (e->code || (t->capture && state == TASK_RUNNING))
+			    ? e->text
+			    : "");
 	snprintf(t->hint, sizeof(t->hint), "%s", hint ? hint : "");
 	snprintf(t->table, sizeof(t->table), "%s",
 		 e && e->code ? e->about.table : "");

@@ -421,8 +421,8 @@ static void consider_again(struct running *run, struct runner_task *t,
 		return;
 	bool is_first_lost = t->is_first_told && !known->first_change_us;
 	if (known->state == state_of(said->state) &&
-	    known->code == said->code && !is_first_lost &&
-	    (!known->ceiling || said->state != TASK_RUNNING))
+	    known->code == said->code && !known->text[0] == !said->text[0] &&
+	    !is_first_lost && (!known->ceiling || said->state != TASK_RUNNING))
 		return;
 	t->is_first_told &= !is_first_lost;
 	t->told_us = 0;

@@ -1,6 +1,7 @@
 /* Desk: what the task does for a kind that has a book. Such a kind stays open
  * when something is wrong and says so itself; that counts more than what the
- * task has to say meanwhile. */
+ * task has to say meanwhile. A report with a text but no code is a warning: the
+ * task keeps running, and its own problems come first. */
 #include <stdio.h>
 #include <string.h>
 
@@ -17,13 +18,24 @@ static void set_word(struct capture_word *w, const struct err *e,
 	(void)snprintf(w->hint, sizeof w->hint, "%s", hint ? hint : "");
 }
 
+static void report_running(const struct capture *c)
+{
+	const struct capture_asked *d = &c->desk;
+
+	if (!d->own.e.code && d->problem.e.text[0])
+		task_report(c->ports, &d->problem.e, d->problem.hint);
+	else
+		task_report(c->ports, d->own.e.code ? &d->own.e : NULL,
+			    d->own.hint);
+}
+
 void capture_report(struct capture *c, const struct err *e, const char *hint)
 {
 	if (!e && c->desk.standing.e.code)
 		e = &c->desk.standing.e;
 	set_word(&c->desk.own, e, hint);
 	if (!c->desk.problem.e.code)
-		task_report(c->ports, e, hint);
+		report_running(c);
 }
 
 void capture_warn(struct capture *c, const struct err *e)
@@ -39,7 +51,7 @@ static void desk_report(void *ctx, const struct err *e, const char *hint)
 	struct capture_asked *d = &((struct capture *)ctx)->desk;
 	const struct capture_word was = d->problem;
 
-	if (e && e->code)
+	if (e && (e->code || e->text[0]))
 		set_word(&d->problem, e, hint ? hint : task_hint(e));
 	else
 		set_word(&d->problem, NULL, NULL);
@@ -60,8 +72,7 @@ void capture_desk_step(struct capture *c)
 				 task_state_hindered(d->problem.e.code),
 				 &d->problem.e, d->problem.hint);
 	else
-		task_report(c->ports, d->own.e.code ? &d->own.e : NULL,
-			    d->own.hint);
+		report_running(c);
 }
 
 void capture_desk_end(struct capture *c)

@@ -262,6 +262,21 @@ static void test_the_task_speaks_when_the_problem_is_gone(void **state)
 	assert_int_equal(rig.code, ERR_LOCKED);
 }
 
+static void test_a_warning_does_not_hide_a_problem(void **state)
+{
+	const struct err warning = {.text = "the query failed"};
+
+	begin(true);
+	rig.desk.report(rig.desk.ctx, &warning, "fix it");
+	step();
+	assert_int_equal(rig.state, TASK_RUNNING);
+	assert_int_equal(rig.code, 0);
+	rig.held_ms = 60000;
+	rig.now_us += 2000000;
+	step();
+	assert_int_equal(rig.code, ERR_LOCKED);
+}
+
 static void test_loads_of_the_sides_in_front_are_awaited(void **state)
 {
 	begin(true);
@@ -285,6 +300,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_edits_alone_go_at_once_and_each_is_confirmed),
 		TEST(test_a_problem_is_shown_while_it_is_polled),
+		TEST(test_a_warning_does_not_hide_a_problem),
 		TEST(test_the_task_speaks_when_the_problem_is_gone),
 		TEST(test_loads_of_the_sides_in_front_are_awaited),
 	};
