@@ -24,6 +24,7 @@ synod_room(synod_define
     create_run.c
     join_create.c
     mirror.c
+    missing.c
     reshape_migrate.c
     table_pair.c
     deletes.c

@@ -8,6 +8,7 @@
 #include "node/define/excluded.h"
 #include "node/define/lend.h"
 #include "node/define/mirror.h"
+#include "node/define/missing.h"
 #include "node/define/names.h"
 #include "node/define/rename.h"
 #include "node/define/use.h"
@@ -437,24 +438,14 @@ static void leave_out_single(struct compile *c, Synod__Definition__Sync *s,
 		out->why = lend(compile_single_stored(c->arena, why));
 }
 
-/* Its problems are its own. */
-static void try_table(struct compile *c, struct sync_work *w,
-		      const struct define_table *t)
+void compile_try_table(struct compile *c, struct sync_work *w,
+		       const struct define_table *t, const char *single)
 {
 	struct config_problems *problems = c->problems, aside;
 	size_t n_changes = c->plan->n_changes;
 	const bool was_broken = c->is_broken;
-	const char *single = compile_single(c, w->text, t);
-	const char *barred = excluded_why(c, w, t->called[0].text);
+	const char *name = define_side(t, w->text->members[0].text, NULL);
 
-	if (!single)
-		single = excluded_why_copy(c, w, t->called[0].text);
-	if (!barred)
-		barred = rename_why_reserved(c, w, t->called[0].text);
-	if (barred && !single) {
-		compile_leave_out(c, w->out, t->called[0].text, barred);
-		return;
-	}
 	config_problems_init(&aside);
 	compile_pair_begin(c, w->text, t);
 	c->problems = &aside;
@@ -465,16 +456,33 @@ static void try_table(struct compile *c, struct sync_work *w,
 	if (!is_taken && c->is_broken == was_broken)
 		c->plan->n_changes = n_changes;
 	if (single)
-		leave_out_single(c, w->out, t->called[0].text, single);
+		leave_out_single(c, w->out, name, single);
 	else if (!is_taken && why)
-		compile_leave_out(c, w->out, t->called[0].text, why);
+		compile_leave_out(c, w->out, name, why);
 	/* Who chooses among them has to know all that stands in the way. */
 	for (size_t i = 1; c->env->tells_pairs && i < aside.n; i++)
 		line_add(c->plan, LINE_LEFT_OUT, of_sync(w->text->name),
-			 "%s: %s", t->called[0].text,
-			 said_of(c->arena, &aside.items[i]))
-			->table = t->called[0].text;
+			 "%s: %s", name, said_of(c->arena, &aside.items[i]))
+			->table = name;
 	config_problems_clear(&aside);
+}
+
+static void try_table(struct compile *c, struct sync_work *w,
+		      const struct define_table *t)
+{
+	const char *single = compile_single(c, w->text, t);
+	const char *barred = excluded_why(c, w, t->called[0].text);
+
+	if (!single)
+		single = excluded_why_copy(c, w, t->called[0].text);
+	if (!barred)
+		barred = rename_why_reserved(c, w, t->called[0].text);
+	if (!barred)
+		barred = missing_why_reserved(c, w->text, t->called[0].text);
+	if (barred && !single)
+		compile_leave_out(c, w->out, t->called[0].text, barred);
+	else
+		compile_try_table(c, w, t, single);
 }
 
 /* -- those that not all sides have ----------------------------------------- */

@@ -21,6 +21,7 @@
 #include "node/define/lend.h"
 #include "node/define/links.h"
 #include "node/define/mirror.h"
+#include "node/define/missing.h"
 #include "node/define/mode.h"
 #include "node/define/rename.h"
 #include "proto/keyless.h"
@@ -349,9 +350,13 @@ static void take_written_tables(struct compile *c, struct sync_work *w,
 {
 	w->out->tables = arena_zero(c->arena, w->text->n_tables,
 				    sizeof w->out->tables[0]);
+	missing_begin(c, w);
 	for (size_t i = 0; i < w->text->n_tables; i++)
-		if (!tables[i]->is_pattern && compile_take(c, w, tables[i]))
+		if (!tables[i]->is_pattern &&
+		    !missing_skip(c, w->text, tables[i]) &&
+		    compile_take(c, w, tables[i]))
 			tell_single(c, w, tables[i]);
+	missing_end(c, w);
 }
 
 static void end_sync(struct compile *c, struct sync_work *w)

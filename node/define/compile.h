@@ -203,6 +203,10 @@ void compile_forget(struct compile *c);
  * sync already. One that cannot take part does not refuse the others: it is
  * named, and left out. */
 void compile_patterns(struct compile *c, struct sync_work *w);
+/* Takes the table, or leaves it out because of its first problem or `single`
+ * (see compile_single; may be NULL). The sync must have room for either. */
+void compile_try_table(struct compile *c, struct sync_work *w,
+		       const struct define_table *t, const char *single);
 /* Into the definition, which has room; it borrows the texts. */
 void compile_add_left_out(struct arena *arena, Synod__Definition__Sync *s,
 			  const char *table, const char *why, uint32_t level);

@@ -9,6 +9,7 @@
 #include "node/define/create.h"
 #include "node/define/evolve.h"
 #include "node/define/mirror.h"
+#include "node/define/missing.h"
 #include "node/define/rename.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -253,7 +254,7 @@ static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
 }
 
 /* Its source has dropped it, and the targets have done what follows from that.
- * A table that the text names would not join again if it came back. */
+ * A table that the text names joins again only with missing_tables: wait. */
 static bool is_finished(const struct join *j, const Synod__Definition__Table *t)
 {
 	if (!capture_tables_has(&j->ask->dropped, t->id))
@@ -261,7 +262,7 @@ static bool is_finished(const struct join *j, const Synod__Definition__Table *t)
 	const struct define_table *entry =
 		define_entry_of(j->w.text, t, j->c->arena);
 
-	return entry && entry->is_pattern;
+	return entry && (entry->is_pattern || j->w.text->waits_for_tables);
 }
 
 /* One that a side has no more is told, and stays: what is known of it goes when
@@ -357,7 +358,11 @@ static void describe_join(struct join *j)
 
 	describe_old(j, &l);
 	for (size_t i = j->was->n_tables - j->n_dropped; i < s->n_tables; i++)
-		line_put_item(&l, "%s is added", s->tables[i]->name);
+		line_put_item(&l, "%s is added%s", s->tables[i]->name,
+			      lookup_rowless(s->tables[i])
+				      ? " (as a snapshot, without its earlier "
+					"changes)"
+				      : "");
 	for (size_t i = 0; i < s->n_left_out; i++)
 		if (s->left_out[i]->n_creations)
 			line_put_item(&l, "%s is being created",
@@ -433,6 +438,7 @@ static int join_tables(struct join *j, struct err *e)
 		return 0;
 	j->w.out->n_left_out = 0;
 	j->w.out->left_out = NULL;
+	missing_join(j->c, &j->w);
 	compile_patterns(j->c, &j->w);
 	if (j->c->n_lacks && !j->c->is_broken)
 		return create_tables(j, e);

@@ -38,7 +38,7 @@ void compile_note_patterns(const struct compile *c, struct sync_work *w)
 	    c->env->level < LEVEL_COMPLETE_LOG)
 		return;
 	for (size_t i = 0; i < s->n_tables; i++)
-		if (s->tables[i].is_pattern)
+		if (s->tables[i].is_pattern || s->waits_for_tables)
 			digest = add_name(
 				digest,
 				s->tables[i].is_all

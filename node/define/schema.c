@@ -14,6 +14,7 @@ static const char *const bases[] = {"in-flight", "keep", NULL};
 static const char *const fates[] = {"follow", "keep", NULL};
 static const char *const loads[] = {"merge", "none", NULL};
 static const char *const losses[] = {"refuse", "allow", NULL};
+static const char *const missing_tables[] = {"refuse", "wait", NULL};
 static const char *const modes[] = {"live", "shadow", NULL};
 static const char *const fails[] = {"dlq", "stop", "null", NULL};
 static const char *const names[] = {"same", "alike", NULL};
@@ -487,6 +488,14 @@ static const struct config_field sync_fields[] = {
 	 .min = 1,
 	 .max = LIMIT_TABLES,
 	 .fields = except_table_fields},
+	{.name = "missing_tables",
+	 .kind = FIELD_WORD,
+	 .doc = "One-way syncs only. Whether a listed table that the source "
+		"does not have fails the plan (`refuse`), or is added when it "
+		"is created, like a table that matches a pattern (`wait`).",
+	 .preset = "refuse",
+	 KEYED(define_sync, waits_for_tables, missing_tables_key),
+	 .words = missing_tables},
 	{.name = "names",
 	 .kind = FIELD_WORD,
 	 .doc = "How tables and columns that are not paired explicitly are "

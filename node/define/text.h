@@ -235,7 +235,8 @@ struct define_sync {
 	size_t n_tables;
 	struct define_name *except; /* tables that no pattern means */
 	size_t n_except;
-	const struct yaml_node *except_key;
+	const struct yaml_node *except_key, *missing_tables_key;
+	int waits_for_tables;
 	int names; /* enum define_names */
 	struct define_conflicts conflicts;
 	int base; /* enum define_base */

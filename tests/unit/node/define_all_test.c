@@ -250,10 +250,10 @@ static void test_a_connection_is_asked_once_for_all(void **state)
 
 /* -- tables that come ------------------------------------------------------ */
 
-static int join(const Synod__Definition__Definition *current,
-		struct evolution *out, struct err *e)
+static int join_text(const char *text,
+		     const Synod__Definition__Definition *current,
+		     struct evolution *out, struct err *e)
 {
-	static const char text[] = TEXT("all\n    except: [log_*]");
 	struct config_problems problems;
 	const struct define_env env = {.connector = fake_connector,
 				       .cluster = "00",
@@ -263,14 +263,63 @@ static int join(const Synod__Definition__Definition *current,
 				       .goal = EVOLVE_JOIN};
 
 	config_problems_init(&problems);
-	struct define_text *d = define_read(
-		(struct bytes){(const uint8_t *)text, sizeof text - 1},
-		"t.yaml", fake_connector, &problems);
+	struct define_text *d = define_read(bytes_of_text(text), "t.yaml",
+					    fake_connector, &problems);
 	assert_non_null(d);
 	int rc = define_join(d, &env, &ask, out, e);
 	define_text_free(d);
 	config_problems_clear(&problems);
 	return rc;
+}
+
+static int join(const Synod__Definition__Definition *current,
+		struct evolution *out, struct err *e)
+{
+	return join_text(TEXT("all\n    except: [log_*]"), current, out, e);
+}
+
+#define WAITING(tables)                              \
+	"synod: 1\n"                                 \
+	"connections:\n"                             \
+	"  p: { type: postgresql, database: crm }\n" \
+	"  a: { type: sqlite, path: /a.db }\n"       \
+	"syncs:\n"                                   \
+	"  s: { from: p, to: a, missing_tables: wait, tables: " tables " }\n"
+
+static void test_a_missing_table_joins_by_its_own_entry(void **state)
+{
+	static const struct fake_column later[] = {
+		KEY("p", "public.log_a", "id"),
+		KEY("a", "log_a", "id"),
+		KEY("p", "public.log_b", "id"),
+		KEY("a", "log_b", "id"),
+		KEY("p", "public.log_c", "id"),
+		KEY("a", "log_c", "id"),
+		KEY("p", "public.news", "id"),
+		KEY("a", "news", "id"),
+		{.table = NULL},
+	};
+	static const char text[] =
+		WAITING("[news, { table: log_c, fields: [absent] }, log_*]");
+	struct fake_plan first;
+	struct evolution next;
+	struct err e = {0};
+
+	assert_refused(text, "requires all nodes to be upgraded");
+	fake_world.level = LEVEL_COMPLETE_LOG;
+	assert_refused(WAITING("[news]"), "none of the listed tables exists");
+	assert_refused(WAITING("[log_a, only_p]"), "does not exist on 'a'");
+	assert_refused(TEXT("[log_a]\n    missing_tables: wait"),
+		       "requires a one-way sync");
+	fake_first(&first, text);
+	assert_contains(first.lines, "news: it does not exist on the source");
+	fake_world.columns = later;
+	assert_int_equal(join_text(text, first.plan.definition, &next, &e), 0);
+	assert_int_equal(next.n_joined, 1);
+	assert_contains(next.message,
+			"public.news is added, log_c is excluded");
+	evolution_clear(&next);
+	fake_plan_clear(&first);
 }
 
 static void test_a_table_joins_when_all_sides_have_it(void **state)
@@ -546,6 +595,7 @@ int main(void)
 		TEST(test_a_side_that_cannot_be_asked_has_no_tables),
 		TEST(test_a_connection_is_asked_once_for_all),
 		TEST(test_a_table_joins_when_all_sides_have_it),
+		TEST(test_a_missing_table_joins_by_its_own_entry),
 		TEST(test_tables_that_are_gone_everywhere),
 		cmocka_unit_test(test_names),
 	};
