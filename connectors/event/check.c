@@ -18,7 +18,17 @@ static bool overflows(const struct form *f)
 
 static bool is_unknown(const struct form *f)
 {
-	return f->is_unknown;
+	return f->is_unknown && !f->style->omits_unknown;
+}
+
+static bool differs_from_debezium(const struct form *f)
+{
+	if (!f->style->omits_unknown)
+		return false;
+	/* Debezium's schema does not allow null elements in these. */
+	if (f->is_array && native_is(&f->native, "isbn|tsvector"))
+		return f->style->has_schemas;
+	return f->is_unknown && !native_is(&f->native, "\"char\"|name|isbn");
 }
 
 /* Times of a column that has more digits than milliseconds. */
@@ -91,6 +101,10 @@ static const struct {
 	 "NaN, zero dates, times above 24 hours and nested arrays are emitted "
 	 "as null, as in Debezium; set values: exact to emit them",
 	 FINDING_NOTE},
+	{differs_from_debezium,
+	 "values are emitted as text, and their type differs from Debezium's; "
+	 "check that consumers can read them",
+	 0},
 	{is_unknown,
 	 "values are emitted in the source's text form, whereas Debezium omits "
 	 "the column or uses a specific type",

@@ -130,6 +130,18 @@ static void find_way(struct form *f)
 		f->way = WAY_DOUBLE;
 }
 
+bool form_is_omitted(const struct form *f)
+{
+	const struct native *n = &f->native;
+
+	if (!f->style->omits_unknown || n->kind != PG ||
+	    native_is(n, "\"char\"|bit|box|isbn|geometry|geography"))
+		return false;
+	if (f->is_array)
+		return f->is_unknown || native_is(n, "money|xml|point");
+	return f->is_unknown && !native_is(n, "name|vector|halfvec|sparsevec");
+}
+
 static int find_scale(const struct form *f)
 {
 	const struct native *n = &f->native;

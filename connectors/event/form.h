@@ -56,6 +56,8 @@ struct form {
 void form_init(struct form *f, const struct style *s,
 	       const struct connector_table *t, size_t field,
 	       struct arena *arena);
+/* Whether `unknown_types: omit` is set and applies to its type. */
+bool form_is_omitted(const struct form *f);
 /* May its array have them? Debezium's schema of one of enums says no. */
 bool form_has_null_elements(const struct form *f);
 /* Its member of a schema's "fields". */

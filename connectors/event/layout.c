@@ -192,6 +192,19 @@ static int by_key_place(const void *a, const void *b)
 	return by_place(x, y);
 }
 
+/* A row keeps its key, and all its columns if it would have none. */
+static void omit_unknown(struct layout *l)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n_forms; i++)
+		if (!form_is_omitted(&l->forms[i]) ||
+		    l->table->table->fields[l->forms[i].field]->is_key)
+			l->forms[n++] = l->forms[i];
+	if (n)
+		l->n_forms = n;
+}
+
 static void find_forms(struct draft *d)
 {
 	struct layout *l = d->l;
@@ -203,6 +216,7 @@ static void find_forms(struct draft *d)
 		if (l->table->side->columns[i][0])
 			form_init(&l->forms[l->n_forms++], d->s, l->table, i,
 				  d->arena);
+	omit_unknown(l);
 	qsort(l->forms, l->n_forms, sizeof *l->forms, by_place);
 	l->document = document_find(l->forms, l->n_forms);
 	for (const struct form *f = l->forms; f < l->forms + l->n_forms; f++) {

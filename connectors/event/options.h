@@ -13,6 +13,7 @@ extern const char *const event_words_time[];
 extern const char *const event_words_bytes[];
 extern const char *const event_words_interval[];
 extern const char *const event_words_values[];
+extern const char *const event_words_unknown[];
 extern const char *const event_words_deletes[];
 
 #define EVENT_UNAVAILABLE "__debezium_unavailable_value"
@@ -57,6 +58,11 @@ extern const char *const event_words_deletes[];
 	 .doc = "Encoding of intervals: microseconds (numeric) or an ISO " \
 		"8601 string.", \
 	 .preset = "numeric", .words = event_words_interval}, \
+	{.name = "unknown_types", \
+	 .doc = "Whether PostgreSQL columns of types that Debezium does not " \
+		"know are emitted as text or omitted, as Debezium does by " \
+		"default. Key columns are always emitted.", \
+	 .preset = "text", .words = event_words_unknown, .level = 5}, \
 	{.name = "unavailable", \
 	 .doc = "Placeholder for a large (TOAST) value that an update did " \
 		"not change.", \
