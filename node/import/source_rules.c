@@ -46,6 +46,9 @@ static const struct import_rule event_rules[] = {
 	      "`values: exact` sends a decimal, but also changes other "
 	      "values")},
 	{ONLY("hstore.handling.mode", "json", "hstore is sent as JSON text")},
+	{MAP("include.unknown.datatypes", "unknown_types", "false=omit"),
+	 .text = "columns of such types are sent as text, not as bytes",
+	 .sources = SOURCE_POSTGRESQL},
 	{REJECT("include.unknown.datatypes",
 		"Synod always sends columns of such types, as text; omit them "
 		"with the table's `except`")},
@@ -246,10 +249,21 @@ static void add_defaults(struct translation *t)
 			    "topic; remove that if the connector's publication "
 			    "has publish_via_partition_root");
 	}
-	if (!import_get(t, "include.unknown.datatypes"))
+	if (!import_get(t, "include.unknown.datatypes")) {
+		import_put(t, NULL, t->kafka, "unknown_types", "omit");
 		import_note(t, "include.unknown.datatypes", IMPORT_DEFAULT,
-			    "columns of types that Debezium omits, such as "
-			    "composite types, are sent as text");
+			    "unknown_types: omit, as in Debezium; PostGIS and "
+			    "pgvector columns are sent as text, and the plan "
+			    "names them");
+	}
+	if (!import_is(import_get(t, "message.prefix.exclude.list"), ".*")) {
+		import_put(t, NULL, t->source, "logical_messages", "warn");
+		import_note(
+			t, "(logical messages)", IMPORT_DEFAULT,
+			"the topic PREFIX.message is not written, so check "
+			"that no consumer reads it; `synodctl status` warns if "
+			"an application calls pg_logical_emit_message");
+	}
 }
 
 void import_source_rules(struct translation *t)

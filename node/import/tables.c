@@ -302,6 +302,9 @@ static void write_table(struct translation *t, const struct table_selection *s,
 		else if (t->type != SOURCE_MONGODB)
 			json_object_set_new(sync, "names",
 					    json_string("alike"));
+		if (!is_pattern(name))
+			json_object_set_new(sync, "missing_tables",
+					    json_string("wait"));
 		/* Nothing may be published that Debezium has excluded. */
 		if (is_pattern(name) && s->excluded.is_incomplete)
 			add_once(import_member(sync, "except", json_array()),

@@ -35,6 +35,10 @@ def statuses(report, wanted=NOT_HONORED):
             if row["status"] in wanted}
 
 
+def status(cluster):
+    return " ".join(cluster.run("status").stdout.split())
+
+
 def transform(alias, kind, **options):
     return {f"transforms.{alias}.{name.replace('_', '.')}": value
             for name, value in {"type": kind, **options}.items()}
@@ -357,12 +361,82 @@ class BesideDebezium(KafkaStory):
         cluster = self.start_synod(debezium_config(db, "shop", {
             "heartbeat.interval.ms": "100",
             "heartbeat.action.query": "SELECT * FROM later;\nUPDATE beat SET n = n + 1;"}))
-        wait_until(lambda: "heartbeat_query_failed" in cluster.logs(), "the warning")
+        wait_until(lambda: "heartbeat_query failed" in status(cluster), "the warning")
+        self.assertIn("later", status(cluster))
+        self.assertNotIn("not replicating", status(cluster))
+        self.assertIn("heartbeat_query_failed", cluster.logs())
         self.broker.wait_records(1, topic)
         db.sql("CREATE TABLE later (id int PRIMARY KEY)")
         counts = [json.loads(record.value)["after"]["n"]
                   for record in self.broker.wait_records(5, topic)]
         self.assertEqual(counts[:5], [0, 1, 2, 3, 4])
+        wait_until(lambda: "heartbeat_query" not in status(cluster), "the warning to end")
+
+    def test_unknown_types(self):
+        scalars = """spot stretch int4multirange tsquery jsonpath pg_lsn xid xid8 tid
+            regclass interval money xml point box line lseg path polygon circle bit(3)
+            varbit name "char" amount place size tsvector macaddr8 tstzrange isbn ean13
+            cube ltree lquery oid timetz""".split()
+        differing = ["box[]", "bit(3)[]", "isbn[]", "tsvector[]"]
+        columns = [f'"{name.replace(chr(34), "")}{suffix}" {name}{suffix}'
+                   for name in scalars for suffix in ("", "[]")
+                   if name + suffix not in differing]
+        db = Postgres(self).database("crm")
+        db.sql(f"""
+            CREATE EXTENSION isn; CREATE EXTENSION cube; CREATE EXTENSION ltree;
+            CREATE TYPE spot AS (n int); CREATE TYPE size AS ENUM ('s');
+            CREATE TYPE stretch AS RANGE (subtype = float8);
+            CREATE DOMAIN amount AS int; CREATE DOMAIN place AS spot;
+            CREATE TABLE item (id int PRIMARY KEY, {", ".join(columns)});
+            INSERT INTO item VALUES (1, '(1)')""")
+        cluster = self.compare(db, WITH_SCHEMAS,
+                               "UPDATE item SET spot = '(2)'; DELETE FROM item", (1, 4))
+        db.sql("CREATE TABLE odd (id int PRIMARY KEY, %s)" % ", ".join(
+            f"c{i} {name}" for i, name in enumerate(differing)))
+        done = cluster.plan((self.dir / "definition.yaml").read_text())
+        self.assertIn("in c0, c1, c2, c3: values are emitted as text",
+                      " ".join(done.stdout.split()))
+
+    def test_logical_messages_are_reported(self):
+        db = self.partitioned()
+        cluster = self.start_synod(debezium_config(db, "shop"))
+        self.broker.wait_records(3, prefix="shop")
+        db.sql("SELECT pg_logical_emit_message(true, 'synod', '')")
+        db.sql("SELECT pg_logical_emit_message(false, 'audit', 'a')")
+        db.sql("SELECT pg_logical_emit_message(true, 'box', 'b'); INSERT INTO item VALUES (2)")
+        db.sql("SELECT pg_logical_emit_message(true, 'box', 'c')")
+        wait_until(lambda: "prefix 'audit'" in status(cluster), "the warning")
+        self.wait_equal(
+            lambda: cluster.run("events").stdout.count("logical_message_skipped"), 1)
+        cluster.apply((self.dir / "definition.yaml").read_text().replace(
+            "logical_messages: warn", "logical_messages: ignore"))
+        wait_until(lambda: "prefix" not in status(cluster), "the warning to end")
+        db.sql("INSERT INTO item VALUES (3)")
+        self.assertEqual([json.loads(record.value)["op"] for record in
+                          self.broker.wait_records(3, "shop.public.item")], list("rcc"))
+
+    def test_listed_table_is_created_later(self):
+        self.check_later_table(Postgres(self).database("crm"), "public")
+
+    def test_listed_table_is_created_later_on_mariadb(self):
+        self.check_later_table(Mariadb(self).database("crm"), "crm")
+
+    def check_later_table(self, db, schema):
+        db.sql("CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1)")
+        cluster = self.start_synod(debezium_config(db, "shop", {
+            "table.include.list": f"{schema}.item,{schema}.later,{schema}.never",
+            "column.mask.with.3.chars": f"{schema}.later.card", "snapshot.mode": "no_data"}))
+        db.sql("""CREATE TABLE Later (id int PRIMARY KEY, card text);
+                  INSERT INTO Later VALUES (1, '4111')""")
+        wait_until(lambda: "without its earlier changes" in cluster.run("events").stdout,
+                   "the table to be added", 90)
+        db.sql("INSERT INTO Later VALUES (2, '5500')")
+        rows = [json.loads(record.value)["after"]
+                for record in self.broker.wait_records(2, prefix="shop.")]
+        self.assertEqual({row["id"]: row["card"] for row in rows}, {1: "***", 2: "***"})
+        done = cluster.plan((self.dir / "definition.yaml").read_text())
+        self.assertIn("never: it does not exist", " ".join(done.stdout.split()))
+        self.assertNotRegex(done.stdout, r"(?m)^ *[-+~] ")
 
     def test_old_heartbeat_prefix_is_ignored(self):
         db = self.partitioned()
