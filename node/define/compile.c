@@ -309,6 +309,8 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	synod__definition__sync__init(out);
 	out->name = lend(s->name);
 	out->id = old ? old->id : c->out->next_sync_id++;
+	if (c->env->level >= LEVEL_COMPLETE_LOG)
+		out->created_level = old ? old->created_level : c->env->level;
 	out->is_two_way = s->is_two_way;
 	out->n_connection_ids = s->n_members;
 	out->connection_ids =

@@ -137,13 +137,19 @@ static void put_winner(struct line *l, const Synod__Definition__Definition *d,
 
 	if (s->initial->authority_id)
 		id = s->initial->authority_id;
-	line_put(l, "%s row of %s wins, including its NULLs",
+	const bool fills = s->created_level && !s->initial->authority_id &&
+			   !(s->policy && s->policy->is_whole);
+
+	line_put(l, "%s row of %s wins, %s",
 		 put_ruled_columns(l, s) ? "; in the other columns the"
+		 : fills                 ? "the"
 					 : "the whole",
-		 lookup_connection_name(d, id));
+		 lookup_connection_name(d, id),
+		 fills ? "but its empty columns get the other row's values"
+		       : "including its NULLs");
 	if (s->n_connection_ids > 2)
 		line_put(l, " (among the other sides, the one listed first)");
-	if (!prefers && !s->initial->authority_id)
+	if (!fills && !prefers && !s->initial->authority_id)
 		line_put(l, ", unless the other row differs only by having "
 			    "values where it has NULLs");
 }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -20,7 +21,12 @@ struct initial {
 	struct policy_verdict verdict; /* starts as that of the winning row */
 	enum rule_scope scope;
 	const struct value *before; /* of a change; NULL: unknown */
-	struct value *a, *b, *out;  /* the head, the claim, the result */
+	/* An empty value of the winning row gives way, if this row, which its
+	 * side had before the sync, is empty there too. Empty: none does. */
+	struct bytes own;
+	struct bytes linked; /* what the head was when it met the claim */
+	struct value *own_values, *linked_values;
+	struct value *a, *b, *out; /* the head, the claim, the result */
 	uint32_t n;
 	struct ledger_choice *choices;
 	size_t n_choices;
@@ -55,6 +61,18 @@ bool initial_has_rules(const struct catalog_table *t)
 		if (initial_is_ruled(t->sync, t->table->fields[i]))
 			return true;
 	return false;
+}
+
+static bool initial_fills_empty(const struct catalog_table *t)
+{
+	return t->is_two_way && t->sync->created_level &&
+	       !policy_of(t)->is_whole;
+}
+
+static bool fills_in_load(const struct catalog_table *t)
+{
+	return initial_fills_empty(t) &&
+	       !(t->sync->initial && t->sync->initial->authority_id);
 }
 
 /* -- one column ------------------------------------------------------------ */
@@ -144,6 +162,47 @@ static bool apply_rule(struct initial *m, const Synod__Definition__Field *field,
 	return true;
 }
 
+static bool is_empty_value(const struct value *v)
+{
+	if (v->state != VALUE_SET || v->type != VALUE_TEXT)
+		return v->state == VALUE_NULL;
+	return merge_trim(v->bytes).len == 0;
+}
+
+static bool is_written_since_link(const struct initial *m, uint32_t i)
+{
+	return m->linked_values && value_is_told(&m->linked_values[i]) &&
+	       !value_equal(&m->linked_values[i], &m->a[i]);
+}
+
+/* Columns that share a constraint come from one row. */
+static bool is_fillable(const struct initial *m,
+			const Synod__Definition__Field *field, uint32_t i)
+{
+	if (!m->own_values || field->is_retired || field->tie[0] ||
+	    is_empty_value(&m->a[i]) == is_empty_value(&m->b[i]) ||
+	    (m->before && value_is_told(&m->before[i])))
+		return false;
+	return m->c->is_read ||
+	       (is_empty_value(&m->b[i]) && is_empty_value(&m->own_values[i]));
+}
+
+/* These two precede a column's rule, except its authority. */
+static bool decide_by_content(struct initial *m, struct ledger_choice *choice)
+{
+	const Synod__Definition__Table *t = m->t->table->table;
+	const uint32_t i = choice->field;
+	const bool is_written = is_written_since_link(m, i);
+
+	if (i >= t->n_fields || t->fields[i]->authority_id ||
+	    !(is_written || is_fillable(m, t->fields[i], i)))
+		return false;
+	choose_side(m, choice, !is_written && is_empty_value(&m->a[i]));
+	(void)snprintf(choice->rule, sizeof choice->rule, "%s",
+		       is_written ? "change" : "values");
+	return true;
+}
+
 static void decide_column(struct initial *m, uint32_t i)
 {
 	const struct catalog_table *t = m->t->table;
@@ -160,7 +219,8 @@ static void decide_column(struct initial *m, uint32_t i)
 
 	*choice = (struct ledger_choice){.field = i};
 	m->has_rules |= is_ruled;
-	if (is_ruled && apply_rule(m, t->table->fields[i], choice)) {
+	if (decide_by_content(m, choice) ||
+	    (is_ruled && apply_rule(m, t->table->fields[i], choice))) {
 		m->is_overruled |=
 			choice->is_open || !value_equal(&m->out[i], won);
 		return;
@@ -174,8 +234,8 @@ static void decide_column(struct initial *m, uint32_t i)
 static struct value *values_padded(struct initial *m, struct bytes image)
 {
 	const struct change c = image_decode(image);
-	struct value *values =
-		arena_alloc(&m->t->m->arena, (m->n + 1) * sizeof *values);
+	struct value *values = arena_alloc(
+		&m->t->m->arena, (m->n + c.n_values + 1) * sizeof *values);
 
 	CHECK(!change_values(&c, values));
 	for (uint32_t i = c.n_values; i < m->n; i++)
@@ -189,7 +249,8 @@ static bool rules_apply(const struct ledger_turn *t, const struct row *r,
 	return t->w->level >= LEVEL_INITIAL_RULES &&
 	       (!r->is_read || r->origin == ORIGIN_LOAD) &&
 	       c->origin == ORIGIN_LOAD && image_is_row(r->image) &&
-	       image_is_row(c->image) && initial_has_rules(t->table);
+	       image_is_row(c->image) &&
+	       (initial_has_rules(t->table) || fills_in_load(t->table));
 }
 
 static void decide_columns(struct initial *m)
@@ -201,6 +262,8 @@ static void decide_columns(struct initial *m)
 	m->n = n_head > n_claim ? n_head : n_claim;
 	m->a = values_padded(m, m->r->image);
 	m->b = values_padded(m, m->c->image);
+	m->own_values = m->own.len ? values_padded(m, m->own) : NULL;
+	m->linked_values = m->linked.len ? values_padded(m, m->linked) : NULL;
 	m->out = arena_alloc(arena, (m->n + 1) * sizeof *m->out);
 	m->choices = arena_alloc(arena, (m->n + 1) * sizeof *m->choices);
 	for (uint32_t i = 0; i < m->n; i++)
@@ -217,13 +280,19 @@ static void record_conflict(struct initial *m, struct bytes result)
 
 	if (m->is_overruled) {
 		m->verdict.rule = "merge";
-		snprintf(m->verdict.reason, sizeof m->verdict.reason,
-			 "the row existed before the sync: columns with a rule "
-			 "follow that rule, the others are from %.63s",
-			 catalog_name(m->t->w->catalog,
-				      m->verdict.is_a_winner ? m->r->maker
-							     : m->c->maker,
-				      "an earlier resolution"));
+		snprintf(
+			m->verdict.reason, sizeof m->verdict.reason,
+			m->own.len
+				? "the row existed before the sync: empty "
+				  "columns and those with a rule are merged, "
+				  "the others are from %.50s"
+				: "the row existed before the sync: columns "
+				  "with a rule "
+				  "follow that rule, the others are from %.63s",
+			catalog_name(m->t->w->catalog,
+				     m->verdict.is_a_winner ? m->r->maker
+							    : m->c->maker,
+				     "an earlier resolution"));
 	}
 	vvec_raise(&vector, m->c->maker, m->t->w->index);
 	m->r->n_open += m->verdict.is_open;
@@ -280,7 +349,53 @@ bool initial_merge(struct ledger_turn *t, struct row *r,
 	struct initial m = {
 		.t = t, .r = r, .c = c, .verdict = *winner, .scope = SCOPE_ALL};
 
+	if (fills_in_load(t->table))
+		m.own = c->image;
 	return rules_apply(t, r, c) && merge_columns(&m);
+}
+
+void initial_link(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c, struct bytes linked)
+{
+	const connection_set bit = catalog_bit(c->maker);
+	const struct policy_read row = {.connection_id = r->maker,
+					.is_fuller = image_is_filled(c->image,
+								     r->image)},
+				 record = {.connection_id = c->maker,
+					   .is_fuller = image_is_filled(
+						   r->image, c->image)};
+	struct initial m = {
+		.t = t, .r = r, .c = c, .scope = SCOPE_ALL, .linked = linked};
+
+	if (initial_fills_empty(t->table))
+		m.own = c->image;
+	policy_initial(t->w->catalog, t->table->sync, &row, &record,
+		       &m.verdict);
+	m.verdict.is_silent = false;
+	row_note(r, ROW_JUDGED, bit | maker_bit(r->maker));
+	decide_columns(&m);
+	if (m.is_overruled || !m.verdict.is_a_winner) {
+		crown_merged(&m);
+		return;
+	}
+	record_conflict(&m, r->image);
+	row_note(r, ROW_LACKS, bit);
+	verdict_resend(t, r, bit);
+	row_remember_exactly(r, &(struct row_old){ROW_OWN, bit, c->image});
+}
+
+/* What the maker of a change had before it, in the columns that it has not
+ * written. Empty: that is unknown. */
+static struct bytes find_own_row(const struct row *r,
+				 const struct ledger_claim *c)
+{
+	if (c->told->has_before)
+		return c->image;
+	for (size_t i = 0; !c->told->is_insert && i < r->n_olds; i++)
+		if ((r->olds[i].mask & catalog_bit(c->maker)) &&
+		    image_is_row(r->olds[i].image))
+			return r->olds[i].image;
+	return (struct bytes){0};
 }
 
 bool initial_merge_change(struct ledger_turn *t, struct row *r,
@@ -304,6 +419,8 @@ bool initial_merge_change(struct ledger_turn *t, struct row *r,
 		m.before = before;
 		m.scope = SCOPE_AUTOMATIC;
 	}
+	if (fills_in_load(t->table) && (m.before || !c->told->has_before))
+		m.own = find_own_row(r, c);
 	return merge_columns(&m);
 }
 
@@ -348,8 +465,8 @@ bool initial_merge_late(struct ledger_turn *t, struct row *r,
 
 	/* A side that has a share in the head has left its initial row behind.
 	 */
-	if (!rules_apply(t, r, c) || vvec_get(&r->vector, c->maker) ||
-	    (is_decision && !is_certain))
+	if (!initial_has_rules(t->table) || !rules_apply(t, r, c) ||
+	    vvec_get(&r->vector, c->maker) || (is_decision && !is_certain))
 		return false;
 	if (is_decision) {
 		m.scope = SCOPE_ALL;

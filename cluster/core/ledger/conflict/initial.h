@@ -12,6 +12,9 @@
  *   add-deltas, clocks  the value of the winning row: there is no delta to add
  *                       and no time of the write
  *
+ * In a sync that was created at level 5 or later, a value first wins over an
+ * empty column, unless that column or the load has an authority.
+ *
  * Pure; everything here needs LEVEL_INITIAL_RULES. */
 #ifndef CLUSTER_CORE_LEDGER_CONFLICT_INITIAL_H
 #define CLUSTER_CORE_LEDGER_CONFLICT_INITIAL_H
@@ -35,6 +38,11 @@ bool initial_has_rules(const struct catalog_table *t);
 bool initial_merge(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c,
 		   const struct policy_verdict *winner);
+/* The claim is an existing record, and the head was `linked` when an API linked
+ * the two. That is a conflict of initial rows even if the head is a change, and
+ * it is journaled even with an authority. */
+void initial_link(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c, struct bytes linked);
 /* The head is an initial row, and the claim a change made without it. */
 bool initial_merge_change(struct ledger_turn *t, struct row *r,
 			  const struct ledger_claim *c);

@@ -75,7 +75,9 @@ enum policy_origin {
 	/* It was written on that older one, and is only offered. */
 	ORIGIN_EDIT,
 	/* Only in a report that waits: the target lacked an updated row. */
-	ORIGIN_MISSING
+	ORIGIN_MISSING,
+	/* Likewise: the row has just been linked to an existing record. */
+	ORIGIN_LINK
 };
 struct policy_read {
 	uint32_t connection_id;

@@ -248,6 +248,31 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		turn_save(t, r);
 }
 
+static void decide_link(struct ledger_turn *t, uint32_t target_id,
+			struct difference d)
+{
+	const connection_set bit = catalog_bit(target_id);
+	struct row *r = verdict_load(t, image_decode(d.existing).key);
+
+	d.origin = ORIGIN_LOAD;
+	if (!r->is_known)
+		revive_row(t, r, target_id, &d);
+	/* The same link can be reported with several changes of its row. */
+	if ((r->judged & bit) && row_last(r, target_id) == t->w->index)
+		return;
+	if (!image_is_row(r->image) ||
+	    (r->maker == target_id && r->index > d.index))
+		journal_replaced(t, r, target_id, &d);
+	else
+		initial_link(t, r,
+			     &(struct ledger_claim){.maker = target_id,
+						    .ordinal = t->ordinal,
+						    .is_read = true,
+						    .image = d.existing},
+			     d.came);
+	turn_save(t, r);
+}
+
 /* The row was missing because of a change that was captured after the report.
  * That change is resolved like any other. A restored target that applies the
  * entry again may have lost such a change. */
@@ -403,6 +428,8 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 					   : ORIGIN_RESTORE;
 		if (is_overwritten)
 			decide_overwritten(t, target_id, &d);
+		else if (d.origin == ORIGIN_LINK)
+			decide_link(t, target_id, d);
 		else
 			decide_difference(t, target_id, &d);
 	} else if (!is_overwritten) {
@@ -613,7 +640,8 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	    !is_row(existing, c->is_overwritten ? read : row, &table, w) ||
 	    !is_row(came, c->is_overwritten ? change : read, &table, w) ||
 	    ((unsigned)c->origin > ORIGIN_RESTORE &&
-	     (!c->is_overwritten || (unsigned)c->origin != ORIGIN_MISSING)) ||
+	     (unsigned)c->origin !=
+		     (c->is_overwritten ? ORIGIN_MISSING : ORIGIN_LINK)) ||
 	    !are_of_one_row(came, existing) || c->index > w->index ||
 	    !ledger_cargo_is_there(w->kv, existing) ||
 	    table->sync->id != task_sync(c->task_id) ||
