@@ -1,7 +1,7 @@
 # What every kind of system shares; then one room for each kind.
 synod_room(synod_connectors
   SOURCES before.c connector.c contract.c contract_print.c contract_table.c
-    features.c fold.c json.c json_walk.c key_cache.c limit.c limit_check.c limit_compare.c lineage.c managed.c mapping.c meter.c native.c numbers.c odd.c origin.c preset.c
+    features.c fold.c json.c json_walk.c key_cache.c limit.c limit_check.c limit_compare.c lineage.c managed.c mapping.c match.c meter.c native.c numbers.c odd.c origin.c preset.c
     slice.c recovery.c references.c reshape.c shape.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     tree.c

@@ -39,6 +39,7 @@
 /* The number of requests that connector.round_trip times. */
 enum { CONNECTOR_ROUND_TRIPS = 5 };
 
+struct connector_links; /* seam/link.h */
 struct contract_row;
 struct discovery;
 
@@ -228,6 +229,7 @@ struct connector {
 	struct connector_altering alter;
 	struct connector_hook hook;
 	struct connector_login login;
+	const struct connector_links *links; /* NULL: rows meet only by key */
 
 	struct connector_traits traits;
 	bool meters[METER__N]; /* which it counts into */

@@ -32,7 +32,7 @@ bool book_edits_check(struct bytes edits)
 
 void book_post_write(struct value_buf *buf, const struct book_post *post)
 {
-	value_buf_varint(buf, post->is_payload);
+	value_buf_varint(buf, post->is_link ? 2 : post->is_payload);
 	value_buf_bytes(buf, post->table);
 	value_buf_put(buf, post->content.data, post->content.len);
 }
@@ -40,8 +40,10 @@ void book_post_write(struct value_buf *buf, const struct book_post *post)
 bool book_post_read(struct bytes value, struct book_post *out)
 {
 	struct value_reader in = value_reader(value);
+	const uint64_t kind = value_read_varint(&in);
 
-	out->is_payload = value_read_varint(&in) == 1;
+	out->is_payload = kind == 1;
+	out->is_link = kind == 2;
 	out->table = value_read_bytes(&in);
 	out->content = (struct bytes){in.at, (size_t)(in.end - in.at)};
 	return !in.is_bad;

@@ -9,8 +9,8 @@
  * which the state fills from Inbox entries and the capture empties:
  *
  *   key     BOOK_INBOX, u64 entry, u32 place in it; big-endian
- *   value   u8 1 for a payload, else 0; varint length, name of the table; the
- *           id of a record, or its payload
+ *   value   u8 0 for the ID of a record, 1 for its payload, 2 for a request to
+ *           change a link; varint length, name of the table; that content
  *
  * Pure; any thread; lends from its input and trusts no length in it. */
 #ifndef PROTO_BOOK_H
@@ -32,6 +32,7 @@ bool book_edits_check(struct bytes edits);
 struct book_post {
 	bool is_payload;
 	struct bytes table, content;
+	bool is_link;
 };
 void book_post_write(struct value_buf *buf, const struct book_post *post);
 bool book_post_read(struct bytes value, struct book_post *out);

@@ -323,6 +323,7 @@ int books_take_inbox(const struct kv *kv, uint64_t index,
 	const int shelf = shelf_of(kv, in->connection_id);
 	struct book_post post = {
 		.is_payload = in->is_payload,
+		.is_link = in->is_link,
 		.table = {(const uint8_t *)in->table, strlen(in->table)}};
 	struct value_buf value = {0};
 	struct shelf_key k;

@@ -33,6 +33,10 @@ enum clerk_letter {
 	CLERK_LOAD =
 		'l', /* table ID: the first write during its initial load */
 	CLERK_ORIGINAL = 'v', /* table, field, our key: its rich text */
+	CLERK_HOLD = 'j',     /* table: rows that wait to be linked */
+	CLERK_LINK_KEY = 'z', /* table, our key: link_state.h */
+	CLERK_LINK_ID = 'x',  /* table, remote ID: likewise */
+	CLERK_UNLINK = 'q',   /* table, remote ID: it must be restored */
 	CLERK_OMITTED = 'o'   /* apply task, table id, key: for its next echo */
 };
 

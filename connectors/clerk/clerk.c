@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "connectors/stream/healing.h"
 
 enum {
@@ -236,7 +236,7 @@ static bool read_turn(struct clerk *c)
 	static bool (*const readers[])(struct clerk *) = {
 		clerk_doubt_turn,   clerk_inbox_turn, clerk_due_turn,
 		clerk_listing_turn, clerk_probe_turn, clerk_sweep_turn,
-		clerk_file_turn};
+		clerk_file_turn,    clerk_unlink_turn};
 	const size_t n = sizeof readers / sizeof readers[0];
 
 	for (size_t i = 0; i < n && !c->is_stopping; i++)
@@ -250,6 +250,7 @@ static bool read_turn(struct clerk *c)
 static bool take_turn(struct clerk *c)
 {
 	arena_clear(&c->turn);
+	c->has_scanned = false;
 	if (clerk_children_turn(c) || clerk_orders_turn(c))
 		return true;
 	if (c->round.job)

@@ -2,7 +2,7 @@
  * webhook has, or their change had to wait; and those that lack their key. They
  * stand in the book, so that no owner forgets them. */
 #include "connectors/clerk/dangling.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "connectors/clerk/tombstone.h"
 
 enum {
@@ -189,6 +189,8 @@ static bool take_post(struct clerk *c, struct bytes value)
 				  ? clerk_shelf_find(c, post.table)
 				  : NULL;
 
+	if (s && post.is_link)
+		return clerk_link_take_request(c, s, post.content);
 	if (s && !post.is_payload && post.content.len == 0) {
 		if (c->service.share)
 			c->service.share(c->service.ctx,

@@ -19,6 +19,12 @@ static bool says_inactive(const struct service_table *t,
 	       values[at].boolean == t->fields[at].on_delete;
 }
 
+bool clerk_inactive_is_record(const struct service_table *t,
+			      const struct record *r)
+{
+	return r->is_inactive || says_inactive(t, r->values);
+}
+
 bool clerk_inactive_is_entry(const struct shelf *s,
 			     const struct clerk_entry *entry)
 {

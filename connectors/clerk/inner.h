@@ -180,14 +180,12 @@ uint64_t *clerk_stranger_digests(struct clerk *c, const struct shelf *s,
 void clerk_stranger_check_key(struct clerk *c, struct shelf *s,
 			      struct clerk_entry *entry,
 			      const struct record *record);
-/* How many wait to be paired with such a row: 0, 1 (*id), or 2 for more. */
-int clerk_stranger_match(struct clerk *c, const struct shelf *s,
-			 const struct value *values, struct bytes *id);
-/* Its record was created, because none matched. */
-void clerk_stranger_note_created(struct clerk *c, const struct order *o);
-/* The record that waited for it is the order's, if it still fits. */
-void clerk_stranger_pair(struct clerk *c, const struct order *o,
-			 const struct record *record);
+/* Adds the record to the ID map: under this key, or as this entry has it. */
+void clerk_stranger_enrol(struct clerk *c, struct shelf *s, struct bytes key,
+			  const struct record *record);
+void clerk_stranger_register(struct clerk *c, struct shelf *s,
+			     struct clerk_entry *entry,
+			     const struct record *record);
 
 /* -- inactive.c: records that are deactivated instead of deleted ----------- */
 /* Turns a delete into an update, or adds the values that undo one. */
@@ -196,6 +194,9 @@ void clerk_inactive_plan(struct order *o, const struct clerk_entry *entry);
 void clerk_inactive_note(const struct order *o, struct clerk_entry *entry);
 bool clerk_inactive_is_entry(const struct shelf *s,
 			     const struct clerk_entry *entry);
+/* A WHOLE record that `match` must not link. */
+bool clerk_inactive_is_record(const struct service_table *t,
+			      const struct record *r);
 /* Does this WHOLE record of a target stand for a deleted row? */
 bool clerk_inactive_is_gone(const struct clerk_register *entries,
 			    struct bytes key, const struct record *r);
@@ -336,8 +337,9 @@ clerk_order_reject(struct job *job, struct order *o, const char *fmt, ...);
 /* Does it only say what its source had, and write over nothing? */
 static inline bool clerk_order_is_read(const struct order *o)
 {
-	return (o->op == CHANGE_READ || o->op == CHANGE_ABSENT) &&
-	       !o->is_authority;
+	return o->is_linking ||
+	       ((o->op == CHANGE_READ || o->op == CHANGE_ABSENT) &&
+		!o->is_authority);
 }
 static inline bool clerk_order_is_final(const struct order *o)
 {

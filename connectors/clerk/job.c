@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "connectors/clerk/referrers.h"
+#include "proto/lookup.h"
 
 struct job *clerk_job_new(size_t n_orders)
 {
@@ -63,6 +64,9 @@ static const struct job_table *copy_table(struct job *job,
 		t = t->next;
 	if (t)
 		return t;
+	const Synod__Definition__Sync *sync =
+		lookup_sync_of(from->definition, from->table->id);
+
 	t = arena_alloc(&job->arena, sizeof *t);
 	*t = (struct job_table){
 		.id = from->table->id,
@@ -73,6 +77,7 @@ static const struct job_table *copy_table(struct job *job,
 				    sizeof *t->types),
 		.n_columns = from->side->n_columns,
 		.is_two_way = from->is_two_way && from->side->is_source,
+		.keeps_filled = sync && sync->created_level,
 		.next = job->tables};
 	for (size_t i = 0; i < t->n_columns; i++) {
 		t->columns[i] =
@@ -170,6 +175,7 @@ static void add_reject(struct apply_rejects *rejects, size_t row,
 	snprintf(reject.text, sizeof reject.text, "%s", o->why);
 	if (o->existing) {
 		reject.verdict = APPLY_DIFFERS;
+		reject.is_link = o->is_linking;
 		change_encode(
 			&reject.existing,
 			&(struct change_row){
@@ -192,7 +198,11 @@ int clerk_job_result(const struct job *job, bool *is_written,
 	for (size_t i = 0; i < job->n_orders; i++) {
 		const struct order *o = last_heir(&job->orders[i]);
 
-		is_written[i] = o->state == ORDER_DONE;
+		/* The ledger merges the record with the last of them. */
+		is_written[i] = o->state == ORDER_DONE ||
+				(o->existing && o != &job->orders[i]);
+		if (is_written[i])
+			continue;
 		if (o->state == ORDER_REJECTED && !is_told[o - job->orders])
 			add_reject(rejects, i, o);
 		is_told[o - job->orders] = true;

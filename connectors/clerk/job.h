@@ -19,6 +19,8 @@ struct job_table {
 	enum value_type *types;
 	size_t n_columns, n_keys;
 	bool is_two_way;
+	bool keeps_filled; /* An empty field does not erase a linked record's.
+			    */
 	struct job_table *next;
 };
 
@@ -62,7 +64,9 @@ struct order {
 	bool shares_place; /* with the next one of its key */
 	/* -- of its attempts -- */
 	enum service_op action;
-	struct bytes pair_id; /* of a record that may be its own */
+	struct bytes pair_id;  /* of a record that may be its own */
+	bool wants_new_record; /* An operator has declined its candidates. */
+	bool is_linking;       /* The ledger merges it with the record. */
 	uint8_t token[16];
 	/* It has the token of another order's create, which was lost: the gists
 	 * of that one. NULL: the token is its own. */

@@ -6,7 +6,7 @@
  *   DELETED  those that the system says are gone
  *   SWEEP    all of them again, to find what is gone (sweep.c) */
 #include "base/check.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 
 enum {
 	/* A cursor that has brought nothing is not worth an entry of the log
@@ -219,6 +219,7 @@ static void end_changes(struct clerk *c, struct shelf *s)
 		    clerk_parent_shelf(c, &c->shelves[i]) == s)
 			c->shelves[i].n_listings_owed = 2;
 	s->n_listings_owed -= s->n_listings_owed > 0;
+	s->is_recovering &= s->n_listings_owed > 0;
 	s->is_listing_awaited &= s->n_listings_owed > 0;
 	if (s->is_listing_awaited)
 		s->changes.due_us = 0;
@@ -370,7 +371,9 @@ static enum listed judge_listed(struct clerk *c, const struct record *r)
 	    (s->table->is_on_demand || r->is_excluded) &&
 	    r->values[0].state == VALUE_NULL && !clerk_doubt_has_create(c, s))
 		return LISTED_COUNTS;
-	return r->state == RECORD_WHOLE && !s->is_surveyed &&
+	return r->state == RECORD_WHOLE &&
+			       (!s->is_surveyed ||
+				clerk_link_was_listed(c, s, r)) &&
 			       !has_unchecked_column(s, r)
 		       ? LISTED_COUNTS
 		       : LISTED_TO_READ;

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "base/advice.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "connectors/clerk/referrers.h"
 #include "proto/level.h"
 
@@ -385,6 +385,7 @@ static void end_job(struct clerk *c, struct job *job)
 		if (job->orders[i].state != ORDER_REJECTED)
 			continue;
 		is_whole = false;
+		clerk_candidates_hold(c, &job->orders[i]);
 		clerk_referrers_note_reject(&job->orders[i]);
 	}
 	if (is_whole) {

@@ -3,7 +3,7 @@
  * (doubt.c). */
 #include "base/digest.h"
 #include "base/endian.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 
 enum {
 	/* Then it is the row, and no accident: it becomes a dead letter. */
@@ -214,7 +214,7 @@ static void take_created(struct clerk *c, struct attempt *a)
 	clerk_shelf_add(s, &a->entry);
 	clerk_sweep_note(c, s, a->entry.id);
 	a->order->was_created = true;
-	clerk_stranger_note_created(c, a->order);
+	clerk_candidates_note_none(c, a->order);
 	clerk_children_admit(c, s, a->entry.id);
 	if (!s->created_us && s->table->can_list &&
 	    (s->table->key == SERVICE_KEY_FIELD ||

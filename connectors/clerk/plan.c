@@ -1,6 +1,6 @@
 /* Which orders make the next round. Those that need no request are done with
  * here; each of the others gets an intent, and waits until the log has it. */
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "connectors/clerk/original.h"
 #include "connectors/clerk/referrers.h"
 
@@ -106,11 +106,12 @@ static bool is_as_wanted(const struct order *o, const struct clerk_entry *entry)
 	return true;
 }
 
-static void plan_registered(struct job *job, struct order *o,
+static void plan_registered(struct clerk *c, struct job *job, struct order *o,
 			    struct clerk_entry *entry)
 {
 	const struct service_table *t = o->shelf->table;
 
+	clerk_link_prepare(c, o);
 	clerk_inactive_plan(o, entry);
 	o->action = is_delete(o) ? SERVICE_DELETE : SERVICE_UPDATE;
 	o->must_look |= entry->is_unfinished && clerk_order_wrote(o, entry);
@@ -139,24 +140,19 @@ static void plan_unregistered(struct clerk *c, struct job *job, struct order *o)
 	const struct service_table *t = o->shelf->table;
 	const bool may_be_there = t->key == SERVICE_KEY_ID && t->can_get;
 	const bool is_whole = o->op == CHANGE_PUT || o->op == CHANGE_READ;
-	struct bytes id = {0};
-	const int n_matches =
-		is_whole ? clerk_stranger_match(c, o->shelf, o->values, &id)
-			 : 0;
 
 	o->action = SERVICE_CREATE;
-	o->pair_id =
-		clerk_job_keep(job, n_matches == 1 ? id : (struct bytes){0});
+	o->pair_id = (struct bytes){0};
+	o->is_linking = false;
+	if (is_delete(o) && !clerk_order_is_read(o))
+		clerk_link_forget(c, o->shelf, o->key);
+	if (is_whole && !o->was_created && !clerk_link_plan(c, job, o))
+		return;
 	if (o->was_created)
 		ask_person(job, o,
 			   "the record was created but cannot be read back; "
 			   "check the account's permissions; synodctl dlq "
 			   "replay would create another record");
-	else if (n_matches > 1 && !o->is_replay)
-		ask_person(
-			job, o,
-			"several records match the row; merge them in the API; "
-			"synodctl dlq replay would create another record");
 	else if (is_whole || may_be_there)
 		o->state = ORDER_PLANNED;
 	else if (is_delete(o) || o->is_early || !o->table)
@@ -256,7 +252,7 @@ static bool awaits_match(struct clerk *c, const struct order *o)
 	if (s->changes.done_us >= s->matched_us ||
 	    (o->op != CHANGE_PUT && o->op != CHANGE_READ) ||
 	    clerk_register_get(&s->entries, o->key, &entry) ||
-	    clerk_stranger_match(c, s, o->values, &id) > 0)
+	    clerk_candidates_find(c, s, o->values, &id) > 0)
 		return false;
 	if (clerk_is_due(c, s->matched_us) && !s->is_listing_awaited) {
 		s->is_listing_awaited = true;
@@ -316,7 +312,7 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 	     (is_registered && !clerk_referrers_allow(c, job, o))))
 		return;
 	if (is_registered)
-		plan_registered(job, o, &entry);
+		plan_registered(c, job, o, &entry);
 	else
 		plan_unregistered(c, job, o);
 	/* Its response may have been lost. */

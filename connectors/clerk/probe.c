@@ -3,7 +3,7 @@
  * then the key with its length; an empty one says that the table is healed. */
 #include "base/advice.h"
 #include "base/check.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "connectors/stream/healing.h"
 #include "proto/limits.h"
 
@@ -117,7 +117,8 @@ static void tell_probed(struct clerk *c, const struct probe *p,
 				&(struct telling){.key = p->key, .record = r});
 	} else if (clerk_register_get(&s->entries, p->key, &entry)) {
 		clerk_sweep_ask(s);
-	} else if (!clerk_doubt_find(c, s, p->key)) {
+	} else if (!clerk_doubt_find(c, s, p->key) &&
+		   !clerk_link_is_open(c, s, p->key)) {
 		clerk_tell_read(c, to, p->kind,
 				&(struct telling){.key = p->key});
 	}

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/inner.h"
+#include "connectors/clerk/link_state.h"
 #include "connectors/clerk/normal.h"
 #include "connectors/where.h"
 
@@ -209,6 +210,22 @@ static void omit_create_only(const struct reader_handle *h, struct value *row)
 	}
 }
 
+/* A linked record keeps its value where the source has none. */
+static void omit_kept(struct reader_handle *h, struct bytes key,
+		      struct value *row)
+{
+	const Synod__Definition__Table *t = h->source.table->table;
+	const struct link_originals all = link_originals_read(
+		&h->entries, link_note_get(&h->entries, CLERK_LINK_KEY, key));
+
+	for (size_t k = 0; k < all.n && !h->source.table->side->is_source; k++)
+		for (size_t i = 0; all.list[k].is_kept && i < t->n_fields; i++)
+			if (h->source.fields[i] == all.list[k].field)
+				row[i] = clerk_field_convert(&all.list[k].row,
+							     t->fields[i]->type,
+							     &h->turn);
+}
+
 static int give_record(struct reader_handle *h, struct bytes key,
 		       const struct record *r, const struct reader_sink *sink,
 		       struct err *e)
@@ -228,6 +245,7 @@ static int give_record(struct reader_handle *h, struct bytes key,
 	arena_init(&file_arena, 1024);
 	const int rc = fill_file(h, r, &file_arena, row, e);
 
+	omit_kept(h, key, row);
 	omit_create_only(h, row);
 	clerk_tell_key(&h->source, row, &row_key);
 	if (rc == 0 && row_key.len)

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "connectors/clerk/link_state.h"
 #include "connectors/clerk/rich.h"
 
 /* An entry: these flags, then id, n_ranks, [sign], [version], [place], digests.
@@ -291,6 +292,7 @@ void clerk_register_delete(const struct clerk_register *r,
 
 	clerk_book_delete(r->book, &name);
 	delete_originals(r, entry->key);
+	link_note_put(r, CLERK_LINK_KEY, entry->key, (struct link_note){0});
 	name = clerk_name(CLERK_ID, r->number, entry->id);
 	if (r->table->key != SERVICE_KEY_ID)
 		clerk_book_delete(r->book, &name);

@@ -2,7 +2,7 @@
  * may leave until the lease is over, which the next owner waits for. They go a
  * few at a time, so that little can happen between the look at a record and its
  * write. */
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "connectors/clerk/replaced.h"
 
 enum { LEASE_MAX_US = 120 * 1000 * 1000 };
@@ -62,7 +62,7 @@ static struct bytes id_to_look_at(struct clerk *c, const struct order *o)
 
 	return is_guarded && o->action == SERVICE_UPDATE && o->table &&
 			       o->table->is_two_way && o->op != CHANGE_READ &&
-			       !o->must_look &&
+			       !o->must_look && !o->is_linking &&
 			       !clerk_replaced_is_wanted(c, o, &entry)
 		       ? (struct bytes){0}
 		       : entry.id;
@@ -266,19 +266,33 @@ static void fill_message(struct clerk *c, const struct attempt *a)
 }
 
 /* -- in front of a write; true: it is to be sent --------------------------- */
+/* The order goes on as an update, unless the ledger has to merge the two. */
+static void link_record(struct clerk *c, struct order *o,
+			const struct record *there)
+{
+	o->state = ORDER_WAITS;
+	if (!there || !clerk_link_make(c, o, there))
+		return;
+	o->action = SERVICE_UPDATE;
+	clerk_link_prepare(c, o);
+	if (clerk_order_is_read(o) && differs(c, o, there))
+		tell_difference(c, o, there);
+}
+
 static bool prepare_create(struct clerk *c, struct attempt *a,
 			   const struct record *there)
 {
 	struct order *o = a->order;
 	struct clerk_entry entry;
 
-	if (there && o->pair_id.len)
-		clerk_stranger_pair(c, o, there);
-	else if (there)
+	if (o->pair_id.len) {
+		link_record(c, o, there);
+		return false;
+	}
+	if (there)
 		clerk_see(c, &(struct sighting){.shelf = o->shelf,
 						.record = there});
-	if (o->pair_id.len ||
-	    clerk_register_get(&o->shelf->entries, o->key, &entry))
+	if (clerk_register_get(&o->shelf->entries, o->key, &entry))
 		o->state = ORDER_WAITS;
 	else if (o->op == CHANGE_PATCH && !o->is_early)
 		clerk_order_reject(

@@ -170,6 +170,7 @@ struct record {
 	bool is_forbidden;
 	/* Of a WHOLE one: it is not captured unless it is registered. */
 	bool is_excluded;
+	bool is_inactive; /* Of a WHOLE one: only an operator can link it. */
 	/* Of a listed one: a field whose value may be private, so that only
 	 * the value from `get` may be captured. 0: there is none. */
 	size_t unchecked_field;

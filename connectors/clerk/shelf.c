@@ -186,6 +186,9 @@ static void read_shelf(struct shelf *s, int64_t now_us)
 	/* The first one may only finish a listing that began long ago. */
 	s->n_listings_owed = s->is_surveyed || s->changes.cursor.len ? 2 : 0;
 	s->is_listing_awaited = false;
+	s->is_recovering = s->n_listings_owed > 0;
+	s->has_unlinked = s->is_written && s->table->can_get;
+	s->unlinked_batch = 0;
 	s->matched_us =
 		s->n_records == 0 && s->pairs && is_matched_by_listing(s->table)
 			? now_us + match_wait_us(s->table)

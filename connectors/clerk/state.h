@@ -83,6 +83,7 @@ struct shelf {
 	 * trusted to lack no record (plan.c); and whether an order waits. */
 	unsigned n_listings_owed;
 	bool is_listing_awaited;
+	bool is_recovering; /* Those that are owed after a start. */
 	/* A row that matches no record is not created before a listing that
 	 * began at this time has ended. 0: it need not wait. */
 	int64_t matched_us;
@@ -97,6 +98,10 @@ struct shelf {
 	int64_t parents_due_us;
 	bool has_arrivals; /* Children may wait to be released (dangling.c). */
 	struct clerk_name dangling_at; /* the last note that was examined */
+	/* Records may have to be restored, once this batch is committed. */
+	bool has_unlinked;
+	uint64_t unlinked_batch;
+	int64_t unlink_due_us;
 	/* Of a child table: all parents were noted, or up to which one. */
 	bool is_indexed;
 	struct clerk_name index_at;
@@ -194,7 +199,8 @@ struct clerk {
 	struct change_writer *w; /* within a poll */
 	size_t bytes_max;
 	bool is_stopping;
-	int64_t due_us; /* of the next turn that has something to do */
+	bool has_scanned; /* This turn has read a page of another side. */
+	int64_t due_us;   /* of the next turn that has something to do */
 	int64_t rest_us;
 	struct err resting, reported;
 	int64_t event_us;

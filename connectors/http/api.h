@@ -201,6 +201,7 @@ struct api_table {
 	int64_t step_us;           /* of these times; 0: as they are written */
 	int32_t zone_s;            /* of times that name none */
 	struct api_condition skip; /* no record of this table */
+	struct api_condition inactive;
 	struct api_condition only; /* A new record is captured once it holds. */
 	struct api_condition deleted_where; /* a record, or a row of changes */
 	struct api_listing changes, deleted, children;

@@ -438,6 +438,8 @@ static void read_filters(struct table *t)
 	t->s->is_on_demand = only && strcmp(only->text, "referenced") == 0;
 	if (!t->s->is_on_demand)
 		t->d.t.only = api_read_conditions(t->r, only);
+	t->d.t.inactive = api_read_conditions(
+		t->r, connector_tree_at(t->tree, "inactive"));
 	/* Older nodes read `skip` too, but never that of a child table. */
 	if (t->d.parent)
 		t->d.t.skip = api_read_conditions(t->r, skip);

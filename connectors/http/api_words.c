@@ -509,6 +509,10 @@ static const struct connector_option table[] = {
 		"A record that was created in the API is captured only when a "
 		"captured row refers to it, or when a condition such as tags "
 		"contains 'text' is true. It then stays in the sync."), LINKED},
+	{OWN("inactive", "CONDITION | [CONDITION, ...]",
+		"Condition for records that `match` never links by itself. A "
+		"field with `on_delete` has the same effect."),
+		.level = LEVEL_COMPLETE_LOG},
 	{OF_TABLE("parent", TEXT, parent, "FIELD",
 		"The reference to the record that owns this one, as an order "
 		"owns its lines. Requests can contain its ID as {parent}."),

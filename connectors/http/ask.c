@@ -91,12 +91,14 @@ struct template_values remote_names(const struct remote *r,
 		t->deleted_where.path, t->file.url, t->file.size};
 	struct names names = {.arena = call->arena};
 
-	names.list = arena_zero(
-		call->arena,
-		2 * s->n_fields + count_nested(t, s->n_fields) + NAMES_MORE +
-			count_conditions(&t->privacy.when) +
-			count_conditions(&t->skip) + count_conditions(&t->only),
-		sizeof *names.list);
+	names.list = arena_zero(call->arena,
+				2 * s->n_fields + count_nested(t, s->n_fields) +
+					NAMES_MORE +
+					count_conditions(&t->privacy.when) +
+					count_conditions(&t->skip) +
+					count_conditions(&t->only) +
+					count_conditions(&t->inactive),
+				sizeof *names.list);
 	for (size_t i = s->key != SERVICE_KEY_FIELD; i < s->n_fields; i++) {
 		if (s->fields[i].is_private ||
 		    (s->has_child_ids && i == s->parent_field))
@@ -116,6 +118,7 @@ struct template_values remote_names(const struct remote *r,
 	add_conditions(&names, t->shape.at, &t->privacy.when);
 	add_conditions(&names, t->shape.at, t->skip.alternative);
 	add_conditions(&names, t->shape.at, &t->only);
+	add_conditions(&names, t->shape.at, &t->inactive);
 	return (struct template_values){
 		.names = names.list, .n_names = names.n, .zone_s = t->zone_s};
 }

@@ -257,7 +257,8 @@ static int put_key(const struct payload_form *f, const struct service_write *w,
 	if (template_names(&(struct api_request){.path = r->path}, "key") ||
 	    f->table->fields[0].nested)
 		return 0;
-	if (is_new)
+	if (is_new ||
+	    (w->is_keyless && w->values && w->values[0].state == VALUE_NULL))
 		return payload_field(f, 0, &w->values[0], record, e);
 	return is_upsert && !is_named(r)
 		       ? payload_field(f, 0, &w->key, record, e)

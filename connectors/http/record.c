@@ -410,6 +410,8 @@ int remote_record(const struct remote_source *from, struct bytes row,
 		hide_private(from, row, arena, &r);
 	r.is_excluded =
 		t->only.path && !remote_holds(from, &t->only, row, arena);
+	r.is_inactive =
+		!is_bare && remote_holds(from, &t->inactive, row, arena);
 	visibility_defer(from, &r);
 	if (r.state == RECORD_WHOLE && service_of(from)->is_whole)
 		r.raw = row;

@@ -140,6 +140,8 @@ enum { APPLY_CANNOT_TELL = 2 };
 struct apply_reject {
 	size_t row; /* place in the group */
 	enum apply_verdict verdict;
+	/* APPLY_DIFFERS: the row has just been linked to an existing record. */
+	bool is_link;
 	/* ERR_NOTFOUND: it waits for a row that it refers to; ERR_EXISTS:
 	 * another one, `existing`, has a value that it wants; ERR_BUSY: others
 	 * refer to it, so it cannot be deleted, and is `existing`; ERR_RULE: a

@@ -50,6 +50,8 @@ struct connector_target {
 	const struct meter_board *meters;  /* NULL: no task asks */
 	/* Set for connector.check and for tasks. */
 	const struct connector_expressions *expressions;
+	/* seam/link.h. Set for the tasks of a connector with `links`. */
+	const struct link_duplicates *duplicates;
 };
 
 /* Asks Side.condition about a row that tells all fields that it looks at: 1, it

@@ -480,6 +480,8 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 					   : ERR_DATA;
 		snprintf(l->text, sizeof l->text, "%s", r->text);
 		value_buf_put(&l->existing, r->existing.data, r->existing.len);
+		if (r->is_link)
+			l->origin = SYNOD__COMMAND__DIFFERENCE__ORIGIN__LINK;
 		note_referred(a, l);
 		change_take_cargo(&l->existing, task_apart_min(a->spec),
 				  &l->cargo);
@@ -592,7 +594,7 @@ static bool send_difference(struct apply *a, struct letter *l)
 	d.change = codec_lend(row->change.whole);
 	d.existing = codec_lend(value_buf_view(&l->existing));
 	d.time_us = a->ports->wall_us(a->ports->ctx);
-	d.origin = origin_of(row->kind);
+	d.origin = l->origin ? l->origin : origin_of(row->kind);
 	if (l->kind == LETTER_OVERWRITES) {
 		d.is_overwritten = true;
 		if (a->spec->level >= LEVEL_COMPLETE_LOG)

@@ -1,0 +1,299 @@
+/* Under the digest of the `match` fields, the connector state has "1" and the
+ * ID of the record with those values, or "2" if there are several. */
+#include "base/digest.h"
+#include "base/endian.h"
+#include "connectors/clerk/link.h"
+#include "connectors/match.h"
+#include "proto/level.h"
+
+enum { DIGEST_BYTES = 8 };
+
+/* Releases before feature version 5 ignored case only in ASCII. */
+static bool name_folded(struct clerk *c, const struct shelf *s,
+			const struct value *values, bool is_ascii,
+			struct clerk_name *out)
+{
+	uint8_t digest[DIGEST_BYTES] = {0};
+	bool has_any = false;
+
+	for (size_t i = 1; s->pairs && i < s->table->n_fields; i++) {
+		const struct service_field *f = &s->table->fields[i];
+
+		if (!f->is_matched)
+			continue;
+		if (values[i].state != VALUE_SET ||
+		    clerk_field_is_empty(&values[i]))
+			return false;
+		const struct value v =
+			is_ascii ? values[i]
+				 : match_lowercase(&values[i], &c->turn);
+
+		has_any = true;
+		put_u64(digest,
+			digest64_seed(digest, sizeof digest,
+				      clerk_field_gist(f, &v, &c->turn)));
+	}
+	*out = clerk_name(CLERK_MATCH, s->entries.number,
+			  (struct bytes){digest, sizeof digest});
+	return has_any;
+}
+
+static bool name_match(struct clerk *c, const struct shelf *s,
+		       const struct value *values, struct clerk_name *out)
+{
+	return name_folded(c, s, values, c->setup.level < LEVEL_COMPLETE_LOG,
+			   out);
+}
+
+/* An association gets its key only when the records that it joins have theirs,
+ * so it is offered under their remote IDs. ids: one per field. */
+static struct clerk_name name_association(struct clerk *c,
+					  const struct shelf *s,
+					  const struct value *ids)
+{
+	const struct value all = clerk_key_compose(s->table, ids, &c->turn);
+	uint8_t digest[8];
+
+	put_u64(digest, clerk_field_gist(&s->table->fields[0], &all, &c->turn));
+	return clerk_name(CLERK_MATCH, s->entries.number,
+			  (struct bytes){digest, sizeof digest});
+}
+
+static struct clerk_name name_wanted(struct clerk *c, const struct shelf *s,
+				     const struct value *values)
+{
+	const struct service_table *t = s->table;
+	struct value *ids =
+		arena_copy(&c->turn, values, t->n_fields * sizeof *ids);
+	struct clerk_entry parent;
+
+	for (size_t i = 0; i < t->n_key_parts; i++) {
+		const struct service_reference *reference =
+			t->fields[t->key_parts[i]].reference;
+		struct value *v = &ids[t->key_parts[i]];
+
+		if (reference && !reference->is_lookup &&
+		    clerk_register_get(&c->shelves[reference->table].entries,
+				       clerk_key_pack(v, &c->turn), &parent))
+			*v = (struct value){.state = VALUE_SET,
+					    .type = VALUE_TEXT,
+					    .bytes = parent.id};
+	}
+	return name_association(c, s, ids);
+}
+
+static struct clerk_name name_offered(struct clerk *c, const struct shelf *s,
+				      const struct record *r)
+{
+	const struct service_table *t = s->table;
+	struct value *ids =
+		arena_copy(&c->turn, r->values, t->n_fields * sizeof *ids);
+
+	for (size_t i = 1; i < t->n_fields; i++)
+		if (t->fields[i].reference &&
+		    !t->fields[i].reference->is_lookup)
+			ids[i] = r->ids->values[i];
+	return name_association(c, s, ids);
+}
+
+/* -- candidates ------------------------------------------------------------ */
+static bool find_entry(struct clerk *c, const struct shelf *s,
+		       const struct value *values, struct clerk_name *name,
+		       struct bytes *value)
+{
+	if (s->table->key == SERVICE_KEY_PARTS)
+		*name = name_wanted(c, s, values);
+	else if (!name_match(c, s, values, name))
+		return false;
+	return clerk_book_get(&c->book, name, &c->turn, value) ||
+	       (name_folded(c, s, values, true, name) &&
+		clerk_book_get(&c->book, name, &c->turn, value));
+}
+
+int clerk_candidates_find(struct clerk *c, const struct shelf *s,
+			  const struct value *values, struct bytes *id)
+{
+	struct clerk_name name;
+	struct bytes value;
+
+	if (!find_entry(c, s, values, &name, &value))
+		return 0;
+	*id = (struct bytes){value.data + 1, value.len - 1};
+	return value.data[0] - '0';
+}
+
+void clerk_candidate_add(struct clerk *c, const struct shelf *s,
+			 const struct record *r)
+{
+	const bool is_association =
+		s->table->key == SERVICE_KEY_PARTS && s->is_written;
+	struct value_buf value = {0};
+	struct clerk_name name;
+	struct bytes id = {0};
+
+	if (is_association)
+		name = name_offered(c, s, r);
+	else if (!name_match(c, s, r->values, &name))
+		return;
+	const int n = is_association
+			      ? 0
+			      : clerk_candidates_find(c, s, r->values, &id);
+
+	if (n > 1 || (n == 1 && bytes_compare(id, r->id) == 0))
+		return;
+	value_buf_set(&value, bytes_of_text(n ? "2" : "1"));
+	value_buf_put(&value, r->id.data, r->id.len);
+	clerk_book_put(&c->book, &name, value_buf_view(&value));
+	value_buf_free(&value);
+}
+
+void clerk_candidates_remove(struct clerk *c, const struct shelf *s,
+			     const struct value *values)
+{
+	struct clerk_name name;
+	struct bytes value;
+
+	if (find_entry(c, s, values, &name, &value))
+		clerk_book_delete(&c->book, &name);
+}
+
+bool clerk_candidate_fits(struct clerk *c, const struct order *o,
+			  const struct record *r)
+{
+	struct clerk_name a, b;
+	struct bytes value;
+
+	return find_entry(c, o->shelf, o->values, &a, &value) &&
+	       find_entry(c, o->shelf, r->values, &b, &value) &&
+	       !bytes_compare(clerk_name_rest(&a), clerk_name_rest(&b));
+}
+
+/* -- held rows ------------------------------------------------------------- */
+enum hold_index {
+	BY_KEY = 'K', /* a key: enum clerk_hold, and the digest */
+	ROWS = 'D',   /* a digest and a key */
+	RECORDS = 'R' /* a digest and an ID */
+};
+
+static struct clerk_name name_held(const struct shelf *s, enum hold_index index,
+				   const uint8_t *digest, struct bytes rest)
+{
+	struct value_buf buf = {0};
+
+	value_buf_varint(&buf, index);
+	value_buf_put(&buf, digest, digest ? DIGEST_BYTES : 0);
+	value_buf_put(&buf, rest.data, rest.len);
+	const struct clerk_name name =
+		clerk_name(CLERK_HOLD, s->entries.number, value_buf_view(&buf));
+
+	value_buf_free(&buf);
+	return name;
+}
+
+static bool has_held_row(struct clerk *c, const struct shelf *s,
+			 const uint8_t *digest)
+{
+	struct clerk_name at = name_held(s, ROWS, digest, (struct bytes){0});
+	struct bytes value;
+
+	return clerk_book_next(&c->book, &at, at.len, &c->turn, &value);
+}
+
+enum clerk_hold clerk_candidates_held_by(struct clerk *c, const struct shelf *s,
+					 struct bytes key)
+{
+	const struct clerk_name name = name_held(s, BY_KEY, NULL, key);
+	struct bytes value;
+
+	return clerk_book_get(&c->book, &name, &c->turn, &value)
+		       ? (enum clerk_hold)value.data[0]
+		       : CLERK_NOT_HELD;
+}
+
+void clerk_candidates_hold(struct clerk *c, const struct order *o)
+{
+	struct shelf *s = o->shelf;
+	uint8_t hold[1 + DIGEST_BYTES] = {
+		o->is_question ? CLERK_HELD_FOR_OPERATOR : CLERK_HELD};
+	struct clerk_entry entry;
+	struct clerk_name name;
+	struct bytes id;
+
+	if (!s || !o->key.len ||
+	    clerk_register_get(&s->entries, o->key, &entry))
+		return;
+	if (name_match(c, s, o->values, &name) &&
+	    clerk_candidates_find(c, s, o->values, &id))
+		memcpy(hold + 1, clerk_name_rest(&name).data, DIGEST_BYTES);
+	else if (!link_note_get(&s->entries, CLERK_LINK_KEY, o->key).state)
+		return;
+	clerk_candidates_release(c, s, o->key);
+	name = name_held(s, BY_KEY, NULL, o->key);
+	clerk_book_put(&c->book, &name, (struct bytes){hold, sizeof hold});
+	name = name_held(s, ROWS, hold + 1, o->key);
+	clerk_book_put(&c->book, &name, bytes_of_text("1"));
+}
+
+void clerk_candidates_release(struct clerk *c, struct shelf *s,
+			      struct bytes key)
+{
+	struct clerk_name at = name_held(s, BY_KEY, NULL, key);
+	struct bytes hold, value;
+
+	if (!clerk_book_get(&c->book, &at, &c->turn, &hold))
+		return;
+	clerk_book_delete(&c->book, &at);
+	at = name_held(s, ROWS, hold.data + 1, key);
+	clerk_book_delete(&c->book, &at);
+	if (has_held_row(c, s, hold.data + 1))
+		return;
+	at = name_held(s, RECORDS, hold.data + 1, (struct bytes){0});
+	for (const size_t head = at.len;
+	     clerk_book_next(&c->book, &at, head, &c->turn, &value);) {
+		clerk_due_add(c, s,
+			      (struct bytes){at.data + head, at.len - head});
+		clerk_book_delete(&c->book, &at);
+	}
+}
+
+bool clerk_candidate_waits(struct clerk *c, const struct shelf *s,
+			   const struct record *r)
+{
+	struct clerk_name name;
+	struct bytes value;
+
+	if (!name_match(c, s, r->values, &name) ||
+	    !has_held_row(c, s, clerk_name_rest(&name).data))
+		return false;
+	name = name_held(s, RECORDS, clerk_name_rest(&name).data, r->id);
+	if (!clerk_book_get(&c->book, &name, &c->turn, &value))
+		clerk_book_put(&c->book, &name, bytes_of_text("1"));
+	return true;
+}
+
+/* -- records that are listed too late -------------------------------------- */
+void clerk_candidates_note_none(struct clerk *c, const struct order *o)
+{
+	const struct shelf *s = o->shelf;
+	struct clerk_name name;
+
+	if (name_match(c, s, o->values, &name))
+		clerk_memo_put(c, MEMO_CREATED, s, clerk_name_rest(&name),
+			       (uint64_t)(clerk_now(c) + s->table->lag_us +
+					  2 * s->table->every_us));
+}
+
+void clerk_candidate_report_late(struct clerk *c, const struct shelf *s,
+				 const struct record *r)
+{
+	struct clerk_name name;
+
+	if (name_match(c, s, r->values, &name) &&
+	    clerk_memo_get(c, MEMO_CREATED, s, clerk_name_rest(&name)) >
+		    (uint64_t)clerk_now(c))
+		clerk_event(
+			c, "record_twin", s, (struct bytes){0},
+			"record %.*s matches a row for which Synod has just "
+			"created another record; merge the two in the API",
+			(int)r->id.len, (const char *)r->id.data);
+}

@@ -1,0 +1,103 @@
+#include "connectors/clerk/link_state.h"
+
+#include "base/check.h"
+
+struct link_note link_note_get(const struct clerk_register *r, int letter,
+			       struct bytes name)
+{
+	const struct clerk_name at = clerk_name(letter, r->number, name);
+	struct bytes value;
+
+	if (!clerk_book_get(r->book, &at, r->arena, &value))
+		return (struct link_note){0};
+	return (struct link_note){(enum link_state)value.data[0],
+				  {value.data + 1, value.len - 1}};
+}
+
+void link_note_put(const struct clerk_register *r, int letter,
+		   struct bytes name, struct link_note note)
+{
+	const struct clerk_name at = clerk_name(letter, r->number, name);
+	const struct link_note was = link_note_get(r, letter, name);
+	struct value_buf buf = {0};
+
+	if (was.state == note.state && !bytes_compare(was.data, note.data))
+		return;
+	if (note.state == LINK_NONE) {
+		clerk_book_delete(r->book, &at);
+		return;
+	}
+	value_buf_varint(&buf, note.state);
+	value_buf_put(&buf, note.data.data, note.data.len);
+	clerk_book_put(r->book, &at, value_buf_view(&buf));
+	value_buf_free(&buf);
+}
+
+/* The place, and for each field the digest of its name, is_kept and the two
+ * values. */
+struct link_note link_originals_write(const struct clerk_register *r,
+				      const struct link_originals *o)
+{
+	struct value_buf buf = {0};
+
+	clerk_place_write(&buf, &o->place);
+	for (size_t i = 0; i < o->n; i++) {
+		const struct link_original *x = &o->list[i];
+
+		value_buf_varint(
+			&buf,
+			clerk_name_table(r->table->fields[x->field].name));
+		value_buf_varint(&buf, x->is_kept);
+		value_write(&buf, &x->row);
+		value_write(&buf, &x->record);
+	}
+	return (struct link_note){LINK_MADE, value_buf_end(&buf, r->arena)};
+}
+
+struct link_originals link_originals_read(const struct clerk_register *r,
+					  struct link_note note)
+{
+	const struct service_table *t = r->table;
+	struct link_originals o = {0};
+
+	if (note.state != LINK_MADE)
+		return o;
+	struct value_reader in = value_reader(note.data);
+
+	o.place = clerk_place_read(&in);
+	o.list = arena_zero(r->arena, t->n_fields, sizeof *o.list);
+	while (in.at < in.end && o.n < t->n_fields) {
+		const uint64_t name = value_read_varint(&in);
+		struct link_original x = {.is_kept =
+						  value_read_varint(&in) != 0};
+
+		CHECK(value_read(&in, &x.row) && value_read(&in, &x.record));
+		while (x.field < t->n_fields &&
+		       clerk_name_table(t->fields[x.field].name) != name)
+			x.field++;
+		if (x.field < t->n_fields)
+			o.list[o.n++] = x;
+	}
+	return o;
+}
+
+void link_request_write(struct value_buf *buf, const struct link_request *r)
+{
+	value_buf_varint(buf, r->action);
+	value_buf_bytes(buf, r->key);
+	value_buf_bytes(buf, r->id);
+}
+
+bool link_request_read(struct bytes content, struct link_request *out)
+{
+	struct value_reader in = value_reader(content);
+	const uint64_t action = value_read_varint(&in);
+
+	out->action = (enum link_action)action;
+	out->key = value_read_bytes(&in);
+	out->id = value_read_bytes(&in);
+	return !in.is_bad && action <= LINK_UNDO && out->key.len &&
+	       out->key.len <= SERVICE_ID_MAX &&
+	       out->id.len <= SERVICE_ID_MAX &&
+	       (out->id.len || action >= LINK_REMOVE);
+}

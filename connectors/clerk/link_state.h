@@ -1,0 +1,72 @@
+/* What the connector state has about links besides the ID map: one note for a
+ * row's key, and one for a record's ID. A note is a byte of enum link_state
+ * and its data. Keys are packed as in the ID map.
+ *
+ * One thread; results live in the register's arena. */
+#ifndef CONNECTORS_CLERK_LINK_STATE_H
+#define CONNECTORS_CLERK_LINK_STATE_H
+
+#include "connectors/clerk/register.h"
+
+enum link_state {
+	LINK_NONE,
+	/* Of a record: when it was listed, and the digests of its fields. */
+	LINK_LISTED = 'S',
+	/* They are linked when the row arrives. Each note names the other end.
+	 */
+	LINK_RESERVED = 'P',
+	/* Of a record: it is captured under this key. */
+	LINK_ASSIGNED = 'O',
+	/* Of a row: it was linked to an existing record; see link_originals. */
+	LINK_MADE = 'L',
+	/* An operator has removed the link, and neither is replicated. */
+	LINK_REMOVED = 'U'
+};
+
+struct link_note {
+	enum link_state state;
+	struct bytes data;
+};
+
+/* letter: CLERK_LINK_KEY, CLERK_LINK_ID or CLERK_UNLINK. */
+struct link_note link_note_get(const struct clerk_register *r, int letter,
+			       struct bytes name);
+/* LINK_NONE deletes it. */
+void link_note_put(const struct clerk_register *r, int letter,
+		   struct bytes name, struct link_note note);
+
+/* The values that differed when a row and a record were linked. */
+struct link_originals {
+	struct clerk_place place; /* of that row in the log */
+	struct link_original {
+		size_t field;
+		struct value row, record;
+		/* A one-way source has had no value since, so the record keeps
+		 * its own. */
+		bool is_kept;
+	} * list;
+	size_t n;
+};
+struct link_note link_originals_write(const struct clerk_register *r,
+				      const struct link_originals *o);
+/* Empty unless the note is LINK_MADE. */
+struct link_originals link_originals_read(const struct clerk_register *r,
+					  struct link_note note);
+
+/* An operator's decision, as the content of an inbox item. The capture task
+ * ignores one that contradicts the ID map. */
+enum link_action {
+	LINK_RESERVE, /* The row's dead letter is replayed afterward. */
+	LINK_FETCH,   /* Likewise without one: the other sides are asked. */
+	LINK_ASSIGN,  /* No side has the row yet, so this one provides it. */
+	LINK_REMOVE,  /* It needs only the key, and also ends a reservation. */
+	LINK_UNDO     /* Likewise, and each side gets its original values. */
+};
+struct link_request {
+	enum link_action action;
+	struct bytes key, id;
+};
+void link_request_write(struct value_buf *buf, const struct link_request *r);
+bool link_request_read(struct bytes content, struct link_request *out);
+
+#endif
