@@ -44,10 +44,16 @@ static bool is_ahead(struct clerk *c, const struct clerk_entry *entry)
 
 bool clerk_echo_is_awaited(struct clerk *c, const struct clerk_entry *entry)
 {
-	return is_ahead(c, entry) &&
-	       clerk_now(c) <
-		       clerk_echo_writer(c, entry->written.task_id)->heard_us +
-			       WRITER_SILENT_US;
+	return clerk_echo_is_coming(c, &entry->written);
+}
+
+bool clerk_echo_is_coming(struct clerk *c, const struct clerk_place *place)
+{
+	const struct writer *w =
+		place->task_id ? clerk_echo_writer(c, place->task_id) : NULL;
+
+	return w && place->index > w->checkpoint &&
+	       clerk_now(c) < w->heard_us + WRITER_SILENT_US;
 }
 
 /* -- omitted rows ---------------------------------------------------------- */

@@ -119,6 +119,7 @@ uint64_t clerk_checkpoint_read(struct clerk_book *book, uint32_t task_id,
 struct writer *clerk_echo_writer(struct clerk *c, uint32_t task_id);
 /* We wrote it, and the echo of that is still to come. */
 bool clerk_echo_is_awaited(struct clerk *c, const struct clerk_entry *entry);
+bool clerk_echo_is_coming(struct clerk *c, const struct clerk_place *place);
 /* A change of it is told now: if that is in front of the echo, what we wrote
  * counts as omitted. */
 void clerk_echo_forgo(struct clerk *c, const struct shelf *s,

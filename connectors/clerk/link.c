@@ -325,6 +325,18 @@ void clerk_link_prepare(struct clerk *c, struct order *o)
 			      link_originals_write(r, &all));
 }
 
+bool clerk_link_is_merging(struct clerk *c, const struct shelf *s,
+			   const struct clerk_entry *entry)
+{
+	if (entry->written.task_id || !s->is_two_way)
+		return false;
+	const struct link_originals all = link_originals_read(
+		&s->entries,
+		link_note_get(&s->entries, CLERK_LINK_KEY, entry->key));
+
+	return clerk_echo_is_coming(c, &all.place);
+}
+
 void clerk_link_forget(struct clerk *c, struct shelf *s, struct bytes key)
 {
 	const struct link_note note =

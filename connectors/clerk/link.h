@@ -55,6 +55,9 @@ bool clerk_link_make(struct clerk *c, struct order *o, const struct record *r);
 /* For an order of a registered record: sets is_linking, and omits the empty
  * values that must not replace the record's. */
 void clerk_link_prepare(struct clerk *c, struct order *o);
+/* Has the ledger yet to merge the two? An edit of the record waits for that. */
+bool clerk_link_is_merging(struct clerk *c, const struct shelf *s,
+			   const struct clerk_entry *entry);
 /* The row has been deleted, or gets a record of its own. */
 void clerk_link_forget(struct clerk *c, struct shelf *s, struct bytes key);
 /* Does the row lack a record only because its link is undecided or removed? */

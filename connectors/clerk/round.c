@@ -411,6 +411,12 @@ static bool prepare(struct clerk *c, struct attempt *a,
 		clerk_key_value(o->key, s->table->fields[0].type, &c->turn);
 	if (o->action == SERVICE_CREATE)
 		return prepare_create(c, a, there);
+	/* An edit since the link was made is captured after the merge. */
+	if (o->is_linking && there && there->state == RECORD_WHOLE &&
+	    differs(c, o, there)) {
+		tell_difference(c, o, there);
+		return false;
+	}
 	if (there && !clerk_readback_resume(c, o, there) &&
 	    !clerk_see(c, &(struct sighting){.shelf = s,
 					     .record = there,

@@ -3,7 +3,7 @@
  * register before anybody looks again. */
 #include <inttypes.h>
 
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 
 enum {
 	/* Other records of which one has to be there. Of a table that has no
@@ -28,7 +28,8 @@ bool clerk_see_is_busy(struct clerk *c, const struct shelf *s,
 		       const struct clerk_entry *entry)
 {
 	return clerk_doubt_find(c, s, entry->key) ||
-	       clerk_echo_is_awaited(c, entry);
+	       clerk_echo_is_awaited(c, entry) ||
+	       clerk_link_is_merging(c, s, entry);
 }
 
 static bool put_off(struct clerk *c, const struct sighting *seen)
@@ -41,7 +42,8 @@ static bool must_wait(struct clerk *c, const struct sighting *seen,
 		      const struct clerk_entry *entry)
 {
 	return !seen->cannot_wait && seen->shelf->table->can_get &&
-	       clerk_echo_is_awaited(c, entry);
+	       (clerk_echo_is_awaited(c, entry) ||
+		clerk_link_is_merging(c, seen->shelf, entry));
 }
 
 static enum parent_news news_of(const struct clerk_entry *entry,

@@ -260,16 +260,18 @@ static void decide_link(struct ledger_turn *t, uint32_t target_id,
 	/* The same link can be reported with several changes of its row. */
 	if ((r->judged & bit) && row_last(r, target_id) == t->w->index)
 		return;
-	if (!image_is_row(r->image) ||
-	    (r->maker == target_id && r->index > d.index))
-		journal_replaced(t, r, target_id, &d);
+	/* If an edit of the record has replaced the row, they swap roles. */
+	const bool is_edited = r->maker == target_id && r->index > d.index;
+	const struct ledger_claim other = {
+		.maker = is_edited ? guess_maker(t, target_id) : target_id,
+		.ordinal = t->ordinal,
+		.is_read = true,
+		.image = is_edited ? d.came : d.existing};
+
+	if (image_is_row(r->image) && other.maker)
+		initial_link(t, r, &other, is_edited ? d.existing : d.came);
 	else
-		initial_link(t, r,
-			     &(struct ledger_claim){.maker = target_id,
-						    .ordinal = t->ordinal,
-						    .is_read = true,
-						    .image = d.existing},
-			     d.came);
+		journal_replaced(t, r, target_id, &d);
 	turn_save(t, r);
 }
 
