@@ -191,6 +191,42 @@ static void test_an_older_level_takes_the_whole_row(void **state)
 	close_rig(r);
 }
 
+/* West's row wins, and has no note. Returns the note that East ends with. */
+static int64_t merge_empty_note(uint32_t created_level, bool is_cleared)
+{
+	struct rig *r = mem_zero(1, sizeof *r);
+	struct rig_row row = row_of(WEST);
+	struct change c;
+	bool has_note;
+
+	rig_init(r, 2);
+	declare_field(&r->declare, r->pair->tables[0], "note");
+	r->pair->created_level = created_level;
+	rig_start(r);
+	load(r, EAST);
+	row.note = RIG_NULL;
+	if (is_cleared)
+		put_update(r, WEST, &TWO(1, 20), TWO(1, RIG_NULL), 100);
+	else
+		assert_true(rig_read(r, WEST, TXN_LOAD, &row));
+	assert_int_equal(rig_delivered(r, r->index, EAST, 1, &c), 1);
+	rig_decode(&c, &row, &has_note);
+	assert_int_equal(row.uid, 1);
+	close_rig(r);
+	return row.note;
+}
+
+static void test_only_a_new_sync_fills_an_empty_column(void **state)
+{
+	assert_int_equal(merge_empty_note(LEVEL_COMPLETE_LOG, false), 30);
+	assert_int_equal(merge_empty_note(0, false), RIG_NULL);
+}
+
+static void test_a_column_cleared_during_the_load_stays_empty(void **state)
+{
+	assert_int_equal(merge_empty_note(LEVEL_COMPLETE_LOG, true), RIG_NULL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -203,6 +239,9 @@ int main(void)
 		cmocka_unit_test(
 			test_a_late_row_keeps_its_rank_after_a_decision),
 		cmocka_unit_test(test_an_older_level_takes_the_whole_row),
+		cmocka_unit_test(test_only_a_new_sync_fills_an_empty_column),
+		cmocka_unit_test(
+			test_a_column_cleared_during_the_load_stays_empty),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -128,8 +128,10 @@ void add_update(struct change_writer *w, const struct two *was, struct two now)
 	const struct value before[] = {int_value(1),
 				       int_value(was ? was->uid : 0),
 				       int_value(was ? was->note : 0)};
-	const struct value values[] = {int_value(1), int_value(now.uid),
-				       int_value(now.note)};
+	const struct value values[] = {
+		int_value(1), int_value(now.uid),
+		now.note == RIG_NULL ? (struct value){.state = VALUE_NULL}
+				     : int_value(now.note)};
 	struct value_buf key = {0};
 
 	change_key(&key, values, 1);

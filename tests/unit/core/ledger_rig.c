@@ -327,6 +327,8 @@ static int64_t note_of(const struct value *v)
 {
 	struct cargo name;
 
+	if (v->state == VALUE_NULL)
+		return RIG_NULL;
 	if (v->state != VALUE_SET || !uses_cargo)
 		return v->i64;
 	return (int64_t)(cargo_open(v, &name) ? name.len : v->bytes.len) -
@@ -348,7 +350,9 @@ static void take_apart(struct parts *p, enum change_op op, uint32_t table_id,
 	*p = (struct parts){0};
 	p->values[0] = int_value(row->key);
 	p->values[1] = int_value(row->uid);
-	p->values[2] = note_value(row->note);
+	p->values[2] = row->note == RIG_NULL
+			       ? (struct value){.state = VALUE_NULL}
+			       : note_value(row->note);
 	if (op == CHANGE_PATCH)
 		p->values[2].state = VALUE_UNCHANGED;
 	if (op != CHANGE_TRUNCATE)

@@ -46,6 +46,7 @@ struct rig {
 	struct err refusal; /* of the last decision about a conflict */
 };
 
+#define RIG_NULL INT64_MIN /* as a note */
 struct rig_row {
 	bool is_there;
 	bool is_new; /* as an insert tells; only when it is written */

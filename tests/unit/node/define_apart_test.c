@@ -110,12 +110,13 @@ static void test_the_plan_says_whose_rows_win_at_first(void **state)
 	static const char *const cases[][2] = {
 		{TEXT(""),
 		 "both sides have rows; where rows with the same key differ, "
-		 "the whole row of a wins, including its NULLs, unless the "
-		 "other row differs only by having values where it has NULLs; "
+		 "the row of a wins, but its empty columns get the other row's "
+		 "values; "
 		 "the last 100000 losing rows are recorded: synodctl conflict "
 		 "list s --kind initial"},
 		{TEXT(", conflicts: { default: { prefer: b } }"),
-		 "row of b wins, including its NULLs; the last"},
+		 "row of b wins, but its empty columns get the other row's "
+		 "values; the last"},
 		{TEXT(", conflicts: { fields: { state: { authority: b } } }"),
 		 "differ, column rules resolve customer.state; in the other "
 		 "columns the row of a wins"},
