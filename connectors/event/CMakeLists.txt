@@ -1,7 +1,9 @@
 synod_room(synod_event
-  SOURCES cell.c cell_native.c cell_number.c cell_shape.c check.c convert.c document.c
+  SOURCES cell.c cell_native.c cell_number.c cell_shape.c cell_vector.c
+    check.c convert.c document.c
     event.c fact.c
-    form.c form_preset.c kind.c layout.c make.c meta.c meta_ddl.c meta_txn.c nested.c outbox.c outbox_init.c
+    form.c form_preset.c kind.c layout.c make.c meta.c meta_ddl.c meta_message.c
+    meta_txn.c nested.c outbox.c outbox_init.c
     parcel.c partition.c pattern.c payload.c plain.c put.c
     route.c route_check.c route_options.c route_row.c route_rules.c
     schema.c style.c date_format.c transform.c transform_rules.c transform_value.c

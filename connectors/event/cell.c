@@ -30,17 +30,16 @@ static enum cell_end put_chars(struct pen *p, const struct form *f,
 	return CELL_TOLD;
 }
 
-static void put_binary(struct value_buf *b, const struct form *f,
-		       struct bytes data)
+void cell_put_binary(struct value_buf *b, const struct style *s,
+		     struct bytes data)
 {
 	const size_t from = b->len;
 
-	if (f->style->bytes == BINARY_HEX)
+	if (s->bytes == BINARY_HEX)
 		put_hex(b, data);
 	else
 		put_base64(b, data);
-	for (size_t i = from; f->style->bytes == BINARY_URL_SAFE && i < b->len;
-	     i++)
+	for (size_t i = from; s->bytes == BINARY_URL_SAFE && i < b->len; i++)
 		if (b->data[i] == '+' || b->data[i] == '/')
 			b->data[i] = b->data[i] == '+' ? '-' : '_';
 }
@@ -96,6 +95,8 @@ enum cell_end cell_put_set(struct pen *p, const struct form *f,
 		return CELL_UNFIT;
 	if (f->way >= WAY_POINT)
 		return cell_put_shape(p, f, v->bytes);
+	if (f->way >= WAY_VECTOR)
+		return cell_put_vector(p, f, v->bytes);
 	if (f->way >= WAY_OID)
 		return cell_put_native(p, f, v->bytes);
 	if (f->way >= WAY_DATE)
@@ -105,7 +106,7 @@ enum cell_end cell_put_set(struct pen *p, const struct form *f,
 			       ? put_unsigned(p, f, v->u64)
 			       : cell_put_decimal(p, f, v->bytes);
 	if (f->way == WAY_BYTES)
-		put_binary(p->b, f, v->bytes);
+		cell_put_binary(p->b, f->style, v->bytes);
 	else if (f->way == WAY_BITS)
 		put_bits(p, f, v->bytes);
 	else if (v->type == VALUE_BIT)
@@ -128,6 +129,8 @@ static const char *zero_shape(const struct form *f)
 						   [WAY_CIRCLE] = "0,0,0",
 						   [WAY_GEOMETRY] = "0,0,1,0"};
 
+	if (f->is_postgis)
+		return "010700000000000000"; /* an empty collection */
 	if (native_is(&f->native, "box"))
 		return "0,0,1,1";
 	return native_is(&f->native, "polygon") ? "0,0,1,0,0,1"
@@ -138,8 +141,10 @@ static void put_zero(struct pen *p, const struct form *f)
 {
 	const struct value zero = {.state = VALUE_SET, .type = f->type};
 
-	if (f->is_array)
+	if (f->is_array || f->way == WAY_VECTOR)
 		put_raw(p->b, "[]");
+	else if (f->way == WAY_SPARSE)
+		put_raw(p->b, "{\"dimensions\":0,\"vector\":[]}");
 	else if (f->way == WAY_INSTANT || f->way == WAY_ZONED_TIME)
 		put_text(p->b, f->way == WAY_INSTANT ? "1970-01-01T00:00:00Z"
 						     : "00:00:00Z");
@@ -213,6 +218,9 @@ static void put_unavailable_list(struct value_buf *b, const struct form *f)
 
 bool cell_has_placeholder(const struct form *f)
 {
+	if (f->is_postgis || f->is_lost || f->way == WAY_VECTOR ||
+	    f->way == WAY_SPARSE)
+		return false;
 	return !f->style->has_schemas ||
 	       strcmp(f->schema_type, "string") == 0 || has_bytes(f) ||
 	       (f->is_array ? has_numbers(f) : f->way == WAY_HSTORE);
@@ -263,7 +271,7 @@ const char *cell_put(struct pen *p, const struct form *f, const struct value *v)
 	struct value bare;
 	enum cell_end end;
 
-	if (v->state == VALUE_NULL) {
+	if (v->state == VALUE_NULL || f->is_lost) {
 		put_null(p, f);
 		return NULL;
 	}

@@ -21,6 +21,9 @@ void cell_put_unavailable(struct pen *p, const struct form *f);
 void cell_put_untold(struct pen *p, const struct form *f);
 /* False: its schema has no room for one, and the former writes the latter. */
 bool cell_has_placeholder(const struct form *f);
+/* A JSON string, encoded as the option `bytes` says. */
+void cell_put_binary(struct value_buf *b, const struct style *s,
+		     struct bytes data);
 
 /* -- among the files of cells ---------------------------------------------- */
 /* Behind all but the first the buffer has rubbish. */
@@ -43,6 +46,8 @@ enum cell_end cell_put_native(struct pen *p, const struct form *f,
 			      struct bytes text);
 enum cell_end cell_put_shape(struct pen *p, const struct form *f,
 			     struct bytes text);
+enum cell_end cell_put_vector(struct pen *p, const struct form *f,
+			      struct bytes text);
 enum cell_end cell_put_array(struct pen *p, const struct form *f,
 			     struct bytes text);
 

@@ -59,17 +59,17 @@ static enum cell_end put_zoned_time(struct pen *p, struct bytes text)
 	return CELL_TOLD;
 }
 
-/* A text in quotes, or a word up to a comma or a brace. NULL without quotes has
- * no data. False: neither stands there. */
-static bool read_word(struct text_scan *s, struct arena *arena,
+/* A text in quotes, or a word up to the delimiter or a brace. NULL without
+ * quotes has no data. False: neither stands there. */
+static bool read_word(struct text_scan *s, char delimiter, struct arena *arena,
 		      struct bytes *out)
 {
 	const bool is_quoted = text_scan_is(s, '"');
 	size_t end = 0, len = 0;
 
-	while (end < s->left &&
-	       (is_quoted ? s->at[end] != '"'
-			  : s->at[end] != ',' && s->at[end] != '}'))
+	while (end < s->left && (is_quoted ? s->at[end] != '"'
+					   : s->at[end] != (uint8_t)delimiter &&
+						     s->at[end] != '}'))
 		end += is_quoted && s->at[end] == '\\' ? 2 : 1;
 	if (is_quoted ? end >= s->left : end == 0)
 		return false;
@@ -91,8 +91,8 @@ static bool put_pair(struct value_buf *b, struct text_scan *s,
 {
 	struct bytes name, value;
 
-	if (!read_word(s, arena, &name) || !text_scan_is(s, '=') ||
-	    !text_scan_is(s, '>') || !read_word(s, arena, &value) ||
+	if (!read_word(s, ',', arena, &name) || !text_scan_is(s, '=') ||
+	    !text_scan_is(s, '>') || !read_word(s, ',', arena, &value) ||
 	    !put_string(b, name))
 		return false;
 	put_raw(b, value.data ? ":" : ":null");
@@ -129,6 +129,11 @@ enum cell_end cell_put_native(struct pen *p, const struct form *f,
 }
 
 /* -- arrays ---------------------------------------------------------------- */
+static char delimiter_of(const struct form *f)
+{
+	return f->is_postgis ? ':' : ',';
+}
+
 static bool put_element(struct pen *p, const struct form *f,
 			struct text_scan *s)
 {
@@ -136,7 +141,7 @@ static bool put_element(struct pen *p, const struct form *f,
 	struct bytes word;
 	struct value v;
 
-	if (!read_word(s, p->arena, &word))
+	if (!read_word(s, delimiter_of(f), p->arena, &word))
 		return false;
 	if (word.data) {
 		if (text_to_value(f->type, word, p->arena, &v, NULL))
@@ -163,7 +168,7 @@ static bool put_list(struct pen *p, const struct form *f, struct text_scan *s,
 		return false;
 	put_char(p->b, '[');
 	for (bool is_first = true; !text_scan_is(s, '}'); is_first = false) {
-		if (!is_first && !text_scan_is(s, ','))
+		if (!is_first && !text_scan_is(s, delimiter_of(f)))
 			return false;
 		put_raw(p->b, is_first ? "" : ",");
 		if (text_scan_is(s, '{') ? !put_list(p, f, s, depth + 1)

@@ -130,17 +130,49 @@ static bool put_of_postgres(struct pen *p, const struct form *f,
 	return s.n == 3;
 }
 
+/* -- PostGIS: extended WKB in hex, which is passed on with its SRID -------- */
+static int read_hex(struct bytes text, struct arena *arena, struct bytes *out)
+{
+	struct value_buf hex = {0};
+
+	put_raw(&hex, "\\x");
+	put_bytes(&hex, text);
+	return text_read_bytes(value_buf_end(&hex, arena), arena, out);
+}
+
+static uint32_t word_at(struct bytes wkb, size_t offset)
+{
+	const uint32_t n = (uint32_t)number_at(wkb.data + offset, sizeof n);
+
+	return wkb.data[0] ? n : __builtin_bswap32(n);
+}
+
+static bool put_of_postgis(struct pen *p, const struct form *f,
+			   struct bytes text)
+{
+	enum { HAS_SRID = 0x20000000 };
+	struct bytes wkb;
+
+	if (read_hex(text, p->arena, &wkb) || wkb.len < WKB_HEAD + SRID_BYTES)
+		return false;
+	put_raw(p->b, "\"wkb\":");
+	put_base64(p->b, wkb);
+	put_raw(p->b, ",\"srid\":");
+	if (word_at(wkb, 1) & HAS_SRID)
+		put_i64(p->b, (int32_t)word_at(wkb, WKB_HEAD));
+	else
+		put_raw(p->b, "null");
+	put_raw(p->b, f->way == WAY_GEOMETRY ? ",\"extensions\":null" : "");
+	return true;
+}
+
 /* -- MariaDB: hex digits of the SRID and the binary ------------------------ */
 static bool put_of_mariadb(struct pen *p, const struct form *f,
 			   struct bytes text)
 {
-	struct value_buf hex = {0};
 	struct bytes raw;
 
-	put_raw(&hex, "\\x");
-	put_bytes(&hex, text);
-	if (text_read_bytes(value_buf_end(&hex, p->arena), p->arena, &raw) ||
-	    raw.len < SRID_BYTES + WKB_HEAD)
+	if (read_hex(text, p->arena, &raw) || raw.len < SRID_BYTES + WKB_HEAD)
 		return false;
 	const struct bytes wkb = {raw.data + SRID_BYTES, raw.len - SRID_BYTES};
 	const uint64_t srid = number_at(raw.data, SRID_BYTES);
@@ -169,7 +201,8 @@ enum cell_end cell_put_shape(struct pen *p, const struct form *f,
 	put_char(p->b, '{');
 	bool is_good = f->native.kind == NATIVE_MARIADB
 			       ? put_of_mariadb(p, f, text)
-			       : put_of_postgres(p, f, text);
+		       : f->is_postgis ? put_of_postgis(p, f, text)
+				       : put_of_postgres(p, f, text);
 	put_char(p->b, '}');
 	return is_good ? CELL_TOLD : CELL_UNFIT;
 }

@@ -18,17 +18,19 @@ static bool overflows(const struct form *f)
 
 static bool is_unknown(const struct form *f)
 {
-	return f->is_unknown && !f->style->omits_unknown;
+	return f->is_unknown && !f->style->has_debezium_types;
 }
 
 static bool differs_from_debezium(const struct form *f)
 {
-	if (!f->style->omits_unknown)
+	if (!f->style->has_debezium_types)
 		return false;
-	/* Debezium's schema does not allow null elements in these. */
-	if (f->is_array && native_is(&f->native, "isbn|tsvector"))
-		return f->style->has_schemas;
 	return f->is_unknown && !native_is(&f->native, "\"char\"|name|isbn");
+}
+
+static bool is_lost(const struct form *f)
+{
+	return f->is_lost;
 }
 
 /* Times of a column that has more digits than milliseconds. */
@@ -70,7 +72,9 @@ static bool may_become_null(const struct form *f)
 
 static bool hides_unchanged(const struct form *f)
 {
-	return f->style->lacks_headers && f->is_array &&
+	return f->style->lacks_headers &&
+	       (f->is_array || f->is_postgis || f->way == WAY_VECTOR ||
+		f->way == WAY_SPARSE) &&
 	       !cell_has_placeholder(f);
 }
 
@@ -93,14 +97,19 @@ static const struct {
 	 "in Debezium; set values: exact to emit a string",
 	 0},
 	{hides_unchanged,
-	 "a large array that an UPDATE does not change is emitted as null; set "
-	 "schemas: false, or set REPLICA IDENTITY FULL on the table",
+	 "a large value that an UPDATE does not change is emitted as null; set "
+	 "REPLICA IDENTITY FULL on the table, or schemas: false and "
+	 "unknown_types: text",
 	 0},
 	{is_rounded, "decimal: double preserves only 15 digits", 0},
 	{may_become_null,
 	 "NaN, zero dates, times above 24 hours and nested arrays are emitted "
 	 "as null, as in Debezium; set values: exact to emit them",
 	 FINDING_NOTE},
+	{is_lost,
+	 "values are always emitted as null, as in Debezium; set "
+	 "unknown_types: text to emit them",
+	 0},
 	{differs_from_debezium,
 	 "values are emitted as text, and their type differs from Debezium's; "
 	 "check that consumers can read them",

@@ -92,6 +92,44 @@ static void take_native(struct form *f, enum native_kind kind,
 			f->type = elements[i].type;
 }
 
+/* The types that are text unless unknown_types is debezium. */
+static void find_debezium_way(struct form *f)
+{
+	static const struct {
+		const char *natives;
+		enum form_way way;
+		const char *schema_name;
+	} types[] = {
+		{"geometry|box", WAY_GEOMETRY, DATA "geometry.Geometry"},
+		{"geography", WAY_GEOGRAPHY, DATA "geometry.Geography"},
+		{"vector", WAY_VECTOR, DATA "DoubleVector"},
+		{"halfvec", WAY_VECTOR, DATA "FloatVector"},
+		{"sparsevec", WAY_SPARSE, DATA "SparseDoubleVector"},
+		{"bit", WAY_BITS, NULL},
+	};
+	const struct native *n = &f->native;
+	const bool is_lost = f->is_array && native_is(n, "box|bit|sparsevec");
+
+	if (is_lost && (f->style->is_exact || !f->origin.is_nullable))
+		return;
+	/* Our Avro maps have only string keys. */
+	if (native_is(n, "sparsevec") &&
+	    (f->style->value.encoding == ENCODING_AVRO ||
+	     f->style->key.encoding == ENCODING_AVRO))
+		return;
+	for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+		if (!native_is(n, types[i].natives))
+			continue;
+		f->way = types[i].way;
+		f->schema_name = types[i].schema_name;
+		f->is_unknown = false;
+		f->is_lost = is_lost;
+		f->is_postgis = native_is(n, "geometry|geography");
+		f->is_array &= f->way != WAY_BITS;
+		f->origin.preset = NULL;
+	}
+}
+
 static void find_way(struct form *f)
 {
 	const struct native *n = &f->native;
@@ -99,6 +137,8 @@ static void find_way(struct form *f)
 	f->way = f->type < VALUE__N ? ways[f->type] : WAY_TEXT;
 	f->is_unknown =
 		f->type == VALUE_NATIVE && (n->kind == PG || n->kind == MY);
+	if (f->is_unknown && n->kind == PG && f->style->has_debezium_types)
+		find_debezium_way(f);
 	for (size_t i = 0;
 	     f->is_unknown && i < sizeof natives / sizeof natives[0]; i++) {
 		if (natives[i].kind != n->kind ||
@@ -134,12 +174,12 @@ bool form_is_omitted(const struct form *f)
 {
 	const struct native *n = &f->native;
 
-	if (!f->style->omits_unknown || n->kind != PG ||
-	    native_is(n, "\"char\"|bit|box|isbn|geometry|geography"))
+	if (!f->style->has_debezium_types || n->kind != PG ||
+	    native_is(n, "\"char\"|bit|box|isbn|sparsevec"))
 		return false;
 	if (f->is_array)
 		return f->is_unknown || native_is(n, "money|xml|point");
-	return f->is_unknown && !native_is(n, "name|vector|halfvec|sparsevec");
+	return f->is_unknown && !native_is(n, "name");
 }
 
 static int find_scale(const struct form *f)
@@ -260,8 +300,10 @@ static void find_names(struct form *f)
 		name(f, "string", TIME "Interval");
 	else if (f->way == WAY_INTERVAL)
 		name(f, "int64", TIME "MicroDuration");
+	else if (f->way == WAY_VECTOR)
+		name(f, "array", f->schema_name);
 	else
-		name(f, f->way >= WAY_POINT ? "struct" : "string",
+		name(f, f->way >= WAY_SPARSE ? "struct" : "string",
 		     text_name(f));
 }
 
@@ -309,7 +351,8 @@ void form_init(struct form *f, const struct style *s,
 	"],\"optional\":false,\"name\":\"" DATA              \
 	"geometry.Point\",\"version\":1,\"doc\":\"Geometry " \
 	"(POINT)\",\"field\":\"center\"}"
-#define STRING "{\"type\":\"string\",\"optional\":false}"
+#define REQUIRED(type) "{\"type\":\"" type "\",\"optional\":false}"
+#define STRING REQUIRED("string")
 #define EXTENSIONS                                                 \
 	"{\"type\":\"map\",\"keys\":" STRING ",\"values\":" STRING \
 	",\"optional\":true,\"field\":\"extensions\"}"
@@ -328,6 +371,13 @@ static const struct {
 	[WAY_GEOMETRY] = {
 		MEMBER("bytes", "false", "wkb") "," SRID "," EXTENSIONS,
 		"Geometry"},
+	[WAY_GEOGRAPHY] = {
+		MEMBER("bytes", "false", "wkb") "," SRID, "Geography"},
+	[WAY_SPARSE] = {
+		MEMBER("int16", "false", "dimensions") ",{\"type\":\"map\","
+		"\"keys\":" REQUIRED("int16") ",\"values\":" REQUIRED("double")
+		",\"optional\":false,\"field\":\"vector\"}",
+		"Sparse double vector"},
 };
 /* clang-format on */
 
@@ -388,6 +438,12 @@ static void put_element(struct value_buf *b, const struct form *f,
 		put_raw(b, structs[f->way].members);
 		put_char(b, ']');
 	}
+	if (f->way == WAY_VECTOR) {
+		put_raw(b, ",\"items\":");
+		put_raw(b, native_is(&f->native, "halfvec")
+				   ? REQUIRED("float")
+				   : REQUIRED("double"));
+	}
 	put_raw(b, is_optional ? ",\"optional\":true" : ",\"optional\":false");
 	if (!f->schema_name)
 		return;
@@ -404,8 +460,13 @@ static void put_element(struct value_buf *b, const struct form *f,
 
 bool form_has_null_elements(const struct form *f)
 {
-	return f->type != VALUE_ENUM || f->style->is_exact ||
-	       !f->style->has_schemas;
+	const bool is_required =
+		f->type == VALUE_ENUM ||
+		(f->style->has_debezium_types &&
+		 native_is(&f->native,
+			   "isbn|tsvector|vector|halfvec|sparsevec"));
+
+	return !is_required || f->style->is_exact || !f->style->has_schemas;
 }
 
 void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key)
@@ -416,8 +477,10 @@ void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key)
 		put_raw(b, "},\"optional\":");
 		put_raw(b, f->origin.is_nullable ? "true" : "false");
 	} else {
-		/* Of shapes, only a point may be required. */
-		put_element(b, f, f->origin.is_nullable || f->way > WAY_POINT);
+		/* Of shapes, only a point and a geography may be required. */
+		put_element(b, f,
+			    f->origin.is_nullable || (f->way > WAY_POINT &&
+						      f->way != WAY_GEOGRAPHY));
 	}
 	/* A reader would put the default in place of an exact NULL. */
 	if (f->preset.len && (is_key || !f->style->is_exact)) {

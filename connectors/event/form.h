@@ -26,10 +26,13 @@ enum form_way {
 	WAY_MONEY,
 	WAY_ZONED_TIME,
 	WAY_HSTORE,
+	WAY_VECTOR,
+	WAY_SPARSE,
 	WAY_POINT,
 	WAY_LINE,
 	WAY_CIRCLE,
 	WAY_GEOMETRY,
+	WAY_GEOGRAPHY,
 	WAY__N
 };
 
@@ -47,6 +50,8 @@ struct form {
 	int scale;       /* of a decimal; -1: each value has its own */
 	bool is_padded;  /* with blanks, to the length of the column */
 	bool is_unknown; /* Debezium leaves such a column out, or knows more */
+	bool is_postgis;
+	bool is_lost; /* Debezium has a schema for it, but always sends null */
 	const char *schema_type, *schema_name; /* the name may be NULL */
 
 	/* JSON: "NAME":, and its default, which may be empty. */
@@ -56,7 +61,7 @@ struct form {
 void form_init(struct form *f, const struct style *s,
 	       const struct connector_table *t, size_t field,
 	       struct arena *arena);
-/* Whether `unknown_types: omit` is set and applies to its type. */
+/* Whether `unknown_types: debezium` is set and applies to its type. */
 bool form_is_omitted(const struct form *f);
 /* May its array have them? Debezium's schema of one of enums says no. */
 bool form_has_null_elements(const struct form *f);

@@ -23,6 +23,7 @@ const char *event_meta_option(enum meta_topic topic)
 	static const char *const names[META__N] = {
 		[META_TRANSACTION] = "transaction_topic",
 		[META_SCHEMA] = "schema_topic",
+		[META_MESSAGE] = "message_topic",
 		[META_HEARTBEAT] = "heartbeat_topic"};
 
 	return names[topic];
@@ -90,9 +91,11 @@ int event_meta_open(struct event_maker *m, const struct option_source *options,
 	const bool wanted[META__N] = {
 		[META_TRANSACTION] = is_on(options, "transaction_events"),
 		[META_SCHEMA] = is_on(options, "schema_changes"),
+		[META_MESSAGE] = option_find(options, "message_topic") != NULL,
 		[META_HEARTBEAT] = interval != NULL};
 
-	if (!wanted[META_TRANSACTION] && !wanted[META_SCHEMA] && !interval) {
+	if (!wanted[META_TRANSACTION] && !wanted[META_SCHEMA] &&
+	    !wanted[META_MESSAGE] && !interval) {
 		*out = NULL;
 		return 0;
 	}
@@ -106,6 +109,8 @@ int event_meta_open(struct event_maker *m, const struct option_source *options,
 	for (unsigned i = 0; rc == 0 && i < META__N; i++)
 		if (wanted[i])
 			rc = name_topic(x, options, (enum meta_topic)i, e);
+	if (rc == 0 && wanted[META_MESSAGE])
+		rc = meta_message_open(x, options, e);
 	if (rc) {
 		event_meta_close(x);
 		return rc;
@@ -115,11 +120,19 @@ int event_meta_open(struct event_maker *m, const struct option_source *options,
 	return 0;
 }
 
+static void drop_changes(struct event_meta *x)
+{
+	synod__ddl__changes__free_unpacked(x->changes, NULL);
+	x->changes = NULL;
+	x->n_messages_sent = 0;
+}
+
 void event_meta_close(struct event_meta *x)
 {
 	if (!x)
 		return;
 	x->maker->order = NULL;
+	drop_changes(x);
 	arena_free(&x->arena);
 	arena_free(&x->scratch);
 	value_buf_free(&x->buf);
@@ -166,7 +179,8 @@ int meta_send(struct event_meta *x, const struct meta_draft *d, struct err *e)
 				  .value = d->value,
 				  .place = d->place,
 				  /* These have one order, in partition 0. */
-				  .has_partition = d->topic != META_TRANSACTION,
+				  .has_partition = d->topic == META_SCHEMA ||
+						   d->topic == META_HEARTBEAT,
 				  .key_schema = s->key_schema,
 				  .value_schema = s->value_schema};
 
@@ -226,11 +240,13 @@ void event_meta_rewind(struct event_meta *x, struct meta_sink sink)
 		return;
 	x->sink = sink;
 	x->n_ddl_sent = 0;
+	drop_changes(x);
 	meta_txn_rewind(x);
 }
 
-/* Those that precede the rows of this entry. */
-static int send_ddl_before(struct event_meta *x, uint64_t index, struct err *e)
+/* The schema changes and logical messages that precede this row. */
+static int send_before(struct event_meta *x, uint64_t index, uint32_t ordinal,
+		       struct err *e)
 {
 	const struct apply_group *g = x->group;
 	int rc = 0;
@@ -241,13 +257,14 @@ static int send_ddl_before(struct event_meta *x, uint64_t index, struct err *e)
 		if (ddl->index > index ||
 		    (ddl->index == index && !ddl->is_leading))
 			break;
-		/* Another target of the sync may be the one that wants it. */
-		if (!x->streams[META_SCHEMA].topic)
-			continue;
-		rc = meta_txn_end(x, ddl->is_interposed, e);
+		rc = meta_message_send(x, UINT64_MAX, 0, e);
+		drop_changes(x);
+		x->changes = synod__ddl__changes__unpack(NULL, ddl->packed.len,
+							 ddl->packed.data);
+		x->changes_index = ddl->index;
 		rc = rc ? rc : meta_ddl_send(x, ddl, e);
 	}
-	return rc;
+	return rc ? rc : meta_message_send(x, index, ordinal, e);
 }
 
 int event_meta_before(struct event_meta *x, const struct apply_row *row,
@@ -255,7 +272,7 @@ int event_meta_before(struct event_meta *x, const struct apply_row *row,
 {
 	if (!x)
 		return 0;
-	const int rc = send_ddl_before(x, row->index, e);
+	const int rc = send_before(x, row->index, row->ordinal, e);
 
 	return rc ? rc : meta_txn_before(x, row, e);
 }
@@ -275,7 +292,7 @@ int event_meta_end(struct event_meta *x, struct err *e)
 {
 	if (!x)
 		return 0;
-	const int rc = send_ddl_before(x, UINT64_MAX, e);
+	const int rc = send_before(x, UINT64_MAX, 0, e);
 
 	return rc || x->group->goes_on ? rc : meta_txn_end(x, false, e);
 }

@@ -1,8 +1,8 @@
 /* Meta: the messages that are not about a row, in Debezium's format: BEGIN and
- * END of transactions, schema changes, and heartbeats.
+ * END of transactions, schema changes, logical messages, and heartbeats.
  * docs/reference/metadata-topics.md is the manual.
  *
- * The first two have places between those of the rows, which follow from the
+ * The first three have places between those of the rows, which follow from the
  * log alone. So a target that skips the places it already has gets each of them
  * exactly once. It must be given whole source transactions, in one call of
  * apply.write or in a series (traits.has_transactions).
@@ -44,10 +44,28 @@
 	 .preset = "false", .words = event_words_switch, .level = 4}, \
 	{.name = "schema_topic", \
 	 .doc = "Topic for schema changes. It can use {prefix}.", \
-	 .preset = "{prefix}", .level = 4}
+	 .preset = "{prefix}", .level = 4}, \
+	{.name = "message_topic", \
+	 .doc = "Topic for the logical decoding messages of a PostgreSQL " \
+		"source with logical_messages: capture. It can use " \
+		"{prefix}. By default they are not written.", \
+	 .level = 5}, \
+	{.name = "message_include", \
+	 .doc = "Regular expression for the prefixes of the logical decoding " \
+		"messages to write. By default all are written.", \
+	 .level = 5}, \
+	{.name = "message_exclude", \
+	 .doc = "Regular expression for the prefixes of those to skip.", \
+	 .level = 5}
 /* clang-format on */
 
-enum meta_topic { META_TRANSACTION, META_SCHEMA, META_HEARTBEAT, META__N };
+enum meta_topic {
+	META_TRANSACTION,
+	META_SCHEMA,
+	META_HEARTBEAT,
+	META_MESSAGE,
+	META__N
+};
 
 struct meta_sink {
 	void *ctx;
@@ -58,7 +76,7 @@ struct meta_sink {
 
 struct event_meta;
 
-/* Borrows the maker. *out is NULL if all three topics are off; the functions
+/* Borrows the maker. *out is NULL if all topics are off; the functions
  * below accept that and do nothing. ERR_INVALID: an option. */
 int event_meta_open(struct event_maker *m, const struct option_source *options,
 		    struct event_meta **out, struct err *e);

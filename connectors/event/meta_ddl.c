@@ -299,6 +299,23 @@ static struct bytes make_table_id(struct event_meta *x,
 }
 
 /* -- messages -------------------------------------------------------------- */
+void meta_put_source(struct event_meta *x, const struct fact_source *facts)
+{
+	char separator = '{';
+
+	for (const struct fact *f = fact_list; f->name; f++) {
+		if (strcmp(f->part, "source") != 0 ||
+		    !fact_is_of(f, facts->origin))
+			continue;
+		put_char(&x->buf, separator);
+		put_text(&x->buf, f->name);
+		put_char(&x->buf, ':');
+		fact_put(&x->buf, f->way, facts);
+		separator = ',';
+	}
+	put_char(&x->buf, '}');
+}
+
 static void put_source(struct event_meta *x, const struct origin_table *origin,
 		       const Synod__Ddl__Change *c)
 {
@@ -319,18 +336,8 @@ static void put_source(struct event_meta *x, const struct origin_table *origin,
 					  .place = &place,
 					  .op = c->is_snapshot ? 'r' : 'c',
 					  .made_us = connector_wall_us()};
-	char separator = '{';
 
-	for (const struct fact *f = fact_list; f->name; f++) {
-		if (strcmp(f->part, "source") != 0 || !fact_is_of(f, origin))
-			continue;
-		put_char(&x->buf, separator);
-		put_text(&x->buf, f->name);
-		put_char(&x->buf, ':');
-		fact_put(&x->buf, f->way, &facts);
-		separator = ',';
-	}
-	put_char(&x->buf, '}');
+	meta_put_source(x, &facts);
 }
 
 static struct bytes make_value(struct event_meta *x,
@@ -424,24 +431,24 @@ int meta_ddl_send(struct event_meta *x, const struct apply_ddl *ddl,
 		  struct err *e)
 {
 	const struct origin_table *source = ddl->table->origin;
-	Synod__Ddl__Changes *changes =
-		source ? synod__ddl__changes__unpack(NULL, ddl->packed.len,
-						     ddl->packed.data)
-		       : NULL;
+	const Synod__Ddl__Changes *changes = x->changes;
 	struct event_place place = {
 		ddl->index - ddl->is_leading, EVENT_ORDINAL_LAST,
 		ddl->is_leading ? META_PIECE_LEADING : META_PIECE_TRAILING};
 	int rc = 0;
 
-	if (!changes)
+	if (!changes || (changes->n_list && !source))
 		return err_set(e, ERR_CORRUPT,
 			       "could not read the schema changes of log entry "
 			       "%" PRIu64 ADVICE_BUG,
 			       ddl->index);
+	/* Another target of the sync may be the one that wants them. */
+	if (!x->streams[META_SCHEMA].topic || changes->n_list == 0)
+		return 0;
+	rc = meta_txn_end(x, ddl->is_interposed, e);
 	if (event_needs_schemas(x->maker))
 		make_schemas(x, source);
 	for (size_t i = 0; rc == 0 && i < changes->n_list; i++, place.piece++)
 		rc = send_change(x, source, changes->list[i], place, e);
-	synod__ddl__changes__free_unpacked(changes, NULL);
 	return rc;
 }

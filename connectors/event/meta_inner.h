@@ -4,6 +4,8 @@
 
 #include "connectors/event/maker.h"
 #include "connectors/event/meta.h"
+#include "connectors/event/pattern.h"
+#include "proto/ddl.pb-c.h"
 
 /* Parts of the JSON text of a Connect schema. */
 #define META_STRUCT "{\"type\":\"struct\",\"fields\":["
@@ -19,6 +21,7 @@
 enum {
 	META_PIECE_TRAILING = 1 << 28, /* schema changes of that entry */
 	META_PIECE_LEADING = 2 << 28,  /* those of the next entry */
+	META_PIECE_MESSAGE = 5 << 27,  /* three each: BEGIN, message, END */
 	META_PIECE_BEGIN = 3 << 28
 };
 
@@ -39,6 +42,7 @@ struct meta_txn {
 	uint64_t n_events; /* 0: there is none */
 	uint32_t number;   /* apply_row.txn */
 	bool is_segment;   /* its last event was not in its last entry */
+	bool has_message;
 	/* Its ID; of PostgreSQL that is made of txn_id and a position. */
 	char name[ORIGIN_TEXT_MAX + 32];
 	uint64_t txn_id, last_at;
@@ -64,6 +68,12 @@ struct event_meta {
 	const struct apply_group *group;
 	struct meta_sink sink;
 	size_t n_ddl_sent;
+	/* Of the last apply_ddl, whose messages are merged with its rows. */
+	Synod__Ddl__Changes *changes;
+	uint64_t changes_index;
+	size_t n_messages_sent;
+	const struct pattern *include, *exclude; /* or NULL */
+	struct meta_collection message_collection;
 
 	struct meta_collection **collections; /* one a table of the setup */
 	struct meta_txn txn;
@@ -90,6 +100,9 @@ int meta_txn_before(struct event_meta *x, const struct apply_row *row,
 		    struct err *e);
 int meta_txn_accept(struct event_meta *x, const struct apply_row *row,
 		    struct err *e);
+/* Counts a logical message, and sends the END and BEGIN that precede it. */
+int meta_txn_message(struct event_meta *x, const Synod__Ddl__Message *m,
+		     struct event_place begin, struct err *e);
 /* Sends the END of the open transaction, unless something is only interposed
  * between its segments. */
 int meta_txn_end(struct event_meta *x, bool is_interposed, struct err *e);
@@ -97,5 +110,14 @@ int meta_txn_end(struct event_meta *x, bool is_interposed, struct err *e);
 /* -- meta_ddl.c ------------------------------------------------------------ */
 int meta_ddl_send(struct event_meta *x, const struct apply_ddl *ddl,
 		  struct err *e);
+/* Appends the `source` block to `buf`. */
+void meta_put_source(struct event_meta *x, const struct fact_source *facts);
+
+/* -- meta_message.c -------------------------------------------------------- */
+int meta_message_open(struct event_meta *x, const struct option_source *options,
+		      struct err *e);
+/* Sends those of `changes` that precede this row. */
+int meta_message_send(struct event_meta *x, uint64_t index, uint32_t ordinal,
+		      struct err *e);
 
 #endif

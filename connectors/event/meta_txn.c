@@ -91,6 +91,7 @@ void meta_txn_open(struct event_meta *x)
 	s->key_schema = event_schema(x->maker, bytes_of_text(key_schema));
 	s->value_schema = event_schema(x->maker, bytes_of_text(value_schema));
 	list_collections(x);
+	x->message_collection.name = "LOGICAL_DECODING_MESSAGE";
 	x->txn.counts = arena_zero(&x->arena, n, sizeof *x->txn.counts);
 	x->saved.counts = arena_zero(&x->arena, n, sizeof *x->saved.counts);
 	x->maker->order = &x->order;
@@ -231,6 +232,9 @@ static bool continues_txn(const struct meta_txn *t, const struct apply_row *row)
 {
 	const struct origin_place *p = row->origin;
 
+	/* A logical message has no number. */
+	if (t->has_message)
+		return (row->txn || row->is_cut) && p && p->txn_id == t->txn_id;
 	if (row->txn != t->number || (!row->txn && !row->is_cut))
 		return false;
 	return !p || (p->txn_id == t->txn_id &&
@@ -244,6 +248,7 @@ static void name_txn(struct meta_txn *t, const struct apply_row *row)
 	const struct origin_place *p = row->origin;
 
 	t->number = row->txn;
+	t->has_message = false;
 	t->txn_id = p->txn_id;
 	t->name[0] = 0;
 	if (p->gtid.len)
@@ -311,5 +316,32 @@ int meta_txn_accept(struct event_meta *x, const struct apply_row *row,
 	}
 	t->counts[c->slot].n = x->order.table;
 	t->n_events = x->order.total;
+	return rc;
+}
+
+int meta_txn_message(struct event_meta *x, const Synod__Ddl__Message *m,
+		     struct event_place begin, struct err *e)
+{
+	struct meta_collection *c = &x->message_collection;
+	struct meta_txn *t = &x->txn;
+	int rc = m->xid == t->txn_id ? 0 : meta_txn_end(x, false, e);
+
+	if (rc || is_off(x) || !m->xid)
+		return rc;
+	t->has_message = true;
+	t->last_at = m->lsn;
+	t->last_ms = m->time_us / 1000;
+	if (t->n_events == 0) {
+		t->txn_id = m->xid;
+		t->name[0] = 0;
+		t->is_segment = false;
+		rc = send_boundary(x, begin, e);
+	}
+	if (!count_of(t, c)) {
+		c->slot = t->n_counts++;
+		t->counts[c->slot] = (struct meta_count){.collection = c};
+	}
+	t->counts[c->slot].n++;
+	t->n_events++;
 	return rc;
 }

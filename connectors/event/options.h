@@ -59,9 +59,9 @@ extern const char *const event_words_deletes[];
 		"8601 string.", \
 	 .preset = "numeric", .words = event_words_interval}, \
 	{.name = "unknown_types", \
-	 .doc = "Whether PostgreSQL columns of types that Debezium does not " \
-		"know are emitted as text or omitted, as Debezium does by " \
-		"default. Key columns are always emitted.", \
+	 .doc = "Encoding of PostgreSQL's less common types: as text, or as " \
+		"in Debezium, which has schemas for PostGIS and pgvector and " \
+		"omits non-key columns of types that it does not know.", \
 	 .preset = "text", .words = event_words_unknown, .level = 5}, \
 	{.name = "unavailable", \
 	 .doc = "Placeholder for a large (TOAST) value that an update did " \

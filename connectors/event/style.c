@@ -13,7 +13,7 @@ const char *const event_words_bytes[] = {"bytes", "base64", "base64-url-safe",
 					 "hex", NULL};
 const char *const event_words_interval[] = {"numeric", "string", NULL};
 const char *const event_words_values[] = {"debezium", "exact", NULL};
-const char *const event_words_unknown[] = {"text", "omit", NULL};
+const char *const event_words_unknown[] = {"text", "debezium", NULL};
 const char *const event_words_deletes[] = {
 	"tombstone",           "drop", "rewrite", "rewrite-with-tombstone",
 	"delete-to-tombstone", NULL};
@@ -121,7 +121,8 @@ int style_read(const struct option_source *options,
 	s.bytes = read_word(&r, "bytes", event_words_bytes);
 	s.is_exact = read_word(&r, "values", event_words_values);
 	s.is_interval_text = read_word(&r, "interval", event_words_interval);
-	s.omits_unknown = read_word(&r, "unknown_types", event_words_unknown);
+	s.has_debezium_types =
+		read_word(&r, "unknown_types", event_words_unknown);
 	read_converters(&r, &s);
 	s.has_tombstones = is_on(&r, "tombstones") && !s.lacks_headers;
 	s.has_truncates = is_on(&r, "truncates") && s.format != FORMAT_ROW;

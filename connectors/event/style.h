@@ -26,7 +26,7 @@ struct style {
 	unsigned format, decimal, time, bytes, deletes;
 	bool has_schemas;     /* each value must fit the type in its schema */
 	bool has_data_schema; /* a CloudEvent includes the schema of its data */
-	bool is_exact, is_interval_text, omits_unknown;
+	bool is_exact, is_interval_text, has_debezium_types;
 	bool has_tombstones, has_truncates, has_transactions, has_context;
 	bool lacks_headers;
 	const char *prefix, *topic, *unavailable;

@@ -75,8 +75,9 @@ int kafka_check_meta(struct kafka_client *asker, struct event_maker *maker,
 			 : try_topic(asker, topic, &why);
 		if (rc != ERR_INVALID && rc != ERR_PERMISSION)
 			continue;
-		connector_find(out, true, NULL, NULL, "option %s: %s",
-			       event_meta_option(i), why.text);
+		/* Most sources never emit a logical message. */
+		connector_find(out, i != META_MESSAGE, NULL, NULL,
+			       "option %s: %s", event_meta_option(i), why.text);
 		rc = 0;
 	}
 	event_meta_close(meta);

@@ -258,7 +258,7 @@ int pg_after_cross(struct capture_handle *h, struct err *e)
 	const uint64_t confirmed = h->stream.confirmed;
 	struct stream_identity now;
 
-	if (!at->is_before_seam || at->lsn < at->seam_lsn || at->n_cut ||
+	if (!at->is_before_seam || at->lsn < at->seam_lsn || at->cut_lsn ||
 	    h->txn.is_open || h->is_anchor_due)
 		return 0;
 	/* From here on no stream is there to go on with, also behind an

@@ -152,6 +152,7 @@ void pg_capture_close(struct capture_handle *h)
 	value_buf_free(&h->skipped_checkpoints);
 	pg_moved_free(&h->moved);
 	value_buf_free(&h->writers);
+	value_buf_free(&h->messages.pending);
 	value_buf_free(&h->polled);
 	arena_free(&h->arena);
 	arena_free(&h->look_arena);

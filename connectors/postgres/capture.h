@@ -9,6 +9,7 @@
  *   capture_gone.c     a table that was renamed or dropped
  *   capture_spans.c  a load whose rows targets read from the source
  *   capture_check.c  periodic checks of the slot and the catalog
+ *   capture_message.c  logical decoding messages
  *   capture_poll.c   the loop over stream, load and clock
  *
  * One thread, save pg_capture_interrupt. */
@@ -40,6 +41,7 @@ struct capture_txn {
 	bool is_given; /* some of it stands in the writer or was given */
 	bool is_echo;
 	bool has_message; /* a logical decoding message */
+	bool is_repeated; /* it lies between the anchor and the position */
 	uint64_t final_lsn, xid;
 	uint64_t row_lsn; /* of the message at hand */
 	uint32_t own_xid; /* as the stream tells it */
@@ -55,7 +57,12 @@ struct capture_handle {
 	struct wait_bell bell;
 	struct session side; /* everything that is not the stream */
 	struct heartbeat_query *heartbeat; /* or NULL */
-	struct err skipped_message;        /* a warning, if it has a text */
+	struct {
+		/* Packed; of the open transaction, until it ends or is cut. */
+		struct value_buf pending;
+		uint64_t last_lsn;  /* of those */
+		size_t batch_bytes; /* handed over since the last position */
+	} messages;
 	struct stream stream;
 	bool is_streaming;
 	struct schema_table *schemas; /* one a table, in schema_arena */
@@ -116,9 +123,6 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct change_writer *w, struct value_buf *position,
 		    struct err *e);
-void pg_capture_skip_message(struct capture_handle *h, const char *prefix);
-/* Reports skipped messages, or else a failing heartbeat query. */
-void pg_capture_warn(struct capture_handle *h);
 int pg_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e);
 int pg_capture_is_visible(struct capture_handle *h, struct err *e);
@@ -155,6 +159,11 @@ int pg_capture_start_heartbeat(struct capture_handle *h, struct err *e);
 int pg_capture_take(struct capture_handle *h,
 		    const struct pgoutput_frame *frame,
 		    const struct load_room *room, struct err *e);
+/* False: the batch has no room for this logical decoding message. */
+bool pg_capture_add_message(struct capture_handle *h,
+			    const struct pgoutput_message *m);
+/* Adds the pending messages to the batch, whose position must cover them. */
+void pg_capture_flush_messages(struct capture_handle *h);
 /* A session for everything that is not the stream, opened when it is not. */
 int pg_capture_side(struct capture_handle *h, struct err *e);
 /* The tables as they are now, into h->schemas. at: where the stream stood.

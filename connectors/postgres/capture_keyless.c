@@ -83,7 +83,7 @@ static int open_snapshot(struct capture_handle *h, struct err *e)
 	struct keyless_snapshot snapshot = {NULL, pg_reader_next,
 					    pg_reader_close};
 
-	if (h->at.n_cut || h->is_anchor_due ||
+	if (h->at.cut_lsn || h->is_anchor_due ||
 	    (l->read_at_ms && wait_now_ms() - l->read_at_ms < LOAD_RETRY_MS))
 		return 0;
 	int rc = pg_reader_open(&h->setup.target, l->fetch.table,

@@ -7,6 +7,7 @@
 #include "connectors/postgres/after.h"
 #include "connectors/postgres/capture_keyless.h"
 #include "connectors/postgres/foreign.h"
+#include "connectors/session/heartbeat.h"
 #include "connectors/stream/describe.h"
 #include "proto/keyless.h"
 
@@ -58,7 +59,8 @@ static int drain_stream(struct capture_handle *h, const struct load_room *room,
 
 	for (int i = 0; i < CAPTURE_TURN_FRAMES; i++) {
 		if (!h->txn.is_open &&
-		    change_writer_bytes(room->w) >= room->bytes_max)
+		    change_writer_bytes(room->w) + h->messages.batch_bytes >=
+			    room->bytes_max)
 			return DRAINED_FULL;
 		if (is_read_due(h))
 			break;
@@ -205,7 +207,7 @@ int pg_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e)
 	if (error)
 		return error;
 	if (h->passed_lsn >= h->catch_up_lsn ||
-	    (h->at.lsn >= h->catch_up_lsn && h->at.n_cut == 0))
+	    (h->at.lsn >= h->catch_up_lsn && h->at.cut_lsn == 0))
 		return 1;
 	pg_capture_push(h, &h->catch_up_ms);
 	return 0;
@@ -257,7 +259,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 /* -- the loop -------------------------------------------------------------- */
 static bool is_idle_due(const struct capture_handle *h)
 {
-	if (h->at.lsn <= h->given_lsn || h->at.n_cut)
+	if (h->at.lsn <= h->given_lsn || h->at.cut_lsn)
 		return false;
 	return h->at.lsn - h->given_lsn >= CAPTURE_IDLE_BYTES ||
 	       wait_now_ms() - h->given_ms >= CAPTURE_IDLE_MS;
@@ -266,6 +268,7 @@ static bool is_idle_due(const struct capture_handle *h)
 static void give_position(struct capture_handle *h, struct value_buf *position)
 {
 	pg_position_write(&h->at, position);
+	h->messages.batch_bytes = 0;
 	h->tracker.is_moved = false;
 	h->given_lsn = h->at.lsn;
 	h->given_ms = wait_now_ms();
@@ -346,7 +349,7 @@ static bool follow_catalog(struct capture_handle *h, bool is_drained)
 {
 	size_t table = 0;
 
-	if (h->txn.is_open || h->at.n_cut || h->is_anchor_due)
+	if (h->txn.is_open || h->at.cut_lsn || h->is_anchor_due)
 		return false;
 	pg_capture_pass(h, h->at.lsn);
 	if (is_drained && tracker_is_waiting(&h->tracker) &&
@@ -429,7 +432,7 @@ static int describe_tables(struct capture_handle *h)
 
 	if (result != DESCRIBE_NOTHING)
 		h->given_lsn = 0;
-	return result == DESCRIBE_MORE && !h->at.n_cut;
+	return result == DESCRIBE_MORE && !h->at.cut_lsn;
 }
 
 int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
@@ -442,7 +445,7 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return err_set(e, ERR_NETWORK,
 			       "the replication stream was interrupted; Synod "
 			       "reconnects automatically");
-	pg_capture_warn(h);
+	heartbeat_query_report(h->heartbeat, &h->setup.desk);
 	h->polled.len = 0;
 	if (h->has_references && h->txn.is_open)
 		value_buf_varint(&h->polled, h->txn.own_xid);

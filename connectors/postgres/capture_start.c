@@ -253,6 +253,7 @@ static void reset_capture(struct capture_handle *h)
 	pg_position_free(&h->at);
 	h->txn = (struct capture_txn){0};
 	h->writers.len = h->mark.len = 0;
+	h->messages.pending.len = h->messages.batch_bytes = 0;
 	h->is_streaming = false;
 	h->passed_lsn = 0;
 	h->is_anchor_due = false;
@@ -345,6 +346,9 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 
 	reset_capture(h);
 	int error = prepare_start(h, position, &now, e);
+	/* The server may no longer send a transaction that has no rows. */
+	if (!h->options.captures_messages && !h->at.n_cut)
+		h->at.cut_lsn = h->at.cut_message = 0;
 	if (!error)
 		error = begin_stream(h, position.len > 0, &now, e);
 	if (!error) {
@@ -366,7 +370,7 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 	/* 0: the first poll gives a position, with or without changes. */
 	h->given_lsn = has_position_moved(h, position) ? 0 : h->at.lsn;
 	/* But targets would take that for the end of a cut transaction. */
-	if (h->at.n_cut) {
+	if (h->at.cut_lsn) {
 		h->given_lsn = h->at.lsn;
 		h->tracker.is_moved = false;
 	}

@@ -21,6 +21,13 @@ enum {
 	CAPTURE_INVISIBLE_NS = 10 * 1000 * 1000,
 };
 
+static int fail_lost_cut(struct err *e)
+{
+	return err_set(e, ERR_GAP,
+		       "the partly captured transaction is no longer in the "
+		       "replication stream");
+}
+
 static int begin_txn(struct capture_handle *h, const struct pgoutput_message *m,
 		     struct err *e)
 {
@@ -31,13 +38,14 @@ static int begin_txn(struct capture_handle *h, const struct pgoutput_message *m,
 					      .own_xid = m->xid};
 		return 0;
 	}
-	if (h->at.n_cut && m->final_lsn != h->at.cut_lsn)
-		return err_set(e, ERR_GAP,
-			       "the partly captured transaction is no longer "
-			       "in the replication stream");
+	const bool is_repeated = m->final_lsn < h->at.lsn;
+
+	if (h->at.cut_lsn && m->final_lsn != h->at.cut_lsn && !is_repeated)
+		return fail_lost_cut(e);
 	pg_capture_pass(h, m->final_lsn);
 	h->txn = (struct capture_txn){
 		.is_open = true,
+		.is_repeated = is_repeated,
 		.final_lsn = m->final_lsn,
 		.own_xid = m->xid,
 		.xid = pg_history_full_xid(m->xid, h->load.newest_xid),
@@ -94,8 +102,11 @@ static void commit_txn(struct capture_handle *h,
 				 (uint64_t)h->txn.echoed_tables << 32 |
 					 h->txn.own_xid);
 	h->txn.is_open = false;
+	if (h->txn.is_repeated && !h->txn.n_rows)
+		return;
+	pg_capture_flush_messages(h);
 	h->at.lsn = m->end_lsn;
-	h->at.cut_lsn = h->at.n_cut = 0;
+	h->at.cut_lsn = h->at.n_cut = h->at.cut_message = 0;
 	/* An anchor must be sent again whatever logical_messages is then. */
 	if (h->txn.n_rows || !h->txn.has_message)
 		h->at.anchor = (struct position_anchor){.lsn = m->end_lsn,
@@ -227,13 +238,33 @@ static void note_row(struct capture_handle *h, size_t table,
 		pg_capture_heal_one(h, table);
 }
 
+static void cut_position(struct capture_handle *h)
+{
+	h->at.cut_lsn = h->txn.final_lsn;
+	h->at.n_cut = h->txn.n_rows;
+	pg_capture_flush_messages(h);
+}
+
 static void end_entry(struct capture_handle *h, struct change_writer *w)
 {
 	if (!load_cut(w))
 		return;
 	h->txn.is_given = true;
-	h->at.cut_lsn = h->txn.final_lsn;
-	h->at.n_cut = h->txn.n_rows;
+	cut_position(h);
+}
+
+/* 0: it waits for the next batch. */
+static int take_logical_message(struct capture_handle *h,
+				const struct pgoutput_message *m,
+				struct change_writer *w)
+{
+	if (pg_capture_add_message(h, m))
+		return 1;
+	end_entry(h, w);
+	/* The messages of this transaction alone have filled the batch. */
+	if (h->messages.batch_bytes == 0)
+		cut_position(h);
+	return 0;
 }
 
 /* Room for the changes, and the transaction open for them. 0: none; what of
@@ -514,6 +545,8 @@ static int take_counted_message(struct capture_handle *h,
 			       "transaction" ADVICE_RECURS);
 	if (h->is_anchor_due)
 		return 1;
+	if (h->at.cut_lsn && h->at.cut_lsn != h->txn.final_lsn)
+		return fail_lost_cut(e);
 	if (h->txn.n_rows < h->txn.n_skip) {
 		skip_message(h, m, room->w);
 		return 1;
@@ -574,8 +607,7 @@ static int take_message(struct capture_handle *h,
 	case PGOUTPUT_TRUNCATE:
 		return take_counted_message(h, m, room, e);
 	case PGOUTPUT_MESSAGE:
-		pg_capture_skip_message(h, m->name);
-		break;
+		return take_logical_message(h, m, room->w);
 	default: /* origins, types */
 		break;
 	}
@@ -598,7 +630,7 @@ int pg_capture_take(struct capture_handle *h,
 				       : 1;
 		/* Between transactions it says: all before this was sent. */
 		if (!h->txn.is_open && frame->end_lsn >= h->at.lsn &&
-		    h->at.n_cut == 0) {
+		    h->at.cut_lsn == 0) {
 			h->at.lsn = frame->end_lsn;
 			if (frame->end_lsn > h->passed_lsn)
 				h->passed_lsn = frame->end_lsn;

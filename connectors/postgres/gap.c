@@ -12,7 +12,7 @@ bool pg_gap_has_all(const struct position *at,
 {
 	uint64_t given = at->anchor.lsn ? at->anchor.lsn : at->lsn;
 
-	if (at->n_cut && at->cut_lsn >= given)
+	if (at->cut_lsn && at->cut_lsn >= given)
 		given = at->cut_lsn + 1;
 	return at->timeline == now->timeline ||
 	       (now->branch_lsn && given <= now->branch_lsn);

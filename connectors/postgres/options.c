@@ -19,7 +19,7 @@ enum { APPLY_SESSIONS_LEVEL = 4 };
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
 					"verify-ca", "verify-full", NULL};
 static const char *const partitions_words[] = {"root", "tables", NULL};
-static const char *const messages_words[] = {"ignore", "warn", NULL};
+static const char *const messages_words[] = {"ignore", "capture", NULL};
 static const char *const commit_words[] = {
 	"auto", "on", "off", "local", "remote_write", "remote_apply", NULL};
 
@@ -71,9 +71,9 @@ const struct connector_option pg_options_list[] = {
 	 .words = partitions_words,
 	 .level = LEVEL_COMPLETE_LOG},
 	{.name = "logical_messages",
-	 .doc = "Messages from pg_logical_emit_message are not replicated. "
-		"With warn, an event and `synodctl status` report that an "
-		"application writes them (PostgreSQL 14 or later).",
+	 .doc = "Whether messages from pg_logical_emit_message are captured "
+		"for the message_topic of Kafka targets (PostgreSQL 14 or "
+		"later).",
 	 .preset = "ignore",
 	 .words = messages_words,
 	 .level = LEVEL_COMPLETE_LOG},
@@ -240,8 +240,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 		return error;
 	}
 	choose_names(o, t);
-	o->warns_of_messages =
-		strcmp(option_find(&s, "logical_messages"), "warn") == 0;
+	o->captures_messages =
+		strcmp(option_find(&s, "logical_messages"), "capture") == 0;
 	o->lists_partitions =
 		strcmp(option_find(&s, "partitions"), "tables") == 0;
 	return 0;

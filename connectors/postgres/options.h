@@ -25,7 +25,7 @@ struct options {
 	char slot[OPTIONS_NAME_MAX], publication[OPTIONS_NAME_MAX];
 	bool is_own_publication; /* named by us: we may change it */
 	bool is_slot_named;
-	bool warns_of_messages;
+	bool captures_messages;
 	bool lists_partitions; /* in place of partitioned tables */
 	/* Of the reader behind which the capture begins (after.h); or "". */
 	char after_slot[OPTIONS_NAME_MAX], after_publication[OPTIONS_NAME_MAX];

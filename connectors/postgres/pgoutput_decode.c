@@ -229,10 +229,11 @@ static void take_body(struct cursor *c, struct pgoutput_message *m)
 		take_truncate_body(c, m);
 		break;
 	case PGOUTPUT_MESSAGE:
-		(void)take_u8(c);  /* flags */
-		(void)take_u64(c); /* LSN */
+		(void)take_u8(c); /* flags */
+		m->end_lsn = take_u64(c);
 		m->name = take_string(c);
-		take_rest(c);
+		m->content.len = take_u32(c);
+		m->content.data = cursor_take(c, m->content.len);
 		break;
 	case PGOUTPUT_ORIGIN:
 	case PGOUTPUT_TYPE:

@@ -91,6 +91,7 @@ struct pgoutput_message {
 	struct pgoutput_tuple old_row, new_row;
 	uint32_t n_relations; /* TRUNCATE */
 	struct bytes relations;
+	struct bytes content; /* MESSAGE, whose WAL record ends at end_lsn */
 };
 /* ERR_CORRUPT, also for a message with more behind its end or of a kind that
  * version 1 does not have. */

@@ -2,8 +2,14 @@
 
 #include "base/advice.h"
 
-/* 6 tells the partitions of tables, too; 7 a seam beside that. */
-enum { POSITION_VERSION = 5, POSITION_LEAVES = 6, POSITION_SEAM = 7 };
+/* 6 tells the partitions of tables, too; 7 a seam beside that; 8 adds
+ * cut_message. */
+enum {
+	POSITION_VERSION = 5,
+	POSITION_LEAVES = 6,
+	POSITION_SEAM = 7,
+	POSITION_MESSAGE = 8
+};
 
 static int read_table(struct value_reader *r, struct position_tables *p,
 		      bool has_leaves)
@@ -109,13 +115,15 @@ static int read_position_head(struct value_reader *r, struct position *p,
 {
 	const uint64_t version = value_read_varint(r);
 
-	if (version < POSITION_VERSION || version > POSITION_SEAM)
+	if (version < POSITION_VERSION || version > POSITION_MESSAGE)
 		return err_set(e, ERR_FORMAT,
 			       "the stored replication position has an unknown "
 			       "format version; a newer version of Synod "
 			       "probably wrote it, so upgrade this node");
 	p->has_leaves = version >= POSITION_LEAVES;
-	if (version == POSITION_SEAM) {
+	if (version == POSITION_MESSAGE)
+		p->cut_message = value_read_varint(r);
+	if (version >= POSITION_SEAM) {
 		p->seam_lsn = value_read_varint(r);
 		p->is_before_seam = value_read_varint(r);
 	}
@@ -172,8 +180,11 @@ int pg_position_lsn(struct bytes b, uint64_t *out, struct err *e)
 
 void pg_position_write(const struct position *p, struct value_buf *buf)
 {
-	if (p->has_leaves && p->seam_lsn) {
-		value_buf_varint(buf, POSITION_SEAM);
+	if (p->has_leaves && (p->seam_lsn || p->cut_message)) {
+		value_buf_varint(buf, p->cut_message ? POSITION_MESSAGE
+						     : POSITION_SEAM);
+		if (p->cut_message)
+			value_buf_varint(buf, p->cut_message);
 		value_buf_varint(buf, p->seam_lsn);
 		value_buf_varint(buf, p->is_before_seam);
 	} else {
@@ -201,7 +212,7 @@ void pg_position_free(struct position *p)
 void pg_position_rewind(struct position *p, uint64_t lsn)
 {
 	p->lsn = lsn;
-	p->cut_lsn = p->n_cut = 0;
+	p->cut_lsn = p->n_cut = p->cut_message = 0;
 	p->anchor = (struct position_anchor){0};
 	if (!lsn) {
 		p->publication = 0;

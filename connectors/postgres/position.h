@@ -28,6 +28,7 @@ struct position {
 	 * many of its row messages are behind us. */
 	uint64_t cut_lsn;
 	uint64_t n_cut;
+	uint64_t cut_message; /* LSN of its last captured logical message */
 	/* From where on our publication is read (after.h); 0: always. */
 	uint64_t seam_lsn;
 	bool is_before_seam;

@@ -164,7 +164,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 	/* The replication grammar knows plain literals only; a quote is
 	 * doubled, and nothing else is special there. */
 	pg_sql_add(&sql, "{'%s'}", names.text);
-	if (o->warns_of_messages && PQserverVersion(s->session.conn) >= 140000)
+	if (o->captures_messages && PQserverVersion(s->session.conn) >= 140000)
 		sql_add(&sql, ", messages 'true'");
 	sql_add(&sql, ")");
 	int error = 0;

@@ -46,7 +46,7 @@ static const struct import_rule event_rules[] = {
 	      "`values: exact` sends a decimal, but also changes other "
 	      "values")},
 	{ONLY("hstore.handling.mode", "json", "hstore is sent as JSON text")},
-	{MAP("include.unknown.datatypes", "unknown_types", "false=omit"),
+	{MAP("include.unknown.datatypes", "unknown_types", "false=debezium"),
 	 .text = "columns of such types are sent as text, not as bytes",
 	 .sources = SOURCE_POSTGRESQL},
 	{REJECT("include.unknown.datatypes",
@@ -73,10 +73,8 @@ static const struct import_rule event_rules[] = {
 	{REJECT("column.propagate.source.type datatype.propagate.source.type",
 		"schemas do not carry the source's column types; give the "
 		"sink's tables their types beforehand")},
-	{REJECT("message.prefix.include.list",
-		"logical decoding messages are not sent; use an outbox table")},
-	{IGNORE("message.prefix.exclude.list",
-		"logical decoding messages are never sent")},
+	{IGNORE("message.prefix.include.list message.prefix.exclude.list",
+		"only PostgreSQL has logical decoding messages")},
 	{0},
 };
 
@@ -250,20 +248,38 @@ static void add_defaults(struct translation *t)
 			    "has publish_via_partition_root");
 	}
 	if (!import_get(t, "include.unknown.datatypes")) {
-		import_put(t, NULL, t->kafka, "unknown_types", "omit");
+		import_put(t, NULL, t->kafka, "unknown_types", "debezium");
 		import_note(t, "include.unknown.datatypes", IMPORT_DEFAULT,
-			    "unknown_types: omit, as in Debezium; PostGIS and "
-			    "pgvector columns are sent as text, and the plan "
-			    "names them");
+			    "unknown_types: debezium, so columns of such types "
+			    "are omitted");
 	}
-	if (!import_is(import_get(t, "message.prefix.exclude.list"), ".*")) {
-		import_put(t, NULL, t->source, "logical_messages", "warn");
-		import_note(
-			t, "(logical messages)", IMPORT_DEFAULT,
-			"the topic PREFIX.message is not written, so check "
-			"that no consumer reads it; `synodctl status` warns if "
-			"an application calls pg_logical_emit_message");
+}
+
+static void add_messages(struct translation *t)
+{
+	struct import_option *include =
+		import_get(t, "message.prefix.include.list");
+	struct import_option *exclude =
+		import_get(t, "message.prefix.exclude.list");
+	struct import_option *list = include ? include : exclude;
+
+	if (include) {
+		import_mark(t, exclude, IMPORT_NOT_NEEDED,
+			    "the include list takes precedence");
+	} else if (import_is(exclude, ".*")) {
+		import_put(t, exclude, t->source, "logical_messages", "ignore");
+		return;
 	}
+	import_put(t, NULL, t->source, "logical_messages", "capture");
+	import_put(t, NULL, t->kafka, "message_topic", "{prefix}.message");
+	if (!list)
+		return;
+	const struct pattern_list prefixes =
+		pattern_split(list->value, t->arena);
+
+	import_put(t, list, t->kafka,
+		   include ? "message_include" : "message_exclude",
+		   pattern_list_join(&prefixes, "|", t->arena));
 }
 
 void import_source_rules(struct translation *t)
@@ -279,6 +295,8 @@ void import_source_rules(struct translation *t)
 		       "convert values with a field's expression");
 	reject_plugins(t, "post.processors",
 		       "for complete rows, use REPLICA IDENTITY FULL");
+	if (t->type == SOURCE_POSTGRESQL)
+		add_messages(t);
 	import_apply(t, event_rules, connector, t->kafka);
 	import_apply(t, capture_rules, connector, NULL);
 	import_apply(t, runtime_rules, connector, NULL);

@@ -208,6 +208,7 @@ static const struct {
 	{"transaction_events", "transaction_topic", "{prefix}.transaction"},
 	{"heartbeat", "heartbeat_topic", "__debezium-heartbeat.{prefix}"},
 	{"schema_changes", "schema_topic", "{prefix}"},
+	{"message_topic", "message_topic", "{prefix}.message"},
 };
 
 /* A route that is not valid renames nothing here, and fails the plan. */

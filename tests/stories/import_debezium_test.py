@@ -1,6 +1,8 @@
 """One connector.json goes to the real Debezium and, imported, to Synod."""
 
+import base64
 import json
+import re
 import subprocess
 
 from harness import Cluster, Mariadb, Postgres, Story, main, wait_until
@@ -11,6 +13,7 @@ from harness.mongodb import Mongodb
 
 NOT_HONORED = {"differs", "unsupported", "unknown", "missing"}
 TRANSFORMS = "org.apache.kafka.connect.transforms."
+EMIT = "SELECT pg_logical_emit_message"
 UNWRAP = "io.debezium.transforms.ExtractNewRecordState"
 WITH_SCHEMAS = {"key.converter": JSON_CONVERTER, "value.converter": JSON_CONVERTER}
 # Which row is the first or last of a snapshot depends on the order of tables.
@@ -377,10 +380,8 @@ class BesideDebezium(KafkaStory):
             regclass interval money xml point box line lseg path polygon circle bit(3)
             varbit name "char" amount place size tsvector macaddr8 tstzrange isbn ean13
             cube ltree lquery oid timetz""".split()
-        differing = ["box[]", "bit(3)[]", "isbn[]", "tsvector[]"]
         columns = [f'"{name.replace(chr(34), "")}{suffix}" {name}{suffix}'
-                   for name in scalars for suffix in ("", "[]")
-                   if name + suffix not in differing]
+                   for name in scalars for suffix in ("", "[]")]
         db = Postgres(self).database("crm")
         db.sql(f"""
             CREATE EXTENSION isn; CREATE EXTENSION cube; CREATE EXTENSION ltree;
@@ -389,31 +390,121 @@ class BesideDebezium(KafkaStory):
             CREATE DOMAIN amount AS int; CREATE DOMAIN place AS spot;
             CREATE TABLE item (id int PRIMARY KEY, {", ".join(columns)});
             INSERT INTO item VALUES (1, '(1)')""")
-        cluster = self.compare(db, WITH_SCHEMAS,
-                               "UPDATE item SET spot = '(2)'; DELETE FROM item", (1, 4))
-        db.sql("CREATE TABLE odd (id int PRIMARY KEY, %s)" % ", ".join(
-            f"c{i} {name}" for i, name in enumerate(differing)))
+        self.compare(db, WITH_SCHEMAS, "UPDATE item SET spot = '(2)'; DELETE FROM item", (1, 4))
+
+    def with_extension(self, extension):
+        db = Postgres(self).database("crm")
+        if db.value("SELECT count(*) FROM pg_available_extensions "
+                    f"WHERE name = '{extension}'") == "0":
+            self.skipTest(f"PostgreSQL lacks the extension {extension}")
+        db.sql(f"CREATE EXTENSION {extension}")
+        return db
+
+    def compare_unchanged(self, extension, values):
+        db = self.with_extension(extension)
+        db.sql(f"CREATE TABLE item AS SELECT 1 id, 0 n, {values} FROM generate_series(1, 3000) i;"
+               "ALTER TABLE item ADD PRIMARY KEY (id)")
+        self.compare(db, {"table.include.list": "public.item"}, "UPDATE item SET n = 1", (1, 2))
+
+    def test_unchanged_geometry(self):
+        line = "ST_MakeLine(ST_Point(random(), random()))"
+        self.compare_unchanged("postgis", f"{line} a, {line}::geography b")
+
+    def test_unchanged_vector(self):
+        self.compare_unchanged("vector", ", ".join(
+            f"array_agg(i)::vector::{name} AS {name}"
+            for name in ("vector", "halfvec", "sparsevec")))
+
+    def compare_extension(self, extension, columns):
+        db = self.with_extension(extension)
+        values = ", ".join(f"'{value}'" for value in columns.values())
+        db.sql("CREATE TABLE item (id int PRIMARY KEY, %s);"
+               % ", ".join(f"c{i} {native}" for i, native in enumerate(columns)))
+        db.sql(f"INSERT INTO item VALUES (1, {values})")
+        return self.compare(
+            db, {**WITH_SCHEMAS, "table.include.list": "public.item"},
+            f"INSERT INTO item VALUES (2, {values}); DELETE FROM item WHERE id = 1", (1, 4))
+
+    def test_postgis(self):
+        self.compare_extension("postgis", {
+            "geometry": "LINESTRING Z(1 2 3,4 5 6)", "geography NOT NULL": "POINT(1 2)",
+            "geometry(Point,4326) NOT NULL": "SRID=4326;POINT(1 2)",
+            "geometry DEFAULT 'POINT(0 0)'": "POLYGON EMPTY", "geography[]": "{POINT(1 2)}",
+            "geometry[]": "{POINT(1 2):NULL:SRID=3857;POINT(1 3)}", "box2d": "BOX(0 0,1 1)"})
+
+    def test_pgvector(self):
+        many = ",".join(f"{i * i}:{i}" for i in range(1, 15))
+        self.compare_extension("vector", {
+            "vector(3)": "[0.1,1e20,-1e-5]", "halfvec": "[0.1,2]", "sparsevec(3)": "{}/3",
+            "sparsevec": "{1:0.1,17:2,3:4,40:1}/50", "sparsevec(200)": "{%s}/200" % many,
+            "sparsevec(9)": "{1:1,4:1,6:1}/9", "vector[]": '{"[1,2]"}',
+            "halfvec[]": '{"[1,2]"}', "sparsevec[]": '{"{1:1}/2"}'})
+
+    def test_rare_arrays(self):
+        cluster = self.compare_extension("isn", {
+            "box[]": "{(1,1),(0,0);(2,2),(0,0)}", "bit(3)[]": "{101}", "bit[]": "{1}",
+            "isbn[]": "{978-0-393-04002-9}", "tsvector[]": "{a b,c:1}"})
         done = cluster.plan((self.dir / "definition.yaml").read_text())
-        self.assertIn("in c0, c1, c2, c3: values are emitted as text",
+        self.assertIn("in c0, c1, c2: values are always emitted as null",
                       " ".join(done.stdout.split()))
 
-    def test_logical_messages_are_reported(self):
-        db = self.partitioned()
-        cluster = self.start_synod(debezium_config(db, "shop"))
-        self.broker.wait_records(3, prefix="shop")
-        db.sql("SELECT pg_logical_emit_message(true, 'synod', '')")
-        db.sql("SELECT pg_logical_emit_message(false, 'audit', 'a')")
-        db.sql("SELECT pg_logical_emit_message(true, 'box', 'b'); INSERT INTO item VALUES (2)")
-        db.sql("SELECT pg_logical_emit_message(true, 'box', 'c')")
-        wait_until(lambda: "prefix 'audit'" in status(cluster), "the warning")
-        self.wait_equal(
-            lambda: cluster.run("events").stdout.count("logical_message_skipped"), 1)
-        cluster.apply((self.dir / "definition.yaml").read_text().replace(
-            "logical_messages: warn", "logical_messages: ignore"))
-        wait_until(lambda: "prefix" not in status(cluster), "the warning to end")
-        db.sql("INSERT INTO item VALUES (3)")
-        self.assertEqual([json.loads(record.value)["op"] for record in
-                          self.broker.wait_records(3, "shop.public.item")], list("rcc"))
+    def compare_messages(self, options, count):
+        db = Postgres(self).database("crm")
+        db.sql("CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1)")
+        config = debezium_config(db, "shop", {**WITH_SCHEMAS, **options})
+        self.connect.add("shop", config)
+        self.broker.wait_records(1, THEIRS + "shop.public.item")
+        self.start_synod(config)
+        self.broker.wait_records(1, "shop.public.item")
+        db.sql(f"""{EMIT}(true, 'box', 'ü'); INSERT INTO item VALUES (2);
+                   {EMIT}(true, 'boxes', 'x'); {EMIT}(true, 'Box', '\\x00ff'::bytea);
+                   INSERT INTO item VALUES (3); {EMIT}(true, 'box', '')""")
+        db.sql(f"BEGIN; {EMIT}(true, 'box', 'x'); {EMIT}(false, 'audit', 'a'); ROLLBACK")
+        db.sql(f"{EMIT}(true, 'box', 'alone')")
+        topics = "shop.public.item", "shop.message"
+        # Debezium gives a nontransactional message the time of the last commit.
+        assert_same_records(
+            self.broker.wait_records(count, *(THEIRS + topic for topic in topics)),
+            self.broker.wait_records(count, *topics), [r"value\.source\.ts_.s"])
+
+    def test_messages_in_transactions(self):
+        self.compare_messages({"message.prefix.include.list": "box,au.*",
+                               "provide.transaction.metadata": "true"}, 8)
+        self.assertEqual([json.loads(record.value)["payload"]["event_count"] for record in
+                          self.broker.wait_records(4, "shop.transaction")], [None, 5, None, 1])
+
+    def test_messages_beside_flat_rows(self):
+        self.compare_messages({"message.prefix.exclude.list": "synod,audit",
+                               "binary.handling.mode": "hex", **chain((UNWRAP, {}))}, 8)
+
+    def test_messages_arrive_once(self):
+        db = Postgres(self).database("crm")
+        db.sql("CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (0)")
+        cluster = self.start_synod(debezium_config(
+            db, "shop", {"provide.transaction.metadata": "true"}))
+        self.broker.wait_records(1, "shop.public.item")
+        sent, n_rows = [], 1
+        # The larger transactions need several log entries.
+        for turn, (n, size, rows) in enumerate(
+                [(3, 9, 1), (400, 50000, 0), (3, 9, 0), (9000, 99, 1), (400, 50000, 1)]):
+            db.sql(f"""DO $$ BEGIN PERFORM pg_logical_emit_message(false, 'a', '{turn}');
+                FOR i IN 0..{n - 1} LOOP
+                  INSERT INTO item SELECT {n_rows} + i LIMIT {rows};
+                  PERFORM pg_logical_emit_message(true, 'a', rpad('{turn}.' || i, {size}));
+                END LOOP; END $$""")
+            sent += [str(turn), *(f"{turn}.{i}" for i in range(n))]
+            n_rows += n * rows
+            cluster.restart_owner("shop-db/capture")
+        db.sql(f"{EMIT}(true, 'huge', repeat('x', 3000000)); {EMIT}(true, 'a', 'end')")
+        wait_until(lambda: "prefix 'huge'" in status(cluster), "the error")
+        cluster.apply(re.sub(r"( *)message_topic:", r"\1message_exclude: huge\n\g<0>",
+                             (self.dir / "definition.yaml").read_text()))
+        self.assertEqual(
+            [base64.b64decode(json.loads(record.value)["message"]["content"]).decode().strip()
+             for record in self.broker.wait_records(len(sent) + 1, "shop.message")],
+            sent + ["end"])
+        self.assertEqual([json.loads(record.value)["after"]["id"] for record in
+                          self.broker.read("shop.public.item")], list(range(n_rows)))
 
     def test_listed_table_is_created_later(self):
         self.check_later_table(Postgres(self).database("crm"), "public")

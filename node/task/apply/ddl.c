@@ -1,8 +1,9 @@
-/* Schema changes on their way to a target that publishes them. Those of an
- * entry are held by a placeholder row that is never written, so that they are
- * grouped, split and read again exactly as rows are. */
+/* Schema changes and logical messages on their way to a target that publishes
+ * them. Those of an entry are held by a placeholder row that is never written,
+ * so that they are grouped, split and read again exactly as rows are. */
 #include "node/task/apply/inner.h"
 #include "proto/ddl.pb-c.h"
+#include "proto/lookup.h"
 
 /* What one end of an entry has for this target. */
 struct selection {
@@ -54,6 +55,35 @@ select_changes(struct apply *a, const Synod__Ddl__Changes *all, bool is_leading)
 	return s;
 }
 
+static bool is_after(const struct origin_place *row,
+		     const Synod__Ddl__Message *m)
+{
+	if (row->commit_before != m->commit_before)
+		return row->commit_before > m->commit_before;
+	return row->order > m->rows_before;
+}
+
+/* Uses only the entry, and not which of its rows are delivered, so that each
+ * attempt gives a message the same place. */
+static void order_messages(const struct task_entry *entry,
+			   const Synod__Ddl__Changes *all)
+{
+	struct origin_reader r;
+	uint32_t ordinal = 0;
+
+	origin_reader_init(&r, entry->origins);
+	for (size_t i = 0; i < all->n_messages;) {
+		const struct change_origin *o = origin_read(&r, ordinal);
+		const bool is_end =
+			r.in.is_bad || r.past.next_ordinal <= ordinal;
+
+		if (is_end || (o && is_after(&o->place, all->messages[i])))
+			all->messages[i++]->ordinal = ordinal;
+		else
+			ordinal++;
+	}
+}
+
 static void push_placeholder(struct apply *a, const struct task_entry *entry,
 			     const struct selection *s, bool is_leading)
 {
@@ -80,8 +110,15 @@ int ddl_take(struct apply *a, const struct task_entry *entry, bool is_leading)
 
 	if (!all)
 		return ERR_CORRUPT;
-	const struct selection s = select_changes(a, all, is_leading);
+	struct selection s = select_changes(a, all, is_leading);
 
+	if (is_leading && all->n_messages && a->tables.n + a->tables.n_behind &&
+	    lookup_takes_part(apply_sync(a), entry->source_id)) {
+		order_messages(entry, all);
+		s.changes.messages = all->messages;
+		s.changes.n_messages = all->n_messages;
+		s.table = s.table ? s.table : a->tables.list;
+	}
 	if (s.table)
 		push_placeholder(a, entry, &s, is_leading);
 	synod__ddl__changes__free_unpacked(all, NULL);

@@ -499,7 +499,7 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		return rc;
 	if (n)
 		period_take(a, entry, r.at.kind);
-	follow_segment(a, entry, &r, n > 0);
+	follow_segment(a, entry, &r, n > 0 || entry->schema_changes.len);
 	if (entry->index <= a->cut_upto)
 		g->open = 0;
 	if (entry->is_batch && !r.is_void)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "proto/ddl.pb-c.h"
 #include "proto/level.h"
 
 static struct rig rig;
@@ -266,6 +267,63 @@ static void test_before_is_untold_without_the_identity(void **state)
 	rig_close(&rig);
 }
 
+static void collect_prefixes(void *prefixes, uint32_t table_id,
+			     struct bytes packed)
+{
+	Synod__Ddl__Changes *all =
+		synod__ddl__changes__unpack(NULL, packed.len, packed.data);
+
+	for (size_t i = 0; i < all->n_messages; i++)
+		value_buf_put(prefixes, all->messages[i]->prefix.data,
+			      all->messages[i]->prefix.len);
+	synod__ddl__changes__free_unpacked(all, NULL);
+}
+
+#define EMIT(prefix, size)                              \
+	"select pg_logical_emit_message(true, '" prefix \
+	"', repeat('x', " #size "));"
+
+/* Nothing is confirmed, so the server repeats everything after each restart. */
+static void test_messages_resume_at_every_position(void **state)
+{
+	const int64_t end_ms = rig_now_ms() + RIG_WAIT_MS;
+	struct value_buf seen = {0};
+	struct err e = {0};
+
+	rig_open_with(&rig, "messages", "create table t(id int primary key)");
+	if (strcmp(rig_text(&rig, "show server_version_num"), "14") < 0) {
+		rig_close(&rig);
+		skip();
+	}
+	rig_option(&rig, "logical_messages", "capture");
+	rig.level = LEVEL_NOW;
+	rig.desk = (struct capture_desk){.ctx = &seen,
+					 .schema_change = collect_prefixes};
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_run(&rig, EMIT("a", 1));
+	rig_run(&rig, "select pg_logical_emit_message(false, 'b', '')");
+	rig_run(&rig, EMIT("c", 1100000) EMIT("d", 1100000));
+	rig_run(&rig,
+		EMIT("e", 1) "insert into t values (2);" EMIT(
+			"f", 1) "insert into t values (3);" EMIT("g", 1100000)
+			EMIT("h", 1100000));
+	rig_run(&rig, EMIT("i", 1));
+	for (uint64_t epoch = 11; seen.len < 9 && rig_now_ms() < end_ms;) {
+		const size_t before = seen.len;
+
+		assert_true(rig_poll(&rig, 1, 100, &e) >= 0);
+		if (seen.len > before)
+			rig_start(&rig, epoch++);
+	}
+	value_buf_put(&seen, "", 1);
+	assert_string_equal((const char *)seen.data, "abcdefghi");
+	assert_string_equal(rig.lines,
+			    "local put 1 1\npart put 1 2\npart put 1 3\n");
+	value_buf_free(&seen);
+	rig_close(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -279,6 +337,7 @@ int main(void)
 		cmocka_unit_test(test_capture_leaves_tables_that_inherit_alone),
 		cmocka_unit_test(test_capture_says_when_there_is_a_gap),
 		cmocka_unit_test(test_capture_stops_at_a_table_that_changed),
+		cmocka_unit_test(test_messages_resume_at_every_position),
 		cmocka_unit_test(test_capture_lets_idle_databases_go),
 	};
 

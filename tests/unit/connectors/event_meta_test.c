@@ -64,7 +64,9 @@ static int receive(void *ctx, enum meta_topic topic,
 	run.id = m->id ? arena_strdup(&bed.arena, m->id) : NULL;
 	if (topic != META_HEARTBEAT)
 		expect_rising(&m->place);
-	if (topic != META_TRANSACTION)
+	if (topic == META_MESSAGE)
+		trace("M", after(run.value, "\"total_order\":"));
+	else if (topic != META_TRANSACTION)
 		trace(topic == META_SCHEMA ? "D" : "H", "");
 	else if (strstr(run.value, "\"BEGIN\""))
 		trace("B", "");
@@ -332,6 +334,46 @@ static void test_schema_changes_keep_their_order(void **state)
 			     "\"enumValues\":[\"'a,b'\",\"'it''s'\"]");
 }
 
+static void report_message(const char *prefix, uint32_t xid, uint32_t ordinal)
+{
+	Synod__Ddl__Changes list = SYNOD__DDL__CHANGES__INIT;
+	Synod__Ddl__Message m, *only = &m;
+	uint8_t packed[64];
+
+	synod__ddl__message__init(&m);
+	m.prefix.data = (uint8_t *)arena_strdup(&bed.arena, prefix);
+	m.prefix.len = strlen(prefix);
+	m.xid = xid;
+	m.ordinal = ordinal;
+	list.messages = &only;
+	list.n_messages = 1;
+	value_buf_put(&run.reported, packed,
+		      synod__ddl__changes__pack(&list, packed));
+}
+
+static void test_logical_messages_are_merged_with_rows(void **state)
+{
+	assert_int_equal(open_meta(PG, "message_topic=m message_include=("),
+			 ERR_INVALID);
+	assert_int_equal(open_meta(PG, "transaction_events=true "
+				       "message_topic=m message_exclude=b"),
+			 0);
+	report_message("", 7, 0);
+	report_message("B", 7, 1);
+	report_message("bb", 7, 1);
+	report_message("a", 8, 2);
+	report_message("a", 0, 2);
+	const struct apply_ddl ddl = ddl_of(40, true);
+
+	start_call((struct apply_group){.ddl = &ddl, .n_ddl = 1});
+	send_row(whole(40, 0, 1), 7);
+	send_row(whole(40, 1, 1), 7);
+	send_row(whole(40, 2, 2), 9);
+	expect_end("B M1 2 M3 4 E4 B M1 E1 M B 1 E1");
+	start_attempt();
+	expect_end("B M1 M2 E2 B M1 E1 M");
+}
+
 static void test_corrupt_schema_change_is_an_error(void **state)
 {
 	assert_int_equal(open_meta(MY, "schema_changes=true"), 0);
@@ -404,6 +446,7 @@ int main(void)
 		TEST(test_binlog_without_gtids_has_one_id),
 		TEST(test_schema_changes_keep_their_order),
 		TEST(test_corrupt_schema_change_is_an_error),
+		TEST(test_logical_messages_are_merged_with_rows),
 		TEST(test_declared_table_is_described_once),
 	};
 

@@ -126,6 +126,13 @@ static void test_position_comes_back_whole(void **state)
 			pg_position_read(&q, (struct bytes){buf.data, len},
 					 NULL),
 			0);
+	p.has_leaves = true;
+	p.cut_message = 4;
+	buf.len = 0;
+	pg_position_write(&p, &buf);
+	assert_int_equal(pg_position_read(&q, value_buf_view(&buf), NULL), 0);
+	assert_true(q.cut_message == 4 && q.n_cut == 77 && !q.seam_lsn);
+	pg_position_free(&q);
 	pg_position_free(&p);
 	value_buf_free(&buf);
 }
