@@ -249,7 +249,9 @@ static void take_unlisted(struct clerk *c, struct record *records, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		if (w->phase == SWEEP_COUNTS) {
 			count_unlisted(c, &records[i]);
-			continue;
+			/* No poll sees a record that has left the listing. */
+			if (records[i].state != RECORD_WHOLE)
+				continue;
 		}
 		if (records[i].state == RECORD_MISSING)
 			records[i].state = RECORD_DELETED;
