@@ -2,7 +2,7 @@
  * update of the fields that have `on_delete`, and the record keeps its entry in
  * the ID map, so references to it stay valid and its row can return. The first
  * such field says whether a record is inactive. */
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/baseline.h"
 
 static struct value value_of(bool truth)
 {
@@ -84,7 +84,8 @@ void clerk_inactive_plan(struct order *o, const struct clerk_entry *entry)
 		deactivate(o, entry);
 	else if ((o->op == CHANGE_PUT || o->op == CHANGE_READ) &&
 		 !says_inactive(t, o->values) &&
-		 clerk_inactive_is_entry(o->shelf, entry))
+		 clerk_inactive_is_entry(o->shelf, entry) &&
+		 clerk_baseline_may_activate(o))
 		reactivate(o);
 }
 

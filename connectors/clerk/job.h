@@ -87,6 +87,8 @@ struct order {
 	const bool *is_withheld;
 	/* One per field: a lookup that found nothing is skipped; or NULL. */
 	bool *is_unmatched;
+	/* One per field: it equals its baseline (baseline.h); or NULL. */
+	bool *is_unchanged;
 	/* The row's own values, while `values` has NULL in place of references
 	 * that are missing; or NULL. */
 	struct value *linked_values;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/advice.h"
+#include "connectors/clerk/baseline.h"
 #include "connectors/clerk/link.h"
 #include "connectors/clerk/referrers.h"
 #include "proto/level.h"
@@ -50,6 +51,7 @@ void clerk_order_done(struct order *o, struct clerk_entry *entry)
 		entry->written = clerk_order_stamp(o);
 		entry->has_rejected_write = entry->is_unfinished = false;
 		clerk_inactive_note(o, entry);
+		clerk_baseline_save(o);
 	}
 	clerk_register_put(&o->shelf->entries, entry);
 }
@@ -83,7 +85,8 @@ bool clerk_order_writes(const struct order *o, size_t field)
 
 	const struct value *v = &o->values[field];
 
-	if (o->is_unmatched && o->is_unmatched[field])
+	if ((o->is_unmatched && o->is_unmatched[field]) ||
+	    (o->is_unchanged && o->is_unchanged[field]))
 		return false;
 	if (f->is_private && o->action != SERVICE_CREATE)
 		return v->state == VALUE_SET && v->boolean;

@@ -1,5 +1,6 @@
 /* Which orders make the next round. Those that need no request are done with
  * here; each of the others gets an intent, and waits until the log has it. */
+#include "connectors/clerk/baseline.h"
 #include "connectors/clerk/link.h"
 #include "connectors/clerk/original.h"
 #include "connectors/clerk/referrers.h"
@@ -141,6 +142,8 @@ static void plan_unregistered(struct clerk *c, struct job *job, struct order *o)
 	const bool may_be_there = t->key == SERVICE_KEY_ID && t->can_get;
 	const bool is_whole = o->op == CHANGE_PUT || o->op == CHANGE_READ;
 
+	if (is_delete(o))
+		clerk_baseline_forget(o);
 	o->action = SERVICE_CREATE;
 	o->pair_id = (struct bytes){0};
 	o->is_linking = false;
@@ -318,6 +321,8 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 	/* Its response may have been lost. */
 	if (is_registered && o->state == ORDER_DONE && o->table)
 		clerk_original_keep(c, o, &entry);
+	if (o->state == ORDER_PLANNED)
+		clerk_baseline_plan(job, o, is_registered ? &entry : NULL);
 	if (o->state == ORDER_PLANNED)
 		clerk_intent_write(c, o, is_registered ? &entry : NULL);
 }

@@ -133,6 +133,10 @@ static void judge_unsent(struct clerk *c, struct readback *b, size_t field,
 					   &o->values[field], &c->turn);
 		return;
 	}
+	if (o->is_unchanged && o->is_unchanged[field]) {
+		b->digests[field] = known;
+		return;
+	}
 	/* The API is not the authority of a create-only field, so its old value
 	 * must not replace an edit. */
 	if (writes == SERVICE_AT_CREATE && known) {

@@ -272,8 +272,8 @@ struct clerk_name clerk_register_name_original(const struct clerk_register *r,
 
 static void delete_originals(const struct clerk_register *r, struct bytes key)
 {
-	for (size_t i = 1; i < r->table->n_fields; i++) {
-		if (!service_is_rich(&r->table->fields[i]))
+	for (size_t i = 0; i < r->table->n_fields; i++) {
+		if (i > 0 && !service_is_rich(&r->table->fields[i]))
 			continue;
 		const struct clerk_name name =
 			clerk_register_name_original(r, key, i);

@@ -75,8 +75,8 @@ void clerk_register_put(const struct clerk_register *r,
 void clerk_register_delete(const struct clerk_register *r,
 			   const struct clerk_entry *entry);
 
-/* Where the original of a rich text field is kept (original.h). It is deleted
- * with the entry. */
+/* Where the original of a rich text field is kept (original.h), or for field 0
+ * the baseline (baseline.h). It is deleted with the entry. */
 struct clerk_name clerk_register_name_original(const struct clerk_register *r,
 					       struct bytes key, size_t field);
 

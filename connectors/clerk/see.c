@@ -3,6 +3,7 @@
  * register before anybody looks again. */
 #include <inttypes.h>
 
+#include "connectors/clerk/baseline.h"
 #include "connectors/clerk/link.h"
 
 enum {
@@ -129,7 +130,7 @@ static void forget_record(struct clerk *c, struct shelf *s,
 	clerk_children_drop(c, s, entry->id);
 	clerk_echo_forgo(c, s, entry);
 	clerk_tell_change(c, s, &(struct telling){.key = entry->key});
-	clerk_shelf_delete(s, entry);
+	clerk_baseline_delete_entry(s, entry);
 }
 
 static bool see_gone(struct clerk *c, const struct sighting *seen,

@@ -55,6 +55,7 @@ struct service_field {
 	 * A table has at most one such field. */
 	bool is_transition;
 	bool keeps_edits; /* that were made in a one-way target (edits.c) */
+	bool overwrites_edits; /* even if the source has not changed it */
 	const struct service_reference *reference; /* NULL: it is none */
 	/* The name of an author, which the service keeps in the text of the
 	 * records that it creates. */

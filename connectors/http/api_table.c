@@ -364,6 +364,8 @@ static void read_field(struct table *t, const struct connector_tree *tree)
 				       .writes = (enum service_writes)d.writes,
 				       .format = (enum richtext_format)d.format,
 				       .as = (enum richtext_format)d.as};
+	t->columns[i].overwrites_edits =
+		!d.keeps_edits && connector_tree_at(tree, "edits");
 	read_on_delete(t, tree, i, d.on_delete);
 	read_visibility(t, tree, i);
 }
