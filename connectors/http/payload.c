@@ -83,6 +83,13 @@ int payload_field(const struct payload_form *f, size_t i, const struct value *v,
 
 	if (value_map_choice(field->values, v, 0, &choice))
 		v = &choice;
+	/* A NULL list of references has been normalized to an empty one. */
+	if (field->clear && field->reference.is_many &&
+	    f->service->fields[i].reference && v->state == VALUE_SET &&
+	    !bytes_compare(v->bytes, bytes_of_text("[]"))) {
+		choice = (struct value){.state = VALUE_NULL};
+		v = &choice;
+	}
 	if (v->state == VALUE_NULL && field->clear && field->clear[0] == '{') {
 		lay_over(f, bytes_of_text(field->clear), record);
 		return 0;

@@ -281,6 +281,63 @@ static void count_locks(struct work *w)
 	}
 }
 
+/* -- lists of references --------------------------------------------------- */
+/* The side's `fields` in the description of its API, or NULL. */
+static const struct connector_tree *
+described_fields(struct compile *c, const Synod__Definition__Side *side)
+{
+	const Synod__Definition__Connection *k =
+		compile_connection_of(c, side->connection_id)->definition;
+	struct connector_tree all = {.name = "", .text = ""};
+
+	for (size_t i = 0; i < k->n_options; i++)
+		if (strcmp(k->options[i]->name, "tables") == 0 &&
+		    connector_tree_read(&all,
+					bytes_of_text(k->options[i]->value),
+					c->arena))
+			return connector_tree_at(
+				connector_tree_at(&all, side->table), "fields");
+	return NULL;
+}
+
+static void unite_lists_of(struct work *w, const Synod__Definition__Side *side)
+{
+	const struct connector_tree *fields = described_fields(w->c, side);
+	Synod__Definition__Policy rule;
+
+	synod__definition__policy__init(&rule);
+	rule.rule = SYNOD__DEFINITION__POLICY__RULE__UNION;
+	for (size_t i = 0; fields && i < side->n_columns; i++) {
+		Synod__Definition__Field *f = w->table->fields[i];
+		const struct connector_tree *field =
+			connector_tree_at(fields, side->columns[i]);
+		const struct connector_tree *many =
+			connector_tree_at(field, "many");
+		const struct connector_tree *writes =
+			connector_tree_at(field, "write");
+
+		if (many && strcmp(many->text, "true") == 0 &&
+		    (!writes || strcmp(writes->text, "always") == 0) &&
+		    !f->policy && !f->authority_id &&
+		    !definition_rule_refused(&rule, w->table, f))
+			f->policy = arena_copy(w->c->arena, &rule, sizeof rule);
+	}
+}
+
+/* Concurrent additions to a list do not contradict each other. Syncs of earlier
+ * releases keep their rule. */
+static void unite_lists(struct work *w)
+{
+	const Synod__Definition__Sync *old =
+		lookup_sync_named(w->c->env->current, w->sync->name);
+
+	if (!w->sync->is_two_way || w->c->env->level < LEVEL_COMPLETE_LOG ||
+	    (old && !old->created_level) || !is_counted(w))
+		return;
+	for (size_t i = 0; i < w->table->n_sides; i++)
+		unite_lists_of(w, w->table->sides[i]);
+}
+
 bool compile_rules(struct compile *c, const struct define_sync *s,
 		   const struct define_table *text, Synod__Definition__Table *t)
 {
@@ -293,8 +350,10 @@ bool compile_rules(struct compile *c, const struct define_sync *s,
 	check_rule(&w, own->rule.key ? &own->rule : &s->conflicts.rule, p,
 		   NULL);
 	take_field_rules(&w, own, p->is_whole);
-	if (!p->is_whole)
+	if (!p->is_whole) {
 		count_locks(&w);
+		unite_lists(&w);
+	}
 	return !w.is_bad;
 }
 

@@ -435,6 +435,44 @@ class References(Story):
         self.wait_equal(lambda: record["currency"], dollar)
         self.expect_no_difference()
 
+    def test_lists_are_merged_and_cleared(self):
+        tags = [{"id": self.api.put("tags", name=name)} for name in "abc"]
+        ann = self.api.put("people", name="ann", tags=tags[:1])
+        record = self.api.tables["people"][ann]
+        self.cluster.apply(self.definition(ALL).replace(
+            "item: id", "item: id, clear: { tags: [], cleared: true }"))
+        self.wait_equal(lambda: self.rows("select tags from person"), [('["a"]',)])
+        with self.api.lock:
+            self.api.put("people", ann, tags=tags[:2])
+            self.sql("""update person set tags = '["a","c"]'""")
+        self.wait_equal(lambda: record["tags"], tags)
+        self.expect_no_difference()
+        self.sql("insert into person (id, name) values ('b', 'bob')")
+        self.wait_equal(lambda: [p.get("cleared") for p in self.api.live("people")], [None, True])
+
+    def test_edits_in_a_one_way_target_survive_updates_and_reloads(self):
+        euro, franc = (self.api.put("currencies", code=code) for code in ("EUR", "CHF"))
+        self.sql("insert into person (id, name, currency) values ('a', 'ann', 'EUR')")
+        definition = self.definition(PERSON % ", fields: [name, currency]").replace(
+            "between: [db, api]", "from: db\n    to: api")
+
+        def expect(*values):
+            self.wait_equal(lambda: [(p["name"], p["currency"])
+                                     for p in self.api.live("people")], [values])
+        self.cluster.apply(definition)
+        expect("ann", euro)
+        self.expect_no_difference()
+        self.api.put("people", self.api.named("people", "ann"), currency=franc)
+        self.sql("update person set name = 'anne'")
+        expect("anne", franc)
+        definition = definition.replace(
+            "[name, currency]", "[{ db: name, api: name, to_api: 'left(v, 1)' }, currency]")
+        self.cluster.apply(definition)
+        expect("a", franc)
+        self.cluster.apply(definition.replace("by: code", "by: code, edits: overwrite"))
+        self.sql("update person set name = 'bea'")
+        expect("b", euro)
+
     def test_an_unknown_id_is_not_cleared(self):
         ann = self.api.put("people", name="ann", team=7)
         self.cluster.apply(self.definition(ALL))
