@@ -34,8 +34,9 @@ const struct connector_option api_file_words[] = {
 	{OF_FILE("name", TEXT, name, "FIELD",
 		"The field that holds the file name."), .is_required = true},
 	{OF_FILE("type", TEXT, type, "FIELD",
-		"The field that holds the media type. Without it, files are "
-		"uploaded as application/octet-stream.")},
+		"The field that holds the media type. Without it, a form "
+		"upload or a built-in description uses the file name's "
+		"extension, and others send application/octet-stream.")},
 	{OF_FILE("max", TEXT, max, "SIZE",
 		"Maximum size of a file, up to 250MiB. A row with a larger "
 		"file becomes a dead letter."), .preset = "20MiB"},

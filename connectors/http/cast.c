@@ -58,6 +58,15 @@ static bool is_finite(int64_t us)
 
 static bool read_instant(struct bytes text, int32_t zone_s, int64_t *us)
 {
+	uint8_t copy[TIME_TEXT_MAX];
+
+	/* Roundup separates the date and the time with a period. */
+	if (text.len > DATE_LEN && text.len <= sizeof copy &&
+	    text.data[DATE_LEN] == '.') {
+		memcpy(copy, text.data, text.len);
+		copy[DATE_LEN] = 'T';
+		text.data = copy;
+	}
 	if (text_read_datetime(text, us) != 0)
 		return text_read_timestamp(text, us) == 0;
 	if (is_finite(*us))

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/digest.h"
 #include "connectors/http/outcome.h"
@@ -26,6 +27,30 @@ static void put(struct value_buf *out, const char *text)
 	value_buf_put(out, text, strlen(text));
 }
 
+/* HTML and SVG are left out, because a browser would run their scripts. */
+static const char *guess_media_type(const struct upload *u)
+{
+	static const char *const types[][2] = {
+		{".csv", "text/csv"},        {".gif", "image/gif"},
+		{".jpeg", "image/jpeg"},     {".jpg", "image/jpeg"},
+		{".log", "text/plain"},      {".mov", "video/quicktime"},
+		{".mp3", "audio/mpeg"},      {".mp4", "video/mp4"},
+		{".pdf", "application/pdf"}, {".png", "image/png"},
+		{".txt", "text/plain"},      {".webp", "image/webp"},
+		{".zip", "application/zip"}};
+	const struct bytes name = u->values.filename;
+	const char *extension =
+		strrchr(arena_text(u->call->arena, name.data, name.len), '.');
+
+	/* Some APIs accept no other type for a raw upload. */
+	if (!u->table->upload.form && !u->remote->api.known)
+		extension = NULL;
+	for (size_t i = 0; extension && i < sizeof types / sizeof *types; i++)
+		if (strcasecmp(extension, types[i][0]) == 0)
+			return types[i][1];
+	return "application/octet-stream";
+}
+
 /* Anything that could be more than a media type is replaced. */
 static const char *media_type(const struct upload *u)
 {
@@ -40,7 +65,7 @@ static const char *media_type(const struct upload *u)
 		is_valid =
 			is_valid && text.data[i] >= ' ' && text.data[i] < 127;
 	return is_valid ? arena_text(u->call->arena, text.data, text.len)
-			: "application/octet-stream";
+			: guess_media_type(u);
 }
 
 /* As browsers do, with percent-encoding for what could end the string. */

@@ -80,6 +80,8 @@ static void test_record_is_ripe_behind_its_second(void **state)
 	assert_true(listed(row).is_ripe);
 	assert_true(listed(row).sign ==
 		    listed("{\"id\":1,\"at\":1709208000}").sign);
+	assert_true(listed(row).sign ==
+		    listed("{\"id\":1,\"at\":\"2024-02-29.12:00:00\"}").sign);
 	s->table.step_us = 60000000;
 	assert_false(listed(row).is_ripe);
 	assert_true(listed("{\"id\":1,\"at\":7}").is_ripe);
