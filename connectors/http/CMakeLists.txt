@@ -15,6 +15,6 @@ synod_room(synod_http
     api_nested.c batch.c nested_read.c nested_write.c visibility.c
     hook.c signature.c webhook_call.c
     discover.c discover_declare.c discover_decode.c discover_words.c discover_yaml.c
-    http.c trial.c
+    http.c preflight.c requirement.c trial.c
   NEEDS synod_clerk synod_connectors synod_base synod_proto PkgConfig::CURL
     PkgConfig::CRYPTO)

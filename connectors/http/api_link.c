@@ -168,6 +168,21 @@ static void carry_field(const struct carrying *c, size_t table,
 	key->text = "false";
 }
 
+/* A connection that ran without the built-in checks is not refused by them. */
+static void drop_new_checks(struct connector_tree *options,
+			    const Synod__Definition__Connection *old)
+{
+	struct connector_tree **at = &options->first;
+
+	for (size_t i = 0; i < old->n_options; i++)
+		if (strcmp(old->options[i]->name, "requires") == 0)
+			return;
+	while (*at && strcmp((*at)->name, "requires") != 0)
+		at = &(*at)->next;
+	if (*at && !(*at)->origin)
+		*at = (*at)->next;
+}
+
 /* The other sides already hold the remote IDs of such a field, so only the
  * operator may switch it to keys. */
 void api_carry_over(struct connector_tree *options,
@@ -181,6 +196,7 @@ void api_carry_over(struct connector_tree *options,
 		.current = current, .connection_id = old->id, .arena = arena};
 	struct err e = {0};
 
+	drop_new_checks(options, old);
 	if (!tables || api_read(old, arena, &c.old, &e))
 		return;
 	for (const struct connector_tree *t = tables->first; t; t = t->next) {

@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "connectors/http/api_draft.h"
 #include "connectors/http/discover.h"
+#include "connectors/http/preflight.h"
 #include "proto/limits.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -509,6 +510,7 @@ void api_vet(const struct connector_tree *options, struct arena *arena,
 	api_read_tree(&r, options, &api);
 	vet_connection(&r, options, &api);
 	discover_vet(&r, connector_tree_at(options, "discover"));
+	requirement_vet_all(&r, connector_tree_at(options, "requires"));
 	if (tables && api.n_tables > 0)
 		vet_tables(&r, tables, &api);
 	else if (!tables || tables->kind == CONNECTOR_TREE_MAPPING)

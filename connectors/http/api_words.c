@@ -7,6 +7,7 @@
 #include "connectors/http/api_draft.h"
 #include "connectors/http/discover.h"
 #include "connectors/http/nested.h"
+#include "connectors/http/preflight.h"
 #include "proto/level.h"
 
 #define WORD(n, h, type, member, f, text)                                 \
@@ -269,10 +270,11 @@ static const struct connector_option field[] = {
 		"value, and the record is kept. The first such field says "
 		"whether a record is inactive."), ESSENTIAL},
 	{OF_FIELD("edits", CHOICE, keeps_edits, NULL,
-		"What a one-way sync does with an edit made in the API. With "
-		"keep, the edit stays, and the row becomes a dead letter if "
-		"the source changes the field too."),
-		.words = field_edits, .preset = "overwrite", ESSENTIAL},
+		"What a one-way sync does with an edit made in the API. By "
+		"default, it stays until the source changes the field. With "
+		"keep, the row then becomes a dead letter. With overwrite, any "
+		"change of the row replaces it."),
+		.words = field_edits, ESSENTIAL},
 	{OF_FIELD("in", TEXT, f.in, "NAME",
 		"The `nested` record that contains the field, or the nested "
 		"list that is its value."), ESSENTIAL},
@@ -692,6 +694,11 @@ const struct connector_option api_options[] = {
 		"such as the status of a Jira issue."),
 		.is_tree = true, .below = transitions,
 		.level = LEVEL_TRANSITIONS},
+	{OWN("requires", "{NAME: {for, call, ...}}",
+		"Fields and permissions that the plan and synodctl connection "
+		"test check."),
+		.is_tree = true, .below = requirement_words,
+		.level = LEVEL_COMPLETE_LOG},
 	{OWN("discover", "{objects, fields, ...}",
 		"How synodctl connection schema asks the API for its objects "
 		"and fields. Replication does not use it."),

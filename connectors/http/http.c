@@ -7,7 +7,7 @@
 #include "connectors/http/estimate.h"
 #include "connectors/http/grant.h"
 #include "connectors/http/hook.h"
-#include "connectors/http/remote.h"
+#include "connectors/http/preflight.h"
 
 enum { ARENA_BLOCK_BYTES = 16384 };
 
@@ -238,10 +238,17 @@ static int http_check(const struct connector_target *t,
 {
 	struct api api;
 	int rc = api_read(t->connection, out->arena, &api, e);
+	struct remote *r;
 
-	if (!rc)
-		api_check(&api, tables, n, out);
-	return rc;
+	if (rc)
+		return rc;
+	api_check(&api, tables, n, out);
+	rc = open_remote(t, &r, e);
+	if (rc)
+		return rc;
+	preflight_check(r, tables, n, out);
+	close_remote(r);
+	return 0;
 }
 
 /* Nothing of ours stands there: the book goes with the connection. */

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "connectors/http/remote.h"
+#include "connectors/http/preflight.h"
 #include "connectors/http/signature.h"
 #include "connectors/http/template.h"
 
@@ -46,28 +46,15 @@ static int test_signing(const struct remote *r, struct err *e)
 	return 0;
 }
 
-/* NULL: no table is read by a request. */
-static const struct api_request *shortest_read(const struct api *api,
-					       size_t *table)
-{
-	for (*table = 0; *table < api->n_tables; ++*table) {
-		const struct api_listing *l = &api->tables[*table].changes;
-
-		if (l->request.method)
-			return l->first.method ? &l->first : &l->request;
-	}
-	for (*table = 0; *table < api->n_tables; ++*table)
-		if (api->tables[*table].get.method &&
-		    !api->services[*table].has_child_ids)
-			return &api->tables[*table].get;
-	return NULL;
-}
-
-static int make_read(struct remote *r, size_t table,
-		     const struct api_request *read, struct client_request *out,
-		     struct err *e)
+/* A table without a listing is asked for the ID 0. */
+int remote_sample_request(struct remote *r, size_t table,
+			  struct client_request *out, struct err *e)
 {
 	const struct api_table *t = &r->api.tables[table];
+	const struct api_request *read = !t->changes.request.method ? &t->get
+					 : t->changes.first.method
+						 ? &t->changes.first
+						 : &t->changes.request;
 	struct service_call call = {.table = table, .arena = &r->arena};
 	struct template_record record = {.id = bytes_of_text("0"),
 					 .key = bytes_of_text("0")};
@@ -84,31 +71,27 @@ static int make_read(struct remote *r, size_t table,
 	return template_request(read, &v, &r->arena, out, e);
 }
 
-static int test_read(struct remote *r, char *text, size_t cap, struct err *e)
-{
-	size_t table;
-	const struct api_request *read = shortest_read(&r->api, &table);
-	struct client_request q = {0};
+struct trial {
+	struct remote *remote;
+	int64_t until_us;
+	bool is_refused; /* The error may concern only that table. */
+	char text[CONNECTOR_TEXT_MAX];
+};
 
-	if (!read) {
-		(void)snprintf(text, cap,
-			       "the secrets are set; no request was sent "
-			       "because no table has a read request");
-		return test_secret(r, r->api.auth.secret, false, e);
-	}
+static int test_table(struct trial *t, size_t table, struct err *e)
+{
+	struct remote *r = t->remote;
+	const struct service_call call = {
+		.table = table, .until_us = t->until_us, .arena = &r->arena};
 	const char *name = r->api.services[table].name;
-	int64_t start_us = client_now_us();
-	int rc = make_read(r, table, read, &q, e);
+	const bool is_get = !r->api.tables[table].changes.request.method;
+	const int64_t start_us = client_now_us();
+	struct client_request q = {0};
+	int rc = remote_sample_request(r, table, &q, e);
+
 	if (!rc)
-		rc = client_send(
-			r->client, &q, 1,
-			&(struct service_call){
-				.table = table,
-				.until_us = start_us +
-					    CONNECTOR_CALL_MS * INT64_C(1000),
-				.arena = &r->arena},
-			e);
-	/* Behind a 401 the client has said what to do. */
+		rc = client_send(r->client, &q, 1, &call, e);
+	t->is_refused = q.is_forbidden || q.fate == CLIENT_ANSWERED;
 	if (rc)
 		return rc;
 	if (q.fate != CLIENT_ANSWERED)
@@ -116,22 +99,53 @@ static int test_read(struct remote *r, char *text, size_t cap, struct err *e)
 			       "`limit` allowed no request within %d s; try "
 			       "again later",
 			       CONNECTOR_CALL_MS / 1000);
-	bool is_get = read == &r->api.tables[table].get;
 	if (q.status / 100 != 2 && !is_get)
 		return err_set(e, ERR_INVALID,
 			       "could not list table %s (%s); check `url` and "
 			       "the table's `changes`",
 			       name, q.why ? q.why : "no reason was given");
-	(void)snprintf(text, cap, "%s %s: status %d in %" PRId64 " ms",
-		       is_get ? "requested ID 0 (which need not exist) of"
-			      : "listed",
-		       name, q.status, (client_now_us() - start_us) / 1000);
+	(void)snprintf(
+		t->text, sizeof t->text, "%s %s: status %d in %" PRId64 " ms",
+		is_get ? "requested ID 0 (which need not exist) of" : "listed",
+		name, q.status, (client_now_us() - start_us) / 1000);
 	return 0;
+}
+
+/* Any table proves the login. Those of the syncs are checked in preflight.c. */
+static int test_read(struct trial *t, struct err *e)
+{
+	const struct api *api = &t->remote->api;
+	struct err first = {0}, later = {0};
+
+	for (size_t i = 0; i < api->n_tables; i++) {
+		if (!api->tables[i].changes.request.method)
+			continue;
+		if (test_table(t, i, first.code ? &later : &first) == 0)
+			return 0;
+		if (!t->is_refused)
+			break;
+	}
+	if (first.code)
+		return err_copy(e, &first);
+	for (size_t i = 0; i < api->n_tables; i++)
+		if (api->tables[i].get.method &&
+		    !api->services[i].has_child_ids)
+			return test_table(t, i, e);
+	(void)snprintf(t->text, sizeof t->text,
+		       "the secrets are set; no request was sent "
+		       "because no table has a read request");
+	return test_secret(t->remote, api->auth.secret, false, e);
 }
 
 int remote_test(struct remote *r, char *text, size_t cap, struct err *e)
 {
+	struct trial t = {.remote = r,
+			  .until_us = client_now_us() +
+				      CONNECTOR_CALL_MS * INT64_C(1000)};
 	int rc = test_signing(r, e);
 
-	return rc ? rc : test_read(r, text, cap, e);
+	if (!rc)
+		rc = test_read(&t, e);
+	(void)snprintf(text, cap, "%s", t.text);
+	return rc;
 }

@@ -33,11 +33,11 @@ class CustomizedOrg(Salesforce):
         if kind not in self.fields:
             return self._need("Account", None)
         forms = {**{name: "=" for name in self.SYSTEM_FIELDS}, **self.fields[kind]}
-        return {"fields": [{
+        return {"createable": True, "updateable": True, "fields": [{
             "name": name, "label": name.removesuffix("__c"), "custom": "__c" in name,
             "type": self.TYPES.get(name, "reference" if ">" in form else "string"),
             "createable": form[0] != "=", "updateable": form[0] != "=",
-            "nillable": form[0] != "!", "defaultedOnCreate": False,
+            "nillable": form[0] != "!", "defaultedOnCreate": False, "externalId": name == KEY,
             "referenceTo": form.split(">")[1:],
             "picklistValues": [{"value": value, "active": True}
                                for value in ("Gold", "Silver") if name == "Tier__c"],

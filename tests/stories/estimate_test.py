@@ -38,7 +38,9 @@ syncs:
 
 RECORDS, DAY_S = 200, 86400
 SCALE = 10000 // RECORDS
-PLANS = 3  # Each reads a page: one for `config plan`, and two for `config apply`.
+# `config plan` plans once and `config apply` twice. Each reads a page to test
+# the login, and another to check the table.
+PLANS = 3 * 2
 NOT_POLLS = "^(?!GET /v1/(notes|deleted))"
 
 

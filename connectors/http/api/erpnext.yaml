@@ -4,6 +4,7 @@ auth: { header: Authorization, prefix: 'token ', value: secret://erpnext }
 limit: 10/s
 tables:
   Customer:
+    inactive: disabled = 1
     id: name
     key: { field: '{key_field}', new: uuid }
     version: modified
@@ -31,6 +32,7 @@ tables:
     deleted: { compare: 6h }
     webhook: { header: X-Frappe-Webhook-Signature, form: '{base64}', id: name }
   Item:
+    inactive: disabled = 1
     id: name
     key: { field: '{key_field}', new: uuid }
     version: modified

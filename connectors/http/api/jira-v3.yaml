@@ -83,3 +83,52 @@ tables:
     changes: { call: 'GET /rest/api/3/users/search?maxResults=100&startAt={page}', next: offset, every: 1h }
     get: 'GET /rest/api/3/user?accountId={id}'
     search: 'GET /rest/api/3/user/search?query={key}'
+requires:
+  issues:
+    for: issues
+    call: 'GET /rest/api/3/mypermissions?projectKey={project}&permissions=BROWSE_PROJECTS,CREATE_ISSUES,EDIT_ISSUES'
+    read:
+      the permission Browse Projects: permissions.BROWSE_PROJECTS.havePermission
+    write:
+      the permission Create Issues: permissions.CREATE_ISSUES.havePermission
+      the permission Edit Issues: permissions.EDIT_ISSUES.havePermission
+  status:
+    for: issues.status
+    call: 'GET /rest/api/3/mypermissions?projectKey={project}&permissions=TRANSITION_ISSUES'
+    write:
+      the permission Transition Issues: permissions.TRANSITION_ISSUES.havePermission
+  assignee:
+    for: issues.assignee
+    call: 'GET /rest/api/3/mypermissions?projectKey={project}&permissions=USER_PICKER,ASSIGN_ISSUES'
+    read:
+      the permission Browse users and groups: permissions.USER_PICKER.havePermission
+    write:
+      the permission Assign Issues: permissions.ASSIGN_ISSUES.havePermission
+  comments:
+    for: comments
+    call: 'GET /rest/api/3/mypermissions?projectKey={project}&permissions=ADD_COMMENTS,EDIT_OWN_COMMENTS,EDIT_ALL_COMMENTS'
+    write:
+      the permission Add Comments: permissions.ADD_COMMENTS.havePermission
+      the permission Edit Own Comments: [permissions.EDIT_OWN_COMMENTS.havePermission, permissions.EDIT_ALL_COMMENTS.havePermission]
+  attachments:
+    for: attachments
+    call: 'GET /rest/api/3/mypermissions?projectKey={project}&permissions=CREATE_ATTACHMENTS'
+    write:
+      the permission Create Attachments: permissions.CREATE_ATTACHMENTS.havePermission
+  notify:
+    for: issues
+    skip: '{notify}'
+    call: 'GET /rest/api/3/mypermissions?projectKey={project}&permissions=ADMINISTER,ADMINISTER_PROJECTS'
+    write:
+      the permission Administer Projects unless the variable notify is true: [permissions.ADMINISTER.havePermission, permissions.ADMINISTER_PROJECTS.havePermission]
+  role:
+    for: comments.private
+    call: 'GET /rest/api/3/project/{project}/roledetails?currentMember=true'
+    optional: true
+    write: { 'the project role {role} to write private comments': '[name="{role}"]' }
+  screen:
+    for: [issues.summary, issues.description, issues.duedate, issues.priority, issues.labels, issues.assignee]
+    lookup: 'GET /rest/api/3/issue/createmeta/{project}/issuetypes?maxResults=200'
+    id: 'issueTypes[name="{issue_type}"].id'
+    call: 'GET /rest/api/3/issue/createmeta/{project}/issuetypes/{id}?maxResults=200'
+    write: { 'the field {field} on the create screen': 'fields[fieldId={field}]' }

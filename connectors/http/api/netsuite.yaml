@@ -13,6 +13,7 @@ tables:
     version: modified
     step: 1s
     rows: items
+    inactive: isinactive = 'T'
     fields:
       companyName: { path: companyname, to: companyName }
       email: text
@@ -62,11 +63,11 @@ tables:
     rows: items
     fields:
       tranId: { write: never }
-      entity: { references: customer, path: entity.id }
+      entity: { references: customer, path: entity.id, edits: keep }
       tranDate: { type: date, edits: keep }
       memo: { edits: keep }
       otherRefNum: { edits: keep }
-      currency: { references: currency, by: symbol, path: currency.id }
+      currency: { references: currency, by: symbol, path: currency.id, edits: keep }
       total: { type: decimal, write: never }
       lines: { type: json, in: lines, references: item, by: itemid, item: sku, edits: keep }
     nested:
@@ -112,3 +113,26 @@ tables:
     fields: { symbol: text }
     get: { call: POST /services/rest/query/v1/suiteql, body: { q: 'SELECT id, symbol FROM currency WHERE id IN ({id:number})' }, max: 200 }
     search: { call: POST /services/rest/query/v1/suiteql, body: { q: "SELECT id, symbol FROM currency WHERE symbol = '{key}'" } }
+requires:
+  customer_key:
+    for: customer.custentity_synod_key
+    call: POST /services/rest/query/v1/suiteql?limit=1
+    body: { q: 'SELECT custentity_synod_key FROM customer WHERE id IN (0)' }
+    denied: the field custentity_synod_key
+    write: {}
+  order_key:
+    for: salesOrder.custbody_synod_key
+    call: POST /services/rest/query/v1/suiteql?limit=1
+    body: { q: 'SELECT custbody_synod_key FROM transaction WHERE id IN (0)' }
+    denied: the field custbody_synod_key
+    write: {}
+  items:
+    for: item
+    call: POST /services/rest/query/v1/suiteql?limit=1
+    body: { q: 'SELECT id FROM item WHERE id IN (0)' }
+    denied: the permission Items
+  currencies:
+    for: currency
+    call: POST /services/rest/query/v1/suiteql?limit=1
+    body: { q: 'SELECT id FROM currency WHERE id IN (0)' }
+    denied: the permission Currency

@@ -8,6 +8,7 @@ added:
   countries: all
 tables:
   partners:
+    inactive: active = false
     key: { field: '{key_field}', new: uuid }
     version: write_date
     step: 1s
@@ -42,6 +43,7 @@ tables:
     delete: { call: POST /json/2/res.partner/unlink, body: { ids: ['{id:number}'] } }
     deleted: { compare: 6h }
   products:
+    inactive: active = false
     key: { field: '{key_field}', new: uuid }
     version: write_date
     step: 1s

@@ -220,6 +220,7 @@ tables:
     version: SystemModstamp
     step: 1s
     rows: records
+    inactive: IsActive = false
     fields:
       Name: text
       ProductCode: text
@@ -280,3 +281,28 @@ tables:
       id: id
     find: { call: "GET /services/data/{release}/query?q=SELECT+Id,SystemModstamp+FROM+User+WHERE+EmployeeNumber='{key}'", settle: 2m }
     update: { call: 'PATCH /services/data/{release}/sobjects/User/{id}', reply: none }
+requires:
+  objects:
+    for: [Account, Contact, Case, Opportunity, OpportunityLineItem, Product2]
+    call: 'GET /services/data/{release}/sobjects/{table}/describe'
+    read:
+      'the field {field}': ['fields[name={field}]', 'fields[relationshipName={field}]']
+    write:
+      'edit access to the field {field}': ['fields[name={field}].updateable != false', 'fields[name={field}].createable']
+      'the field {key} as an external ID': 'fields[name={key}].externalId'
+      'edit access to the key field {key}': 'fields[name={key}].updateable != false'
+      the permission Create: createable
+      the permission Edit: updateable
+  users:
+    for: User
+    call: 'GET /services/data/{release}/sobjects/{table}/describe'
+    read:
+      'the field {field}': ['fields[name={field}]', 'fields[relationshipName={field}]']
+    write:
+      'edit access to the field {field}': ['fields[name={field}].updateable != false', 'fields[name={field}].createable']
+      the permission Manage Internal Users: createable
+  # The query names all described fields, including those that no sync maps.
+  opportunities:
+    for: Opportunity
+    call: 'GET /services/data/{release}/query?q=SELECT+{name}+FROM+Opportunity+LIMIT+1'
+    denied: read access to all described fields and to line items

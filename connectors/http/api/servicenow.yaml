@@ -43,6 +43,7 @@ tables:
     id: sys_id
     key: { field: employee_number }
     match: [email]
+    inactive: locked_out = true
     version: sys_updated_on
     step: 1s
     row: result
@@ -85,3 +86,11 @@ tables:
       every: 10m
     get: 'GET /api/now/v2/table/cmn_department/{id}'
     search: 'GET /api/now/v2/table/cmn_department?{name}={key}'
+requires:
+  roles:
+    for: sys_user
+    call: 'GET /api/now/v2/table/sys_user_has_role?sysparm_query=user=javascript:gs.getUserID()^role.nameINadmin,user_admin&sysparm_fields=sys_id&sysparm_limit=1'
+    # An access rule can grant the same to another role.
+    optional: true
+    denied: the role user_admin
+    write: { the role user_admin: result.0 }

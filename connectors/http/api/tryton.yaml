@@ -6,6 +6,7 @@ auth: { user: '{user}', password: secret://tryton }
 limit: 10/s
 tables:
   party:
+    inactive: active = false
     key: { field: synod_key, new: uuid }
     version: _timestamp
     fields:
@@ -104,10 +105,10 @@ tables:
     fields:
       number: { write: never }
       state: { write: never }
-      party: { type: int64, references: party }
+      party: { type: int64, references: party, edits: keep }
       description: { edits: keep }
       sale_date: { type: date, edits: keep }
-      currency: { type: int64, references: currency, by: code }
+      currency: { type: int64, references: currency, by: code, edits: keep }
       lines: { type: json, in: lines, references: product, by: code, item: sku, edits: keep }
     nested:
       lines:

@@ -3,6 +3,9 @@ vars: { origin: '', client: '' }
 url: '{origin}'
 auth: { token_url: '{origin}/oauth/tokens', client: '{client}', secret: secret://zendesk, scope: read write }
 limit: { all: 200/1m, incremental: 10/1m }
+# Not in the first release of this description, so `all` does not include it.
+added:
+  agents: all
 tables:
   tickets:
     key: { new: uuid }
@@ -73,6 +76,7 @@ tables:
   users:
     key: { new: uuid }
     match: [email]
+    inactive: suspended
     version: updated_at
     step: 1s
     row: user
@@ -98,6 +102,13 @@ tables:
     delete: 'DELETE /api/v2/users/{id}'
     deleted: { where: active = false }
     webhook: { header: X-Zendesk-Webhook-Signature, time: X-Zendesk-Webhook-Signature-Timestamp, sign: '{time}{body}', form: '{base64}', id: detail.id }
+  # The users who can be assigned a ticket.
+  agents:
+    rows: users
+    skip: role = 'end-user'
+    fields: { id: int64, email: { write: never } }
+    get: { call: 'GET /api/v2/users/show_many?ids={id}', max: 100 }
+    search: 'GET /api/v2/users/search?query={key}'
   organizations:
     key: { new: uuid }
     match: [name]

@@ -41,6 +41,7 @@ tables:
     key: { field: external_id, new: uuid }
     version: updated_at
     step: 1s
+    inactive: suspended
     row: user
     rows: users
     fields:
