@@ -7,12 +7,14 @@ import uuid
 import yaml
 
 from harness import (SOURCE, Cluster, Proxy, Story, main, template, wait_until)
+from mocks.access import check_plan_needs, guide_needs
 from mocks.hubspot import HubSpot
 from mocks.netsuite import NetSuite
 from mocks.salesforce import KEY, Salesforce
 from tryton import PASSWORD, Tryton, decimal
 
 SKUS = ("BOLT", "NUT-8", "O'RING")
+NEEDS = guide_needs("crm-erp")
 GUIDE = (SOURCE / "docs/guides/crm-erp.md").read_text()
 
 
@@ -25,6 +27,7 @@ class SalesforceSide:
 
     def __init__(self, story):
         self.api = Salesforce(story)
+        self.api.restrict(NEEDS)
         story.cluster.secret("salesforce", "secret")
         self.settings = {"vars": {"origin": self.api.url, "client": "synod"}}
 
@@ -94,6 +97,7 @@ class NetSuiteSide:
 
     def __init__(self, story):
         self.api = self.system = NetSuite(story, SKUS)
+        self.api.restrict(NEEDS)
         story.cluster.secret("netsuite", subprocess.run(
             ["openssl", "genpkey", "-algorithm", "EC", "-pkeyopt",
              "ec_paramgen_curve:P-256"],
@@ -305,6 +309,8 @@ class CrmErp(Story):
 
     def test_short_won_deal_and_billing_address(self):
         self.prepare(SalesforceSide, NetSuiteSide)
+        self.erp.add_customer("Walk-in")
+        self.outsiders = list(self.erp.customers().values())
         account = self.add_account("Acme")
         self.add_deal(self.add_account("Prospect"))
         deal = self.add_deal(account, 3)
@@ -424,18 +430,73 @@ class CrmErp(Story):
     def test_plan_warns_of_existing_customers_unless_matched(self):
         self.prepare(SalesforceSide, NetSuiteSide)
         account = self.add_account("Acme")
-        customer = self.erp.add_customer("Acme", currency={"id": "4"})
+        customer = self.erp.add_customer(
+            "Acme", currency={"id": "4"}, phone="555", addressBook={"items": [{
+                "defaultBilling": True,
+                "addressBookAddress": {"city": "Lyon", "country": {"id": "FR"}}}]})
+        self.accounts[account].update(city="Lyon", country="FR")
+        inactive = self.erp.add_customer("Former", isInactive=True)
+        self.outsiders = [self.erp.customers()[inactive]]
         definition = self.definition()
         text = self.plan_text(definition)
         self.assertIn("customer: a record that already exists", text)
         self.assertNotIn("Account: a record that already exists", text)
 
-        definition["connections"]["erp"]["tables"]["customer"]["match"] = ["companyName"]
+        definition["connections"]["erp"]["tables"]["customer"].update(
+            yaml.safe_load(re.search("`(match: .*?)`", GUIDE)[1]))
         self.assertNotIn("will be duplicated", self.plan_text(definition))
         self.cluster.apply(yaml.safe_dump(definition))
         self.win(self.add_deal(account))
         self.wait_in_sync()
-        self.assertEqual(list(self.erp.customers()), [customer])
+        self.assertEqual(self.crm.api.records["Account"][account]["Phone"], "555")
+        self.win(self.add_deal(self.add_account("Former")))
+        self.wait_letter("inactive")
+        self.assertEqual(list(self.erp.customers()), [customer, inactive])
+
+    def test_plan_checks_what_the_guide_lists(self):
+        def named(need):
+            system, subject, item = need
+            if subject == "Role":
+                return "403"
+            if item == "View":
+                return f"needs the permission {subject}"
+            if item == "Read" or (system, item) == ("NetSuite", "Edit"):
+                return "cannot be listed"
+            return f"needs the [a-z]+ {item}|column '{item}'"
+        self.prepare(SalesforceSide, NetSuiteSide)
+        check_plan_needs(self, yaml.safe_dump(self.definition()),
+                         (self.crm.api, self.erp.api), NEEDS, named)
+
+    def test_edits_and_deletes_in_the_erp_stay(self):
+        self.prepare(SalesforceSide, NetSuiteSide)
+        erp = self.erp.api
+        accounts = [self.add_account(name) for name in ("Rebilled", "Withdrawn")]
+        deals = [self.add_deal(account) for account in accounts]
+        for deal in deals:
+            self.win(deal)
+        definition = self.definition()
+        definition["connections"]["erp"]["tables"]["customer"]["deleted"] = {"compare": "2s"}
+        self.cluster.apply(yaml.safe_dump(definition))
+        self.wait_in_sync()
+        wait_until(lambda: not self.cluster.run("sync", "compare", "orders").returncode)
+        rebilled, withdrawn = sorted(self.erp.orders(), key=self.erp.orders().get)
+        payer = self.erp.add_customer("Parent", currency={"id": "4"})
+        with erp.lock:
+            erp.save("salesOrder", rebilled, {"entity": {"id": payer}})
+            del erp.records["salesOrder"][withdrawn]
+        for deal in deals:
+            self.rename(deal, "Renamed")
+        self.wait_letter("deleted in the API")
+        self.wait_equal(lambda: [order[:2] for order in self.erp.orders().values()],
+                        [("Renamed", payer)])
+        self.cluster.ctl("dlq", "replay", "--all", "-y")
+        self.wait_equal(lambda: len(self.erp.orders()), 2)
+
+        self.crm.api.put("Opportunity", deals[0], StageName="Negotiation")
+        with erp.lock:
+            del erp.records["customer"][self.customer_of(accounts[0])]
+        self.wait_letter("stays in the API")
+        self.assertEqual(self.crm.api.count("^DELETE"), 0)
 
     def test_plan_names_a_field_with_one_expression(self):
         self.prepare(SalesforceSide, NetSuiteSide)

@@ -4,6 +4,7 @@ real slapd."""
 import collections
 
 from harness import Cluster, Story, main, template, wait_until
+from mocks.access import check_plan_needs, guide_needs
 from mocks.salesforce_users import SalesforceUsers
 from mocks.servicenow import ServiceNow
 from mocks.workday import Workday
@@ -13,6 +14,7 @@ from slapd import PASSWORD, PEOPLE, Slapd
 User = collections.namedtuple("User", "last_name email title manager")
 DISABLED = "disabled"
 LEAVERS_MAX = 14  # Beyond 20 an hour, max_deletes would hold them back.
+NEEDS = guide_needs("new-hire")
 TASKS = ["hr/capture", "crm/capture", "itsm/capture", "entries/directory/apply"]
 
 # The template is changed only to make it faster and to trust slapd's CA.
@@ -25,6 +27,10 @@ FAST = {
 
 class NewHire(Story):
     def start(self, n_nodes=1, changes=()):
+        self.definition = self.prepare(n_nodes, changes)
+        self.cluster.apply(self.definition)
+
+    def prepare(self, n_nodes=1, changes=()):
         self.cluster = Cluster(self, n_nodes)
         for name in ("workday", "salesforce", "servicenow"):
             self.cluster.secret(name, f"{name}-secret")
@@ -44,7 +50,7 @@ class NewHire(Story):
                  f"tables: {{ sys_user: {{ {quick} }} }},")]:
             self.assertEqual(text.count(old), 1, old)
             text = text.replace(old, new)
-        self.cluster.apply(text)
+        return text
 
     def setUp(self):
         super().setUp()
@@ -52,6 +58,8 @@ class NewHire(Story):
         self.hr = Workday(self)
         self.crm = SalesforceUsers(self)
         self.itsm = ServiceNow(self)
+        for mock in (self.hr, self.crm, self.itsm):
+            mock.restrict(NEEDS)
         self.left = set()
         self.n_leavers = 0
 
@@ -190,6 +198,48 @@ class NewHire(Story):
             self.assertEqual(self.itsm_user(key)["user_name"], f"old.{key}")
         self.assertEqual(self.crm.count("^POST.*/sobjects/User$"), 0)
         self.assert_verified()
+
+    def test_plan_checks_what_the_guide_lists(self):
+        self.hire("e1", manager="e2")
+        check_plan_needs(self, self.prepare(), (self.hr, self.crm, self.itsm), NEEDS,
+                         lambda need: f"(needs|has) the [a-z]+ {need[2]}")
+
+    def test_edits_and_deactivations_by_administrators_stay(self):
+        self.itsm.put("sys_user", user_name="old", employee_number="e2", active=False)
+        self.hire("e1")
+        self.hire("e2")
+        self.start()
+        self.wait_synced(self.in_crm)
+        wait_until(lambda: "is inactive" in str(self.cluster.dead_letters()))
+        self.assertEqual(self.itsm_user("e2")["active"], "false")
+        self.cluster.ctl("dlq", "replay", "--all", "-y")
+        self.wait_synced()
+        self.assert_verified()
+
+        def state():
+            crm, itsm = self.crm_user("e1"), self.itsm_user("e1")
+            return (crm["LastName"], crm["Title"], itsm["last_name"], itsm["active"],
+                    itsm["locked_out"])
+        self.crm.put("User", self.crm_user("e1")["Id"], Title="Own")
+        self.itsm.put("sys_user", self.itsm_user("e1")["sys_id"], active=False)
+        self.cluster.restart("n1")
+        self.edit("e1", Last_Name="A")
+        self.wait_equal(state, ("A", "Own", "A", "false", "true"))
+        # Another expression reloads the table.
+        self.cluster.apply(self.definition.replace(
+            "crm: FirstName", "crm: FirstName, to_crm: 'left(v, 1)'").replace(
+            "itsm: first_name", "itsm: first_name, to_itsm: 'left(v, 1)'"))
+        self.wait_equal(lambda: (self.crm_user("e1")["FirstName"],
+                                 self.itsm_user("e1")["first_name"]), ("Z", "Z"))
+        self.edit("e1", Last_Name="B")
+        self.wait_equal(state, ("B", "Own", "B", "false", "true"))
+        self.edit("e1", Job_Title="Lead")
+        self.wait_equal(state, ("B", "Lead", "B", "false", "true"))
+
+        self.crm.put("User", self.crm_user("e1")["Id"], Title="Own")
+        for sync in ("crm-users", "itsm-users"):
+            self.cluster.ctl("reconcile", "repair", sync, "--from", "hr", "-y")
+        self.wait_equal(state, ("B", "Lead", "B", "true", "false"))
 
     def test_a_leaver_cannot_log_in_until_rehired(self):
         self.make_accounts("e1")

@@ -8,11 +8,13 @@ import time
 import yaml
 
 from harness import Cluster, Story, main, template, wait_until
+from mocks.access import check_plan_needs, guide_needs
 from mocks.jira import INTERNAL, Jira, document, text_of
 from mocks.zendesk import Zendesk
 
 ANN, BOB, EVE = "ann@acme.org", "bob@acme.org", "eve@customer.example"
 SAM = "sam@acme.org"  # An agent without a Jira account.
+NEEDS = guide_needs("jira-zendesk")
 FAST = {"changes": {"every": "300ms"}}
 
 # Markdown can express neither the panel nor the color.
@@ -22,30 +24,37 @@ RICH = document({"type": "panel", "attrs": {"panelType": "warning"}, "content": 
 
 
 class Tickets(Story):
-    def start(self, nodes=1, replies=False, jira_file_max=None):
+    def start(self, **options):
+        definition = self.prepare(**options)
+        self.cluster.apply(definition)
+
+    def prepare(self, nodes=1, replies=False, jira_file_max=None, compare="6h"):
         """With `replies`, unrestricted Jira comments go to the customer."""
         definition = yaml.safe_load(template("jira-zendesk", {
             "https://acme.zendesk.com": self.zendesk.url,
             "https://acme.atlassian.net": self.jira.url}))
         jira, zendesk = (definition["connections"][name] for name in ("jira", "zendesk"))
+        jira["tables"]["issues"]["deleted"] = {"compare": compare}
         if replies:
             del jira["tables"]["comments"]["private"]
         if jira_file_max:
             jira["tables"]["attachments"]["fields"] = {"content": {"file": {"max": jira_file_max}}}
         for side, parent in ((jira, "issues"), (zendesk, "tickets")):
             side["limit"] = "500/s"
-            side["tables"][parent].update(copy.deepcopy(FAST))
+            side["tables"][parent].setdefault("changes", {}).update(FAST["changes"])
             for name in (parent, "comments", "attachments"):
                 side["tables"].setdefault(name, {})["settle"] = "1500ms"
         self.cluster = Cluster(self, nodes)
         self.cluster.secret("jira", self.jira.token)
         self.cluster.secret("zendesk", self.zendesk.token)
-        self.cluster.apply(yaml.safe_dump(definition, sort_keys=False))
+        return yaml.safe_dump(definition, sort_keys=False)
 
     def setUp(self):
         super().setUp()
         self.jira = Jira(self, [ANN, BOB])
         self.zendesk = Zendesk(self, [SAM, EVE, BOB, ANN])
+        self.jira.restrict(NEEDS)
+        self.zendesk.restrict(NEEDS)
 
     def escalate(self, subject, description="It fails.", **fields):
         return self.zendesk.create(EVE, description, subject=subject,
@@ -116,25 +125,63 @@ class Tickets(Story):
         self.start()
 
         issue = self.issue("Crash")
-        self.wait_fields(issue, priority="Highest", assignee=ANN, labels=["zendesk"])
+        self.wait_fields(issue, priority="Highest", assignee=ANN, labels=["zendesk", "zendesk-SHOP"])
         self.wait_equal(lambda: self.jira_comments(issue), [
             ("Any news?", False), ("A key account", True), ("My log", False)])
         self.wait_equal(lambda: self.jira_files(issue), [("a.log", b"\0\xff")])
         self.assertIn("Eve", text_of(issue["comments"][0]["body"]))
         self.assertEqual(text_of(issue["description"]), "It fails.")
 
-        jira.edit(issue["id"], status="In Progress", assignee=BOB)
+        jira.edit(issue["id"], status="Resolved", assignee=BOB)
         jira.comment(issue["id"], BOB, document("Found it"))
         jira.attach(issue["id"], "fix.diff", b"+1")
-        self.wait_fields(zendesk.tickets[number], status="hold",
+        self.wait_fields(zendesk.tickets[number], status="solved",
                          assignee_id=self.agent(BOB), external_id="CRM-2")
         self.wait_equal(lambda: self.zendesk_comments(number), [
             ("Any news?", False), ("A key account", True), ("Found it", True)])
         self.wait_equal(lambda: self.zendesk_files(number), [
             ("a.log", b"\0\xff", True), ("fix.diff", b"+1", False)])
         self.assertEqual((zendesk.tickets[other_ticket], jira.issues[other_issue]), before)
-        self.assertEqual((len(zendesk.tickets), len(jira.issues), jira.emails), (2, 2, 0))
+        self.assertEqual((len(zendesk.tickets), len(jira.issues)), (2, 2))
         self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_plan_checks_what_the_guide_lists(self):
+        definition = self.prepare()
+        check_plan_needs(self, definition, (self.jira, self.zendesk), NEEDS, lambda need: (
+            f"needs the [a-z ]+ {need[2]}" if need[0] == "Jira" else "403"))
+        self.jira.restrict(NEEDS)
+        self.zendesk.restrict(NEEDS)
+        done = self.cluster.run("config", "apply", "-y", "-f", "-",
+                                stdin=definition.replace("notify: true", "notify: false"))
+        self.assertIn("Administer", done.stdout + done.stderr)
+        self.assertEqual(self.cluster.tasks(), [])
+
+    def test_moved_issue_and_users_who_cannot_be_assigned(self):
+        jira, zendesk = self.jira, self.zendesk
+        zendesk.users[BOB]["role"] = "end-user"
+        jira.unassignable.add(ANN)
+        jira.create(summary="Another team's", project="CORE", labels=["zendesk"])
+        number = self.escalate(None, assignee_id=self.agent(ANN))
+        self.start()
+        issue = self.issue("(no subject)")
+        jira.edit(issue["id"], project="CORE")
+        self.wait_quiet()
+        jira.edit(issue["id"], assignee=BOB, status="Done")
+        jira.attach(issue["id"], "screen.PNG", b"png")
+        self.wait_fields(zendesk.tickets[number], status="solved", subject=None,
+                         assignee_id=self.agent(ANN))
+        self.wait_equal(lambda: [file["content_type"] for comment in zendesk.comments[number]
+                                 for file in comment["attachments"]], ["image/png"])
+        self.assertEqual((len(zendesk.tickets), self.cluster.dead_letters()), (1, []))
+
+    def test_unlisted_issue_is_read_when_ids_are_compared(self):
+        issue_id = self.jira.create(summary="From Jira", labels=["zendesk"])
+        self.start(compare="2s")
+        wait_until(lambda: self.zendesk.tickets, "the ticket")
+        self.jira.edit(issue_id, project="CORE")
+        self.wait_quiet()
+        self.jira.edit(issue_id, status="Done")
+        self.wait_fields(self.zendesk.tickets[1], status="solved")
 
     def test_late_escalation_brings_the_history(self):
         zendesk = self.zendesk
@@ -176,7 +223,7 @@ class Tickets(Story):
         ticket = zendesk.tickets[number]
         self.start()
         issue = self.issue("Values")
-        self.wait_fields(issue, status="In Progress", assignee=None)
+        self.wait_fields(issue, status="To Do", assignee=None)
 
         jira.edit(issue["id"], status="In Review", priority="Lowest", description=RICH)
         self.wait_fields(ticket, priority="low")
@@ -186,8 +233,15 @@ class Tickets(Story):
         self.wait_fields(issue, status="In Review", priority="Lowest", description=RICH)
         self.wait_fields(ticket, status="pending", assignee_id=self.agent(SAM))
 
-        zendesk.edit(number, status="open", assignee_id=self.agent(ANN))
-        self.wait_fields(issue, status="To Do", assignee=ANN)
+        zendesk.comment(number, EVE, "Any news?", True)
+        zendesk.edit(number, assignee_id=self.agent(ANN))
+        self.wait_fields(issue, assignee=ANN)
+        self.wait_quiet()
+        self.assertEqual((ticket["status"], issue["status"]), ("open", "In Review"))
+        zendesk.edit(number, status="solved")
+        self.wait_fields(issue, status="Done")
+        zendesk.comment(number, EVE, "It still fails.", True)
+        self.wait_fields(issue, status="To Do")
         jira.edit(issue["id"], status="Done", assignee=None)
         self.wait_fields(ticket, status="solved", assignee_id=None)
         zendesk.edit(number, status="closed")
@@ -383,7 +437,7 @@ class Tickets(Story):
                 ("[Medium, '*']", "['*', Medium]", "'p3' has no value to write"),
                 ("p4: low", "p4: []", "'p4' has no value to write"),
                 ("{ missing: skip }", "{ values: { a: 1 } }", "`values` needs a text field"),
-                ("assignee: { missing", "subject: { missing", "needs a single reference"),
+                ("assignee: { missing", "summary: { missing", "needs a single reference"),
                 ("contains 'escalated'", "contains escalated", "not a valid condition")):
             done = cluster.run("config", "validate", "-f", "-", stdin=text.replace(good, bad, 1))
             self.assertNotEqual(done.returncode, 0, bad)
@@ -419,7 +473,7 @@ class Tickets(Story):
                 if turn == 1:
                     zendesk.comment(number, EVE, "Log", True, [zendesk.file("z.log", b"z%d" % i)])
                     jira.attach(issue["id"], "j.log", b"jira %d" % i)
-                    jira.edit(issue["id"], status="In Progress", assignee=(ANN, BOB)[i % 2])
+                    jira.edit(issue["id"], status="Done", assignee=(ANN, BOB)[i % 2])
             writes = self.writes()
             wait_until(lambda: self.writes() >= writes + 5, "writes in progress")
             time.sleep(self.random.random() / 10)  # Varies the moment of the kill.
@@ -430,7 +484,7 @@ class Tickets(Story):
                 ticket = zendesk.tickets[number]
                 self.assertEqual((issue["summary"], ticket["subject"]), (subjects[i],) * 2)
                 self.assertEqual((issue["priority"], ticket["priority"]), priorities[i])
-                self.assertEqual((issue["status"], ticket["status"]), ("In Progress", "hold"))
+                self.assertEqual((issue["status"], ticket["status"]), ("Done", "solved"))
                 self.assertEqual(ticket["assignee_id"], self.agent((ANN, BOB)[i % 2]))
                 self.assertEqual(text_of(issue["description"]).replace("\n", ""),
                                  f"Steps *{i}*<b>")

@@ -11,6 +11,7 @@ connections:
       # With a single currency, delete each line of this file that has CurrencyIsoCode.
       Account:
         only: referenced # An account is replicated once it has a won deal.
+        delete: ~ # Deleting a customer never deletes its account.
         fields: { CurrencyIsoCode: text }
       Opportunity:
         skip: IsWon = false

@@ -12,9 +12,10 @@ connections:
         only: tags contains 'escalated'
         fields:
           # A shared value, and this side's values for it. Synod writes the first.
-          status: { values: { todo: [open, new], doing: [hold, pending], done: [solved, closed] } }
+          status: { values: { open: [open, new, hold, pending], done: [solved, closed] } }
+          subject: { values: { (no subject): [null, ''] } } # Jira requires a summary.
           priority: { values: { p1: urgent, p2: high, p3: [normal, null], p4: low } }
-          assignee: { missing: skip }
+          assignee: { references: agents, missing: skip }
         delete: ~
       # Jira cannot restrict a file, so those of internal notes stay in Zendesk.
       attachments: { only: _outer.public }
@@ -23,16 +24,22 @@ connections:
     api: jira-v3
     url: FILL_IN(https://acme.atlassian.net)
     # Only members of the project role can read Zendesk's internal notes.
-    vars: { email: FILL_IN(bot@acme.org), project: FILL_IN(SHOP), role: FILL_IN(Developers) }
+    vars: { email: FILL_IN(bot@acme.org), project: FILL_IN(SHOP), role: FILL_IN(Developers),
+      notify: true } # Only a project administrator can turn off the emails about edits.
+    requires: { screen: { write: { the field labels on the screen: 'fields[fieldId=labels]' } } }
     tables:
       issues:
         only: labels contains 'zendesk'
         fields:
-          status: { values: { todo: [To Do, Backlog], doing: [In Progress, '*'], done: Done } }
+          status: { values: { open: [To Do, Reopened, Open, '*'], done: [Done, Resolved, Closed] } }
           priority: { values: { p1: Highest, p2: High, p3: [Medium, '*'], p4: [Low, Lowest] } }
           assignee: { missing: skip }
-        create: { with: { labels: [zendesk] } }
+        # The second label finds an issue that has been moved to another project.
+        create: { with: { labels: [zendesk, 'zendesk-{project}'] } }
+        changes: { body: { jql: '(project = "{project}" or labels = "zendesk-{project}")
+          and updated >= {since:ms} order by updated asc' } }
         delete: ~
+      users: { search: 'GET /rest/api/3/user/assignable/search?project={project}&query={key}' }
       attachments: { delete: ~ }
       comments:
         delete: ~

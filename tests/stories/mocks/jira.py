@@ -10,12 +10,15 @@ import time
 
 from harness import MockApi, Response, route
 
+from .access import Access
+
 API = "/rest/api/3"
 BOT = "bot@acme.org"
 PRIORITIES = ("Highest", "High", "Medium", "Low", "Lowest")
 # Reviews start only from work in progress. All else is allowed.
 STATUSES = ("Backlog", "To Do", "In Review", "In Progress", "Done")
 ROLES = ("Administrators", "Developers")
+SCREEN = ("summary", "description", "duedate", "priority", "labels", "assignee")
 INTERNAL = {"key": "sd.public.comment", "value": {"internal": True}}
 
 
@@ -48,9 +51,11 @@ def _stamp(seconds):
     return moment.isoformat(timespec="milliseconds").replace("+01:00", "+0100")
 
 
-class Jira(MockApi):
+class Jira(Access, MockApi):
     """The search shows a change after `lag_s`. Methods without a route are
     what people do in the user interface."""
+
+    SYSTEM = "Jira"
 
     def __init__(self, story, users=(), lag_s=0.5):
         super().__init__(story)
@@ -59,6 +64,7 @@ class Jira(MockApi):
         self.issues, self.files, self.emails = {}, {}, 0
         self.unavailable = set()  # IDs that a bulk fetch reports as retriable errors
         self.is_service_desk = False
+        self.unassignable = set()  # Addresses of users who are not in the project
         self.users = {address: {
             "accountId": f"557058:{i:04x}", "emailAddress": address,
             "displayName": address.partition("@")[0].title(),
@@ -69,6 +75,39 @@ class Jira(MockApi):
         if request.headers["Authorization"] != f"Basic {login}":
             raise Response(200, {"issues": []},
                            {"X-Seraph-LoginReason": "AUTHENTICATED_FAILED"})
+
+    def _may(self, key):
+        if key == "USER_PICKER":
+            return self.has("Site", "Browse users and groups")
+        return self.has("Project", key.replace("_", " ").title())
+
+    def _require(self, key):
+        if not self._may(key):
+            raise Response(403, {"errorMessages": ["You do not have permission."], "errors": {}})
+
+    def _check_notify(self, request):
+        if request.query.get("notifyUsers") == "false":
+            self._require("ADMINISTER_PROJECTS")
+
+    def _screen(self):
+        return [name for name in SCREEN if self.has("Screens", name)]
+
+    @route("GET", API + "/mypermissions")
+    def permissions(self, request):
+        return {"permissions": {key: {"havePermission": self._may(key)}
+                                for key in request.query["permissions"].split(",")}}
+
+    @route("GET", API + "/project/SHOP/roledetails")
+    def roles(self, request):
+        return [{"name": role} for role in ROLES if self.has("Project role", role)]
+
+    @route("GET", API + "/issue/createmeta/SHOP/issuetypes")
+    def issue_types(self, request):
+        return {"issueTypes": [{"id": "3", "name": "Task"}]}
+
+    @route("GET", API + "/issue/createmeta/SHOP/issuetypes/3")
+    def create_screen(self, request):
+        return {"fields": [{"fieldId": name} for name in self._screen()]}
 
     def _issue(self, issue_id):
         if issue_id not in self.issues:
@@ -81,7 +120,7 @@ class Jira(MockApi):
             self.issues[issue_id] = {
                 "id": issue_id, "status": "To Do", "priority": "Medium",
                 "description": None, "duedate": None, "assignee": None,
-                "labels": [], "properties": {}, "comments": [],
+                "project": "SHOP", "labels": [], "properties": {}, "comments": [],
                 "attachments": [], "created": time.time(), "updated": 0}
             self.edit(issue_id, **fields)
             return issue_id
@@ -132,7 +171,9 @@ class Jira(MockApi):
     def _accept(self, fields):
         accepted = {}
         for name, value in fields.items():
-            if name == "description" and value is not None:
+            if name not in self._screen():
+                _refuse(name, f"Field '{name}' cannot be set")
+            elif name == "description" and value is not None:
                 _check_document(name, value)
             elif name == "summary" and (not value or len(value) > 255):
                 _refuse(name, "A summary must have 1 to 255 characters")
@@ -141,22 +182,23 @@ class Jira(MockApi):
                 if value not in PRIORITIES:
                     _refuse(name, "Specify a valid priority")
             elif name == "assignee" and value is not None:
+                self._require("ASSIGN_ISSUES")
                 value = next((address for address, user in self.users.items()
                               if user["accountId"] == value["accountId"]), None)
-                if not value:
-                    _refuse(name, "The user does not exist")
-            elif name not in ("summary", "description", "duedate", "labels", "assignee"):
-                _refuse(name, f"Field '{name}' cannot be set")
+                if not value or value in self.unassignable:
+                    _refuse(name, "The user cannot be assigned issues")
             accepted[name] = value
         return accepted
 
     @route("POST", API + "/search/jql")
     def search(self, request):
         query = request.json
-        since = re.fullmatch(r'project = "SHOP" and updated >= (-?\d+) '
-                             "order by updated asc", query["jql"])
+        label, since = re.fullmatch(
+            r'(?:project = "SHOP"|\(project = "SHOP" or labels = "(.*)"\)) '
+            r"and updated >= (-?\d+) order by updated asc", query["jql"]).groups()
         found = sorted((issue for issue in self.issues.values()
-                        if int(since[1]) <= issue["updated"] * 1000
+                        if int(since) <= issue["updated"] * 1000 and self._may("BROWSE_PROJECTS")
+                        and (issue["project"] == "SHOP" or label in issue["labels"])
                         and issue["created"] <= time.time() - self.lag_s),
                        key=lambda issue: issue["updated"])
         after = float(query.get("nextPageToken") or 0)
@@ -184,6 +226,7 @@ class Jira(MockApi):
 
     @route("POST", API + "/issue")
     def post(self, request):
+        self._require("CREATE_ISSUES")
         fields = {"summary": None, **request.json["fields"]}
         if fields.pop("project") != {"key": "SHOP"} or not fields.pop("issuetype"):
             _refuse("project", "Specify a valid project")
@@ -193,6 +236,8 @@ class Jira(MockApi):
 
     @route("PUT", API + r"/issue/(\d+)")
     def put(self, request, issue_id):
+        self._require("EDIT_ISSUES")
+        self._check_notify(request)
         self.edit(issue_id, **self._accept(request.json["fields"]))
         self.emails += request.query.get("notifyUsers") != "false"
 
@@ -206,6 +251,7 @@ class Jira(MockApi):
 
     @route("POST", API + r"/issue/(\d+)/transitions")
     def transition(self, request, issue_id):
+        self._require("TRANSITION_ISSUES")
         for offer in self.transitions(request, issue_id)["transitions"]:
             if offer["id"] == request.json["transition"]["id"]:
                 return self.edit(issue_id, status=offer["to"]["name"])
@@ -222,11 +268,10 @@ class Jira(MockApi):
         return {name: value for name, value in comment.items()
                 if name != "properties" or request.query.get("expand") == name}
 
-    @staticmethod
-    def _role(request):
+    def _role(self, request):
         _check_document("comment", request.json.get("body"))
         role = (request.json.get("visibility") or {}).get("value")
-        if role and role not in ROLES:
+        if role and not (role in ROLES and self.has("Project role", role)):
             _refuse("commentLevel", f"Role {role} does not exist")
         return role
 
@@ -242,12 +287,15 @@ class Jira(MockApi):
 
     @route("POST", API + r"/issue/(\d+)/comment")
     def post_comment(self, request, issue_id):
+        self._require("ADD_COMMENTS")
         return Response(201, self._show_comment(request, self.comment(
             issue_id, BOT, request.json.get("body"), self._role(request),
             request.json.get("properties", []))))
 
     @route("PUT", API + r"/issue/(\d+)/comment/(\d+)")
     def put_comment(self, request, issue_id, comment_id):
+        self._require("EDIT_OWN_COMMENTS")
+        self._check_notify(request)
         comment, role = self._comment(issue_id, comment_id), self._role(request)
         comment.update(body=request.json["body"], updated=_stamp(time.time()))
         comment.pop("visibility", None)
@@ -263,6 +311,7 @@ class Jira(MockApi):
 
     @route("POST", API + r"/issue/(\d+)/attachments")
     def upload(self, request, issue_id):
+        self._require("CREATE_ATTACHMENTS")
         if request.headers["X-Atlassian-Token"] != "no-check":
             raise Response(403, b"XSRF check failed")
         form = email.parser.BytesParser(policy=email.policy.HTTP).parsebytes(
@@ -278,10 +327,16 @@ class Jira(MockApi):
 
     @route("GET", API + "/user")
     def user(self, request):
+        self._require("USER_PICKER")
         for user in self.users.values():
             if user["accountId"] == request.query["accountId"]:
                 return user
         raise Response(404, {"errorMessages": ["No such user"]})
+
+    @route("GET", API + "/user/assignable/search")
+    def find_assignable(self, request):
+        excluded = [self.users[address]["accountId"] for address in self.unassignable]
+        return [user for user in self.find_users(request) if user["accountId"] not in excluded]
 
     @route("GET", API + "/users?/search")
     def find_users(self, request):

@@ -8,6 +8,8 @@ import time
 
 from harness import MockApi, Response, route
 
+from .access import Access
+
 RECORD = "/services/rest/record/v1"
 SQL_TIME = "%Y-%m-%d %H:%M:%S"
 ADDRESS = ("addr1", "addr2", "city", "state", "zip", "country")
@@ -18,6 +20,8 @@ WRITABLE = {
     "salesOrder": {"entity", "tranDate", "memo", "otherRefNum", "currency",
                    "item", "toBeEmailed", "custbody_synod_key"},
 }
+PERMISSIONS = {"customer": "Customers", "salesOrder": "Sales Order",
+               "item": "Items", "currency": "Currency"}
 
 
 def error(status, code, detail):
@@ -32,12 +36,14 @@ def _plain(value):
     return "FT"[value] if isinstance(value, bool) else value
 
 
-class NetSuite(MockApi):
+class NetSuite(Access, MockApi):
     """A OneWorld account with multiple currencies.
 
     A test edits records with save(), in the form of the record API, and reads
     them with live().
     """
+
+    SYSTEM = "NetSuite"
 
     def __init__(self, story, skus=()):
         self._ids = itertools.count(701)
@@ -63,6 +69,18 @@ class NetSuite(MockApi):
         if (not request.path.endswith("/token")
                 and request.headers["Authorization"] != "Bearer granted"):
             raise error(401, "INVALID_LOGIN", "Invalid login attempt.")
+        if not request.path.endswith("/token"):
+            self._require("Role", "REST Web Services")
+            self._require("Role", "Log in using OAuth 2.0 Access Tokens")
+
+    def _require(self, subject, item):
+        if not self.has(subject, item):
+            raise error(403, "INSUFFICIENT_PERMISSION", "Permission Violation")
+
+    def _check_custom_fields(self, kind, text):
+        for name in re.findall(r"cust(?:entity|body)_\w+", text):
+            if not self.has(PERMISSIONS[kind], name):
+                raise error(400, "INVALID_PARAMETER", "Unknown identifier.")
 
     def throttled(self, wait_s):
         return error(429, "CONCURRENCY_LIMIT_EXCEEDED",
@@ -158,6 +176,8 @@ class NetSuite(MockApi):
         return self.records[kind][record_id]
 
     def _write(self, request, kind, record_id, **more):
+        self._require(PERMISSIONS[kind], "Edit")
+        self._check_custom_fields(kind, " ".join(request.json))
         unknown = set(request.json) - WRITABLE[kind]
         if unknown:
             raise error(400, "INVALID_CONTENT", f"Unknown fields: {unknown}")
@@ -178,6 +198,7 @@ class NetSuite(MockApi):
 
     @route("DELETE", RECORD + r"/(\w+)/(\d+)")
     def delete(self, request, kind, record_id):
+        self._require(PERMISSIONS[kind], "Full")
         self._need(kind, record_id)
         if any(order["entity"]["id"] == record_id
                for order in self.records["salesOrder"].values()):
@@ -234,7 +255,12 @@ class NetSuite(MockApi):
             raise error(400, "INVALID_PARAMETER", "Invalid limit or offset.")
         sql = request.json["q"]
         columns, table = re.match(r"SELECT (.*?) FROM (\w+)", sql).groups()
-        records = self.records[table.replace("transaction", "salesOrder")]
+        kind = table.replace("transaction", "salesOrder")
+        self._require("Role", "SuiteAnalytics Workbook")
+        if not any(self.has(PERMISSIONS[kind], level) for level in ("View", "Edit")):
+            raise error(400, "INVALID_PARAMETER", f"Record '{table}' was not found.")
+        self._check_custom_fields(kind, sql)
+        records = self.records[kind]
         rows = sorted((self._row(r) for r in records.values()
                        if self._matches(r, sql)),
                       key=lambda row: row["modified"])

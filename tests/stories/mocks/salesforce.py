@@ -6,11 +6,14 @@ import time
 
 from harness import MockApi, Response, route
 
+from .access import Access
+
 DATA = r"/services/data/v\d+\.0"
 KEY = "Synod_Key__c"
 COLLECTION_MAX, PAGE_MAX = 200, 2000
 QUERY = re.compile(
-    r"SELECT (.*) FROM (\w+)(?: WHERE (.*?))?(?: ORDER BY ([\w, ]+))?")
+    r"SELECT (.*) FROM (\w+)(?: WHERE (.*?))?(?: ORDER BY ([\w, ]+))?"
+    r"(?: LIMIT (\d+))?")
 
 
 def error(status, code, message):
@@ -21,7 +24,7 @@ def _seconds(text):
     return datetime.datetime.fromisoformat(text).timestamp()
 
 
-class Salesforce(MockApi):
+class Salesforce(Access, MockApi):
     """An org with multiple currencies and with state and country picklists.
 
     A test edits records with put() and remove(), and reads them with live().
@@ -48,6 +51,8 @@ class Salesforce(MockApi):
         "User": ("005", "Email Username FirstName LastName IsActive"),
     }
     SYSTEM_FIELDS = ("Id", "IsDeleted", "SystemModstamp")
+
+    SYSTEM = "Salesforce"
 
     def __init__(self, story, name=None):
         self.records = {kind: {} for kind in self.OBJECTS}
@@ -79,6 +84,22 @@ class Salesforce(MockApi):
 
     def remove(self, kind, record_id):
         self.put(kind, record_id, IsDeleted=True)
+
+    def _is_visible(self, kind, name):
+        """Field-level security does not apply to users, or to required fields."""
+        return name in self.SYSTEM_FIELDS or name in self.fields[kind] and (
+            kind == "User" or self.fields[kind][name][0] == "!"
+            or name in ("IsWon", "OwnerId") or self.has(kind, name))
+
+    def _may(self, kind, action):
+        if kind == "User":
+            return action == "Read" or self.has(kind, "Manage Internal Users")
+        return self.has(kind.removesuffix("LineItem"), action)
+
+    def _require(self, kind, action):
+        if not self._may(kind, action):
+            raise error(400, "INVALID_TYPE" if action == "Read" else "INSUFFICIENT_ACCESS",
+                        f"sObject type '{kind}' is not supported.")
 
     def live(self, kind, **where):
         with self.lock:
@@ -112,8 +133,9 @@ class Salesforce(MockApi):
         return {"access_token": "session", "token_type": "Bearer"}
 
     def _check_names(self, kind, names):
+        self._require(kind, "Read")
         for name in names:
-            if name not in self.fields[kind] and name not in self.SYSTEM_FIELDS:
+            if not self._is_visible(kind, name):
                 raise error(400, "INVALID_FIELD",
                             f"No such column '{name}' on entity '{kind}'.")
 
@@ -122,7 +144,8 @@ class Salesforce(MockApi):
                               time.gmtime(record["modified"]))
         return {"attributes": {"type": kind}, **{
             name: stamp if name == "SystemModstamp" else record.get(name)
-            for name in names or [*self.SYSTEM_FIELDS, *self.fields[kind]]}}
+            for name in names or [*self.SYSTEM_FIELDS, *self.fields[kind]]
+            if self._is_visible(kind, name)}}
 
     def _find(self, kind, record_id):
         record = self.records[kind].get(record_id)
@@ -134,6 +157,16 @@ class Salesforce(MockApi):
             raise error(404, "NOT_FOUND",
                         "The requested resource does not exist")
         return record
+
+    @route("GET", DATA + r"/sobjects/(\w+)/describe")
+    def describe(self, request, kind):
+        self._require(kind, "Read")
+        return {"createable": self._may(kind, "Create"), "updateable": self._may(kind, "Edit"),
+                "fields": [{"name": name, "externalId": name == KEY,
+                            "createable": form[0] != "=", "updateable": form[0] != "="}
+                           for name, form in {**dict.fromkeys(self.SYSTEM_FIELDS, "="),
+                                              **self.fields[kind]}.items()
+                           if self._is_visible(kind, name)]}
 
     @route("GET", DATA + r"/sobjects/(\w+)/(\w{18})")
     def read(self, request, kind, record_id):
@@ -159,12 +192,14 @@ class Salesforce(MockApi):
         return lambda r: str(r.get(name)).lower() in (values or {value})
 
     def _select(self, soql, has_deleted=False):
-        columns, kind, where, order = QUERY.fullmatch(soql).groups()
+        columns, kind, where, order, limit = QUERY.fullmatch(soql).groups()
         nested = re.search(r"\(SELECT (.*) FROM OpportunityLineItems"
                            r"( ORDER BY [\w, ]+)?\)", columns)
         names = re.findall(r"\w+", columns.replace(nested[0], "")
                            if nested else columns)
         self._check_names(kind, names)
+        if nested:
+            self._check_names("OpportunityLineItem", nested[1].split(","))
         if len(set(names)) < len(names):
             raise error(400, "INVALID_FIELD", "duplicate field selected")
         filters = [self._filter(kind, c)
@@ -174,7 +209,7 @@ class Salesforce(MockApi):
                    and all(passes(r) for passes in filters)]
         if order == "SystemModstamp":
             records.sort(key=lambda r: r["modified"])
-        rows = [self._show(kind, r, names) for r in records]
+        rows = [self._show(kind, r, names) for r in records[:limit and int(limit)]]
         for row in rows if nested else []:
             lines = self._select(
                 f"SELECT {nested[1]} FROM OpportunityLineItem "
@@ -203,6 +238,7 @@ class Salesforce(MockApi):
     # Writing.
 
     def _validate(self, kind, old, values):
+        self._require(kind, "Edit" if old else "Create")
         self._check_names(kind, values)
         for name, form in self.fields[kind].items():
             value = values.get(name, old.get(name))
@@ -244,7 +280,11 @@ class Salesforce(MockApi):
 
     @route("DELETE", DATA + r"/sobjects/(\w+)/(\w{18})")
     def delete(self, request, kind, record_id):
+        self._require(kind, "Delete")
         self.remove(kind, self._need(kind, record_id)["Id"])
+        for child in ("Contact", "Opportunity"):
+            for record in self.live(child, AccountId=record_id):
+                self.remove(child, record["Id"])
 
     def _each(self, items, write):
         if len(items) > COLLECTION_MAX:

@@ -8,6 +8,8 @@ import uuid
 
 from harness import MockApi, Response, route
 
+from .access import Access
+
 TABLE = r"/api/now/v2/table/(\w+)"
 # A table's fields, and the table that each reference field leads to.
 FIELDS = {
@@ -25,8 +27,10 @@ def error(status, message, detail):
                              "status": "failure"})
 
 
-class ServiceNow(MockApi):
+class ServiceNow(Access, MockApi):
     """All values are strings, and "" stands for no value."""
+
+    SYSTEM = "ServiceNow"
 
     def __init__(self, story):
         self.records = {table: {} for table in FIELDS}
@@ -63,6 +67,15 @@ class ServiceNow(MockApi):
         if request.headers["Authorization"] != f"Basic {login}":
             raise error(401, "User Not Authenticated",
                         "Required to provide Auth information")
+        role = ("itil" if "/incident" in request.path else
+                "user_admin" if request.method != "GET" else None)
+        if role and not self.has("Roles", role):
+            raise error(403, "User Not Authorized", "Failed API level ACL Validation")
+
+    @route("GET", "/api/now/v2/table/sys_user_has_role")
+    def roles(self, request):
+        names = request.query["sysparm_query"].partition("role.nameIN")[2].split(",")
+        return {"result": [{"sys_id": name} for name in names if self.has("Roles", name)]}
 
     def _show(self, request, table, record):
         names = request.query.get("sysparm_fields", ",".join(record)).split(",")

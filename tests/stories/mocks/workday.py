@@ -4,9 +4,13 @@ import base64
 
 from harness import MockApi, Response, route
 
+from .access import Access
 
-class Workday(MockApi):
+
+class Workday(Access, MockApi):
     """`workers` maps each Employee_ID to the other columns of the report."""
+
+    SYSTEM = "Workday"
 
     def __init__(self, story):
         self.workers = {}
@@ -30,5 +34,5 @@ class Workday(MockApi):
         return {"Report_Entry": [
             {name: self._cell(value)
              for name, value in {"Employee_ID": key, **worker}.items()
-             if self._cell(value)}
+             if self._cell(value) and self.has("Report", name)}
             for key, worker in self.workers.items()]}

@@ -9,6 +9,8 @@ import time
 
 from harness import MockApi, Response, route
 
+from .access import Access
+
 API = "/api/v2"
 BOT = "bot@acme.org"
 CHOICES = {"status": ("new", "open", "pending", "hold", "solved", "closed"),
@@ -24,9 +26,11 @@ def _stamp(seconds):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
-class Zendesk(MockApi):
+class Zendesk(Access, MockApi):
     """The export omits the last `lag_s`. Methods without a route are what
     people do in the user interface."""
+
+    SYSTEM = "Zendesk"
 
     def __init__(self, story, users=(), lag_s=0.5):
         super().__init__(story)
@@ -39,6 +43,7 @@ class Zendesk(MockApi):
             "id": next(self.ids), "email": address, "active": True,
             "name": address.partition("@")[0].title(), "phone": None,
             "organization_id": None, "updated_at": _stamp(0),
+            "role": "agent" if address.endswith("@acme.org") else "end-user",
         } for address in (BOT, *users)}
 
     def authorize(self, request):
@@ -101,6 +106,10 @@ class Zendesk(MockApi):
                 "attachments": list(attachments),
                 "metadata": {"system": {}, "custom": custom or {}}}
             self.comments[int(number)].append(comment)
+            ticket = self._ticket(number)
+            if (self.users[author].get("role") == "end-user"
+                    and ticket["status"] in ("pending", "hold", "solved")):
+                ticket["status"] = "open"
             self.edit(number)
             return comment
 
@@ -108,11 +117,16 @@ class Zendesk(MockApi):
         for name, value in fields.items():
             if name in CHOICES and value not in CHOICES[name]:
                 _refuse(name, f"{value} is not valid")
-        if fields.get("assignee_id") not in [None, *(u["id"] for u in self.users.values())]:
+        if fields.get("status") == "hold" and not self.has("Statuses", "On-hold"):
+            _refuse("status", "hold is not valid")
+        agents = [user["id"] for user in self.users.values() if user.get("role") != "end-user"]
+        if fields.get("assignee_id") not in [None, *agents]:
             _refuse("assignee", "Assignee is not an agent")
 
     @route("GET", API + "/incremental/tickets/cursor")
     def export(self, request):
+        if not self.has("Role", "Administrator"):
+            raise Response(403, {"error": "Forbidden"})
         after = float(request.query.get("cursor") or request.query["start_time"])
         until = max(after, time.time() - self.lag_s)
         return {"after_cursor": repr(until), "end_of_stream": True, "tickets": [
@@ -177,6 +191,7 @@ class Zendesk(MockApi):
     @route("POST", API + "/uploads")
     def upload(self, request):
         token, record = f"token{next(self.ids)}", self.file(request.query["filename"], request.body)
+        record["content_type"] = request.headers["Content-Type"]
         self.uploads[token] = record
         return Response(201, {"upload": {"token": token, "attachment": record}})
 
