@@ -47,13 +47,13 @@ class Batches(Story):
         self.sql("INSERT INTO firm VALUES (?, ?, 'Bonn')",
                  [(key_of(i), f"Firm {i}") for i in numbers])
 
-    def start_salesforce(self, account="changes: { every: 1s }"):
+    def start_salesforce(self, account="changes: { every: 1s }", more=""):
         self.cluster.secret("salesforce", "secret")
         self.cluster.apply(DEFINITION.format(
             path=self.dir / "db", table="Account", key=KEY, name="Name",
             city="BillingCity",
             options=f"api: salesforce, vars: {{ origin: '{self.crm.url}', "
-                    f"client: synod }}, tables: {{ Account: {{ {account} }} }}"))
+                    f"client: synod }}, tables: {{ Account: {{ {account} }} }}{more}"))
 
     def wait_accounts(self, count, **where):
         def has_count():
@@ -120,7 +120,10 @@ class Batches(Story):
             del self.crm.fields["Account"][name]
         for i in range(600):
             self.crm.put("Account", Name=f"Firm {i}", **{KEY: key_of(i)})
-        self.start_salesforce()
+        with self.assertRaisesRegex(AssertionError, "BillingCity"):
+            self.start_salesforce()
+        del self.crm.requests[:]
+        self.start_salesforce(more=", requires: { objects: { skip: true } }")
         self.wait_equal(lambda: self.sql(
             "SELECT count(name), count(city) FROM firm"), [(600, 0)])
         self.assertLessEqual(self.crm.count(r"^GET \S*/sobjects/"), 12)
