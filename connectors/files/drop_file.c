@@ -112,6 +112,7 @@ static int open_input(struct drop_file *f, struct err *e)
 	f->input->fd = f->fd;
 	f->input->size = f->n_weighed;
 	f->input->selector = f->sheet.selector;
+	f->input->reads_totals = f->sheet.manner->totals == DROP_TOTAL_READ;
 	f->input->library = f->sheet.manner->library;
 	if (f->format->open(f->input, e))
 		return e->code;

@@ -70,7 +70,16 @@ static size_t count_fields(const struct drop_sheet *s)
 
 uint64_t drop_header_digest(const struct drop_text *t)
 {
-	return t->row.len ? digest64(t->row.data, t->row.len) : 0;
+	uint64_t digest = 0;
+
+	/* Cell by cell, so that ABC is not the header A, B, C. */
+	for (size_t i = 0; i < t->n_cells; i++) {
+		const struct bytes cell = drop_text_cell(t, i);
+
+		if (cell.len)
+			digest = digest64_seed(cell.data, cell.len, digest);
+	}
+	return digest;
 }
 
 /* Excel's first line "sep=;", or else what is said, or else all. */

@@ -49,6 +49,7 @@ struct drop_input {
 	uint64_t size;
 	const char *selector; /* a sheet, or a pattern of members; or NULL */
 	const char *library;  /* DuckDB's; NULL or "": the host's */
+	bool reads_totals;    /* the total row of an Excel table is data */
 	void *state;
 	size_t part, n_parts;
 	const char *part_name; /* NULL: the part has none */
@@ -78,6 +79,7 @@ int drop_input_check_size(const struct drop_input *in, uint64_t n_bytes,
 struct drop_archive;
 /* Takes the archive of an input that drop_zip has opened. */
 void drop_xlsx_adopt(struct drop_input *in, struct drop_archive *a);
+bool drop_archive_has(const struct drop_archive *a, const char *name);
 /* Opens a member in place of the previous one. */
 int drop_archive_begin(struct drop_archive *a, const char *name, struct err *e);
 /* Returns a length. At the end (0), the checksum has been verified. */

@@ -165,12 +165,12 @@ static void take_sheet(struct xlsx_book *b, const char **attributes)
 
 static void take_format(struct xlsx_book *b, const char **attributes)
 {
-	const uint8_t style = xlsx_style_of_code(
+	const struct xlsx_format format = xlsx_format_of_code(
 		drop_xml_attribute(attributes, "formatCode"));
 
 	put_item(b, b->formats,
 		 bytes_of_text(drop_xml_attribute(attributes, "numFmtId")),
-		 (struct bytes){&style, 1});
+		 (struct bytes){(const uint8_t *)&format, sizeof format});
 }
 
 static void take_cell_format(struct xlsx_book *b, const char **attributes)
@@ -181,11 +181,14 @@ static void take_cell_format(struct xlsx_book *b, const char **attributes)
 	uint64_t n = 0;
 
 	(void)text_read_u64(id, &n);
-	const uint8_t style = map_get(b->formats, id, &found)
-				      ? found.data[0]
-				      : xlsx_style_of_builtin(n);
+	const uint8_t style = xlsx_style_of_builtin(n);
+	struct xlsx_format format = {0, style, style};
 
-	value_buf_put(&b->styles, &style, 1);
+	if (map_get(b->formats, id, &found))
+		memcpy(&format, found.data, sizeof format);
+	if (b->styles.len / sizeof format == XLSX_RANGES_MAX)
+		drop_xml_fail(b->xml, "it has too many cell formats");
+	value_buf_put(&b->styles, &format, sizeof format);
 }
 
 /* Conditional formats and named styles use the same elements elsewhere. */

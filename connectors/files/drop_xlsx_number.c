@@ -1,6 +1,7 @@
 /* A workbook stores dates, times and durations as numbers of days. Only the
  * cell's number format tells them from other numbers. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "connectors/files/drop_xlsx.h"
 #include "connectors/text.h"
@@ -42,13 +43,30 @@ static size_t measure_literal(const char *at)
 	return end ? (size_t)(end - at) + 1 : strlen(at);
 }
 
+/* How many digits a format for codes, such as 000-00-0000, shows at least. 0:
+ * it is a format for quantities. */
+static size_t count_padded_digits(const char *at)
+{
+	size_t n = 0;
+
+	while (*at && *at != ';') {
+		const size_t len = measure_literal(at);
+
+		if (!len && !strchr("0#-() +", *at))
+			return 0;
+		n += *at == '0' || (n && *at == '#') ||
+		     (!n && (strncmp(at, "\\0", 2) == 0 ||
+			     strncmp(at, "\"0\"", 3) == 0));
+		at += len ? len : 1;
+	}
+	return n;
+}
+
 uint8_t xlsx_style_of_code(const char *code)
 {
-	const size_t n_zeros = strspn(code, "0");
+	const size_t n_zeros = count_padded_digits(code);
 	bool has_day = false, has_clock = false, has_m = false;
 
-	if (n_zeros > 1 && n_zeros <= PADDED_DIGITS_MAX && !code[n_zeros])
-		return (uint8_t)(XLSX_PADDED + n_zeros);
 	for (const char *at = code; *at && *at != ';';) {
 		const size_t len = measure_literal(at);
 
@@ -60,9 +78,41 @@ uint8_t xlsx_style_of_code(const char *code)
 		has_m |= *at == 'm' || *at == 'M';
 		at += len ? len : 1;
 	}
+	if (n_zeros > 1 && n_zeros <= PADDED_DIGITS_MAX)
+		return (uint8_t)(XLSX_PADDED + n_zeros);
 	if (has_day || (has_m && !has_clock))
 		return XLSX_DATE;
 	return has_clock ? XLSX_TIME : XLSX_GENERAL;
+}
+
+static bool is_moment(uint8_t style)
+{
+	return style != XLSX_GENERAL && style < XLSX_PADDED;
+}
+
+struct xlsx_format xlsx_format_of_code(const char *code)
+{
+	const uint8_t first = xlsx_style_of_code(code);
+	const char *at = code, *condition = NULL;
+
+	while (*at && *at != ';') {
+		const size_t len = measure_literal(at);
+
+		if (*at == '[' && (at[1] == '<' || at[1] == '>'))
+			condition = at + 1;
+		at += len ? len : 1;
+	}
+	const uint8_t second = *at ? xlsx_style_of_code(at + 1) : first;
+
+	if (!condition || is_moment(first) || is_moment(second))
+		return (struct xlsx_format){0, first, first};
+	const bool has_equal = condition[1] == '=';
+	const double limit = strtod(condition + 1 + has_equal, NULL);
+
+	/* Only integers are padded. */
+	return *condition == '<'
+		       ? (struct xlsx_format){limit - !has_equal, first, second}
+		       : (struct xlsx_format){limit - has_equal, second, first};
 }
 
 static enum drop_kind write_flaw(const char *why, struct value_buf *out)
@@ -100,8 +150,8 @@ static enum drop_kind write_moment(double serial, uint8_t style, bool is_1904,
 	return DROP_EXACT;
 }
 
-enum drop_kind xlsx_write_number(struct bytes text, uint8_t style, bool is_1904,
-				 struct value_buf *out)
+enum drop_kind xlsx_write_number(struct bytes text, struct xlsx_format format,
+				 bool is_1904, struct value_buf *out)
 {
 	char padded[PADDED_DIGITS_MAX + 1];
 	double n;
@@ -110,7 +160,9 @@ enum drop_kind xlsx_write_number(struct bytes text, uint8_t style, bool is_1904,
 		return write_flaw("the numeric cell has no valid number; "
 				  "correct the cell",
 				  out);
-	if (style != XLSX_GENERAL && style < XLSX_PADDED)
+	const uint8_t style = n <= format.limit ? format.low : format.high;
+
+	if (is_moment(style))
 		return write_moment(n, style, is_1904, out);
 	if (style > XLSX_PADDED && n >= 0 && n < DROP_SHEET_DIGITS_END &&
 	    n == (double)(int64_t)n &&

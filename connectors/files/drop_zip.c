@@ -172,9 +172,27 @@ static int list_members(struct drop_input *in, bool is_workbook, struct err *e)
 	return 0;
 }
 
-static bool has_member(const struct drop_archive *a, const char *name)
+bool drop_archive_has(const struct drop_archive *a, const char *name)
 {
 	return zip_name_locate(a->zip, name, ZIP_FL_NOCASE) >= 0;
+}
+
+static int refuse_other_document(const struct drop_archive *a, struct err *e)
+{
+	const bool is_binary = drop_archive_has(a, "xl/workbook.bin");
+
+	if (is_binary || (drop_archive_has(a, "mimetype") &&
+			  drop_archive_has(a, "content.xml")))
+		return err_set(e, ERR_DATA,
+			       "the file is an office document in the %s "
+			       "format; save it as .xlsx or CSV",
+			       is_binary ? ".xlsb" : "OpenDocument (.ods)");
+	if (drop_archive_has(a, "[Content_Types].xml"))
+		return err_set(e, ERR_DATA,
+			       "the file is an office document without the "
+			       "part xl/workbook.xml; if it is a workbook, "
+			       "save it again as .xlsx or CSV");
+	return 0;
 }
 
 static int open_zip(struct drop_input *in, struct err *e)
@@ -184,14 +202,10 @@ static int open_zip(struct drop_input *in, struct err *e)
 	in->state = a;
 	if (open_archive(in, e))
 		return e->code;
-	const bool is_workbook = has_member(a, "xl/workbook.xml");
+	const bool is_workbook = drop_archive_has(a, "xl/workbook.xml");
 
-	if (!is_workbook &&
-	    (has_member(a, "[Content_Types].xml") ||
-	     (has_member(a, "mimetype") && has_member(a, "content.xml"))))
-		return err_set(e, ERR_DATA,
-			       "the file is an office document such as .ods or "
-			       ".xlsb; save it as .xlsx or CSV");
+	if (!is_workbook && refuse_other_document(a, e))
+		return e->code;
 	if (list_members(in, is_workbook, e))
 		return e->code;
 	if (is_workbook)

@@ -110,6 +110,10 @@ static void test_cells_of_a_sheet(void **state)
 		{"text", "<c t='s'><v>2</v></c>", "put 1,a&_x0041_;"},
 		{"text", "<c t='s'><v>3</v></c>", "shared string is missing"},
 		{"text", "<c t='inlineStr'><is><t> a</t></is></c>", "1, a;"},
+		{"text", "<c t='inlineStr'><v>a</v><is><t>a</t></is></c>",
+		 "put 1,a;"},
+		{"text", "<c t='inlineStr'><is><t>a</t></is><v>a</v></c>",
+		 "put 1,a;"},
 		{"text", "<c s='4'><v>123</v></c>", "put 1,00123;"},
 		{"text", "<c s='1'><v>59</v></c>", "put 1,1900-02-28;"},
 		{"text", "<c s='1'><v>60</v></c>", "does not exist"},
@@ -133,6 +137,89 @@ static void test_cells_of_a_sheet(void **state)
 		 "<c s='1'><v>0</v></c>", "put 1,1904-01-01;");
 	try_cell("int64", "<calcPr fullCalcOnLoad='1'/>",
 		 "<c><f>1+1</f><v>0</v></c>", "no saved result");
+	try_cell("int64", "<calcPr fullCalcOnLoad='1'/>",
+		 "<c><f>1-1</f><v>0</v></c><c><f>1+1</f><v>2</v></c>",
+		 "put 1,0;");
+}
+
+#define CELL(text) "<c t='str'><v>" text "</v></c>"
+#define ROW(a, b) "<row>" CELL(a) CELL(b) "</row>"
+
+static void try_layout(const char *options, const char *told)
+{
+	static const char *const parts[][2] = {
+		{"xl/_rels/workbook.xml.rels",
+		 "<Relationship Id='r' Type='a/worksheet' Target='s/a.xml'/>"},
+		{"xl/workbook.xml", "<sheet name='A' r:id='r'/>"},
+		{"xl/s/_rels/a.xml.rels",
+		 "<Relationship Type='a/table' Target='../t.xml'/>"},
+		{"xl/t.xml", "<table ref='A1:B6' totalsRowCount='1'/>"},
+		/* clang-format off */
+		{"xl/s/a.xml",
+		 "<s>" ROW("v", "id") ROW("x", "a") ROW("", "b") ROW("", "")
+		 ROW("", "vid") ROW("9", "Ergebnis")
+		 "<mergeCell ref='A2:A4'/></s>"}};
+	/* clang-format on */
+	struct pack_member members[5];
+	struct value_buf packed = {0};
+
+	for (size_t i = 0; i < 5; i++)
+		members[i] = (struct pack_member){
+			parts[i][0], bytes_of_text(parts[i][1]), NULL};
+	pack_zip(members, 5, &packed);
+	begin_table("*id text|v text", options);
+	put_packed(&packed);
+	assert_string_equal(take(SIZE_MAX), told);
+	end();
+}
+
+static void test_merged_cells_and_total_rows(void **state)
+{
+	try_layout("", "put a,x;put b,x;put vid,NULL;");
+	try_layout("totals=read",
+		   "put a,x;put b,x;put vid,NULL;put Ergebnis,9;");
+}
+
+static void test_other_documents_are_named(void **state)
+{
+	static const char *const cases[][2] = {
+		{"xl/workbook.bin", ".xlsb format"},
+		{"[Content_Types].xml", "without the part xl/workbook.xml"}};
+
+	for (size_t i = 0; i < 2; i++) {
+		struct value_buf packed = {0};
+
+		pack_zip(&(struct pack_member){cases[i][0], bytes_of_text("x"),
+					       NULL},
+			 1, &packed);
+		begin_table(FIELDS "text", "");
+		put_packed(&packed);
+		assert_contains(take(SIZE_MAX), cases[i][1]);
+		end();
+	}
+}
+
+static void test_codes_keep_their_leading_zeros(void **state)
+{
+	static const char *const cases[][3] = {
+		{"000\\-00\\-0000", "2345678", "002345678"},
+		{"0#\" \"##\" \"##", "12345", "012345"},
+		{"[<=99999]00000;00000\\-0000", "501", "00501"},
+		{"[<=99999]00000;00000\\-0000", "5011234", "005011234"},
+		{"[>=1000]000000;000", "1000", "001000"},
+		{"###\\-####", "12", "12"},
+		{"00.00", "1", "1"}};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct value_buf out = {0};
+
+		xlsx_write_number(bytes_of_text(cases[i][1]),
+				  xlsx_format_of_code(cases[i][0]), false,
+				  &out);
+		value_buf_put(&out, "", 1);
+		assert_string_equal(out.data, cases[i][2]);
+		value_buf_free(&out);
+	}
 }
 
 static void test_number_formats(void **state)
@@ -239,6 +326,9 @@ int main(void)
 		cmocka_unit_test(test_one_bad_member_rejects_the_archive),
 		cmocka_unit_test(test_older_clusters_reject_archives),
 		cmocka_unit_test(test_cells_of_a_sheet),
+		cmocka_unit_test(test_merged_cells_and_total_rows),
+		cmocka_unit_test(test_other_documents_are_named),
+		cmocka_unit_test(test_codes_keep_their_leading_zeros),
 		cmocka_unit_test(test_number_formats),
 		cmocka_unit_test(test_files_without_a_header),
 		cmocka_unit_test(test_an_older_export_is_not_read),
