@@ -34,10 +34,15 @@ enum {
 
 bool config_value_bool(const char *text, bool *value)
 {
-	if (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
-		return false;
-	*value = text[0] == 't';
-	return true;
+	static const char *const words[] = {"false", "true",  "False",
+					    "True",  "FALSE", "TRUE"};
+
+	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+		if (strcmp(text, words[i]) == 0) {
+			*value = i % 2;
+			return true;
+		}
+	return false;
 }
 
 /* Digits up to the first other character. NULL: none, or too many. */

@@ -16,7 +16,7 @@ struct config_address {
 
 enum { CONFIG_HOST_MAX = 256, CONFIG_VALUE_TEXT_MAX = 320 };
 
-/* Only true and false. */
+/* As in YAML 1.2: true, True, TRUE, and likewise false. */
 bool config_value_bool(const char *text, bool *value);
 /* Decimal, no sign but '-', no leading zeros (they mean octal elsewhere). */
 bool config_value_integer(const char *text, int64_t *value);

@@ -62,12 +62,20 @@ static void report_option(struct check *c, const struct connector *k,
 		k->type);
 }
 
+/* A Boolean is stored in lower case, however it was written. */
 static void check_word(struct check *c, const struct connector_option *o,
-		       const struct yaml_node *node)
+		       struct yaml_node *node)
 {
+	const char *word = node->text;
+	bool flag;
+
+	if (config_value_bool(word, &flag))
+		word = flag ? "true" : "false";
 	for (size_t i = 0; o->words[i]; i++)
-		if (strcmp(o->words[i], node->text) == 0)
+		if (strcmp(o->words[i], word) == 0) {
+			node->text = word;
 			return;
+		}
 	config_problem_add(c->problems, node->place, PROBLEM_BAD_VALUE,
 			   "'%.64s' is not an allowed value", node->text);
 	config_field_note_words(o->words, node->text, c->problems);
@@ -128,7 +136,7 @@ static void check_scalar(struct check *c, const struct connector_option *o,
 		return;
 	check_secret(c, o, node);
 	if (o->words)
-		check_word(c, o, node);
+		check_word(c, o, key->value);
 	if (o->is_number && !config_value_integer(node->text, &number)) {
 		config_problem_add(
 			c->problems, node->place, PROBLEM_BAD_VALUE,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/config/nearest.h"
+#include "node/config/value.h"
 #include "node/define/added.h"
 #include "node/define/text.h"
 #include "proto/limits.h"
@@ -501,6 +502,26 @@ static void use_vars(struct trees *t, struct connector_tree *options)
 }
 
 /* -- the whole ------------------------------------------------------------- */
+/* Only where a Boolean is expected: elsewhere, TRUE is text for the API.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
+static void lower_booleans(const struct connector_option *words,
+			   struct connector_tree *t)
+{
+	for (struct connector_tree *m = t->first; words && m; m = m->next) {
+		const struct connector_option *w = define_word(words, m->name);
+		bool flag;
+
+		if (t->kind != CONNECTOR_TREE_MAPPING)
+			lower_booleans(words, m);
+		else if (w && w->below)
+			lower_booleans(w->below, m);
+		else if (w && w->form && strcmp(w->form, "true|false") == 0 &&
+			 m->kind == CONNECTOR_TREE_TEXT &&
+			 config_value_bool(m->text, &flag))
+			m->text = flag ? "true" : "false";
+	}
+}
+
 /* NULL: nothing can be said of it. */
 static struct connector_tree *whole_tree(struct trees *t)
 {
@@ -523,6 +544,7 @@ static struct connector_tree *whole_tree(struct trees *t)
 		options = base;
 	}
 	use_vars(t, options);
+	lower_booleans(kind->options, options);
 	return t->is_broken ? NULL : options;
 }
 

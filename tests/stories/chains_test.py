@@ -42,7 +42,7 @@ class Chains(Story):
     def test_short_stream_has_old_rows_and_origins(self):
         a, b = self.open(Sqlite(self, "a"), Postgres(self).database("b"))
         redis = Redis(self.sandbox)
-        bus = f"{{ type: redis, host: 127.0.0.1, port: {redis.port}, stream: s, tombstones: false }}"
+        bus = f"{{ type: redis, host: 127.0.0.1, port: {redis.port}, stream: s, tombstones: FALSE }}"
         b.sql("CREATE TABLE tag (id int PRIMARY KEY, n int REFERENCES item ON DELETE CASCADE);"
               "ALTER TABLE tag REPLICA IDENTITY FULL")
         self.cluster.apply(define({**self.dbs, "bus": bus}, pair="between: [a, b], tables: all",

@@ -13,7 +13,9 @@ static void test_only_true_and_false_are_booleans(void **state)
 	assert_true(value);
 	assert_true(config_value_bool("false", &value));
 	assert_false(value);
-	static const char *const others[] = {"yes", "no", "on", "off",  "True",
+	assert_true(config_value_bool("TRUE", &value) && value);
+	assert_true(config_value_bool("False", &value) && !value);
+	static const char *const others[] = {"yes", "no", "on", "off",  "tRUE",
 					     "1",   "",   "~",  "truee"};
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
 		assert_false(config_value_bool(others[i], &value));
