@@ -179,7 +179,7 @@ int mirror_merge(struct mirror *m, struct err *e)
 	add_update(m);
 	add_insert(m);
 	duck_add(d, "; DROP TABLE temp.main.{%s}", m->stage);
-	return duck_run(d, NULL, e);
+	return duck_run(d, NULL, e) ? e->code : mirror_clear_excluded(m, e);
 }
 
 static int empty_table(struct mirror *m, uint64_t index, struct err *e)

@@ -47,6 +47,8 @@ bool mirror_is_twin(const struct mirror *a, const struct mirror *b);
  * without its rows. ERR_SCHEMA. */
 int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 		 struct err *e);
+/* Sets the excluded columns (Side.cleared) to NULL, also in deleted rows. */
+int mirror_clear_excluded(const struct mirror *m, struct err *e);
 /* Only the learning: the file stays as it is. */
 int mirror_learn(struct mirror *m, struct arena *arena, struct err *e);
 /* After mirror_learn. ERR_SCHEMA names the missing table or column. */

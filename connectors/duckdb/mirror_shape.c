@@ -4,6 +4,7 @@
 
 #include "connectors/duckdb/mirror.h"
 #include "connectors/schema/kept.h"
+#include "proto/flag.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"
 
@@ -479,6 +480,46 @@ int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 	if (rc)
 		sql_clear(&d->sql);
 	return d->sql.len ? duck_run(d, NULL, e) : rc;
+}
+
+static bool is_written(const struct mirror *m, const char *column)
+{
+	for (size_t i = 0; i < m->table.n; i++)
+		if (strcasecmp(m->table.columns[i].name, column) == 0)
+			return true;
+	return false;
+}
+
+int mirror_clear_excluded(const struct mirror *m, struct err *e)
+{
+	const Synod__Definition__Side *side = m->table.of->side;
+	struct arena arena;
+	struct duck_rows nullable = {.arena = &arena};
+
+	if (!side->n_cleared || flag_has_any(m->table.of->table))
+		return 0;
+	arena_init(&arena, 1024);
+	duck_add(m->duck,
+		 "SELECT column_name FROM duckdb_columns() WHERE is_nullable "
+		 "AND "
+		 "database_name = current_database() AND lower(schema_name) = "
+		 "lower({'%s'}) AND lower(table_name) = lower({'%s'})",
+		 schema_of(m), m->table.name);
+	int rc = duck_run(m->duck, &nullable, e);
+
+	for (size_t i = 0; rc == 0 && i < nullable.n; i++)
+		for (size_t j = 0; rc == 0 && j < side->n_cleared; j++) {
+			if (is_written(m, side->cleared[j]) ||
+			    strcasecmp(nullable.cells[i], side->cleared[j]) !=
+				    0)
+				continue;
+			add_set(m, side->cleared[j]);
+			duck_add(m->duck, "NULL WHERE {%s} IS NOT NULL",
+				 side->cleared[j]);
+			rc = duck_run(m->duck, NULL, e);
+		}
+	arena_free(&arena);
+	return rc;
 }
 
 int mirror_learn(struct mirror *m, struct arena *arena, struct err *e)

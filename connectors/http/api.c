@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "connectors/http/api_draft.h"
+#include "connectors/seam/declared.h"
 #include "connectors/session/option.h"
 
 /* Digits of the number of requests in a limit. */
@@ -253,6 +254,9 @@ static struct connector_column describe_field(const struct api *api,
 			out.key_place = (uint32_t)k + 1;
 		}
 	out.is_nullable = !out.is_key;
+	if (f->writes == SERVICE_AT_CREATE || f->is_transition || f->is_file ||
+	    f->is_byline || f->may_be_hidden || f->reference)
+		out.declared = DECLARED_CONTROL;
 	out.is_apart = out.is_key && s->key != SERVICE_KEY_ID;
 	if (f->reference && !f->is_byline && !f->reference->is_many &&
 	    !f->reference->member) {

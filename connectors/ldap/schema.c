@@ -10,6 +10,8 @@
 
 #include <ldap_schema.h>
 
+#include "connectors/seam/declared.h"
+
 enum {
 	DEPTH_MAX = 16, /* of classes or attributes that inherit */
 	SPARE_COLUMNS = 4,
@@ -282,14 +284,17 @@ int schema_describe(const struct schema *s, const char *name,
 {
 	static const struct connector_column places[] = {
 		{.name = DIRECTORY_CONTAINER,
+		 .declared = DECLARED_CONTROL,
 		 .type = VALUE_TEXT,
 		 .native = "text",
 		 .is_nullable = true},
 		{.name = DIRECTORY_CONTAINER_DN,
+		 .declared = DECLARED_CONTROL,
 		 .type = VALUE_TEXT,
 		 .native = "text",
 		 .is_nullable = true},
 		{.name = DIRECTORY_GROUPS,
+		 .declared = DECLARED_CONTROL,
 		 .type = VALUE_TEXT,
 		 .native = "text",
 		 .is_nullable = true}};

@@ -3,6 +3,7 @@
  * owner has to do. */
 #include <string.h>
 
+#include "connectors/seam/declared.h"
 #include "node/define/before.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
@@ -55,7 +56,7 @@ static void declare_columns(struct arena *arena,
 		Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
 
 		synod__definition__declared__init(d);
-		d->native = lend(c->declared ? c->declared : c->native);
+		d->native = lend(declared_type(c));
 		side->declared[side->n_declared++] = d;
 	}
 }

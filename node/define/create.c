@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/schema/writer.h"
+#include "connectors/seam/declared.h"
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
 #include "connectors/sql/online.h"
@@ -106,7 +107,7 @@ static struct connector_schema widen_mapped(struct table_work *w,
 	s.columns = arena_copy(w->c->arena, s.columns,
 			       (s.n + 1) * sizeof s.columns[0]);
 	for (struct connector_column *c = s.columns; c < s.columns + s.n; c++) {
-		const char *type = c->declared ? c->declared : c->native;
+		const char *type = declared_type(c);
 
 		if (c->type != VALUE_TEXT || !strchr(type, '(') ||
 		    !is_mapped(w, c->name, from, into))

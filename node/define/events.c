@@ -2,6 +2,7 @@
  * into the definition, since it never sees the source itself. */
 #include <string.h>
 
+#include "connectors/seam/declared.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
 #include "proto/keyless.h"
@@ -126,7 +127,7 @@ static Synod__Definition__Declared *make_declared(const struct table_work *w,
 	Synod__Definition__Declared *d = arena_alloc(w->c->arena, sizeof *d);
 
 	synod__definition__declared__init(d);
-	d->native = lend(c->declared ? c->declared : c->native);
+	d->native = lend(declared_type(c));
 	d->preset = lend(c->preset);
 	d->is_nullable = c->is_nullable;
 	d->key_place = c->key_place;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
+#include "connectors/seam/declared.h"
 #include "node/define/altered.h"
 #include "node/define/compile.h"
 #include "node/define/flags.h"
@@ -327,8 +328,7 @@ static void know_types(struct arena *arena, const struct evolve_side *s,
 			continue;
 		side->declared[i] = arena_copy(arena, side->declared[i],
 					       sizeof *side->declared[i]);
-		side->declared[i]->native =
-			lend(c->declared ? c->declared : c->native);
+		side->declared[i]->native = lend(declared_type(c));
 		if (!side->origin && !s->connector->traits.gives_what_fits)
 			continue;
 		side->declared[i]->preset = lend(c->preset);

@@ -5,6 +5,7 @@
 #include "cluster/core/write_gate.h"
 #include "connectors/contract.h"
 #include "connectors/preset.h"
+#include "connectors/seam/declared.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
 #include "node/define/mirror.h"
@@ -261,8 +262,7 @@ bool evolve_is_retyped(const struct evolve_side *s, size_t field)
 
 	return c && !s->was->origin && field < s->was->n_declared &&
 	       !s->connector->traits.gives_what_fits &&
-	       strcmp(s->was->declared[field]->native,
-		      c->declared ? c->declared : c->native) != 0;
+	       strcmp(s->was->declared[field]->native, declared_type(c)) != 0;
 }
 
 static bool may_be_wider(const struct evolve *v, const struct evolve_side *s,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/catalog.h"
+#include "connectors/seam/declared.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
 #include "proto/flag.h"
@@ -153,8 +154,7 @@ static void make_key(struct reshaping *r, size_t field,
 	f->authority_id = f->off_percent = 0;
 	f->tie = lend("");
 	if (field < side->n_declared) {
-		side->declared[field]->native =
-			lend(c->declared ? c->declared : c->native);
+		side->declared[field]->native = lend(declared_type(c));
 		side->declared[field]->key_place =
 			side->origin ? c->key_place : 0;
 	}

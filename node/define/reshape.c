@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/core/definition.h"
+#include "connectors/seam/declared.h"
 #include "node/define/altered.h"
 #include "node/define/lend.h"
 #include "node/define/rekey.h"
@@ -223,7 +224,7 @@ static void redeclare_side(struct reshaping *r, size_t side)
 
 		if (!c)
 			continue;
-		d->native = lend(c->declared ? c->declared : c->native);
+		d->native = lend(declared_type(c));
 		d->is_nullable = s->was->origin && c->is_nullable;
 		if (!s->was->origin)
 			continue;

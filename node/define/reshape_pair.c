@@ -5,6 +5,7 @@
 #include "cluster/core/definition.h"
 #include "connectors/mapping.h"
 #include "connectors/preset.h"
+#include "connectors/seam/declared.h"
 #include "node/define/flags.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
@@ -89,8 +90,7 @@ static void declare_column(struct reshaping *r, size_t side, size_t field,
 	Synod__Definition__Declared *d = s->declared[field];
 
 	d->native = lend(r->is_derived[side] ? table_document_type(c)
-			 : c->declared       ? c->declared
-					     : c->native);
+					     : declared_type(c));
 	d->is_nullable = s->origin && c->is_nullable;
 	d->preset = lend(s->origin ? c->preset : NULL);
 }

@@ -1,6 +1,7 @@
 # Capture, apply and reconciliation as step functions that are told the time.
 synod_room(synod_task
   SOURCES
+    cleared.c
     condition.c
     convert.c
     file_spool.c

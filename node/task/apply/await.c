@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/task/apply/breaker.h"
+#include "node/task/apply/clearing.h"
 #include "node/task/apply/inner.h"
 #include "node/task/journal/recorder.h"
 
@@ -107,6 +108,7 @@ int await_step(struct apply *a, struct apply_rejects *rejects, struct err *e)
 			breaker_hindered(a, e);
 		else
 			stall_note_wait(&a->stall, apply_now(a));
+		clearing_narrow(a, rejects);
 		rc = recorder_take(a, rejects, e);
 		apply_rejects_clear(rejects);
 		return rc ? rc : 1;

@@ -3,6 +3,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "connectors/sql/create.h"
 #include "node/task/apply/inner.h"
+#include "node/task/cleared.h"
 #include "proto/flag.h"
 
 bool clearing_spares_deleted(const Synod__Definition__Table *defined)
@@ -43,14 +44,16 @@ static bool is_clearing_due(struct apply *a, const struct catalog_table *t)
 	       !q.is_pending;
 }
 
-int clearing_step(struct apply *a, size_t place, bool *is_done, struct err *e)
+int clearing_step(struct apply *a, size_t place, bool *is_done,
+		  bool *must_repeat, struct err *e)
 {
 	const struct connector *k = a->spec->connector;
 	const struct connector_table *t = &a->tables.list[place];
 	struct arena arena;
 	int rc = 0;
 
-	if (*is_done || t->side->n_cleared == 0 || !k->apply.run ||
+	if ((*is_done && !*must_repeat) || t->side->n_cleared == 0 ||
+	    !k->apply.run ||
 	    !is_clearing_due(a, catalog_table(a->spec->catalog, t->table->id)))
 		return 0;
 	arena_init(&arena, 1024);
@@ -65,6 +68,53 @@ int clearing_step(struct apply *a, size_t place, bool *is_done, struct err *e)
 			err_wrap(e, sql);
 	}
 	arena_free(&arena);
-	*is_done = rc == 0;
+	*is_done |= rc == 0;
+	*must_repeat &= rc != 0;
 	return rc;
+}
+
+int clearing_widen(struct apply *a, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	struct slices *p = &a->slices;
+	struct connector_table *list = NULL;
+
+	/* A connector that manages the schema reads Side.cleared itself. */
+	if (k->apply.run || k->traits.takes_what_comes)
+		return 0;
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const struct connector_table *t = &a->tables.list[i];
+
+		if (!t->side->n_cleared || t->side->n_constants ||
+		    flag_has_any(t->table))
+			continue;
+		if (!list)
+			p->tables = list =
+				arena_copy(&p->arena, p->tables,
+					   a->tables.n * sizeof *list);
+		if (cleared_widen(k, &a->spec->target, &list[i], &p->arena, e))
+			return e->code;
+	}
+	return 0;
+}
+
+void clearing_narrow(struct apply *a, struct apply_rejects *rejects)
+{
+	struct slices *p = &a->slices;
+
+	for (size_t i = 0; p->tables != a->tables.list && i < rejects->n; i++) {
+		struct apply_reject *r = &rejects->list[i];
+		const struct connector_table *t =
+			&a->tables.list[p->sent[r->row].table - p->tables];
+
+		if (t->side->n_cleared && !t->side->n_constants)
+			cleared_narrow_change(&r->existing, t->table->n_fields,
+					      &p->rows);
+	}
+}
+
+bool clearing_is_repeated(const struct apply *a, const struct apply_row *row)
+{
+	return row->table->side->n_cleared && !row->kind && row->is_authority &&
+	       !row->is_replay && apply_sync(a)->created_level;
 }

@@ -6,9 +6,18 @@
 
 #include "node/task/apply/state.h"
 
-/* Clears the table at this place if that is due, and then sets *is_done. Call
- * it between transactions. It may be repeated after an error. */
-int clearing_step(struct apply *a, size_t place, bool *is_done, struct err *e);
+/* Clears the table at this place if that is due, and then sets *is_done and
+ * resets *must_repeat. Call it between transactions. It may be repeated after
+ * an error. */
+int clearing_step(struct apply *a, size_t place, bool *is_done,
+		  bool *must_repeat, struct err *e);
+/* After slices_open. Adds the cleared columns to the tables of a target that is
+ * cleared row by row (node/task/cleared.h). */
+int clearing_widen(struct apply *a, struct err *e);
+/* Removes these columns from the rows that the target has reported. */
+void clearing_narrow(struct apply *a, struct apply_rejects *rejects);
+/* True if the row repairs a SQL replica, which must then be cleared again. */
+bool clearing_is_repeated(const struct apply *a, const struct apply_row *row);
 /* True if the rows that a resynchronization deletes are journaled with these
  * columns, because they are the replica's own. Under a row filter they may
  * instead be the source's, whose values must not return with an undo. */

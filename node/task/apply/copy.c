@@ -44,7 +44,7 @@ struct copy_table {
 	struct apply_sight seen;  /* stamp 0: nothing yet */
 	struct apply_sight
 		last; /* likewise, also with ends that are in doubt */
-	bool has_rows, is_cleared;
+	bool has_rows, is_cleared, must_clear_again;
 	struct sample sample;
 	uint64_t revision; /* under which the sample was read */
 	struct suspicion suspicion;
@@ -353,6 +353,7 @@ void copy_send(struct apply *a, const struct apply_group *g)
 		const enum change_op op = g->rows[i].change.op;
 
 		t->is_sent = t->is_written = true;
+		t->must_clear_again |= clearing_is_repeated(a, &g->rows[i]);
 		t->is_emptied |= op == CHANGE_TRUNCATE;
 		t->expects_rows &= op != CHANGE_TRUNCATE &&
 				   op != CHANGE_DELETE && op != CHANGE_ABSENT &&
@@ -644,6 +645,7 @@ static int look_at_table(struct looking *l, size_t at, struct err *e)
 {
 	struct apply *a = l->a;
 	const char *name = a->tables.list[at].side->table;
+	struct copy_table *t = &a->copy.tables[at];
 	struct err *p = &a->copy.problem;
 	struct apply_sight sight;
 	struct err why = {0};
@@ -652,7 +654,8 @@ static int look_at_table(struct looking *l, size_t at, struct err *e)
 	if (rc == 0)
 		judge_sight(l, at, &sight);
 	if (rc == 0 && !l->is_first)
-		rc = clearing_step(a, at, &a->copy.tables[at].is_cleared, &why);
+		rc = clearing_step(a, at, &t->is_cleared, &t->must_clear_again,
+				   &why);
 	if (is_of_session(rc))
 		return err_set(e, rc, "%s", why.text);
 	if (rc == 0 || rc == ERR_BUSY || p->code)

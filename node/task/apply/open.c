@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "node/task/apply/breaker.h"
+#include "node/task/apply/clearing.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/hold.h"
@@ -169,6 +170,12 @@ static void is_slow(void *ctx, const char *table)
 	task_report(a->ports, &e, slow_hint);
 }
 
+static int widen_tables(struct apply *a, struct err *e)
+{
+	slices_open(a);
+	return clearing_widen(a, e);
+}
+
 /* A book is read from a state that may be a moment old, and never loses
  * anything. Gives the checkpoint. */
 static uint64_t begin_with_book(struct apply *a, uint64_t applied)
@@ -226,11 +233,11 @@ static int64_t open_target(struct apply *a)
 	uint64_t applied = 0;
 
 	task_tables_read(&a->tables, a->spec, a->ports);
-	if (holding_check_withheld(a, &e))
+	if (holding_check_withheld(a, &e) || widen_tables(a, &e))
 		return apply_fail(a, &e);
 	setup = (struct apply_setup){
 		.target = a->spec->target,
-		.tables = slices_open(a),
+		.tables = a->slices.tables,
 		.n_tables = a->tables.n,
 		.task_id = a->spec->id,
 		.epoch = a->spec->epoch,

@@ -1,12 +1,14 @@
-/* Rows on the last step to a target that has constants (connectors/slice.h).
- * Nothing else of the task knows that its table is a slice of a larger one. */
+/* Rows on the last step to a target whose table has more columns than the log:
+ * constants (connectors/slice.h) or cleared columns (node/task/cleared.h). */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "connectors/slice.h"
 #include "node/task/apply/breaker.h"
+#include "node/task/apply/clearing.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/version.h"
+#include "node/task/cleared.h"
 
 const struct connector_table *slices_open(struct apply *a)
 {
@@ -51,6 +53,10 @@ const struct apply_row *slices_rows(struct apply *a,
 					? out[i - 1].table
 					: wide_of(a, rows[i].table),
 				&out[i], &p->rows);
+		if (!rows[i].table->side->n_constants)
+			cleared_widen_row(&out[i],
+					  rows[i].table->table->n_fields,
+					  &p->rows);
 	}
 	return out;
 }
@@ -83,4 +89,5 @@ void slices_narrow(struct apply *a, struct apply_rejects *rejects)
 		slice_narrow_change(a->slices.sent[r->row].table, &r->existing,
 				    &a->slices.rows);
 	}
+	clearing_narrow(a, rejects);
 }

@@ -27,6 +27,7 @@ enum {
 	COMPARE_ROWS = 1000        /* read at once */
 };
 
+struct cleared_view;
 struct inventory;
 
 /* Of a table with `flags`: the parts that Synod writes, all, or the others. */
@@ -36,7 +37,8 @@ struct compare_side {
 	const struct connector *connector;
 	struct connector_target target;
 	const struct connector_table *table;
-	enum compare_scope scope; /* that of the first side counts */
+	enum compare_scope scope;     /* that of the first side counts */
+	struct cleared_view *cleared; /* NULL: no excluded column is checked */
 };
 
 struct compare_spec {

@@ -74,7 +74,7 @@ static bool can_use_checksums(const struct compare *c)
 		    compare_seam(c, i)->checksum_start !=
 			    compare_seam(c, 0)->checksum_start ||
 		    t->side->n_mappings || t->side->n_where || t->condition ||
-		    connector_has_parts(t))
+		    connector_has_parts(t) || p->sides[i].cleared)
 			return false;
 	}
 	return !p->contested || inventory_count(p->contested) == 0;

@@ -1,6 +1,7 @@
 #include "node/task/reconcile/compare_inner.h"
 
 #include "connectors/odd.h"
+#include "node/task/cleared.h"
 #include "node/task/reconcile/compare_part.h"
 
 enum { FIND_KEYS = 500 }; /* in one call */
@@ -31,7 +32,7 @@ int compare_open_side(struct compare *c, size_t side, struct err *e)
 	c->figures.side = side;
 	if (c->readers[side].handle)
 		return 0;
-	const int rc = s->connector->read.open(&s->target, s->table, &h, e);
+	const int rc = cleared_view_open(s, &h, e);
 
 	if (rc)
 		return rc;
@@ -69,7 +70,7 @@ void compare_interrupt(struct compare *c)
 
 /* -- rows ------------------------------------------------------------------ */
 static uint64_t digest_row(struct compare *c, size_t side,
-			   struct reader_row row)
+			   struct reader_row row, const char *uncleared)
 {
 	/* An export and a key index have only keys. */
 	if (c->spec.sides[0].table->export || !row.values)
@@ -78,20 +79,24 @@ static uint64_t digest_row(struct compare *c, size_t side,
 		c->spec.alike(c->spec.ctx, side, &row);
 	if (c->spec.refers && !c->spec.lacks_values)
 		return compare_digest_refs(&row, c->spec.refers, &c->row_buf);
-	return compare_digest(c->spec.sides[side].table->table, &row,
-			      &c->row_buf);
+	return cleared_digest(compare_digest(c->spec.sides[side].table->table,
+					     &row, &c->row_buf),
+			      uncleared);
 }
 
 void compare_read_version(struct compare *c, size_t side,
 			  const struct reader_row *row,
 			  struct compare_version *out)
 {
+	struct reader_row own = *row;
+	const char *uncleared =
+		cleared_view_narrow(c->spec.sides[side].cleared, &own);
 	const bool is_in = row->is_in &&
 			   compare_scope_has_key(&c->spec.sides[0], row->key);
 
 	out->cell = (struct compare_cell){
-		.foreign = compare_foreign(&c->spec.sides[side], row),
-		.digest = digest_row(c, side, *row),
+		.foreign = compare_foreign(&c->spec.sides[side], &own),
+		.digest = digest_row(c, side, own, uncleared),
 		.is_there = true,
 		.is_in = is_in};
 	if (!c->is_keyless)

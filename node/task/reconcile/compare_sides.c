@@ -6,10 +6,13 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
+#include "node/task/cleared.h"
 #include "node/task/condition.h"
 #include "node/task/reconcile/index_reader.h"
 #include "node/task/reconcile/missed.h"
 #include "node/task/translate/translate.h"
+#include "proto/flag.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 /* Who asks, and about which table. */
@@ -90,6 +93,20 @@ static bool can_be_read(const struct compare_side *s, struct err *why)
 }
 
 /* -- the sides ------------------------------------------------------------- */
+/* A SQL replica is cleared by one statement after its resynchronization. In
+ * older syncs, the column is the replica's own from then on. */
+static bool checks_cleared(const struct asker *a, const struct connector *k,
+			   const Synod__Definition__Side *side)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_table(a->spec->catalog, a->table->id)->sync;
+
+	if (!side->n_cleared || keyless_is(a->table) ||
+	    flag_has_any(a->table) || sync_is_shadow(sync))
+		return false;
+	return !k->apply.run || (!a->only_id && sync->created_level);
+}
+
 /* In all else it is like the first one. */
 static int add_side(struct compare_sides *s, const struct asker *a,
 		    const Synod__Definition__Side *side, struct err *e)
@@ -111,11 +128,14 @@ static int add_side(struct compare_sides *s, const struct asker *a,
 	condition_open(table, a->spec->scripts);
 	s->list[s->n] =
 		(struct compare_side){translate_side(connector, side),
-				      a->spec->target, table, COMPARE_ON};
+				      a->spec->target, table, COMPARE_ON, NULL};
 	s->list[s->n].target.connection = c;
 	if (!s->owns_first && !can_be_read(&s->list[s->n], &s->why_unread)) {
 		s->list[s->n].connector = as_empty(connector, &s->arena);
 		s->unread |= catalog_bit(side->connection_id);
+	} else if (checks_cleared(a, connector, side)) {
+		s->list[s->n].cleared =
+			arena_zero(&s->arena, 1, sizeof(struct cleared_view));
 	}
 	s->n++;
 	return 0;
@@ -208,7 +228,7 @@ int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 	s->tables[0].wants_unknown = of->wants_unknown;
 	s->list[0] = (struct compare_side){
 		translate_side(spec->connector, first->side), spec->target,
-		&s->tables[0], COMPARE_ON};
+		&s->tables[0], COMPARE_ON, NULL};
 	s->n = 1;
 	const int rc = add_others(s, &a, e);
 
@@ -248,6 +268,9 @@ void compare_sides_close(struct compare_sides *s)
 	alike_free(s->alike);
 	for (size_t i = s->owns_first ? 0 : 1; i < s->n; i++)
 		condition_close(&s->tables[i]);
+	for (size_t i = 0; i < s->n; i++)
+		if (s->list[i].cleared)
+			arena_free(&s->list[i].cleared->arena);
 	free(s->tables);
 	free(s->list);
 	arena_free(&s->arena);

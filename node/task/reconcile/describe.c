@@ -8,6 +8,7 @@
 #include "cluster/core/command.h"
 #include "connectors/native.h"
 #include "connectors/odd.h"
+#include "node/task/cleared.h"
 #include "node/task/reconcile/compare_keyless.h"
 #include "node/task/reconcile/compare_part.h"
 #include "node/task/reconcile/masked.h"
@@ -22,6 +23,7 @@ struct version {
 	uint64_t *digests;
 	const char **texts;
 	struct bytes key;
+	const char *uncleared; /* an excluded column that has a value */
 };
 
 /* Rows that are read together. */
@@ -94,7 +96,7 @@ static int open_reader(struct describe *d, size_t side, struct err *e)
 	if (d->reader && d->side == side)
 		return 0;
 	close_reader(d);
-	const int rc = s->connector->read.open(&s->target, s->table, &h, e);
+	const int rc = cleared_view_open(s, &h, e);
 
 	if (rc == 0 && side > 0 && d->includes_foreign &&
 	    s->connector->read.include_foreign)
@@ -188,9 +190,18 @@ static void keep_found(void *ctx, const struct reader_row *row)
 {
 	const struct batch *b = ctx;
 
-	for (size_t i = 0; i < b->n; i++)
-		if (bytes_compare(b->keys[i], row->key) == 0)
-			keep_version(ctx, i, row);
+	for (size_t i = 0; i < b->n; i++) {
+		if (bytes_compare(b->keys[i], row->key) != 0)
+			continue;
+		const struct compare_sides *s = &b->d->sides;
+		struct version *v = &b->versions[i * s->n + b->side];
+		struct reader_row own = *row;
+
+		v->uncleared =
+			cleared_view_narrow(s->list[b->side].cleared, &own);
+		keep_version(ctx, i, &own);
+		v->cell.digest = cleared_digest(v->cell.digest, v->uncleared);
+	}
 }
 
 int describe_find(struct describe *d, size_t side,
@@ -329,8 +340,8 @@ static Synod__Admin__CompareRow *print_row(const struct batch *b,
 	synod__admin__compare_row__init(out);
 	out->table = arena_strdup(b->out, b->table->name);
 	out->lacking = arena_zero(b->out, s->n, sizeof(char *));
-	out->fields =
-		arena_zero(b->out, b->table->n_fields + 2, sizeof(void *));
+	out->fields = arena_zero(b->out, b->table->n_fields + s->n + 2,
+				 sizeof(void *));
 	for (size_t i = 0; i < s->n; i++)
 		foreign |= row[i].cell.foreign;
 	for (size_t i = 0; i < s->n; i++) {
@@ -350,6 +361,10 @@ static Synod__Admin__CompareRow *print_row(const struct batch *b,
 	for (size_t i = 0; i < s->n; i++)
 		if (compare_is_stray(&row[i].cell, &s->list[i]))
 			add_value(b, out, "holds", i, "outside its filter");
+	for (size_t i = 0; i < s->n; i++)
+		if (row[i].uncleared)
+			add_value(b, out, row[i].uncleared, i,
+				  "excluded, but not empty");
 	return out;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/thread.h"
 #include "connectors/odd.h"
+#include "node/task/cleared.h"
 #include "node/task/reconcile/compare_part.h"
 #include "node/task/reconcile/repair_rows_inner.h"
 #include "node/task/reconcile/rules.h"
@@ -158,8 +159,12 @@ static const struct value *whole_values(struct repair_rows *r,
 }
 
 static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
-			  const struct reader_row *row, struct side_row *out)
+			  const struct reader_row *read, struct side_row *out)
 {
+	struct reader_row own = *read;
+	const char *uncleared =
+		cleared_view_narrow(r->sides.list[r->side].cleared, &own);
+	const struct reader_row *row = &own;
 	struct reader_row alike = *row;
 
 	if (r->sides.alike)
@@ -174,6 +179,8 @@ static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
 		.is_there = true,
 		.is_in = row->is_in &&
 			 compare_scope_has_key(&r->sides.list[0], row->key)};
+	if (!r->spec.is_undo)
+		out->cell.digest = cleared_digest(out->cell.digest, uncleared);
 	const struct value *values = whole_values(r, row);
 
 	out->is_unreadable = !values;
@@ -222,7 +229,7 @@ static int read_chunk_side(struct repair_rows *r, struct err *e)
 	}
 	if (n == 0)
 		return 0;
-	if (!h && s->connector->read.open(&s->target, s->table, &h, e))
+	if (!h && cleared_view_open(s, &h, e))
 		return err_wrap(e, s->target.connection->name);
 	thread_lock(&r->lock);
 	r->readers[r->side] = h;

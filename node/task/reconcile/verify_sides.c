@@ -9,6 +9,7 @@
 #include "connectors/recovery.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
+#include "proto/flag.h"
 
 void verify_sides_drop(struct verify_sides *s, const struct capture *c,
 		       connection_set sides,
@@ -80,10 +81,27 @@ static void drop_unreadable(struct verify_sides *s, const struct capture *c,
 
 /* Sides that the ledger has marked for a resynchronization. */
 struct marked_sides {
+	const struct capture *capture;
 	const struct catalog_table *table;
 	connection_set sides;
 	bool has_backfill;
 };
+
+/* The last step of a SQL replica's resynchronization. */
+static bool is_being_cleared(const struct kv *kv, const struct marked_sides *m,
+			     const Synod__Definition__Side *side)
+{
+	const Synod__Definition__Table *t = m->table->table;
+
+	if (!side->n_cleared || !m->table->sync->created_level ||
+	    flag_has_any(t) || catalog_is_load_off(m->table->sync))
+		return false;
+	const struct connector *k = task_connector(
+		m->capture->spec, m->capture->ports, side->connection_id);
+	const struct ledger_copy copy = {t->id, side->connection_id, 0};
+
+	return k && k->apply.run && !ledger_copy_sight(kv, copy).is_cleared;
+}
 
 static void read_marked_sides(const struct kv *kv, void *arg)
 {
@@ -98,6 +116,12 @@ static void read_marked_sides(const struct kv *kv, void *arg)
 	while (ledger_copy_next(kv, &copy) && copy.table_id == table_id)
 		m->sides |= catalog_bit(copy.source_id ? copy.source_id
 						       : copy.connection_id);
+	for (size_t i = 0; i < m->table->table->n_sides; i++) {
+		const Synod__Definition__Side *side = m->table->table->sides[i];
+
+		if (is_being_cleared(kv, m, side))
+			m->sides |= catalog_bit(side->connection_id);
+	}
 }
 
 /* NULL: its changes are captured as they happen. */
@@ -146,7 +170,7 @@ void verify_sides_find(struct verify_sides *s, const struct capture *c,
 		       const struct catalog_table *t)
 {
 	const struct task_ports *p = c->ports;
-	struct marked_sides marked = {.table = t};
+	struct marked_sides marked = {.capture = c, .table = t};
 
 	*s = (struct verify_sides){.compared = t->members};
 	drop_unreadable(s, c, t);

@@ -177,7 +177,8 @@ class Index(Store):
         self.server.call("DELETE", f"/{self.table}/_doc/{key}")
 
     def rows(self):
-        return {key: (d["name"], d["note"]) for key, d in self.server.search(self.table).items()}
+        return {key: (d["name"], d.get("note"))
+                for key, d in self.server.search(self.table).items()}
 
     def dump(self):
         return (self.server.search(self.table),
