@@ -10,7 +10,7 @@ enum {
 	/* Small changes of large documents can take far more than the group. */
 	BATCH_BYTES = 32 << 20,
 	FETCH_BYTES = 8 << 20,
-	FETCH_ROWS = 128,
+	FETCH_ROWS = 500,
 };
 
 struct batch {
@@ -46,9 +46,13 @@ static bool needs_previous(const struct batch *b, const struct apply_row *row)
 {
 	const struct search_table *t =
 		&search_target_of(b->targets, row)->table;
+	/* Any other row may have a document with unmapped fields. */
+	const bool is_new =
+		row->change.is_insert && !row->change.old_key.len &&
+		(row->kind == TXN_LOCAL || row->kind == TXN_SEGMENT);
 
 	return !is_delete(row) && row->change.op != CHANGE_TRUNCATE &&
-	       (t->kept.n || search_document_is_partial(t, row));
+	       (!is_new || t->kept.n || search_document_is_partial(t, row));
 }
 
 /* Empty if no document can have this key. */
@@ -88,7 +92,7 @@ static bool find_fetched(struct batch *b, const struct search_target *target,
 	return true;
 }
 
-/* Fetches the documents of the first row, and of the next partial rows of the
+/* Fetches the documents of the first row, and of the next rows of the
  * same table, in one request. */
 static int fetch_ahead(struct batch *b, const struct apply_row *rows, size_t n,
 		       struct err *e)

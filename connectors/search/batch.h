@@ -1,6 +1,6 @@
 /* Turns consecutive rows of a group into writes of whole documents (bulk.h).
- * The update API has no external versions, so a row that omits an unchanged
- * value takes it from the stored document. One thread. */
+ * The update API has no external versions, so unmapped fields and omitted
+ * values are copied from the stored document. One thread. */
 #ifndef CONNECTORS_SEARCH_BATCH_H
 #define CONNECTORS_SEARCH_BATCH_H
 

@@ -7,6 +7,7 @@
 #include "connectors/odd.h"
 #include "connectors/search/array.h"
 #include "connectors/search/client.h"
+#include "connectors/search/unwrap.h"
 #include "connectors/text.h"
 
 enum {
@@ -115,7 +116,10 @@ static int put_json(const struct search_column *c, struct bytes text,
 	const size_t start = out->len;
 
 	search_put(out, is_wrapped ? "{\"" WRAPPER "\":" : "");
-	value_buf_put(out, json.data, json.len);
+	if (c->is_searchable && !c->keeps_wrappers)
+		search_unwrap(json, out);
+	else
+		value_buf_put(out, json.data, json.len);
 	search_put(out, is_wrapped ? "}" : "");
 	/* A line break would end the document in a bulk request. */
 	for (size_t i = start; i < out->len; i++)
@@ -271,6 +275,31 @@ static void put_kept(const struct kept_name *k, struct bytes previous,
 		put_kept_field(k->name, value, start, out);
 }
 
+/* Copies the fields that other writers have added. */
+static void put_unmapped(const struct search_table *t, struct bytes previous,
+			 size_t start, struct value_buf *out)
+{
+	const size_t n = t->owned.n;
+	size_t next = 0; /* fields usually come in the order of the columns */
+
+	for (struct json_walk w = search_json_walk(previous);
+	     w.is_object && json_walk_next(&w);) {
+		size_t i = 0;
+
+		while (i < n &&
+		       !search_json_is(w.name, t->owned.names[(next + i) % n]))
+			i++;
+		if (i < n) {
+			next += i + 1;
+			continue;
+		}
+		search_put(out, out->len > start + 1 ? "," : "");
+		value_buf_put(out, w.name.data, w.name.len);
+		search_put(out, ":");
+		put_previous(w.value, out);
+	}
+}
+
 int search_document_put(const struct search_table *t,
 			const struct apply_row *row, struct bytes previous,
 			struct value_buf *out, struct err *e)
@@ -309,6 +338,7 @@ int search_document_put(const struct search_table *t,
 	}
 	for (size_t i = 0; i < t->kept.n; i++)
 		put_kept(&t->kept.list[i], previous, start, out);
+	put_unmapped(t, previous, start, out);
 	search_put(out, "}");
 	return 0;
 }

@@ -22,8 +22,9 @@ bool search_document_put_id(struct bytes key, struct value_buf *out);
 /* Does the row leave a column as it is, without giving its value? */
 bool search_document_is_partial(const struct search_table *t,
 				const struct apply_row *row);
-/* Appends the row's document, on one line. Values that a partial row lacks are
- * copied from `previous`. ERR_DATA names a value that cannot be written. */
+/* Appends the row's document, on one line. Unmapped fields, and values that a
+ * partial row lacks, are copied from `previous`. ERR_DATA names a value that
+ * cannot be written. */
 int search_document_put(const struct search_table *t,
 			const struct apply_row *row, struct bytes previous,
 			struct value_buf *out, struct err *e);

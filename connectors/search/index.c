@@ -21,6 +21,9 @@ enum {
 	"strict_date_optional_time||uuuu-MM-dd HH:mm[:ss][.SSSSSSSSS]" \
 	"[.SSSSSSS][.SSSSSS][.SSS][XXX]\"}"
 
+/* Begins the names of Synod's dynamic templates. */
+#define TEMPLATE_PREFIX "synod:"
+
 static const char *const field_mappings[VALUE__N] = {
 	[VALUE_BOOL] = "{\"type\":\"boolean\"}",
 	[VALUE_INT64] = LENIENT("long"),
@@ -114,6 +117,11 @@ static void read_settings(struct search_index *index)
 		index->gc_deletes_us = duration[0] ? 0 : GC_DELETES_DEFAULT_US;
 }
 
+static bool mentions(struct bytes json, const char *text)
+{
+	return json.len && memmem(json.data, json.len, text, strlen(text));
+}
+
 static void find_flat_columns(const struct search_index *index,
 			      struct search_table *t)
 {
@@ -122,11 +130,15 @@ static void find_flat_columns(const struct search_index *index,
 
 		if (c->type != VALUE_JSON)
 			continue;
-		const struct bytes type =
-			search_json_get(search_index_field(index, c), "type");
+		const struct bytes field = search_index_field(index, c);
+		const struct bytes type = search_json_get(field, "type");
 
 		c->is_flat = search_json_is(type, "flattened") ||
 			     search_json_is(type, "flat_object");
+		c->keeps_wrappers = c->is_flat ||
+				    mentions(field, "\"$date\"") ||
+				    mentions(field, "\"$oid\"") ||
+				    mentions(field, "\"$number");
 	}
 }
 
@@ -242,6 +254,80 @@ static void put_spare_fields(struct name_list spares,
 	}
 }
 
+/* A field that begins with a whole number may get fractions later, so it is a
+ * double. Its subfield finds integers above 2^53 exactly. */
+static void put_templates(const struct search_column *c, struct value_buf *list)
+{
+	static const char *const types[][2] = {
+		{"long", "{\"type\":\"double\",\"ignore_malformed\":true,"
+			 "\"fields\":{\"long\":" LENIENT("long") "}}"},
+		{"double", LENIENT("double")},
+		{"date", LENIENT("date")}};
+	char text[2 * SEARCH_NAME_BYTES];
+
+	for (size_t i = 0; i < 2 * (sizeof types / sizeof *types); i++) {
+		const char *members = i % 2 ? ".*" : "";
+		const char *const *type = types[i / 2];
+
+		(void)snprintf(text, sizeof text, TEMPLATE_PREFIX "%s:%s%s",
+			       type[0], c->name, members);
+		search_put(list, list->len ? ",{" : "{");
+		search_put_string(list, text);
+		search_put(list, ":{\"path_match\":");
+		(void)snprintf(text, sizeof text, "%s%s", c->name, members);
+		search_put_string(list, text);
+		search_put(list, ",\"match_mapping_type\":");
+		search_put_string(list, type[0]);
+		search_put(list, ",\"mapping\":");
+		search_put(list, type[1]);
+		search_put(list, "}}");
+	}
+}
+
+static bool has_templates_for(struct bytes templates,
+			      const struct search_column *c)
+{
+	char name[2 * SEARCH_NAME_BYTES];
+
+	(void)snprintf(name, sizeof name, TEMPLATE_PREFIX "date:%s", c->name);
+	for (struct json_walk w = search_json_walk(templates);
+	     json_walk_next(&w);)
+		if (search_json_get(w.value, name).len)
+			return true;
+	return false;
+}
+
+/* The request replaces all templates, so it repeats the existing ones, which
+ * come first and take precedence. Returns whether any was missing. */
+static bool put_missing_templates(const struct search_table *t,
+				  const struct search_index *index,
+				  struct value_buf *body)
+{
+	const struct bytes existing =
+		search_json_get(index->mappings, "dynamic_templates");
+	struct value_buf list = {0};
+
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const struct search_column *c = &t->columns[i];
+
+		if (c->is_searchable && !c->keeps_wrappers &&
+		    !has_templates_for(existing, c))
+			put_templates(c, &list);
+	}
+	if (!list.len)
+		return false;
+	search_put(body, ",\"dynamic_templates\":[");
+	for (struct json_walk w = search_json_walk(existing);
+	     json_walk_next(&w);) {
+		value_buf_put(body, w.value.data, w.value.len);
+		search_put(body, ",");
+	}
+	value_buf_put(body, list.data, list.len);
+	search_put(body, "]");
+	value_buf_free(&list);
+	return true;
+}
+
 /* Returns whether the mapping needs a change. An owner who has restricted
  * dynamic mapping decides about new fields, and dynamic templates decide about
  * text. */
@@ -254,7 +340,9 @@ static bool put_missing_fields(const struct search_server *server,
 		search_json_get(index->mappings, "dynamic");
 	struct json_walk templates = search_json_walk(
 		search_json_get(index->mappings, "dynamic_templates"));
-	const bool has_templates = json_walk_next(&templates);
+	const bool has_templates =
+		json_walk_next(&templates) &&
+		!mentions(templates.value, "\"" TEMPLATE_PREFIX);
 	bool has_dynamic_text = false;
 	size_t n = 0;
 
@@ -264,7 +352,7 @@ static bool put_missing_fields(const struct search_server *server,
 	for (size_t i = 0; i < t->n_columns; i++) {
 		const struct search_column *c = &t->columns[i];
 
-		if (c->form == SEARCH_FORM_ID ||
+		if (c->form == SEARCH_FORM_ID || c->is_searchable ||
 		    search_index_field(index, c).len)
 			continue;
 		if (has_templates && c->type == VALUE_TEXT) {
@@ -282,7 +370,9 @@ static bool put_missing_fields(const struct search_server *server,
 		has_dynamic_text &&
 		!search_json_get(index->mappings, "date_detection").len;
 
-	search_put(body, guesses_dates ? "},\"date_detection\":false}" : "}}");
+	search_put(body, guesses_dates ? "},\"date_detection\":false" : "}");
+	n += put_missing_templates(t, index, body);
+	search_put(body, "}");
 	return n > 0 || guesses_dates;
 }
 

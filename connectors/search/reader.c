@@ -5,6 +5,7 @@
 #include "connectors/search/fetch.h"
 #include "connectors/search/index.h"
 #include "connectors/search/search.h"
+#include "connectors/search/unwrap.h"
 #include "connectors/where.h"
 
 enum { ARENA_BYTES = 16 << 10, QUOTED_ID_BYTES = 100 };
@@ -73,6 +74,15 @@ static int report_foreign_id(const struct reader_handle *h, struct bytes id,
 		(const char *)id.data);
 }
 
+void search_reader_normalize(struct reader_handle *h, struct bytes key,
+			     struct value *values, struct arena *arena)
+{
+	for (size_t i = 0; i < h->table.n_columns; i++)
+		if (h->table.columns[i].is_searchable)
+			search_unwrap_value(&values[h->table.columns[i].field],
+					    arena);
+}
+
 static int emit_row(void *ctx, size_t i, const struct search_document *document,
 		    struct err *e)
 {
@@ -90,6 +100,7 @@ static int emit_row(void *ctx, size_t i, const struct search_document *document,
 	if (!key.len)
 		return is_verifying(h) ? report_foreign_id(h, document->id, e)
 				       : 0;
+	search_reader_normalize(h, key, values, &h->row_arena);
 	const int where = where_is_met(of, values, n, e);
 
 	if (where < 0)

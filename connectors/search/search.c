@@ -200,6 +200,7 @@ static int search_forget(const struct connector_target *t, uint32_t task_id,
 		.read = {.open = search_reader_open,                          \
 			 .next = search_reader_next,                          \
 			 .find = search_reader_find,                          \
+			 .normalize = search_reader_normalize,                \
 			 .estimate = search_reader_estimate,                  \
 			 .interrupt = search_reader_interrupt,                \
 			 .close = search_reader_close},                       \

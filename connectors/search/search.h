@@ -29,6 +29,8 @@ int search_reader_next(struct reader_handle *h, size_t max,
 		       const struct reader_sink *sink, struct err *e);
 int search_reader_find(struct reader_handle *h, const struct bytes *keys,
 		       size_t n, const struct reader_sink *sink, struct err *e);
+void search_reader_normalize(struct reader_handle *h, struct bytes key,
+			     struct value *values, struct arena *arena);
 uint64_t search_reader_estimate(struct reader_handle *h);
 void search_reader_interrupt(struct reader_handle *h);
 void search_reader_close(struct reader_handle *h);

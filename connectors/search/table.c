@@ -1,6 +1,8 @@
 #include "connectors/search/table.h"
 
+#include "connectors/seam/declared.h"
 #include "connectors/search/client.h"
+#include "proto/lookup.h"
 
 enum { NAME_BYTES_MAX = 255 };
 
@@ -142,6 +144,44 @@ static enum search_form find_form(const Synod__Definition__Field *f,
 		       : SEARCH_FORM_PLAIN;
 }
 
+static void add_owned(struct search_table *t, char *const *names, size_t n,
+		      struct arena *arena)
+{
+	for (size_t i = 0; i < n; i++)
+		if (names[i][0])
+			name_list_add(&t->owned, names[i], arena);
+}
+
+static void list_owned_fields(struct search_table *t, struct arena *arena)
+{
+	const Synod__Definition__Table *table = t->of->table;
+	const Synod__Definition__Side *side = t->of->side;
+	const Synod__Definition__Sync *sync =
+		lookup_sync_of(t->of->definition, table->id);
+
+	add_owned(t, side->columns, side->n_columns, arena);
+	add_owned(t, side->cleared, side->n_cleared, arena);
+	for (size_t i = 0; i < table->n_fields; i++) {
+		const Synod__Definition__Field *f = table->fields[i];
+
+		add_owned(t, &f->name, f->is_retired ? 1 : 0, arena);
+		add_owned(t, &f->former, 1, arena);
+	}
+	for (size_t i = 0; i < side->n_altered; i++) {
+		const Synod__Definition__Column *c = side->altered[i];
+
+		add_owned(t, &c->name, 1, arena);
+		add_owned(t, c->formers, c->n_formers, arena);
+	}
+	for (size_t i = 0; i < t->kept.n; i++)
+		for (size_t j = 0; j < t->kept.list[i].spares.n; j++)
+			name_list_add(&t->owned,
+				      t->kept.list[i].spares.names[j], arena);
+	/* These syncs may have excluded a column without clearing it. */
+	if (!sync || !sync->created_level || sync->initial->is_off)
+		add_owned(t, side->ignored, side->n_ignored, arena);
+}
+
 int search_table_init(struct search_table *out,
 		      const struct connector_target *target,
 		      const struct connector_table *of, struct arena *arena,
@@ -164,8 +204,13 @@ int search_table_init(struct search_table *out,
 					    .type = (enum value_type)f->type,
 					    .form = find_form(f, name)};
 		c->indexed_as = find_indexed_type(of, c);
+		c->is_searchable = c->type == VALUE_JSON &&
+				   i < of->side->n_declared &&
+				   strcmp(of->side->declared[i]->native,
+					  DECLARED_SEARCHABLE) == 0;
 		t.n_keys += f->is_key != 0;
 	}
+	list_owned_fields(&t, arena);
 	const int rc = name_index(&t, option_find(&options, "index"), arena, e);
 
 	if (rc == 0)

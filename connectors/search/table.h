@@ -28,6 +28,10 @@ struct search_column {
 	enum value_type indexed_as;
 	/* A JSON column whose field accepts only objects. index.c sets it. */
 	bool is_flat;
+	/* A JSON column whose members are mapped dynamically (unwrap.h). */
+	bool is_searchable;
+	/* Its existing mapping expects Extended JSON. index.c sets it. */
+	bool keeps_wrappers;
 };
 
 struct search_table {
@@ -36,6 +40,8 @@ struct search_table {
 	struct search_column *columns; /* the key columns come first */
 	size_t n_columns, n_keys;
 	struct kept_names kept;
+	/* Fields that Synod writes or has written. A write keeps all others. */
+	struct name_list owned;
 };
 
 /* Borrows `of`, and allocates in the arena. ERR_INVALID: the option `index`

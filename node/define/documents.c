@@ -4,7 +4,11 @@
  * how each one is stored. */
 #include <string.h>
 
+#include "connectors/seam/declared.h"
+#include "node/define/lend.h"
 #include "node/define/table_inner.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
 
 enum { DOCUMENT_COLUMNS_MAX = 3, MILLISECOND_DIGITS = 3 };
 
@@ -21,18 +25,20 @@ static const struct connector_traits *traits_of(const struct table_work *w,
 	return k && k->connector ? &k->connector->traits : &unknown;
 }
 
+/* A connection that another file declares may have them, too. */
 bool define_has_documents(const struct define_text *d,
 			  const struct define_sync *s)
 {
+	size_t n_without = 0;
+
 	for (size_t i = 0; i < d->n_connections; i++) {
 		const struct define_connection *k = &d->connections[i];
 
 		for (size_t j = 0; k->connector && j < s->n_members; j++)
-			if (k->connector->traits.has_documents &&
-			    strcmp(k->name, s->members[j].text) == 0)
-				return true;
+			n_without += !k->connector->traits.has_documents &&
+				     strcmp(k->name, s->members[j].text) == 0;
 	}
-	return false;
+	return n_without < s->n_members;
 }
 
 static const char *stated_type(const struct define_table *t, const char *column)
@@ -263,8 +269,32 @@ static void check_loss(struct table_work *w, size_t side, size_t field,
 			"declare the columns as string in 'types'";
 }
 
+/* Older syncs keep their flat fields. */
+static void declare_searchable(struct table_work *w,
+			       Synod__Definition__Table *t)
+{
+	const Synod__Definition__Sync *old =
+		lookup_sync_named(w->c->env->current, w->sync->name);
+
+	if (!traits_of(w, 0)->has_documents ||
+	    w->c->env->level < LEVEL_COMPLETE_LOG ||
+	    (old && !old->created_level))
+		return;
+	for (size_t i = 1; i < w->n_sides; i++) {
+		if (!w->sides[i].is_like || !traits_of(w, i)->replaces_rows)
+			continue;
+		table_record_side(w, i, t->sides[i]);
+		for (size_t j = 0; j < w->n_fields; j++)
+			if (t->fields[j]->type == VALUE_JSON &&
+			    !t->fields[j]->is_key)
+				t->sides[i]->declared[j]->native =
+					lend(DECLARED_SEARCHABLE);
+	}
+}
+
 void table_declare_documents(struct table_work *w, Synod__Definition__Table *t)
 {
+	declare_searchable(w, t);
 	for (size_t i = 0; i < w->n_sides; i++) {
 		if (!traits_of(w, i)->has_documents)
 			continue;

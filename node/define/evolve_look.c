@@ -32,6 +32,21 @@ int evolve_find_connector(struct evolve *v, struct evolve_side *s,
 	return 0;
 }
 
+/* The definition may have renamed the source's columns for this side. */
+static void take_own_names(const struct evolve *v, struct evolve_side *s)
+{
+	const struct evolve_side *source = &v->sides[0];
+
+	for (size_t i = 0;
+	     s->connector->traits.replaces_rows && i < s->was->n_columns; i++) {
+		const struct connector_column *c = evolve_column(source, i);
+
+		if (c && s->was->columns[i][0])
+			s->schema.columns[c - source->schema.columns].name =
+				s->was->columns[i];
+	}
+}
+
 static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 {
 	int rc = evolve_find_connector(v, s, e);
@@ -54,6 +69,7 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 	if (takes || s->schema.takes_what_comes) {
 		s->schema = connector_schema_like(
 			&v->sides[0].schema, s->was->table, &v->out->arena);
+		take_own_names(v, s);
 		return v->sides[0].is_down
 			       ? err_set(e, ERR_NETWORK,
 					 "the source is unreachable, so its "

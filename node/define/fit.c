@@ -305,9 +305,13 @@ void table_fit(struct table_work *w, const char *table)
 
 void table_declare_fit(struct table_work *w, Synod__Definition__Table *t)
 {
+	bool has_documents = false;
+
+	for (size_t i = 0; i < w->n_sides; i++)
+		has_documents |=
+			w->sides[i].connection->connector->traits.has_documents;
 	if (!w->sides[0].connection->connector->traits.gives_what_fits) {
-		if (w->text->n_types &&
-		    !define_has_documents(w->c->text, w->sync))
+		if (w->text->n_types && !has_documents)
 			table_report(w, w->text->types[0].key->place,
 				     PROBLEM_CONFLICT,
 				     "'%.64s' has its own column types; remove "
@@ -315,6 +319,7 @@ void table_declare_fit(struct table_work *w, Synod__Definition__Table *t)
 				     w->sides[0].name);
 		return;
 	}
+	define_check_types(w->text, has_documents, w->c->problems);
 	table_declare(w, t->sides[0]);
 }
 

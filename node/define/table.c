@@ -2,8 +2,11 @@
  * put together. */
 #include <stdarg.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/shell.h"
+#include "connectors/reshape.h"
+#include "connectors/seam/declared.h"
 #include "node/config/nearest.h"
 #include "node/define/absent.h"
 #include "node/define/altered.h"
@@ -75,6 +78,74 @@ static void report_table(struct table_work *w, const struct table_side *s,
 		is_elsewhere(w) ? "; use --create to create it" : "");
 }
 
+static const Synod__Definition__Table *find_active(const struct table_work *w)
+{
+	return lookup_table_named(
+		lookup_sync_named(w->c->env->current, w->sync->name),
+		w->sides[0].schema.table);
+}
+
+/* The source's column that has this name, or had it before a migration. */
+static const struct connector_column *find_renamed(const struct table_work *w,
+						   const char *name)
+{
+	const struct connector_schema *schema = &w->sides[0].schema;
+	const struct connector_column *c = compile_find_column(schema, name);
+	const Synod__Definition__Table *was = find_active(w);
+
+	for (size_t i = 0; !c && was && i < was->sides[0]->n_altered; i++)
+		if (reshape_was_called(was->sides[0]->altered[i], name))
+			c = compile_find_column(
+				schema, was->sides[0]->altered[i]->name);
+	return c;
+}
+
+/* Older releases accepted a name that differs only in case, and ignored it. */
+static bool keeps_source_name(const struct table_work *w, const char *from,
+			      const char *to)
+{
+	const Synod__Definition__Sync *old =
+		lookup_sync_named(w->c->env->current, w->sync->name);
+
+	return old && !old->created_level && strcasecmp(from, to) == 0;
+}
+
+/* Gives the columns the names that `key` and `fields` have for this side. */
+static void rename_like(struct table_work *w, struct table_side *s)
+{
+	const struct define_table *t = w->text;
+	const struct table_side *source = w->sides;
+	struct connector_column *columns = s->schema.columns;
+
+	for (size_t i = 0; i < t->n_keys + t->n_fields; i++) {
+		const struct define_field *f =
+			i < t->n_keys ? &t->keys[i] : &t->fields[i - t->n_keys];
+
+		if (f->is_all || define_constant(w->sync, f))
+			continue;
+		const char *from = define_column(f, source->name, NULL);
+		const char *to = define_column(f, s->name, NULL);
+
+		if (!from || !to || !to[0] || strcmp(from, to) == 0)
+			continue;
+		const struct connector_column *c = find_renamed(w, from);
+
+		if (c && !keeps_source_name(w, c->name, to))
+			columns[c - source->schema.columns].name = to;
+	}
+	/* A renamed column hides the source's column of that name. */
+	for (size_t i = 0; i < s->schema.n; i++)
+		for (size_t j = 0;
+		     columns[i].name != source->schema.columns[i].name &&
+		     j < s->schema.n;
+		     j++)
+			if (columns[j].name == source->schema.columns[j].name &&
+			    strcmp(columns[j].name, columns[i].name) == 0)
+				columns[j].name =
+					line_format(w->c->plan, "%s (hidden)",
+						    columns[j].name);
+}
+
 /* Of a side whose columns are those of the source. */
 static void describe_like(struct table_work *w, struct table_side *s,
 			  const char *table)
@@ -97,6 +168,9 @@ static void describe_like(struct table_work *w, struct table_side *s,
 		connector_schema_like(&w->sides[0].schema, table, w->c->arena);
 	s->schema.wants_history = wants_history;
 	s->is_like = true;
+	if (s->connection->connector->traits.replaces_rows &&
+	    w->c->env->level >= LEVEL_COMPLETE_LOG)
+		rename_like(w, s);
 	s->is_described = table_take_constants(w, (size_t)(s - w->sides));
 }
 
@@ -400,7 +474,7 @@ void table_record_side(struct table_work *w, size_t at,
 
 		synod__definition__declared__init(d);
 		if (c)
-			d->native = lend(c->declared ? c->declared : c->native);
+			d->native = lend(declared_type(c));
 		side->declared[i] = d;
 	}
 }
@@ -488,8 +562,7 @@ Synod__Definition__Table *compile_table(struct compile *c,
 		table_tell_pair(&w);
 		return NULL;
 	}
-	w.was = lookup_table_named(lookup_sync_named(c->env->current, s->name),
-				   w.sides[0].schema.table);
+	w.was = find_active(&w);
 	if (!unreported_check(&w))
 		return NULL;
 	if (c->text->is_diff)

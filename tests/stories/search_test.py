@@ -1,10 +1,12 @@
 """PostgreSQL to a real OpenSearch and a real Elasticsearch: types, keys,
 mappings, dead letters, repairs, and indexes that others change."""
 
+import datetime
 import json
 from decimal import Decimal
 
 from harness import Postgres, Sqlite, main, wait_until
+from harness.mongodb import Mongodb, bson
 from harness.search_story import SearchStory
 
 # A column's type, its value in SQL, and its value in the document.
@@ -324,6 +326,67 @@ class Cases:
             d.get("title", "") for d in self.server.search(self.index).values()),
             list("abcde"))
         self.assert_verified()
+
+    def test_renamed_and_unmapped_fields(self):
+        def expect(**fields):
+            self.wait_equal(lambda: self.server.search(self.index).get("1"),
+                            {"id": 1, **fields})
+
+        tables = "[{ table: item, fields: [all, { shop: name, search: %s }] }]"
+        self.start("CREATE TABLE item (id int PRIMARY KEY, name text, n int);"
+                   "INSERT INTO item VALUES (1, 'a', 1)", tables % "title")
+        expect(title="a", n=1)
+        self.server.call("POST", f"/{self.index}/_update/1", {"doc": {"own": [1]}})
+        self.db.sql("UPDATE item SET name = 'b'")
+        expect(title="b", n=1, own=[1])
+        self.db.sql("ALTER TABLE item RENAME n TO m; UPDATE item SET m = 2")
+        expect(title="b", m=2, own=[1])
+        self.db.sql("ALTER TABLE item DROP m; UPDATE item SET name = 'c'")
+        expect(title="c", own=[1])
+        self.apply(self.db, tables % "label")
+        expect(label="c", own=[1])
+        self.server.call("POST", f"/{self.index}/_update/1", {"doc": {"label": "x"}})
+        self.cluster.ctl("sync", "snapshot", "s", "--table", "item")
+        expect(label="c", own=[1])
+        self.db.sql("ALTER TABLE item RENAME name TO nm; UPDATE item SET nm = 'd'")
+        expect(label="d", own=[1])
+        self.apply(self.db, tables % "label")
+        self.db.sql("UPDATE item SET nm = 'e'")
+        expect(label="e", own=[1])
+
+    def test_a_collection_is_searchable(self):
+        db = Mongodb(self).database("shop")
+        owner = bson.ObjectId()
+        db["item"].insert_many([
+            {"_id": "a", "title": "Green Beans", "n": 4, "tags": ["Kitchen Garden"],
+             "at": datetime.datetime(1965, 3, 1), "price": bson.Decimal128("9.50")},
+            {"_id": "b", "n": 4.5, "at": datetime.datetime(2020, 1, 1),
+             "parts": [{"owner": owner}]},
+            {"_id": "c", "title": 1984, "n": "not rated", "at": "never"}])
+        self.apply(db, "[item]")
+        self.wait_ids("a", "b", "c")
+        for kind, field, value, key in [
+                ("match", "title", "beans", "a"), ("match", "title", "1984", "c"),
+                ("match", "tags", "garden", "a"), ("range", "n", {"gt": 4.2}, "b"),
+                ("range", "price", {"lt": 10}, "a"), ("range", "at", {"lt": "1966-01-01"}, "a"),
+                ("range", "at", {"gt": "2019-01-01||+1M"}, "b"),
+                ("match", "parts.owner", str(owner), "b")]:
+            self.assertEqual(set(self.server.search(
+                self.index, {kind: {f"document.{field}": value}})), {key}, field)
+        self.assert_verified()
+
+        db["item"].insert_many([{"_id": "d", "title": {"en": "x"}}, {"_id": "e"}])
+        self.wait_ids("a", "b", "c", "e")
+        self.wait_dead_letter("document.title")
+
+        # This file declares no connection.
+        db["book"].insert_one({"_id": "a", "t": "Peas", "tags": ["Kitchen Garden"]})
+        self.cluster.apply(
+            "synod: 1\nsyncs:\n  t: { from: shop, to: search, tables: [{ table: book, types: "
+            "{ t: string, tags: json }, fields: [tags, { shop: t, search: title }] }] }\n")
+        self.wait_equal(lambda: self.server.search(
+            self.prefix + "book", {"match": {"tags": "garden"}}),
+            {"a": {"title": "Peas", "tags": ["Kitchen Garden"]}})
 
     def test_the_plan_refuses_what_would_lose_data(self):
         db = Sqlite(self, "shop")
