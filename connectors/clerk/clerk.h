@@ -68,6 +68,8 @@ uint64_t clerk_reader_estimate(struct reader_handle *h);
 void clerk_reader_interrupt(struct reader_handle *h);
 void clerk_reader_close(struct reader_handle *h);
 
+extern const struct connector_links clerk_links;
+
 /* The three groups of struct connector. */
 #define CLERK_GROUPS(capture_open, reader_open, apply_refer)      \
 	.capture = {.open = (capture_open),                       \

@@ -6,7 +6,7 @@
 
 #include "base/digest.h"
 #include "connectors/clerk/rich.h"
-#include "connectors/json.h"
+#include "connectors/match.h"
 #include "connectors/text.h"
 
 enum { UUID_BYTES = 16 };
@@ -26,17 +26,6 @@ bool clerk_field_has_match(const struct service_table *t)
 		if (t->fields[i].is_matched)
 			return true;
 	return false;
-}
-
-static struct bytes text_of(const struct value *v, struct arena *arena)
-{
-	struct value_buf buf = {0};
-
-	if (v->state == VALUE_SET && v->type == VALUE_TEXT)
-		return v->bytes;
-	if (v->state == VALUE_SET || v->state == VALUE_ODD)
-		(void)value_to_text(v, &buf, NULL);
-	return value_buf_end(&buf, arena);
 }
 
 struct value clerk_field_convert(const struct value *v, enum value_type type,
@@ -59,59 +48,12 @@ struct value clerk_field_convert(const struct value *v, enum value_type type,
 	if (is_truth && v->boolean)
 		truth = type == VALUE_TEXT ? "true" : "1";
 	text_read_value(type,
-			is_truth ? bytes_of_text(truth) : text_of(v, arena),
+			is_truth ? bytes_of_text(truth) : match_text(v, arena),
 			arena, &out);
 	return out;
 }
 
 /* -- forms in which values are compared ------------------------------------ */
-/* Systems give numbers back with as many zeros as they like, and objects in any
- * order. */
-static struct bytes plain_form(const struct value *v, struct arena *arena)
-{
-	struct bytes text =
-		v->state == VALUE_UNREAD ? v->bytes : text_of(v, arena);
-	struct bytes canonical;
-
-	if (v->state != VALUE_SET)
-		return text;
-	if (v->type == VALUE_JSON && json_canonical(text, arena, &canonical))
-		return canonical;
-	if (v->type != VALUE_DECIMAL || !memchr(text.data, '.', text.len))
-		return text;
-	while (text.data[text.len - 1] == '0')
-		text.len--;
-	text.len -= text.data[text.len - 1] == '.';
-	return text;
-}
-
-static bool is_blank(uint8_t c)
-{
-	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-/* Without blanks around it, and with one for each run of them within. */
-static struct bytes tidy_form(const struct value *v, bool is_folded,
-			      struct arena *arena)
-{
-	const struct bytes text = plain_form(v, arena);
-	uint8_t *out = arena_alloc(arena, text.len + 1);
-	size_t n = 0;
-
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-
-		if (is_blank(c))
-			continue;
-		if (n && is_blank(text.data[i - 1]))
-			out[n++] = ' ';
-		out[n++] = is_folded && c >= 'A' && c <= 'Z'
-				   ? (uint8_t)(c - 'A' + 'a')
-				   : c;
-	}
-	return (struct bytes){out, n};
-}
-
 struct value service_file_stub(int64_t n_bytes, struct arena *arena)
 {
 	char text[64];
@@ -146,7 +88,7 @@ uint64_t clerk_field_digest(const struct service_field *f,
 {
 	const struct value stub = stub_form(f, v, arena);
 
-	return digest_form(f, plain_form(&stub, arena), stub.state);
+	return digest_form(f, match_plain(&stub, arena), stub.state);
 }
 
 uint64_t clerk_field_gist(const struct service_field *f, const struct value *v,
@@ -155,17 +97,12 @@ uint64_t clerk_field_gist(const struct service_field *f, const struct value *v,
 	const struct value form = f->is_file ? stub_form(f, v, arena)
 					     : clerk_rich_letters(f, v, arena);
 
-	return digest_form(f, tidy_form(&form, true, arena), 0);
+	return digest_form(f, match_tidy(&form, true, arena), 0);
 }
 
 bool clerk_field_is_empty(const struct value *v)
 {
-	if (v->state != VALUE_SET || v->type != VALUE_TEXT)
-		return v->state == VALUE_NULL;
-	for (size_t i = 0; i < v->bytes.len; i++)
-		if (!is_blank(v->bytes.data[i]))
-			return false;
-	return true;
+	return match_is_empty(v);
 }
 
 /* -- what a system makes of a value ---------------------------------------- */
@@ -212,8 +149,8 @@ static bool is_cut(struct bytes sent, struct bytes there)
 static bool is_rounded(const struct value *sent, const struct value *there,
 		       struct arena *arena)
 {
-	const struct bytes a = tidy_form(sent, true, arena),
-			   b = tidy_form(there, true, arena);
+	const struct bytes a = match_tidy(sent, true, arena),
+			   b = match_tidy(there, true, arena);
 
 	if (sent->state != VALUE_SET || there->state != VALUE_SET)
 		return false;
@@ -242,12 +179,12 @@ enum clerk_likeness clerk_field_compare(const struct service_field *f,
 			       ? CLERK_SAME
 			       : CLERK_OTHER;
 	if (sent->state == there->state &&
-	    !bytes_compare(plain_form(sent, arena), plain_form(there, arena)))
+	    !bytes_compare(match_plain(sent, arena), match_plain(there, arena)))
 		return CLERK_SAME;
 	if (service_is_rich(f))
 		return clerk_rich_compare(f, sent, there, arena);
-	if (!bytes_compare(tidy_form(sent, false, arena),
-			   tidy_form(there, false, arena)))
+	if (!bytes_compare(match_tidy(sent, false, arena),
+			   match_tidy(there, false, arena)))
 		return CLERK_TIDIED;
 	return is_rounded(sent, there, arena) ? CLERK_ROUNDED : CLERK_OTHER;
 }
@@ -267,7 +204,7 @@ struct bytes clerk_key_pack(const struct value *key, struct arena *arena)
 
 	if (key->state != VALUE_SET)
 		return (struct bytes){0};
-	const struct bytes text = plain_form(key, arena);
+	const struct bytes text = match_plain(key, arena);
 
 	if (text.len == 0 || text.len > SERVICE_ID_MAX || text.data[0] == 0)
 		return (struct bytes){0};

@@ -7,6 +7,7 @@
 #define CONNECTORS_CLERK_LINK_STATE_H
 
 #include "connectors/clerk/register.h"
+#include "connectors/seam/link.h"
 
 enum link_state {
 	LINK_NONE,
@@ -55,13 +56,6 @@ struct link_originals link_originals_read(const struct clerk_register *r,
 
 /* An operator's decision, as the content of an inbox item. The capture task
  * ignores one that contradicts the ID map. */
-enum link_action {
-	LINK_RESERVE, /* The row's dead letter is replayed afterward. */
-	LINK_FETCH,   /* Likewise without one: the other sides are asked. */
-	LINK_ASSIGN,  /* No side has the row yet, so this one provides it. */
-	LINK_REMOVE,  /* It needs only the key, and also ends a reservation. */
-	LINK_UNDO     /* Likewise, and each side gets its original values. */
-};
 struct link_request {
 	enum link_action action;
 	struct bytes key, id;

@@ -6,11 +6,12 @@
  * A verification lists the table first. That finds records which the register
  * lacks, and saves the request for each that is listed as the register has it.
  */
+#include "connectors/clerk/reader.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "connectors/clerk/clerk.h"
-#include "connectors/clerk/inner.h"
 #include "connectors/clerk/link_state.h"
 #include "connectors/clerk/normal.h"
 #include "connectors/where.h"
@@ -26,28 +27,6 @@ enum {
 	 * asks for, up to this long and this often in a row. */
 	PAUSE_MAX_US = 120 * 1000 * 1000,
 	PAUSES_MAX = 5
-};
-
-struct reader_handle {
-	const struct connector_node *node;
-	struct clerk_tray *tray;
-	bool is_woken;    /* under the lock of the tray */
-	int64_t knock_us; /* the last one; 0: none */
-	struct service service;
-	struct clerk_book book;
-	struct translator translator;
-	struct clerk_register entries;
-	struct source source;
-	size_t place; /* of the table */
-	struct arena life, turn;
-	struct clerk_name at;
-	struct value_buf cursor;
-	unsigned n_pauses;
-
-	/* Of a verification or a cut-over. */
-	bool must_list, includes_foreign;
-	struct map *given; /* keys that the listing has given */
-	struct map *hints; /* ids that the owner was told of */
 };
 
 static bool is_mapped(void *ctx, const char *table, const char *column)
@@ -146,13 +125,43 @@ static bool has_paused(struct reader_handle *h, int rc)
 
 	h->n_pauses = rc == ERR_BUSY ? h->n_pauses + 1 : 0;
 	if (rc != ERR_BUSY || h->n_pauses > PAUSES_MAX ||
-	    !(h->source.table->wants_unknown || h->includes_foreign))
+	    !(h->source.table->wants_unknown || h->includes_foreign ||
+	      h->lists_links))
 		return false;
 	h->service.figures(h->service.ctx, &figures);
 	if (figures.is_circuit_open || figures.rest_us > PAUSE_MAX_US)
 		return false;
 	clerk_tray_rest(h->tray, figures.rest_us, &h->is_woken);
 	return true;
+}
+
+int clerk_reader_list(struct reader_handle *h, struct service_page *page,
+		      struct err *e)
+{
+	const struct service_call call = call_of(h);
+	const int rc = translator_list(&h->translator, &call,
+				       value_buf_view(&h->cursor), page, e);
+
+	return has_paused(h, rc) ? 0 : rc;
+}
+
+int clerk_reader_get(struct reader_handle *h, struct record *records, size_t n,
+		     struct err *e)
+{
+	for (size_t i = 0, end; i < n; i++)
+		while (records[i].state == RECORD_UNASKED) {
+			const struct service_call call = call_of(h);
+
+			for (end = i; end < n && end - i < CLERK_READS_MAX &&
+				      !records[end].state;)
+				end++;
+			const int rc = translator_get(&h->translator, &call,
+						      records + i, end - i, e);
+
+			if (!has_paused(h, rc) && rc)
+				return rc;
+		}
+	return 0;
 }
 
 /* A file that cannot be downloaded makes its row unreadable. */
@@ -279,18 +288,11 @@ static int give_by_id(struct reader_handle *h,
 
 	for (size_t i = 0; i < n; i++)
 		records[i].id = entries[i].id;
-	for (size_t i = 0, end; i < n; i++) {
-		while (records[i].state == RECORD_UNASKED) {
-			const struct service_call call = call_of(h);
+	const int read = clerk_reader_get(h, records, n, e);
 
-			for (end = i; end < n && !records[end].state;)
-				end++;
-			const int rc = translator_get(&h->translator, &call,
-						      records + i, end - i, e);
-
-			if (!has_paused(h, rc) && rc)
-				return rc;
-		}
+	if (read)
+		return read;
+	for (size_t i = 0; i < n; i++) {
 		if (records[i].state == RECORD_NAMED &&
 		    clerk_register_by_id(&h->entries, records[i].id, &known))
 			make_unread(h, &records[i]);
@@ -397,18 +399,6 @@ static void await_hints(struct reader_handle *h)
 	}
 }
 
-static int get_record(struct reader_handle *h, struct record *r, struct err *e)
-{
-	while (r->state == RECORD_UNASKED) {
-		const struct service_call call = call_of(h);
-		const int rc = translator_get(&h->translator, &call, r, 1, e);
-
-		if (!has_paused(h, rc) && rc)
-			return rc;
-	}
-	return 0;
-}
-
 /* The ID map has one record for each key, so a comparison would overlook a
  * second one. Both are read again, because a listing may be out of date. */
 static int check_duplicate(struct reader_handle *h, struct bytes id,
@@ -420,7 +410,7 @@ static int check_duplicate(struct reader_handle *h, struct bytes id,
 	arena_clear(&h->turn);
 	if (clerk_register_by_id(&h->entries, id, &entry))
 		return 0;
-	int rc = get_record(h, &r, e);
+	int rc = clerk_reader_get(h, &r, 1, e);
 
 	if (rc || r.state != RECORD_WHOLE)
 		return rc;
@@ -432,7 +422,8 @@ static int check_duplicate(struct reader_handle *h, struct bytes id,
 		return 0;
 	struct record holder = {.id = entry.id};
 
-	if ((rc = get_record(h, &holder, e)) || holder.state != RECORD_WHOLE)
+	if ((rc = clerk_reader_get(h, &holder, 1, e)) ||
+	    holder.state != RECORD_WHOLE)
 		return rc;
 	const struct bytes text = clerk_key_text(key, &h->turn);
 
@@ -465,13 +456,11 @@ static int finish_hints(struct reader_handle *h, struct err *e)
 static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
 		       struct err *e)
 {
-	const struct service_call call = call_of(h);
 	struct service_page page = {0};
 	struct clerk_entry entry;
-	int rc = translator_list(&h->translator, &call,
-				 value_buf_view(&h->cursor), &page, e);
+	int rc = clerk_reader_list(h, &page, e);
 
-	if (has_paused(h, rc) || rc == 0)
+	if (rc == 0)
 		return 1;
 	for (size_t i = 0; i < page.n && rc >= 0; i++) {
 		const struct record *r = &page.records[i];

@@ -341,5 +341,6 @@ const struct connector connector_http = {
 	.check = http_check,
 	.estimate = estimate_requests,
 	.forget = http_forget,
+	.links = &clerk_links,
 	CLERK_GROUPS(http_capture_open, http_reader_open, http_refer),
 };

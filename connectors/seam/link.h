@@ -5,6 +5,11 @@
 
 #include "connectors/seam/read.h"
 
+/* For the plan of a table with `match`. */
+#define LINK_PLAN_ADVICE                                                       \
+	"existing records are linked by `match`; review the pairs first with " \
+	"synodctl link report -f FILE"
+
 /* A row that is about to be linked, as the connector has received it. */
 struct link_row {
 	uint32_t table_id;
@@ -23,6 +28,82 @@ struct link_duplicates {
 	/* Returns an enum link_answer or an error. LINK_PENDING: it has read
 	 * one more page, and must be asked again. */
 	int (*check)(void *ctx, const struct link_row *row, struct err *e);
+};
+
+/* How a record is tied to a key, from the strongest tie to none. */
+enum link_tie {
+	TIE_LINKED,
+	TIE_RESERVED, /* An operator has chosen the key. */
+	TIE_CARRIED, /* The record stores the key, which may be new to Synod. */
+	TIE_REMOVED, /* An operator has removed the link to the key. */
+	TIE_NONE
+};
+
+/* Lent for the call. */
+struct link_record {
+	struct bytes id;
+	/* The key is empty with TIE_NONE. values is NULL if the record has been
+	 * deleted. */
+	struct reader_row row;
+	enum link_tie tie;
+	bool is_inactive;
+};
+struct link_sink {
+	void *ctx;
+	void (*record)(void *ctx, const struct link_record *record);
+	/* Records that are listed without values are read by ID, up to this
+	 * many in one scan. The rest are omitted. */
+	size_t reads_max;
+};
+
+struct link_rules {
+	bool *is_matched;  /* the caller's, one for each field */
+	bool can_change;   /* An operator can set and remove links. */
+	bool is_on_demand; /* A record is captured only when it is referenced.
+			    */
+};
+
+/* What the connector state has about a key or a record. */
+struct link_entry {
+	struct bytes key, id; /* the key as in reader_row */
+	enum link_tie tie;
+	bool is_made;      /* The record existed before it was linked. */
+	bool is_restoring; /* A removal has yet to write the record. */
+};
+
+enum link_action {
+	LINK_RESERVE, /* The row's dead letter is replayed afterward. */
+	LINK_FETCH,   /* Likewise without one: the other sides are asked. */
+	LINK_ASSIGN,  /* No side has the row yet, so this one provides it. */
+	LINK_REMOVE,  /* It needs only the key, and also ends a reservation. */
+	LINK_UNDO     /* Likewise, and each side gets its original values. */
+};
+
+/* All of these work on a handle of connector.read, and write nothing. */
+struct connector_links {
+	void (*rules)(struct reader_handle *h, struct link_rules *out);
+	/* As read.next, but with the records that have no key. If an ID is
+	 * repeated, its last record counts. */
+	int (*list)(struct reader_handle *h, const struct link_sink *sink,
+		    struct err *e);
+
+	/* The rest is called only if can_change. Results live until the next
+	 * call. */
+	/* Reads those of the records that exist. */
+	int (*find)(struct reader_handle *h, const struct bytes *ids, size_t n,
+		    const struct link_sink *sink, struct err *e);
+	struct link_entry (*by_key)(struct reader_handle *h, struct bytes key);
+	struct link_entry (*by_id)(struct reader_handle *h, struct bytes id);
+	/* Walks the ID map. The key is empty at its end. */
+	struct link_entry (*next)(struct reader_handle *h);
+	/* A key that the capture would not generate; it may be in use. Empty if
+	 * the table's key cannot be generated. */
+	struct bytes (*make_key)(struct reader_handle *h, uint64_t seed);
+	/* The content of an item for Inbox.is_link. Empty if the connector
+	 * cannot store the key. */
+	struct bytes (*prepare)(struct reader_handle *h,
+				enum link_action action,
+				const struct link_entry *link);
 };
 
 #endif

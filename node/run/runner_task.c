@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/progress.h"
+#include "node/task/link_duplicates.h"
 #include "node/task/peers.h"
 
 /* -- from other threads ---------------------------------------------------- */
@@ -22,6 +23,7 @@ void runner_task_stop(struct runner_task *t)
 		capture_wake(t->capture);
 	if (t->apply)
 		apply_wake(t->apply);
+	link_duplicates_stop(t->spec.target.duplicates);
 	pthread_mutex_unlock(&t->lock);
 	wakeup_signal(&t->wakeup);
 }
@@ -181,6 +183,7 @@ static int64_t step_apply(struct runner_task *t)
 
 static int64_t work_once(struct runner_task *t)
 {
+	link_duplicates_expire(t->spec.target.duplicates);
 	return t->capture ? step_capture(t) : step_apply(t);
 }
 
@@ -348,6 +351,7 @@ int runner_task_start(struct running *run, struct runner_task *t, struct err *e)
 	t->started_us = t->seen_us = ground_now_us(run->ground);
 	t->rest_us = t->started_us + REST_US;
 	meters_open(run, t);
+	t->spec.target.duplicates = link_duplicates_new(&t->spec, &t->ports);
 	if (task_kind(t->id) == TASK_CAPTURE)
 		t->capture = capture_new(&t->spec, &t->ports);
 	else
@@ -368,6 +372,7 @@ void runner_task_free(struct runner_task *t)
 		t->fates = f->next;
 		free(f);
 	}
+	link_duplicates_free(t->spec.target.duplicates);
 	pthread_mutex_destroy(&t->lock);
 	view_catalog_unref(t->good);
 	view_unref(t->view);

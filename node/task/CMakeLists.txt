@@ -6,6 +6,8 @@ synod_room(synod_task
     convert.c
     file_spool.c
     fit.c
+    link_duplicates.c
+    link_reader.c
     peers.c
     quality.c
     row_names.c

@@ -1,0 +1,269 @@
+/* The records and links of an API, for `synodctl link` and for the search for
+ * duplicates. */
+#include "base/digest.h"
+#include "base/endian.h"
+#include "connectors/clerk/clerk.h"
+#include "connectors/clerk/link_state.h"
+#include "connectors/clerk/reader.h"
+#include "connectors/where.h"
+
+static void read_rules(struct reader_handle *h, struct link_rules *out)
+{
+	const struct service_table *t = h->entries.table;
+	const struct connector_table *table = h->source.table;
+
+	out->is_on_demand = t->is_on_demand;
+	out->can_change = h->source.fields && t->can_get &&
+			  t->key != SERVICE_KEY_ID &&
+			  t->key != SERVICE_KEY_PARTS;
+	for (size_t i = 1; out->can_change && i < table->table->n_fields; i++)
+		out->is_matched[i] = table->side->is_target &&
+				     h->source.fields[i] != SIZE_MAX &&
+				     t->fields[h->source.fields[i]].is_matched;
+}
+
+/* -- the connector state --------------------------------------------------- */
+static struct bytes unpack_key(struct reader_handle *h, struct bytes packed)
+{
+	struct value_buf key = {0};
+
+	if (!packed.len)
+		return packed;
+	clerk_tell_key(&h->source,
+		       clerk_tell_row(&h->source,
+				      &(struct telling){.key = packed},
+				      &h->turn),
+		       &key);
+	return value_buf_end(&key, &h->turn);
+}
+
+static enum link_tie tie_of(enum link_state state)
+{
+	if (state == LINK_RESERVED || state == LINK_ASSIGNED)
+		return TIE_RESERVED;
+	return state == LINK_REMOVED ? TIE_REMOVED : TIE_NONE;
+}
+
+/* The key is packed. The note is read first, because a link that is made in
+ * between replaces it. */
+static struct link_entry look_up_id(struct reader_handle *h, struct bytes id)
+{
+	struct link_entry out = {.id = id, .tie = TIE_NONE};
+	struct clerk_entry entry;
+
+	if (id.len > SERVICE_ID_MAX)
+		return out;
+	const struct link_note note =
+		link_note_get(&h->entries, CLERK_LINK_ID, id);
+
+	if (clerk_register_by_id(&h->entries, id, &entry))
+		return (struct link_entry){
+			.key = entry.key, .id = id, .tie = TIE_LINKED};
+	out.tie = tie_of(note.state);
+	if (out.tie != TIE_NONE)
+		out.key = note.data;
+	out.is_restoring =
+		link_note_get(&h->entries, CLERK_UNLINK, id).state != LINK_NONE;
+	return out;
+}
+
+static struct link_entry entry_by_id(struct reader_handle *h, struct bytes id)
+{
+	arena_clear(&h->turn);
+	struct link_entry out = look_up_id(h, id);
+
+	out.key = unpack_key(h, out.key);
+	return out;
+}
+
+static struct link_entry look_up_key(struct reader_handle *h,
+				     struct bytes packed)
+{
+	const struct link_note note =
+		link_note_get(&h->entries, CLERK_LINK_KEY, packed);
+	struct link_entry out = {.key = unpack_key(h, packed),
+				 .tie = tie_of(note.state),
+				 .is_made = note.state == LINK_MADE};
+	struct clerk_entry entry;
+
+	if (clerk_register_get(&h->entries, packed, &entry)) {
+		out.tie = TIE_LINKED;
+		out.id = entry.id;
+	} else if (out.tie == TIE_RESERVED) {
+		out.id = note.data;
+	}
+	return out;
+}
+
+static struct link_entry entry_by_key(struct reader_handle *h, struct bytes key)
+{
+	arena_clear(&h->turn);
+	return look_up_key(h, clerk_key_from_row(h->source.of, h->source.fields,
+						 key, &h->turn));
+}
+
+static struct link_entry next_entry(struct reader_handle *h)
+{
+	struct clerk_entry entry;
+
+	arena_clear(&h->turn);
+	if (!clerk_register_next(&h->entries, &h->at, &entry))
+		return (struct link_entry){.tie = TIE_NONE};
+	return look_up_key(h, entry.key);
+}
+
+/* The low seven bits of a generated number are a connection's ID, which is
+ * never 0. The number fits into 32 bits. */
+static struct bytes generate_key(struct reader_handle *h, uint64_t seed)
+{
+	struct value v = {.state = VALUE_SET,
+			  .type = VALUE_INT64,
+			  .i64 = -(int64_t)((seed % 0xffffff + 1) << 7)};
+
+	arena_clear(&h->turn);
+	if (!h->entries.table->gives_numbers) {
+		v.type = VALUE_UUID;
+		put_u64(v.uuid, seed);
+		put_u64(v.uuid + 8, digest64(v.uuid, 8));
+		v.uuid[6] = (v.uuid[6] & 0x0f) | 0x40;
+		v.uuid[8] = (v.uuid[8] & 0x3f) | 0x80;
+	}
+	return unpack_key(h, clerk_key_pack(&v, &h->turn));
+}
+
+static struct bytes prepare_request(struct reader_handle *h,
+				    enum link_action action,
+				    const struct link_entry *link)
+{
+	struct value_buf buf = {0};
+
+	arena_clear(&h->turn);
+	const struct link_request r = {action,
+				       clerk_key_from_row(h->source.of,
+							  h->source.fields,
+							  link->key, &h->turn),
+				       link->id};
+
+	if (!r.key.len)
+		return r.key;
+	link_request_write(&buf, &r);
+	return value_buf_end(&buf, &h->turn);
+}
+
+/* -- records --------------------------------------------------------------- */
+/* Files are not downloaded, and a reference has no value until its record is
+ * linked. */
+static void omit_unknown(const struct reader_handle *h, const struct record *r,
+			 struct value *row)
+{
+	for (size_t i = 1; i < h->source.table->table->n_fields; i++) {
+		const size_t at = h->source.fields[i];
+
+		if (at != SIZE_MAX && (h->source.of->fields[at].is_file ||
+				       (h->source.of->fields[at].reference &&
+					record_has_unknown(r))))
+			row[i] = (struct value){.state = VALUE_ABSENT};
+	}
+}
+
+static void emit_record(struct reader_handle *h, const struct record *r,
+			const struct link_sink *sink)
+{
+	const struct connector_table *t = h->source.table;
+	const uint32_t n = (uint32_t)t->table->n_fields;
+	const struct bytes carried = clerk_key_pack(&r->values[0], &h->turn);
+	struct link_entry link = look_up_id(h, r->id);
+	struct clerk_entry holder;
+
+	if (link.tie == TIE_NONE && carried.len &&
+	    !clerk_register_get(&h->entries, carried, &holder))
+		link = (struct link_entry){.key = carried, .tie = TIE_CARRIED};
+	struct value *row = clerk_tell_row(
+		&h->source, &(struct telling){.key = link.key, .record = r},
+		&h->turn);
+
+	if (!link.key.len)
+		row[0] = (struct value){.state = VALUE_NULL};
+	const bool is_in = (link.key.len || !r->is_excluded) &&
+			   where_is_met(t, row, n, NULL) != WHERE_FALSE;
+
+	omit_unknown(h, r, row);
+	sink->record(sink->ctx,
+		     &(struct link_record){
+			     .id = r->id,
+			     .row = {unpack_key(h, link.key), row, n, is_in},
+			     .tie = link.tie,
+			     .is_inactive = clerk_inactive_is_record(
+				     h->entries.table, r)});
+}
+
+static int list_records(struct reader_handle *h, const struct link_sink *sink,
+			struct err *e)
+{
+	const struct service_table *t = h->entries.table;
+	struct service_page page = {0};
+
+	if (!t->can_list || t->is_push)
+		return err_set(
+			e, ERR_INVALID,
+			"table %s cannot be listed; add a 'changes' request",
+			t->name);
+	h->lists_links = true;
+	arena_clear(&h->turn);
+	int rc = clerk_reader_list(h, &page, e);
+
+	if (rc <= 0)
+		return rc ? rc : 1;
+	for (size_t i = 0; i < page.n && t->can_get; i++) {
+		struct record *r = &page.records[i];
+
+		if (r->state == RECORD_WHOLE && r->unchecked_field)
+			r->values[r->unchecked_field].state = VALUE_ABSENT;
+		if (r->state == RECORD_NAMED && r->id.len &&
+		    h->n_link_reads++ < sink->reads_max)
+			*r = (struct record){.id = r->id};
+	}
+	if ((rc = clerk_reader_get(h, page.records, page.n, e)))
+		return rc;
+	for (size_t i = 0; i < page.n; i++) {
+		const struct record *r = &page.records[i];
+
+		if (r->id.len && r->state == RECORD_WHOLE)
+			emit_record(h, r, sink);
+		else if (r->id.len && r->state != RECORD_NAMED)
+			sink->record(sink->ctx,
+				     &(struct link_record){.id = r->id,
+							   .tie = TIE_NONE});
+	}
+	value_buf_set(&h->cursor, page.cursor);
+	return !page.is_last;
+}
+
+static int find_records(struct reader_handle *h, const struct bytes *ids,
+			size_t n, const struct link_sink *sink, struct err *e)
+{
+	h->lists_links = true;
+	arena_clear(&h->turn);
+	struct record *records = arena_zero(&h->turn, n, sizeof *records);
+
+	for (size_t i = 0; i < n; i++)
+		records[i] = (struct record){
+			.id = ids[i],
+			.state = ids[i].len > SERVICE_ID_MAX ? RECORD_MISSING
+							     : RECORD_UNASKED};
+	const int rc = clerk_reader_get(h, records, n, e);
+
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		if (records[i].state == RECORD_WHOLE)
+			emit_record(h, &records[i], sink);
+	return rc;
+}
+
+const struct connector_links clerk_links = {.rules = read_rules,
+					    .list = list_records,
+					    .find = find_records,
+					    .by_key = entry_by_key,
+					    .by_id = entry_by_id,
+					    .next = next_entry,
+					    .make_key = generate_key,
+					    .prepare = prepare_request};
