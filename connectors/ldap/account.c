@@ -31,6 +31,12 @@ bool account_is_off(const struct directory *d, const struct entry *entry)
 		       d->off_value) == 0;
 }
 
+bool account_is_inactive(struct directory *d, const struct entry *entry)
+{
+	return account_is_off(d, entry) ||
+	       name_is_below(&d->scratch, entry->dn, d->move_to);
+}
+
 /* The other bits of an account are other people's. */
 int account_turn(struct work *w, bool to_off, int64_t bits_gone, struct err *e)
 {

@@ -34,6 +34,7 @@ int directory_apply_open(const struct apply_setup *setup,
 	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
 		shape_init(&h->d, &setup->tables[i], &shapes[i]);
 	h->target = setup->target;
+	h->d.duplicates = setup->target.duplicates;
 	h->refer = (struct refer){
 		.d = &h->d, .shapes = shapes, .n_shapes = setup->n_tables};
 	if (rc || checkpoint_open(&h->checkpoint, &h->d, setup, &why) ||

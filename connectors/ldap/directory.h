@@ -11,6 +11,7 @@
 
 #include "base/map.h"
 #include "connectors/ldap/name.h"
+#include "connectors/seam/link.h"
 #include "connectors/socket/socket.h"
 
 #include <ldap.h>
@@ -51,9 +52,10 @@ struct directory {
 	const char *base, *rdn, *home; /* home: the entry above our own ones */
 	const char *writer;            /* the cluster, and its connection */
 	const char *move_to;           /* or NULL */
-	const char *off_attribute, *off_value; /* of one that is disabled */
-	int64_t max_deletes;                   /* -1: as by default */
-	const char *groups, *match;            /* these options, or NULL */
+	const char *off_attribute, *off_value;    /* of one that is disabled */
+	int64_t max_deletes;                      /* -1: as by default */
+	const char *groups, *match;               /* these options, or NULL */
+	const struct link_duplicates *duplicates; /* of a task, or NULL */
 
 	/* Is called in front of each write, and sets lease_ms; or NULL. */
 	int (*before_write)(void *ctx, struct err *e);
@@ -337,5 +339,6 @@ int directory_read_adopted(struct reader_handle *h,
 uint64_t directory_read_estimate(struct reader_handle *h);
 void directory_read_interrupt(struct reader_handle *h);
 void directory_read_close(struct reader_handle *h);
+extern const struct connector_links directory_links;
 
 #endif

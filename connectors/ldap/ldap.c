@@ -413,6 +413,11 @@ static void check_table(struct checked *k)
 			       "existing entries are matched by %.64s; add a "
 			       "field for it, or remove `match`",
 			       k->look->d.match);
+	if (k->look->d.match) {
+		connector_find(k->out, false, side->table, NULL,
+			       LINK_PLAN_ADVICE);
+		connector_find_label(k->out, FINDING_NOTE | FINDING_FIRST);
+	}
 	for (size_t i = 0; i < k->schema.n; i++)
 		check_column(k, &k->schema.columns[i]);
 	check_disabling(k);
@@ -467,6 +472,7 @@ const struct connector connector_ldap = {
 	.refuses = directory_refuses,
 	.check = directory_check,
 	.forget = directory_forget,
+	.links = &directory_links,
 	.apply = {.open = directory_apply_open,
 		  .write = directory_apply_write,
 		  .refer = directory_apply_refer,

@@ -303,3 +303,66 @@ void directory_read_close(struct reader_handle *h)
 	directory_close(&h->d);
 	free(h);
 }
+
+/* -- the link report ------------------------------------------------------- */
+struct entry_listing {
+	struct reader_handle *h;
+	const struct link_sink *sink;
+};
+
+/* References and groups are absent, because each would need a search. */
+static int take_listed(void *ctx, const struct entry *entry, struct err *e)
+{
+	const struct entry_listing *l = ctx;
+	const struct shape *s = &l->h->shape;
+	struct directory *d = &l->h->d;
+	struct value_buf key = {0};
+
+	arena_clear(&d->scratch);
+	struct value *values = arena_zero(&d->scratch, s->n, sizeof *values);
+
+	for (size_t i = 0; i < s->n; i++)
+		if (s->columns[i].attribute && !s->columns[i].refers_to)
+			values[i] = name_to_value(
+				&d->scratch, type_of(s, i),
+				entry_first(entry, s->columns[i].attribute));
+		else if (i == s->container)
+			values[i] = name_to_value(&d->scratch, type_of(s, i),
+						  container_of(l->h, entry));
+	if (values[0].state == VALUE_SET)
+		change_key(&key, values, 1);
+	l->sink->record(l->sink->ctx,
+			&(struct link_record){
+				.id = bytes_of_text(entry->dn),
+				.row = {value_buf_view(&key), values,
+					(uint32_t)s->n, true},
+				.tie = values[0].state == VALUE_NULL
+					       ? TIE_NONE
+					       : TIE_CARRIED,
+				.is_inactive = account_is_inactive(d, entry)});
+	value_buf_free(&key);
+	return 0;
+}
+
+static int list_entries(struct reader_handle *h, const struct link_sink *sink,
+			struct err *e)
+{
+	const struct entry_search all = {
+		.scope = LDAP_SCOPE_SUBTREE,
+		.filter = name_format(&h->d.arena, "(&%s)", h->shape.filter),
+		.attributes = h->shape.attributes,
+		.take = take_listed,
+		.ctx = &(struct entry_listing){h, sink}};
+
+	return entry_list(&h->d, &all, e);
+}
+
+static void directory_rules(struct reader_handle *h, struct link_rules *out)
+{
+	const size_t at = match_column(h);
+
+	out->is_matched[at] = at != 0;
+}
+
+const struct connector_links directory_links = {.rules = directory_rules,
+						.list = list_entries};

@@ -307,22 +307,57 @@ static int update(struct work *w, struct err *e)
 	return rc ? rc : write_cells(w, true, e);
 }
 
+/* As link_duplicates.check, but never LINK_PENDING. */
+static int find_duplicates(struct work *w, const struct apply_row *row,
+			   size_t column, struct err *e)
+{
+	const struct link_duplicates *port = w->d->duplicates;
+	bool *is_matched = arena_zero(&w->d->scratch, w->s->n, sizeof(bool));
+	const struct link_row asked = {
+		row->table->table->id, row->values, is_matched,
+		row->change.n_values < w->s->n ? row->change.n_values : w->s->n,
+		row->change.op == CHANGE_READ && !row->is_replay};
+	int rc = port ? LINK_PENDING : LINK_UNIQUE;
+
+	is_matched[column] = true;
+	while (rc == LINK_PENDING)
+		rc = port->check(port->ctx, &asked, e);
+	return rc;
+}
+
 /* Looks for an entry that has no key yet but the row's value of `match`. */
-static int find_match(struct work *w, struct err *e)
+static int find_match(struct work *w, const struct apply_row *row,
+		      struct err *e)
 {
 	struct directory *d = w->d;
 	const struct cell *c = cell_of(w, d->match);
 
 	if (w->entry.dn || !c || c->text.len == 0)
 		return 0;
-	return entry_find(d, shape_match_filter(d, w->s, c->text),
-			  w->s->attributes, &w->entry, e);
+	int rc = entry_find(d, shape_match_filter(d, w->s, c->text),
+			    w->s->attributes, &w->entry, e);
+
+	if (rc || !w->entry.dn)
+		return rc;
+	const bool is_inactive = account_is_inactive(d, &w->entry);
+
+	if (!is_inactive &&
+	    (rc = find_duplicates(w, row, (size_t)(c - w->cells), e)) !=
+		    LINK_DUPLICATE)
+		return rc;
+	return err_set(
+		e, ERR_DATA,
+		"%s %.200s; to link them, set its %.64s to the row's key, or "
+		"else change its %.64s; then run synodctl dlq replay",
+		is_inactive ? "the row matches the inactive entry"
+			    : "several rows match the entry",
+		w->entry.dn, w->s->columns[0].attribute, d->match);
 }
 
-static int put(struct work *w, struct err *e)
+static int put(struct work *w, const struct apply_row *row, struct err *e)
 {
 	const struct cell *groups = &w->cells[w->s->groups];
-	int rc = find_match(w, e);
+	int rc = find_match(w, row, e);
 	const bool is_new = !w->entry.dn;
 
 	if (rc == 0)
@@ -490,5 +525,5 @@ int row_write(struct refer *r, const struct shape *s,
 					 "this dead letter, then run synodctl "
 					 "reconcile repair");
 	rc = take_cells(&w, row, e);
-	return rc ? rc : put(&w, e);
+	return rc ? rc : put(&w, row, e);
 }

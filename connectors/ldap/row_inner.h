@@ -49,6 +49,8 @@ int account_note(struct work *w, const char *state, struct err *e);
 int account_adopt(struct work *w, const char *state, struct err *e);
 int account_forget(struct work *w, struct err *e);
 bool account_is_off(const struct directory *d, const struct entry *entry);
+/* Is it disabled, or below move_to? */
+bool account_is_inactive(struct directory *d, const struct entry *entry);
 /* bits_gone: of an account of Active Directory, cleared on the way. */
 int account_turn(struct work *w, bool to_off, int64_t bits_gone, struct err *e);
 /* If its note allows that, which says NOTE_KEPT then. */
