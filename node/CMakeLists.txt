@@ -34,6 +34,7 @@ synod_room(synod_node
     admin/compare.c
     admin/catchup.c
     admin/comparison.c
+    admin/link.c
     admin/shadow_report.c
     admin/conflicts.c
     admin/connection.c

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/clerk/field.h"
 #include "connectors/http/api_draft.h"
+#include "connectors/seam/link.h"
 
 struct use {
 	const struct connector_table *on;
@@ -86,9 +88,10 @@ static void check_pairing(const struct use *u)
 		     s->key == SERVICE_KEY_PARTS || s->has_child_ids ||
 		     s->is_on_demand || u->t->only.path;
 
-	for (size_t i = 0; i < s->n_fields; i++)
-		pairs |= s->fields[i].is_matched;
-	if (!pairs && s->can_create) {
+	if (clerk_field_has_match(s)) {
+		connector_find(u->out, false, s->name, NULL, LINK_PLAN_ADVICE);
+		connector_find_label(u->out, FINDING_NOTE | FINDING_FIRST);
+	} else if (!pairs && s->can_create) {
 		connector_find(
 			u->out, false, s->name, NULL,
 			"%s, so rows that already "

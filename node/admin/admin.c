@@ -8,6 +8,7 @@
 #include "node/admin/acknowledge.h"
 #include "node/admin/cutover.h"
 #include "node/admin/export.h"
+#include "node/admin/link.h"
 #include "node/admin/log_scan.h"
 #include "node/admin/snapshot.h"
 #include "node/admin/token.h"
@@ -257,6 +258,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_HISTORY] = admin_history,
 		[SYNOD__ADMIN__REQUEST__BODY_SHADOW_REPORT] =
 			admin_shadow_report,
+		[SYNOD__ADMIN__REQUEST__BODY_LINK] = admin_link,
 		[SYNOD__ADMIN__REQUEST__BODY_PAGE] = admin_page,
 		[SYNOD__ADMIN__REQUEST__BODY_RECOVER] = admin_recover,
 		[SYNOD__ADMIN__REQUEST__BODY_RECONCILE] = admin_reconcile,

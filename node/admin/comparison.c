@@ -7,11 +7,12 @@
 #include "node/admin/admin.h"
 #include "node/admin/catchup.h"
 #include "node/admin/overview_hold.h"
+#include "node/diff/link_job.h"
 
 /* At the end of the process, for all of them. */
 enum { STOP_US = 50 * 1000, STOP_LOOKS = 40 };
 
-enum comparison_kind { OF_SYNC, OF_FILE, OF_SHADOW };
+enum comparison_kind { OF_SYNC, OF_FILE, OF_SHADOW, OF_LINKS };
 
 struct comparison {
 	enum comparison_kind kind;
@@ -26,6 +27,7 @@ struct comparison {
 	struct diff *diff;            /* OF_FILE, instead of the two above */
 	struct shadow_report *shadow; /* OF_SHADOW, likewise */
 	struct catchup *catchup;      /* for that */
+	struct link_job *link;        /* OF_LINKS */
 };
 
 /* -- ports, on its thread -------------------------------------------------- */
@@ -86,6 +88,15 @@ static bool is_table_paused(void *ctx, uint32_t sync_id, uint32_t table_id)
 	return is_paused;
 }
 
+/* It does not say which entry the state has reached. */
+static uint64_t
+comparison_read_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
+		      void *arg)
+{
+	state_read(((struct comparison *)ctx)->admin->ground->state, read, arg);
+	return 0;
+}
+
 static void begin_catchup(void *ctx, uint32_t connection_id)
 {
 	catchup_begin(((struct comparison *)ctx)->catchup, connection_id);
@@ -104,6 +115,7 @@ static void free_one(struct comparison *c)
 		differ_clear(&c->differ);
 	diff_free(c->diff);
 	shadow_report_free(c->shadow);
+	link_job_free(c->link);
 	catchup_free(c->catchup);
 	view_unref(c->view);
 	free(c);
@@ -157,6 +169,12 @@ static int start_one(struct comparison *c, const struct comparison_wish *wish,
 				       .history = &admin->run->runner.history,
 				       .is_paused = is_table_paused,
 				       .connector = comparison_connector};
+	if (wish->link) {
+		c->kind = OF_LINKS;
+		d->ports.state = comparison_read_state;
+		return link_job_start(wish->link, &d->spec, &d->ports, &c->link,
+				      e);
+	}
 	if (wish->shadow)
 		return start_shadow(c, wish, e);
 	d->sync_id = wish->sync->id;
@@ -224,6 +242,13 @@ struct shadow_report *comparison_shadow(struct admin *admin, uint64_t id)
 	const struct comparison *c = ask_for(admin, id, OF_SHADOW);
 
 	return c ? c->shadow : NULL;
+}
+
+struct link_job *comparison_link(struct admin *admin, uint64_t id)
+{
+	const struct comparison *c = ask_for(admin, id, OF_LINKS);
+
+	return c ? c->link : NULL;
 }
 
 bool comparison_look(struct admin *admin, uint64_t id,
@@ -295,6 +320,8 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 /* True: it has stopped. */
 static bool cancel_one(struct comparison *c)
 {
+	if (c->link)
+		return link_job_cancel(c->link);
 	if (c->shadow)
 		return shadow_report_cancel(c->shadow);
 	return c->diff ? diff_cancel(c->diff) : background_cancel(c->worker);

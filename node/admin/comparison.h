@@ -13,6 +13,7 @@
 struct admin;
 struct comparison;
 struct door_request;
+struct link_job;
 
 struct comparisons {
 	struct comparison *list;
@@ -21,6 +22,7 @@ struct comparisons {
 
 struct comparison_wish {
 	const Synod__Admin__DiffRequest *diff; /* instead of all the rest */
+	const Synod__Admin__LinkRequest *link; /* likewise */
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Table *table; /* NULL: all of them */
 	/* Not NULL: a shadow report of these, instead of all that follows. */
@@ -56,6 +58,8 @@ bool comparison_look(struct admin *admin, uint64_t id,
 struct diff *comparison_diff(struct admin *admin, uint64_t id);
 /* Likewise with `shadow`. */
 struct shadow_report *comparison_shadow(struct admin *admin, uint64_t id);
+/* Likewise with `link`. */
+struct link_job *comparison_link(struct admin *admin, uint64_t id);
 /* Nobody wants it any more; it may take a moment. */
 void comparison_end(struct admin *admin, uint64_t id);
 

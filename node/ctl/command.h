@@ -69,6 +69,10 @@ struct ctl_command {
 	X(command_restore)                \
 	X(command_history)                \
 	X(command_shadow_report)          \
+	X(command_link_report)            \
+	X(command_link_set)               \
+	X(command_link_import)            \
+	X(command_link_remove)            \
 	X(command_conflict_list)          \
 	X(command_conflict_show)          \
 	X(command_conflict_resolve)       \

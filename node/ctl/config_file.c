@@ -14,12 +14,13 @@
 #include "proto/limits.h"
 
 /* One byte more than is allowed: the reader says what is wrong with that. */
-static int read_whole_file(int fd, char **text, size_t *len, struct err *e)
+static int read_whole_file(int fd, size_t max, char **text, size_t *len,
+			   struct err *e)
 {
 	size_t cap = 16384;
 	*text = mem_alloc(cap);
 	*len = 0;
-	while (*len <= LIMIT_CONFIG_BYTES) {
+	while (*len <= max) {
 		if (*len == cap) {
 			cap *= 2;
 			*text = mem_grow(*text, cap);
@@ -49,7 +50,7 @@ static int take_input(const struct ctl_host *host, struct config_file *f,
 }
 
 static int load_definition(struct ctl *c, struct config_file *f,
-			   const char *path, struct err *e)
+			   const char *path, size_t max, struct err *e)
 {
 	if (c->world->host)
 		return take_input(c->world->host, f, e);
@@ -59,7 +60,10 @@ static int load_definition(struct ctl *c, struct config_file *f,
 	if (fd < 0)
 		return err_set(e, ERR_INVALID, "%s: %s", path, strerror(errno));
 	char *raw = NULL;
-	int rc = read_whole_file(fd, &raw, &f->len, e);
+	int rc = read_whole_file(fd, max, &raw, &f->len, e);
+	/* The parser reports a definition that is too large. */
+	if (rc == 0 && f->len > max && max != LIMIT_CONFIG_BYTES)
+		rc = err_set(e, ERR_LIMIT, "the file is too large; split it");
 	f->text =
 		config_decode((struct bytes){(uint8_t *)raw, f->len}, &f->len);
 	free(raw);
@@ -203,9 +207,15 @@ const struct connector *config_file_connector(const struct config_file *f,
 
 int config_file_load(struct ctl *c, const char *path, struct config_file *f)
 {
+	return config_file_load_data(c, path, LIMIT_CONFIG_BYTES, f);
+}
+
+int config_file_load_data(struct ctl *c, const char *path, size_t max,
+			  struct config_file *f)
+{
 	struct err e = {0};
 	*f = (struct config_file){.is_stdin = strcmp(path, "-") == 0};
-	return load_definition(c, f, path, &e) ? ctl_fail(c, &e, NULL) : 0;
+	return load_definition(c, f, path, max, &e) ? ctl_fail(c, &e, NULL) : 0;
 }
 
 int config_file_open(struct ctl *c, const char *path, struct config_file *f)

@@ -24,6 +24,9 @@ int config_file_open_diff(struct ctl *c, const char *path,
 			  struct config_file *f);
 /* The same of a file that is no definition: it is only read. */
 int config_file_load(struct ctl *c, const char *path, struct config_file *f);
+/* Likewise, for a file of up to max bytes. */
+int config_file_load_data(struct ctl *c, const char *path, size_t max,
+			  struct config_file *f);
 /* The connector of a connection in an opened definition; NULL if the file does
  * not describe that connection. */
 const struct connector *config_file_connector(const struct config_file *f,

@@ -32,6 +32,7 @@ static const struct need needs[] = {
 	{"reconcile diff", ROLE_ADMIN},
 	{"reconcile", ROLE_OPERATOR},
 	{"restore", ROLE_OPERATOR},
+	{"link", ROLE_OPERATOR},
 	{"shadow", ROLE_OPERATOR},
 	{"conflict policy-test", ROLE_ADMIN},
 	{"conflict", ROLE_OPERATOR},

@@ -79,6 +79,7 @@ struct ctl_options {
 	bool is_brief;                          /* schema pending */
 	bool is_dry_run;                        /* reconcile repair, undo */
 	bool is_unpin;                          /* sync move */
+	bool is_undo;                           /* link remove */
 	bool is_yaml;                           /* connection schema */
 	bool is_sql;                            /* connection setup */
 	const char *at;                         /* restore */

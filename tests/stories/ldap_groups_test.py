@@ -152,6 +152,26 @@ class Groups(Story):
              for e in self.slapd.people().values()},
             {"ann": ["7"], "bob": [], "9": []})
 
+    def test_match_holds_disabled_and_shared_entries(self):
+        person = "objectClass: inetOrgPerson\ncn: x\nsn: x\n"
+        self.slapd.write(
+            f"dn: {dn('ann')}\n{person}mail: ann@x\npwdAccountLockedTime: 000001010000Z\n\n"
+            f"dn: {dn('bob')}\n{person}mail: bob@x\n\ndn: {dn('dee')}\n{person}mail: DEE@x\n")
+        for uid in "ann", "bob", "cy", "dee":
+            self.hire(uid, "Sales")
+        self.change("cy", "mail", "BOB@x")
+        lines = self.cluster.ctl("link", "report", "-f", "-", stdin=self.definition())["result"]
+        self.assertEqual({(line["status"], line["id"], line["other_id"]) for line in lines}, {
+            ("inactive", "ann", dn("ann")), ("matched", "dee", dn("dee")), ("ambiguous", "bob", None),
+            ("ambiguous", "cy", None), ("ambiguous", None, dn("bob"))})
+        self.cluster.apply(self.definition())
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 3)
+        self.wait_groups(dee={"Sales"})
+
+        self.slapd.modify(dn("bob"), "add", "employeeNumber", "bob")
+        self.cluster.run("dlq", "replay", "--all", "--yes")
+        self.wait_groups(bob={"Sales"}, cy={"Sales"}, dee={"Sales"})
+
     def test_the_plan_warns_if_locks_have_no_effect(self):
         self.assertNotIn("pwdLockout", self.cluster.plan(self.definition()).stdout)
 

@@ -21,6 +21,8 @@ static const struct params_entry known[] = {
 	{"columns", .is_list = true, .doc = "only these columns of the table"},
 	{"values", .is_list = true, .doc = "the values to append"},
 	{"members", .is_list = true, .doc = "every member, as NAME=HOST:PORT"},
+	{"records", .is_list = true, .doc = "records, each as SIDE=ID"},
+	{"csv", .doc = "the text of a CSV file"},
 	{"document", .doc = "definition (the default) or node"},
 	{"new_name", .doc = "the name of the new node"},
 	{"address", .doc = "HOST:PORT at which the other nodes reach the node"},

@@ -28,7 +28,8 @@ extern const struct shape shape_action, shape_alert, shape_appended_value,
 	shape_table_verification, shape_tapped_change, shape_task,
 	shape_task_move, shape_undone_field, shape_token, shape_type_mapping,
 	shape_validation, shape_webhook, shape_backlog, shape_key_index,
-	shape_notice, shape_schema_note, shape_cutover_item;
+	shape_notice, shape_schema_note, shape_cutover_item, shape_link_change,
+	shape_link_counts, shape_link_line;
 
 #define TEXT(key)                                  \
 	{                                          \
@@ -125,6 +126,9 @@ SUMMARY(restore, REPAIR, TIME("at"), TIME("earliest"),
 	ROWS("sample", &shape_repaired_row), ROWS("restore", &shape_repair));
 SUMMARY(history, TEXT("sync"), TEXT("table"), TIME("earliest"),
 	NUMBER("first_index"), NUMBER("omitted"), TEXTS("notes"));
+SUMMARY(link_report, ROWS("tables", &shape_link_counts), NUMBER("undecided"),
+	ROWS("problems", &shape_definition_problem));
+SUMMARY(link_change, TEXTS("problems"));
 SUMMARY(shadow, DIFFERENCES(&shape_shadow_table),
 	ROWS("refusals", &shape_shadow_refusal), NUMBER("unknown"),
 	NUMBER("would_write"), NUMBER("would_refuse"));
@@ -201,6 +205,10 @@ static const struct results_entry results[] = {
 	{&command_restore, {&shape_repaired_row}, restore_summary},
 	{&command_history, {&shape_row_event}, history_summary},
 	{&command_shadow_report, {&shape_shadow_difference}, shadow_summary},
+	{&command_link_report, {&shape_link_line}, link_report_summary},
+	{&command_link_set, {&shape_link_change}, link_change_summary},
+	{&command_link_import, {&shape_link_change}, link_change_summary},
+	{&command_link_remove, {&shape_link_change}, link_change_summary},
 	{&command_conflict_list, {&shape_conflict}, list_summary},
 	{&command_conflict_show, {&shape_conflict_field}, conflict_summary},
 	{&command_conflict_resolve, {&shape_action}, resolve_summary},

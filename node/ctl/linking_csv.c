@@ -1,0 +1,207 @@
+/* The file of `link import`: a link report, or a column of IDs for each side.
+ */
+#include <string.h>
+#include <strings.h>
+
+#include "base/map.h"
+#include "node/ctl/linking.h"
+#include "proto/value.h"
+
+enum { CSV_COLUMNS = 64 };
+
+struct csv_line {
+	char *cells[CSV_COLUMNS];
+	size_t n;
+	uint32_t number;
+};
+
+struct csv_input {
+	char *at;
+	char separator;
+	uint32_t line;
+	struct csv_line header;
+};
+
+/* Removes outer spaces, and the apostrophe that output_put_csv adds. */
+static char *trim_cell(char *text, char *end)
+{
+	while (end > text && end[-1] == ' ')
+		end--;
+	*end = '\0';
+	return text + (text[0] == '\'' && text[1] && strchr("=+-@", text[1]));
+}
+
+/* Returns the character that ends the cell, or '"' if a quote is not closed. */
+static char read_csv_cell(struct csv_input *in, char **out)
+{
+	char *from = in->at + strspn(in->at, " "), *to = in->at;
+	bool is_quoted = *from == '"';
+
+	for (from += is_quoted;
+	     *from && (is_quoted || (*from != in->separator && *from != '\r' &&
+				     *from != '\n'));
+	     from++) {
+		in->line += *from == '\n';
+		if (!is_quoted || *from != '"')
+			*to++ = *from;
+		else if (from[1] == '"')
+			*to++ = *++from;
+		else
+			is_quoted = false;
+	}
+	const char end = *from;
+
+	if (is_quoted)
+		return '"';
+	from += end == '\r' && from[1] == '\n';
+	*out = trim_cell(in->at, to);
+	in->at = from + (end != '\0');
+	return end;
+}
+
+/* The next line that is not empty; it has no cells at the end of the file. */
+static int read_csv_line(struct csv_input *in, struct csv_line *out,
+			 struct err *e)
+{
+	for (out->n = 0; !out->n && *in->at;) {
+		char end = in->separator, *cell = NULL;
+
+		out->number = ++in->line;
+		for (size_t i = 0; end == in->separator; i++) {
+			end = read_csv_cell(in, &cell);
+			if (!cell || end == '"')
+				return err_set(e, ERR_INVALID,
+					       "line %u: a quotation mark is "
+					       "not closed; correct the file",
+					       out->number);
+			if (i >= CSV_COLUMNS)
+				continue;
+			out->cells[i] = cell;
+			out->n = cell[0] ? i + 1 : out->n;
+		}
+	}
+	return 0;
+}
+
+static char *cell_named(const struct csv_input *in, const struct csv_line *line,
+			const char *name)
+{
+	for (size_t i = 0; i < in->header.n && i < line->n; i++)
+		if (strcasecmp(in->header.cells[i], name) == 0)
+			return line->cells[i];
+	return ctl_text("");
+}
+
+static bool has_column(const struct csv_input *in, const char *name)
+{
+	return cell_named(in, &in->header, name)[0] != '\0';
+}
+
+static int read_csv_header(struct csv_input *in, struct err *e)
+{
+	const bool has_hint = strncasecmp(in->at, "sep=", 4) == 0;
+
+	in->separator = in->at[strcspn(in->at, ",;\t")];
+	if (in->separator && (read_csv_line(in, &in->header, e) ||
+			      (has_hint && read_csv_line(in, &in->header, e))))
+		return e->code;
+	if (in->header.n < 2 ||
+	    (has_column(in, "other_id") &&
+	     !(has_column(in, "side") && has_column(in, "id") &&
+	       has_column(in, "other_side"))))
+		return err_set(e, ERR_INVALID,
+			       "the first line must name two connections, or "
+			       "the columns side, id, other_side and other_id; "
+			       "save the file as CSV with such a header");
+	return 0;
+}
+
+static void add_named(Synod__Admin__LinkRecords *link, char *side, char *id)
+{
+	if (!id[0])
+		return;
+	link->sides[link->n_sides++] = side;
+	link->ids[link->n_ids++] = id;
+}
+
+/* A report lists inactive and removed pairs with both IDs, but nobody has
+ * decided to link them. */
+static void read_link(const struct csv_input *in, const struct csv_line *line,
+		      Synod__Admin__LinkRecords *out)
+{
+	static const char *const not_sides[] = {"", "sync", "table", "status",
+						"note"};
+	const char *status = cell_named(in, line, "status");
+
+	out->table = cell_named(in, line, "table");
+	out->line = line->number;
+	if (strcasecmp(status, "inactive") == 0 ||
+	    strcasecmp(status, "removed") == 0)
+		return;
+	if (has_column(in, "other_id")) {
+		add_named(out, cell_named(in, line, "side"),
+			  cell_named(in, line, "id"));
+		add_named(out, cell_named(in, line, "other_side"),
+			  cell_named(in, line, "other_id"));
+		return;
+	}
+	for (size_t i = 0; i < in->header.n && i < line->n; i++) {
+		bool is_side = true;
+
+		for (size_t k = 0; k < N_OF(not_sides); k++)
+			is_side &= strcasecmp(in->header.cells[i],
+					      not_sides[k]) != 0;
+		if (is_side)
+			add_named(out, in->header.cells[i], line->cells[i]);
+	}
+}
+
+static bool is_repeat(struct map *seen, const Synod__Admin__LinkRecords *link)
+{
+	const size_t n_before = map_count(seen);
+	struct value_buf name = {0};
+
+	value_buf_bytes(&name, bytes_of_text(link->table));
+	for (size_t i = 0; i < link->n_ids; i++) {
+		value_buf_bytes(&name, bytes_of_text(link->sides[i]));
+		value_buf_bytes(&name, bytes_of_text(link->ids[i]));
+	}
+	map_put(seen, value_buf_view(&name), (struct bytes){0});
+	value_buf_free(&name);
+	return map_count(seen) == n_before;
+}
+
+int linking_read_csv(char *text, struct arena *arena, struct linking_file *out,
+		     struct err *e)
+{
+	struct csv_input in = {0};
+	struct map *seen = map_new();
+	struct csv_line line;
+
+	in.at = text;
+	int rc = read_csv_header(&in, e);
+
+	while (rc == 0 && (rc = read_csv_line(&in, &line, e)) == 0 && line.n) {
+		const char *sync = cell_named(&in, &line, "sync");
+		char *sides[CSV_COLUMNS], *ids[CSV_COLUMNS];
+		Synod__Admin__LinkRecords link;
+
+		synod__admin__link_records__init(&link);
+		link.sides = sides;
+		link.ids = ids;
+		if (!sync[0] || strcmp(sync, out->sync) == 0)
+			read_link(&in, &line, &link);
+		out->n_skipped += link.n_ids < 2;
+		if (link.n_ids < 2 || is_repeat(seen, &link))
+			continue;
+		link.sides =
+			arena_copy(arena, sides, link.n_ids * sizeof *sides);
+		link.ids = arena_copy(arena, ids, link.n_ids * sizeof *ids);
+		if ((out->n & (out->n - 1)) == 0)
+			out->links = arena_widen(arena, out->links, out->n,
+						 out->n + 1, sizeof(void *));
+		out->links[out->n++] = arena_copy(arena, &link, sizeof link);
+	}
+	map_free(seen);
+	return rc;
+}

@@ -1,0 +1,229 @@
+"""`synodctl link`: the report predicts what the sync does, and the commands change it."""
+
+import csv
+import io
+import json
+import re
+from pathlib import Path
+
+from harness import Cluster, Sqlite, Story, main, route
+from harness.systems import Items
+
+PAGE = 1000
+
+
+class Firms(Items):
+    """Its listing repeats a record after each write."""
+
+    def __init__(self, story, *names):
+        self.changed, self.n_gets, self.n_writes = [], 0, 0
+        super().__init__(story)
+        for name in names:
+            self.add({"name": name})
+
+    def add(self, fields):
+        record = super().add({"code": None, "closed": False, **fields})
+        self.changed.append(record["id"])
+        return record
+
+    @route("GET", "/items")
+    def list_items(self, request):
+        start = int(request.query.get("cursor") or 0)
+        page = self.changed[start:start + PAGE]
+        return {"rows": [self.records[i] for i in page if i in self.records],
+                "cursor": str(start + len(page)), "done": len(page) < PAGE}
+
+    @route("GET", r"/items/(\w+)")
+    def get(self, request, item):
+        self.n_gets += 1
+        return super().get(request, item)
+
+    @route("PATCH", r"/items/(\w+)")
+    def update(self, request, item):
+        self.n_writes += 1
+        self.changed.append(item)
+        return super().update(request, item)
+
+    def column(self, name):
+        with self.lock:
+            return [record[name] for record in self.records.values()]
+
+    def connection(self, **more):
+        return json.dumps({"type": "http", "url": self.url, "limit": "1000/s", "tables": {"item": {
+            "key": {"field": "code"}, "fields": dict.fromkeys(("code", "name", "note"), "text"),
+            "changes": {"call": "GET /items?cursor={cursor}", "rows": "rows", "cursor": "cursor",
+                        "last": "done = true", "every": "200ms", "overlap": "1s"},
+            "get": "GET /items/{id}", "create": "POST /items", "update": "PATCH /items/{id}",
+            "delete": "DELETE /items/{id}", **more}}})
+
+
+class LinkCommands(Story):
+    def setUp(self):
+        super().setUp()
+        self.api, self.db, self.cluster = Firms(self), Sqlite(self, "db"), Cluster(self)
+        self.db.sql("CREATE TABLE item (id text NOT NULL PRIMARY KEY, name text, note text)")
+
+    def text(self, way="between: [db, api]", table="", crm=None):
+        api = self.api.connection(match=["name"], inactive="closed = true")
+        first = f"crm: {crm.connection()}" if crm else f"db: {self.db.connection()}"
+        key = "" if crm else ", key: { db: id, api: code }"
+        return (f"synod: 1\nconnections:\n  {first}\n  api: {api}\n"
+                f"syncs:\n  s: {{ {way}, tables: [{{ table: item{key}{table} }}] }}\n")
+
+    def link_report(self, text="", *args):
+        return self.cluster.ctl("link", "report", *(("-f", "-") if text else ("s",)), *args, stdin=text)
+
+    def pairs(self, text=""):
+        return {(line["status"], line["id"], line["other_id"]) for line in self.link_report(text)["result"]}
+
+    def link(self, verb, *args, stdin=""):
+        row, = self.cluster.ctl("link", verb, "s", *args, "--yes", "--wait", "20s", stdin=stdin)["result"]
+        return {name: n for name, n in row.items() if name != "sync" and n}
+
+    def refused(self, why, verb, *args, stdin=""):
+        done = self.cluster.run("link", verb, "s", *args, stdin=stdin)
+        self.assertIn(done.returncode, (1, 2))
+        self.assertRegex(done.stderr, why)
+
+    def wait_letters(self, n):
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), n)
+
+    def fill(self):
+        self.db.sql("INSERT INTO item VALUES ('a', 'Müller  AG', '=1+1'), ('b', 'Twice', NULL),"
+                    " ('c', 'Closed', NULL), ('d', 'Shared', NULL), ('e', 'shared ', NULL)")
+        for name in "MÜLLER AG", "twice", "TWICE", "Closed", "Shared":
+            self.api.add({"name": name, "closed": name == "Closed"})
+        self.api.changed.append("r1")
+        return ({("ambiguous", key, None) for key in "bde"} | {("inactive", "c", "r4")} |
+                {("ambiguous", None, item) for item in ("r2", "r3", "r5")})
+
+    def test_short_report_then_import_its_edited_csv(self):
+        held = self.fill()
+        self.assertIn("link report", self.cluster.plan(self.text()).stdout)
+        self.assertEqual(self.pairs(self.text()), held | {("matched", "a", "r1")})
+        self.assertIn(",note,'=1+1,,", self.cluster.run("link", "report", "-f", "-", "-o", "csv",
+                                                        stdin=self.text()).stdout)
+        self.assertEqual((self.api.n_gets, self.api.n_writes), (0, 0))
+        self.assertEqual(self.db.sql("SELECT DISTINCT tbl_name FROM sqlite_master"), [("item",)])
+        self.cluster.apply(self.text())
+        self.wait_letters(4)
+        self.wait_equal(self.pairs, held | {("linked", "a", "r1")})
+
+        lines = list(csv.reader(io.StringIO(self.cluster.run("link", "report", "-o", "csv").stdout)))
+        for line in lines:
+            line[5] = {"b": "r3", "e": "r5"}.get(line[3], line[5])
+        with open(self.dir / "links.csv", "w", encoding="utf-16", newline="") as file:
+            csv.writer(file, delimiter=";").writerows(lines + [[""] * 3])
+        self.assertEqual(self.link("import", self.dir / "links.csv"),
+                         {"changed": 2, "unchanged": 1, "skipped": 5})
+        self.wait_equal(lambda: self.api.column("code")[2:], ["b", None, "e"])
+        self.wait_letters(2)
+
+    def test_invalid_requests_change_nothing(self):
+        held = self.fill() | {("linked", "a", "r1")}
+        self.cluster.apply(self.text())
+        self.wait_letters(4)
+        self.wait_equal(self.pairs, held)
+        for why, *args in (("already linked to api=r1", "set", "db=a", "api=r2"),
+                           ("belongs to the row with key a", "set", "db=b", "api=r1"),
+                           ("db has no record", "set", "db=x", "api=r2"),
+                           ("api has no record", "set", "db=b", "api=" + "r" * 900),
+                           ("the sides are db, api", "set", "db=b", "db=c"),
+                           ("no table 'x'", "set", "db=b", "api=r2", "--table", "x"),
+                           ("SIDE=ID", "set", "b", "r2"), ("is not linked", "remove", "db=b"),
+                           ("removes 1 link ", "remove", "--all"), ("found no table", "report", "--table", "x")):
+            self.refused(why, *args)
+        for why, text in (("line 3: line 2 links", "db,api\nd,r5\ne,r5"), ("header", ""),
+                          ("line 4: api has no", "sep=;\r\ndb;api\r\nb;r2\r\nd;r9\r\n"),
+                          ("line 2: a quotation", 'db,api\n"b,r2\n')):
+            self.refused(why, "import", "-", stdin=text)
+        self.refused("nope", "report", "-f", "-", stdin=self.text(table=", fields: [nope]"))
+        self.assertEqual(self.pairs(), held)
+        self.assertEqual(self.pairs(self.text()), held)
+
+    def test_undo_and_link_again(self):
+        self.db.sql("INSERT INTO item VALUES ('a', 'A', 'ours'), ('b', 'B', NULL)")
+        self.api.add({"name": "a"})
+        self.api.add({"name": "B", "note": "theirs"})
+
+        def notes():
+            return [note for note, in self.db.sql("SELECT note FROM item ORDER BY id")], self.api.column("note")
+        before = notes()
+        self.cluster.apply(self.text())
+        self.wait_equal(notes, (["ours", "theirs"],) * 2)
+        self.assertEqual(self.link("remove", "db=a", "api=r1", "api=r2", "--undo"), {"changed": 2})
+        self.assertEqual((self.api.column("name"), self.api.column("code")), (["a", "B"], [None] * 2))
+        self.wait_equal(notes, before)
+        self.assertEqual(self.pairs(), {("removed", "a", "r1"), ("removed", "b", "r2")})
+        self.assertEqual(self.link("remove", "db=a"), {"unchanged": 1})
+        self.assertEqual(self.link("set", "db=b", "api=r2"), {"changed": 1})
+        self.wait_equal(notes, (["ours", "theirs"], [None, "theirs"]))
+        self.assertIn("db=b", json.dumps(self.cluster.ctl("audit", "list")))
+
+    def test_one_way_with_a_filter_and_expressions(self):
+        self.db.sql("INSERT INTO item VALUES ('a', 'A', 'private'), ('b', 'A', 'old'), ('c', 'C', 'x'),"
+                    " ('d', 'c', 'x'), ('e', 'New', 'x')")
+        for name in "a Inc", "c Inc", "Theirs":
+            self.api.add({"name": name})
+        text = self.text("from: db, to: api", """, where: { db: "note <> 'old'" }, fields: [
+            { db: name, api: name, to_api: "v .. ' Inc'" }, { db: note, api: note, to_api: "mask(v, 0, 0)" }]""")
+        rest = {("ambiguous", "c", None), ("ambiguous", "d", None), ("ambiguous", None, "r2"),
+                ("unmatched", None, "r3")}
+        self.assertEqual(self.pairs(text), rest | {("matched", "a", "r1"), ("unmatched", "e", None)})
+        self.assertNotIn("private", json.dumps(self.link_report(text)))
+        self.cluster.apply(text)
+        self.wait_letters(2)
+        self.wait_equal(self.pairs, rest | {("linked", "a", "r1"), ("linked", "e", "r4")})
+        self.assertEqual(self.link("import", "-", stdin="api\tdb\nr2\td\nr3\tc\n"), {"changed": 2})
+        self.wait_equal(lambda: self.api.column("code"), list("adce"))
+
+    def test_two_apis_from_shadow_mode(self):
+        crm = Firms(self, "A", "Acme", "Twin", "twin")
+        for name in "a", "Acme Ltd", "Twin":
+            self.api.add({"name": name})
+        self.cluster.apply(self.text("between: [crm, api], mode: shadow", crm=crm))
+        self.assertEqual(self.link("set", "crm=r2", "api=r2"), {"reserved": 1})
+        held = {("ambiguous", "r3", None), ("ambiguous", "r4", None), ("ambiguous", None, "r3")}
+        self.assertEqual(self.pairs(), held | {("matched", "r1", "r1"), ("matched", "r2", "r2")})
+        self.assertEqual(crm.n_writes + self.api.n_writes, 0)
+        self.cluster.apply(self.text("between: [crm, api]", crm=crm))
+        self.wait_letters(2)
+        self.wait_equal(self.pairs, held | {("linked", "r1", "r1"), ("linked", "r2", "r2")})
+        self.assertEqual(self.link("set", "api=r3", "crm=r4"), {"changed": 1})
+        self.assertEqual(self.link("remove", "--all", "--undo"), {"changed": 3})
+        self.assertEqual(self.api.column("name"), ["a", "Acme Ltd", "Twin"])
+
+    def add_rows(self, n):
+        self.db.sql(f"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {n})"
+                    " INSERT INTO item SELECT i, 'Firm ' || i, hex(randomblob(100)) FROM n")
+
+    def test_import_of_more_links_than_one_entry_takes(self):
+        keys = [str(i) for i in range(1, 1201)]
+        self.add_rows(len(keys))
+        for key in keys:
+            self.api.add({"name": f"Firm {key}", "closed": True})
+        self.cluster.apply(self.text())
+        self.wait_equal(lambda: self.cluster.ctl("sync", "list")["result"][0]["letters"], len(keys))
+        text = "db,api\n" + "".join(f"{key},r{key}\n" for key in keys)
+        self.assertEqual(self.link("import", "-", stdin=text), {"changed": len(keys)})
+        self.wait_equal(lambda: self.api.column("code"), keys)
+
+    def test_report_of_100000_records(self):
+        self.add_rows(100000)
+        for i in range(100001, 0, -1):
+            self.api.add({"name": f"FIRM {i}", "closed": i == 7})
+        self.api.add({"name": "Firm 9"})
+        lines = list(csv.DictReader(io.StringIO(
+            self.cluster.run("link", "report", "-f", "-", "-o", "csv", stdin=self.text()).stdout)))
+        self.assertEqual(sum(line["status"] == "matched" and line["other_value"] == f"FIRM {line['id']}"
+                             for line in lines), 99998)
+        self.assertEqual(self.api.n_gets, 0)
+        process = Path(f"/proc/{self.cluster.processes['n1'].pid}")
+        peak_kib = int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1])
+        print(f"peak memory: {peak_kib} KiB")
+        if not re.search(rb"__[at]san_init", (process / "exe").read_bytes()):
+            self.assertLess(peak_kib, 128 << 10)
+
+
+if __name__ == "__main__":
+    main()
