@@ -2,6 +2,7 @@
 
 const VIEW_WAIT_MS = 15000;
 const RUN_WAIT_MS = 300000;
+const STREAM_WAIT_MS = 3600000;
 const RUN_SLOW_MS = 6000; // longer than a replay waits
 const EXITS = { ok: 0, usage: 2, invalid: 2, limit: 2, changed: 4, unhealthy: 5, different: 6, pending: 7 };
 const UNKNOWN = 'The node did not respond. The command may or may not have run: check before you retry.';
@@ -23,11 +24,12 @@ export function parse(json) {
   return JSON.parse(json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quote));
 }
 
-function send(path, { method = 'GET', body, waitMs }) {
+function send(path, { method = 'GET', body, waitMs, accept }) {
   const token = sessionStorage.getItem('token');
   // The browser would log a command's own failure as an error.
   const headers = { 'X-Synod': '1', Prefer: 'status-in-body' };
   if (token) headers.Authorization = `Bearer ${token}`;
+  if (accept) headers.Accept = accept;
   if (body) headers['Content-Type'] = 'application/json';
   return fetch(path, { method, headers, body, cache: 'no-store', signal: AbortSignal.timeout(waitMs) });
 }
@@ -74,8 +76,8 @@ export function view() {
 const given = parameters => Object.fromEntries(Object.entries(parameters)
   .filter(([, value]) => ![undefined, null, '', false].includes(value)));
 
-async function request(operation, parameters) {
-  const waitMs = RUN_WAIT_MS;
+async function request(operation, parameters, accept) {
+  const waitMs = accept ? STREAM_WAIT_MS : RUN_WAIT_MS;
   await readOperations();
   const { method, path } = operations[operation];
   const rest = given(parameters);
@@ -84,9 +86,9 @@ async function request(operation, parameters) {
     delete rest[name];
     return encodeURIComponent(value);
   });
-  if (method === 'POST' || method === 'PUT') return send(url, { method, body: JSON.stringify(rest), waitMs });
+  if (method === 'POST' || method === 'PUT') return send(url, { method, body: JSON.stringify(rest), waitMs, accept });
   const query = new URLSearchParams(Object.entries(rest).flatMap(([name, value]) => [value].flat().map(item => [name, item])));
-  return send(query.size ? `${url}?${query}` : url, { method, waitMs });
+  return send(query.size ? `${url}?${query}` : url, { method, waitMs, accept });
 }
 
 function resultOf(body) {
@@ -109,6 +111,16 @@ export async function call(operation, parameters = {}) {
   } catch {
     return { exit: -1, out: null, err: UNKNOWN };
   }
+}
+
+// All rows of an operation that can stream them. It throws if they are incomplete.
+export async function allRows(operation, parameters) {
+  const type = 'application/x-ndjson';
+  const response = await request(operation, parameters, type);
+  if (!response.headers.get('Content-Type')?.includes(type)) throw new Error((await bodyOf(response)).detail);
+  const rows = (await response.text()).split('\n').filter(Boolean).map(parse);
+  if (rows.at(-1)?.error) throw new Error(rows.at(-1).error.detail);
+  return rows;
 }
 
 // As call; the element status tells when it takes long.

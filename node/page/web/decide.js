@@ -54,7 +54,7 @@ function ask(button, deed) {
   const back = el('button', { type: 'button', onclick: close }, 'Cancel');
   const filled = key => values.map(value => value.entered()[key]).filter(Boolean);
   const entered = () => Object.fromEntries(['set', 'null'].map(key => [key, filled(key)]).filter(([, list]) => list.length > 0));
-  const consent = deed.guard ? { confirm: deed.guard } : !deed.parameters.plan && { yes: true };
+  const consent = deed.guard ? { confirm: deed.guard } : !deed.parameters.plan && !deed.needsNoConsent && { yes: true };
   const forced = {};
   const parameters = () => ({ ...deed.parameters, ...forced, ...entered(), ...consent });
   let isDone = false;
@@ -131,6 +131,7 @@ function ask(button, deed) {
 // deed: label, about (what, for those who cannot see the row), role, op, parameters, effect;
 // isGrave: something is lost; guard: a word to type first; fields: asked for --set;
 // keepsRow: its row is still listed when it is done; mayForce: a refusal may offer that.
+// needsNoConsent: the operation has no parameter `yes`.
 // doubt(): asked right before --force is run; it resolves to why not, if anything.
 // drawEffect(), outcome(result): its own words before and behind, if it has any.
 // It is in an <li> or a .subject that has a slot. Who lacks the role gets none.

@@ -5,6 +5,7 @@ import { diffCard } from './diff_view.js';
 import { el, said } from './dom.js';
 import { draft } from './draft.js';
 import { count } from './format.js';
+import { linkPreview } from './links.js';
 import { badge, command, muted } from './parts.js';
 import { isGrave, isWarning, labelled, planLines, refusal, setupScripts, textInput, working } from './setup_parts.js';
 
@@ -66,6 +67,7 @@ export function review({ base, text, rollbackTo, onstale, ondone }) {
       planLines(effects.filter(isProminent), '', Infinity),
       planLines(effects.filter(line => !isProminent(line)), 'changes', CHANGES_SHOWN),
       planLines(changes.filter(isWarning), 'warnings'),
+      linkPreview(changes, { definition: text }),
       ...setupScripts(changes, { definition: text, create: create.checked }),
       failedChecks.length === 0 && !(isIdle && text === base.text) && offer({ ...parameters, plan: summary.plan }, changes),
     ];

@@ -1,6 +1,7 @@
 // The last step of the set-up: the plan of what was written, and applying just that.
 import { call, change, commandLine } from './api.js';
 import { el, said } from './dom.js';
+import { linkPreview } from './links.js';
 import { badge, command } from './parts.js';
 import { card, choice, isGrave, isWarning, labelled, nameInput, planLines, refusal, setupScripts, working } from './setup_parts.js';
 
@@ -68,6 +69,7 @@ export function planStep({ sides, name, yaml, onchange, onpass, ondone }) {
       ...nFailed ? scripts : [],
       planLines(changes.filter(line => line.change !== '!' || isGrave(line)), '', Infinity),
       planLines(changes.filter(isWarning), 'warnings'),
+      linkPreview(changes, { definition: draft.text, sync: draft.sync }),
       ...nFailed ? [] : [...scripts, offer(draft, { ...planned, plan: hash, if_revision: base || undefined }, changes)],
     ].filter(Boolean));
     shown.hidden = false;

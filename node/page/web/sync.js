@@ -3,6 +3,7 @@ import { slot } from './decide.js';
 import { el, said } from './dom.js';
 import { number, rate } from './format.js';
 import { nextStep, tile } from './health.js';
+import { drawLinks } from './links.js';
 import { badge, card, empty, looked, muted, pill, tabs } from './parts.js';
 import { href } from './routes.js';
 import { asItFlows, rowsOf, state, summaryOf, syncs } from './state.js';
@@ -39,6 +40,7 @@ const TABS = [
   ['', 'Summary', drawSummary],
   ['tables', 'Tables', drawTables],
   ['load', 'Initial load', drawLoad],
+  ['links', 'Links', drawLinks],
   ['verification', 'Verification', drawVerify, name => summaryOf('status').verification?.filter(row => row.sync === name && row.state === 'differs').length],
   ['migration', 'Migration', drawMigration, name => rowsOf('schema').filter(change => change.sync === name).length],
 ];
