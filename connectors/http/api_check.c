@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "connectors/clerk/field.h"
 #include "connectors/http/api_draft.h"
 #include "connectors/seam/link.h"
 
@@ -87,8 +86,11 @@ static void check_pairing(const struct use *u)
 	bool pairs = s->key == SERVICE_KEY_ID || s->key == SERVICE_KEY_FIELD ||
 		     s->key == SERVICE_KEY_PARTS || s->has_child_ids ||
 		     s->is_on_demand || u->t->only.path;
+	bool has_match = false;
 
-	if (clerk_field_has_match(s)) {
+	for (size_t i = 0; i < s->n_fields; i++)
+		has_match |= s->fields[i].is_matched;
+	if (has_match) {
 		connector_find(u->out, false, s->name, NULL, LINK_PLAN_ADVICE);
 		connector_find_label(u->out, FINDING_NOTE | FINDING_FIRST);
 	} else if (!pairs && s->can_create) {

@@ -117,7 +117,8 @@ static int show_link_change(struct link_command *k,
 	}
 	if (r->n_reserved)
 		ctl_note(c, "a reserved record is linked when its row is next "
-			    "replicated");
+			    "replicated; in a live one-way sync, synodctl sync "
+			    "snapshot sends the row now");
 	return report_link_problems(c, r);
 }
 

@@ -476,7 +476,8 @@ static void add_removal(struct link_change *c, struct link_reader *s,
 }
 
 /* A row stays with the side that it came from. So the record that leaves is one
- * that was linked to it, or else the named one. */
+ * that was linked to it, or else the named one. Reservations end on all sides.
+ */
 static void plan_removal(struct link_change *c, const struct change_table *t,
 			 const struct change_record *named)
 {
@@ -489,7 +490,7 @@ static void plan_removal(struct link_change *c, const struct change_table *t,
 	     i++) {
 		struct link_reader *s = &t->sides[i];
 
-		if (!takes_links(s))
+		if (!s->rules.can_change)
 			continue;
 		const struct link_entry link =
 			links_of(s)->by_key(s->handle, named->link.key);
@@ -498,7 +499,10 @@ static void plan_removal(struct link_change *c, const struct change_table *t,
 			(s == named->side);
 
 		was_removed |= link.tie == TIE_REMOVED;
-		if (link.tie > TIE_RESERVED || rank < best_rank)
+		if (link.tie == TIE_RESERVED)
+			add_removal(c, s, link);
+		if (!takes_links(s) || link.tie > TIE_RESERVED ||
+		    rank < best_rank)
 			continue;
 		best = s;
 		best_rank = rank;

@@ -279,7 +279,8 @@ int link_job_poll(struct link_job *j, struct link_news *out, struct err *e)
 		resume_link_job(j);
 	const int rc = background_poll(j->worker, e);
 
-	*out = (struct link_news){.body = SYNOD__ADMIN__LINK_RESPONSE__INIT};
+	*out = (struct link_news){0};
+	synod__admin__link_response__init(&out->body);
 	if (rc < 0)
 		return rc;
 	if (rc == 0) {

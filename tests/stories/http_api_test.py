@@ -350,6 +350,10 @@ class Operations(ApiStory):
         api.call("flag.set", sync="stock", target="item", value="off", wait="60s")
         self.assertEqual(len(api.rows("flag.owner", sync="stock", target="item", keys=[1, -2])), 2)
         api.call("shadow.report", sync="stock")
+        self.assertFalse(api.call("link.report", sync="stock")["summary"]["tables"][0]["can_link"])
+        self.assertIn("same key", api.send("link.import", sync="stock", csv="berlin,paris\n1,2")[1]["detail"])
+        api.call("link.report", expect=403, token=self.token("operator"),
+                 definition=f"synod: 1\nsyncs:\n  d: {ONE_WAY}\n")
         api.confirmed("flag.set", "yes", sync="stock", target="item", value="on")
         api.call("sync.show", name="stock")
 

@@ -6,7 +6,10 @@ import json
 import re
 from pathlib import Path
 
-from harness import Cluster, Sqlite, Story, main, route
+import yaml
+
+import crm_erp_test
+from harness import Cluster, Postgres, Sqlite, Story, main, route
 from harness.systems import Items
 
 PAGE = 1000
@@ -176,12 +179,18 @@ class LinkCommands(Story):
         self.wait_equal(self.pairs, rest | {("linked", "a", "r1"), ("linked", "e", "r4")})
         self.assertEqual(self.link("import", "-", stdin="api\tdb\nr2\td\nr3\tc\n"), {"changed": 2})
         self.wait_equal(lambda: self.api.column("code"), list("adce"))
+        self.assertEqual(self.link("remove", "db=a"), {"changed": 1})
+        self.assertEqual(self.link("set", "db=a", "api=r1"), {"reserved": 1})
+        self.cluster.ctl("sync", "snapshot", "s", "--table", "item", "--yes")
+        self.wait_equal(lambda: self.api.column("code"), list("adce"))
 
     def test_two_apis_from_shadow_mode(self):
         crm = Firms(self, "A", "Acme", "Twin", "twin")
         for name in "a", "Acme Ltd", "Twin":
             self.api.add({"name": name})
         self.cluster.apply(self.text("between: [crm, api], mode: shadow", crm=crm))
+        self.link("set", "crm=r3", "api=r1")
+        self.link("remove", "crm=r3")
         self.assertEqual(self.link("set", "crm=r2", "api=r2"), {"reserved": 1})
         held = {("ambiguous", "r3", None), ("ambiguous", "r4", None), ("ambiguous", None, "r3")}
         self.assertEqual(self.pairs(), held | {("matched", "r1", "r1"), ("matched", "r2", "r2")})
@@ -192,6 +201,38 @@ class LinkCommands(Story):
         self.assertEqual(self.link("set", "api=r3", "crm=r4"), {"changed": 1})
         self.assertEqual(self.link("remove", "--all", "--undo"), {"changed": 3})
         self.assertEqual(self.api.column("name"), ["a", "Acme Ltd", "Twin"])
+
+    def test_crm_erp_links_a_reserved_customer_at_the_first_deal(self):
+        self.crm, self.erp = crm_erp_test.SalesforceSide(self), crm_erp_test.NetSuiteSide(self)
+        accounts = [self.crm.put_account(name=name) for name in ("Acme", "Bolt")]
+        for name in "ACME", "Bolt Holdings":
+            self.erp.add_customer(name, currency={"id": "2"})
+        customers = [record["id"] for record in self.erp.api.live("customer")]
+        definition = crm_erp_test.CrmErp.definition(self)
+        definition["syncs"]["s"] = definition["syncs"].pop("customers")
+        definition["connections"]["erp"]["tables"]["customer"]["match"] = ["companyName"]
+        text = yaml.safe_dump(definition)
+        self.assertEqual(self.pairs(text), {("matched", accounts[0], customers[0]),
+                                            ("unmatched", accounts[1], None), ("unmatched", None, customers[1])})
+        self.cluster.apply(text)
+        self.assertEqual(self.link("set", f"crm={accounts[1]}", f"erp={customers[1]}"), {"reserved": 1})
+        for account in accounts:
+            deal = self.crm.add_deal(account, "Deal")
+            self.crm.add_line(deal, "BOLT", 1, 2)
+            self.crm.win(deal)
+        self.wait_equal(lambda: len(self.erp.api.live("salesOrder")), 2)
+        self.wait_equal(self.pairs, {("linked", *pair) for pair in zip(accounts, customers)})
+
+    def test_databases_pair_by_key(self):
+        pg = Postgres(self).database("pg")
+        for db, rows in (pg, "(1, 1, 'a'), (1, 2, 'b')"), (self.db, "(1, 1, 'c'), (2, 1, 'b')"):
+            db.sql("CREATE TABLE t (a bigint NOT NULL, b bigint NOT NULL, v text, PRIMARY KEY (a, b))")
+            db.sql(f"INSERT INTO t VALUES {rows}")
+        text = (f"synod: 1\nconnections:\n  pg: {pg.connection()}\n  db: {self.db.connection()}\n"
+                "syncs:\n  s: { between: [pg, db], tables: [t] }\n")
+        self.assertEqual([(x["id"], x["other_id"], x["value"], x["other_value"])
+                          for x in self.link_report(text)["result"]],
+                         [("1,1", "1,1", "a", "c"), ("1,2", None, "v=b", None), (None, "2,1", None, "v=b")])
 
     def add_rows(self, n):
         self.db.sql(f"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {n})"
@@ -220,7 +261,6 @@ class LinkCommands(Story):
         self.assertEqual(self.api.n_gets, 0)
         process = Path(f"/proc/{self.cluster.processes['n1'].pid}")
         peak_kib = int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1])
-        print(f"peak memory: {peak_kib} KiB")
         if not re.search(rb"__[at]san_init", (process / "exe").read_bytes()):
             self.assertLess(peak_kib, 128 << 10)
 

@@ -40,6 +40,10 @@ static const char *const calls[][3] = {
 	{"history", "--table t --key 1"},
 	{"reconcile diff", "-f @pair.yaml"},
 	{"shadow report", "nope"},
+	{"link report", "nope"},
+	{"link set", "nope a=1 b=2"},
+	{"link import", "nope @links.csv"},
+	{"link remove", "nope --all"},
 	{"reconcile run", "one --wait 1ms"},
 	{"reconcile repair", "one --plan 1"},
 	{"reconcile undo", "1"},
@@ -186,6 +190,10 @@ static unsigned declare_pair(struct fleet *f)
 	FILE *out = fopen(path, "we");
 	assert_non_null(out);
 	fputs(pair, out);
+	assert_int_equal(fclose(out), 0);
+	join(path, sizeof(path), fleet_dir(f), "/links.csv");
+	assert_non_null(out = fopen(path, "we"));
+	assert_true(fputs("a,b\n1,2\n", out) >= 0);
 	assert_int_equal(fclose(out), 0);
 	operator_sql(f, "a", "INSERT INTO u VALUES(1)");
 	operator_wait_sql(f, "b", "SELECT count(*) FROM u", 1);

@@ -24,6 +24,9 @@ static const struct {
 	{"reconcile run", "stock"},
 	{"reconcile diff", "-f FILE"},
 	{"shadow report", "stock"},
+	{"link set", "stock berlin=1 paris=2"},
+	{"link import", "stock -"},
+	{"link remove", "stock --all"},
 	{"reconcile repair", "stock"},
 	{"reconcile journal", "900"},
 	{"reconcile undo", "900"},
@@ -91,6 +94,11 @@ static const struct {
 /* Standard input: any value, and the redirect that `connection login` awaits.
  */
 static const char input[] = "/?code=c&state=s\n";
+
+static const char *input_of(const struct ctl_command *command)
+{
+	return command == &command_link_import ? "berlin,paris\n1,2\n" : input;
+}
 
 static const char definition[] = "synod: 1\n"
 				 "connections:\n"
@@ -238,7 +246,7 @@ static void describe(const struct ctl_command *command, const char *file,
 	f.ctx = &w;
 	command_name(command, '.', name);
 	call_line(command, file, line, sizeof line);
-	int rc = fake_run_with_answer(&f, line, input);
+	int rc = fake_run_with_answer(&f, line, input_of(command));
 	if (!has_answered(command, rc))
 		fail_msg("%s: %s", line, f.err);
 	json_t *all = fake_json(&f);
@@ -333,7 +341,7 @@ static void test_every_command_has_jsonl(void **state)
 		call_line(commands[i], file, line, sizeof line);
 		char *format = strstr(line, "-o json ");
 		memcpy(format, "-ojsonl ", 8);
-		int rc = fake_run_with_answer(&f, line, input);
+		int rc = fake_run_with_answer(&f, line, input_of(commands[i]));
 		assert_true(has_answered(commands[i], rc));
 		char *rest = NULL;
 		for (char *at = strtok_r(f.out, "\n", &rest); at;

@@ -195,3 +195,22 @@ void work_answer_repair(struct work *w, const Synod__Admin__RepairRequest *in,
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_REPAIR;
 	response->repair = &body;
 }
+
+void work_answer_link(const Synod__Admin__LinkRequest *in,
+		      Synod__Admin__Response *response)
+{
+	static _Thread_local Synod__Admin__LinkResponse body;
+	static _Thread_local Synod__Admin__LinkCounts table, *tables[1];
+	static _Thread_local Synod__Admin__LinkLine line, *lines[1];
+
+	synod__admin__link_response__init(&body);
+	synod__admin__link_counts__init(tables[0] = &table);
+	synod__admin__link_line__init(lines[0] = &line);
+	body.is_done = true;
+	body.counts = tables;
+	body.lines = lines;
+	body.n_counts = body.n_lines =
+		in->action == SYNOD__ADMIN__LINK_REQUEST__ACTION__REPORT;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_LINK;
+	response->link = &body;
+}
