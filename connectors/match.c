@@ -17,6 +17,7 @@ static void open_locale(void)
 	unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
 }
 
+/* NOLINTBEGIN(concurrency-mt-unsafe): each conversion has its own state. */
 struct value match_lowercase(const struct value *v, struct arena *arena)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -49,6 +50,8 @@ struct value match_lowercase(const struct value *v, struct arena *arena)
 	out.bytes = (struct bytes){(const uint8_t *)to, n};
 	return out;
 }
+
+/* NOLINTEND(concurrency-mt-unsafe) */
 
 struct bytes match_text(const struct value *v, struct arena *arena)
 {

@@ -184,6 +184,16 @@ class LinkCommands(Story):
         self.cluster.ctl("sync", "snapshot", "s", "--table", "item", "--yes")
         self.wait_equal(lambda: self.api.column("code"), list("adce"))
 
+    def test_rows_that_a_later_revision_admits_are_checked_too(self):
+        self.db.sql("INSERT INTO item VALUES ('a', 'A', 'x'), ('b', 'B', 'old'), ('c', 'b', 'old')")
+        for name in "AB":
+            self.api.add({"name": name})
+        self.cluster.apply(self.text("from: db, to: api", """, where: { db: "note <> 'old'" }"""))
+        self.wait_equal(lambda: self.api.column("code"), ["a", None])
+        self.cluster.apply(self.text("from: db, to: api"))
+        self.wait_letters(2)
+        self.assertEqual(self.api.column("code"), ["a", None])
+
     def test_two_apis_from_shadow_mode(self):
         crm = Firms(self, "A", "Acme", "Twin", "twin")
         for name in "a", "Acme Ltd", "Twin":
@@ -206,7 +216,7 @@ class LinkCommands(Story):
         self.crm, self.erp = crm_erp_test.SalesforceSide(self), crm_erp_test.NetSuiteSide(self)
         accounts = [self.crm.put_account(name=name) for name in ("Acme", "Bolt")]
         for name in "ACME", "Bolt Holdings":
-            self.erp.add_customer(name, currency={"id": "2"})
+            self.erp.add_customer(name, currency={"id": "4"})
         customers = [record["id"] for record in self.erp.api.live("customer")]
         definition = crm_erp_test.CrmErp.definition(self)
         definition["syncs"]["s"] = definition["syncs"].pop("customers")
