@@ -355,7 +355,10 @@ static ProtobufCMessage *request_of_line(const struct role_line *l)
 				f->descriptor, l->action)
 				->value;
 	}
-	memcpy(body + f->offset, &value, sizeof(value));
+	if (f->type == PROTOBUF_C_TYPE_STRING)
+		memcpy(body + f->offset, &l->action, sizeof(l->action));
+	else
+		memcpy(body + f->offset, &value, sizeof(value));
 	return (void *)body;
 }
 
