@@ -98,7 +98,8 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	if (error)
 		return error;
 	*out = (struct apply_sight){digest_of_cell(r, 0), digest_of_cell(r, 1),
-				    digest_of_cell(r, 2), digest_of_cell(r, 3)};
+				    digest_of_cell(r, 2), digest_of_cell(r, 3),
+				    false};
 	PQclear(r);
 	return 0;
 }

@@ -247,6 +247,8 @@ struct apply_sight {
 	/* Another one within seconds behind somebody else's write to the table.
 	 * It may be so behind ours, and behind one to another table. */
 	uint64_t touch;
+	/* The system deletes old rows, so only the stamp indicates a loss. */
+	bool has_expiry;
 	/* Of a table without a key, first and last only say that it has rows,
 	 * and touch that a delete has found no row since the last look. */
 };

@@ -132,6 +132,10 @@ struct connector_read {
 	 */
 	void (*normalize)(struct reader_handle *h, struct bytes key,
 			  struct value *values, struct arena *arena);
+	/* Optional. May the system have deleted a row with these values because
+	 * of its age? It does not contact the system. */
+	bool (*has_expired)(struct reader_handle *h, const struct value *values,
+			    size_t n);
 	/* Rows of the table, an estimate. */
 	uint64_t (*estimate)(struct reader_handle *h);
 	void (*interrupt)(struct reader_handle *h);

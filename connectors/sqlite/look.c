@@ -107,7 +107,7 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 	if (rc == 0)
 		*out = (struct apply_sight){
 			answer.digests[0], answer.digests[1], answer.digests[2],
-			answer.digests[3]};
+			answer.digests[3], false};
 	if (rc == 0 && t->n_key == 0) {
 		out->touch = t->has_missed;
 		t->has_missed = false;

@@ -35,10 +35,11 @@ static int64_t differ_now_us(void *ctx)
 	return p->now_us(p->ctx);
 }
 
-static void differ_alike(void *ctx, size_t side, struct reader_row *row)
+static connection_set differ_alike(void *ctx, size_t side,
+				   struct reader_row *row)
 {
-	alike_row(((struct differ_table *)ctx)->describe.sides.alike, side,
-		  row);
+	return alike_row(((struct differ_table *)ctx)->describe.sides.alike,
+			 side, row);
 }
 
 void differ_init(struct differ *d, size_t rows_max)

@@ -124,10 +124,11 @@ static int64_t shadow_now_us(void *ctx)
 	return p->now_us(p->ctx);
 }
 
-static void shadow_alike(void *ctx, size_t side, struct reader_row *row)
+static connection_set shadow_alike(void *ctx, size_t side,
+				   struct reader_row *row)
 {
-	alike_row(((struct shadow_table *)ctx)->describe.sides.alike, side,
-		  row);
+	return alike_row(((struct shadow_table *)ctx)->describe.sides.alike,
+			 side, row);
 }
 
 static bool tells_cascades(const struct shadow_table *t)

@@ -596,12 +596,13 @@ static void judge_sight(struct looking *l, size_t at,
 	bool are_ends_known = !s->first;
 
 	judge_touch(l, t, s,
-		    !t->is_shared && !keyless_is(l->a->tables.list[at].table));
+		    !t->is_shared && !s->has_expiry &&
+			    !keyless_is(l->a->tables.list[at].table));
 	if (!t->seen.stamp && !t->is_written)
 		t->expects_rows = t->told.has_rows;
 	if (t->loss) {
 		are_ends_known = false;
-	} else if (has_only_stamps(l->a)) {
+	} else if (has_only_stamps(l->a) || s->has_expiry) {
 		if (was && was != s->stamp)
 			note_loss(l->a, t,
 				  "the table was replaced, or a write may have "

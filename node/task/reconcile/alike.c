@@ -290,15 +290,36 @@ static void refer_to_large(struct alike *a, struct value *v)
 			     arena_alloc(&a->arena, VALUE_CARGO_BYTES));
 }
 
-void alike_row(struct alike *a, size_t side, struct reader_row *row)
+static connection_set find_expired(const struct alike *a,
+				   const struct reader_row *row)
+{
+	connection_set expired = 0;
+
+	for (size_t i = 1; i < a->n; i++) {
+		const struct connector_read *read =
+			&a->sides[i].connector->read;
+
+		if (read->has_expired && a->normalizers[i] && a->theirs[i] &&
+		    read->has_expired(a->normalizers[i], a->theirs[i],
+				      row->n_values))
+			expired |= catalog_bit(
+				a->sides[i].table->side->connection_id);
+	}
+	return expired;
+}
+
+connection_set alike_row(struct alike *a, size_t side, struct reader_row *row)
 {
 	const uint32_t n = (uint32_t)row->n_values;
 
 	arena_clear(&a->arena);
 	struct value *values =
 		arena_copy(&a->arena, row->values, n * sizeof *values);
+	const bool is_whole =
+		make_alike(a, side, row, (struct fields){0, n}, values);
+
 	/* One by one, so that only the field which fails differs. */
-	if (!make_alike(a, side, row, (struct fields){0, n}, values))
+	if (!is_whole)
 		for (uint32_t i = 0; i < n; i++)
 			if (is_mapped_anywhere(a, i) || a->ways[i] == WAY_NONE)
 				(void)make_alike(a, side, row,
@@ -315,4 +336,5 @@ void alike_row(struct alike *a, size_t side, struct reader_row *row)
 	if (a->has_flags)
 		compare_scope_mask(&a->sides[0], row->key, values, n);
 	row->values = values;
+	return side == 0 && is_whole ? find_expired(a, row) : 0;
 }

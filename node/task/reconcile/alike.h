@@ -24,7 +24,8 @@ int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 void alike_free(struct alike *a); /* NULL is allowed */
 /* The row of that side gets other values, lent until the next call. A field
  * whose expression fails stays as it is, and is like no other: then the row is
- * looked up, and the capture says what is wrong. */
-void alike_row(struct alike *a, size_t side, struct reader_row *row);
+ * looked up, and the capture says what is wrong.
+ * Returns the replicas on which a row of the first side has expired. */
+connection_set alike_row(struct alike *a, size_t side, struct reader_row *row);
 
 #endif

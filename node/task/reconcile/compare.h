@@ -54,7 +54,7 @@ struct compare_spec {
 	int64_t (*now_us)(void *ctx);
 	/* Gives a row of that side the values that it is compared by; NULL:
 	 * those that it has. */
-	void (*alike)(void *ctx, size_t side, struct reader_row *row);
+	connection_set (*alike)(void *ctx, size_t side, struct reader_row *row);
 	/* 0: whoever gets the keys looks again, so nothing may be missed. Else
 	 * they are for people, who shall see no row that is under way: nothing
 	 * settles before, and a difference counts when it stood still for so

@@ -40,7 +40,10 @@ void compare_parts(struct compare_cell *cells, const struct compare_side *sides,
 		else if (is_foreign && cells[i].is_there &&
 			 !sides[i].table->table->keeps_deleted)
 			cells[i].digest = ~cells[i].digest;
-		else if (is_foreign)
+		else if (is_foreign ||
+			 (!cells[i].is_there &&
+			  (first->expired &
+			   catalog_bit(sides[i].table->side->connection_id))))
 			cells[i] = *first;
 	}
 }

@@ -70,13 +70,14 @@ void compare_interrupt(struct compare *c)
 
 /* -- rows ------------------------------------------------------------------ */
 static uint64_t digest_row(struct compare *c, size_t side,
-			   struct reader_row row, const char *uncleared)
+			   struct reader_row row, const char *uncleared,
+			   connection_set *expired)
 {
 	/* An export and a key index have only keys. */
 	if (c->spec.sides[0].table->export || !row.values)
 		return 0;
 	if (c->spec.alike)
-		c->spec.alike(c->spec.ctx, side, &row);
+		*expired = c->spec.alike(c->spec.ctx, side, &row);
 	if (c->spec.refers && !c->spec.lacks_values)
 		return compare_digest_refs(&row, c->spec.refers, &c->row_buf);
 	return cleared_digest(compare_digest(c->spec.sides[side].table->table,
@@ -96,9 +97,10 @@ void compare_read_version(struct compare *c, size_t side,
 
 	out->cell = (struct compare_cell){
 		.foreign = compare_foreign(&c->spec.sides[side], &own),
-		.digest = digest_row(c, side, own, uncleared),
 		.is_there = true,
 		.is_in = is_in};
+	out->cell.digest =
+		digest_row(c, side, own, uncleared, &out->cell.expired);
 	if (!c->is_keyless)
 		out->key = row->key;
 	else if (is_in)

@@ -10,6 +10,7 @@ struct compare_cell {
 	connection_set foreign; /* sides that are not to have it */
 	uint64_t digest;        /* of its values */
 	bool is_there, is_in;
+	connection_set expired; /* replicas that may have deleted it by age */
 };
 
 /* Values that are worth the same have the same digest; those of a lossy field

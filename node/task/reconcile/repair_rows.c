@@ -167,13 +167,14 @@ static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
 	const struct reader_row *row = &own;
 	struct reader_row alike = *row;
 
-	if (r->sides.alike)
-		alike_row(r->sides.alike, r->side, &alike);
+	const connection_set expired =
+		r->sides.alike ? alike_row(r->sides.alike, r->side, &alike) : 0;
 	/* Columns that the table has got since do not hinder an undo. */
 	if (key->n_values && key->n_values < alike.n_values)
 		alike.n_values = key->n_values;
 	out->cell = (struct compare_cell){
 		.foreign = compare_foreign(&r->sides.list[r->side], row),
+		.expired = expired,
 		.digest = compare_digest(r->sides.tables[r->side].table, &alike,
 					 &r->buf),
 		.is_there = true,

@@ -50,11 +50,12 @@ static int64_t scan_now_us(void *ctx)
 	return s->ports->now_us(s->ports->ctx);
 }
 
-static void scan_normalize(void *ctx, size_t side, struct reader_row *row)
+static connection_set scan_normalize(void *ctx, size_t side,
+				     struct reader_row *row)
 {
 	const struct scan *s = ctx;
 
-	alike_row(s->job->sides.alike, side, row);
+	return alike_row(s->job->sides.alike, side, row);
 }
 
 /* Before a batch is taken, so that the cursor never passes differences which
