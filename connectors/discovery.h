@@ -27,6 +27,9 @@ struct discovery_item {
 	const char *type;   /* Synod's name for it */
 	const char *write;  /* "always", "create" or "never" */
 	bool is_required;
+	/* Of a collection: documents could be identified by it instead of _id.
+	 */
+	bool may_be_key;
 	/* The table that it refers to, or the object if no table is declared
 	 * for it. */
 	const char *references;

@@ -108,7 +108,7 @@ static const struct highest table[] = {
 	{DEFINITION(column__pending), {-1, -1, -1, -1, 5}},
 	{DEFINITION(reference), {-1, -1, -1, 6, 6}},
 	{DEFINITION(origin), {-1, -1, 5, 6, 6}},
-	{DEFINITION(declared), {-1, -1, 7, 7, 7}},
+	{DEFINITION(declared), {-1, -1, 7, 7, 14}},
 	{DEFINITION(constant), {-1, -1, 4, 4, 4}},
 	{DEFINITION(mapping), {-1, 5, 5, 5, 6}},
 	{DEFINITION(table), {4, 6, 9, 10, 21}},

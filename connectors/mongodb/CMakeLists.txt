@@ -5,6 +5,7 @@ synod_room(synod_mongodb
     apply_look.c
     apply_refer.c
     batch.c
+    batch_revive.c
     batch_write.c
     capture.c
     capture_check.c
@@ -23,9 +24,13 @@ synod_room(synod_mongodb
     field_read.c
     field_write.c
     filter.c
+    indexes.c
+    merge.c
     mongodb.c
+    path.c
     position.c
     reader.c
+    sample.c
     schema.c
     snapshot.c
     stream.c

@@ -33,16 +33,6 @@ enum {
 };
 
 /* -- opening --------------------------------------------------------------- */
-static size_t find_field(const struct mongodb_mapping *m, const char *path)
-{
-	size_t i = 0;
-
-	while (i < m->n_fields &&
-	       (!m->fields[i].path || strcmp(m->fields[i].path, path) != 0))
-		i++;
-	return i;
-}
-
 /* Of the collection that was added last. */
 static int take_index(void *ctx, const bson_t *index, struct err *e)
 {
@@ -58,7 +48,8 @@ static int take_index(void *ctx, const bson_t *index, struct err *e)
 	    !BSON_ITER_HOLDS_DOCUMENT(&it) || !bson_iter_recurse(&it, &field))
 		return 0;
 	while (bson_iter_next(&field)) {
-		const size_t i = find_field(c->mapping, bson_iter_key(&field));
+		const size_t i =
+			mongodb_mapping_find(c->mapping, bson_iter_key(&field));
 
 		is_mapped &= i < c->mapping->n_fields && key.n < REFS_COLUMNS;
 		if (i < c->mapping->n_fields)
@@ -121,6 +112,7 @@ int mongodb_apply_open(const struct apply_setup *setup,
 	h->collections = mem_zero(setup->n_tables + 1, sizeof *h->collections);
 	int rc = mongodb_client_open(&h->client, &h->target, e);
 
+	rc = rc ? rc : mongodb_client_open(&h->history, &h->target, e);
 	if (rc == 0)
 		rc = mongodb_checkpoint_take(&h->client, &h->owner,
 					     applied_index, e);
@@ -138,6 +130,7 @@ void mongodb_apply_close(struct apply_handle *h)
 	if (!h)
 		return;
 	mongodb_client_close(&h->client);
+	mongodb_client_close(&h->history);
 	for (size_t i = 0; i < h->n_collections; i++) {
 		mongodb_mapping_free(h->collections[i].mapping);
 		free(h->collections[i].is_unique);
@@ -151,6 +144,7 @@ void mongodb_apply_close(struct apply_handle *h)
 void mongodb_apply_interrupt(struct apply_handle *h)
 {
 	mongodb_client_interrupt(&h->client);
+	mongodb_client_interrupt(&h->history);
 }
 
 bool mongodb_apply_has_marks(const struct apply_handle *h)
@@ -173,7 +167,7 @@ struct target_collection *mongodb_collection_of(const struct apply_handle *h,
 
 /* -- the transaction ------------------------------------------------------- */
 /* If the server does not hear of it, the next owner kills the session. */
-static void abort_transaction(struct mongodb_client *c)
+void mongodb_abort_transaction(struct mongodb_client *c)
 {
 	if (libmongoc.client_session_in_transaction(c->session))
 		(void)libmongoc.client_session_abort_transaction(c->session,
@@ -190,7 +184,7 @@ static int begin_transaction(struct apply_handle *h,
 	mongoc_read_concern_t *read = libmongoc.read_concern_new();
 	bson_error_t error;
 
-	abort_transaction(&h->client);
+	mongodb_abort_transaction(&h->client);
 	h->begun_ms = wait_now_ms();
 	h->sent_bytes = 0;
 	libmongoc.write_concern_set_w(write, MONGOC_WRITE_CONCERN_W_MAJORITY);
@@ -271,7 +265,7 @@ static int try_rows(struct attempt *a, struct err *e)
 	/* Closing the handle aborts without a long wait for a dead server. */
 	if (rc == 0 || rc == ERR_NETWORK || rc == ERR_CLOSED)
 		return rc;
-	abort_transaction(c);
+	mongodb_abort_transaction(c);
 	for (size_t i = n_rejects; rc == BATCH_RETRY && i < a->rejects->n; i++)
 		skip_later_changes(a, a->rejects->list[i].row);
 	if (a->duplicate) {
@@ -352,7 +346,7 @@ static int check_continuation(struct apply_handle *h, struct err *e)
 	if (h->sent_bytes <= (size_t)TRANSACTION_MIB << 20 &&
 	    wait_now_ms() - h->begun_ms <= (int64_t)TRANSACTION_S * 1000)
 		return 0;
-	abort_transaction(&h->client);
+	mongodb_abort_transaction(&h->client);
 	return err_set(e, ERR_LIMIT,
 		       "the transaction exceeds %d MiB or %d s, which is too "
 		       "much for one MongoDB transaction",
@@ -371,6 +365,7 @@ int mongodb_apply_write(struct apply_handle *h, const struct apply_group *g,
 			    .group = g,
 			    .rejects = rejects,
 			    .is_skipped = mem_zero(g->n + 1, sizeof(bool)),
+			    .deleted = map_new(),
 			    .is_stepwise = g->has_begun,
 			    .avoids_lock_field = g->has_begun};
 
@@ -379,10 +374,11 @@ int mongodb_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (rc == 0 && !g->goes_on)
 		rc = commit_transaction(&h->client, e);
 	if (rc == ERR_DATA)
-		abort_transaction(&h->client);
+		mongodb_abort_transaction(&h->client);
 	else if (rc)
 		apply_rejects_clear(rejects);
 	h->client.silent_ms = CONNECTOR_CALL_MS;
 	free(a.is_skipped);
+	map_free(a.deleted);
 	return rc ? explain_failure(&a, rc, e) : 0;
 }

@@ -67,6 +67,7 @@ int mongodb_apply_look(struct apply_handle *h, size_t table,
 		       struct apply_sight *out, struct err *e)
 {
 	const char *name = table_at(h, table)->side->table;
+	struct target_collection *target = &h->collections[table];
 	struct mongodb_client *c = &h->client;
 	struct mongodb_collection info;
 	int rc = mongodb_collection_info(c, name, &info, e);
@@ -79,6 +80,9 @@ int mongodb_apply_look(struct apply_handle *h, size_t table,
 	rc = digest_end(c, name, 1, &sight.first, e);
 	rc = rc ? rc : digest_end(c, name, -1, &sight.last, e);
 	rc = rc ? rc : count_writes(c, name, &sight.touch, e);
+	rc = rc ? rc
+		: mongodb_indexes_read(c, target->mapping, &target->indexes, e);
+	sight.has_expiry = target->indexes.n_ttl > 0;
 	if (rc == 0)
 		*out = sight;
 	return rc;

@@ -81,8 +81,9 @@ static struct batch_collection *collection_of(const struct batch *b,
 	return c;
 }
 
-static struct bytes item_name(struct batch *b, const struct batch_collection *c,
-			      struct bytes key)
+struct bytes mongodb_batch_name(struct batch *b,
+				const struct batch_collection *c,
+				struct bytes key)
 {
 	const size_t place = (size_t)(c - b->collections);
 	uint8_t *name = arena_alloc(&b->arena, sizeof place + key.len);
@@ -99,7 +100,7 @@ find_item(struct batch *b, const struct batch_collection *c, struct bytes key)
 	void *item = NULL;
 	struct bytes found;
 
-	if (map_get(b->items, item_name(b, c, key), &found))
+	if (map_get(b->items, mongodb_batch_name(b, c, key), &found))
 		memcpy((void *)&item, found.data, sizeof item);
 	return item;
 }
@@ -124,7 +125,7 @@ static int add_item(struct batch *b, struct batch_collection *c,
 		*(c->last ? &c->last->next : &c->first) = item;
 		c->last = item;
 		c->n_items++;
-		map_put(b->items, item_name(b, c, key),
+		map_put(b->items, mongodb_batch_name(b, c, key),
 			(struct bytes){(const uint8_t *)&item, sizeof(void *)});
 	}
 	bson_destroy(&id);
@@ -181,31 +182,45 @@ struct fetch {
 	const struct batch_collection *collection;
 };
 
+struct batch_image mongodb_batch_image(struct batch *b,
+				       struct mongodb_mapping *m,
+				       struct bytes document, struct bytes *key)
+{
+	struct value *values =
+		arena_zero(&b->arena, m->n_fields, sizeof *values);
+	bson_t view;
+
+	*key = (struct bytes){0};
+	document.data = arena_copy(&b->arena, document.data, document.len);
+	if (!element_view(document, &view))
+		return (struct batch_image){0};
+	mongodb_document_read(m, &view, &b->arena, values);
+	*key = mongodb_document_key(m, values, &b->arena);
+	return (struct batch_image){document, values};
+}
+
 static int take_document(void *ctx, const bson_t *found, struct err *e)
 {
 	const struct fetch *f = ctx;
-	struct arena *arena = &f->batch->arena;
 	struct mongodb_mapping *m = f->collection->target->mapping;
-	const struct bytes copy = {
-		arena_copy(arena, bson_get_data(found), found->len),
-		found->len};
-	struct value *values = arena_zero(arena, m->n_fields, sizeof *values);
-	bson_t document;
+	struct bytes key;
+	const struct batch_image image =
+		mongodb_batch_image(f->batch, m, element_encoded(found), &key);
 
-	if (!element_view(copy, &document))
+	if (!image.values)
 		return err_set(e, ERR_CORRUPT,
 			       "MongoDB sent an invalid document");
-	mongodb_document_read(m, &document, arena, values);
-	struct batch_item *item =
-		find_item(f->batch, f->collection,
-			  mongodb_document_key(m, values, arena));
+	struct batch_item *item = find_item(f->batch, f->collection, key);
 
 	/* Otherwise only the server takes the two _ids for equal, and it will
 	 * reject the insert. */
 	if (item) {
-		item->stored = item->base = (struct batch_image){copy, values};
-		item->values =
-			arena_copy(arena, values, m->n_fields * sizeof *values);
+		item->is_ambiguous |= item->stored.values &&
+				      bytes_compare(item->stored.document,
+						    image.document) != 0;
+		item->stored = item->base = image;
+		item->values = arena_copy(&f->batch->arena, image.values,
+					  m->n_fields * sizeof *image.values);
 	}
 	return 0;
 }
@@ -220,7 +235,7 @@ static int fetch_documents(struct batch *b, const struct batch_collection *c,
 		.keys = keys,
 		/* These may have to be inserted again, or set aside. */
 		.wants_unmapped = c->has_move || c->target->has_validator ||
-				  c->target->kept.n,
+				  c->target->kept.n || b->attempt->is_stepwise,
 		.each = take_document,
 		.ctx = &fetch};
 
@@ -259,6 +274,7 @@ static void set_values(const struct step *s, struct batch_item *item)
 static void delete_item(const struct step *s, struct batch_item *item)
 {
 	item->values = NULL;
+	item->is_revived = false;
 	item->base = (struct batch_image){0};
 	note_written(s, item);
 }
@@ -312,11 +328,21 @@ static void move_item(const struct step *s, const struct change *change,
 	}
 	if (!to->values) {
 		to->base = from->base;
+		from->is_moved = true;
 		to->values = from->values;
 		to->n_rows += from->n_rows;
 		set_values(s, to);
 	}
 	delete_item(s, from);
+}
+
+/* Is the row, if its document is missing, an update that won against a delete?
+ */
+static bool revives(const struct apply_row *row)
+{
+	return row->table->is_two_way && row->change.op == CHANGE_PUT &&
+	       !row->is_insert && !row->change.is_insert &&
+	       !row->change.is_key_changed && !row->is_replay;
 }
 
 static void apply_to_item(const struct step *s, const struct apply_row *row,
@@ -326,7 +352,10 @@ static void apply_to_item(const struct step *s, const struct apply_row *row,
 	const bool is_probe = !row->is_authority;
 
 	if (op == CHANGE_PATCH && !item->values) {
-		reject_missing(s, &row->change);
+		if (!mongodb_indexes_expire(
+			    &collection_of(s->batch, row)->target->indexes,
+			    s->values, s->mapping->n_fields))
+			reject_missing(s, &row->change);
 	} else if (op == CHANGE_READ && is_probe && item->values) {
 		if (!mongodb_batch_is_equal(s->mapping, item->values,
 					    s->values))
@@ -340,6 +369,7 @@ static void apply_to_item(const struct step *s, const struct apply_row *row,
 		delete_item(s, item);
 	} else if (op == CHANGE_PUT || op == CHANGE_PATCH ||
 		   op == CHANGE_READ) {
+		item->is_revived |= !item->values && revives(row);
 		set_values(s, item);
 	} else {
 		mongodb_batch_reject(s->batch->attempt, s->row,
@@ -357,15 +387,27 @@ static void apply_in_memory(struct batch *b, size_t i)
 	const struct step step = {
 		b, m, i,
 		arena_zero(&b->arena, m->n_fields, sizeof *step.values)};
+	struct batch_item *from = change->op == CHANGE_MOVE
+					  ? find_item(b, c, change->old_key)
+					  : NULL;
+	struct value_reader key = value_reader(change->key);
 
 	if (!item)
 		return;
+	if (item->is_ambiguous || (from && from->is_ambiguous)) {
+		mongodb_batch_reject(b->attempt, i,
+				     "several documents have this key; delete "
+				     "all but one, and create a unique index");
+		return;
+	}
 	for (size_t f = 0; f < m->n_fields && f < change->n_values; f++)
 		step.values[f] = row->values[f];
+	/* A key change may come without values. */
+	for (size_t f = 0; m->has_natural_key && f < m->n_keys; f++)
+		(void)value_read(&key, &step.values[f]);
 	mongodb_document_normalize(m, step.values, &b->arena);
 	if (change->op == CHANGE_MOVE)
-		move_item(&step, change, find_item(b, c, change->old_key),
-			  item);
+		move_item(&step, change, from, item);
 	else
 		apply_to_item(&step, row, item);
 }
@@ -376,7 +418,7 @@ static int run_collection(struct batch *b, const struct batch_collection *c,
 			  struct err *e)
 {
 	const struct attempt *a = b->attempt;
-	const int rc = fetch_documents(b, c, e);
+	int rc = fetch_documents(b, c, e);
 
 	for (size_t i = b->first; rc == 0 && i < b->end; i++)
 		if (!a->is_skipped[i] &&
@@ -384,7 +426,9 @@ static int run_collection(struct batch *b, const struct batch_collection *c,
 			apply_in_memory(b, i);
 	if (rc || a->rejects->n > b->n_earlier_rejects)
 		return rc;
-	return mongodb_batch_write(b, c, e);
+	if (c->target->mapping->table->is_two_way)
+		rc = mongodb_batch_revive(b, c, e);
+	return rc ? rc : mongodb_batch_write(b, c, e);
 }
 
 /* Any write of an application between the start of the transaction and Synod's

@@ -9,13 +9,15 @@
 #include "base/map.h"
 #include "connectors/fence/fence.h"
 #include "connectors/mongodb/client.h"
-#include "connectors/mongodb/document.h"
+#include "connectors/mongodb/indexes.h"
 #include "connectors/refs.h"
 #include "connectors/schema/kept.h"
 
 struct target_collection {
 	struct mongodb_mapping *mapping;
 	struct kept_names kept;
+	struct mongodb_indexes
+		indexes; /* of a one-way target, at the last look */
 	/* As they were when the target was opened. */
 	bool has_validator;
 	bool *is_unique; /* of each field: it is in a unique index */
@@ -24,6 +26,8 @@ struct target_collection {
 struct apply_handle {
 	struct connector_target target;
 	struct mongodb_client client;
+	/* Reads pre-images outside the transaction; connects at first use. */
+	struct mongodb_client history;
 	struct fence_owner owner;
 	struct arena arena;
 	struct target_collection *collections;
@@ -54,6 +58,9 @@ struct batch_item {
 	struct batch_image base;
 	struct value *values;    /* the result; NULL: there is no document */
 	size_t n_rows, last_row; /* that wrote it */
+	bool is_ambiguous;       /* several documents have this natural key */
+	bool is_moved;           /* the stored document has another key now */
+	bool is_revived; /* an update brings the deleted document back */
 };
 
 struct batch_collection {
@@ -77,6 +84,8 @@ struct attempt {
 	/* A filter for the document that has the unique value which the last
 	 * rejected row needs, or NULL. */
 	bson_t *duplicate;
+	/* Deleted documents by collection and key; empty if none was found. */
+	struct map *deleted;
 };
 
 struct batch {
@@ -94,6 +103,7 @@ enum { BATCH_RETRY = 1 };
 /* -- apply.c --------------------------------------------------------------- */
 struct target_collection *mongodb_collection_of(const struct apply_handle *h,
 						const struct apply_row *row);
+void mongodb_abort_transaction(struct mongodb_client *c);
 /* Does the server's code say that a transaction was too long or too large? */
 bool mongodb_is_transaction_limit(uint32_t code);
 
@@ -108,6 +118,16 @@ int mongodb_find_duplicate(struct apply_handle *h, const struct apply_row *row,
 /* Writes rows from *next on in the open transaction, and advances *next. Unless
  * it returns 0, the transaction must be aborted. ERR_DATA: see the rejects. */
 int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e);
+/* Identifies a key among those of all collections; in the batch's arena. */
+struct bytes mongodb_batch_name(struct batch *b,
+				const struct batch_collection *c,
+				struct bytes key);
+/* Copies a document to the batch's arena, and sets its key. Empty: it is
+ * invalid. */
+struct batch_image mongodb_batch_image(struct batch *b,
+				       struct mongodb_mapping *m,
+				       struct bytes document,
+				       struct bytes *key);
 /* Adds a reject with ERR_DATA, and returns it. */
 struct apply_reject *mongodb_batch_reject(struct attempt *a, size_t row,
 					  const char *text);
@@ -118,6 +138,12 @@ void mongodb_batch_encode(struct mongodb_mapping *m, const bson_t *document,
 bool mongodb_batch_is_equal(const struct mongodb_mapping *m,
 			    const struct value *stored,
 			    const struct value *values);
+
+/* -- batch_revive.c -------------------------------------------------------- */
+/* Makes the deleted document the base of each revived item. Results as of
+ * mongodb_batch_apply. */
+int mongodb_batch_revive(struct batch *b, const struct batch_collection *c,
+			 struct err *e);
 
 /* -- batch_write.c --------------------------------------------------------- */
 /* Results as of mongodb_batch_apply. */

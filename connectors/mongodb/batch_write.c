@@ -7,6 +7,7 @@
 #include "connectors/mongodb/batch.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
+#include "connectors/mongodb/merge.h"
 #include "connectors/worth.h"
 
 enum {
@@ -19,7 +20,6 @@ enum {
 
 enum phase {
 	PHASE_DELETE,
-	PHASE_COPY,      /* inserts the base under the item's _id */
 	PHASE_TEMPORARY, /* gives up unique values that others take */
 	PHASE_LOCK,
 	PHASE_UPDATE,
@@ -55,12 +55,22 @@ static void add_statement(struct writer *w, enum phase phase,
 		(struct statement){body, item};
 }
 
-static bson_t *new_filtered(const struct batch_item *item)
+static void append_id(struct bytes document, bson_t *out)
 {
-	bson_t *body = bson_new(), id;
+	bson_iter_t id;
+	bson_t view;
 
-	if (element_view(item->id, &id))
-		BSON_APPEND_DOCUMENT(body, "q", &id);
+	if (element_view(document, &view) && element_find(&view, "_id", &id))
+		(void)bson_append_iter(out, NULL, 0, &id);
+}
+
+static bson_t *new_filtered(struct bytes document)
+{
+	bson_t *body = bson_new(), filter;
+
+	BSON_APPEND_DOCUMENT_BEGIN(body, "q", &filter);
+	append_id(document, &filter);
+	bson_append_document_end(body, &filter);
 	return body;
 }
 
@@ -68,7 +78,7 @@ static bson_t *new_filtered(const struct batch_item *item)
 static void add_update(struct writer *w, enum phase phase,
 		       const struct batch_item *item, bson_t *update)
 {
-	bson_t *body = new_filtered(item);
+	bson_t *body = new_filtered(item->base.document);
 
 	BSON_APPEND_DOCUMENT(body, "u", update);
 	bson_destroy(update);
@@ -77,22 +87,10 @@ static void add_update(struct writer *w, enum phase phase,
 
 static void add_delete(struct writer *w, const struct batch_item *item)
 {
-	bson_t *body = new_filtered(item);
+	bson_t *body = new_filtered(item->stored.document);
 
 	BSON_APPEND_INT32(body, "limit", 1);
 	add_statement(w, PHASE_DELETE, item, body);
-}
-
-static void add_copy(struct writer *w, const struct batch_item *item)
-{
-	bson_t *body = bson_new(), id, base;
-
-	if (element_view(item->id, &id) &&
-	    element_view(item->base.document, &base)) {
-		bson_concat(body, &id);
-		bson_copy_to_excluding_noinit(&base, body, "_id", NULL);
-	}
-	add_statement(w, PHASE_COPY, item, body);
 }
 
 static int check_size(const bson_t *document, struct err *e)
@@ -148,6 +146,29 @@ static void append_spares(const struct writer *w, const struct batch_item *item,
 	}
 }
 
+/* Replaces the document by one with the types and field order of the base. */
+static void model_on_base(const struct writer *w, const struct batch_item *item,
+			  bson_t *document)
+{
+	const struct mongodb_mapping *m = w->mapping;
+	bson_t now = BSON_INITIALIZER, base;
+
+	if (m->whole && m->whole->storage == MONGODB_STORAGE_DOCUMENT &&
+	    element_view(item->base.document, &base)) {
+		if (m->has_natural_key)
+			append_id(item->base.document, &now);
+		bson_concat(&now, document);
+		bson_reinit(document);
+		/* A text column keeps the order itself, and is compared with
+		 * it. */
+		if (m->whole->type == VALUE_JSON)
+			mongodb_merge_document(&base, &now, document);
+		else
+			bson_concat(document, &now);
+	}
+	bson_destroy(&now);
+}
+
 static int add_document(struct writer *w, enum phase phase,
 			const struct batch_item *item, struct err *e)
 {
@@ -155,8 +176,10 @@ static int add_document(struct writer *w, enum phase phase,
 	int rc = mongodb_document_build(w->mapping, item->key, item->values,
 					document, e);
 
-	if (rc == 0)
+	if (rc == 0) {
+		model_on_base(w, item, document);
 		append_spares(w, item, document);
+	}
 	rc = rc ? rc : check_size(document, e);
 	rc = rc ? rc : check_names(document, e);
 	if (rc)
@@ -178,28 +201,64 @@ static bool is_changed(const struct writer *w, const struct batch_item *item,
 
 	if (!w->mapping->fields[i].path || !value_is_told(now))
 		return false;
+	/* Beside a natural key, the server generates the _id. */
+	if (now->state == VALUE_NULL &&
+	    strcmp(w->mapping->fields[i].path, "_id") == 0)
+		return false;
 	return !value_is_told(was) || !worth_equal(was, now);
 }
 
-/* $set creates a missing parent, but fails on one that is null. */
-static void remove_null_parent(struct writer *w, const struct batch_item *item,
-			       const char *path)
+/* Appends the base, with the item's changes, to an empty document. */
+static int build_result(const struct writer *w, const struct batch_item *item,
+			bson_t *out, struct err *e)
 {
-	bson_iter_t it;
+	const struct mongodb_mapping *m = w->mapping;
 	bson_t base;
+	int rc = 0;
 
-	if (!element_view(item->base.document, &base))
-		return;
-	for (const char *dot = strchr(path, '.'); dot;
-	     dot = strchr(dot + 1, '.')) {
-		char *parent = bson_strndup(path, (size_t)(dot - path));
+	append_id(m->has_natural_key ? item->base.document : item->id, out);
+	if (element_view(item->base.document, &base))
+		bson_copy_to_excluding_noinit(&base, out, "_id", NULL);
+	for (size_t i = m->has_natural_key ? 0 : m->n_keys;
+	     rc == 0 && i < m->n_fields; i++)
+		if (is_changed(w, item, i))
+			rc = mongodb_merge_field(&m->fields[i],
+						 &item->values[i], out, e);
+	return rc;
+}
 
-		if (element_find(&base, parent, &it) &&
-		    BSON_ITER_HOLDS_NULL(&it))
-			add_update(w, PHASE_UPDATE, item,
-				   BCON_NEW("$unset", "{", parent, "", "}"));
-		bson_free(parent);
+static int add_copy(struct writer *w, const struct batch_item *item,
+		    struct err *e)
+{
+	bson_t *document = bson_new();
+	int rc = build_result(w, item, document, e);
+
+	append_spares(w, item, document);
+	rc = rc ? rc : check_size(document, e);
+	if (rc)
+		bson_destroy(document);
+	else
+		add_statement(w, PHASE_INSERT, item, document);
+	return rc;
+}
+
+/* The path up to the first element that is not an embedded document. $set would
+ * fail below a null, and create a document in place of an array. */
+static char *new_written_path(struct bytes document, const char *path)
+{
+	char *part = bson_strdup(path);
+	bson_iter_t it;
+	bson_t view;
+
+	for (char *dot = strchr(part, '.'); dot; dot = strchr(dot + 1, '.')) {
+		*dot = 0;
+		if (!element_view(document, &view) ||
+		    !element_find(&view, part, &it) ||
+		    !BSON_ITER_HOLDS_DOCUMENT(&it))
+			break;
+		*dot = '.';
 	}
+	return part;
 }
 
 static int add_changed_fields(struct writer *w, const struct batch_item *item,
@@ -207,23 +266,23 @@ static int add_changed_fields(struct writer *w, const struct batch_item *item,
 {
 	const struct mongodb_mapping *m = w->mapping;
 	bson_t set = BSON_INITIALIZER, unset = BSON_INITIALIZER;
-	int rc = 0;
+	bson_t result = BSON_INITIALIZER;
+	bson_iter_t value, it;
+	int rc = build_result(w, item, &result, e);
 
-	for (size_t i = m->n_keys; rc == 0 && i < m->n_fields; i++)
-		if (is_changed(w, item, i) &&
-		    item->values[i].state != VALUE_NULL)
-			remove_null_parent(w, item, m->fields[i].path);
 	for (size_t i = m->n_keys; rc == 0 && i < m->n_fields; i++) {
-		const struct mongodb_field *f = &m->fields[i];
-
 		if (!is_changed(w, item, i))
 			continue;
-		if (item->values[i].state == VALUE_NULL)
-			BSON_APPEND_UTF8(&unset, f->path, "");
-		else
-			rc = mongodb_field_append(f, &item->values[i], f->path,
-						  &set, e);
+		char *path = new_written_path(item->base.document,
+					      m->fields[i].path);
+
+		if (!element_find(&result, path, &value))
+			BSON_APPEND_UTF8(&unset, m->fields[i].path, "");
+		else if (!bson_iter_init_find(&it, &set, path))
+			(void)bson_append_iter(&set, path, -1, &value);
+		bson_free(path);
 	}
+	bson_destroy(&result);
 	if (rc == 0)
 		append_spares(w, item, &set);
 	rc = rc ? rc : check_size(&set, e);
@@ -358,7 +417,7 @@ static int add_item(struct writer *w, const struct batch_item *item,
 	if (m->whole || !item->base.values)
 		return add_document(w, PHASE_INSERT, item, e);
 	if (!is_in_place)
-		add_copy(w, item);
+		return add_copy(w, item, e);
 	if (w->wanted)
 		add_temporary_values(w, item);
 	return add_changed_fields(w, item, e);
@@ -461,7 +520,7 @@ static int take_failure(struct writer *w, enum phase phase,
 static bson_t *new_command(const struct writer *w, enum phase phase,
 			   size_t *next)
 {
-	const bool is_insert = phase == PHASE_COPY || phase == PHASE_INSERT;
+	const bool is_insert = phase == PHASE_INSERT;
 	const char *verb = phase == PHASE_DELETE ? "delete"
 			   : is_insert           ? "insert"
 						 : "update";

@@ -37,6 +37,8 @@ static void choose_images(struct mongodb_source *s, const char *mode)
 	else
 		s->wants_before = t->is_two_way || t->wants_history ||
 				  t->side->n_where || t->condition;
+	/* The event of a delete has only the _id. */
+	s->wants_before |= s->mapping->has_natural_key;
 }
 
 static void add_source(struct capture_handle *h, size_t i, const char *mode)

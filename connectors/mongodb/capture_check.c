@@ -1,11 +1,13 @@
 /* What a plan says about MongoDB as a source. */
+#include "base/map.h"
 #include "connectors/mongodb/capture.h"
 #include "connectors/mongodb/document.h"
-#include "connectors/mongodb/element.h"
+#include "connectors/mongodb/path.h"
+#include "connectors/mongodb/sample.h"
 #include "connectors/mongodb/stream.h"
 #include "connectors/stream/after.h"
 
-enum { SAMPLE_DOCUMENTS = 200, UNKNOWN_STAGE = 40324 };
+enum { UNKNOWN_STAGE = 40324 };
 
 /* -- the stream ------------------------------------------------------------ */
 static int try_stream(struct mongodb_client *c,
@@ -72,8 +74,46 @@ struct sample {
 	struct value *values;
 	size_t *n_present, *n_unfit; /* for each field */
 	const char **why;
-	size_t n;
+	struct map *keys;
+	size_t n, n_duplicates;
+	size_t n_shadowed; /* have a field with the name of the _id column */
 };
+
+/* Would the value make its document a dead letter? */
+static int check_value(const struct mongodb_mapping *m, size_t i,
+		       const struct value *v, struct err *e)
+{
+	const Synod__Definition__Side *side = m->table->side;
+	const struct mongodb_field *f = &m->fields[i];
+
+	if (v->state == VALUE_UNREAD)
+		return err_set(e, ERR_DATA, "%.*s", (int)v->bytes.len,
+			       (const char *)v->bytes.data);
+	if (v->state == VALUE_NULL && i < side->n_declared &&
+	    side->declared[i]->is_required)
+		return err_set(e, ERR_DATA,
+			       "the field is missing or null, and the column "
+			       "is NOT NULL; allow NULL, give the column a "
+			       "constant default, or exclude it");
+	return v->state == VALUE_SET && f->limit && !f->element
+		       ? limit_check(f->limit, v, f->is_lossy, e)
+		       : 0;
+}
+
+static void sample_key(struct sample *s, const bson_t *document,
+		       struct arena *arena)
+{
+	const struct mongodb_field *f = s->mapping->fields;
+	struct bytes key = mongodb_document_key(s->mapping, s->values, arena),
+		     unused;
+
+	s->n_shadowed += strcmp(f->name, f->path) != 0 &&
+			 bson_has_field(document, f->name);
+	if (!key.len || !s->mapping->has_natural_key)
+		return;
+	s->n_duplicates += map_get(s->keys, key, &unused);
+	map_put(s->keys, key, key);
+}
 
 static int sample_document(void *ctx, const bson_t *document, struct err *e)
 {
@@ -85,18 +125,41 @@ static int sample_document(void *ctx, const bson_t *document, struct err *e)
 	arena_init(&scratch, document->len);
 	mongodb_document_read(s->mapping, document, &scratch, s->values);
 	for (size_t i = 0; i < m->n_fields; i++) {
-		const struct value *v = &s->values[i];
+		struct err why = {0};
 
 		s->n_present[i] +=
 			!m->fields[i].path ||
-			element_find(document, m->fields[i].path, &it);
-		if (v->state == VALUE_UNREAD && s->n_unfit[i]++ == 0)
-			s->why[i] = arena_text(s->arena, v->bytes.data,
-					       v->bytes.len);
+			mongodb_path_find(document, m->fields[i].path, &scratch,
+					  &it) == PATH_FOUND;
+		if (check_value(m, i, &s->values[i], &why) &&
+		    s->n_unfit[i]++ == 0)
+			s->why[i] = arena_strdup(s->arena, why.text);
 	}
+	sample_key(s, document, &scratch);
 	arena_free(&scratch);
 	s->n++;
 	return 0;
+}
+
+static void report_keys(const struct sample *s, const char *table,
+			struct connector_findings *out)
+{
+	if (s->n_duplicates)
+		connector_find(out, false, table, NULL,
+			       "%zu of %zu sampled documents repeat the key of "
+			       "another one, and would overwrite its row; "
+			       "remove the duplicates, or choose another key",
+			       s->n_duplicates, s->n);
+	else if (s->n_shadowed)
+		connector_find(out, false, table, NULL,
+			       "key column %s gets the _id, although %zu of "
+			       "%zu sampled documents have a field of that "
+			       "name; to use the field, name it in 'key' and "
+			       "give it a unique index",
+			       s->mapping->fields[0].name, s->n_shadowed, s->n);
+	else
+		return;
+	connector_find_label(out, FINDING_FIRST);
 }
 
 /* A misspelled field would only ever be NULL, without any error. */
@@ -115,13 +178,21 @@ static void report_sample(const struct sample *s, const char *table,
 		else if (!s->n_present[i])
 			connector_find(out, false, table, NULL,
 				       "none of %zu sampled documents has the "
-				       "field %s, so its column will be NULL; "
+				       "field %s, so its column will be %s; "
 				       "if the field has another name or path, "
 				       "pair the two in 'fields'",
-				       s->n, f->path);
+				       s->n, f->path,
+				       f->fallback.state == VALUE_SET
+					       ? "its default"
+					       : "NULL");
 		else
 			continue;
 		connector_find_label(out, FINDING_FIRST);
+		/* Each prediction needs its own remedy, so none is summarized.
+		 */
+		if (s->n_unfit[i])
+			out->list[out->n - 1].shape =
+				out->list[out->n - 1].text;
 	}
 }
 
@@ -133,18 +204,15 @@ static int check_sample(struct mongodb_client *c,
 	struct sample s = {
 		.mapping = mongodb_mapping_new(t),
 		.arena = out->arena,
+		.keys = map_new(),
 		.values = arena_zero(out->arena, n, sizeof *s.values),
 		.n_present = arena_zero(out->arena, n, sizeof *s.n_present),
 		.n_unfit = arena_zero(out->arena, n, sizeof *s.n_unfit),
 		.why = arena_zero(out->arena, n, sizeof *s.why)};
-	int rc = mongodb_query(c,
-			       BCON_NEW("find", BCON_UTF8(t->side->table),
-					"limit", BCON_INT32(SAMPLE_DOCUMENTS),
-					"singleBatch", BCON_BOOL(true),
-					"batchSize",
-					BCON_INT32(SAMPLE_DOCUMENTS)),
-			       sample_document, &s, e);
+	int rc = mongodb_sample(c, t->side->table, sample_document, &s, e);
 
+	report_keys(&s, t->side->table, out);
+	map_free(s.keys);
 	report_sample(&s, t->side->table, out);
 	mongodb_mapping_free(s.mapping);
 	if (rc != ERR_PERMISSION)

@@ -4,6 +4,7 @@
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/extjson.h"
+#include "connectors/mongodb/indexes.h"
 #include "connectors/stream/rows.h"
 #include "connectors/where.h"
 #include "proto/omitted.h"
@@ -99,6 +100,65 @@ static int read_images(struct capture_handle *h, const struct mongodb_source *s,
 	return rc ? rc : judge_image(s->table, now, e);
 }
 
+/* Reads a document that has this natural key after the event, if any can. */
+static int find_namesake(struct capture_handle *h, struct mongodb_source *s,
+			 struct bytes key, struct rows_image *out,
+			 struct err *e)
+{
+	struct mongodb_snapshot found = {
+		.client = &h->client,
+		.time = h->stream.events[h->next_event].time,
+		.may_be_later = true,
+		.arena = &h->row_arena};
+	bson_t ids = BSON_INITIALIZER;
+	int rc = 0;
+
+	if (!s->knows_indexes) {
+		struct mongodb_indexes indexes;
+
+		rc = mongodb_indexes_read(&h->client, s->mapping, &indexes, e);
+		s->knows_indexes = rc == 0;
+		s->has_unique_key = indexes.has_unique_key;
+	}
+	if (rc == 0 && !s->has_unique_key &&
+	    !mongodb_id_append(s->mapping, key, "0", &ids, NULL))
+		rc = mongodb_snapshot_find(&found, s->table->side->table,
+					   s->mapping, &ids, e);
+	for (size_t i = 0; rc == 0 && !out->is_there && i < found.n; i++) {
+		(void)read_image(h, s->mapping, key, found.documents[i], out);
+		rc = judge_image(s->table, out, e);
+		out->is_there = out->where != WHERE_FALSE &&
+				bytes_compare(out->key, key) == 0;
+	}
+	mongodb_snapshot_free(&found);
+	bson_destroy(&ids);
+	return rc;
+}
+
+/* Removing a duplicate must not delete the row of the remaining document. */
+static int keep_shared_row(struct capture_handle *h,
+			   const struct mongodb_source *s,
+			   const struct rows_table *t, struct rows_out *out,
+			   struct err *e)
+{
+	struct rows_image other = {0};
+	struct rows_out kept;
+
+	if (!s->mapping->has_natural_key || !out->n ||
+	    out->list[0].op != CHANGE_DELETE)
+		return 0;
+	const int rc = find_namesake(h, &h->sources[s - h->sources],
+				     out->list[0].key, &other, e);
+
+	if (rc || !other.is_there)
+		return rc;
+	rows_update(t, &(struct rows_image){.where = WHERE_UNKNOWN}, &other,
+		    &kept);
+	out->list[0] = kept.list[0];
+	out->list[out->n - 1].is_key_changed = false;
+	return 0;
+}
+
 static int make_rows(struct capture_handle *h, const struct mongodb_source *s,
 		     const struct mongodb_event *event, struct rows_out *out,
 		     struct err *e)
@@ -119,7 +179,7 @@ static int make_rows(struct capture_handle *h, const struct mongodb_source *s,
 	/* An update has no document if a later event deletes that. */
 	else if (images[1].is_whole)
 		rows_update(&t, &images[0], &images[1], out);
-	return 0;
+	return keep_shared_row(h, s, &t, out, e);
 }
 
 /* As in Debezium, a transaction is named after its session and its number. */
@@ -155,17 +215,20 @@ static void report_missing_images(struct capture_handle *h,
 	const struct capture_desk *desk = &h->setup.desk;
 	struct err what = {0};
 
-	if (!s->table->is_two_way || !s->wants_before || s->lacks_images ||
-	    event->before.len || event->operation == MONGODB_OP_INSERT ||
-	    !desk->event)
+	if (!(s->table->is_two_way || s->mapping->has_natural_key) ||
+	    !s->wants_before || s->lacks_images || event->before.len ||
+	    event->operation == MONGODB_OP_INSERT || !desk->event)
 		return;
 	h->sources[s - h->sources].lacks_images = true;
 	err_set(&what, ERR_INVALID,
-		"a change in collection %s has no pre-image, so a concurrent "
-		"change can be overwritten without a conflict record; enable "
+		"a change in collection %s has no pre-image, so %s; enable "
 		"changeStreamPreAndPostImages on it, and keep the images as "
 		"long as the oplog",
-		event->collection);
+		event->collection,
+		s->mapping->has_natural_key
+			? "deletes and key changes are not replicated"
+			: "a concurrent change can be overwritten without a "
+			  "conflict record");
 	desk->event(desk->ctx, "images_missing", &what);
 }
 

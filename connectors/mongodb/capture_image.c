@@ -102,7 +102,8 @@ static int read_collection(struct capture_handle *h, const char *collection,
 		    bson_iter_init_find(&id, &key, "_id"))
 			bson_append_iter(&ids, ELEMENT_INDEX(n++), -1, &id);
 	}
-	const int rc = mongodb_snapshot_find(&h->snapshot, collection, &ids, e);
+	const int rc =
+		mongodb_snapshot_find(&h->snapshot, collection, NULL, &ids, e);
 
 	bson_destroy(&ids);
 	if (rc)

@@ -18,6 +18,8 @@ struct mongodb_source {
 	struct mongodb_mapping *mapping;
 	bool wants_before, wants_after; /* of an update */
 	bool lacks_images;              /* that has been reported */
+	/* Of a natural key; its indexes are read at the first delete. */
+	bool knows_indexes, has_unique_key;
 	/* Another table of the same collection, in another sync; or NULL. */
 	struct mongodb_source *next;
 };

@@ -172,7 +172,8 @@ static int find_probed(struct capture_handle *h, struct mongodb_mapping *m,
 	for (size_t i = h->n_probed; i < end; i++)
 		n += mongodb_id_append(m, h->probe.keys[i], ELEMENT_INDEX(n),
 				       &ids, NULL) == 0;
-	const int rc = mongodb_snapshot_find(s, m->table->side->table, &ids, e);
+	const int rc =
+		mongodb_snapshot_find(s, m->table->side->table, m, &ids, e);
 
 	bson_destroy(&ids);
 	for (size_t i = 0; rc == 0 && i < s->n; i++) {

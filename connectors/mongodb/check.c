@@ -9,6 +9,7 @@
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/document.h"
 #include "connectors/mongodb/element.h"
+#include "connectors/mongodb/indexes.h"
 
 enum {
 	MAJOR_VERSION_MIN = 6, /* the first with pre- and post-images */
@@ -357,7 +358,7 @@ static void check_writable(struct check *k, const char *table,
 }
 
 /* -- collections ----------------------------------------------------------- */
-static void require_images(struct check *k, const char *name)
+static void require_images(struct check *k, const char *name, const char *user)
 {
 	struct arena *arena = k->out->arena;
 
@@ -367,9 +368,10 @@ static void require_images(struct check *k, const char *name)
 			     "changeStreamPreAndPostImages: {enabled: true}});",
 			     quote(arena, k->client.database),
 			     quote(arena, name)),
-		       "a bidirectional sync needs each document as it was "
+		       "%s needs each document as it was "
 		       "before and after a change; enable "
-		       "changeStreamPreAndPostImages");
+		       "changeStreamPreAndPostImages",
+		       user);
 }
 
 static void check_options(struct check *k, const struct connector_table *t,
@@ -398,7 +400,58 @@ static void check_options(struct check *k, const struct connector_table *t,
 			"key it considers equal to another one becomes a "
 			"dead letter");
 	if (t->is_two_way && t->side->is_source && !info->has_images)
-		require_images(k, name);
+		require_images(k, name, "a bidirectional sync");
+}
+
+static void suggest_key_index(struct check *k, const struct mongodb_mapping *m)
+{
+	struct arena *arena = k->out->arena;
+	const char *name = m->table->side->table, *fields = "";
+
+	for (size_t i = 0; i < m->n_keys; i++)
+		fields = print(arena, "%s%s%s: 1", fields, i ? ", " : "",
+			       quote(arena, m->fields[i].path));
+	connector_find(
+		k->out, false, name,
+		print(arena,
+		      "db.getSiblingDB(%s).getCollection(%s).createIndex({%s}, "
+		      "{unique: true});",
+		      quote(arena, k->client.database), quote(arena, name),
+		      fields),
+		"the key has no unique index, so lookups may scan the "
+		"collection, and documents with the same key become one row");
+	connector_find_label(k->out, FINDING_CHOICE);
+}
+
+static int check_indexes(struct check *k, const struct connector_table *t,
+			 const struct mongodb_collection *info, struct err *e)
+{
+	struct mongodb_mapping *m = mongodb_mapping_new(t);
+	struct mongodb_indexes x;
+	const int rc = mongodb_indexes_read(&k->client, m, &x, e);
+
+	if (m->has_natural_key && !x.has_unique_key)
+		suggest_key_index(k, m);
+	if (m->has_natural_key && t->side->is_source && !t->is_two_way &&
+	    !info->has_images)
+		require_images(k, t->side->table, "a key other than _id");
+	for (size_t i = 0; i < x.n_ttl; i++) {
+		connector_find(
+			k->out, false, t->side->table, NULL,
+			"a TTL index expires documents %lld s after their "
+			"field %s; %s",
+			(long long)x.ttl[i].seconds, x.ttl[i].path,
+			t->side->is_source
+				? "these deletes are captured like any other"
+			: x.ttl[i].field < m->n_fields || m->whole
+				? "verification does not count expired "
+				  "documents as missing"
+				: "that field has no column, so verification "
+				  "reports them as missing");
+		connector_find_label(k->out, FINDING_FIRST);
+	}
+	mongodb_mapping_free(m);
+	return rc;
 }
 
 static int check_table(struct check *k, const struct connector_table *t,
@@ -410,10 +463,11 @@ static int check_table(struct check *k, const struct connector_table *t,
 	mongodb_mapping_check(t, k->out);
 	if (t->side->is_target)
 		check_writable(k, name, name);
-	const int rc = mongodb_collection_info(&k->client, name, &info, e);
+	int rc = mongodb_collection_info(&k->client, name, &info, e);
 
 	if (rc == 0 && info.exists)
 		check_options(k, t, &info);
+	rc = rc ? rc : check_indexes(k, t, &info, e);
 	if (rc || !t->side->is_source)
 		return rc;
 	if (has_privilege(k, name, "find") &&

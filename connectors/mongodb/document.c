@@ -7,6 +7,8 @@
 #include "connectors/fold.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/extjson.h"
+#include "connectors/mongodb/merge.h"
+#include "connectors/mongodb/path.h"
 
 enum { ARENA_BYTES = 1024, PATH_DEPTH_MAX = 100 };
 /* A buffer that one large document has grown is given back. */
@@ -28,7 +30,7 @@ static bool is_in_id(const char *path)
 /* Is the _id a document whose fields are the key columns? */
 static bool has_embedded_id(const struct mongodb_mapping *m)
 {
-	return is_in_id(m->fields[0].path);
+	return !m->has_natural_key && is_in_id(m->fields[0].path);
 }
 
 /* -- the mapping ----------------------------------------------------------- */
@@ -36,7 +38,7 @@ static const char *key_path(struct mongodb_mapping *m, const char *column)
 {
 	const size_t size = strlen(ID_PREFIX) + strlen(column) + 1;
 
-	if (is_in_id(column))
+	if (m->has_natural_key || is_in_id(column))
 		return column;
 	if (m->n_keys == 1)
 		return "_id";
@@ -44,6 +46,37 @@ static const char *key_path(struct mongodb_mapping *m, const char *column)
 
 	snprintf(path, size, ID_PREFIX "%s", column);
 	return path;
+}
+
+static void declare_field(struct mongodb_field *f,
+			  const Synod__Definition__Declared *d,
+			  struct arena *arena)
+{
+	struct value_reader in =
+		value_reader((struct bytes){d->fallback.data, d->fallback.len});
+	struct value fallback;
+	struct limit limit;
+	const char *why;
+
+	f->storage = mongodb_storage_of(d->native);
+	f->element = mongodb_element_of(d->native);
+	f->has_positions = d->has_positions;
+	f->is_rounded = d->is_lossy && !f->is_key;
+	f->is_lossy |= d->is_lossy && f->element;
+	if (d->fallback.len && !f->is_key && value_read(&in, &fallback) &&
+	    fallback.type == f->type)
+		f->fallback = fallback;
+	if (!d->column_kind)
+		return;
+	const struct native native = native_parse(
+		(enum native_kind)d->column_kind,
+		f->element ? arena_text(arena, d->column_type,
+					strcspn(d->column_type, "["))
+			   : d->column_type);
+
+	if (limit_of(&native, f->element ? f->element : f->type, f->is_key,
+		     &limit, &why))
+		f->limit = arena_copy(arena, &limit, sizeof limit);
 }
 
 static void map_field(struct mongodb_mapping *m, size_t i)
@@ -61,7 +94,14 @@ static void map_field(struct mongodb_mapping *m, size_t i)
 	if (!f->name[0])
 		return;
 	if (i < side->n_declared)
-		f->storage = mongodb_storage_of(side->declared[i]->native);
+		declare_field(f, side->declared[i], &m->arena);
+	if (m->has_natural_key && f->type == VALUE_TEXT &&
+	    f->storage == MONGODB_STORAGE_DEFAULT) {
+		if (strcmp(f->name, "_id") == 0)
+			f->is_key = true; /* it has the text form of any _id */
+		else if (f->is_key)
+			f->storage = MONGODB_STORAGE_STRING;
+	}
 	if (f->is_key)
 		f->path = key_path(m, f->name);
 	else if (is_whole(f))
@@ -82,6 +122,8 @@ struct mongodb_mapping *mongodb_mapping_new(const struct connector_table *t)
 	m->fields = arena_zero(&m->arena, m->n_fields, sizeof *m->fields);
 	while (m->n_keys < m->n_fields && t->table->fields[m->n_keys]->is_key)
 		m->n_keys++;
+	for (size_t i = 0; i < t->side->n_declared; i++)
+		m->has_natural_key |= t->side->declared[i]->is_natural_key;
 	for (size_t i = 0; i < m->n_fields; i++)
 		map_field(m, i);
 	struct mongodb_field *id = m->fields;
@@ -102,6 +144,16 @@ void mongodb_mapping_free(struct mongodb_mapping *m)
 	free(m);
 }
 
+size_t mongodb_mapping_find(const struct mongodb_mapping *m, const char *path)
+{
+	size_t i = 0;
+
+	while (i < m->n_fields &&
+	       (!m->fields[i].path || strcmp(m->fields[i].path, path) != 0))
+		i++;
+	return i;
+}
+
 static bool is_valid_path(const char *path)
 {
 	for (int depth = 0; depth < PATH_DEPTH_MAX; depth++) {
@@ -113,6 +165,15 @@ static bool is_valid_path(const char *path)
 			return true;
 		path += len + 1;
 	}
+	return false;
+}
+
+static bool has_position(const char *path)
+{
+	for (const char *dot = strchr(path, '.'); dot;
+	     dot = strchr(dot + 1, '.'))
+		if (dot[1] >= '0' && dot[1] <= '9')
+			return true;
 	return false;
 }
 
@@ -139,6 +200,11 @@ static const char *find_flaw(const struct mongodb_mapping *m,
 		       "one of them";
 	if (!f->path)
 		return NULL;
+	if (m->has_natural_key && f->is_key && f->type == VALUE_JSON)
+		return "a JSON column can be the key only as _id; correct "
+		       "'key'";
+	if (m->has_natural_key && f->is_key && has_position(f->path))
+		return "an array element cannot be the key; correct 'key'";
 	if (!is_valid_path(f->path))
 		return "a part of the path is empty or begins with $; pair the "
 		       "column with another path in 'fields'";
@@ -174,30 +240,20 @@ void mongodb_mapping_check(const struct connector_table *t,
 static struct value read_path(const struct mongodb_field *f,
 			      const bson_t *document, struct arena *arena)
 {
-	static const char invalid[] = "the document is not valid BSON";
-	const struct value null = {.state = VALUE_NULL};
-	bson_iter_t it, parent;
+	bson_iter_t it;
+	const enum path_result result =
+		mongodb_path_find(document, f->path, arena, &it);
 
-	if (!bson_iter_init(&it, document))
-		return value_unread(invalid);
-	for (const char *path = f->path;;) {
-		const size_t len = strcspn(path, ".");
-
-		if (!bson_iter_find_w_len(&it, path, (int)len))
-			return it.err_off ? value_unread(invalid) : null;
-		if (!path[len])
-			return mongodb_field_read(f, &it, arena);
-		if (BSON_ITER_HOLDS_NULL(&it))
-			return null;
-		parent = it;
-		if (!BSON_ITER_HOLDS_DOCUMENT(&parent) ||
-		    !bson_iter_recurse(&parent, &it))
-			return value_unread(
-				"its path leads through a value that is not an "
-				"embedded document; correct the document, or "
-				"map that value to a JSON column");
-		path += len + 1;
-	}
+	if (result == PATH_FOUND)
+		return mongodb_field_read(f, &it, arena);
+	if (result == PATH_BLOCKED)
+		return value_unread(
+			"its path leads through a value that is neither a "
+			"document nor an array; correct the document, or map "
+			"that value to a JSON column");
+	return f->fallback.state == VALUE_SET
+		       ? f->fallback
+		       : (struct value){.state = VALUE_NULL};
 }
 
 /* MongoDB tells embedded _ids apart by the order of their fields, and by fields
@@ -224,6 +280,11 @@ void mongodb_document_read_id(const struct mongodb_mapping *m,
 {
 	for (size_t i = 0; i < m->n_keys; i++)
 		values[i] = read_path(&m->fields[i], document, arena);
+	for (size_t i = 0; m->has_natural_key && i < m->n_keys; i++)
+		if (values[i].state == VALUE_NULL)
+			values[i] =
+				value_unread("the key field is missing or "
+					     "null; set it in the document");
 	if (has_embedded_id(m) && !is_id_of_key(m, document))
 		values[0] = value_unread(
 			"_id is not a document with exactly the key columns, "
@@ -303,6 +364,15 @@ static bool is_valid_id(const bson_t *holder, const char *name)
 	       strcmp(bson_iter_key(&it), "$id") == 0;
 }
 
+void mongodb_ids_filter(const struct mongodb_mapping *m, bson_t *ids,
+			bson_t *out)
+{
+	if (m && m->has_natural_key && !bson_empty(ids))
+		BSON_APPEND_ARRAY(out, "$or", ids);
+	else
+		BCON_APPEND(out, "_id", "{", "$in", BCON_ARRAY(ids), "}");
+}
+
 int mongodb_id_append(const struct mongodb_mapping *m, struct bytes key,
 		      const char *name, bson_t *out, struct err *e)
 {
@@ -319,13 +389,15 @@ int mongodb_id_append(const struct mongodb_mapping *m, struct bytes key,
 			rc = err_set(e, ERR_DATA,
 				     "the key does not match the table's key "
 				     "columns" ADVICE_BUG);
+		else if (m->has_natural_key)
+			rc = mongodb_field_append(f, &v, f->path, &id, e);
 		else if (is_embedded)
 			rc = mongodb_field_append(
 				f, &v, f->path + strlen(ID_PREFIX), &id, e);
 		else
 			rc = mongodb_field_append(f, &v, name, &holder, e);
 	}
-	if (rc == 0 && is_embedded)
+	if (rc == 0 && (is_embedded || m->has_natural_key))
 		BSON_APPEND_DOCUMENT(&holder, name, &id);
 	if (rc == 0 && !is_valid_id(&holder, name))
 		rc = err_set(e, ERR_DATA,
@@ -335,43 +407,6 @@ int mongodb_id_append(const struct mongodb_mapping *m, struct bytes key,
 		bson_concat(out, &holder);
 	bson_destroy(&holder);
 	bson_destroy(&id);
-	return rc;
-}
-
-struct builder {
-	const struct mongodb_mapping *mapping;
-	const struct value *values;
-	bool *is_pending; /* of each field */
-	struct err *e;
-};
-
-/* Appends the pending fields whose paths begin with the first `len` bytes of
- * that of the field `first`. */
-static int build_level(struct builder *b, size_t first, size_t len, bson_t *out)
-{
-	const struct mongodb_field *fields = b->mapping->fields;
-	int rc = 0;
-
-	for (size_t i = first; rc == 0 && i < b->mapping->n_fields; i++) {
-		if (!b->is_pending[i] ||
-		    (len &&
-		     strncmp(fields[i].path, fields[first].path, len) != 0))
-			continue;
-		const char *name = fields[i].path + len;
-		const size_t name_len = strcspn(name, ".");
-
-		if (!name[name_len]) {
-			b->is_pending[i] = false;
-			rc = mongodb_field_append(&fields[i], &b->values[i],
-						  name, out, b->e);
-			continue;
-		}
-		bson_t child = BSON_INITIALIZER;
-
-		rc = build_level(b, i, len + name_len + 1, &child);
-		bson_append_document(out, name, (int)name_len, &child);
-		bson_destroy(&child);
-	}
 	return rc;
 }
 
@@ -390,10 +425,12 @@ static int check_repeated(struct mongodb_mapping *m, const struct value *values,
 	int rc = 0;
 
 	arena_init(&arena, ARENA_BYTES);
-	for (size_t i = m->n_keys; rc == 0 && i < m->n_fields; i++) {
+	for (size_t i = m->has_natural_key ? 0 : m->n_keys;
+	     rc == 0 && i < m->n_fields; i++) {
 		const struct mongodb_field *f = &m->fields[i];
 
-		if (!f->path || !value_is_told(&values[i]))
+		if (!f->path || !value_is_told(&values[i]) ||
+		    strcmp(f->path, "_id") == 0)
 			continue;
 		const struct value v = read_path(f, document, &arena);
 
@@ -422,7 +459,9 @@ static int build_whole(struct mongodb_mapping *m, struct bytes key,
 			!element_document(&it, &body)))
 		rc = refuse_whole(f, "a document must be a JSON object", e);
 	else if (rc == 0 && !bson_has_field(&body, "_id"))
-		rc = mongodb_id_append(m, key, "_id", out, e);
+		rc = m->has_natural_key
+			     ? 0
+			     : mongodb_id_append(m, key, "_id", out, e);
 	else if (rc == 0 && f->storage == MONGODB_STORAGE_DOCUMENT)
 		rc = refuse_whole(f,
 				  "the document must not contain _id, which "
@@ -438,18 +477,26 @@ int mongodb_document_build(struct mongodb_mapping *m, struct bytes key,
 			   const struct value *values, bson_t *out,
 			   struct err *e)
 {
-	bool is_pending[CHANGE_VALUES_MAX];
-	struct builder b = {m, values, is_pending, e};
-	int rc = m->whole ? build_whole(m, key, &values[m->whole - m->fields],
-					out, e)
-			  : mongodb_id_append(m, key, "_id", out, e);
+	int rc = 0;
 
-	if (rc || m->whole)
+	if (m->whole) {
+		rc = build_whole(m, key, &values[m->whole - m->fields], out, e);
 		return rc ? rc : check_repeated(m, values, out, e);
-	for (size_t i = 0; i < m->n_fields; i++)
-		is_pending[i] = i >= m->n_keys && m->fields[i].path &&
-				values[i].state > VALUE_NULL;
-	return build_level(&b, 0, 0, out);
+	}
+	if (!m->has_natural_key)
+		rc = mongodb_id_append(m, key, "_id", out, e);
+	for (size_t i = m->has_natural_key ? 0 : m->n_keys;
+	     rc == 0 && i < m->n_fields; i++) {
+		const struct mongodb_field *f = &m->fields[i];
+
+		if (f->path && values[i].state > VALUE_NULL)
+			rc = strchr(f->path, '.')
+				     ? mongodb_merge_field(f, &values[i], out,
+							   e)
+				     : mongodb_field_append(f, &values[i],
+							    f->path, out, e);
+	}
+	return rc;
 }
 
 void mongodb_document_normalize(struct mongodb_mapping *m, struct value *values,
@@ -460,7 +507,8 @@ void mongodb_document_normalize(struct mongodb_mapping *m, struct value *values,
 
 		if (!f->is_lossy || values[i].state != VALUE_SET)
 			continue;
-		bson_t holder = BSON_INITIALIZER, copy;
+		struct value stored = values[i];
+		bson_t holder = BSON_INITIALIZER, copy, body;
 		bson_iter_t it;
 
 		if (mongodb_field_append(f, &values[i], "v", &holder, NULL) ==
@@ -470,7 +518,13 @@ void mongodb_document_normalize(struct mongodb_mapping *m, struct value *values,
 						holder.len),
 				     holder.len) &&
 		    bson_iter_init_find(&it, &copy, "v"))
-			values[i] = mongodb_field_read(f, &it, arena);
+			stored = f == m->whole && element_document(&it, &body)
+					 ? read_whole(m, &body, arena)
+					 : mongodb_field_read(f, &it, arena);
+		/* Otherwise the write would skip the value instead of rejecting
+		 * it. */
+		if (stored.state == VALUE_SET)
+			values[i] = stored;
 		bson_destroy(&holder);
 	}
 }

@@ -48,6 +48,13 @@ static inline bool element_document(const bson_iter_t *it, bson_t *out)
 	return element_view(element_document_bytes(it), out);
 }
 
+/* Iterates over an embedded document or an array. False: it is neither. */
+static inline bool element_enter(const bson_iter_t *it, bson_iter_t *child)
+{
+	return (BSON_ITER_HOLDS_DOCUMENT(it) || BSON_ITER_HOLDS_ARRAY(it)) &&
+	       bson_iter_recurse(it, child);
+}
+
 static inline struct bytes element_encoded(const bson_t *document)
 {
 	return (struct bytes){bson_get_data(document), document->len};

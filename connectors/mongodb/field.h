@@ -1,10 +1,10 @@
 /* One column of a collection: the conversion between a BSON element and a
- * value. Nothing is rounded or guessed; what does not fit is refused.
- * docs/connectors/mongodb.md lists the rules. Pure; any thread. */
+ * value. What does not fit is refused, or rounded with lossy: allow.
+ * docs/connectors/mongodb-mapping.md lists the rules. Pure; any thread. */
 #ifndef CONNECTORS_MONGODB_FIELD_H
 #define CONNECTORS_MONGODB_FIELD_H
 
-#include "proto/value.h"
+#include "connectors/limit.h"
 
 #include <bson/bson.h>
 
@@ -16,8 +16,7 @@ enum mongodb_storage {
 	MONGODB_STORAGE_INT,
 	MONGODB_STORAGE_LONG,
 	MONGODB_STORAGE_DOUBLE,
-	MONGODB_STORAGE_TEXT_ARRAY,
-	MONGODB_STORAGE_INTEGER_ARRAY,
+	MONGODB_STORAGE_ARRAY,
 	MONGODB_STORAGE_DOCUMENT,        /* all fields but _id, relaxed */
 	MONGODB_STORAGE_STRICT_DOCUMENT, /* all fields, as Debezium has them */
 	MONGODB_STORAGE_UPDATE,          /* Debezium's updateDescription */
@@ -35,10 +34,19 @@ struct mongodb_field {
 	/* The value is written back or looked up, so only a BSON type that
 	 * writing would reproduce is read. */
 	bool is_reversible;
+	bool has_positions;      /* a digit in the path creates an array */
+	bool is_rounded;         /* values that are read are rounded to fit */
+	enum value_type element; /* of an array */
+	/* Of the SQL column or its elements; NULL if it is not known. */
+	const struct limit *limit;
+	struct value fallback; /* of a missing field, if it is VALUE_SET */
 };
 
 /* The storage that a declared type names. */
 enum mongodb_storage mongodb_storage_of(const char *declared);
+/* The type of the elements of a declared array; otherwise 0. */
+enum value_type mongodb_element_of(const char *declared);
+const char *mongodb_type_name(bson_type_t type);
 
 /* The result is set, NULL, or VALUE_UNREAD with the reason. It borrows from the
  * document and the arena. */
@@ -64,8 +72,11 @@ bool mongodb_text_is_wrapped_id(struct bytes text, bson_t *holder,
 				bson_iter_t *id);
 /* The double with the shortest decimal form of the float: 0.1f becomes 0.1. */
 double mongodb_widen_float(float f);
-/* For the two array storages, whose values are PostgreSQL's text of an array.
- * Appending fails unless it has one dimension, which starts at 1. */
+/* Rounds a canonical decimal half away from zero, or pads it with zeros. */
+struct bytes mongodb_rescale(struct bytes digits, int scale,
+			     struct arena *arena);
+/* The values of an array column are PostgreSQL's text of an array. Appending
+ * fails unless each dimension starts at 1. */
 struct value mongodb_array_read(const struct mongodb_field *f,
 				const bson_iter_t *array, struct arena *arena);
 bool mongodb_array_append(const struct mongodb_field *f, struct bytes text,

@@ -10,11 +10,12 @@
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/extjson.h"
 #include "connectors/text.h"
+#include "proto/decimal.h"
 
 enum { OID_DIGITS = 24 };
 #define WRAPPED_ID "{\"_id\":"
 
-static const char *type_name(bson_type_t type)
+const char *mongodb_type_name(bson_type_t type)
 {
 	static const char *const names[] = {
 		"",          "double",     "string",    "object",
@@ -32,17 +33,22 @@ static struct value refuse(const struct mongodb_field *f, const bson_iter_t *it,
 			   struct arena *arena)
 {
 	const bson_type_t type = bson_iter_type(it);
-	const char *advice = "correct the document, or use a JSON column";
+	const char *advice =
+		f->is_key ? "correct the document, or the type of the key"
+			  : "correct the document, or use a JSON column";
 	char text[256];
 
 	if (type == BSON_TYPE_OID && f->type == VALUE_TEXT)
 		advice = "declare it as objectid in the table's types";
 	else if (type == BSON_TYPE_UTF8)
-		advice = "if it is stored as a string, declare it as string in "
-			 "the table's types";
+		advice = "use a text column, or declare it as string in the "
+			 "table's types if all its values are strings";
+	else if (type == BSON_TYPE_DATE_TIME && f->type == VALUE_DATE)
+		advice = "it is not midnight in UTC, so use a timestamp "
+			 "column, or set lossy: allow to drop the time";
 	snprintf(text, sizeof text,
 		 "a value of BSON type %s does not fit a column of type %s; %s",
-		 type_name(type),
+		 mongodb_type_name(type),
 		 f->storage == MONGODB_STORAGE_OBJECTID
 			 ? "objectid"
 			 : value_type_name(f->type),
@@ -220,14 +226,21 @@ static bool read_binary(const struct mongodb_field *f, const bson_iter_t *it,
 	return true;
 }
 
-static bool read_date(int64_t ms, struct value *out)
+static bool read_date(const struct mongodb_field *f, int64_t ms,
+		      struct value *out)
 {
 	if (out->type == VALUE_DATE) {
-		out->i64 = ms / MONGODB_DAY_MS;
-		return ms % MONGODB_DAY_MS == 0;
+		out->i64 = put_floor(ms, MONGODB_DAY_MS);
+		return f->is_rounded || ms % MONGODB_DAY_MS == 0;
 	}
+	int64_t unit_ms = 1;
+
+	for (int i = f->is_rounded && f->limit ? f->limit->second_digits : 3;
+	     i < 3; i++)
+		unit_ms *= 10;
 	return (out->type == VALUE_TIMESTAMP || out->type == VALUE_DATETIME) &&
-	       !__builtin_mul_overflow(ms, 1000, &out->i64);
+	       !__builtin_mul_overflow(put_floor(ms, unit_ms), unit_ms * 1000,
+				       &out->i64);
 }
 
 double mongodb_widen_float(float f)
@@ -307,17 +320,59 @@ static bool read_float(const bson_iter_t *it, struct value *out)
 	       mongodb_widen_float(out->f32) == d;
 }
 
+struct bytes mongodb_rescale(struct bytes digits, int scale,
+			     struct arena *arena)
+{
+	if (scale < 0)
+		return digits;
+	const size_t len = strlen("0.5") + (size_t)scale;
+	uint8_t *text = memset(arena_alloc(arena, len), '0', len);
+	const struct bytes half = {text, len};
+
+	text[1] = '.';
+	text[len - 1] = '5';
+	uint8_t *sum = arena_alloc(arena, decimal_sum_max(digits, half));
+	const uint8_t *point =
+		memchr(sum, '.',
+		       decimal_sum(digits, half, digits.data[0] == '-', sum));
+
+	if (point)
+		(void)text_read_decimal(
+			(struct bytes){sum, (size_t)(point - sum + scale) +
+						    (scale > 0)},
+			arena, &digits);
+	return digits;
+}
+
+static bool read_rounded(const struct mongodb_field *f, const bson_iter_t *it,
+			 struct arena *arena, struct value *out)
+{
+	struct bytes digits;
+
+	if (!read_digits(it, arena, &digits))
+		return false;
+	if (f->type == VALUE_INT64 || f->type == VALUE_UINT64)
+		digits = mongodb_rescale(digits, 0, arena);
+	else if (f->limit && f->limit->has_scale)
+		digits = mongodb_rescale(digits, f->limit->scale, arena);
+	return text_to_value(f->type, digits, arena, out, NULL) == 0;
+}
+
 static bool read_number(const struct mongodb_field *f, const bson_iter_t *it,
 			struct arena *arena, struct value *out)
 {
 	switch (f->type) {
 	case VALUE_INT64:
 	case VALUE_UINT64:
-		return read_integer(it, arena, out);
+		return read_integer(it, arena, out) ||
+		       (f->is_rounded && read_rounded(f, it, arena, out));
 	case VALUE_F32:
 	case VALUE_F64:
-		return read_float(it, out);
+		return read_float(it, out) ||
+		       (f->is_rounded && read_rounded(f, it, arena, out));
 	case VALUE_DECIMAL:
+		if (f->is_rounded)
+			return read_rounded(f, it, arena, out);
 		/* The decimal 0.1 would not find the _id that is the double. */
 		return (!f->is_key || !BSON_ITER_HOLDS_DOUBLE(it) ||
 			f->storage == MONGODB_STORAGE_DOUBLE) &&
@@ -347,12 +402,31 @@ static bool read_typed(const struct mongodb_field *f, const bson_iter_t *it,
 		out->boolean = bson_iter_bool(it);
 		return f->type == VALUE_BOOL;
 	case BSON_TYPE_DATE_TIME:
-		return read_date(bson_iter_date_time(it), out);
+		return read_date(f, bson_iter_date_time(it), out);
 	case BSON_TYPE_BINARY:
 		return read_binary(f, it, out);
 	default:
 		return false;
 	}
+}
+
+/* A text column takes a value of any other type as its JSON, except that a
+ * decimal, a date and a UUID have their SQL text. */
+static struct value read_as_text(const struct mongodb_field *f,
+				 const bson_iter_t *it, struct arena *arena)
+{
+	const struct mongodb_field own = {
+		.type = BSON_ITER_HOLDS_DECIMAL128(it)  ? VALUE_DECIMAL
+			: BSON_ITER_HOLDS_DATE_TIME(it) ? VALUE_TIMESTAMP
+							: VALUE_UUID};
+	struct value v = {.state = VALUE_SET, .type = own.type};
+	struct value_buf text = {0};
+
+	if (read_typed(&own, it, arena, &v) &&
+	    value_to_text(&v, &text, NULL) == 0)
+		return take_text(f, NULL, &text, arena);
+	value_buf_free(&text);
+	return read_json(f, it, arena);
 }
 
 struct value mongodb_field_read(const struct mongodb_field *f,
@@ -370,11 +444,12 @@ struct value mongodb_field_read(const struct mongodb_field *f,
 		return take_text(f, wrap_id(it, &text), &text, arena);
 	if (BSON_ITER_HOLDS_NULL(it) || BSON_ITER_HOLDS_UNDEFINED(it))
 		return (struct value){.state = VALUE_NULL};
-	if (BSON_ITER_HOLDS_ARRAY(it) &&
-	    (f->storage == MONGODB_STORAGE_TEXT_ARRAY ||
-	     f->storage == MONGODB_STORAGE_INTEGER_ARRAY))
+	if (BSON_ITER_HOLDS_ARRAY(it) && f->storage == MONGODB_STORAGE_ARRAY)
 		return mongodb_array_read(f, it, arena);
 	if (BSON_ITER_HOLDS_UTF8(it) && accepts_string(f))
 		return read_string(f, it, arena);
+	if (f->type == VALUE_TEXT && !f->is_key && accepts_string(f) &&
+	    !BSON_ITER_HOLDS_OID(it))
+		return read_as_text(f, it, arena);
 	return read_typed(f, it, arena, &v) ? v : refuse(f, it, arena);
 }

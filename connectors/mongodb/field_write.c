@@ -27,8 +27,6 @@ enum mongodb_storage mongodb_storage_of(const char *declared)
 		[MONGODB_STORAGE_INT] = "int",
 		[MONGODB_STORAGE_LONG] = "long",
 		[MONGODB_STORAGE_DOUBLE] = "double",
-		[MONGODB_STORAGE_TEXT_ARRAY] = "text[]",
-		[MONGODB_STORAGE_INTEGER_ARRAY] = "integer[]",
 		[MONGODB_STORAGE_DOCUMENT] = "document",
 		[MONGODB_STORAGE_STRICT_DOCUMENT] = "strict_document",
 		[MONGODB_STORAGE_UPDATE] = "update_description"};
@@ -36,7 +34,8 @@ enum mongodb_storage mongodb_storage_of(const char *declared)
 	for (int i = 0; i < MONGODB_STORAGE__N; i++)
 		if (words[i] && strcmp(words[i], declared) == 0)
 			return (enum mongodb_storage)i;
-	return MONGODB_STORAGE_DEFAULT;
+	return mongodb_element_of(declared) ? MONGODB_STORAGE_ARRAY
+					    : MONGODB_STORAGE_DEFAULT;
 }
 
 static const char *appended(bool is_appended)
@@ -314,15 +313,14 @@ static const char *append_value(const struct mongodb_field *f, struct slot s,
 	case MONGODB_STORAGE_LONG:
 	case MONGODB_STORAGE_DOUBLE:
 		return append_number(s, v, f->storage);
-	case MONGODB_STORAGE_TEXT_ARRAY:
-	case MONGODB_STORAGE_INTEGER_ARRAY:
+	case MONGODB_STORAGE_ARRAY:
 		return v->type == VALUE_NATIVE &&
 				       mongodb_array_append(f, v->bytes, s.name,
 							    s.document)
 			       ? NULL
-			       : "the array has several dimensions, or does "
-				 "not start at 1; declare the column as string "
-				 "in the table's types";
+			       : "the array does not start at 1, or BSON "
+				 "cannot store an element exactly; declare the "
+				 "column as string in the table's types";
 	default:
 		return v->type == VALUE_JSON || v->type == VALUE_TEXT
 			       ? append_json(f, s, v->bytes)

@@ -1,6 +1,7 @@
 #include "connectors/mongodb/filter.h"
 
 #include "connectors/mongodb/element.h"
+#include "connectors/text.h"
 
 #define OP(name) SYNOD__DEFINITION__COMPARISON__OP__##name
 
@@ -15,13 +16,27 @@ static const char *operator_of(Synod__Definition__Comparison__Op op)
 	return (size_t)op < sizeof names / sizeof *names ? names[op] : NULL;
 }
 
+/* Could a value of another BSON type be read as this text? */
+static bool may_be_converted(struct bytes text)
+{
+	uint8_t uuid[16];
+	double number;
+	bool truth;
+
+	return mongodb_text_is_oid(text) ||
+	       (text.len && strchr("-0123456789[{", text.data[0])) ||
+	       !text_read_bool(text, &truth) || !text_read_f64(text, &number) ||
+	       !text_read_uuid(text, uuid);
+}
+
 /* Is every BSON value that is read as v equal to what v is written as, and in
  * the same order? A collation orders strings differently, and a text column
- * also takes an ObjectId. */
+ * also takes other types. */
 static bool is_comparable(const struct mongodb_field *f, const struct value *v,
 			  bool is_equality)
 {
-	if (v->state != VALUE_SET || v->type != f->type || f->is_lossy)
+	if (v->state != VALUE_SET || v->type != f->type || f->is_lossy ||
+	    f->is_rounded)
 		return false;
 	if (is_equality &&
 	    (f->is_key || f->storage == MONGODB_STORAGE_OBJECTID))
@@ -37,7 +52,7 @@ static bool is_comparable(const struct mongodb_field *f, const struct value *v,
 		       f->storage != MONGODB_STORAGE_DOUBLE;
 	case VALUE_TEXT:
 	case VALUE_ENUM:
-		return is_equality && !mongodb_text_is_oid(v->bytes);
+		return is_equality && !may_be_converted(v->bytes);
 	default:
 		return false;
 	}
@@ -85,7 +100,8 @@ static void append_comparison(const struct mongodb_mapping *m,
 	const struct mongodb_field *f = &m->fields[c->field];
 	bson_t item = BSON_INITIALIZER, test = BSON_INITIALIZER;
 
-	if (f->path && append_operator(f, c, &test))
+	if (f->path && f->fallback.state != VALUE_SET &&
+	    append_operator(f, c, &test))
 		BSON_APPEND_DOCUMENT(&item, f->path, &test);
 	append_item(all, &item);
 	bson_destroy(&test);
@@ -113,4 +129,68 @@ void mongodb_filter_append(const struct mongodb_mapping *m, bson_t *command)
 	BSON_APPEND_DOCUMENT(command, "filter", &filter);
 	bson_destroy(&filter);
 	bson_destroy(&any);
+}
+
+/* Unlike a query operator, an expression compares values of different types in
+ * the order of an index. Only the test of the first field uses that index. */
+static void append_bound(const bson_t *after, bson_t *all)
+{
+	bson_t paths = BSON_INITIALIZER, values = BSON_INITIALIZER,
+	       item = BSON_INITIALIZER;
+	bson_iter_t id, it;
+	const bool is_valid =
+		element_find(after, "_id", &id) && element_enter(&id, &it);
+
+	for (uint32_t i = 0; is_valid && bson_iter_next(&it); i++) {
+		char *path = bson_strdup_printf("$%s", bson_iter_key(&it));
+
+		bson_append_utf8(&paths, ELEMENT_INDEX(i), -1, path, -1);
+		(void)bson_append_iter(&values, ELEMENT_INDEX(i), -1, &it);
+		if (i == 0)
+			BCON_APPEND(&item, "$expr", "{", "$gte", "[",
+				    BCON_UTF8(path), "{", "$literal",
+				    BCON_ITER(&it), "}", "]", "}");
+		bson_free(path);
+	}
+	append_item(all, &item);
+	bson_reinit(&item);
+	BCON_APPEND(&item, "$expr", "{", "$gt", "[", BCON_ARRAY(&paths), "{",
+		    "$literal", BCON_ARRAY(&values), "}", "]", "}");
+	append_item(all, &item);
+	bson_destroy(&item);
+	bson_destroy(&values);
+	bson_destroy(&paths);
+}
+
+/* An array sorts by its smallest element, so it cannot be a bound. */
+static void require_scalar(const char *path, bson_t *all)
+{
+	for (size_t len = strlen(path); len; len--) {
+		if (path[len] && path[len] != '.')
+			continue;
+		char *part = bson_strndup(path, len);
+		bson_t *item = BCON_NEW(part, "{", "$ne", BCON_NULL, "$not",
+					"{", "$type", "array", "}", "}");
+
+		append_item(all, item);
+		bson_destroy(item);
+		bson_free(part);
+	}
+}
+
+void mongodb_filter_after(const struct mongodb_mapping *m, const bson_t *after,
+			  bson_t *command)
+{
+	bson_t all = BSON_INITIALIZER, order = BSON_INITIALIZER;
+
+	for (size_t i = 0; i < m->n_keys; i++) {
+		require_scalar(m->fields[i].path, &all);
+		BSON_APPEND_INT32(&order, m->fields[i].path, 1);
+	}
+	if (after)
+		append_bound(after, &all);
+	BCON_APPEND(command, "filter", "{", "$and", BCON_ARRAY(&all), "}",
+		    "sort", BCON_DOCUMENT(&order));
+	bson_destroy(&order);
+	bson_destroy(&all);
 }

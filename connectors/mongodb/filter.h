@@ -8,4 +8,9 @@
 
 void mongodb_filter_append(const struct mongodb_mapping *m, bson_t *command);
 
+/* Appends the filter and the order for a scan by a natural key. `after` is
+ * NULL, or has the exclusive lower bound as _id (mongodb_id_append). */
+void mongodb_filter_after(const struct mongodb_mapping *m, const bson_t *after,
+			  bson_t *command);
+
 #endif

@@ -4,6 +4,7 @@
 #include "connectors/mongodb/check.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/reader.h"
+#include "connectors/mongodb/sample.h"
 #include "connectors/mongodb/schema.h"
 
 /* The cluster feature version that knows this connector. */
@@ -80,6 +81,7 @@ const struct connector connector_mongodb = {
 	.describe = mongodb_describe,
 	.describe_all = mongodb_describe_all,
 	.tables = mongodb_tables,
+	.discover = mongodb_discover,
 	.refuses = mongodb_refuses,
 	.check = mongodb_check,
 	.forget = mongodb_forget,

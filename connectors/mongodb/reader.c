@@ -4,7 +4,7 @@
 
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/filter.h"
-#include "connectors/stream/load.h"
+#include "connectors/mongodb/indexes.h"
 #include "connectors/where.h"
 
 enum { ARENA_BYTES = 16 << 10, LOOKUP_KEYS = 2000, LOOKUP_BYTES = 1 << 20 };
@@ -13,6 +13,7 @@ struct reader_handle {
 	struct mongodb_client client;
 	struct connector_table table;
 	struct mongodb_mapping *mapping;
+	struct mongodb_indexes indexes; /* only of a one-way target */
 	struct arena row;
 	/* `next` continues after this document. A seek sets only its key, and
 	 * an _id that fits no key sets only the other. */
@@ -76,10 +77,13 @@ int mongodb_lookup(struct mongodb_client *c, const struct mongodb_lookup *l,
 
 		if (list_ids(l, &next, &ids)) {
 			bson_t *command = BCON_NEW(
-				"find", BCON_UTF8(collection), "filter", "{",
-				"_id", "{", "$in", BCON_ARRAY(&ids), "}", "}",
-				"batchSize", BCON_INT32(LOOKUP_KEYS + 1));
+				"find", BCON_UTF8(collection), "batchSize",
+				BCON_INT32(LOOKUP_KEYS + 1));
+			bson_t filter;
 
+			BSON_APPEND_DOCUMENT_BEGIN(command, "filter", &filter);
+			mongodb_ids_filter(l->mapping, &ids, &filter);
+			bson_append_document_end(command, &filter);
 			if (!l->wants_unmapped)
 				append_projection(l->mapping, false, command);
 			rc = mongodb_query(c, command, l->each, l->ctx, e);
@@ -112,7 +116,10 @@ int mongodb_reader_turn(struct reader_handle *h,
 
 	if (rc == 0 && !info.exists && table->side->is_source)
 		return connector_table_gone(table, e);
-	return rc;
+	h->indexes.n_ttl = 0;
+	if (rc || table->side->is_source)
+		return rc;
+	return mongodb_indexes_read(&h->client, h->mapping, &h->indexes, e);
 }
 
 int mongodb_reader_open(const struct connector_target *t,
@@ -182,7 +189,9 @@ static int emit_row(struct reader_handle *h, struct reader_row *row,
 		    struct err *e)
 {
 	if (!row->key.len)
-		return meet_unfit_id(&h->table, e);
+		return h->mapping->has_natural_key
+			       ? 0
+			       : meet_unfit_id(&h->table, e);
 	const int verdict =
 		where_is_met(&h->table, row->values, row->n_values, e);
 
@@ -213,18 +222,36 @@ int mongodb_reader_find(struct reader_handle *h, const struct bytes *keys,
 	return mongodb_lookup(&h->client, &lookup, e);
 }
 
+/* What mongodb_id_append makes of a key, even if the values fit no key. */
+static bson_t *new_bound(const struct mongodb_mapping *m,
+			 const bson_t *document)
+{
+	bson_t *id = bson_new(), fields;
+	bson_iter_t it;
+
+	if (!m->has_natural_key) {
+		if (element_find(document, "_id", &it))
+			(void)bson_append_iter(id, "_id", -1, &it);
+		return id;
+	}
+	BSON_APPEND_DOCUMENT_BEGIN(id, "_id", &fields);
+	for (size_t i = 0; i < m->n_keys; i++)
+		if (element_find(document, m->fields[i].path, &it))
+			(void)bson_append_iter(&fields, m->fields[i].path, -1,
+					       &it);
+	bson_append_document_end(id, &fields);
+	return id;
+}
+
 static int take_next(void *ctx, const bson_t *document, struct err *e)
 {
 	struct reader_handle *h = ctx;
 	struct reader_row row = read_row(h, document);
-	bson_t *id = bson_new();
-	bson_iter_t it;
-
-	if (element_find(document, "_id", &it))
-		(void)bson_append_iter(id, "_id", -1, &it);
-	/* The lower bound is inclusive. */
+	bson_t *id = new_bound(h->mapping, document);
+	/* The lower bound is inclusive, and a natural key may be duplicated. */
 	const bool is_repeated =
-		h->n_read++ == 0 && row.key.len &&
+		(h->n_read++ == 0 || h->mapping->has_natural_key) &&
+		row.key.len &&
 		bytes_compare(row.key, value_buf_view(&h->last_key)) == 0;
 
 	mongodb_reader_seek(h, row.key);
@@ -267,6 +294,19 @@ static int read_max_key(struct reader_handle *h, struct err *e)
 			     take_next, h, e);
 }
 
+static int scan_natural(struct reader_handle *h, size_t limit, struct err *e)
+{
+	bson_t *command = BCON_NEW("find", BCON_UTF8(h->table.side->table),
+				   "limit", BCON_INT64((int64_t)limit),
+				   "batchSize", BCON_INT64((int64_t)limit));
+
+	mongodb_filter_after(h->mapping, h->last_id, command);
+	append_projection(h->mapping, false, command);
+	const int rc = mongodb_query(&h->client, command, take_next, h, e);
+
+	return rc ? rc : h->n_read == limit;
+}
+
 int mongodb_reader_next(struct reader_handle *h, size_t max,
 			const struct reader_sink *sink, struct err *e)
 {
@@ -277,6 +317,8 @@ int mongodb_reader_next(struct reader_handle *h, size_t max,
 
 	h->sink = sink;
 	h->n_read = 0;
+	if (h->mapping->has_natural_key)
+		return scan_natural(h, limit - has_bound, e);
 	const int rc = mongodb_query(&h->client, new_scan(h, limit, false),
 				     take_next, h, e);
 
@@ -317,13 +359,12 @@ static int select_before(struct reader_handle *h, const bson_t *end,
 	return rc ? rc : 1;
 }
 
-int mongodb_reader_select(struct reader_handle *h,
-			  struct reader_selection *range,
-			  const struct reader_sink *sink, struct err *e)
+static int select_by_id(struct reader_handle *h,
+			const struct reader_selection *range,
+			const struct reader_sink *sink, struct err *e)
 {
 	bson_t *end = NULL;
 
-	mongodb_reader_seek(h, range->after);
 	if (find_last_id(h, e))
 		return ERR_DATA;
 	bson_t *command = new_scan(h, 1, true);
@@ -336,8 +377,21 @@ int mongodb_reader_select(struct reader_handle *h,
 	if (rc == 0)
 		rc = select_before(h, end, range->max_matches, e);
 	bson_destroy(end);
-	if (rc > 0 && h->last_key.len == 0)
-		return load_refuse_key(&h->table, e);
+	return rc;
+}
+
+int mongodb_reader_select(struct reader_handle *h,
+			  struct reader_selection *range,
+			  const struct reader_sink *sink, struct err *e)
+{
+	mongodb_reader_seek(h, range->after);
+	int rc = h->mapping->has_natural_key
+			 ? mongodb_reader_next(h, range->max_matches, sink, e)
+			 : select_by_id(h, range, sink, e);
+
+	/* A range cannot end at a document that has no key. */
+	while (rc > 0 && h->last_key.len == 0)
+		rc = mongodb_reader_next(h, 1, sink, e);
 	range->last = rc > 0 ? value_buf_view(&h->last_key) : (struct bytes){0};
 	return rc < 0 ? rc : 0;
 }
@@ -346,6 +400,12 @@ void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,
 			      struct value *values, struct arena *arena)
 {
 	mongodb_document_normalize(h->mapping, values, arena);
+}
+
+bool mongodb_reader_has_expired(struct reader_handle *h,
+				const struct value *values, size_t n)
+{
+	return mongodb_indexes_expire(&h->indexes, values, n);
 }
 
 uint64_t mongodb_reader_estimate(struct reader_handle *h)

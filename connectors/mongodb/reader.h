@@ -23,6 +23,8 @@ int mongodb_reader_select(struct reader_handle *h,
 			  const struct reader_sink *sink, struct err *e);
 void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,
 			      struct value *values, struct arena *arena);
+bool mongodb_reader_has_expired(struct reader_handle *h,
+				const struct value *values, size_t n);
 uint64_t mongodb_reader_estimate(struct reader_handle *h);
 void mongodb_reader_interrupt(struct reader_handle *h);
 void mongodb_reader_close(struct reader_handle *h);
@@ -33,6 +35,7 @@ void mongodb_reader_close(struct reader_handle *h);
 		.next = mongodb_reader_next, .find = mongodb_reader_find,     \
 		.seek = mongodb_reader_seek, .select = mongodb_reader_select, \
 		.normalize = mongodb_reader_normalize,                        \
+		.has_expired = mongodb_reader_has_expired,                    \
 		.estimate = mongodb_reader_estimate,                          \
 		.interrupt = mongodb_reader_interrupt,                        \
 		.close = mongodb_reader_close                                 \

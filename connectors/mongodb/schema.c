@@ -49,7 +49,7 @@ const struct contract_row mongodb_types[MONGODB_N_TYPES] = {
 	ROW(BIT, "string", SOME, ALL, "only the digits 0 and 1"),
 	ROW(NATIVE, "string", ALL, ALL, NULL),
 	ROW(NATIVE, "array", SOME, SOME,
-	    "one dimension of text or integers, unless declared as string"),
+	    "of scalar values, unless declared as string"),
 };
 
 const char *mongodb_refuses(const struct connector_column *column,

@@ -62,14 +62,16 @@ static void clear_result(struct mongodb_snapshot *s)
 }
 
 int mongodb_snapshot_find(struct mongodb_snapshot *s, const char *collection,
-			  bson_t *ids, struct err *e)
+			  const struct mongodb_mapping *m, bson_t *ids,
+			  struct err *e)
 {
+	bson_t *find = BCON_NEW("find", BCON_UTF8(collection)), filter;
+
+	BSON_APPEND_DOCUMENT_BEGIN(find, "filter", &filter);
+	mongodb_ids_filter(m, ids, &filter);
+	bson_append_document_end(find, &filter);
 	clear_result(s);
-	return read_documents(s,
-			      BCON_NEW("find", BCON_UTF8(collection), "filter",
-				       "{", "_id", "{", "$in", BCON_ARRAY(ids),
-				       "}", "}"),
-			      e);
+	return read_documents(s, find, e);
 }
 
 /* A filter with $gt would match only the _ids of the same BSON type, whereas an

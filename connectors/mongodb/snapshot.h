@@ -6,6 +6,7 @@
 #define CONNECTORS_MONGODB_SNAPSHOT_H
 
 #include "connectors/mongodb/client.h"
+#include "connectors/mongodb/document.h"
 
 struct mongodb_snapshot {
 	struct mongodb_client *client;
@@ -23,9 +24,10 @@ struct mongodb_snapshot {
 	bool is_cut;
 };
 
-/* The documents whose _id is in the array `ids`, in any order. */
+/* The documents with these `ids` (mongodb_ids_filter), in any order. */
 int mongodb_snapshot_find(struct mongodb_snapshot *s, const char *collection,
-			  bson_t *ids, struct err *e);
+			  const struct mongodb_mapping *m, bson_t *ids,
+			  struct err *e);
 /* Up to `limit` documents in the order of the _id index. `from` is {_id: ...},
  * the inclusive start, or empty. */
 int mongodb_snapshot_scan(struct mongodb_snapshot *s, const char *collection,

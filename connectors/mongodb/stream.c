@@ -52,7 +52,8 @@ static bson_t *make_command(const struct mongodb_watch *watch,
 			    const struct mongodb_position *from)
 {
 	bson_t stage = BSON_INITIALIZER;
-	bson_t *filter = make_filter(watch, from->time);
+	bson_t *filter = watch->filter ? bson_copy(watch->filter)
+				       : make_filter(watch, from->time);
 
 	append_start(&stage, from);
 	if (watch->wants_after)

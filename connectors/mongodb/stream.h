@@ -15,6 +15,7 @@ struct mongodb_watch {
 	size_t n_collections;
 	/* Events include these where the collection records them. */
 	bool wants_before, wants_after;
+	const bson_t *filter; /* if not NULL, it replaces `collections` */
 };
 
 /* A zeroed one is closed. */

@@ -219,7 +219,7 @@ static void put_rows(const struct listing *l)
 		output_aside_end(o);
 		if (n > 0 && o->format != OUTPUT_JSON)
 			ctl_note(c,
-				 "the API has %zu more that the definition "
+				 "the system has %zu more that the definition "
 				 "does not declare; add --all to list them",
 				 n);
 	}
@@ -361,7 +361,8 @@ const struct ctl_command command_connection_schema = {
 		  "lists and references. For these, the command prints YAML to "
 		  "add to the connection. TABLE can be an undeclared object. "
 		  "If the API cannot be asked, the declared tables or columns "
-		  "are listed with the reason.",
+		  "are listed with the reason. For a MongoDB collection, the "
+		  "fields of a sample of its documents are listed.",
 	.flags = schema_flags,
 	.examples = {"synodctl connection schema crm",
 		     "synodctl connection schema crm public.customer",

@@ -29,6 +29,7 @@ synod_room(synod_define
     table_pair.c
     deletes.c
     diff.c
+    document_fields.c
     documents.c
     errand.c
     events.c evolve.c

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/seam/declared.h"
+#include "node/define/document_fields.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
@@ -147,8 +148,8 @@ static void declare_like(const struct table_work *w, struct connector_schema *s)
 	}
 }
 
-/* A key column with the other side's name is _id, so a name of its own can only
- * be a mistake. */
+/* Before level 5, a key column with the other side's name is _id, so a name of
+ * its own can only be a mistake. */
 static void check_key(struct table_work *w, const struct table_side *s,
 		      const char *other)
 {
@@ -193,8 +194,11 @@ void table_fit_documents(struct table_work *w, struct table_side *s,
 				      sizeof(struct connector_column))};
 	if (!like.connection)
 		add_defaults(w, s);
-	check_key(w, s, like.connection);
+	if (w->c->env->level < LEVEL_COMPLETE_LOG)
+		check_key(w, s, like.connection);
 	table_fit_columns(w, s, &like);
+	if (like.connection)
+		document_fields_name(w, s);
 	/* The default columns of another collection are taken as they are. */
 	if (like.connection &&
 	    (s == w->sides || !traits_of(w, 0)->has_documents ||

@@ -125,6 +125,17 @@ static void put_stated(struct line *l, const Synod__Definition__Side *was,
 			line_put_item(l, "%s is read as %s", s->columns[i],
 				      b->is_stated ? b->native
 						   : "its column type");
+		else if (a->is_lossy != b->is_lossy ||
+			 strcmp(a->column_type, b->column_type) != 0 ||
+			 bytes_compare((struct bytes){a->fallback.data,
+						      a->fallback.len},
+				       (struct bytes){b->fallback.data,
+						      b->fallback.len}) != 0)
+			line_put_item(l,
+				      "%s follows the type and default of its "
+				      "column%s",
+				      s->columns[i],
+				      b->is_lossy ? ", with rounding" : "");
 	}
 }
 
@@ -297,7 +308,9 @@ static void compare_grown(struct compare *k, struct line_subject what,
 		line_put(&l, " (its values remain on each side)");
 	put_before(&l, was, t);
 	put_moved(&l, was, t);
-	put_stated(&l, was->sides[0], t->sides[0]);
+	for (size_t i = 0; i < was->n_sides && i < t->n_sides; i++)
+		if (i == 0 || s->is_two_way)
+			put_stated(&l, was->sides[i], t->sides[i]);
 	if (was->keeps_deleted != t->keeps_deleted)
 		line_put_item(&l, "deletes  %s",
 			      t->keeps_deleted ? "follow  ->  keep"

@@ -6,6 +6,7 @@
 #include "connectors/mapping.h"
 #include "connectors/preset.h"
 #include "connectors/seam/declared.h"
+#include "node/define/document_fields.h"
 #include "node/define/flags.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
@@ -88,11 +89,14 @@ static void declare_column(struct reshaping *r, size_t side, size_t field,
 	if (field >= s->n_declared)
 		return;
 	Synod__Definition__Declared *d = s->declared[field];
+	const char *former = d->native;
 
 	d->native = lend(r->is_derived[side] ? table_document_type(c)
 					     : declared_type(c));
 	d->is_nullable = s->origin && c->is_nullable;
 	d->preset = lend(s->origin ? c->preset : NULL);
+	if (r->v->sides[side].connector->traits.has_documents)
+		document_fields_retype(d, c, former);
 }
 
 static void bind_column(struct reshaping *r, size_t side, size_t field,

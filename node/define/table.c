@@ -10,6 +10,7 @@
 #include "node/config/nearest.h"
 #include "node/define/absent.h"
 #include "node/define/altered.h"
+#include "node/define/document_fields.h"
 #include "node/define/flags.h"
 #include "node/define/labels.h"
 #include "node/define/lend.h"
@@ -61,7 +62,8 @@ static void report_table(struct table_work *w, const struct table_side *s,
 	}
 	table_report(w, s->node->place, PROBLEM_REFERENCE,
 		     "table '%.64s' does not exist on '%.64s'", table, s->name);
-	if (s->connection->connector->discover) {
+	if (s->connection->connector->discover &&
+	    !s->connection->connector->traits.has_documents) {
 		config_problem_note(c->problems,
 				    "%s%s%sto get the YAML that declares an "
 				    "object of the API: synodctl connection "
@@ -533,6 +535,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	table_declare_documents(w, t);
 	table_check_loss(w, t);
 	table_take_events(w, t);
+	document_fields_declare(w, t);
 	table_record_types(w, t);
 	altered_finish(w, t);
 	unreported_retain(w, t);

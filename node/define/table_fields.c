@@ -61,7 +61,8 @@ static void report_column(struct table_work *w, const struct table_side *s,
 				     "%s uses the column names of its source; "
 				     "write that name here",
 				     s->name);
-	else if (s->connection->connector->discover)
+	else if (s->connection->connector->discover &&
+		 !s->connection->connector->traits.has_documents)
 		config_problem_note(
 			w->c->problems,
 			"%s%s%sto get the YAML that declares a field of the "

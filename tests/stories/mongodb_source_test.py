@@ -249,7 +249,7 @@ syncs:
         for tables, message in [
                 ("[{ shop: itme, copy: item }]", "did you mean 'item'"),
                 ("[{ shop: recent, copy: item }]", "has no change stream"),
-                ("[{ table: item, key: { shop: code, copy: id } }]", "is _id, not 'code'"),
+                ("[{ table: item, key: { shop: code, copy: id } }]", "other than _id"),
                 ("[{ table: item, fields: [{ shop: a.$b, copy: n }] }]", "begins with $")]:
             done = self.cluster.plan(self.definition(tables))
             self.assertIn(message, done.stdout + done.stderr)

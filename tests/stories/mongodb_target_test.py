@@ -149,8 +149,9 @@ class Target(Story):
         self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
 
         sql.sql("INSERT INTO item (id, ids) VALUES (3, '{{1},{2}}'), (4, '[0:0]={1}')")
-        item.insert_one({"_id": 5, "tags": ["a", 1]})
-        self.wait_equal(lambda: len(self.cluster.dead_letters()), 3)
+        item.insert_one({"_id": 5, "ids": ["a", 1]})
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 2)
+        self.wait_equal(lambda: item.find_one(3), {"_id": 3, "ids": [[1], [2]]})
 
     def test_cascades_that_mariadb_does_not_log(self):
         self.open()

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "connectors/mongodb/element.h"
+#include "connectors/mongodb/merge.h"
 #include "connectors/mongodb/position.h"
 #include "connectors/text.h"
 #include "mongodb_bed.h"
@@ -176,7 +177,12 @@ static void a_value_is_read_exactly_or_not_at_all(void **state)
 		{VALUE_F64, NULL, "9007199254740993", "unfit"},
 		{VALUE_F32, NULL, "0.1234567890123", "unfit"},
 		{VALUE_BOOL, NULL, "1", "unfit"},
-		{VALUE_TEXT, NULL, "1", "unfit"},
+		{VALUE_TEXT, NULL, "1", "1"},
+		{VALUE_TEXT, "string", "[true]", "[true]"},
+		{VALUE_TEXT, NULL, "{'$date':0}", "1970-01-01 00:00:00+00"},
+		{VALUE_NATIVE, "f64[]", "[[1.5,2],[null,0]]",
+		 "{{1.5,2},{NULL,0}}"},
+		{VALUE_NATIVE, "bool[]", "[true,1]", "unfit"},
 		{VALUE_TEXT, NULL, "{'$oid':'" OID "'}", "unfit"},
 		{VALUE_DATE, NULL, "{'$date':1}", "unfit"},
 		{VALUE_TIMESTAMP, NULL, "{'$date':9223372036854775807}",
@@ -243,6 +249,91 @@ static void lossy_truncates_to_milliseconds(void **state)
 	assert_written(values, "{'_id':0,'v':{'$date':-1}}");
 	mongodb_document_normalize(mapping, values, &arena);
 	assert_int_equal(values[1].i64, -1000);
+}
+
+static void lossy_keeps_a_whole_document(void **state)
+{
+	struct value values[2];
+
+	map_columns((const struct bed_column[]){
+		{.name = "id", .type = VALUE_INT64, .is_key = true},
+		{"d", VALUE_JSON, "document", .is_lossy = true},
+		{0}});
+	read_row("{'_id':1,'v':2}", values);
+	mongodb_document_normalize(mapping, values, &arena);
+	assert_written(values, "{'_id':1,'v':2}");
+}
+
+static void decimals_round_half_away_from_zero(void **state)
+{
+	static const char *const cases[][2] = {{"0.30000000000000004", "0.30"},
+					       {"9.995", "10.00"},
+					       {"-1.005", "-1.01"},
+					       {"-0.001", "0.00"},
+					       {"7", "7.00"},
+					       {"NaN", "NaN"}};
+
+	for (size_t i = 0; i < N_OF(cases); i++) {
+		const struct bytes got =
+			mongodb_rescale(bytes_of_text(cases[i][0]), 2, &arena);
+
+		assert_string_equal(arena_text(&arena, got.data, got.len),
+				    cases[i][1]);
+	}
+}
+
+static void an_update_keeps_types_and_order(void **state)
+{
+	static const struct {
+		enum value_type type;
+		const char *path, *stored, *text, *result; /* NULL: refused */
+	} cases[] = {
+		{VALUE_DECIMAL, "v", "19.99", "20.50", "20.5"},
+		{VALUE_DECIMAL, "v", "1", "2.00", "2"},
+		{VALUE_DECIMAL, "v", "1", "2.50", "{'$numberDecimal':'2.50'}"},
+		{VALUE_INT64, "v", "1.0", "9007199254740993",
+		 "9007199254740993"},
+		{VALUE_INT64, "v", "1", "2147483648", "2147483648"},
+		{VALUE_TEXT, "v", "5", "6", "6"},
+		{VALUE_TEXT, "v", "5", "06", "'06'"},
+		{VALUE_TEXT, "v", "true", "false", "false"},
+		{VALUE_JSON, "v", "5", "\"5\"", "'5'"},
+		{VALUE_JSON, "v", "{'z':1.0,'gone':1,'a':{'$numberLong':'1'}}",
+		 "{\"a\":1,\"b\":2,\"z\":3}",
+		 "{'z':3.0,'a':{'$numberLong':'1'},'b':2}"},
+		{VALUE_JSON, "v", "[0,{'z':{'$numberLong':'1'},'a':2}]",
+		 "[{\"a\":2,\"z\":1}]", "[{'z':{'$numberLong':'1'},'a':2}]"},
+		{VALUE_INT64, "v.1", "[1.5,2.0]", "3", "[1.5,3.0]"},
+		{VALUE_INT64, "v.1.a", "null", "3", "[null,{'a':3}]"},
+		{VALUE_INT64, "v.2024", "null", "3", "{'2024':3}"},
+		{VALUE_INT64, "v.a", "7", "3", NULL},
+		{VALUE_JSON, "v.a", "[{'a':1,'b':2},{}]", "[3,4]",
+		 "[{'a':3,'b':2},{'a':4}]"},
+		{VALUE_JSON, "v.a", "[{'a':1}]", "[3,4]", NULL},
+	};
+
+	for (size_t i = 0; i < N_OF(cases); i++) {
+		const struct mongodb_field f = {.name = "v",
+						.path = cases[i].path,
+						.type = cases[i].type,
+						.has_positions = true};
+		const struct bytes stored =
+			encode(format("{'v':@,'a':1}", cases[i].stored));
+		const struct bytes expected =
+			cases[i].result ? encode(format("{'v':@,'a':1}",
+							cases[i].result))
+					: stored;
+		bson_t *document = bson_new_from_data(stored.data, stored.len);
+		struct value v;
+
+		text_read_value(f.type, bytes_of_text(cases[i].text), &arena,
+				&v);
+		assert_int_equal(mongodb_merge_field(&f, &v, document, NULL),
+				 cases[i].result ? 0 : ERR_DATA);
+		if (bytes_compare(element_encoded(document), expected) != 0)
+			fail_msg("%s over %s", cases[i].text, cases[i].stored);
+		bson_destroy(document);
+	}
 }
 
 static void a_text_key_stands_for_any_id(void **state)
@@ -368,6 +459,9 @@ int main(void)
 		cmocka_unit_test(a_value_is_read_exactly_or_not_at_all),
 		cmocka_unit_test(a_value_that_bson_would_change_is_refused),
 		cmocka_unit_test(lossy_truncates_to_milliseconds),
+		cmocka_unit_test(lossy_keeps_a_whole_document),
+		cmocka_unit_test(decimals_round_half_away_from_zero),
+		cmocka_unit_test(an_update_keeps_types_and_order),
 		cmocka_unit_test(a_text_key_stands_for_any_id),
 		cmocka_unit_test(paths_and_a_composite_key),
 		cmocka_unit_test(a_strict_document_keeps_every_type),
