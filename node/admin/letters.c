@@ -9,6 +9,7 @@
 #include "cluster/core/table_version.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
+#include "node/admin/letter_held.h"
 #include "node/admin/newest.h"
 #include "proto/batching.h"
 
@@ -28,6 +29,8 @@ struct letters_read {
 	uint64_t upto_id;   /* an act: the last one it is about */
 	uint32_t max;
 	bool is_replay;          /* only what can be */
+	uint32_t held;           /* an act: only this enum held_kind */
+	uint64_t n_held;         /* that a replay has skipped */
 	const uint64_t *replays; /* only what was refused at these entries */
 	size_t n_replays;
 	Synod__Admin__LetterInfo **list;
@@ -243,7 +246,10 @@ static void read_letters(const struct kv *kv, void *ctx)
 		r->next_id = i + 1 == SCAN_MAX ? from : 0;
 		if (!is_wanted_letter(r, kv, l))
 			continue;
-		if (r->ids)
+		if ((r->is_replay || r->held) &&
+		    letter_held_kind(kv, l) != r->held)
+			r->n_held += !r->held;
+		else if (r->ids)
 			r->ids[r->n++] = l->id;
 		else
 			r->list[r->n++] = info_of(r, l);
@@ -420,7 +426,7 @@ struct round {
 	struct door_request *request;
 	bool is_replay, is_first;
 	uint64_t index; /* of its entry */
-	uint64_t next_id, upto_id;
+	uint64_t next_id, upto_id, n_held;
 	size_t n;
 	uint64_t ids[ACT_MAX];
 	uint64_t named[ACT_MAX]; /* what its command says for each */
@@ -496,6 +502,7 @@ static void answer_round(const struct round *r)
 	body.index = r->n ? r->index : 0;
 	body.text = text;
 	body.n_done = r->n;
+	body.n_held = r->n_held;
 	body.next_id = r->next_id;
 	body.upto_id = r->upto_id;
 	admin_reply_at(r->request, r->index, &body.base);
@@ -538,6 +545,7 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 				     .from_id = in->from_id,
 				     .upto_id = in->upto_id,
 				     .is_replay = in->is_replay != 0,
+				     .held = in->held,
 				     .ids = r->ids,
 				     .max = ACT_MAX};
 	struct err e = {0};
@@ -548,6 +556,7 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 	r->is_first = !in->from_id;
 	r->next_id = found.next_id;
 	r->upto_id = found.upto_id;
+	r->n_held = found.n_held;
 	body->ids = memcpy(r->named, r->ids, sizeof(r->ids));
 	body->n_ids = r->n = found.n;
 	if (r->is_replay && !prepare_replay(admin, request, body)) {
@@ -556,7 +565,7 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 	}
 	if (!r->is_replay)
 		state_read(admin->ground->state, name_last_letters, r);
-	if (!r->n && r->is_first && !r->next_id)
+	if (!r->n && !r->n_held && r->is_first && !r->next_id)
 		admin_refuse(request, ERR_NOTFOUND,
 			     in->is_replay ? "there are no dead letters that "
 					     "can be replayed"
@@ -634,7 +643,7 @@ void admin_letters_act(struct admin *admin, struct door_request *request,
 	body.is_replay = in->is_replay;
 	body.author = in->author;
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	if (in->all) {
+	if (in->all || in->held) {
 		act_on_all(admin, request, in, &body);
 		return;
 	}

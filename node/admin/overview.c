@@ -8,6 +8,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/topology.h"
 #include "connectors/odd.h"
+#include "node/admin/letter_held.h"
 
 char *overview_text(struct overview *o, const char *fmt, ...)
 {
@@ -97,6 +98,7 @@ static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 		(waits ? o->waiting : o->letters)[is_one ? 0 : at]++;
 		o->unread[at] += change_op_of(l->change) == CHANGE_UNREAD;
 		o->bad_texts[at] += !waits && has_bad_text(l);
+		o->held[at * HELD__N + letter_held_kind(kv, l)]++;
 		take_place(o, l, at);
 	}
 	if (is_one)
@@ -112,6 +114,7 @@ static void make_counts(struct overview *o)
 	o->letters = overview_list(o, n_syncs + 1, sizeof(uint64_t));
 	o->unread = overview_list(o, n_syncs + 1, sizeof(uint64_t));
 	o->bad_texts = overview_list(o, n_syncs + 1, sizeof(uint64_t));
+	o->held = overview_list(o, (n_syncs + 1) * HELD__N, sizeof(uint64_t));
 	o->unread_places = overview_list(o, n_syncs + 1, sizeof(char *));
 	o->waiting = overview_list(o, n_syncs + 1, sizeof(uint64_t));
 }

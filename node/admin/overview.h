@@ -15,6 +15,7 @@ struct overview {
 	uint64_t *conflicts, *conflicts_open, *letters, *waiting;
 	uint64_t *unread; /* of the letters: rows that a source cannot tell */
 	uint64_t *bad_texts;  /* likewise: a text is not valid UTF-8 */
+	uint64_t *held;       /* likewise, HELD__N for each sync */
 	char **unread_places; /* of the last file or message among these */
 	struct revision revision;
 	struct placement_input placement; /* zeroed until it is needed */

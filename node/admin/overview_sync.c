@@ -11,6 +11,7 @@
 #include "node/run/pruner.h"
 #include "proto/batching.h"
 #include "proto/flow.h"
+#include "proto/held.h"
 #include "proto/lookup.h"
 
 /* -- syncs ----------------------------------------------------------------- */
@@ -211,7 +212,10 @@ static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
 {
 	unsigned long long n = out->letters, n_unread = out->unread;
 	const char *one = n == 1 ? "" : "s";
+	unsigned long long n_held = 0;
 
+	for (size_t i = HELD_DELETES; i < out->n_held; i++)
+		n_held += out->held[i];
 	out->hint =
 		overview_text(o, "synodctl dlq list %s", SHELL_Q(out->name));
 	if (n == n_unread)
@@ -220,6 +224,12 @@ static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
 				      "%llu row%s could not be read at the "
 				      "source; other rows are replicating",
 				      n, one);
+	else if (n_held)
+		out->problem = overview_text(
+			o,
+			"%llu of %llu change%s in the dead-letter queue %s "
+			"held for approval",
+			n_held, n, one, n_held == 1 ? "is" : "are");
 	else if (n == out->bad_texts)
 		out->problem = overview_text(o,
 					     "%llu change%s with invalid UTF-8 "
@@ -361,6 +371,8 @@ Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
 	out->conflicts_open = o->conflicts_open[at];
 	out->letters = o->letters[at];
 	out->unread = o->unread[at];
+	out->held = &o->held[at * HELD__N];
+	out->n_held = HELD__N;
 	out->bad_texts = o->bad_texts[at];
 	if (o->unread_places[at])
 		out->unread_place = o->unread_places[at];

@@ -16,6 +16,7 @@
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/pages.h"
+#include "proto/held.h"
 
 enum { EFFECTS_MAX = 10 };
 
@@ -409,11 +410,34 @@ static int tell_effect(struct ctl *c, const uint64_t *ids, FILE *out,
 	return 0;
 }
 
+static enum held_kind selected_kind(const struct ctl *c)
+{
+	for (int i = HELD_DELETES; c->options.held && i < HELD__N; i++)
+		if (strcmp(c->options.held, held_name((enum held_kind)i)) == 0)
+			return (enum held_kind)i;
+	return HELD_NONE;
+}
+
+static const char *replay_effect(const struct ctl *c)
+{
+	static const char *const effects[HELD__N] = {
+		"The newest version of each row will be written to its target.",
+		"The records will be DELETED in their targets.",
+		"The values will be CLEARED in their targets.",
+		("Each row will be written, which may create a DUPLICATE "
+		 "record "
+		 "or overwrite an edit.")};
+
+	return effects[selected_kind(c)];
+}
+
 static void tell_all(struct ctl *c, FILE *out, char *sync)
 {
 	const char *only = c->options.sync;
 	snprintf(sync, LIMIT_NAME_BYTES + 1, "%s", only ? only : "");
-	fprintf(out, "All dead letters%s%s.\n", only ? " of " : "",
+	fprintf(out, "All %s%s%s%s.\n",
+		c->options.held ? "held " : "dead letters",
+		held_name(selected_kind(c)), only ? " of " : "",
 		only ? only : "");
 }
 
@@ -458,10 +482,7 @@ static int confirm_letters(struct ctl *c, const uint64_t *ids)
 	free(loss.rows);
 	if (is_discard && c->n_args == 0)
 		rc = tell_loss_of_all(c, lost);
-	fputs(is_discard ? lost
-			 : "The newest version of each row will be written to "
-			   "its target.",
-	      out);
+	fputs(is_discard ? lost : replay_effect(c), out);
 	fclose(out);
 	if (rc == 0)
 		rc = is_discard ? ctl_confirm_name(c, effect,
@@ -515,6 +536,7 @@ static int act_on_all(struct ctl *c, Synod__Admin__LettersActRequest *body,
 		const Synod__Admin__DoneResponse *done = c->response->done;
 		dlq_fate_add(fate, done->index);
 		all.n_done += done->n_done;
+		all.n_held += done->n_held;
 		all.index = done->index ? done->index : all.index;
 		if (done->upto_id)
 			snprintf(text, sizeof text, "%" PRIu64 " %s",
@@ -531,6 +553,16 @@ static int act_on_all(struct ctl *c, Synod__Admin__LettersActRequest *body,
 		act_show(c, &all, "all", action);
 	else if (all.n_done)
 		ctl_note(c, "%s before the error", text);
+	if (rc == 0 && all.n_held) {
+		output_summary(&c->output, "held",
+			       json_integer((json_int_t)all.n_held));
+		ctl_note(c,
+			 "skipped %" PRIu64
+			 " held change%s; review them with synodctl dlq list, "
+			 "and release them by ID or with synodctl dlq replay "
+			 "--held deletes, clears or questions",
+			 all.n_held, phrase_s(all.n_held));
+	}
 	return rc;
 }
 
@@ -544,11 +576,12 @@ static int act_on_letters(struct ctl *c, uint64_t *ids, struct dlq_fate *fate)
 	body.ids = ids;
 	body.n_ids = (size_t)c->n_args;
 	body.all = c->options.is_all;
+	body.held = selected_kind(c);
 	body.sync = ctl_text(c->options.sync);
 	body.is_replay = is_replay;
 	body.author = ctl_text(ctl_author(c, who, sizeof who));
 	const char *action = is_replay ? "replayed" : "discarded";
-	if (c->options.is_all)
+	if (c->n_args == 0)
 		return act_on_all(c, &body, action, fate);
 	if (c->n_args == 1)
 		snprintf(name, sizeof name, "%s%" PRIu64,
@@ -570,9 +603,14 @@ static int run_act(struct ctl *c)
 	const bool is_replay = c->command->risk != RISK_DESTRUCTIVE;
 	struct dlq_fate fate = {0};
 
-	if ((c->n_args > 0) == c->options.is_all)
+	if (c->options.held && !selected_kind(c))
+		return ctl_usage(c,
+				 "--held must be deletes, clears or questions");
+	if (c->options.held && (c->n_args > 0 || c->options.is_all))
+		return ctl_usage(c, "specify --held without IDs or --all");
+	if (!c->options.held && (c->n_args > 0) == c->options.is_all)
 		return ctl_usage(c, "specify either dead letter IDs or --all");
-	if (c->options.sync && !c->options.is_all)
+	if (c->options.sync && c->n_args > 0)
 		return ctl_usage(c, "--sync requires --all");
 	uint64_t *ids = mem_zero((size_t)c->n_args + 1, sizeof *ids);
 	int rc = act_ids(c, 'd', ids);
@@ -596,6 +634,18 @@ static const struct ctl_flag act_flags[] = {
 	{0},
 };
 
+static const struct ctl_flag replay_flags[] = {
+	OPTION_SWITCH("all", 0, is_all,
+		      "select all dead letters except held writes"),
+	OPTION_TEXT("held", 0, "KIND", held,
+		    "approve all held writes of one kind: deletes, clears, or "
+		    "questions (writes that may create a duplicate or "
+		    "overwrite an edit)"),
+	OPTION_TEXT("sync", 0, "NAME", sync,
+		    "with --all or --held: only the dead letters of this sync"),
+	{0},
+};
+
 const struct ctl_command command_dlq_replay = {
 	.noun = "dlq",
 	.verb = "replay",
@@ -609,9 +659,10 @@ const struct ctl_command command_dlq_replay = {
 		  "--all skips it. A replay by its ID is rejected, unless "
 		  "other sides' changes to the row are queued: they then "
 		  "overwrite the source's version.",
-	.flags = act_flags,
+	.flags = replay_flags,
 	.examples = {"synodctl dlq replay 17",
-		     "synodctl dlq replay --all --sync stock"},
+		     "synodctl dlq replay --all --sync stock",
+		     "synodctl dlq replay --held deletes --sync stock"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = -1,
 	.run = run_act,

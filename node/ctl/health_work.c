@@ -16,6 +16,7 @@
 #include "node/ctl/work.h"
 #include "node/define/define.h"
 #include "proto/flow.h"
+#include "proto/held.h"
 
 /* As the default of `check sync`, and the alert SynodTargetStuck. */
 enum { STUCK_CRITICAL_US = 5 * 60 * 1000 * 1000 };
@@ -493,9 +494,39 @@ static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 		   phrase_s(n), s->left_out[at], others);
 }
 
+/* Returns the number of held changes. */
+static uint64_t judge_held_letters(struct health *h,
+				   const Synod__Admin__SyncInfo *s)
+{
+	static const char *const reasons[HELD__N] = {
+		[HELD_DELETES] = "a mass delete (max_deletes)",
+		[HELD_CLEARS] = "a mass clearing (max_clears)",
+		[HELD_QUESTIONS] =
+			"a replay may create a duplicate or overwrite an edit"};
+	char next[HEALTH_NEXT_MAX];
+	uint64_t n = 0;
+
+	for (size_t i = HELD_DELETES; i < HELD__N && i < s->n_held; i++) {
+		if (!s->held[i])
+			continue;
+		snprintf(next, sizeof next,
+			 "synodctl dlq list %s  # to approve: dlq replay "
+			 "--held %s",
+			 SHELL_Q(s->name), held_name((enum held_kind)i));
+		health_add(h, alerts_letters_level(s), next,
+			   "%.63s: %" PRIu64 " change%s held for approval in "
+			   "the dead-letter queue: %s",
+			   s->name, s->held[i], phrase_s(s->held[i]),
+			   reasons[i]);
+		n += s->held[i];
+	}
+	return n;
+}
+
 static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
 {
-	const uint64_t n_named = s->unread + s->bad_texts;
+	const uint64_t n_named =
+		s->unread + s->bad_texts + judge_held_letters(h, s);
 	const uint64_t n_refused =
 		s->letters > n_named ? s->letters - n_named : 0;
 	const enum health_level level = alerts_letters_level(s);

@@ -86,7 +86,7 @@ struct ctl_options {
 	struct ctl_texts tables, wheres;        /* restore */
 	bool skips_unknown;                     /* restore */
 	int64_t wait_ms;                        /* 0: do not wait */
-	const char *search;                     /* dlq list */
+	const char *held, *search;              /* dlq list */
 	uint64_t before;                        /* conflict list, dlq list */
 	uint64_t if_revision;                   /* config apply, rollback */
 	bool wants_outline;                     /* config validate */

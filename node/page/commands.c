@@ -56,7 +56,7 @@ const struct commands_allowed commands_allowed[] = {
 	{"conflict undo", "pick force yes"},
 	{"dlq list", "count"},
 	{"dlq show", ""},
-	{"dlq replay", "all sync yes"},
+	{"dlq replay", "all held sync yes"},
 	{"dlq discard", "all sync yes"},
 	{"gap list", "count"},
 	{"gap show", "from count"},

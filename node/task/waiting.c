@@ -4,6 +4,7 @@
 
 #include "node/task/apply/apply.h"
 #include "node/task/apply/keyless.h"
+#include "proto/held.h"
 #include "proto/keyless.h"
 
 enum {
@@ -52,11 +53,36 @@ static bool repeats_delete(const struct ledger_letter *first, enum change_op op)
 	       is_removal(change_op_of(first->change));
 }
 
+/* Nor does a change in which the column is still empty release a clearing. */
+static bool repeats_clear(const struct task_spec *spec,
+			  const struct ledger_letter *first, struct bytes later)
+{
+	const struct catalog_table *table =
+		catalog_table(spec->catalog, first->table_id);
+	const Synod__Definition__Side *side =
+		table ? catalog_side(table, first->connection_id) : NULL;
+	struct change c;
+	struct value v;
+
+	if (held_kind_of(first->code, first->text) != HELD_CLEARS || !side ||
+	    change_decode(later, &c) || is_removal(c.op))
+		return false;
+	struct value_reader in = value_reader(c.values);
+
+	for (size_t i = 0;
+	     i < c.n_values && i < side->n_columns && value_read(&in, &v); i++)
+		if (held_names_column(first->text, side->columns[i]))
+			return !value_is_told(&v) || held_is_empty(&v);
+	return true;
+}
+
 /* Of a row that was refused and has been changed since: it may be good now. The
  * letter that its chain begins with takes the place of l. */
-static bool is_mended(const struct kv *kv, struct ledger_letter *l)
+static bool is_mended(const struct task_spec *spec, const struct kv *kv,
+		      struct ledger_letter *l)
 {
 	enum change_op op = change_op_of(l->change);
+	const struct bytes later = l->change;
 	uint64_t id = l->behind_id;
 
 	return id && op != CHANGE_PATCH && op != CHANGE_MOVE &&
@@ -64,7 +90,7 @@ static bool is_mended(const struct kv *kv, struct ledger_letter *l)
 	       (l->code == ERR_DATA || l->code == ERR_EXISTS ||
 		l->code == ERR_UNFIT) &&
 	       change_op_of(l->change) != CHANGE_UNREAD &&
-	       !repeats_delete(l, op);
+	       !repeats_delete(l, op) && !repeats_clear(spec, l, later);
 }
 
 /* A target that wants each change would be sent the refused one again. */
@@ -87,7 +113,7 @@ static bool does_wait(const struct task_spec *spec, const struct kv *kv,
 			    l->code == ERR_BUSY || l->code == ERR_UNFIT ||
 			    l->code == ERR_REFERRED) &&
 			   l->behind_id == 0) ||
-			  (takes_last_state(spec, l) && is_mended(kv, l));
+			  (takes_last_state(spec, l) && is_mended(spec, kv, l));
 
 	return is_waiting && is_own_letter(spec, l) && is_parked(kv, l);
 }

@@ -1,5 +1,6 @@
 #include "tests/e2e/acts.h"
 
+#include "proto/held.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -334,20 +335,32 @@ void acts_wait_letters(struct stage *s, size_t n)
 	}
 }
 
-void acts_on_letters(struct stage *s, const char *sync, bool is_replay)
+static void act_on_letters(struct stage *s, const char *sync, bool is_replay,
+			   enum held_kind held)
 {
 	Synod__Admin__LettersActRequest body;
 	Synod__Admin__Request question;
 
 	synod__admin__letters_act_request__init(&body);
 	synod__admin__request__init(&question);
-	body.all = true;
+	body.all = !held;
+	body.held = held;
 	body.sync = text_of(sync);
 	body.is_replay = is_replay;
 	body.author = text_of("test");
 	question.body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT;
 	question.letters_act = &body;
 	ask_and_drop(s, &question);
+}
+
+void acts_on_letters(struct stage *s, const char *sync, bool is_replay)
+{
+	act_on_letters(s, sync, is_replay, HELD_NONE);
+}
+
+void acts_release_deletes(struct stage *s, const char *sync)
+{
+	act_on_letters(s, sync, true, HELD_DELETES);
 }
 
 /* -- conflicts ------------------------------------------------------------- */

@@ -37,6 +37,7 @@ Synod__Admin__Response *acts_letters(struct stage *s);
 void acts_wait_letters(struct stage *s, size_t n);
 /* All of a sync: replay or discard. */
 void acts_on_letters(struct stage *s, const char *sync, bool is_replay);
+void acts_release_deletes(struct stage *s, const char *sync);
 
 Synod__Admin__Response *acts_conflicts(struct stage *s,
 				       Synod__Admin__ConflictsRequest *body);

@@ -126,7 +126,7 @@ static void test_many_deletes_wait_for_a_person(void **state)
 		stage_nap_until(r.stage, until, "neither deleted nor letters");
 	assert_in_range(api_rig_wait_polls(&r, 3).n_deleted, 0, 5);
 
-	acts_on_letters(r.stage, "pair", true);
+	acts_release_deletes(r.stage, "pair");
 	api_rig_wait_equal(&r);
 	acts_wait_letters(r.stage, 0);
 	assert_int_equal(api_rig_rows(&r), ROWS - 12);
@@ -148,7 +148,7 @@ static void test_many_deletes_of_a_truncate_spare_a_later_edit(void **state)
 	mock_edit(r.mock, "item", "1", "{\"note\":\"still wanted\"}");
 	acts_wait_number(r.stage, &r.rig.a, "SELECT count(*) FROM item", 1);
 	api_rig_wait_polls(&r, 3);
-	acts_on_letters(r.stage, "pair", true);
+	acts_release_deletes(r.stage, "pair");
 	acts_wait_letters(r.stage, 0);
 
 	api_rig_wait_rest(&r);

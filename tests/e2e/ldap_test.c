@@ -43,7 +43,10 @@ static void wait_letter(size_t n, const char *text)
 
 static void end_letters(bool is_replay)
 {
-	acts_on_letters(stage, "staff", is_replay);
+	if (is_replay)
+		acts_release_deletes(stage, "staff");
+	else
+		acts_on_letters(stage, "staff", false);
 	acts_wait_letters(stage, 0);
 }
 

@@ -397,7 +397,7 @@ class CrmErp(Story):
         self.add_line(deal, "NUT-8")
         self.wait_letter("lines.*changed in the API")
         self.assertEqual(self.erp.orders()[order][3], lines[:3])
-        self.cluster.ctl("dlq", "replay", "--all", "-y")
+        self.cluster.ctl("dlq", "replay", "--held", "questions", "-y")
         del lines[2]
         self.wait_in_sync()
 

@@ -400,7 +400,7 @@ class References(Story):
         self.wait_equal(lambda: ["max_deletes" in json.dumps(letter)
                                  for letter in self.cluster.dead_letters()], [True] * 3)
         self.assertEqual(len(self.api.live("teams")), 3)
-        self.cluster.ctl("dlq", "replay", "--all", "-y")
+        self.cluster.ctl("dlq", "replay", "--held", "deletes", "-y")
         self.wait_equal(lambda: self.api.live("teams"), [])
 
     def test_a_replay_of_all_succeeds_after_another_replay(self):

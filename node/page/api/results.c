@@ -145,7 +145,7 @@ SUMMARY(policy_test, NUMBER("tested"), NUMBER("otherwise"),
 	NUMBER("passed_over"), PROBLEMS);
 SUMMARY(resolve, NUMBER("resolved"), NUMBER("failed"));
 SUMMARY(dlq_show, TEXT("discard"), ROWS("letter", &shape_dead_letter));
-SUMMARY(dlq_replay, TEXT("fate"), TEXT("fate_text"));
+SUMMARY(dlq_replay, TEXT("fate"), TEXT("fate_text"), NUMBER("held"));
 SUMMARY(schema_pending, ROWS("waiting_columns", &shape_waiting_column));
 SUMMARY(schema_show, TEXT("plan"), BOOL("may_reject"),
 	ROWS("change", &shape_schema_change));
