@@ -6,8 +6,9 @@
 
 #include "base/advice.h"
 #include "base/check.h"
-#include "connectors/ldap/directory.h"
+#include "connectors/ldap/clears.h"
 #include "connectors/refs.h"
+#include "proto/held.h"
 
 /* As those of an API, docs/connectors/http.md. */
 enum { DELETES_MIN = 20, DELETES_PERCENT = 5, HOUR_S = 3600 };
@@ -17,8 +18,8 @@ struct apply_handle {
 	struct directory d;
 	struct checkpoint checkpoint;
 	struct refer refer;
+	struct clears *clears; /* one per table */
 	uint64_t n_entries; /* with those deleted within the hour; 0: unknown */
-	uint64_t n_released; /* deletes that are being replayed automatically */
 };
 
 int directory_apply_open(const struct apply_setup *setup,
@@ -31,8 +32,14 @@ int directory_apply_open(const struct apply_setup *setup,
 	struct shape *shapes =
 		arena_zero(&h->d.arena, setup->n_tables + 1, sizeof *shapes);
 
-	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
+	h->clears =
+		arena_zero(&h->d.arena, setup->n_tables + 1, sizeof *h->clears);
+	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++) {
 		shape_init(&h->d, &setup->tables[i], &shapes[i]);
+		h->clears[i].shape = &shapes[i];
+		h->clears[i].counts =
+			arena_zero(&h->d.arena, shapes[i].n, sizeof(uint64_t));
+	}
 	h->target = setup->target;
 	h->d.duplicates = setup->target.duplicates;
 	h->refer = (struct refer){
@@ -123,6 +130,11 @@ static bool is_passed(const struct apply_handle *h, const struct apply_group *g,
 }
 
 /* -- too many deletes ------------------------------------------------------ */
+static bool is_approved(const struct apply_row *row)
+{
+	return row->is_replay && !row->is_automatic;
+}
+
 /* An account that may not list all sees fewer, and so may delete fewer. */
 static int find_allowance(struct apply_handle *h, uint64_t *out, struct err *e)
 {
@@ -160,7 +172,7 @@ static int list_deletes(struct apply_handle *h, const struct apply_group *g,
 		const struct apply_row *row = &g->rows[i];
 
 		arena_clear(&h->d.scratch);
-		if (is_passed(h, g, i) || row->is_replay)
+		if (is_passed(h, g, i) || is_approved(row))
 			continue;
 		const struct bytes name = row_name(&h->d, &row->change);
 
@@ -202,7 +214,7 @@ static int guard_deletes(struct apply_handle *h, const struct apply_group *g,
 	uint64_t n_max = is_preset ? DELETES_MIN : (uint64_t)h->d.max_deletes;
 
 	for (size_t i = 0; i < g->n; i++)
-		n += is_delete(&g->rows[i]) && !g->rows[i].is_replay;
+		n += is_delete(&g->rows[i]) && !is_approved(&g->rows[i]);
 	if (n)
 		renew_allowance(h);
 	if (n == 0 || s->n_deletes + n <= n_max)
@@ -218,10 +230,10 @@ static int guard_deletes(struct apply_handle *h, const struct apply_group *g,
 	}
 	h->n_entries = 0; /* there may be more by the next time */
 	err_set(e, ERR_DATA,
-		"more than %" PRIu64
-		" entries would be deleted within an hour (max_deletes); use "
-		"synodctl dlq replay to delete them, or dlq discard to keep "
-		"them and drop the later changes queued for them",
+		"more than %" PRIu64 " entries" HELD_DELETES_TEXT
+		"use synodctl dlq replay --held deletes to delete them, or dlq "
+		"discard to keep them and drop the later changes queued for "
+		"them",
 		n_max);
 	for (size_t i = 0; i < rejects->n; i++)
 		snprintf(rejects->list[i].text, sizeof rejects->list[i].text,
@@ -229,61 +241,41 @@ static int guard_deletes(struct apply_handle *h, const struct apply_group *g,
 	return ERR_DATA;
 }
 
+static int raise_clears(void *ctx, uint64_t *max, struct err *e)
+{
+	struct apply_handle *h = ctx;
+	uint64_t share = 0;
+
+	renew_allowance(h);
+	const int rc = find_allowance(h, &share, e);
+
+	*max = share > *max ? share : *max;
+	return rc;
+}
+
+static int guard_clears(struct apply_handle *h, const struct apply_group *g,
+			struct apply_rejects *rejects, struct err *e)
+{
+	const int64_t preset =
+		h->d.max_deletes > DELETES_MIN ? h->d.max_deletes : DELETES_MIN;
+	struct clears_limit limit = {
+		h, raise_clears,
+		(uint64_t)(h->d.max_clears < 0 ? preset : h->d.max_clears),
+		rejects};
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < h->refer.n_shapes; i++)
+		rc = clears_guard(&h->clears[i], &h->d, g, &limit, e);
+	return rc;
+}
+
 /* -- dead letters whose row has changed ------------------------------------ */
-static bool may_delete(const struct apply_row *row)
-{
-	return row->change.op == CHANGE_DELETE ||
-	       row->change.op == CHANGE_ABSENT;
-}
-
-/* A row is listed once for each change that is queued behind its letter. */
-static uint64_t count_deleted_rows(struct apply_handle *h,
-				   const struct apply_row *rows, size_t n)
-{
-	struct map *names = map_new();
-
-	for (size_t i = 0; i < n; i++) {
-		arena_clear(&h->d.scratch);
-		if (may_delete(&rows[i]))
-			map_put(names, row_name(&h->d, &rows[i].change),
-				(struct bytes){0});
-	}
-	const uint64_t n_rows = map_count(names);
-
-	map_free(names);
-	return n_rows;
-}
-
-/* No entry waits for another, so each row can be tried again. A replay skips
- * guard_deletes(), so deletes are held here if they exceed max_deletes. */
+/* No entry waits for another, so each row can be tried again. */
 int directory_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 			  size_t n, struct refs *r, struct err *e)
 {
-	static const struct refs_key allowance = {.parent = "max_deletes"};
-	const uint64_t n_deletes = count_deleted_rows(h, rows, n);
-	uint64_t n_max = (uint64_t)h->d.max_deletes;
-
-	if (refs_count(r) == 0)
-		h->n_released = 0;
-	if (n_deletes)
-		renew_allowance(h);
-	const int rc = n_deletes && h->d.max_deletes < 0
-			       ? find_allowance(h, &n_max, e)
-			       : 0;
-
-	if (rc)
-		return rc;
-	const bool is_held =
-		h->checkpoint.next.n_deletes + h->n_released + n_deletes >
-		n_max;
-
-	h->n_released += is_held ? 0 : n_deletes;
-	for (size_t i = 0; i < n; i++) {
-		const size_t at = refs_row(r);
-
-		if (is_held && may_delete(&rows[i]))
-			refs_needs(r, at, 1, &allowance);
-	}
+	for (size_t i = 0; i < n; i++)
+		(void)refs_row(r);
 	return 0;
 }
 
@@ -323,10 +315,8 @@ static int write_row(struct apply_handle *h, const struct apply_row *row,
 	if (h->d.is_late)
 		return confess(h, row, e);
 	meter_add(h->target.meters, METER_DELETES, rc > 0);
-	if (rc > 0 && (!row->is_replay || h->n_released)) {
+	if (rc > 0 && !is_approved(row))
 		h->checkpoint.next.n_deletes++;
-		h->n_released -= row->is_replay;
-	}
 	if (rc == ERR_SCHEMA)
 		return err_about(e, rc, row->table->side->table, NULL);
 	return rc < 0 ? rc : 0;
@@ -375,7 +365,8 @@ static int write_group(struct apply_handle *h, const struct apply_group *g,
 	arena_clear(&h->d.scratch);
 	int rc = guard_deletes(h, g, rejects, e);
 
-	if (rc || (rc = write_rows(h, g, rejects, e)) || g->goes_on)
+	if (rc || (rc = guard_clears(h, g, rejects, e)) ||
+	    (rc = write_rows(h, g, rejects, e)) || g->goes_on)
 		return rc;
 	/* Notes are in the midst of a row while its writes are not over. */
 	if (c->there.mark.index <= g->to_index &&

@@ -53,7 +53,7 @@ struct directory {
 	const char *writer;            /* the cluster, and its connection */
 	const char *move_to;           /* or NULL */
 	const char *off_attribute, *off_value;    /* of one that is disabled */
-	int64_t max_deletes;                      /* -1: as by default */
+	int64_t max_deletes, max_clears;          /* -1: as by default */
 	const char *groups, *match;               /* these options, or NULL */
 	const struct link_duplicates *duplicates; /* of a task, or NULL */
 

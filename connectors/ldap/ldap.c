@@ -6,6 +6,7 @@
 #include "connectors/ldap/directory.h"
 #include "connectors/seam/refers.h"
 #include "connectors/seam/unwritten.h"
+#include "proto/level.h"
 
 #define PPOLICY_LOCK "pwdAccountLockedTime"
 
@@ -64,6 +65,11 @@ const struct connector_option directory_options[] = {
 	 .doc = "Maximum number of deletes per sync and hour; further deletes "
 		"become dead letters. The default is 5% of the sync's entries, "
 		"and at least 20."},
+	{.name = "max_clears",
+	 .doc = "Maximum number of entries per hour in which one column is "
+		"cleared; more become dead letters. The default is 5% of the "
+		"sync's entries, and at least 20 or `max_deletes`.",
+	 .level = LEVEL_COMPLETE_LOG},
 	{.name = "state",
 	 .doc = "DN of the container in which Synod keeps its state "
 		"(cn=synod). The default is the base DN."},

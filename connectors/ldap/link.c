@@ -203,12 +203,24 @@ static int read_dn(struct directory *d, const struct option_source *o,
 	return 0;
 }
 
+static int read_limit(const struct option_source *o, const char *name,
+		      int64_t *out, struct err *e)
+{
+	const char *max = option_find(o, name);
+
+	*out = -1;
+	if (max && (text_read_i64(bytes_of_text(max), out) || *out < 0))
+		return err_set(e, ERR_INVALID,
+			       "option %s must be 0 or a positive integer",
+			       name);
+	return 0;
+}
+
 static int read_deletes(struct directory *d, const struct option_source *o,
 			struct err *e)
 {
 	const char *fate = option_find(o, "on_delete");
 	const char *off = option_find(o, "disabled"), *sign = strchr(off, '=');
-	const char *max = option_find(o, "max_deletes");
 
 	d->disables = strcmp(fate, "disable") == 0;
 	d->removes = strcmp(fate, "remove") == 0;
@@ -229,13 +241,9 @@ static int read_deletes(struct directory *d, const struct option_source *o,
 	d->off_attribute =
 		d->is_active ? DIRECTORY_ACCOUNT
 			     : arena_text(&d->arena, off, (size_t)(sign - off));
-	d->max_deletes = -1;
-	if (max && (text_read_i64(bytes_of_text(max), &d->max_deletes) ||
-		    d->max_deletes < 0))
-		return err_set(
-			e, ERR_INVALID,
-			"option max_deletes must be 0 or a positive integer");
-	return 0;
+	const int rc = read_limit(o, "max_deletes", &d->max_deletes, e);
+
+	return rc ? rc : read_limit(o, "max_clears", &d->max_clears, e);
 }
 
 static int read_options(struct directory *d, const struct option_source *o,

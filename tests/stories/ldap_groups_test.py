@@ -195,9 +195,23 @@ class Groups(Story):
         self.sql("UPDATE staff SET sn = 'B', teams = 'Legal' WHERE id = 'bob'")
         self.wait_groups(bob={"Legal"}, cy={"Sales"})
 
-        self.cluster.ctl("dlq", "replay", "--all", "--yes")
+        self.wait_equal(lambda: ["max_deletes" in letter["text"]
+                                 for letter in self.cluster.dead_letters()], [True])
+        self.cluster.ctl("dlq", "replay", "--held", "deletes", "--yes")
         self.wait_groups(bob={"Legal"})
         self.wait_equal(self.cluster.dead_letters, [])
+
+    def test_a_mass_clearing_is_held(self):
+        for uid in ("ann", "bob"):
+            self.hire(uid, "Sales")
+        self.cluster.apply(self.definition("disable, max_clears: 1"))
+        self.wait_groups(ann={"Sales"}, bob={"Sales"})
+        self.sql("UPDATE staff SET teams = NULL")
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 2)
+        self.sql("UPDATE staff SET teams = 'Legal' WHERE id = 'bob'")
+        self.wait_groups(ann={"Sales"}, bob={"Legal"})
+        self.cluster.ctl("dlq", "replay", "--held", "clears", "--yes")
+        self.wait_groups(bob={"Legal"})
 
     def test_bad_input_is_reported(self):
         plan = self.cluster.plan(self.definition(groups=f"ou=None,{TOP}"))
