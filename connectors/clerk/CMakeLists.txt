@@ -5,4 +5,5 @@ synod_room(synod_clerk
     candidates.c link.c link_requests.c link_state.c default.c effect.c replaced.c trouble.c
     children.c dangling.c file.c ids.c inactive.c lookup.c memo.c parents.c translator.c
     referrers.c translator_children.c translator_write.c original.c tombstone.c waiting.c rich.c
+    absent.c absent_audit.c clears.c
   NEEDS synod_richtext synod_connectors synod_base synod_proto m)

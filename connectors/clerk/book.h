@@ -32,6 +32,7 @@ enum clerk_letter {
 	CLERK_GONE = 'g',     /* table, digest of an ID: it was deleted */
 	CLERK_LOAD =
 		'l', /* table ID: the first write during its initial load */
+	CLERK_ABSENT = 'A',   /* table, field, our key: absent.h */
 	CLERK_ORIGINAL = 'v', /* table, field, our key: its rich text */
 	CLERK_HOLD = 'j',     /* table: rows that wait to be linked */
 	CLERK_LINK_KEY = 'z', /* table, our key: link_state.h */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/link.h"
 #include "connectors/stream/healing.h"
 
@@ -234,9 +235,9 @@ static bool is_overtaken(const struct clerk *c)
 static bool read_turn(struct clerk *c)
 {
 	static bool (*const readers[])(struct clerk *) = {
-		clerk_doubt_turn,   clerk_inbox_turn, clerk_due_turn,
-		clerk_listing_turn, clerk_probe_turn, clerk_sweep_turn,
-		clerk_file_turn,    clerk_unlink_turn};
+		clerk_doubt_turn,   clerk_inbox_turn,  clerk_due_turn,
+		clerk_listing_turn, clerk_probe_turn,  clerk_sweep_turn,
+		clerk_file_turn,    clerk_unlink_turn, clerk_absent_turn};
 	const size_t n = sizeof readers / sizeof readers[0];
 
 	for (size_t i = 0; i < n && !c->is_stopping; i++)

@@ -1,6 +1,7 @@
 /* Records that are to be read although no listing will name them again: a
  * webhook has, or their change had to wait; and those that lack their key. They
  * stand in the book, so that no owner forgets them. */
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/dangling.h"
 #include "connectors/clerk/link.h"
 #include "connectors/clerk/tombstone.h"
@@ -112,6 +113,7 @@ static bool read_due(struct clerk *c, struct shelf *s)
 	if (h.n) {
 		clerk_read(c, s, h.records, h.n);
 		clerk_see_missing(c, s, h.records, h.n);
+		clerk_clears_preview(c, s, h.records, h.n);
 	}
 	for (size_t i = 0; i < h.n && (i == 0 || clerk_has_room(c)); i++) {
 		if (h.records[i].state == RECORD_UNASKED)
@@ -175,6 +177,7 @@ static void take_payload(struct clerk *c, struct shelf *s, struct bytes payload)
 		   !clerk_register_by_id(&s->entries, r.id, &entry)) {
 		clerk_tell_change(c, s, &(struct telling){.key = r.id});
 	} else {
+		r.is_payload = true;
 		clerk_see(c, &(struct sighting){.shelf = s, .record = &r});
 	}
 }

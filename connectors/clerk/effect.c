@@ -5,6 +5,7 @@
  * and the digest of the row's value. */
 #include <ctype.h>
 
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/inner.h"
 
 /* -- before the write ------------------------------------------------------ */
@@ -218,7 +219,8 @@ static void judge_field(struct clerk *c, struct effect *x,
 		if (differs || clerk_field_is_copy(&s->table->fields[field]))
 			*digest |= CLERK_BENT;
 	} else if (x->doubt->action != SERVICE_CREATE) {
-		*digest = known;
+		*digest = known ? known
+				: clerk_absent_find(&s->entries, entry, field);
 		if (known && role == ROLE_SKIPPED)
 			*digest |= CLERK_BENT;
 		if (role == ROLE_UNSENT && s->sources &&

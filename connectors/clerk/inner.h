@@ -29,6 +29,8 @@ int clerk_shelf_fields(const struct service_table *of,
 uint64_t clerk_shelf_count(const struct clerk_register *r);
 void clerk_shelf_add(struct shelf *s, const struct clerk_entry *entry);
 void clerk_shelf_delete(struct shelf *s, const struct clerk_entry *entry);
+/* The default of max_deletes. */
+uint64_t clerk_shelf_share(const struct shelf *s, uint64_t n_gone);
 /* So many records may go within an hour. */
 uint64_t clerk_shelf_allowance(const struct shelf *s, uint64_t n_gone);
 

@@ -6,6 +6,7 @@
  *   DELETED  those that the system says are gone
  *   SWEEP    all of them again, to find what is gone (sweep.c) */
 #include "base/check.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/link.h"
 
 enum {
@@ -250,8 +251,36 @@ static void move_lister(struct clerk *c, const struct pass *p)
 		end_changes(c, s);
 }
 
+/* The report lasts until a listing has no such record. */
+static void report_without_id(struct clerk *c, const struct pass *p)
+{
+	struct shelf *s = p->shelf;
+	struct trouble *t = &s->troubles[TROUBLE_NO_ID];
+
+	s->n_without_id += p->page.n_without_id;
+	if (!p->page.is_last)
+		return;
+	if (s->n_without_id && !t->err.code)
+		clerk_event(c, "record_unread", s, (struct bytes){0},
+			    "records without a valid ID were skipped; give "
+			    "them an ID in the API");
+	t->err.code = 0;
+	t->hint = "give each record an ID in the API, or leave such records "
+		  "out with the table's `skip`";
+	if (s->n_without_id)
+		err_set_about(&t->err, ERR_CHANGED, s->table->name, NULL,
+			      "table %s: skipped %llu record%s without a valid "
+			      "ID; all other records are replicated",
+			      s->table->name,
+			      (unsigned long long)s->n_without_id,
+			      s->n_without_id == 1 ? "" : "s");
+	s->n_without_id = 0;
+}
+
 static void move_cursor(struct clerk *c, const struct pass *p)
 {
+	if (p->kind == PASS_LOAD || p->kind == PASS_CHANGES)
+		report_without_id(c, p);
 	if (p->kind == PASS_LOAD) {
 		move_load(c, p);
 	} else if (p->kind != PASS_SWEEP) {
@@ -314,6 +343,8 @@ static void fetch_page(struct clerk *c, struct bytes cursor)
 		clerk_trouble_take(c, &s->troubles[TROUBLE_READS], rc, &e);
 	if (rc <= 0)
 		drop_page(p);
+	else
+		clerk_clears_preview(c, s, p->page.records, p->page.n);
 }
 
 /* -- the records of a page ------------------------------------------------- */
@@ -410,6 +441,7 @@ static void read_listed(struct clerk *c, const size_t *places, size_t n)
 		    p->page.records[places[i]].state == RECORD_DELETED)
 			records[i].state = RECORD_DELETED;
 	clerk_see_missing(c, p->shelf, records, n);
+	clerk_clears_preview(c, p->shelf, records, n);
 	for (size_t i = 0; i < n && (i == 0 || clerk_has_room(c)); i++) {
 		/* Children, such as comments, are captured in listed order. */
 		if (records[i].state == RECORD_UNASKED &&

@@ -6,9 +6,11 @@
 #include <stdio.h>
 
 #include "base/advice.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/baseline.h"
 #include "connectors/clerk/link.h"
 #include "connectors/clerk/referrers.h"
+#include "proto/held.h"
 #include "proto/level.h"
 
 #define HOUR_US (3600 * 1000000LL)
@@ -191,6 +193,10 @@ static void take_order(struct clerk *c, struct job *job, struct order *o,
 
 static bool says_all(const struct order *o)
 {
+	for (size_t i = 0; o->op == CHANGE_PUT && i < o->table->n_columns; i++)
+		if (!value_is_told(&o->row[i]) &&
+		    value_is_told(&o->behind->row[i]))
+			return false;
 	return (o->op == CHANGE_PUT || o->op == CHANGE_DELETE) &&
 	       o->state == ORDER_WAITS && !o->shelf->table->is_push &&
 	       /* A later edit must not delay a child behind its siblings. */
@@ -286,8 +292,8 @@ static void count_deletes(struct clerk *c, struct job *job, struct shelf *s)
 			clerk_order_reject(
 				job, &job->orders[i],
 				"more than %" PRIu64
-				" records would be deleted within an hour "
-				"(max_deletes); use synodctl dlq replay to "
+				" records" HELD_DELETES_TEXT
+				"use synodctl dlq replay --held deletes to "
 				"delete them, or dlq discard to keep them and "
 				"drop the later changes queued for them",
 				n_max);
@@ -344,8 +350,10 @@ static void take_job(struct clerk *c, struct job *job)
 	map_free(siblings);
 	map_free(last);
 	value_buf_free(&buf);
-	for (size_t i = 0; i < c->n_shelves; i++)
+	for (size_t i = 0; i < c->n_shelves; i++) {
 		count_deletes(c, job, &c->shelves[i]);
+		clerk_clears_guard(c, job, &c->shelves[i]);
+	}
 	while (*at)
 		at = &(*at)->next_taken;
 	*at = job;

@@ -56,7 +56,7 @@ static void report_dangling(struct clerk *c, const struct sighting *seen,
 		       (uint64_t)(clerk_now(c) + DANGLING_US));
 	clerk_event(c, "reference_unknown", seen->shelf, (struct bytes){0},
 		    "field %s of record %.*s refers to record %.*s of table "
-		    "%s, which %s; the other sides get no value for it%s",
+		    "%s, which %s; the other sides keep their value%s",
 		    f->name, (int)r->id.len, (const char *)r->id.data,
 		    (int)(id.len < ITEM_SHOWN ? id.len : ITEM_SHOWN),
 		    (const char *)id.data, parent->table->name,

@@ -7,6 +7,7 @@
  *   as it was before           not taken: a dead letter
  *   anything else              news, for the others: it is told behind the echo
  */
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/inner.h"
 #include "connectors/clerk/original.h"
 
@@ -25,6 +26,7 @@ struct readback {
 	size_t not_taken;   /* such a field; 0: none */
 	bool is_unfinished; /* an update may do what the create did not */
 	bool needs_transition;
+	bool overrides_row; /* A read-only field replaces a value of the row. */
 };
 
 static const struct value *sent_value(const struct attempt *a, size_t field)
@@ -147,9 +149,12 @@ static void judge_unsent(struct clerk *c, struct readback *b, size_t field,
 	}
 	b->digests[field] = 0;
 	if (writes == SERVICE_NEVER && o->table && o->table->is_two_way &&
-	    !clerk_field_is_empty(&o->values[field]))
+	    !clerk_field_is_empty(&o->values[field])) {
 		tell_bent(c, b, field,
 			  "overrides the other sides' value of read-only");
+		b->overrides_row |=
+			!clerk_absent_is_unknown(o->shelf, b->record, field);
+	}
 }
 
 static void judge_field(struct clerk *c, struct readback *b, size_t field)
@@ -204,6 +209,24 @@ static void judge_field(struct clerk *c, struct readback *b, size_t field)
 		judge_unsent(c, b, field, known);
 	} else if (o->action != SERVICE_CREATE) {
 		b->digests[field] = known;
+	}
+}
+
+static void judge_fields(struct clerk *c, struct readback *b)
+{
+	const struct order *o = b->attempt->order;
+	const struct shelf *s = o->shelf;
+
+	for (size_t i = 1; i < s->table->n_fields; i++) {
+		const bool is_absent =
+			clerk_absent_read_back(b->attempt, b->record, i);
+
+		if (!is_absent)
+			judge_field(c, b, i);
+		if (is_absent || (b->not_taken == i && s->marks_absent &&
+				  record_gap(b->record, i)))
+			b->digests[i] = clerk_absent_marker(
+				&s->table->fields[i], &c->turn);
 	}
 }
 
@@ -308,6 +331,8 @@ static const struct record *keep_record(struct job *job, const struct record *r,
 	copy->raw = (struct bytes){0};
 	copy->file_link = clerk_job_keep(job, r->file_link);
 	copy->ids = NULL;
+	if (r->gaps)
+		copy->gaps = arena_copy(&job->arena, r->gaps, n_fields);
 	return copy;
 }
 
@@ -458,6 +483,42 @@ static void reject_not_taken(struct clerk *c, const struct readback *b)
 		shown && strlen(shown) <= SHOWN_MAX ? shown : "another value");
 }
 
+/* The ledger merges a new row with its record as at a link, so that the journal
+ * has the values which read-only fields replace. */
+static void report_overridden(struct clerk *c, struct readback *b)
+{
+	struct order *o = b->attempt->order;
+	const struct service_table *t = o->shelf->table;
+	const size_t n = o->table->n_columns;
+	struct value *row = arena_copy(&c->turn, o->row, n * sizeof *row);
+
+	if (!o->table->keeps_filled || o->is_repair ||
+	    o->state != ORDER_PLANNED ||
+	    !(o->op == CHANGE_READ || o->is_insert || o->is_linking ||
+	      o->was_created))
+		return;
+	for (size_t i = 0; i < n; i++) {
+		const size_t at = clerk_field_find(t, o->table->columns[i]);
+
+		if (at == t->n_fields)
+			row[i] = (struct value){.state = VALUE_NULL};
+		else if (at && !b->digests[at])
+			row[i] = clerk_field_convert(&b->record->values[at],
+						     o->table->types[i],
+						     &c->turn);
+		if (!value_is_told(&row[i]))
+			return;
+	}
+	for (size_t i = 1; i < t->n_fields; i++)
+		if (!b->digests[i])
+			b->digests[i] = clerk_field_digest(
+				&t->fields[i], &b->record->values[i], &c->turn);
+	clerk_order_reject(c->round.job, o,
+			   "a read-only field of the record has another value");
+	o->is_linking = true;
+	o->existing = clerk_job_keep_values(c->round.job, row, n);
+}
+
 static void conclude_order(struct clerk *c, struct readback *b)
 {
 	struct attempt *a = b->attempt;
@@ -473,6 +534,8 @@ static void conclude_order(struct clerk *c, struct readback *b)
 		o->must_look = o->is_written_unlinked = true;
 		o->state = ORDER_WAITS;
 	}
+	if (b->overrides_row && !b->not_taken)
+		report_overridden(c, b);
 	/* The API may create children along with a record. One that is not ripe
 	 * is read again anyway. */
 	if (a->write->outcome == SERVICE_DONE &&
@@ -555,8 +618,7 @@ void clerk_readback(struct clerk *c, struct attempt *a,
 	if (o->inherited && o->action == SERVICE_CREATE)
 		judge_inherited(c, &b);
 	else
-		for (size_t i = 1; i < t->n_fields; i++)
-			judge_field(c, &b, i);
+		judge_fields(c, &b);
 	if (o->action == SERVICE_CREATE)
 		learn_defaults(c, &b);
 	if (t->has_history && !t->is_guarded && o->table &&

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/link_state.h"
 #include "connectors/clerk/normal.h"
@@ -247,6 +248,10 @@ static int give_record(struct reader_handle *h, struct bytes key,
 	struct value *row = clerk_tell_row(
 		&h->source, &(struct telling){.key = key, .record = r},
 		&h->turn);
+
+	(void)clerk_absent_omit(&h->entries, &h->source,
+				&(struct telling){.key = key, .record = r},
+				row);
 	const bool is_in = where_is_met(t, row, n, NULL) != WHERE_FALSE;
 	struct value_buf row_key = {0};
 	struct arena file_arena;
@@ -730,8 +735,13 @@ void clerk_reader_normalize(struct reader_handle *h, struct bytes key,
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const size_t field = h->source.fields[i];
 
-		if (field == 0 || field == SIZE_MAX ||
-		    !value_is_told(&values[i]))
+		if (field == 0 || field == SIZE_MAX)
+			continue;
+		/* The caller asks which values the API does not show. */
+		if (values[i].state == VALUE_UNCHANGED &&
+		    clerk_absent_find(&entries, &entry, field))
+			values[i].state = VALUE_ABSENT;
+		if (!value_is_told(&values[i]))
 			continue;
 		struct value v = clerk_field_convert(
 			&values[i], h->entries.table->fields[field].type,

@@ -2,6 +2,7 @@
  * may leave until the lease is over, which the next owner waits for. They go a
  * few at a time, so that little can happen between the look at a record and its
  * write. */
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/link.h"
 #include "connectors/clerk/replaced.h"
 
@@ -126,7 +127,9 @@ static void tell_difference(struct clerk *c, struct order *o,
 			row[i] = o->row[i];
 		else if (at == o->shelf->table->n_fields)
 			row[i].state = VALUE_NULL;
-		else if (has_copy(c, o, there, at))
+		else if (has_copy(c, o, there, at) ||
+			 (value_is_told(&o->row[i]) &&
+			  clerk_absent_is_in(o, there, at)))
 			row[i] = o->row[i];
 		else
 			row[i] = clerk_field_convert(&there->values[at],
@@ -165,6 +168,7 @@ static bool differs(struct clerk *c, const struct order *o,
 
 	for (size_t i = 1; i < t->n_fields; i++)
 		if (clerk_order_writes(o, i) &&
+		    !clerk_absent_is_in(o, there, i) &&
 		    !is_yet_to_link(c, &t->fields[i], &there->values[i]) &&
 		    clerk_field_compare(&t->fields[i], &o->values[i],
 					&there->values[i],
@@ -184,6 +188,9 @@ static bool is_to_send(struct clerk *c, const struct attempt *a,
 		return false;
 	if (o->action == SERVICE_CREATE)
 		return v->state != VALUE_NULL;
+	if (clerk_absent_find(entries, &a->entry, field) &&
+	    clerk_absent_is_in(o, there, field))
+		return clerk_absent_is_edited(o, field);
 	if (!there)
 		return !o->shelf->table->can_get ||
 		       !clerk_register_has_value(entries, &a->entry, field, v);

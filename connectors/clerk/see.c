@@ -3,6 +3,7 @@
  * register before anybody looks again. */
 #include <inttypes.h>
 
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/baseline.h"
 #include "connectors/clerk/link.h"
 
@@ -81,6 +82,10 @@ static bool see_there(struct clerk *c, const struct sighting *seen,
 		return true;
 	if (has_changed && must_wait(c, seen, entry))
 		return put_off(c, seen);
+	clerk_absent_judge(c, seen, entry, known);
+	has_changed = false;
+	for (size_t i = 1; i < n; i++)
+		has_changed |= !known[i];
 	clerk_children_note(c, s, entry->key, r,
 			    has_changed ? PARENT_EDITED : news_of(entry, r));
 	if (has_changed) {
@@ -95,7 +100,10 @@ static bool see_there(struct clerk *c, const struct sighting *seen,
 		has_changed && clerk_tell_has_left(c, s, entry->key, r);
 
 	for (size_t i = 1; i < n; i++)
-		if (!known[i] || has_left)
+		if (!known[i] ||
+		    (has_left &&
+		     known[i] != clerk_absent_marker(&s->table->fields[i],
+						     &c->turn)))
 			known[i] = clerk_field_digest(&s->table->fields[i],
 						      &r->values[i], &c->turn);
 	clerk_register_renew(&s->entries, entry, r, known);

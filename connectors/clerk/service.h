@@ -87,6 +87,9 @@ struct value service_file_stub(int64_t n_bytes, struct arena *arena);
 /* Records that the adapter asks for in one call of get. */
 enum { CLERK_READS_MAX = 200 };
 
+/* Does the API leave empty fields out of its records? */
+enum service_omits { SERVICE_OMITS_UNSTATED, SERVICE_OMITS, SERVICE_OMITS_NOT };
+
 struct service_table {
 	const char *name;
 	/* The first one is our key. None: a push that takes what comes. */
@@ -129,6 +132,8 @@ struct service_table {
 	/* So long after it was made, a record may be missing from listings. */
 	int64_t lag_us;
 	int64_t max_deletes; /* an hour; -1: as by default */
+	int64_t max_clears;  /* likewise, for each field */
+	enum service_omits omits;
 };
 
 /* -- records --------------------------------------------------------------- */
@@ -147,6 +152,9 @@ struct record_ids {
 	bool has_unknown_lookup; /* Such an ID is that of a lookup. */
 };
 
+/* Why a record does not show the value of a field (absent.h). */
+enum record_gap { RECORD_NO_GAP, RECORD_OMITTED, RECORD_UNRESOLVED };
+
 /* All of it lives in call.arena. */
 struct record {
 	enum record_state state;
@@ -154,6 +162,8 @@ struct record {
 	/* One a field, of its type: NULL, set or VALUE_UNREAD. The first is the
 	 * key that the record carries; NULL where it carries none. */
 	struct value *values;
+	uint8_t *gaps;   /* an enum record_gap for each field; NULL: none */
+	bool is_payload; /* It came in a webhook event. */
 	struct bytes version; /* for a guard; empty: not known */
 	/* The same in a listing and by id for as long as the record is not
 	 * changed; 0: not known. */
@@ -182,6 +192,11 @@ struct record {
 	struct record_ids *ids; /* NULL: nothing was translated */
 };
 
+static inline enum record_gap record_gap(const struct record *r, size_t field)
+{
+	return r->gaps ? (enum record_gap)r->gaps[field] : RECORD_NO_GAP;
+}
+
 static inline bool record_has_unknown(const struct record *r)
 {
 	return r->ids && r->ids->has_unknown;
@@ -196,7 +211,8 @@ struct service_page {
 	size_t n;
 	struct bytes cursor;
 	bool is_last;
-	bool is_gone; /* Of list_children: the parent was not found. */
+	size_t n_without_id; /* records that were left out for that reason */
+	bool is_gone;        /* Of list_children: the parent was not found. */
 };
 
 struct service_search {

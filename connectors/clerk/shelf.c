@@ -7,6 +7,8 @@
 #include "base/endian.h"
 #include "connectors/clerk/dangling.h"
 #include "connectors/clerk/inner.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
 
 enum {
 	/* By default, within an hour. */
@@ -60,7 +62,18 @@ static int add_source(struct clerk *c, const struct connector_table *t,
 	*source = (struct source){
 		.table = t, .of = s->table, .shelf = s, .next = s->sources};
 	s->sources = source;
-	return clerk_shelf_fields(s->table, t, &c->life, &source->fields, e);
+	const Synod__Definition__Sync *sync =
+		t->definition ? lookup_sync_of(t->definition, t->table->id)
+			      : NULL;
+	const int rc =
+		clerk_shelf_fields(s->table, t, &c->life, &source->fields, e);
+
+	s->has_new_sync |= sync && sync->created_level;
+	s->marks_absent = c->setup.level >= LEVEL_COMPLETE_LOG;
+	for (size_t i = 0; source->fields && i < t->side->n_columns; i++)
+		if (source->fields[i] != SIZE_MAX)
+			s->watches[source->fields[i]].is_captured = true;
+	return rc;
 }
 
 static void open_shelf(struct clerk *c, size_t place)
@@ -70,6 +83,7 @@ static void open_shelf(struct clerk *c, size_t place)
 
 	s->table = t;
 	s->place = place;
+	s->watches = arena_zero(&c->life, t->n_fields, sizeof *s->watches);
 	s->entries = (struct clerk_register){
 		.book = &c->book,
 		.table = t,
@@ -209,6 +223,7 @@ void clerk_shelves_read(struct clerk *c)
 
 		read_shelf(s, clerk_now(c));
 		s->is_indexed = false;
+		s->audit = (struct absent_audit){.is_stale = true};
 		s->files = (struct file_retries){0};
 		if (parent)
 			s->index_at = clerk_register_begin(&parent->entries);
@@ -256,14 +271,19 @@ void clerk_shelf_delete(struct shelf *s, const struct clerk_entry *entry)
 {
 	clerk_register_delete(&s->entries, entry);
 	s->n_records -= s->n_records > 0;
+	s->audit.is_stale |= s->troubles[TROUBLE_ABSENT].err.code != 0;
 	s->is_dirty = true;
+}
+
+uint64_t clerk_shelf_share(const struct shelf *s, uint64_t n_gone)
+{
+	const uint64_t share = (s->n_records + n_gone) * DELETES_PERCENT / 100;
+
+	return share > DELETES_MIN ? share : DELETES_MIN;
 }
 
 uint64_t clerk_shelf_allowance(const struct shelf *s, uint64_t n_gone)
 {
-	const uint64_t share = (s->n_records + n_gone) * DELETES_PERCENT / 100;
-
-	if (s->table->max_deletes >= 0)
-		return (uint64_t)s->table->max_deletes;
-	return share > DELETES_MIN ? share : DELETES_MIN;
+	return s->table->max_deletes >= 0 ? (uint64_t)s->table->max_deletes
+					  : clerk_shelf_share(s, n_gone);
 }

@@ -29,9 +29,17 @@ struct source {
 	struct source *next;
 };
 
-enum trouble_kind { TROUBLE_READS, TROUBLE_WRITES, TROUBLE_GONE, TROUBLE__N };
+enum trouble_kind {
+	TROUBLE_READS,
+	TROUBLE_WRITES,
+	TROUBLE_GONE,
+	TROUBLE_ABSENT,
+	TROUBLE_NO_ID,
+	TROUBLE__N
+};
 struct trouble {
-	struct err err; /* code 0: nothing worth telling */
+	struct err err;   /* code 0: nothing worth telling */
+	const char *hint; /* If set, it is a warning, and the task runs. */
 	unsigned n_failures;
 	int64_t due_us;
 };
@@ -52,6 +60,33 @@ struct file_retries {
 	bool has_passed, has_failure, is_idle;
 };
 
+/* Values of one field that were cleared in the current hour (clears.c). */
+struct clear_count {
+	uint64_t n;
+	int64_t until_us;
+	bool is_exceeded;
+};
+
+struct absent_counts {
+	uint64_t n_held, n_omitted;
+};
+
+struct field_watch {
+	bool is_captured;
+	struct clear_count incoming, outgoing;
+	uint64_t n_omitted_in_a_row;
+	struct absent_counts counted, counting; /* by the last pass, and this */
+	/* A record shows it again, so the next pass rereads the others. */
+	bool has_returned, is_reread;
+};
+
+/* Passes over the notes of absent fields (absent_audit.c). */
+struct absent_audit {
+	struct clerk_name at; /* empty between passes */
+	int64_t due_us, took_us;
+	bool is_stale, is_periodic;
+};
+
 /* A table of the service. */
 struct shelf {
 	const struct service_table *table;
@@ -62,6 +97,11 @@ struct shelf {
 	/* Its strangers wait for the rows of the other sides: these may match
 	 * them, or have numbers that were given before. */
 	bool pairs;
+	bool marks_absent; /* It is captured, and all nodes know the markers. */
+	bool has_new_sync; /* A sync with a created_level captures it. */
+	struct field_watch *watches; /* one per field */
+	struct absent_audit audit;
+	uint64_t n_without_id; /* in the current listing of changes */
 
 	/* -- in the book -- */
 	bool is_surveyed; /* all records were listed once */

@@ -2,6 +2,7 @@
  * answer was lost; or it carries a key; or it waits to be paired with a row
  * that the other sides had before; or it is new, and gets a key. */
 #include "base/digest.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/link.h"
 
 /* Numbers of two connections never meet. */
@@ -123,9 +124,16 @@ void clerk_stranger_enrol(struct clerk *c, struct shelf *s, struct bytes key,
 			  const struct record *record)
 {
 	struct clerk_entry entry = {.key = key, .id = record->id};
+	uint64_t *digests = clerk_stranger_digests(c, s, record);
 
-	clerk_register_renew(&s->entries, &entry, record,
-			     clerk_stranger_digests(c, s, record));
+	/* A one-way target may have the row already. */
+	for (size_t i = 1;
+	     s->has_new_sync && !s->is_two_way && i < s->table->n_fields; i++)
+		if (clerk_absent_is_unknown(s, record, i) &&
+		    held_is_empty(&record->values[i]))
+			digests[i] = clerk_absent_marker(&s->table->fields[i],
+							 &c->turn);
+	clerk_register_renew(&s->entries, &entry, record, digests);
 	clerk_stranger_register(c, s, &entry, record);
 }
 

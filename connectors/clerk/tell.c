@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/inner.h"
 #include "connectors/clerk/normal.h"
 #include "connectors/clerk/original.h"
@@ -230,12 +231,44 @@ static void add_change(struct clerk *c, const struct source *to,
 	value_buf_free(&key);
 }
 
+/* An API that has no NULL stores an empty text for it. */
+static void restore_nulls(const struct source *to, const struct telling *t,
+			  struct value *row)
+{
+	const struct clerk_register *entries = &to->shelf->entries;
+	struct clerk_entry entry;
+
+	for (size_t i = 1; t->record && to->table->is_two_way &&
+			   i < to->table->table->n_fields;
+	     i++)
+		if (row[i].state == VALUE_SET && row[i].type == VALUE_TEXT &&
+		    row[i].bytes.len == 0 &&
+		    clerk_register_get(entries, t->key, &entry) &&
+		    (clerk_register_knows(entries, &entry, to->fields[i],
+					  &row[i]) &
+		     CLERK_BENT))
+			row[i] = (struct value){.state = VALUE_NULL};
+}
+
+/* Does the row filter depend on a field that is absent? */
+static bool is_undecided(const struct source *to, const struct value *row)
+{
+	const int rc = where_is_met(to->table, row,
+				    (uint32_t)to->table->table->n_fields, NULL);
+
+	return rc != WHERE_TRUE && rc != WHERE_FALSE;
+}
+
 void clerk_tell_read(struct clerk *c, const struct source *to,
 		     enum txn_kind kind, const struct telling *t)
 {
 	struct value *row = clerk_tell_row(to, t, &c->turn);
 	const bool is_in = t->record && takes_part(c, to, row);
 
+	if (clerk_absent_omit(&to->shelf->entries, to, t, row) && !is_in &&
+	    is_undecided(to, row))
+		return;
+	restore_nulls(to, t, row);
 	if (!is_in &&
 	    (kind == TXN_LOAD || (t->record && to->table->side->keeps_left)))
 		return;
@@ -275,7 +308,7 @@ static bool leave_bent_out(const struct source *to, const struct telling *t,
 
 	for (size_t i = 1;
 	     t->known && !t->is_rival && i < to->table->table->n_fields; i++) {
-		if (to->fields[i] == SIZE_MAX ||
+		if (to->fields[i] == SIZE_MAX || row[i].state == VALUE_ABSENT ||
 		    !(t->known[to->fields[i]] & CLERK_BENT))
 			continue;
 		const struct service_field *f = &to->of->fields[to->fields[i]];
@@ -293,6 +326,18 @@ static bool leave_bent_out(const struct source *to, const struct telling *t,
 	return has_hole;
 }
 
+/* A PATCH needs the row in every target. A PUT with absent values does not, but
+ * it replaces the earlier changes that wait in the dead-letter queue. */
+static bool have_targets_row(const struct source *to, const struct telling *t,
+			     const struct position_table *at)
+{
+	const struct connector_table *table = to->table;
+
+	return t->known && !t->is_rival && position_has_loaded(at) &&
+	       !table->side->n_where && !table->side->condition[0] &&
+	       (table->is_two_way || table->wants_load || !to->of->can_list);
+}
+
 static void tell_source(struct clerk *c, const struct source *to,
 			const struct telling *t)
 {
@@ -301,10 +346,18 @@ static void tell_source(struct clerk *c, const struct source *to,
 		position_find(&c->tables, table->table->id);
 	struct value *row = clerk_tell_row(to, t, &c->turn);
 	struct change_row change = {.op = CHANGE_DELETE};
+	const bool is_in = t->record && !t->is_part && takes_part(c, to, row);
+	const bool has_absent =
+		clerk_absent_omit(&to->shelf->entries, to, t, row);
 
+	restore_nulls(to, t, row);
 	if (t->is_part) {
 		change.op = CHANGE_PATCH;
-	} else if (t->record && takes_part(c, to, row)) {
+	} else if (has_absent && !is_in && is_undecided(to, row)) {
+		/* It updates the row only where that exists. */
+		change.op = CHANGE_PATCH;
+		change.is_early = true;
+	} else if (is_in) {
 		change.op = CHANGE_PUT;
 		/* Without a load, an unknown record may be an old one. */
 		change.is_insert = (!t->known || t->is_rival) &&
@@ -319,6 +372,13 @@ static void tell_source(struct clerk *c, const struct source *to,
 	    (position_has_loaded(at) || is_loaded_copy(c, to, t->key)) &&
 	    leave_bent_out(to, t, row))
 		change.op = CHANGE_PATCH;
+	if (change.op == CHANGE_PUT && has_absent &&
+	    have_targets_row(to, t, at))
+		change.op = CHANGE_PATCH;
+	for (size_t i = 0;
+	     change.op == CHANGE_PATCH && i < table->table->n_fields; i++)
+		if (row[i].state == VALUE_ABSENT)
+			row[i].state = VALUE_UNCHANGED;
 	if (t->is_part && clerk_file_column(to))
 		row[clerk_file_column(to)].state = VALUE_UNCHANGED;
 	if (change.op != CHANGE_DELETE && !clerk_file_fill(c, to, t, row))

@@ -1,6 +1,8 @@
 /* The translator's life, and what it reads. */
 #include "connectors/clerk/translator.h"
 
+#include "connectors/clerk/link_state.h"
+
 void translator_init(struct translator *t, const struct service *service,
 		     struct clerk_book *book, struct translator_columns columns,
 		     struct arena *arena)
@@ -83,6 +85,30 @@ static struct bytes translate_id(const struct translator *t,
 	return clerk_key_text(entry.key, arena);
 }
 
+/* Takes the translations of a field's IDs. A list with some known records is
+ * captured without the others, unless the link of one has been removed. */
+static bool is_unresolved(const struct translator *t,
+			  const struct service_reference *reference,
+			  const struct value *raw, struct id_list keys,
+			  struct arena *arena)
+{
+	const struct clerk_register parents =
+		translator_register(t, reference->table, arena);
+	const struct id_list ids = clerk_ids_split(reference, raw, arena);
+	size_t n_unknown = 0;
+
+	for (size_t i = 0; !reference->member && i < ids.n; i++) {
+		if (keys.items[i].len || !ids.items[i].len)
+			continue;
+		n_unknown++;
+		if (ids.items[i].len <= SERVICE_ID_MAX &&
+		    link_note_get(&parents, CLERK_LINK_ID, ids.items[i])
+				    .state == LINK_REMOVED)
+			return true;
+	}
+	return n_unknown && n_unknown == ids.n;
+}
+
 /* The lookups' cache has the record's IDs only right after they were fetched.
  */
 static void translate_record(const struct translator *t, size_t table,
@@ -113,6 +139,14 @@ static void translate_record(const struct translator *t, size_t table,
 			r->ids->has_unknown = true;
 			r->ids->has_unknown_lookup |= reference->is_lookup;
 		}
+		if (r->gaps && raw->state == VALUE_SET &&
+		    !clerk_key_has_field(of, i))
+			r->gaps[i] =
+				r->ids->has_unknown &&
+						is_unresolved(t, reference, raw,
+							      list, arena)
+					? RECORD_UNRESOLVED
+					: RECORD_NO_GAP;
 		r->values[i] =
 			reference->member
 				? clerk_ids_replace(reference, raw, list, arena)
@@ -205,6 +239,8 @@ int translator_read(struct translator *t, const struct service_call *call,
 			continue;
 		r->ids = arena_zero(call->arena, 1, sizeof *r->ids);
 		r->ids->values = r->values;
+		if (!r->gaps)
+			r->gaps = arena_zero(call->arena, n_fields, 1);
 		r->values = arena_copy(call->arena, r->values,
 				       n_fields * sizeof *r->values);
 		translate_record(t, call->table, r, true, call->arena);

@@ -148,13 +148,11 @@ const struct err *clerk_trouble_of(const struct clerk *c, const struct shelf *s)
 {
 	if (c->resting.code)
 		return &c->resting;
-	for (size_t i = 0; i < c->n_shelves; i++) {
-		const struct trouble *list = c->shelves[i].troubles;
-
-		for (size_t k = 0; k < TROUBLE__N; k++)
-			if (list[k].err.code && (!s || s == &c->shelves[i]))
-				return &list[k].err;
-	}
+	for (size_t k = 0; k < TROUBLE__N; k++)
+		for (size_t i = 0; i < c->n_shelves; i++)
+			if (c->shelves[i].troubles[k].err.code &&
+			    (!s || s == &c->shelves[i]))
+				return &c->shelves[i].troubles[k].err;
 	return NULL;
 }
 
@@ -180,6 +178,15 @@ static const char *hint_of_trouble(struct clerk *c, const struct err *e)
 	return "synodctl connection test NAME  # Synod retries automatically";
 }
 
+static const char *hint_of_warning(const struct clerk *c, const struct err *e)
+{
+	for (size_t i = 0; i < c->n_shelves; i++)
+		for (size_t k = 0; k < TROUBLE__N; k++)
+			if (e == &c->shelves[i].troubles[k].err)
+				return c->shelves[i].troubles[k].hint;
+	return NULL;
+}
+
 void clerk_trouble_report(struct clerk *c)
 {
 	static const struct err none;
@@ -192,6 +199,13 @@ void clerk_trouble_report(struct clerk *c)
 	    (e->code == 0 || strcmp(e->text, c->reported.text) == 0))
 		return;
 	c->reported = *e;
+	if (hint_of_warning(c, e)) {
+		struct err warning = *e;
+
+		warning.code = 0;
+		desk->report(desk->ctx, &warning, hint_of_warning(c, e));
+		return;
+	}
 	desk->report(desk->ctx, e->code ? e : NULL,
 		     e->code ? hint_of_trouble(c, e) : NULL);
 }

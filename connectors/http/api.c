@@ -99,6 +99,10 @@ static void read_tables(const struct api_reader *r,
 		size_t i = out->n_tables++;
 		api_read_table(r, m, connector_tree_at(transitions, m->name),
 			       &services[i], &tables[i]);
+		if (connector_tree_at(options, "omits_empty"))
+			services[i].omits = out->omits_empty
+						    ? SERVICE_OMITS
+						    : SERVICE_OMITS_NOT;
 	}
 	api_link(r, out, services);
 }

@@ -255,6 +255,7 @@ struct api {
 	struct api_auth auth;
 	const struct api_header *headers;
 	size_t n_headers;
+	bool omits_empty;
 	int64_t timeout_us;
 	const struct api_limit *limits;
 	size_t n_limits;

@@ -34,6 +34,12 @@ static void check_source(const struct use *u)
 		say(u, false,
 		    "the table has no `changes` request, so existing records "
 		    "and those whose webhook is lost are not captured");
+	if (!u->t->webhook.takes_payload || s->can_get || s->omits)
+		return;
+	say(u, false,
+	    "in a new sync, a field that an event omits keeps its value; if "
+	    "the sender omits empty fields, set `omits_empty: true`");
+	connector_find_label(u->out, FINDING_NOTE);
 }
 
 static void check_target(const struct use *u)

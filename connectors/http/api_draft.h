@@ -55,7 +55,7 @@ struct api_draft_table {
 		upsert, remove, push, history, children, search;
 	const char *parent;
 	struct api_draft_webhook webhook;
-	int64_t settle_us, max_deletes;
+	int64_t settle_us, max_deletes, max_clears;
 };
 struct api_draft_auth {
 	const char *bearer, *user, *password, *header, *value, *prefix,

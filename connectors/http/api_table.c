@@ -597,6 +597,7 @@ static void tell_service(const struct table *t, const struct api_table *a)
 	s->settle_us = s->can_find ? d->find.settle_us : d->settle_us;
 	s->lag_us = a->changes.overlap_us;
 	s->max_deletes = d->max_deletes;
+	s->max_clears = d->max_clears;
 }
 
 void api_read_table(const struct api_reader *r, const struct connector_tree *t,
@@ -607,7 +608,9 @@ void api_read_table(const struct api_reader *r, const struct connector_tree *t,
 		.r = r,
 		.words = api_word(api_options, "tables")->below->below,
 		.tree = t,
-		.d = {.max_deletes = -1, .deleted.compare_us = -1},
+		.d = {.max_deletes = -1,
+		      .max_clears = -1,
+		      .deleted.compare_us = -1},
 		.s = service};
 	struct api_draft_table *d = &all.d;
 

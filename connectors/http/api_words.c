@@ -558,6 +558,11 @@ static const struct connector_option table[] = {
 		"Maximum number of deletes per hour in each direction; more "
 		"require a manual decision. The default is 5% of the table, "
 		"and at least 20.")},
+	{OF_TABLE("max_clears", COUNT, max_clears, "NUMBER",
+		"Maximum number of records per hour and direction in which one "
+		"field is cleared; more require a manual decision. The default "
+		"is 5% of the table, and at least 20 or `max_deletes`."),
+		.level = LEVEL_COMPLETE_LOG},
 	{OF_TABLE("webhook", BLOCK, webhook, "{secret, header, ...}",
 		"Webhook events that the API sends to /hook/CONNECTION/TABLE."),
 		.below = webhook},
@@ -677,6 +682,10 @@ const struct connector_option api_options[] = {
 		"Rate limit for the whole cluster, as in 100/10s, or limits by "
 		"path segment, as in {all: 100/10s, search: 4/s}."),
 		.is_tree = true},
+	{OF_API("omits_empty", TRUTH, omits_empty, "true|false",
+		"Whether the API leaves empty fields out of its records. If "
+		"true, a missing field clears the value on the other sides. "
+		"Otherwise they keep it."), .level = LEVEL_COMPLETE_LOG},
 	{OF_API("timeout", DURATION, timeout_us, "DURATION",
 		"Timeout of one request."), .preset = "30s"},
 	{OF_API("ca", TEXT, ca, NULL,

@@ -238,6 +238,7 @@ int remote_records(const struct remote_source *from, struct bytes rows,
 		   struct arena *arena, struct service_page *out, struct err *e)
 {
 	struct service_page page = {0};
+	struct err why = {0};
 	size_t n = 0;
 
 	if (from->shape->each &&
@@ -251,11 +252,16 @@ int remote_records(const struct remote_source *from, struct bytes rows,
 		n++;
 	page.records = arena_zero(arena, n, sizeof *page.records);
 	for (struct json_walk w = json_walk(rows); json_walk_next(&w);) {
-		int rc = remote_record(from, w.value, arena,
-				       &page.records[page.n++], e);
-		if (rc < 0)
-			return rc;
+		struct record *r = &page.records[page.n++];
+
+		if (remote_record(from, w.value, arena, r, &why) >= 0)
+			continue;
+		r->state = RECORD_MISSING;
+		page.n_without_id++;
 	}
+	/* If no record has an ID, the description is probably wrong. */
+	if (n && page.n_without_id == n && !from->is_later_page)
+		return err_copy(e, &why);
 	*out = page;
 	return 0;
 }

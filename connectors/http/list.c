@@ -194,9 +194,11 @@ static int read_answer(const struct lister *x, struct listing_answer *a,
 			 ? 0
 			 : remote_rows(&x->from, x->rules.word, &rows, e);
 
+	struct remote_source from = x->from;
+
+	from.is_later_page = listing_page(&x->listing).len > 0;
 	if (rc == 0)
-		rc = remote_records(&x->from, rows, x->call->arena, &a->rows,
-				    e);
+		rc = remote_records(&from, rows, x->call->arena, &a->rows, e);
 	if (rc)
 		return rc;
 	if (api->skip_first.path && a->rows.n &&

@@ -244,6 +244,19 @@ bool path_reach(struct bytes json, const char *path, struct bytes *out)
 	return true;
 }
 
+bool path_is_omitted(struct bytes json, const char *path)
+{
+	struct path_steps steps;
+
+	if (json.len == 0 || read_steps(path, &steps))
+		return true;
+	json = without_blanks(json);
+	for (size_t i = 0; i < steps.n; i++)
+		if (!enter(&json, &steps.list[i]))
+			return begins(json, '{');
+	return false;
+}
+
 bool path_head(const char *path, struct bytes *out)
 {
 	return path && !take_word(&path, ".[]", out);

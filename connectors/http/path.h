@@ -20,6 +20,9 @@ bool path_find(struct bytes json, const char *path, struct bytes *out);
 /* As path_find, but a null or a false on the way there stands for all that is
  * below it, as null. */
 bool path_reach(struct bytes json, const char *path, struct bytes *out);
+/* Does an object on the way lack a member? A list that lacks an item does not
+ * count, because it shows that there is none. */
+bool path_is_omitted(struct bytes json, const char *path);
 /* The name that it begins with. False: it begins with none. */
 bool path_head(const char *path, struct bytes *out);
 /* As path_find a text, a number or a truth, as plain text, which may live in

@@ -244,6 +244,31 @@ static void read_byline(const struct remote_source *from, struct bytes row,
 	}
 }
 
+/* at: the part of the row that has the fields. */
+static void find_omitted(const struct remote_source *from, struct bytes row,
+			 struct bytes at, struct arena *arena, struct record *r)
+{
+	const struct service_table *s = service_of(from);
+
+	for (size_t i = 1; i < s->n_fields; i++) {
+		const struct api_field *f = &table_of(from)->fields[i];
+		const char *path = f->nested && f->nested->n_members &&
+						   !f->nested->get.method
+					   ? f->nested->path
+					   : f->path;
+
+		if (r->values[i].state != VALUE_NULL || !path ||
+		    s->fields[i].is_file ||
+		    (i == s->parent_field && s->has_child_ids) ||
+		    !(path[0] == '/' ? path_is_omitted(row, path + 1)
+				     : path_is_omitted(at, path)))
+			continue;
+		if (!r->gaps)
+			r->gaps = arena_zero(arena, s->n_fields, 1);
+		r->gaps[i] = RECORD_OMITTED;
+	}
+}
+
 /* False: the row lacks a field, and a read by id has to tell. */
 static bool read_values(const struct remote_source *from, struct bytes row,
 			struct arena *arena, struct record *r)
@@ -294,6 +319,7 @@ static bool read_values(const struct remote_source *from, struct bytes row,
 			format_read(&s->fields[i], &table_of(from)->fields[i],
 				    &values[i], arena);
 	read_byline(from, row, arena, r);
+	find_omitted(from, row, at, arena, r);
 	return true;
 }
 

@@ -39,11 +39,12 @@ struct remote_source {
 	const struct api_shape *shape;
 	const struct client_request *request; /* NULL: from a webhook */
 	/* It was asked for by id, or is the answer to a write: a field that it
-	 * lacks is NULL. In a listing it is only NAMED then. */
+	 * lacks is omitted. In a listing it is only NAMED then. */
 	bool is_complete;
-	bool is_get;     /* It is the response to the table's `get`. */
-	bool is_changes; /* It is the response to the table's `changes`. */
-	bool is_reply;   /* It is the response to a write. */
+	bool is_get;        /* It is the response to the table's `get`. */
+	bool is_changes;    /* It is the response to the table's `changes`. */
+	bool is_later_page; /* It continues a listing. */
+	bool is_reply;      /* It is the response to a write. */
 	/* How long the request took: so much older than the Date of its answer
 	 * may the record be. */
 	int64_t took_us;

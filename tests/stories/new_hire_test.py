@@ -330,8 +330,12 @@ class NewHire(Story):
         self.hr.workers = {}
         wait_until(lambda: "no longer visible" in self.cluster.run(
             "status", "-o", "json").stdout, "status to name the problem")
-        # The column Active is lost, so nobody matches `where`.
+        # The column Active, which `where` uses, is lost.
         self.hr.workers = {k: {**w, "Active": None} for k, w in workers.items()}
+        wait_until(lambda: "field Active has disappeared" in self.cluster.run(
+            "status", "-o", "json").stdout, "status to name the column")
+        self.assertEqual(self.cluster.dead_letters(), [])
+        self.hr.workers = {k: {**w, "Active": False} for k, w in workers.items()}
         self.wait_equal(lambda: len(self.cluster.dead_letters()), 90)
         self.hr.workers = workers
         # The returning rows supersede the held deletes.

@@ -1,6 +1,7 @@
 # CouchDB: the documents of one database. You list their fields in the definition.
 vars: { database: '' }
 auth: { user: synod, password: secret://couchdb }
+omits_empty: true
 limit: 200/s
 tables:
   documents:

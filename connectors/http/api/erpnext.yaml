@@ -1,6 +1,7 @@
 # ERPNext: Customer and Item
 vars: { zone: '', key_field: custom_synod_key }
 auth: { header: Authorization, prefix: 'token ', value: secret://erpnext }
+omits_empty: true
 limit: 10/s
 tables:
   Customer:

@@ -2,6 +2,7 @@
 url: https://api.hubapi.com
 vars: { key_field: synod_key }
 auth: { bearer: secret://hubspot }
+omits_empty: true
 limit: { all: 100/10s, search: 4/s }
 # Not in the first release of this description, so `all` does not include them.
 added:

@@ -5,6 +5,7 @@ auth: { token_url: /services/rest/auth/oauth2/v1/token, client: '{client}', priv
 headers: { Prefer: transient }
 # Saving a transaction runs the account's scripts and workflows.
 timeout: 2m
+omits_empty: true
 limit: 4/s
 tables:
   # SuiteQL returns names in lower case, and the record API expects camel case.

@@ -1,6 +1,7 @@
 # Redmine 5: projects and issues, with notes and attachments
 vars: { user_id: '' }
 auth: { header: X-Redmine-API-Key, value: secret://redmine }
+omits_empty: true
 limit: 20/s
 transitions:
   # Redmine ignores a status that the workflow does not allow.

@@ -2,6 +2,7 @@
 vars: { tenant: '', user: '', owner: '', report: '' }
 auth: { user: '{user}@{tenant}', password: secret://workday }
 timeout: 2m
+omits_empty: true
 limit: 10/1m
 # Not in the first release of this description, so `all` does not include them.
 added:

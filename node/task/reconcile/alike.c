@@ -76,6 +76,12 @@ static bool is_normalizing(const struct compare_side *s)
 	return s->connector->read.normalize && s->table->side->is_target;
 }
 
+static bool may_hide_values(const struct compare_side *s)
+{
+	return s->connector->read.normalize && s->connector->traits.has_book &&
+	       s->table->side->is_source;
+}
+
 static bool is_streamed(const struct compare_side *sides, size_t n,
 			size_t field)
 {
@@ -99,7 +105,8 @@ int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 		drops_empty &= sides[i].connector->traits.drops_empty;
 	for (size_t i = 0; i < n; i++) {
 		n_mappings += sides[i].table->side->n_mappings;
-		normalizes |= is_normalizing(&sides[i]);
+		normalizes |=
+			is_normalizing(&sides[i]) || may_hide_values(&sides[i]);
 	}
 	for (size_t i = 0; i < n_fields; i++)
 		normalizes |=
@@ -205,6 +212,36 @@ static bool is_mapped_anywhere(const struct alike *a, uint32_t field)
 	return false;
 }
 
+/* If it cannot be opened, neither can that side be read. */
+static bool open_normalizer(struct alike *a, size_t by)
+{
+	const struct compare_side *s = &a->sides[by];
+
+	return a->normalizers[by] ||
+	       !s->connector->read.open(&s->target, s->table,
+					&a->normalizers[by], NULL);
+}
+
+/* A value that side `by` does not show is not compared. Its normalizer turns
+ * VALUE_UNCHANGED into VALUE_ABSENT for such a field. */
+static void mask_hidden(struct alike *a, size_t by, size_t side,
+			const struct reader_row *row, struct value *values)
+{
+	const struct compare_side *s = &a->sides[by];
+	struct value *asked =
+		arena_zero(&a->arena, s->table->table->n_fields, sizeof *asked);
+
+	for (uint32_t i = 0; i < row->n_values; i++)
+		asked[i].state =
+			by == side ? row->values[i].state : VALUE_UNCHANGED;
+	if (by != side && open_normalizer(a, by))
+		s->connector->read.normalize(a->normalizers[by], row->key,
+					     asked, &a->arena);
+	for (uint32_t i = 0; i < row->n_values; i++)
+		if (asked[i].state == VALUE_ABSENT)
+			values[i] = (struct value){.state = VALUE_NULL};
+}
+
 /* Gives the fields that side `by` maps, or the others, the form in which its
  * system has stored them. values: in that side's types. */
 static void normalize(struct alike *a, size_t by, const struct reader_row *row,
@@ -214,10 +251,7 @@ static void normalize(struct alike *a, size_t by, const struct reader_row *row,
 	struct value *own =
 		arena_zero(&a->arena, s->table->table->n_fields, sizeof *own);
 
-	/* If it cannot be opened, neither can that side be read. */
-	if (!a->normalizers[by] &&
-	    s->connector->read.open(&s->target, s->table, &a->normalizers[by],
-				    NULL))
+	if (!open_normalizer(a, by))
 		return;
 	for (uint32_t i = 0; i < row->n_values; i++)
 		if (are_mapped ? mapping_of(s, i) != NULL
@@ -328,6 +362,9 @@ connection_set alike_row(struct alike *a, size_t side, struct reader_row *row)
 	for (size_t i = 0; i < a->n; i++)
 		if (i != side && is_normalizing(&a->sides[i]))
 			normalize(a, i, row, false, values);
+	for (size_t i = 0; i < a->n; i++)
+		if (may_hide_values(&a->sides[i]))
+			mask_hidden(a, i, side, row, values);
 	for (uint32_t i = 0; i < n; i++) {
 		drop_empty(a, &values[i]);
 		if (i < a->sides[0].table->table->n_fields && a->is_streamed[i])

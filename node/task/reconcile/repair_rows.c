@@ -148,7 +148,10 @@ static const struct value *whole_values(struct repair_rows *r,
 		    (cargo_open(&values[i], &c) &&
 		     !cargo_list_find(&r->streamed, c.digest)))
 			return NULL;
-		if (value_is_told(&values[i]))
+		/* A value that an API does not show is not repaired. */
+		if (value_is_told(&values[i]) ||
+		    (side_at(r, r->side)->is_source &&
+		     r->sides.list[r->side].connector->traits.has_book))
 			continue;
 		if (side_at(r, r->side)->is_source)
 			return NULL;

@@ -266,7 +266,8 @@ static struct service_table choose_table(struct world *w)
 				  .can_create = true,
 				  .can_update = true,
 				  .can_delete = true,
-				  .max_deletes = DELETES_MAX};
+				  .max_deletes = DELETES_MAX,
+				  .max_clears = INT64_MAX};
 
 	t.key = (enum service_key)rng_below(&w->rng, SERVICE_KEY_OURS);
 	t.is_guarded = world_chance(w, 0.5);
