@@ -108,7 +108,7 @@ static int open_report(struct link_report *r, struct err *e)
 			return e->code;
 		r->compared[i] =
 			(struct compare_side){s->spec.connector, s->spec.target,
-					      &s->table, COMPARE_ALL};
+					      &s->table, COMPARE_ALL, NULL};
 		r->counts->can_link |=
 			s->rules.can_change && r->named[i]->is_target;
 		for (size_t k = 0; k < t->n_fields; k++)
