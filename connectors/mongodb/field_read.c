@@ -326,10 +326,11 @@ struct bytes mongodb_rescale(struct bytes digits, int scale,
 	if (scale < 0)
 		return digits;
 	const size_t len = strlen("0.5") + (size_t)scale;
-	uint8_t *text = memset(arena_alloc(arena, len), '0', len);
+	uint8_t *text = arena_alloc(arena, len);
 	const struct bytes half = {text, len};
 
-	text[1] = '.';
+	for (size_t i = 0; i < len; i++)
+		text[i] = i == 1 ? '.' : '0';
 	text[len - 1] = '5';
 	uint8_t *sum = arena_alloc(arena, decimal_sum_max(digits, half));
 	const uint8_t *point =
