@@ -23,7 +23,8 @@ struct capture_desk {
 	 * book, too, only those count that stand in front of this one. */
 	bool (*have_loads_arrived)(void *ctx, uint32_t table_id);
 	/* What stands in the way, while the handle stays open and tries again
-	 * by itself; NULL: nothing any more. hint may be NULL. */
+	 * by itself; NULL: nothing any more. A text without a code is only a
+	 * warning. hint may be NULL. */
 	void (*report)(void *ctx, const struct err *e, const char *hint);
 	/* For operators; it may be lost. */
 	void (*event)(void *ctx, const char *type, const struct err *e);
