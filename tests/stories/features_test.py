@@ -559,18 +559,23 @@ class HttpById(Features):
         return []  # A record cannot get another ID.
 
 
-def add_cells():
+def read_features():
+    """Yields each type, with whether it has each feature."""
     page = (SOURCE / "docs/reference/features.md").read_text().partition("## Support")[2]
     (_, *features), _, *rows = [line.strip("| ").split(" | ")
                                 for line in page.splitlines() if line.startswith("|")]
     for kind, *cells in rows:
-        kind = kind.strip("`")
+        yield kind.strip("`"), {feature.lower().replace(" ", "_"): cell == "yes"
+                                for feature, cell in zip(features, cells)}
+
+
+def add_cells():
+    for kind, features in read_features():
         case = globals().setdefault(kind.title(), type(kind.title(), (Features,), {"KIND": kind}))
-        for feature, cell in zip(features, cells):
-            name = feature.lower().replace(" ", "_")
+        for name, has_it in features.items():
             setattr(case, f"test_{kind}_{name}",
-                    getattr(Features, ("run_" if cell == "yes" else "refuse_") + name))
-            if (name, cell) == ("flags", "yes"):
+                    getattr(Features, ("run_" if has_it else "refuse_") + name))
+            if name == "flags" and has_it:
                 setattr(case, f"test_{kind}_switch_under_writes", Features.switch_under_writes)
 
 

@@ -2,7 +2,8 @@
 
 open() begins a new table with the text columns id, name and note. A Store is
 read and written as {id: (name, note)}, as by an application or an old job. A
-Stream is only searched for text.
+Stream is only searched for text. In a source, rename() sends only the name, and
+put_unreadable() a record that cannot become a row.
 """
 
 import base64
@@ -90,6 +91,12 @@ class Sql(Store):
         self.delete(key)
         self.db.sql(f"INSERT INTO {self.table} VALUES ('{key}', '{name}', '{note}')")
 
+    def rename(self, key, name):
+        self.db.sql(f"UPDATE {self.table} SET name = '{name}' WHERE id = '{key}'")
+
+    def put_unreadable(self):
+        self.put("b", "bad", "A database has only valid rows, so the target must refuse this one.")
+
     def delete(self, key):
         self.db.sql(f"DELETE FROM {self.table} WHERE id = '{key}'")
 
@@ -132,7 +139,7 @@ class Duckdb(Store):
         self.sql(f"DELETE FROM item WHERE id = '{key}'")
 
     def rows(self):
-        return {row["id"]: (row["name"], row["note"]) for row in self.sql("FROM item", "-readonly")
+        return {row["id"]: (row["name"], row.get("note")) for row in self.sql("FROM item", "-readonly")
                 if row.get("_synod_deleted") not in (True, "true")}
 
     def dump(self):
@@ -150,6 +157,12 @@ class Documents(Store):
 
     def put(self, key, name, note):
         self.items.replace_one({"_id": key}, {"name": name, "note": note}, upsert=True)
+
+    def rename(self, key, name):
+        self.items.update_one({"_id": key}, {"$set": {"name": name}})
+
+    def put_unreadable(self):
+        self.put("b", "a\0b", None)
 
     def delete(self, key):
         self.items.delete_one({"_id": key})
@@ -269,6 +282,16 @@ class Api(Store):
             self.delete(key)
             self.api.add({self.KEY: key, "name": name, "note": note})
 
+    def rename(self, key, name):
+        with self.api.lock:
+            record, = (r for r in self.api.records.values() if r[self.KEY] == key)
+            record["name"] = name
+            del record["note"]
+
+    def put_unreadable(self):
+        with self.api.lock:
+            self.api.records["none"] = {self.KEY: None, "name": "It has no ID."}
+
     def delete(self, key):
         with self.api.lock:
             self.api.records = {i: r for i, r in self.api.records.items() if r[self.KEY] != key}
@@ -294,16 +317,22 @@ class Stream(System):
     def put(self, key, name, note):
         self.publish(json.dumps({"id": key, "name": name, "note": note}))
 
+    def rename(self, key, name):
+        self.publish(json.dumps({"id": key, "name": name}))
+
+    def put_unreadable(self):
+        self.publish('{"id": "b", "name": ')
+
 
 class Files(Stream):
     def create(self, name):
-        self.path = self.story.dir / name
+        self.path, self.numbers = self.story.dir / name, itertools.count(1)
         self.path.mkdir()
         return {"path": str(self.path), "format": "ndjson", "every": "200ms"}
 
     def publish(self, message):
         (self.path / self.table).mkdir(exist_ok=True)
-        (self.path / self.table / "1.ndjson").write_text(message + "\n")
+        (self.path / self.table / f"{next(self.numbers)}.ndjson").write_text(message + "\n")
 
     def text(self):
         return "".join(path.read_text() for path in self.path.rglob("*.ndjson"))

@@ -1,0 +1,83 @@
+"""What every connector must do with data that a sync does not own or cannot read. The case
+test_TYPE_NAME runs for each type that docs/reference/features.md gives the feature it needs."""
+
+from features_test import Features, read_features
+from harness import main, wait_until
+from harness.systems import Sql, Stream
+
+BOTH_WAYS = "between: [src, dst]"
+
+
+class ExistingData(Features):
+    def exclude_note(self):
+        if "fields" in self.mapping:
+            self.mapping = self.mapping.replace(", { src: note, dst: description }", "")
+        else:
+            self.mapping += ", fields: [name]"
+
+    def existing_rows(self):
+        self.insert("both", "ours")
+        for key in "both", "theirs":
+            self.dst.put(key, "old", "old")
+        self.cluster.apply(self.text())
+        self.wait_rows({**self.source_rows(), "theirs": ("old", "old")})
+        self.assertEqual([e["updated"] for e in self.cluster.ctl("reconcile", "journal")["result"]], [1])
+
+    def existing_rows_both_ways(self):
+        self.src.sql("ALTER TABLE item REPLICA IDENTITY FULL;"
+                     "INSERT INTO item VALUES ('a', 'ours', NULL), ('b', 'ours', ''), ('c', 'c', 'c')")
+        for row in ("a", "", "theirs"), ("b", "theirs", "theirs"), ("d", "d", "d"):
+            self.dst.put(*row)
+        self.cluster.apply(self.text(way=BOTH_WAYS))
+        merged = {"a": ("ours", "theirs"), "b": ("ours", "theirs"), "c": ("c", "c"), "d": ("d", "d")}
+        self.wait_equal(self.source_rows, merged)
+        self.wait_rows(merged)
+
+    def absent_field(self):
+        self.run_source()
+        self.dst.rename("a", "renamed")
+        self.wait_equal(self.source_rows, {"a": ("renamed", "note")})
+
+    def unmapped_data(self):
+        self.exclude_note()
+        self.insert("a")
+        self.dst.put("a", "old", "theirs")
+        self.cluster.apply(self.text())
+        self.wait_rows({"a": ("new", "theirs")})
+        self.src.sql("UPDATE item SET name = 'newer', note = 'ours'")
+        self.wait_rows({"a": ("newer", "theirs")})
+        self.cluster.ctl("reconcile", "run", "s")
+
+    def excluded_column(self):
+        self.insert("a", note="personal")
+        self.cluster.apply(self.text())
+        self.wait_text("personal")
+        self.exclude_note()
+        self.cluster.apply(self.text())
+        self.src.sql("UPDATE item SET name = 'later', note = 'secret'")
+        self.wait_text("later")
+        self.assertNotIn("secret", self.dst.text())
+        if not isinstance(self.dst, Stream):
+            self.wait_rows({"a": ("later", None)})
+
+    def unreadable_record(self):
+        self.run_source()
+        if isinstance(self.dst, Sql):
+            self.src.sql("ALTER TABLE item ADD CHECK (name <> 'bad')")
+        self.dst.put_unreadable()
+        self.dst.put("c", "theirs", "note")
+        self.wait_equal(self.source_rows, dict.fromkeys("ac", ("theirs", "note")))
+        wait_until(lambda: self.cluster.dead_letters() or
+                   self.cluster.run("status", "--exit-code").returncode, "a report of the record")
+
+
+NEEDS = {"existing_rows": "verification", "existing_rows_both_ways": "bidirectional",
+         "absent_field": "source", "unmapped_data": "verification", "excluded_column": "target",
+         "unreadable_record": "source"}
+
+if __name__ == "__main__":
+    for kind, features in read_features():
+        globals()[kind.title()] = type(kind.title(), (ExistingData,), {"KIND": kind, **{
+            f"test_{kind}_{name}": getattr(ExistingData, name)
+            for name, feature in NEEDS.items() if features[feature]}})
+    main()
