@@ -31,6 +31,9 @@ void clerk_shelf_add(struct shelf *s, const struct clerk_entry *entry);
 void clerk_shelf_delete(struct shelf *s, const struct clerk_entry *entry);
 /* The default of max_deletes. */
 uint64_t clerk_shelf_share(const struct shelf *s, uint64_t n_gone);
+/* Gives an entry another key or ID. Its link and baseline go along. */
+void clerk_shelf_move(struct shelf *s, const struct clerk_entry *was,
+		      const struct clerk_entry *now);
 /* So many records may go within an hour. */
 uint64_t clerk_shelf_allowance(const struct shelf *s, uint64_t n_gone);
 

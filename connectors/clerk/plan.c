@@ -45,13 +45,14 @@ static void plan_move(struct clerk *c, struct job *job, struct order *o)
 	    s->table->key != SERVICE_KEY_PARTS &&
 	    !(is_there && clerk_register_get(&s->entries, o->key, &other))) {
 		if (is_there) {
-			clerk_shelf_delete(s, &old);
+			const struct clerk_entry was = old;
+
 			old.key = o->key;
 			old.lacks_key = s->table->key == SERVICE_KEY_FIELD &&
 					!old.is_keyless;
 			o->is_rekeyed_own = old.written.task_id != 0;
 			old.written = (struct clerk_place){0};
-			clerk_shelf_add(s, &old);
+			clerk_shelf_move(s, &was, &old);
 			o->must_look = true;
 		}
 		o->op = CHANGE_PATCH;

@@ -6,7 +6,7 @@
  *   and the names */
 #include "base/endian.h"
 #include "connectors/clerk/dangling.h"
-#include "connectors/clerk/inner.h"
+#include "connectors/clerk/link.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -280,6 +280,25 @@ uint64_t clerk_shelf_share(const struct shelf *s, uint64_t n_gone)
 	const uint64_t share = (s->n_records + n_gone) * DELETES_PERCENT / 100;
 
 	return share > DELETES_MIN ? share : DELETES_MIN;
+}
+
+void clerk_shelf_move(struct shelf *s, const struct clerk_entry *was,
+		      const struct clerk_entry *now)
+{
+	const struct clerk_register *r = &s->entries;
+	const struct link_note link =
+		link_note_get(r, CLERK_LINK_KEY, was->key);
+	struct clerk_name name = clerk_register_name_original(r, was->key, 0);
+	struct bytes baseline;
+	const bool has_baseline =
+		clerk_book_get(r->book, &name, r->arena, &baseline);
+
+	clerk_shelf_delete(s, was);
+	clerk_shelf_add(s, now);
+	link_note_put(r, CLERK_LINK_KEY, now->key, link);
+	name = clerk_register_name_original(r, now->key, 0);
+	if (has_baseline)
+		clerk_book_put(r->book, &name, baseline);
 }
 
 uint64_t clerk_shelf_allowance(const struct shelf *s, uint64_t n_gone)

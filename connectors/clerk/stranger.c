@@ -157,11 +157,12 @@ bool clerk_stranger_is_pairing(const struct clerk *c,
 void clerk_stranger_rebind(struct clerk *c, struct shelf *s,
 			   struct clerk_entry *entry, struct bytes id)
 {
+	const struct clerk_entry was = *entry;
+
 	clerk_children_drop(c, s, entry->id);
-	clerk_shelf_delete(s, entry);
 	entry->id = id;
 	entry->sign = 0;
-	clerk_shelf_add(s, entry);
+	clerk_shelf_move(s, &was, entry);
 	clerk_sweep_note(c, s, id);
 }
 
