@@ -55,7 +55,7 @@ static void reserve(struct clerk *c, struct shelf *s,
 }
 
 /* Where the record still has its original value, the other sides have got that
- * one. The early time makes this change lose to any concurrent edit. */
+ * one. */
 static void restore_row(struct clerk *c, const struct shelf *s,
 			const struct clerk_entry *entry,
 			const struct link_originals *all)
@@ -65,8 +65,7 @@ static void restore_row(struct clerk *c, const struct shelf *s,
 	const struct record r = {
 		.state = RECORD_WHOLE,
 		.id = entry->id,
-		.values = arena_zero(&c->turn, n, sizeof *r.values),
-		.changed_us = 1};
+		.values = arena_zero(&c->turn, n, sizeof *r.values)};
 
 	for (size_t i = 0; i < n; i++) {
 		r.values[i].state = VALUE_UNCHANGED;
