@@ -67,6 +67,7 @@ struct order {
 	struct bytes pair_id;  /* of a record that may be its own */
 	bool wants_new_record; /* An operator has declined its candidates. */
 	bool is_linking;       /* The ledger merges it with the record. */
+	bool is_compared;      /* It has been compared with that record. */
 	uint8_t token[16];
 	/* It has the token of another order's create, which was lost: the gists
 	 * of that one. NULL: the token is its own. */

@@ -289,6 +289,14 @@ static bool has_parents(struct clerk *c, struct job *job, struct order *o)
 	       clerk_parents_are_ready(c, job, o, &entry);
 }
 
+/* It gets no write-ahead record, or the next owner would take the existing
+ * record for the result of a write. */
+static bool only_reads(const struct order *o)
+{
+	return o->action == SERVICE_CREATE ? o->pair_id.len && !o->n_lost
+					   : o->is_linking && !o->is_compared;
+}
+
 static void plan_order(struct clerk *c, struct job *job, struct order *o)
 {
 	struct shelf *s = o->shelf;
@@ -324,7 +332,7 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 		clerk_original_keep(c, o, &entry);
 	if (o->state == ORDER_PLANNED)
 		clerk_baseline_plan(job, o, is_registered ? &entry : NULL);
-	if (o->state == ORDER_PLANNED)
+	if (o->state == ORDER_PLANNED && !only_reads(o))
 		clerk_intent_write(c, o, is_registered ? &entry : NULL);
 }
 

@@ -274,6 +274,15 @@ static void fill_message(struct clerk *c, const struct attempt *a)
 
 /* -- in front of a write; true: it is to be sent --------------------------- */
 /* The order goes on as an update, unless the ledger has to merge the two. */
+static void compare_linked(struct clerk *c, struct order *o,
+			   const struct record *there)
+{
+	o->state = ORDER_WAITS;
+	o->is_compared = true;
+	if (clerk_order_is_read(o) && differs(c, o, there))
+		tell_difference(c, o, there);
+}
+
 static void link_record(struct clerk *c, struct order *o,
 			const struct record *there)
 {
@@ -282,8 +291,7 @@ static void link_record(struct clerk *c, struct order *o,
 		return;
 	o->action = SERVICE_UPDATE;
 	clerk_link_prepare(c, o);
-	if (clerk_order_is_read(o) && differs(c, o, there))
-		tell_difference(c, o, there);
+	compare_linked(c, o, there);
 }
 
 static bool prepare_create(struct clerk *c, struct attempt *a,
@@ -419,9 +427,9 @@ static bool prepare(struct clerk *c, struct attempt *a,
 	if (o->action == SERVICE_CREATE)
 		return prepare_create(c, a, there);
 	/* An edit since the link was made is captured after the merge. */
-	if (o->is_linking && there && there->state == RECORD_WHOLE &&
-	    differs(c, o, there)) {
-		tell_difference(c, o, there);
+	if (o->is_linking && !o->is_compared && there &&
+	    there->state == RECORD_WHOLE) {
+		compare_linked(c, o, there);
 		return false;
 	}
 	if (there && !clerk_readback_resume(c, o, there) &&

@@ -3,6 +3,7 @@
 import collections
 import json
 import re
+import threading
 from pathlib import Path
 
 from harness import Cluster, Postgres, Proxy, Sqlite, Story, main, route, wait_until
@@ -17,7 +18,8 @@ class Customers(Items):
     """A record is listed until all have been, and then again after each write."""
 
     def __init__(self, story):
-        self.changed = []
+        self.changed, self.is_asked, self.may_get = [], threading.Event(), threading.Event()
+        self.may_get.set()
         super().__init__(story)
 
     def add(self, fields):
@@ -36,6 +38,12 @@ class Customers(Items):
         page = self.changed[start:start + PAGE]
         return {"rows": [self.records[i] for i in dict.fromkeys(page) if i in self.records],
                 "cursor": str(start + len(page)), "done": len(page) < PAGE}
+
+    @route("GET", r"/items/(\w+)")
+    def get(self, request, item):
+        self.is_asked.set()
+        self.may_get.wait()
+        return super().get(request, item)
 
     @route("PATCH", r"/items/(\w+)")
     def update(self, request, item):
@@ -121,7 +129,9 @@ class Links(Story):
         self.db.sql("INSERT INTO item VALUES ('a', 'A', '1', NULL)")
         self.api.add({"name": "A", "phone": "7", "note": "theirs"})
         self.cluster.apply(self.text("from: db, to: api"))
-        for change, row in (("phone = '2'", ("A", "2", "theirs")), ("note = 'ours'", ("A", "2", "ours")),
+        for change, row in (("phone = '3'", ("A", "3", "theirs")),
+                            ("phone = '2', id = 'b'", ("A", "2", "theirs")),
+                            ("note = 'ours'", ("A", "2", "ours")),
                             ("note = NULL", ("A", "2", None))):
             self.db.sql(f"UPDATE item SET {change}")
             self.wait_equal(self.api.rows, {row: 1})
@@ -129,7 +139,8 @@ class Links(Story):
 
     def fill(self, n, phone="NULL"):
         self.db.sql(f"WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {n})"
-                    f" INSERT INTO item SELECT i, 'Firm ' || i, {phone}, NULL FROM n")
+                    f" INSERT INTO item SELECT printf('%08d-0000-4000-8000-000000000000', i),"
+                    f" 'Firm ' || i, {phone}, NULL FROM n")
 
     def test_edits_and_crashes_while_linking(self):
         count, notes, phones = 300, {}, {}
@@ -143,11 +154,27 @@ class Links(Story):
             if i % 2:
                 self.api.edit(f"r{i}", note=notes.setdefault(i, "new"))
             else:
-                self.db.sql(f"UPDATE item SET phone = '{phones.setdefault(i, 'new')}' WHERE id = '{i}'")
+                self.db.sql(f"UPDATE item SET phone = '{phones.setdefault(i, 'new')}' WHERE name = 'Firm {i}'")
             if self.random.random() < 0.1:
                 self.cluster.restart("n1")
         self.expect(*((f"Firm {i}", phones.get(i, "old"), notes.get(i, "old"))
                       for i in range(1, count + 1)))
+
+    def test_short_crash_while_a_record_is_read(self):
+        self.table["key"] = {"new": "uuid", "name": "code"}
+        del self.table["fields"]["code"]
+        self.fill(9, "'1'")
+        for i in range(1, 10):
+            self.api.add({"name": f"Firm {i}", "note": "theirs"})
+        self.api.may_get.clear()
+        self.addCleanup(self.api.may_get.set)
+        self.cluster.apply(self.text(), wait=False)
+        wait_until(self.api.is_asked.is_set, "the first read")
+        self.cluster.kill("n1")
+        self.api.may_get.set()
+        self.api.changed *= 2  # Listings overlap.
+        self.cluster.start("n1")
+        self.expect(*((f"Firm {i}", "1", "theirs") for i in range(1, 10)))
 
     def test_100000_records(self):
         count = 100_000
