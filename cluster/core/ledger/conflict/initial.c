@@ -354,23 +354,41 @@ bool initial_merge(struct ledger_turn *t, struct row *r,
 	return rules_apply(t, r, c) && merge_columns(&m);
 }
 
+/* A row that the claim's side has asked for is that of all others, whichever of
+ * them answered first. */
+static void rank_link(struct initial *m)
+{
+	const struct row *r = m->r;
+	const Synod__Definition__Sync *sync = m->t->table->sync;
+	const struct policy_read record = {
+		.connection_id = m->c->maker,
+		.is_fuller = image_is_filled(r->image, m->c->image)};
+	struct policy_read row = {
+		.connection_id = r->maker,
+		.is_fuller = image_is_filled(m->c->image, r->image)};
+
+	policy_initial(m->t->w->catalog, sync, &row, &record, &m->verdict);
+	for (size_t i = 0;
+	     vvec_get(&r->vector, record.connection_id) &&
+	     !m->verdict.is_a_winner && i < sync->n_connection_ids;
+	     i++) {
+		row.connection_id = sync->connection_ids[i];
+		if (row.connection_id != record.connection_id)
+			policy_initial(m->t->w->catalog, sync, &row, &record,
+				       &m->verdict);
+	}
+}
+
 void initial_link(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c, struct bytes linked)
 {
 	const connection_set bit = catalog_bit(c->maker);
-	const struct policy_read row = {.connection_id = r->maker,
-					.is_fuller = image_is_filled(c->image,
-								     r->image)},
-				 record = {.connection_id = c->maker,
-					   .is_fuller = image_is_filled(
-						   r->image, c->image)};
 	struct initial m = {
 		.t = t, .r = r, .c = c, .scope = SCOPE_ALL, .linked = linked};
 
 	if (initial_fills_empty(t->table))
 		m.own = c->image;
-	policy_initial(t->w->catalog, t->table->sync, &row, &record,
-		       &m.verdict);
+	rank_link(&m);
 	m.verdict.is_silent = false;
 	row_note(r, ROW_JUDGED, bit | maker_bit(r->maker));
 	decide_columns(&m);
