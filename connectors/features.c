@@ -124,7 +124,8 @@ feature_cut_over_obstacle(const struct connector *k,
 	    !k->trees.hides_foreign(connection, side->table))
 		return NULL;
 	return "the old job's records cannot be found; that needs 'get' and "
-	       "'changes' requests, the key as the ID or in a field, and no "
+	       "'changes' requests, the key as the ID or in a field (or "
+	       "'match'), and no "
 	       "parent table";
 }
 

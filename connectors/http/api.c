@@ -210,8 +210,13 @@ bool api_is_unreadable(const Synod__Definition__Connection *connection,
 
 static bool lists_no_keys(const struct service_table *t)
 {
+	bool has_match = false;
+
+	for (size_t i = 1; i < t->n_fields; i++)
+		has_match |= t->fields[i].is_matched;
 	return t->is_push || !t->can_get || !t->can_list || t->parent_field ||
-	       (t->key != SERVICE_KEY_ID && t->key != SERVICE_KEY_FIELD);
+	       (t->key != SERVICE_KEY_ID && t->key != SERVICE_KEY_FIELD &&
+		!has_match);
 }
 
 bool api_hides_foreign(const Synod__Definition__Connection *connection,

@@ -85,6 +85,14 @@ static void check_target(const struct use *u)
 			      "`delete` request to have records deleted");
 }
 
+static bool has_match(const struct service_table *s)
+{
+	for (size_t i = 0; i < s->n_fields; i++)
+		if (s->fields[i].is_matched)
+			return true;
+	return false;
+}
+
 /* How a row and a record that was made there come to be one. */
 static void check_pairing(const struct use *u)
 {
@@ -92,11 +100,8 @@ static void check_pairing(const struct use *u)
 	bool pairs = s->key == SERVICE_KEY_ID || s->key == SERVICE_KEY_FIELD ||
 		     s->key == SERVICE_KEY_PARTS || s->has_child_ids ||
 		     s->is_on_demand || u->t->only.path;
-	bool has_match = false;
 
-	for (size_t i = 0; i < s->n_fields; i++)
-		has_match |= s->fields[i].is_matched;
-	if (has_match) {
+	if (has_match(s)) {
 		connector_find(u->out, false, s->name, NULL, LINK_PLAN_ADVICE);
 		connector_find_label(u->out, FINDING_NOTE | FINDING_FIRST);
 	} else if (!pairs && s->can_create) {
@@ -272,6 +277,12 @@ static void check_table(const struct use *u)
 	if (side->is_target && !u->s->is_push) {
 		check_target(u);
 		check_pairing(u);
+	} else if (side->is_source && !u->on->is_two_way && has_match(u->s)) {
+		connector_find(u->out, false, u->s->name, NULL,
+			       "`match` links records only where the API is "
+			       "written, so a row that the target has under "
+			       "another key will be duplicated");
+		connector_find_label(u->out, FINDING_NOTE | FINDING_FIRST);
 	}
 	if (u->s->key == SERVICE_KEY_PARTS)
 		check_key_parts(u);

@@ -160,9 +160,23 @@ class Links(Story):
         self.expect(*((f"Firm {i}", phones.get(i, "old"), notes.get(i, "old"))
                       for i in range(1, count + 1)))
 
-    def test_short_crash_while_a_record_is_read(self):
+    def store_no_key(self):
         self.table["key"] = {"new": "uuid", "name": "code"}
         del self.table["fields"]["code"]
+
+    def test_link_in_shadow_mode_without_a_key_field(self):
+        self.store_no_key()
+        self.fill(2, "'1'")
+        for name in "Frim 1", "Firm 2":
+            self.api.add({"name": name, "note": "theirs"})
+        self.assertIn("only where the API is written", self.cluster.plan(self.text("from: api, to: db")).stdout)
+        self.cluster.apply(self.text("between: [db, api], mode: shadow"))
+        self.link("set", f"db={self.db.value('SELECT min(id) FROM item')}", "api=r1")
+        self.cluster.apply(self.text())
+        self.expect(("Firm 1", "1", "theirs"), ("Firm 2", "1", "theirs"))
+
+    def test_short_crash_while_a_record_is_read(self):
+        self.store_no_key()
         self.fill(9, "'1'")
         for i in range(1, 10):
             self.api.add({"name": f"Firm {i}", "note": "theirs"})
