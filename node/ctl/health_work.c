@@ -45,7 +45,8 @@ static const char *cause_of(const struct overview *o, const char *connection)
 	for (size_t i = 0; i < o->all->n_tasks; i++) {
 		const Synod__Admin__TaskInfo *t = o->all->tasks[i];
 		if (strcmp(t->connection, connection) == 0 && t->problem[0] &&
-		    (t->code || t->stuck_us))
+		    (t->code || t->stuck_us ||
+		     strcmp(t->state, "running") != 0))
 			return t->problem;
 	}
 	return "";
