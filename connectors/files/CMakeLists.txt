@@ -6,7 +6,7 @@ synod_room(synod_files
     drop_own.c drop_parquet.c drop_place.c drop_scratch.c drop_sheet.c
     drop_text.c drop_typed.c drop_xlsx.c drop_xlsx_book.c drop_xlsx_layout.c
     drop_xlsx_number.c
-    drop_xml.c drop_zip.c
+    drop_columns.c drop_xml.c drop_zip.c
     handout.c lake.c lake_plan.c parquet.c sheet.c store.c store_bucket.c
   NEEDS synod_connectors synod_aws synod_event synod_inflow synod_warehouse
     synod_duckdb PkgConfig::EXPAT PkgConfig::ZIP PkgConfig::ZLIB PkgConfig::ZSTD)

@@ -139,6 +139,8 @@ int drop_open(const struct capture_setup *setup, struct capture_handle **out,
 
 static void close_file(struct capture_handle *h)
 {
+	for (size_t i = 0; h->file && i < h->file->sheet.table->n_fields; i++)
+		h->file->sheet.table->fields[i].keeps_value = false;
 	drop_file_free(h->file);
 	h->file = NULL;
 	drop_mask_free(h->mask);
@@ -170,6 +172,9 @@ static void take_place(struct capture_handle *h, struct drop_place *p)
 			continue;
 		if (own->load != p->load) {
 			own->floor.changed_ns = 0;
+			free(own->columns.list);
+			own->columns = p->columns;
+			p->columns = (struct drop_columns){0};
 			break;
 		}
 		drop_place_clear(own);
@@ -187,10 +192,12 @@ static void choose_version(struct capture_handle *h, uint64_t found)
 	h->version = h->setup.level >= LEVEL_FILES || found == DROP_V2
 			     ? DROP_V2
 			     : DROP_V1;
+	if (h->setup.level >= LEVEL_COMPLETE_LOG || found == DROP_V3)
+		h->version = DROP_V3;
 	h->n_known_max = share < DROP_KNOWN_MIN   ? DROP_KNOWN_MIN
 			 : share > DROP_KNOWN_MAX ? DROP_KNOWN_MAX
 						  : share;
-	if (h->version == DROP_V2)
+	if (h->version != DROP_V1)
 		return;
 	h->n_known_max = DROP_KNOWN_V1;
 	/* Until the option can be set, nothing is refused for lack of it. */
@@ -202,7 +209,7 @@ int drop_start(struct capture_handle *h, struct bytes position, struct err *e)
 {
 	struct value_reader r = value_reader(position);
 	uint64_t found = position.len ? value_read_varint(&r) : DROP_V1;
-	bool is_good = found == DROP_V1 || found == DROP_V2;
+	bool is_good = found >= DROP_V1 && found <= DROP_V3;
 
 	close_file(h);
 	choose_version(h, found);
@@ -510,6 +517,8 @@ static void recognize(struct capture_handle *h, struct change_writer *w)
 		h->mask = drop_mask_new(f->same + 1, w);
 		h->has_scanned = false;
 	}
+	if (h->version >= DROP_V3 && !h->mask)
+		f->sheet.counts = &f->counts;
 	if (p->begun.key == f->known.key &&
 	    drop_file_has_digest(f, p->begun.digest))
 		f->n_to_skip = p->n_told;
@@ -570,6 +579,10 @@ static int go_on(struct capture_handle *h, struct change_writer *w,
 	const size_t n_bytes = change_writer_bytes(w);
 	int rc = step(h, w, e);
 
+	if (rc == 0 && f->phase == DROP_TELL && !f->is_compared) {
+		drop_columns_compare(&p->columns, f);
+		f->is_compared = true;
+	}
 	if (rc == 0 && h->manner.is_full && f->phase >= DROP_TELL)
 		rc = advance_export(h, change_writer_bytes(w) > n_bytes, e);
 	if (rc == ERR_CHANGED) {
@@ -596,24 +609,36 @@ static void report(const struct capture_handle *h)
 {
 	const struct capture_desk *desk = &h->setup.desk;
 	const struct err *e = NULL;
+	const char *hint = "create the directory and give the node read access";
+	struct err warning = {0};
 
 	for (size_t i = 0; i < h->setup.n_tables && !e; i++)
 		if (h->tables[i].problem.code)
 			e = &h->tables[i].problem;
+	for (size_t i = 0; i < h->setup.n_tables && !e; i++)
+		if (drop_columns_warn(&h->tables[i].place.columns,
+				      &h->in->tables[i], &warning)) {
+			e = &warning;
+			hint = "deliver a file with the column, or remove it "
+			       "from the sync";
+		}
 	if (desk->report)
-		desk->report(
-			desk->ctx, e,
-			"create the directory and give the node read access");
+		desk->report(desk->ctx, e, hint);
 }
 
-static struct drop_export *export_of(struct capture_handle *h,
-				     uint32_t table_id)
+static size_t find_table(const struct capture_handle *h, uint32_t table_id)
 {
 	size_t i = 0;
 
 	while (h->tables[i].place.table_id != table_id)
 		CHECK(++i < h->setup.n_tables);
-	return &h->tables[i].place.export;
+	return i;
+}
+
+static struct drop_export *export_of(struct capture_handle *h,
+				     uint32_t table_id)
+{
+	return &h->tables[find_table(h, table_id)].place.export;
 }
 
 static void send_deletes(struct capture_handle *h, size_t bytes_max,
@@ -704,7 +729,8 @@ void drop_interrupt(struct capture_handle *h)
 static bool find_due_export(struct capture_handle *h, uint32_t table_id,
 			    struct capture_export *out)
 {
-	const struct drop_export *x = export_of(h, table_id);
+	const size_t at = find_table(h, table_id);
+	const struct drop_export *x = &h->tables[at].place.export;
 
 	if (!x->id || x->stage != DROP_DUE)
 		return false;
@@ -713,6 +739,8 @@ static bool find_due_export(struct capture_handle *h, uint32_t table_id,
 				       .deletes_max_percent =
 					       h->manner.deletes_max_percent};
 	memcpy(out->name, x->name, sizeof out->name);
+	drop_columns_held(&h->tables[at].place.columns, &h->in->tables[at],
+			  out);
 	return true;
 }
 
@@ -740,12 +768,18 @@ static void mark_finished(struct capture_handle *h, uint32_t table_id)
 	export_of(h, table_id)->stage = DROP_FINISHED;
 }
 
+static void release_clearings(struct capture_handle *h, uint32_t table_id)
+{
+	drop_export_release(&h->tables[find_table(h, table_id)].place);
+}
+
 const struct connector_exports drop_full_exports = {
 	.is_on = drop_manner_is_full,
 	.due = find_due_export,
 	.remove = queue_deletes,
 	.is_drained = are_deletes_sent,
 	.hold = release_folder,
+	.clear = release_clearings,
 	.finish = mark_finished,
 	.keys = {.open = drop_keys_open,
 		 .next = drop_keys_next,

@@ -120,6 +120,18 @@ bool drop_export_is_present(const struct drop_place *p)
 	       p->known[at].digest == p->export.digest;
 }
 
+void drop_export_release(struct drop_place *p)
+{
+	const size_t at = drop_place_find(p, p->export.name);
+
+	drop_columns_release(&p->columns);
+	p->export.stage = DROP_READING;
+	p->export.is_held = false;
+	/* The next listing then takes the file for a changed one. */
+	if (at != DROP_NONE)
+		p->known[at].entry.changed_ns--;
+}
+
 void drop_export_begin(struct drop_export *x, const struct drop_known *k)
 {
 	*x = (struct drop_export){.id = drop_export_id(k),

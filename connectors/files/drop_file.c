@@ -80,6 +80,7 @@ static void begin_part(struct drop_file *f, size_t part)
 	f->sheet = (struct drop_sheet){.in = f->sheet.in,
 				       .table = f->sheet.table,
 				       .text = &f->text,
+				       .counts = f->sheet.counts,
 				       .manner = f->sheet.manner,
 				       .selector = f->sheet.selector};
 	f->bytes = (struct drop_bytes){0};
@@ -96,6 +97,7 @@ static void end_part(struct drop_file *f)
 		begin_part(f, f->input->part + 1);
 	} else if (f->input && f->is_checking) {
 		f->is_checking = false;
+		f->sheet.counts = NULL;
 		begin_part(f, 0);
 	} else {
 		f->phase = DROP_DONE;
@@ -263,7 +265,8 @@ static int sniff(struct drop_file *f, struct err *e)
 	return drop_dialect_decide(&f->sheet, e);
 }
 
-static int survey(struct drop_file *f, struct err *e)
+static int survey(struct drop_file *f, const struct change_writer *w,
+		  struct err *e)
 {
 	int rc = drop_text_next(&f->text, e);
 
@@ -273,7 +276,10 @@ static int survey(struct drop_file *f, struct err *e)
 		return drop_sheet_look(&f->sheet, e);
 	if (rc == 1 && !f->has_object)
 		f->has_object = is_object(drop_text_cell(&f->text, 0));
-	if (rc == 1 && !f->bytes.is_own)
+	if (rc == 1 && !f->bytes.is_own && f->sheet.counts &&
+	    f->sheet.manner->is_full)
+		drop_counts_add_json(f, w);
+	else if (rc == 1 && !f->bytes.is_own)
 		(void)drop_json_plain(&f->sheet, drop_text_cell(&f->text, 0));
 	if (rc == 1)
 		return 0;
@@ -372,7 +378,7 @@ int drop_file_step(struct drop_file *f, struct change_writer *w, struct err *e)
 	else if (was == DROP_SNIFF)
 		rc = sniff(f, e);
 	else
-		rc = was == DROP_SURVEY ? survey(f, e) : tell(f, w, e);
+		rc = was == DROP_SURVEY ? survey(f, w, e) : tell(f, w, e);
 	/* What is wrong with half a file may not be with the whole. */
 	if ((rc == ERR_DATA || f->phase != was) && check_same(f, e))
 		return e->code;

@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "connectors/files/drop_columns.h"
 #include "connectors/files/drop_input.h"
 #include "connectors/inflow/row.h"
 #include "connectors/seam/export.h"
@@ -204,6 +205,7 @@ struct drop_sheet {
 	const char *selector;              /* as in drop_input */
 	size_t columns[CHANGE_VALUES_MAX]; /* of each field; SIZE_MAX: none */
 	size_t n_columns;
+	struct drop_counts *counts; /* NULL: rows are not counted */
 	uint64_t header_line, header_digest;
 	struct drop_habits habits;
 	/* It has "" for a number or a date, so its quotes do not tell an empty
@@ -292,8 +294,9 @@ void drop_own_flush(struct drop_sheet *s, struct change_writer *w);
 
 /* -- drop_place.c: which files of a table were read ------------------ */
 /* Version 1 is written below LEVEL_FILES. It knows a file by name and ctime
- * only, and its digests include the mtime. */
-enum drop_version { DROP_V1 = 1, DROP_V2 };
+ * only, and its digests include the mtime. Version 3, from LEVEL_COMPLETE_LOG
+ * on, adds drop_columns. */
+enum drop_version { DROP_V1 = 1, DROP_V2, DROP_V3 };
 
 struct drop_entry {
 	/* ctime, mtime and birth time; 0: not known. */
@@ -360,6 +363,7 @@ struct drop_export {
 struct drop_place {
 	uint32_t table_id, load;
 	struct drop_export export;
+	struct drop_columns columns;
 	/* A file without a record is not read if it is at or below a floor. */
 	struct drop_entry floor, index_floor;
 	int64_t created_floor_ns, written_floor_ns;
@@ -456,6 +460,8 @@ struct drop_file {
 	const struct drop_format *format; /* NULL: it is text */
 	struct drop_input *input;         /* its own; from OPEN on */
 	bool is_checking;                 /* the first round of several parts */
+	struct drop_counts counts;        /* of all parts */
+	bool is_compared;                 /* by drop_columns_compare */
 	/* Of the part at hand, down to has_object. */
 	struct drop_bytes bytes;
 	struct drop_text text;
@@ -480,6 +486,8 @@ struct drop_age drop_export_age(const struct drop_entry *a);
 int drop_age_compare(struct drop_age a, struct drop_age b);
 uint64_t drop_export_id(const struct drop_known *k);
 void drop_export_begin(struct drop_export *x, const struct drop_known *k);
+/* Has the export read again, with the clearings that were held. */
+void drop_export_release(struct drop_place *p);
 /* Was its file unchanged at the last look? */
 bool drop_export_is_present(const struct drop_place *p);
 /* As connector_exports.keys. */

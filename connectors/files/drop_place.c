@@ -231,6 +231,7 @@ void drop_place_trim(struct drop_place *p, size_t n_max,
 void drop_place_clear(struct drop_place *p)
 {
 	free(p->known);
+	free(p->columns.list);
 	*p = (struct drop_place){0};
 }
 
@@ -302,6 +303,8 @@ void drop_place_write(const struct drop_place *p, enum drop_version version,
 		value_buf_zigzag(out, p->below.changed_ns);
 		write_export(&p->export, out);
 	}
+	if (version >= DROP_V3)
+		drop_columns_write(&p->columns, out);
 	value_buf_varint(out, p->n_known);
 	for (size_t i = 0; i < p->n_known; i++)
 		write_known(&p->known[i], version, out);
@@ -388,6 +391,8 @@ bool drop_place_read(struct value_reader *r, enum drop_version version,
 		out->below.changed_ns = value_read_zigzag(r);
 		read_export(r, &out->export);
 	}
+	if (version >= DROP_V3)
+		drop_columns_read(r, &out->columns);
 	uint64_t n = value_read_varint(r);
 
 	r->is_bad |= n > DROP_KNOWN_MAX;

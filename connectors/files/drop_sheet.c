@@ -210,10 +210,30 @@ static void look_at_fields(struct drop_sheet *s)
 	}
 }
 
+/* Only later rows may show that the word NULL is no text, so it never counts.
+ */
+static void count_fields_filled(const struct drop_sheet *s)
+{
+	s->counts->n_rows++;
+	for (size_t i = 0; i < s->table->n_fields; i++) {
+		if (s->columns[i] == SIZE_MAX)
+			continue;
+		const struct bytes text = text_of(s, i);
+
+		s->counts->n_present[i]++;
+		s->counts->n_filled[i] +=
+			text.len && !s->text->cells[s->columns[i]].is_null &&
+			!text_is_word(text, "null") &&
+			!text_is_word(text, "[]");
+	}
+}
+
 int drop_sheet_look(struct drop_sheet *s, struct err *e)
 {
 	const enum row_kind kind = judge_row(s);
 
+	if (s->counts && kind == KIND_ROW && fits_header(s))
+		count_fields_filled(s);
 	if (s->is_own) {
 		look_for_guards(s);
 		return 0;

@@ -7,6 +7,7 @@
 #include "connectors/json_walk.h"
 #include "connectors/text.h"
 #include "connectors/where.h"
+#include "proto/held.h"
 #include "proto/limits.h"
 
 /* A dead letter keeps less than WHY_BYTES; of a value it quotes QUOTE_BYTES. */
@@ -387,9 +388,12 @@ void row_put(struct inflow *in, struct row_table *t,
 		in->take_key(in->key_ctx, value_buf_view(&in->key));
 		return;
 	}
-	for (size_t i = 0; i < t->n_fields; i++)
+	for (size_t i = 0; i < t->n_fields; i++) {
+		if (t->fields[i].keeps_value && held_is_empty(&t->values[i]))
+			t->values[i] = (struct value){.state = VALUE_ABSENT};
 		if (!value_is_told(&t->values[i]))
 			op = CHANGE_PATCH;
+	}
 	int verdict =
 		where_is_met(t->table, t->values, (uint32_t)t->n_fields, &e);
 	if (verdict == WHERE_TRUE)

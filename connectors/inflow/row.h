@@ -26,7 +26,8 @@ struct row_field {
 	size_t level;
 	struct cell_field form;
 	bool is_key, is_nullable, has_default;
-	bool is_padded; /* char(n): trailing blanks are not part of a value */
+	bool is_padded;   /* char(n): trailing blanks are not part of a value */
+	bool keeps_value; /* An empty value is emitted as absent. */
 };
 
 struct row_table {

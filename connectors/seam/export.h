@@ -19,6 +19,11 @@ struct capture_export {
 	char name[EXPORT_NAME_BYTES];
 	/* Deleting a larger share of a target's rows needs approval. */
 	uint32_t deletes_max_percent;
+	/* A mass clearing that the capture has left out, and that needs
+	 * approval: about how many values, and the first of its columns. */
+	uint64_t n_cleared;
+	uint32_t n_cleared_columns;
+	const char *cleared_column;
 	/* Set by the reader at its end: rows whose key is unreadable. */
 	uint64_t n_unidentified;
 };
@@ -38,6 +43,9 @@ struct connector_exports {
 	/* The export waits for an operator or a target, so a newer one may
 	 * replace it. */
 	void (*hold)(struct capture_handle *h, uint32_t table_id);
+	/* Emits the export again with its clearings. It is due again after
+	 * that. */
+	void (*clear)(struct capture_handle *h, uint32_t table_id);
 	/* The export is no longer due. */
 	void (*finish)(struct capture_handle *h, uint32_t table_id);
 	/* Reads the keys of connector_table.export, in any order and without

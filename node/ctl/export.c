@@ -11,7 +11,8 @@ static int decide_export(struct ctl *c, bool is_accepted)
 
 	if (rc == 0 && is_accepted)
 		rc = ctl_confirm(c, "The rows that the export lacks will be "
-				    "deleted from all targets.");
+				    "deleted from all targets, and its held "
+				    "clearings applied.");
 	if (rc)
 		return rc;
 	body.is_accepted = is_accepted;
@@ -37,7 +38,8 @@ const struct ctl_command command_export_accept = {
 	.detail = "Synod holds the deletes of a full export that may be "
 		  "truncated, and `status` shows its ID. If more rows are "
 		  "missing by now than `status` reported, the deletes are held "
-		  "again under a new ID.",
+		  "again under a new ID. If the export empties a column, those "
+		  "values are cleared too.",
 	.examples = {"synodctl export accept 4711"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
@@ -50,7 +52,8 @@ const struct ctl_command command_export_reject = {
 	.verb = "reject",
 	.args = "ID",
 	.summary = "keep the rows that a held full export lacks",
-	.detail = "The export's inserts and updates stay applied. The next "
+	.detail = "The export's inserts and updates stay applied, and values "
+		  "that it would clear are kept. The next "
 		  "export is compared with the targets as usual.",
 	.examples = {"synodctl export reject 4711"},
 	.risk = RISK_SAFE,

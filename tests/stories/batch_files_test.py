@@ -353,6 +353,53 @@ class FullExports(FilesStory):
         self.wait_ids(range(5))
         self.wait_not_held()
 
+    def test_mass_clearing_is_held(self):
+        db = Sqlite(self, "db")
+        db.sql(ITEM)
+        counts = "SELECT count(*), count(name) FROM item"
+        self.start(db, {"*": "item"}, export="full")
+        self.export("1.csv", csv(range(20)))
+        self.deliver("2.csv", csv([0], "new", "".join(f"{i},\n" for i in range(1, 21))))
+        held = self.wait_held("would clear about 19 values of column name")
+        self.wait_rows(counts, [("21", "20")])
+        self.wait_rows("SELECT name FROM item WHERE id = 0", [("new0",)])
+        self.cluster.ctl("export", "reject", held)
+        self.wait_not_held()
+
+        empty = json.dumps([{"id": i, "name": None} for i in range(20)])
+        self.deliver("3.json", empty)
+        held = self.wait_held("20 values of column name, and delete 1 row")
+        self.cluster.restart("n1")
+        self.assertEqual(self.wait_held("20 values of column name"), held)
+        self.wait_rows(counts, [("21", "20")])
+        self.cluster.ctl("export", "accept", held, "-y")
+        self.wait_rows(counts, [("20", "0")])
+        self.wait_not_held()
+        self.deliver("4.csv", csv([], more="".join(f"{i},\n" for i in range(19))))
+        self.wait_ids(range(19))
+
+    def check_vanished_column(self, content, **options):
+        def is_named():
+            return "column name disappeared" in " ".join(self.cluster.run("status").stdout.split())
+        db = Sqlite(self, "db")
+        db.sql(ITEM)
+        self.start(db, {"*": "item"}, **options)
+        self.deliver("1", csv([1, 2]))
+        self.wait_ids([1, 2])
+        self.deliver("2", content)
+        self.wait_rows("SELECT count(*), count(name) FROM item", [("3", "2")])
+        self.wait_equal(is_named, True)
+        self.cluster.restart("n1")
+        self.wait_equal(is_named, True)
+        self.deliver("3", csv([1, 2, 3]))
+        self.wait_equal(is_named, False)
+
+    def test_vanished_csv_column(self):
+        self.check_vanished_column("id\n1\n2\n3\n", missing="null")
+
+    def test_vanished_json_field(self):
+        self.check_vanished_column('{"id": 1}\n{"id": 2}\n{"id": 3}\n', export="full")
+
     def test_unreadable_rows_are_not_deleted(self):
         db = Sqlite(self, "db")
         db.sql("CREATE TABLE item (id int PRIMARY KEY, n int)")

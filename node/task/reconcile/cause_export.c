@@ -1,7 +1,8 @@
 /* Cause: the source has emitted all rows of a full export
  * (connectors/seam/export.h), and the rows that it lacks must be deleted. Its
  * keys are compared with the targets'. The missing ones are counted before any
- * is deleted, because the export may be truncated.
+ * is deleted, because the export may be truncated. A mass clearing is held
+ * with them, and follows the deletes when it is accepted.
  *
  *   DUE ─compared─▶ DELETING ─all handed over─▶ finished
  *    │ ▲
@@ -128,6 +129,34 @@ static void finish_export(struct reconcile_job *j, struct export_table *t)
 	forget_export(t);
 }
 
+static void complete_export(struct reconcile_job *j, struct export_table *t)
+{
+	if (t->export.n_cleared)
+		source_of(j)->clear(j->capture->handle, id_of(j, t));
+	else
+		source_of(j)->finish(j->capture->handle, id_of(j, t));
+	forget_export(t);
+}
+
+static void explain_clearing(struct export_table *t)
+{
+	const struct capture_export *x = &t->export;
+
+	snprintf(t->reason, sizeof t->reason,
+		 "%.60s would clear about %" PRIu64 " values of column %.60s",
+		 x->name, x->n_cleared, x->cleared_column);
+	if (x->n_cleared_columns > 1)
+		phrase_add(t->reason, sizeof t->reason, " and %" PRIu32 " more",
+			   x->n_cleared_columns - 1);
+	if (t->n_missing)
+		phrase_add(t->reason, sizeof t->reason,
+			   ", and delete %" PRIu64 " row%s", t->n_missing,
+			   phrase_s(t->n_missing));
+	if (t->n_missing && x->n_unidentified)
+		phrase_add(t->reason, sizeof t->reason,
+			   " (it has unreadable keys)");
+}
+
 static void announce_export(const struct reconcile_job *j,
 			    const struct export_table *t)
 {
@@ -153,7 +182,7 @@ static void hand_over_deletes(struct reconcile_job *j, struct export_table *t)
 		return;
 	if (t->bucket == MISSING_BUCKETS) {
 		announce_export(j, t);
-		finish_export(j, t);
+		complete_export(j, t);
 		return;
 	}
 	while (t->bucket < MISSING_BUCKETS && n_all < EXPORT_HANDOVER_KEYS) {
@@ -192,13 +221,18 @@ static void follow_export(struct reconcile_job *j, uint32_t place)
 		if (t->record.id)
 			propose_step(j, t,
 				     SYNOD__COMMAND__HELD_EXPORT__STEP__END);
-	} else if (table->table->keeps_deleted ||
-		   has_step(t, SYNOD__COMMAND__HELD_EXPORT__STEP__REJECT)) {
+	} else if (table->table->keeps_deleted &&
+		   (!now.n_cleared || is_approved(t))) {
+		complete_export(j, t);
+	} else if (has_step(t, SYNOD__COMMAND__HELD_EXPORT__STEP__REJECT)) {
 		finish_export(j, t);
 	} else if (t->phase == EXPORT_DELETING) {
 		hand_over_deletes(j, t);
 	} else if (has_step(t, SYNOD__COMMAND__HELD_EXPORT__STEP__HOLD)) {
 		source_of(j)->hold(c->handle, table->table->id);
+	} else if (table->table->keeps_deleted) {
+		explain_clearing(t);
+		propose_step(j, t, SYNOD__COMMAND__HELD_EXPORT__STEP__HOLD);
 	} else if (t->phase == EXPORT_HELD && !is_approved(t)) {
 		propose_step(j, t, SYNOD__COMMAND__HELD_EXPORT__STEP__HOLD);
 	} else {
@@ -330,6 +364,10 @@ static bool is_suspicious(const struct reconcile_job *j, struct export_table *t)
 	uint64_t n_rows = 0;
 	char why[80];
 
+	if (export->n_cleared) {
+		explain_clearing(t);
+		return true;
+	}
 	for (size_t i = 1; i < j->sides.n; i++)
 		if (compare_rows(j->compare, i) > n_rows)
 			n_rows = compare_rows(j->compare, i);
@@ -380,14 +418,19 @@ static bool describe_export(const struct export_table *t, struct err *e,
 {
 	if (has_step(t, SYNOD__COMMAND__HELD_EXPORT__STEP__HOLD)) {
 		err_set(e, ERR_LOCKED,
-			"the deletes of export %" PRIu64 " are held: %s",
+			"the %s of export %" PRIu64 " are held: %s",
+			t->export.n_cleared ? "clearings and deletes"
+					    : "deletes",
 			t->record.id, t->record.reason);
 		snprintf(hint, TASK_TEXT_MAX,
 			 "synodctl export accept %" PRIu64
-			 "  # deletes the rows; to keep them, run synodctl "
+			 "  # %s; to keep them, run synodctl "
 			 "export reject %" PRIu64
 			 ", or deliver a complete export",
-			 t->record.id, t->record.id);
+			 t->record.id,
+			 t->export.n_cleared ? "removes the values"
+					     : "deletes the rows",
+			 t->record.id);
 		return true;
 	}
 	/* The source itself reports a file that is gone. */
