@@ -103,7 +103,8 @@ static bool says(const char *note, const char *state)
 
 static bool says_gone(const char *note)
 {
-	return says(note, NOTE_GONE) || says(note, NOTE_UNUSED);
+	return says(note, NOTE_GONE) || says(note, NOTE_UNUSED) ||
+	       says(note, NOTE_LOCKED);
 }
 
 static bool is_account(const struct work *w)
@@ -182,8 +183,14 @@ int account_leave(struct work *w, struct err *e)
 {
 	const int rc = account_read(w, e);
 
-	return rc ? rc
-		  : account_note(w, is_unused(w) ? NOTE_UNUSED : NOTE_GONE, e);
+	if (rc)
+		return rc;
+	if (is_unused(w))
+		return account_note(w, NOTE_UNUSED, e);
+	const bool is_locked = w->s->is_new_sync && !says(w->note, NOTE_GONE) &&
+			       account_is_off(w->d, &w->entry);
+
+	return account_note(w, is_locked ? NOTE_LOCKED : NOTE_GONE, e);
 }
 
 int account_forget(struct work *w, struct err *e)

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/ldap/adopt.h"
 #include "proto/held.h"
-#include "proto/lookup.h"
 
 enum { CLEARS_HOUR_MS = 3600 * 1000 };
 
@@ -38,6 +38,14 @@ static int find_cleared(struct directory *d, const struct shape *s,
 		else
 			old = entry_first(&entry, s->columns[i].attribute);
 		out[i] = old.len && bytes_compare(old, bytes_of_text("[]"));
+		if (!out[i] || i == s->groups)
+			continue;
+		struct work w = {.d = d, .s = s, .key = key, .entry = entry};
+		const int kept =
+			adopt_would_keep(&w, s->columns[i].attribute, e);
+
+		out[i] = kept == 0;
+		rc = kept < 0 ? kept : 0;
 	}
 	/* Such a row is rejected when it is written. */
 	return rc == ERR_DATA ? 0 : rc;
@@ -62,13 +70,9 @@ int clears_guard(struct clears *c, struct directory *d,
 		 struct err *e)
 {
 	const struct shape *s = c->shape;
-	const Synod__Definition__Sync *sync =
-		s->table->definition ? lookup_sync_of(s->table->definition,
-						      s->table->table->id)
-				     : NULL;
 	int rc = 0;
 
-	if (d->max_clears < 0 && !(sync && sync->created_level))
+	if (d->max_clears < 0 && !s->is_new_sync)
 		return 0;
 	if (directory_now_ms() >= c->until_ms) {
 		memset(c->counts, 0, s->n * sizeof *c->counts);

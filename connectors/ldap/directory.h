@@ -176,7 +176,8 @@ struct shape {
 	size_t n;
 	size_t container; /* its place; 0: no column says it */
 	bool is_container_dn;
-	size_t groups; /* the place of DIRECTORY_GROUPS, or 0 */
+	bool is_new_sync; /* Sync.created_level; known only in a task */
+	size_t groups;    /* the place of DIRECTORY_GROUPS, or 0 */
 	const char **classes, **attributes; /* NULL ends them */
 	const char *filter;                 /* of all its entries */
 	const char *owner; /* stands for cluster, connection and table */

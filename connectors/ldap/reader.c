@@ -2,20 +2,12 @@
  * deleted are none, and neither are those without a key of the table's type.
  * What is listed and has no row is deleted, so other people's entries are only
  * told to who asks for their keys, and for a cut-over. */
+#include "connectors/ldap/reader.h"
+
 #include <stdlib.h>
 #include <strings.h>
 
-#include "connectors/ldap/row_inner.h"
-
-struct reader_handle {
-	struct directory d;
-	struct shape shape;
-	struct map *keys; /* NULL: they are not listed yet */
-	struct value_buf last;
-	bool includes_foreign;
-};
-
-static enum value_type type_of(const struct shape *s, size_t field)
+enum value_type directory_type_of(const struct shape *s, size_t field)
 {
 	const Synod__Definition__Side *side = s->table->side;
 
@@ -25,8 +17,8 @@ static enum value_type type_of(const struct shape *s, size_t field)
 	return (enum value_type)s->table->table->fields[field]->type;
 }
 
-static struct bytes container_of(struct reader_handle *h,
-				 const struct entry *entry)
+struct bytes directory_container_of(struct reader_handle *h,
+				    const struct entry *entry)
 {
 	struct arena *arena = &h->d.scratch;
 	const char *above = name_dn(arena, entry->dn, 1);
@@ -54,7 +46,7 @@ static int read_cell(struct reader_handle *h, const struct entry *entry,
 	if (at->column == h->shape.groups)
 		return group_read(at, &h->d, entry->dn, out, e);
 	*out = c->attribute ? entry_first(entry, c->attribute)
-			    : container_of(h, entry);
+			    : directory_container_of(h, entry);
 	if (!c->refers_to)
 		return 0;
 	if (out->len == 0)
@@ -74,13 +66,16 @@ static int give_entry(struct reader_handle *h, struct bytes key,
 	struct directory *d = &h->d;
 	const struct shape *s = &h->shape;
 	struct refer_from at = {.shape = s};
+	struct adopt_note note;
 	int rc = shape_key(d, key, &at.key, e);
 
-	if (rc)
+	if (rc ||
+	    (rc = adopt_read_key(&(struct work){.d = d, .s = s, .key = at.key},
+				 &note, e)))
 		return rc;
 	struct value *values = arena_zero(&d->scratch, s->n, sizeof *values);
 
-	values[0] = name_to_value(&d->scratch, type_of(s, 0), at.key);
+	values[0] = name_to_value(&d->scratch, directory_type_of(s, 0), at.key);
 	for (at.column = 1; at.column < s->n; at.column++) {
 		struct bytes text;
 
@@ -88,10 +83,12 @@ static int give_entry(struct reader_handle *h, struct bytes key,
 		if (!s->columns[at.column].attribute &&
 		    at.column != s->container && at.column != s->groups)
 			continue;
+		if (adopt_is_kept(&note, s->columns[at.column].attribute))
+			continue;
 		if ((rc = read_cell(h, entry, &at, &text, e)))
 			return rc;
-		values[at.column] =
-			name_to_value(&d->scratch, type_of(s, at.column), text);
+		values[at.column] = name_to_value(
+			&d->scratch, directory_type_of(s, at.column), text);
 	}
 	sink->row(sink->ctx,
 		  &(struct reader_row){key, values, (uint32_t)s->n, true});
@@ -137,7 +134,7 @@ static int read_own_row(struct reader_handle *h, struct bytes key,
 static int take_key(void *ctx, const struct entry *entry, struct err *e)
 {
 	struct reader_handle *h = ctx;
-	const enum value_type type = type_of(&h->shape, 0);
+	const enum value_type type = directory_type_of(&h->shape, 0);
 	struct value_buf key = {0};
 
 	arena_clear(&h->d.scratch);
@@ -158,7 +155,7 @@ static int take_key(void *ctx, const struct entry *entry, struct err *e)
 	return 0;
 }
 
-static int list_keys(struct reader_handle *h, struct err *e)
+int directory_list_keys(struct reader_handle *h, struct err *e)
 {
 	const char *const by[] = {h->shape.columns[0].attribute, NULL};
 	const struct entry_search all = {
@@ -173,8 +170,7 @@ static int list_keys(struct reader_handle *h, struct err *e)
 	return entry_list(&h->d, &all, e);
 }
 
-/* The column of the `match` attribute; 0: the table adopts nothing. */
-static size_t match_column(const struct reader_handle *h)
+size_t directory_match_column(const struct reader_handle *h)
 {
 	for (size_t i = 1; h->d.match && i < h->shape.n; i++)
 		if (h->shape.columns[i].attribute &&
@@ -232,10 +228,10 @@ int directory_read_next(struct reader_handle *h, size_t max,
 {
 	struct bytes key, none;
 
-	if (!h->keys && h->shape.table->wants_adoptable && match_column(h) &&
-	    list_adoptable(h, *sink, e))
+	if (!h->keys && h->shape.table->wants_adoptable &&
+	    directory_match_column(h) && list_adoptable(h, *sink, e))
 		return e->code;
-	int rc = h->keys ? 0 : list_keys(h, e);
+	int rc = h->keys ? 0 : directory_list_keys(h, e);
 
 	for (size_t i = 0; rc == 0 && i < max; i++) {
 		if (!map_seek(h->keys, value_buf_view(&h->last), true, &key,
@@ -264,23 +260,28 @@ int directory_read_adopted(struct reader_handle *h,
 {
 	struct directory *d = &h->d;
 	const struct shape *s = &h->shape;
-	const size_t at = match_column(h);
-	struct entry entry = {0}, own = {0};
+	const size_t at = directory_match_column(h);
+	struct work w = {.d = d, .s = s};
+	struct entry own = {0};
 	struct bytes text = {0};
 
-	if (!at || at >= row->n_values || !value_is_told(&row->values[at]))
+	if (!at)
 		return 0;
 	arena_clear(&d->scratch);
-	int rc = name_of_value(&d->scratch, &row->values[at], &text, e);
-
-	if (rc == 0 && text.len)
-		rc = entry_find(d, shape_match_filter(d, s, text),
-				s->attributes, &entry, e);
-	if (rc || !entry.dn)
-		return rc;
-	if (shape_key(d, row->key, &text, e) || shape_find(d, s, text, &own, e))
+	if (shape_key(d, row->key, &w.key, e) || adopt_find_reserved(&w, e))
 		return e->code;
-	return own.dn ? 0 : give_entry(h, row->key, &entry, sink, e);
+	if (!w.entry.dn && at < row->n_values &&
+	    value_is_told(&row->values[at]) &&
+	    name_of_value(&d->scratch, &row->values[at], &text, e))
+		return e->code;
+	if (text.len && entry_find(d, shape_match_filter(d, s, text),
+				   s->attributes, &w.entry, e))
+		return e->code;
+	if (w.entry.dn && shape_find(d, s, w.key, &own, e))
+		return e->code;
+	return !w.entry.dn || own.dn
+		       ? 0
+		       : give_entry(h, row->key, &w.entry, sink, e);
 }
 
 uint64_t directory_read_estimate(struct reader_handle *h)
@@ -303,66 +304,3 @@ void directory_read_close(struct reader_handle *h)
 	directory_close(&h->d);
 	free(h);
 }
-
-/* -- the link report ------------------------------------------------------- */
-struct entry_listing {
-	struct reader_handle *h;
-	const struct link_sink *sink;
-};
-
-/* References and groups are absent, because each would need a search. */
-static int take_listed(void *ctx, const struct entry *entry, struct err *e)
-{
-	const struct entry_listing *l = ctx;
-	const struct shape *s = &l->h->shape;
-	struct directory *d = &l->h->d;
-	struct value_buf key = {0};
-
-	arena_clear(&d->scratch);
-	struct value *values = arena_zero(&d->scratch, s->n, sizeof *values);
-
-	for (size_t i = 0; i < s->n; i++)
-		if (s->columns[i].attribute && !s->columns[i].refers_to)
-			values[i] = name_to_value(
-				&d->scratch, type_of(s, i),
-				entry_first(entry, s->columns[i].attribute));
-		else if (i == s->container)
-			values[i] = name_to_value(&d->scratch, type_of(s, i),
-						  container_of(l->h, entry));
-	if (values[0].state == VALUE_SET)
-		change_key(&key, values, 1);
-	l->sink->record(l->sink->ctx,
-			&(struct link_record){
-				.id = bytes_of_text(entry->dn),
-				.row = {value_buf_view(&key), values,
-					(uint32_t)s->n, true},
-				.tie = values[0].state == VALUE_NULL
-					       ? TIE_NONE
-					       : TIE_CARRIED,
-				.is_inactive = account_is_inactive(d, entry)});
-	value_buf_free(&key);
-	return 0;
-}
-
-static int list_entries(struct reader_handle *h, const struct link_sink *sink,
-			struct err *e)
-{
-	const struct entry_search all = {
-		.scope = LDAP_SCOPE_SUBTREE,
-		.filter = name_format(&h->d.arena, "(&%s)", h->shape.filter),
-		.attributes = h->shape.attributes,
-		.take = take_listed,
-		.ctx = &(struct entry_listing){h, sink}};
-
-	return entry_list(&h->d, &all, e);
-}
-
-static void directory_rules(struct reader_handle *h, struct link_rules *out)
-{
-	const size_t at = match_column(h);
-
-	out->is_matched[at] = at != 0;
-}
-
-const struct connector_links directory_links = {.rules = directory_rules,
-						.list = list_entries};

@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "base/advice.h"
-#include "connectors/ldap/row_inner.h"
+#include "connectors/ldap/adopt.h"
 
 int row_refresh(struct work *w, struct err *e)
 {
@@ -218,7 +218,7 @@ static int create(struct work *w, struct err *e)
 				  name_escape(&d->scratch, naming->text),
 				  w->container ? w->container : d->base);
 	w->is_stale = true;
-	if ((rc = account_begin(w, e)))
+	if ((rc = adopt_forget(w, e)) || (rc = account_begin(w, e)))
 		return rc;
 	rc = entry_add(d, w->entry.dn, &c, e);
 	if (rc == ERR_DATA)
@@ -331,27 +331,32 @@ static int find_match(struct work *w, const struct apply_row *row,
 {
 	struct directory *d = w->d;
 	const struct cell *c = cell_of(w, d->match);
+	struct adopt_note note;
 
 	if (w->entry.dn || !c || c->text.len == 0)
 		return 0;
 	int rc = entry_find(d, shape_match_filter(d, w->s, c->text),
 			    w->s->attributes, &w->entry, e);
 
-	if (rc || !w->entry.dn)
+	if (rc || !w->entry.dn || (rc = adopt_read_entry(w, &note, e)))
 		return rc;
-	const bool is_inactive = account_is_inactive(d, &w->entry);
+	if (note.tie == TIE_RESERVED && bytes_compare(note.key, w->key) != 0)
+		w->entry = (struct entry){0};
+	if (note.tie == TIE_RESERVED)
+		return 0;
+	const char *why = "several rows match the entry";
 
-	if (!is_inactive &&
-	    (rc = find_duplicates(w, row, (size_t)(c - w->cells), e)) !=
-		    LINK_DUPLICATE)
+	if (note.tie == TIE_REMOVED)
+		why = "the row matches the unlinked entry";
+	else if (account_is_inactive(d, &w->entry))
+		why = "the row matches the inactive entry";
+	else if ((rc = find_duplicates(w, row, (size_t)(c - w->cells), e)) !=
+		 LINK_DUPLICATE)
 		return rc;
-	return err_set(
-		e, ERR_DATA,
-		"%s %.200s; to link them, set its %.64s to the row's key, or "
-		"else change its %.64s; then run synodctl dlq replay",
-		is_inactive ? "the row matches the inactive entry"
-			    : "several rows match the entry",
-		w->entry.dn, w->s->columns[0].attribute, d->match);
+	return err_set(e, ERR_DATA,
+		       "%s %.200s; link them with synodctl link set, or change "
+		       "its %.64s and run synodctl dlq replay",
+		       why, w->entry.dn, d->match);
 }
 
 static int put(struct work *w, const struct apply_row *row, struct err *e)
@@ -360,6 +365,8 @@ static int put(struct work *w, const struct apply_row *row, struct err *e)
 	int rc = find_match(w, row, e);
 	const bool is_new = !w->entry.dn;
 
+	if (rc == 0 && !is_new)
+		rc = adopt_keep_values(w, row->change.op == CHANGE_MOVE, e);
 	if (rc == 0)
 		rc = is_new ? create(w, e) : update(w, e);
 	for (size_t i = 0; is_new && rc == 0 && i < w->s->n; i++)
@@ -380,7 +387,7 @@ static int put(struct work *w, const struct apply_row *row, struct err *e)
 /* Nothing is remembered of a key without an entry. */
 static int drop_notes(struct work *w, struct err *e)
 {
-	int rc = 0;
+	int rc = adopt_forget(w, e);
 
 	for (size_t i = 0; rc == 0 && i < w->s->n; i++)
 		if (w->s->columns[i].refers_to)
@@ -477,7 +484,8 @@ static int take_over(struct work *w, struct bytes old_key, struct err *e)
 		return (rc = take_away(&old, e)) < 0 ? rc : 0;
 	if (!w->entry.dn)
 		w->entry = old.entry;
-	rc = group_inherit(w, &old, e);
+	if ((rc = adopt_inherit(w, &old, e)) == 0)
+		rc = group_inherit(w, &old, e);
 	for (size_t i = 0; rc == 0 && i < w->s->n; i++) {
 		struct bytes wanted = {0};
 
@@ -515,6 +523,8 @@ int row_write(struct refer *r, const struct shape *s,
 		return rc;
 	if (c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT)
 		return take_away(&w, e);
+	if (!w.entry.dn && (rc = adopt_find_reserved(&w, e)))
+		return rc;
 	if (!w.entry.dn && c->op != CHANGE_PUT && c->op != CHANGE_READ)
 		return c->is_early || c->is_key_changed
 			       ? 0

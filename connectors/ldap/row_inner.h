@@ -9,6 +9,7 @@
 #define NOTE_KEPT "kept"
 #define NOTE_GONE "gone"     /* we have disabled it */
 #define NOTE_UNUSED "unused" /* likewise, and it was never enabled */
+#define NOTE_LOCKED "locked" /* gone, but an administrator had disabled it */
 #define NOTE_MOVED "moved"   /* it has gone to move_to, and no more */
 
 struct cell {
@@ -41,7 +42,7 @@ int account_read(struct work *w, struct err *e);
 int account_begin(struct work *w, struct err *e);
 /* That DN, while the note has it; else NULL. */
 int account_making(struct work *w, const char **out, struct err *e);
-/* NOTE_GONE or NOTE_UNUSED. */
+/* NOTE_GONE, NOTE_UNUSED or NOTE_LOCKED. */
 int account_leave(struct work *w, struct err *e);
 /* state: NOTE_. */
 int account_note(struct work *w, const char *state, struct err *e);

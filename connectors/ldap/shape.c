@@ -6,6 +6,7 @@
 #include "connectors/ldap/directory.h"
 #include "connectors/seam/refers.h"
 #include "connectors/seam/unwritten.h"
+#include "proto/lookup.h"
 
 enum { NOTE_DIGEST_BYTES = 20, MORE_ATTRIBUTES = 4 };
 
@@ -37,10 +38,14 @@ void shape_init(struct directory *d, const struct connector_table *t,
 		struct shape *out)
 {
 	const size_t n = t->side->n_columns;
+	const Synod__Definition__Sync *sync =
+		t->definition ? lookup_sync_of(t->definition, t->table->id)
+			      : NULL;
 	size_t n_attributes = 0;
 
 	*out = (struct shape){
 		.table = t,
+		.is_new_sync = sync && sync->created_level,
 		.columns = arena_zero(&d->arena, n, sizeof *out->columns),
 		.n = n,
 		.attributes = arena_zero(&d->arena, n + MORE_ATTRIBUTES,

@@ -79,7 +79,7 @@ enum link_action {
 	LINK_UNDO     /* Likewise, and each side gets its original values. */
 };
 
-/* All of these work on a handle of connector.read, and write nothing. */
+/* All of these work on a handle of connector.read. Only `write` writes. */
 struct connector_links {
 	void (*rules)(struct reader_handle *h, struct link_rules *out);
 	/* As read.next, but with the records that have no key. If an ID is
@@ -104,6 +104,14 @@ struct connector_links {
 	struct bytes (*prepare)(struct reader_handle *h,
 				enum link_action action,
 				const struct link_entry *link);
+
+	/* These two are set if the links are stored in the system itself. It is
+	 * then no source, and has neither make_key nor LINK_UNDO. */
+	/* Carries the action out at once, in place of the inbox. */
+	int (*write)(struct reader_handle *h, enum link_action action,
+		     const struct link_entry *link, struct err *e);
+	/* Returns the first error of by_key, by_id and next. */
+	int (*check)(struct reader_handle *h, struct err *e);
 };
 
 #endif

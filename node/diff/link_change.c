@@ -73,7 +73,18 @@ static bool is_of_phase(const struct link_change *c,
 }
 
 /* -- commands -------------------------------------------------------------- */
-static int send_requests(struct link_change *c)
+static int write_request(struct link_change *c, struct err *e)
+{
+	const struct change_record *r = &c->records[c->at++];
+	const struct link_reader *s = r->side;
+
+	c->w->n_steps++;
+	if (s->spec.connector->links->write(s->handle, r->action, &r->link, e))
+		return err_wrap(e, s->name);
+	return BACKGROUND_RUNNING;
+}
+
+static int send_requests(struct link_change *c, struct err *e)
 {
 	struct link_work *w = c->w;
 
@@ -82,6 +93,9 @@ static int send_requests(struct link_change *c)
 	if (c->at == c->n_records)
 		return enter_phase(c, (enum change_phase)(c->phase + 1));
 	const struct link_reader *s = c->records[c->at].side;
+
+	if (s->spec.connector->links->write)
+		return write_request(c, e);
 	Synod__Command__Inbox *inbox = arena_alloc(&w->page, sizeof *inbox);
 
 	synod__command__inbox__init(inbox);
@@ -114,10 +128,13 @@ static int send_requests(struct link_change *c)
 	return BACKGROUND_PAUSED;
 }
 
+/* The ID of a directory entry is its DN, which the row may change. */
 static struct link_entry current_link(const struct change_record *r)
 {
-	return r->side->spec.connector->links->by_id(r->side->handle,
-						     r->link.id);
+	const struct connector_links *links = r->side->spec.connector->links;
+
+	return links->write ? links->by_key(r->side->handle, r->link.key)
+			    : links->by_id(r->side->handle, r->link.id);
 }
 
 static bool has_wanted_key(const struct change_record *r,
@@ -273,7 +290,7 @@ static int await_links(struct link_change *c, int64_t *wait_us)
 	return BACKGROUND_RUNNING;
 }
 
-int link_change_step(struct link_change *c, int64_t *wait_us, struct err *e)
+static int step_phase(struct link_change *c, int64_t *wait_us, struct err *e)
 {
 	if (c->sent_to > c->at)
 		return take_decision(c, wait_us, e);
@@ -282,7 +299,7 @@ int link_change_step(struct link_change *c, int64_t *wait_us, struct err *e)
 		return check_change(c, e);
 	case PHASE_REQUEST:
 	case PHASE_ASSIGN:
-		return send_requests(c);
+		return send_requests(c, e);
 	case PHASE_REPLAY:
 		return send_replays(c);
 	case PHASE_AWAIT_LINKS:
@@ -290,6 +307,22 @@ int link_change_step(struct link_change *c, int64_t *wait_us, struct err *e)
 	default:
 		return await_requests(c, wait_us);
 	}
+}
+
+int link_change_step(struct link_change *c, int64_t *wait_us, struct err *e)
+{
+	const int rc = step_phase(c, wait_us, e);
+
+	for (const struct change_table *t = c->tables; t; t = t->next)
+		for (size_t i = 0; i < t->table->table->n_sides; i++) {
+			const struct link_reader *s = &t->sides[i];
+
+			if (s->rules.can_change &&
+			    s->spec.connector->links->check &&
+			    s->spec.connector->links->check(s->handle, e))
+				return err_wrap(e, s->name);
+		}
+	return rc;
 }
 
 void link_change_clear(struct link_change *c)

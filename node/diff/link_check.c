@@ -213,10 +213,11 @@ static bool can_change_table(struct link_change *c,
 	for (size_t i = 0; i < t->table->table->n_sides; i++)
 		if (takes_links(&t->sides[i]))
 			return true;
-	link_add_problem(c, line,
-			 "table %s has no target with an ID map; to link two "
-			 "records, give them the same key in their systems",
-			 t->table->table->name);
+	link_add_problem(
+		c, line,
+		"table %s has no target with an ID map or `match`; to link two "
+		"records, give them the same key in their systems",
+		t->table->table->name);
 	return false;
 }
 
@@ -469,6 +470,15 @@ static void plan_set(struct link_change *c, const struct change_group *g)
 static void add_removal(struct link_change *c, struct link_reader *s,
 			struct link_entry link)
 {
+	if (c->w->request->is_undo && links_of(s)->write) {
+		if (!c->w->result.n_failed)
+			link_add_problem(
+				c, 0,
+				"%s does not support --undo; omit it, and take "
+				"the old values from the repair journal",
+				s->name);
+		return;
+	}
 	struct change_record *r = add_record(c, s, link, 0);
 
 	r->action = c->w->request->is_undo ? LINK_UNDO : LINK_REMOVE;

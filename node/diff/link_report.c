@@ -206,7 +206,8 @@ static void take_reported(void *ctx, const struct link_record *from)
 		.status = from->row.values ? PAIR_UNMATCHED : PAIR_OMITTED,
 		.is_in = from->row.is_in,
 		.is_inactive = from->is_inactive,
-		.has_id_map = s->spec.connector->traits.has_book};
+		.has_id_map = s->spec.connector->traits.has_book ||
+			      s->rules.can_change};
 
 	arena_clear(&r->arena);
 	if (from->row.values) {

@@ -172,6 +172,83 @@ class Groups(Story):
         self.cluster.run("dlq", "replay", "--all", "--yes")
         self.wait_groups(bob={"Sales"}, cy={"Sales"}, dee={"Sales"})
 
+    def test_linking_keeps_filled_attributes(self):
+        def titles():
+            return {e["sn"][0]: e["title"] for e in self.slapd.people().values()}
+        person = "objectClass: inetOrgPerson\ncn: x\nsn: x\ntitle: Dr\n"
+        self.slapd.write(f"dn: {dn('ann')}\n{person}mail: ann@x\n\n"
+                         f"dn: {dn('bob')}\n{person}employeeNumber: bob\n")
+        self.hire("ann", None)
+        self.hire("bob", "")
+        self.cluster.apply(self.definition("disable, max_clears: 1")
+                           .replace("ldap: groups", "ldap: title"))
+        self.wait_equal(titles, {"ann": ["Dr"], "bob": ["Dr"]})
+        self.change("ann", "id", "e1")
+        self.sql("UPDATE staff SET sn = upper(sn)")
+        self.wait_equal(titles, {"ANN": ["Dr"], "BOB": ["Dr"]})
+        self.assertEqual(self.compare(), 0)
+        self.change("e1", "teams", "Prof")
+        self.wait_equal(titles, {"ANN": ["Prof"], "BOB": ["Dr"]})
+        self.change("e1", "teams", None)
+        self.wait_equal(titles, {"ANN": [], "BOB": ["Dr"]})
+
+    def test_link_commands(self):
+        def link(verb, *args):
+            done = self.cluster.run("link", verb, "staff", *args, "--yes")
+            return done.stdout + done.stderr if done.returncode else ""
+
+        def statuses():
+            return {line["id"]: line["status"]
+                    for line in self.cluster.ctl("link", "report", "staff")["result"] if line["id"]}
+
+        def keys():
+            return {e["roomNumber"][0]: e["employeeNumber"] for e in self.slapd.people().values()}
+        for room in "1", "2":
+            self.slapd.write(f"dn: {dn('zoë' + room)}\nobjectClass: inetOrgPerson\ncn: x\nsn: x\n"
+                             f"mail: ann@x\nroomNumber: {room}\n")
+        self.hire("ann", "Sales")
+        self.cluster.apply(self.definition())
+        wait_until(self.cluster.dead_letters, "a dead letter")
+        for wrong in dn("nobody"), PEOPLE, TEAMS, "no DN":
+            self.assertIn("has no record", link("set", "db=ann", f"ldap={wrong}"))
+        self.assertEqual(link("set", "db=ann", f"ldap={dn('zoë1')}"), "")
+        self.assertEqual(keys(), {"1": ["ann"], "2": []})
+        self.assertEqual(statuses(), {"ann": "linked"})
+        self.assertTrue(self.cluster.ctl("reconcile", "journal")["result"])
+        self.assertIn("already linked", link("set", "db=ann", f"ldap={dn('zoë2')}"))
+
+        self.assertIn("--undo", link("remove", "db=ann", "--undo"))
+        self.assertEqual(link("remove", "db=ann"), "")
+        self.assertEqual(statuses(), {"ann": "removed"})
+        self.change("ann", "uid", "anna")
+        self.assertIn("link was removed", str(wait_until(self.cluster.dead_letters)))
+        (self.dir / "links.csv").write_text(f'db,ldap\nann,"{dn("zoë2")}"\n')
+        self.assertEqual(link("import", str(self.dir / "links.csv")), "")
+        self.assertEqual(keys(), {"1": [], "2": ["ann"]})
+        self.assertEqual(statuses(), {"ann": "linked"})
+
+        self.assertEqual(link("remove", "--all"), "")
+        self.assertEqual(link("set", "db=ann", f"ldap={dn('anna')}"), "")
+        self.assertEqual(keys(), {"1": [], "2": []})
+        self.change("ann", "cn", "Ann")
+        self.wait_equal(keys, {"1": [], "2": ["ann"]})
+
+    def test_an_administrators_lock_stays(self):
+        self.hire("ann", "Sales")
+        self.hire("bob", "Sales")
+        self.cluster.apply(self.definition())
+        self.wait_groups(ann={"Sales"}, bob={"Sales"})
+        self.slapd.modify(dn("ann"), "add", "pwdAccountLockedTime", "000001010000Z")
+        self.change("ann", "teams", "Legal")
+        self.wait_groups(ann={"Legal"}, bob={"Sales"})
+        self.sql("DELETE FROM staff")
+        self.wait_groups()
+        self.hire("ann", "Sales")
+        self.hire("bob", "Sales")
+        self.wait_groups(ann={"Sales"}, bob={"Sales"})
+        self.assertEqual([name for name, e in self.slapd.people().items()
+                          if e["pwdAccountLockedTime"]], [dn("ann")])
+
     def test_the_plan_warns_if_locks_have_no_effect(self):
         self.assertNotIn("pwdLockout", self.cluster.plan(self.definition()).stdout)
 
@@ -195,7 +272,7 @@ class Groups(Story):
         self.sql("UPDATE staff SET sn = 'B', teams = 'Legal' WHERE id = 'bob'")
         self.wait_groups(bob={"Legal"}, cy={"Sales"})
 
-        self.wait_equal(lambda: ["max_deletes" in letter["text"]
+        self.wait_equal(lambda: ["max_deletes" in str(letter["text"])
                                  for letter in self.cluster.dead_letters()], [True])
         self.cluster.ctl("dlq", "replay", "--held", "deletes", "--yes")
         self.wait_groups(bob={"Legal"})
