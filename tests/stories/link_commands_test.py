@@ -233,6 +233,16 @@ class LinkCommands(Story):
         self.wait_equal(lambda: len(self.erp.api.live("salesOrder")), 2)
         self.wait_equal(self.pairs, {("linked", *pair) for pair in zip(accounts, customers)})
 
+    def test_netsuite_customers_are_read_in_batches(self):
+        self.crm, self.erp = crm_erp_test.SalesforceSide(self), crm_erp_test.NetSuiteSide(self)
+        for i in range(450):
+            self.erp.add_customer(f"Firm {i}", currency={"id": "4"})
+        definition = crm_erp_test.CrmErp.definition(self)
+        definition["syncs"]["s"] = definition["syncs"].pop("customers")
+        definition["connections"]["erp"]["tables"]["customer"]["match"] = ["companyName"]
+        self.assertEqual(len(self.pairs(yaml.safe_dump(definition))), 450)
+        self.assertLess(len(self.erp.api.requests), 45)
+
     def test_databases_pair_by_key(self):
         pg = Postgres(self).database("pg")
         for db, rows in (pg, "(1, 1, 'a'), (1, 2, 'b')"), (self.db, "(1, 1, 'c'), (2, 1, 'b')"):
