@@ -472,7 +472,7 @@ static void test_active_directory_groups(void **state)
 	ldap_rig_start_samba(&r);
 	open_rig();
 	ldap_rig_write(&r, "dn: cn=Al," STAFF "\nobjectClass: user\n"
-			   "sAMAccountName: al\n");
+			   "sAMAccountName: al\nuserAccountControl: 544\n");
 	sql("CREATE TABLE employee (no int PRIMARY KEY, login text, name text, "
 	    "teams jsonb); INSERT INTO employee "
 	    "VALUES (1, 'al', 'Al', '[\"Red\", \"R&D, West\"]')");
