@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "connectors/mongodb/element.h"
+#include "connectors/mongodb/extjson.h"
 #include "connectors/mongodb/filter.h"
 #include "connectors/mongodb/indexes.h"
+#include "connectors/stray.h"
 #include "connectors/where.h"
 
 enum { ARENA_BYTES = 16 << 10, LOOKUP_KEYS = 2000, LOOKUP_BYTES = 1 << 20 };
@@ -51,6 +53,22 @@ static void append_projection(const struct mongodb_mapping *m, bool is_select,
 	bson_destroy(&fields);
 }
 
+static bool append_stray_id(struct bytes key, const char *name, bson_t *ids)
+{
+	const struct bytes json = stray_id(key);
+	bson_iter_t it, id;
+	bson_t holder, wrapper;
+
+	if (!json.len || !extjson_read(json, &holder, &it))
+		return false;
+	const bool is_added = element_document(&it, &wrapper) &&
+			      element_find(&wrapper, "_id", &id) &&
+			      bson_append_iter(ids, name, -1, &id);
+
+	bson_destroy(&holder);
+	return is_added;
+}
+
 /* Fills the array from the key at *next on, and returns its length. */
 static uint32_t list_ids(const struct mongodb_lookup *l, size_t *next,
 			 bson_t *ids)
@@ -59,9 +77,11 @@ static uint32_t list_ids(const struct mongodb_lookup *l, size_t *next,
 
 	while (*next < l->n && n < LOOKUP_KEYS && ids->len < LOOKUP_BYTES) {
 		const char *name = ELEMENT_INDEX(n);
+		const struct bytes key = l->keys[(*next)++];
 
-		n += !mongodb_id_append(l->mapping, l->keys[(*next)++], name,
-					ids, NULL);
+		n += (!l->mapping->has_natural_key &&
+		      append_stray_id(key, name, ids)) ||
+		     !mongodb_id_append(l->mapping, key, name, ids, NULL);
 	}
 	return n;
 }
@@ -172,12 +192,45 @@ static struct reader_row read_row(struct reader_handle *h,
 		.n_values = (uint32_t)n};
 }
 
+/* {"_id":VALUE}; empty if the document could not be found again by it. */
+static struct bytes print_id(const bson_t *document, struct arena *arena)
+{
+	struct value_buf text = {0};
+	struct extjson j = {.out = &text, .style = EXTJSON_RELAXED};
+	bson_t holder = BSON_INITIALIZER;
+	bson_iter_t id;
+
+	if (!element_find(document, "_id", &id) ||
+	    !bson_append_iter(&holder, NULL, 0, &id) ||
+	    extjson_write_document(&j, &holder) || j.is_ambiguous ||
+	    text.len > STRAY_ID_BYTES_MAX)
+		text.len = 0;
+	bson_destroy(&holder);
+	return value_buf_end(&text, arena);
+}
+
 /* In a source such a document is a dead letter. In a replica nothing but a
  * comparison would ever report it. */
-static int meet_unfit_id(const struct connector_table *t, struct err *e)
+static int meet_unfit_id(struct reader_handle *h, const bson_t *document,
+			 const struct reader_row *row, struct err *e)
 {
+	const struct connector_table *t = &h->table;
+
 	if (!t->refuses_null_keys && !(t->wants_unknown && !t->side->is_source))
 		return 0;
+	const struct bytes id = print_id(document, &h->row);
+
+	if (id.len && !t->side->is_source) {
+		struct value *values = arena_copy(
+			&h->row, row->values, row->n_values * sizeof *values);
+		const struct bytes key =
+			stray_key(id, values, h->mapping->n_keys, &h->row);
+
+		h->sink->row(
+			h->sink->ctx,
+			&(struct reader_row){key, values, row->n_values, true});
+		return 0;
+	}
 	return err_set(e, ERR_DATA,
 		       "collection %.100s has a document whose _id does not "
 		       "fit the table's key, so it cannot be compared; delete "
@@ -185,13 +238,13 @@ static int meet_unfit_id(const struct connector_table *t, struct err *e)
 		       t->side->table);
 }
 
-static int emit_row(struct reader_handle *h, struct reader_row *row,
-		    struct err *e)
+static int emit_row(struct reader_handle *h, const bson_t *document,
+		    struct reader_row *row, struct err *e)
 {
 	if (!row->key.len)
 		return h->mapping->has_natural_key
 			       ? 0
-			       : meet_unfit_id(&h->table, e);
+			       : meet_unfit_id(h, document, row, e);
 	const int verdict =
 		where_is_met(&h->table, row->values, row->n_values, e);
 
@@ -206,7 +259,7 @@ static int take_found(void *ctx, const bson_t *document, struct err *e)
 {
 	struct reader_row row = read_row(ctx, document);
 
-	return emit_row(ctx, &row, e);
+	return emit_row(ctx, document, &row, e);
 }
 
 int mongodb_reader_find(struct reader_handle *h, const struct bytes *keys,
@@ -256,7 +309,7 @@ static int take_next(void *ctx, const bson_t *document, struct err *e)
 
 	mongodb_reader_seek(h, row.key);
 	h->last_id = id;
-	return is_repeated ? 0 : emit_row(h, &row, e);
+	return is_repeated ? 0 : emit_row(h, document, &row, e);
 }
 
 /* After a seek, only the key is known. */

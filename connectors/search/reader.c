@@ -2,13 +2,15 @@
  * fetched by ID: that bounds the size of a response, and sees current data. */
 #include <stdlib.h>
 
+#include "connectors/json.h"
 #include "connectors/search/fetch.h"
 #include "connectors/search/index.h"
 #include "connectors/search/search.h"
 #include "connectors/search/unwrap.h"
+#include "connectors/stray.h"
 #include "connectors/where.h"
 
-enum { ARENA_BYTES = 16 << 10, QUOTED_ID_BYTES = 100 };
+enum { ARENA_BYTES = 16 << 10 };
 
 struct reader_handle {
 	struct search_client *client;
@@ -62,16 +64,17 @@ static bool is_verifying(const struct reader_handle *h)
 	return h->table.of->refuses_null_keys || h->table.of->wants_unknown;
 }
 
-static int report_foreign_id(const struct reader_handle *h, struct bytes id,
-			     struct err *e)
+static void emit_stray(struct reader_handle *h, struct bytes json,
+		       struct value *values, uint32_t n)
 {
-	return err_set_about(
-		e, ERR_DATA, h->table.of->side->table, NULL,
-		"index %.100s has a document whose ID %.*s matches no possible "
-		"key of the table; delete such documents",
-		h->table.index,
-		(int)(id.len < QUOTED_ID_BYTES ? id.len : QUOTED_ID_BYTES),
-		(const char *)id.data);
+	struct value_buf id = {0};
+
+	(void)json_unquote(json, &id);
+	const struct bytes key = stray_key(value_buf_view(&id), values,
+					   h->table.n_keys, &h->row_arena);
+
+	h->sink->row(h->sink->ctx, &(struct reader_row){key, values, n, true});
+	value_buf_free(&id);
 }
 
 void search_reader_normalize(struct reader_handle *h, struct bytes key,
@@ -97,9 +100,11 @@ static int emit_row(void *ctx, size_t i, const struct search_document *document,
 	const struct bytes key = search_document_read(&h->table, document,
 						      &h->row_arena, values);
 
-	if (!key.len)
-		return is_verifying(h) ? report_foreign_id(h, document->id, e)
-				       : 0;
+	if (!key.len) {
+		if (is_verifying(h))
+			emit_stray(h, document->id, values, n);
+		return 0;
+	}
 	search_reader_normalize(h, key, values, &h->row_arena);
 	const int where = where_is_met(of, values, n, e);
 
@@ -144,8 +149,11 @@ int search_reader_find(struct reader_handle *h, const struct bytes *keys,
 
 	for (size_t i = 0; h->exists && i < n; i++) {
 		struct value_buf id = {0};
+		const struct bytes stray = stray_id(keys[i]);
 
-		if (search_document_put_id(keys[i], &id))
+		if (stray.len)
+			json_quote(&id, stray, JSON_STYLE_SHORT);
+		if (stray.len || search_document_put_id(keys[i], &id))
 			ids.list[ids.n++] = value_buf_end(&id, &h->call_arena);
 	}
 	return emit_rows(h, ids, sink, e);

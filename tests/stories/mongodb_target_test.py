@@ -80,11 +80,17 @@ class Target(Story):
         sql.sql(f"{ITEM}; INSERT INTO item VALUES (1, 'a', 1)")
         self.start(sql)
         self.expect([{"_id": 1, "name": "a", "n": 1}])
-        self.db["item"].insert_one({"name": "stray"})
+        stray = {"name": "stray"}
+        self.db["item"].insert_many([stray, {"_id": 77}])
         for command in ("reconcile", "run"), ("sync", "compare"):
-            done = self.cluster.run(*command, "s")
+            done = self.cluster.run(*command, "s", "-o", "json")
             self.assertNotEqual(done.returncode, 0)
-            self.assertIn("_id does not fit", " ".join((done.stdout + done.stderr).split()))
+            self.assertIn(str(stray["_id"]), done.stdout)
+            self.assertIn("id=77", done.stdout)
+        self.cluster.run("reconcile", "repair", "s", "--yes")
+        self.expect([{"_id": 1, "name": "a", "n": 1}, stray])
+        self.db["item"].delete_one(stray)
+        self.cluster.ctl("reconcile", "run", "s")
 
     def test_keys_truncate_and_a_large_transaction(self):
         self.open()

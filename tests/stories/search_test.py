@@ -278,10 +278,12 @@ class Cases:
         self.assert_verified()
 
         self.server.call("PUT", f"/{self.index}/_doc/stray", {"id": 1})
+        self.server.call("PUT", f"/{self.index}/_doc/77", {"id": 77})
         for command in ("reconcile", "run"), ("sync", "compare"):
             done = self.cluster.run(*command, "s")
             self.assertNotEqual(done.returncode, 0)
-            self.assertIn("stray", done.stdout + done.stderr)
+            self.assertIn("stray", done.stdout)
+            self.assertIn("id=77", done.stdout)
 
     def test_a_deleted_index_is_reported_and_refilled(self):
         self.start_items()
