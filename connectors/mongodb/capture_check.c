@@ -182,7 +182,8 @@ static void report_sample(const struct sample *s, const char *table,
 				       "if the field has another name or path, "
 				       "pair the two in 'fields'",
 				       s->n, f->path,
-				       f->fallback.state == VALUE_SET
+				       f->fallback.state == VALUE_SET ||
+						       f->may_be_absent
 					       ? "its default"
 					       : "NULL");
 		else

@@ -9,6 +9,7 @@
 #include "connectors/mongodb/extjson.h"
 #include "connectors/mongodb/merge.h"
 #include "connectors/mongodb/path.h"
+#include "connectors/where.h"
 
 enum { ARENA_BYTES = 1024, PATH_DEPTH_MAX = 100 };
 /* A buffer that one large document has grown is given back. */
@@ -95,6 +96,9 @@ static void map_field(struct mongodb_mapping *m, size_t i)
 		return;
 	if (i < side->n_declared)
 		declare_field(f, side->declared[i], &m->arena);
+	f->may_be_absent = i < side->n_declared &&
+			   side->declared[i]->may_lack && !side->is_target &&
+			   !where_needs(m->table, i);
 	if (m->has_natural_key && f->type == VALUE_TEXT &&
 	    f->storage == MONGODB_STORAGE_DEFAULT) {
 		if (strcmp(f->name, "_id") == 0)
@@ -251,6 +255,8 @@ static struct value read_path(const struct mongodb_field *f,
 			"its path leads through a value that is neither a "
 			"document nor an array; correct the document, or map "
 			"that value to a JSON column");
+	if (f->may_be_absent)
+		return (struct value){.state = VALUE_ABSENT};
 	return f->fallback.state == VALUE_SET
 		       ? f->fallback
 		       : (struct value){.state = VALUE_NULL};

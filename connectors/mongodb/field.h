@@ -39,6 +39,7 @@ struct mongodb_field {
 	enum value_type element; /* of an array */
 	/* Of the SQL column or its elements; NULL if it is not known. */
 	const struct limit *limit;
+	bool may_be_absent; /* if it is missing, the targets compute a value */
 	struct value fallback; /* of a missing field, if it is VALUE_SET */
 };
 

@@ -449,10 +449,26 @@ int mongodb_reader_select(struct reader_handle *h,
 	return rc < 0 ? rc : 0;
 }
 
+static void mark_absent(void *ctx, const struct reader_row *row)
+{
+	struct value *values = ctx;
+
+	for (uint32_t i = 0; i < row->n_values; i++)
+		if (row->values[i].state == VALUE_ABSENT)
+			values[i] = row->values[i];
+}
+
+/* A one-way source is asked which values it leaves to the targets. If the query
+ * fails, all values are compared. */
 void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,
 			      struct value *values, struct arena *arena)
 {
-	mongodb_document_normalize(h->mapping, values, arena);
+	if (h->table.side->is_target)
+		mongodb_document_normalize(h->mapping, values, arena);
+	else
+		(void)mongodb_reader_find(
+			h, &key, 1, &(struct reader_sink){values, mark_absent},
+			&(struct err){0});
 }
 
 bool mongodb_reader_has_expired(struct reader_handle *h,

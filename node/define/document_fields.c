@@ -298,6 +298,20 @@ static void declare_receiver(struct table_work *w, const struct table_field *f,
 	d->is_required = !c->is_nullable;
 }
 
+/* Does every target compute a value for the column, which cannot be NULL? */
+static bool is_computed_if_missing(const struct table_work *w,
+				   const struct table_field *f)
+{
+	if (w->sync->is_two_way || f->is_key || w->c->text->is_diff ||
+	    table_is_mapped(w, f, 0))
+		return false;
+	for (size_t i = 1; i < w->n_sides; i++)
+		if (find_receiver(w, f, i) != i || f->columns[i]->is_nullable ||
+		    !preset_is(f->columns[i]))
+			return false;
+	return true;
+}
+
 static void declare_columns(struct table_work *w, size_t at,
 			    Synod__Definition__Table *t,
 			    const Synod__Definition__Side *was)
@@ -319,6 +333,9 @@ static void declare_columns(struct table_work *w, size_t at,
 			       strcmp(d->native, "datetime[]") == 0);
 		if (side->is_source && !table_is_mapped(w, f, at))
 			declare_receiver(w, f, t->fields[i], d);
+		if (side->is_source && d->has_positions)
+			d->may_lack = !d->fallback.len &&
+				      is_computed_if_missing(w, f);
 	}
 }
 

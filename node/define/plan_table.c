@@ -126,6 +126,7 @@ static void put_stated(struct line *l, const Synod__Definition__Side *was,
 				      b->is_stated ? b->native
 						   : "its column type");
 		else if (a->is_lossy != b->is_lossy ||
+			 (b->has_positions && a->may_lack != b->may_lack) ||
 			 strcmp(a->column_type, b->column_type) != 0 ||
 			 bytes_compare((struct bytes){a->fallback.data,
 						      a->fallback.len},

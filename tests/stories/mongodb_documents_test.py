@@ -144,6 +144,27 @@ class Documents(Story):
         self.verify()
         self.assertEqual(self.cluster.dead_letters(), [])
 
+    def test_a_missing_field_gets_a_computed_default(self):
+        self.open("CREATE TABLE t (id int PRIMARY KEY, n int, at timestamp NOT NULL DEFAULT now())")
+        self.t.insert_many([{"_id": 1}, {"_id": 2, "at": datetime.datetime(2009, 4, 1)}])
+        self.assertNotIn("dead letters", self.start("from: docs, to: sql"))
+        self.expect_rows("count(*)", [("2",)])
+        self.t.insert_one({"_id": 3})
+        self.expect_rows("id, at > '2010-01-01'", [("1", "t"), ("2", "f"), ("3", "t")])
+        rows = self.sql.sql("SELECT id, 5, at FROM t ORDER BY 1")
+        self.t.update_many({}, {"$set": {"n": 5}})
+        self.expect_rows("*", rows)
+        self.verify()
+        self.sql.sql("UPDATE t SET n = 0 WHERE id = 1; UPDATE t SET at = now() WHERE id = 2")
+        self.cluster.ctl("reconcile", "repair", "s", "--yes")
+        self.expect_rows("*", rows)
+        self.sql.sql("DELETE FROM t WHERE id = 3")
+        self.cluster.ctl("reconcile", "repair", "s", "--yes")
+        self.expect_rows("count(*)", [("3",)])
+        self.verify()
+        self.assertIn("nothing to change", self.plan())
+        self.assertEqual(self.cluster.dead_letters(), [])
+
     def test_whole_documents_keep_types_and_order(self):
         self.open("CREATE TABLE t (_id text PRIMARY KEY, document jsonb)")
         document = {"_id": "a", "views": bson.Int64(1), "size": {"width": 2.0, "h": 3}, "v": 1}

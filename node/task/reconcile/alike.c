@@ -3,8 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "connectors/worth.h"
 #include "node/task/reconcile/compare_part.h"
+
+enum { LACKING_SLOTS = 1 << 20 };
 
 /* How a field is compared. */
 enum way {
@@ -28,6 +31,9 @@ struct alike {
 	struct convert **converts; /* one a side */
 	const struct value **theirs;
 	struct reader_handle **normalizers; /* one a side; mostly NULL */
+	/* By the hash of a key: a source document lacked a value. NULL until
+	 * one was read. */
+	bool *is_lacking;
 	struct arena arena;
 };
 
@@ -76,10 +82,21 @@ static bool is_normalizing(const struct compare_side *s)
 	return s->connector->read.normalize && s->table->side->is_target;
 }
 
+static bool may_lack_fields(const struct compare_side *s)
+{
+	const Synod__Definition__Side *side = s->table->side;
+
+	for (size_t i = 0;
+	     s->connector->traits.has_documents && i < side->n_declared; i++)
+		if (side->declared[i]->may_lack)
+			return true;
+	return false;
+}
+
 static bool may_hide_values(const struct compare_side *s)
 {
-	return s->connector->read.normalize && s->connector->traits.has_book &&
-	       s->table->side->is_source;
+	return s->connector->read.normalize && s->table->side->is_source &&
+	       (s->connector->traits.has_book || may_lack_fields(s));
 }
 
 static bool is_streamed(const struct compare_side *sides, size_t n,
@@ -158,6 +175,7 @@ void alike_free(struct alike *a)
 	free(a->converts);
 	free(a->theirs);
 	free(a->ways);
+	free(a->is_lacking);
 	free(a->is_streamed);
 	arena_free(&a->arena);
 	free(a);
@@ -222,12 +240,31 @@ static bool open_normalizer(struct alike *a, size_t by)
 					&a->normalizers[by], NULL);
 }
 
+/* Asking a collection costs a query, which complete documents are spared. The
+ * source is read before the other sides. */
+static bool is_complete(struct alike *a, bool is_source,
+			const struct reader_row *row)
+{
+	const size_t slot =
+		digest64(row->key.data, row->key.len) % LACKING_SLOTS;
+
+	if (is_source && !a->is_lacking)
+		a->is_lacking = mem_zero(LACKING_SLOTS, sizeof(bool));
+	for (uint32_t i = 0; is_source && i < row->n_values; i++)
+		a->is_lacking[slot] |= row->values[i].state == VALUE_ABSENT;
+	return a->is_lacking && !a->is_lacking[slot];
+}
+
 /* A value that side `by` does not show is not compared. Its normalizer turns
  * VALUE_UNCHANGED into VALUE_ABSENT for such a field. */
 static void mask_hidden(struct alike *a, size_t by, size_t side,
 			const struct reader_row *row, struct value *values)
 {
 	const struct compare_side *s = &a->sides[by];
+
+	if (s->connector->traits.has_documents &&
+	    is_complete(a, by == side, row))
+		return;
 	struct value *asked =
 		arena_zero(&a->arena, s->table->table->n_fields, sizeof *asked);
 

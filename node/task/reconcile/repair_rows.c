@@ -138,6 +138,7 @@ static bool is_chunk_too_large(const struct repair_rows *r)
 static const struct value *whole_values(struct repair_rows *r,
 					const struct reader_row *row)
 {
+	const struct connector *k = r->sides.list[r->side].connector;
 	struct value *values = arena_copy(&r->arena, row->values,
 					  row->n_values * sizeof *values);
 
@@ -148,10 +149,10 @@ static const struct value *whole_values(struct repair_rows *r,
 		    (cargo_open(&values[i], &c) &&
 		     !cargo_list_find(&r->streamed, c.digest)))
 			return NULL;
-		/* A value that an API does not show is not repaired. */
+		/* A value that an API or a document omits is not repaired. */
 		if (value_is_told(&values[i]) ||
 		    (side_at(r, r->side)->is_source &&
-		     r->sides.list[r->side].connector->traits.has_book))
+		     (k->traits.has_book || k->traits.has_documents)))
 			continue;
 		if (side_at(r, r->side)->is_source)
 			return NULL;
