@@ -1,6 +1,7 @@
 /* An update that wins against a delete has only the mapped fields. The others
  * are taken from the pre-image of the delete, which a bidirectional collection
  * records, so Synod stores no copy of a deleted document. */
+#include "base/log.h"
 #include "connectors/mongodb/batch.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/stream.h"
@@ -176,6 +177,22 @@ static int revive_known(struct search *s, bson_t *wanted, struct err *e)
 	return rc;
 }
 
+/* Keys can be confidential, so the log has only their number. */
+static void report_missing(const struct search *s)
+{
+	const struct mongodb_mapping *m = s->collection->target->mapping;
+
+	if (s->n_missing && !m->whole)
+		log_event(LOG_WARN, "pre_image_not_found",
+			  "connection=%s table=%s documents=%zu why=%s",
+			  LOG_Q(s->batch->attempt->handle->target.connection
+					->name),
+			  LOG_Q(m->table->side->table), s->n_missing,
+			  LOG_Q("an update creates a missing document with "
+				"only its mapped fields; if it had others, "
+				"restore them from a backup"));
+}
+
 int mongodb_batch_revive(struct batch *b, const struct batch_collection *c,
 			 struct err *e)
 {
@@ -194,9 +211,11 @@ int mongodb_batch_revive(struct batch *b, const struct batch_collection *c,
 		if (may_retry)
 			mongodb_abort_transaction(&b->attempt->handle->client);
 		rc = search_oplog(&s, filter, e);
-		if (rc == 0)
+		if (rc == 0) {
+			report_missing(&s);
 			rc = may_retry ? BATCH_RETRY
 				       : revive_known(&s, &wanted, e);
+		}
 		bson_destroy(filter);
 	}
 	/* The next attempt must not take an unfinished search for its result.

@@ -111,9 +111,18 @@ class Documents(Story):
         # A new row does not inherit from a deleted document.
         self.sql.sql("INSERT INTO t VALUES (2, 5)")
         self.assertNotIn("own", wait_until(lambda: self.t.find_one({"n": 5})))
+        self.assertNotIn("pre_image_not_found", str(self.cluster.logs()))
 
     def test_update_wins_against_delete(self):
         self.win_against_deletes("_id")
+        self.verify()
+        self.cluster.kill("n1")
+        self.t.database.command("collMod", "t", changeStreamPreAndPostImages={"enabled": False})
+        self.t.delete_one({"_id": 2})
+        self.t.database.command("collMod", "t", changeStreamPreAndPostImages={"enabled": True})
+        self.sql.sql("UPDATE t SET n = 6 WHERE code = 2")
+        self.cluster.start("n1")
+        wait_until(lambda: "pre_image_not_found" in str(self.cluster.logs()), "the warning")
 
     def test_natural_update_wins_against_delete(self):
         self.win_against_deletes("code")
