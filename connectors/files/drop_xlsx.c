@@ -289,7 +289,8 @@ void drop_xlsx_adopt(struct drop_input *in, struct drop_archive *a)
 
 	x->archive = a;
 	x->xml = drop_xml_new(a);
-	xlsx_book_init(&x->book, x->xml, in->selector);
+	xlsx_book_init(&x->book, x->xml, in->selector,
+		       drop_archive_has(a, "xl/workbook.xml") ? "xl/" : "");
 	x->layout = (struct xlsx_layout){.book = &x->book, .archive = a};
 	x->reads_totals = in->reads_totals;
 	in->format = &drop_xlsx;

@@ -79,6 +79,7 @@ enum xlsx_stage { XLSX_RELATIONS, XLSX_WORKBOOK, XLSX_STYLES, XLSX_STRINGS };
 struct xlsx_book {
 	struct drop_xml *xml; /* borrowed */
 	const char *wanted;   /* sheet; NULL: the first visible one */
+	const char *folder;   /* of workbook.xml, with its slash */
 	size_t stage;
 	bool has_begun; /* that stage */
 	char paths[XLSX_STRINGS + 1][XLSX_PATH_BYTES];
@@ -97,7 +98,7 @@ struct xlsx_book {
 	size_t n_strings, strings_cap;
 };
 void xlsx_book_init(struct xlsx_book *b, struct drop_xml *xml,
-		    const char *wanted);
+		    const char *wanted, const char *folder);
 /* 1: call it again; 0: all is known. */
 int xlsx_book_step(struct xlsx_book *b, struct err *e);
 /* False: there is none with that number. */

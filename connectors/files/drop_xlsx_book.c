@@ -132,7 +132,8 @@ static void take_relation(struct xlsx_book *b, const char **attributes)
 		drop_entry_base(drop_xml_attribute(attributes, "Type"));
 	char path[XLSX_PATH_BYTES];
 
-	snprintf(path, sizeof path, "%s%.250s", target[0] == '/' ? "" : "xl/",
+	snprintf(path, sizeof path, "%s%.250s",
+		 target[0] == '/' ? "" : b->folder,
 		 target + (target[0] == '/'));
 	if (strcmp(type, "styles") == 0)
 		memcpy(b->paths[XLSX_STYLES], path, sizeof path);
@@ -244,14 +245,17 @@ static void take_book_text(void *ctx, struct bytes text)
 
 /* -- the book -------------------------------------------------------------- */
 void xlsx_book_init(struct xlsx_book *b, struct drop_xml *xml,
-		    const char *wanted)
+		    const char *wanted, const char *folder)
 {
-	*b = (struct xlsx_book){
-		.xml = xml,
-		.wanted = wanted,
-		.paths = {"xl/_rels/workbook.xml.rels", "xl/workbook.xml"},
-		.sheets = map_new(),
-		.formats = map_new()};
+	*b = (struct xlsx_book){.xml = xml,
+				.wanted = wanted,
+				.folder = folder,
+				.sheets = map_new(),
+				.formats = map_new()};
+	snprintf(b->paths[XLSX_RELATIONS], XLSX_PATH_BYTES,
+		 "%s_rels/workbook.xml.rels", folder);
+	snprintf(b->paths[XLSX_WORKBOOK], XLSX_PATH_BYTES, "%sworkbook.xml",
+		 folder);
 }
 
 int xlsx_book_step(struct xlsx_book *b, struct err *e)

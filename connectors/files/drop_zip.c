@@ -58,9 +58,25 @@ static int begin_member(struct drop_archive *a, uint64_t index, struct err *e)
 	return 0;
 }
 
+/* Some Windows programs write the parts of a workbook with backslashes. */
+static zip_int64_t locate_part(const struct drop_archive *a, const char *name)
+{
+	zip_int64_t index = zip_name_locate(a->zip, name, ZIP_FL_NOCASE);
+
+	if (index >= 0)
+		return index;
+	char *other = mem_zero(strlen(name) + 1, 1);
+
+	for (size_t i = 0; name[i]; i++)
+		other[i] = (char)(name[i] == '/' ? '\\' : name[i]);
+	index = zip_name_locate(a->zip, other, ZIP_FL_NOCASE);
+	free(other);
+	return index;
+}
+
 int drop_archive_begin(struct drop_archive *a, const char *name, struct err *e)
 {
-	const zip_int64_t index = zip_name_locate(a->zip, name, ZIP_FL_NOCASE);
+	const zip_int64_t index = locate_part(a, name);
 
 	return index < 0 ? err_set(e, ERR_DATA,
 				   "the workbook lacks its part "
@@ -174,7 +190,7 @@ static int list_members(struct drop_input *in, bool is_workbook, struct err *e)
 
 bool drop_archive_has(const struct drop_archive *a, const char *name)
 {
-	return zip_name_locate(a->zip, name, ZIP_FL_NOCASE) >= 0;
+	return locate_part(a, name) >= 0;
 }
 
 static int refuse_other_document(const struct drop_archive *a, struct err *e)
@@ -202,7 +218,8 @@ static int open_zip(struct drop_input *in, struct err *e)
 	in->state = a;
 	if (open_archive(in, e))
 		return e->code;
-	const bool is_workbook = drop_archive_has(a, "xl/workbook.xml");
+	const bool is_workbook = drop_archive_has(a, "xl/workbook.xml") ||
+				 drop_archive_has(a, "_rels/workbook.xml.rels");
 
 	if (!is_workbook && refuse_other_document(a, e))
 		return e->code;

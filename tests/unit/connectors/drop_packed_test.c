@@ -180,6 +180,31 @@ static void test_merged_cells_and_total_rows(void **state)
 		   "put a,x;put b,x;put vid,NULL;put Ergebnis,9;");
 }
 
+static void test_parts_with_unusual_paths(void **state)
+{
+	static const char *const names[][3] = {
+		{"xl\\_rels\\workbook.xml.rels", "xl\\workbook.xml", "xl\\a"},
+		{"_rels/workbook.xml.rels", "workbook.xml", "a"}};
+	static const char *const parts[] = {
+		"<Relationship Id='r' Type='a/worksheet' Target='a'/>",
+		"<sheet name='A' r:id='r'/>",
+		("<s>" ROW("id", "v") ROW("a", "x") "</s>")};
+
+	for (size_t i = 0; i < 2; i++) {
+		struct pack_member members[3];
+		struct value_buf packed = {0};
+
+		for (size_t j = 0; j < 3; j++)
+			members[j] = (struct pack_member){
+				names[i][j], bytes_of_text(parts[j]), NULL};
+		pack_zip(members, 3, &packed);
+		begin_table("*id text|v text", "");
+		put_packed(&packed);
+		assert_string_equal(take(SIZE_MAX), "put a,x;");
+		end();
+	}
+}
+
 static void test_other_documents_are_named(void **state)
 {
 	static const char *const cases[][2] = {
@@ -328,6 +353,7 @@ int main(void)
 		cmocka_unit_test(test_cells_of_a_sheet),
 		cmocka_unit_test(test_merged_cells_and_total_rows),
 		cmocka_unit_test(test_other_documents_are_named),
+		cmocka_unit_test(test_parts_with_unusual_paths),
 		cmocka_unit_test(test_codes_keep_their_leading_zeros),
 		cmocka_unit_test(test_number_formats),
 		cmocka_unit_test(test_files_without_a_header),
