@@ -321,6 +321,13 @@ static void take_checkpoint(struct capture_handle *h, struct change_writer *w)
 }
 
 /* -- rows ------------------------------------------------------------------ */
+static bool has_rows_being_read(const struct capture_handle *h,
+				const struct position_table *t)
+{
+	return t && (t->state == POSITION_LOADING || position_heals(t) ||
+		     h->probe.asked.table);
+}
+
 void my_capture_note(struct capture_handle *h, uint32_t table_id,
 		     struct bytes key)
 {
@@ -332,8 +339,7 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 	if (t->state == POSITION_LOADING && h->txn.is_xa)
 		my_history_note_late(&h->load.history, table_id, key,
 				     h->txn.place);
-	else if (t->state == POSITION_LOADING || position_heals(t) ||
-		 h->probe.asked.table)
+	else if (has_rows_being_read(h, t))
 		my_history_note(&h->load.history, table_id, key, h->txn.place);
 }
 
@@ -435,6 +441,9 @@ static int take_binlog_row(struct capture_handle *h,
 			return error;
 		if (keyless_is(t->table))
 			out.old_key = out.new_key = (struct bytes){0};
+		if (has_rows_being_read(
+			    h, position_find(&h->at.tables, t->table->id)))
+			rows_write_whole(t, &out);
 		my_capture_note(h, t->table->id, out.new_key);
 		bool is_moved = bytes_compare(out.old_key, out.new_key) != 0;
 		if (is_moved)

@@ -226,6 +226,7 @@ static void note_row(struct capture_handle *h, size_t table,
 	if (keyless_is(t->table) ||
 	    (!is_read && !is_looked_up(h, t->table->id)))
 		return;
+	rows_write_whole(t, out);
 	/* Without a key it would be the whole table. */
 	if (out->new_key.len)
 		note_history(h, t->table->id, out->new_key, has_part);

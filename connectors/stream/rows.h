@@ -51,5 +51,8 @@ void rows_delete(const struct rows_table *t, const struct rows_image *old,
 
 /* What so many changes take in an entry, at most. */
 size_t rows_size(const struct change_row *list, size_t n);
+/* These changes may stand in for a row that is being loaded or looked up, so a
+ * collection must get all their values. */
+void rows_write_whole(const struct connector_table *t, struct rows_out *out);
 
 #endif

@@ -182,7 +182,9 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 			wants_load && is_load_too_early(t, ports, table),
 		.is_two_way = table->is_two_way,
 		.is_superseded = table->successor_id != 0,
-		.wants_history = task_kind(spec->id) == TASK_CAPTURE &&
+		.wants_history = (task_kind(spec->id) == TASK_CAPTURE ||
+				  (spec->connector &&
+				   spec->connector->traits.has_documents)) &&
 				 (table->sync->keeps_history ||
 				  wants_history(spec, ports, table->table)),
 		.may_odd = spec->level >= LEVEL_ODD,

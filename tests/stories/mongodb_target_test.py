@@ -57,6 +57,28 @@ class Target(Story):
         self.expect([{"_id": 1, "n": 5}, {"_id": 4, "name": "e", "n": 4},
                      {"_id": 5, "name": "f", "n": 5}])
 
+    def keep_own_edits(self, sql, setup=""):
+        self.open()
+        sql.sql(f"{ITEM}; {setup} INSERT INTO item VALUES (1, 'a', 1), (2, 'b', 2)")
+        self.start(sql)
+        self.expect([{"_id": 1, "name": "a", "n": 1}, {"_id": 2, "name": "b", "n": 2}])
+        self.cluster.ctl("reconcile", "run", "s")
+        self.db["item"].update_many({}, {"$set": {"name": "own"}})
+        sql.sql("UPDATE item SET n = 5; UPDATE item SET name = NULL WHERE id = 2")
+        self.expect([{"_id": 1, "name": "own", "n": 5}, {"_id": 2, "n": 5}])
+        self.cluster.ctl("reconcile", "repair", "s", "--yes")
+        self.expect([{"_id": 1, "name": "a", "n": 5}, {"_id": 2, "n": 5}])
+        self.db["item"].delete_one({"_id": 1})
+        sql.sql("UPDATE item SET n = 6")
+        self.expect([{"_id": 1, "name": "a", "n": 6}, {"_id": 2, "n": 6}])
+
+    def test_own_edits_survive_postgres_updates(self):
+        self.keep_own_edits(Postgres(self).database("sql"),
+                            "ALTER TABLE item REPLICA IDENTITY FULL;")
+
+    def test_own_edits_survive_mariadb_updates(self):
+        self.keep_own_edits(Mariadb(self).database("shop"))
+
     def test_evolve(self):
         self.open()
         sql = Postgres(self).database("sql")
