@@ -22,18 +22,21 @@ struct search {
 	int64_t oldest_s; /* the commit of the oldest update */
 };
 
-/* The last delete of a key counts. */
-static void take_deleted(struct search *s, struct bytes document)
+/* The last delete of a key counts, even if it has no pre-image. */
+static void take_deleted(struct search *s, const struct mongodb_event *event)
 {
+	const struct bytes document = event->before;
+	const struct bytes keyed = document.len ? document : event->key;
 	struct batch *b = s->batch;
 	struct mongodb_mapping *m = s->collection->target->mapping;
 	struct bytes key, known;
 
-	if (!document.len || !mongodb_batch_image(b, m, document, &key).values)
+	if (!keyed.len || !mongodb_batch_image(b, m, keyed, &key).values)
 		return;
 	key = mongodb_batch_name(b, s->collection, key);
 	if (!map_get(b->attempt->deleted, key, &known))
 		return;
+	s->n_missing += document.len == 0;
 	s->n_missing -= known.len == 0 && s->n_missing > 0;
 	map_put(b->attempt->deleted, key, document);
 }
@@ -53,7 +56,7 @@ static int search_window(struct search *s, const bson_t *filter, int64_t from_s,
 	while (rc == 0 && stream.cursor_id && !stream.is_empty) {
 		rc = mongodb_stream_fetch(&stream, 0, e);
 		for (size_t i = 0; rc == 0 && i < stream.n_events; i++)
-			take_deleted(s, stream.events[i].before);
+			take_deleted(s, &stream.events[i]);
 	}
 	mongodb_stream_close(&stream);
 	return rc;

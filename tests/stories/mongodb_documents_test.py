@@ -111,7 +111,7 @@ class Documents(Story):
         # A new row does not inherit from a deleted document.
         self.sql.sql("INSERT INTO t VALUES (2, 5)")
         self.assertNotIn("own", wait_until(lambda: self.t.find_one({"n": 5})))
-        self.assertNotIn("pre_image_not_found", str(self.cluster.logs()))
+        self.assertNotIn("pre_image_not_found", self.cluster.logs())
 
     def test_update_wins_against_delete(self):
         self.win_against_deletes("_id")
@@ -122,7 +122,9 @@ class Documents(Story):
         self.t.database.command("collMod", "t", changeStreamPreAndPostImages={"enabled": True})
         self.sql.sql("UPDATE t SET n = 6 WHERE code = 2")
         self.cluster.start("n1")
-        wait_until(lambda: "pre_image_not_found" in str(self.cluster.logs()), "the warning")
+        # The pre-image of the key's earlier delete is of another document.
+        self.expect_exactly({"_id": 2, "n": 6})
+        self.assertIn("pre_image_not_found", self.cluster.logs())
 
     def test_natural_update_wins_against_delete(self):
         self.win_against_deletes("code")
