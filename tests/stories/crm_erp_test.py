@@ -489,7 +489,7 @@ class CrmErp(Story):
         self.wait_letter("deleted in the API")
         self.wait_equal(lambda: [order[:2] for order in self.erp.orders().values()],
                         [("Renamed", payer)])
-        self.cluster.ctl("dlq", "replay", "--all", "-y")
+        self.cluster.ctl("dlq", "replay", "--held", "questions", "-y")
         self.wait_equal(lambda: len(self.erp.orders()), 2)
 
         self.crm.api.put("Opportunity", deals[0], StageName="Negotiation")

@@ -212,7 +212,7 @@ class NewHire(Story):
         self.wait_synced(self.in_crm)
         wait_until(lambda: "is inactive" in str(self.cluster.dead_letters()))
         self.assertEqual(self.itsm_user("e2")["active"], "false")
-        self.cluster.ctl("dlq", "replay", "--all", "-y")
+        self.cluster.ctl("dlq", "replay", "--held", "questions", "-y")
         self.wait_synced()
         self.assert_verified()
 
