@@ -115,6 +115,10 @@ static int show_link_change(struct link_command *k,
 		output_row(&c->output, cells);
 		output_flush(&c->output);
 	}
+	if (k->request.all && !r->is_refused)
+		ctl_note(c, "--all covers the links made by `match` or link "
+			    "set; copies and records with equal keys stay "
+			    "linked, so deleting one also deletes its partner");
 	if (r->n_reserved)
 		ctl_note(c, "a reserved record is linked when its row is next "
 			    "replicated; in a live one-way sync, synodctl sync "

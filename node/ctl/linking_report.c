@@ -193,7 +193,8 @@ static int conclude_link_report(struct ctl *c,
 		ctl_note(c,
 			 "%" PRIu64
 			 " ambiguous or inactive record%s will not be linked "
-			 "automatically; correct the data, or use synodctl "
+			 "automatically; correct the data before the sync "
+			 "starts, or use synodctl "
 			 "link set or link import",
 			 n_undecided, phrase_s(n_undecided));
 	if (n_failed)
