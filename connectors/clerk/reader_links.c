@@ -1,7 +1,10 @@
 /* The records and links of an API, for `synodctl link` and for the search for
  * duplicates. */
+#include <stdio.h>
+
 #include "base/digest.h"
 #include "base/endian.h"
+#include "connectors/clerk/absent.h"
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/link_state.h"
 #include "connectors/clerk/reader.h"
@@ -150,6 +153,89 @@ static struct bytes prepare_request(struct reader_handle *h,
 	return value_buf_end(&buf, &h->turn);
 }
 
+/* -- references to a removed link ------------------------------------------ */
+static bool refers_to(const struct clerk_register *r,
+		      const struct clerk_entry *entry, size_t field,
+		      struct bytes key)
+{
+	const struct service_reference *reference =
+		r->table->fields[field].reference;
+	struct bytes item = clerk_key_text(key, r->arena), note;
+	const struct value v = clerk_ids_join(
+		reference, (struct id_list){.items = &item, .n = 1},
+		reference->item_type, r->arena);
+	struct clerk_name name =
+		clerk_register_name_original(r, entry->key, field);
+
+	name.data[0] = CLERK_ABSENT;
+	const struct clerk_entry known =
+		clerk_book_get(r->book, &name, r->arena, &note)
+			? clerk_absent_note_read(note, r->arena).before
+			: *entry;
+
+	return clerk_register_knows(r, &known, field, &v) != 0;
+}
+
+static const char *scan_referrers(struct reader_handle *h, size_t table,
+				  size_t field, struct bytes key)
+{
+	struct arena arena;
+	struct clerk_entry entry;
+	char text[CONNECTOR_TEXT_MAX] = "";
+
+	arena_init(&arena, 4096);
+	const struct clerk_register r =
+		translator_register(&h->translator, table, &arena);
+
+	for (struct clerk_name at = clerk_register_begin(&r);
+	     !text[0] && clerk_register_next(&r, &at, &entry);
+	     arena_clear(&arena))
+		if (refers_to(&r, &entry, field, key))
+			(void)snprintf(
+				text, sizeof text, "record %.*s of table %.64s",
+				(int)entry.id.len, (const char *)entry.id.data,
+				r.table->name);
+	arena_free(&arena);
+	return text[0] ? arena_strdup(&h->turn, text) : NULL;
+}
+
+static const char *find_referrer_of(struct reader_handle *h, struct bytes key)
+{
+	const char *found = NULL;
+
+	for (size_t t = 0; t < h->service.n_tables; t++)
+		for (size_t i = 1; !found && i < h->service.tables[t].n_fields;
+		     i++) {
+			const struct service_reference *reference =
+				h->service.tables[t].fields[i].reference;
+
+			if (reference && reference->table == h->place &&
+			    !reference->is_lookup && !reference->member)
+				found = scan_referrers(h, t, i, key);
+		}
+	return found;
+}
+
+static const char *find_referrer(struct reader_handle *h,
+				 const struct link_entry *link)
+{
+	arena_clear(&h->turn);
+	const struct bytes key = clerk_key_from_row(
+		h->source.of, h->source.fields, link->key, &h->turn);
+	const struct link_note was =
+		link_note_get(&h->entries, CLERK_LINK_ID, link->id);
+	const char *found = NULL;
+
+	if (was.state == LINK_REMOVED && !bytes_compare(was.data, key))
+		return NULL;
+	if (link_note_get(&h->entries, CLERK_LINK_KEY, key).state ==
+	    LINK_REMOVED)
+		found = find_referrer_of(h, key);
+	return found || was.state != LINK_REMOVED
+		       ? found
+		       : find_referrer_of(h, was.data);
+}
+
 /* -- records --------------------------------------------------------------- */
 /* Files are not downloaded, and a reference has no value until its record is
  * linked. */
@@ -266,4 +352,5 @@ const struct connector_links clerk_links = {.rules = read_rules,
 					    .by_id = entry_by_id,
 					    .next = next_entry,
 					    .make_key = generate_key,
+					    .find_referrer = find_referrer,
 					    .prepare = prepare_request};

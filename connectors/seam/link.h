@@ -104,6 +104,11 @@ struct connector_links {
 	struct bytes (*prepare)(struct reader_handle *h,
 				enum link_action action,
 				const struct link_entry *link);
+	/* Optional. A replicated record whose two sides would refer to
+	 * different rows after this link, as "record 7 of table orders"; or
+	 * NULL. */
+	const char *(*find_referrer)(struct reader_handle *h,
+				     const struct link_entry *link);
 
 	/* These two are set if the links are stored in the system itself. It is
 	 * then no source, and has neither make_key nor LINK_UNDO. */

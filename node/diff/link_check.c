@@ -368,6 +368,26 @@ static struct change_record *choose_origin(struct link_change *c,
 	return best;
 }
 
+/* Only an operator knows whether such a record follows the row or the record.
+ */
+static bool check_referrers(struct link_change *c,
+			    const struct change_record *r)
+{
+	const struct connector_links *links = links_of(r->side);
+	const char *other =
+		links->find_referrer
+			? links->find_referrer(r->side->handle, &r->link)
+			: NULL;
+
+	if (other)
+		link_add_problem(c, r->line,
+				 "%s in %s still refers to an earlier link of "
+				 "this row or record, and would change its "
+				 "owner; delete it, or remove its link too",
+				 other, r->side->name);
+	return !other;
+}
+
 /* False: the record cannot get this key. */
 static bool plan_record(struct link_change *c, struct change_record *r,
 			const struct change_record *origin, struct bytes key)
@@ -407,6 +427,8 @@ static bool plan_record(struct link_change *c, struct change_record *r,
 				 s->name);
 		return false;
 	}
+	if (!check_referrers(c, r))
+		return false;
 	const uint32_t by_key = claim(c, r, 'k', key),
 		       by_id = claim(c, r, 'i', r->link.id);
 

@@ -115,6 +115,21 @@ class Links(Story):
         self.expect(("A", None, "n1"), ("A", "9", "n2"), ("B", "2", None), ("B", None, "n3"),
                     ("B", None, "n4"))
 
+    def test_a_reference_does_not_change_its_owner(self):
+        self.table["fields"]["note"] = {"type": "text", "references": "item"}
+        self.db.sql("INSERT INTO item (id, name) VALUES ('a', 'A'), ('b', 'B')")
+        for name in "AB":
+            self.api.add({"name": name})
+        self.cluster.apply(self.text())
+        self.db.sql("INSERT INTO item VALUES ('c', 'Branch', NULL, 'a')")
+        wait_until(lambda: ("Branch", None, "r1") in self.api.rows(), "the branch")
+        self.link("remove", "--all")
+        self.api.edit("r3", phone="1")
+        wait_until(lambda: ("Branch", "1", "a") in self.rows(), "its edit")
+        for pair in ("db=a", "api=r2"), ("db=b", "api=r1"):
+            self.assertIn("record r3 of table item", self.cluster.run("link", "set", "s", *pair).stderr)
+        self.link("set", "db=a", "api=r1")
+
     def test_rules_decide_between_two_values(self):
         self.db.sql("INSERT INTO item VALUES ('a', 'acme', '1', 'ours'), ('b', 'B', '2', NULL)")
         self.api.add({"name": "Acme", "phone": "7", "note": "theirs"})
