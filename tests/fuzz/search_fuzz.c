@@ -76,11 +76,14 @@ static void read_document(struct bytes data, struct arena *arena)
 						.fields = fields};
 	const struct connector_table of = {.table = &table};
 	struct search_column columns[N_COLUMNS];
-	const struct search_table t = {.of = &of,
-				       .index = "t",
-				       .columns = columns,
-				       .n_columns = N_COLUMNS,
-				       .n_keys = N_KEYS};
+	const char *names[N_COLUMNS];
+	const struct search_table t = {
+		.of = &of,
+		.owned = {.names = names, .n = N_COLUMNS},
+		.index = "t",
+		.columns = columns,
+		.n_columns = N_COLUMNS,
+		.n_keys = N_KEYS};
 	const size_t half = data.len / 2;
 	const struct value parts[N_KEYS] = {
 		{VALUE_SET, VALUE_TEXT, .bytes = {data.data, half}},
@@ -89,9 +92,11 @@ static void read_document(struct bytes data, struct arena *arena)
 	struct value_buf key = {0}, id = {0};
 	struct value values[N_COLUMNS];
 
-	for (size_t i = 0; i < N_COLUMNS; i++)
-		fields[i] = &field;
 	make_columns(columns, arena);
+	for (size_t i = 0; i < N_COLUMNS; i++) {
+		fields[i] = &field;
+		names[i] = columns[i].name;
+	}
 	write_absent(&t);
 	(void)search_document_read(&t, &(struct search_document){data, data, 0},
 				   arena, values);
