@@ -248,7 +248,8 @@ class References(Story):
         self.cluster.apply(self.definition(ALL))
         self.sql("""insert into person (id, name, team) values ('a', 'ann', 't');
             insert into person (id, name, boss) values ('b', 'bob', 'c');""")
-        wait_until(lambda: len(self.cluster.dead_letters()) == 2, "two rows to wait")
+        self.wait_equal(lambda: {letter["key"] for letter in self.cluster.dead_letters()},
+                        {'id="a"', 'id="b"'})
         self.assertEqual(self.people_there(), [("bob", None, None)])
         self.cluster.restart("n1")
         self.sql("""insert into team values ('t', 'red');
