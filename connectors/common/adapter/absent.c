@@ -92,8 +92,11 @@ static bool is_shown(const struct record *r, size_t field)
 	return !record_gap(r, field) && !held_is_empty(&r->values[field]);
 }
 
-/* A digest does not say which field it belongs to, so this returns all that the
- * record no longer matches. Only a table that is written needs them. */
+/*
+ * Returns the entry's digests that no field of the record matches any longer. A
+ * digest does not identify its field, so all of them are kept. Only a table
+ * that is written needs them.
+ */
 static struct id_map_entry lost_digests(const struct resource *s,
 					const struct id_map_entry *entry,
 					const uint64_t *known)
@@ -128,7 +131,10 @@ static uint64_t take_return(const struct observation *seen,
 
 	if (!note->cause)
 		return 0;
-	/* A restored permission gives no record a new version. */
+	/*
+	 * The value may be back because a permission was restored. That gives
+	 * no record a new version, so the audit must read the others again.
+	 */
 	s->watches[field].has_returned |=
 		is_shown(r, field) && note->cause != ABSENT_UNRESOLVED &&
 		(!entry->sign || id_map_has_sign(entry, r->sign));

@@ -29,13 +29,13 @@ struct absent_note {
 };
 struct absent_note adapter_absent_note_read(struct bytes value,
 					    struct arena *arena);
-/* ABSENT_NONE deletes it. */
+/* Stores the note, or deletes it if its cause is ABSENT_NONE. */
 void adapter_absent_note_put(struct resource *s, struct bytes key, size_t field,
 			     const struct absent_note *note);
 
 uint64_t adapter_absent_marker(const struct service_field *f,
 			       struct arena *arena);
-/* The marker, if the entry has it; otherwise 0. */
+/* Returns the field's marker if the entry has it, and otherwise 0. */
 uint64_t adapter_absent_find(const struct id_map *r,
 			     const struct id_map_entry *entry, size_t field);
 /* Is a field that a record omits empty? */
@@ -47,7 +47,10 @@ bool adapter_absent_is_unknown(const struct resource *s, const struct record *r,
  * struct emission). */
 void adapter_absent_judge(struct adapter *c, const struct observation *seen,
 			  const struct id_map_entry *entry, uint64_t *known);
-/* Makes the marked columns of the record's row VALUE_ABSENT. False: none is. */
+/*
+ * Sets the marked columns of the record's row to VALUE_ABSENT. Returns false if
+ * no column is marked.
+ */
 bool adapter_absent_omit(const struct id_map *r, const struct source *to,
 			 const struct emission *t, struct value *row);
 /* Is the field marked, and still not shown by the mutation's record (NULL: it
@@ -56,19 +59,21 @@ bool adapter_absent_is_in(const struct mutation *o, const struct record *there,
 			  size_t field);
 /* For such a field: has the row's value changed since it became absent? */
 bool adapter_absent_is_edited(const struct mutation *o, size_t field);
-/* After a write. True: the field stays marked. */
+/* Updates the field's note after a write. Returns true if it stays marked. */
 bool adapter_absent_read_back(const struct attempt *a,
 			      const struct record *there, size_t field);
 
 /* -- absent_audit.c: reports the notes, and releases held clearings -------- */
 bool adapter_absent_turn(struct adapter *c);
 
-/* -- clear_limit.c: max_clears
- * -------------------------------------------------- */
+/* -- clear_limit.c: max_clears --------------------------------------------- */
 /* Looks ahead, so that none of a mass clearing in these records is captured. */
 void adapter_clears_preview(struct adapter *c, struct resource *s,
 			    const struct record *records, size_t n);
-/* Counts a clearing in the API. True: it must be held. */
+/*
+ * Counts a value that was cleared in the API. Returns true if the change must
+ * be held.
+ */
 bool adapter_clears_hold(struct adapter *c, const struct observation *seen,
 			 const struct id_map_entry *entry, size_t field);
 /* Rejects the job's mutations that are part of a mass clearing. */

@@ -12,11 +12,14 @@ enum {
 	AUDIT_AGAIN_US = 60 * 1000 * 1000,
 	/* The pause after a pass is so many times as long as the pass. */
 	AUDIT_SHARE = 20,
-	/* So many records in a row stand for all of them. */
+	/*
+	 * If this many consecutive records omit a field, it is reported as
+	 * having disappeared from the table.
+	 */
 	VANISHED_MIN = 20
 };
 
-/* 0: the table no longer has the field. */
+/* Returns the note's field, or 0 if the table no longer has it. */
 static size_t field_of_note(const struct resource *s, struct bytes name)
 {
 	for (size_t i = 1; i < s->table->n_fields; i++)
@@ -26,7 +29,10 @@ static size_t field_of_note(const struct resource *s, struct bytes name)
 	return 0;
 }
 
-/* A record that only webhooks deliver cannot be read again. */
+/*
+ * Captures a released change that sets the field to NULL. The table has no
+ * `get`, so the change is built without reading the record again.
+ */
 static void capture_clearing(struct adapter *c, struct resource *s,
 			     struct id_map_entry *entry, size_t field)
 {

@@ -86,9 +86,12 @@ void adapter_close(struct capture_handle *h)
 	free(h);
 }
 
-/* A table that is captured only through webhooks has nothing to load, and the
- * events of a pause have waited in the inbox. */
-static void spare_unlisted(struct adapter *c, const struct resource *s)
+/*
+ * Skips the load and the resynchronization where they are impossible. A table
+ * that is captured only through webhooks has nothing to load, and the events
+ * that arrived during a pause are still in the inbox.
+ */
+static void skip_unlistable_load(struct adapter *c, const struct resource *s)
 {
 	for (const struct source *to = s->sources; to; to = to->next) {
 		struct position_table *at =
@@ -115,7 +118,7 @@ int adapter_start(struct capture_handle *h, struct bytes position,
 		return rc;
 	align_tables(&c->tables, &c->setup);
 	for (size_t i = 0; i < c->n_resources; i++)
-		spare_unlisted(c, &c->resources[i]);
+		skip_unlistable_load(c, &c->resources[i]);
 	adapter_position_write(c, &aligned);
 	c->has_moved = bytes_compare(value_buf_view(&aligned), position) != 0;
 	value_buf_free(&aligned);
@@ -140,7 +143,10 @@ int adapter_confirm(struct capture_handle *h, struct bytes position,
 	return 0;
 }
 
-/* A listing that is under way began too early, and is followed by another. */
+/*
+ * Returns true if a complete listing began at or after since_us. Otherwise the
+ * next listing becomes due at once.
+ */
 static bool has_listed_since(struct lister *l, int64_t since_us)
 {
 	if (l->done_us < since_us)
@@ -148,7 +154,10 @@ static bool has_listed_since(struct lister *l, int64_t since_us)
 	return l->done_us >= since_us;
 }
 
-/* Where the API does not list deleted records, only a sweep finds them. */
+/*
+ * Returns true once the table's changes up to c->catch_up_us are captured. If
+ * the API does not list deleted records, that takes a sweep.
+ */
 static bool catch_up_resource(struct adapter *c, struct resource *s,
 			      bool is_new)
 {
@@ -213,7 +222,10 @@ static bool follow_state(struct adapter *c)
 		pending_writes_read(c);
 		c->is_ready = true;
 	}
-	/* Beyond what we know to be ours it may be another owner's. */
+	/*
+	 * A batch after our last confirmed one may be another owner's, so it
+	 * does not prove that the state has our edits.
+	 */
 	const uint64_t shown = batch < c->confirmed ? batch : c->confirmed;
 
 	if (c->is_ready && shown > c->settled) {
@@ -252,8 +264,14 @@ static bool read_turn(struct adapter *c)
 	return false;
 }
 
-/* Writes and reads share the time, and so the budget. Nothing that may block
- * comes between a batch and those who wait for the log to have it. */
+/*
+ * Does one piece of work, and returns false if there is none.
+ *
+ * Writes and reads share the rate limit: after a round of writes, reads have
+ * priority for as long as the round took. No request starts while a round or a
+ * finished job waits for its batch to commit, because it could block and delay
+ * them.
+ */
 static bool take_turn(struct adapter *c)
 {
 	arena_clear(&c->turn);
@@ -274,7 +292,7 @@ static bool has_batch(const struct adapter *c)
 	return c->has_moved || c->w->is_open || change_writer_bytes(c->w) > 0;
 }
 
-/* False: there was nothing to do. */
+/* Runs the turns of one poll. Returns false if there was nothing to do. */
 static bool take_turns(struct adapter *c)
 {
 	const int64_t until_us = adapter_now(c) + POLL_US;
@@ -288,7 +306,10 @@ static bool take_turns(struct adapter *c)
 	while (n < POLL_TURNS && adapter_now(c) <= until_us &&
 	       adapter_has_room(c) && !c->is_stopping && take_turn(c))
 		n++;
-	/* A full log takes only such batches, and writes have to go on. */
+	/*
+	 * A full log still accepts batches that edit the connector state, so
+	 * force an edit. Otherwise the jobs could not make progress.
+	 */
 	if (c->has_moved && c->jobs && c->w->state_edits.len == 0 &&
 	    c->n_resources)
 		c->resources[0].is_dirty = true;

@@ -11,10 +11,16 @@ enum {
 	RETRY_MIN_US = 50 * 1000,
 	RETRY_MAX_US = 6400 * 1000,
 	FAILURES_REPORTED = 3, /* for errors that are usually transient */
-	/* A longer pause is stored for the next owner, or reported. */
+	/*
+	 * A pause longer than the first limit is stored for the next owner. One
+	 * longer than the second is reported to the user.
+	 */
 	REST_KEPT_US = 200 * 1000,
 	REST_REPORTED_US = 3 * 1000 * 1000,
-	/* Events within so long; a load may have one for each record. */
+	/*
+	 * At most EVENTS_MAX events are reported in EVENTS_US, because a load
+	 * may cause one for each record.
+	 */
 	EVENTS_MAX = 10,
 	EVENTS_US = 60 * 1000 * 1000
 };
@@ -29,7 +35,7 @@ struct service_call adapter_call(struct adapter *c, const struct resource *s)
 
 /* Pauses the whole connection, because the API asks for it or does not
  * respond. */
-static void begin_rest(struct adapter *c, const struct err *e)
+static void pause_connection(struct adapter *c, const struct err *e)
 {
 	struct capture_requests figures = {0};
 
@@ -59,7 +65,7 @@ bool adapter_problem_take(struct adapter *c, struct call_problem *t, int rc,
 		return false;
 	}
 	if (rc == ERR_BUSY) {
-		begin_rest(c, e);
+		pause_connection(c, e);
 		return false;
 	}
 	const unsigned n = ++t->n_failures;
@@ -127,7 +133,7 @@ bool adapter_read(struct adapter *c, struct resource *s, struct record *records,
 	if (records[0].state == RECORD_WHOLE &&
 	    !(s->sources && s->table->can_list))
 		s->problems[CALL_PROBLEM_GONE].err.code = 0;
-	/* A call that came to nothing says nothing of the system. */
+	/* A call that sent no request must not reset the failure count. */
 	return (rc == 0 && records[0].state == RECORD_UNASKED) ||
 	       adapter_problem_take(c, &s->problems[CALL_PROBLEM_READS], rc,
 				    &e);
@@ -147,7 +153,7 @@ bool adapter_read_all(struct adapter *c, struct resource *s,
 	return true;
 }
 
-/* -- what people hear ------------------------------------------------------ */
+/* -- reporting problems ---------------------------------------------------- */
 const struct err *adapter_problem_of(const struct adapter *c,
 				     const struct resource *s)
 {

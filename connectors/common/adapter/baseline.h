@@ -15,12 +15,12 @@ bool adapter_baseline_may_activate(const struct mutation *o);
  * deactivation. entry is NULL for a create. */
 void adapter_baseline_plan(struct job *job, struct mutation *o,
 			   const struct id_map_entry *entry);
-/* The mutation has been applied. */
+/* Stores the values of an applied mutation as the new baseline. */
 void adapter_baseline_save(const struct mutation *o);
 /* Removes the entry of a record that was deleted in the API. */
 void adapter_baseline_delete_entry(struct resource *s,
 				   const struct id_map_entry *entry);
-/* The source has deleted the row. */
+/* Deletes the baseline, for example because the source deleted the row. */
 void adapter_baseline_forget(const struct mutation *o);
 
 #endif

@@ -33,7 +33,11 @@ static struct state_key name_held(const struct resource *s,
 	return name;
 }
 
-/* Releases before feature version 5 ignored case only in ASCII. */
+/*
+ * Builds the state key for the values of the `match` fields, ignoring case.
+ * Returns false if one is empty or the table has none. is_ascii selects the
+ * form used before feature version 5, which ignored case only in ASCII.
+ */
 static bool name_folded(struct adapter *c, const struct resource *s,
 			const struct value *values, bool is_ascii,
 			struct state_key *out)
@@ -70,8 +74,11 @@ static bool name_match(struct adapter *c, const struct resource *s,
 			   out);
 }
 
-/* An association gets its key only when the records that it joins have theirs,
- * so it is offered under their remote IDs. ids: one per field. */
+/*
+ * Builds the candidate key of an association from ids, which has one value per
+ * field. An association gets its row key only when the records that it joins
+ * have theirs, so it is indexed by their remote IDs.
+ */
 static struct state_key name_association(struct adapter *c,
 					 const struct resource *s,
 					 const struct value *ids)
@@ -281,7 +288,10 @@ bool adapter_candidates_refresh(struct adapter *c, struct mutation *o)
 			continue;
 		adapter_candidates_remove(c, s, o->values, r->id);
 		n_left--;
-		/* A replay after a cleanup does not ask for a new record. */
+		/*
+		 * If the operator removed a duplicate before the replay, the
+		 * replay is not a request for a new record.
+		 */
 		o->is_approved &= !is_gone;
 	}
 	if (n_left > 1 || n < REFRESH_READS_MAX)

@@ -41,8 +41,10 @@ static void set_admitted(struct adapter *c, const struct resource *child,
 	state_view_put(&c->view, &name, bytes_of_text(is_admitted ? "1" : ""));
 }
 
-/* The value differs each time, so that a listing clears only the mark that it
- * has seen. */
+/*
+ * Marks a parent whose children must be listed. Every mark has a new value, so
+ * that a listing cannot clear a mark that was set after it read the children.
+ */
 static void mark_parent(struct adapter *c, struct resource *child,
 			struct bytes parent_id, bool is_creating)
 {
@@ -147,7 +149,10 @@ void adapter_children_drop(struct adapter *c, const struct resource *s,
 	for (size_t i = 0; i < c->n_resources; i++) {
 		struct resource *other = &c->resources[i];
 
-		/* The API may have deleted or changed these along with it. */
+		/*
+		 * The API may have deleted or changed the referring records
+		 * along with this one, so list them at once.
+		 */
 		if (other->sources && refers_to(c, other, s))
 			other->changes.due_us = other->deleted.due_us = 0;
 		if (!is_child_of(c, other, s))
@@ -214,8 +219,11 @@ void adapter_children_note(struct adapter *c, const struct resource *s,
 }
 
 /* -- a child table joins a sync -------------------------------------------- */
-/* Nothing was noted about its parents so far, or while it was paused, so they
- * are all read again. An entry without an ID says that this is done. */
+/*
+ * Queues the next parents of a newly used child table for reading. Parents are
+ * not admitted while the child table is unused or paused, so all of them must
+ * be visited. An entry with an empty ID records that this is done.
+ */
 static void index_parents(struct adapter *c, struct resource *child)
 {
 	struct resource *s = adapter_parent_resource(c, child);

@@ -4,7 +4,10 @@
 
 #define CLEARS_HOUR_US (3600 * INT64_C(1000000))
 
-/* Fewer values than this may be the last ones of their field by chance. */
+/*
+ * A field counts as vanished only if at least this many values were cleared.
+ * Fewer may be its last values by chance.
+ */
 enum { VANISHED_VALUES_MIN = 3 };
 
 static bool was_empty(const struct resource *s,
@@ -42,7 +45,10 @@ static bool would_exceed(struct adapter *c, const struct resource *s,
 }
 
 /* -- from the API ---------------------------------------------------------- */
-/* By default, a sync of an earlier release limits only omitted fields. */
+/*
+ * Does max_clears apply to this field of the record? Unless it is set
+ * explicitly, a sync from an earlier release limits only omitted fields.
+ */
 static bool is_limited(const struct resource *s, const struct record *r,
 		       size_t field)
 {

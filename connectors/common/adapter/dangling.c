@@ -26,7 +26,7 @@ static struct state_key name_parent(const struct resource *parent,
 			 (struct bytes){digest, sizeof digest});
 }
 
-/* NULL: the table has been removed from the description. */
+/* Returns NULL if the child's table was removed from the API description. */
 static struct resource *child_table(struct adapter *c,
 				    const struct state_key *note)
 {
@@ -42,8 +42,11 @@ static struct bytes child_id(const struct state_key *note)
 	return (struct bytes){note->data + TABLE_END, note->len - TABLE_END};
 }
 
-/* A new child is noted before it is in the ID map, and an association is not in
- * it while one of its records is missing. */
+/*
+ * Can the note be deleted? A missing ID map entry alone does not show that: a
+ * new child is noted before it is mapped, and an association stays unmapped
+ * while one of its records is missing.
+ */
 static bool is_obsolete(struct adapter *c, const struct state_key *note,
 			struct bytes value)
 {

@@ -9,13 +9,15 @@
 
 #include "connectors/common/adapter/inner.h"
 
-/* The record that is being read refers to this ID, which the ID map lacks. */
+/* Records that the child refers to this parent ID, which the ID map lacks. */
 void adapter_dangling_note(struct adapter *c, const struct observation *child,
 			   struct resource *parent, struct bytes id);
 /* Called for each record that is added to the ID map. */
 void adapter_dangling_arrive(struct resource *parent, struct bytes id);
-/* Schedules some children of the parents that have arrived for reading. False:
- * there is none. */
+/*
+ * Schedules some children of the parents that have arrived for reading. Returns
+ * false if there are none.
+ */
 bool adapter_dangling_turn(struct adapter *c);
 
 #endif

@@ -34,7 +34,7 @@ bool adapter_observe_is_busy(struct adapter *c, const struct resource *s,
 	       adapter_link_is_merging(c, s, entry);
 }
 
-static bool put_off(struct adapter *c, const struct observation *seen)
+static bool defer_observation(struct adapter *c, const struct observation *seen)
 {
 	adapter_due_add(c, seen->resource, seen->record->id);
 	return false;
@@ -55,8 +55,8 @@ static enum parent_news news_of(const struct id_map_entry *entry,
 					       : PARENT_CHANGED;
 }
 
-static bool observe_there(struct adapter *c, const struct observation *seen,
-			  struct id_map_entry *entry)
+static bool observe_existing(struct adapter *c, const struct observation *seen,
+			     struct id_map_entry *entry)
 {
 	struct resource *s = seen->resource;
 	const struct record *r = seen->record;
@@ -80,7 +80,7 @@ static bool observe_there(struct adapter *c, const struct observation *seen,
 	if (adapter_edits_exist(s, entry, r))
 		return true;
 	if (has_changed && must_wait(c, seen, entry))
-		return put_off(c, seen);
+		return defer_observation(c, seen);
 	adapter_absent_judge(c, seen, entry, known);
 	has_changed = false;
 	for (size_t i = 1; i < n; i++)
@@ -94,7 +94,10 @@ static bool observe_there(struct adapter *c, const struct observation *seen,
 						       .record = r,
 						       .known = known});
 	}
-	/* The other sides no longer have the originals of a row that left. */
+	/*
+	 * A row that left the row filter is deleted on the other sides, so they
+	 * no longer have the originals of its normalized values.
+	 */
 	const bool has_left =
 		has_changed && adapter_emit_has_left(c, s, entry->key, r);
 
@@ -111,8 +114,10 @@ static bool observe_there(struct adapter *c, const struct observation *seen,
 	return true;
 }
 
-/* The unmapped record that the API returned in place of the entry's, and that
- * carries its key. NULL: there is none. */
+/*
+ * Returns the unmapped record that carries the entry's key and that the API
+ * returned in place of the entry's record, or NULL if there is none.
+ */
 static const struct record *find_successor(struct adapter *c,
 					   const struct observation *seen,
 					   const struct id_map_entry *entry)
@@ -151,7 +156,7 @@ static bool observe_gone(struct adapter *c, const struct observation *seen,
 	 * to another table, in which the same ID means another record. */
 	if (must_wait(c, seen, entry) ||
 	    (successor && !adapter_read_all(c, s, &r, 1)))
-		return put_off(c, seen);
+		return defer_observation(c, seen);
 	if (r.state == RECORD_WHOLE &&
 	    !bytes_compare(adapter_key_pack(&r.values[0], &c->turn),
 			   entry->key)) {
@@ -160,18 +165,21 @@ static bool observe_gone(struct adapter *c, const struct observation *seen,
 		next.record = &r;
 		unmapped_rebind(c, s, entry, r.id);
 		return adapter_parents_resolve(c, &next) &&
-		       observe_there(c, &next, entry);
+		       observe_existing(c, &next, entry);
 	}
 	forget_record(c, s, entry);
 	return true;
 }
 
-/* An association that now joins other records is another row. */
+/*
+ * Handles an association that now joins other records. That changes its key, so
+ * the old row is deleted and the record is treated as new.
+ */
 static bool observe_rekeyed(struct adapter *c, const struct observation *seen,
 			    struct id_map_entry *entry)
 {
 	if (record_has_unknown(seen->record) || must_wait(c, seen, entry))
-		return put_off(c, seen);
+		return defer_observation(c, seen);
 	forget_record(c, seen->resource, entry);
 	return unmapped_observe(c, seen);
 }
@@ -186,7 +194,7 @@ static bool observe_mapped(struct adapter *c, const struct observation *seen,
 		return true;
 	if (seen->record->state == RECORD_MISSING ||
 	    (d && !pending_write_observe(c, d, seen)))
-		return put_off(c, seen);
+		return defer_observation(c, seen);
 	if (d && !id_map_get(&s->entries, entry->key, entry))
 		return true;
 	if (seen->record->state != RECORD_WHOLE)
@@ -198,11 +206,15 @@ static bool observe_mapped(struct adapter *c, const struct observation *seen,
 	    bytes_compare(adapter_key_pack(&seen->record->values[0], &c->turn),
 			  entry->key) != 0)
 		return observe_rekeyed(c, seen, entry);
-	return observe_there(c, seen, entry);
+	return observe_existing(c, seen, entry);
 }
 
-/* No request can name it, or access is denied: a retry would not help. */
-static void observe_nameless(struct adapter *c, const struct observation *seen)
+/*
+ * Reports a record whose ID no request can express, or to which access is
+ * denied. It is not queued again, because a retry would not help.
+ */
+static void observe_unreadable(struct adapter *c,
+			       const struct observation *seen)
 {
 	struct resource *s = seen->resource;
 	const struct bytes id = seen->record->id;
@@ -236,11 +248,11 @@ bool adapter_observe(struct adapter *c, const struct observation *seen)
 	bool is_seen = true;
 
 	if (r->state == RECORD_NAMED)
-		observe_nameless(c, seen);
+		observe_unreadable(c, seen);
 	else if (r->state == RECORD_WHOLE &&
 		 (!adapter_parents_resolve(c, seen) ||
 		  !unmapped_inherit(c, seen)))
-		is_seen = put_off(c, seen);
+		is_seen = defer_observation(c, seen);
 	else if (id_map_by_id(entries, r->id, &entry))
 		is_seen = observe_mapped(c, seen, &entry);
 	else if (r->state == RECORD_WHOLE)
@@ -255,7 +267,7 @@ bool adapter_observe(struct adapter *c, const struct observation *seen)
 	return is_seen;
 }
 
-/* -- gone, or hidden from us ----------------------------------------------- */
+/* -- distinguishing deleted records from hidden ones ----------------------- */
 static bool is_among(struct bytes id, const struct record *records, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
@@ -264,7 +276,11 @@ static bool is_among(struct bytes id, const struct record *records, size_t n)
 	return false;
 }
 
-/* Picks other records each time, because the last ones may be deleted too. */
+/*
+ * Picks mapped records whose readability shows that the table is accessible.
+ * Each call picks different ones, because the previous ones may have been
+ * deleted too.
+ */
 static size_t find_witnesses(struct resource *s, const struct record *missing,
 			     size_t n, struct record *out)
 {
@@ -300,9 +316,13 @@ bool adapter_observe_is_readable(struct adapter *c, struct resource *s,
 	return false;
 }
 
-/* Most systems say "not found" of what an account may not see. */
-static bool is_table_seen(struct adapter *c, struct resource *s,
-			  const struct record *missing, size_t n)
+/*
+ * Checks that the account can still see the table, before missing records are
+ * treated as deleted. Most APIs also answer "not found" for a record that the
+ * account may not read.
+ */
+static bool is_table_visible(struct adapter *c, struct resource *s,
+			     const struct record *missing, size_t n)
 {
 	struct record witnesses[WITNESSES];
 
@@ -343,7 +363,7 @@ void adapter_observe_missing(struct adapter *c, struct resource *s,
 		needs_witness |=
 			records[i].state == RECORD_MISSING &&
 			id_map_by_id(&s->entries, records[i].id, &entry);
-	if (needs_witness && !is_table_seen(c, s, records, n))
+	if (needs_witness && !is_table_visible(c, s, records, n))
 		return;
 	for (size_t i = 0; i < n; i++)
 		if (records[i].state == RECORD_MISSING)

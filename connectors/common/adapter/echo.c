@@ -8,7 +8,10 @@
 #include "connectors/common/adapter/inner.h"
 #include "proto/omitted.h"
 
-/* Nothing waits for an apply task that has not been heard of for so long. */
+/*
+ * Changes stop waiting for the echo of an apply task that has had no job here
+ * for this long.
+ */
 enum { WRITER_SILENT_US = 5 * 1000 * 1000 };
 
 uint64_t adapter_checkpoint_read(struct state_view *view, uint32_t task_id,
@@ -166,7 +169,10 @@ static void end_emptied(struct adapter *c, const struct job *job)
 	}
 }
 
-/* Also lists the rows that the apply task itself has omitted. */
+/*
+ * Adds the list of omitted rows to the batch, including those that the apply
+ * task itself has omitted.
+ */
 static void emit_omitted(struct adapter *c, const struct job *job)
 {
 	struct state_key at =

@@ -1,8 +1,12 @@
-/* What a write did to a record that is found only later, after a lost response
- * or a failover. Its row may be delivered again much later, so the write-ahead
- * record has a plan with what a read-back would take from the row: a varint for
+/*
+ * Determines the effect of a write whose record is found only later, after a
+ * lost response or a failover.
+ *
+ * The row may not be delivered again for a long time, so the write-ahead record
+ * includes a plan with all that a read-back needs from the row: a varint for
  * can_resume, then for each field varints for the digest of its name, its role
- * and the digest of the row's value. */
+ * and the digest of the row's value.
+ */
 #include <ctype.h>
 
 #include "connectors/common/adapter/absent.h"
@@ -23,7 +27,7 @@ struct plan {
 	uint64_t *digests;
 };
 
-/* entry: NULL for a create. */
+/* Decides what the write does with a field. entry is NULL for a create. */
 static enum role role_of(const struct mutation *o,
 			 const struct id_map_entry *entry, size_t field)
 {
@@ -66,7 +70,10 @@ struct bytes adapter_effect_plan(struct adapter *c, const struct mutation *o,
 	return value_buf_end(&buf, &c->turn);
 }
 
-/* The table may have other fields by now. */
+/*
+ * Decodes a plan. Fields are matched by name, because the table may have
+ * changed since the plan was stored.
+ */
 static struct plan read_plan(struct adapter *c, const struct service_table *t,
 			     struct bytes from)
 {
@@ -91,7 +98,10 @@ static struct plan read_plan(struct adapter *c, const struct service_table *t,
 	return p;
 }
 
-/* APIs replace the punctuation in the name of a file. */
+/*
+ * Returns the loose digest of a value. Punctuation is ignored in a field that
+ * describes a file, because APIs replace it in file names.
+ */
 static uint64_t loose_digest_of(struct adapter *c,
 				const struct service_field *f,
 				const struct value *v)
@@ -165,8 +175,10 @@ static void report_field(struct adapter *c, const struct effect *x,
 		      (const char *)x->record->id.data, what);
 }
 
-/* Takes a field of a new record that does not have the row's value. A value
- * that the create may have left there must not reach the other sides. */
+/*
+ * Classifies a field of a new record that does not have the row's value. A
+ * value that the create may have left there must not reach the other sides.
+ */
 static void judge_created(struct adapter *c, struct effect *x, size_t field)
 {
 	const struct resource *s = x->pending->resource;
@@ -238,7 +250,7 @@ static void judge_field(struct adapter *c, struct effect *x,
 	}
 }
 
-/* As remember_sent in readback.c. */
+/* Adds the digests of sent values, like remember_sent() in readback.c. */
 static void remember_sent(struct adapter *c, const struct effect *x,
 			  struct id_map_entry *entry)
 {
@@ -277,7 +289,10 @@ bool adapter_effect_take(struct adapter *c, const struct pending_write *d,
 	 * seen. */
 	if (adapter_children_are_listed(c, s))
 		entry->sign = 0;
-	/* Under an id of ours it may have been there before. */
+	/*
+	 * If our key is the remote ID, a record with other values may have
+	 * existed before the create.
+	 */
 	if (d->action == SERVICE_CREATE && s->table->key == SERVICE_KEY_ID &&
 	    !id_map_is_whole(&s->entries, entry))
 		return false;

@@ -8,7 +8,10 @@
 #include "connectors/common/adapter/original.h"
 #include "connectors/common/table/row_filter.h"
 
-/* The apply task learns of older changes from the ledger. */
+/*
+ * Each of the two maps of recent keys holds at most this many. The apply task
+ * learns of older changes from the ledger.
+ */
 enum { RECENT_MAX = 4096 };
 
 /* -- recently emitted keys ------------------------------------------------- */
@@ -57,7 +60,10 @@ bool adapter_emit_is_newer(const struct adapter *c, const struct resource *s,
 	       get_u64(value.data) > index;
 }
 
-/* Keys are confirmed in order, so one that was emitted again still waits. */
+/*
+ * The list is processed in order, so a key that was emitted again in a later
+ * batch ends up unconfirmed.
+ */
 void adapter_emit_confirmed(struct adapter *c, uint64_t index)
 {
 	struct value_buf *waiting = &c->recent.waiting;
@@ -95,10 +101,14 @@ static bool may_be_unwritten(const struct service_field *f)
 	       (f->reference && f->reference->skips_missing);
 }
 
-/* -- records that were written during the initial load ------------------------
- * Where records are paired, the rows of the other sides arrive before the load.
- * Loading these would replace originals by their converted copies. A later
- * load may be the only source of a new side, and so omits nothing. */
+/*
+ * -- records written during the initial load ---------------------------------
+ *
+ * Where existing records are linked, the rows of the other sides arrive before
+ * this side's load. Loading the records written from them would replace the
+ * original values with the API's converted copies, so the first load skips
+ * them. A later load may be the only source of a new side, and skips nothing.
+ */
 static bool is_in_first_load(const struct adapter *c, const struct resource *s,
 			     uint32_t table_id)
 {
@@ -176,9 +186,13 @@ void adapter_emit_key(const struct source *to, struct value *row,
 	change_key_read(out, row, (uint32_t)adapter_key_width(to->of));
 }
 
-/* An expression that fails for it costs this row alone. */
-static bool takes_part(struct adapter *c, const struct source *to,
-		       struct value *row)
+/*
+ * Does the row pass the row filter? If the filter fails with an error, the row
+ * passes with its last column marked unreadable, so that the error affects only
+ * this row.
+ */
+static bool passes_row_filter(struct adapter *c, const struct source *to,
+			      struct value *row)
 {
 	const uint32_t n = (uint32_t)to->table->table->n_fields;
 	struct err e = {0};
@@ -195,7 +209,8 @@ bool adapter_emit_takes_part(struct adapter *c, const struct resource *s,
 	const struct emission t = {.key = key, .record = r};
 
 	for (const struct source *to = s->sources; to; to = to->next)
-		if (takes_part(c, to, adapter_emit_row(to, &t, &c->turn)))
+		if (passes_row_filter(c, to,
+				      adapter_emit_row(to, &t, &c->turn)))
 			return true;
 	return !s->sources;
 }
@@ -207,7 +222,8 @@ bool adapter_emit_has_left(struct adapter *c, const struct resource *s,
 
 	for (const struct source *to = s->sources; to; to = to->next)
 		if (to->table->is_two_way && !to->table->side->keeps_left &&
-		    !takes_part(c, to, adapter_emit_row(to, &t, &c->turn)))
+		    !passes_row_filter(c, to,
+				       adapter_emit_row(to, &t, &c->turn)))
 			return true;
 	return false;
 }
@@ -232,7 +248,10 @@ static void add_change(struct adapter *c, const struct source *to,
 	value_buf_free(&key);
 }
 
-/* An API that has no NULL stores an empty text for it. */
+/*
+ * Turns an empty text back into NULL if the ID map marks it as normalized. An
+ * API that has no NULL stores an empty text in its place.
+ */
 static void restore_nulls(const struct source *to, const struct emission *t,
 			  struct value *row)
 {
@@ -263,7 +282,7 @@ void adapter_emit_read(struct adapter *c, const struct source *to,
 		       enum txn_kind kind, const struct emission *t)
 {
 	struct value *row = adapter_emit_row(to, t, &c->turn);
-	const bool is_in = t->record && takes_part(c, to, row);
+	const bool is_in = t->record && passes_row_filter(c, to, row);
 
 	if (adapter_absent_omit(&to->resource->entries, to, t, row) && !is_in &&
 	    is_undecided(to, row))
@@ -286,7 +305,8 @@ void adapter_emit_read(struct adapter *c, const struct source *to,
 }
 
 /* -- changes --------------------------------------------------------------- */
-static bool has_news(const struct source *to, const struct emission *t)
+static bool has_changed_column(const struct source *to,
+			       const struct emission *t)
 {
 	if (!t->record || !t->known)
 		return true;
@@ -327,8 +347,11 @@ static bool omit_normalized(const struct source *to, const struct emission *t,
 	return has_hole;
 }
 
-/* A PATCH needs the row in every target. A PUT with absent values does not, but
- * it replaces the earlier changes that wait in the dead-letter queue. */
+/*
+ * Can every target be assumed to have the row? A PATCH requires that. A PUT
+ * with absent values does not, but it replaces the earlier changes that wait in
+ * the dead-letter queue.
+ */
 static bool have_targets_row(const struct source *to, const struct emission *t,
 			     const struct position_table *at)
 {
@@ -347,7 +370,8 @@ static void emit_source(struct adapter *c, const struct source *to,
 		position_find(&c->tables, table->table->id);
 	struct value *row = adapter_emit_row(to, t, &c->turn);
 	struct change_row change = {.op = CHANGE_DELETE};
-	const bool is_in = t->record && !t->is_part && takes_part(c, to, row);
+	const bool is_in =
+		t->record && !t->is_part && passes_row_filter(c, to, row);
 	const bool has_absent =
 		adapter_absent_omit(&to->resource->entries, to, t, row);
 
@@ -355,7 +379,7 @@ static void emit_source(struct adapter *c, const struct source *to,
 	if (t->is_part) {
 		change.op = CHANGE_PATCH;
 	} else if (has_absent && !is_in && is_undecided(to, row)) {
-		/* It updates the row only where that exists. */
+		/* Update the row only in the targets that have it. */
 		change.op = CHANGE_PATCH;
 		change.is_early = true;
 	} else if (is_in) {
@@ -368,7 +392,7 @@ static void emit_source(struct adapter *c, const struct source *to,
 		c->w->n_left_out++;
 		return;
 	}
-	/* Who lacks the row, as during a load, needs all of it. */
+	/* During a load, a target may lack the row and need all its values. */
 	if (change.op == CHANGE_PUT &&
 	    (position_has_loaded(at) || is_loaded_copy(c, to, t->key)) &&
 	    omit_normalized(to, t, row))
@@ -405,7 +429,7 @@ void adapter_emit_change(struct adapter *c, const struct resource *s,
 			 const struct emission *t)
 {
 	for (const struct source *to = s->sources; to; to = to->next) {
-		if (to == t->without || !has_news(to, t) ||
+		if (to == t->without || !has_changed_column(to, t) ||
 		    ((t->is_part || t->is_rival) && !to->table->is_two_way) ||
 		    (t->is_listed && is_yet_to_load(c, to)))
 			continue;

@@ -106,7 +106,7 @@ bool adapter_field_is_empty(const struct value *v)
 	return match_is_empty(v);
 }
 
-/* -- what a system makes of a value ---------------------------------------- */
+/* -- recognizing values that an API has normalized ------------------------- */
 static size_t count_scale(struct bytes number)
 {
 	const uint8_t *point = memchr(number.data, '.', number.len);
@@ -114,7 +114,10 @@ static size_t count_scale(struct bytes number)
 	return point ? (size_t)(number.data + number.len - point - 1) : 0;
 }
 
-/* It has fewer digits, and is less than the last of them away. */
+/*
+ * Is `there` a rounded form of `sent`? It must have fewer decimal places, and
+ * differ by less than one unit of its last place.
+ */
 static bool is_rounded_number(struct bytes sent, struct bytes there)
 {
 	double a, b, step = 1;

@@ -26,8 +26,10 @@ uint64_t adapter_field_digest(const struct service_field *f,
  * text. */
 uint64_t adapter_field_loose_digest(const struct service_field *f,
 				    const struct value *v, struct arena *arena);
-/* Is what the API makes of a written value no substitute for the original, or
- * too costly to read again? */
+/*
+ * Must the other sides keep their original of this field? That is so if the
+ * API's version is lossy, or too costly to read again.
+ */
 static inline bool adapter_field_is_copy(const struct service_field *f)
 {
 	return service_is_rich(f) || f->is_file || f->describes_file;

@@ -68,7 +68,10 @@ struct download {
 	const struct source *to; /* NULL: the file is only compared */
 };
 
-/* Errors that concern the connection also pause the other requests. */
+/*
+ * Downloads a file. An error that concerns the whole connection also pauses the
+ * other requests.
+ */
 static int download(struct adapter *c, struct download d, struct value *out,
 		    struct err *e)
 {
@@ -143,7 +146,7 @@ bool adapter_file_fill(struct adapter *c, const struct source *to,
 	return n >= ATTEMPTS_REPORTED && t->n_downloads < ATTEMPTS_REPORTED;
 }
 
-/* False: the record has to wait for the next pass. */
+/* Retries a download. Returns false if it must wait for the next pass. */
 static bool retry(struct adapter *c, struct resource *s,
 		  const struct state_key *name, uint64_t n_attempts)
 {

@@ -6,7 +6,9 @@
 #include "connectors/common/adapter/link_state.h"
 #include "connectors/common/adapter/rich_text.h"
 
-/* An entry: these flags, then id, n_ranks, [sign], [version], [place], digests.
+/*
+ * A stored entry consists of these flags, the ID, n_ranks, then the sign, the
+ * version and the place if their flags are set, and finally the digests.
  */
 enum {
 	HAS_SIGN = 1,
@@ -19,7 +21,7 @@ enum {
 	IS_UNFINISHED = 128
 };
 
-/* -- the form -------------------------------------------------------------- */
+/* -- encoding -------------------------------------------------------------- */
 void adapter_digests_write(struct value_buf *buf, const uint64_t *list,
 			   size_t n)
 {
@@ -125,7 +127,7 @@ static void read_entry(const struct id_map *r, struct bytes key,
 	out->digests = adapter_digests_read(&in, r->arena, &out->n_digests);
 }
 
-/* -- keys that follow from ids --------------------------------------------- */
+/* -- keys derived from remote IDs ------------------------------------------ */
 static struct value uuid_of(uint64_t seed, struct bytes id)
 {
 	struct value v = {.state = VALUE_SET, .type = VALUE_UUID};
@@ -133,7 +135,7 @@ static struct value uuid_of(uint64_t seed, struct bytes id)
 	seed = digest64_seed(id.data, id.len, seed);
 	put_u64(v.uuid, seed);
 	put_u64(v.uuid + 8, digest64_seed(id.data, id.len, ~seed));
-	/* RFC 9562: version 8, which leaves the rest to its maker. */
+	/* Mark it as a version 8 (custom) UUID, as in RFC 9562. */
 	v.uuid[6] = (uint8_t)((v.uuid[6] & 0x0f) | 0x80);
 	v.uuid[8] = (uint8_t)((v.uuid[8] & 0x3f) | 0x80);
 	return v;
@@ -154,8 +156,8 @@ struct value id_map_make_uuid(const struct id_map *r, uint64_t seed,
 	return uuid_of(seed, id);
 }
 
-/* Empty: the table has no seed. */
-static struct bytes made_key(const struct id_map *r, struct bytes id)
+/* Returns the key derived from this ID, or nothing if the table has no seed. */
+static struct bytes derived_key_of_id(const struct id_map *r, struct bytes id)
 {
 	const struct state_key name =
 		state_key(PREFIX_SEED, r->number, (struct bytes){0});
@@ -169,11 +171,14 @@ static struct bytes made_key(const struct id_map *r, struct bytes id)
 	return adapter_key_pack(&v, r->arena);
 }
 
-/* Another record may carry the key that would be made for this id. */
-static bool get_made(const struct id_map *r, struct bytes id,
-		     struct id_map_entry *out)
+/*
+ * Finds an entry by the key derived from this ID. The entry's ID is checked,
+ * because another record may carry that key.
+ */
+static bool get_by_derived_key(const struct id_map *r, struct bytes id,
+			       struct id_map_entry *out)
 {
-	const struct bytes key = made_key(r, id);
+	const struct bytes key = derived_key_of_id(r, id);
 	struct id_map_entry entry;
 
 	if (!key.len || !id_map_get(r, key, &entry) ||
@@ -209,7 +214,7 @@ bool id_map_by_id(const struct id_map *r, struct bytes id,
 
 		key = adapter_key_pack(&v, r->arena);
 	} else if (!state_view_get(r->view, &name, r->arena, &key)) {
-		return get_made(r, id, out);
+		return get_by_derived_key(r, id, out);
 	}
 	return key.len && id_map_get(r, key, out);
 }
@@ -253,9 +258,12 @@ void id_map_add(const struct id_map *r, const struct id_map_entry *entry)
 	id_map_put(r, entry);
 	if (r->table->key == SERVICE_KEY_ID)
 		return;
-	/* The children of a parent are found by the prefix of their IDs. */
+	/*
+	 * A derived key normally needs no index entry. A child always gets one,
+	 * because children are found by the prefix of their IDs.
+	 */
 	if (r->table->has_child_ids ||
-	    bytes_compare(entry->key, made_key(r, entry->id)) != 0 ||
+	    bytes_compare(entry->key, derived_key_of_id(r, entry->id)) != 0 ||
 	    state_view_get(r->view, &name, r->arena, &older))
 		state_view_put(r->view, &name, entry->key);
 }
@@ -296,7 +304,7 @@ void id_map_delete(const struct id_map *r, const struct id_map_entry *entry)
 		state_view_delete(r->view, &name);
 }
 
-/* -- what an entry knows --------------------------------------------------- */
+/* -- comparing values with an entry ---------------------------------------- */
 uint64_t id_map_knows(const struct id_map *r, const struct id_map_entry *entry,
 		      size_t field, const struct value *v)
 {

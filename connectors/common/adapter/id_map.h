@@ -36,7 +36,10 @@ struct adapter_place {
 
 struct id_map_entry {
 	struct bytes key, id;
-	/* The record.sign of a read by ID that was ripe, or else 0. */
+	/*
+	 * The record's signature (record.sign), or 0 if it cannot be relied on
+	 * to change with the record's next edit.
+	 */
 	uint64_t sign;
 	struct bytes version;         /* for conditional writes */
 	struct adapter_place written; /* the last row written to the record */
@@ -54,7 +57,7 @@ struct id_map_entry {
 	bool is_unfinished;
 	const uint64_t *digests; /* those that are 0 are not kept */
 	size_t n_digests;
-	uint32_t n_ranks; /* of the table, when they were taken */
+	uint32_t n_ranks; /* the table's n_ranks when the digests were stored */
 };
 
 bool id_map_get(const struct id_map *r, struct bytes key,

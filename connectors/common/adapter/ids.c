@@ -43,7 +43,10 @@ static bool is_member(const struct json_walk *w, const char *name)
 	       memcmp(w->name.data + 1, name, w->name.len - 2) == 0;
 }
 
-/* One item for each element; it is empty where the member is null or absent. */
+/*
+ * Returns one item for each element of the array. An item is empty if its
+ * element's member is null or absent.
+ */
 static struct id_list split_members(struct bytes json, const char *member,
 				    struct arena *arena)
 {

@@ -17,13 +17,18 @@ struct id_list {
 
 struct id_list adapter_ids_split(const struct service_reference *reference,
 				 const struct value *v, struct arena *arena);
-/* NULL if a single reference has no item. An array is sorted, and has no
- * duplicates. */
+/*
+ * Builds a field's value from the items. A single reference without an item
+ * becomes NULL. An array is sorted and has no duplicates.
+ */
 struct value adapter_ids_join(const struct service_reference *reference,
 			      struct id_list list, enum value_type item_type,
 			      struct arena *arena);
-/* For a reference with `member`: v, which was split into the list, with the
- * list's items as strings in place of its own. An empty item becomes null. */
+/*
+ * For a reference with `member`, returns v with its IDs replaced by the list's
+ * items, as strings. The list must have been split from v. An empty item
+ * becomes null.
+ */
 struct value adapter_ids_replace(const struct service_reference *reference,
 				 const struct value *v, struct id_list list,
 				 struct arena *arena);
@@ -31,7 +36,7 @@ struct value adapter_ids_replace(const struct service_reference *reference,
  * fields and invalid values are returned unchanged. */
 struct value adapter_ids_normalize(const struct service_field *f,
 				   const struct value *v, struct arena *arena);
-/* The key that the ID map has for an item. Empty: it is not a valid key. */
+/* Returns the item's key in the ID map, or nothing if it is not valid. */
 struct bytes adapter_ids_key(const struct service_table *parent,
 			     struct bytes item, struct arena *arena);
 
@@ -39,13 +44,17 @@ struct bytes adapter_ids_key(const struct service_table *parent,
 /* The number of key columns of a row. */
 size_t adapter_key_width(const struct service_table *t);
 bool adapter_key_has_field(const struct service_table *t, size_t field);
-/* For SERVICE_KEY_PARTS: the key that these values, one per field, make up.
- * NULL if a part is not set. */
+/*
+ * Builds a SERVICE_KEY_PARTS key from one value per field. The result is NULL
+ * if a part is not set.
+ */
 struct value adapter_key_compose(const struct service_table *t,
 				 const struct value *values,
 				 struct arena *arena);
-/* The key in the ID map for a key in the log. fields: the field of each column.
- * Empty: it is not a valid key. */
+/*
+ * Converts a key from the log's form to the ID map's. `fields` has the field of
+ * each column. The result is empty if the key is not valid.
+ */
 struct bytes adapter_key_from_row(const struct service_table *t,
 				  const size_t *fields, struct bytes row_key,
 				  struct arena *arena);

@@ -61,8 +61,11 @@ static void deactivate(struct mutation *o, const struct id_map_entry *entry)
 	}
 }
 
-/* Only here are unmapped fields reset, so an ordinary update does not undo an
- * administrator's lock. */
+/*
+ * Resets the `on_delete` fields for which the row has no value. This happens
+ * only on reactivation, so an ordinary update does not undo an administrator's
+ * lock.
+ */
 static void reactivate(struct mutation *o)
 {
 	const struct service_table *t = o->resource->table;

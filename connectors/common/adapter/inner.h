@@ -16,8 +16,7 @@ int adapter_position_read(struct adapter *c, struct bytes position,
 			  struct err *e);
 uint64_t adapter_position_batch(struct bytes position);
 
-/* -- resource.c ---------------------------------------------------------------
- */
+/* -- resource.c ------------------------------------------------------------ */
 int resources_open(struct adapter *c, struct err *e);
 /* Loads the cursors and counters from the connector state. */
 void resources_read(struct adapter *c);
@@ -45,11 +44,17 @@ struct service_call adapter_call(struct adapter *c, const struct resource *s);
 bool adapter_problem_take(struct adapter *c, struct call_problem *t, int rc,
 			  const struct err *e);
 bool adapter_may_read(struct adapter *c, const struct resource *s);
-/* Waits for the budget, and returns the error without reporting it. */
+/*
+ * Reads one record, waiting for the rate limit. An error is returned but not
+ * reported.
+ */
 int adapter_read_one(struct adapter *c, const struct resource *s,
 		     struct record *r);
-/* Takes the result of a get. A record that is forbidden while others are
- * readable becomes NAMED, and is no error: returns 0 then, and otherwise rc. */
+/*
+ * Examines the result rc of service.get. If a record is forbidden while others
+ * are readable, it becomes RECORD_NAMED and 0 is returned. Otherwise rc is
+ * returned.
+ */
 int adapter_read_isolate(struct adapter *c, struct resource *s,
 			 struct record *records, size_t n, int rc);
 /* Calls service.get once. Returns false on failure; the records that were
@@ -73,14 +78,15 @@ adapter_event(struct adapter *c, const char *type, const struct resource *s,
 /* -- emit.c: records as changes -------------------------------------------- */
 struct emission {
 	struct bytes key;
-	const struct record *record; /* NULL: it is gone */
+	const struct record *record; /* NULL for a delete */
 	/* The result of id_map_knows for each field. NULL for a new record. */
 	const uint64_t *known;
-	bool is_part;   /* only some values; for bidirectional tables */
-	bool is_rival;  /* a concurrent insert; likewise */
-	bool is_listed; /* by a load, so later loads will list it too */
+	bool is_part;  /* only some values; for bidirectional tables */
+	bool is_rival; /* a concurrent insert; likewise */
+	/* A load listed the record, so later loads will list it too. */
+	bool is_listed;
 	const struct source *without;
-	uint64_t n_downloads; /* of its file that have failed */
+	uint64_t n_downloads; /* failed downloads of its file */
 };
 void adapter_emit_change(struct adapter *c, const struct resource *s,
 			 const struct emission *t);
@@ -110,17 +116,23 @@ void adapter_emit_confirmed(struct adapter *c, uint64_t index);
 void adapter_emit_forget(struct adapter *c);
 
 /* -- file.c ---------------------------------------------------------------- */
-/* The column of the file field; 0: the sync has none. */
+/* Returns the column of the file field, or 0 if the sync has none. */
 size_t adapter_file_column(const struct source *source);
-/* Waits for the rate limit. The content lives in call.arena. */
+/* Downloads a file into call.arena, waiting for the rate limit. */
 int adapter_file_download(const struct service *service,
 			  struct service_call call, const struct record *r,
 			  struct value *out, struct err *e);
-/* Puts the file into the row, unless it is omitted there. It is valid until the
- * next download. False: the row must not be captured now, and follows later. */
+/*
+ * Downloads the file into the row, unless the row omits that column. The value
+ * is valid until the next download. Returns false if the row must not be
+ * captured until a retry.
+ */
 bool adapter_file_fill(struct adapter *c, const struct source *to,
 		       const struct emission *t, struct value *row);
-/* False: the mutation would replace the file, and is rejected; or it waits. */
+/*
+ * Checks that an update keeps the record's file. Returns false if the mutation
+ * has been rejected or must wait.
+ */
 bool adapter_file_is_unchanged(struct adapter *c, struct mutation *o,
 			       const struct record *there);
 bool adapter_file_turn(struct adapter *c);
@@ -149,18 +161,16 @@ void adapter_echo_note_emitted(struct adapter *c, uint32_t table_id,
 			       struct bytes row_key);
 void adapter_echo(struct adapter *c, const struct job *job);
 
-/* -- detect_changes.c: change detection
- * ------------------------------------------- */
+/* -- detect_changes.c: change detection ------------------------------------ */
 struct observation {
 	struct resource *resource;
 	const struct record *record; /* WHOLE, MISSING or DELETED */
 	const struct source *load; /* the table that is being loaded, or NULL */
 	bool is_survey;   /* An unmapped record is not necessarily new. */
-	bool cannot_wait; /* for an echo */
+	bool cannot_wait; /* The change cannot wait for an echo. */
 	int64_t asked_us; /* when it was requested by ID; 0: unknown */
-	const struct observation
-		*child;     /* for whose sake it is read; or NULL */
-	bool is_referenced; /* by a row that is captured */
+	const struct observation *child; /* that refers to it, or NULL */
+	bool is_referenced;              /* A captured row refers to it. */
 };
 /* Captures any change. Returns false if the record must be read again later. */
 bool adapter_observe(struct adapter *c, const struct observation *seen);
@@ -185,11 +195,13 @@ bool unmapped_observe(struct adapter *c, const struct observation *seen);
 /* Would a record without a key wait for the rows of the other sides? */
 bool unmapped_is_pairing(const struct adapter *c,
 			 const struct observation *seen);
-/* False: it belongs to no sync, and is ignored. */
+/* Returns false if the record belongs to no sync and is to be ignored. */
 bool unmapped_is_wanted(struct adapter *c, const struct observation *seen);
-/* A record that carries the key of one that no longer exists takes over its
- * row: it results from a merge or a rename, or the ID map was rolled back.
- * Takes any WHOLE record. False: this cannot be decided yet. */
+/*
+ * A record that carries the key of one that no longer exists takes over its
+ * row: it results from a merge or a rename, or the ID map was rolled back. It
+ * accepts any WHOLE record, and returns false if it cannot decide yet.
+ */
 bool unmapped_inherit(struct adapter *c, const struct observation *seen);
 /* Stores the entry under a new record ID. */
 void unmapped_rebind(struct adapter *c, struct resource *s,
@@ -217,7 +229,7 @@ void adapter_inactive_note(const struct mutation *o,
 			   struct id_map_entry *entry);
 bool adapter_inactive_is_entry(const struct resource *s,
 			       const struct id_map_entry *entry);
-/* A WHOLE record that `match` must not link. */
+/* Is this WHOLE record inactive? `match` must not link such a record. */
 bool adapter_inactive_is_record(const struct service_table *t,
 				const struct record *r);
 /* Does this WHOLE record of a target stand for a deleted row? */
@@ -225,15 +237,20 @@ bool adapter_inactive_is_gone(const struct id_map *entries, struct bytes key,
 			      const struct record *r);
 
 /* -- parents.c: references to records that the ID map lacks ---------------- */
-/* Captures the parents of a WHOLE record, and completes its values. False: the
- * record has to wait, and is read again later. */
+/*
+ * Captures the parents of a WHOLE record, and completes its values. Returns
+ * false if the record must be read again later.
+ */
 bool adapter_parents_resolve(struct adapter *c, const struct observation *seen);
-/* False: the mutation waits, or is deferred or rejected. entry: its own, or
- * NULL. */
+/*
+ * Checks that the records which the mutation refers to exist. Returns false if
+ * it must wait, or has been deferred or rejected. entry is the mutation's own
+ * ID map entry, or NULL.
+ */
 bool adapter_parents_are_ready(struct adapter *c, struct job *job,
 			       struct mutation *o,
 			       const struct id_map_entry *entry);
-/* The entry of the record that owns the mutation's. False: there is none. */
+/* Finds the entry of the mutation's parent. Returns false if there is none. */
 bool adapter_parent_of_mutation(struct adapter *c, const struct mutation *o,
 				struct id_map_entry *out);
 
@@ -244,28 +261,32 @@ enum parent_news {
 	PARENT_EDITED,  /* It has new values, which were captured. */
 	PARENT_ENROLLED /* It is new to the ID map. */
 };
-/* NULL: the table is no child table. */
+/* Returns the parent table, or NULL if s is not a child table. */
 struct resource *adapter_parent_resource(const struct adapter *c,
 					 const struct resource *s);
-/* Takes a mapped record that was just read. */
+/* Updates the child tables after a mapped parent record was read. */
 void adapter_children_note(struct adapter *c, const struct resource *s,
 			   struct bytes key, const struct record *r,
 			   enum parent_news news);
-/* Synod has just created the record, so it has no children yet. */
+/* Admits a parent that Synod has just created, without listing its children. */
 void adapter_children_admit(struct adapter *c, const struct resource *s,
 			    struct bytes id);
-/* The record of this ID no longer exists. */
+/* Updates the child tables after the parent with this ID was deleted. */
 void adapter_children_drop(struct adapter *c, const struct resource *s,
 			   struct bytes id);
 /* Does only a new version of a record show that its children have changed? */
 bool adapter_children_are_listed(const struct adapter *c,
 				 const struct resource *s);
 bool adapter_children_turn(struct adapter *c);
-/* True also for a record of a table without parents. */
+/*
+ * Is the record's parent in the sync? This is true if the table has no parents.
+ */
 bool adapter_child_is_admitted(struct adapter *c, const struct resource *s,
 			       const struct record *r);
-/* The mutation is about to create a record, which a listing may have to
- * find. */
+/*
+ * Marks the parent of a record that is about to be created, because a listing
+ * may have to find that record if the response is lost.
+ */
 void adapter_child_expect(struct adapter *c, const struct mutation *o);
 
 /* -- memo.c ---------------------------------------------------------------- */
@@ -274,7 +295,7 @@ enum memo_kind {
 	MEMO_CREATED,  /* until when a matching record counts as a duplicate */
 	MEMO_IGNORED   /* the sign with which the record was ignored */
 };
-/* 0: nothing is remembered. */
+/* Returns the cached number, or 0 if there is none. */
 uint64_t adapter_memo_get(const struct adapter *c, enum memo_kind kind,
 			  const struct resource *s, struct bytes id);
 void adapter_memo_put(struct adapter *c, enum memo_kind kind,
@@ -282,8 +303,7 @@ void adapter_memo_put(struct adapter *c, enum memo_kind kind,
 		      uint64_t number);
 void adapter_memo_clear(struct adapter *c);
 
-/* -- listing.c, detect_deletes.c, read_queue.c, key_lookup.c: what is read
- * ---------------------- */
+/* -- listing.c, detect_deletes.c, read_queue.c, key_lookup.c: reading ------ */
 bool adapter_listing_turn(struct adapter *c);
 /* Is the table to be listed whole before anything is written? */
 bool adapter_listing_is_owed(const struct resource *s);
@@ -340,7 +360,10 @@ bool pending_write_turn(struct adapter *c);
 struct bytes write_ahead_plan(struct adapter *c, const struct pending_write *d);
 
 /* -- effect.c: writes that are found later --------------------------------- */
-/* These two are the parts of a write-ahead record. entry: NULL for a create. */
+/*
+ * These two functions build the parts of a write-ahead record. entry is NULL
+ * for a create.
+ */
 struct bytes adapter_effect_plan(struct adapter *c, const struct mutation *o,
 				 const struct id_map_entry *entry);
 uint64_t *adapter_effect_digests(struct adapter *c, const struct mutation *o,
@@ -349,8 +372,10 @@ uint64_t *adapter_effect_digests(struct adapter *c, const struct mutation *o,
 /* Does the record have the value that was sent for this field? */
 bool adapter_effect_was_sent(struct adapter *c, const struct pending_write *d,
 			     const struct record *r, size_t field);
-/* Gives the entry the digests of what the write did; other values are captured
- * as changes. True: the write is complete. */
+/*
+ * Gives the entry the digests of what the write did; other values are captured
+ * as changes. Returns true if the write is complete.
+ */
 bool adapter_effect_take(struct adapter *c, const struct pending_write *d,
 			 const struct record *r, struct id_map_entry *entry);
 
@@ -371,7 +396,7 @@ bool mutation_can_resume(const struct adapter *c, const struct mutation *o);
 void mutation_done(struct mutation *o, struct id_map_entry *entry);
 __attribute__((format(printf, 3, 4))) void
 mutation_reject(struct job *job, struct mutation *o, const char *fmt, ...);
-/* Does it only report what its source had, without overwriting anything? */
+/* Does the mutation only report its source's row, without overwriting? */
 static inline bool mutation_is_read(const struct mutation *o)
 {
 	return o->is_linking ||
@@ -384,11 +409,13 @@ static inline bool mutation_is_final(const struct mutation *o)
 }
 /* Would it send this field, if that differed? */
 bool mutation_writes(const struct mutation *o, size_t field);
-/* True: the record has changed since, and the mutation is left out. */
+/*
+ * Skips the mutation and returns true if a newer change to its record has been
+ * captured.
+ */
 bool mutation_yields(struct adapter *c, struct mutation *o);
 
-/* -- idempotency.c
- * --------------------------------------------------------------- */
+/* -- idempotency.c --------------------------------------------------------- */
 void adapter_token_make(struct adapter *c, struct mutation *o);
 void adapter_token_keep(struct adapter *c, const struct mutation *o);
 /* Records that the mutation's message was delivered. */
@@ -397,18 +424,17 @@ bool adapter_token_is_spent(struct adapter *c, const struct mutation *o);
 /* Deletes the tokens of the job's messages when its echo is emitted. */
 void adapter_tokens_drop(struct adapter *c, const struct job *job);
 
-/* -- plan.c, write_round.c, outcome.c, readback.c: how it is written
- * ------------- */
+/* -- plan.c, write_round.c, outcome.c, readback.c: writing ----------------- */
 bool adapter_plan_turn(struct adapter *c);
 bool adapter_round_turn(struct adapter *c);
 void adapter_round_end(struct adapter *c);
-/* The planned mutation had no effect, and waits for another round. */
+/* Returns a planned mutation that had no effect to MUTATION_WAITS. */
 void adapter_round_send_back(struct adapter *c, struct mutation *o);
 
 /* A write, with the ID map entry as it was before. */
 struct attempt {
 	struct mutation *mutation;
-	struct id_map_entry entry; /* not of a create */
+	struct id_map_entry entry; /* unset before a create */
 	struct service_write *write;
 };
 /* edits.c. Does this field keep the edits that are made in the API? */
@@ -422,7 +448,7 @@ enum adapter_edit {
 	ADAPTER_EDIT_KEPT,
 	ADAPTER_EDIT_CONFLICT
 };
-/* For a field whose value in the record differs from that of the mutation. */
+/* Classifies a field whose value in the record differs from the mutation's. */
 enum adapter_edit adapter_edits_judge(const struct attempt *a,
 				      const struct record *there, size_t field);
 /* Makes a conflict a dead letter, whose replay overwrites the edit. */
@@ -437,8 +463,11 @@ void adapter_outcome_refuse(struct adapter *c, struct attempt *a,
 /* Checks the record after an attempt that was DONE or had nothing to send. */
 void adapter_readback(struct adapter *c, struct attempt *a,
 		      const struct record *record);
-/* Takes the record as it was read before an update. True: the mutation finishes
- * its own create, and changes to the record are captured after the echo. */
+/*
+ * Examines the record that was read before an update. Returns true if the
+ * mutation finishes its own create, and changes to the record must not be
+ * captured until after the echo.
+ */
 bool adapter_readback_resume(struct adapter *c, struct mutation *o,
 			     const struct record *there);
 

@@ -33,7 +33,7 @@ struct bytes adapter_job_keep(struct job *job, struct bytes b)
 		     : (struct bytes){0};
 }
 
-/* Written and read again, a value lends from the job, whatever its type. */
+/* Encoding and decoding the values makes a deep copy of any type. */
 struct value *adapter_job_keep_values(struct job *job,
 				      const struct value *values, size_t n)
 {
@@ -90,7 +90,10 @@ static const struct job_table *copy_table(struct job *job,
 	return t;
 }
 
-/* One per column, with those of the key also where the change has no values. */
+/*
+ * Copies the row with one value per column. The key columns are filled in even
+ * if the change has no values.
+ */
 static const struct value *copy_row(struct job *job, const struct mutation *o,
 				    const struct apply_row *row)
 {
@@ -154,8 +157,8 @@ struct job *adapter_job_of_group(uint32_t task_id, const struct apply_group *g)
 	return job;
 }
 
-/* -- back ------------------------------------------------------------------ */
-static const struct mutation *last_heir(const struct mutation *o)
+/* -- the result ------------------------------------------------------------ */
+static const struct mutation *final_replacement(const struct mutation *o)
 {
 	while (o->replaced_by)
 		o = o->replaced_by;
@@ -197,9 +200,13 @@ int adapter_job_result(const struct job *job, bool *is_written,
 	bool *is_emitted = mem_zero(job->n_mutations + 1, sizeof *is_emitted);
 
 	for (size_t i = 0; i < job->n_mutations; i++) {
-		const struct mutation *o = last_heir(&job->mutations[i]);
+		const struct mutation *o =
+			final_replacement(&job->mutations[i]);
 
-		/* The ledger merges the record with the last of them. */
+		/*
+		 * If the record differs, report the key's last row, because the
+		 * ledger merges the record with that one.
+		 */
 		is_written[i] = o->state == MUTATION_DONE ||
 				(o->existing && o != &job->mutations[i]);
 		if (is_written[i])

@@ -57,7 +57,11 @@ struct mutation {
 	bool is_insert, is_key_changed, is_early, is_authority, is_replay;
 	bool is_approved;    /* An operator has replayed it. */
 	bool wants_replaced; /* as in apply_row */
-	bool is_repair; /* or a resolution: a journal has what it replaces */
+	/*
+	 * It is a repair or a conflict resolution, so a journal already has
+	 * what it replaces.
+	 */
+	bool is_repair;
 
 	/* -- owned by the adapter -- */
 	enum mutation_state state;
@@ -67,15 +71,18 @@ struct mutation {
 	/* The previous mutation of its key, and the one that replaces it. */
 	struct mutation *previous, *replaced_by;
 	struct mutation *sibling; /* the previous one of the same parent */
-	bool is_barrier;   /* It affects several keys; none overtakes it. */
-	bool shares_place; /* with the next one of its key */
-	/* -- of its attempts -- */
+	bool is_barrier; /* It affects several keys; none overtakes it. */
+	/* The next mutation of its key has the same place in the log. */
+	bool shares_place;
+	/* These fields describe its attempts. */
 	enum service_op action;
-	struct bytes pair_id;  /* of a record that may be its own */
+	/* The ID of an existing record to which the row may be linked. */
+	struct bytes pair_id;
 	bool wants_new_record; /* An operator has declined its candidates. */
-	bool has_rival;        /* Another row of the job has its match. */
-	bool is_linking;       /* The ledger merges it with the record. */
-	bool is_compared;      /* It has been compared with that record. */
+	/* Another row of the job has the same `match` values. */
+	bool has_rival;
+	bool is_linking;  /* The ledger merges it with the record. */
+	bool is_compared; /* It has been compared with that record. */
 	uint8_t token[16];
 	/* If it reuses the token of a create whose response was lost, these are
 	 * the loose digests of that create. Otherwise NULL. */
@@ -83,15 +90,22 @@ struct mutation {
 	size_t n_inherited;
 	bool must_look, was_deferred, was_created, was_searched;
 	bool is_rekeyed_own; /* It moved a record that Synod has written. */
-	/* It waits until job.n_released reaches this; 0: it offered nothing. */
+	/*
+	 * The mutation waits until job.n_released reaches this number. It is 0
+	 * if no record was offered to the journal (replaced.h).
+	 */
 	size_t offer;
 	uint64_t offer_digest;
 	unsigned n_offers;
-	bool is_offer_confirmed;  /* by the read that followed it */
+	/* A second read found the values that were offered. */
+	bool is_offer_confirmed;
 	bool is_file_checked;     /* An update has the file of the record. */
 	bool is_alone;            /* as service_write.is_alone */
 	bool has_only_transition; /* An update has sent its other fields. */
-	bool *is_theirs; /* one per field: the system has set it; or NULL */
+	/*
+	 * One per field, or NULL: the API set the value, so it is not written.
+	 */
+	bool *is_theirs;
 	/* One per field: a reference that follows in an update; or NULL. */
 	const bool *is_withheld;
 	/* One per field: a lookup that found nothing is skipped; or NULL. */
@@ -103,8 +117,11 @@ struct mutation {
 	struct value *linked_values;
 	bool is_written_unlinked; /* All but such references are written. */
 	bool is_deactivation;     /* It was a delete (inactive.c). */
-	bool is_watched;    /* The job looks for its referrers (referrers.c). */
-	uint64_t n_parents; /* how many there were when it was last deferred */
+	bool is_watched; /* The job looks for its referrers (referrers.c). */
+	/*
+	 * One plus the records in the parent tables when it was last deferred.
+	 */
+	uint64_t n_parents;
 	struct bytes refused_version;
 	unsigned n_stale, n_lost, n_forbidden, n_locked;
 	int64_t due_us;
@@ -115,7 +132,8 @@ struct mutation {
 	bool is_question; /* Another attempt might create a duplicate. */
 	bool is_orphan;   /* it waits for a record that it refers to */
 	bool is_referred; /* it waits for records that refer to it */
-	const struct value *existing; /* one per column: the row differs */
+	/* The existing record, with one value per column, if it differs. */
+	const struct value *existing;
 };
 
 struct job {
@@ -131,8 +149,10 @@ struct job {
 	/* -- owned by the adapter -- */
 	struct job *next_taken;
 	size_t n_final; /* All mutations before this index are final. */
-	/* The mutations that were open when those deferred were last resumed,
-	 * and how often they were resumed since that number changed. */
+	/*
+	 * n_open is the number of unfinished mutations when the deferred ones
+	 * were last resumed. n_stalls counts the resumptions since it changed.
+	 */
 	size_t n_open, n_stalls;
 	struct referrers *referrers; /* NULL until it deletes a record */
 	uint64_t answer_batch; /* It is answered when this batch commits. */
@@ -175,8 +195,10 @@ void job_queue_wake(struct job_queue *queue, bool *flag);
 void job_queue_put(struct job_queue *queue, struct job *job);
 int job_queue_await(struct job_queue *queue, struct job *job, int wait_ms,
 		    bool *is_woken, struct err *e);
-/* Moves the offered records to an empty list. The next job_queue_await
- * releases their orders. */
+/*
+ * Moves the offered records to an empty list. The next job_queue_await releases
+ * their mutations.
+ */
 void job_queue_take_offers(struct job_queue *queue, struct job *job,
 			   struct apply_rejects *out);
 /* Releases the apply task's reference, whether or not the job was answered. */
@@ -197,8 +219,10 @@ bool job_queue_wait(struct job_queue *queue, int64_t wait_us, bool *is_woken);
 /* Passes a record to the apply task, and takes over offer->existing. */
 void job_queue_offer(struct job_queue *queue, struct job *job,
 		     const struct apply_reject *offer);
-/* Reports the job's progress and what blocks it (NULL: nothing), and updates
- * n_released. False: it was withdrawn. */
+/*
+ * Reports the job's progress and what blocks it (NULL: nothing), and updates
+ * n_released. Returns false if the job was withdrawn.
+ */
 bool job_queue_report(struct job_queue *queue, struct job *job,
 		      const struct err *problem);
 /* Returns the job to the apply task. failure is NULL if it has a result. */

@@ -4,7 +4,7 @@
 #include "connectors/common/adapter/job.h"
 
 struct job_queue {
-	/* Under the lock of the list. */
+	/* These four fields are protected by queues_lock. */
 	struct job_queue *next;
 	const struct connector_node *node;
 	uint32_t connection_id;
@@ -12,9 +12,9 @@ struct job_queue {
 
 	pthread_mutex_t lock;
 	pthread_cond_t stir;
-	struct job *first; /* that nobody has taken yet */
+	struct job *first; /* jobs that have not been taken yet */
 	int n_adapters;
-	bool has_news; /* one has come since the adapter last waited */
+	bool has_news; /* There is new work since the adapter last waited. */
 };
 
 static pthread_mutex_t queues_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -58,7 +58,7 @@ void job_queue_close(struct job_queue *queue)
 	thread_unlock(&queues_lock);
 }
 
-static void stir_and_unlock(struct job_queue *queue)
+static void broadcast_and_unlock(struct job_queue *queue)
 {
 	pthread_cond_broadcast(&queue->stir);
 	thread_unlock(&queue->lock);
@@ -68,7 +68,7 @@ void job_queue_wake(struct job_queue *queue, bool *flag)
 {
 	thread_lock(&queue->lock);
 	*flag = true;
-	stir_and_unlock(queue);
+	broadcast_and_unlock(queue);
 }
 
 static void unref_job(struct job *job)
@@ -88,7 +88,7 @@ void job_queue_put(struct job_queue *queue, struct job *job)
 	*at = job;
 	job->n_refs = 1;
 	queue->has_news = true;
-	stir_and_unlock(queue);
+	broadcast_and_unlock(queue);
 }
 
 int job_queue_await(struct job_queue *queue, struct job *job, int wait_ms,
@@ -208,7 +208,7 @@ void job_queue_offer(struct job_queue *queue, struct job *job,
 {
 	thread_lock(&queue->lock);
 	apply_rejects_add(&job->offers, offer);
-	stir_and_unlock(queue);
+	broadcast_and_unlock(queue);
 }
 
 bool job_queue_report(struct job_queue *queue, struct job *job,
@@ -236,5 +236,5 @@ void job_queue_answer(struct job_queue *queue, struct job *job,
 		job->problem = *failure;
 	job->is_answered = true;
 	unref_job(job);
-	stir_and_unlock(queue);
+	broadcast_and_unlock(queue);
 }

@@ -99,8 +99,10 @@ static struct bytes id_of_probe(struct adapter *c, struct resource *s,
 		       : (struct bytes){0};
 }
 
-/* Only a sweep may report a mapped record as deleted, because it counts
- * them. */
+/*
+ * Emits the result of a look-up. A mapped record that is missing is left to a
+ * sweep, which counts such records before it reports them as deleted.
+ */
 static void emit_probed(struct adapter *c, const struct probe *p,
 			const struct record *r)
 {
@@ -125,8 +127,10 @@ static void emit_probed(struct adapter *c, const struct probe *p,
 	}
 }
 
-/* Those at the head of the queue that are of this table and can be asked for;
- * or the first one alone. */
+/*
+ * Reads the keys at the head of the queue that belong to this table and have a
+ * remote ID. If the first key has no ID, only that key is handled.
+ */
 static void look_up(struct adapter *c, struct resource *s, uint32_t table_id)
 {
 	struct probe list[ADAPTER_READS_MAX];

@@ -4,7 +4,10 @@
 #include "connectors/interface/link.h"
 #include "proto/level.h"
 
-/* A listing does not show deletes, so an older one is not relied on. */
+/*
+ * A listed record is trusted only for this long, because a later listing would
+ * not show that it was deleted.
+ */
 #define LISTED_US (3600 * INT64_C(1000000))
 #define ADVICE_LINK                                                         \
 	"; see synodctl link report, and choose a record with synodctl "    \
@@ -130,7 +133,10 @@ static bool is_loaded_row(const struct mutation *o)
 	return o->op == CHANGE_READ && !o->is_replay;
 }
 
-/* A loaded row that equals its record needs no request. */
+/*
+ * Links a loaded row without a request if it equals the record as that was
+ * listed. Returns true if the mutation is thereby done.
+ */
 static bool link_as_listed(struct adapter *c, struct mutation *o,
 			   struct bytes id)
 {
@@ -158,7 +164,11 @@ static bool link_as_listed(struct adapter *c, struct mutation *o,
 	return true;
 }
 
-/* True: the operator was asked before, and wants a new record. */
+/*
+ * Rejects the mutation so that an operator decides. Returns true instead if the
+ * operator has already replayed that dead letter, which is a request for a new
+ * record.
+ */
 static bool ask_operator(struct adapter *c, struct job *job, struct mutation *o,
 			 const char *why)
 {
@@ -173,7 +183,10 @@ static bool ask_operator(struct adapter *c, struct job *job, struct mutation *o,
 	return false;
 }
 
-/* As link_duplicates.check; an error is reported, and the mutation waits. */
+/*
+ * Calls link_duplicates.check. An error is reported and returned as
+ * LINK_PENDING, so that the mutation waits.
+ */
 static int check_duplicates(struct adapter *c, struct job *job,
 			    const struct mutation *o)
 {
@@ -209,7 +222,10 @@ static int check_duplicates(struct adapter *c, struct job *job,
 	return rc < 0 ? LINK_PENDING : rc;
 }
 
-/* An earlier row may have taken the record before this one was known. */
+/*
+ * May a row without a candidate get a new record? If an earlier row has taken
+ * the record that this one matches too, an operator must decide.
+ */
 static bool may_create_record(struct adapter *c, struct job *job,
 			      struct mutation *o)
 {
@@ -278,7 +294,7 @@ bool adapter_link_plan(struct adapter *c, struct job *job, struct mutation *o)
 	return true;
 }
 
-/* An operator has chosen the record, or has entered the row's key in it. */
+/* Has an operator chosen the record, or entered the row's key in it? */
 static bool is_chosen(struct adapter *c, const struct mutation *o,
 		      const struct record *r)
 {
@@ -292,8 +308,11 @@ static bool is_chosen(struct adapter *c, const struct mutation *o,
 			: adapter_key_pack(&r->values[0], &c->turn));
 }
 
-/* A record that has a key may be one that Synod created before the ID map was
- * rolled back, and so may its children. */
+/*
+ * Makes creates in the child tables wait for a fresh listing. A record that
+ * already has a key may have been created by Synod before the ID map was rolled
+ * back, and so may its children.
+ */
 static void await_children(struct adapter *c, const struct resource *parent)
 {
 	for (struct resource *s = c->resources;

@@ -18,7 +18,7 @@ static void fetch_row(struct adapter *c, const struct resource *s,
 					  &(struct emission){.key = key});
 }
 
-/* The record becomes a candidate again. */
+/* Cancels a row's reservation, so that the record becomes a candidate again. */
 static void cancel_reservation(struct adapter *c, struct resource *s,
 			       struct bytes key)
 {
@@ -57,8 +57,11 @@ static void reserve(struct adapter *c, struct resource *s,
 		adapter_due_add(c, s, r->id);
 }
 
-/* Where the record still has its original value, the other sides have got that
- * one. */
+/*
+ * Gives the other sides their values from before the link. Only fields in which
+ * the record still has its own original are restored, because there the link
+ * replaced the row's value.
+ */
 static void restore_row(struct adapter *c, const struct resource *s,
 			const struct id_map_entry *entry,
 			const struct link_originals *all)
@@ -183,8 +186,12 @@ bool adapter_link_take_request(struct adapter *c, struct resource *s,
 	return true;
 }
 
-/* -- the second step ------------------------------------------------------- */
-/* False: there is nothing to write. A field that was edited since is kept. */
+/* -- restoring the record -------------------------------------------------- */
+/*
+ * Builds the update that clears the key and restores the record's original
+ * values. A field that was edited since the link is kept. Returns false if
+ * there is nothing to write.
+ */
 static bool prepare_restore(struct adapter *c, const struct resource *s,
 			    const struct record *r, struct service_write *w)
 {

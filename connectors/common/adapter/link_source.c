@@ -60,7 +60,7 @@ bool adapter_link_source_applies(struct adapter *c, const struct resource *s)
 	       port->has_target(port->ctx, table->id);
 }
 
-/* As link_duplicates.find_row. An error is reported. */
+/* Calls link_duplicates.find_row, and reports any error. */
 static int ask_for_row(struct adapter *c, struct resource *s,
 		       const struct record *r, struct bytes *row_key)
 {

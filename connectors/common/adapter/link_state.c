@@ -33,8 +33,10 @@ void link_note_put(const struct id_map *r, int prefix, struct bytes name,
 	value_buf_free(&buf);
 }
 
-/* The place, and for each field the digest of its name, is_kept and the two
- * values. */
+/*
+ * The note holds the place, and for each field the digest of its name, is_kept
+ * and the two values.
+ */
 struct link_note link_originals_write(const struct id_map *r,
 				      const struct link_originals *o)
 {

@@ -11,20 +11,26 @@
 
 enum link_state {
 	LINK_NONE,
-	/* Of a record: when it was listed, and the digests of its fields. */
+	/* The record was listed. The note has the time and its digests. */
 	LINK_LISTED = 'S',
-	/* They are linked when the row arrives. Each note names the other end.
+	/*
+	 * The row and the record are linked when the row arrives. The note of
+	 * each names the other.
 	 */
 	LINK_RESERVED = 'P',
-	/* Of a record: it is captured under this key. */
+	/* The record is to be captured under the key in the note. */
 	LINK_ASSIGNED = 'O',
-	/* Of a row: it was linked to an existing record; see link_originals. */
+	/* The row was linked to an existing record; see link_originals. */
 	LINK_MADE = 'L',
-	/* Of a record: a row that matches it needs an operator's decision. A
-	   declined row is LINK_REMOVED, without an ID. */
+	/*
+	 * A row that matches this record needs an operator's decision. A
+	 * 	   declined row is LINK_REMOVED, without an ID.
+	 */
 	LINK_DECLINED = 'D',
-	/* Of a record of a one-way source: it waits for a decision, or is
-	   matched when it is next read. */
+	/*
+	 * A record of a one-way source waits for a decision (HELD), or is
+	 * matched when it is next read (DEFERRED).
+	 */
 	LINK_HELD = 'H',
 	LINK_DEFERRED = 'W',
 	/* An operator has removed the link, and neither is replicated. Each
@@ -40,7 +46,7 @@ struct link_note {
 /* prefix: PREFIX_LINK_KEY, PREFIX_LINK_ID, PREFIX_UNLINK or PREFIX_REFUSED. */
 struct link_note link_note_get(const struct id_map *r, int prefix,
 			       struct bytes name);
-/* LINK_NONE deletes it. */
+/* Stores the note, or deletes it if its state is LINK_NONE. */
 void link_note_put(const struct id_map *r, int prefix, struct bytes name,
 		   struct link_note note);
 

@@ -19,7 +19,11 @@ enum {
 	 * that the next start has little to list. */
 	CREATES_LISTED_US = 60 * 1000 * 1000,
 	LOADS_LOOK_US = 200 * 1000,
-	FAILURES_KEPT = 2 /* then the page makes room for other tables */
+	/*
+	 * After more failures, a page is dropped so that other tables can be
+	 * listed.
+	 */
+	FAILURES_KEPT = 2
 };
 
 /* A writer must know which records exist, unless a create detects that
@@ -31,7 +35,7 @@ bool adapter_listing_is_owed(const struct resource *s)
 		(s->is_written && s->table->key != SERVICE_KEY_ID));
 }
 
-/* -- whose turn it is ------------------------------------------------------ */
+/* -- choosing the next listing --------------------------------------------- */
 static struct position_table *position_of(const struct adapter *c,
 					  const struct source *source)
 {
@@ -66,7 +70,7 @@ bool adapter_listing_is_ahead(const struct adapter *c, const struct resource *s)
 		    to->table->is_load_put_off)
 			return false;
 	}
-	/* The first page may be at hand. */
+	/* The first page of the load may already have been fetched. */
 	return c->pass.resource != s || !c->pass.load;
 }
 
@@ -91,7 +95,11 @@ static bool awaits_parents(const struct adapter *c, const struct resource *s,
 	return false;
 }
 
-/* Where records are paired, those that are left over are loaded last. */
+/*
+ * May the load start or continue? Where existing records are linked, it waits
+ * for the rows of the other sides, so that only the records which no row
+ * matches are loaded as new.
+ */
 static bool may_load(struct adapter *c, const struct resource *s,
 		     const struct source *load)
 {
@@ -109,8 +117,10 @@ static bool may_load(struct adapter *c, const struct resource *s,
 	return false;
 }
 
-/* The load is the survey, or takes the unmapped records that a listing of
- * changes would miss. */
+/*
+ * Must the load precede the listing of changes? It must if it serves as the
+ * survey, or captures unmapped records that such a listing would miss.
+ */
 static bool leads_changes(const struct resource *s)
 {
 	return !s->is_surveyed || s->pairs;
@@ -148,7 +158,7 @@ static bool wants_lister(struct adapter *c, const struct pass *p)
 	       s->table->can_list_deleted;
 }
 
-/* False: it is not time for this one. */
+/* Finds the cursor of the pass. Returns false if the pass is not due. */
 static bool find_cursor(struct adapter *c, struct pass *p, struct bytes *out)
 {
 	struct resource *s = p->resource;
@@ -219,7 +229,9 @@ static void move_load(struct adapter *c, const struct pass *p)
 static void end_changes(struct adapter *c, struct resource *s)
 {
 	end_survey(c, s);
-	/* Only now are the parents marked whose children the ID map may lack.
+	/*
+	 * Only now are all changed parents marked, so their child tables need a
+	 * fresh listing before the ID map can be trusted.
 	 */
 	for (size_t i = 0; s->n_listings_owed == 1 && i < c->n_resources; i++)
 		if (c->resources[i].table->has_child_ids &&
@@ -256,7 +268,7 @@ static void move_lister(struct adapter *c, const struct pass *p)
 		end_changes(c, s);
 }
 
-/* The report lasts until a listing has no such record. */
+/* Warns of records without an ID, until a complete listing has none. */
 static void report_without_id(struct adapter *c, const struct pass *p)
 {
 	struct resource *s = p->resource;
@@ -390,8 +402,13 @@ static enum listed judge_mapped(struct adapter *c, const struct record *r,
 	return LISTED_KNOWN;
 }
 
-/* Before the survey is over nothing was written, so a listing cannot bring back
- * what we have deleted; and what it has too old is listed again. */
+/*
+ * Decides whether a listed record is skipped, used as listed, or read by ID.
+ *
+ * During the survey an unmapped record can be used as listed. Nothing has been
+ * written yet, so a stale listing cannot resurrect a record that Synod deleted,
+ * and an outdated record appears in a later listing.
+ */
 static enum listed judge_listed(struct adapter *c, const struct record *r)
 {
 	const struct resource *s = c->pass.resource;
@@ -499,7 +516,8 @@ static void work_page(struct adapter *c)
 			adapter_sweep_note(c, p->resource, r->id);
 		const enum listed verdict = judge_listed(c, r);
 
-		r->is_ripe = false; /* the listing may be older than its date */
+		/* The listing may be older than its response. */
+		r->is_ripe = false;
 		if (verdict == LISTED_COUNTS)
 			observe_listed(c, r, 0);
 		if (verdict == LISTED_TO_READ)

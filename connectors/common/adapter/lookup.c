@@ -11,7 +11,7 @@ enum {
 	LISTING_SHARE = 10,
 	CACHE_ENTRIES_MAX = 500000,
 	CALL_US = 1000 * 1000,
-	/* How long a miss stays one before the service is asked again. */
+	/* The service is not asked again for a missing value for this long. */
 	SEARCH_AGAIN_US = 2 * 1000 * 1000,
 	LIST_AGAIN_US = 30 * 1000 * 1000
 };
@@ -126,7 +126,7 @@ static struct service_call call_for(const struct lookup *l,
 				     .arena = arena};
 }
 
-/* Reads those records that are UNASKED, and learns from all. */
+/* Reads the records that are RECORD_UNASKED, and caches all of the page. */
 static int read_records(struct lookup *l,
 			const struct service_reference *reference,
 			struct service_page *page, struct arena *arena,

@@ -20,14 +20,17 @@ void lookup_clear(struct lookup *l);
 /* Empties the cache if it is old or large. Nothing else ends the life of an
  * answer, so call this before each batch of lookups. */
 void lookup_expire(struct lookup *l);
-/* Learns from a record of the referenced table, as the service read it. */
+/* Caches a record of the referenced table, as the service read it. */
 void lookup_note(struct lookup *l, const struct service_reference *reference,
 		 const struct record *r, struct arena *arena);
 
 /* Reads the records whose values are not cached. */
 int lookup_fetch(struct lookup *l, const struct service_reference *reference,
 		 struct id_list ids, struct arena *arena, struct err *e);
-/* After lookup_fetch. Empty: there is no such record, or it has no value. */
+/*
+ * Returns the value that lookup_fetch cached for this ID. It is empty if the
+ * record does not exist or has no value.
+ */
 struct bytes lookup_value(const struct lookup *l,
 			  const struct service_reference *reference,
 			  struct bytes id, struct arena *arena);

@@ -1,5 +1,7 @@
-/* What the adapter remembers in memory about records that are not in the ID
- * map. Forgetting it only costs requests. */
+/*
+ * An in-memory cache of facts about records that are not in the ID map. Losing
+ * it only costs requests.
+ */
 #include "base/digest.h"
 #include "base/endian.h"
 #include "connectors/common/adapter/inner.h"

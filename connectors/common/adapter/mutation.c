@@ -181,7 +181,7 @@ static void take_mutation(struct adapter *c, struct job *job,
 			  struct mutation *o, uint64_t checkpoint)
 {
 	o->resource = resource_find(c, bytes_of_text(o->table->name));
-	/* The apply task began at an older hint. */
+	/* The apply task may have resumed from an older checkpoint. */
 	if (job->from_index < checkpoint && o->place.index <= checkpoint)
 		o->state = MUTATION_DONE;
 	else if (!o->resource)
@@ -193,7 +193,7 @@ static void take_mutation(struct adapter *c, struct job *job,
 		convert_mutation(job, o);
 }
 
-static bool says_all(const struct mutation *o)
+static bool supersedes_previous(const struct mutation *o)
 {
 	for (size_t i = 0; o->op == CHANGE_PUT && i < o->table->n_columns; i++)
 		if (!value_is_told(&o->row[i]) &&
@@ -201,12 +201,15 @@ static bool says_all(const struct mutation *o)
 			return false;
 	return (o->op == CHANGE_PUT || o->op == CHANGE_DELETE) &&
 	       o->state == MUTATION_WAITS && !o->resource->table->is_push &&
-	       /* A later edit must not make a child follow its siblings. */
+	       /* Merging would reorder a child and its siblings. */
 	       (!o->resource->table->parent_field || o->op == CHANGE_DELETE);
 }
 
-/* The children of one parent are written in the order of the log. last: by
- * table and parent, the last mutation of each. */
+/*
+ * Links a child to its previous sibling, so that the children of one parent are
+ * written in log order. `last` maps a table and a parent to the index of their
+ * latest mutation.
+ */
 static void follow_sibling(struct job *job, struct mutation *o,
 			   struct map *last)
 {
@@ -232,9 +235,13 @@ static void follow_sibling(struct job *job, struct mutation *o,
 	value_buf_free(&name);
 }
 
-/* last: by table and key, the place of the last mutation of each. */
-static void line_up(struct job *job, struct mutation *o, struct map *last,
-		    struct value_buf *buf)
+/*
+ * Links a mutation to the previous one of its key, and replaces those that it
+ * supersedes. `last` maps a table and a key to the index of their latest
+ * mutation.
+ */
+static void chain_by_key(struct job *job, struct mutation *o, struct map *last,
+			 struct value_buf *buf)
 {
 	const size_t place = (size_t)(o - job->mutations);
 	struct bytes found;
@@ -250,7 +257,7 @@ static void line_up(struct job *job, struct mutation *o, struct map *last,
 			o->previous->place.index == o->place.index &&
 			o->previous->place.ordinal == o->place.ordinal;
 	}
-	for (; o->previous && says_all(o);
+	for (; o->previous && supersedes_previous(o);
 	     o->previous = o->previous->previous) {
 		o->previous->state = MUTATION_REPLACED;
 		o->previous->replaced_by = o;
@@ -327,7 +334,7 @@ static void refresh_matches(const struct mutation *o)
 	if (!(may_have_key || may_match) ||
 	    id_map_get(&s->entries, o->key, &entry))
 		return;
-	/* A listing that is under way may be older than the record. */
+	/* A listing in progress may have missed the record, so wait for two. */
 	s->n_listings_owed = s->changes.begun_us ? 2 : 1;
 }
 
@@ -351,7 +358,7 @@ static void take_job(struct adapter *c, struct job *job)
 			map_free(last);
 			last = map_new();
 		} else if (o->state != MUTATION_DONE) {
-			line_up(job, o, last, &buf);
+			chain_by_key(job, o, last, &buf);
 			if (o->state == MUTATION_WAITS)
 				follow_sibling(job, o, siblings);
 		}
@@ -379,7 +386,7 @@ static bool is_over(struct job *job)
 
 /* Emits what the API added to our writes right after the echo. The next write
  * to the record would otherwise mistake it for a user's change. */
-static void emit_news(struct adapter *c, struct job *job)
+static void emit_api_changes(struct adapter *c, struct job *job)
 {
 	for (size_t i = 0; i < job->n_mutations; i++)
 		if (job->mutations[i].previous)
@@ -411,7 +418,7 @@ static void end_job(struct adapter *c, struct job *job)
 	}
 	if (is_whole) {
 		adapter_echo(c, job);
-		emit_news(c, job);
+		emit_api_changes(c, job);
 		adapter_tokens_drop(c, job);
 	}
 	for (size_t i = 0; i < c->n_resources; i++)
@@ -432,8 +439,12 @@ static const struct err *problem_of_job(const struct adapter *c,
 	return e && e->code != ERR_CHANGED ? e : NULL;
 }
 
-/* Returns false if the job has left the adapter. */
-static bool look_after(struct adapter *c, struct job **at, bool *has_worked)
+/*
+ * Reports a job's progress, ends the job when all its mutations are final, and
+ * answers it when that batch is committed. Returns false if the job has been
+ * removed from the list.
+ */
+static bool advance_job(struct adapter *c, struct job **at, bool *has_worked)
 {
 	struct job *job = *at;
 	const bool is_wanted =
@@ -464,7 +475,7 @@ bool mutations_turn(struct adapter *c)
 	for (struct job **at = &c->jobs; *at;) {
 		adapter_echo_writer(c, (*at)->task_id)->heard_us =
 			adapter_now(c);
-		if (look_after(c, at, &has_worked))
+		if (advance_job(c, at, &has_worked))
 			at = &(*at)->next_taken;
 	}
 	if (c->keying && c->round.job != c->keying && is_over(c->keying)) {
@@ -486,7 +497,10 @@ bool mutations_await_log(const struct adapter *c)
 	return false;
 }
 
-/* The apply tasks reopen, and the ID map shows which rows were written. */
+/*
+ * Fails all jobs. Their apply tasks then reopen and deliver the rows again, and
+ * the ID map shows which of them were written.
+ */
 void mutations_give_back(struct adapter *c)
 {
 	struct err e = {0};

@@ -6,7 +6,7 @@
 #include "connectors/common/value/text.h"
 #include "proto/decimal.h"
 
-/* Each length is tried, which costs its square. */
+/* Every shorter length is tried, so the cost is quadratic in these limits. */
 enum { CUT_BYTES_MAX = 4096, DIGITS_MAX = 80 };
 
 /* What an API may do to a text, in any combination. */
@@ -71,7 +71,7 @@ static bool try_times(const struct search *s, struct value v)
 	return false;
 }
 
-/* With each shorter scale: towards zero, and away from it. */
+/* Tries each smaller scale, rounding both toward zero and away from it. */
 static bool try_roundings(const struct search *s, struct bytes number)
 {
 	const uint8_t *point =

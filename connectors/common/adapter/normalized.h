@@ -11,7 +11,9 @@
 
 /* Has the API normalized any field of the record? */
 bool adapter_normal_has_any(const struct id_map_entry *entry);
-/* v has the field's type. True: the API has it in another form, which v now is.
+/*
+ * If the API stored a normalized form of v, replaces v with that form and
+ * returns true. v must have the field's type.
  */
 bool adapter_normal_find(const struct id_map *r,
 			 const struct id_map_entry *entry, size_t field,

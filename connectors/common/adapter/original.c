@@ -2,7 +2,9 @@
 
 enum {
 	ORIGINAL_BYTES_MAX = 256 << 10,
-	/* Of the connector state in one batch, which must fit a log entry. */
+	/*
+	 * This limits the state edits of a batch, which must fit a log entry.
+	 */
 	EDITS_BYTES_MAX = 2 << 20
 };
 
@@ -50,7 +52,7 @@ void adapter_original_restore(struct adapter *c, const struct source *to,
 			id_map_name_original(entries, t->key, field);
 		struct value original = {.state = VALUE_SET, .type = f->type};
 
-		/* An edit in the API makes the copy an original itself. */
+		/* After an edit in the API, the stored original is obsolete. */
 		if (state_view_get(&c->view, &name, &c->turn,
 				   &original.bytes) &&
 		    id_map_get(entries, t->key, &entry) &&

@@ -7,7 +7,7 @@
 
 #include "connectors/common/adapter/inner.h"
 
-/* Takes a mutation whose values the record of this entry now has. */
+/* Stores the originals of a mutation that has been written to the record. */
 void adapter_original_keep(struct adapter *c, const struct mutation *o,
 			   const struct id_map_entry *entry);
 /* Replaces the copies in a row, which has one value per column. */

@@ -39,7 +39,10 @@ static void give_key_up(struct adapter *c, struct attempt *a, const char *why)
 	mutation_done(a->mutation, &a->entry);
 }
 
-/* A child may have come before its parent. */
+/*
+ * The first refusal in a job of several rows only defers the mutation, because
+ * a child may have been sent before its parent.
+ */
 void adapter_outcome_refuse(struct adapter *c, struct attempt *a,
 			    const char *why)
 {
@@ -61,7 +64,11 @@ void adapter_outcome_refuse(struct adapter *c, struct attempt *a,
 	}
 }
 
-/* Some APIs refuse stale and invalid writes alike. The version shows which. */
+/*
+ * Handles a refused write. Some APIs refuse stale and invalid writes alike, so
+ * after a conditional update the record is read again. If its version is
+ * unchanged, the write was invalid.
+ */
 static void take_refused(struct adapter *c, struct attempt *a)
 {
 	struct mutation *o = a->mutation;
@@ -80,7 +87,11 @@ static void take_refused(struct adapter *c, struct attempt *a)
 	o->state = MUTATION_WAITS;
 }
 
-/* It may be a repetition of our own request that was refused. */
+/*
+ * Handles a version conflict or a duplicate ID. The refused request may have
+ * repeated one of ours that succeeded, so the outcome is treated as unknown if
+ * the record can be read.
+ */
 static void take_stale(struct adapter *c, struct attempt *a)
 {
 	struct mutation *o = a->mutation;
@@ -117,7 +128,10 @@ static void back_off(struct adapter *c, struct mutation *o, unsigned n)
 		    backoff_delay(LOST_WAIT_US, LOST_WAIT_MAX_US, n);
 }
 
-/* The limit keeps a permanent lock from stalling the other rows. */
+/*
+ * Retries a write to a locked record after a delay. The limit keeps a permanent
+ * lock from stalling the other rows.
+ */
 static void take_locked(struct adapter *c, struct attempt *a)
 {
 	struct mutation *o = a->mutation;
@@ -131,8 +145,11 @@ static void take_locked(struct adapter *c, struct attempt *a)
 	adapter_round_send_back(c, o);
 }
 
-/* A message is re-sent until it arrives. A late conditional write is
- * harmless. */
+/*
+ * Handles a lost response. A message is re-sent until it arrives. Any other
+ * write becomes a pending write. A conditional update needs no settle time,
+ * because it is harmless if it arrives late.
+ */
 static void take_lost(struct adapter *c, struct attempt *a)
 {
 	struct mutation *o = a->mutation;
@@ -231,7 +248,7 @@ static void take_sent(struct adapter *c, struct mutation *o)
 	o->state = MUTATION_DONE;
 }
 
-/* True: the record is to be read back. */
+/* Handles one response. Returns true if the record must be read back. */
 static bool take_outcome(struct adapter *c, struct attempt *a)
 {
 	struct mutation *o = a->mutation;
@@ -260,9 +277,12 @@ static bool take_outcome(struct adapter *c, struct attempt *a)
 	return o->state == MUTATION_PLANNED;
 }
 
-/* A create was answered, and its record is not there. If that goes on, the
- * answer is an old one for a record that has gone since: the token is spent. */
-static void spend_token(struct mutation *o)
+/*
+ * Called when a create succeeded but its record does not exist. If that keeps
+ * happening, the API is replaying its response for a record that has since been
+ * deleted, so the idempotency token is replaced.
+ */
+static void replace_spent_token(struct mutation *o)
 {
 	if (++o->n_stale > SPENT_AFTER)
 		put_u64(o->token, digest64(o->token, sizeof o->token));
@@ -307,6 +327,6 @@ void adapter_outcomes_take(struct adapter *c, struct attempt *list, size_t n)
 		a->mutation->state = MUTATION_WAITS;
 		if (a->write->op == SERVICE_CREATE &&
 		    asked[i].state != RECORD_UNASKED)
-			spend_token(a->mutation);
+			replace_spent_token(a->mutation);
 	}
 }

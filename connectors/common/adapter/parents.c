@@ -14,13 +14,13 @@
 #include "connectors/common/adapter/inner.h"
 
 enum {
-	/* How long an ID that leads nowhere is not asked for again. */
+	/* An ID that could not be resolved is not requested for this long. */
 	DANGLING_US = 60 * 1000 * 1000,
 	PARENT_AGAIN_US = 1000 * 1000,
 	ITEM_SHOWN = 100
 };
 
-/* In ascending order of what the child has to do about it. */
+/* The order matters: the highest state of its parents applies to a child. */
 enum parent_state {
 	PARENT_SETTLED, /* It is mapped, or never will be. */
 	PARENT_IN_CYCLE,
@@ -160,7 +160,10 @@ resolve_field(struct adapter *c, const struct observation *seen, size_t field)
 	return worst;
 }
 
-/* Only a record that reaches the other sides brings its parents along. */
+/*
+ * Will the record reach the other sides? Only then are its on-demand parents
+ * and its look-ups resolved.
+ */
 static bool is_captured(struct adapter *c, const struct observation *seen)
 {
 	struct resource *s = seen->resource;
@@ -208,7 +211,7 @@ bool adapter_parents_resolve(struct adapter *c, const struct observation *seen)
 	if (!record_has_unknown(r))
 		return true;
 	translator_refresh(&c->translator, s->place, r, &c->turn);
-	/* Nothing of such a record reaches the log now. */
+	/* No parent is needed for a record that is not captured now. */
 	if (!r->ids->has_unknown || !s->sources || seen->is_survey ||
 	    (unmapped_is_pairing(c, seen) &&
 	     !id_map_by_id(&s->entries, r->id, &entry) &&
@@ -248,7 +251,7 @@ bool adapter_parent_of_mutation(struct adapter *c, const struct mutation *o,
 				  list.items[0], out);
 }
 
-/* What the rows that a mutation refers to are like. */
+/* The references of a mutation whose records are missing. */
 struct orphan {
 	bool *is_missing; /* one per field; NULL: none is */
 	size_t field;     /* the first such field */
@@ -311,7 +314,7 @@ static struct orphan check_mutation(struct adapter *c, const struct mutation *o,
 	return out;
 }
 
-/* Why the mutation cannot be written under its parent. NULL: it can. */
+/* Returns why the mutation's parent is invalid, or NULL if it is valid. */
 static const char *parent_flaw(struct adapter *c, const struct mutation *o,
 			       const struct id_map_entry *entry)
 {
@@ -354,7 +357,10 @@ static void reject_orphan(struct adapter *c, struct job *job,
 	o->is_orphan = true;
 }
 
-/* An existing record must not keep its previous parent while it waits. */
+/*
+ * Sets missing single references to NULL, because an existing record must not
+ * keep its previous parent while it waits for the new one.
+ */
 static void clear_missing(struct job *job, struct mutation *o, bool *is_missing)
 {
 	const struct service_table *t = o->resource->table;
@@ -370,7 +376,10 @@ static void clear_missing(struct job *job, struct mutation *o, bool *is_missing)
 	}
 }
 
-/* For `missing: skip`. False: a lookup has failed, and the mutation waits. */
+/*
+ * Marks the fields with `missing: skip` whose look-up finds nothing. Returns
+ * false if a look-up failed, and the mutation must wait.
+ */
 static bool find_unmatched(struct adapter *c, struct job *job,
 			   struct mutation *o)
 {

@@ -9,12 +9,15 @@
 enum {
 	ROUND_MIN = 8,
 	LEASE_US = 1500 * 1000,
-	PLAN_STEPS_MAX = 1000 /* mutations that one turn is done with */
+	PLAN_STEPS_MAX = 1000 /* mutations planned in one turn */
 };
 
-/* -- mutations that are about more than one record ------------------------- */
+/* -- TRUNCATE and key changes ---------------------------------------------- */
 
-/* The apply task reads the table then, and deletes row by row. */
+/*
+ * Rejects a TRUNCATE unless the table is empty. The apply task then reads the
+ * table and deletes row by row.
+ */
 static void plan_truncate(struct adapter *c, struct job *job,
 			  struct mutation *o)
 {
@@ -28,8 +31,10 @@ static void plan_truncate(struct adapter *c, struct job *job,
 			"records there, then discard this dead letter");
 }
 
-/* The record gets a new key, and keeps all that is attached to it in the
- * API. */
+/*
+ * Plans a key change. Where possible the existing record gets the new key, so
+ * that it keeps all that is attached to it in the API.
+ */
 static void plan_move(struct adapter *c, struct job *job, struct mutation *o)
 {
 	struct resource *s = o->resource;
@@ -79,8 +84,8 @@ static bool is_delete(const struct mutation *o)
 	return o->op == CHANGE_DELETE || o->op == CHANGE_ABSENT;
 }
 
-static bool has_got(const struct id_map_entry *entry, const struct mutation *o,
-		    const struct job *job)
+static bool is_already_written(const struct id_map_entry *entry,
+			       const struct mutation *o, const struct job *job)
 {
 	const struct adapter_place *at = &entry->written;
 
@@ -93,15 +98,18 @@ static bool has_got(const struct id_map_entry *entry, const struct mutation *o,
 		 at->ordinal >= o->place.ordinal));
 }
 
-/* The ID map describes the record only if the table's changes are captured. */
-static bool is_as_wanted(const struct mutation *o,
-			 const struct id_map_entry *entry)
+/*
+ * Does the ID map show that the record already has the mutation's values? It
+ * describes the record only if the table's changes are captured.
+ */
+static bool is_noop_update(const struct mutation *o,
+			   const struct id_map_entry *entry)
 {
 	const struct resource *s = o->resource;
 
 	if (!o->table || !o->table->is_two_way || o->must_look || is_delete(o))
 		return false;
-	/* It knows only the size of a file, which an update may have kept. */
+	/* The ID map knows only a file's size, so it may miss new content. */
 	if (s->table->file_field && !o->is_insert && !mutation_is_read(o) &&
 	    value_is_told(&o->values[s->table->file_field]))
 		return false;
@@ -121,18 +129,25 @@ static void plan_mapped(struct adapter *c, struct job *job, struct mutation *o,
 	adapter_inactive_plan(o, entry);
 	o->action = is_delete(o) ? SERVICE_DELETE : SERVICE_UPDATE;
 	o->must_look |= entry->is_unfinished && mutation_wrote(o, entry);
-	/* If its response was lost, the entry lacks what only the row says. */
-	if (has_got(entry, o, job) && mutation_wrote(o, entry))
+	/*
+	 * After a lost response, the entry still lacks what mutation_done()
+	 * derives from the row.
+	 */
+	if (is_already_written(entry, o, job) && mutation_wrote(o, entry))
 		mutation_done(o, entry);
-	else if (has_got(entry, o, job) || (mutation_is_read(o) && !t->can_get))
+	else if (is_already_written(entry, o, job) ||
+		 (mutation_is_read(o) && !t->can_get))
 		o->state = MUTATION_DONE;
-	else if (is_as_wanted(o, entry))
+	else if (is_noop_update(o, entry))
 		mutation_done(o, entry);
 	else
 		o->state = MUTATION_PLANNED;
 }
 
-/* Unlike other dead letters, this one is not retried when its row changes. */
+/*
+ * Rejects the mutation for a manual decision. Unlike other dead letters, this
+ * one is not retried when its row changes.
+ */
 static void ask_operator(struct job *job, struct mutation *o,
 			 const char *question)
 {
@@ -140,7 +155,10 @@ static void ask_operator(struct job *job, struct mutation *o,
 	o->is_question = true;
 }
 
-/* If the key is the remote ID, the record may exist although it is unmapped. */
+/*
+ * Plans a mutation whose key is not in the ID map. If the key is the remote ID,
+ * the record may exist nevertheless.
+ */
 static void plan_unmapped(struct adapter *c, struct job *job,
 			  struct mutation *o)
 {
@@ -173,7 +191,11 @@ static void plan_unmapped(struct adapter *c, struct job *job,
 			"create it there, or discard this dead letter");
 }
 
-/* False: it has to wait, or is rejected. */
+/*
+ * Checks for a pending write of the same key, and reuses the token of a create
+ * that is to be repeated. Returns false if the mutation must wait or has been
+ * rejected.
+ */
 static bool passes_pending(struct adapter *c, struct job *job,
 			   struct mutation *o)
 {
@@ -226,7 +248,7 @@ static bool awaits_lookup(struct adapter *c, struct mutation *o)
 		t->has_child_ids ? adapter_parent_resource(c, s) : NULL;
 	struct id_map_entry entry;
 
-	/* Children are listed when their parent has been. */
+	/* Children are listed only after their parents. */
 	if (parent && parent->sources && parent->table->can_list &&
 	    parent->n_listings_owed)
 		s = parent;
@@ -255,8 +277,10 @@ static bool awaits_lookup(struct adapter *c, struct mutation *o)
 	return true;
 }
 
-/* A record that existed before the sync may not be listed yet. True: the
- * mutation waits for a listing that is late enough to show it. */
+/*
+ * A record that existed before the sync may not be listed yet. Returns true if
+ * the mutation waits for a listing that is late enough to show it.
+ */
 static bool awaits_match(struct adapter *c, const struct mutation *o)
 {
 	struct resource *s = o->resource;
@@ -297,12 +321,15 @@ static bool has_parents(struct adapter *c, struct job *job, struct mutation *o)
 	if (!id_map_get(&o->resource->entries, o->key, &entry))
 		return adapter_parents_are_ready(c, job, o, NULL);
 	o->is_withheld = NULL;
-	return has_got(&entry, o, job) ||
+	return is_already_written(&entry, o, job) ||
 	       adapter_parents_are_ready(c, job, o, &entry);
 }
 
-/* It gets no write-ahead record, or the next owner would take the existing
- * record for the result of a write. */
+/*
+ * Does this round only read the record, in order to link it? The mutation then
+ * gets no write-ahead record, or the next owner would mistake the existing
+ * record for the result of a write.
+ */
 static bool only_reads(const struct mutation *o)
 {
 	return o->action == SERVICE_CREATE ? o->pair_id.len && !o->n_lost
@@ -331,7 +358,7 @@ static void plan_mutation(struct adapter *c, struct job *job,
 		return;
 	const bool is_in_id_map = id_map_get(&s->entries, o->key, &entry);
 
-	if (!(is_in_id_map && has_got(&entry, o, job)) &&
+	if (!(is_in_id_map && is_already_written(&entry, o, job)) &&
 	    (mutation_yields(c, o) ||
 	     (is_in_id_map && !adapter_referrers_allow(c, job, o))))
 		return;
@@ -339,7 +366,7 @@ static void plan_mutation(struct adapter *c, struct job *job,
 		plan_mapped(c, job, o, &entry);
 	else
 		plan_unmapped(c, job, o);
-	/* Its response may have been lost. */
+	/* After a lost response, no read-back has stored the originals. */
 	if (is_in_id_map && o->state == MUTATION_DONE && o->table)
 		adapter_original_keep(c, o, &entry);
 	if (o->state == MUTATION_PLANNED)
@@ -371,7 +398,10 @@ static bool is_in_round(const struct round *r, const struct mutation *o)
 	return false;
 }
 
-/* One that was replaced has a sibling of its own, which may not be final. */
+/*
+ * Is the previous sibling final? A replaced sibling is skipped, because the one
+ * before it may not be final.
+ */
 static bool is_sibling_final(const struct mutation *o)
 {
 	const struct mutation *sibling = o->sibling;
@@ -381,11 +411,11 @@ static bool is_sibling_final(const struct mutation *o)
 	return !sibling || mutation_is_final(sibling);
 }
 
-/* What a walk has met. */
+/* The result of one pass over a job's mutations. */
 struct walk {
 	size_t n_steps;
 	bool is_open;     /* a mutation is not final */
-	bool has_waiting; /* one that may get on by itself */
+	bool has_waiting; /* a mutation can proceed without being resumed */
 };
 
 static void step_mutation(struct adapter *c, struct job *job,
@@ -419,7 +449,10 @@ static size_t size_round(const struct round *r, const struct job *job)
 	return n < ADAPTER_ROUND_MAX ? n : ADAPTER_ROUND_MAX;
 }
 
-/* What they wait for may be written by now. */
+/*
+ * Resumes the deferred mutations before `end`, because the records that they
+ * wait for may have been written by now.
+ */
 static void resume_mutations(struct job *job, size_t end)
 {
 	size_t n_open = 0;
@@ -490,7 +523,7 @@ static bool begin_round(struct adapter *c, struct job *job)
 	return true;
 }
 
-/* A job that has had a round moves to the end of the list. */
+/* Jobs take turns: one that made progress moves to the end of the list. */
 bool adapter_plan_turn(struct adapter *c)
 {
 	for (struct job **at = &c->jobs; *at; at = &(*at)->next_taken) {

@@ -55,7 +55,7 @@ static bool read_table(struct value_reader *in, struct position_tables *tables)
 	return true;
 }
 
-/* The caller frees its tables in any case. */
+/* Decodes a position. The caller must free out->tables even after a failure. */
 static bool read_position(struct bytes from, struct position *out)
 {
 	struct value_reader in = value_reader(from);

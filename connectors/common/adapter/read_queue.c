@@ -33,7 +33,7 @@ static void forget_due(struct adapter *c, const struct resource *s,
 	state_view_delete(&c->view, &name);
 }
 
-/* -- what is due ----------------------------------------------------------- */
+/* -- reading queued records ------------------------------------------------ */
 struct harvest {
 	struct record *records;
 	size_t n;
@@ -70,7 +70,10 @@ static void take_due(struct adapter *c, struct resource *s, struct bytes id,
 			 : s->table->key == SERVICE_KEY_OURS &&
 				   pending_write_has_create(c, s))
 		return;
-	/* Where writes fail it is still read: it may have changed, too. */
+	/*
+	 * Write a missing key first. While writes fail, read the record
+	 * instead, because it may also have changed.
+	 */
 	if (is_in_id_map && entry.lacks_key && s->is_written &&
 	    !s->problems[CALL_PROBLEM_WRITES].err.code) {
 		if (!c->keying)
@@ -152,8 +155,11 @@ bool adapter_due_turn(struct adapter *c)
 /* -- the inbox ------------------------------------------------------------- */
 enum { INBOX_LOOK_US = 50 * 1000 };
 
-/* If a table is captured only through webhooks, the other sides may have rows
- * that the adapter has never seen. */
+/*
+ * Handles the record in a webhook event. If the table is captured only through
+ * webhooks, the delete of an unmapped record is emitted too, because the other
+ * sides may have rows that the adapter has never seen.
+ */
 static void take_payload(struct adapter *c, struct resource *s,
 			 struct bytes payload)
 {
@@ -185,9 +191,11 @@ static void take_payload(struct adapter *c, struct resource *s,
 	}
 }
 
-/* False: it stays. Nobody could read a payload again, so it waits for as long
- * as its table is paused. */
-static bool take_post(struct adapter *c, struct bytes value)
+/*
+ * Handles an inbox item. Returns false if it must stay in the inbox. A payload
+ * cannot be fetched again, so it stays for as long as its table is paused.
+ */
+static bool handle_inbox_item(struct adapter *c, struct bytes value)
 {
 	struct inbox_message post;
 	struct id_map_entry entry;
@@ -232,7 +240,7 @@ bool adapter_inbox_turn(struct adapter *c)
 		return false;
 	while (adapter_has_room(c) &&
 	       state_view_next(&c->view, &at, 1, &c->turn, &value)) {
-		if (take_post(c, value)) {
+		if (handle_inbox_item(c, value)) {
 			state_view_delete(&c->view, &at);
 			has_taken = true;
 		}

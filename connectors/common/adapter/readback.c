@@ -11,7 +11,7 @@
 
 /* The time of a response has whole seconds, and may come from another clock. */
 enum { CLOCK_MARGIN_US = 2 * 1000 * 1000 };
-/* Bytes of a value that a dead letter's text has room for. */
+/* A dead letter's message shows a value of at most this many bytes. */
 enum { SHOWN_MAX = 100 };
 
 struct readback {
@@ -21,7 +21,7 @@ struct readback {
 	bool is_certain;
 	uint64_t *digests;  /* one per field; 0: a change to capture */
 	bool *is_pending;   /* one per field: an update has yet to set it */
-	size_t not_taken;   /* such a field; 0: none */
+	size_t not_taken;   /* a field that the API did not store, or 0 */
 	bool is_unfinished; /* an update may do what the create did not */
 	bool needs_transition;
 	bool overrides_row; /* A read-only field replaces a value of the row. */
@@ -113,7 +113,10 @@ static bool awaits_transition(struct adapter *c, const struct readback *b,
 				     b->digests[field]) != ADAPTER_DEFAULT_NO;
 }
 
-/* The other sides have a different value, which this write did not send. */
+/*
+ * Classifies a field that differs from the row, but that this write did not
+ * send.
+ */
 static void judge_unsent(struct adapter *c, struct readback *b, size_t field,
 			 uint64_t known)
 {
@@ -262,8 +265,11 @@ static void judge_inherited(struct adapter *c, struct readback *b)
 	o->state = MUTATION_WAITS;
 }
 
-/* The update that follows leaves alone what the system has set by itself. */
-static void go_on_as_update(struct adapter *c, struct readback *b)
+/*
+ * Continues an incomplete create as an update. That update does not touch the
+ * values that the API set by itself.
+ */
+static void continue_as_update(struct adapter *c, struct readback *b)
 {
 	struct mutation *o = b->attempt->mutation;
 	const size_t n = o->resource->table->n_fields;
@@ -282,7 +288,7 @@ static void go_on_as_update(struct adapter *c, struct readback *b)
 		b->attempt->entry.written = o->place;
 		b->attempt->entry.is_unfinished = true;
 	}
-	o->is_authority = true; /* the record is its own */
+	o->is_authority = true; /* The mutation created this record. */
 	o->state = MUTATION_WAITS;
 }
 
@@ -465,8 +471,11 @@ static void remember_sent(struct adapter *c, struct attempt *a)
 	}
 }
 
-/* The message has the stored value only if all of it fits. */
-static void reject_not_taken(struct adapter *c, const struct readback *b)
+/*
+ * Rejects a write that the API ignored. The message shows the stored value only
+ * if all of it fits.
+ */
+static void reject_not_stored(struct adapter *c, const struct readback *b)
 {
 	struct mutation *o = b->attempt->mutation;
 	const struct value *v = &b->record->values[b->not_taken];
@@ -527,7 +536,7 @@ static void conclude_mutation(struct adapter *c, struct readback *b)
 	struct resource *s = o->resource;
 
 	if (b->is_unfinished && !b->not_taken) {
-		go_on_as_update(c, b);
+		continue_as_update(c, b);
 	} else if (b->needs_transition && !b->not_taken) {
 		o->has_only_transition = o->must_look = true;
 		o->state = MUTATION_WAITS;
@@ -537,8 +546,10 @@ static void conclude_mutation(struct adapter *c, struct readback *b)
 	}
 	if (b->overrides_row && !b->not_taken)
 		report_overridden(c, b);
-	/* The API may create children along with a record. One that is not ripe
-	 * is read again anyway. */
+	/*
+	 * The API may create children along with a record. A new record whose
+	 * signature is not yet reliable (is_ripe) is read again anyway.
+	 */
 	if (a->write->outcome == SERVICE_DONE &&
 	    (a->write->op == SERVICE_UPDATE || b->record->is_ripe))
 		adapter_children_note(c, s, a->entry.key, b->record,
@@ -555,15 +566,17 @@ static void conclude_mutation(struct adapter *c, struct readback *b)
 				      s->table->n_fields);
 	}
 	if (b->not_taken)
-		reject_not_taken(c, b);
+		reject_not_stored(c, b);
 	if (o->state == MUTATION_PLANNED)
 		mutation_done(o, &a->entry);
 	else
 		id_map_put(&s->entries, &a->entry);
 }
 
-/* There is no record: a conditional write had nothing to send, or the record
- * cannot be read. */
+/*
+ * Finishes an attempt without a record to compare: a conditional write had
+ * nothing to send, or the record cannot be read.
+ */
 static void take_unseen(struct adapter *c, struct attempt *a)
 {
 	struct mutation *o = a->mutation;
@@ -579,12 +592,19 @@ static void take_unseen(struct adapter *c, struct attempt *a)
 		mutation_done(o, &a->entry);
 		return;
 	}
-	/* It differs in what we may not write: the others get the record's. */
+	/*
+	 * The row may differ in fields that cannot be written. Plan it again
+	 * with a read, so that the other sides get the record's values.
+	 */
 	o->must_look = true;
 	o->state = MUTATION_WAITS;
 }
 
-/* A create that is repeated may answer for a record that is old by now. */
+/*
+ * Can the record be assumed unchanged since our write? Without versions, only a
+ * first create qualifies, because the response to a repeated one may refer to a
+ * record that has been edited since.
+ */
 static bool is_certain(const struct attempt *a, const struct record *record)
 {
 	const struct record *answer = &a->write->record;

@@ -17,14 +17,16 @@
 #include "connectors/common/table/row_filter.h"
 
 enum {
-	KNOCK_HEARD_US = 500 * 1000, /* until the owner has heard a knock */
+	KNOCK_HEARD_US = 500 * 1000, /* until the owner notices */
 	/* Unknown records that one scan passes to the owner, and how long it
 	 * waits for the next of them to be mapped. */
 	HINTS_MAX = 1000,
 	HINT_WAIT_US = 5 * 1000 * 1000,
 	HINT_LOOK_US = 50 * 1000,
-	/* A scan that fails begins anew, so it sits out a pause that the API
-	 * asks for, up to this long and this often in a row. */
+	/*
+	 * A failed scan starts over, so the reader waits when the API asks for
+	 * a pause, up to this long and this many times in a row.
+	 */
 	PAUSE_MAX_US = 120 * 1000 * 1000,
 	PAUSES_MAX = 5
 };
@@ -92,8 +94,11 @@ int adapter_reader_open(const struct connector_target *t,
 	return 0;
 }
 
-/* The budget is the cluster's. Where another node owns the connection, both
- * take a share for as long as this one knocks. */
+/*
+ * Prepares a call. The rate limit applies to the whole cluster, so if another
+ * node owns the connection, the reader announces itself periodically
+ * ("knocks"). Both nodes use only a share of the limit while it does so.
+ */
 static struct service_call call_of(struct reader_handle *h)
 {
 	const struct service *s = &h->service;
@@ -116,7 +121,7 @@ static struct service_call call_of(struct reader_handle *h)
 				     .arena = &h->turn};
 }
 
-/* Takes what a call of the service has returned. True: it is to be repeated. */
+/* Sleeps if rc asks for a pause. Returns true if the call must be repeated. */
 static bool has_paused(struct reader_handle *h, int rc)
 {
 	struct capture_requests figures = {0};
@@ -269,7 +274,7 @@ static int give_record(struct reader_handle *h, struct bytes key,
 	return rc;
 }
 
-/* To leave it out would say that it is gone. */
+/* Marks all values as unreadable. An omitted record would count as deleted. */
 static void make_unread(struct reader_handle *h, struct record *r)
 {
 	const size_t n = h->entries.table->n_fields;
@@ -310,7 +315,10 @@ static int give_by_id(struct reader_handle *h,
 	return 0;
 }
 
-/* only: NULL, or the keys that are wanted. Returns as adapter_reader_next. */
+/*
+ * Passes one page of the listing to the sink, restricted to the keys in `only`
+ * unless that is NULL. The result is as for adapter_reader_next.
+ */
 static int give_page(struct reader_handle *h, struct value_buf *cursor,
 		     const struct map *only, const struct reader_sink *sink,
 		     struct err *e)
@@ -351,9 +359,11 @@ static bool matches_entry(struct reader_handle *h,
 	return true;
 }
 
-/* Only the owner can give a record its key, so it is asked to read this one: in
- * a source any record, in a target one that may carry a key. In a target whose
- * IDs are our keys, the record is a row as it is. */
+/*
+ * Handles an unmapped record. Only the owner can give it a key, so the owner is
+ * asked to read it: in a source any record, in a target one that may carry a
+ * key. In a target whose IDs are our keys, it is returned as a row at once.
+ */
 static int take_unknown(struct reader_handle *h, const struct record *r,
 			const struct reader_sink *sink, struct err *e)
 {
@@ -381,7 +391,10 @@ static int take_unknown(struct reader_handle *h, const struct record *r,
 	return 0;
 }
 
-/* The owner may decline a record, so this ends when none is mapped any more. */
+/*
+ * Waits until the owner has mapped the records passed to it. The owner may
+ * ignore a record, so the wait ends after HINT_WAIT_US without progress.
+ */
 static void await_hints(struct reader_handle *h)
 {
 	struct id_map_entry entry;
@@ -401,8 +414,10 @@ static void await_hints(struct reader_handle *h)
 	}
 }
 
-/* The ID map has one record for each key, so a comparison would overlook a
- * second one. Both are read again, because a listing may be out of date. */
+/*
+ * Fails if an unmapped record carries the key of a mapped one, which a
+ * comparison would overlook. Both are read again, as a listing may be stale.
+ */
 static int check_duplicate(struct reader_handle *h, struct bytes id,
 			   struct err *e)
 {
@@ -438,8 +453,11 @@ static int check_duplicate(struct reader_handle *h, struct bytes id,
 		(const char *)id.data);
 }
 
-/* Only a verification fails at a duplicate: a cut-over or a repair goes on. In
- * a source, such a record becomes a row of its own. */
+/*
+ * Waits for the owner, and checks the remaining records for duplicate keys.
+ * Only the verification of a target fails at a duplicate; a cut-over or a
+ * repair continues. In a source, such a record becomes a row of its own.
+ */
 static int finish_hints(struct reader_handle *h, struct err *e)
 {
 	const struct connector_table *t = h->source.table;
@@ -501,8 +519,10 @@ static bool may_be_matched(const struct service_table *t,
 	return adapter_field_has_match(t) || t->key == SERVICE_KEY_PARTS;
 }
 
-/* References and files would need further requests, so such rows are given
- * without values. */
+/*
+ * Passes on a record that the sync might take over. References and files would
+ * need further requests, so rows that have them are passed without values.
+ */
 static int give_adoptable(struct reader_handle *h, const struct record *r,
 			  const struct reader_sink *sink, struct err *e)
 {
@@ -565,7 +585,7 @@ int adapter_reader_next(struct reader_handle *h, size_t max,
 	const struct service_table *t = h->entries.table;
 	struct id_map_entry entries[ADAPTER_READS_MAX];
 	struct bytes none;
-	/* The sink keeps the rows of one call. */
+	/* The sink buffers the rows of a call, so read files one at a time. */
 	const size_t n_max = t->file_field ? 1 : ADAPTER_READS_MAX;
 	size_t n = 0, n_seen = 0;
 

@@ -8,7 +8,7 @@ struct reader_handle {
 	const struct connector_node *node;
 	struct job_queue *queue;
 	bool is_woken;    /* under the lock of the job queue */
-	int64_t knock_us; /* the last one; 0: none */
+	int64_t knock_us; /* time of the last announcement, or 0 */
 	struct service service;
 	struct state_view view;
 	struct translator translator;
@@ -20,7 +20,7 @@ struct reader_handle {
 	struct value_buf cursor;
 	unsigned n_pauses;
 
-	/* Of a verification or a cut-over. */
+	/* These fields are used by a verification or a cut-over. */
 	bool must_list, includes_foreign;
 	struct map *given; /* keys that the listing has given */
 	struct map *hints; /* IDs that were passed to the owner */

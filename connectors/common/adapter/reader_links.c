@@ -45,8 +45,11 @@ static enum link_tie tie_of(enum link_state state)
 	return state == LINK_REMOVED ? TIE_REMOVED : TIE_NONE;
 }
 
-/* The key is packed. The note is read first, because a link that is made in
- * between replaces it. */
+/*
+ * Returns the record's link, with the key in packed form. The note must be read
+ * before the ID map, because a link that is made between the two reads deletes
+ * the note.
+ */
 static struct link_entry look_up_id(struct reader_handle *h, struct bytes id)
 {
 	struct link_entry out = {.id = id, .tie = TIE_NONE};
@@ -142,8 +145,11 @@ static struct link_entry next_entry(struct reader_handle *h)
 	return (struct link_entry){.tie = TIE_NONE};
 }
 
-/* The low seven bits of a generated number are a connection's ID, which is
- * never 0. The number fits into 32 bits. */
+/*
+ * Generates a key from a seed. A numeric key fits into 32 bits, and its low
+ * seven bits are 0. It cannot collide with the numbers that the capture
+ * generates, which have a connection's ID there.
+ */
 static struct bytes generate_key(struct reader_handle *h, uint64_t seed)
 {
 	struct value v = {.state = VALUE_SET,

@@ -72,8 +72,11 @@ static bool can_change_owner(const struct service_table *t)
 	       t->fields[t->parent_field].writes == SERVICE_ALWAYS;
 }
 
-/* An association, or a child that cannot be moved, does not outlive its parent.
- * A list loses only the item. */
+/*
+ * Does this field block the delete of the record that it refers to? An
+ * association or a child that cannot be moved does not, because it cannot
+ * outlive its parent. Nor does a list, which loses only that item.
+ */
 static bool holds_parent(const struct adapter *c, const struct resource *s,
 			 size_t field, const struct resource *parent)
 {
@@ -88,7 +91,9 @@ static bool holds_parent(const struct adapter *c, const struct resource *s,
 	       (field != s->table->parent_field || can_change_owner(s->table));
 }
 
-/* What the field has if it refers to the mutation's record. */
+/*
+ * Returns the value that the field has if it refers to the mutation's record.
+ */
 static struct value reference_to(struct adapter *c,
 				 const struct service_field *f,
 				 const struct mutation *o)
@@ -151,7 +156,10 @@ static void watch_mutation(struct adapter *c, struct referrers *r,
 		}
 }
 
-/* A key change can turn into a delete later, which starts another scan. */
+/*
+ * Starts a scan for the referrers of all records that the job deletes. A key
+ * change can turn into a delete later, which starts another scan.
+ */
 static void start_scan(struct adapter *c, struct job *job)
 {
 	struct referrers *r = mem_zero(1, sizeof *r);
@@ -230,7 +238,10 @@ static struct mutation *find_mutation(struct adapter *c, struct job *job,
 	return &job->mutations[index];
 }
 
-/* A child is deleted with its owner, unless it may be on its way to another. */
+/*
+ * Might the child be moving to another parent? Only then does it block the
+ * delete of its current one. Otherwise it is deleted along with it.
+ */
 static bool may_leave_owner(const struct referrer *x, size_t field)
 {
 	const struct mutation *o = x->mutation;
@@ -300,7 +311,7 @@ static bool is_pending(const struct referrer *x)
 	return x->mutation && !mutation_is_final(x->mutation);
 }
 
-/* The index of a referrer that the job will not write; found.n if none. */
+/* Returns the index of a referrer that the job will not write, or found.n. */
 static size_t find_unwritten(const struct search *search)
 {
 	size_t i = 0;
@@ -347,7 +358,10 @@ static void reject_delete(struct job *job, struct mutation *o,
 	o->is_referred = true;
 }
 
-/* The operator may have changed these in an API that is not polled. */
+/*
+ * Queues the record and its referrers for reading, because the operator may
+ * have changed them in an API that is not polled.
+ */
 static void read_again(struct adapter *c, const struct mutation *o,
 		       const struct referrer_list *list)
 {

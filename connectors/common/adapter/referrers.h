@@ -13,11 +13,13 @@
 
 struct adapter;
 
-/* For any mutation that has a record. False: it waits, or is deferred or
- * rejected. */
+/*
+ * Checks any mutation of a mapped record. Returns false if it must wait, or has
+ * been deferred or rejected.
+ */
 bool adapter_referrers_allow(struct adapter *c, struct job *job,
 			     struct mutation *o);
-/* Continues the job's scan of the ID map. False: no scan is in progress. */
+/* Continues the job's scan of the ID map. Returns false if none is running. */
 bool adapter_referrers_scan(struct adapter *c, struct job *job);
 /* Called for each rejected mutation when its job ends. */
 void adapter_referrers_note_reject(const struct mutation *o);

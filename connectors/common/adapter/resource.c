@@ -11,7 +11,7 @@
 #include "proto/lookup.h"
 
 enum {
-	/* By default, within an hour. */
+	/* These give the default of max_deletes, which applies per hour. */
 	DELETES_PERCENT = 5,
 	DELETES_MIN = 20,
 	MATCH_WAIT_US = 10 * 1000 * 1000
@@ -150,7 +150,10 @@ static void read_lister(struct lister *l, struct value_reader *in)
 	value_buf_set(&l->cursor, value_read_bytes(in));
 }
 
-/* A field keeps its rank, wherever the text puts it. */
+/*
+ * Numbers the fields in the order in which they first appeared, so that a field
+ * keeps its rank when the API description is reordered.
+ */
 static void rank_fields(struct resource *s)
 {
 	for (size_t i = 0; i < s->table->n_fields; i++) {
@@ -175,8 +178,12 @@ static bool is_matched_by_listing(const struct service_table *t)
 	return adapter_field_has_match(t) && t->can_list && !t->has_child_ids;
 }
 
-/* The lag of a listing is a generous bound, and often minutes. Waiting for all
- * of it would stall every initial load, so more needs an explicit `settle`. */
+/*
+ * Returns how long creates wait for existing records to appear in a listing.
+ * The table's lag is a generous bound, often minutes, and would stall every
+ * initial load. A wait beyond MATCH_WAIT_US therefore needs an explicit
+ * `settle`.
+ */
 static int64_t match_wait_us(const struct service_table *t)
 {
 	const int64_t us =
@@ -199,7 +206,10 @@ static void read_resource(struct resource *s, int64_t now_us)
 	read_lister(&s->changes, &in);
 	read_lister(&s->deleted, &in);
 	value_buf_set(&s->names, value_read_bytes(&in));
-	/* The first one may only finish a listing that began long ago. */
+	/*
+	 * Two listings are needed, because the first may only finish one that
+	 * began long ago.
+	 */
 	s->n_listings_owed = s->is_surveyed || s->changes.cursor.len ? 2 : 0;
 	s->is_listing_awaited = false;
 	s->has_unlinked = s->is_written && s->table->can_get;

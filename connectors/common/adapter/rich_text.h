@@ -8,7 +8,9 @@
 
 #include "connectors/common/adapter/field.h"
 
-/* The value itself if the field is not rich or the value cannot be converted.
+/*
+ * Returns the value's round trip, or the value itself if the field is not rich
+ * text or the conversion fails.
  */
 struct value adapter_rich_round_trip(const struct service_field *f,
 				     const struct value *v,
@@ -17,9 +19,12 @@ struct value adapter_rich_round_trip(const struct service_field *f,
  * value itself, as above. */
 struct value adapter_rich_letters(const struct service_field *f,
 				  const struct value *v, struct arena *arena);
-/* For two values of a rich field that are not the same. ADAPTER_TRIMMED:
- * sending the value would change nothing. ADAPTER_ROUNDED: the API has the same
- * text with other formatting, or the start of it. */
+/*
+ * Compares two values of a rich text field that are not identical. Returns
+ * ADAPTER_TRIMMED if sending the value would change nothing, and
+ * ADAPTER_ROUNDED if the API has the same text, or a prefix of it, in any
+ * formatting.
+ */
 enum adapter_likeness adapter_rich_compare(const struct service_field *f,
 					   const struct value *sent,
 					   const struct value *there,

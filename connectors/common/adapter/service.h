@@ -35,7 +35,7 @@ enum service_writes { SERVICE_ALWAYS, SERVICE_AT_CREATE, SERVICE_NEVER };
 /* The service reads and writes a reference as the text of a remote ID, or as a
  * JSON array of them. The field's type is that of the translated value. */
 struct service_reference {
-	size_t table; /* its place */
+	size_t table; /* index in service.tables */
 	size_t by;    /* the field whose value replaces the ID; 0: the key */
 	enum value_type item_type; /* of that field */
 	bool is_lookup; /* The service is asked, instead of the ID map. */
@@ -51,13 +51,15 @@ struct service_field {
 	const char *name;
 	enum value_type type;
 	enum service_writes writes;
-	bool is_matched; /* it pairs records that both sides had before */
+	bool is_matched; /* `match` uses it to link existing records. */
 	/* Only an update that sends nothing else can set it, and never to NULL.
 	 * A table has at most one such field. */
 	bool is_transition;
-	bool keeps_edits; /* that were made in a one-way target (edits.c) */
-	bool overwrites_edits; /* even if the source has not changed it */
-	const struct service_reference *reference; /* NULL: it is none */
+	/* Edits made in a one-way target are kept (edits.c). */
+	bool keeps_edits;
+	/* It is written even if the source has not changed it. */
+	bool overwrites_edits;
+	const struct service_reference *reference; /* or NULL */
 	/* The name of an author, which the service keeps in the text of the
 	 * records that it creates. */
 	bool is_byline;
@@ -113,7 +115,7 @@ struct service_table {
 	/* Records are reached only through their parent: the service has no
 	 * `list`, and its IDs are unique only among siblings. */
 	bool has_child_ids;
-	bool gets_from_list; /* Nor does it have a `get`. */
+	bool gets_from_list; /* The service has no `get` for them either. */
 
 	bool can_list, can_list_deleted, can_get, can_find, can_search;
 	bool can_create, can_update, can_delete;
@@ -130,7 +132,7 @@ struct service_table {
 	int64_t compare_us; /* between two comparisons of all ids; 0: never */
 	/* A request whose response was lost may take effect for this long. */
 	int64_t settle_us;
-	/* So long after it was made, a record may be missing from listings. */
+	/* A new record may be missing from listings for this long. */
 	int64_t lag_us;
 	int64_t max_deletes; /* per hour; -1: the default */
 	int64_t max_clears;  /* likewise, for each field */
@@ -169,22 +171,29 @@ struct record {
 	/* A signature that is the same in listings and in reads by ID until the
 	 * record changes. 0: unknown. */
 	uint64_t sign;
-	/* Its next change will have another sign: by the system's clock the
-	 * second (or minute) of the last one was over when it was read. */
+	/*
+	 * The next change is sure to alter the signature: by the API's clock,
+	 * the second (or minute) of the last change was over at the read.
+	 */
 	bool is_ripe;
 	int64_t changed_us; /* by the system's clock; 0: not known */
 	struct bytes raw;   /* as it was read, where the table is_whole */
-	/* Of a MISSING or DELETED one: the records in the same response. After
-	 * a merge, one of them may be its successor under a new ID. */
+	/*
+	 * For a MISSING or DELETED record, these are the records in the same
+	 * response. After a merge, one of them may be its successor under a new
+	 * ID.
+	 */
 	const struct record *returned;
 	size_t n_returned;
 	/* A request for this record alone was denied, with ERR_PERMISSION. */
 	bool is_forbidden;
-	/* Of a WHOLE one: it is not captured unless it is mapped. */
+	/* This WHOLE record is not captured unless it is already mapped. */
 	bool is_excluded;
-	bool is_inactive; /* Of a WHOLE one: only an operator can link it. */
-	/* Of a listed one: a field whose value may be private, so that only
-	 * the value from `get` may be captured. 0: there is none. */
+	bool is_inactive; /* Only an operator can link this WHOLE record. */
+	/*
+	 * In a listed record, this is a field whose value may be private, so
+	 * that only the value from `get` may be captured. It is 0 otherwise.
+	 */
 	size_t unchecked_field;
 	bool has_byline; /* The is_byline field was taken from the text. */
 	/* For service.download: the size, or -1, and where the file is. */
@@ -257,7 +266,7 @@ struct service_message {
 
 struct service_write {
 	enum service_op op;
-	struct bytes id; /* not of a create */
+	struct bytes id; /* unset for a create */
 	struct value key;
 	/* One per field; VALUE_ABSENT: it is not sent. The first is the key, if
 	 * the record is to carry it from now on. */
@@ -286,10 +295,13 @@ struct service_write {
 
 /* -- the service ----------------------------------------------------------- */
 struct service_call {
-	size_t table;     /* its place */
+	size_t table;     /* index in service.tables */
 	int64_t until_us; /* by service.now_us */
 	struct arena *arena;
-	/* Its ID, for list_children, and for get if the table has_child_ids. */
+	/*
+	 * The parent's ID, for list_children, and for get if the table
+	 * has_child_ids.
+	 */
 	struct bytes parent;
 	struct cargo_intake *intake; /* for download */
 };
@@ -341,7 +353,10 @@ struct service {
 	 * ERR_DATA: a retry would not help. */
 	int (*download)(void *ctx, const struct service_call *call,
 			const struct record *record, struct err *e);
-	/* The record that a webhook brought: WHOLE or DELETED. ERR_DATA. */
+	/*
+	 * Parses a webhook's payload into a WHOLE or DELETED record, or returns
+	 * ERR_DATA.
+	 */
 	int (*unpack)(void *ctx, const struct service_call *call,
 		      struct bytes payload, struct record *out, struct err *e);
 

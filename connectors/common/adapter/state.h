@@ -76,7 +76,9 @@ struct field_watch {
 	struct clear_count incoming, outgoing;
 	uint64_t n_omitted_in_a_row;
 	struct absent_counts counted, counting; /* by the last pass, and this */
-	/* A record shows it again, so the next pass rereads the others. */
+	/*
+	 * A record shows the field again, so the next pass rereads the others.
+	 */
 	bool has_returned, is_reread;
 };
 
@@ -111,7 +113,7 @@ struct resource {
 	struct value_buf names; /* u32 digests of all field names so far */
 	uint64_t n_records, n_numbers;
 	int64_t swept_us;   /* wall clock */
-	int64_t deletes_us; /* likewise: the hour of n_deletes began */
+	int64_t deletes_us; /* wall clock; start of the hour of n_deletes */
 	uint64_t n_deletes;
 	bool is_dirty;
 	int64_t saved_us;
@@ -134,7 +136,7 @@ struct resource {
 	struct state_key due_at, witness_at;
 	uint64_t n_loaded;
 	struct file_retries files;
-	/* Records wait for a parent: nothing due is read again before. */
+	/* Records wait for a parent, so the read queue pauses until then. */
 	int64_t parents_due_us;
 	bool has_arrivals; /* Children may wait to be released (dangling.c). */
 	struct state_key dangling_at; /* the last note that was examined */
@@ -142,7 +144,7 @@ struct resource {
 	bool has_unlinked;
 	uint64_t unlinked_batch;
 	int64_t unlink_due_us;
-	/* Of a child table: all parents were noted, or up to which one. */
+	/* For a child table, these track the progress of index_parents(). */
 	bool is_indexed;
 	struct state_key index_at;
 };

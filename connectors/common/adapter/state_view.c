@@ -82,7 +82,10 @@ bool state_view_get(struct state_view *b, const struct state_key *name,
 	return true;
 }
 
-/* The next name that the state has, or that was edited; empty: none. */
+/*
+ * Returns the next key in the replicated state or the overlay. The result is
+ * empty if there is none.
+ */
 static struct bytes find_next_name(struct state_view *b,
 				   const struct state_key *name)
 {

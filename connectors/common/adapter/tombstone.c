@@ -7,14 +7,17 @@
 
 enum { PRUNE_STEPS = 4 }; /* tombstones examined for each new one */
 
-/* The value: i64 time of the delete, i64 time of its receipt. */
+/* A tombstone holds two i64 times: that of the delete and of its receipt. */
 static bool is_expired(const struct adapter *c, struct bytes value)
 {
 	return adapter_wall(c) - (int64_t)get_u64(value.data + 8) >
 	       TOMBSTONE_US;
 }
 
-/* Names are digests, so those after a new one are a random sample. */
+/*
+ * Deletes expired tombstones among the few that follow a new one. Their keys
+ * are digests, so these are a random sample.
+ */
 static void prune(struct adapter *c, struct state_key at)
 {
 	struct bytes value;

@@ -6,8 +6,11 @@
 
 #include "connectors/common/adapter/inner.h"
 
-/* Takes the record of a payload, and remembers it if it is DELETED. True: the
- * record was deleted after this payload was made, or their order is unknown. */
+/*
+ * Checks the record of a payload, and stores a tombstone if it is DELETED.
+ * Returns true if the record was deleted after the payload was made, or if
+ * their order is unknown.
+ */
 bool adapter_tombstone_rejects(struct adapter *c, const struct resource *s,
 			       const struct record *r);
 

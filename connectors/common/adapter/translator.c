@@ -58,7 +58,7 @@ struct id_map translator_id_map(const struct translator *t, size_t table,
 }
 
 /* -- records --------------------------------------------------------------- */
-/* The reference of a field whose value in this record is a remote ID. */
+/* Returns the field's reference if this record has a remote ID in it. */
 static const struct service_reference *reference_in(const struct translator *t,
 						    size_t table,
 						    const struct record *r,
@@ -84,8 +84,11 @@ static struct bytes translate_id(const struct translator *t,
 	return adapter_key_text(entry.key, arena);
 }
 
-/* Takes the translations of a field's IDs. A list with some known records is
- * captured without the others, unless the link of one has been removed. */
+/*
+ * Given the keys that a field's IDs were translated to, is its value unknown? A
+ * list with some known records is captured without the others, unless the link
+ * of one has been removed.
+ */
 static bool is_unresolved(const struct translator *t,
 			  const struct service_reference *reference,
 			  const struct value *raw, struct id_list keys,
@@ -108,7 +111,9 @@ static bool is_unresolved(const struct translator *t,
 	return n_unknown && n_unknown == ids.n;
 }
 
-/* The lookups' cache has the record's IDs only right after they were fetched.
+/*
+ * Replaces the record's remote IDs with keys. Natural keys are translated only
+ * if is_fetched, because their cache entries may have expired since.
  */
 static void translate_record(const struct translator *t, size_t table,
 			     const struct record *r, bool is_fetched,

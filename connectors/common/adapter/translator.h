@@ -35,7 +35,7 @@ void translator_init(struct translator *t, const struct service *service,
 		     struct arena *arena);
 void translator_clear(struct translator *t);
 
-/* NULL: the field is no reference, or is not translated. */
+/* Returns NULL if the field is not a reference, or is not translated. */
 const struct service_reference *
 translator_reference(const struct translator *t, size_t table, size_t field);
 struct id_map translator_id_map(const struct translator *t, size_t table,

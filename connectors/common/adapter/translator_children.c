@@ -75,7 +75,7 @@ int translator_adopt(const struct translator *t,
 	return 0;
 }
 
-/* Returns as list. */
+/* Lists the children of call->parent. The result is as for service.list. */
 static int read_children(struct translator *t, const struct service_call *call,
 			 struct service_page *out, struct err *e)
 {
@@ -148,7 +148,9 @@ static void clear_mark(struct translator *t, const struct service_call *call,
 		state_view_delete(t->view, &name);
 }
 
-/* False: there is no further parent in this phase. */
+/*
+ * Moves the cursor to the next parent. Returns false at the end of the phase.
+ */
 static bool next_parent(struct translator *t, const struct service_call *call,
 			struct cursor *c)
 {

@@ -57,8 +57,10 @@ static int find_id(const struct outgoing *o,
 	return LOOKUP_FOUND;
 }
 
-/* The other sides never saw the items that have no translation, so a new list
- * must not remove them. */
+/*
+ * Appends the record's current items that have no translation. The other sides
+ * never saw them, so a new list must not remove them.
+ */
 static struct id_list keep_unknown(const struct outgoing *o, size_t field,
 				   struct id_list list)
 {

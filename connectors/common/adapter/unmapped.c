@@ -80,7 +80,7 @@ static bool is_foreign_value(struct adapter *c, const struct resource *s,
 	       (!entry->lacks_key && !id_map_get(&s->entries, key, &other));
 }
 
-/* A system that is only read is never written, not even a key. */
+/* An API that is only a source is never written, not even to store a key. */
 void unmapped_check_key(struct adapter *c, struct resource *s,
 			struct id_map_entry *entry, const struct record *record)
 {
@@ -128,7 +128,10 @@ static void enrol_record(struct adapter *c, struct resource *s,
 	struct id_map_entry entry = {.key = key, .id = record->id};
 	uint64_t *digests = unmapped_digests(c, s, record);
 
-	/* A one-way target may have the row already. */
+	/*
+	 * A one-way target may have the row already. Mark the empty values as
+	 * absent, so that they do not erase the target's.
+	 */
 	for (size_t i = 1;
 	     s->has_new_sync && !s->is_two_way && i < s->table->n_fields; i++)
 		if ((has_row || adapter_absent_is_unknown(s, record, i)) &&
@@ -150,7 +153,7 @@ void unmapped_add(struct adapter *c, struct resource *s, struct bytes key,
 	enrol_record(c, s, key, record, false);
 }
 
-/* Until the rows of the other sides have come, and our own load begins. */
+/* Records wait until the other sides' rows have arrived and our load begins. */
 bool unmapped_is_pairing(const struct adapter *c,
 			 const struct observation *seen)
 {
@@ -166,7 +169,7 @@ bool unmapped_is_pairing(const struct adapter *c,
 	       (s->pairs && !seen->load && !is_loaded);
 }
 
-/* -- who it is ------------------------------------------------------------- */
+/* -- identifying a record -------------------------------------------------- */
 void unmapped_rebind(struct adapter *c, struct resource *s,
 		     struct id_map_entry *entry, struct bytes id)
 {
@@ -200,9 +203,12 @@ bool unmapped_inherit(struct adapter *c, const struct observation *seen)
 	return true;
 }
 
-/* Empty: none that is free. */
-static struct bytes free_key(struct adapter *c, const struct resource *s,
-			     const struct record *r, struct bytes key)
+/*
+ * Returns the key if no record has it yet. Otherwise reports a duplicate and
+ * returns an empty key.
+ */
+static struct bytes key_if_unused(struct adapter *c, const struct resource *s,
+				  const struct record *r, struct bytes key)
 {
 	struct id_map_entry other;
 
@@ -239,7 +245,10 @@ bool unmapped_is_wanted(struct adapter *c, const struct observation *seen)
 	       adapter_child_is_admitted(c, seen->resource, r);
 }
 
-/* It may still be the record of a row that arrives later. */
+/*
+ * Leaves a record uncaptured, but remembers it, because it may belong to a row
+ * that arrives later.
+ */
 static void ignore(struct adapter *c, const struct observation *seen,
 		   struct bytes key)
 {
@@ -249,7 +258,7 @@ static void ignore(struct adapter *c, const struct observation *seen,
 	if (!key.len || s->table->key == SERVICE_KEY_PARTS ||
 	    s->table->key == SERVICE_KEY_ID)
 		adapter_candidate_add(c, s, r);
-	else if (free_key(c, s, r, key).len)
+	else if (key_if_unused(c, s, r, key).len)
 		link_note_put(&s->entries, PREFIX_LINK_KEY, key,
 			      (struct link_note){LINK_RESERVED, r->id});
 	if (r->is_ripe && !s->table->parent_field && !record_has_unknown(r))
@@ -277,7 +286,7 @@ bool unmapped_observe(struct adapter *c, const struct observation *seen)
 		ignore(c, seen, key);
 		return true;
 	}
-	key = free_key(c, s, r, key);
+	key = key_if_unused(c, s, r, key);
 	if (key.len == 0 && s->table->key == SERVICE_KEY_PARTS)
 		return true;
 	if (key.len == 0 && s->table->key == SERVICE_KEY_ID) {

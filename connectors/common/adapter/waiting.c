@@ -1,8 +1,10 @@
-/* Which of the dead letters that wait for a parent can be written by now. This
+/*
+ * Determines which dead letters that wait for a parent can now be written. This
  * runs in the apply task, which reads the ID map from the replicated state.
  *
  * A row that waits for a natural key always looks ready, because only a request
- * could find out. The apply task retries such rows less and less often. */
+ * could find out. The apply task retries such rows less and less often.
+ */
 #include "base/digest.h"
 #include "connectors/common/adapter/adapter.h"
 #include "connectors/common/adapter/field.h"

@@ -27,7 +27,7 @@
 
 enum {
 	PENDING_LOOK_US = 200 * 1000,
-	PENDING_LOOKS = 4 /* within the time that a write has to settle */
+	PENDING_LOOKS = 4 /* searches within a write's settle time */
 };
 
 enum { HAS_PLAN = 16 }; /* added to the action */
@@ -110,8 +110,10 @@ void write_ahead_put(struct adapter *c, const struct mutation *o,
 		     const struct id_map_entry *entry)
 {
 	const struct resource *s = o->resource;
-	/* A search or a pairing finds a record that this mutation did not
-	 * create. */
+	/*
+	 * A search or a link needs no plan, because the record that it finds
+	 * was not created by this mutation.
+	 */
 	const bool has_plan = c->setup.level >= LEVEL_TRANSITIONS &&
 			      o->state == MUTATION_PLANNED &&
 			      o->action != SERVICE_DELETE &&
@@ -157,8 +159,11 @@ void pending_write_begin(struct adapter *c, const struct mutation *o,
 		adapter_now(c) + wait_us;
 }
 
-/* The previous owner stored these before this one started, so its lease has
- * expired once that much time has passed here, whatever the clocks say. */
+/*
+ * Turns the stored write-ahead records into pending writes. The previous owner
+ * stored them before this one started, so its lease has expired once that much
+ * time has passed here. The two clocks need not agree.
+ */
 void pending_writes_read(struct adapter *c)
 {
 	struct bytes value;
@@ -255,8 +260,11 @@ bool pending_write_observe(struct adapter *c, struct pending_write *d,
 		if (!adapter_effect_take(c, d, seen->record, &entry) &&
 		    !is_late && d->action != SERVICE_CREATE)
 			return false;
-		/* Next to a kept edit, the old digests are still needed. The
-		 * mutation is planned again, and finds what was written. */
+		/*
+		 * If the record has an edit that is kept, the old digests are
+		 * still needed. The mutation is planned again, and then finds
+		 * what was written.
+		 */
 		if (d->action == SERVICE_CREATE ||
 		    !adapter_edits_exist(s, &entry, seen->record))
 			id_map_put(&s->entries, &entry);
@@ -341,7 +349,7 @@ int pending_write_claims(struct adapter *c, const struct observation *seen,
 	return verdict;
 }
 
-/* -- looking --------------------------------------------------------------- */
+/* -- searching for pending writes ------------------------------------------ */
 enum search { SEARCH_LATER, SEARCH_DONE, SEARCH_CANNOT };
 
 static enum search search_by_id(struct adapter *c, struct resource *s,

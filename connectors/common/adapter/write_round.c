@@ -34,7 +34,10 @@ void adapter_round_end(struct adapter *c)
 		r->n_max = r->n_sent;
 	else if (r->n >= r->n_max && r->n_sent == r->n)
 		r->n_max = 2 * r->n;
-	/* The log, the budget or the system is slower than the lease. */
+	/*
+	 * If the lease expired before anything was sent, it is too short for
+	 * the log, the rate limit or the API.
+	 */
 	if (is_late && r->n_sent == 0 && r->lease_us < LEASE_MAX_US)
 		r->lease_us *= 2;
 	else if (took_us < r->lease_us / 4)
@@ -44,9 +47,13 @@ void adapter_round_end(struct adapter *c)
 }
 
 /* -- the read before a write ----------------------------------------------- */
-/* The result is empty if no read is needed. A conditional write replaces the
- * read if the ID map knows the whole record. */
-static struct bytes id_to_look_at(struct adapter *c, const struct mutation *o)
+/*
+ * Returns the ID of the record to read before the write, or nothing if no read
+ * is needed. A conditional write replaces the read if the ID map knows the
+ * whole record.
+ */
+static struct bytes id_to_read_first(struct adapter *c,
+				     const struct mutation *o)
 {
 	const struct resource *s = o->resource;
 	const struct service_table *t = s->table;
@@ -73,8 +80,8 @@ static struct bytes id_to_look_at(struct adapter *c, const struct mutation *o)
 }
 
 /* Reads a record for each planned mutation. It has no ID if none was needed. */
-static struct record *look_at(struct adapter *c, struct mutation **mutations,
-			      size_t n)
+static struct record *read_before_write(struct adapter *c,
+					struct mutation **mutations, size_t n)
 {
 	struct resource *s = mutations[0]->resource;
 	struct record *all = arena_zero(&c->turn, n, sizeof *all);
@@ -84,7 +91,7 @@ static struct record *look_at(struct adapter *c, struct mutation **mutations,
 	size_t n_asked = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		all[i].id = id_to_look_at(c, mutations[i]);
+		all[i].id = id_to_read_first(c, mutations[i]);
 		if (all[i].id.len)
 			asked[n_asked++] = all[i];
 	}
@@ -158,7 +165,10 @@ static void report_difference(struct adapter *c, struct mutation *o,
 	o->existing = adapter_job_keep_values(job, row, n);
 }
 
-/* The record may have been created without this reference (parents.c). */
+/*
+ * Is this a cyclic reference that is still empty? The record may have been
+ * created without it (parents.c).
+ */
 static bool is_yet_to_link(struct adapter *c, const struct service_field *f,
 			   const struct value *there)
 {
@@ -166,8 +176,10 @@ static bool is_yet_to_link(struct adapter *c, const struct service_field *f,
 	       adapter_ids_split(f->reference, there, &c->turn).n == 0;
 }
 
-/* The API owns the fields that may not be written; the other sides get them
- * through capture. */
+/*
+ * Does the record differ from the row in a writable field? The API owns the
+ * other fields, and capture brings their values to the other sides.
+ */
 static bool differs(struct adapter *c, const struct mutation *o,
 		    const struct record *there)
 {
@@ -280,8 +292,11 @@ static void fill_message(struct adapter *c, const struct attempt *a)
 	a->write->key = o->row[0];
 }
 
-/* -- before a write; true: it is to be sent -------------------------------- */
-/* The mutation goes on as an update, unless the ledger has to merge the two. */
+/* -- preparing a write; prepare*() return true if it is to be sent --------- */
+/*
+ * Compares a row with its newly linked record. The mutation continues as an
+ * update, unless the ledger has to merge the two.
+ */
 static void compare_linked(struct adapter *c, struct mutation *o,
 			   const struct record *there)
 {
@@ -332,16 +347,19 @@ static bool prepare_create(struct adapter *c, struct attempt *a,
 	return o->state == MUTATION_PLANNED && fill_values(c, a, NULL);
 }
 
-static bool is_refused_rightly(const struct mutation *o,
-			       const struct record *there)
+static bool was_refused_as_invalid(const struct mutation *o,
+				   const struct record *there)
 {
 	return o->refused_version.len && there &&
 	       bytes_compare(o->refused_version, there->version) == 0;
 }
 
-/* True: the mutation is rejected, and is not retried without an operator. */
-static bool meets_edit(struct adapter *c, struct attempt *a,
-		       const struct record *there)
+/*
+ * Rejects the mutation and returns true if it conflicts with an edit that is
+ * kept. Only an operator can retry it.
+ */
+static bool reject_edit_conflict(struct adapter *c, struct attempt *a,
+				 const struct record *there)
 {
 	for (size_t i = 1; i < a->mutation->resource->table->n_fields; i++) {
 		if (!is_to_send(c, a, there, i) ||
@@ -377,12 +395,12 @@ static bool prepare_change(struct adapter *c, struct attempt *a,
 	a->write->version = there ? there->version : a->entry.version;
 	a->write->current = there;
 	a->write->raw = there ? there->raw : (struct bytes){0};
-	if (is_refused_rightly(o, there))
+	if (was_refused_as_invalid(o, there))
 		adapter_outcome_refuse(c, a, o->why);
 	else if (mutation_is_read(o) && there && differs(c, o, there))
 		report_difference(c, o, there);
 	else if (o->action == SERVICE_UPDATE && there &&
-		 meets_edit(c, a, there))
+		 reject_edit_conflict(c, a, there))
 		return false;
 	else if (o->action == SERVICE_UPDATE && !fill_values(c, a, there))
 		adapter_readback(c, a, there);
@@ -458,7 +476,7 @@ static bool prepare(struct adapter *c, struct attempt *a,
 	       prepare_change(c, a, there);
 }
 
-/* -- a few mutations ------------------------------------------------------- */
+/* -- sending one slice of a round ------------------------------------------ */
 /* Selects the next mutations that have the same table and action. */
 static size_t cut_slice(struct round *r)
 {
@@ -499,13 +517,16 @@ static void send_slice(struct adapter *c, struct attempt *list, size_t n)
 	adapter_outcomes_take(c, list, n);
 }
 
-/* False: some could not be begun. */
+/*
+ * Reads, prepares and sends the next slice. Returns false if any of its
+ * mutations remains unsent.
+ */
 static bool work_slice(struct adapter *c)
 {
 	struct round *r = &c->round;
 	const size_t n = cut_slice(r);
 	struct mutation **mutations = r->mutations + r->at;
-	const struct record *records = look_at(c, mutations, n);
+	const struct record *records = read_before_write(c, mutations, n);
 	struct attempt *list = arena_zero(&c->turn, n, sizeof *list);
 	struct service_write *writes = arena_zero(&c->turn, n, sizeof *writes);
 	size_t n_list = 0, n_left = 0;
