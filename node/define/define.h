@@ -66,7 +66,6 @@ const char *define_foreign_connection(const struct define_text *d);
 /* NULL if the text does not describe this connection. */
 const struct connector *define_connector_of(const struct define_text *d,
 					    const char *connection);
-/* The problems into a response, which borrows from them. */
 struct Synod__Admin__DefineResponse;
 /* Adds the problems to a response, which borrows their strings. */
 void define_put_problems(struct config_problems *p,
@@ -213,8 +212,10 @@ int where_compile(const char *text, const Synod__Definition__Table *t,
 		  struct arena *arena, Synod__Definition__Side *out,
 		  struct err *e);
 
-/* Gives REPLICA IDENTITY FULL to the tables whose checks have failed without
- * it. True: some table has got it. */
+/*
+ * Gives REPLICA IDENTITY FULL to the tables whose checks have failed without
+ * it. Returns true if a table was changed.
+ */
 bool define_set_replica_identities(const struct define_env *env,
 				   const Synod__Definition__Connection *k,
 				   struct define_plan *p);

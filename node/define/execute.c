@@ -32,7 +32,7 @@ struct batch {
 	size_t n;
 };
 
-/* By whichever node reaches it. */
+/* Runs the statements on the node that can reach the database. */
 static int run_batch(const struct define_env *env,
 		     const struct define_create *of, struct batch *b,
 		     struct err *e)

@@ -20,7 +20,10 @@ static bool is_same_key(const struct foreign_key_fact *a,
 		      a->n * sizeof a->parent_fields[0]) == 0;
 }
 
-/* The same foreign key there, whatever it does; false: it has none. */
+/*
+ * Finds the same foreign key among another side's findings, whatever its
+ * actions are. Returns false if that side lacks it.
+ */
 static bool find_key(const struct connector_findings *of,
 		     const struct foreign_key_fact *wanted,
 		     struct foreign_key_fact *out, const char **replace)
@@ -50,7 +53,10 @@ static const char *actions_of(const struct foreign_key_fact *f,
 	return arena_strdup(arena, text);
 }
 
-/* It has none. SQLite adds none to a table that is there. */
+/*
+ * Returns the SQL that adds a missing foreign key, or NULL if there is none.
+ * SQLite cannot add one to an existing table.
+ */
 static const char *missing_key(const struct compile *c,
 			       const struct compile_connection *k,
 			       const struct connector_table *child,
@@ -81,11 +87,11 @@ static const char *missing_key(const struct compile *c,
 	return create_reference(k->connector, child->side->table, &r, c->arena);
 }
 
-static void tell_missing_key(struct compile *c,
-			     const struct compile_connection *source,
-			     const struct compile_connection *k,
-			     const struct foreign_key_fact *f,
-			     const char *replace)
+static void report_missing_foreign_key(struct compile *c,
+				       const struct compile_connection *source,
+				       const struct compile_connection *k,
+				       const struct foreign_key_fact *f,
+				       const char *replace)
 {
 	const struct connector_table *child = compile_table_of(k, f->child_id);
 	const struct connector_table *parent =
@@ -111,12 +117,16 @@ static void tell_missing_key(struct compile *c,
 		online_repair(k->connector->kind, change->repair, c->arena);
 }
 
-/* Files, topics and collections have no foreign keys to do it with. In a
- * bidirectional sync, a repair would bring the stale rows back. */
-static void tell_untold(struct compile *c,
-			const struct compile_connection *source,
-			const struct compile_connection *k,
-			const struct foreign_key_fact *f)
+/*
+ * Reports a side that cannot repeat an uncaptured cascade, because files,
+ * topics and collections have no foreign keys. For a collection in a
+ * bidirectional sync this fails the plan, since a repair would bring the stale
+ * rows back.
+ */
+static void report_uncaptured_cascade(struct compile *c,
+				      const struct compile_connection *source,
+				      const struct compile_connection *k,
+				      const struct foreign_key_fact *f)
 {
 	const struct connector_table *child = compile_table_of(k, f->child_id);
 	const struct connector_table *parent =
@@ -177,13 +187,14 @@ bool check_cascade_finding(struct compile *c, size_t source,
 			continue;
 		if (k->connector->traits.wants_events ||
 		    k->connector->traits.has_documents)
-			tell_untold(c, &c->connections[source], k, &wanted);
+			report_uncaptured_cascade(c, &c->connections[source], k,
+						  &wanted);
 		else if (find_key(&found[i], &wanted, &there, &replace)
 				 ? there.on_delete != wanted.on_delete ||
 					   there.on_update != wanted.on_update
 				 : !is_added_later(c, k, child, &wanted))
-			tell_missing_key(c, &c->connections[source], k, &wanted,
-					 replace);
+			report_missing_foreign_key(c, &c->connections[source],
+						   k, &wanted, replace);
 	}
 	return true;
 }

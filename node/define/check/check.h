@@ -27,7 +27,7 @@ struct mode_check {
 	void *ctx;
 	/* The sync that has this table; may return NULL. */
 	const Synod__Definition__Sync *(*sync_of)(void *ctx, uint32_t table_id);
-	/* As connector.check, of n tables in the place of those above. */
+	/* Calls connector.check for n tables that replace those above. */
 	int (*check)(void *ctx, const struct connector_table *tables,
 		     struct connector_findings *out, struct err *e);
 	const struct define_env *env; /* NULL: this is not a plan */

@@ -8,7 +8,10 @@
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 
-/* Without a table: is the connection read? */
+/*
+ * Does the active definition write this table? If table is NULL, does it
+ * capture from the connection?
+ */
 static bool is_in_force(const struct compile *c, uint32_t connection_id,
 			const char *table)
 {

@@ -7,7 +7,7 @@
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
-/* Of all tables. Those behind it may have rows. */
+/* This limits the time for all tables. The rest are assumed to have rows. */
 enum { LOOK_MS = 4000 };
 
 enum rows { ROWS_NONE, ROWS_MAYBE, ROWS_SEEN, ROWS__N };
@@ -18,14 +18,16 @@ struct search {
 	int64_t until_us;
 };
 
-/* -- who has rows ---------------------------------------------------------- */
+/* -- which sides have rows ------------------------------------------------- */
 
 static void note_row(void *ctx, const struct reader_row *row)
 {
 	*(enum rows *)ctx = ROWS_SEEN;
 }
 
-/* An API counts its requests, and is not asked. */
+/*
+ * Tries to read one row. An API is skipped, because its requests are limited.
+ */
 static enum rows rows_of_side(const struct search *s,
 			      struct compile_connection *k,
 			      const struct connector_table *table)
@@ -42,7 +44,10 @@ static enum rows rows_of_side(const struct search *s,
 	return rc && rows == ROWS_NONE ? ROWS_MAYBE : rows;
 }
 
-/* On two sides. From the last one on, which is mostly the empty one. */
+/*
+ * Do at least two sides have rows? The search starts with the last connection,
+ * which is usually the empty one.
+ */
 static enum rows rows_of_table(const struct search *s,
 			       const Synod__Definition__Table *t)
 {
@@ -65,7 +70,7 @@ static enum rows rows_of_table(const struct search *s,
 	return ROWS_MAYBE;
 }
 
-/* A side joins a table in which the rules of columns decide. */
+/* Does a new side join a table that has conflict rules for single columns? */
 static bool is_joined_with_rules(const Synod__Definition__Sync *sync,
 				 const Synod__Definition__Table *was,
 				 const Synod__Definition__Table *t)
@@ -79,7 +84,10 @@ static bool is_joined_with_rules(const Synod__Definition__Sync *sync,
 	return has_new_side && has_rules;
 }
 
-/* Of a table that is loaded again, or put back, the plan tells elsewhere. */
+/*
+ * Checks the sync's new tables, and those with column rules that gain a side.
+ * Reloaded and returning tables have plan lines of their own.
+ */
 static enum rows rows_of_sync(const struct search *s,
 			      const Synod__Definition__Sync *sync)
 {
@@ -101,9 +109,9 @@ static enum rows rows_of_sync(const struct search *s,
 	return most;
 }
 
-/* -- what is said ---------------------------------------------------------- */
+/* -- reporting ------------------------------------------------------------- */
 
-/* Returns how many there are. */
+/* Lists the columns that have their own rules, and returns their number. */
 static size_t put_ruled_columns(struct line *l,
 				const Synod__Definition__Sync *s)
 {
@@ -153,8 +161,8 @@ static void put_winner(struct line *l, const Synod__Definition__Definition *d,
 			    "values where it has NULLs");
 }
 
-static void tell_first_load(struct compile *c, const Synod__Definition__Sync *s,
-			    enum rows rows)
+static void report_first_load(struct compile *c,
+			      const Synod__Definition__Sync *s, enum rows rows)
 {
 	struct line l = {0};
 
@@ -185,9 +193,12 @@ void check_initial_load(struct compile *c)
 		if (!sync->is_two_way || sync->initial->is_off)
 			continue;
 		const enum rows rows = rows_of_sync(&s, sync);
-		/* What stands in the way of reading them comes first. */
+		/*
+		 * A failed check may be the reason why the rows could not be
+		 * read, so do not add a guess to it.
+		 */
 		if (rows == ROWS_SEEN ||
 		    (rows == ROWS_MAYBE && c->plan->n_failed == 0))
-			tell_first_load(c, sync, rows);
+			report_first_load(c, sync, rows);
 	}
 }

@@ -18,10 +18,10 @@
 #include "proto/lookup.h"
 
 enum {
-	ROWS = 84, /* of a table that are looked at: 4, 16 and 64 */
-	/* One in so many that is another row stops the plan. */
+	ROWS = 84, /* rows sampled per table: 4 + 16 + 64 */
+	/* The plan fails if at least one in SHARE common keys collides. */
 	SHARE = 4,
-	/* Of all tables. Those behind it are told. */
+	/* This limits the time for all tables. The rest get a warning. */
 	LOOK_MS = 8000,
 };
 
@@ -30,16 +30,17 @@ static const char unseen[] =
 	"are the same row; where they are not, one of the two is lost; set "
 	"'initial: { authority: ... }' to choose the winning side";
 
-/* Rows by their keys; of each value a digest, 0 where there is none. */
+/* The sampled keys, with a digest of each value, or 0 if there is no value. */
 struct sample {
 	struct arena arena;
 	size_t n, n_fields;
 	size_t unique; /* a field that could be the key; 0: there is none */
 	struct bytes keys[ROWS];
-	uint64_t *here[ROWS], *there[ROWS]; /* there: NULL, it is not */
+	/* there[i] is NULL if the other side lacks the row. */
+	uint64_t *here[ROWS], *there[ROWS];
 };
 
-/* -- their rows ------------------------------------------------------------ */
+/* -- reading the sample ---------------------------------------------------- */
 
 static uint64_t value_digest(const struct value *value)
 {
@@ -90,7 +91,10 @@ static void take_there(void *ctx, const struct reader_row *row)
 			s->there[i] = digests_of(s, row);
 }
 
-/* Those of a side: the first ones, or these keys. */
+/*
+ * Reads a side's first rows if the sample is empty, and otherwise its rows with
+ * the sampled keys.
+ */
 static int read_sample(struct compile *c, struct compile_connection *k,
 		       const Synod__Definition__Table *t, struct sample *s)
 {
@@ -112,7 +116,7 @@ static int read_sample(struct compile *c, struct compile_connection *k,
 	return rc < 0 ? rc : 0;
 }
 
-/* -- are they the same? ---------------------------------------------------- */
+/* -- comparing rows -------------------------------------------------------- */
 
 static bool is_number(uint32_t type)
 {
@@ -120,9 +124,11 @@ static bool is_number(uint32_t type)
 	       type == VALUE_DECIMAL;
 }
 
-/* Does the field tell one row from another? Held against the next one it would
- * be equal by accident. */
-static bool is_telling(const struct sample *s, size_t field)
+/*
+ * Does the field distinguish rows? Each row is compared with the next row of
+ * the other side, and at most a tenth of these unrelated pairs may be equal.
+ */
+static bool is_distinguishing(const struct sample *s, size_t field)
 {
 	size_t n = 0, n_equal = 0, last = s->n;
 
@@ -137,10 +143,13 @@ static bool is_telling(const struct sample *s, size_t field)
 	return n_equal * 10 <= n;
 }
 
-/* Numbers count from one on both sides: they say something only where there is
- * nothing else. */
-static size_t find_telling(const struct sample *s,
-			   const Synod__Definition__Table *t, size_t *out)
+/*
+ * Lists the distinguishing fields. Numeric fields are used only if there are no
+ * others, because both sides may have counted them up from one.
+ */
+static size_t find_distinguishing(const struct sample *s,
+				  const Synod__Definition__Table *t,
+				  size_t *out)
 {
 	size_t n = 0;
 
@@ -149,7 +158,7 @@ static size_t find_telling(const struct sample *s,
 			if (!t->fields[i]->is_retired &&
 			    !lookup_is_mapped(t, i) &&
 			    is_number(t->fields[i]->type) == (numbers == 1) &&
-			    is_telling(s, i))
+			    is_distinguishing(s, i))
 				out[n++] = i;
 	return n;
 }
@@ -190,7 +199,7 @@ static bool is_unique_everywhere(struct compile *c,
 	return true;
 }
 
-/* The first field that is unique and NOT NULL on all sides; 0: none is. */
+/* Returns the first field that is unique and NOT NULL on all sides, or 0. */
 static size_t find_unique(struct compile *c, const Synod__Definition__Table *t)
 {
 	if (c->env->level < LEVEL_REFERENCES)
@@ -202,19 +211,22 @@ static size_t find_unique(struct compile *c, const Synod__Definition__Table *t)
 	return 0;
 }
 
-/* Different rows can share other values, such as a name. */
+/*
+ * A difference in a unique field counts even if other values are equal, because
+ * unrelated rows can share a value such as a name.
+ */
 static bool differs_in_unique(const struct sample *s, size_t row)
 {
 	return s->unique && s->here[row][s->unique] != s->there[row][s->unique];
 }
 
-/* How many are other rows, of so many that both sides have. */
+/* Counts the keys that identify unrelated rows, out of *n_both common keys. */
 static size_t count_collisions(struct sample *s,
 			       const Synod__Definition__Table *t,
 			       size_t *n_both)
 {
 	size_t *fields = arena_alloc(&s->arena, s->n_fields * sizeof *fields);
-	size_t n = find_telling(s, t, fields), n_collisions = 0;
+	size_t n = find_distinguishing(s, t, fields), n_collisions = 0;
 
 	*n_both = 0;
 	for (size_t i = 0; i < s->n; i++) {
@@ -234,7 +246,7 @@ static size_t count_collisions(struct sample *s,
 	return n_collisions;
 }
 
-/* -- what is said ---------------------------------------------------------- */
+/* -- reporting ------------------------------------------------------------- */
 
 static void report_collisions(struct compile *c, const struct merged_table *m,
 			      size_t unique, size_t n_collisions, size_t n_both)
@@ -268,7 +280,7 @@ static void report_collisions(struct compile *c, const struct merged_table *m,
 					  c->out, m->sync->connection_ids[0]));
 }
 
-/* The first side that has rows against each behind it. */
+/* Compares the first side that has rows with each later side. */
 static int sample_table(struct compile *c, const struct merged_table *m,
 			struct sample *s)
 {
@@ -302,7 +314,7 @@ void check_key_collisions(struct compile *c)
 	int64_t until_us = clock_mono_us(&clock) + (int64_t)LOOK_MS * 1000;
 	struct sample *s = mem_zero(1, sizeof *s);
 
-	/* What stands in the way of reading them comes first. */
+	/* A failed check may explain a read error, so do not warn then. */
 	bool is_ready = c->plan->n_failed == 0;
 	for (size_t i = 0; i < c->n_merges; i++) {
 		const struct merged_table *m = &c->merges[i];

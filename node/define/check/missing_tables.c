@@ -30,9 +30,9 @@ static size_t gather_new(struct compile *c, const struct compile_connection *k,
 	return n;
 }
 
-/* The check of the tables that are there has looked at the server, too. */
-static bool is_told(const struct connector_findings *known,
-		    const struct connector_finding *f)
+/* Has the check of the existing tables already made this server finding? */
+static bool is_known_finding(const struct connector_findings *known,
+			     const struct connector_finding *f)
 {
 	for (size_t i = 0; !f->table && i < known->n; i++)
 		if (strcmp(known->list[i].text, f->text) == 0)
@@ -60,7 +60,7 @@ void check_missing_tables(struct compile *c, struct compile_connection *k,
 	for (size_t i = 0; i < found.n; i++) {
 		if (!(found.list[i].is_fatal ||
 		      found.list[i].labels & FINDING_NOTE) ||
-		    is_told(out, &found.list[i]))
+		    is_known_finding(out, &found.list[i]))
 			continue;
 		connector_find(out, true, NULL, NULL, "%s", "");
 		out->list[out->n - 1] = found.list[i];

@@ -7,7 +7,10 @@
 #include "node/define/check/check.h"
 #include "proto/lookup.h"
 
-/* NULL: no table is a target in shadow mode. */
+/*
+ * Returns a copy of the tables in which shadow targets are not written, or NULL
+ * if there are no such targets.
+ */
 static struct connector_table *only_read_tables(const struct mode_check *m,
 						struct arena *arena)
 {
@@ -62,7 +65,7 @@ static void defer_finding(struct connector_findings *out,
 {
 	const char *prefix = f.is_fatal ? "needed to go live" : "once live";
 
-	/* The findings of the source are judged by these facts. */
+	/* Leave facts as they are; the source's findings depend on them. */
 	if (!f.fact) {
 		f.text = with_prefix(out->arena, prefix, f.text);
 		f.shape = f.shape ? with_prefix(out->arena, prefix, f.shape)
@@ -99,7 +102,7 @@ blocked_sync(const struct mode_check *m, const struct connector_finding *f)
 	return NULL;
 }
 
-/* False: the finding does not block a switch. */
+/* Adds a failure and returns true if the finding blocks a switch. */
 static bool refuse_switch(const struct mode_check *m,
 			  const struct connector_finding *f,
 			  struct connector_findings *out)

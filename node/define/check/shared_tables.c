@@ -14,10 +14,13 @@
 struct rounds {
 	struct compile *c;
 	const struct compile_connection *k;
-	/* Of each table: the first one of its name; its round, from 1 on. */
+	/*
+	 * For each table, `first` is the index of the first table of the same
+	 * name, and `round` is its round, starting at 1.
+	 */
 	size_t *first, *round;
 	size_t n;
-	/* Tables of the round at hand, and of the last one that was asked. */
+	/* The tables of this round, and of the last one that was checked. */
 	struct connector_table *now, *asked;
 	size_t n_names;
 	struct connector_findings answer;
@@ -39,7 +42,7 @@ static int ask_check(const struct rounds *r,
 			  : r->k->connector->check(&target, tables, n, out, e);
 }
 
-/* False: each name is there once. */
+/* Fills r->first. Returns true if a table name occurs more than once. */
 static bool find_names(struct rounds *r)
 {
 	struct map *seen = map_new();
@@ -63,7 +66,10 @@ static bool find_names(struct rounds *r)
 	return has_twice;
 }
 
-/* Behind the last round that has one of its names. last: by `first`. */
+/*
+ * Puts the sync into the round after the last one that has any of its table
+ * names. `last` has that round for each name, indexed by r->first.
+ */
 static void place_sync(struct rounds *r, const Synod__Definition__Sync *s,
 		       size_t *last)
 {
@@ -79,7 +85,7 @@ static void place_sync(struct rounds *r, const Synod__Definition__Sync *s,
 	r->n = round > r->n ? round : r->n;
 }
 
-/* Returns how many. */
+/* Selects one table per name, preferring this round's. Returns their number. */
 static size_t gather_round(const struct rounds *r, size_t round,
 			   struct connector_table *out)
 {
@@ -119,7 +125,10 @@ static bool is_new_finding(const struct rounds *r, size_t round,
 	return true;
 }
 
-/* To a check: it does not look at ids, nor at what a constant says. */
+/*
+ * Would both tables get the same findings? A check depends neither on IDs nor
+ * on the values of constants.
+ */
 static bool is_checked_alike(const struct connector_table *a,
 			     const struct connector_table *b)
 {
@@ -159,7 +168,7 @@ static uint32_t id_now(const struct rounds *r, uint32_t asked_id)
 	return asked_id;
 }
 
-/* Of the answer, as of the tables at hand. */
+/* Returns a finding of the shared answer, with this round's table IDs. */
 static struct connector_finding finding_now(const struct rounds *r, size_t i)
 {
 	struct connector_finding f = r->answer.list[i];

@@ -10,26 +10,35 @@
 
 struct orphans {
 	struct compile *c;
-	/* By id from first_matched_id on: why it goes; NULL: it stays. */
+	/*
+	 * The reason for excluding each table, or NULL to keep it. The index is
+	 * the table's ID minus first_matched_id.
+	 */
 	const char **why;
 };
 
-/* One that is yet to be made has a number of its own (source_outline.c): it
- * goes nowhere. */
-static bool is_meant(const struct orphans *o, uint32_t id)
+/*
+ * Is this a new table that a pattern has matched? A table that has yet to be
+ * created has an ID outside this range (source_outline.c), and is never
+ * excluded.
+ */
+static bool is_new_match(const struct orphans *o, uint32_t id)
 {
 	return id >= o->c->first_matched_id && id < o->c->out->next_table_id;
 }
 
-static bool table_goes(const struct orphans *o, uint32_t id)
+static bool is_marked_for_exclusion(const struct orphans *o, uint32_t id)
 {
-	return is_meant(o, id) && o->why[id - o->c->first_matched_id];
+	return is_new_match(o, id) && o->why[id - o->c->first_matched_id];
 }
 
-/* False: it went before, or a person has named it, or has it in force. */
-static bool let_table_go(struct orphans *o, uint32_t id, const char *why)
+/*
+ * Marks a table for exclusion. Returns false if it is already marked, is listed
+ * by name, or is active.
+ */
+static bool mark_for_exclusion(struct orphans *o, uint32_t id, const char *why)
 {
-	if (!is_meant(o, id) || table_goes(o, id))
+	if (!is_new_match(o, id) || is_marked_for_exclusion(o, id))
 		return false;
 	o->why[id - o->c->first_matched_id] = arena_strdup(o->c->arena, why);
 	return true;
@@ -45,7 +54,7 @@ static bool orphan_table(struct orphans *o, uint32_t id, const char *parent,
 		 "table, and '%s' does not report cascaded changes; sync that "
 		 "table too",
 		 parent, source->definition->name);
-	return let_table_go(o, id, l.text);
+	return mark_for_exclusion(o, id, l.text);
 }
 
 static const struct connector_table *
@@ -74,15 +83,17 @@ static bool is_written_already(const struct compile *c,
 	return false;
 }
 
-/* Earlier releases left out every table without a key, so nothing about one may
- * fail the definition that has it by a pattern. */
+/*
+ * Excludes a matched table without a key after a fatal finding. Earlier
+ * releases excluded all such tables, so one of them must not fail the plan now.
+ */
 static bool follow_keyless(struct orphans *o, const struct connector_table *t,
 			   const struct connector_finding *f)
 {
 	if (!f->is_fatal ||
 	    ((f->labels & FINDING_FIRST) && is_written_already(o->c, t)))
 		return false;
-	return let_table_go(o, t->table->id, f->text);
+	return mark_for_exclusion(o, t->table->id, f->text);
 }
 
 static bool follow_finding(struct orphans *o,
@@ -100,18 +111,19 @@ static bool follow_finding(struct orphans *o,
 	if (f->lacks || (f->labels & FINDING_UNFIT)) {
 		const struct connector_table *t = table_called(k, f->table);
 		return t &&
-		       (f->lacks ? orphan_table(o, t->table->id, f->lacks, k)
-				 : let_table_go(o, t->table->id, f->text));
+		       (f->lacks
+				? orphan_table(o, t->table->id, f->lacks, k)
+				: mark_for_exclusion(o, t->table->id, f->text));
 	}
 	if (!f->needs_fact || !foreign_key_fact_read(f->fact, &fact) ||
-	    !table_goes(o, fact.parent_id))
+	    !is_marked_for_exclusion(o, fact.parent_id))
 		return false;
 	const struct connector_table *parent =
 		compile_table_of(k, fact.parent_id);
 	return parent && orphan_table(o, fact.child_id, parent->side->table, k);
 }
 
-/* Who refers to one that goes does so, too. */
+/* Repeats until nothing changes, because one exclusion can cause another. */
 static void search_orphans(struct orphans *o,
 			   const struct connector_findings *found)
 {
@@ -127,18 +139,22 @@ static void search_orphans(struct orphans *o,
 	}
 }
 
-/* -- they go --------------------------------------------------------------- */
-/* True: some went. A sync needs a table: where all would go, none does, and the
- * check says what stands in the way. */
+/* -- excluding the tables -------------------------------------------------- */
+/*
+ * Removes the marked tables, and returns true if there were any. If all are
+ * marked, they all stay and their findings are reported, because a sync needs a
+ * table.
+ */
 static bool leave_orphans_out(struct orphans *o, Synod__Definition__Sync *s)
 {
 	size_t n_going = 0, n_before = s->n_tables, n = 0;
 
 	for (size_t i = 0; i < s->n_tables; i++)
-		n_going += table_goes(o, s->tables[i]->id);
+		n_going += is_marked_for_exclusion(o, s->tables[i]->id);
 	for (size_t i = 0; i < s->n_tables; i++) {
 		Synod__Definition__Table *t = s->tables[i];
-		if (!table_goes(o, t->id) || n_going == s->n_tables)
+		if (!is_marked_for_exclusion(o, t->id) ||
+		    n_going == s->n_tables)
 			s->tables[n++] = t;
 		else
 			resolve_exclude_table(
@@ -149,8 +165,10 @@ static bool leave_orphans_out(struct orphans *o, Synod__Definition__Sync *s)
 	return n < n_before;
 }
 
-/* The set-up script of a connection has the repairs that let a table without a
- * key join. */
+/*
+ * Keeps the findings of excluded tables without a key as warnings, so that the
+ * connection's setup script has the SQL that lets them join.
+ */
 static void keep_repairs(struct compile *c, const struct compile_connection *k,
 			 const struct connector_findings *found)
 {
@@ -184,8 +202,11 @@ static void forget_orphans(struct compile *c, struct compile_connection *k)
 	k->n_tables = n;
 }
 
-/* Only the joining tables are checked at first, so a cascade from one that the
- * sync has already seems to lack its parent. False: it does lack it. */
+/*
+ * Adds an active parent table to the check, and returns true if it did. At
+ * first only the joining tables are checked, so a cascade from an active table
+ * would seem to come from outside the sync.
+ */
 static bool add_parent(struct compile *c, const struct compile_connection *k,
 		       const char *name)
 {

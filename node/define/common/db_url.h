@@ -33,7 +33,7 @@ struct db_url {
 /* Returns ERR_INVALID if the URL is malformed or ambiguous, or if it has an
  * unsupported parameter that affects security. */
 int db_url_parse(struct db_url *u, const char *text, struct err *e);
-/* NULL: the URL does not set this option. */
+/* Returns NULL if the URL does not set this option. */
 const char *db_url_get(const struct db_url *u, const char *option);
 
 /* Can a URL describe a connection of this kind? */

@@ -17,7 +17,7 @@ bool names_is_pattern(const char *name)
 
 bool names_match(const char *pattern, const char *name)
 {
-	/* The schema that need not be written need not be written here. */
+	/* Names omit the default schema, so remove it from the pattern too. */
 	return phrase_matches(strncmp(pattern, "public.", 7) == 0 ? pattern + 7
 								  : pattern,
 			      name);
@@ -48,7 +48,7 @@ const char *names_plain(struct arena *arena, const char *path)
 	for (const char *at = path; *at; at++) {
 		bool is_quote = *at == '"' || *at == '`';
 		if (is_quote && at[1] == *at)
-			at++; /* one that is of the name */
+			at++; /* A doubled quote is part of the name. */
 		else if (is_quote)
 			continue;
 		out[n++] = *at;
@@ -64,7 +64,7 @@ const char *names_fold(struct arena *arena, const char *name, bool is_alike)
 
 	for (const char *at = name; *at; at++) {
 		unsigned char c = (unsigned char)*at;
-		/* Letters beyond ASCII are letters. */
+		/* Treat all non-ASCII bytes as letters. */
 		if (!is_alike || isalnum(c) || c >= 0x80 || c == '.')
 			out[n++] = small_letter(*at);
 	}

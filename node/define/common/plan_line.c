@@ -127,7 +127,7 @@ const char *line_accuracy_name(enum line_accuracy accuracy)
 	return names[accuracy];
 }
 
-/* The last line becomes the sum of its class, or is added to that sum. */
+/* Merges the last line into the summary line of its class, if there is one. */
 static void sum_up_last(struct define_plan *p)
 {
 	struct define_change *last = &p->changes[p->n_changes - 1];

@@ -18,7 +18,7 @@ __attribute__((format(printf, 2, 3))) void line_put(struct line *l,
 /* Appends a list item, after ", " unless it is the first. */
 __attribute__((format(printf, 2, 3))) void line_put_item(struct line *l,
 							 const char *fmt, ...);
-/* A text of at most a line that lives as long as the plan. */
+/* Formats a text in the plan's arena, truncated to the length of a line. */
 __attribute__((format(printf, 2, 3))) const char *
 line_format(struct define_plan *p, const char *fmt, ...);
 
@@ -48,7 +48,7 @@ enum line_kind {
 	LINE__N
 };
 
-/* "sync" and "stock". */
+/* What a line is about, for example {"sync", "stock"}. */
 struct line_subject {
 	const char *kind, *name;
 };
@@ -66,7 +66,7 @@ static inline struct line_subject of_sync(const char *name)
 struct line_subject of_table(struct define_plan *p, const char *sync,
 			     const char *table);
 
-/* The line is lent until the next one is added. */
+/* Adds a line. The result is valid until the next line is added. */
 __attribute__((format(printf, 4, 5))) struct define_change *
 line_add(struct define_plan *p, enum line_kind kind, struct line_subject what,
 	 const char *fmt, ...);

@@ -6,10 +6,10 @@
 #include "node/define/common/lend.h"
 #include "node/script/script_expression.h"
 
-/* Tables that are described by one remote check: its answer is one frame. */
+/* This limits the tables of one request, whose answer must fit into a frame. */
 enum { LOOKS_MAX = 100 };
 
-/* -- who asks -------------------------------------------------------------- */
+/* -- the requesting node --------------------------------------------------- */
 static Synod__Peer__ErrandQuestion
 question_of(const struct remote_check *q,
 	    Synod__Peer__ErrandQuestion__What what)
@@ -24,7 +24,7 @@ question_of(const struct remote_check *q,
 	return out;
 }
 
-/* 0 and an answer that is no error, which the caller frees. */
+/* Sends a question. On success, the caller must free *out. */
 static int ask_others(struct remote_check *q,
 		      const Synod__Peer__ErrandQuestion *question,
 		      Synod__Peer__ErrandAnswer **out, struct err *e)
@@ -184,7 +184,7 @@ static void take_schema(struct arena *arena,
 	take_keys(arena, from, &l->schema);
 }
 
-/* By a node that does not know how to do it at once. */
+/* Describes the tables one by one, for a node that cannot do all at once. */
 static int describe_each(struct remote_check *q, struct connector_look *looks,
 			 size_t n, struct err *e)
 {
@@ -330,7 +330,7 @@ int remote_check_check(struct remote_check *q,
 	return 0;
 }
 
-/* -- who does it ----------------------------------------------------------- */
+/* -- the answering node ---------------------------------------------------- */
 struct doing {
 	const Synod__Peer__ErrandQuestion *question;
 	const struct connector *connector;
@@ -340,7 +340,8 @@ struct doing {
 };
 
 static Synod__Peer__ErrandColumn **
-tell_columns(struct arena *arena, const struct connector_schema *schema)
+encode_described_columns(struct arena *arena,
+			 const struct connector_schema *schema)
 {
 	Synod__Peer__ErrandColumn **list =
 		arena_zero(arena, schema->n, sizeof(list[0]));
@@ -385,14 +386,14 @@ static int describe_table(struct doing *d, struct err *e)
 	out->is_unlogged = schema.is_unlogged;
 	out->takes_what_comes = schema.takes_what_comes;
 	out->wants_history = schema.wants_history;
-	out->columns = tell_columns(d->arena, &schema);
+	out->columns = encode_described_columns(d->arena, &schema);
 	out->n_columns = schema.n;
 	return 0;
 }
 
-static void tell_keys(struct arena *arena,
-		      const struct connector_schema *schema,
-		      Synod__Peer__ErrandSchema *out)
+static void encode_described_keys(struct arena *arena,
+				  const struct connector_schema *schema,
+				  Synod__Peer__ErrandSchema *out)
 {
 	out->keys = arena_zero(arena, schema->n_keys, sizeof(out->keys[0]));
 	for (size_t i = 0; i < schema->n_keys; i++) {
@@ -415,7 +416,7 @@ static void tell_keys(struct arena *arena,
 	}
 }
 
-/* What came of one name of the question. */
+/* Appends the result for one name of the question. */
 static Synod__Peer__ErrandSchema *add_result(struct doing *d, int code,
 					     const char *why)
 {
@@ -473,8 +474,8 @@ static int describe_all(struct doing *d, struct err *e)
 			continue;
 		to->table = lend(l->schema.table);
 		to->n_columns = l->schema.n;
-		to->columns = tell_columns(d->arena, &l->schema);
-		tell_keys(d->arena, &l->schema, to);
+		to->columns = encode_described_columns(d->arena, &l->schema);
+		encode_described_keys(d->arena, &l->schema, to);
 		to->tells_before = l->schema.tells_before;
 		to->needs_identity = l->schema.needs_identity;
 		to->is_unlogged = l->schema.is_unlogged;

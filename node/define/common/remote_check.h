@@ -15,9 +15,11 @@ enum { REMOTE_CHECK_NAMES_MAX = 4 * LIMIT_TABLES };
 /* The other nodes. */
 struct define_others {
 	void *ctx;
-	/* Blocks until that node has answered. *node is 0: all of them are
-	 * asked, and *node becomes the first that does it without an error.
-	 * NULL: there was no answer, and e says so. The caller frees it. */
+	/*
+	 * Blocks until *node has answered. If *node is 0, all nodes are asked,
+	 * and it is set to the first that succeeds. The caller frees the
+	 * answer. Returns NULL and sets e if there is none.
+	 */
 	Synod__Peer__ErrandAnswer *(*ask)(
 		void *ctx, const Synod__Peer__ErrandQuestion *question,
 		uint64_t *node, struct err *e);
@@ -27,12 +29,13 @@ struct define_others {
 	void (*foresee)(void *ctx, const Synod__Peer__ErrandQuestion *question);
 };
 
-/* -- who asks: as the calls of the connector ------------------------------- */
+/* -- the requesting node; these functions mirror the connector's ----------- */
 struct remote_check {
 	const struct define_others *others;
 	const struct connector_target *target;
-	struct arena *arena; /* of what comes back */
-	uint64_t node;       /* that does it; 0: remote_check_test finds one */
+	struct arena *arena; /* owns the results */
+	/* The node to ask. If it is 0, remote_check_test finds one. */
+	uint64_t node;
 };
 
 int remote_check_test(struct remote_check *q, struct err *e);
@@ -54,7 +57,7 @@ int remote_check_check(struct remote_check *q,
 		       const struct connector_table *tables, size_t n,
 		       struct connector_findings *out, struct err *e);
 
-/* -- who does it ----------------------------------------------------------- */
+/* -- the answering node ---------------------------------------------------- */
 /* Answers a question, using the connectors, secrets and base_dir of env. The
  * answer borrows from the question and the arena. */
 void remote_check_do(const Synod__Peer__ErrandQuestion *question,

@@ -37,7 +37,7 @@ void secrets_init(struct secrets *s, const char *folder,
 		folder_below(s->dirs[1], data, strlen(data));
 }
 
-/* Everything of a regular file, without the newline at its end. */
+/* Reads a whole regular file, and removes a trailing newline. */
 static int read_file(int fd, const char *path, char *buf, size_t cap,
 		     struct err *e)
 {
@@ -88,7 +88,7 @@ static int read_file(int fd, const char *path, char *buf, size_t cap,
 	return 0;
 }
 
-/* ERR_NOTFOUND, without a text: look in the next folder. */
+/* Returns ERR_NOTFOUND without a message if the directory lacks the file. */
 static int read_secret(const char *dir, const char *name, char *buf, size_t cap,
 		       struct err *e)
 {
@@ -128,7 +128,7 @@ static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 		memcpy(buf, reference, len + 1);
 		return 0;
 	}
-	/* A name has no slash: nothing outside of the folders is read. */
+	/* A valid name has no slash, so it cannot leave the directories. */
 	if (!config_value_name(name))
 		return err_set(e, ERR_INVALID,
 			       "%.80s is not a valid secret name; use only "
@@ -180,7 +180,7 @@ bool secrets_find_file(void *secrets, const char *name, char *path, size_t cap)
 	return false;
 }
 
-/* -- within trees ---------------------------------------------------------- */
+/* -- secrets in nested options --------------------------------------------- */
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the kind's table of words. */
 static int find_secrets(const struct connector_secrets *secrets,
 			const struct connector_option *word,

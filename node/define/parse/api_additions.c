@@ -73,7 +73,10 @@ static struct usage find_usage(const struct define_text *d,
 	return u;
 }
 
-/* An override has no fields, or no request of its own. */
+/*
+ * Is this a complete table description? A mere override lacks either fields or
+ * a request of its own.
+ */
 static bool is_whole_table(const struct connector_tree *t)
 {
 	static const char *const requests[] = {"changes", "get", "create",

@@ -7,7 +7,7 @@ enum { URL_MAX = 2048 };
 
 static const char secret_prefix[] = "secret://";
 
-/* NULL: it does not begin so. */
+/* Returns the text after the prefix, or NULL if it does not start with it. */
 static const char *after_prefix(const char *text, const char *prefix)
 {
 	return strncmp(text, prefix, strlen(prefix)) == 0
@@ -25,7 +25,7 @@ static void report_plain_secret(const struct yaml_node *node, const char *what,
 	config_problems_hide(problems, node->place, node->end);
 }
 
-/* False: it is no reference at all. */
+/* Validates a secret reference. Returns false if the text is not one. */
 static bool check_reference(const struct yaml_node *node,
 			    struct config_problems *problems)
 {

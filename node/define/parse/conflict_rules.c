@@ -12,7 +12,7 @@ struct check {
 
 /* -- one rule -------------------------------------------------------------- */
 
-/* In a mapping there is one rule, with what it goes by. */
+/* A rule that is written as a mapping must specify exactly one rule. */
 static void check_count(struct check *c, const struct define_rule *r)
 {
 	const struct yaml_node *const keys[] = {
@@ -25,7 +25,7 @@ static void check_count(struct check *c, const struct define_rule *r)
 		return;
 	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
 		n += keys[i] != NULL;
-	/* Without any, an unknown key may have been reported. */
+	/* If the mapping has only unknown keys, those were already reported. */
 	if (n > 1 || !mapping->first)
 		define_report_conflict(
 			c->problems, r->key,
@@ -40,7 +40,7 @@ static void check_script(struct check *c, const struct define_rule *r)
 	struct config_nearest near;
 
 	if (!r->script || !d->scripts_key)
-		return; /* or those that are in force */
+		return; /* The active definition may have the script. */
 	near = config_nearest_init(r->script);
 	for (size_t i = 0; i < d->n_scripts; i++) {
 		if (strcmp(d->scripts[i].name, r->script) == 0)
@@ -88,9 +88,9 @@ static void check_row_rule(struct check *c, const struct define_rule *r)
 			"put it under 'fields', next to 'default'");
 }
 
-/* -- all of a sync, or of a table ------------------------------------------ */
+/* -- the rules of a sync or a table ---------------------------------------- */
 
-/* is_whole: as a whole or by the column, whoever says it. */
+/* is_whole says that conflicts are resolved for whole rows, not by column. */
 static void check_conflicts(struct check *c, const struct define_conflicts *k,
 			    bool is_whole)
 {

@@ -14,7 +14,6 @@ struct check {
 
 static const char secret_prefix[] = "secret://";
 
-/* Is there a single text behind the key? Reports when not. */
 const struct yaml_node *parse_key_value(struct config_problems *problems,
 					const struct yaml_node *key)
 {
@@ -81,7 +80,7 @@ static void check_word(struct check *c, const struct connector_option *o,
 	config_field_note_words(o->words, node->text, c->problems);
 }
 
-/* A secret never stands in the text, and nothing else is taken from there. */
+/* A secret option must be a secret:// reference, and no other option may be. */
 static void check_secret(struct check *c, const struct connector_option *o,
 			 const struct yaml_node *node)
 {
@@ -110,7 +109,9 @@ static void check_secret(struct check *c, const struct connector_option *o,
 	}
 }
 
-/* It may have to be written anew, in its place. */
+/*
+ * A path must not be a block scalar, because paths.c may rewrite it in place.
+ */
 static void check_paths(struct check *c, const struct define_connection *k)
 {
 	for (size_t i = 0; i < k->options.n; i++) {
@@ -300,9 +301,12 @@ void parse_report_reserved_name(struct config_problems *problems,
 				      "setting; choose another name");
 }
 
-/* Names that are keys of a table's mapping: such a connection could not be
- * named there. The list does not follow the schema (parse_is_setting does):
- * the first release took all other names, and its definitions stay valid. */
+/*
+ * Rejects a connection that is named like a table setting, because a table's
+ * entry could not refer to it. The list is fixed, unlike parse_is_setting():
+ * the first release accepted all other names, and its definitions must stay
+ * valid.
+ */
 static void check_name(struct check *c, const struct yaml_node *key)
 {
 	static const char *const taken[] = {"table", "fields", "key", "where",
@@ -345,7 +349,7 @@ static void check_connection(struct check *c, struct define_connection *k)
 	}
 }
 
-/* -- two names of one ------------------------------------------------------ */
+/* -- duplicate connections ------------------------------------------------- */
 
 static bool is_same_option(const struct define_connection *a,
 			   const struct define_connection *b,
@@ -356,7 +360,10 @@ static bool is_same_option(const struct define_connection *a,
 	return x == y || (x && y && strcmp(x, y) == 0);
 }
 
-/* A sync between two names of one database would go round for ever. */
+/*
+ * Rejects two connections with equal options. A sync between them would
+ * replicate a database into itself.
+ */
 static void check_twins(struct check *c, const struct define_connection *a,
 			const struct define_connection *b)
 {

@@ -23,8 +23,10 @@ static void explain_option(const struct connector_option *o, FILE *out)
 	fputc('\n', out);
 }
 
-/* The word at ".tables.issues.changes"; a name that people choose may be left
- * out, unless it is the last. NULL: there is none. */
+/*
+ * Finds the option at a path such as ".tables.issues.changes", or returns NULL.
+ * A user-chosen name in the path may be omitted, unless it is the last part.
+ */
 static const struct connector_option *
 word_at(const struct connector_option *words, const char *path)
 {
@@ -45,8 +47,10 @@ word_at(const struct connector_option *words, const char *path)
 	return *path ? NULL : w;
 }
 
-/* "connections.sqlite": the options of a kind; or one of them, and all words
- * right below it. */
+/*
+ * Explains the options of a connection type, such as "connections.sqlite", or
+ * one option and the keys directly below it.
+ */
 static bool explain_kind(const char *path, connector_list kinds, FILE *out)
 {
 	static const char prefix[] = "connections.";

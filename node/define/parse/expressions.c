@@ -11,7 +11,10 @@ size_t parse_mapping_prefix(const char *key)
 	return strncmp(key, "from_", 5) == 0 ? 5 : 0;
 }
 
-/* "to_shop": the connection, and the way. NULL: it is no such key. */
+/*
+ * Splits a key such as "to_shop" into its direction and connection name.
+ * Returns NULL for any other key.
+ */
 static const char *connection_of(const char *key, bool *is_to)
 {
 	size_t way = parse_mapping_prefix(key);
@@ -29,7 +32,7 @@ const struct yaml_node *define_mapping(const struct define_sync *s,
 				       const struct define_field *f,
 				       const char *connection, bool is_to)
 {
-	/* Between two sides, what goes to the first comes from the other. */
+	/* With two sides, to_FIRST means the same as from_SECOND. */
 	const char *first = s->members[0].text;
 	bool may_turn = !is_to && s->n_members == 2;
 	for (size_t i = 0; i < f->sides.n; i++) {
@@ -45,7 +48,7 @@ const struct yaml_node *define_mapping(const struct define_sync *s,
 	return NULL;
 }
 
-/* Spaces in front of a block's text. */
+/* Counts the leading spaces of a line of the file. */
 static unsigned indent_of(struct bytes source, unsigned line)
 {
 	const uint8_t *at = source.data, *end = at + source.len;

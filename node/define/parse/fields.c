@@ -7,7 +7,7 @@
 const struct yaml_node *define_constant(const struct define_sync *s,
 					const struct define_field *f)
 {
-	/* A connection may be called so. */
+	/* A connection named "value" takes precedence. */
 	return define_is_member(s, "value") ? NULL
 					    : define_key(&f->sides, "value");
 }

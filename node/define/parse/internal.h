@@ -6,8 +6,10 @@
 #include "node/define/parse/parse.h"
 
 /* -- api_additions.c ------------------------------------------------------- */
-/* Removes `added` from the description, and those of the additions that would
- * get in the way. written: the connection's options, as the operator gave them.
+/*
+ * Removes `added` from the description, along with the additions that would
+ * change the definition's meaning. `written` has the connection's options as
+ * the operator wrote them.
  */
 void parse_api_additions(const struct define_text *d, const char *connection,
 			 const struct connector_tree *written,

@@ -12,8 +12,10 @@ static const char *const deletes[] = {"as-default", "update-wins",
 static const char *const rekeys[] = {"as-delete", "update-wins", "delete-wins",
 				     "queue", NULL};
 
-/* One table for rows and fields: what is of fields only is told so when it is
- * written for rows, by conflict_rules.c. */
+/*
+ * Row rules and field rules share these keys. conflict_rules.c rejects a
+ * field-only rule that is used for rows.
+ */
 static const struct config_field rule_fields[] = {
 	{.name = "",
 	 .kind = FIELD_WORD,

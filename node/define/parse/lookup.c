@@ -39,7 +39,7 @@ define_connection_named(const struct define_text *d, const char *name,
 	return out;
 }
 
-/* -- reading --------------------------------------------------------------- */
+/* -- counting -------------------------------------------------------------- */
 void define_count(const struct define_text *d, size_t *n_connections,
 		  size_t *n_syncs, size_t *n_tables)
 {
@@ -50,7 +50,7 @@ void define_count(const struct define_text *d, size_t *n_connections,
 		*n_tables += d->syncs[i].n_tables;
 }
 
-/* -- what it says ---------------------------------------------------------- */
+/* -- look-ups -------------------------------------------------------------- */
 
 const struct define_sync *define_sync_named(const struct define_text *d,
 					    const char *name)
@@ -125,7 +125,7 @@ const char *define_option(const struct define_connection *c,
 	return text ? text : option->preset;
 }
 
-/* A name of its own there, or the one for all. */
+/* Returns the name given for this connection, or else the one for all sides. */
 static const char *choose_name(const struct config_others *sides,
 			       const char *connection, const char *all,
 			       const struct yaml_node **node)
@@ -182,7 +182,7 @@ const char *define_column(const struct define_field *f, const char *connection,
 struct config_place define_place(const struct yaml_node *node, size_t at)
 {
 	struct config_place place = node->place;
-	/* Escapes and line breaks move what stands behind them. */
+	/* Escapes and line breaks shift the positions after them. */
 	bool is_straight = node->place.line == node->end.line &&
 			   node->end.column - node->place.column ==
 				   node->len + (node->is_plain ? 0 : 2);

@@ -31,8 +31,9 @@ static void put_option(const struct connector_option *o, const char *path,
 		fprintf(out, "Default: %s.\n", o->preset);
 }
 
-/* Words that several mappings share are told once, with the first of them.
- * NOLINTNEXTLINE(misc-no-recursion): as deep as the kind's table of words. */
+/*
+ * Keys that several mappings share are printed only for the first of them.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
 static void put_options(const struct connector_option *words, const char *above,
 			FILE *out)
 {

@@ -10,18 +10,22 @@
 
 enum { VARS_MAX = 64 };
 
-/* connector_tree.origin is the key, or the item of a list, in the operator's
- * text; NULL: it is of the known one. */
+/*
+ * connector_tree.origin is the key or list item in the operator's file. It is
+ * NULL for a node from the built-in description.
+ */
 struct trees {
 	struct config_problems *problems;
 	struct arena *arena;
 	const struct define_text *text;
 	const struct define_connection *k;
-	const struct yaml_node *known_key; /* NULL: it names none */
+	/* NULL without a built-in description */
+	const struct yaml_node *known_key;
 	const struct connector_tree *vars[VARS_MAX];
 	bool is_var_used[VARS_MAX];
 	size_t n_vars, put_bytes;
-	bool is_broken; /* that was reported, and all else would be a guess */
+	/* A problem was reported that makes further checks unreliable. */
+	bool is_broken;
 };
 
 /* -- problems -------------------------------------------------------------- */
@@ -36,7 +40,7 @@ static struct config_place place_of(const struct trees *t,
 	    p->kind == CONNECTOR_MISSING_KEY || node->kind != TREE_TEXT ||
 	    node->len == 0)
 		return key->place;
-	/* Behind a var the offset is one of another text. */
+	/* Once a variable is substituted, the offset does not fit the file. */
 	return p->offset > 0 && strcmp(node->text, p->at->text) == 0
 		       ? define_place(node, p->offset)
 		       : node->place;
@@ -86,8 +90,8 @@ static struct config_place name_place(const struct trees *t,
 }
 
 /* -- from YAML ------------------------------------------------------------- */
-/* node: a key, or an item. NOLINTNEXTLINE(misc-no-recursion): as deep as
- * yaml_tree_read lets a tree be. */
+/* Converts a YAML node, which is a mapping key or a list item.
+ * NOLINTNEXTLINE(misc-no-recursion): yaml_tree_read limits the depth. */
 static struct connector_tree *tree_of(struct trees *t,
 				      const struct yaml_node *node, bool is_key,
 				      bool is_known)
@@ -141,7 +145,7 @@ static struct connector_tree *written_tree(struct trees *t)
 	return out;
 }
 
-/* -- known texts ----------------------------------------------------------- */
+/* -- built-in descriptions ------------------------------------------------- */
 static void take_out(struct connector_tree *mapping, const char *name)
 {
 	struct connector_tree **at = &mapping->first;
@@ -166,7 +170,7 @@ const struct connector_known *define_known(const struct connector *kind,
 	return NULL;
 }
 
-/* NULL: it is broken. */
+/* Parses a built-in description. Returns NULL if it is invalid. */
 static struct connector_tree *read_known(struct trees *t,
 					 const struct connector_known *known)
 {
@@ -185,7 +189,7 @@ static struct connector_tree *read_known(struct trees *t,
 	return out;
 }
 
-/* NULL: there is none, which is reported. */
+/* Returns the named description, or reports a problem and returns NULL. */
 static struct connector_tree *known_tree(struct trees *t,
 					 const struct yaml_node *name)
 {
@@ -220,7 +224,7 @@ void define_sample(const struct connector *kind,
 	arena_free(&arena);
 }
 
-/* "GET /x" becomes { call: GET /x }, so that more can be said beside it. */
+/* Expands "GET /x" to {call: GET /x}, so that other keys can be merged in. */
 static void write_long(struct trees *t, struct connector_tree *base,
 		       const struct connector_option *main_word)
 {
@@ -246,8 +250,9 @@ static void report_absent(struct trees *t, const struct connector_tree *base,
 			     "give it a value, or delete the key");
 }
 
-/* Uses `over` up. NOLINTNEXTLINE(misc-no-recursion): as deep as a known text.
- */
+/*
+ * Merges `over` into `base`, reusing its nodes. A null value removes a key.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as a built-in description. */
 static void lay_over(struct trees *t, const struct connector_option *words,
 		     struct connector_tree *base, struct connector_tree *over)
 {
@@ -294,7 +299,10 @@ static bool lacks_secret(const struct connector_option *words,
 	return false;
 }
 
-/* Another polling interval does not change what a request asks for. */
+/*
+ * Has the operator overridden this request? Changing only a duration, such as
+ * the polling interval, does not count.
+ */
 static bool is_overridden(const struct connector_option *words,
 			  const struct connector_tree *t)
 {
@@ -312,9 +320,11 @@ static bool is_overridden(const struct connector_option *words,
 	return t->origin && !has_duration;
 }
 
-/* What a known text describes without its secret, as a webhook, is off until
- * the operator says something of it. So is the variant of something overridden.
- * NOLINTNEXTLINE(misc-no-recursion): as deep as the kind's table of words. */
+/*
+ * Removes the built-in parts that the operator has not mentioned and that
+ * either lack their secret, as a webhook does, or are a variant of something
+ * overridden.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
 static void drop_dormant(const struct connector_option *words,
 			 struct connector_tree *t)
 {
@@ -333,7 +343,7 @@ static void drop_dormant(const struct connector_option *words,
 	}
 }
 
-/* -- vars ------------------------------------------------------------------ */
+/* -- variables ------------------------------------------------------------- */
 static void take_vars(struct trees *t, const struct connector_tree *vars)
 {
 	bool is_good = vars->kind == CONNECTOR_TREE_MAPPING;
@@ -357,7 +367,10 @@ static void take_vars(struct trees *t, const struct connector_tree *vars)
 	t->is_broken = true;
 }
 
-/* The var that "{name" and `end` at this place name; t->n_vars: none. */
+/*
+ * Returns the index of the variable if the text at `at` is "{", its name and
+ * `end`. Otherwise returns t->n_vars.
+ */
 static size_t var_at(struct trees *t, const char *at, const char *end)
 {
 	for (size_t i = 0; *at == '{' && i < t->n_vars; i++) {
@@ -383,7 +396,9 @@ static const char *with_vars(struct trees *t, const char *text)
 			value_buf_put(&buf, at++, 1);
 			continue;
 		}
-		/* One that is missing shall not make others look wrong. */
+		/*
+		 * Use the name of an unset variable, to avoid further errors.
+		 */
 		const struct connector_tree *var = t->vars[i];
 		const char *value = *var->text ? var->text : var->name;
 		value_buf_put(&buf, value, strlen(value));
@@ -423,7 +438,7 @@ static void check_var(struct trees *t, size_t i)
 				    t->k->connector->trees.vars_option,
 				    var->name);
 	}
-	/* Where the known text has it, its table may have been taken out. */
+	/* A built-in variable may be unused because its table was removed. */
 	if (t->is_var_used[i] || !var->origin)
 		return;
 	for (size_t j = 0; j < t->n_vars; j++)
@@ -491,7 +506,7 @@ static void use_vars(struct trees *t, struct connector_tree *options)
 		check_var(t, i);
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- building the merged tree ---------------------------------------------- */
 /* Only where a Boolean is expected: elsewhere, TRUE is text for the API.
  * NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
 static void lower_booleans(const struct connector_option *words,
@@ -512,7 +527,7 @@ static void lower_booleans(const struct connector_option *words,
 	}
 }
 
-/* NULL: nothing can be said of it. */
+/* Returns the merged options, or NULL if they are too broken to validate. */
 static struct connector_tree *whole_tree(struct trees *t)
 {
 	const struct connector *kind = t->k->connector;

@@ -6,10 +6,14 @@
 
 #include "node/define/parse/internal.h"
 
-/* -- connections that are called like a setting ------------------------------
- * In the mapping of a table or a field, connections stand beside settings. The
- * first release took names that have become settings since, and its definitions
- * mean what they meant: where such a connection takes part, a text is its. */
+/*
+ * -- connections that are named like a setting -------------------------------
+ *
+ * In the mapping of a table or a field, connection names and settings share one
+ * namespace. The first release accepted connection names that have since become
+ * settings. Its definitions must keep their meaning, so in a sync with such a
+ * connection, that key with a scalar value refers to the connection.
+ */
 bool parse_is_newer_setting(const char *name)
 {
 	static const char *const released[] = {"table", "fields",    "key",
@@ -22,7 +26,7 @@ bool parse_is_newer_setting(const char *name)
 	return name[0] && parse_is_setting(name);
 }
 
-/* The first item of a list below the key, or the one that stands for it. */
+/* Returns the first item of the key's list, or its value if that is no list. */
 static struct yaml_node *first_item(const struct yaml_node *mapping,
 				    const char *name)
 {
@@ -107,7 +111,7 @@ static size_t report_blanks(const struct yaml_node *node,
 	return n;
 }
 
-/* The schema begins with an empty target. */
+/* config_schema_read() clears its target, so restore what was already set. */
 static void read_settings(struct define_text *d,
 			  struct config_problems *problems)
 {
@@ -122,7 +126,10 @@ static void read_settings(struct define_text *d,
 	d->is_diff = kept.is_diff;
 }
 
-/* Takes d, which is empty. current NULL: it is not known. */
+/*
+ * Parses into the empty d, and frees it on failure. current is NULL if the
+ * active definition is not known.
+ */
 static struct define_text *
 read_text(struct define_text *d, const Synod__Definition__Definition *current,
 	  const struct define_source *source, struct config_problems *problems)

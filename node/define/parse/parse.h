@@ -125,7 +125,9 @@ struct define_conflicts {
 	struct define_rule *fields;
 	size_t n_fields;
 	int merge; /* enum define_unit */
-	/* The numbers of DeleteRule; of key_vs_update AS_OTHERS is as-delete.
+	/*
+	 * These are DeleteRule values. For key_vs_update, AS_OTHERS means
+	 * `as-delete`.
 	 */
 	int delete_vs_update, key_vs_update;
 	const struct yaml_node *key, *merge_key, *delete_vs_update_key,
@@ -287,8 +289,10 @@ struct define_sync {
 	/* The connections in `between`, or `from` followed by `to`. */
 	struct define_name *members;
 	size_t n_members;
-	/* Of a diff within this connection, whose members are called "from" and
-	 * "to"; otherwise NULL. */
+	/*
+	 * If a diff compares two tables of one connection, this is its name,
+	 * and the members are called "from" and "to". Otherwise it is NULL.
+	 */
 	const char *only_connection;
 	bool is_two_way;
 };

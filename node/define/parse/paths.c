@@ -6,7 +6,7 @@
 
 #include "node/define/parse/internal.h"
 
-/* A text that is being copied up to where something is put in. */
+/* A file that is being copied, with some values replaced along the way. */
 struct rewrite {
 	struct bytes from;
 	size_t at;
@@ -15,7 +15,7 @@ struct rewrite {
 	size_t len;
 };
 
-/* The code point at a place of valid UTF-8. */
+/* Decodes one code point of valid UTF-8, and stores its length in *n. */
 static uint32_t decode_point(const char *text, size_t *n)
 {
 	const unsigned char *c = (const unsigned char *)text;
@@ -26,7 +26,7 @@ static uint32_t decode_point(const char *text, size_t *n)
 	return point;
 }
 
-/* What YAML takes for the end of a line: LF, CR LF, CR, NEL, LS, PS. */
+/* Is the next character a YAML line break (LF, CR LF, CR, NEL, LS or PS)? */
 static bool is_break(const struct rewrite *r, size_t *n)
 {
 	char text[5] = "";
@@ -39,7 +39,7 @@ static bool is_break(const struct rewrite *r, size_t *n)
 	       point == 0x2028 || point == 0x2029;
 }
 
-/* One character, or one end of a line. */
+/* Copies one character or one line break. */
 static void copy_one(struct rewrite *r)
 {
 	size_t n = 1;
@@ -58,8 +58,10 @@ static void copy_until(struct rewrite *r, struct config_place end)
 		copy_one(r);
 }
 
-/* In double quotes: what YAML would read as something else is escaped. Takes
- * ten bytes for a character at the most. */
+/*
+ * Appends text, escaped for a double-quoted YAML string. A character needs at
+ * most ten bytes.
+ */
 static void put_quoted(struct rewrite *r, const char *text)
 {
 	for (const char *c = text; *c;) {
@@ -94,13 +96,13 @@ static void put_path(struct rewrite *r, const struct yaml_node *node,
 	put_quoted(r, strncmp(node->text, "./", 2) == 0 ? node->text + 2
 							: node->text);
 	r->out[r->len++] = '"';
-	/* The old one goes. */
+	/* Skip the old value. */
 	size_t keep = r->len;
 	copy_until(r, node->end);
 	r->len = keep;
 }
 
-/* NULL: the option is no relative path. Nor is a URL one. */
+/* Returns the option's node if it is a relative path, and not a URL. */
 static const struct yaml_node *relative_path(const struct define_connection *c,
 					     const struct connector_option *o)
 {
@@ -148,7 +150,7 @@ char *define_absolute(const struct define_text *d, struct bytes text,
 	struct rewrite r = {.from = text, .place = {1, 1}};
 	r.out = mem_alloc(text.len + 1);
 	for (size_t i = 0; i < p.n; i++) {
-		/* The sites of a list share theirs. */
+		/* The sites of a list share one node. */
 		if (i && p.list[i] == p.list[i - 1])
 			continue;
 		put_path(&r, p.list[i], folder);

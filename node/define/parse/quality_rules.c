@@ -8,8 +8,10 @@ static bool clears_fields(const struct define_quality *q)
 	return q->on_fail == SYNOD__DEFINITION__QUALITY__ON_FAIL__CLEAR;
 }
 
-/* What is NULL at a target of a two-way sync would come back as its change and
- * write over the value that it was made from. */
+/*
+ * Validates `on_fail: null`. In a bidirectional sync, the NULL would be
+ * replicated back and overwrite the original value.
+ */
 static void check_clear(const struct define_sync *s,
 			const struct define_quality *q,
 			struct config_problems *problems)

@@ -14,16 +14,17 @@ struct writer {
 	struct define_text *d;
 	struct arena *arena;
 	const struct yaml_node *members[3]; /* between, from, to of the sync */
-	const struct define_list *from;     /* it is a share of such a sync */
+	/* The source list, if the sync is copied for each of its sites. */
+	const struct define_list *from;
 };
 
-/* The site at that place of a list. */
+/* One site of a list, by its index. */
 struct site {
 	const struct define_list *list;
 	size_t at;
 };
 
-/* A mapping or a list whose brothers are put together anew. */
+/* A mapping or a list whose children are being rebuilt. */
 struct chain {
 	struct yaml_node *node, **tail;
 };
@@ -48,8 +49,9 @@ static bool is_too_large(const struct writer *w)
 	return w->arena->used_bytes > LIMIT_SITES_BYTES;
 }
 
-/* Among these brothers; NULL: none is called so. */
-static struct yaml_node *find_brother(struct yaml_node *first, const char *name)
+/* Returns the sibling with this name, or NULL. */
+static struct yaml_node *find_yaml_sibling(struct yaml_node *first,
+					   const char *name)
 {
 	while (first && strcmp(first->text, name) != 0)
 		first = first->next;
@@ -59,9 +61,10 @@ static struct yaml_node *find_brother(struct yaml_node *first, const char *name)
 static struct yaml_node *value_of(const struct yaml_node *mapping,
 				  const char *name)
 {
-	struct yaml_node *key = mapping && mapping->kind == TREE_MAPPING
-					? find_brother(mapping->first, name)
-					: NULL;
+	struct yaml_node *key =
+		mapping && mapping->kind == TREE_MAPPING
+			? find_yaml_sibling(mapping->first, name)
+			: NULL;
 
 	return key ? key->value : NULL;
 }
@@ -82,8 +85,11 @@ static struct yaml_node *twin_of(struct writer *w, const struct yaml_node *node,
 	return out;
 }
 
-/* In a condition or an expression a site is a value: a number where all of its
- * list are, else a text, which gets the quotes that it lacks. */
+/*
+ * Replaces $site in a node's text. In a filter or an expression, the site is a
+ * number if all sites of its list are. Otherwise it is a string, and is quoted
+ * unless it is already within quotes.
+ */
 static void replace_site(struct writer *w, struct yaml_node *node,
 			 struct site s, bool is_code)
 {
@@ -122,7 +128,7 @@ static bool is_code_key(const char *key)
 	       strcmp(key, "check") == 0 || parse_mapping_prefix(key) > 0;
 }
 
-/* With all that is below it, for that site. */
+/* Copies a subtree, and replaces $site in it. */
 static struct yaml_node *copy_for_site(struct writer *w,
 				       const struct yaml_node *node,
 				       struct site s, bool is_code)
@@ -140,7 +146,7 @@ static struct yaml_node *copy_for_site(struct writer *w,
 	return out;
 }
 
-/* The key under another name, and its value for that site. */
+/* Copies a key under another name, and replaces $site in its value. */
 static struct yaml_node *copy_key(struct writer *w, const struct yaml_node *key,
 				  const char *name, struct site s, bool is_code)
 {
@@ -150,8 +156,10 @@ static struct yaml_node *copy_key(struct writer *w, const struct yaml_node *key,
 	return out;
 }
 
-/* In place of one that stands among brothers; the brothers that are written
- * stay linked until all is done, so that they can be looked through. */
+/*
+ * Keeps a node by appending a copy of it. The original siblings must stay
+ * linked, because they are searched until the expansion is complete.
+ */
 static void retain_node(struct writer *w, struct chain *c,
 			const struct yaml_node *node)
 {
@@ -191,16 +199,16 @@ static void write_connections(struct writer *w, struct yaml_node *mapping)
 		}
 		drop_key(key->value, "sites");
 		for (size_t i = 0; i < l->n; i++)
-			if (!find_brother(first, l->connections[i]))
+			if (!find_yaml_sibling(first, l->connections[i]))
 				chain_add(&c,
 					  copy_key(w, key, l->connections[i],
 						   (struct site){l, i}, false));
 	}
 }
 
-/* -- who takes part -------------------------------------------------------- */
+/* -- the members of a sync ------------------------------------------------- */
 
-/* `between` and `to`; a single name may stand without a list. */
+/* Expands `between` or `to`, which is a list or a single name. */
 static void write_members(struct writer *w, struct yaml_node *node)
 {
 	if (node && node->kind == TREE_TEXT &&
@@ -221,7 +229,7 @@ static void write_members(struct writer *w, struct yaml_node *node)
 		if (!l)
 			retain_node(w, &c, item);
 		for (size_t i = 0; l && i < l->n && !is_too_large(w); i++)
-			if (!find_brother(first, l->connections[i]))
+			if (!find_yaml_sibling(first, l->connections[i]))
 				chain_add(&c,
 					  twin_of(w, item, l->connections[i]));
 	}
@@ -232,7 +240,7 @@ static bool is_member(const struct writer *w, const char *name)
 	for (size_t i = 0; i < 3; i++) {
 		const struct yaml_node *m = w->members[i];
 		if (m && (strcmp(m->text, name) == 0 ||
-			  find_brother(m->first, name)))
+			  find_yaml_sibling(m->first, name)))
 			return true;
 	}
 	return false;
@@ -240,7 +248,7 @@ static bool is_member(const struct writer *w, const char *name)
 
 /* -- keys of tables, fields and conditions --------------------------------- */
 
-/* The keys that are written, and what is known of their mapping. */
+/* A mapping that is being expanded, with its original keys. */
 struct keys {
 	struct yaml_node *first;
 	struct chain out;
@@ -248,7 +256,10 @@ struct keys {
 	bool is_alone; /* a column of one side, which is not synced */
 };
 
-/* False: it names no list of which a site takes part. */
+/*
+ * Copies a key that names a site list for each site in the sync. Returns false
+ * if it names no list, or if none of its sites is a member.
+ */
 static bool write_key(struct writer *w, struct keys *k,
 		      const struct yaml_node *key)
 {
@@ -266,7 +277,7 @@ static bool write_key(struct writer *w, struct keys *k,
 		is_meant = true;
 		snprintf(name, sizeof name, "%.*s%s", (int)way, key->text,
 			 l->connections[i]);
-		if (!find_brother(k->first, name))
+		if (!find_yaml_sibling(k->first, name))
 			chain_add(&k->out,
 				  copy_key(w, key, name, (struct site){l, i},
 					   k->is_code || way > 0));
@@ -274,7 +285,9 @@ static bool write_key(struct writer *w, struct keys *k,
 	return is_meant;
 }
 
-/* A share has nothing of what is said of the other sites. */
+/*
+ * Does the key name another site? One site's copy of a sync omits those keys.
+ */
 static bool is_of_another(const struct writer *w, const char *key)
 {
 	const char *name =
@@ -285,7 +298,9 @@ static bool is_of_another(const struct writer *w, const char *key)
 	       !is_member(w, name);
 }
 
-/* above: the key that the node stands under. Those of `conflicts` are columns.
+/*
+ * Expands the keys in a subtree, whose parent key is `above`. `conflicts` is
+ * skipped, because its keys are column names.
  */
 static void write_keys(struct writer *w, struct yaml_node *node,
 		       const char *above)
@@ -322,7 +337,10 @@ static void write_sync(struct writer *w, struct yaml_node *sync)
 	write_keys(w, value_of(sync, "tables"), "tables");
 }
 
-/* A sync has one source: one of each site, NAME-SITE. */
+/*
+ * A sync has only one source, so a sync from a site list becomes one sync for
+ * each site, named NAME-SITE. Each is called a share.
+ */
 static void write_shares(struct writer *w, struct keys *k,
 			 const struct yaml_node *key)
 {
@@ -331,7 +349,7 @@ static void write_shares(struct writer *w, struct keys *k,
 	for (size_t i = 0; i < w->from->n && !is_too_large(w); i++) {
 		snprintf(name, sizeof name, "%s-%s", key->text,
 			 w->from->sites[i]);
-		if (find_brother(k->first, name))
+		if (find_yaml_sibling(k->first, name))
 			continue;
 		struct yaml_node *share = copy_key(
 			w, key, name, (struct site){w->from, i}, false);

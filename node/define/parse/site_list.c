@@ -35,7 +35,7 @@ const struct define_list *define_list_of(const struct define_text *d,
 	return NULL;
 }
 
-/* NULL: there are too many. */
+/* Finds or adds a list. Returns NULL if there are too many. */
 static struct define_list *open_list(struct reader *r, const char *name)
 {
 	const size_t bytes = LIMIT_CONNECTIONS * sizeof(const char *);
@@ -56,7 +56,9 @@ static struct define_list *open_list(struct reader *r, const char *name)
 	return &d->lists[d->n_lists++];
 }
 
-/* NULL: it is one of the list now; else why not. */
+/*
+ * Adds a site to the list. Returns NULL on success, and otherwise the reason.
+ */
 static const char *add_site(struct reader *r, struct define_list *l,
 			    const char *site)
 {
@@ -78,7 +80,7 @@ static const char *add_site(struct reader *r, struct define_list *l,
 	return NULL;
 }
 
-/* -- as it is written ------------------------------------------------------ */
+/* -- lists in the file ----------------------------------------------------- */
 
 static bool take_site(struct reader *r, struct define_list *l,
 		      const struct yaml_node *item, const char *site)
@@ -98,7 +100,7 @@ static bool take_site(struct reader *r, struct define_list *l,
 	return false;
 }
 
-/* "1..100"; "001..100" keeps its zeros. */
+/* Adds a range such as "1..100". "001..100" keeps its leading zeros. */
 static void take_range(struct reader *r, struct define_list *l,
 		       const struct yaml_node *item, const char *dots)
 {
@@ -142,7 +144,10 @@ static void take_item(struct reader *r, struct define_list *l,
 		take_site(r, l, item, item->text);
 }
 
-/* As a key of a table or a field it would be taken for all of its sites. */
+/*
+ * A list must not be named like a setting, because that key in a table or a
+ * field would be expanded for each site.
+ */
 static bool is_setting(const char *name)
 {
 	return parse_is_setting(name) || strcmp(name, "on_leave") == 0 ||
@@ -174,7 +179,7 @@ static void take_written_list(struct reader *r,
 		config_problem_add(r->problems, key->place, PROBLEM_BAD_VALUE,
 				   "'sites' is empty; list at least one site, "
 				   "or remove it");
-	/* The rest of the text is looked at as it is meant. */
+	/* Add a dummy site, so that the rest of the file can be checked. */
 	add_site(r, l, "1");
 }
 
@@ -193,7 +198,7 @@ static const struct yaml_node *first_below(const struct yaml_node *key)
 		       : NULL;
 }
 
-/* -- a text without connections -------------------------------------------- */
+/* -- a file without connections -------------------------------------------- */
 
 static void take_current(struct reader *r,
 			 const Synod__Definition__Definition *current)
@@ -228,7 +233,10 @@ static void guess_site(struct reader *r, const char *name, const char *site)
 		add_site(r, l, site);
 }
 
-/* Keys that say $site of the member, or name a site of it. */
+/*
+ * Treats the member as a site list if its key has a value with $site, or if a
+ * key is named MEMBER-SITE.
+ */
 static void guess_from_keys(struct reader *r, const struct yaml_node *node,
 			    const char *member, const struct yaml_node *members)
 {
@@ -250,8 +258,11 @@ static void guess_from_keys(struct reader *r, const struct yaml_node *node,
 	}
 }
 
-/* Offline nobody knows what is in force. Whoever is spoken of as a list is
- * taken for one, so that the text reaches the node that knows. */
+/*
+ * Guesses a sync's site lists when the active definition is not known. Any
+ * member that is used like a list is treated as one, so that the file passes
+ * this check and reaches a node that knows.
+ */
 static void guess_sync(struct reader *r, const struct yaml_node *sync)
 {
 	static const char *const keys[] = {"between", "to", "from"};

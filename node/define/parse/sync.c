@@ -15,7 +15,7 @@ struct check {
 	struct arena *arena;
 };
 
-/* -- who takes part -------------------------------------------------------- */
+/* -- members --------------------------------------------------------------- */
 
 static void note_members(struct config_problems *problems,
 			 const struct define_sync *s, const char *typed)
@@ -45,7 +45,10 @@ void parse_member(struct config_problems *problems, const struct define_sync *s,
 	note_members(problems, s, name);
 }
 
-/* A file without connections means those that are in force. */
+/*
+ * Reports an undefined connection. A file without `connections` uses those of
+ * the active definition, which the resolve stage checks.
+ */
 static void check_known(struct check *c, const struct define_name *name)
 {
 	struct define_text *d = c->d;
@@ -125,7 +128,9 @@ static void check_members(struct check *c, struct define_sync *s)
 
 /* -- tables ---------------------------------------------------------------- */
 
-/* True: the key is no connection but resembles a setting, and was reported. */
+/*
+ * Reports a key that looks like a misspelled setting, and returns true if so.
+ */
 static bool is_misspelled(struct check *c, const struct define_sync *s,
 			  const struct yaml_node *key, bool is_field)
 {
@@ -147,7 +152,7 @@ static bool is_misspelled(struct check *c, const struct define_sync *s,
 	return true;
 }
 
-/* Keys of a mapping that are to be connections with a text each. */
+/* Checks that each key names a member of the sync and has a scalar value. */
 static void check_sides(struct check *c, const struct define_sync *s,
 			const struct config_others *sides, bool is_field)
 {
@@ -164,8 +169,10 @@ static void check_sides(struct check *c, const struct define_sync *s,
 	}
 }
 
-/* How many sides a field has. One of all columns, or one on each side, or it
- * is none: a column of one side that is not synced. */
+/*
+ * A field must name a column for every side, or for exactly one. The latter
+ * form excludes that column from the sync.
+ */
 static void check_field(struct check *c, const struct define_sync *s,
 			const struct define_field *f)
 {
@@ -243,15 +250,17 @@ static void check_where(struct check *c, const struct define_sync *s,
 	}
 }
 
-/* Is it one of a kind, and are its sides of the same kind? A name here and a
- * pattern there would be one table and many. */
+/*
+ * Determines whether the entry is a pattern. It must be one on all sides or on
+ * none, because one table cannot be paired with many.
+ */
 static void check_pattern(struct check *c, const struct define_sync *s,
 			  struct define_table *t)
 {
 	size_t n = 0;
 
 	t->is_all = define_is_all(t->table, t->node);
-	/* In the name of a topic or of files a star is the source's own. */
+	/* In a topic or file name, the source interprets `*` itself. */
 	for (size_t i = define_is_source_schemaless(c->d, s); i < s->n_members;
 	     i++) {
 		const char *name =
@@ -267,7 +276,6 @@ static void check_pattern(struct check *c, const struct define_sync *s,
 		"use * on every side; it must match the same text on each");
 }
 
-/* What leaves tables out needs something that takes them in. */
 static void check_except(struct check *c, const struct define_sync *s)
 {
 	if (!s->except_key || define_has_pattern(s))
@@ -414,7 +422,7 @@ static void check_uses(struct check *c)
 	free(uses);
 }
 
-/* False: too many to look at each. */
+/* Returns false if the definition has too many tables or tasks. */
 static bool check_limits(struct check *c)
 {
 	size_t n_tables = 0;

@@ -50,10 +50,12 @@ void use_take_constants(struct table_use *u,
 	u->n_constants = side->n_constants;
 }
 
-/* -- told apart ------------------------------------------------------------ */
+/* -- constants that distinguish rows --------------------------------------- */
 
-/* The next character, without case and the accents of Latin-1; 0: the end, or
- * only blanks are left. */
+/*
+ * Returns the next character in lowercase and without a Latin-1 accent, or 0 if
+ * only blanks remain.
+ */
 static int next_plain(const char **at)
 {
 	static const char plain[] = "aaaaaaaceeeeiiiidnooooo*ouuuuyps"
@@ -69,7 +71,10 @@ static int next_plain(const char **at)
 			     : c[0];
 }
 
-/* Most collations take them for one, and a column may get such a one later. */
+/*
+ * Are the texts equal except for case, accents and trailing blanks? Most
+ * collations treat them as equal, and a column may get such a collation later.
+ */
 static bool are_alike(const char *a, const char *b)
 {
 	int c;
@@ -82,7 +87,10 @@ static bool are_alike(const char *a, const char *b)
 	return true;
 }
 
-/* A constant of both that differs, at best one of the key; NULL: none. */
+/*
+ * Returns a constant whose value differs between the two uses, preferably one
+ * in the key, or NULL.
+ */
 static const struct use_constant *find_apart(const struct table_use *a,
 					     const struct table_use *b)
 {
@@ -104,7 +112,7 @@ static const struct use_constant *find_apart(const struct table_use *a,
 	return found;
 }
 
-/* -- the way out ----------------------------------------------------------- */
+/* -- advice ---------------------------------------------------------------- */
 
 static void advise_targets(const struct table_use *a, const struct table_use *b,
 			   char *out, size_t cap)

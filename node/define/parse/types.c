@@ -20,7 +20,9 @@ enum value_type define_storage_type(const char *word)
 	return 0;
 }
 
-/* What stands in brackets is for who reads the values. */
+/*
+ * Arguments, as in decimal(10,2), are left to the code that reads the values.
+ */
 enum value_type define_type_named(const char *word)
 {
 	static const struct {
@@ -84,7 +86,7 @@ void parse_declared_types(const struct define_table *t, bool has_documents,
 	}
 }
 
-/* A connection that another file declares may have them, too. */
+/* A member that this file does not declare might be a document store. */
 bool define_has_documents(const struct define_text *d,
 			  const struct define_sync *s)
 {

@@ -31,7 +31,7 @@ static bool is_word_char(char c)
 	return isalnum((unsigned char)c) || c == '_' || (c & 0x80);
 }
 
-/* A word of the language, whatever its case. */
+/* Consumes a keyword, ignoring case. */
 static bool take_word(struct scan *s, const char *word)
 {
 	size_t len = strlen(word);
@@ -51,7 +51,10 @@ static int fail_expected(struct scan *s, const char *what)
 		       s->at);
 }
 
-/* A text in quotes, a doubled one stands for itself. NULL: it has no end. */
+/*
+ * Consumes a quoted text, in which a doubled quote is a literal one. Returns
+ * NULL if it is unterminated.
+ */
 static const char *take_quoted(struct scan *s)
 {
 	char quote = *s->at;
@@ -91,7 +94,7 @@ static int take_column(struct scan *s, struct where *w)
 
 static bool take_op(struct scan *s, Synod__Definition__Comparison__Op *op)
 {
-	/* The longer ones first. */
+	/* Longer operators come first, so that "<=" is not read as "<". */
 	static const struct {
 		const char *text;
 		Synod__Definition__Comparison__Op op;

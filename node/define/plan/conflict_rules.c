@@ -37,7 +37,7 @@ static const char *unit_name(const Synod__Definition__Policy *p)
 	return p->is_whole ? "rows" : "columns";
 }
 
-/* All that a table says of its own. */
+/* Describes a table's own conflict settings. p is NULL if it has none. */
 static void put_own(struct line *l, const Synod__Definition__Definition *d,
 		    const Synod__Definition__Policy *p)
 {

@@ -31,7 +31,7 @@ static void put_members(struct line *l, const Synod__Definition__Definition *d,
 
 /* -- connections ----------------------------------------------------------- */
 
-/* An option that is a mapping is one here, too. */
+/* Returns a connection's options as one tree, with nested options parsed. */
 static const struct connector_tree *
 options_of(const Synod__Definition__Connection *c, struct arena *arena)
 {
@@ -59,7 +59,7 @@ options_of(const Synod__Definition__Connection *c, struct arena *arena)
 	return all;
 }
 
-/* Of a mapping only its names: a whole API would fill pages. */
+/* Shows only the keys of a mapping, because an API description is very long. */
 static const char *shown_value(struct define_plan *p,
 			       const struct connector_tree *t)
 {
@@ -170,7 +170,7 @@ static const char *reconcile_text(struct compare *k,
 				  const Synod__Definition__Sync *s)
 {
 	static const char *const repairs[] = {"propose", "auto", "never"};
-	/* As declared, whatever the mode makes of it. */
+	/* Show the declared settings, ignoring the effect of shadow mode. */
 	Synod__Definition__Sync declared = *s;
 
 	declared.gate = NULL;
@@ -224,8 +224,11 @@ static void compare_settings(struct compare *k,
 			s->takes_tables ? "added" : "not added");
 }
 
-/* A copy of a whole database is often made to replace it. The other products
- * advance a table's counter with each insert. */
+/*
+ * Notes that the sequences of a PostgreSQL replica are not advanced, because a
+ * replica of a whole database is often meant to replace it. The other databases
+ * advance a table's counter with each insert.
+ */
 static void note_sequences(struct compare *k, const Synod__Definition__Sync *s)
 {
 	if (s->is_two_way || !s->takes_tables || s->n_connection_ids != 2)
@@ -273,7 +276,7 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 	compare_tables(k, was, s);
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- the whole definition -------------------------------------------------- */
 
 static bool is_in_a_sync(const Synod__Definition__Definition *d, uint32_t id)
 {
@@ -283,7 +286,10 @@ static bool is_in_a_sync(const Synod__Definition__Definition *d, uint32_t id)
 	return false;
 }
 
-/* What stays without being named: nobody shall wonder. */
+/*
+ * Lists the syncs and connections that stay active although the file omits
+ * them.
+ */
 static void add_kept(struct compare *k)
 {
 	static const char stays[] = "stays active although it is not in this "
@@ -386,9 +392,10 @@ void plan_compare(struct compile *c)
 	snprintf(c->plan->hash, sizeof c->plan->hash, "%016" PRIx64, digest);
 }
 
-/* Changes first; then what was looked at, in the order in which it is to be
- * done: a server before its tables, what stands in the way before what only
- * hurts. */
+/*
+ * Returns a line's sort order. Changes come first, then failed checks, excluded
+ * tables and warnings. Findings about a server precede those about its tables.
+ */
 static int rank_of(const struct define_change *c)
 {
 	bool is_failed = strcmp(c->class_name, "check failed") == 0;

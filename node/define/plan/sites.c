@@ -7,10 +7,10 @@
 #include "node/define/plan/internal.h"
 #include "proto/lookup.h"
 
-/* Sites that a line names, about. */
+/* A line names sites until it has used about this many bytes. */
 enum { NAMES_BYTES = 40 };
 
-/* -- who takes part -------------------------------------------------------- */
+/* -- members --------------------------------------------------------------- */
 
 static const char *list_of(const Synod__Definition__Definition *d, uint32_t id)
 {
@@ -104,7 +104,7 @@ static size_t prefix_in(const Synod__Definition__Definition *d, bool is_sync,
 	return 0;
 }
 
-/* "connection NAME", "sync NAME", "table NAME/TABLE". */
+/* Finds the site in "connection NAME", "sync NAME" or "table NAME/TABLE". */
 static struct about about_of(const struct compile *c, const char *what)
 {
 	const char *name = strchr(what, ' ');

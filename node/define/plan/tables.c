@@ -19,7 +19,7 @@ static void put_fields(struct line *l, const Synod__Definition__Table *t)
 			 t->fields[i]->is_key ? " (key)" : "");
 }
 
-/* What a table that has another id now was before. */
+/* Finds the previous version of a table that has a new ID. */
 static const Synod__Definition__Table *
 find_former(const Synod__Definition__Sync *old,
 	    const Synod__Definition__Sync *new,
@@ -67,7 +67,10 @@ static void put_differences(struct line *l, const Synod__Definition__Table *a,
 	compare_put_sensitive(l, a, b);
 }
 
-/* Of its sources, or of its copies. */
+/*
+ * Is a load or a comparison newly requested for one of the table's sources or,
+ * if is_source is false, for one of its replicas?
+ */
 static bool is_loaded(const Synod__Definition__Table *a,
 		      const Synod__Definition__Table *b, bool is_source)
 {
@@ -140,7 +143,7 @@ static void put_stated(struct line *l, const Synod__Definition__Side *was,
 	}
 }
 
-/* One more side, or one less, tells what its updates changed. */
+/* Lists the sides whose updates start or stop including old values. */
 static void put_before(struct line *l, const Synod__Definition__Table *a,
 		       const Synod__Definition__Table *b)
 {
@@ -156,7 +159,7 @@ static void put_before(struct line *l, const Synod__Definition__Table *a,
 	}
 }
 
-/* It goes on under another name. */
+/* Lists the sides whose table is renamed. */
 static void put_moved(struct line *l, const Synod__Definition__Table *a,
 		      const Synod__Definition__Table *b)
 {
@@ -222,7 +225,7 @@ static bool lacks_field(const Synod__Definition__Table *was,
 	return false;
 }
 
-/* What becomes of the rows of a table that is another one now. */
+/* Describes what happens to the existing rows of a table that gets a new ID. */
 static void put_fate(const struct compare *k, struct line *l,
 		     const Synod__Definition__Sync *s,
 		     const Synod__Definition__Table *t)
@@ -248,8 +251,7 @@ static void put_fate(const struct compare *k, struct line *l,
 			    "load");
 }
 
-/* A setting that sides of a table may have otherwise than before, and what
- * becomes of their rows by that. */
+/* A per-side setting, and what a change of it does to that side's rows. */
 struct side_setting {
 	const char *name;
 	bool (*is_other)(const Synod__Definition__Table *was,
@@ -267,7 +269,10 @@ static const struct side_setting side_settings[] = {
 	 "while they were filtered out, remain on the other sides"},
 };
 
-/* "holds of b and 2 more is another one; ". False: no side's is. */
+/*
+ * Appends a text such as "holds of b and 2 more has changed; ". Returns false
+ * if the setting has changed on no side.
+ */
 static bool put_others(struct compare *k, struct line *l,
 		       const struct side_setting *setting,
 		       const Synod__Definition__Table *was,
@@ -291,11 +296,11 @@ static bool put_others(struct compare *k, struct line *l,
 	return true;
 }
 
-/* It is the same table, and more. */
-static void compare_grown(struct compare *k, struct line_subject what,
-			  const Synod__Definition__Sync *s,
-			  const Synod__Definition__Table *was,
-			  const Synod__Definition__Table *t)
+/* Describes the changes to a table that keeps its ID. */
+static void compare_kept_table(struct compare *k, struct line_subject what,
+			       const Synod__Definition__Sync *s,
+			       const Synod__Definition__Table *was,
+			       const Synod__Definition__Table *t)
 {
 	const bool is_off = s->initial && s->initial->is_off;
 	bool is_moved = false; /* sides are compared for a setting */
@@ -350,7 +355,7 @@ static void compare_grown(struct compare *k, struct line_subject what,
 		 what, "%s", l.text);
 }
 
-/* Rows under a constant of the key that it has no more are nobody's. */
+/* Notes that rows are left behind when a key constant changes or is removed. */
 static void put_left(struct line *l, const Synod__Definition__Table *a,
 		     const Synod__Definition__Table *b, struct arena *arena)
 {
@@ -374,7 +379,7 @@ static void put_left(struct line *l, const Synod__Definition__Table *a,
 	}
 }
 
-/* What a side makes of a field; empty: it takes it as it is. */
+/* Returns the side's expression for a field, or "" if it has none. */
 static const char *form_of(const Synod__Definition__Table *t,
 			   const Synod__Definition__Side *s, const char *field)
 {
@@ -398,7 +403,10 @@ static bool has_other_form(const Synod__Definition__Table *was,
 	return false;
 }
 
-/* Nothing writes a kept row again: it shows what is to be hidden now. */
+/*
+ * Warns if an expression changes under `deletes: keep`. A kept row is never
+ * written again, so it may show a value that is now meant to be masked.
+ */
 static void warn_kept(struct compare *k, struct line_subject what,
 		      const Synod__Definition__Table *was,
 		      const Synod__Definition__Table *t)
@@ -427,7 +435,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 
 	warn_kept(k, what, former ? former : lookup_table(was, t->id), t);
 	if (lookup_table(was, t->id)) {
-		compare_grown(k, what, s, lookup_table(was, t->id), t);
+		compare_kept_table(k, what, s, lookup_table(was, t->id), t);
 		return;
 	}
 	if (former) {

@@ -102,10 +102,12 @@ void sites_resolve_table(struct compile *c, const struct sync_work *w,
 			 Synod__Definition__Table *t);
 
 /* -- connection/stored_options.c ------------------------------------------- */
-/* NULL: the connection has no trees. */
+/*
+ * Returns the options to store, or NULL if the connection has no nested ones.
+ */
 const struct connector_tree *stored_options(struct compile *c,
 					    const struct define_connection *k);
-/* The text that the cluster stores for one option. NULL: it is not set. */
+/* Returns the text that is stored for one option, or NULL if it is not set. */
 const char *stored_value(struct compile *c,
 			 const struct connector_tree *options,
 			 const struct connector_option *option);
@@ -114,7 +116,7 @@ const char *stored_value(struct compile *c,
 /* Copies what only the history of the table knows. */
 void altered_inherit(const Synod__Definition__Table *was,
 		     Synod__Definition__Table *t, struct arena *arena);
-/* For each side that has gained a field. */
+/* Requests a backfill for each side that has gained a field. */
 void altered_request_backfills(const Synod__Definition__Table *was,
 			       Synod__Definition__Table *t,
 			       struct arena *arena);
@@ -163,7 +165,7 @@ const char *local_table_reason(struct compile *c, const struct define_sync *s,
 const char *local_table_stored_reason(struct arena *arena, const char *why);
 
 /* -- selection/missing_on_source.c ----------------------------------------- */
-/* Before the sync's tables are compiled. */
+/* Call this before the sync's tables are resolved. */
 void missing_begin(struct compile *c, struct sync_work *w);
 /* Whether the plan goes on without this entry. If so, it adds a warning. */
 bool missing_skip(struct compile *c, const struct define_sync *s,
@@ -243,12 +245,14 @@ const struct table_use *resolve_find_use(struct compile *c,
 					 size_t side, const char *table);
 
 /* -- sync/backlog.c -------------------------------------------------------- */
-/* After the sync's tables are compiled. */
+/* Call this after the sync's tables are resolved. */
 void resolve_backlog(struct compile *c, const struct sync_work *w);
 
 /* -- sync/batching.c ------------------------------------------------------- */
-/* Sync.batching, with its problems. It also rejects a `breaker.fallback` that
- * the sync cannot have. NULL: the sync has none, or there is a problem. */
+/*
+ * Builds Sync.batching, and rejects a `breaker.fallback` that the sync cannot
+ * have. Returns NULL if the sync has no batching or a problem was reported.
+ */
 Synod__Definition__Batching *resolve_batching(struct compile *c,
 					      const struct define_sync *s);
 
@@ -282,16 +286,21 @@ void resolve_report_unused_rules(struct compile *c, const struct define_sync *s,
 void resolve_scripts(struct compile *c);
 
 /* -- sync/flags.c ---------------------------------------------------------- */
-/* All tables of the sync are compiled. Reports flags that name nothing or
- * cannot work, and warns about foreign keys between what is on and off. */
+/*
+ * Call this once all tables of the sync are resolved. Reports flags that name
+ * nothing or cannot work, and warns about foreign keys between what is on and
+ * off.
+ */
 void flags_check(struct compile *c, const struct define_sync *s,
 		 const Synod__Definition__Sync *out);
 
 /* -- sync/initial_load.c --------------------------------------------------- */
 Synod__Definition__Initial *resolve_initial_load(struct compile *c,
 						 const struct define_sync *s);
-/* Before the patterns are expanded. If they are unchanged, a new match is a
- * table that was created since. */
+/*
+ * Records a digest of the patterns, before they are expanded. If they are
+ * unchanged, a new match must be a newly created table.
+ */
 void resolve_note_patterns(const struct compile *c, struct sync_work *w);
 /* When `history` is switched on, a table that keeps its id is loaded again, so
  * that the log has its rows. */
@@ -339,8 +348,11 @@ void resolve_syncs(struct compile *c);
 
 /* -- sync/topology.c ------------------------------------------------------- */
 void graph_add_active(struct compile *c, const Synod__Definition__Sync *s);
-/* False: the table would close a cycle, be a second writer, or miss another
- * sync's changes. That is reported at `place`. */
+/*
+ * Adds a table to the graph. Returns false and reports a problem at `place` if
+ * the table would close a cycle, be a second writer, or miss another sync's
+ * changes.
+ */
 bool graph_add(struct compile *c, const Synod__Definition__Sync *s,
 	       const Synod__Definition__Table *t, struct config_place place);
 

@@ -9,8 +9,10 @@
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
-/* A connection of another kind has a new id: a sync that stays as it is would
- * mean one that is gone. */
+/*
+ * Rejects a sync outside the file that would lose a connection. That happens
+ * when a connection changes its type, because it then gets a new ID.
+ */
 static void check_retained(struct compile *c)
 {
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
@@ -56,7 +58,7 @@ static void *from_arena(void *ctx, size_t size)
 
 static void leave_in_arena(void *ctx, void *p)
 {
-	/* It dies with the arena. */
+	/* The memory is freed with the arena. */
 }
 
 int resolve_copy_validated(struct arena *arena,

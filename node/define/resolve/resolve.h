@@ -289,7 +289,7 @@ void resolve_returning_replicas(struct compile *c);
 void missing_join(struct compile *c, struct sync_work *w);
 
 /* -- selection/missing_on_target.c ----------------------------------------- */
-/* NULL: the sync, which may be NULL, does not list the table. */
+/* Returns the table's entry in s->left_out, or NULL. s may be NULL. */
 const Synod__Definition__LeftOut *
 absent_find_left_out(const Synod__Definition__Sync *s, const char *table);
 
@@ -323,8 +323,11 @@ struct rename {
 	uint32_t connection_id;
 	const char *name; /* canonical; borrowed by the result */
 };
-/* Returns a copy of the table in which that side has the new name, as have the
- * targets that are named after it. NULL: ERR_SCHEMA says why it cannot. */
+/*
+ * Returns a copy of the table in which that side has the new name, as have the
+ * targets that are named after it. Returns NULL with ERR_SCHEMA if that is
+ * impossible.
+ */
 Synod__Definition__Table *rename_side(struct compile *c, const struct rename *r,
 				      struct err *e);
 /* The side's table is missing, and no capture reports why. Returns the name of
@@ -375,8 +378,10 @@ bool resolve_quality_rules(struct compile *c, const struct define_sync *s,
 			   Synod__Definition__Table *t);
 
 /* -- sync/schema_mode.c ---------------------------------------------------- */
-/* The only side that is migrated, in a sync whose other sides follow it. 0:
- * they do not, or any side may be migrated. */
+/*
+ * Returns the side whose schema the other sides follow, or 0 if there is no
+ * such side.
+ */
 uint32_t mirror_origin_id(const Synod__Definition__Sync *s);
 /* Applications expect a boolean for a tinyint(1). Other replicas get a
  * smallint, which has room for all of its values. */

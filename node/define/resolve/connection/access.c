@@ -50,8 +50,10 @@ void compile_mark_down(struct compile *c, struct compile_connection *k,
 	change->is_login_refused = change->repair != NULL;
 }
 
-/* A node that cannot log in is no reason: a SQLite file is on one host, and a
- * secret may be. */
+/*
+ * Tests the connection from this node, and on failure from the others. A SQLite
+ * file or a secret may exist on only one host.
+ */
 static int reach_connection(struct compile *c, struct compile_connection *k,
 			    struct err *e)
 {

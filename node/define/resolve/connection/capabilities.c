@@ -23,7 +23,7 @@ void resolve_unreported_changes(struct compile *c,
 				   k->name, k->type);
 }
 
-/* What the sync asks of this member and its kind cannot; NULL: nothing. */
+/* Returns why the connector cannot fill its role in the sync, or NULL. */
 static const char *find_lack(const struct define_sync *s, size_t member,
 			     const struct connector *k)
 {
@@ -42,7 +42,7 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 		return "cannot be a target; it can only be listed in 'from'";
 	if (s->is_two_way && !feature_is_supported(k, FEATURE_BIDIRECTIONAL))
 		return "cannot be synced bidirectionally; use 'from' and 'to'";
-	/* Where the text describes the tables, each of them is asked. */
+	/* If the options describe the tables, each table is checked later. */
 	if (define_evolves_schema(s) && !k->trees.vet &&
 	    !feature_is_supported(k, FEATURE_EVOLVE))
 		return "does not support adding columns; remove 'schema: "
@@ -50,10 +50,13 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	return NULL;
 }
 
-/* Healing compares the sides, and the source looks up the rows that differ.
- * NULL: nothing is lacking for that. */
-static const char *find_heal_lack(const struct define_sync *s, size_t member,
-				  const struct connector *k)
+/*
+ * Returns why a source cannot be resynchronized, or NULL. That requires reading
+ * it for a comparison, and resuming capture after a lost position.
+ */
+static const char *find_resync_obstacle(const struct define_sync *s,
+					size_t member,
+					const struct connector *k)
 {
 	if (member == 0 && k->traits.gives_what_fits)
 		return NULL;
@@ -66,7 +69,7 @@ static const char *find_heal_lack(const struct define_sync *s, size_t member,
 	return NULL; /* backlog.c judges the targets, table by table */
 }
 
-/* The same where the sides are only compared. */
+/* Returns why the connection cannot take part in a diff, or NULL. */
 static const char *find_diff_lack(const struct define_sync *s, size_t member,
 				  const struct compile_connection *k)
 {
@@ -83,7 +86,7 @@ static const char *find_diff_lack(const struct define_sync *s, size_t member,
 	return NULL;
 }
 
-/* The rows that a full export lacks are found in a target. */
+/* Full exports need a readable target, in which deleted rows can be found. */
 static const char *find_export_lack(struct compile *c,
 				    const struct define_sync *s,
 				    const struct compile_connection *source)
@@ -121,14 +124,17 @@ void resolve_capabilities(struct compile *c, const struct define_sync *s,
 			k->definition->name, k->connector->type, lack);
 		return;
 	}
-	lack = find_heal_lack(s, member, k->connector);
+	lack = find_resync_obstacle(s, member, k->connector);
 	if (lack)
 		line_add(c->plan, LINE_WARNING, of_sync(s->name),
 			 "connection '%s' is of type %s, which %s",
 			 k->definition->name, k->connector->type, lack);
 }
 
-/* A system without a log tells no old values, so fields would never merge. */
+/*
+ * An API reports no old values, so its fields can only be merged if the base is
+ * kept. That is therefore the default.
+ */
 bool resolve_keeps_base(struct compile *c, const struct define_sync *s)
 {
 	for (size_t i = 0; s->is_two_way && !s->base_key && i < s->n_members;

@@ -10,8 +10,10 @@
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
-/* An id in force is not given to another name, nor to another kind of system:
- * positions and checkpoints are kept by id. */
+/*
+ * Returns an unused connection ID, or 0. An ID of the active definition is not
+ * reused, because positions and checkpoints are stored by ID.
+ */
 static uint32_t free_id(const struct compile *c)
 {
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
@@ -32,7 +34,8 @@ static void take_options(struct compile *c, const struct define_connection *k,
 	if (n == 0)
 		return;
 	out->options = arena_alloc(c->arena, n * sizeof(out->options[0]));
-	/* In the order of the connector: how they were written does not count.
+	/*
+	 * Use the connector's order, so that reordering the file is no change.
 	 */
 	for (; o && o->name; o++) {
 		const char *value = fitted ? stored_value(c, fitted, o)
@@ -148,7 +151,7 @@ void resolve_connections(struct compile *c)
 
 	room_for_connections(c, d->n_connections +
 					(old ? old->n_connections : 0) + 2);
-	/* Sites last: low ids have the better numbers to give. */
+	/* Add sites last, because low IDs get the better key ranges. */
 	for (int are_sites = 0; are_sites < 2; are_sites++)
 		for (size_t i = 0; i < d->n_connections; i++) {
 			const struct define_list *list =
@@ -156,7 +159,7 @@ void resolve_connections(struct compile *c)
 			if ((list != NULL) == are_sites)
 				take_connection(c, &d->connections[i], list);
 		}
-	/* A text without connections means those in force. */
+	/* A file without `connections` keeps the active ones. */
 	bool is_pruned = c->env->prune && d->connections_key;
 	for (size_t i = 0; old && i < old->n_connections && !is_pruned; i++)
 		if (!lookup_connection_named(c->out,
@@ -198,7 +201,7 @@ struct compile_connection *compile_connection_of(struct compile *c, uint32_t id)
 	return NULL;
 }
 
-/* A diff within one connection reaches it under the names of its members. */
+/* For a diff within one connection, adds a copy of it under a member's name. */
 static void add_alias(struct compile *c, const struct define_sync *s,
 		      const struct define_name *member)
 {
@@ -240,7 +243,9 @@ void resolve_aliases(struct compile *c)
 	}
 }
 
-/* Those that syncs of the text use, and those that are new or changed. */
+/*
+ * Marks the connections that the file's syncs use, or that the file declares.
+ */
 void resolve_used_connections(struct compile *c)
 {
 	const struct define_text *d = c->text;

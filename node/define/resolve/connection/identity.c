@@ -1,6 +1,9 @@
-/* Host names say little: a database has aliases and poolers. So the
- * servers are asked who they are. Their answers are only compared with each
- * other, because a restart or a failover changes them. */
+/*
+ * Finds connections that reach the same database. Host names do not show that,
+ * because of aliases and poolers, so each server is asked for its identity. The
+ * answers are only compared with each other, because a restart or a failover
+ * changes them.
+ */
 #include <string.h>
 #include <sys/stat.h>
 
@@ -78,8 +81,10 @@ static const char *find_option(const struct compile_connection *k,
 	return "";
 }
 
-/* Would it matter if they were one? Two zones can have different files at
- * one path, and sites are different by definition. */
+/*
+ * Could the two be the same database, and would that matter? Two zones can have
+ * different files at one path, and sites are different by definition.
+ */
 static bool may_meet(const struct member *a, const struct member *b)
 {
 	const struct connector *x = a->k->connector, *y = b->k->connector;
@@ -95,7 +100,7 @@ static bool may_meet(const struct member *a, const struct member *b)
 	       !a->k->definition->list[0] && !b->k->definition->list[0];
 }
 
-/* "": this host does not have it. */
+/* Identifies a file by device and inode. Returns "" if this host lacks it. */
 static const char *identify_file(struct compile *c, const char *path,
 				 const char *base_dir)
 {
@@ -130,7 +135,10 @@ static bool identify(struct compile *c, struct compile_connection *k)
 	return k->identity[0] != '\0';
 }
 
-/* As the active definition has it; 0 if the connection is new or has moved. */
+/*
+ * Returns the database ID that the active definition records, or 0 if the
+ * connection is new or has another address.
+ */
 static uint32_t find_recorded(const struct compile *c, const struct member *m)
 {
 	const Synod__Definition__Connection *now = m->k->definition,
@@ -148,7 +156,10 @@ static bool is_same(struct compile *c, struct member *a, struct member *b)
 	if (define_is_same_address(a->k->connector, a->k->definition,
 				   b->k->definition))
 		return true;
-	/* A server of another file may be down, and would delay the plan. */
+	/*
+	 * Avoid asking a server that this file does not use. It may be down,
+	 * which would delay the plan.
+	 */
 	const bool is_worth_asking =
 		(a->k->is_used && b->k->is_used) ||
 		((a->k->is_used || b->k->is_used) &&
@@ -223,8 +234,10 @@ void graph_identify(struct compile *c)
 	for (size_t i = 0; i < n; i++)
 		if (members[i].has_more_syncs)
 			list_partitions(c, members[i].k);
-	/* A connection that the file lacks is borrowed from the active
-	 * definition. */
+	/*
+	 * Modify a copy, because a connection that the file omits is borrowed
+	 * from the active definition.
+	 */
 	for (size_t i = 0; c->env->level >= LEVEL_COMPLETE_LOG && i < n; i++) {
 		struct compile_connection *k = members[i].k;
 

@@ -22,7 +22,7 @@ uint32_t sites_next_id(struct compile *c)
 	return 0;
 }
 
-/* -- who goes -------------------------------------------------------------- */
+/* -- removed and added sites ----------------------------------------------- */
 
 bool sites_is_removed(const struct compile *c,
 		      const Synod__Definition__Connection *k)
@@ -70,7 +70,7 @@ static bool has_grown(const struct compile *c, const char *list)
 	return false;
 }
 
-/* Then its text names the list. */
+/* Does the sync have all sites of the list? Its file then names the list. */
 static bool has_all(const struct compile *c, const Synod__Definition__Sync *s,
 		    const char *list)
 {
@@ -83,7 +83,7 @@ static bool has_all(const struct compile *c, const Synod__Definition__Sync *s,
 	return true;
 }
 
-/* A list of the sync that is another one now; NULL: none. */
+/* Returns a site list whose change affects the sync, or NULL. */
 static const char *find_changed(const struct compile *c,
 				const Synod__Definition__Sync *s)
 {
@@ -122,7 +122,7 @@ void sites_check_level(struct compile *c)
 			   "'sites' requires all nodes to be upgraded");
 }
 
-/* -- who is away ----------------------------------------------------------- */
+/* -- offline sites --------------------------------------------------------- */
 
 bool sites_may_be_offline(const struct compile *c,
 			  const struct compile_connection *k, int code)
@@ -135,7 +135,10 @@ bool sites_may_be_offline(const struct compile *c,
 	       definition_same(&was->base, &k->definition->base);
 }
 
-/* One in force, if there is one: a new one may still lack its tables. */
+/*
+ * Finds a reachable site of the same list. An active one is preferred, because
+ * a new one may still lack its tables.
+ */
 static struct compile_connection *
 find_stand_in(struct compile *c, const struct compile_connection *k)
 {
@@ -200,7 +203,7 @@ void sites_resolve_table(struct compile *c, const struct sync_work *w,
 		if (!was ||
 		    !compile_connection(c, w->text->members[i].text)->stand_in)
 			continue;
-		/* What is its own, its stand-in cannot tell. */
+		/* A stand-in cannot know these, so keep the active values. */
 		side->ignored = was->ignored;
 		side->n_ignored = was->n_ignored;
 		side->waiting = was->waiting;

@@ -1,10 +1,12 @@
-/* Fits the options of a connection that are trees
+/*
+ * Fits the options of a connection that are trees
  * (connectors/interface/option_tree.h) to the cluster: to its feature version,
- * and to the definition in force.
+ * and to the active definition.
  *
  * A built-in API description must stay usable during a rolling upgrade, so its
  * newer keys are omitted there. A newer key that the operator wrote is an
- * error. Pure; the result lives in the arena of the compilation. */
+ * error. Pure; the result lives in the arena of the compilation.
+ */
 #include <string.h>
 
 #include "node/define/resolve/internal.h"
@@ -37,9 +39,10 @@ static void refuse_key(struct compile *c, const struct define_connection *k,
 			   k->name, key->name);
 }
 
-/* Removes the keys that the cluster does not know. False: one of them was
- * essential, so the enclosing table or field must be removed too.
- * NOLINTNEXTLINE(misc-no-recursion): as deep as the kind's table of keys. */
+/*
+ * Removes the keys that the cluster does not support yet. Returns false if one
+ * was essential, so that the enclosing table or field must be removed too.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
 static bool drop_newer(struct compile *c, const struct define_connection *k,
 		       const struct connector_option *words,
 		       struct connector_tree *t)

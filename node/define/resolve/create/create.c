@@ -43,8 +43,7 @@ const char *table_target_column(const struct table_work *w,
 		       : NULL;
 }
 
-/* The columns that are synced, as the side has them; there: their names on the
- * other one. */
+/* Returns the source's replicated columns, with their new names in `there`. */
 static struct connector_schema take_columns(struct table_work *w,
 					    const struct table_side *from,
 					    const struct table_side *into,
@@ -69,9 +68,12 @@ static struct connector_schema take_columns(struct table_work *w,
 	return out;
 }
 
-/* A site makes rows, too, and gets numbers of its own only if it counts them
- * (connectors/common/constraint/key_ranges.h). Keys of 32 bits have too few for
- * many sites. */
+/*
+ * Should this key be auto-generated in a site's new table? A site inserts rows
+ * too, and gets a key range only for a generated key
+ * (connectors/common/constraint/key_ranges.h). A 32-bit key has too few values
+ * for many sites.
+ */
 static bool is_counted_there(const struct table_work *w,
 			     const struct table_side *from,
 			     const struct table_side *into,
@@ -100,7 +102,10 @@ static bool is_mapped(const struct table_work *w, const char *column,
 	return false;
 }
 
-/* How long a text is that an expression makes, its source does not say. */
+/*
+ * Removes the length limit of text columns that an expression transforms,
+ * because the length of the result is unknown.
+ */
 static struct connector_schema widen_mapped(struct table_work *w,
 					    struct connector_schema s,
 					    const char *from, const char *into)
@@ -176,7 +181,7 @@ static struct table_pair pair_of_lack(const struct table_work *w,
 	return out;
 }
 
-/* What becomes of them there. */
+/* Derives the new table's columns and their types from the source's. */
 static int take_schema(struct table_work *w, const struct table_side *from,
 		       const struct table_side *into, struct missing_table *out,
 		       struct err *e)
@@ -308,7 +313,7 @@ bool create_is_missing(const struct compile *c,
 	return false;
 }
 
-/* -- what its keys are there ----------------------------------------------- */
+/* -- translating foreign and unique keys ----------------------------------- */
 
 static const char *column_there(const struct missing_table *l,
 				const char *column)
@@ -321,7 +326,10 @@ static const char *column_there(const struct missing_table *l,
 	return NULL;
 }
 
-/* In a sync that brings it to the other side, which has it as *into. */
+/*
+ * Finds a source table that is already replicated to the same target, and sets
+ * *into to its side there.
+ */
 static const struct connector_table *
 synced_as(const struct missing_table *l, const char *name,
 	  const struct connector_table **into)
@@ -335,7 +343,7 @@ synced_as(const struct missing_table *l, const char *name,
 	return NULL;
 }
 
-/* The table that is referred to is there already: its columns by its fields. */
+/* Translates the parent's names in a foreign key to an existing table. */
 static bool find_synced(const struct missing_table *l, struct foreign_key *r)
 {
 	const struct connector_table *into = NULL;
@@ -357,7 +365,7 @@ static bool find_synced(const struct missing_table *l, struct foreign_key *r)
 	return slice_refer(&l->slice, into->side, r);
 }
 
-/* The one that is made there, too; NULL: none is. */
+/* Finds a table that is created in the same target, or returns NULL. */
 static const struct missing_table *find_lack(const struct compile *c,
 					     const struct missing_table *l,
 					     const char *was)
@@ -411,8 +419,11 @@ static struct create_warnings unfit_of(const struct compile *c,
 					l->pair.keeps_deleted};
 }
 
-/* A key by the names that it has there. False: it means a column or a table
- * that is not synced. parent: that is made, too; or NULL. */
+/*
+ * Translates a key to the target's names. Returns false if it involves a column
+ * or a table that is not replicated. *parent is the referenced table if that is
+ * created too, and otherwise NULL.
+ */
 static bool name_key(const struct compile *c, const struct missing_table *l,
 		     const struct foreign_key *of, struct foreign_key *out,
 		     const struct missing_table **parent)
@@ -422,7 +433,7 @@ static bool name_key(const struct compile *c, const struct missing_table *l,
 	for (size_t i = 0; i < of->n; i++)
 		if (!(out->columns[i] = column_there(l, of->columns[i])))
 			return false;
-	/* What is unique at a source is so in its slice. */
+	/* A source's key is unique only together with its constants. */
 	if (!of->parent_name)
 		return slice_refer(&l->slice, &l->slice, out);
 	*parent = find_lack(c, l, of->parent_name);
@@ -436,7 +447,7 @@ static bool name_key(const struct compile *c, const struct missing_table *l,
 	return slice_refer(&l->slice, &(*parent)->slice, out);
 }
 
-/* Likewise; false also where it would refuse rows of the source. */
+/* Like name_key(), but also returns false if the new table omits the key. */
 static bool key_there(const struct compile *c, const struct missing_table *l,
 		      const struct foreign_key *of, struct foreign_key *out,
 		      const struct missing_table **parent)
@@ -487,8 +498,10 @@ void create_add_once(struct compile *c, const struct missing_table *l,
 				     (struct create_statement){text, sql, sql});
 }
 
-/* Does it wait for a table that is not made yet? SQLite takes references to
- * such a one. */
+/*
+ * Must the parent be created first? SQLite accepts a foreign key to a table
+ * that does not exist yet.
+ */
 static bool waits_for(const struct missing_table *l,
 		      const struct missing_table *parent)
 {
@@ -505,9 +518,10 @@ static struct connector_column *column_of(const struct missing_table *l,
 	return NULL;
 }
 
-/* Others compare an integer with a bigint. MariaDB has foreign keys only
- * between numbers of one type, and what refers to a number can be none but
- * that. */
+/*
+ * Gives integer columns the type of the columns that they reference. MariaDB
+ * requires equal types in a foreign key, and no valid value is lost by that.
+ */
 static void take_numbers(struct missing_table *l, const struct foreign_key *key,
 			 const struct missing_table *parent)
 {
@@ -523,8 +537,10 @@ static void take_numbers(struct missing_table *l, const struct foreign_key *key,
 	}
 }
 
-/* Likewise only between texts of one collation. A table that is there may have
- * another one than a new table gets. */
+/*
+ * Gives columns the collation of the columns that they reference, which MariaDB
+ * also requires. An existing parent may not have the default collation.
+ */
 static void take_collations(struct compile *c, struct missing_table *l,
 			    const struct foreign_key *key)
 {
@@ -543,7 +559,7 @@ static void take_collations(struct compile *c, struct missing_table *l,
 	}
 }
 
-static void tell_unfit(struct compile *c, const struct missing_table *l)
+static void warn_of_unfit(struct compile *c, const struct missing_table *l)
 {
 	const struct create_warnings u = unfit_of(c, l, NULL);
 	const struct missing_table *parent;
@@ -559,9 +575,11 @@ static void tell_unfit(struct compile *c, const struct missing_table *l)
 	create_warn_of_values(c, &u);
 }
 
-/* Its foreign keys to tables that come later: is_late, as statements of their
- * own; else all the others go into its own statement. */
-static void make_table_there(struct compile *c, struct missing_table *l)
+/*
+ * Adds the CREATE TABLE statement. It omits foreign keys to tables that are
+ * created later, which add_late_foreign_keys() adds.
+ */
+static void add_create_table(struct compile *c, struct missing_table *l)
 {
 	struct foreign_key *keys =
 		arena_alloc(c->arena, (l->n_keys + 1) * sizeof keys[0]);
@@ -579,7 +597,7 @@ static void make_table_there(struct compile *c, struct missing_table *l)
 	l->schema.n_keys = n;
 	create_add_statement(c, l, create_write_table(c, l));
 	l->is_made = true;
-	tell_unfit(c, l);
+	warn_of_unfit(c, l);
 	const char *sql = create_whole_rows(l->into->connector, l->schema.table,
 					    c->arena);
 	if (sql && l->sync->is_two_way)
@@ -599,8 +617,10 @@ static bool is_ready(const struct compile *c, const struct missing_table *l)
 	return true;
 }
 
-/* Each behind those that it refers to; where they go in a circle, one begins,
- * and gets what it lacks at the end. */
+/*
+ * Plans the tables whose parents exist, and returns their number. is_forced
+ * breaks a cycle by planning one table regardless of its parents.
+ */
 static size_t make_next(struct compile *c, bool is_forced)
 {
 	size_t n = 0;
@@ -609,7 +629,7 @@ static size_t make_next(struct compile *c, bool is_forced)
 		struct missing_table *l = &c->missing[i];
 		if (l->is_made || (!is_forced && !is_ready(c, l)))
 			continue;
-		make_table_there(c, l);
+		add_create_table(c, l);
 		n++;
 		if (is_forced)
 			break;
@@ -617,8 +637,9 @@ static size_t make_next(struct compile *c, bool is_forced)
 	return n;
 }
 
-/* The foreign keys that their tables were made without. */
-static void make_late(struct compile *c, const struct missing_table *l)
+/* Adds the foreign keys that the CREATE TABLE statement had to omit. */
+static void add_late_foreign_keys(struct compile *c,
+				  const struct missing_table *l)
 {
 	const struct missing_table *parent;
 	struct foreign_key key;
@@ -649,7 +670,7 @@ void create_plan_statements(struct compile *c)
 		;
 	for (size_t i = 0; i < c->n_missing; i++)
 		if (!c->missing[i].is_shared)
-			make_late(c, &c->missing[i]);
+			add_late_foreign_keys(c, &c->missing[i]);
 }
 
 /* A copy of its sync, with only this table and only the side that has it. */

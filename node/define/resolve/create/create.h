@@ -12,7 +12,7 @@ struct create_statement {
 };
 
 /* -- create/create.c ------------------------------------------------------- */
-/* For what several tables may need. sql may be NULL. */
+/* Adds a statement that several tables may need, only once. sql may be NULL. */
 void create_add_once(struct compile *c, const struct missing_table *l,
 		     const char *text, const char *sql);
 
@@ -20,8 +20,10 @@ void create_add_once(struct compile *c, const struct missing_table *l,
 /* Sets `details` where the source's catalog can be read, and adds the
  * statements for the types and sequences that the tables need. */
 void create_read_details(struct compile *c);
-/* The table with the foreign keys of l->schema. Adds what it lacks to
- * the plan. */
+/*
+ * Returns the CREATE TABLE statement, with the foreign keys of l->schema. What
+ * it omits is reported in the plan.
+ */
 struct create_statement create_write_table(struct compile *c,
 					   const struct missing_table *l);
 const char *create_write_reference(struct compile *c,
@@ -29,7 +31,7 @@ const char *create_write_reference(struct compile *c,
 				   const struct foreign_key *key);
 
 /* -- create/foreign_key_cycles.c ------------------------------------------- */
-/* Removes such foreign keys from the tables that are not in the plan yet. */
+/* Removes cyclic foreign keys from the tables that are not in the plan yet. */
 void create_defer_cycles(struct compile *c);
 
 /* -- create/warnings.c ----------------------------------------------------- */

@@ -46,7 +46,7 @@ static void report_omission(struct compile *c, const struct missing_table *l,
 }
 
 /* -- the models ------------------------------------------------------------ */
-/* NULL: this node cannot read it. */
+/* Reads a schema model. Returns NULL if this node cannot read it. */
 static struct schema_model *read_model(struct compile *c,
 				       const struct compile_connection *k,
 				       struct name_list tables)
@@ -154,8 +154,11 @@ static void add_others(struct compile *c, const struct missing_table *l,
 	}
 }
 
-/* Extensions, composite types and ranges; without details, all types. Only an
- * operator's plan installs an extension. */
+/*
+ * Plans the extensions, composite types and ranges that the columns need, or
+ * all their types if l->details is NULL. Only an operator's plan installs an
+ * extension.
+ */
 static void add_column_types(struct compile *c, const struct missing_table *l,
 			     bool is_extension, struct schema_model *target)
 {
@@ -261,7 +264,7 @@ static bool is_same_key(const struct schema_object *o,
 	return is_same;
 }
 
-/* The foreign key with its name and all options; NULL: the model lacks it. */
+/* Finds the foreign key in the schema model, with its name and options. */
 static const struct schema_object *find_key(struct compile *c,
 					    const struct missing_table *l,
 					    const struct foreign_key *key)
@@ -412,8 +415,10 @@ static bool may_wait_for_load(struct object_span all,
 	return true;
 }
 
-/* The node that builds them must reach both sides, and SQLite would block its
- * writers meanwhile. */
+/*
+ * Are secondary indexes built after the load? The node that builds them must
+ * reach both sides, and SQLite would block its writers meanwhile.
+ */
 static bool builds_indexes_later(const struct compile *c,
 				 const struct missing_table *l)
 {

@@ -8,7 +8,7 @@
 #include "node/define/resolve/create/create.h"
 #include "proto/lookup.h"
 
-/* One for each of compile.lacks. */
+/* There is one vertex for each entry of compile.missing. */
 struct vertex {
 	size_t *parents; /* one for each key; SIZE_MAX: not in the graph */
 	size_t n_parents;

@@ -20,7 +20,7 @@ static Synod__Definition__Field *lone_field(struct arena *arena,
 	f->native = lend(has_name ? c->native : "");
 	f->is_key = c->is_key;
 	f->is_nullable = c->is_nullable;
-	/* Of a number: the other sides get the same. */
+	/* The other sides will get an integer of the same width. */
 	f->is_long = (c->type == VALUE_INT64 || c->type == VALUE_UINT64) &&
 		     table_takes_long(kind, c->native) &&
 		     (!c->referred_max || c->referred_max == INT64_MAX);
@@ -80,7 +80,7 @@ void table_outline_source(struct table_work *w, const struct table_side *s,
 		return;
 	synod__definition__sync__init(&sync);
 	synod__definition__table__init(t);
-	/* No table that stands in a definition has it. */
+	/* Use an ID that no table of a definition has. */
 	t->id = UINT32_MAX - (uint32_t)w->c->n_missing;
 	t->name = lend(s->schema.table);
 	t->fields = arena_alloc(arena, (synced->n + 1) * sizeof(t->fields[0]));

@@ -43,7 +43,7 @@ static bool is_collated(const struct create_warnings *u,
 	return is_so;
 }
 
-/* MariaDB and MySQL let a foreign key refer to any index. */
+/* Are the referenced columns not unique? MariaDB and MySQL allow that. */
 static bool refers_to_many(const struct create_warnings *u,
 			   const struct foreign_key *r)
 {
@@ -70,7 +70,7 @@ static bool refers_to_many(const struct create_warnings *u,
 	return !is_unique;
 }
 
-/* Why rows of the source would not satisfy it there; NULL: they would. */
+/* Returns why source rows might violate the key in the new table, or NULL. */
 static const char *flaw_of(const struct create_warnings *u,
 			   const struct foreign_key *r)
 {
@@ -86,7 +86,10 @@ static const char *flaw_of(const struct create_warnings *u,
 				    : NULL;
 }
 
-/* What it changes in the source is not captured, so each side has to do it. */
+/*
+ * Must the new table have this key? It must if the source does not capture the
+ * key's cascades, so that each side has to perform them itself.
+ */
 static bool is_needed(const struct create_warnings *u,
 		      const struct foreign_key *r)
 {
@@ -160,8 +163,7 @@ static bool takes_nul(const struct create_warnings *u, enum value_type type)
 	return kind_of(u->into) == NATIVE_POSTGRES && type == VALUE_TEXT;
 }
 
-/* What one kind of system stores in a column, and no type of the other holds.
- */
+/* Values that one database accepts, but that no type of the other can store. */
 static const struct {
 	bool (*applies)(const struct create_warnings *u, enum value_type type);
 	const char *text;
@@ -175,7 +177,8 @@ static const struct {
 	 "a row with a NUL character in a string becomes a dead letter"},
 };
 
-static void tell_strays(struct compile *c, const struct create_warnings *u)
+static void warn_of_unstorable(struct compile *c,
+			       const struct create_warnings *u)
 {
 	for (size_t i = 0; i < sizeof strays / sizeof *strays; i++) {
 		struct line columns = {0};
@@ -193,8 +196,8 @@ static void tell_strays(struct compile *c, const struct create_warnings *u)
 	}
 }
 
-static void tell_narrower(struct compile *c, const struct create_warnings *u,
-			  size_t i)
+static void warn_of_narrower(struct compile *c, const struct create_warnings *u,
+			     size_t i)
 {
 	const struct connector_column *from = &u->source->columns[i];
 	struct connector_column meant;
@@ -226,7 +229,7 @@ void create_warn_of_values(struct compile *c, const struct create_warnings *u)
 	if (kind_of(u->from) == kind_of(u->into) ||
 	    kind_of(u->from) == NATIVE_NONE)
 		return;
-	tell_strays(c, u);
+	warn_of_unstorable(c, u);
 	for (size_t i = 0; i < u->source->n; i++)
-		tell_narrower(c, u, i);
+		warn_of_narrower(c, u, i);
 }

@@ -1,6 +1,9 @@
-/* Compiling a table whose columns have changed since its text was written, or
- * differ between its sides. The text may use old or new names, and may name a
- * column that only some sides have. Side.altered says which field is meant. */
+/*
+ * Resolves a table whose columns have changed since the definition file was
+ * written, or differ between its sides. The file may use old or new names, and
+ * may name a column that only some sides have. Side.altered says which field is
+ * meant.
+ */
 #include <ctype.h>
 #include <string.h>
 
@@ -28,13 +31,13 @@ static bool has_records(const Synod__Definition__Table *t, size_t field)
 	return false;
 }
 
-/* 1 + the place of its altered field in force, or 0. */
+/* Returns 1 plus the index of an altered column's active field, or 0. */
 static uint32_t field_number(const struct connector_column *c)
 {
 	return c && c->altered ? c->altered->field : 0;
 }
 
-/* -- names that the text has given up -------------------------------------- */
+/* -- former names that the file no longer uses ----------------------------- */
 static bool is_word_byte(char c)
 {
 	return isalnum((unsigned char)c) || c == '_';
@@ -230,8 +233,10 @@ bool altered_is_left_out(const struct table_work *w, size_t side,
 		if (resolve_is_excluded(w->text, connection,
 					record->formers[i]))
 			return true;
-	/* Adding it to a database takes a rejection back, but a broker has
-	 * every column. */
+	/*
+	 * An operator undoes a rejection by adding the column to a database. A
+	 * side without a schema has every column, so there the rejection stays.
+	 */
 	for (size_t i = 0; record && i < w->n_sides; i++)
 		if (record->state == COLUMN_STATE(REJECTED) &&
 		    (w->sides[i].is_like ||
@@ -250,7 +255,7 @@ const Synod__Definition__Field *altered_field(const struct table_work *w,
 }
 
 /* -- finishing ------------------------------------------------------------- */
-/* 1 + the place of the column's field in the new table, or 0. */
+/* Returns 1 plus the index of the column's field in the new table, or 0. */
 static uint32_t find_new_number(const struct table_work *w, size_t side,
 				const struct connector_column *c)
 {
@@ -359,8 +364,10 @@ static void record_column_ids(struct table_work *w, size_t side,
 						  w->fields[i].columns[side]);
 }
 
-/* A column that the text adds has existed for some time. Rows that still have
- * its default are taken for those that nobody has written. */
+/*
+ * Records the defaults of an existing column that the file adds to the sync. A
+ * row that still has the default is assumed never to have had the column set.
+ */
 static void record_defaults(struct table_work *w, size_t field,
 			    Synod__Definition__Table *t)
 {
@@ -471,7 +478,10 @@ bool altered_can_backfill(const struct define_env *env,
 	return env->level >= LEVEL_COMPLETE_LOG && !keyless_is(t);
 }
 
-/* A new side is loaded from one other side, which may lack the field. */
+/*
+ * Does the side need values for this field? A new side may, because it is
+ * loaded from one other side, which may lack the field.
+ */
 static bool has_gained(const Synod__Definition__Table *was,
 		       const Synod__Definition__Side *s, size_t field)
 {

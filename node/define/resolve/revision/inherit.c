@@ -34,7 +34,7 @@ bool inherit_has_field(const Synod__Definition__Table *was,
 	return false;
 }
 
-/* Among the first n. */
+/* Finds the active field among the first n fields of t, or returns NOWHERE. */
 static size_t place_of(const Synod__Definition__Table *t, size_t n,
 		       const Synod__Definition__Field *was)
 {
@@ -69,7 +69,7 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 	}
 }
 
-/* Room for all that may be added. */
+/* Makes room for n_more fields. */
 static void widen_table(struct arena *arena, Synod__Definition__Table *t,
 			size_t n_more)
 {
@@ -89,8 +89,11 @@ static void widen_table(struct arena *arena, Synod__Definition__Table *t,
 	}
 }
 
-/* to[i]: where the table's field i goes: those in force where they are, new
- * ones behind them. False: one in force is gone, and may not be. */
+/*
+ * Sets to[i] to the new index of field i. Active fields keep their indexes, and
+ * new fields follow them. Returns false if an active field is missing and may
+ * not be retired, or if there are too many fields.
+ */
 static bool find_order(struct arena *arena, const Synod__Definition__Table *was,
 		       Synod__Definition__Table *t, size_t *to, bool may_retire)
 {
@@ -116,7 +119,7 @@ static bool find_order(struct arena *arena, const Synod__Definition__Table *was,
 	return t->n_fields <= LIMIT_FIELDS;
 }
 
-/* They stand in the order of their fields. */
+/* Renumbers the mappings, and keeps them sorted by field. */
 static void reorder_mappings(Synod__Definition__Side *s, const size_t *to)
 {
 	for (size_t i = 0; i < s->n_mappings; i++) {
@@ -156,7 +159,7 @@ static void reorder_altered(struct arena *arena, Synod__Definition__Side *s,
 				(uint32_t)to[s->altered[i]->field - 1] + 1;
 }
 
-/* They may still mask changes in the log. */
+/* Keeps the mappings of retired fields, which may still mask logged changes. */
 static void retain_mappings(struct arena *arena,
 			    const Synod__Definition__Table *was,
 			    Synod__Definition__Table *t)
@@ -204,9 +207,10 @@ void inherit_field_order(struct arena *arena, Synod__Definition__Table *t,
 	}
 }
 
-/* What the log has of a table in force stays true: keys as they were told, the
- * names that columns had, and texts with the blanks that a column fills up
- * with, which lossy: allow had let through. */
+/*
+ * Keeps the properties on which already logged changes depend: the collation of
+ * keys, the former names of columns, and which sides pad texts with blanks.
+ */
 static void retain_forms(const Synod__Definition__Table *was,
 			 Synod__Definition__Table *t)
 {
@@ -224,7 +228,7 @@ static void retain_forms(const Synod__Definition__Table *was,
 	}
 }
 
-/* -- what has to be brought over ------------------------------------------- */
+/* -- requesting loads ------------------------------------------------------ */
 static bool has_new_target(const Synod__Definition__Table *was,
 			   const Synod__Definition__Table *t)
 {
@@ -235,11 +239,14 @@ static bool has_new_target(const Synod__Definition__Table *was,
 	return false;
 }
 
-/* The one whose rows a new side gets: the authority, else the first; a site,
- * which may hold a part or be away, only where all are sites. */
-static uint32_t find_giver(const Synod__Definition__Table *was,
-			   const Synod__Definition__Table *t,
-			   uint32_t authority_id)
+/*
+ * Chooses the source from which a new side is loaded: the authority, or else
+ * the first one. A site may have only some rows or be offline, so it is chosen
+ * only if all sources are sites.
+ */
+static uint32_t choose_load_source(const Synod__Definition__Table *was,
+				   const Synod__Definition__Table *t,
+				   uint32_t authority_id)
 {
 	const Synod__Definition__Side *first = NULL;
 
@@ -255,13 +262,15 @@ static uint32_t find_giver(const Synod__Definition__Table *was,
 	return first ? first->connection_id : 0;
 }
 
-/* Is a side that stays to hold something else than it did, under the same id?
- * Its column may be another one, or only be called otherwise: in doubt it is
- * compared. Of one way another `where` or expression is another table
- * (returning_tables.c). */
-static bool takes_otherwise(const Synod__Definition__Table *was,
-			    const Synod__Definition__Table *t,
-			    const Synod__Definition__Side *s)
+/*
+ * Must an existing side be compared although the table keeps its ID? It must if
+ * `deletes: keep` ends, or if a column has another name, which may mean another
+ * column. In a one-way sync, a changed `where` or expression gives the table a
+ * new ID instead (returning_tables.c).
+ */
+static bool has_changed_contents(const Synod__Definition__Table *was,
+				 const Synod__Definition__Table *t,
+				 const Synod__Definition__Side *s)
 {
 	const Synod__Definition__Side *old = lookup_side(was, s->connection_id);
 
@@ -283,9 +292,10 @@ static void raise_loads(const Synod__Definition__Table *was,
 		is_untold && spec->spares_rowless && !spec->is_load_off;
 	connection_set givers =
 		spec->givers ? spec->givers : ~(connection_set)0;
-	uint32_t giver_id = has_new_target(was, t)
-				    ? find_giver(was, t, spec->authority_id)
-				    : 0;
+	uint32_t giver_id =
+		has_new_target(was, t)
+			? choose_load_source(was, t, spec->authority_id)
+			: 0;
 
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
@@ -296,7 +306,7 @@ static void raise_loads(const Synod__Definition__Table *was,
 		resend_inherit(s, old);
 		s->inventory_id = old->inventory_id;
 		if (!s->is_source &&
-		    ((spec->may_mend && takes_otherwise(was, t, s)) ||
+		    ((spec->may_mend && has_changed_contents(was, t, s)) ||
 		     (are_mended && !s->keeps_no_rows)))
 			resend_request_comparison(s, spec->level);
 		if (spec->is_load_off || !s->is_source)
@@ -311,7 +321,7 @@ static void raise_loads(const Synod__Definition__Table *was,
 	}
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- inheriting a table ---------------------------------------------------- */
 static bool has_other_filter(const Synod__Definition__Table *was,
 			     const Synod__Definition__Table *t)
 {
@@ -335,7 +345,7 @@ static void undo_order(struct arena *arena, Synod__Definition__Table *t,
 	}
 }
 
-/* Without those that are retired, which stand at its end. */
+/* Removes the retired fields that were appended after the first n. */
 static void forget_retired(Synod__Definition__Table *t, size_t n)
 {
 	t->n_fields = n;

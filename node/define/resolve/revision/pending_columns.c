@@ -13,7 +13,9 @@ static bool is_followed(const Synod__Definition__Side *s)
 	return s && s->n_ignored > 0 && !s->ignored[0][0];
 }
 
-/* Without a text, as when a person rejects what is new, nothing begins to wait.
+/*
+ * Is the column pending? Without a table entry, as when an operator rejects new
+ * columns, no further column becomes pending.
  */
 static bool does_wait(const struct compile_waiting *in, const char *column)
 {

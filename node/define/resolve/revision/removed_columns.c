@@ -16,7 +16,7 @@
 #include "proto/level.h"
 #include "proto/lookup.h"
 
-/* A target of a table, and what it was until now. */
+/* A target of a table, in the new definition and in the active one. */
 struct heir {
 	struct compile *c;
 	const Synod__Definition__Sync *sync;
@@ -41,7 +41,7 @@ static const Synod__Definition__Side *end_of(const Synod__Definition__Table *t,
 	return NULL;
 }
 
-/* Also as a reference, whose name has a suffix. */
+/* Does the side replicate the column, possibly with a `refers_to` suffix? */
 static bool has_column(const Synod__Definition__Side *s, const char *column)
 {
 	const size_t len = strlen(column);
@@ -54,7 +54,7 @@ static bool has_column(const Synod__Definition__Side *s, const char *column)
 	return lookup_is_synced(s, column);
 }
 
-/* By any table of the new definition. */
+/* Does any table of the new definition replicate this column of the target? */
 static bool is_synced(const struct heir *h, const char *column)
 {
 	const Synod__Definition__Definition *d = h->c->out;
@@ -79,7 +79,10 @@ static bool is_synced(const struct heir *h, const char *column)
 	return false;
 }
 
-/* As it is now; NULL: it is gone. A side without a schema has any column. */
+/*
+ * Describes the field's column as it is now, or returns NULL if it is gone or
+ * cannot be read. A side without a schema is assumed to have every column.
+ */
 static const struct connector_column *
 column_of(struct compile *c, const Synod__Definition__Side *s, size_t field)
 {
@@ -102,9 +105,9 @@ column_of(struct compile *c, const Synod__Definition__Side *s, size_t field)
 	return resolve_find_column(&schema, s->columns[field]);
 }
 
-/* NULL: they can go. */
-static const char *why_they_stay(const struct heir *h, size_t field,
-				 const struct connector_column *column)
+/* Returns why the column's values cannot be cleared, or NULL if they can. */
+static const char *why_not_cleared(const struct heir *h, size_t field,
+				   const struct connector_column *column)
 {
 	if (!column->is_nullable || column->is_key)
 		return "the column cannot be NULL";
@@ -152,7 +155,7 @@ static bool overlaps_synced(const struct heir *h, const char *path)
 
 static const char unreadable_source[] = "the source cannot be read again";
 
-/* More reasons, for a target without SQL. */
+/* Like why_not_cleared(), with the further reasons for a target without SQL. */
 static const char *why_not_rewritten(const struct heir *h,
 				     const struct connector *k, size_t field,
 				     const struct connector_column *column)
@@ -239,7 +242,7 @@ static void clear_column(const struct heir *h, size_t field)
 		"table",
 		line_format(c->plan, "%s/%s", h->sync->name, h->table->name)};
 
-	why = why ? why : why_they_stay(h, field, column);
+	why = why ? why : why_not_cleared(h, field, column);
 	if (why && is_new_table(h))
 		warn_remaining(h, what, column, why);
 	/* The index at least loses the field with each row's next change. */
@@ -302,8 +305,10 @@ static void clear_copies(struct heir *h)
 	}
 }
 
-/* Those in force that have its source. In shadow mode, the values in a column
- * are not Synod's to remove. */
+/*
+ * Compares the table with each active table that has the same source. Syncs in
+ * shadow mode are skipped, because Synod did not write their values.
+ */
 static void take_formers(struct heir *h)
 {
 	const Synod__Definition__Definition *d = h->c->env->current;

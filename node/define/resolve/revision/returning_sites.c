@@ -32,7 +32,7 @@ static const char way_out[] =
 	"deleted in the meantime. To avoid this, empty the table there before "
 	"you apply, and afterward re-enter the rows that were written there";
 
-/* What the digest of a row depends on, beside its values. */
+/* Digests the table's properties that affect the digest of a row. */
 static uint64_t form_of(const Synod__Definition__Table *t)
 {
 	uint64_t form = 0;
@@ -45,9 +45,9 @@ static uint64_t form_of(const Synod__Definition__Table *t)
 	return form;
 }
 
-/* -- who returns ----------------------------------------------------------- */
+/* -- returning sites ------------------------------------------------------- */
 
-/* A new side of a table, and what is kept of its site. */
+/* A new side of a table, and the record of its site's departure. */
 struct returning {
 	struct compile *c;
 	const Synod__Definition__Sync *sync;
@@ -64,8 +64,11 @@ static void warn_of_site(const struct returning *r, const char *text)
 	line_warn(r->c->plan, of_connection(site), r->table->name, text);
 }
 
-/* NULL: the inventory tells its old rows, and the first side makes it right. */
-static const char *why_untold(const struct returning *r)
+/*
+ * Returns why the site's stale rows cannot be recognized, or NULL if the
+ * inventory identifies them and the first side can correct them.
+ */
+static const char *why_inventory_unusable(const struct returning *r)
 {
 	const Synod__Definition__Side *first = r->table->sides[0];
 	const Synod__Definition__Departure *d = r->departure;
@@ -90,7 +93,8 @@ static const char *why_untold(const struct returning *r)
 
 static void take_site_back(const struct returning *r)
 {
-	const char *why = r->sync->is_two_way ? why_untold(r) : NULL;
+	const char *why =
+		r->sync->is_two_way ? why_inventory_unusable(r) : NULL;
 
 	if (!r->sync->is_two_way) {
 		resend_request_comparison(r->side, r->c->env->level);
@@ -107,7 +111,7 @@ static void take_site_back(const struct returning *r)
 	}
 }
 
-/* The side of that name, where the table in force does not have it. */
+/* Returns the site's side of t if the active table lacks it, or else NULL. */
 static Synod__Definition__Side *find_new(const struct compile *c,
 					 const Synod__Definition__Table *t,
 					 const char *site)
@@ -123,7 +127,9 @@ static Synod__Definition__Side *find_new(const struct compile *c,
 	return NULL;
 }
 
-/* False: it is still away. */
+/*
+ * Handles a departed site that returns. Returns false if it has not returned.
+ */
 static bool take_site(struct compile *c, const Synod__Definition__Departure *d,
 		      const char *site)
 {
@@ -161,9 +167,12 @@ static void retain_departed(struct compile *c,
 		c->out->departures[c->out->n_departures++] = d;
 }
 
-/* -- who leaves ------------------------------------------------------------ */
+/* -- departing sites ------------------------------------------------------- */
 
-/* A table that is taken out while its connections stay leaves a Copy. */
+/*
+ * Records the sites that leave a table. If the table is removed while its
+ * connections stay, returning_tables.c records a Copy instead.
+ */
 static void add_departure(struct compile *c,
 			  const Synod__Definition__Table *was)
 {

@@ -22,7 +22,7 @@ static const char put_back_keeping[] =
 	"the table was synced before and becomes a replica again: rows that "
 	"differ will be overwritten, and rows that the source does not have "
 	"are kept";
-/* Of two ways. */
+/* These two messages are for bidirectional tables. */
 static const char made_up[] =
 	"the table was synced before: inserts, updates and deletes made on any "
 	"side since then will be replicated to the others";
@@ -72,8 +72,10 @@ source_of(const Synod__Definition__Table *t)
 	return NULL;
 }
 
-/* Rows under constants of the key are theirs who has these, whatever the source
- * is called: a site that is put back is a new connection. */
+/*
+ * Identifies a replica by its key constants, if it has any, instead of by its
+ * source. A returning site is a new connection, but has the same constants.
+ */
 static void name_slice(struct arena *arena, const Synod__Definition__Side *into,
 		       Synod__Definition__Copy *copy)
 {
@@ -120,7 +122,7 @@ static void add_copies(struct compile *c, const Synod__Definition__Table *t,
 	}
 }
 
-/* All that the definition keeps. */
+/* Lists all replicas that the definition maintains. */
 static struct copies copies_of(struct compile *c,
 			       const Synod__Definition__Definition *d)
 {
@@ -136,7 +138,10 @@ static struct copies copies_of(struct compile *c,
 	return out;
 }
 
-/* Under another address it may be another database. */
+/*
+ * Is the connection unchanged, except for its zone? With other options it may
+ * reach another database.
+ */
 static bool connection_stays(const struct compile *c, uint32_t connection_id)
 {
 	const Synod__Definition__Connection *old =
@@ -179,8 +184,10 @@ static void add_gone(struct compile *c, Synod__Definition__Copy *const *list,
 	}
 }
 
-/* Is every copy of it one that is put back? Another one may have rows of its
- * own. *inventory_id: the one that all of them have, or 0. */
+/*
+ * Is every replica of the table a returning one? A new one may have rows of its
+ * own. Sets *inventory_id to the inventory that they all share, or to 0.
+ */
 static bool is_put_back(const struct compile *c,
 			const Synod__Definition__Table *t,
 			const struct copies *before, uint32_t *inventory_id)
@@ -202,9 +209,9 @@ static bool is_put_back(const struct compile *c,
 	return n > 0;
 }
 
-/* why: a sentence of its own. */
-static void tell_loaded(struct compile *c, const Synod__Definition__Sync *s,
-			const Synod__Definition__Table *t, const char *why)
+/* Warns that a returning table is loaded again, and appends the reason. */
+static void warn_of_reload(struct compile *c, const Synod__Definition__Sync *s,
+			   const Synod__Definition__Table *t, const char *why)
 {
 	line_warn(c->plan, of_sync(s->name), t->name,
 		  line_format(c->plan, "%s (%.400s)", come_back, why));
@@ -223,20 +230,26 @@ static void take_copy_back(struct compile *c, const Synod__Definition__Sync *s,
 	if (inventory_id && c->env->inventories)
 		t->inventory_id = inventory_id;
 	else
-		tell_loaded(
+		warn_of_reload(
 			c, s, t,
 			"no row inventory was recorded when it was removed");
 }
 
-/* Copies that were kept until now, or earlier. */
+/*
+ * The replicas of the active definition, and those that were removed earlier.
+ */
 struct former {
 	struct copies current, gone;
 };
 
-/* Of one way, each for itself: one that is new may have rows of its own, and
- * needs the load. */
-static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
-			Synod__Definition__Table *t, const struct former *f)
+/*
+ * Requests a comparison for each target of a one-way table that was its replica
+ * before. A new target may have rows of its own, and needs the load instead.
+ */
+static void compare_former_replicas(struct compile *c,
+				    const Synod__Definition__Sync *s,
+				    Synod__Definition__Table *t,
+				    const struct former *f)
 {
 	const Synod__Definition__Side *from = source_of(t);
 	bool is_any_new = false, is_any_back = false;
@@ -274,7 +287,7 @@ static void find_put_back(struct compile *c, const struct former *f)
 			if (t->id < first_new || sync_is_shadow(s))
 				continue;
 			if (!s->is_two_way)
-				have_mended(c, s, t, f);
+				compare_former_replicas(c, s, t, f);
 			else if (is_put_back(c, t, &f->gone, &inventory_id))
 				take_copy_back(c, s, t, inventory_id);
 		}
@@ -312,7 +325,7 @@ static void make_up(struct compile *c, const struct catalog *catalog,
 
 	if (port->fit(port->ctx, catalog, t->id, &e)) {
 		t->inventory_id = 0;
-		tell_loaded(c, s, t, e.text);
+		warn_of_reload(c, s, t, e.text);
 		return;
 	}
 	line_warn(c->plan, of_sync(s->name), t->name, made_up);

@@ -9,7 +9,7 @@
 #include "proto/level.h"
 #include "proto/lookup.h"
 
-/* "Sales"."Order" is "Order". */
+/* Returns the table's name without its schema. */
 static const char *last_name(const char *table)
 {
 	const char *dot = strrchr(table, '.');
@@ -29,9 +29,11 @@ static bool is_table_gone(struct compile *c, uint32_t connection_id,
 	       compile_describe(c, k, table, &schema, &e) == ERR_NOTFOUND;
 }
 
-/* Was it that one, and is only called otherwise on some sides? There the old
- * name has to be gone; and one side has to have kept it, or all the name of the
- * table itself: an equal table may be another one. */
+/*
+ * Is t the active table `was`, renamed on some sides? The old name must no
+ * longer exist there. An unrelated table may have the same columns, so also one
+ * side must have kept its name, or all sides their unqualified names.
+ */
 static bool was_moved(struct compile *c, const Synod__Definition__Table *was,
 		      const Synod__Definition__Table *t)
 {
@@ -54,7 +56,7 @@ static bool was_moved(struct compile *c, const Synod__Definition__Table *was,
 	return has_kept || is_called_so;
 }
 
-/* True: it goes on under its id. */
+/* Returns true if t continues a renamed table under that table's ID. */
 static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 			 Synod__Definition__Table *t,
 			 const struct inherit_spec *spec)
@@ -80,9 +82,11 @@ static bool has_new_field(const Synod__Definition__Table *was,
 	return false;
 }
 
-/* Under another id a table of two ways would lose its open conflicts, and the
- * changes that were not read yet. So it keeps its own also where fields only
- * go. */
+/*
+ * Lets t continue the active table of the same name. A bidirectional table
+ * keeps its ID even if it only loses fields, because a new ID would discard its
+ * open conflicts and its unread changes.
+ */
 static bool follow_named(struct compile *c, const Synod__Definition__Table *was,
 			 Synod__Definition__Table *t, struct inherit_spec spec)
 {

@@ -6,7 +6,7 @@
 #include "proto/level.h"
 #include "proto/lookup.h"
 
-/* The side in force, if its capture reports shapes. Otherwise NULL. */
+/* Returns the active side if its capture reports column changes, or NULL. */
 static const Synod__Definition__Side *find_reporter(const struct table_work *w,
 						    size_t side)
 {

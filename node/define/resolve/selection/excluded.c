@@ -94,8 +94,10 @@ find_record(const Synod__Definition__Sync *sync, const char *table)
 	return NULL;
 }
 
-/* Describes the excluded tables in one session, and if one was lost, all that
- * it may have become. */
+/*
+ * Describes the excluded tables in one session. If one has disappeared, also
+ * describes all tables that it may have been renamed to.
+ */
 static void describe_tables(const struct survey *s, bool is_except_only)
 {
 	struct compile_connection *k = s->first;
@@ -154,7 +156,10 @@ static uint32_t digest_name(const struct connector_column *c)
 	return (uint32_t)digest64_seed(c->name, strlen(c->name), 0);
 }
 
-/* Without a stable ID, any table with most of its columns may be the one. */
+/*
+ * Might t be the recorded table? Without a stable ID, any table with most of
+ * its columns might.
+ */
 static bool may_be(const Synod__Definition__Excluded *x,
 		   const struct connector_schema *t)
 {
@@ -248,7 +253,10 @@ void excluded_record(struct compile *c, const struct sync_work *w)
 	}
 }
 
-/* The names of gh-ost, pt-online-schema-change and LHM. */
+/*
+ * Is this the name of a working copy made by gh-ost, pt-online-schema-change or
+ * LHM?
+ */
 static bool is_copy_of(const char *name, const char *original)
 {
 	static const char *const forms[][2] = {

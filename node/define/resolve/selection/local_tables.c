@@ -8,9 +8,9 @@
 #include "node/define/resolve/internal.h"
 
 struct local_table {
-	const char *name; /* '*' at its end: and whatever follows */
+	const char *name; /* A trailing '*' matches any suffix. */
 	const char *why;
-	/* What it has, small and without underscores; NULL: anything. */
+	/* Its required columns, in lowercase without underscores; or NULL. */
 	const char *columns;
 };
 
@@ -76,7 +76,7 @@ static bool is_called(const char *name, const char *pattern)
 	return strcasecmp(name, pattern) == 0;
 }
 
-/* Is it the first of the words? */
+/* Does the column match the first word, ignoring case and underscores? */
 static bool is_word(const char *column, const char *words)
 {
 	for (; *column; column++)

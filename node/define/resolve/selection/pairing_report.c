@@ -20,7 +20,7 @@ static char **make_texts(struct arena *arena)
 	return texts;
 }
 
-/* NULL: nobody wants it. */
+/* Adds an entry to the report. Returns NULL if no report is wanted. */
 static Synod__Admin__TablePair *add_pair(struct compile *c,
 					 const struct define_sync *s)
 {
@@ -66,7 +66,7 @@ void pairing_end(struct compile *c, const struct config_problems *problems,
 	if (c->pair && problems->n > 0) {
 		c->pair->has_unfit_types =
 			problems->items[0].code == PROBLEM_TYPES;
-		/* No choice of columns or rules gives it one. */
+		/* No choice of columns or rules can fix a missing key. */
 		if (problems->items[0].code == PROBLEM_KEY)
 			c->pair->why = lend(why);
 	}
@@ -86,7 +86,7 @@ add_columns(struct compile *c, const struct connector_column *const *sides)
 		const struct connector_column *k = sides[i];
 		if (!k)
 			continue;
-		/* What its owner has written, where SQLite takes anything. */
+		/* SQLite accepts any value here, so show the declared type. */
 		bool is_any =
 			k->native && strncmp(k->native, "sqlite:", 7) == 0;
 		const char *type = is_any ? k->declared : k->native;
@@ -102,8 +102,10 @@ add_columns(struct compile *c, const struct connector_column *const *sides)
 	return out;
 }
 
-/* A table of only the side's key columns, which can be read even if the pair
- * cannot be replicated yet. NULL: it has no key. */
+/*
+ * A table of only the side's key columns, which can be read even if the pair
+ * cannot be replicated yet. Returns NULL if the side has no key.
+ */
 static const struct connector_table *keys_only(struct arena *arena,
 					       const struct table_side *s)
 {
@@ -228,8 +230,9 @@ void pairing_add_columns(const struct table_work *w)
 	}
 }
 
-static void tell_merges(struct arena *arena, const Synod__Definition__Field *f,
-			Synod__Admin__ColumnPair *out)
+static void list_unfit_merges(struct arena *arena,
+			      const Synod__Definition__Field *f,
+			      Synod__Admin__ColumnPair *out)
 {
 	static const Synod__Definition__Policy__Rule merges[] = {
 		SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS,
@@ -244,7 +247,7 @@ static void tell_merges(struct arena *arena, const Synod__Definition__Field *f,
 	out->unfit_merges = arena_alloc(arena, n * sizeof out->unfit_merges[0]);
 	for (size_t i = 0; i < n; i++) {
 		p.rule = merges[i];
-		/* Only a rule that goes by another field needs the table. */
+		/* Only a rule that compares another field needs the table. */
 		if (definition_rule_refused(&p, NULL, f))
 			out->unfit_merges[out->n_unfit_merges++] =
 				lend(policy_rule_name(p.rule));
@@ -264,7 +267,7 @@ void pairing_add_type(const struct table_work *w,
 		k->is_unfit = types->n_fatal > 0;
 		k->is_narrow = !k->is_unfit && types->n_notes > 0;
 		if (!k->is_unfit)
-			tell_merges(w->c->arena, f, k);
+			list_unfit_merges(w->c->arena, f, k);
 		return;
 	}
 }

@@ -8,24 +8,23 @@
 #include "proto/level.h"
 #include "proto/lookup.h"
 
-/* Names of tables in one line of a plan, about. */
+/* A plan line lists about this many bytes of table names. */
 enum { LONE_MAX_BYTES = 800 };
 
-/* A table of a side that is meant. */
+/* A table of one side that the pattern matches. */
 struct candidate {
 	size_t side;
 	const char *name;  /* canonical */
 	const char *plain; /* without quotes and public */
-	const char *key;   /* those with one key are one table */
+	const char *key;   /* equal keys are paired */
 	bool is_taken;
 };
 
-/* What a pattern stands for. */
+/* The tables that a pattern expands to. */
 struct found {
 	struct define_table *tables; /* that all sides have */
 	size_t n;
-	struct define_unpaired
-		*lone; /* that some have, or that may be several */
+	struct define_unpaired *lone; /* missing somewhere, or ambiguous */
 	size_t n_lone;
 	/* For each of those that the source has: a target without it. */
 	const struct compile_connection **lacking;
@@ -46,9 +45,9 @@ bool resolve_has_alike_names(const struct define_sync *s,
 	return s->names == NAMES_ALIKE || t->names == NAMES_ALIKE;
 }
 
-/* -- who is meant ---------------------------------------------------------- */
+/* -- matching -------------------------------------------------------------- */
 
-/* NULL: all are. */
+/* Returns the side's pattern, or NULL for `all`. */
 static const char *pattern_of(const struct define_sync *s,
 			      const struct define_table *t, size_t side)
 {
@@ -63,16 +62,15 @@ static const char *candidate_key(struct search *q, size_t side,
 	const char *pattern = pattern_of(q->sync, q->item, side);
 	const char *part = plain;
 
-	/* Where each side has a pattern of its own, what its star stands for
-	 * is the name. */
+	/* With a pattern for each side, pair by what `*` matches. */
 	if (pattern && q->item->sides.n > 0)
 		part = names_starred(arena, pattern, plain);
 	return names_fold(arena, part,
 			  resolve_has_alike_names(q->sync, q->item));
 }
 
-static void tell_used(struct search *q, size_t side,
-		      const struct table_use *use)
+static void report_used_table(struct search *q, size_t side,
+			      const struct table_use *use)
 {
 	const char *way = "; it can still be replicated one-way from there to "
 			  "other replicas";
@@ -103,7 +101,7 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	const struct table_use *use =
 		resolve_find_use(q->c, q->sync, q->item, side, name);
 	if (use) {
-		tell_used(q, side, use);
+		report_used_table(q, side, use);
 		return;
 	}
 	q->list = mem_room(q->list, q->n, &q->cap, sizeof q->list[0]);
@@ -114,7 +112,7 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 				   .key = candidate_key(q, side, plain)};
 }
 
-/* -- which are one --------------------------------------------------------- */
+/* -- pairing --------------------------------------------------------------- */
 
 static int by_key(const void *a, const void *b)
 {
@@ -126,8 +124,7 @@ static int by_key(const void *a, const void *b)
 	return order ? order : strcmp(x->name, y->name);
 }
 
-/* What a table of another side is called where it is to be made; NULL: nobody
- * can say. */
+/* Derives the name under which this side would create the table, or NULL. */
 static const char *name_there(struct search *q, const struct candidate *from,
 			      size_t side)
 {
@@ -151,7 +148,7 @@ static const char *name_there(struct search *q, const struct candidate *from,
 	if (a->connector->kind == b->connector->kind ||
 	    b->connector->traits.takes_what_comes)
 		return from->name;
-	/* A schema is something else elsewhere. */
+	/* Schema names do not carry over to other kinds of database. */
 	return strchr(from->plain, '.') ? NULL : from->plain;
 }
 
@@ -160,7 +157,7 @@ static struct compile_connection *member_at(const struct search *q, size_t side)
 	return compile_connection(q->c, q->sync->members[side].text);
 }
 
-/* Sides that lack a table get it, if that is wanted: sides has the others. */
+/* Fills the gaps in `sides` with tables to create, if that is possible. */
 static bool fill_sides(struct search *q, struct candidate **sides)
 {
 	const struct candidate *from = NULL;
@@ -188,7 +185,7 @@ static bool fill_sides(struct search *q, struct candidate **sides)
 	return true;
 }
 
-/* Targets without the table take part all the same, if another one has it. */
+/* Includes the targets that lack the table, if another target has it. */
 static bool assume_sides(struct search *q, struct candidate **sides,
 			 size_t n_sides)
 {
@@ -230,8 +227,7 @@ static void add_found(struct search *q, struct candidate *const *sides)
 	t->n_called = q->sync->n_members;
 }
 
-/* One on each side that is left, called plain; NULL: whatever. How many sides
- * have one. */
+/* Picks each side's free candidate (named `plain`, if set) and counts them. */
 static size_t count_sides(const struct search *q, struct candidate *group,
 			  size_t n, const char *plain, struct candidate **sides)
 {
@@ -249,7 +245,7 @@ static size_t count_sides(const struct search *q, struct candidate *group,
 	return found;
 }
 
-/* Several of a side have the key: the ones of exactly one name are one. */
+/* Pairs candidates with equal keys, preferring those with identical names. */
 static void pair_candidates(struct search *q, struct candidate *group, size_t n,
 			    struct candidate **sides)
 {
@@ -287,8 +283,8 @@ static void pair_candidates(struct search *q, struct candidate *group, size_t n,
 	}
 }
 
-/* It has each of the first n, which are the source's. */
-static void take_what_comes(struct search *q, size_t side, size_t n)
+/* Copies the source's n candidates to a side that accepts any table. */
+static void copy_source_candidates(struct search *q, size_t side, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		struct candidate x = q->list[i];
@@ -303,7 +299,7 @@ static void take_what_comes(struct search *q, size_t side, size_t n)
 	}
 }
 
-/* False: a side cannot be asked. */
+/* Returns false if a side's tables cannot be listed. */
 static bool gather_candidates(struct search *q)
 {
 	size_t n_first = 0;
@@ -315,7 +311,7 @@ static bool gather_candidates(struct search *q)
 		    (k->connector->traits.takes_what_comes ||
 		     (k->connector->traits.has_documents && !k->is_down &&
 		      !q->sync->is_two_way))) {
-			take_what_comes(q, i, n_first);
+			copy_source_candidates(q, i, n_first);
 			continue;
 		}
 		if (k && i > 0 && k->is_down && q->c->only_sync)
@@ -337,7 +333,7 @@ static void search_tables(struct compile *c, const struct define_sync *s,
 		arena_alloc(c->arena, (s->n_members + 1) * sizeof(sides[0]));
 
 	*out = (struct found){0};
-	/* Of a side that cannot be asked nobody knows what it lacks. */
+	/* Without every side's list, no table can be paired. */
 	if (!gather_candidates(&q))
 		q.n = 0;
 	if (q.n > 0) {
@@ -356,9 +352,9 @@ static void search_tables(struct compile *c, const struct define_sync *s,
 	free(q.list);
 }
 
-/* -- those that cannot take part ------------------------------------------- */
+/* -- tables that cannot be replicated -------------------------------------- */
 
-/* What all of its kind say: without what stands in quotes. */
+/* Replaces quoted names with "...", so that similar messages are grouped. */
 static const char *shape_of(struct arena *arena, const char *text)
 {
 	char *out = arena_alloc(arena, 2 * strlen(text) + 1);
@@ -378,9 +374,9 @@ static const char *shape_of(struct arena *arena, const char *text)
 	return out;
 }
 
-/* "table 'x' of 'crm' has ..." is "it has ... on crm" beside the name of the
- * table: what several have in common is one text then. */
-static const char *said_of(struct arena *arena, const struct config_problem *p)
+/* Removes the table's name from a problem, so that equal ones are grouped. */
+static const char *describe_exclusion(struct arena *arena,
+				      const struct config_problem *p)
 {
 	static const char head[] = "table '", middle[] = "' of '",
 			  tail[] = "' has ";
@@ -391,7 +387,7 @@ static const char *said_of(struct arena *arena, const struct config_problem *p)
 	if (has && strncmp(p->text, head, strlen(head)) == 0) {
 		of += strlen(middle);
 		const char *what = has + strlen(tail);
-		const size_t len = strcspn(what, ";"); /* up to the next step */
+		const size_t len = strcspn(what, ";"); /* up to the advice */
 
 		line_put(&l, "it has %.*s on %.*s%s", (int)len, what,
 			 (int)(has - of), of, what + len);
@@ -452,7 +448,8 @@ void resolve_optional_table(struct compile *c, struct sync_work *w,
 	c->problems = &aside;
 	bool is_taken = !single && resolve_add_table(c, w, t);
 	c->problems = problems;
-	const char *why = aside.n ? said_of(c->arena, &aside.items[0]) : NULL;
+	const char *why =
+		aside.n ? describe_exclusion(c->arena, &aside.items[0]) : NULL;
 	pairing_end(c, &aside, why);
 	if (!is_taken && c->is_broken == was_broken)
 		c->plan->n_changes = n_changes;
@@ -460,10 +457,11 @@ void resolve_optional_table(struct compile *c, struct sync_work *w,
 		leave_out_single(c, w->out, name, single);
 	else if (!is_taken && why)
 		resolve_exclude_table(c, w->out, name, why);
-	/* Who chooses among them has to know all that stands in the way. */
+	/* An operator who chooses tables needs all their problems. */
 	for (size_t i = 1; c->env->tells_pairs && i < aside.n; i++)
 		line_add(c->plan, LINE_LEFT_OUT, of_sync(w->text->name),
-			 "%s: %s", name, said_of(c->arena, &aside.items[i]))
+			 "%s: %s", name,
+			 describe_exclusion(c->arena, &aside.items[i]))
 			->table = name;
 	config_problems_clear(&aside);
 }
@@ -486,7 +484,7 @@ static void try_table(struct compile *c, struct sync_work *w,
 		resolve_optional_table(c, w, t, single);
 }
 
-/* -- those that not all sides have ----------------------------------------- */
+/* -- tables that some sides lack ------------------------------------------- */
 
 static void add_lone(struct compile *c, const struct define_sync *s,
 		     const struct found *f)
@@ -535,8 +533,8 @@ static size_t put_lone(struct line *l, const struct define_sync *s,
 	return n;
 }
 
-static void tell_lone(struct compile *c, struct sync_work *w,
-		      const struct found *f)
+static void report_unpaired_tables(struct compile *c, struct sync_work *w,
+				   const struct found *f)
 {
 	const struct line_subject what = of_sync(w->text->name);
 	struct line lone = {0}, doubtful = {0};
@@ -553,9 +551,9 @@ static void tell_lone(struct compile *c, struct sync_work *w,
 			 doubtful.text);
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- expanding the patterns ------------------------------------------------ */
 
-/* A sync needs a table to begin with. */
+/* Reports that the patterns leave the sync without any table. */
 static void report_none(struct compile *c, struct sync_work *w,
 			const struct define_table *item, const struct found *f)
 {
@@ -598,7 +596,7 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 		if (f.lacking[i])
 			absent_leave_out(c, s, f.lone[i].table, f.lacking[i]);
 	add_lone(c, w->text, &f);
-	tell_lone(c, w, &f);
+	report_unpaired_tables(c, w, &f);
 }
 
 void resolve_patterns(struct compile *c, struct sync_work *w)
@@ -623,9 +621,9 @@ void resolve_patterns(struct compile *c, struct sync_work *w)
 		compile_close_readers(c);
 }
 
-/* -- a table that is written, under `names: alike` ------------------------- */
+/* -- listed tables under `names: alike` ------------------------------------ */
 
-/* What it is called there; NULL: as it is written, or several are. */
+/* Returns the table's unique similar name, or NULL to keep the written one. */
 static const char *find_alike(struct compile *c, struct compile_connection *k,
 			      const char *written, bool *is_ambiguous)
 {
@@ -655,8 +653,10 @@ static const char *find_alike(struct compile *c, struct compile_connection *k,
 	return n > 1 ? NULL : found;
 }
 
-/* A target of events takes a name other than the source's for that of a topic.
- * One that differs only in case, quotes or the default schema is no other. */
+/*
+ * To an event target, a name other than the source's is a topic name. A
+ * difference in case, quotes or the default schema does not count.
+ */
 static const char *name_for_events(struct compile *c, const char *written,
 				   const char *source_written,
 				   const char *source)
@@ -715,7 +715,7 @@ const struct define_table *resolve_table_names(struct compile *c,
 	return out;
 }
 
-/* -- a table in force ------------------------------------------------------ */
+/* -- finding the entry of an active table ---------------------------------- */
 
 static bool means_table(const struct define_sync *s,
 			const struct define_table *t, const char *plain,
@@ -734,8 +734,7 @@ static bool means_table(const struct define_sync *s,
 		      names_fold(arena, plain, true)) == 0;
 }
 
-/* What is written counts before what a pattern means. A person may leave the
- * schema out. */
+/* Listed names, which may omit the schema, take precedence over patterns. */
 static const struct define_table *
 find_meant(const struct define_sync *s, const char *name, struct arena *arena)
 {

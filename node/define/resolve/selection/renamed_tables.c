@@ -44,7 +44,7 @@ static const char *find_obstacle(const Synod__Definition__Definition *d,
 	return why;
 }
 
-/* It has no table of its own, and the definition gives it no name. */
+/* Is this a target without tables of its own that uses the source's name? */
 static bool is_named_after(struct compile *c,
 			   const Synod__Definition__Side *target,
 			   const char *source)

@@ -50,7 +50,7 @@ static void add_used(struct compile *c, struct used *u)
 		(struct bytes){(const uint8_t *)&u, sizeof u});
 }
 
-/* -- in force -------------------------------------------------------------- */
+/* -- active syncs ---------------------------------------------------------- */
 
 static void use_table(struct compile *c, const char *sync,
 		      const Synod__Definition__Table *t)
@@ -81,7 +81,7 @@ void resolve_register_sync(struct compile *c, const Synod__Definition__Sync *s)
 	graph_add_active(c, s);
 }
 
-/* -- of the text ----------------------------------------------------------- */
+/* -- syncs in the file ----------------------------------------------------- */
 
 static const char *address_part(const Synod__Definition__Connection *k,
 				const struct connector_option *o)
@@ -150,7 +150,7 @@ void table_use(struct table_work *w)
 	}
 }
 
-/* -- what a pattern may mean ----------------------------------------------- */
+/* -- tables that a pattern may take ---------------------------------------- */
 
 /* Is it paired already with the table of its name on another side of s? */
 static bool is_brought(struct compile *c, const struct define_sync *s,

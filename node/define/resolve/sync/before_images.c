@@ -3,7 +3,7 @@
 #include "node/define/common/plan_line.h"
 #include "node/define/resolve/internal.h"
 
-/* Its value comes out of what a side changed: what it is now does not do. */
+/* Does the field's rule need the old value to see what a side has changed? */
 static bool needs_before(const Synod__Definition__Field *f)
 {
 	if (f->authority_id)

@@ -14,7 +14,7 @@
 
 /* -- one rule -------------------------------------------------------------- */
 
-/* note_used has found every connection that the text names. */
+/* resolve_used_connections() has verified that the connection exists. */
 static uint32_t id_of(struct compile *c, const char *connection)
 {
 	return compile_connection(c, connection)->definition->id;
@@ -91,7 +91,7 @@ static bool has_own_policy(const struct define_conflicts *k)
 
 /* -- fields ---------------------------------------------------------------- */
 
-/* A table of the sync, and what the text says of it. */
+/* The table whose rules are being resolved. */
 struct work {
 	struct compile *c;
 	const struct define_sync *sync;
@@ -138,7 +138,7 @@ static void report_field(struct work *w, struct config_place place,
 	w->is_bad = true;
 }
 
-/* Where the rule names the field that it goes by. */
+/* Returns the node that names the field by which the rule orders versions. */
 static const struct yaml_node *by_node(const struct define_rule *r)
 {
 	const struct yaml_node *key = r->last_key ? r->last_key : r->first_key;
@@ -146,7 +146,7 @@ static const struct yaml_node *by_node(const struct define_rule *r)
 	return key ? key->value : NULL;
 }
 
-/* f NULL: of rows. */
+/* Checks that the rule fits its field. f is NULL for a row rule. */
 static void check_rule(struct work *w, const struct define_rule *r,
 		       const Synod__Definition__Policy *p,
 		       const Synod__Definition__Field *f)
@@ -172,7 +172,7 @@ static void check_rule(struct work *w, const struct define_rule *r,
 	w->is_bad = true;
 }
 
-/* A text without scripts means those in force. */
+/* A file without `scripts` uses those of the active definition. */
 static bool check_script(struct compile *c, const struct define_rule *r)
 {
 	if (!r->script || c->text->scripts_key ||
@@ -219,8 +219,10 @@ static bool has_field_rule(const struct work *w,
 	return false;
 }
 
-/* Those of the table count before those of its sync, which are of whatever
- * tables have such a field. */
+/*
+ * Applies the field rules. The table's rules take precedence over the sync's,
+ * which apply to every table that has the field.
+ */
 static void take_field_rules(struct work *w, const struct define_conflicts *own,
 			     bool is_whole)
 {
@@ -248,7 +250,7 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 }
 
 /* -- optimistic locks ------------------------------------------------------ */
-/* It has to be known what each side counted from. */
+/* Is the old value of each update known? Merging increments requires it. */
 static bool is_counted(const struct work *w)
 {
 	if (resolve_keeps_base(w->c, w->sync))
@@ -259,8 +261,12 @@ static bool is_counted(const struct work *w)
 	return w->table->n_sides > 0;
 }
 
-/* Two sides count from 1 to 2: were that 2 for all, a form that was read at one
- * of them would pass for a new one, and write over what the other did. */
+/*
+ * Gives version columns for optimistic locking the rule add-deltas. If two
+ * sides both go from 1 to 2 and the merged row had 2, an application that read
+ * the row before the merge would pass its version check and overwrite the other
+ * side's change.
+ */
 static void count_locks(struct work *w)
 {
 	Synod__Definition__Policy rule;
@@ -358,9 +364,9 @@ bool resolve_conflict_rules(struct compile *c, const struct define_sync *s,
 	return !w.is_bad;
 }
 
-/* -- what no table has ----------------------------------------------------- */
+/* -- unused rules ---------------------------------------------------------- */
 
-/* One that is retired counts, too. */
+/* Does any table of the sync have this field, even a retired one? */
 static bool has_field(const Synod__Definition__Sync *s, const char *name)
 {
 	for (size_t i = 0; i < s->n_tables; i++)
@@ -376,7 +382,7 @@ static bool has_field(const Synod__Definition__Sync *s, const char *name)
 void resolve_report_unused_rules(struct compile *c, const struct define_sync *s,
 				 const Synod__Definition__Sync *out)
 {
-	/* One that is not there was reported, and may have had the field. */
+	/* A table that failed or has yet to be created may have the field. */
 	if (out->n_tables < s->n_tables || c->n_missing > 0)
 		return;
 	for (size_t i = 0; i < s->conflicts.n_fields; i++) {

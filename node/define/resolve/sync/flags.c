@@ -17,7 +17,7 @@ struct part {
 	const Synod__Definition__Field *field; /* NULL: the table */
 };
 
-/* -- the text -------------------------------------------------------------- */
+/* -- parsing --------------------------------------------------------------- */
 static uint32_t off_percent_of(const struct define_named *flag)
 {
 	uint32_t off_percent = 0;
@@ -175,8 +175,11 @@ static void check_share(struct compile *c, const struct define_named *flag,
 			    "own; use on or off");
 }
 
-/* A database checks NOT NULL before it finds the row to update, so not even an
- * update could be written. */
+/*
+ * Rejects a flag for a NOT NULL column without a default. A database checks NOT
+ * NULL before it finds the row to update, so not even an update could be
+ * written.
+ */
 static void check_default(struct compile *c, const struct define_named *flag,
 			  struct part part)
 {
@@ -285,7 +288,7 @@ static void check_names(struct compile *c, const struct define_sync *s,
 }
 
 /* -- foreign keys ---------------------------------------------------------- */
-/* n_columns: none. */
+/* Returns the column's index, or n_columns if the side lacks it. */
 static size_t field_of_column(const Synod__Definition__Side *side,
 			      const char *column)
 {
@@ -296,7 +299,7 @@ static size_t field_of_column(const Synod__Definition__Side *side,
 	return i;
 }
 
-/* Does one flow write both ends of every such reference? */
+/* Do the flags always switch a child row together with its parent? */
 static bool is_switched_together(const Synod__Definition__Table *child,
 				 const Synod__Definition__Table *parent,
 				 size_t side, const struct foreign_key *r)
@@ -361,7 +364,7 @@ static void warn_of_references(struct compile *c,
 }
 
 /* -- the sync -------------------------------------------------------------- */
-/* Only a table that is in force has a line for its changed flags. */
+/* Notes a new table's flags. Those of an active table are shown as changes. */
 static void note_new_table(struct compile *c,
 			   const Synod__Definition__Sync *out,
 			   const Synod__Definition__Table *t)

@@ -54,8 +54,11 @@ void resolve_note_patterns(const struct compile *c, struct sync_work *w)
 					(w->old && w->old->patterns == digest));
 }
 
-/* A bidirectional load always goes through the log. So does that of a table
- * with a target of events, whose readers want no row twice. */
+/*
+ * A bidirectional table needs no reload, because its load always goes through
+ * the log. So does that of a table with an event target, whose consumers must
+ * not get rows twice.
+ */
 void resolve_history(const struct compile *c, const struct sync_work *w,
 		     Synod__Definition__Table *t)
 {
@@ -68,7 +71,7 @@ void resolve_history(const struct compile *c, const struct sync_work *w,
 			resend_request_reload(t->sides[i], c->env->level);
 }
 
-/* Also one that gets a side. */
+/* Is the table already active with all its sides? */
 static bool is_in_force(const Synod__Definition__Sync *old,
 			const Synod__Definition__Table *t)
 {
@@ -80,7 +83,10 @@ static bool is_in_force(const Synod__Definition__Sync *old,
 	return true;
 }
 
-/* Another key than a number is the same thing wherever it is. */
+/*
+ * Is the key one generated number? Only such a key is suspected of identifying
+ * different rows on different sides.
+ */
 static bool has_counted_key(const Synod__Definition__Table *t)
 {
 	return t->n_fields > 1 && t->fields[0]->is_counted &&

@@ -28,7 +28,10 @@ static void note_asked(void *ctx, struct bytes name, size_t at)
 	s->at = at;
 }
 
-/* Where a field is missing that the rule needs; NULL: none is. */
+/*
+ * Returns a field that the rule needs and the table lacks, with its position in
+ * the file, or NULL.
+ */
 static const char *find_missing(struct compile *c,
 				const struct define_quality *q,
 				const Synod__Definition__Table *t,
@@ -50,7 +53,7 @@ static const char *find_missing(struct compile *c,
 	return s.missing;
 }
 
-/* Does the rule name this table? -1: it names none. */
+/* Returns 1 if the rule names this table, 0 if another, and -1 if none. */
 static int names_table(const struct define_quality *q,
 		       const struct define_sync *s,
 		       const struct define_table *text,
@@ -131,7 +134,7 @@ bool resolve_quality_rules(struct compile *c, const struct define_sync *s,
 	return is_good;
 }
 
-/* -- what no table has ----------------------------------------------------- */
+/* -- unused rules ---------------------------------------------------------- */
 
 static bool is_used(const Synod__Definition__Sync *s, const char *rule)
 {
@@ -146,7 +149,7 @@ void resolve_report_unused_quality(struct compile *c,
 				   const struct define_sync *s,
 				   const Synod__Definition__Sync *out)
 {
-	/* One that is not there was reported, and may have been meant. */
+	/* The rule may be for a table that failed or has yet to be created. */
 	if (out->n_tables < s->n_tables || c->n_missing > 0)
 		return;
 	for (size_t i = 0; i < s->n_quality; i++) {

@@ -12,9 +12,7 @@
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
-/* Of one that resolve_used_connections has found: it would have ended with a
- * problem.
- */
+/* resolve_used_connections() has verified that the connection exists. */
 static struct compile_connection *known_connection(struct compile *c,
 						   const char *name)
 {
@@ -24,7 +22,9 @@ static struct compile_connection *known_connection(struct compile *c,
 	return k;
 }
 
-/* None where all is as by default: older nodes do not know of it. */
+/*
+ * Returns NULL for the defaults, because older nodes do not know the message.
+ */
 static Synod__Definition__Refill *make_refill(struct compile *c,
 					      const struct define_refill *r)
 {
@@ -39,7 +39,7 @@ static Synod__Definition__Refill *make_refill(struct compile *c,
 	return out;
 }
 
-/* None where all is as by default, so that the definition stays the same. */
+/* Returns NULL for the defaults, so that the stored definition is unchanged. */
 static Synod__Definition__Reconcile *make_reconcile(struct compile *c,
 						    const struct define_sync *s)
 {
@@ -199,7 +199,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	*w = (struct sync_work){.text = s, .old = old, .out = out};
 }
 
-/* Who names it wants it, and has to know. */
+/* A local table that is listed by name is replicated, but with a warning. */
 static void warn_of_local_table(struct compile *c, const struct sync_work *w,
 				const struct define_table *text)
 {
@@ -238,7 +238,7 @@ static void end_sync(struct compile *c, struct sync_work *w)
 	c->out->syncs[c->out->n_syncs++] = out;
 }
 
-/* A sync that stays as it is: its tables are taken. */
+/* Keeps an active sync unchanged, and registers its tables as used. */
 static void retain_sync(struct compile *c, Synod__Definition__Sync *s)
 {
 	sites_check_retained(c, s);
@@ -246,8 +246,8 @@ static void retain_sync(struct compile *c, Synod__Definition__Sync *s)
 	c->out->syncs[c->out->n_syncs++] = s;
 }
 
-/* What is written of all tables, each connection asked once. */
-static const struct define_table ***look_at_written(struct compile *c)
+/* Describes the listed tables of all syncs, in one session per connection. */
+static const struct define_table ***describe_listed_tables(struct compile *c)
 {
 	const struct define_text *d = c->text;
 	const struct define_table ***all =
@@ -274,7 +274,7 @@ void resolve_syncs(struct compile *c)
 	size_t n = d->n_syncs + (old ? old->n_syncs : 0);
 	struct sync_work *work =
 		arena_alloc(c->arena, (d->n_syncs + 1) * sizeof(work[0]));
-	const struct define_table ***written = look_at_written(c);
+	const struct define_table ***written = describe_listed_tables(c);
 
 	c->out->syncs = arena_alloc(c->arena, n * sizeof(c->out->syncs[0]));
 	for (size_t i = 0; old && i < old->n_syncs && !c->env->prune; i++)

@@ -274,7 +274,10 @@ static const char *find_obstacle(struct compile *c, const struct end *a,
 				     a->sync->name);
 }
 
-/* What is active stays, because earlier releases accepted it. */
+/*
+ * Checks the other syncs that use the same table. Two uses that are both active
+ * may stay, because earlier releases accepted them.
+ */
 static bool check_sharing(struct compile *c, const struct end *e,
 			  struct config_place place)
 {

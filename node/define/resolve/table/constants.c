@@ -16,7 +16,7 @@
 
 /* -- compile --------------------------------------------------------------- */
 
-/* Those that all systems write and compare in one way. */
+/* Constants are limited to types that are written and compared consistently. */
 static bool may_be_constant(enum native_kind kind, enum value_type type)
 {
 	return type == VALUE_INT64 || type == VALUE_TEXT ||
@@ -26,7 +26,9 @@ static bool may_be_constant(enum native_kind kind, enum value_type type)
 	       (kind == NATIVE_POSTGRES && type == VALUE_UUID);
 }
 
-/* Rows are found by it: the column has to give it back as it is. */
+/*
+ * Parses a constant. Rows are found by it, so the column must store it exactly.
+ */
 static int read_constant(const struct compile_column *k, const char *text,
 			 struct arena *arena, struct value *out, struct err *e)
 {
@@ -69,7 +71,7 @@ static void report_missing(struct table_work *w, const struct table_side *s,
 		guess);
 }
 
-/* NULL: it was reported. */
+/* Returns NULL if it has reported a problem. */
 static Synod__Definition__Constant *
 make_constant(struct table_work *w, const struct table_side *s,
 	      const struct define_constant *text)
@@ -118,8 +120,10 @@ make_constant(struct table_work *w, const struct table_side *s,
 	return out;
 }
 
-/* Those of the key first, then by column: how they were written does not make
- * another table. */
+/*
+ * Keeps the constants sorted, key columns first and then by name, so that
+ * reordering them in the file does not change the table.
+ */
 static void insert_constant(Synod__Definition__Side *s,
 			    Synod__Definition__Constant *c)
 {
@@ -137,7 +141,7 @@ static void insert_constant(Synod__Definition__Side *s,
 	s->constants[at] = c;
 }
 
-/* NULL: it may come. */
+/* Returns why the constant cannot be added, or NULL. */
 static const char *why_refused(const struct table_work *w,
 			       const Synod__Definition__Side *slice,
 			       const Synod__Definition__Constant *c)
@@ -198,8 +202,11 @@ static void adopt_unique(Synod__Definition__Side *slice,
 	}
 }
 
-/* A table that numbers its rows itself tells its slices apart by another unique
- * key. False: it could not be asked. */
+/*
+ * If no constant is in the primary key, as in a table that generates its own,
+ * looks for a unique key of the source's key and constants. Returns false if
+ * the keys could not be read.
+ */
 static bool find_unique(struct table_work *w, struct table_side *s)
 {
 	if (s->slice.n_constants == 0 || s->slice.constants[0]->is_key)
@@ -244,9 +251,9 @@ bool table_take_constants(struct table_work *w, size_t side)
 	return is_whole && find_unique(w, s);
 }
 
-/* -- in a table that is made ----------------------------------------------- */
+/* -- constants of a table that is created ---------------------------------- */
 
-/* 7, but neither "7" nor 007. */
+/* Is the value a plain integer, such as 7, but not "7" or 007? */
 static bool is_number(const struct yaml_node *value, struct arena *arena)
 {
 	const struct bytes text = {(const uint8_t *)value->text, value->len};

@@ -45,8 +45,11 @@ static bool declares_fields(const struct define_table *t)
 	return false;
 }
 
-/* Debezium's form keeps every BSON type, which a broker's consumers and another
- * collection need; the relaxed form is the one to query. */
+/*
+ * Adds the column for the whole document. Debezium's form keeps every BSON
+ * type, which a broker's consumers and another collection need; the relaxed
+ * form is the one to query.
+ */
 static void add_document(struct table_work *w, struct table_side *side)
 {
 	struct connector_schema *s = &side->schema;
@@ -169,7 +172,7 @@ void table_fit_documents(struct table_work *w, struct table_side *s,
 		like = (struct table_like){.connection = w->sides[0].name,
 					   .schema = w->sides[0].schema};
 	else if (s != w->sides && !w->sides[0].lacks)
-		return; /* what is wrong with the first side was reported */
+		return; /* The first side's problem was reported. */
 	s->schema = (struct connector_schema){
 		.table = table,
 		.tells_before = tells_before,
@@ -242,7 +245,7 @@ static void check_loss(struct table_work *w, size_t side, size_t field,
 			->table = s->schema.table;
 		return;
 	}
-	/* Not a problem of the table, which a pattern would then leave out. */
+	/* Fail the plan. A mere problem would make a pattern skip the table. */
 	struct define_change *change = line_add(
 		w->c->plan, LINE_FAILED, of_connection(s->name),
 		"%s: column %s has microseconds, and a BSON date only "

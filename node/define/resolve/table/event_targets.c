@@ -36,8 +36,10 @@ void table_take_generated(struct table_work *w)
 		resolve_clear_generated(&w->sides[i].schema, w->c->arena);
 }
 
-/* The name that *at begins with, without its quotes. *at is behind its dot
- * then, or at the end. */
+/*
+ * Consumes one part of a qualified name and the dot after it. Returns that part
+ * without its quotes.
+ */
 static char *take_name(struct arena *arena, const char **at)
 {
 	const char *from = *at;
@@ -104,8 +106,11 @@ static void make_origin(struct arena *arena, const struct compile_connection *k,
 	resolve_origin_names(arena, k->definition, side);
 }
 
-/* Every target that has columns of its own has to fill it in: a database that
- * cannot would refuse the row even where it is there. */
+/*
+ * May a record of a schemaless source omit this field? Every target with its
+ * own columns must allow NULL or have a default, or it would reject even the
+ * update of an existing row.
+ */
 static bool may_lack(const struct table_work *w, const struct table_field *f)
 {
 	if (!w->sides[0].connection->connector->traits.gives_what_fits)
@@ -152,8 +157,9 @@ void table_declare(struct table_work *w, Synod__Definition__Side *source)
 		source->declared[i] = make_declared(w, &w->fields[i]);
 }
 
-/* What the readers of events would else find out by themselves. */
-static void tell_lacks(struct table_work *w, const Synod__Definition__Table *t)
+/* Warns of what the source's change events will lack. */
+static void warn_of_partial_events(struct table_work *w,
+				   const Synod__Definition__Table *t)
 {
 	const struct table_side *s = w->sides;
 	const enum native_kind kind = s->connection->connector->kind;
@@ -176,7 +182,7 @@ static void tell_lacks(struct table_work *w, const Synod__Definition__Table *t)
 		line_warn(w->c->plan, of_sync(w->sync->name), t->name, text);
 }
 
-static void tell_generated(struct table_work *w, const char *table)
+static void warn_of_generated(struct table_work *w, const char *table)
 {
 	const struct table_side *s = w->sides;
 	bool has_any = false;
@@ -223,8 +229,8 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 	}
 	if (!w->was || !w->was->sides[0]->origin) {
 		if (shows_events)
-			tell_lacks(w, t);
-		tell_generated(w, t->name);
+			warn_of_partial_events(w, t);
+		warn_of_generated(w, t->name);
 	}
 	make_origin(arena, w->sides[0].connection, source);
 	source->origin->wants_ddl = wants_ddl(w);

@@ -38,7 +38,7 @@ resolve_find_column(const struct connector_schema *schema, const char *name)
 	return found;
 }
 
-/* That the side has no such column. */
+/* Reports that the side has no such column. */
 static void report_column(struct table_work *w, const struct table_side *s,
 			  const char *name, struct config_place place)
 {
@@ -76,9 +76,10 @@ static void report_column(struct table_work *w, const struct table_side *s,
 			s->name, SHELL_Q(s->schema.table));
 }
 
-/* The column of that name on the side, or, where it was asked for, the one
- * whose name has the same letters and digits. NULL: none, or it was reported
- * that there are several. */
+/*
+ * Finds a column by its name or, under `names: alike`, by its letters and
+ * digits. Returns NULL if there is none, or after reporting that several match.
+ */
 static const struct connector_column *find_column(struct table_work *w,
 						  size_t side, const char *name)
 {
@@ -135,7 +136,7 @@ struct table_field *table_make_field(struct table_work *w,
 	return f;
 }
 
-/* The field goes in unless it is there already, as the same pair. */
+/* Adds the field, unless the same columns are already paired. */
 static void add_field(struct table_work *w, const struct table_field *f)
 {
 	for (size_t i = 0; i < w->n_fields; i++) {
@@ -175,8 +176,10 @@ static void add_field(struct table_work *w, const struct table_field *f)
 	w->n_fields++;
 }
 
-/* lossy: allow, of the field (NULL: it is not written down), its table or the
- * whole sync. */
+/*
+ * Does the field, its table or its sync have `lossy: allow`? field is NULL for
+ * a column that the file does not list.
+ */
 static bool may_lose(const struct table_work *w,
 		     const struct define_field *field)
 {
@@ -184,7 +187,7 @@ static bool may_lose(const struct table_work *w,
 	       (field && field->lossy == LOSSY_ALLOW);
 }
 
-/* A field that is written down. One that only one side has is none. */
+/* Adds a field that the file lists, unless it names only some sides. */
 static void take_written_field(struct table_work *w,
 			       const struct define_field *text, bool is_key)
 {
@@ -234,7 +237,9 @@ bool resolve_is_excluded(const struct define_table *t, const char *connection,
 	return false;
 }
 
-/* The column of that name on every side, if nothing else has it. */
+/*
+ * Pairs a column of the first side with its unpaired namesakes on the others.
+ */
 static void take_same(struct table_work *w,
 		      const struct connector_column *first)
 {
@@ -385,7 +390,9 @@ bool table_has_key(struct table_work *w, const struct table_side *s)
 void table_find_key(struct table_work *w)
 {
 	size_t n_keys = 0;
-	/* One that takes what comes lacks a key because its source does. */
+	/*
+	 * Do not repeat the error for a side that copies the source's columns.
+	 */
 	for (size_t i = 0; i < w->n_sides; i++)
 		if (!w->is_bad || i == 0 ||
 		    !w->sides[i].connection->connector->traits.takes_what_comes)
@@ -429,7 +436,7 @@ void table_sort_fields(struct table_work *w)
 
 /* -- types ----------------------------------------------------------------- */
 
-/* A value that one side may have and another cannot take. */
+/* Warns of a NOT NULL column that can receive NULL from another side. */
 static void warn_null(struct table_work *w, const struct table_field *f)
 {
 	const struct connector_column *open = NULL;
@@ -461,7 +468,7 @@ static void warn_null(struct table_work *w, const struct table_field *f)
 	}
 }
 
-/* Values that one side may have and another does not take as they are. */
+/* Warns of values of one side that another cannot store unchanged. */
 static void warn_types(struct table_work *w, const struct table_field *f,
 		       const struct compile_types *types)
 {
@@ -503,7 +510,10 @@ static void report_types(struct table_work *w, const struct table_field *f,
 	w->is_bad = true;
 }
 
-/* Where all are declared alike, all give the same blanks. */
+/*
+ * Records which sides pad the text with blanks. That is unnecessary if all have
+ * the same type, because they then pad alike.
+ */
 static void find_padded(const struct table_work *w, const struct table_field *f,
 			Synod__Definition__Field *out)
 {
@@ -528,7 +538,7 @@ static void find_padded(const struct table_work *w, const struct table_field *f,
 		connection_set_pad(out, 0);
 }
 
-/* Where all sides take the same keys for equal, so does the log. */
+/* If all sides compare keys by the same collation, the log uses it too. */
 static void find_collation(const struct table_work *w,
 			   const struct table_field *f,
 			   Synod__Definition__Field *out)
@@ -601,7 +611,7 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		.was = lookup_field(w->was, out->name),
 		.arena = w->c->arena};
 	bool is_found = resolve_field_type(&field, out, &types);
-	/* Nothing is written, so nothing is lost: every digit counts. */
+	/* A diff writes nothing, so it compares values at full precision. */
 	out->is_lossy &= !w->c->text->is_diff;
 	for (size_t i = 0; i < types.n_notes; i++)
 		types.notes[i].into = side_of[types.notes[i].into];

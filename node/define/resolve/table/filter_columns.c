@@ -16,8 +16,11 @@ static const struct connector_column *find_spare(const struct table_work *w,
 	return NULL;
 }
 
-/* Where it cannot be one, the condition says that it is no field. */
-static void take_looked_at(void *ctx, struct bytes name, size_t at)
+/*
+ * Adds a column that the filter uses as a field. If that is impossible,
+ * row_filter.c reports the column later.
+ */
+static void add_filter_column(void *ctx, struct bytes name, size_t at)
 {
 	struct table_work *w = ctx;
 	const struct connector_column *c = resolve_find_column(
@@ -46,9 +49,10 @@ void table_take_filter_columns(struct table_work *w)
 		const struct define_condition *k = &where->conditions[i];
 
 		if (k->is_script)
-			(void)script_asks(k->node->text, take_looked_at, w,
+			(void)script_asks(k->node->text, add_filter_column, w,
 					  NULL, NULL);
 		for (size_t j = 0; !k->is_script && j < k->n; j++)
-			take_looked_at(w, bytes_of_text(k->list[j].column), 0);
+			add_filter_column(w, bytes_of_text(k->list[j].column),
+					  0);
 	}
 }

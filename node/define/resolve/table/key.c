@@ -17,7 +17,7 @@ static bool is_of_source_key(const struct table_field *f)
 	return f->is_key || f->columns[0]->is_key;
 }
 
-/* Without all of the source's key there is nothing to find a row by. */
+/* Are all columns of the source's key replicated? Rows are found by them. */
 static bool is_key_paired(const struct table_work *w)
 {
 	const struct connector_schema *source = &w->sides[0].schema;
@@ -33,7 +33,7 @@ static bool is_key_paired(const struct table_work *w)
 	return has_any;
 }
 
-/* SQLite numbers an INTEGER PRIMARY KEY whether or not it says so. */
+/* SQLite generates an INTEGER PRIMARY KEY even without AUTOINCREMENT. */
 static bool is_own_number(const struct connector_schema *schema,
 			  const struct connector_column *c)
 {
@@ -41,8 +41,11 @@ static bool is_own_number(const struct connector_schema *schema,
 					       c->type == VALUE_INT64));
 }
 
-/* What refers to a row of the copy would lose it with each update of a column
- * that only happens to have the same name. */
+/*
+ * Rejects a replica's generated key that is paired with a non-key column only
+ * because their names match. Each update of that column would break the
+ * references to the replica's row.
+ */
 static void check_own_number(struct table_work *w, const struct table_field *f,
 			     size_t side)
 {
@@ -62,7 +65,10 @@ static void check_own_number(struct table_work *w, const struct table_field *f,
 			    name, name);
 }
 
-/* In columns of its own: what was described may serve other tables, too. */
+/*
+ * Gives a target the source's key. The columns are copied first, because other
+ * tables may share the cached description.
+ */
 static void adopt_key(struct table_work *w, size_t side)
 {
 	struct connector_schema *schema = &w->sides[side].schema;
@@ -131,7 +137,10 @@ static bool has_written_index(const struct table_work *w,
 	return false;
 }
 
-/* False: the written key is the primary key, or the reason is reported. */
+/*
+ * Can `key` replace the primary key? It must name a unique index whose columns
+ * are NOT NULL. Returns false if it names the primary key.
+ */
 static bool may_choose_key(struct table_work *w, const struct table_side *s)
 {
 	const struct connector_column *other = NULL;
@@ -199,8 +208,10 @@ void table_choose_key(struct table_work *w)
 }
 
 /* -- without any key ------------------------------------------------------- */
-/* The first side that cannot do without a key; NULL: all can. The source must
- * be an SQL database. */
+/*
+ * Returns the first side that requires a key, or NULL. A source can do without
+ * one only if it is an SQL database.
+ */
 static const struct table_side *find_key_user(const struct table_work *w)
 {
 	for (size_t i = 0; i < w->n_sides; i++) {
@@ -233,7 +244,7 @@ static void put_yaml_name(struct line *l, const char *name)
 	line_put(l, "%s", is_plain ? "" : "\"");
 }
 
-/* A sync of this table alone, from the first side to the others. */
+/* Formats a one-way sync of this table, from the first side to the others. */
 static void put_one_way(struct line *l, const struct table_work *w)
 {
 	line_put(l, "{ from: %s, to: [", w->sides[0].name);
@@ -291,7 +302,10 @@ bool table_may_lack_key(struct table_work *w, const struct table_side *s)
 	return false;
 }
 
-/* A load replaces all rows of the target, so none may be kept there. */
+/*
+ * Returns a setting that requires a key, or NULL. The load of a table without a
+ * key replaces all rows of the target, so none can be kept there.
+ */
 static const char *find_key_need(const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++) {

@@ -14,7 +14,10 @@ static int64_t smaller(int64_t a, int64_t b)
 	return a < b ? a : b;
 }
 
-/* 0: it is not known. SQLite holds all, whatever is declared. */
+/*
+ * Returns the type's largest integer, or 0 if that is unknown. SQLite stores 64
+ * bits regardless of the declared type.
+ */
 static int64_t largest_in(enum native_kind kind, const char *native)
 {
 	const struct native n = native_parse(kind, native);
@@ -31,7 +34,10 @@ bool table_takes_long(enum native_kind kind, const char *native)
 	return largest_in(kind, native) == INT64_MAX;
 }
 
-/* Of the column, and of what refers to it within its own database. */
+/*
+ * Returns the largest value that fits both the column and the columns that
+ * reference it in its own database.
+ */
 static int64_t largest_of(const struct compile_connection *k,
 			  const struct connector_column *c)
 {
@@ -106,8 +112,11 @@ void table_find_key_range(const struct table_work *w,
 }
 
 /* -- across the sides ------------------------------------------------------ */
-/* A foreign key that one side declares holds for the data of all sides. So does
- * a name such as customer_id, with which many frameworks declare none. */
+/*
+ * A foreign key that one side declares is assumed to hold on all sides. A name
+ * such as customer_id counts as one too, because many frameworks declare no
+ * foreign keys.
+ */
 
 /* A side of a two-way table. */
 struct place {
@@ -179,8 +188,8 @@ static const struct connector_column *column_of(const struct place *p,
 struct link {
 	Synod__Definition__Table *child, *parent;
 	size_t field;
-	int64_t max;       /* what it holds on all sides */
-	bool is_generated; /* the key, by some side */
+	int64_t max;       /* the largest value that fits on all sides */
+	bool is_generated; /* some side generates the parent's key */
 };
 
 struct links {
@@ -267,8 +276,10 @@ static void link_to_name(const struct places *all, const struct referrer *r,
 	}
 }
 
-/* customer_id for customer or customers, address_id for addresses, and
- * category_id for categories. */
+/*
+ * Infers references from names: customer_id refers to customer or customers,
+ * address_id to addresses, and category_id to categories.
+ */
 static void link_by_name(const struct places *all, const struct place *child,
 			 size_t field, struct links *out)
 {
@@ -311,7 +322,7 @@ static void find_links(const struct places *all, const struct place *child,
 					without_schema(
 						schema->keys[j].parent_name),
 					out);
-		/* Once for a table: a hundred sites have the same names. */
+		/* Do this once per table, because sites have the same names. */
 		if (child == &all->list[child->first])
 			link_by_name(all, child, i, out);
 	}
@@ -336,8 +347,10 @@ static void add_places(struct compile *c, Synod__Definition__Table *t,
 	}
 }
 
-/* True: the key of its parent has become narrower. A child's own key carries
- * the limit of what refers to that. */
+/*
+ * Limits the parent's key to what the child can hold, and returns true if that
+ * narrowed it. A child column that is itself a key passes on its own limit.
+ */
 static bool narrow_parent(const struct link *l)
 {
 	Synod__Definition__Field *key = l->parent->fields[0];
@@ -361,7 +374,7 @@ void resolve_key_ranges(struct compile *c)
 		return;
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
 		const Synod__Definition__Sync *s = c->out->syncs[i];
-		/* One that the text does not name is borrowed as it is. */
+		/* Skip a sync that is borrowed from the active definition. */
 		if (!s->is_two_way ||
 		    s == lookup_sync_named(c->env->current, s->name))
 			continue;

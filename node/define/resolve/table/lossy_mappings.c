@@ -46,7 +46,10 @@ static void check_two_way(struct table_work *w, size_t side,
 	}
 }
 
-/* As node/task/reconcile/compare/canonical.c finds it. */
+/*
+ * Does another side map this field differently? This must agree with
+ * node/task/reconcile/compare/canonical.c.
+ */
 static bool has_other_form(const Synod__Definition__Table *t,
 			   const Synod__Definition__Mapping *m)
 {

@@ -69,7 +69,10 @@ static bool is_on(const Synod__Definition__Table *t,
 
 /* -- what each side means ---------------------------------------------------
  */
-/* Of the synced tables that the parent is, the one that fits the link best. */
+/*
+ * Finds the synced table of the side's parent. If several syncs have it,
+ * prefers the one that has most of the reference's other sides.
+ */
 static void find_parent(const struct view *v, struct side_view *s)
 {
 	const Synod__Definition__Definition *d = v->c->out;
@@ -148,8 +151,11 @@ static bool means_key(const struct side_view *s)
 	       has_sole_key(s->parent);
 }
 
-/* A database that declares no foreign key, where another side gives a sync key
- * and the parent has a primary key of its own. NULL: it is not such a side. */
+/*
+ * Detects an undeclared reference: this database has no foreign key, but
+ * another side refers to a parent whose primary key here is not replicated.
+ * Returns that parent's name, or NULL.
+ */
 static const char *find_undeclared(const struct view *v,
 				   const struct side_view *s)
 {
@@ -179,7 +185,7 @@ static const char *find_undeclared(const struct view *v,
 
 /* -- findings ---------------------------------------------------------------
  */
-/* Always returns true. What is in force stays as it is, with a warning. */
+/* Rejects a reference, or only warns if it is active. Always returns true. */
 static bool refuse_link(const struct view *v, const char *text,
 			const char *advice)
 {
@@ -302,7 +308,7 @@ static bool is_natural(const struct side_view *s)
 	       (s->side->has_by && !means_key(s));
 }
 
-/* The API connector refuses that itself, with the advice that fits. */
+/* Is an API's parent table not synced? Its connector reports that itself. */
 static bool lacks_api_parent(const struct side_view *s)
 {
 	return s->meaning == MEANS_FOREIGN_KEY && !s->is_synced &&
@@ -479,8 +485,7 @@ static void check_link(struct compile *c, const struct field_reference *l,
 				return;
 }
 
-/* -- the whole --------------------------------------------------------------
- */
+/* -- all references -------------------------------------------------------- */
 static bool has_translated_key(const Synod__Definition__Table *t,
 			       const Synod__Definition__Side *s)
 {
@@ -490,8 +495,9 @@ static bool has_translated_key(const Synod__Definition__Table *t,
 	return false;
 }
 
-/* Such a source does not report all rows that go with a deleted one. */
-static void note_untold(struct compile *c, const Synod__Definition__Table *t)
+/* Marks sources with a translated key as not reporting cascaded deletes. */
+static void mark_unreported_cascades(struct compile *c,
+				     const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++) {
 		struct compile_connection *k =
@@ -500,7 +506,7 @@ static void note_untold(struct compile *c, const Synod__Definition__Table *t)
 		if (!k || !has_translated_key(t, t->sides[i]) ||
 		    (catalog_untold(k->definition) & UNTOLD_CASCADES))
 			continue;
-		/* It may be borrowed from the definition in force. */
+		/* Modify a copy; it may belong to the active definition. */
 		k->definition = arena_copy(c->arena, k->definition,
 					   sizeof *k->definition);
 		k->definition->untold |= UNTOLD_CASCADES;
@@ -519,5 +525,5 @@ void resolve_reference_parents(struct compile *c)
 			check_link(c, l, is_partial);
 	for (size_t i = 0; i < d->n_syncs; i++)
 		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
-			note_untold(c, d->syncs[i]->tables[j]);
+			mark_unreported_cascades(c, d->syncs[i]->tables[j]);
 }

@@ -12,7 +12,7 @@
 
 static const char RAW[] = "~";
 
-/* -- the text -------------------------------------------------------------- */
+/* -- the definition file --------------------------------------------------- */
 static const char *text_for(const struct define_per_side *v,
 			    const struct table_side *s)
 {
@@ -142,7 +142,9 @@ static const char *follow_rename(const struct declared *d, const char *name)
 	return name;
 }
 
-/* NULL: it was reported. */
+/*
+ * Finds a unique column of the parent, or reports a problem and returns NULL.
+ */
 static const struct connector_column *find_unique(struct declared *d,
 						  const char *name)
 {
@@ -161,7 +163,10 @@ static const struct connector_column *find_unique(struct declared *d,
 	return NULL;
 }
 
-/* written: TABLE, TABLE(COLUMN), or NULL for what the foreign key says. */
+/*
+ * Finds the referenced column. `written` is TABLE, TABLE(COLUMN), or NULL to
+ * use the foreign key.
+ */
 static bool find_id(struct declared *d, const char *written)
 {
 	const struct foreign_key *fk = d->side->foreign_key;
@@ -280,7 +285,7 @@ static const char *find_sync_key(const struct declared *d)
 
 /* -- a side that translates -------------------------------------------------
  */
-/* What the column cannot be combined with; NULL: nothing. */
+/* Returns why the column cannot be translated, or NULL. */
 static const char *find_obstacle(const struct declared *d)
 {
 	const struct table_work *w = d->w;
@@ -330,7 +335,10 @@ static Synod__Definition__Field *make_id_field(const struct declared *d)
 	return NULL;
 }
 
-/* In columns of its own: what was described may serve other tables, too. */
+/*
+ * Gives the column the type of `like`. The columns are copied first, because
+ * other tables may share the cached description.
+ */
 static void retype_column(struct table_work *w, struct table_field *f,
 			  size_t side, const struct connector_column *like)
 {

@@ -25,7 +25,7 @@ struct work {
 	bool is_bad;
 };
 
-/* Sides stand in the order of the sync's members. */
+/* The sides are in the same order as the sync's members. */
 static Synod__Definition__Side *side_named(const Synod__Definition__Table *t,
 					   const struct define_sync *s,
 					   const char *connection)
@@ -36,8 +36,7 @@ static Synod__Definition__Side *side_named(const Synod__Definition__Table *t,
 	return NULL;
 }
 
-/* A number may stand for a boolean where the column is one in the eyes of the
- * system only, and so on: the type of the field decides how a text is read. */
+/* Does the literal suit the field's type? A Boolean also accepts a number. */
 static bool is_literal_of(const struct where *w, enum value_type type)
 {
 	bool is_number = type == VALUE_INT64 || type == VALUE_UINT64 ||
@@ -102,7 +101,7 @@ static void encode_literals(struct work *w, const struct where *from,
 
 static void report_column(struct work *w, const char *column, size_t at)
 {
-	const char *side = w->from->connection; /* NULL: of a command */
+	const char *side = w->from->connection; /* NULL for a command */
 	struct config_nearest near = config_nearest_init(column);
 	for (size_t i = 0; i < w->side->n_columns; i++)
 		config_nearest_try(&near, w->side->columns[i]);
@@ -117,7 +116,10 @@ static void report_column(struct work *w, const char *column, size_t at)
 	w->is_bad = true;
 }
 
-/* A former name comes first, as in row_names.c. SIZE_MAX: there is none. */
+/*
+ * Finds a column's field, or returns SIZE_MAX. A former name takes precedence,
+ * as in row_names.c.
+ */
 static size_t find_field(const Synod__Definition__Side *s, const char *column,
 			 int (*compare)(const char *, const char *))
 {
@@ -148,8 +150,10 @@ static void compile_comparison(struct work *w, const struct where *from,
 		encode_literals(w, from, out);
 }
 
-/* Sources keep and tell what an expression asks for as they do for
- * comparisons. */
+/*
+ * Records a field that a filter expression reads as an ASKED comparison, so
+ * that sources capture it as they do for ordinary comparisons.
+ */
 static void take_asked(void *ctx, struct bytes name, size_t at)
 {
 	struct work *w = ctx;
@@ -214,7 +218,10 @@ static void compile_condition(struct work *w, bool keeps_left)
 	w->side->n_where = w->from->n;
 }
 
-/* Each side's rows are asked where they belong, as they stand there. */
+/*
+ * `holds` is evaluated on the rows of every side, so its columns must not be
+ * transformed by an expression.
+ */
 static void check_unmapped(struct work *w)
 {
 	for (size_t i = 0; i < w->side->n_holds && !w->is_bad; i++) {
@@ -257,7 +264,8 @@ static bool compile_holds(struct compile *c, const struct define_sync *s,
 	return is_good;
 }
 
-/* Who writes a `where` for each of several sides mostly means their own rows.
+/*
+ * A `where` on several of three or more sides is usually meant to be `holds`.
  */
 static void warn_of_where(struct compile *c, const struct define_sync *s,
 			  const struct define_table *text,

@@ -27,7 +27,10 @@ static const struct define_named *find_declared(const struct fit *f,
 
 /* -- columns --------------------------------------------------------------- */
 
-/* A column of SQLite that takes anything is read as what it was declared. */
+/*
+ * Derives a column from the target's. For a SQLite column that accepts any
+ * value, the declared type is used.
+ */
 static struct connector_column column_like(const struct connector_column *there)
 {
 	struct connector_column meant;
@@ -46,7 +49,10 @@ static struct connector_column column_like(const struct connector_column *there)
 					 .preset = there->preset};
 }
 
-/* there: NULL where no target has it. Pairing says so, if one should. */
+/*
+ * Adds a column to the source. `there` is the target's column, or NULL. Pairing
+ * reports a target that lacks a required column.
+ */
 static void add_column(struct fit *f, const char *name,
 		       const struct connector_column *there, bool is_key)
 {
@@ -106,8 +112,10 @@ static void add_written(struct fit *f)
 	}
 }
 
-/* Is the column of the target a field without being named? A key that the
- * target gives its rows beside ours stays its own. */
+/*
+ * Does this column of the target become a field without being listed? A key
+ * that the target generates in addition to the sync's key does not.
+ */
 static bool is_meant(const struct fit *f, const struct connector_column *c)
 {
 	const struct define_table *t = f->w->text;

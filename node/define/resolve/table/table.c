@@ -26,7 +26,7 @@ void table_report(struct table_work *w, struct config_place place,
 
 /* -- the sides ------------------------------------------------------------- */
 
-/* Has another side the table, so that it can be made? */
+/* Does a source have the table, so that it could be created from that? */
 static bool is_elsewhere(const struct table_work *w)
 {
 	for (size_t i = 0; i < w->n_sides; i++)
@@ -139,7 +139,7 @@ static void rename_like(struct table_work *w, struct table_side *s)
 						    columns[j].name);
 }
 
-/* Of a side whose columns are those of the source. */
+/* Describes a side whose columns are those of the source. */
 static void describe_like(struct table_work *w, struct table_side *s,
 			  const char *table)
 {
@@ -154,7 +154,7 @@ static void describe_like(struct table_work *w, struct table_side *s,
 			"it is write-only and can only be listed in 'to'");
 		return;
 	}
-	/* What is wrong with the source is told of that one. */
+	/* The source's problem is reported for the source. */
 	if (!w->sides[0].is_described)
 		return;
 	s->schema =
@@ -167,8 +167,10 @@ static void describe_like(struct table_work *w, struct table_side *s,
 	s->is_described = table_take_constants(w, (size_t)(s - w->sides));
 }
 
-/* A target of events takes a name other than the source's for that of a topic:
- * `orders` for `public.orders` on both sides is no other. */
+/*
+ * An event target treats a name that differs from the source's as a topic name.
+ * If the file has the same name for both, use the source's canonical one.
+ */
 static const char *name_like(const struct table_work *w,
 			     const struct table_side *s, const char *table)
 {
@@ -189,7 +191,9 @@ static bool is_to_be_altered(const struct table_work *w,
 	       (w->sync->is_two_way || s > w->sides);
 }
 
-/* Nothing has to be asked of such a side while tables join its sync. */
+/*
+ * Can the side be described without contacting it while tables join its sync?
+ */
 static bool is_like_source(const struct table_work *w,
 			   const struct table_side *s)
 {
@@ -199,7 +203,10 @@ static bool is_like_source(const struct table_work *w,
 	       k->traits.takes_what_comes;
 }
 
-/* False: the table cannot take part without being seen on this side. */
+/*
+ * Assumes the columns of a target that lacks the table or is down. Returns
+ * false if that is not allowed.
+ */
 static bool describe_unseen(struct table_work *w, struct table_side *s,
 			    const char *table)
 {
@@ -263,7 +270,10 @@ static void describe_side(struct table_work *w, struct table_side *s,
 			     table, s->name);
 	} else if (s->schema.is_unlogged && w->text->called &&
 		   !c->text->is_diff) {
-		/* Who names it gets the repair from the check. */
+		/*
+		 * A table that is listed by name gets the fix from the check
+		 * stage instead.
+		 */
 		table_report(w, s->node->place, PROBLEM_BAD_VALUE,
 			     "table '%.64s' of '%.64s' has no changes in the "
 			     "WAL because it is UNLOGGED; run ALTER TABLE ... "
@@ -297,7 +307,10 @@ static void warn_uncounted(struct table_work *w, const struct table_side *from,
 			    into->name));
 }
 
-/* False: a side lacks it. That is reported, or it is to be made. */
+/*
+ * Returns false if a side lacks the table. The table is then either planned for
+ * creation or reported.
+ */
 static bool is_everywhere(struct table_work *w)
 {
 	bool may_create = mirror_creates(w->c, w->sync) && !w->is_bad;
@@ -331,9 +344,12 @@ static bool is_everywhere(struct table_work *w)
 	return !is_lacking;
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- building the table ---------------------------------------------------- */
 
-/* What comes beside these is news. */
+/*
+ * Records the columns that are not replicated, so that any further column is
+ * recognized as new.
+ */
 static void take_ignored(struct table_work *w, size_t i,
 			 Synod__Definition__Side *out)
 {
@@ -402,7 +418,7 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 		lookup_side(w->was, out->connection_id);
 	out->is_created =
 		was && was->is_created && strcmp(was->table, out->table) == 0;
-	/* Only a diff gets here with two ways and no key. */
+	/* Only a diff can be bidirectional without a key. */
 	const bool is_two_way = w->sync->is_two_way && w->fields[0].is_key;
 	out->is_source = is_two_way || i == 0;
 	out->is_target = is_two_way || i > 0;
@@ -433,7 +449,7 @@ static void tie_fields(Synod__Definition__Table *t, Synod__Definition__Field *a,
 {
 	const char *was = b->tie;
 
-	/* A rule that somebody wrote goes first. */
+	/* An explicit conflict rule takes precedence. */
 	if (a->policy || a->authority_id || b->policy || b->authority_id)
 		return;
 	b->tie = a->tie = a->tie[0] ? a->tie : a->name;
@@ -442,7 +458,7 @@ static void tie_fields(Synod__Definition__Table *t, Synod__Definition__Field *a,
 			t->fields[i]->tie = a->tie;
 }
 
-/* What belongs together on any side does on all. */
+/* Columns that are tied together on any side are tied on all sides. */
 static void take_ties(const struct table_work *w, Synod__Definition__Table *t)
 {
 	if (!w->sync->is_two_way || w->c->env->level < LEVEL_TIES)

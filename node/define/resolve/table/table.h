@@ -93,8 +93,10 @@ const char *table_target_column(const struct table_work *w,
 /* Adds the table that `into` lacks to c->missing. */
 void table_create(struct table_work *w, const struct table_side *from,
 		  const struct table_side *into);
-/* Describes the side as `--create` would make its table, and creates nothing
- * (create.c). False: a problem says why not. */
+/*
+ * Describes the side as `--create` would create its table, but creates nothing.
+ * Returns false if it has reported a problem.
+ */
 bool table_assume(struct table_work *w, struct table_side *into);
 
 /* -- create/source_outline.c ----------------------------------------------- */
@@ -119,15 +121,20 @@ altered_find_partner(const struct table_work *w, size_t side,
 /* As resolve_is_excluded, by all names that the column has had. */
 bool altered_is_left_out(const struct table_work *w, size_t side,
 			 const struct connector_column *c);
-/* The field in force, if it is an altered one. Otherwise NULL. */
+/* Returns the active field if it is an altered one, and otherwise NULL. */
 const Synod__Definition__Field *altered_field(const struct table_work *w,
 					      const struct table_field *f);
-/* Once the sides are made, before conditions and rules: their records, the
- * columns that they lack, their casts, and the fields' aliases. */
+/*
+ * Sets the sides' records, missing columns and casts, and the fields' aliases.
+ * Call it after the sides are built, and before filters and rules.
+ */
 void altered_finish(struct table_work *w, Synod__Definition__Table *t);
 
 /* -- revision/unreported_renames.c ----------------------------------------- */
-/* False: the table has such a column, and the plan fails. */
+/*
+ * Fails the plan and returns false if a new column may be an excluded or masked
+ * one under another name.
+ */
 bool unreported_check(struct table_work *w);
 /* Keeps the excluded columns that have left the catalog, so that capture can
  * still say what became of them. */
@@ -147,8 +154,10 @@ void pairing_add_type(const struct table_work *w,
 void table_use(struct table_work *w);
 
 /* -- table/compare_only.c -------------------------------------------------- */
-/* Before the fields are paired. Generated columns count, and a key that is
- * written down replaces those of the tables. */
+/*
+ * Call this before the fields are paired. It includes generated columns, and
+ * lets `key` replace the tables' primary keys.
+ */
 void table_diff_prepare(struct table_work *w);
 /* Instead of table_adopt_key: the written key, or else the first primary key
  * whose columns all sides have, or else none. */
@@ -178,7 +187,7 @@ void table_fit_documents(struct table_work *w, struct table_side *s,
 void table_declare_documents(struct table_work *w, Synod__Definition__Table *t);
 
 /* -- table/enum_labels.c --------------------------------------------------- */
-/* Reports such filters of a compiled table. False: there is one. */
+/* Reports filters that name a removed label. Returns false if there is one. */
 bool labels_check(struct table_work *w, const Synod__Definition__Table *t);
 
 /* -- table/event_targets.c ------------------------------------------------- */
@@ -187,7 +196,7 @@ bool labels_check(struct table_work *w, const Synod__Definition__Table *t);
 void table_take_generated(struct table_work *w);
 /* Sets Side.origin and Side.declared if a target receives events. */
 void table_take_events(struct table_work *w, Synod__Definition__Table *t);
-/* Side.declared of the first side. */
+/* Sets Side.declared of the first side. */
 void table_declare(struct table_work *w, Synod__Definition__Side *source);
 
 /* -- table/fields.c -------------------------------------------------------- */
@@ -225,14 +234,19 @@ struct compile_column table_column_of(const struct table_work *w,
 void table_take_filter_columns(struct table_work *w);
 
 /* -- table/key.c ----------------------------------------------------------- */
-/* Before the fields are paired. Where `key` names a unique index of a source,
- * that is its key from here on, and its generated primary key is not synced. */
+/*
+ * Call this before the fields are paired. Where `key` names a unique index of a
+ * source, that is its key from here on, and its generated primary key is not
+ * synced.
+ */
 void table_choose_key(struct table_work *w);
 /* Makes the columns that hold the source's key the key of each one-way
  * target. */
 void table_adopt_key(struct table_work *w);
-/* Side s has no key. True: the table is replicated by whole rows
- * (proto/keyless.h). Otherwise the reason is reported, with a way out. */
+/*
+ * Handles a side without a key. Returns true if the table can be replicated by
+ * whole rows (proto/keyless.h), and otherwise reports why not.
+ */
 bool table_may_lack_key(struct table_work *w, const struct table_side *s);
 /* Reports what such a table cannot be combined with. */
 void table_check_keyless(struct table_work *w,
@@ -262,10 +276,12 @@ void table_drop_read_only(struct table_work *w);
 void table_take_authorities(struct table_work *w, Synod__Definition__Table *t);
 
 /* -- table/references.c ---------------------------------------------------- */
-/* Once the key is known: table_field.link, and the types of the columns that
- * are translated. */
+/*
+ * Sets table_field.link and the types of translated columns. The key must be
+ * known.
+ */
 void table_take_references(struct table_work *w);
-/* Side.references, once the fields have their types. */
+/* Sets Side.references. The fields must have their types. */
 void table_make_references(struct table_work *w, Synod__Definition__Table *t);
 /* The column with the type that it has in its database. */
 const struct connector_column *table_own_column(const struct table_field *f,
@@ -284,8 +300,10 @@ struct table_like {
 	struct connector_schema schema;
 	bool is_lacking; /* a target does not have the table */
 };
-/* For the first side. False: a target cannot be asked, which is reported for
- * that side. */
+/*
+ * Finds that table for the first side. Returns false if a target cannot be
+ * described, which is reported for that target.
+ */
 bool table_find_like(const struct table_work *w, struct table_like *out);
 /* Adds the columns that the definition names or declares, and those of like. */
 void table_fit_columns(struct table_work *w, struct table_side *s,

@@ -14,7 +14,7 @@ static const char *native_of(const struct connector_column *c)
 	return c->native ? c->native : "";
 }
 
-/* The column that refuses the type of candidate; n: none does. */
+/* Returns the index of a column that rejects the candidate's type, or f->n. */
 static size_t find_refusal(const struct compile_field *f,
 			   const struct connector_column *candidate,
 			   const char **reason)
@@ -29,7 +29,7 @@ static size_t find_refusal(const struct compile_field *f,
 	return f->n;
 }
 
-/* Where nothing can be lost there is nothing to allow. */
+/* Sets the field's type. It is marked lossy only if a value can be altered. */
 static void take_type(const struct compile_field *f,
 		      const struct connector_column *c, bool has_notes,
 		      Synod__Definition__Field *out)
@@ -40,7 +40,7 @@ static void take_type(const struct compile_field *f,
 	out->is_lossy = f->is_lossy && has_notes;
 }
 
-/* "numeric(10,2) on 'crm' cannot hold TEXT of 'shop': why; way out". */
+/* Formats a note such as "TYPE on 'crm' cannot store TYPE from 'shop': why". */
 static const char *explain_answer(struct arena *arena,
 				  const struct compile_column *from,
 				  const struct compile_column *at,
@@ -65,7 +65,7 @@ static void add_note(struct compile_types *out, bool is_fatal, size_t into,
 	out->n_fatal += is_fatal;
 }
 
-/* What becomes of the values of one side on another. */
+/* Adds a note if side `into` cannot store all values of side `from`. */
 static void judge_pair(const struct compile_field *f, size_t from, size_t into,
 		       const struct connector_column *c,
 		       struct compile_types *out)
@@ -91,7 +91,7 @@ static void judge_pair(const struct compile_field *f, size_t from, size_t into,
 		 arena_strdup(f->arena, answer.reason));
 }
 
-/* Two-way: from each to each; else from the first to the others. */
+/* Checks each direction in which the field is replicated. */
 static void judge_all(const struct compile_field *f,
 		      const struct connector_column *c,
 		      struct compile_types *out)
@@ -130,8 +130,10 @@ static bool is_in_force(const struct compile_field *f,
 		strcmp(f->was->native, native_of(c)) == 0);
 }
 
-/* The order in which types are tried: that in force, those that several kinds
- * of system know, the others. */
+/*
+ * Types are tried in this order: the active type, portable types, and native
+ * types.
+ */
 enum turn { TURN_IN_FORCE, TURN_SHARED, TURN_NATIVE, TURN__N };
 
 static bool is_turn(const struct compile_field *f,
@@ -166,7 +168,7 @@ static bool choose_type(const struct compile_field *f,
 				*out = tried;
 				return true;
 			}
-			/* What comes closest says most. */
+			/* Report the candidate that came closest to fitting. */
 			if (first.n_notes == 0 || (at == f->n && !is_judged))
 				first = tried;
 			is_judged |= at == f->n;

@@ -8,7 +8,7 @@
 
 enum { NATIVE_MAX = 256, CHOICES_MAX = 3 };
 
-/* No server takes these as a key without a length. */
+/* MariaDB and MySQL do not accept these types as a key without a length. */
 static bool may_be_key(enum native_kind kind, const char *native)
 {
 	static const char large[] =
@@ -19,8 +19,10 @@ static bool may_be_key(enum native_kind kind, const char *native)
 	return kind != NATIVE_MARIADB || !native_is(&n, large);
 }
 
-/* Without one it would get that of its table, and that is what is amiss where
- * the column has another one. */
+/*
+ * Appends utf8mb4 to a suggested text type if the column has another character
+ * set. Otherwise the column would get the table's default.
+ */
 static void say_charset(const struct compile_column *c, char *native)
 {
 	struct native was = native_parse(c->connector->kind, c->column->native);
@@ -50,8 +52,10 @@ static void add_home(enum native_kind kind, enum value_type type,
 	snprintf(list[(*n)++].native, NATIVE_MAX, "%s", home);
 }
 
-/* Types of the side's system: the widest of what the column has now, what the
- * column of another side would be there, and the widest for that. */
+/*
+ * Lists the types to try on a side: the widest for its current logical type,
+ * the translation of the other side's type, and the widest for that one.
+ */
 static size_t find_choices(const struct compile_field *f, size_t side,
 			   size_t other, struct choice *list)
 {
@@ -70,7 +74,7 @@ static size_t find_choices(const struct compile_field *f, size_t side,
 	return n;
 }
 
-/* How many notes would be left; SIZE_MAX: it is refused. */
+/* Returns how many notes remain with this column, or SIZE_MAX if it fails. */
 static size_t try_column(const struct compile_field *f, size_t side,
 			 const struct connector_column *column)
 {
@@ -88,7 +92,7 @@ static size_t try_column(const struct compile_field *f, size_t side,
 							  : SIZE_MAX;
 }
 
-/* "timestamptz(3)", as people write it, for "timestamp(3) with time zone". */
+/* Abbreviates "timestamp(3) with time zone" to "timestamptz(3)", and so on. */
 static void shorten_type(char *native)
 {
 	static const struct {
@@ -144,8 +148,10 @@ static void try_side(const struct compile_field *f, size_t side,
 	}
 }
 
-/* A wider column is one way out. Where it is about parts of a second, which
- * nobody may need, a narrower one on another side is as good. */
+/*
+ * Suggests the wider type. For fractional seconds, which may not be needed, it
+ * also suggests a narrower type on another side.
+ */
 static const char *say_type(const struct compile_field *f, size_t into,
 			    const struct best *best, size_t n_notes)
 {
@@ -170,8 +176,10 @@ static const char *say_type(const struct compile_field *f, size_t into,
 	return arena_strdup(f->arena, text);
 }
 
-/* The side whose keys are UUIDs that Synod makes, where another has whole
- * numbers; NULL: there is none. */
+/*
+ * Returns the side for which Synod generates UUID keys while another side has
+ * integer keys, or NULL.
+ */
 static const char *could_give_numbers(const struct compile_field *f)
 {
 	const char *name = NULL;
@@ -186,8 +194,10 @@ static const char *could_give_numbers(const struct compile_field *f)
 	return has_numbers ? name : NULL;
 }
 
-/* For an API's reference to a table with UUID keys, where another side has
- * integers. NULL: it is not such a field. */
+/*
+ * Returns advice for an API's reference to a table with UUID keys if another
+ * side has integers, and otherwise NULL.
+ */
 static const char *advise_reference(const struct compile_field *f)
 {
 	const struct compile_column *api = NULL;
