@@ -46,7 +46,9 @@ static bool has_table(struct compile *c, struct compile_connection *k,
 	return false;
 }
 
-/* Other new tables may reference it. The lock keeps it empty after the guard.
+/*
+ * Returns SQL that drops a table only if it is empty, even if other new tables
+ * reference it. The lock keeps it empty between the check and the drop.
  */
 static const char *write_drop(const struct ddl_writer *w, const char *table)
 {
@@ -167,7 +169,7 @@ bool join_announce(struct compile *c, Synod__Definition__Sync *s)
 	return is_any;
 }
 
-/* 0: the table was not described. */
+/* Returns 0 if the table was not described. */
 static uint64_t digest_columns(const struct compile_connection *k,
 			       const char *table)
 {

@@ -74,7 +74,7 @@ int evolve_type_for(struct evolve *v, const struct evolve_new_column *news,
 			       "Synod cannot add columns on %.60s; add %.60s "
 			       "there manually",
 			       s->connection->name, news->column->name);
-	/* As in a table that Synod creates. */
+	/* Choose the same type as for a table that Synod creates. */
 	if (news->column->type == VALUE_ENUM &&
 	    s->connector->kind == NATIVE_POSTGRES &&
 	    v->sides[news->from].connector->kind != NATIVE_POSTGRES) {
@@ -173,7 +173,7 @@ static int add_column(struct evolve *v, struct evolve_new_column *news,
 }
 
 /* -- a wider column -------------------------------------------------------- */
-/* Does one column hold whatever the other one may? */
+/* Can one column store every value of another? */
 enum column_fit { FITS_NOT, FITS_USUAL_VALUES, FITS_ALL };
 
 static enum column_fit fit_of_column(const struct evolve *v, size_t field,
@@ -212,9 +212,11 @@ static enum column_fit fit_of_side(const struct evolve *v, size_t field,
 	return fit_of_column(v, field, &x, &y);
 }
 
-/* The widest that a system has may hold less than the other one's column: no
- * NUL character, for one. Nothing is missing there then, and a DDL statement
- * would be repeated for ever. */
+/*
+ * Is the side's column already as wide as this type? A database's widest type
+ * may still lack some of the source's values, such as NUL characters. Without
+ * this check, the same ALTER would be repeated forever.
+ */
 static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 			   const char *native)
 {
@@ -228,7 +230,7 @@ static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 	return fit_of_column(v, field, &from, &into) == FITS_ALL;
 }
 
-/* One that holds all of the other one's values and not the other way round. */
+/* A column is widened only if the source's type is strictly wider. */
 int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e)
 {
 	const struct evolve_side *a = &v->sides[from];
@@ -298,10 +300,10 @@ static int widen_all(struct evolve *v, struct err *e)
 	return 0;
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- planning and running -------------------------------------------------- */
 int evolve_ddl(struct evolve *v, struct err *e)
 {
-	/* Where the text lists the fields, it says what is synced. */
+	/* If the file lists the fields, new columns are not replicated. */
 	if (!v->is_types_only && define_takes_unlisted(v->text_table))
 		for (size_t i = 0; i < v->n_new_columns; i++) {
 			if (define_excludes_column(

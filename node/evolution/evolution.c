@@ -25,8 +25,11 @@ int evolve_find_text(struct evolve *v, struct err *e)
 		       v->was->name);
 }
 
-/* The table in its sync; one with a new id behind the others, which are in the
- * order of their ids. */
+/*
+ * Returns a copy of the sync in which t replaces the table, or without the
+ * table if t is NULL. A table with a new ID goes last, to keep the tables in ID
+ * order.
+ */
 static Synod__Definition__Sync *sync_with(struct evolve *v,
 					  const Synod__Definition__Table *t)
 {

@@ -129,8 +129,10 @@ int evolution_rename_table(const struct define_env *env,
 bool evolve_is_pending(const struct catalog *catalog,
 		       const struct tasks_pause *p,
 		       char connection[LIMIT_NAME_BYTES + 1]);
-/* A column change that only some sides have made, as the pause that it would
- * have caused before level 5. False: t has none that `was` (or NULL) had not.
+/*
+ * Describes a column change that only some sides have made, as the pause that
+ * it would have caused before feature version 5. Returns false if t has no such
+ * change beyond those of `was`, which may be NULL.
  */
 bool evolve_find_uneven(const Synod__Definition__Definition *d,
 			const Synod__Definition__Table *t,

@@ -138,11 +138,13 @@ static void look_for_news(struct evolve *v, size_t at)
 	}
 }
 
-/* NULL: the side has the field as it was. */
+/*
+ * Returns why the side's column no longer fits the field, or NULL if it does.
+ */
 static const char *find_loss(const struct evolve *v,
 			     const struct evolve_side *s, size_t field)
 {
-	/* Who takes what comes loses a field with its source. */
+	/* A target that copies its source's columns also loses them with it. */
 	if (!s->was->is_source && s->connector->traits.takes_what_comes)
 		s = &v->sides[0];
 	const Synod__Definition__Field *f = s->table->fields[field];
@@ -194,8 +196,10 @@ static void look_for_losses(struct evolve *v, const struct evolve_side *s)
 	}
 }
 
-/* What a paused table missed is found by comparing, and to that a column that
- * was added anew is one that somebody has emptied. */
+/*
+ * Warns if a dropped column exists again. A paused table catches up by a
+ * comparison, to which a re-created column looks as if a user had cleared it.
+ */
 static void look_for_return(struct evolve *v, const struct evolve_side *s)
 {
 	const char *name = v->ask->column;
@@ -220,14 +224,14 @@ static void look_for_return(struct evolve *v, const struct evolve_side *s)
 	}
 }
 
-/* By this node, now. */
+/* Does the error mean that this node cannot reach the side right now? */
 static bool is_out_of_reach(int code)
 {
 	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_BUSY ||
 	       code == ERR_PERMISSION || code == ERR_IO;
 }
 
-/* As table_take_generated has it. */
+/* This must agree with table_take_generated(). */
 static void take_generated(struct evolve *v)
 {
 	bool are_told = v->sides[0].connector->traits.tells_generated;

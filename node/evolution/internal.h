@@ -10,12 +10,15 @@
 struct evolve_side {
 	const Synod__Definition__Connection *connection;
 	const Synod__Definition__Side *was;
-	/* Its fields have the types that expressions give them there. */
+	/*
+	 * The table, with the field types that its columns have on this side.
+	 */
 	const Synod__Definition__Table *table;
 	const struct connector *connector;
 	struct connector_target target;
 	struct connector_schema schema; /* now */
-	bool is_down; /* EVOLVE_FOLLOW: it cannot be asked, and has nothing */
+	/* EVOLVE_FOLLOW: the side is unreachable, and its schema is empty. */
+	bool is_down;
 };
 
 /* A column that a source has and the definition does not know. */
@@ -34,7 +37,7 @@ struct evolve {
 	struct evolution *out;
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Table *was;
-	/* Of the text; NULL: none. */
+	/* These are the entries in the definition file, or NULL. */
 	const struct define_sync *text_sync;
 	const struct define_table *text_table;
 	struct evolve_side *sides;
@@ -53,13 +56,15 @@ struct evolve {
 };
 
 /* -- create_tables.c ------------------------------------------------------- */
-/* Drops what an interrupted round has created, unless it has rows. True: there
- * was something, so the compilation's catalogs are out of date. */
+/*
+ * Drops what an interrupted round has created, unless it has rows. Returns true
+ * if there was something, so that the compilation's catalogs are out of date.
+ */
 bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s);
 /* Adds the sync's tables that a target has lacked since they joined. Before
  * resolve_register_sync. */
 void join_find_absent(struct compile *c, const struct sync_work *w);
-/* Lists c->missing in s->left_out. False: all were listed already. */
+/* Lists c->missing in s->left_out. Returns false if all were listed already. */
 bool join_announce(struct compile *c, Synod__Definition__Sync *s);
 /* What one round of creation has done, for the compilation that follows. */
 struct created_table {
@@ -157,7 +162,7 @@ connection_set evolve_sides_to_load(const struct evolve *v,
 				    const Synod__Definition__Table *t);
 
 /* -- columns/columns.c ----------------------------------------------------- */
-/* Fills v->out. Returns 1 if only compiling the whole text can decide. */
+/* Fills v->out. Returns 1 if the table's entry has to be resolved again. */
 int reshaping_run(struct evolve *v, struct err *e);
 
 #endif

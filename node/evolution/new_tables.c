@@ -20,16 +20,16 @@ struct join {
 	const Synod__Definition__Sync *was;
 	struct compile *c;
 	struct sync_work w;
-	/* Of the tables in force, which stand first. */
+	/* These count active tables, which come first in the sync. */
 	size_t n_renamed, n_dropped;
 	struct define_env *next; /* for that compilation */
 	struct creations *created;
 	unsigned n_repairs; /* of the source; one is enough */
 };
 
-/* -- a compilation that goes on from what is in force ---------------------- */
+/* -- starting from the active definition ----------------------------------- */
 
-/* What is in force is lent. */
+/* Copies the sync, because the active definition is only borrowed. */
 static Synod__Definition__Sync *copy_sync(const struct join *j)
 {
 	Synod__Definition__Sync *s = arena_copy(j->c->arena, j->was, sizeof *s);
@@ -58,7 +58,7 @@ static bool can_do_without_down(const struct join *j)
 	return n_up > 1;
 }
 
-/* 0, or why it cannot be done now. */
+/* Returns ERR_NETWORK if a connection that is needed cannot be reached. */
 static int open_join(struct join *j, const struct define_sync *text,
 		     struct err *e)
 {
@@ -80,7 +80,7 @@ static int open_join(struct join *j, const struct define_sync *text,
 	return err_set(e, ERR_NETWORK, "%s", c->plan->changes[0].text);
 }
 
-/* -- what does not take part ----------------------------------------------- */
+/* -- excluded tables ------------------------------------------------------- */
 
 static void leave_table_out(struct join *j, const char *table, const char *why)
 {
@@ -93,8 +93,10 @@ static void leave_table_out(struct join *j, const char *table, const char *why)
 			     arena_strdup(arena, why), j->env->level);
 }
 
-/* What stands in the way of a new table; NULL: nothing. A server that lacks
- * something lacks it for all of them. */
+/*
+ * Returns the failed check that blocks a new table, or NULL. A failed check of
+ * a server blocks all tables.
+ */
 static const struct define_change *
 find_failed(const struct join *j, const Synod__Definition__Table *t)
 {
@@ -159,7 +161,7 @@ static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
 		const struct connector *k =
 			compile_connection_of(j->c, t->sides[i]->connection_id)
 				->connector;
-		/* Who takes what comes has what its source has. */
+		/* A target that creates its own tables follows its source. */
 		const bool takes =
 			k &&
 			(k->traits.takes_what_comes ||
@@ -184,8 +186,10 @@ static int rename_table(struct join *j, const struct rename *r, struct err *e)
 	return 0;
 }
 
-/* A capture reports what became of its table, so nothing is concluded before it
- * has. */
+/*
+ * Does a capture report this table's renames and drops? If so, nothing may be
+ * concluded from the catalog before it has.
+ */
 static bool is_captured(const struct join *j, const Synod__Definition__Table *t,
 			const Synod__Definition__Side *side)
 {
@@ -214,8 +218,11 @@ static bool has_former(const Synod__Definition__Table *t)
 	return false;
 }
 
-/* False: a captured table is missing. It may have been renamed, and must not
- * join again without its rules. */
+/*
+ * Follows renames on the sides that are not captured. Returns false if a
+ * captured table is missing: it may have been renamed, and must not join again
+ * under its new name without its rules.
+ */
 static bool follow_renamed(struct join *j, size_t place)
 {
 	bool is_settled = true;
@@ -239,7 +246,10 @@ static bool follow_renamed(struct join *j, size_t place)
 
 /* -- tables that are gone -------------------------------------------------- */
 
-/* At the last look it was gone, too: nobody is about to make it anew. */
+/*
+ * Was the table already missing on all sides at the previous check? It is then
+ * assumed not to be in the middle of being re-created.
+ */
 static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
 {
 	size_t n = 0;
@@ -249,8 +259,11 @@ static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
 	return n >= t->n_sides;
 }
 
-/* Its source has dropped it, and the targets have done what follows from that.
- * A table that the text names joins again only with missing_tables: wait. */
+/*
+ * Has the source dropped the table, and have the targets finished with it? A
+ * table that the file lists is removed only with `missing_tables: wait`,
+ * because it could not join again otherwise.
+ */
 static bool is_finished(const struct join *j, const Synod__Definition__Table *t)
 {
 	if (!capture_tables_has(&j->ask->dropped, t->id))
@@ -261,9 +274,11 @@ static bool is_finished(const struct join *j, const Synod__Definition__Table *t)
 	return entry && (entry->is_pattern || j->w.text->waits_for_tables);
 }
 
-/* One that a side has no more is told, and stays: what is known of it goes when
- * a person says so, or when no side has it. */
-static void tell_gone(struct join *j)
+/*
+ * Reports the tables that a side no longer has. Such a table keeps its state,
+ * unless no side has it or is_finished() holds.
+ */
+static void report_missing_tables(struct join *j)
 {
 	Synod__Definition__Sync *s = j->w.out;
 	size_t n = 0;
@@ -271,7 +286,7 @@ static void tell_gone(struct join *j)
 	for (size_t i = 0; i < s->n_tables; i++) {
 		const Synod__Definition__Table *t = s->tables[i];
 		size_t n_gone = i < j->was->n_tables ? count_gone(j, t) : 0;
-		/* A sync has a table. */
+		/* A sync must keep at least one table. */
 		if (((n_gone == t->n_sides && was_gone(j, t)) ||
 		     (n_gone && is_finished(j, t))) &&
 		    j->was->takes_tables && s->n_tables - j->n_dropped > 1) {
@@ -311,7 +326,7 @@ static bool is_unchanged(const struct join *j)
 	return true;
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- building the revision ------------------------------------------------- */
 
 static bool was_left_out(const Synod__Definition__Sync *s,
 			 const Synod__Definition__LeftOut *l)
@@ -462,7 +477,7 @@ static int join_tables(struct join *j, struct err *e)
 	if (j->was->is_two_way && j->env->level >= LEVEL_COMPLETE_LOG)
 		define_assign_ranges(j->env, j->c->out, false, j->c->plan);
 	drop_failed(j);
-	tell_gone(j);
+	report_missing_tables(j);
 	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
 	if (is_unchanged(j))
 		return 0;

@@ -49,8 +49,10 @@ bool evolve_is_away(const struct tasks_pause *p)
 	return p->table_id && p->code == ERR_NOTFOUND;
 }
 
-/* A pause from before level 3 says it in front of its text alone: "schema:
- * NAME: ". */
+/*
+ * Before feature version 3, only the prefix "schema: NAME: " of its reason
+ * marked a pause as caused by a schema change.
+ */
 static bool was_pending(const struct tasks_pause *p,
 			char connection[LIMIT_NAME_BYTES + 1])
 {

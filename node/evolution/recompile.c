@@ -75,8 +75,8 @@ static void describe_untold(struct evolve *v, const Synod__Definition__Table *t)
 				   lookup_rowless(t)->connection_id));
 }
 
-/* -- the same text, this table alone --------------------------------------- */
-/* NULL: e says why. */
+/* -- resolving the table again --------------------------------------------- */
+/* Returns NULL and sets e on failure. */
 static Synod__Definition__Table *resolve_again(struct evolve *v, struct err *e)
 {
 	struct compile_partial a;
@@ -98,7 +98,10 @@ static Synod__Definition__Table *resolve_again(struct evolve *v, struct err *e)
 	return t;
 }
 
-/* Rows of the log that know fewer fields have NULL there. */
+/*
+ * Makes the new fields nullable, because older rows in the log lack them.
+ * Returns true if the change stream will bring all their values.
+ */
 static bool take_new_fields(const struct evolve *v, Synod__Definition__Table *t)
 {
 	bool is_told = true;
@@ -114,7 +117,7 @@ static bool take_new_fields(const struct evolve *v, Synod__Definition__Table *t)
 	return is_told;
 }
 
-/* Who had a new field before we brought it to the others. */
+/* Returns the sides that had a new field's column before Synod added it. */
 static connection_set find_givers(const struct evolve *v,
 				  const Synod__Definition__Table *t)
 {
@@ -129,9 +132,12 @@ static connection_set find_givers(const struct evolve *v,
 	return mask;
 }
 
-/* A column that came between the look and the compilation is still news: nobody
- * decided that it shall not be synced. */
-static void leave_news(const struct evolve *v, Synod__Definition__Table *t)
+/*
+ * Removes from Side.ignored the columns that appeared after the inspection.
+ * They must still count as new, because nobody has decided to exclude them.
+ */
+static void keep_late_columns_new(const struct evolve *v,
+				  Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
@@ -181,7 +187,7 @@ static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
 	spec->is_compared = true;
 }
 
-/* A load alone would leave them the rows that were deleted meanwhile. */
+/* A load alone would leave rows in the replicas that were deleted meanwhile. */
 static void compare_replicas(Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
@@ -210,7 +216,7 @@ int evolve_resolve_table(struct evolve *v, struct err *e)
 	spec.may_backfill = altered_can_backfill(v->env, t);
 	flags_inherit(v->was, t);
 	find_loads(v, t, &spec);
-	leave_news(v, t);
+	keep_late_columns_new(v, t);
 	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++)
 		if (!v->sides[i].connector->traits.gives_what_fits)
 			keep_recorded_types(v, t->sides[i]);
@@ -241,10 +247,14 @@ int evolve_resolve_table(struct evolve *v, struct err *e)
 	return evolve_make_definition(v, t, e);
 }
 
-/* -- without it ------------------------------------------------------------ */
-/* A capture waits for that, whatever becomes of the other sides. */
-static void know_types(struct arena *arena, const struct evolve_side *s,
-		       Synod__Definition__Side *side)
+/* -- ignoring new columns -------------------------------------------------- */
+/*
+ * Records the side's current column types. A capture waits for that, whatever
+ * happens on the other sides.
+ */
+static void record_current_types(struct arena *arena,
+				 const struct evolve_side *s,
+				 Synod__Definition__Side *side)
 {
 	if (side->n_declared == 0)
 		return;
@@ -273,7 +283,7 @@ static Synod__Definition__Side *know_columns(struct evolve *v,
 
 	if (s->is_down)
 		return side;
-	know_types(arena, s, side);
+	record_current_types(arena, s, side);
 	side->n_ignored = 0;
 	side->ignored = arena_alloc(arena, (s->schema.n + 1) * sizeof(char *));
 	if (v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
@@ -333,17 +343,20 @@ static int follow_types(struct evolve *v, struct err *e)
 	for (size_t i = 0; i < t->n_sides; i++) {
 		t->sides[i] =
 			arena_copy(arena, t->sides[i], sizeof *t->sides[i]);
-		know_types(arena, &v->sides[i], t->sides[i]);
+		record_current_types(arena, &v->sides[i], t->sides[i]);
 	}
 	snprintf(v->out->message, sizeof v->out->message,
 		 "%.200s: column types changed", v->was->name);
 	return evolve_make_definition(v, t, e);
 }
 
-/* -- the whole ------------------------------------------------------------- */
-/* Will it be another table? Before its DDL the text may not take it; then a key
- * that a side has lost says so. */
-static bool foresee_another(struct evolve *v)
+/* -- handling a request ---------------------------------------------------- */
+/*
+ * Predicts whether the table will need a new ID. Before the DDL has run, its
+ * entry may not resolve; the answer is then whether a side has lost a key
+ * column.
+ */
+static bool predict_new_table_id(struct evolve *v)
 {
 	const struct inherit_spec spec = {.may_retire = true};
 	struct err e = {0};
@@ -359,7 +372,7 @@ static void foretell_change(struct evolve *v)
 {
 	size_t used = 0;
 
-	v->out->is_another = foresee_another(v);
+	v->out->is_another = predict_new_table_id(v);
 	put(v->out, &used, "%.200s:", v->was->name);
 	for (size_t i = 0; i < v->n_new_columns; i++)
 		put(v->out, &used, "%s %s %.60s", i ? "," : "",

@@ -7,7 +7,7 @@
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
-/* Rows that are there got a value by the ALTER, and nobody tells of them. */
+/* Did the ALTER give existing rows a value? No captured change carries it. */
 static bool has_values(const struct evolve_side *s, const char *column)
 {
 	const struct connector_column *c =
@@ -32,11 +32,17 @@ connection_set evolve_sides_to_load(const struct evolve *v,
 				continue;
 			if (lookup_is_ignored(v->sides[i].was, s->columns[j]))
 				elders |= bit;
-			/* It may be a column that is gone, renamed. */
+			/*
+			 * The new column may be a missing one under another
+			 * name.
+			 */
 			is_told &= !v->is_gone || lookup_rowless(t);
 			is_told &= !has_values(&v->sides[i], s->columns[j]);
-			/* Another type pauses no table of events, so nothing
-			 * else looks at the values that it has brought. */
+			/*
+			 * A type change does not pause a table with an event
+			 * target, so no resynchronization would pick up the
+			 * converted values.
+			 */
 			is_told &= !s->origin ||
 				   !lookup_field(v->was, t->fields[j]->name);
 		}
@@ -60,7 +66,7 @@ void evolve_compare_replaced(const struct evolve *v,
 	}
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- handling a request ---------------------------------------------------- */
 
 static bool is_everywhere(const struct evolve *v)
 {
@@ -87,8 +93,10 @@ int evolve_follow(struct evolve *v, struct err *e)
 			"make it on the others (synodctl schema pending)");
 	for (size_t i = 0; i < v->n_sides; i++)
 		is_known &= definition_knows_columns(v->sync, v->sides[i].was);
-	/* Of old ones nobody knows since when they stand there: a text that is
-	 * applied takes them. */
+	/*
+	 * If the unreplicated columns were never recorded, old ones cannot be
+	 * distinguished from new ones. Leave them to the next `config apply`.
+	 */
 	if (!is_known && !v->is_lost)
 		return evolve_ignore_new_columns(v, NULL, e);
 	int rc = evolve_find_text(v, e);

@@ -16,7 +16,7 @@
 #include "proto/capture_mask.h"
 #include "proto/lookup.h"
 
-/* Breaks a cycle of renames. */
+/* A column gets this name for a moment, to break a cycle of renames. */
 static const char temporary_name[] = WRITER_TEMPORARY_NAME;
 
 struct side_migration {
@@ -26,7 +26,7 @@ struct side_migration {
 	Synod__Definition__Side *side;
 	size_t origin_at; /* SIZE_MAX: the side follows none */
 	struct ddl_writer writer;
-	/* of its columns, after the statements so far */
+	/* These are its column names after the statements so far. */
 	struct name_list names;
 	bool may_drop;
 	bool is_busy;
@@ -175,14 +175,16 @@ static int rename_column(struct side_migration *m, size_t field,
 	if (!edits_definition(m))
 		return 0;
 	reshape_rename(m->side, field, name, m->r->arena);
-	/* Until the revision, the old name's values go to whatever has that
-	 * name. */
+	/*
+	 * Until the new revision is active, the old name's values go to
+	 * whichever column has that name, so request them again.
+	 */
 	if (resolve_find_column(&m->seen->schema, name))
 		reshaping_doubt_values(m->r, m->side, field);
 	return 0;
 }
 
-/* "price_dropped", or with a number if that is taken. */
+/* Returns a name such as "price_dropped", with a number if that is taken. */
 static const char *choose_spare_name(const struct side_migration *m,
 				     const char *name, const char *suffix)
 {
@@ -277,7 +279,10 @@ static void remove_leftover(struct side_migration *m,
 		record->state = COLUMN_STATE(PRESENT);
 }
 
-/* False: the side may still require the column. */
+/*
+ * Repeats a drop on this side or, if it may not, makes the column nullable.
+ * Returns false if the side may still require the column.
+ */
 static bool follow_drop(struct side_migration *m, size_t field,
 			bool *is_set_aside)
 {
@@ -290,8 +295,11 @@ static bool follow_drop(struct side_migration *m, size_t field,
 		lookup_altered(m->side, field)->state = COLUMN_STATE(PRESENT);
 	const struct schema_object column = column_object(m, c->name);
 
-	/* A bidirectional side could otherwise report its drop first, and would
-	 * get the column back. */
+	/*
+	 * Wait until the origin's drop is in the active definition. A
+	 * bidirectional side could otherwise report its drop first, and would
+	 * get the column back.
+	 */
 	const bool is_committed =
 		m->may_drop &&
 		is_dropped_on(m->r->v->was->sides[m->origin_at], field);
@@ -335,7 +343,10 @@ static bool is_in_cycle(const struct side_migration *m,
 	return false;
 }
 
-/* A cycle is left half done, so that the catalog shows how far it has come. */
+/*
+ * Repeats the origin's renames. The temporary name is used for only one cycle
+ * at a time, so the catalog shows how far an interrupted cycle has come.
+ */
 static void follow_renames(struct side_migration *m)
 {
 	const Synod__Definition__Side *origin = m->r->t->sides[m->origin_at];
@@ -364,8 +375,10 @@ static void follow_renames(struct side_migration *m)
 }
 
 /* -- retyped columns ------------------------------------------------------- */
-/* The old column keeps its values under another name, and a backfill fills the
- * new one. No table is rewritten for that. */
+/*
+ * Replaces a column with a new one of the wanted type, which a backfill fills.
+ * The old column is dropped if that is allowed, and otherwise renamed.
+ */
 static int replace_column(struct side_migration *m,
 			  const struct connector_column *c, const char *type)
 {
@@ -378,7 +391,10 @@ static int replace_column(struct side_migration *m,
 	const char **sql = &change.statements[0].sql;
 	const int rc = make_nullable(m, c);
 
-	/* In one transaction, or the field would stay with the old column. */
+	/*
+	 * Both steps must be atomic, or the field would stay with the old
+	 * column.
+	 */
 	if (w->dialect == NATIVE_MARIADB)
 		*sql = writer_text(w, "%s, ADD COLUMN {%s} %s NULL", *sql,
 				   c->name, type);
@@ -447,7 +463,7 @@ static void follow_type(struct side_migration *m, size_t field)
 	}
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- migrating the sides --------------------------------------------------- */
 /* For each field that a source has dropped. */
 struct drop_state {
 	bool is_required;  /* by some side, as far as is known */

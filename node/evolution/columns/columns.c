@@ -27,8 +27,11 @@ bool reshaping_is_linked(const struct capture_shape *shape, const char *name)
 	return !name[0];
 }
 
-/* `heir` may be the column `name`. It inherits the names under which that one
- * was excluded or masked, so that it cannot leak whatever is decided. */
+/*
+ * `heir` may be the column `name` after a rename. It inherits the names under
+ * which that one was excluded or masked, so that it cannot leak whatever is
+ * decided.
+ */
 static void inherit_guards(struct reshaping *r, size_t side, const char *name,
 			   Synod__Definition__Column *heir)
 {
@@ -102,8 +105,10 @@ static void guard_renamed(struct reshaping *r, size_t side, size_t field)
 	reshape_record_type(reshape_record_ignored(s, c->name, r->arena), c);
 }
 
-/* The text's entry for this name belongs to a renamed column, so the column
- * that has taken the name stays out until the text is updated. */
+/*
+ * The file's entry for this name belongs to a renamed column, so the column
+ * that has taken the name stays out until the file is updated.
+ */
 static void report_reused_names(struct reshaping *r, size_t side)
 {
 	const Synod__Definition__Side *s = r->t->sides[side];
@@ -178,8 +183,11 @@ static bool is_blind(const struct reshaping *r, size_t side)
 	return r->v->ask->blind & catalog_bit(r->t->sides[side]->connection_id);
 }
 
-/* A source that captures the table is never taken from its catalog, which may
- * be ahead of its stream. No other side's trouble may fail a report. */
+/*
+ * Follows the reported shape, and then the catalogs of the other sides. The
+ * catalog of a source that captures the table is never used, because it may be
+ * ahead of the stream. A problem on another side must not fail a report.
+ */
 static int follow_sides(struct reshaping *r, struct err *e)
 {
 	const struct evolve_request *ask = r->v->ask;
@@ -234,7 +242,7 @@ static void redeclare_side(struct reshaping *r, size_t side)
 	}
 }
 
-/* -- the whole ------------------------------------------------------------- */
+/* -- running the steps ----------------------------------------------------- */
 static int decide_columns(struct reshaping *r, struct err *e)
 {
 	const enum evolve_goal goal = r->v->ask->goal;
@@ -279,7 +287,10 @@ int reshaping_run(struct evolve *v, struct err *e)
 		.t = reshape_copy(v->was, arena),
 		.shapes = arena_zero(arena, v->was->n_sides, sizeof(void *))};
 
-	/* Without the text, new columns wait and all else is followed. */
+	/*
+	 * Without the definition file, new columns remain pending, but all
+	 * other changes are followed.
+	 */
 	(void)evolve_find_text(v, &r.obstacle);
 	int rc = reshaping_inspect(&r, e);
 

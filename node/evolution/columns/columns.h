@@ -30,8 +30,7 @@ bool reshaping_has_rule(const Synod__Definition__Table *t,
 /* Whether the shape has the column that the definition knows by this name. */
 bool reshaping_is_linked(const struct capture_shape *shape, const char *name);
 
-/* -- columns/needed_columns.c
- * ----------------------------------------------------- */
+/* -- columns/needed_columns.c ---------------------------------------------- */
 /* Whether Synod is to add this column of a source to the other sides. If only
  * an approval is missing, the record becomes pending. */
 bool reshaping_may_add(struct reshaping *r, size_t side,
@@ -41,7 +40,11 @@ bool reshaping_may_add(struct reshaping *r, size_t side,
 int reshaping_alter(struct reshaping *r, struct err *e);
 
 /* -- columns/alter_ddl.c --------------------------------------------------- */
-/* Before the catalogs are matched. Only an approval fails if a side refuses. */
+/*
+ * Repeats renames, drops and type changes on the other sides. Call it before
+ * the catalogs are matched. A failed statement is an error only for an
+ * approval.
+ */
 int reshaping_migrate(struct reshaping *r, struct err *e);
 /* Is it what remains of a column that the migrated side has replaced by a new
  * one of the same name? The record may be NULL. */
@@ -58,10 +61,12 @@ void reshaping_clear_pending(Synod__Definition__Table *t);
 /* -- columns/catalog.c ----------------------------------------------------- */
 /* Describes the sides that matter. One that does not answer is skipped. */
 int reshaping_inspect(struct reshaping *r, struct err *e);
-/* One of them again, after it was altered. */
+/* Describes one side again, after it was altered. */
 void reshaping_describe(struct reshaping *r, size_t at);
-/* The shape of a side according to its catalog. NULL: it was not described, or
- * a column may have been renamed and an operator has to decide. */
+/*
+ * Returns a side's shape according to its catalog. Returns NULL if the side was
+ * not described, or if an operator has to decide whether a column was renamed.
+ */
 const struct capture_shape *reshaping_live_shape(struct reshaping *r,
 						 size_t side);
 void reshaping_record_ids(struct reshaping *r, size_t side);
@@ -86,27 +91,31 @@ void reshaping_list_pending(struct reshaping *r);
 void reshaping_write_message(struct reshaping *r);
 
 /* -- columns/new_columns.c ------------------------------------------------- */
-/* Gives new columns their fields, as far as the text and their types allow. */
+/* Gives new columns their fields, as far as the file and their types allow. */
 void reshaping_pair(struct reshaping *r);
 /* Makes the derived sides match their source. */
 void reshaping_derive(struct reshaping *r);
-/* Gives the text's rules to the fields that are new or have a new name. */
+/* Gives the file's rules to the fields that are new or have a new name. */
 void reshaping_take_rules(struct reshaping *r);
 bool reshaping_is_same_name(const struct reshaping *r, const char *a,
 			    const char *b);
-/* Whether the text excludes or transforms a column of this name. */
+/* Whether the definition file excludes or transforms a column of this name. */
 bool reshaping_is_guarded(const struct reshaping *r, size_t side,
 			  const char *column);
 
 /* -- columns/primary_key.c ------------------------------------------------- */
-/* Before a source's columns are followed. If its shape has another key, sets
- * r->rekeyed and releases the old key's columns, which may have been dropped.
+/*
+ * Call this before a source's columns are followed. If its shape has another
+ * key, sets r->rekeyed and releases the old key's columns, which may have been
+ * dropped.
  */
 void rekey_begin(struct reshaping *r, size_t side,
 		 const struct capture_shape *shape);
-/* After the columns are decided: makes r->t the successor, and notes the
- * sources that have adopted its key. ERR_SCHEMA: an operator has to approve a
- * reload; 1: that is being approved. */
+/*
+ * Makes r->t the successor once the columns are decided, and notes the sources
+ * that have adopted its key. Returns ERR_SCHEMA if an operator has to approve a
+ * reload, or 1 if this request is that approval.
+ */
 int rekey_finish(struct reshaping *r, struct err *e);
 
 /* -- columns/references.c -------------------------------------------------- */

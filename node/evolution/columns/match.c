@@ -1,6 +1,9 @@
-/* Which column of a catalog belongs to which field. A one-way target's ALTER
- * has no place in the stream, so a reused name may mean either column there.
- * Unless column IDs tell, it means what it means on the source. */
+/*
+ * Matches the columns of a side's catalog with the table's fields. A one-way
+ * target's ALTER has no position in the stream, so a reused name may mean
+ * either the old or the new column there. Unless column IDs settle that, the
+ * name is assumed to mean the same as on the source.
+ */
 #include <string.h>
 
 #include "connectors/common/table/reshape.h"
@@ -23,7 +26,7 @@ static uint32_t recorded_id(const Synod__Definition__Side *s, size_t field)
 }
 
 /* -- the source's names ---------------------------------------------------- */
-/* NULL: no source has the field. */
+/* Returns the first source that has the field, or NULL. */
 static const Synod__Definition__Side *
 find_source(const Synod__Definition__Table *t, size_t field)
 {
@@ -68,7 +71,7 @@ bool reshaping_is_reused(const Synod__Definition__Table *t,
 }
 
 /* -- matching -------------------------------------------------------------- */
-/* SIZE_MAX: no field has the column. */
+/* Returns the field that is matched with the column, or SIZE_MAX. */
 static size_t find_holder(const struct matching *m,
 			  const struct connector_column *c)
 {

@@ -1,4 +1,4 @@
-/* What operators read about a table whose sides have changed. */
+/* Describes a table's column changes for operators. */
 #include <stdio.h>
 #include <string.h>
 
@@ -19,7 +19,7 @@ const char *reshaping_former_owner(const Synod__Definition__Side *s,
 	return NULL;
 }
 
-/* Returns its mark, as in evolve_line. */
+/* Describes a pending change, and returns its mark (see evolve_line). */
 static char describe_pending(const Synod__Definition__Side *s,
 			     const Synod__Definition__Column *c,
 			     char text[RESHAPING_TEXT_MAX])
@@ -93,7 +93,8 @@ bool reshaping_find_pending(const Synod__Definition__Table *t,
 			    was_pending(lookup_side(was, s->connection_id),
 					s->altered[j]))
 				continue;
-			/* A question goes before the drop that comes with it.
+			/*
+			 * Prefer an open question to the drop that it concerns.
 			 */
 			if (found && s->altered[j]->pending !=
 					     COLUMN_PENDING(ADD_OR_RENAME))

@@ -179,8 +179,10 @@ static void expect_column(struct reshaping *r, size_t from,
 	}
 }
 
-/* Runs the statements from `first` on, and removes those that were not run. A
- * refusal that will not pass by itself is an obstacle. */
+/*
+ * Runs the statements from `first` on, and removes those that were not run. A
+ * permanent error is stored in r->obstacle.
+ */
 static int run_statements(struct reshaping *r, size_t first)
 {
 	struct evolution *out = r->v->out;
@@ -219,8 +221,11 @@ static void note_result(Synod__Definition__Column *record, int rc,
 		record->pending = COLUMN_PENDING(NONE);
 }
 
-/* If this revision were lost, the next one would take the new column for the
- * one that it replaces. */
+/*
+ * Is the name freed only by this revision? The column must not be added yet
+ * then: if this revision were lost, the next one would mistake the new column
+ * for the one that it replaces.
+ */
 static bool is_name_just_freed(const struct reshaping *r, size_t side,
 			       const Synod__Definition__Column *record)
 {
@@ -287,7 +292,10 @@ static void widen_narrow(struct reshaping *r, size_t side,
 				out->ddl[n++] = out->ddl[j];
 		out->n_ddl = n;
 	}
-	/* It may have been canceled for locking the table too long. */
+	/*
+	 * Retry a failed ALTER only on approval. It may have been canceled for
+	 * locking the table too long.
+	 */
 	if (out->n_ddl > first && record->pending == COLUMN_PENDING(RETYPE) &&
 	    !is_approval(r)) {
 		out->n_ddl = first;

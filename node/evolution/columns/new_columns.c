@@ -1,4 +1,4 @@
-/* Which new columns are synced, and with which columns of the other sides. */
+/* Decides which new columns are replicated, and pairs them across the sides. */
 #include <string.h>
 #include <strings.h>
 
@@ -42,7 +42,10 @@ bool reshaping_is_same_name(const struct reshaping *r, const char *a,
 		       names_fold(r->arena, b, true)) == 0);
 }
 
-/* NULL: the ignored column must not be synced, or its type is not known. */
+/*
+ * Describes a column that is not replicated yet. Returns NULL if it must stay
+ * excluded or its type is unknown.
+ */
 static const struct connector_column *
 find_candidate(const struct reshaping *r, size_t side, const char *name)
 {
@@ -68,7 +71,7 @@ find_candidate(const struct reshaping *r, size_t side, const char *name)
 	return c && !c->is_generated && !c->is_theirs ? c : NULL;
 }
 
-/* It was added after the table had joined the sync. */
+/* Was the column added after the table had joined the sync? */
 static bool is_added(const Synod__Definition__Side *s, const char *name)
 {
 	const Synod__Definition__Column *record = reshape_find_ignored(s, name);
@@ -245,7 +248,9 @@ static bool is_added_again(const struct reshaping *r,
 	return false;
 }
 
-/* Any other column enters the log only once another side can take its values.
+/*
+ * Should the column get a field now? Except for a column that was added again,
+ * it enters the log only once another side can receive its values.
  */
 static bool has_receiver(struct reshaping *r, const struct pairing *p)
 {
@@ -357,8 +362,10 @@ static bool find_type_without_unfit(struct reshaping *r, struct pairing *p,
 	return p->n < n && has_receiver(r, p) && find_field_type(r, p, f);
 }
 
-/* The retired field of a column that the text lists, or SIZE_MAX. Only a plan
- * can resolve a reference. */
+/*
+ * The retired field of a column that the file lists, or SIZE_MAX. Only a plan
+ * can resolve a reference.
+ */
 static size_t find_written(const struct reshaping *r, const char *name)
 {
 	const struct define_table *text = r->v->text_table;
@@ -437,7 +444,7 @@ void reshaping_pair(struct reshaping *r)
 	for (size_t i = 0; r->v->text_table && i < r->t->n_sides; i++) {
 		const Synod__Definition__Side *s = r->t->sides[i];
 		const size_t n = s->n_ignored;
-		/* A column that is paired leaves the list. */
+		/* Copy the list, because pairing removes columns from it. */
 		char **names =
 			arena_widen(r->arena, s->ignored, n, 1, sizeof *names);
 
@@ -572,7 +579,7 @@ static void add_quality(struct reshaping *r, Synod__Definition__Quality *rule)
 	t->quality[t->n_quality++] = rule;
 }
 
-/* Problems are ignored, because the text may name columns that are gone. */
+/* Problems are ignored, because the file may name columns that are gone. */
 void reshaping_take_rules(struct reshaping *r)
 {
 	const struct evolve *v = r->v;

@@ -24,7 +24,7 @@ static size_t field_of(const Synod__Definition__Side *side, const char *column)
 }
 
 /* -- which key a side has -------------------------------------------------- */
-/* Numbers of key columns. */
+/* The column counts of the replicated key, the side's key and their overlap. */
 struct key_match {
 	size_t n_replicated, n_own, n_shared;
 };
@@ -84,7 +84,10 @@ void rekey_begin(struct reshaping *r, size_t side,
 	if (r->v->ask->shape ? !shape->is_key_changed
 			     : s->has_old_key || is_chosen || !text)
 		return;
-	/* These two do not depend on the primary key. */
+	/*
+	 * Ignore the change if `key` names unrelated columns, or if the table
+	 * is replicated to a database without a key.
+	 */
 	if ((is_chosen && m.n_shared == 0) ||
 	    (keyless_is(r->t) && has_database_target(r)))
 		return;
@@ -118,15 +121,19 @@ static bool is_excluded(const struct reshaping *r, const char *column)
 	       (record && record->state == COLUMN_STATE(REJECTED));
 }
 
-/* False: the table cannot be captured without disclosing the column. */
+/*
+ * Returns false if the table cannot be captured without disclosing the column.
+ */
 static bool withhold_key(struct reshaping *r, const char *column)
 {
 	r->t->excluded_key = lend(column);
 	return reshaping_may_withhold(r);
 }
 
-/* A key column cannot wait until other sides have it. SIZE_MAX: it cannot be
- * captured. */
+/*
+ * Adds a field for a key column at once, without waiting for the other sides.
+ * Returns SIZE_MAX if the column cannot be captured.
+ */
 static size_t add_key_field(struct reshaping *r,
 			    const struct connector_column *c)
 {
@@ -213,7 +220,9 @@ static int take_key_column(struct reshaping *r,
 			reshape_bind(r->t, s, field, c->name, r->arena);
 		Synod__Definition__Column *record = lookup_altered(s, field);
 
-		/* A backfill finds rows by their key, so it cannot fill it. */
+		/*
+		 * A backfill finds rows by key, so it cannot fill a key column.
+		 */
 		if (record) {
 			*is_new |= record->backfill > 0;
 			record->backfill = 0;
@@ -290,8 +299,10 @@ static void give_next_id(struct reshaping *r)
 	t->inventory_id = 0;
 }
 
-/* Rows that are distinct under the old key then stay distinct, and the ledger
- * can derive each key from the other. Call it before the fields are reordered.
+/*
+ * Does the new key only add existing columns to the old one? Rows that are
+ * distinct under the old key then stay distinct, and the ledger can derive each
+ * key from the other. Call it before the fields are reordered.
  */
 static bool is_widened(const struct reshaping *r)
 {

@@ -94,7 +94,10 @@ static enum value_type family_of(enum value_type type)
 	}
 }
 
-/* Across families, `!=` or `<` could let excluded rows pass. */
+/*
+ * Can the filter's literals be cast? Across type families, `!=` or `<` could
+ * let excluded rows pass.
+ */
 static bool may_cast(Synod__Definition__Comparison__Op op, enum value_type from,
 		     enum value_type to)
 {

@@ -208,7 +208,7 @@ size_t reshaping_renew_field(struct reshaping *r, size_t side, size_t field,
 
 	/* This is no retype: waiting values must not reach the new column. */
 	r->t->fields[field]->former = former;
-	/* reshaping_is_reused goes by this count. */
+	/* reshaping_is_reused() relies on this count. */
 	lookup_altered(s->was, next)->backfill = n_backfills + 1;
 	for (size_t i = 0; i < r->t->n_sides; i++)
 		if (r->t->sides[i]->columns[next][0])
