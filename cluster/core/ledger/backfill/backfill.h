@@ -1,9 +1,22 @@
-/* Backfill: a side that gains a column gets the values that other sides have in
- * it (docs/internals/design/backfill.md). The definition requests it
+/*
+ * A backfill gives a side that gains a column the values that other sides have
+ * in it (docs/internals/design/backfill.md). The definition requests it
  * (Column.backfill), some sources read the column, and the ledger decides each
  * row and writes that column alone.
  *
- * Pure. The readers take any kv with a flushed state, and copy into the arena.
+ * In a bidirectional table, the ledger tracks each row's value as a *cell*:
+ *
+ *   waiting ─reported or written─▶ decided ─all receivers echo─▶ done
+ *
+ * For example, paris adds `phone`, which berlin has filled. The revision starts
+ * a backfill with berlin as its reader. When berlin reports row 7, the ledger
+ * decides the cell and sends paris a PATCH of that column. If paris updates
+ * another column before the PATCH arrives, the NULL in its change is replaced
+ * by the decided value. The backfill ends when all readers have finished and
+ * all values have been echoed.
+ *
+ * The code is deterministic. Readers accept any kv with a flushed state, and
+ * copy their results into the arena.
  */
 #ifndef CLUSTER_CORE_LEDGER_BACKFILL_BACKFILL_H
 #define CLUSTER_CORE_LEDGER_BACKFILL_BACKFILL_H
@@ -39,13 +52,13 @@ struct backfill {
 	size_t n_requests, n_readers;
 };
 
-/* False: the table has none. */
+/* Returns false if the table has no backfill. */
 bool backfill_find(const struct kv *kv, uint32_t table_id, struct arena *arena,
 		   struct backfill *out);
 bool backfill_is_running(const struct kv *kv, uint32_t table_id);
 /* The next table with a backfill, also of single rows; 0: there is none. */
 uint32_t backfill_next_table(const struct kv *kv, uint32_t after_id);
-/* NULL: the connection reads nothing. */
+/* Returns NULL if the connection is not a reader. */
 struct backfill_reader *backfill_reader_of(const struct backfill *b,
 					   uint32_t connection_id);
 bool backfill_is_read(const struct backfill *b);
@@ -68,14 +81,17 @@ struct backfill_lookup {
 	uint64_t applied_index; /* of its apply task */
 	struct value_buf *keys; /* appended, each after its length */
 };
-/* Returns how many. */
+/* Appends the keys to q->keys, and returns their number. */
 size_t backfill_list_rows(const struct kv *kv, const struct backfill_lookup *q);
 
 /* -- the state machine ----------------------------------------------------- */
-/* Another catalog is in force. */
+/* Starts, restarts or ends backfills after a change of the catalog. */
 void ledger_backfill_follow(const struct ledger_world *w,
 			    const struct catalog *before);
-/* False: it is from a former owner, or about an earlier backfill. */
+/*
+ * Takes a reader's progress. Returns false if it is from a former owner, or
+ * concerns an earlier backfill.
+ */
 bool ledger_backfill(struct ledger *l, const struct ledger_world *w,
 		     const Synod__Command__Backfill *c);
 

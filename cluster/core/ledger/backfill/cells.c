@@ -36,7 +36,10 @@ static struct cell *find_cell(const struct cells *x, uint32_t field)
 	return NULL;
 }
 
-/* False: the side has dropped the column since, and perhaps added it again. */
+/*
+ * Is the reported value still valid? It is not if the side has dropped the
+ * column since, even if it has added it again.
+ */
 static bool is_current(const struct cells *x, uint32_t field,
 		       const struct cell_value *v)
 {
@@ -99,7 +102,7 @@ static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
 	       turn_seen(t, id) >= x->replay_indexes[id] && !parked;
 }
 
-/* Those of the sides that the entry's change of the row has yet to reach. */
+/* Returns the sides that this entry's change to the row has yet to reach. */
 static connection_set find_lagging(const struct cells *x, uint64_t index,
 				   connection_set sides)
 {
@@ -123,7 +126,7 @@ static void note_copies(const struct cells *x, struct cell *c)
 		c->copied |= c->waiting;
 }
 
-/* Takes account of the requests and the echoes since it was saved. */
+/* Updates a cell with the requests and echoes since it was saved. */
 static void refresh_cell(const struct cells *x, struct cell *c)
 {
 	const struct catalog_table *t = x->t->table;
@@ -209,7 +212,7 @@ struct bytes cells_values(struct bytes record)
 }
 
 /* -- saving ---------------------------------------------------------------- */
-/* Does it say more than loading would find without a record? */
+/* Does the cell differ from what cells_load() assumes without a record? */
 static bool is_worth_saving(const struct cells *x, const struct cell *c)
 {
 	for (size_t i = 0; i < c->n_values; i++) {

@@ -1,6 +1,8 @@
-/* A full-row update carries every column, also one whose value on its side is
- * not the replicated one yet. Such a value is removed or replaced before the
- * verdict, so that conflict resolution need not know about backfills. */
+/*
+ * A full-row update carries every column, including one whose backfilled value
+ * has not reached its side yet. This file removes or replaces such a value
+ * before conflict resolution, which therefore need not know about backfills.
+ */
 #include "cluster/core/ledger/backfill/inner.h"
 
 #include "base/check.h"
@@ -81,7 +83,10 @@ static void rebase_column(struct cells *x, struct cell *c,
 	}
 }
 
-/* The side will lose its value, even if the row is inserted again. */
+/*
+ * Is a delete pending for the side? It then loses its value, even if the row is
+ * inserted again.
+ */
 static bool awaits_delete(const struct row *r, uint32_t connection_id)
 {
 	for (const struct row_side *s = r->sides; s < r->sides + r->n_sides;
@@ -93,7 +98,7 @@ static bool awaits_delete(const struct row *r, uint32_t connection_id)
 	return false;
 }
 
-/* Its value in an undecided cell, as of just before the change. */
+/* Records the source's value before the change in an undecided cell. */
 static struct cell_value *report_value(struct cells *x, struct cell *c,
 				       const struct column_change *u)
 {
@@ -140,8 +145,9 @@ static bool is_merely_carried(const struct cells *x, const struct cell *c)
 	return value_is_told(&head);
 }
 
-/* An update decides the cell. The other sides' values are journaled now, or
- * when they become known. Conflict resolution sees to those that are in flight.
+/*
+ * An update decides the cell. The other sides' values are journaled now, or
+ * when they become known. Conflict resolution handles those that are in flight.
  */
 static void replace_values(struct cells *x, struct cell *c,
 			   const struct column_change *u,
@@ -244,7 +250,7 @@ static void take_column(struct cells *x, struct cell *c,
 	const struct cell_value *own = cell_find(c, u->source_id);
 
 	take_unread(x, c, u);
-	/* That is how SQLite reports a total whose increments it missed. */
+	/* SQLite reports NULL as the old value if it missed increments. */
 	if (is_counter(x, c) && u->was.state == VALUE_NULL &&
 	    u->now.state == VALUE_SET && ((c->pending | c->waiting) & bit) &&
 	    own && value_is_told(&own->now))
@@ -533,7 +539,9 @@ void backfill_take_move(struct ledger_turn *t, const struct change *c)
 		reread_request(t->w, c->table_id, c->key, receivers);
 }
 
-/* The source is always right, and its stream orders the row with its changes.
+/*
+ * In a one-way table, the source's value always wins, and its stream orders the
+ * value with the row's changes.
  */
 static void take_one_way(struct ledger_turn *t, const struct change *c)
 {

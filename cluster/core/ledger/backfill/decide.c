@@ -1,5 +1,7 @@
-/* Which value a cell gets, and its delivery. The delivery is no version of the
- * row, so it conflicts with no change. */
+/*
+ * Decides a cell's value, and delivers it. The delivery is not a version of the
+ * row, so it cannot conflict with a change.
+ */
 #include "cluster/core/ledger/backfill/inner.h"
 
 #include <stdio.h>
@@ -91,7 +93,10 @@ connection_set cell_find_unread(const struct cells *x, const struct cell *c)
 }
 
 /* -- choosing -------------------------------------------------------------- */
-/* An initial value of a side that had the column earlier is in use already. */
+/*
+ * The strongest value wins. Among initial values, that of a side which had the
+ * column earlier is stronger, because it is already in use.
+ */
 enum strength {
 	STRENGTH_NONE,
 	STRENGTH_NEW,
@@ -109,8 +114,10 @@ struct candidate {
 	struct value value, initial;
 };
 
-/* No time is known of these values. The ranking is by the definition alone, so
- * that the order of the migrations does not matter. */
+/*
+ * Ranks two sides. Their values have no timestamps, so only the definition
+ * decides, and the order of the migrations does not matter.
+ */
 static struct policy_verdict rank_sides(const struct cells *x, uint32_t field,
 					uint32_t a, uint32_t b)
 {
@@ -245,7 +252,10 @@ bool cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 	return true;
 }
 
-/* Both have a value of their own; the winner's becomes the result. */
+/*
+ * Resolves and journals two sides' own values. The result is stored in
+ * winner->value, and may be a merge of both.
+ */
 static void resolve_conflict(const struct cells *x, uint32_t field,
 			     struct candidate *winner,
 			     const struct candidate *loser, const char *rule)
@@ -370,7 +380,10 @@ static struct bytes with_cell(const struct cells *x, const struct cell *c,
 	return value_buf_end(&buf, &x->t->m->arena);
 }
 
-/* The winning version may be sent again, and a kept base be merged against. */
+/*
+ * Puts the decided value into the winning version or the kept base, because the
+ * former may be sent again and the latter may be used in a merge.
+ */
 static void update_row(struct cells *x, const struct cell *c)
 {
 	struct row *r = x->r;

@@ -1,5 +1,7 @@
-/* What the files of a backfill share with each other and with the ledger. All
- * of it lives in the arena of the row at hand. */
+/*
+ * What the files of a backfill share with each other and with the ledger. All
+ * of it lives in the arena of the current row.
+ */
 #ifndef CLUSTER_CORE_LEDGER_BACKFILL_INNER_H
 #define CLUSTER_CORE_LEDGER_BACKFILL_INNER_H
 
@@ -27,7 +29,8 @@ struct cell {
 	bool is_uncertain;      /* sides may not have what was reported */
 	connection_set waiting; /* sides that await the next decision */
 	connection_set pending; /* sides that have not echoed the last one */
-	connection_set overwritten; /* by it, with an outdated value */
+	/* Sides on which that value overwrites a newer one. */
+	connection_set overwritten;
 	/* Sides whose value that write replaces, and which is not known yet. */
 	connection_set unread;
 	/* Waiting sides that may have got the other sides' value with a version
@@ -36,7 +39,7 @@ struct cell {
 	struct value replaced; /* by the writer itself, or last journaled */
 	struct cell_value *values;
 	size_t n_values;
-	/* The change at hand writes this, which decides the cell. */
+	/* The current change writes this value, which decides the cell. */
 	struct value written;
 	connection_set receivers; /* not stored: until cells_send */
 };
@@ -55,11 +58,11 @@ struct cells {
 };
 
 /* -- job.c ----------------------------------------------------------------- */
-/* NULL: the side has not gained the column. */
+/* Returns NULL if the side has not gained the column. */
 struct backfill_request *backfill_request_of(const struct backfill *b,
 					     uint32_t field,
 					     uint32_t connection_id);
-/* One without requests is deleted. */
+/* Stores the backfill, or deletes it if it has no requests. */
 void backfill_save(const struct kv *kv, uint32_t table_id,
 		   const struct backfill *b);
 /* Walks the records of a table's rows under a letter. *at starts as
@@ -73,12 +76,14 @@ uint32_t backfill_seek_table(const struct kv *kv, enum key_letter letter,
 			     uint32_t after_id);
 
 /* -- cells.c --------------------------------------------------------------- */
-/* False: the turn's table has no backfill. */
+/* Returns false if the turn's table has no backfill. */
 bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
 		struct bytes key);
 void cells_save(const struct cells *x);
-/* After the row's verdict, if any: notes what this entry has sent, in case a
- * side skips it at the backlog limit. */
+/*
+ * Call this after any conflict resolution for the row. It notes what this entry
+ * has sent, in case a side skips it at the backlog limit.
+ */
 void cells_note_sent(const struct cells *x);
 /* The row's dead letters at the target are replayed: after its winning version,
  * if any, was sent, and while the key is still parked. */
@@ -89,13 +94,13 @@ void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
 void cells_rest(struct ledger_turn *t, struct row *r);
 /* A stored record's values, which may refer to large ones. */
 struct bytes cells_values(struct bytes record);
-/* NULL: it is not known. */
+/* Returns the side's reported value, or NULL if there is none. */
 struct cell_value *cell_find(const struct cell *c, uint32_t connection_id);
 /* The same, but adds one whose values are absent. */
 struct cell_value *cell_open(struct cell *c, uint32_t connection_id);
 
 /* -- decide.c -------------------------------------------------------------- */
-/* Adds now - was to a counter, with NULL as 0. False: it cannot be done. */
+/* Adds now - was to a counter, treating NULL as 0. Returns false on failure. */
 bool backfill_add(struct arena *arena, const struct value *was,
 		  const struct value *now, struct value *sum);
 /* The side's initial value, by which to judge one of its values. If that is
@@ -122,13 +127,14 @@ bool cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 		  struct value lost);
 /* Chooses among the reported values, and journals those that lose. */
 void cell_decide(struct cells *x, struct cell *c);
-/* This is the value, which the receivers are to be sent. */
+/* Sets the decided value, and the sides to which cells_send() sends it. */
 void cell_set(struct cells *x, struct cell *c, struct value value,
 	      connection_set receivers);
 void cells_send(struct cells *x);
 
 /* -- bulk.c ---------------------------------------------------------------- */
-/* The change at hand writes a column whose value has yet to reach its source.
+/*
+ * Notes a write of a column whose value has yet to reach the change's source.
  */
 void bulk_note_update(const struct cells *x, uint32_t field,
 		      uint32_t source_id);
@@ -137,10 +143,10 @@ void bulk_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 		  struct value lost);
 
 /* -- change.c: changes of a table with a backfill -------------------------- */
-/* Before the verdict: corrects the columns that the claim must not spread. */
+/* Corrects the candidate's outdated columns, before conflict resolution. */
 void backfill_prepare(struct ledger_turn *t, struct row *r,
 		      struct ledger_claim *c);
-/* After the verdict. It loads the row again. */
+/* Call this after conflict resolution. It loads the row again. */
 void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 		     struct bytes key);
 /* A MOVE, which may omit the column and escape the scan. */
@@ -160,23 +166,29 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
 struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
 				     struct bytes image);
 
-/* -- identity.c: key changes and reused keys, before their verdicts -------- */
+/* -- identity.c: key changes and reused keys, before resolution ------------ */
 void identity_leave_key(struct ledger_turn *t, const struct row *r,
 			const struct ledger_claim *claim);
-/* If the claim gives the key to another row, that row's cells replace those of
- * x, and outdated values become absent. Returns one value for each field, with
- * which the absent ones are to be filled. */
+/*
+ * If the candidate gives the key to another row, that row's cells replace those
+ * of x, and outdated values become absent. Returns one value for each field,
+ * with which the absent ones are to be filled.
+ */
 struct value *identity_take_key(struct cells *x,
 				const struct ledger_claim *claim,
 				struct value *values);
 
 /* -- single.c: a row that was created without some columns ----------------- */
-/* Before the verdict: the side that creates the row, or on which it may be
- * created again, without some columns. 0: that cannot happen. */
+/*
+ * Returns the side that creates the row, or on which it may be created again,
+ * without some columns; or 0. Call it before conflict resolution.
+ */
 uint32_t backfill_find_creator(const struct ledger_turn *t, const struct row *r,
 			       const struct ledger_claim *c);
-/* After such a verdict. The values of weakest_id lose
- * to those of the other sides. It loads the row again. */
+/*
+ * Requests the look-ups for such a row, after conflict resolution. The values
+ * of weakest_id lose to those of the other sides. It loads the row again.
+ */
 void backfill_request_row(struct ledger_turn *t, struct bytes key,
 			  uint32_t weakest_id);
 /* A backfill starts. Its readers may miss a row that is yet to be created. */

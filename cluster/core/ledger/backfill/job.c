@@ -226,8 +226,10 @@ struct change_row backfill_patch(const Synod__Definition__Table *t,
 }
 
 /* -- the end --------------------------------------------------------------- */
-/* Decides what still waits, because a reader lacks the row. False: the cells
- * must stay until their values have arrived. */
+/*
+ * Decides the cells that still wait because a reader lacks the row. Returns
+ * false if they must be kept until their values have arrived.
+ */
 static bool sweep_row(struct ledger_turn *t, struct bytes key)
 {
 	struct row *r = verdict_load(t, key);
@@ -252,7 +254,7 @@ static bool sweep_row(struct ledger_turn *t, struct bytes key)
 	return !pending;
 }
 
-/* True: no cell is left. */
+/* Sweeps some rows. Returns true if no cell is left. */
 static bool sweep_cells(struct ledger_turn *t, struct backfill *b)
 {
 	const struct outcome_writer *sent = &t->l->outcome;
@@ -294,7 +296,7 @@ static bool take_progress(struct ledger_turn *t,
 	t->table = catalog_current(t->w->catalog, p->place);
 	if (!r || !t->table)
 		return false;
-	/* A reader repeats its end from a state that may lack its last page. */
+	/* Ignore the progress in a repeated final report; it may be stale. */
 	if (!r->is_read) {
 		r->cursor = codec_bytes(p->cursor);
 		r->n_scanned = p->n_scanned;

@@ -20,8 +20,10 @@ struct planner {
 };
 
 /* -- requests -------------------------------------------------------------- */
-/* A new key reorders the fields. UINT32_MAX: `to` has no such field outside its
- * key. */
+/*
+ * Returns the field's index in `to`, whose new key may have reordered the
+ * fields. Returns UINT32_MAX if it is missing there or is part of the key.
+ */
 static uint32_t map_field(const Synod__Definition__Table *from, uint32_t field,
 			  const Synod__Definition__Table *to)
 {
@@ -199,7 +201,10 @@ static struct waiters find_waiters(const struct backfill *b, uint32_t field)
 	return w;
 }
 
-/* One of these sides that has all rows and is no site, or else all of them. */
+/*
+ * Picks one of the sides that has all rows and is not a site. If there is none,
+ * all of them must read.
+ */
 static connection_set choose_reader(const struct catalog_table *t,
 				    connection_set sides)
 {

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/row_filter/part.h"
 
-/* One walk over the requests of a table looks no further. */
+/* These limit one pass over a table's requests. */
 enum { LIST_ROWS = 4096, LIST_BYTES = 256 << 10 };
 
 struct reread {

@@ -13,7 +13,7 @@
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/level.h"
 
-/* One walk over the rows of a table looks no further. */
+/* These limit one pass over a table's rows. */
 enum { LIST_ROWS = 4096, LIST_BYTES = 256 << 10 };
 
 struct single {
@@ -79,7 +79,7 @@ static connection_set find_holders(const struct ledger_turn *t,
 	return sides & t->table->targets & part_holders(t, s->key);
 }
 
-/* One without a reader is deleted. */
+/* Stores the request, or deletes it if no reader is left. */
 static void save_single(const struct kv *kv, uint32_t table_id,
 			const struct single *s)
 {
@@ -118,7 +118,7 @@ static void restart_single(const struct kv *kv, uint32_t table_id,
 	value_buf_free(&fields);
 }
 
-/* Passes the turn on, to the preferred side if that has not had it. */
+/* Chooses the next reader: the preferred side, unless it was already asked. */
 static void ask_next(struct ledger_turn *t, const struct row *r,
 		     struct single *s, connection_set preferred)
 {
@@ -285,7 +285,10 @@ static uint64_t digest_fields(struct ledger_turn *t, const struct single *s,
 	return digest64(buf->data, buf->len) | 1;
 }
 
-/* As a row that was read, it yields to any change without a conflict. */
+/*
+ * Sends the row as one that was only read, so that any concurrent change wins
+ * over it without a conflict.
+ */
 static void send_row(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *read, connection_set holders)
 {

@@ -1,8 +1,18 @@
-/* Erasures: which rows are erased, for the readers of the state
- * (docs/internals/design/erasure.md). The state has only keyed digests of their
- * keys. An erasure outlasts the ID of its table, and its sync.
+/*
+ * Records which rows are erased (docs/internals/design/erasure.md). The state
+ * has only keyed digests of their keys, in *tombstones*. An erasure outlasts
+ * the ID of its table, and its sync.
  *
- * Pure; any kv with a flushed state. */
+ *   erased ─a source inserts a new row with the key─▶ reused
+ *
+ * For example, entry 60 erases customer 7. The ledger stores a tombstone,
+ * forgets the row's versions, and sends a delete to the targets. A sweep then
+ * removes the row from the journals and the dead letters, and extends the purge
+ * to its last entry. An update that was made before the delete arrived matches
+ * the tombstone, and is not delivered. A later insert of key 7 is a new row.
+ *
+ * The functions here are deterministic, and accept any kv with a flushed state.
+ */
 #ifndef CLUSTER_CORE_LEDGER_ERASURE_ERASURE_H
 #define CLUSTER_CORE_LEDGER_ERASURE_ERASURE_H
 
@@ -15,22 +25,22 @@
 enum {
 	ERASURE_SALT_BYTES = 16,
 	ERASURE_DIGEST_BYTES = 16,
-	/* One command has at most so many rows and imported digests. */
+	/* One command has at most this many rows and imported digests. */
 	ERASURE_PAGE_ROWS = 1000,
 	ERASURE_RECEIPT_BYTES = 64 << 10,
 };
 
 /* -- rows ------------------------------------------------------------------ */
-/* The last entry that erased rows. 0: none did, so nothing needs a check. */
+/* Returns the last entry that erased rows, or 0 if nothing needs a check. */
 uint64_t erasure_last_index(const struct kv *kv);
-/* False: the table has no erased row. */
+/* Returns false if the table has no erased row. */
 bool erasure_affects(const struct kv *kv, uint32_t table_id);
 
 /* Is this change of log entry `index` part of an erased row's history? That of
  * a new row which reuses the key is not. Only table_id and key must be set;
  * with its values, the row is also found if it was erased by another key. */
 bool erasure_hides(const struct kv *kv, const struct change *c, uint64_t index);
-/* The erasure of this row. 0: there is none, or a new row has the key. */
+/* Returns the row's erasure, or 0 if it has none or the key was reused. */
 uint64_t erasure_id_of(const struct kv *kv, uint32_t table_id,
 		       struct bytes key);
 /* Was the row of c->key erased after entry `index`? */
@@ -42,10 +52,10 @@ bool erasure_follows(const struct kv *kv, const struct change *c,
 void erasure_changes(const Synod__Command__Erasure *in, struct value_buf *out);
 
 /* -- erasures: results live in the arena ----------------------------------- */
-/* NULL: there is none. */
+/* Returns NULL if there is no such erasure. */
 Synod__Command__ErasureRecord *erasure_get(const struct kv *kv, uint64_t id,
 					   struct arena *arena);
-/* The first one with a higher ID. */
+/* Returns the first erasure with a higher ID. */
 Synod__Command__ErasureRecord *erasure_next(const struct kv *kv, uint64_t after,
 					    struct arena *arena);
 /* Erasure.receipt, lent by the kv; empty if there is none. */

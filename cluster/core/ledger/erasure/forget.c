@@ -67,7 +67,7 @@ void erasure_forget_row(struct ledger_turn *t, struct bytes key)
 	forget_provenance(t, key);
 }
 
-/* That of an earlier erasure is replaced. */
+/* Returns this erasure's tombstone, which replaces that of an earlier one. */
 static struct tombstone open_tombstone(const struct ledger_world *w,
 				       uint32_t table_id, struct bytes key,
 				       const struct tombstone *how)

@@ -52,7 +52,7 @@ struct erasure_news {
 	int64_t time_us;
 };
 void erasure_note(const struct ledger_world *w, const struct erasure_news *n);
-/* Removes the next one that deserves an event. False: there is none. */
+/* Removes the next sighting that needs an event. Returns false at the end. */
 bool erasure_pop_news(const struct kv *kv, struct erasure_news *out);
 
 /* -- scope.c: which digests apply to a table ID ---------------------------- */
@@ -65,14 +65,14 @@ struct erasure_binding {
 /* Lent by the kv. A table that was never known gets all scopes. */
 struct value_reader erasure_bindings(const struct kv *kv, uint32_t table_id);
 bool erasure_next_binding(struct value_reader *in, struct erasure_binding *out);
-/* After a change of the catalog. */
+/* Binds the tables to their scopes after a change of the catalog. */
 void erasure_bind_tables(const struct ledger_world *w);
 /* The scope of the table's own key, which is created if necessary. That of an
  * unknown table has no names. */
 struct erasure_binding erasure_open_scope(const struct ledger_world *w,
 					  uint32_t table_id,
 					  uint64_t erasure_id);
-/* Returns its number. One with the same salt is not stored again. */
+/* Stores a scope unless one has the same salt, and returns its number. */
 uint64_t erasure_add_scope(const struct ledger_world *w,
 			   const Synod__Command__ErasureScope *scope);
 /* Has the scope a table of this name, on any connection and in any schema? */
@@ -101,10 +101,10 @@ struct tombstone {
 	} deletes[TOMBSTONE_SYNCS];
 	size_t n_deletes;
 };
-/* By x->scope and x->digest. False leaves x as it is. */
+/* Loads by x->scope and x->digest. Returns false and keeps x if not found. */
 bool tombstone_load(const struct kv *kv, struct tombstone *x);
 void tombstone_save(const struct kv *kv, const struct tombstone *x);
-/* The newest one of the row, by table_id, key and values. */
+/* Finds the row's newest tombstone, by its table, key and values. */
 bool tombstone_find(const struct kv *kv, const struct change *c,
 		    struct tombstone *out);
 /* Likewise, unless at entry `index` the key belonged to a new row. */
@@ -126,7 +126,7 @@ enum erased {
  * delete. `how` has the id, time_us and holders. */
 enum erased erasure_erase_row(struct ledger_turn *t, struct bytes key,
 			      const struct tombstone *how);
-/* Likewise of a table that is not replicated any more, and may be unknown. */
+/* Does the same for a table that is no longer replicated, or is unknown. */
 void erasure_erase_former(const struct ledger_world *w, uint32_t table_id,
 			  struct bytes key, const struct tombstone *how);
 /* Deletes the records that are stored under the row's key, which must not be
@@ -138,18 +138,23 @@ void erasure_forget_conflict(struct ledger_turn *t, uint64_t id);
 /* -- suppress.c: later entries --------------------------------------------- */
 /* Does the batch have a row with a tombstone? */
 bool erasure_is_in_batch(const struct kv *kv, struct bytes changes);
-/* True: the change is of an erased row, and is done with. */
+/* Returns true if the change concerns an erased row and has been handled. */
 bool erasure_take_change(struct ledger_turn *t, uint32_t source_id,
 			 const struct change *c, enum txn_kind kind);
-/* After a dead letter was stored. True: it was of an erased row, and is gone.
+/*
+ * Call this after a dead letter was stored. If it concerns an erased row, it is
+ * removed and true is returned.
  */
 bool erasure_take_letter(struct ledger *l, const struct ledger_world *w,
 			 const Synod__Command__DeadLetter *c);
 
 /* -- sweep.c: records that cannot be found by a row's key ------------------ */
-/* Starts again, for this erasure too. is_full: its keys are not known. */
+/*
+ * Restarts the sweep to include this erasure. is_full says that the erasure's
+ * keys are not known.
+ */
 void erasure_sweep_begin(struct ledger_turn *t, uint64_t id, bool is_full);
-/* The order of the state's keys has changed. */
+/* Call this when the order of the state's keys has changed. */
 void erasure_sweep_rewind(const struct kv *kv);
 /* A bounded step, if a sweep is running. */
 void erasure_sweep_step(struct ledger_turn *t);

@@ -106,7 +106,10 @@ void erasure_extend_purge(const struct ledger_world *w,
 	purge_request(w->kv, r->purge_index, r->due_us);
 }
 
-/* A request that is due stays as it is, or it might never be served. */
+/*
+ * Extends the purge to this entry. A deadline that has not passed is kept,
+ * because postponing it each time might prevent the purge forever.
+ */
 static void purge_again(const struct ledger_world *w,
 			Synod__Command__ErasureRecord *r, int64_t now_us)
 {

@@ -96,7 +96,7 @@ static void name_key_fields(Synod__Command__ErasureScope *scope,
 		scope->key_fields[i] = table->fields[i]->name;
 }
 
-/* n_fields: there is none. */
+/* Finds a field by its current or former name, or returns n_fields. */
 static size_t find_named_field(const Synod__Definition__Table *table,
 			       const char *name)
 {
@@ -114,7 +114,7 @@ static size_t find_named_field(const Synod__Definition__Table *table,
 	return renamed;
 }
 
-/* Sets erasure_binding.fields. False: the table lacks one of them. */
+/* Sets erasure_binding.fields. Returns false if the table lacks a key field. */
 static bool map_key(const Synod__Command__ErasureScope *scope,
 		    const Synod__Definition__Table *table,
 		    struct value_buf *fields)
@@ -227,7 +227,10 @@ static void append_binding(const struct binder *b, uint32_t table_id,
 	value_buf_free(&buf);
 }
 
-/* A scope learns the new names of its tables, for the IDs that follow them. */
+/*
+ * Binds a table to the scope if they match. If it is already bound, the scope
+ * records the table's current names, so that later table IDs match too.
+ */
 static void bind_table(struct binder *b, const Synod__Definition__Table *table)
 {
 	const struct key key = erasure_key(ERASURE_BINDING, table->id);

@@ -90,7 +90,10 @@ static void scrub_register(struct ledger_turn *t, const struct swept *s)
 		replace_record(t, s, (struct bytes){0});
 }
 
-/* A queue ignores a row that has no record, so all of those can go. */
+/*
+ * Is this a queue item of an affected table whose row has no record? A queue
+ * ignores those anyway, so they can all be removed.
+ */
 static bool is_obsolete(const struct kv *kv, struct bytes row_name)
 {
 	struct bytes v;
@@ -148,7 +151,10 @@ static void scrub_letter(struct ledger_turn *t, const struct swept *s)
 	} else if (letter.code == ERR_EXISTS &&
 		   erasure_affects(t->w->kv, letter.table_id)) {
 		erasure_omit_rival(letter.text);
-		/* Removing it first would release its large values. */
+		/*
+		 * Overwrite the dead letter in place. Removing it first would
+		 * release its large values.
+		 */
 		t->l->figures.n_letters--;
 		t->m->counts.letter_bytes -=
 			s->value.len +
@@ -219,7 +225,10 @@ static void scrub_repair_row(struct ledger_turn *t, const struct swept *s)
 		repair_journal_erase_row(t->w->kv, &row);
 }
 
-/* The item stays, or the entry's own change would be delivered instead. */
+/*
+ * Empties the items of erased rows. Each item itself must stay, or the entry's
+ * own change would be delivered instead.
+ */
 static void scrub_outcome(struct ledger_turn *t, const struct swept *s)
 {
 	const uint64_t index = get_u64_be(s->name.data + 1);
@@ -298,8 +307,10 @@ static void scrub_refusals(struct ledger_turn *t, const struct swept *s)
 	replace_message(t, s, &sum->base);
 }
 
-/* An event has keys and record IDs as text, which no digest can be compared
- * with. */
+/*
+ * Removes the details of all events of an affected table. Their keys and record
+ * IDs are text, which cannot be compared with a digest.
+ */
 static void scrub_event(struct ledger_turn *t, const struct swept *s)
 {
 	Synod__Command__Event *event = unpack_into(
@@ -324,7 +335,10 @@ static void scrub_event(struct ledger_turn *t, const struct swept *s)
 	replace_message(t, s, &event->base);
 }
 
-/* A record comes before those that it can be copied to. */
+/*
+ * The order matters: each type of record comes before those that it can be
+ * copied to, so that no copy escapes the sweep.
+ */
 const struct scrubber *erasure_scrubber(size_t i)
 {
 	enum { BY_ID = 9, BY_ROW = ROW_KEY_HEAD + 1 };

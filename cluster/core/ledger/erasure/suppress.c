@@ -1,5 +1,7 @@
-/* What sources and targets report of a row after its erasure: either the erased
- * row, which goes nowhere, or a new row with its key. */
+/*
+ * Handles what sources and targets report about a key after its erasure. That
+ * is either the erased row, which is not delivered, or a new row with its key.
+ */
 #include "cluster/core/ledger/erasure/inner.h"
 #include "cluster/core/write_gate.h"
 #include "proto/codec.h"
@@ -95,8 +97,10 @@ static bool is_captured(enum txn_kind kind)
 	return kind == TXN_LOCAL || kind == TXN_SEGMENT;
 }
 
-/* An earlier insert is that of the erased row, captured late. Some sources have
- * only whole seconds. */
+/*
+ * May the change have been made after the erasure? An earlier insert is that of
+ * the erased row, captured late. Some sources report only whole seconds.
+ */
 static bool may_be_later(const struct late_change *q)
 {
 	enum { US_PER_S = 1000 * 1000 };
@@ -222,7 +226,7 @@ static connection_set find_receivers(const struct late_change *q)
 	return mask;
 }
 
-/* The erased row has this key too. */
+/* Erases another key that the erased row has. */
 static void erase_alias(const struct late_change *q, struct bytes key)
 {
 	struct tombstone how = q->x;

@@ -2,7 +2,10 @@
  * each entry. One sweep serves all erasures that wait for it. */
 #include "cluster/core/ledger/erasure/inner.h"
 
-/* A step reads about so much. Each record counts as its size and a lookup. */
+/*
+ * A step reads about this many bytes. Each record counts as its size and a
+ * lookup.
+ */
 enum { STEP_BYTES = 1 << 20, RECORD_BYTES = 128, HEAD_BYTES = 2 };
 
 struct sweep {
@@ -86,8 +89,10 @@ static void finish_sweep(const struct ledger_world *w)
 	arena_free(&arena);
 }
 
-/* Sweeps the next record, of which *copy gets the value. False: the stage is
- * finished. */
+/*
+ * Sweeps the next record, using *copy for its value. Returns false at the end
+ * of the stage.
+ */
 static bool sweep_record(struct ledger_turn *t, const struct scrubber *how,
 			 struct value_buf *cursor, struct value_buf *copy)
 {

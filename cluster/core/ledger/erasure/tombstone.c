@@ -83,7 +83,9 @@ struct tombstone_delete tombstone_delete_of(const struct tombstone *x,
 	return (struct tombstone_delete){0};
 }
 
-/* A one-way sync that finds no room only repeats a delete. */
+/*
+ * If the list is full, a one-way sync is omitted; it only repeats the delete.
+ */
 void tombstone_note_delete(struct tombstone *x, const struct ledger_turn *t)
 {
 	const uint32_t sync_id = t->table->sync->id;
@@ -120,7 +122,7 @@ static bool append_field(struct bytes values, uint64_t field,
 	return v.state == VALUE_SET;
 }
 
-/* False: the change lacks a value of the scope's key. */
+/* Returns false if the change lacks a value of the scope's key. */
 static bool digest_row(const struct erasure_binding *b, const struct change *c,
 		       uint8_t out[ERASURE_DIGEST_BYTES])
 {

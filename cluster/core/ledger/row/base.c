@@ -10,7 +10,7 @@
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 
-/* The key of the row in flight, under another letter. */
+/* Returns the key of the row's record, with the prefix KEY_BASE. */
 static struct bytes base_key(const struct row *r, uint8_t *out)
 {
 	memcpy(out, r->key.data, r->key.len);
@@ -68,8 +68,7 @@ void base_load(struct ledger_turn *t, struct row *r)
 	uint64_t index = value_read_varint(&in);
 	connection_set mask = connection_set_read(&in);
 	CHECK(!in.is_bad && in.at != in.end);
-	/* What was there before the table was emptied is no base of anything.
-	 */
+	/* A version from before a TRUNCATE is not a valid base. */
 	if (index > emptied_index(t))
 		row_remember(
 			r, &(struct row_old){
@@ -79,8 +78,11 @@ void base_load(struct ledger_turn *t, struct row *r)
 
 void base_forget(const struct ledger_world *w)
 {
-	/* The letter alone is KEY_LEVEL, and ends the walk at once. Nodes of
-	 * level 2 begin there, so all do until none of those is left. */
+	/*
+	 * The bare prefix is KEY_LEVEL, at which the loop ends at once. Nodes
+	 * of feature version 2 start there, so to stay deterministic all nodes
+	 * do until the cluster is upgraded.
+	 */
 	struct key at = w->level >= LEVEL_BASES_GO ? key_of_u32(KEY_BASE, 0)
 						   : key_table(KEY_BASE);
 	struct bytes found, value;

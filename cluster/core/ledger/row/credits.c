@@ -30,7 +30,9 @@ void credits_open(struct ledger_turn *t, struct bytes from, size_t more,
 	decode_credits(&t->m->arena, from, more, m);
 }
 
-/* Nobody made what is in flight no other than it was. */
+/*
+ * Returns the winner's writer, or none if the row is unknown or was only read.
+ */
 static struct credit credit_of_head(const struct row *r)
 {
 	if (r->is_known && !r->is_read)
@@ -63,7 +65,7 @@ struct credit *credits_of_fields(const struct row *r, struct arena *arena)
 struct bytes credits_write(struct ledger_turn *t, const struct credits *m)
 {
 	enum { CREDIT_BYTES_MAX = 5 + 5 + 10 };
-	/* It cannot grow, so it can live in the arena. */
+	/* The buffer never has to grow, so it can be in the arena. */
 	struct value_buf buf = {.cap = (m->n + 1) * CREDIT_BYTES_MAX + 10};
 
 	buf.data = arena_alloc(&t->m->arena, buf.cap);

@@ -11,18 +11,25 @@
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/internal.h"
 
-/* Of a row that is made of both: when the connection last changed it. */
+/* In a merged row, this records when the connection last changed it. */
 #define CREDIT_SHARE UINT32_MAX
-/* In place of the stamp the digest of a version that is another row than the
- * head (conflict/concurrent_insert.c): one that lost, and that its maker alone
- * has; one that was the head, and that anybody may have. */
+/*
+ * These have a digest in place of the timestamp. It identifies a version that
+ * is a different row with the winner's key (conflict/concurrent_insert.c). A
+ * lost one exists only on its origin. A deposed one was the winner, so any side
+ * may have it.
+ */
 #define CREDIT_LOST (UINT32_MAX - 1)
 #define CREDIT_DEPOSED (UINT32_MAX - 2)
-/* In place of the stamp an entry: a person deleted the row as the connection
- * had it then, before the log did. */
+/*
+ * This has a log index in place of the timestamp. A user deleted the row as the
+ * connection had it at that entry, before the log did.
+ */
 #define CREDIT_DISMISSED (UINT32_MAX - 3)
-/* In place of the stamp the last entry in which a side deleted the row while
- * the head was a delete already and a conflict was open. Its connection is 0.
+/*
+ * This has a log index in place of the timestamp: the last entry in which a
+ * side deleted the row while the winner was already a delete and a conflict was
+ * open. Its connection is 0.
  */
 #define CREDIT_DELETED_AGAIN (UINT32_MAX - 4)
 
@@ -31,43 +38,52 @@ struct credits {
 	size_t n;
 };
 
-/* Those of the row, with room for `more`. */
+/* Reads the row's credits, with room for `more` further ones. */
 void credits_read(struct ledger_turn *t, const struct row *r, size_t more,
 		  struct credits *out);
-/* Those that were written; without any, m keeps its rest. */
+/* Decodes credits. If `from` is empty, m->rest is left unchanged. */
 void credits_open(struct ledger_turn *t, struct bytes from, size_t more,
 		  struct credits *m);
-/* One for each value of the head. Any thread. */
+/* Returns one credit for each value of the winner. Any thread may call it. */
 struct credit *credits_of_fields(const struct row *r, struct arena *arena);
 struct bytes credits_write(struct ledger_turn *t, const struct credits *m);
-/* Of these numbers a connection has one credit each. NULL: none. */
+/* Returns the connection's one credit with this number, or NULL. */
 struct credit *credits_find(struct credits *m, uint32_t number,
 			    uint32_t connection_id);
 void credits_set(struct credits *m, const struct credit *credit);
-/* Likewise of the row itself. */
+/* Like credits_set(), but updates the credits in the row. */
 void credits_add(struct ledger_turn *t, struct row *r,
 		 const struct credit *credit);
-/* conflict/arbitrate.c: the row's credits with those of the fields that the
- * claim has written. Empty if these are unknown. */
+/*
+ * conflict/arbitrate.c: the row's credits with those of the fields that the
+ * candidate has written. Empty if these are unknown.
+ */
 struct bytes arbitration_credit_change(struct ledger_turn *t,
 				       const struct row *r,
 				       const struct ledger_claim *c);
 
-/* -- conflict/concurrent_insert.c: versions that are other rows of the key
- * ---------- */
-/* The claim is an update of one. base: what it was made from, not empty. */
+/* -- conflict/concurrent_insert.c: other rows with the same key ------------ */
+/*
+ * Does the candidate update such a row (a "stranger")? `base` is the row from
+ * which it was made, and must not be empty.
+ */
 bool stranger_is(struct ledger_turn *t, const struct row *r,
 		 const struct ledger_claim *c, struct bytes base);
-/* The head is one from now on; before another one takes its place. */
+/* Marks the winner as a stranger. Call it before the winner is replaced. */
 void stranger_depose(struct ledger_turn *t, struct row *r);
-/* The claim is one, and has lost. */
+/* Records that the candidate is a stranger and has lost. */
 void stranger_lose(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
-/* The claim becomes the head, and these are its credits, or none: the same with
- * the row's strangers that still are. */
+/*
+ * Returns the credits of a candidate that becomes the winner: the given ones,
+ * which may be empty, plus those of the row's remaining strangers.
+ */
 struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
 			    const struct ledger_claim *c, struct bytes credits);
-/* A person makes this the head: if it is a stranger, the two change places. */
+/*
+ * Call this when an operator makes the image the winner. If it is a stranger,
+ * it changes places with the current winner.
+ */
 void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image);
 
 #endif

@@ -75,7 +75,7 @@ bool image_has_absent(const struct change *c)
 	return false;
 }
 
-/* A value may be absent from one row, or only be referenced there. */
+/* Compares value by value, for rows with absent or large values. */
 static bool are_same_values(struct bytes a, struct bytes b)
 {
 	struct change x, y;
@@ -96,8 +96,10 @@ static bool are_same_values(struct bytes a, struct bytes b)
 	return true;
 }
 
-/* Values have one encoding: equal rows are equal bytes behind the op, save for
- * large values. */
+/*
+ * Each value has one encoding, so equal rows have equal bytes after the op,
+ * unless they have absent or large values.
+ */
 bool image_is_same(struct bytes a, struct bytes b)
 {
 	enum change_op a_op = image_op(a), b_op = image_op(b);
@@ -201,8 +203,11 @@ struct bytes image_of(struct value_buf *buf, const struct change *c)
 	return (struct bytes){buf->data + at, buf->len - at};
 }
 
-/* Untold values of `over` become those of `under`. In a whole row, a field that
- * came to the table later than both of them gets the state `later`. */
+/*
+ * Writes the values of `over`, taking those that it omits from `under`. In a
+ * whole row, a remaining field that the table gained after that row gets the
+ * state `later`.
+ */
 static void write_values(struct value_buf *buf, const struct change *under,
 			 const struct change *over, enum value_state later)
 {
@@ -227,7 +232,7 @@ static void write_values(struct value_buf *buf, const struct change *under,
 	}
 }
 
-/* Does it leave something untold that the other one may tell? */
+/* Does `over` omit values that `under` may have? */
 static bool is_part(const struct change *under, const struct change *over)
 {
 	return over->op == CHANGE_PATCH ||

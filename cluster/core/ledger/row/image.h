@@ -7,43 +7,46 @@
 #include "proto/change.h"
 #include "proto/definition.pb-c.h"
 
-/* Of a record of the ledger: one after the other. */
+/* This is called for each image in a record of the ledger. */
 typedef void (*image_visit)(void *ctx, struct bytes image);
 
-/* The ledger has made it, or checked it: one that is no change is a bug. */
+/* Decodes an image that the ledger has made or validated. It must be valid. */
 struct change image_decode(struct bytes image);
 enum change_op image_op(struct bytes image);
 bool image_is_delete(struct bytes image); /* TRUNCATE is one, too */
-/* Nothing of the row is untold. */
+/* Is the image complete, that is, neither a PATCH nor a MOVE? */
 bool image_is_whole(struct bytes image);
-/* The row is there, and all of it is told. */
+/* Is it a whole row, and not a delete? */
 bool image_is_row(struct bytes image);
 bool image_has_absent(const struct change *c);
-/* They leave the same row behind. An absent value equals any other. */
+/* Do both result in the same row? An absent value equals any other. */
 bool image_is_same(struct bytes a, struct bytes b);
-/* `now` is that row with more columns, all of them NULL: the table got them
- * since. */
+/* Is `now` the row `was` with additional columns, all of them NULL? */
 bool image_is_grown(struct bytes was, struct bytes now);
-/* `now` is that row in the columns that the table still has. */
+/* Does `now` equal `was` in the columns that the table still has? */
 bool image_is_shed(const Synod__Definition__Table *t, struct bytes was,
 		   struct bytes now);
-/* `now` is that row with values where it has none. */
+/* Is `now` the row `was` with some of its missing values filled in? */
 bool image_is_filled(struct bytes was, struct bytes now);
-/* The change as a version keeps it, appended to buf; gives it back. */
+/* Appends the change's image to buf, and returns it. */
 struct bytes image_of(struct value_buf *buf, const struct change *c);
-/* That of this row, in the arena. */
+/* Encodes the row as an image in the arena. */
 struct bytes image_encode(const struct change_row *row, struct arena *arena);
 /* The row before a change that has old values, in the arena. */
 struct bytes image_before(const struct change *c, struct arena *arena);
-/* Appends the image of a row that is gone to buf, and gives it. */
+/* Appends the image of a deleted row to buf, and returns it. */
 struct bytes image_delete(struct value_buf *buf, uint32_t table_id,
 			  struct bytes key);
-/* What `over` tells, and of the rest what `under` tells, written to buf. Both
- * of one row. Lent from buf, or over itself when there is nothing to add. */
+/*
+ * Combines two images of one row: the values of `over`, and otherwise those of
+ * `under`. The result is in buf, or is `over` itself if nothing was added.
+ */
 struct bytes image_overlay(struct value_buf *buf, struct bytes under,
 			   struct bytes over);
-/* The same from level 5 on: a field that the table got after both of them stays
- * absent instead of becoming NULL. */
+/*
+ * Replaces image_overlay() from feature version 5 on: a field that the table
+ * got after both of them stays absent instead of becoming NULL.
+ */
 struct bytes image_complete(struct value_buf *buf, struct bytes under,
 			    struct bytes over);
 

@@ -21,18 +21,20 @@ static void take_omitted_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 	connection_set bit = catalog_bit(id);
 	struct row *r = verdict_load(t, key);
 
-	/* From there on it waits in a letter. */
+	/* Deliveries from this entry on wait in the dead-letter queue. */
 	uint64_t parked =
 		letter_parked_at(t->w->kv, id, t->table->table->id, key);
 	uint64_t upto = parked && parked <= index ? parked - 1 : index;
 	uint64_t last = r->is_known ? row_forgo(r, id, upto) : 0;
 	if (last == 0)
 		return;
-	/* Who made the head may have but a part of it: the other one was in
-	 * what it left (verdict_crown). */
+	/*
+	 * The winner's origin may have only a part of it, if the rest was in
+	 * the skipped delivery (see verdict_crown()).
+	 */
 	bool is_lacking = !(r->has & bit) || last >= r->index;
 	if (is_lacking && (t->table->targets & bit) && !row_last(r, id)) {
-		/* While the table is paused it stays known who lacks it. */
+		/* While the table is paused, only record who lacks the row. */
 		if (paused_is_on(t))
 			row_note(r, ROW_OWED, bit);
 		else
@@ -142,7 +144,7 @@ void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id)
 	}
 }
 
-/* What is the head already is the last that is written. */
+/* Does the winner include a change that the side made after this entry? */
 static bool is_overtaken(const struct row *r, const struct ledger_place *p)
 {
 	return r->is_known && !r->is_read && r->index > p->index &&

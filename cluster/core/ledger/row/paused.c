@@ -13,7 +13,7 @@
 #include "cluster/core/ledger/row/image.h"
 
 enum { TABLE_BYTES = 5 }; /* of a row's name: "l" and the table */
-/* What one entry sends; one row at the least. */
+/* One entry sends about this many bytes, and at least one row. */
 #define RELEASE_BYTES ((size_t)1 << 20)
 
 static struct ledger_paused *find_paused(struct ledger_memory *m,
@@ -25,8 +25,10 @@ static struct ledger_paused *find_paused(struct ledger_memory *m,
 	return NULL;
 }
 
-/* In the order of their ids, as a node finds them that has just started: their
- * rows go out in it. */
+/*
+ * Keeps the list sorted by table ID. Rows are sent in list order, which must be
+ * the same on a node that has just loaded the list from the state.
+ */
 static struct ledger_paused *add_paused(struct ledger_memory *m,
 					uint32_t table_id)
 {
@@ -58,7 +60,9 @@ void paused_load(struct ledger_memory *m, const struct kv *kv)
 		add_paused(m, key_id(&at))->is_over = v.len >= TABLE_BYTES;
 }
 
-/* It is paused from now on; or its rows are looked at, from the first one. */
+/*
+ * Marks the table as paused, or starts releasing its rows from the first one.
+ */
 static void set_paused(struct ledger *l, const struct ledger_world *w,
 		       uint32_t table_id, bool is_paused)
 {
@@ -74,8 +78,10 @@ static void set_paused(struct ledger *l, const struct ledger_world *w,
 	key_put(w->kv, key, key_bytes(is_paused ? &paused : &rows));
 }
 
-/* What was kept of one that is no longer in force goes like that of one that
- * goes on, and nowhere. */
+/*
+ * The rows of a table that is no longer current are released like those of a
+ * resumed table, but are not sent anywhere.
+ */
 void paused_forget(struct ledger *l, const struct ledger_world *w)
 {
 	struct ledger_memory *m = l->memory;
@@ -109,8 +115,10 @@ bool paused_is_on(const struct ledger_turn *t)
 	return h && !h->is_over;
 }
 
-/* Will its row be the head when it has what is under way to it? What is older
- * than the head is written over it. */
+/*
+ * Will the side have the winner once its pending deliveries are applied? A
+ * delivery of an older version would overwrite the winner.
+ */
 static bool ends_with_head(const struct row *r, uint32_t id)
 {
 	uint64_t last = row_last(r, id);
@@ -122,8 +130,10 @@ static bool ends_with_head(const struct row *r, uint32_t id)
 	return (r->has & catalog_bit(id)) != 0;
 }
 
-/* To whom the head has still to be sent. Of a mere target only what was sent is
- * known. */
+/*
+ * Returns the sides to which the winner has yet to be sent. For a side that is
+ * only a target, nothing is known except what was sent.
+ */
 static connection_set who_still_lacks(const struct catalog_table *table,
 				      const struct row *r)
 {
@@ -143,7 +153,7 @@ static bool is_waiting(const struct row *r)
 
 bool paused_retains(const struct ledger_turn *t, const struct row *r)
 {
-	/* As it is declared: what is paused has no targets for its verdicts. */
+	/* Use the catalog's table, since t->table has no targets in a pause. */
 	uint32_t table_id = t->table->table->id;
 
 	return t->m->n_paused && t->table->is_current &&
@@ -151,7 +161,7 @@ bool paused_retains(const struct ledger_turn *t, const struct row *r)
 	       who_still_lacks(catalog_table(t->w->catalog, table_id), r);
 }
 
-/* -- when it goes on ------------------------------------------------------- */
+/* -- after the pause ------------------------------------------------------- */
 static void release_row(struct ledger_turn *t, const struct row_key *name)
 {
 	struct row *r = &t->m->row;
@@ -185,7 +195,7 @@ static bool next_row_of_table(const struct kv *kv, struct row_key *at)
 	return true;
 }
 
-/* Some of its rows. Gives how many; fewer than n_max: that was all. */
+/* Releases up to n_max rows. A smaller result means that the table is done. */
 static uint64_t release_table(struct ledger_turn *t,
 			      const struct ledger_paused *h, uint64_t n_max)
 {
@@ -229,7 +239,7 @@ uint64_t paused_release(struct ledger_turn *t, uint64_t n_max)
 	return n;
 }
 
-/* A row that is looked at twice is sent once. */
+/* Restarts each release. A row that is examined twice is still sent once. */
 void ledger_reordered(const struct kv *kv)
 {
 	struct key at = key_table(KEY_PAUSED_HEADS);

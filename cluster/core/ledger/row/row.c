@@ -34,8 +34,7 @@ uint32_t row_step_from(const struct row_side *s, uint64_t index)
 }
 
 /* -- earlier versions ------------------------------------------------------ */
-/* Something that carries a version which was the head in [from, to) is still
- * under way to somebody. */
+/* Is any delivery from an entry in [from, to) still pending? */
 static bool is_coming(const struct row *r, uint64_t from, uint64_t to)
 {
 	for (size_t i = 0; i < r->n_sides; i++) {
@@ -53,7 +52,7 @@ static void drop_old(struct row *r, size_t i)
 		(--r->n_olds - i) * sizeof(r->olds[0]));
 }
 
-/* What nobody has and nobody gets. */
+/* Drops the earlier versions that no side has or is about to receive. */
 static void drop_olds(struct row *r)
 {
 	uint64_t next = r->index;
@@ -179,7 +178,7 @@ static void read_olds(struct value_reader *in, struct row *r)
 	}
 }
 
-/* What is read here was written by row_save and checked by the store. */
+/* The record is trusted: row_save() wrote it, and the store verified it. */
 static void read_row_record(struct row *r, struct bytes value)
 {
 	struct value_reader in = value_scan_begin(value);
@@ -246,7 +245,9 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
 }
 
-/* Two keys of one digest: the record of the other row gives way. */
+/*
+ * Detects a collision of key digests. The other row's record is then ignored.
+ */
 static bool is_row_of_key(const struct row *r, const struct row_key *key)
 {
 	struct change c;

@@ -1,4 +1,5 @@
-/* The record of a row in flight holds its winning version (the head), the
+/*
+ * The record of a row in flight holds its winning version (the head), the
  * pending deliveries to each side, and which sides have the winner. A truncated
  * table has such a record too, with an empty key.
  *
@@ -12,8 +13,14 @@
  * earliest ones and the last, and a side whose echo falls in between counts as
  * lacking the winner. This can report a false conflict, but never misses one.
  *
+ * For example, entry 10 has an update from berlin, and adds a pending delivery
+ * to paris. If paris changes the row before it echoes entry 10, it lacks the
+ * winner, and the two versions conflict. Once it has echoed the entry, nothing
+ * is pending, and the row is no longer in flight.
+ *
  * The code is pure. A row is loaded, changed (row_life.h) and saved within one
- * log entry. */
+ * log entry.
+ */
 #ifndef CLUSTER_CORE_LEDGER_ROW_ROW_H
 #define CLUSTER_CORE_LEDGER_ROW_ROW_H
 
@@ -25,94 +32,108 @@
 #include "proto/ids.h"
 #include "proto/limits.h"
 
-/* "l", u32 table id, how the key follows, and the key or its digest. Keys that
- * are neighbours as numbers are neighbours here. */
+/*
+ * The key of a row's record: "l", a u32 table ID, a format byte, and the row's
+ * key or its digest. Numerically close keys are stored close together.
+ */
 struct row_key {
 	uint8_t data[LIMIT_KEY_BYTES];
 	size_t len;
 	struct bytes whole; /* the row's key itself; borrowed */
 };
 enum { ROW_KEY_HEAD = 6 };
-/* How it follows: the last byte of the head. */
+/* These are the values of the format byte. */
 enum { ROW_KEY_TABLE, ROW_KEY_DIRECT, ROW_KEY_DIGEST };
-/* An empty key: the table itself. */
+/* An empty key denotes the table itself. */
 void row_key_of(struct row_key *out, uint32_t table_id, struct bytes key);
 struct bytes row_key_bytes(const struct row_key *k);
 
 /* An entry that delivers the row to the connection. */
 struct row_step {
 	uint64_t index;
-	uint32_t ordinal; /* the first of it there */
-	bool is_double;   /* there is more than one */
-	bool is_delete;   /* the last of it there */
+	uint32_t ordinal; /* of the entry's first change to the row */
+	bool is_double;   /* the entry has several such changes */
+	bool is_delete;   /* the last of them is a delete */
 };
 
 struct row_side {
 	uint32_t connection_id;
-	uint32_t n;                /* under way */
-	uint64_t gap_from, gap_to; /* some are missing in between; or 0 */
-	uint64_t read_upto; /* up to there READs: they write over nothing */
-	uint64_t partly_at; /* the entry of which it takes only a part */
+	uint32_t n; /* pending deliveries */
+	/*
+	 * The list omits deliveries between these entries. Both are 0 if not.
+	 */
+	uint64_t gap_from, gap_to;
+	/* Deliveries up to this entry are READs, which overwrite nothing. */
+	uint64_t read_upto;
+	uint64_t partly_at; /* an entry that is applied only in part */
 	struct row_step list[LIMIT_ROW_DELIVERIES];
 };
 
-/* An earlier version, for those that have it or are about to get it: the base
- * of their next change, where their changes do not say it themselves. */
+/*
+ * An earlier version that some sides have or are about to receive. It is the
+ * merge base of their next change if that has no before image.
+ */
 struct row_old {
-	uint64_t index;      /* the head from there on; ROW_OWN: never */
+	uint64_t index;      /* when it became the winner; ROW_OWN: never */
 	connection_set mask; /* connections that have it */
 	struct bytes image;  /* whole */
 };
 #define ROW_OWN UINT64_MAX
-/* Nor were these the head (gap/rewound.c): a new row whose key was taken;
- * and, while the head is an edit, the first one that was offered and the row
- * that it was made from. */
+/*
+ * These also mark versions that were never the winner (gap/rewound.c): an
+ * insert whose key was taken and, while the winner is an offer, the first
+ * offered version and its base.
+ */
 #define ROW_RIVAL (UINT64_MAX - 1)
 #define ROW_FIRST (UINT64_MAX - 2)
 #define ROW_BASE (UINT64_MAX - 3)
-/* Beyond it one is forgotten, the oldest of those that nobody has yet: a merge
- * knows less then. */
+/*
+ * Beyond this many, the oldest version that no side has yet is forgotten. A
+ * merge may then lack its base.
+ */
 enum { ROW_OLDS = 8 };
 
 struct row {
 	struct row_key key;
 	bool is_known;             /* there is a head */
 	bool is_stored;            /* the kv has a record under the key */
-	bool is_read;              /* the head was read, and not made */
+	bool is_read;              /* the head was read, not captured */
 	enum policy_origin origin; /* then: how it came to be read */
 	uint64_t index;
 	uint32_t ordinal;
-	uint32_t maker; /* connection; 0: a person */
+	uint32_t maker; /* its origin; 0: an operator */
 	int64_t stamp_us;
 	uint64_t saved_index; /* the entry that saved it last */
-	/* It is looked at again when this connection is seen there; 0: not. */
+	/*
+	 * The row is examined again when connection wait_id echoes wait_index.
+	 * wait_id is 0 if it waits for none.
+	 */
 	uint32_t wait_id;
 	uint64_t wait_index;
-	uint32_t n_open;    /* conflicts that wait for a person */
-	connection_set has; /* connections whose row is the head */
-	connection_set
-		spared;      /* whose row was, and is if our delete missed it */
-	connection_set sent; /* that made the head or were sent it */
-	connection_set judged; /* whose initial row was held against the head */
+	uint32_t n_open;       /* open conflicts */
+	connection_set has;    /* connections whose row is the head */
+	connection_set spared; /* see row_life.h */
+	connection_set sent;   /* that made the head or were sent it */
+	connection_set judged; /* see row_life.h */
 	struct vvec vector;
 	struct row_side sides[VVEC_MAX]; /* only the first n_sides hold */
 	size_t n_sides;
 	struct row_old olds[ROW_OLDS]; /* the oldest first */
 	size_t n_olds;
-	bool is_insert, is_key_changed; /* as the head's change told */
+	bool is_insert, is_key_changed; /* flags of the head's change */
 	bool is_uncaptured;             /* the head: gap/uncaptured.h */
 	struct bytes credits; /* of the head's fields: conflict/arbitrate.c */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
 };
 
-/* A person makes versions, too, and is in no set of sides. */
+/* Returns the set with a version's origin. It is empty for an operator. */
 static inline connection_set maker_bit(uint32_t maker)
 {
 	return maker ? catalog_bit(maker) : 0;
 }
 
-/* The head was written on a restored side, and is only offered. */
+/* Was the winner written on a rewound side, so that it is only offered? */
 static inline bool row_is_edit(const struct row *r)
 {
 	return r->is_known && r->is_read && r->origin == ORIGIN_EDIT;
@@ -120,47 +141,58 @@ static inline bool row_is_edit(const struct row *r)
 
 void row_init(struct row *r);
 void row_free(struct row *r);
-/* The record of the key; without one an empty row that is not known. Keeps its
- * own copy: image stays until the next load. */
+/*
+ * Loads the key's record, or an empty row with is_known false. The row owns a
+ * copy, so r->image is valid until the next load.
+ */
 void row_load(struct row *r, const struct kv *kv, const struct row_key *key);
-/* The same of a record that a seek found. */
+/* Like row_load(), for a record that a seek has found. */
 void row_found(struct row *r, const struct row_key *key, struct bytes value);
-/* buf is for the caller to keep between calls. */
+/* Stores the row. buf is scratch space that the caller can reuse. */
 void row_save(struct row *r, const struct kv *kv, struct value_buf *buf);
 
-/* The images that a record holds; visit gets each. */
+/* Calls visit for each image in a stored record. */
 void row_images(struct bytes record, image_visit visit, void *ctx);
 
-/* The connection is seen at this entry: take what it has applied off its list,
- * and tell whether its row is the head. */
+/*
+ * Removes the deliveries up to the entry that the connection has echoed.
+ * Returns true if it then has the winner.
+ */
 bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen);
 /* The same for the deliveries up to one within an entry. If that entry has the
  * row several times, the connection's version is unknown afterward. */
 void row_consume_through(struct row *r, uint32_t connection_id, uint64_t index,
 			 uint32_t ordinal);
-/* Nothing of what went to the connection up to this entry was written there:
- * its row is what it was. Gives the last of it; 0: there was nothing. */
+/*
+ * Removes the deliveries up to this entry, which the connection has skipped, so
+ * its row is unchanged. Returns the index of the last one, or 0 if there was
+ * none.
+ */
 uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto);
-/* Those of the mask have this version now, and no other one. An empty image:
- * one that is not known, or the head. Borrowed until the row is saved. */
+/*
+ * Records that the sides in old->mask now have this version. An empty image
+ * means the winner or an unknown version. The image is borrowed until the row
+ * is saved.
+ */
 void row_remember(struct row *r, const struct row_old *old);
 /* The same, but when a version has to be forgotten for it, a connection that
  * gets that one later has an unknown version instead of an earlier one. */
 void row_remember_exactly(struct row *r, const struct row_old *old);
-/* The connection tells that the row was there: if a delete was the last that
- * was written there, it found no row, and the connection kept what it had. */
-void row_outlived(struct row *r, uint32_t connection_id);
-/* A delivery of this entry was written there: it carried the head of then. */
-void row_recall(struct row *r, connection_set bit, uint64_t index);
-/* The first step at or behind this entry; n: there is none. */
-uint32_t row_step_from(const struct row_side *s, uint64_t index);
-/* Something is under way to it, beyond what was consumed: the last of it. 0:
- * nothing. */
-uint64_t row_last(const struct row *r, uint32_t connection_id);
-/* Nothing but READs is under way to it: they leave a row that is there alone.
+/*
+ * Call this when a change shows that the row existed on the connection. If the
+ * last write there was a delete, it must have missed the row, so the connection
+ * kept its version.
  */
+void row_outlived(struct row *r, uint32_t connection_id);
+/* Records that the side has the version which was the winner at this entry. */
+void row_recall(struct row *r, connection_set bit, uint64_t index);
+/* Returns the index of the first step at or after this entry, or s->n. */
+uint32_t row_step_from(const struct row_side *s, uint64_t index);
+/* Returns the entry of the last pending delivery to the connection, or 0. */
+uint64_t row_last(const struct row *r, uint32_t connection_id);
+/* Are all its pending deliveries READs, which do not change an existing row? */
 bool row_is_only_read(const struct row *r, uint32_t connection_id);
-/* The READs that are under way count as changes from now on. */
+/* Treats the pending READs as changes from now on. */
 void row_forget_reads(struct row *r);
 struct row_delivery {
 	uint64_t index;
@@ -168,28 +200,32 @@ struct row_delivery {
 	bool is_read;   /* as a READ */
 	bool is_delete; /* of this row, not of the whole table */
 };
-/* The last of it is a delete. False: nothing is under way. */
+/* Is the last pending delivery a delete? It is false if none is pending. */
 bool row_ends_deleted(const struct row *r, uint32_t connection_id);
-/* To all of the mask. */
+/* Adds a pending delivery to each side in the mask. */
 void row_deliver_all(struct row *r, connection_set mask,
 		     const struct row_delivery *d);
-/* What this entry delivered was not applied and never will be (save the part of
- * it that is). */
+/*
+ * Withdraws this entry's delivery, which will not be applied, unless the entry
+ * is applied in part.
+ */
 void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index);
 
-/* What is under way of the one is under way of the other. */
+/* Copies the pending deliveries of one row to another. */
 void row_copy_sides(struct row *to, const struct row *from);
 
 /* The entry will be applied up to this ordinal and not further: when it brings
  * the row in several versions, the connection gets an older one. */
 void row_mark_uncertain(struct row *r, uint32_t connection_id, uint64_t index,
 			uint32_t ordinal);
-/* The last that is under way may leave the connection with another row. */
+/* Notes that the last pending delivery may result in another version. */
 void row_mark_last_uncertain(struct row *r, uint32_t connection_id);
 bool row_is_uncertain(const struct row *r, uint32_t connection_id);
-/* The head goes to nobody: what its entry delivers is older. */
+/* Notes that the winner is not sent, so its entry delivers an older version. */
 void row_withhold(struct row *r);
-/* It is seen at this entry, whatever of the row is parked. */
+/*
+ * Handles the echo of a partly applied entry, even if the row has dead letters.
+ */
 void row_consume_partly(struct row *r, uint32_t connection_id, uint64_t seen);
 
 #endif

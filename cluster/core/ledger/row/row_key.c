@@ -1,4 +1,4 @@
-/* The names of rows in the state: what a key is there. */
+/* Builds the state key of a row's record from the row's key. */
 #include <string.h>
 
 #include "base/digest.h"
@@ -35,9 +35,11 @@ static bool is_varint(enum value_type type)
 	       type == VALUE_DATETIME || type == VALUE_TIMESTAMP;
 }
 
-/* The values as they are encoded, but the varints with their high bytes first:
- * rows that were numbered one by one stand side by side, and not each in a page
- * of its own. False: it does not fit, or there is no such key. */
+/*
+ * Appends the key's values, with varints in big-endian form, so that
+ * consecutive keys share a page. Returns false if the key is too long or
+ * malformed.
+ */
 static bool put_direct(struct row_key *out, struct bytes key)
 {
 	struct value_reader in = value_reader(key), body;
@@ -70,7 +72,7 @@ void row_key_of(struct row_key *out, uint32_t table_id, struct bytes key)
 	out->len = ROW_KEY_HEAD;
 	if (key.len && !put_direct(out, key)) {
 		out->data[5] = ROW_KEY_DIGEST;
-		/* row_load looks whether it found the row that was meant. */
+		/* row_load() detects a collision of digests. */
 		key_digest(out->data + ROW_KEY_HEAD, key);
 		out->len = ROW_KEY_HEAD + 16;
 	}

@@ -3,8 +3,10 @@
 #include "base/check.h"
 #include "cluster/core/catalog.h"
 
-/* What becomes of one thing that is known: for the sides of the event it stays,
- * holds, or holds no more; or it holds for them alone. */
+/*
+ * The effect of an event on a set of sides: none, adding the event's sides,
+ * removing them, or making them the only members.
+ */
 enum effect { STAYS, YES, NO, ALONE };
 
 /* clang-format off */
@@ -53,7 +55,7 @@ void row_note(struct row *r, enum row_event event, connection_set sides)
 
 void row_crown(struct row *r, const struct row_head *head)
 {
-	/* Among rows that were read, who was judged has had his turn. */
+	/* Sides stay judged only while one read row replaces another. */
 	if (!r->is_known || !r->is_read || !head->is_read)
 		r->judged = 0;
 	r->is_known = true;
@@ -78,9 +80,9 @@ void row_confirm(struct row *r)
 
 static void check_row_side(const struct row_side *s)
 {
-	/* A side with nothing under way has no list. */
+	/* A side without pending deliveries has no list. */
 	CHECK(s->n > 0);
-	/* Entries go out in their order, and each stands once. */
+	/* The list is in log order, without duplicates. */
 	for (uint32_t i = 1; i < s->n; i++)
 		CHECK(s->list[i - 1].index < s->list[i].index);
 	/* A gap in the list has both of its ends. */
@@ -94,7 +96,7 @@ void row_check(const struct row *r)
 
 	/* A row is in flight only with a head. */
 	CHECK(r->is_known);
-	/* A person makes versions, and is no side that has or is sent one. */
+	/* ID 0 stands for an operator, who is never in a set of sides. */
 	CHECK(!((r->has | r->sent | r->spared | r->judged) & catalog_bit(0)));
 	for (size_t i = 0; i < r->n_sides; i++) {
 		CHECK(!(listed & catalog_bit(r->sides[i].connection_id)));

@@ -1,4 +1,4 @@
-/* What is under way of a row, and who has it. */
+/* Maintains a row's pending deliveries, and which sides have its winner. */
 #include <string.h>
 
 #include "base/check.h"
@@ -6,8 +6,10 @@
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/row_life.h"
 
-/* NULL: nothing is under way to it. As with strchr, the result may be written
- * only where the row may. */
+/*
+ * Returns NULL if nothing is pending for the connection. As with strchr(), the
+ * result may be modified only if the row may.
+ */
 static struct row_side *side_of_row(const struct row *r, uint32_t connection_id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
@@ -16,7 +18,7 @@ static struct row_side *side_of_row(const struct row *r, uint32_t connection_id)
 	return NULL;
 }
 
-/* Only what it holds: the rest of a list is most of it. */
+/* Copies only the used part of the list, which is usually small. */
 static void copy_side(struct row_side *to, const struct row_side *from)
 {
 	if (to != from)
@@ -37,8 +39,10 @@ void row_copy_sides(struct row *to, const struct row *from)
 		copy_side(&to->sides[i], &from->sides[i]);
 }
 
-/* Where in the gap it stands is not known: some of what is missing may have
- * been applied since, or not. */
+/*
+ * Handles an echo within the omitted part of the list. It is unknown which of
+ * those deliveries were applied, so the side counts as lacking the winner.
+ */
 static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
 {
 	if (seen >= s->gap_to)
@@ -49,14 +53,14 @@ static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
 	row_note(r, ROW_LACKS, catalog_bit(s->connection_id));
 }
 
-/* The first n were applied: does the connection have the head now? */
+/* Updates the side's version after its first n deliveries were applied. */
 static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 {
 	connection_set bit = catalog_bit(s->connection_id);
 	uint64_t last = s->list[n - 1].index;
 	bool is_head = last != s->partly_at && last >= r->index;
 
-	/* A row that is there stays as it is under a READ. */
+	/* A READ does not change an existing row. */
 	if (!is_head && last != s->partly_at && last <= s->read_upto &&
 	    !image_is_delete(r->image))
 		return;
@@ -156,8 +160,10 @@ void row_forget_reads(struct row *r)
 		r->sides[i].read_upto = 0;
 }
 
-/* READs go out only where nothing else is under way, so the last of them is
- * behind all others. */
+/*
+ * A READ is sent only while no other kind of delivery is pending, so it is
+ * enough to check the last one.
+ */
 bool row_is_only_read(const struct row *r, uint32_t connection_id)
 {
 	uint64_t last = row_last(r, connection_id);
@@ -205,7 +211,7 @@ static void deliver_to_side(struct row *r, uint32_t connection_id,
 	if (d->is_read)
 		s->read_upto = d->index;
 	else if (s->read_upto == d->index)
-		s->read_upto = d->index - 1; /* something writes over it */
+		s->read_upto = d->index - 1; /* This entry overwrites. */
 	struct row_step *last = s->n ? &s->list[s->n - 1] : NULL;
 	if (last && last->index == d->index) {
 		last->is_double = true;
@@ -280,7 +286,7 @@ void row_consume_partly(struct row *r, uint32_t connection_id, uint64_t seen)
 	if (!s || s->partly_at == 0 || seen < s->partly_at)
 		return;
 	s->partly_at = 0;
-	/* Something was written there, whatever became of a delete before. */
+	/* The row was written, so an earlier delete no longer matters. */
 	row_note(r, ROW_LACKS, catalog_bit(connection_id));
 	row_note(r, ROW_UNSPARED, catalog_bit(connection_id));
 }

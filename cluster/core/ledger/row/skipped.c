@@ -39,7 +39,7 @@ struct skip {
 };
 
 /* -- the record ------------------------------------------------------------ */
-/* That of a one-way table is only an index. */
+/* The record of a one-way table consists of only a log index. */
 static bool is_bidirectional(struct bytes record)
 {
 	return record.len > sizeof(uint64_t);
@@ -323,8 +323,11 @@ void skipped_begin(struct ledger_turn *t, uint32_t connection_id,
 	t->m->may_have_skips = true;
 }
 
-/* It must precede all other deliveries. Every row that has survived or followed
- * it is pending, too, and so is re-sent afterward. */
+/*
+ * Re-sends a skipped TRUNCATE, which must precede all other deliveries. Every
+ * row that has survived or followed it is pending, too, and so is re-sent
+ * afterward.
+ */
 static void resend_truncate(struct ledger_turn *t, const struct skip *s)
 {
 	const connection_set side = catalog_bit(s->connection_id);
@@ -380,8 +383,10 @@ static struct row *load_row(struct ledger_turn *t, const struct row_key *name)
 	return r;
 }
 
-/* A row takes the place of its first skipped change, so that it precedes the
- * rows that refer to it. A delete keeps its own place, after theirs. */
+/*
+ * Queues a row at the position of its first skipped change, so that it precedes
+ * the rows that refer to it. A delete keeps its own position, after theirs.
+ */
 static void enqueue_row(const struct resend *x, struct row *r,
 			const struct skip *s)
 {
@@ -471,8 +476,11 @@ static bool dequeue_row(const struct resend *x, struct row_key *name)
 	return true;
 }
 
-/* The row is written as an update, so the side keeps the deleted row's values
- * in the columns that the winning version lacks. */
+/*
+ * Raises a notice if the key may have been deleted and reused. The row is
+ * written as an update, so the side keeps the deleted row's values in the
+ * columns that the winning version lacks.
+ */
 static void report_reused_key(struct ledger_turn *t, struct row *r,
 			      const struct skip *s)
 {
@@ -506,7 +514,10 @@ static void report_reused_key(struct ledger_turn *t, struct row *r,
 			"still have the deleted row's values");
 }
 
-/* True: it is the first half of a key change, which should not end a page. */
+/*
+ * Re-sends one row. Returns true if it is the first half of a key change, which
+ * should not end a page.
+ */
 static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
 		       const struct row_key *name)
 {
@@ -588,7 +599,7 @@ static bool resend_with_heir(struct ledger_turn *t, uint32_t connection_id,
 	return is_half;
 }
 
-/* False: the queue was empty. */
+/* Re-sends one page of rows. Returns false if the queue was empty. */
 static bool resend_page(struct resend *x)
 {
 	const struct outcome_writer *sent = &x->t->l->outcome;

@@ -36,8 +36,11 @@ bool skipped_is_resending(const struct kv *kv, uint32_t task_id);
 /* The side writes nothing of the table after this position. */
 void skipped_begin(struct ledger_turn *t, uint32_t connection_id,
 		   uint64_t position);
-/* It writes the entry of the turn and all later ones. Its position is known.
- * False: a backfilled value was skipped that cannot be re-sent. */
+/*
+ * Ends the skip: the side writes the current entry and all later ones. Its
+ * position must be known. Returns false if a skipped backfilled value cannot be
+ * re-sent.
+ */
 bool skipped_end(struct ledger_turn *t, uint32_t connection_id);
 /* Queues or re-sends about n_max rows. Returns fewer if no more are due. */
 uint64_t skipped_resend(struct ledger_turn *t, uint64_t n_max);
@@ -51,8 +54,10 @@ bool skipped_has_any(const struct kv *kv);
 /* Up to where the row is written on a side that has echoed `seen`. */
 uint64_t skipped_seen(const struct ledger_turn *t, const struct row_side *side,
 		      uint64_t seen);
-/* Before it is saved: keeps its record from growing with each skipped change.
- * Returns a side that is away and lacks the row, or 0. */
+/*
+ * Call this before the row is saved. It keeps the record from growing with each
+ * skipped change. Returns a side that is away and lacks the row, or 0.
+ */
 uint32_t skipped_compact(const struct ledger_turn *t, struct row *r);
 /* This entry sends these sides a backfilled value. May save the row. */
 void skipped_note_patch(struct ledger_turn *t, struct row *r,

@@ -75,7 +75,10 @@ static bool convert_record(struct ledger_turn *t,
 	return true;
 }
 
-/* was: the source's row in the form of `old`. NULL: it is not in flight. */
+/*
+ * Loads the row's record under the old table ID, or returns NULL if it is not
+ * in flight. `was` is the source's row in the form of `old`.
+ */
 static struct row *load_old(struct ledger_turn *t,
 			    const struct catalog_table *old, uint32_t source_id,
 			    struct bytes was)

@@ -11,13 +11,13 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
 
-/* At the most. */
+/* These are upper bounds of the encoded sizes. */
 enum {
 	EMPTIED_BYTES = 24 + CONNECTION_SET_BYTES,
 	EARLIER_BYTES = 12 + CONNECTION_SET_BYTES
 };
 
-/* -- where the table was emptied ------------------------------------------- */
+/* -- the record of a TRUNCATE ---------------------------------------------- */
 static void read_emptied(struct ledger_emptied *out, struct bytes v)
 {
 	const uint8_t *at = v.data + 16;
@@ -55,7 +55,7 @@ uint64_t emptied_index(struct ledger_turn *t)
 	return emptied_of(t)->index;
 }
 
-/* Somebody was sent it and is not seen behind it. */
+/* Has any side in the mask yet to echo the TRUNCATE at this index? */
 static bool is_emptying_under_way(const struct ledger_turn *t, uint64_t index,
 				  connection_set mask)
 {
@@ -67,7 +67,9 @@ static bool is_emptying_under_way(const struct ledger_turn *t, uint64_t index,
 	return false;
 }
 
-/* Those that are still on their way, the last one with them. */
+/*
+ * Lists this origin's TRUNCATEs that are still in flight, including the latest.
+ */
 static uint32_t list_earlier(struct ledger_turn *t, uint32_t maker,
 			     struct ledger_emptying *out)
 {
@@ -100,7 +102,10 @@ static void write_emptied(struct ledger_turn *t, const struct ledger_claim *c)
 	put_u32(at, c->ordinal);
 	put_u32(at + 4, c->maker);
 	at += 8;
-	/* With more of them no record has stayed as it was. */
+	/*
+	 * With more than EARLIER_MAX, may_stay() has left no record that needs
+	 * the list.
+	 */
 	for (uint32_t i = 0; n <= EARLIER_MAX && i < n; i++, at += 4) {
 		put_u64(at, earlier[i].index);
 		at += 8 + connection_set_put(at + 8, earlier[i].mask);
@@ -125,8 +130,10 @@ static void deliver_emptying(struct row *r, connection_set mask,
 	row_deliver_all(r, mask, &d);
 }
 
-/* The TRUNCATE becomes the head, as of its entry. What was seen since is
- * consumed behind this; it comes to the same. */
+/*
+ * Makes the TRUNCATE the row's winner, as of its own entry. The echoes since
+ * then are consumed afterward, which gives the same result.
+ */
 void emptied_catch_up(struct ledger_turn *t, struct row *r)
 {
 	const struct ledger_emptied *e = emptied_of(t);
@@ -178,8 +185,10 @@ static bool is_parked_anywhere(const struct ledger_turn *t, struct bytes key)
 	return false;
 }
 
-/* It becomes a delete, later than the row and known to its maker, that goes
- * nowhere but with the TRUNCATE. */
+/*
+ * Does the TRUNCATE simply supersede the row? It does if it is later, its
+ * origin had the winner, and no conflict or dead letter is involved.
+ */
 static bool goes_with_truncate(const struct ledger_turn *t, const struct row *r,
 			       const struct ledger_claim *c, struct bytes key)
 {
@@ -200,8 +209,10 @@ static void empty_row(struct ledger_turn *t, struct bytes key,
 	verdict_claim(t, r, &c);
 }
 
-/* A record that stays as it is catches up later with each time that is still on
- * its way, and with no more of them than are remembered. */
+/*
+ * May the record be left as it is? It must later catch up with every TRUNCATE
+ * that is still in flight, and only EARLIER_MAX earlier ones are remembered.
+ */
 static bool may_stay(struct ledger_turn *t, const struct row *r,
 		     const struct ledger_claim *c)
 {
@@ -228,7 +239,7 @@ static void look_at_row(struct ledger_turn *t, struct value_buf *key,
 		empty_row(t, name, c);
 }
 
-/* Every row of the table that is in flight, in the order of the keys. */
+/* Processes each row of the table that is in flight, in key order. */
 static void empty_rows(struct ledger_turn *t, const struct ledger_claim *c)
 {
 	const struct kv *kv = t->w->kv;
@@ -255,7 +266,10 @@ void emptied_take(struct ledger_turn *t, const struct ledger_claim *c)
 	struct row *r = verdict_load(t, (struct bytes){0});
 	struct ledger_claim emptied = *c;
 
-	/* Said openly: the deletes behind it would speak for it otherwise. */
+	/*
+	 * Emit the TRUNCATE explicitly, or the deletes that follow would
+	 * replace its delivery.
+	 */
 	turn_emit(t, t->others, (struct bytes){0});
 	emptied.is_own = false;
 	t->is_emptied = true;

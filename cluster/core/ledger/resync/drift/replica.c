@@ -358,8 +358,11 @@ bool resync_replica_is_resynchronized(const struct catalog *before,
 		(was_gate_closed(before, t) && !catalog_is_load_off(t->sync)));
 }
 
-/* While the gate is closed, others write the table: what was seen of it no
- * longer holds, and it is compared once the gate opens. */
+/*
+ * Follows a change of the write gate. While it is closed, another job writes
+ * the table, so earlier observations become invalid. The table is compared once
+ * the gate opens.
+ */
 static void follow_gate(const struct ledger_world *w,
 			const struct catalog *before,
 			const struct catalog_table *t,

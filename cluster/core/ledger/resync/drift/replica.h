@@ -62,19 +62,24 @@ void resync_replica_cancel(const struct ledger_world *w,
 bool resync_replica_keeps_own_rows(const struct catalog_table *t,
 				   uint32_t connection_id);
 
-/* False: refused, nothing has changed. */
+/* Returns false, and changes nothing, if the command is rejected. */
 bool resync_replica_take_observations(const struct ledger_world *w,
 				      const Synod__Command__Sights *in);
-/* Likewise. From level 5, index 0 says that a resynchronization of the table
- * leaves the copy out, and requests its own comparison. */
+/*
+ * Takes the report of a finished comparison, with the same result. From feature
+ * version 5, index 0 says that the table's resynchronization omits this
+ * replica, and requests a separate comparison for it.
+ */
 bool resync_replica_take_done(const struct ledger_world *w,
 			      const Synod__Command__Mended *in);
-/* For plans: would that make this side equal to the first one, deletes
- * included? The table belongs to the new revision. */
+/*
+ * For plans: would the new revision make this side equal to the first one,
+ * deletes included? t belongs to the new revision.
+ */
 bool resync_replica_is_resynchronized(const struct catalog *before,
 				      const struct catalog_table *t,
 				      const Synod__Definition__Side *s);
-/* Likewise: does it take the table, or a part of it, over from an old job? */
+/* For plans: does it take over the table, or a part of it, from an old job? */
 bool resync_replica_cuts_over(const struct catalog *before,
 			      const struct catalog_table *t);
 

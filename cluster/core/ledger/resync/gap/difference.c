@@ -112,7 +112,7 @@ static void journal_replaced(struct ledger_turn *t, const struct row *r,
 	value_buf_free(&buf);
 }
 
-/* A foreign key deletes the row along with another one. */
+/* Journals a row that a foreign key deletes along with its parent. */
 static void journal_cascaded(struct ledger_turn *t, uint32_t target_id,
 			     const struct difference *d)
 {

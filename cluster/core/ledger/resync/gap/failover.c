@@ -25,8 +25,11 @@ void failover_take_lost(struct ledger_turn *t, uint32_t source_id,
 		.stamp_us = t->is_clock_off ? POLICY_NO_STAMP : c->stamp_us,
 		.image = image_of(&t->m->image, c)};
 	struct row *r = verdict_load(t, c->key);
-	/* That one is the head, or one behind it; not where the version before
-	 * stands in this entry, too. */
+	/*
+	 * If the row is in flight, its winner is this version or a later one,
+	 * so resend that. This does not hold if the winner is an earlier
+	 * version from this same entry.
+	 */
 	if (r->is_known && r->index != t->w->index) {
 		row_note(r, ROW_LACKS, bit);
 		verdict_resend(t, r, bit);

@@ -144,8 +144,9 @@ static connection_set find_asked(const struct ledger_turn *t,
 	       t->table->targets & ~catalog_bit(c->maker);
 }
 
-static void write_down(struct ledger_turn *t, struct row *r,
-		       const struct ledger_claim *c, struct journal_verdict j)
+static void journal_rewound(struct ledger_turn *t, struct row *r,
+			    const struct ledger_claim *c,
+			    struct journal_verdict j)
 {
 	struct vvec vector = {.n = 0};
 
@@ -206,7 +207,7 @@ static void lose_key(struct ledger_turn *t, struct row *r,
 		 "had lost; the existing row stays%s",
 		 is_asked ? " until manually resolved" AMEND_ADVICE : "");
 	if (!image_is_delete(c->image))
-		write_down(
+		journal_rewound(
 			t, r, c,
 			(struct journal_verdict){.kind = CONFLICT_INSERT_INSERT,
 						 .verdict = &v});
@@ -237,7 +238,7 @@ static void prevail(struct ledger_turn *t, struct row *r,
 		.reason = "the change was written after a restore, and it is "
 			  "unknown whether that side had the other version"};
 
-	write_down(
+	journal_rewound(
 		t, r, c,
 		(struct journal_verdict){.kind = CONFLICT_GAP, .verdict = &v});
 	verdict_crown(t, r, c, verdict_audience(t, r, c));
@@ -255,8 +256,8 @@ static void arbitration(struct ledger_turn *t, struct row *r,
 
 /* Encodes the edit as one change with a before image. Returns false if it has
  * no usable base. */
-static bool tell(struct ledger_turn *t, const struct edit *e,
-		 struct change *out)
+static bool encode_edit(struct ledger_turn *t, const struct edit *e,
+			struct change *out)
 {
 	struct change now, was;
 
@@ -317,7 +318,7 @@ static void decide(struct ledger_turn *t, struct row *r,
 		return;
 	}
 	set_head(t, r, there);
-	c.told = tell(t, &e, &told) ? &told : NULL;
+	c.told = encode_edit(t, &e, &told) ? &told : NULL;
 	if (e.is_new)
 		lose_key(t, r, &c, !image_is_delete(e.image));
 	else if (leftover_is_deleted(t, r, &c))
@@ -395,10 +396,11 @@ static struct bytes combine(struct ledger_turn *t, struct row *r,
 
 	merge_decide(&in, &t->m->arena, &out);
 	if (out.is_contested)
-		write_down(t, r, c,
-			   (struct journal_verdict){.verdict = &out.verdict,
-						    .base = base,
-						    .merge = &out});
+		journal_rewound(
+			t, r, c,
+			(struct journal_verdict){.verdict = &out.verdict,
+						 .base = base,
+						 .merge = &out});
 	return out.result;
 }
 
@@ -452,7 +454,7 @@ bool rewound_answer(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-/* -- a claim --------------------------------------------------------------- */
+/* -- processing a candidate ------------------------------------------------ */
 /* A READ can carry neither a partial row nor a key change. A site's insert
  * needs no offer here, because it has been checked against the register. */
 bool rewound_may_offer(const struct ledger_turn *t,
@@ -473,7 +475,10 @@ static bool take_at_rest(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-/* If the restore has undone the head, no side is left that could report it. */
+/*
+ * Does only its origin have the winner? If the rewind has undone it there, no
+ * side is left that could report it.
+ */
 static bool is_undelivered(const struct ledger_turn *t, const struct row *r)
 {
 	return t->w->level >= LEVEL_JOURNAL && !r->is_read &&
@@ -516,8 +521,8 @@ static bool is_at_rest(const struct row *r, uint32_t maker)
 /* Returns true if the candidate continues an offer that no unfiltered side has
  * yet. It comes from the offer's origin, or from a site that received the
  * offer. */
-static bool goes_on(const struct ledger_turn *t, const struct row *r,
-		    const struct ledger_claim *c)
+static bool continues_offer(const struct ledger_turn *t, const struct row *r,
+			    const struct ledger_claim *c)
 {
 	const connection_set whole = witnesses(t, r->maker);
 
@@ -529,7 +534,7 @@ static bool goes_on(const struct ledger_turn *t, const struct row *r,
 static bool has_offered(const struct ledger_turn *t, const struct row *r,
 			const struct ledger_claim *c)
 {
-	return goes_on(t, r, c) && vvec_get(&r->vector, c->maker) != 0;
+	return continues_offer(t, r, c) && vvec_get(&r->vector, c->maker) != 0;
 }
 
 bool rewound_take(struct ledger_turn *t, struct row *r,
@@ -542,7 +547,7 @@ bool rewound_take(struct ledger_turn *t, struct row *r,
 	if (row_is_edit(r) && r->maker != c->maker && !has_head &&
 	    !has_offered(t, r, c))
 		decide(t, r, c, false);
-	else if (row_is_edit(r) && goes_on(t, r, c))
+	else if (row_is_edit(r) && continues_offer(t, r, c))
 		offer_again(t, r, c);
 	else if (!has_head && has_rival(r, c->maker) &&
 		 !image_is_delete(r->image))

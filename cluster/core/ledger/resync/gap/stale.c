@@ -16,7 +16,9 @@ static void take_latest(struct ledger_turn *t, struct row *r,
 	turn_save(t, r);
 }
 
-/* The migration may have written those values on purpose. */
+/*
+ * Journals the outdated row, whose values a migration may have set on purpose.
+ */
 static void journal_outdated(struct ledger_turn *t, struct row *r,
 			     const struct ledger_claim *c)
 {

@@ -78,7 +78,7 @@ void uncaptured_track(struct ledger_turn *t, struct row *r,
 	const bool is_paused = t->table->targets == 0;
 	connection_set sides = uncaptured_tracked(t);
 
-	/* After a pause the head is sent without its old values. */
+	/* After a pause, the winner is sent without its old values. */
 	if (is_paused && t->w->level >= LEVEL_UNCAPTURED)
 		sides = t->table->sources;
 	if (r->is_known || !(sides & ~maker_bit(c->maker)))
@@ -90,7 +90,7 @@ void uncaptured_track(struct ledger_turn *t, struct row *r,
 						  before});
 }
 
-/* NULL: nothing is under way to the side. */
+/* Returns the pending deliveries to the side, or NULL if there are none. */
 static const struct row_side *deliveries_to(const struct row *r, uint32_t id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
@@ -105,7 +105,9 @@ struct bytes uncaptured_recorded(const struct ledger_turn *t,
 	const connection_set bit = catalog_bit(id);
 	const struct row_side *s = deliveries_to(r, id);
 
-	/* Another side may have omitted the head, and lost the mark in a gap.
+	/*
+	 * An untracked side may have skipped the winner, and the report of that
+	 * may have been lost with its position.
 	 */
 	if (r->has & bit)
 		return uncaptured_tracked(t) & bit ? r->image
@@ -157,7 +159,10 @@ static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
 
 	if (is_superseded(r, found))
 		return row;
-	/* Unless earlier deliveries were written, and their echo was lost. */
+	/*
+	 * The recorded version is unreliable if earlier deliveries were written
+	 * but their echo was lost.
+	 */
 	if (!found->change || !s || s->list[0].index >= found->index)
 		row = uncaptured_recorded(t, r, found->connection_id);
 	if (!row.len && found->change && !has_later_change(r, found))
@@ -305,8 +310,11 @@ void uncaptured_journal(struct ledger_turn *t, const struct row *r,
 					      .vector = &vector});
 }
 
-/* The apply task may have omitted the row, and its mark may be lost in the gap
- * that hid the write. Then the side would keep the version that lost. */
+/*
+ * Resends the winner. The apply task may have skipped the row, and the report
+ * of that may be lost in the same gap that hid the write. The side would then
+ * keep the losing version.
+ */
 static void send_winner(struct ledger_turn *t, struct row *r,
 			const struct uncaptured_row *found)
 {
@@ -318,9 +326,11 @@ static void send_winner(struct ledger_turn *t, struct row *r,
 	turn_save(t, r);
 }
 
-/* The side changed the row after the change that it is about to get, and lacks
- * the row now. A delete among the versions under way does not explain that,
- * unless it is the side's own. */
+/*
+ * The side changed the row after the change that it is about to get, and lacks
+ * the row now. A delete among the versions in flight does not explain that,
+ * unless it is the side's own.
+ */
 static bool may_be_deleted_since(const struct ledger_turn *t,
 				 const struct row *r,
 				 const struct uncaptured_row *found)
@@ -334,12 +344,15 @@ static bool may_be_deleted_since(const struct ledger_turn *t,
 	return !own.len || !image_is_delete(own);
 }
 
-/* The head stays. Remembering the row keeps a second report of it silent. */
+/*
+ * Journals the overwritten row and keeps the winner. The row is remembered, so
+ * that a second report of it is not journaled again.
+ */
 static void keep_in_journal(struct ledger_turn *t, struct row *r,
 			    const struct ledger_claim *c,
 			    const struct uncaptured_row *found)
 {
-	/* Increments can take a counter to any version that is under way. */
+	/* Increments can make a counter equal to any version in flight. */
 	const bool is_ambiguous =
 		(found->is_logged && counter_is_in(t->table->table) &&
 		 image_is_row(r->image) && image_is_row(c->image)) ||
@@ -422,8 +435,7 @@ bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
 void uncaptured_resolve(struct ledger_turn *t, struct row *r,
 			const struct ledger_claim *c)
 {
-	/* What is under way to the others is a READ, which overwrites nothing.
-	 */
+	/* The pending delivery is a READ, which overwrites nothing. */
 	row_note(r, ROW_OWED, t->table->sources & ~r->has);
 	row_confirm(r);
 	r->stamp_us = UNCAPTURED_STAMP_US;

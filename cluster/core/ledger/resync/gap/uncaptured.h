@@ -38,15 +38,17 @@ bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id);
 
 /* The sides for which a row in flight records the version that they have. */
 connection_set uncaptured_tracked(const struct ledger_turn *t);
-/* The side's row as far as the ledger knows; empty: unknown. */
+/* Returns the side's row as far as the ledger knows it, or else nothing. */
 struct bytes uncaptured_recorded(const struct ledger_turn *t,
 				 const struct row *r, uint32_t id);
-/* Call before the claim becomes the head. base: the row that the claim was made
- * from, or empty. */
+/*
+ * Call this before the candidate becomes the winner. `base` is the row from
+ * which the candidate was made, or empty.
+ */
 void uncaptured_track(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c, struct bytes base);
 
-/* True: the row became a candidate version and has been resolved and saved. */
+/* Returns true if the row became a candidate, and was resolved and saved. */
 bool uncaptured_take(struct ledger_turn *t, struct row *r,
 		     const struct uncaptured_row *found);
 /* A captured update may be made on top of an uncaptured one. Then *out is the
@@ -58,8 +60,10 @@ bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
  * yet one is about to replace the other without a conflict rule. */
 void uncaptured_journal(struct ledger_turn *t, const struct row *r,
 			const struct ledger_claim *c, bool is_head_winner);
-/* The head is a row that a resynchronization read, and the claim is a change
- * that was made without it. */
+/*
+ * Resolves a change against a winner that a resynchronization has read, and
+ * that the change's origin had not received.
+ */
 void uncaptured_resolve(struct ledger_turn *t, struct row *r,
 			const struct ledger_claim *c);
 

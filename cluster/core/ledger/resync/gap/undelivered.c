@@ -32,7 +32,7 @@ static struct bytes reduce_image(struct ledger_turn *t, struct bytes image,
 			    &t->m->arena);
 }
 
-/* What the side has if it lost the write. */
+/* Returns the row that the side has if it lost the write. */
 static struct bytes row_without(struct ledger_turn *t,
 				const struct provenance *x)
 {

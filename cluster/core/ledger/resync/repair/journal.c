@@ -10,16 +10,20 @@ enum {
 	RECORD_KEY_BYTES = 9,
 	LAYOUT_KEY_BYTES = 13,
 	ROW_KEY_BYTES = 17,
-	/* A load or a resynchronization counts as running for so long after its
-	 * last row. */
+	/*
+	 * A load or a resynchronization counts as running for this long after
+	 * its last row.
+	 */
 	RUNNING_US = 60 * 1000 * 1000,
 	ROW_OVERHEAD_BYTES = 64, /* counted for each row besides its images */
 	EVICT_ROWS_MAX = 10000,  /* for one new repair */
-	/* Beyond the limit, so that a journal full of protected entries does
-	 * not stop every small automatic action. */
+	/*
+	 * This much may be used beyond the limit, so that a journal full of
+	 * protected entries does not stop every small automatic action.
+	 */
 	RESERVE_BYTES = 16 << 20
 };
-/* For so long after its end, an entry is protected from automatic actions. */
+/* An entry is protected from automatic actions for this long after its end. */
 #define PROTECTED_US (INT64_C(7) * 24 * 3600 * 1000 * 1000)
 
 /* -- repairs --------------------------------------------------------------- */
@@ -379,8 +383,10 @@ static uint64_t size_of_repair_row(const struct repair_row *row)
 	       ledger_cargo_bytes(row->before) + ledger_cargo_bytes(row->after);
 }
 
-/* Removes one row of the repair, or the repair if it has none. False: it is
- * gone. */
+/*
+ * Removes one row of the repair. If it has none, removes the repair itself and
+ * returns false.
+ */
 static bool shrink_repair(const struct kv *kv, const struct repair_record *r,
 			  struct journal_usage *u)
 {
@@ -438,7 +444,9 @@ struct eviction {
 	bool spares_protected, has_spared;
 };
 
-/* False: no repair may be evicted. */
+/*
+ * Evicts one row of the oldest eligible repair. Returns false if there is none.
+ */
 static bool shrink_oldest(const struct kv *kv, struct journal_usage *u,
 			  struct eviction *x)
 {
@@ -492,7 +500,7 @@ bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 		u.bytes + size <= (uint64_t)LIMIT_REPAIR_JOURNAL_BYTES +
 					  (r->has_reserve ? RESERVE_BYTES : 0);
 
-	/* What was journaled can always be undone. */
+	/* An undo ignores the limit, so that it is always possible. */
 	has_room |= r->undo_id != 0;
 	if (has_room) {
 		u.bytes += size;

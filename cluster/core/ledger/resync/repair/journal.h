@@ -54,9 +54,11 @@ struct repair_record {
 	bool is_deleting; /* this round writes nothing but deletes */
 	bool has_written, has_failed; /* in this round */
 
-	/* Of a load, a resynchronization and their direct undo; otherwise all
-	 * zero. plan_index then identifies the action, and `author` has allowed
-	 * it to exceed the journal. */
+	/*
+	 * These fields are zero except in a load, a resynchronization or their
+	 * direct undo. plan_index then identifies the action, and `author` has
+	 * allowed it to exceed the journal.
+	 */
 	enum repair_cause cause;
 	uint32_t task_id;
 	bool is_direct; /* its undo writes the database, without the sync */
@@ -119,10 +121,10 @@ static inline bool repair_table_is_running(const struct repair_table *t)
 	return t->repair_id && !t->ended_index;
 }
 
-/* False: there is none, or retention has removed it. */
+/* Returns false if the repair never existed or has been evicted. */
 bool repair_journal_get(const struct kv *kv, uint64_t id,
 			struct repair_record *out);
-/* The first one with a higher id. */
+/* Finds the first repair with a higher ID. */
 bool repair_journal_next(const struct kv *kv, uint64_t after,
 			 struct repair_record *out);
 /* The row after *row in the same repair, by table and number. To start, set
@@ -140,13 +142,15 @@ uint64_t repair_journal_bytes(const struct kv *kv);
 enum repair_action repair_row_action(const struct repair_row *row);
 
 /* -- for the ledger -------------------------------------------------------- */
-/* Makes room for it if the journal has LIMIT_REPAIRS. */
+/* Adds a repair, evicting old ones if the journal has LIMIT_REPAIRS. */
 void repair_journal_add(const struct kv *kv, const struct repair_record *r);
 void repair_journal_put(const struct kv *kv, const struct repair_record *r);
-/* Numbers the row and counts it in r, which the caller stores. The oldest
- * repairs make room. False: the journal is full of repairs that are in use, or
- * too recent for an automatic action to evict. The images must not be lent by
- * the kv. */
+/*
+ * Numbers the row and counts it in r, which the caller must store. The oldest
+ * repairs are evicted to make room. Returns false if all are in use, or too
+ * recent for an automatic action to evict. The images must not point into the
+ * kv.
+ */
 bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 			    struct repair_row *row);
 /* The newest row with the repair_id, table_id and name of *row. */
@@ -156,8 +160,10 @@ void repair_journal_amend_row(const struct kv *kv, struct repair_record *r,
 			      struct repair_row *row, struct bytes after);
 void repair_journal_put_layout(const struct kv *kv, uint64_t id,
 			       uint32_t table_id, struct bytes layout);
-/* Adds a row to a plan, which evicts nothing. False: the plan would not fit
- * into an empty journal. */
+/*
+ * Adds a row to a plan, which evicts nothing. Returns false if the plan would
+ * not fit into an empty journal.
+ */
 bool repair_journal_plan_row(const struct kv *kv, struct repair_record *r,
 			     struct repair_row *row);
 void repair_journal_unplan_table(const struct kv *kv, struct repair_record *r,
@@ -174,7 +180,7 @@ void repair_journal_erase_row(const struct kv *kv,
 /* Removes its first row, or the entry if it has none. Returns the bytes freed.
  */
 uint64_t repair_journal_shrink(const struct kv *kv, struct repair_record *r);
-/* With all its rows. */
+/* Removes a repair with all its rows. */
 void repair_journal_remove(const struct kv *kv, uint64_t id);
 void repair_journal_images(struct bytes record, image_visit visit, void *ctx);
 

@@ -19,7 +19,7 @@
 enum { TABLE_ID_BYTES = 4 };
 
 /* -- what `repair: auto` leaves alone -------------------------------------- */
-/* Two ways it deletes nothing: a row that exists wins. */
+/* A bidirectional repair deletes nothing, because an existing row wins. */
 static bool deletes_too_much(const struct catalog_table *t,
 			     const struct verification_run *result)
 {

@@ -18,8 +18,10 @@
 #include "cluster/core/ledger/resync/repair/journal.h"
 #include "cluster/core/ledger/resync/verify/verification.h"
 
-/* An error means that it was refused, and nothing has changed. The outcome
- * (ledger_outcome) holds the rows that it sends. */
+/*
+ * After an error, nothing has changed. Otherwise the entry's outcome
+ * (ledger_outcome) has the rows that it sends.
+ */
 int repair_take(struct ledger *l, const struct ledger_world *w,
 		const Synod__Command__Repair *c, struct err *e);
 

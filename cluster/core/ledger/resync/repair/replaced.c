@@ -132,9 +132,12 @@ void replaced_release(const struct ledger_world *w,
 	}
 }
 
-/* A table is also loaded again for the sake of another target, or of its
- * history. No plan counts what that replaces here
- * (node/admin/definition/overwrites.c). */
+/*
+ * Records which revision started a target's load. If the table is reloaded only
+ * for another target or for its history, none is recorded, because no plan
+ * counted the rows that this replaces here
+ * (node/admin/definition/overwrites.c).
+ */
 static void follow_target(const struct ledger_world *w,
 			  const struct catalog *before,
 			  const struct catalog_table *t,
@@ -289,7 +292,7 @@ uint64_t replaced_row_name(uint32_t table_id, struct bytes key, uint32_t copy)
 	       1U;
 }
 
-/* False: the journal is full. */
+/* Journals one replaced row. Returns false if the journal is full. */
 static bool record_row(const struct ledger_world *w, struct repair_record *r,
 		       const Synod__Command__RepairRow *in)
 {

@@ -166,8 +166,10 @@ int restore_check_confirm(const struct kv *kv, uint64_t id,
 }
 
 /* -- rounds ---------------------------------------------------------------- */
-/* The deletes count for the round after them, whose failed rows so always get a
- * second attempt. */
+/*
+ * The first round only deletes. The second counts as having made progress, so
+ * that its failed rows always get another attempt.
+ */
 void restore_begin_round(struct repair_record *r, bool is_first)
 {
 	r->round++;

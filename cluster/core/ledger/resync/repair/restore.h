@@ -29,8 +29,10 @@ struct restore_move {
 };
 struct restore_move restore_move_of(const struct repair_row *row, bool is_undo);
 
-/* Is this version of a bidirectional row still on its way to some side? So it
- * also is between the replay of a dead letter and its next rejection. */
+/*
+ * Is this version of a bidirectional row still on its way to some side? That is
+ * also the case between the replay of a dead letter and its next rejection.
+ */
 bool restore_is_in_flight(const struct kv *kv, struct bytes image);
 
 /* The packed Side that selects the rows of the table's running plan, lent by
@@ -41,7 +43,7 @@ int restore_check_confirm(const struct kv *kv, uint64_t id,
 			  struct repair_record *out, struct err *e);
 
 /* -- for repair.c ---------------------------------------------------------- */
-/* Of a START whose tables are current. */
+/* Validates a START command whose tables are current. */
 int restore_check_plan(const struct ledger_world *w,
 		       const Synod__Command__Repair *c, struct err *e);
 /* Makes r a plan, and removes the sync's earlier plans that have ended. */
@@ -50,7 +52,7 @@ void restore_begin_plan(const struct kv *kv, const Synod__Command__Repair *c,
 void restore_keep_filters(const struct kv *kv, const Synod__Command__Repair *c);
 void restore_forget_filter(const struct kv *kv, uint32_t table_id);
 void restore_begin_round(struct repair_record *r, bool is_first);
-/* Of a record whose tables have all ended. */
+/* Is another round needed? All tables of the record must have ended. */
 bool restore_needs_round(const struct repair_record *r);
 
 #endif

@@ -43,8 +43,10 @@ bool restore_write_is_valid(const struct ledger_turn *t,
 }
 
 /* -- rows of the plan ------------------------------------------------------ */
-/* Its images are copied, so that they outlast writes to the kv. False: there is
- * no such row, or nothing is left to do with it. */
+/*
+ * Loads a row of the plan, and copies its images so that they survive writes to
+ * the kv. Returns false if the row does not exist or is no longer pending.
+ */
 static bool load_pending(struct ledger_turn *t, const struct repair_record *r,
 			 uint32_t number, struct value_buf *copy,
 			 struct repair_row *row)

@@ -14,9 +14,11 @@
 
 #include "cluster/core/ledger/resync/repair/write.h"
 
-/* A WATCH. In a plan, it drops what an earlier attempt found in the table.
- * Otherwise the task is about to write the rows that it lists to a source.
- * Stores r. */
+/*
+ * Handles a WATCH. In a plan, it drops what an earlier attempt found in the
+ * table. Otherwise the task is about to write the rows that it lists to a
+ * source. Stores r.
+ */
 void restore_write_watched(struct ledger_turn *t, struct repair_record *r,
 			   const Synod__Command__Repair *c);
 /* As repair_write_is_valid and repair_write. */

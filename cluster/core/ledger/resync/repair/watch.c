@@ -1,5 +1,7 @@
-/* The record: the three u64 of struct repair_watch, and the sorted digests of
- * the rows that are left. */
+/*
+ * A watch is stored as the three u64 of struct repair_watch, followed by the
+ * sorted digests of the rows that are still watched.
+ */
 #include "cluster/core/ledger/resync/repair/watch.h"
 
 #include <stdlib.h>
@@ -29,7 +31,7 @@ void repair_watch_name(struct value_buf *digests, struct bytes key)
 	value_buf_put(digests, digest, sizeof digest);
 }
 
-/* The offset of the row in the record; 0: it is not watched. */
+/* Returns the row's offset in the record, or 0 if it is not watched. */
 static size_t find_watched(struct bytes record, struct bytes key)
 {
 	uint8_t digest[WATCH_DIGEST_BYTES];
@@ -108,7 +110,7 @@ bool repair_watch_has(const struct kv *kv, uint32_t table_id, struct bytes key)
 }
 
 /* -- changes --------------------------------------------------------------- */
-/* One watch, while the changes of an entry pass. */
+/* A watch from which the rows that an entry changes are being removed. */
 struct watch_pass {
 	uint32_t table_id;
 	struct value_buf record;

@@ -13,7 +13,7 @@
  * either row merely excludes both from the repair. */
 void repair_watch_name(struct value_buf *digests, struct bytes key);
 
-/* All zero: the table has none. */
+/* All fields are zero if the table has no watch. */
 struct repair_watch {
 	uint64_t index;         /* of the entry that opened it */
 	uint64_t written_index; /* of the last one that wrote under it */
@@ -21,17 +21,21 @@ struct repair_watch {
 };
 struct repair_watch repair_watch_read(const struct kv *kv, uint32_t table_id);
 
-/* Replaces the table's watch. False: the digests are malformed. */
+/* Replaces the table's watch. Returns false if the digests are malformed. */
 bool repair_watch_open(const struct ledger_world *w,
 		       const Synod__Command__Repair *c);
 void repair_watch_close(const struct kv *kv, uint32_t table_id);
-/* This entry writes under the watch, and makes no row drop out. False: the
- * table has another watch than c names, or none. */
+/*
+ * Records that this entry writes under the watch, so that its own rows stay
+ * watched. Returns false if the table's watch is not the one that c names.
+ */
 bool repair_watch_enter(const struct ledger_world *w,
 			const Synod__Command__Repair *c);
 bool repair_watch_has(const struct kv *kv, uint32_t table_id, struct bytes key);
 
-/* The rows of a batch that counts, and those of an outcome, drop out. */
+/*
+ * These remove the rows of an accepted batch or of an outcome from the watches.
+ */
 void repair_watch_batch(const struct ledger_world *w, struct bytes changes);
 void repair_watch_outcome(const struct ledger_world *w, struct bytes outcome);
 

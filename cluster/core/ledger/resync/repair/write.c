@@ -78,7 +78,7 @@ static enum repair_outcome find_obstacle(struct ledger_turn *t,
 }
 
 /* -- sending --------------------------------------------------------------- */
-/* In the arena of the row at hand. */
+/* Marks a delete as a removal (see write.h), in the current row's arena. */
 static struct bytes as_removal(struct ledger_turn *t, struct bytes image)
 {
 	const struct change c = image_decode(image);
@@ -128,7 +128,7 @@ void repair_write_crown(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, r->maker, t->w->index);
 }
 
-/* common: the row that the other sides have. */
+/* Tracks a repaired row as in flight. `common` is the other sides' row. */
 static void track_repaired(struct ledger_turn *t, const struct repair_row *row,
 			   struct bytes common, uint64_t watch_index)
 {

@@ -1,5 +1,7 @@
-/* The rows of a repair or an undo: which of them may be written, their entries
- * in the journal, and their way to the sides. Internal to the ledger. */
+/*
+ * Decides which rows of a repair or an undo may be written, journals them, and
+ * sends them to the sides. This header is internal to the ledger.
+ */
 #ifndef CLUSTER_CORE_LEDGER_RESYNC_REPAIR_WRITE_H
 #define CLUSTER_CORE_LEDGER_RESYNC_REPAIR_WRITE_H
 
@@ -10,8 +12,10 @@
 bool repair_write_is_valid(const struct ledger_turn *t,
 			   const struct repair_record *r,
 			   const Synod__Command__Repair *c);
-/* Sends and journals those that nothing else has written meanwhile, and counts
- * them in r. False: it stopped because the journal is full. */
+/*
+ * Sends and journals the rows that nothing else has written meanwhile, and
+ * counts them in r. Returns false if it stopped because the journal is full.
+ */
 bool repair_write(struct ledger_turn *t, struct repair_record *r,
 		  const Synod__Command__Repair *c);
 

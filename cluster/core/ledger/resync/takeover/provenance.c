@@ -169,7 +169,7 @@ void provenance_forget_table(const struct kv *kv, uint32_t table_id,
 	forget_from(kv, start_of_table(table_id), OF_TABLE, x);
 }
 
-/* -- taking ---------------------------------------------------------------- */
+/* -- recording ------------------------------------------------------------- */
 static void put_digest(uint8_t out[DIGEST_BYTES], struct bytes image)
 {
 	const struct bytes values = image_decode(image).values;
@@ -337,7 +337,7 @@ void provenance_take_heads(struct ledger_turn *t)
 	}
 }
 
-/* -- asking ---------------------------------------------------------------- */
+/* -- queries --------------------------------------------------------------- */
 bool provenance_find(struct ledger_turn *t, const struct row *r,
 		     const struct ledger_claim *c, struct provenance *out)
 {

@@ -14,10 +14,11 @@
  * in between. Its data is in the current row's arena. */
 struct provenance {
 	int64_t first_us, last_us; /* stamps */
-	bool is_new;               /* the first one made the row */
+	bool is_new;               /* The first change inserted the row. */
 	bool is_verdict;           /* of several sides: provenance_join */
-	struct bytes base;  /* what that one was made from; empty: not known */
-	struct bytes image; /* what the last one left */
+	/* The row before the first change, or empty if that is unknown. */
+	struct bytes base;
+	struct bytes image; /* the row after the last change */
 	/* Digests of the last rows that the changes were made from. */
 	struct bytes ancestors;
 };

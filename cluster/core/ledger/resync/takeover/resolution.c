@@ -45,7 +45,7 @@ static void set_head(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, v->claim.maker, t->w->index);
 }
 
-/* -- one row counts as it is ----------------------------------------------- */
+/* -- one version wins unchanged -------------------------------------------- */
 static const struct policy_verdict kept = {
 	.rule = "kept",
 	.reason = "after a cluster recovery, this row was unknown to the "
@@ -129,8 +129,9 @@ static bool began_later(struct ledger_turn *t,
 
 /* Combines a side's changes into one. Returns false unless that is an insert or
  * an update with a complete base. */
-static bool tell(struct ledger_turn *t, const struct provenance_version *v,
-		 struct change *out)
+static bool combine_side_changes(struct ledger_turn *t,
+				 const struct provenance_version *v,
+				 struct change *out)
 {
 	if (is_absent(v))
 		return false;
@@ -166,7 +167,7 @@ static void arbitration(struct ledger_turn *t, struct row *r,
 	struct ledger_claim c = late->claim;
 	struct change told;
 
-	c.told = tell(t, late, &told) ? &told : NULL;
+	c.told = combine_side_changes(t, late, &told) ? &told : NULL;
 	if (rewound_is_alike(t, late->told.base, early->claim.image)) {
 		prevail(t, r, late, early, NULL);
 		return;
@@ -204,9 +205,9 @@ static bool has_third_side(const struct ledger_turn *t)
 
 /* Discards the resolved provenance. If a third side may still answer, the
  * result's provenance is kept for comparison with that answer. */
-static void close_case(struct ledger_turn *t, struct row *r,
-		       const struct provenance_version *first,
-		       const struct provenance_version *second)
+static void discard_provenance(struct ledger_turn *t, struct row *r,
+			       const struct provenance_version *first,
+			       const struct provenance_version *second)
 {
 	if (!has_third_side(t)) {
 		provenance_forget(t, r);
@@ -255,11 +256,11 @@ static bool decide(struct ledger_turn *t, struct row *r,
 		follow_writer(t, r, first, second);
 	else
 		prevail(t, r, &head, &other, &ordered);
-	close_case(t, r, first, second);
+	discard_provenance(t, r, first, second);
 	return true;
 }
 
-/* -- claims ---------------------------------------------------------------- */
+/* -- candidates ------------------------------------------------------------ */
 static bool is_taken_over(const struct ledger_turn *t,
 			  struct takeover_table *out)
 {

@@ -1,5 +1,7 @@
-/* "2p": struct takeover_state. "2t", table: struct takeover_table. Both
- * are rows of varints. */
+/*
+ * Key "2p" holds struct takeover_state, and "2t" with a table ID holds struct
+ * takeover_table. Both are stored as sequences of varints.
+ */
 #include "cluster/core/ledger/resync/takeover/takeover.h"
 
 #include <string.h>

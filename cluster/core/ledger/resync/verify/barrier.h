@@ -18,13 +18,15 @@ struct ledger_barrier {
 };
 struct ledger_barrier ledger_barrier_of(const struct kv *kv,
 					uint32_t connection_id);
-/* The entry that the apply tasks of the sync have to report; 0: none. */
+/* Returns the entry that the sync's apply tasks have to report, or 0. */
 uint64_t ledger_barrier_awaited(const struct kv *kv, uint32_t sync_id);
-/* That becomes this entry. */
+/* Makes the sync's apply tasks report the current entry. */
 void ledger_barrier_await(const struct ledger_world *w, uint32_t sync_id);
 
-/* Without a task, an operator's command asks, and the token is the index of
- * this entry. False: refused. */
+/*
+ * A command without a task is an operator's request, whose token is the index
+ * of this entry. Returns false if the command is rejected.
+ */
 bool ledger_barrier_take(const struct ledger_world *w,
 			 const Synod__Command__Barrier *in);
 

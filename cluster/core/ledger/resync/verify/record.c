@@ -11,7 +11,7 @@ enum {
 	RECORD_FORMAT = 1,
 	DIFFERENCE_PREFIX_BYTES = 1 + 4 + 1,
 	DIFFERENCE_KEY_BYTES = DIFFERENCE_PREFIX_BYTES + 16,
-	/* No table has this id: the bytes of all stored differences. */
+	/* This unused table ID stores the total size of all differences. */
 	TOTAL_ID = 0
 };
 
@@ -337,7 +337,10 @@ bool verification_are_differences(struct bytes items)
 	return !in.is_bad;
 }
 
-/* Many tables that differ cannot keep one more from showing its first rows. */
+/*
+ * Can another difference be stored? Each table has a minimum allowance, so that
+ * other tables cannot keep it from listing its first rows.
+ */
 static bool has_room(const struct record *r, uint64_t other_bytes, size_t len)
 {
 	const struct verification_run *run = &r->table.run;

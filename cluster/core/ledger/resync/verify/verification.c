@@ -16,9 +16,13 @@
 #include "proto/resend.h"
 
 enum { US_PER_S = 1000 * 1000, RETRY_S = 15, RETRY_DOUBLINGS = 7 };
-/* From a result to the run that a suspicion causes: 5 s to about 10 minutes. */
+/*
+ * After a suspicion, a run follows the last result by 5 s to about 10 minutes.
+ */
 enum { SUSPECT_S = 5, SUSPECT_DOUBLINGS = 7 };
-/* From a suspicion to the first run of a table, which may still be starting. */
+/*
+ * This is the delay if the table has no result yet, and may still be starting.
+ */
 enum { SUSPECT_FIRST_S = 15 };
 
 /* -- readers --------------------------------------------------------------- */
@@ -98,8 +102,10 @@ static int64_t scheduled_us(const struct verification_table *t,
 		return p->time_us + every_us;
 	const uint32_t n = p->n_attempts ? p->n_attempts - 1 : 0;
 
-	/* Each such attempt reads the other sides whole. While a site stays
-	 * away, the schedule must not turn into a loop. */
+	/*
+	 * Each partial attempt reads the other sides in full, so return to the
+	 * normal interval if a side stays offline.
+	 */
 	if (!p->is_total && n >= RETRY_DOUBLINGS)
 		return p->time_us + every_us;
 	return p->time_us +
@@ -136,7 +142,10 @@ static void copy_text(char *out, size_t cap, const char *text)
 	out[len] = '\0';
 }
 
-/* A run that began earlier would report rows as they no longer are. */
+/*
+ * Marks the result as outdated, and drops the run in progress, which would
+ * report rows that have changed since.
+ */
 static void outdate(const struct ledger_world *w, struct record *r)
 {
 	record_drop_run(r);
@@ -154,7 +163,7 @@ static bool is_capture(const struct ledger_world *w, uint32_t task_id,
 	       tasks_is_owner(w->tasks, task_id, epoch);
 }
 
-/* NULL: the table is not in force, or another capture verifies it. */
+/* Returns NULL if the table is not current, or another capture verifies it. */
 static const struct catalog_table *
 table_of_task(const struct ledger_world *w, uint32_t task_id, uint32_t table_id)
 {
@@ -273,7 +282,7 @@ static void announce(struct record *r, const struct verification_run *before,
 		tally(&news->found, r->table_id, n);
 		t->is_announced = true;
 	}
-	/* A side that was away may still have them. */
+	/* A side that was not compared may still differ. */
 	if (n == 0 && t->is_announced &&
 	    t->problem.obstacle <= VERIFICATION_UNREADABLE) {
 		tally(&news->gone, r->table_id, 0);
@@ -281,8 +290,11 @@ static void announce(struct record *r, const struct verification_run *before,
 	}
 }
 
-/* What a repair could not fix must not start the next one, or the two would
- * alternate without rest. It waits for the schedule, or for an operator. */
+/*
+ * Does this run only check a repair? Its differences must not start another
+ * automatic repair, or the two would alternate forever. They wait for the
+ * schedule or for an operator.
+ */
 static bool only_checks_repair(const struct verification_table *t)
 {
 	return t->repaired_index > t->result.begun_index &&
@@ -384,7 +396,7 @@ void verification_outdate_source(const struct ledger_world *w,
 			verification_outdate(w, t->table->id);
 }
 
-/* A table that takes long to verify rests in proportion. */
+/* Returns the delay before the next run, which is longer for a slow table. */
 static int64_t rest_us_of(const struct verification_table *t, uint32_t n)
 {
 	const int64_t least_us =
@@ -490,7 +502,7 @@ static void follow_sides(struct record *r, const struct catalog_table *was,
 
 	if (was->members == t->members)
 		return;
-	/* Its id may be given to another connection. */
+	/* A removed side's ID may be given to another connection. */
 	if (was->members & ~t->members) {
 		record_drop_result(r);
 		*p = (struct verification_problem){0};

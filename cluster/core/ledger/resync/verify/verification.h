@@ -63,7 +63,7 @@ struct verification_run {
 	uint64_t n_rows;      /* of the first side, so far */
 	uint64_t n_estimate;  /* of its rows in all; 0: not known */
 	uint64_t n_differing[VERIFICATION_KIND__N]; /* exact */
-	uint64_t n_moving;               /* rows that never stood still */
+	uint64_t n_moving;               /* rows that kept changing */
 	uint64_t n_listed, listed_bytes; /* differences that are stored */
 	uint64_t digest;                 /* of those */
 };
@@ -150,7 +150,7 @@ struct verification_walk {
 	bool has_begun;
 	uint8_t key_digest[16];
 };
-/* In the order of a digest of their keys. False: the end. */
+/* Iterates in the order of the keys' digests. Returns false at the end. */
 bool verification_difference_next(const struct kv *kv, uint32_t table_id,
 				  struct verification_walk *walk,
 				  struct verification_difference *out);
@@ -192,11 +192,13 @@ int verification_take_verified(const struct ledger_world *w,
 /* -- what outdates a result ------------------------------------------------ */
 /* Rows of the table were resynchronized, or are about to be. */
 void verification_outdate(const struct ledger_world *w, uint32_t table_id);
-/* Likewise of all tables that this connection is a source of. */
+/* Does the same for all tables of which this connection is a source. */
 void verification_outdate_source(const struct ledger_world *w,
 				 uint32_t connection_id);
-/* The sides may have come to differ. The table is verified early, and a run in
- * progress continues. Suspicions that keep coming are followed less often. */
+/*
+ * The sides may have come to differ. The table is verified early, and a run in
+ * progress continues. Repeated suspicions are handled with an increasing delay.
+ */
 void verification_suspect(const struct ledger_world *w, uint32_t table_id,
 			  int64_t time_us);
 /* A dead letter is replayed. If a run has reported its row, or may be about to,
