@@ -7,7 +7,10 @@ static void send_announcement(struct apply *a)
 
 	body.task_id = a->spec->id;
 	body.epoch = a->spec->epoch;
-	/* Not beyond a held refill, or the next owner would not find it. */
+	/*
+	 * The progress must not pass an unfinished refill, or the next owner
+	 * would not find that refill.
+	 */
 	apply_progress(a, &body.applied, &body.upto);
 	apply_safe(a, &body.safe_applied, &body.safe_upto);
 	body.is_begin = true;

@@ -163,8 +163,10 @@ static int before_group(struct apply *a, struct err *e)
 	return rc;
 }
 
-/* This compares positions, because a task that finds nothing to write may be
- * mistaken. What follows a live period is not for the target. */
+/*
+ * Has the task read all entries of its live period? This compares positions,
+ * because finding nothing to write does not prove it.
+ */
 static bool is_caught_up(const struct apply *a)
 {
 	return a->upto >= (a->driver->log_end ? a->driver->log_end

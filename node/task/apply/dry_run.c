@@ -16,8 +16,10 @@ enum {
 	/* A report is sent early with this many refusals, and takes no more
 	 * than twice as many. */
 	REPORT_REFUSALS = 250,
-	/* Tables are described again after this long, or after so many times as
-	 * long as describing them took. */
+	/*
+	 * Tables are described again after this long, or after DESCRIBE_SHARE
+	 * times as long as describing them took.
+	 */
 	DESCRIBE_EVERY_US = 10 * 1000 * 1000,
 	DESCRIBE_SHARE = 100,
 	DRY_RUN_ENTRIES = 64, /* of one step */
@@ -261,7 +263,7 @@ static int count_entry(struct apply *a, const struct task_entry *entry,
 	return rc;
 }
 
-/* 1: the log may have more. */
+/* Returns 1 if the log may have more entries. */
 static int count_entries(struct apply *a, struct err *e)
 {
 	struct dry_run *d = a->dry_run;
@@ -394,7 +396,7 @@ int64_t dry_run_step(struct apply *a)
 	return rc ? 0 : left_us;
 }
 
-/* -- its life -------------------------------------------------------------- */
+/* -- opening and closing --------------------------------------------------- */
 int dry_run_open(struct apply *a, struct err *e)
 {
 	struct dry_run *d = a->dry_run = mem_zero(1, sizeof *d);

@@ -59,8 +59,7 @@ void monitor_sending(struct apply *a, const struct apply_group *g);
 void monitor_written(struct apply *a, size_t n_rows);
 void monitor_rolled_back(struct apply *a, const struct apply_group *g);
 
-/* -- key_ranges.c -----------------------------------------------------------
- */
+/* -- key_ranges.c ---------------------------------------------------------- */
 /* Checks the sequences between two groups. Errors are the target's. */
 int sequences_step(struct apply *a, struct err *e);
 /* Has them checked and reported again, because status has been overwritten. */

@@ -1,6 +1,8 @@
-/* Sets a replica's columns to NULL after they were removed from the sync
+/*
+ * Sets a replica's columns to NULL after they were removed from the sync
  * (Side.cleared). They may be confidential, so the values are not journaled.
- * The task's thread. */
+ * This runs on the task's thread.
+ */
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row/image.h"
 #include "connectors/common/sql/create.h"
@@ -32,7 +34,9 @@ static void read_resync(const struct kv *kv, void *arg)
 	q->is_pending = resync_replica_requested(kv, q->copy) != 0;
 }
 
-/* No change that has the columns may be left to write. */
+/*
+ * The columns are cleared only after the last change that has them is written.
+ */
 static bool is_clearing_due(struct apply *a, const struct catalog_table *t)
 {
 	struct resync_query q = {

@@ -21,8 +21,10 @@ struct restored {
 
 enum {
 	MONITOR_RESEND_US = 1000 * 1000, /* a report may have been lost */
-	/* If a table stays empty after so many refills, its triggers are taken
-	 * to redirect the rows. */
+	/*
+	 * If a table stays empty after this many refills, its triggers are
+	 * taken to redirect the rows.
+	 */
 	MONITOR_REFILLS_MAX = 3,
 	/* By then apply_sight.touch has stopped moving for our own write. */
 	MONITOR_QUIET_US = LIMIT_SIGHT_MS * 1000,
@@ -36,7 +38,10 @@ enum {
 struct monitor_table {
 	uint32_t id;
 	bool is_watched;
-	/* A part is switched off, so rows that others write prove nothing. */
+	/*
+	 * A flag leaves part of it to another job, so foreign writes are
+	 * normal.
+	 */
 	bool is_shared;
 	struct replica_observation reported; /* what the ledger has */
 	struct apply_sight seen;             /* stamp 0: nothing yet */
@@ -49,14 +54,14 @@ struct monitor_table {
 	bool is_written, is_emptied; /* by us, since the last look */
 	const char *loss;            /* not in the ledger yet; or NULL */
 	bool keeps_extra;            /* the resynchronization deletes nothing */
-	uint64_t loss_at;            /* what was decided when it was noticed */
+	uint64_t loss_at;  /* last decided entry when it was noticed */
 	uint64_t asked_at; /* likewise, of the last monitor_resynchronize */
 	unsigned n_futile_refills;
 	int64_t resume_us, rest_us; /* the sample is not checked before */
 	bool is_sent;               /* rows of it are being written */
 	int64_t quiet_us;        /* MONITOR_QUIET_US after the last of them */
 	bool was_quiet;          /* at the last look, and ever since */
-	uint64_t suspected_at;   /* what was decided then; 0: no suspicion */
+	uint64_t suspected_at;   /* last decided entry at the suspicion, or 0 */
 	bool wants_verification; /* for that, and none is due already */
 };
 

@@ -107,7 +107,11 @@ static void note_loss(struct apply *a, struct monitor_table *t, const char *why)
 	a->check->monitor.report_us = 0;
 }
 
-/* is_proof: only a cascade could explain the sign in an intact table. */
+/*
+ * Raises a suspicion. is_proof says that in an intact table only a cascade
+ * could explain the sign, so that it needs no verification if there can be
+ * none.
+ */
 static void note_sign(struct apply *a, size_t at, struct loss_sign sign,
 		      bool is_proof)
 {
@@ -156,8 +160,11 @@ static void suspect_table(struct apply *a, struct monitor_table *t)
 		t->suspected_at = apply_decided(a);
 }
 
-/* True: the sign may be a manual edit, so the table is only verified early.
- * may_refill: `repair: propose` may still send the rows that are missing. */
+/*
+ * Decides whether a sign that may be a manual edit only causes an early
+ * verification, and returns true if so. may_refill allows `repair: propose` to
+ * send the missing rows nevertheless.
+ */
 static bool leave_to_verification(struct apply *a, struct monitor_table *t,
 				  bool may_refill)
 {
@@ -169,7 +176,10 @@ static bool leave_to_verification(struct apply *a, struct monitor_table *t,
 	return true;
 }
 
-/* The target's own cascades may remove rows again and again. */
+/*
+ * Delays the table's next check, because the target's own cascades may remove
+ * rows again and again.
+ */
 static void back_off_table(struct apply *a, struct monitor_table *t)
 {
 	const int64_t most_us = (int64_t)LIMIT_SIGHT_CALM_MS * 1000;
@@ -363,7 +373,7 @@ void monitor_rolled_back(struct apply *a, const struct apply_group *g)
 	}
 }
 
-/* -- looking --------------------------------------------------------------- */
+/* -- inspecting ------------------------------------------------------------ */
 /* Checks the first and last key of a table whose stamp is unchanged. Returns
  * false if they could not be confirmed. */
 static bool judge_ends(struct inspection *l, size_t at,
@@ -408,8 +418,10 @@ static void read_back_samples(struct apply *a)
 	x->has_unread = false;
 }
 
-/* VACUUM and ALTER give a table another stamp, too. They must not cost it the
- * rows that somebody else has put there. */
+/*
+ * Might the new stamp be due to a VACUUM or an ALTER? The resynchronization
+ * must then not delete rows that others have inserted.
+ */
 static bool may_be_compacted(const struct monitor_table *t,
 			     const struct apply_sight *s)
 {
@@ -447,9 +459,11 @@ static void judge_new_stamp(struct inspection *l, size_t at,
 					       &l->reader) > 0);
 }
 
-/* The server does not say who wrote, so only a table that we have left alone
- * for a while shows the writes of others. While the target was closed, nobody
- * looked. */
+/*
+ * Schedules a verification if someone else may have written the table. The
+ * server does not say who wrote, so that shows only in a table that Synod has
+ * not written for a while. A table is also suspect after it was unmonitored.
+ */
 static void judge_touch(struct inspection *l, struct monitor_table *t,
 			const struct apply_sight *s, bool has_touch)
 {
@@ -581,7 +595,7 @@ static void end_round(struct apply *a)
 	x->next = 0;
 }
 
-/* The next look comes as soon as the table that was written last is quiet. */
+/* The next inspection is due once the table that was written last is quiet. */
 static int64_t until_next_look_us(const struct apply *a)
 {
 	int64_t quiet_us = 0;

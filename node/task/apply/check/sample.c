@@ -7,7 +7,7 @@
 
 enum {
 	RECENT_ROWS = 2 * SAMPLE_RING_ROWS,
-	/* An anchor is chosen among so many of the table's first rows. */
+	/* An anchor is chosen among this many of the table's first rows. */
 	ANCHOR_CANDIDATES = 16,
 };
 
@@ -46,7 +46,7 @@ void sample_forget(struct sample *s)
 }
 
 /* -- what is written ------------------------------------------------------- */
-/* True: the ring has the key. */
+/* Marks the key's row for reading back. Returns false if the ring lacks it. */
 static bool mark_unread(struct sample_ring *ring, struct bytes key)
 {
 	for (size_t i = 0; i < SAMPLE_RING_ROWS; i++)
@@ -186,7 +186,7 @@ int sample_read_back(struct sample *s, struct apply *a, size_t place)
 	return read_recent_rows(s, a, place, false);
 }
 
-/* Counting delays our writes, so it is rarer while there are any. */
+/* Counting delays our writes, so it is done less often while there are any. */
 static int check_row_count(struct sample *s, struct apply *a, size_t place)
 {
 	const int64_t row_us =
@@ -246,7 +246,10 @@ static void take_anchor(void *ctx, const struct reader_row *row)
 		value_buf_set(anchor, row->key);
 }
 
-/* A key that cannot be looked up would be a false alarm later. */
+/*
+ * Chooses an existing row as an anchor. A key that cannot be looked up is
+ * rejected, because it would cause a false alarm later.
+ */
 static int choose_anchor(struct value_buf *anchor, struct apply *a,
 			 size_t place, struct reader_handle **reader)
 {

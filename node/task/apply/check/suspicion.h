@@ -25,7 +25,7 @@ struct loss_sign {
 	bool counts_extra;
 };
 
-/* Zeroed, there is none. */
+/* A zeroed struct means that there is no suspicion. */
 struct suspicion {
 	enum suspicion_state state;
 	struct loss_sign sign;

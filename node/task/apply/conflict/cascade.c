@@ -10,10 +10,10 @@
 enum {
 	CASCADE_ROWS_MAX = 1000, /* of one group */
 	CASCADE_KEYS_US =
-		60 * 1000 * 1000, /* foreign keys are cached so long */
+		60 * 1000 * 1000, /* lifetime of cached foreign keys */
 };
 
-/* A row that goes, in the form of the target. */
+/* A row that will be deleted, in the target's form. */
 struct victim {
 	uint32_t table_id;
 	struct bytes key;
@@ -25,16 +25,15 @@ struct victim {
 struct walk {
 	struct apply *a;
 	const struct cascade_sink *sink;
-	struct reader_handle **readers; /* one a table of the task; or NULL */
+	struct reader_handle **readers; /* one for each table, or NULL */
 	struct map *gone;               /* digests of rows */
 	struct victim *queue;
 	size_t n_queued, cap, n_found;
-	/* The query at hand: for these victims of one table, and by this key.
-	 */
+	/* The current query is for these rows of one table, by this key. */
 	struct victim *parents;
 	size_t n_parents;
 	const struct row_deps_key *key;
-	/* A row that it returned equals none of them but by a collation. */
+	/* A returned row matched one of them only under a collation. */
 	bool is_ambiguous;
 	struct arena batch_arena; /* their values */
 	struct arena arena;
@@ -96,7 +95,7 @@ static int reader_of(struct walk *x, const struct connector_table *table,
 	return rc;
 }
 
-/* False: it is known to go already. */
+/* Records that the row will be deleted. Returns false if that was known. */
 static bool note_gone(struct walk *x, uint32_t table_id, struct bytes key)
 {
 	const uint64_t digest = task_row_digest(table_id, key);
@@ -142,7 +141,7 @@ static bool is_child_of(const struct row_deps_key *key,
 	return true;
 }
 
-/* The victim for which the query has returned this row; NULL: unknown. */
+/* Returns the victim for which the query returned this row, or NULL. */
 static struct victim *find_victim(struct walk *x, const struct reader_row *row)
 {
 	for (struct victim *v = x->parents; v < x->parents + x->n_parents; v++)
@@ -194,7 +193,9 @@ static bool is_referenced(const struct walk *x, uint32_t table_id,
 	return false;
 }
 
-/* The values are lent, so the referenced ones are encoded and decoded again. */
+/*
+ * The values are borrowed, so the referenced ones are copied by encoding them.
+ */
 static void take_parent(void *ctx, const struct reader_row *row)
 {
 	struct walk *x = ctx;
@@ -249,7 +250,10 @@ static bool wants_children(const struct walk *x, const struct victim *v,
 	return child && x->sink->is_wanted(x->sink->ctx, v->deleted, child);
 }
 
-/* False: the row is missing, or nothing can reference it by this key. */
+/*
+ * Copies the values that the key references. Returns false if the row is
+ * missing or one of them is not set.
+ */
 static bool copy_referenced(const struct victim *v,
 			    const struct row_deps_key *key, struct value *out)
 {
@@ -277,7 +281,7 @@ static int read_children(struct walk *x, const struct row_deps_key *key,
 			x->parents[x->n_parents++] = *v;
 	if (x->n_parents == 0)
 		return 0;
-	/* Rows that are known to go must not crowd out the others. */
+	/* Known victims must not use up the row limit. */
 	const struct reader_match match = {.fields = key->fields,
 					   .values = values,
 					   .n = key->n,
@@ -336,7 +340,9 @@ static int visit_victims(struct walk *x, size_t first, struct err *e)
 }
 
 /* -- a group --------------------------------------------------------------- */
-/* What refers to a row that only gets another key follows it. */
+/*
+ * A key change is not a delete, because the referring rows follow the new key.
+ */
 static bool is_delete(const struct group *g, size_t i)
 {
 	const struct change *c = &g->rows[i].change;

@@ -16,8 +16,11 @@ struct cascade_sink {
 		    const struct change *child);
 };
 
-/* For the deletes of the group from row `first` on. Rows that the group deletes
- * itself are passed over. ERR_LIMIT: there are more than the journal takes. */
+/*
+ * Finds the rows to which the group's deletes from row `first` on cascade,
+ * except for those that the group deletes itself. Returns ERR_LIMIT if there
+ * are too many to journal.
+ */
 int cascade_read(struct apply *a, size_t first, const struct cascade_sink *sink,
 		 struct err *e);
 

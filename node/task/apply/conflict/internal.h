@@ -59,7 +59,7 @@ struct commit_barrier {
 
 struct apply_echo {
 	struct value_buf history; /* proto/echo_history.h */
-	struct value_buf mark;    /* of the transaction at hand */
+	struct value_buf mark;    /* of the current transaction */
 	/* The checkpoint of the last blind write to each of apply.tables, and
 	 * to any of them. NULL: the target keeps no history. */
 	uint64_t *blind_indexes;

@@ -19,8 +19,10 @@
 enum {
 	OMIT_TURNS = 100,           /* consecutive omissions of one row */
 	OMIT_REST_US = 1000 * 1000, /* a pause that resets that count */
-	/* With so many entries of lag, the log is asked too, because the target
-	 * may have forgotten which rows are newer. */
+	/*
+	 * With this many entries of lag, the log is asked too, because the
+	 * target may have forgotten which rows are newer.
+	 */
 	OMIT_BEHIND = 256,
 	/* The same applies after lagging for this long. */
 	OMIT_LATE_US = 1000 * 1000,
@@ -33,7 +35,11 @@ static bool is_change(const struct apply_row *row)
 	enum change_op op = row->change.op;
 
 	if (row->change.is_erasure)
-		return false; /* nor that, because the row is not in flight */
+		/*
+		 * An erased row is not in flight, so its delete is not repeated
+		 * either.
+		 */
+		return false;
 	return op == CHANGE_PUT ||
 	       (op == CHANGE_PATCH && !row->change.is_early) ||
 	       (op == CHANGE_DELETE && !row->change.is_key_changed) ||
@@ -219,8 +225,10 @@ void omit_known(struct apply *a)
 	find_separable_key_changes(a);
 	if (!omit_is_on(a) || g->n_complete == 0 || !a->ports->overtaken)
 		return;
-	/* An earlier attempt may have gone over the change that the log knows,
-	 * and the mark would say that the target still has it. */
+	/*
+	 * An earlier attempt may have overwritten the target's newer change.
+	 * The mark would then wrongly say that the target still has it.
+	 */
 	if (durability_is_uncertain(a))
 		return;
 	struct ledger_place *places =

@@ -1,19 +1,20 @@
-/* Rows that a change is about to overwrite in a two-way table, while the
- * target's capture may have missed writes there. They are read first and
- * reported to the ledger (Difference.is_overwritten), which decides whether
- * they are a conflict: cluster/core/ledger/resync/gap/uncaptured.h. The change
- * is then written as usual.
+/*
+ * Reports the rows that a change is about to overwrite in a bidirectional
+ * table, if the target's capture may have missed writes to them. The ledger
+ * (Difference.is_overwritten) decides whether they are a conflict; see
+ * cluster/core/ledger/resync/gap/uncaptured.h. The change is then written as
+ * usual. A row is read first in these cases:
  *
- * Writes may have been missed while the table is being resynchronized, as long
- * as the capture has not shown that it works, and where the target calls a row
- * newer than the log. A side that is being resynchronized may also have made
- * its change without the row that is here, or send a row that was deleted here.
- * In the initial load the target may have a row that the rules of its columns
- * protect. And an insert may meet a row that a cascade has deleted only on the
- * inserting side.
+ * - The table is being resynchronized, the capture has not yet shown that it
+ *   works, or the target has called the row newer than the log.
+ * - The source is being resynchronized. It may have made its change without the
+ *   target's row, or may send a row that was deleted here.
+ * - During the initial load, column rules may protect the target's row.
+ * - An insert may meet a row that a cascade deleted only on the inserting side.
  *
- * A transaction that is written in pieces cannot stop for a report. So all its
- * pieces are checked in a pass of their own, before the first is written. */
+ * A transaction that is written in pieces cannot stop for a report, so all its
+ * pieces are checked in a separate pass before the first is written.
+ */
 #include "node/task/apply/conflict/overwrite.h"
 
 #include <stdlib.h>
@@ -35,7 +36,7 @@ enum {
 
 	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
 	OVERWRITE_REPLAYED_MAX = 100000, /* then all of them are forgotten */
-	/* So long after a row was omitted the target may lack that version. */
+	/* For this long after an omission, the target may lack that version. */
 	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
 };
 
@@ -125,7 +126,7 @@ static bool has_digest(const struct map *set, uint64_t digest)
 	return set && map_get(set, key_of_digest(&digest), &unused);
 }
 
-/* False: the set has it already. */
+/* Returns false if the set already has the digest. */
 static bool add_digest(struct map **set, uint64_t digest)
 {
 	if (has_digest(*set, digest))
@@ -136,8 +137,10 @@ static bool add_digest(struct map **set, uint64_t digest)
 	return true;
 }
 
-/* False: the transaction has written that row before. An empty key stands for
- * a TRUNCATE. */
+/*
+ * Returns false if the transaction has written the row before. An empty key
+ * stands for a TRUNCATE.
+ */
 static bool note_written(struct overwrite *o, uint32_t table_id,
 			 struct bytes key)
 {
@@ -160,7 +163,7 @@ static bool overwrites(const struct apply_row *row)
 	       row->change.key.len;
 }
 
-/* A restored side has sent it without knowing whether it was deleted here. */
+/* Might a restored side be sending a row that was deleted here? */
 static bool may_revive(const struct apply_row *row)
 {
 	return apply_row_may_be_past(row) &&
@@ -168,8 +171,10 @@ static bool may_revive(const struct apply_row *row)
 		row->kind == TXN_SEGMENT);
 }
 
-/* A side that has a gap has read it. It may have been deleted in a gap here. */
-static bool is_healed(const struct apply_row *row)
+/*
+ * Was it read by a resynchronization? It may have been deleted in a gap here.
+ */
+static bool is_resynchronized_row(const struct apply_row *row)
 {
 	return apply_row_may_be_past(row) && row->kind == TXN_HEAL;
 }
@@ -187,9 +192,11 @@ void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects)
 	}
 }
 
-/* The target has called it newer. If a gap hides that write, it also hides that
- * the row was omitted. An omitted version is still on the other sides then, and
- * they report it; an omitted delete has left nothing. */
+/*
+ * Has the target called the row newer? If a gap hides that write, it also hides
+ * that the row was omitted. An omitted version is still on the other sides
+ * then, and they report it; an omitted delete has left nothing.
+ */
 static bool is_suspect(const struct apply *a, size_t i)
 {
 	const struct apply_row *row = &a->group.rows[i];
@@ -226,7 +233,7 @@ static bool do_gaps_overlap(struct overwrite_check *c,
 	return c->do_gaps_overlap;
 }
 
-/* It writes nothing, and only makes the target report its row. */
+/* Is it a row that writes nothing, and only makes the target report its own? */
 static bool is_question(const struct apply_row *row)
 {
 	return row->kind == TXN_HEAL && row->change.op == CHANGE_ABSENT &&
@@ -241,8 +248,10 @@ static bool follows_question(const struct apply *a, const struct apply_row *row)
 	       apply_is_same_row(row - 1, row);
 }
 
-/* A resolution has no source. While any side is resynchronized, it may rest on
- * that side's row, and delete another version here. */
+/*
+ * Is it a delete from a conflict resolution while a side is resynchronized? It
+ * may then be based on that side's row, and delete another version here.
+ */
 static bool is_blind_delete(struct overwrite_check *c,
 			    const struct apply_row *row)
 {
@@ -310,12 +319,12 @@ enum overwrite_risk overwrite_risk_of_row(struct overwrite_check *c,
 	const bool is_known =
 		row->index <= c->a->lost || may_revive(row) ||
 		is_blind_delete(c, row) || reuses_key(c->a, row) ||
-		(is_healed(row) &&
+		(is_resynchronized_row(row) &&
 		 (follows_question(c->a, row) || do_gaps_overlap(c, row)));
 
 	if (!is_known && risk <= RISK_UNPROVEN && overwrite_may_erase(c, row))
 		return RISK_LOADING;
-	if (!is_known && is_healed(row) && risk == RISK_SOURCE)
+	if (!is_known && is_resynchronized_row(row) && risk == RISK_SOURCE)
 		return c->is_capture_unproven ? RISK_UNPROVEN : RISK_NONE;
 	return is_known && risk != RISK_LOADING && row->table->is_two_way &&
 			       row->table->side->is_source
@@ -358,7 +367,7 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 			  row->change.key))
 		return false;
 	return overwrites(row) || may_revive(row) ||
-	       (is_healed(row) &&
+	       (is_resynchronized_row(row) &&
 		overwrite_risk_of_row(c, row) != RISK_LOADING) ||
 	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
@@ -416,8 +425,11 @@ static void choose_rows(struct overwrite_check *c)
 	}
 }
 
-/* -- what is there --------------------------------------------------------- */
-/* Is it the row that the change was made from? Empty: there is none. */
+/* -- what the target has --------------------------------------------------- */
+/*
+ * Does the target have the row from which the change was made? `existing` is
+ * empty if it has no row.
+ */
 static bool is_expected(struct apply *a, const struct apply_row *row,
 			struct bytes existing)
 {
@@ -427,10 +439,12 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 	const bool is_read = c->op == CHANGE_READ;
 
 	if (!existing.len)
-		return is_read ? !may_revive(row) && !is_healed(row)
+		return is_read ? !may_revive(row) && !is_resynchronized_row(row)
 			       : c->is_insert || row->is_insert ||
 					 c->op == CHANGE_DELETE;
-	/* It is going to be APPLY_DIFFERS, which counts unless it is replayed.
+	/*
+	 * The write will report APPLY_DIFFERS, which suffices unless the entry
+	 * is being applied again.
 	 */
 	if (is_read && row->index > a->lost)
 		return true;
@@ -495,9 +509,11 @@ bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 				  apply_row_digest(row) + report->origin));
 }
 
-/* One for each probe, for the caller to free: the log has a change that the
- * target made after this one was sent. It may have brought the row, so an
- * insert or a delete no longer explains that the row is missing. */
+/*
+ * Returns a flag for each probe, in an array that the caller frees: does the
+ * log have a change that the target made after this one was sent? That may have
+ * created the row, so an insert or a delete no longer explains its absence.
+ */
 static bool *find_overtaken(struct overwrite_check *c)
 {
 	const struct apply *a = c->a;
@@ -511,7 +527,7 @@ static bool *find_overtaken(struct overwrite_check *c)
 		const struct apply_row *row = &a->group.rows[c->rows[i]];
 
 		places[i] = apply_place(a, row, row->change.key);
-		/* A verdict sends the target's own row in the same entry. */
+		/* A resolution sends the target's own row in the same entry. */
 		places[i].index -= row->change.op != CHANGE_DELETE;
 	}
 	(void)a->ports->overtaken(a->ports->ctx, places, c->n, is_overtaken);
@@ -538,7 +554,10 @@ origin_of_report(struct overwrite_check *c, const struct apply_row *row,
 	return overwrite_origin_of_risk(overwrite_risk_of_row(c, row));
 }
 
-/* Several deliveries of an entry may share an ordinal: they are counted. */
+/*
+ * Reports the unexpected rows. They are numbered by their position in the
+ * entry, because several deliveries may share an ordinal.
+ */
 static void report_rows(struct overwrite_check *c,
 			const struct apply_rejects *rejects)
 {
@@ -681,8 +700,10 @@ bool overwrite_has_risk(struct apply *a)
 	return has_risk;
 }
 
-/* The piece was checked and not written. After the last one the transaction
- * begins again. */
+/*
+ * Moves past a piece that was only checked. After the last one, the transaction
+ * starts over in order to be written.
+ */
 static int pass_piece(struct apply *a, struct err *e)
 {
 	if (!piece_has_next(a)) {

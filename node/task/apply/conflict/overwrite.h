@@ -51,7 +51,7 @@ bool overwrite_has_source_gap(const struct apply *a, uint32_t table_id,
 			      connection_set sources);
 Synod__Command__Difference__Origin
 overwrite_origin_of_risk(enum overwrite_risk risk);
-/* False: an earlier check of the group has reported the same. */
+/* Returns false if an earlier check of the group made the same report. */
 bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 			   const struct overwritten *report);
 
@@ -69,7 +69,7 @@ static inline bool overwrite_is_backfill(const struct apply_row *row)
  * the target's row, or empty before that is read. */
 bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 			      struct bytes existing);
-/* The same of any row of the group. */
+/* Returns true if that applies to any row of the group. */
 bool overwrite_has_backfill(struct apply *a);
 /* The target's row without the columns that a backfill writes earlier in the
  * group than row `at`. The result lives in the group's arena. */
@@ -80,15 +80,17 @@ struct bytes overwrite_hide_backfilled(struct apply *a, size_t at,
 /* May the row empty a column that the target's initial load has yet to read? */
 bool overwrite_may_erase(struct overwrite_check *c,
 			 const struct apply_row *row);
-/* The same of any piece of a large transaction. */
+/* Returns true if that may apply to any piece of a large transaction. */
 bool overwrite_may_erase_any(const struct overwrite_check *c);
 
 /* -- overwrite_indirect.c -------------------------------------------------- */
 /* A TRUNCATE of a captured table whose own log will not list the rows. */
 bool overwrite_is_unlogged_truncate(const struct apply *a,
 				    const struct apply_row *row);
-/* Both fail only for an error that passes; other rows that cannot be read are
- * named in an event. */
+/*
+ * Both fail only on a transient error. If rows cannot be read for another
+ * reason, an event reports that.
+ */
 int overwrite_report_truncates(struct overwrite_check *c, struct err *e);
 int overwrite_report_cascades(struct overwrite_check *c, struct err *e);
 

@@ -5,8 +5,10 @@
 #include "node/task/apply/target/target.h"
 
 enum {
-	/* A capture that reports a problem counts as working while its echoes
-	 * keep coming at least so often. A TRUNCATE waits so long for one. */
+	/*
+	 * A capture that reports a problem counts as working while its echoes
+	 * arrive at least this often. A TRUNCATE waits this long for one.
+	 */
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
 };

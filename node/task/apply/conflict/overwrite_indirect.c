@@ -40,8 +40,10 @@ static void warn_of_truncate(struct apply *a, const struct apply_row *row)
 		   row->table->side->table);
 }
 
-/* The target cannot call its rows newer, so a capture that reports a problem
- * counts at once. */
+/*
+ * The target cannot report truncated rows as newer, so any problem of its
+ * capture counts as a risk at once.
+ */
 static enum overwrite_risk risk_of_truncate(struct overwrite_check *c,
 					    const struct apply_row *row)
 {
@@ -139,9 +141,11 @@ static void report_child(void *ctx, const struct apply_row *deleted,
 			     .origin = overwrite_origin_of_risk(risk)});
 }
 
-/* Wider than for the row of a change. The target cannot call a child newer, so
- * a capture that reports a problem counts at once; and the delete may be a
- * verdict, which has no source. */
+/*
+ * Returns the risk for rows that a cascade deletes. The target cannot report a
+ * child as newer, so any problem of its capture counts at once. A gap on any
+ * side counts too, because the delete may come from a conflict resolution.
+ */
 static enum overwrite_risk find_any_risk(const struct apply *a)
 {
 	for (size_t i = 0; i < a->tables.n; i++)
@@ -151,8 +155,10 @@ static enum overwrite_risk find_any_risk(const struct apply *a)
 	return a->ports->is_captured(a->ports->ctx) ? RISK_NONE : RISK_UNPROVEN;
 }
 
-/* Asking for each table costs a pass over a position, which lists all tables.
- * One pass for each side shows when that is needless. */
+/*
+ * A quick check that parses each side's position once. Checking the risk of
+ * each table would parse it once per table.
+ */
 static bool may_have_risk(const struct overwrite_check *c)
 {
 	const struct apply *a = c->a;

@@ -18,7 +18,7 @@ struct stale_reads {
 		uint64_t digest, index;
 	} * deletes;
 	size_t n_deletes, cap;
-	uint64_t index; /* of the entry at hand */
+	uint64_t index; /* of the current entry */
 };
 
 static int by_digest(const void *a, const void *b)

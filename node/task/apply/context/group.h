@@ -15,7 +15,7 @@ struct group {
 	struct apply_row *rows;
 	bool *is_excluded; /* for each row: it is not sent to the target */
 	size_t n, cap;
-	size_t rows_max;  /* so many rows make it full; see group_pace() */
+	size_t rows_max;  /* this many rows make it full; see group_pace() */
 	size_t n_changes; /* rows other than CHANGE_READ */
 	size_t n_ends;    /* rows with is_end */
 	int64_t stamp_us; /* the source's commit time of the newest row */

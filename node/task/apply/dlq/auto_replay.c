@@ -50,7 +50,7 @@ struct rule_violation {
 
 struct waiter {
 	struct retry_sample_row letter;
-	bool is_unfit, is_referred; /* these have rests of their own */
+	bool is_unfit, is_referred; /* these have their own back-off */
 };
 
 /* One scan of all waiting dead letters, a page at a time. */
@@ -60,7 +60,7 @@ struct replay_scan {
 	struct arena arena; /* lends to its rows */
 	struct apply_row *rows;
 	size_t n, cap;
-	struct waiter *waiters; /* one a row, of all */
+	struct waiter *waiters; /* one for each row, of all pages */
 	size_t n_waiters, cap_waiters;
 	struct rule_violation *broken;
 	size_t n_broken, cap_broken;
@@ -120,7 +120,7 @@ void auto_replay_note_write(struct apply *a)
 }
 
 /* -- which ones ------------------------------------------------------------ */
-/* The last change of a chain is what the row is going to be. */
+/* Finds the last queued change, which gives the row's final state. */
 static bool last_of_chain(struct bytes changes, struct change *out)
 {
 	struct value_reader in = value_reader(changes);
@@ -471,7 +471,7 @@ int64_t auto_replay_wait_us(const struct apply *a, int64_t wait_us)
 {
 	int64_t left_us = a->dlq->auto_replay.due_us - apply_now(a);
 
-	/* What nobody looks at is due for ever. */
+	/* A scan that never runs would stay due, and cause a busy loop. */
 	if (!a->dlq->auto_replay.is_on || !a->spec->connector->apply.refer ||
 	    left_us >= wait_us)
 		return wait_us;

@@ -72,9 +72,11 @@ static bool is_lost(const struct apply *a, const struct apply_row *row)
 	return row->table->is_two_way && row->index <= a->lost;
 }
 
-/* A restored target gets again a one-way row that it had applied. That row came
- * before the dead letters of its key, so it does not wait for them, and the
- * ledger would not accept it as one. */
+/*
+ * Had a restored one-way target already applied this row? It then precedes the
+ * dead letters of its key, so it does not wait for them, and the ledger would
+ * not accept it as one.
+ */
 static bool was_applied(const struct apply *a, const struct apply_row *row)
 {
 	return !row->table->is_two_way && a->applied < a->lost &&
@@ -311,7 +313,6 @@ static bool is_plain_delete(const struct apply_row *row)
 	       !keyless_is(row->table->table);
 }
 
-/* Later changes of refused rows wait behind them. */
 void dlq_queue_followers(struct apply *a)
 {
 	struct dlq_entries *l = &a->dlq->letters;
@@ -425,8 +426,11 @@ static void refuse_key(struct apply *a, size_t row,
 	refuse_row(&a->dlq->letters, row, ERR_DATA, text);
 }
 
-/* It has no key under which it could wait in the ledger, and a replay would
- * make consumers forget the rows that came after it. */
+/*
+ * Skips a rejected TRUNCATE event. It has no key under which it could be a dead
+ * letter, and a replay would make consumers discard the rows that came after
+ * it.
+ */
 static void skip_truncate(struct apply *a, size_t row, const char *why)
 {
 	const char *table = a->group.rows[row].table->side->table;

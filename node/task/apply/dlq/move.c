@@ -1,5 +1,7 @@
-/* Key changes that omit values, when they become dead letters
- * (docs/internals/design/versions.md). The task's thread. */
+/*
+ * Handles key changes that omit values when they become dead letters
+ * (docs/internals/design/versions.md). This runs on the task's thread.
+ */
 #include "base/check.h"
 #include "cluster/core/ledger/dead_letter/linked.h"
 #include "cluster/core/ledger/row/image.h"

@@ -6,7 +6,7 @@
 #include "node/task/apply/target/target.h"
 #include "proto/keyless.h"
 
-/* A last state may be made of several changes. */
+/* Only a replay of each change has origins; a final state may merge several. */
 static bool has_origins(const struct apply *a, const struct apply_row *row)
 {
 	return apply_wants_events(a) &&
@@ -89,7 +89,7 @@ int dlq_expand_replays(struct apply *a, struct err *e)
 
 		place.wants_origins = place.wants_revisions =
 			has_origins(a, row);
-		/* Without a key each change counts. */
+		/* In a table without a key, every change must be replayed. */
 		place.wants_history = apply_replays_history(a->spec->connector,
 							    row->table->side) ||
 				      keyless_is(row->table->table);

@@ -12,7 +12,7 @@ enum {
 	SAMPLE_ROWS_MIN = 4,
 	SAMPLE_ROWS_MAX = 32,
 	SAMPLE_PER_SUCCESS = 8,
-	/* A row has no waiting letter while its replay is under way. */
+	/* A row has no waiting dead letter while its replay is in progress. */
 	REPLAY_US = 10 * 1000 * 1000,
 };
 
@@ -97,7 +97,9 @@ static void see_row(struct retry_sample *b, const struct retry_sample_row *row)
 	put_attempt(b, row->row, &a);
 }
 
-/* Forgets the rows that wait no longer. Returns how many of them had rested. */
+/*
+ * Forgets the rows that no longer wait, and counts those that had backed off.
+ */
 static size_t forget_written(struct retry_sample *b,
 			     const struct retry_sample_scan *look)
 {
@@ -142,7 +144,7 @@ static int by_rank(const void *a, const void *b)
 				  : compare(x->number, y->number);
 }
 
-/* The letters of one row share a number, and are taken together. */
+/* The dead letters of one row share a number, and are sampled together. */
 static void take_sample(struct candidate *list, size_t n, size_t n_wanted,
 			bool *is_wanted)
 {
@@ -162,7 +164,7 @@ static void take_sample(struct candidate *list, size_t n, size_t n_wanted,
 	}
 }
 
-/* How many of the resting rows are retried now; sets when the next ones are. */
+/* Returns how many resting rows to retry now, and schedules the next sample. */
 static size_t plan_sample(struct retry_sample *b, size_t n_resting,
 			  size_t n_successes, int64_t now_us)
 {

@@ -1,15 +1,16 @@
-/* Back-off for rows that look ready and that the target refuses all the same:
- * their obstacle is one that no look-up sees, such as a trigger or a foreign
- * key on a column that is not replicated. Only an attempt shows that it is
- * gone.
+/*
+ * A back-off for rows that look ready but that the target still rejects. No
+ * look-up can see their obstacle, such as a trigger or a foreign key on a
+ * column that is not replicated, so only an attempt shows that it is gone.
  *
- * Such rows rest. A small sample of them is retried at growing intervals, each
- * time those that have rested longest. When rows of a sample get through, a
- * larger sample follows at once, so all rows arrive soon after a common
- * obstacle is gone. A row with new values does not rest.
+ * Such rows *rest*. A small sample of those that have rested longest is retried
+ * at growing intervals. If any succeeds, a larger sample follows at once, so
+ * all rows are written soon after a common obstacle is gone. A row with new
+ * values does not rest.
  *
- * Pure; owned by one thread. Zero it, use it, retry_sample_free. Nothing has to
- * survive: a new owner of the task tries each row once more. */
+ * The code is pure, and the struct belongs to one thread. Start with a zeroed
+ * one. It need not survive a failover: a new owner tries each row once more.
+ */
 #ifndef NODE_TASK_APPLY_DLQ_RETRY_SAMPLE_H
 #define NODE_TASK_APPLY_DLQ_RETRY_SAMPLE_H
 
@@ -30,8 +31,11 @@ struct retry_sample_row {
 	bool is_ready;        /* no look-up finds an obstacle */
 };
 
-/* Takes all waiting letters, and sets is_wanted (one per letter) of those that
- * are to be replayed now. is_settled: the target has passed the last replay. */
+/*
+ * retry_sample_choose() takes all waiting dead letters, and sets is_wanted for
+ * each that is to be replayed now. is_settled says that the target has passed
+ * the last replay.
+ */
 struct retry_sample_scan {
 	const struct retry_sample_row *rows;
 	size_t n;
@@ -40,7 +44,7 @@ struct retry_sample_scan {
 };
 void retry_sample_choose(struct retry_sample *b,
 			 const struct retry_sample_scan *look, bool *is_wanted);
-/* This letter is being replayed. */
+/* Records that this dead letter is being replayed. */
 void retry_sample_note(struct retry_sample *b,
 		       const struct retry_sample_row *row, int64_t now_us);
 void retry_sample_free(struct retry_sample *b);

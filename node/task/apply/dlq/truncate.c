@@ -99,7 +99,7 @@ static void add_written(struct reading *x, size_t at)
 	}
 }
 
-/* -- in its place ---------------------------------------------------------- */
+/* -- replacing it with deletes --------------------------------------------- */
 static int put_delete(struct apply *a, const struct apply_row *whole,
 		      struct bytes key, size_t at, struct err *e)
 {

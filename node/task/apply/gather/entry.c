@@ -69,7 +69,7 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 	row->is_cut = is_rest || d->kind == TXN_SEGMENT;
 }
 
-/* See refill_frees_key. */
+/* Adds a delete of the MOVE's new key before it; see refill_frees_key(). */
 static void push_delete_of(struct apply *a, const struct apply_row *move)
 {
 	struct apply_row *row = group_push(&a->group), made;
@@ -297,8 +297,11 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	return n;
 }
 
-/* Its transactions are independent of those around it, except that the rest of
- * an unfinished one follows the last release. */
+/*
+ * Adds the held changes of a release. Their transactions are independent of
+ * those around it, except that the rest of an unfinished one follows the last
+ * release.
+ */
 static int take_release(struct apply *a, uint64_t index, struct err *e)
 {
 	struct group *g = &a->group;

@@ -23,7 +23,9 @@ struct write_interval {
 
 /* Times are of the wall clock. */
 struct schedule {
-	/* Of the sync; NULL: none. At most one of them is set. */
+	/*
+	 * These are the sync's settings, or NULL. At most one of them is set.
+	 */
 	const Synod__Definition__Batching *batching;
 	const Synod__Definition__Fallback *fallback;
 	uint64_t first;    /* the oldest entry that waits; 0: none does */
@@ -53,7 +55,7 @@ struct net {
 	uint64_t whole;      /* the last one at which no transaction was open */
 	uint64_t obstacle;   /* the first that cannot be netted; 0: none */
 	connection_set open; /* sources whose transaction continues */
-	uint32_t *n_deletes; /* one a table: since its last write */
+	uint32_t *n_deletes; /* for each table, since its last write */
 	uint64_t n_changes;  /* that were read */
 	size_t n_rows, next; /* that are left of them */
 	/* These two outlive a batch. */

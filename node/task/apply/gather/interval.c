@@ -5,7 +5,7 @@
 #include "node/task/apply/gather/internal.h"
 
 enum {
-	/* So much log ends an interval early. */
+	/* This many bytes of log end an interval early. */
 	INTERVAL_BYTES = 64 << 20,
 	/* The longest interval for a load, a resynchronization or a replay. */
 	INTERVAL_URGENT_US = 2 * 1000 * 1000,

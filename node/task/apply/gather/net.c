@@ -22,7 +22,7 @@ enum {
 	/* A target that cannot get through a long transaction may still get
 	 * through short ones. */
 	FAILURES_MAX = 3,
-	/* A step reads about so much of the log. */
+	/* A step reads about this many bytes of the log. */
 	STEP_BYTES = 8 << 20
 };
 
@@ -123,7 +123,7 @@ static bool may_be_emptied(struct apply *a, size_t table,
 	       refill_may_wait(a, table);
 }
 
-/* 1: it cannot be netted. */
+/* Adds a change to the batch. Returns 1 if it must be written in order. */
 static int take_change(struct apply *a, const struct task_entry *entry,
 		       const struct delivery *d)
 {
@@ -156,7 +156,10 @@ static int take_change(struct apply *a, const struct task_entry *entry,
 					  !apply_row_may_insert(t->table, c),
 		.tells_cascades = tells_cascades};
 
-	/* A change from a parked key would park the new one in mid-batch. */
+	/*
+	 * Moving a key that has dead letters would block the new key in
+	 * mid-batch.
+	 */
 	if (!is_row_change(entry, d) ||
 	    !a->gather->net.constraints.tables[in.table].model ||
 	    may_be_emptied(a, in.table, c) ||
@@ -166,7 +169,7 @@ static int take_change(struct apply *a, const struct task_entry *entry,
 	return net_batch_add(a->gather->net.batch, &in);
 }
 
-/* 1: it cannot be netted. */
+/* Adds an entry to the batch. Returns 1 if it must be written in order. */
 static int take_entry(struct apply *a, const struct task_entry *entry,
 		      struct err *e)
 {
@@ -206,7 +209,7 @@ static void stop_before(struct apply *a, uint64_t obstacle)
 	a->gather->net.obstacle = obstacle;
 }
 
-/* 1: all of the batch was read; 0: not yet. */
+/* Returns 1 once the whole batch has been read, and 0 before that. */
 static int read_entries(struct apply *a, struct err *e)
 {
 	struct net *n = &a->gather->net;

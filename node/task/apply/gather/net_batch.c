@@ -76,7 +76,7 @@ void net_batch_commit(struct net_batch *b)
 /* -- storing and merging --------------------------------------------------- */
 static void store(struct net_batch *b, struct slot *s, struct bytes encoded)
 {
-	/* With room for values that get a little longer. */
+	/* Leave room for values that get a little longer. */
 	if (encoded.len > s->cap) {
 		s->cap = (uint32_t)(encoded.len + encoded.len / 8);
 		s->data = arena_alloc(&b->arena, s->cap);

@@ -36,7 +36,9 @@ struct net_batch;
 struct net_batch *net_batch_new(const struct net_table *tables, size_t n);
 void net_batch_free(struct net_batch *b); /* NULL is allowed */
 
-/* A PUT, PATCH, DELETE or MOVE. ERR_CORRUPT: its values cannot be read. */
+/*
+ * Adds a PUT, PATCH, DELETE or MOVE. Returns ERR_CORRUPT if it is unreadable.
+ */
 int net_batch_add(struct net_batch *b, const struct net_change *c);
 /* No source transaction continues after the changes so far. */
 void net_batch_commit(struct net_batch *b);

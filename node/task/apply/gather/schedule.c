@@ -1,11 +1,13 @@
-/* Schedule: when a target is written in batches, by choice (`batch_every`) or
+/*
+ * Schedule: when a target is written in batches, by choice (`batch_every`) or
  * because it is far behind (`breaker.fallback`). Changes wait in the log and
  * nowhere else.
  *
  *   in order ─a change is to wait─▶ waiting ─due─▶ released ─written─▶ in order
  *
  * A release covers what the log has at that moment. It is written as net
- * batches (net.h) where the target allows, and otherwise in order. */
+ * batches (net.c) where the target allows, and otherwise in order.
+ */
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/interface/features.h"
@@ -160,7 +162,7 @@ bool schedule_delays_switch(const struct apply *a, uint64_t first)
 		       .end != UINT64_MAX;
 }
 
-/* Capture, a comparison or a load would wait until the batch is due. */
+/* Would a capture, a comparison or a load have to wait for this batch? */
 static bool is_awaited(struct apply *a)
 {
 	const struct task_ports *p = a->ports;
@@ -177,7 +179,7 @@ static bool is_awaited(struct apply *a)
 	       (p->is_log_pinned && p->is_log_pinned(p->ctx));
 }
 
-/* 1: an entry that has come since ends the wait. */
+/* Returns 1 if a newer entry ends the wait. */
 static int look_ahead(struct apply *a, bool *has_more, struct err *e)
 {
 	struct schedule *s = &a->gather->schedule;
@@ -204,7 +206,7 @@ static int look_ahead(struct apply *a, bool *has_more, struct err *e)
 	return 0;
 }
 
-/* 1: the waiting entries are released. */
+/* Returns 1 if it has released the waiting entries. */
 static int release(struct apply *a, bool *has_more, struct err *e)
 {
 	struct schedule *s = &a->gather->schedule;

@@ -1,4 +1,4 @@
-/* Erased rows in an apply task (docs/internals/design/erasure.md). */
+/* Keeps erased rows from being written (docs/internals/design/erasure.md). */
 #include "base/check.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "node/task/apply/read/internal.h"

@@ -179,8 +179,10 @@ void flags_mask(struct apply *a, size_t n)
 	}
 }
 
-/* Does the row lack a value that is on under its key, and was not under one of
- * the other bucket? FLAG_BUCKETS: nothing was. */
+/*
+ * Does the row lack a value that is switched on in `bucket` but not in `other`?
+ * FLAG_BUCKETS stands for a bucket in which nothing is on.
+ */
 static bool lacks_gained_value(const struct flags_table *t,
 			       const struct apply_row *row, uint32_t bucket,
 			       uint32_t other)
@@ -237,7 +239,7 @@ static void resynchronize(struct filter *f, const struct apply_row *row,
 	f->a->read->flags.tables[place].is_caught_up = false;
 }
 
-/* -- rows: false, it is not written ---------------------------------------- */
+/* -- rows: the filters return false if a row is not written ---------------- */
 /* The key has left the share. Like a row that leaves a filter, it must not take
  * along the rows that refer to it, which the old job may own. */
 static void remove_old_key(struct change *c, struct bytes key)

@@ -95,8 +95,10 @@ static bool is_named(const struct connector_table *t, const struct err *e)
 	       (!e->about.table_id || e->about.table_id == t->table->id);
 }
 
-/* A load does not make up for events, and the replacement needs the same
- * privilege. */
+/*
+ * Should a former table be held instead of discarded? A reload cannot replace
+ * lost events, and the new table needs the same privilege anyway.
+ */
 static bool is_worth_holding(const struct apply *a,
 			     const struct catalog_table *t, const struct err *e)
 {
@@ -332,7 +334,7 @@ static bool is_held_here(const struct apply *a, const struct hold *h)
 	return true;
 }
 
-/* 1: the cluster does not have the hold yet. */
+/* Proposes the table's hold. Returns 1 until the cluster has it. */
 static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 {
 	const struct connector_apply *target = &a->spec->connector->apply;

@@ -8,7 +8,7 @@
 
 enum {
 	SURVEY_ENTRIES = 4096,
-	/* A replayed dead letter may expand to so many rows. */
+	/* A replayed dead letter may expand to this many rows. */
 	REPLAY_ORDINALS = 1 << 16,
 };
 

@@ -14,7 +14,9 @@ enum {
 	/* The other tables wait while its range of the log is read. */
 	RANGE_ENTRIES = 16384,
 	RANGE_BYTES = 32 << 20,
-	/* A table without changes stops pinning the log in such steps. */
+	/*
+	 * A held table without changes releases the log in steps of this size.
+	 */
 	ADVANCE_ENTRIES = 1024,
 	ADVANCE_ENTRIES_PINNED = 32,
 	PURGE_LOOK_US = 1000 * 1000,

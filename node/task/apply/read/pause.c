@@ -53,7 +53,10 @@ bool pause_shorten_group(struct apply *a, const struct err *e)
 	return true;
 }
 
-/* Nothing brings back skipped events, so they wait for a missing privilege. */
+/*
+ * Skipped events cannot be recovered, so an event target waits for a missing
+ * privilege instead of pausing the table.
+ */
 bool pause_propose(struct apply *a, const struct err *e)
 {
 	const struct connector_table *named = find_named(a, e);

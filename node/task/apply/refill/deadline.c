@@ -14,7 +14,7 @@
 #include "node/task/apply/target/target.h"
 #include "proto/level.h"
 
-/* Counting takes at most such a part of the task's time. */
+/* Counting takes at most this fraction of the task's time. */
 enum { COUNT_SHARE = 10 };
 
 static int64_t wait_us(const struct apply *a)

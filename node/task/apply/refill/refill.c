@@ -527,8 +527,10 @@ static void set_remedy(struct apply *a, size_t place, bool is_plain)
 	restart_window(a);
 }
 
-/* A MOVE lacks some values, so unlike a PUT it cannot overwrite a row whose
- * removal is deferred. True: the window is written again, with those deletes.
+/*
+ * A MOVE lacks some values, so unlike a PUT it cannot overwrite a row whose
+ * removal is deferred. Returns true if the window is written again, with those
+ * deletes.
  */
 static bool frees_keys(struct apply *a, const struct apply_rejects *rejects)
 {

@@ -213,7 +213,9 @@ void breaker_written(struct apply *a)
 	a->target->breaker.is_resting = a->target->retry.circuit.is_open;
 }
 
-/* Otherwise the failures of an idle target would add up over months. */
+/*
+ * An idle target counts as a success, or rare failures would add up over time.
+ */
 void breaker_idle(struct apply *a)
 {
 	if (a->target->breaker.settings || a->target->retry.is_tuned)

@@ -97,8 +97,10 @@ int transform_check_rules(struct apply *a, size_t n,
 	return rejects->n ? ERR_DATA : 0;
 }
 
-/* Only the kind of system that it comes from may take a text that is not valid
- * UTF-8. */
+/*
+ * A text that is not valid UTF-8 may only be written to the kind of database
+ * that it came from.
+ */
 static int check_texts(const struct apply *a, const struct apply_row *row,
 		       struct err *e)
 {
@@ -134,7 +136,10 @@ int transform_rows(struct apply *a, size_t n, struct apply_rejects *rejects,
 			reject_row(rejects, i, e);
 		if (!convert)
 			continue;
-		/* An expression may mask a column: its old value, too. */
+		/*
+		 * An expression may mask a column, so convert the old values
+		 * too.
+		 */
 		from.values = row->old;
 		from.n = (uint32_t)row->table->table->n_fields;
 		row->old = convert_old(convert, &from);

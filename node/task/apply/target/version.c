@@ -167,7 +167,7 @@ static void read_succession(const struct kv *kv, void *arg)
 	}
 }
 
-/* The field of `next` that continues this one of `t`; SIZE_MAX: none. */
+/* Returns the field of `next` that continues this one of `t`, or SIZE_MAX. */
 static size_t follow_field(const Synod__Definition__Table *t,
 			   const Synod__Definition__Table *next, size_t field)
 {

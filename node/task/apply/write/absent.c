@@ -26,7 +26,7 @@ static bool lacks_column(const struct apply_row *row, const char *error)
 	return false;
 }
 
-/* As "name", 'name' or table.name. */
+/* Does the error mention the column, as "name", 'name' or table.name? */
 static bool names_column(const char *error, const char *column)
 {
 	const size_t len = strlen(column);
@@ -63,7 +63,7 @@ static bool is_upsert(const struct apply_row *row)
 		(row->change.op == CHANGE_READ && row->is_authority));
 }
 
-/* True: the error names another column without which no insert can succeed. */
+/* Records a required column that the error names. Returns true if it is new. */
 static bool learn_required(struct large *l, const struct apply_row *row,
 			   const char *error)
 {
@@ -110,7 +110,7 @@ void absent_avoid(struct apply *a, size_t n)
 	}
 }
 
-/* True: the next attempt writes the row in another way. */
+/* Returns true if the next attempt will write the row in another way. */
 static bool learn_from(struct apply *a, const struct apply_reject *r)
 {
 	const struct apply_row *sent = &a->sent[r->row];

@@ -155,8 +155,10 @@ static bool follows_migration(struct apply *a,
 				      &a->write->schema_generation);
 }
 
-/* A source that does not enforce a foreign key can replace a row and keep its
- * children. True: the next attempt updates such rows in place. */
+/*
+ * A source that does not enforce a foreign key can replace a row and keep its
+ * children. Returns true if the next attempt updates such rows in place.
+ */
 static bool omit_optional_deletes(struct apply *a,
 				  const struct apply_rejects *rejects)
 {

@@ -17,7 +17,9 @@ static bool is_netted(const struct apply_row *row)
 	       row->change.op != CHANGE_TRUNCATE;
 }
 
-/* A row has another digest once its table has got a column. */
+/*
+ * A run ends where the table gains a column, which changes the rows' digests.
+ */
 static size_t end_of_run(const struct apply_row *rows, size_t from, size_t n)
 {
 	size_t end = from + 1;
@@ -29,7 +31,7 @@ static size_t end_of_run(const struct apply_row *rows, size_t from, size_t n)
 	return end;
 }
 
-/* One for each row: it cancels out with another one. */
+/* Returns a flag for each row that cancels out with another one. */
 static const bool *find_cancelled(struct arena *arena,
 				  const struct apply_row *rows, size_t n)
 {

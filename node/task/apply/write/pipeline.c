@@ -21,8 +21,10 @@
 #include "proto/keyless.h"
 
 enum {
-	/* Then the pipeline drains once, because the task's checkpoints and its
-	 * checks of the target need the session. */
+	/*
+	 * After this time the pipeline drains once, because the task's
+	 * checkpoints and its checks of the target need the session.
+	 */
 	PIPELINE_US = 500 * 1000,
 };
 
@@ -69,8 +71,10 @@ static void swap_groups(struct apply *a)
 	a->group.rows_max = a->write->pipeline.other.rows_max;
 }
 
-/* The ordinary phases have to find out whether it empties a table whose deletes
- * would then wait for a refill. */
+/*
+ * Might the group empty a table whose deletes would then wait for a refill?
+ * Only the ordinary phases can decide that.
+ */
 static bool may_start_refill(const struct apply *a)
 {
 	unsigned *runs = mem_zero(a->tables.n, sizeof *runs);
@@ -112,7 +116,7 @@ static bool has_reinserted_row(const struct apply *a)
 	return has_any;
 }
 
-/* False: what follows is not plain, or there is nothing. */
+/* Returns false if no rows follow, or if they are not plain. */
 static bool read_next_group(struct apply *a, uint64_t after)
 {
 	struct group *g = &a->group;
@@ -134,7 +138,9 @@ static bool read_next_group(struct apply *a, uint64_t after)
 	       plain_is_group(a);
 }
 
-/* As apply.send. After 0, the group is the other one. */
+/*
+ * Returns like apply.send. After 0, the group that was sent is pipeline.other.
+ */
 static int send_next_group(struct apply *a, struct apply_group *out,
 			   struct err *e)
 {

@@ -48,7 +48,7 @@ static void end_without_commit(struct apply *a, enum task_speculation result)
 					     .speculation = result});
 }
 
-/* Not a failure of the task. If the target is gone, opening it will say so. */
+/* Reopens the target without counting a failure. If it is down, that fails. */
 static int reconnect(struct err *e)
 {
 	return err_set(e, ERR_CLOSED,
@@ -56,7 +56,7 @@ static int reconnect(struct err *e)
 		       "action is needed");
 }
 
-/* As apply.speculate. */
+/* Sends the entry's rows. The result is as for apply.speculate. */
 static int send_entry(struct apply *a, const struct task_entry *entry)
 {
 	struct err e = {0};
