@@ -138,9 +138,8 @@ bool holds_drain_in_pause(const struct catalog_table *table, int32_t code)
 {
 	const Synod__Definition__Sync *s = table->sync;
 
-	return code == ERR_NOTFOUND &&
-	       s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
-	       !s->is_two_way && !s->mirrored_id && !sync_is_shadow(s);
+	return code == ERR_NOTFOUND && !s->is_two_way && !s->mirrored_id &&
+	       !sync_is_shadow(s);
 }
 
 bool holds_is_paused(const struct tasks *t, const struct catalog *catalog,

@@ -20,9 +20,9 @@ void obstacles_follow(struct tasks *t, const struct kv *kv,
 void obstacles_upgrade(struct tasks *t, const struct kv *kv,
 		       const struct catalog *catalog);
 
-/* Does a pause with this code stop only the capture of the table? Under
- * `schema: evolve`, one-way targets keep a table that its source has dropped.
- * Nobody will resume it, so they must get its backlog during the pause. */
+/* Does a pause with this code stop only the capture of the table? One-way
+ * targets keep a table that its source has dropped. Nobody will resume it, so
+ * they must get its backlog during the pause. */
 bool holds_drain_in_pause(const struct catalog_table *table, int32_t code);
 
 #endif
