@@ -331,11 +331,14 @@ void my_capture_let_others_win(struct capture_handle *h, size_t i);
 /* Others still may, behind a load: tables that heal for that wait for it. */
 bool my_capture_may_cascade(const struct capture_handle *h);
 /* Table i was dropped, or got another name. When there is one of its name again
- * it heals. Otherwise as my_capture_missing. */
+ * it heals. Otherwise ERR_SCHEMA, which may report a rename. */
 int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		    struct err *e);
-/* Table i does not exist: ERR_SCHEMA, which may report a rename. */
+/* Table i does not exist at a start. Returns 0 if its last changes come first,
+ * and gives it a schema without columns. Otherwise it fails likewise. */
 int my_capture_missing(struct capture_handle *h, size_t i, struct err *e);
+/* Sets h->stop for such a table if the binlog turns out to lack its DROP. */
+void my_capture_stop_drained(struct capture_handle *h);
 /* Another table has taken the name of table i. If that one is empty or was
  * created under this name, the other sides win. */
 void my_capture_replace(struct capture_handle *h, size_t i, bool is_created);

@@ -30,7 +30,7 @@ static void observe_schema(struct capture_handle *h, size_t i,
 }
 
 /* A catalog that is ahead of the stream is judged at a later start. */
-static int check_key(const struct capture_handle *h, size_t i,
+static int check_key(struct capture_handle *h, size_t i,
 		     const struct my_schema_table *schema, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
@@ -38,7 +38,15 @@ static int check_key(const struct capture_handle *h, size_t i,
 	if (!schema->n || t->side->has_old_key ||
 	    tracker_is_behind(&h->tracker, i))
 		return 0;
-	return my_schema_has_key(schema, t, e);
+	const int rc = my_schema_has_key(schema, t, e);
+	struct my_schema_table now;
+
+	/* A DROP TABLE between two queries looks like a lost key. The stream
+	 * reports it after the table's last changes. */
+	if (rc && my_schema_read(&h->side, t->side->table, &h->arena, &now,
+				 NULL) == ERR_NOTFOUND)
+		return 0;
+	return rc;
 }
 
 int my_capture_track(struct capture_handle *h, struct err *e)
@@ -52,6 +60,8 @@ int my_capture_track(struct capture_handle *h, struct err *e)
 	for (size_t i = 0; rc == 0 && i < h->setup.n_tables; i++) {
 		arena_clear(&h->arena);
 		observe_schema(h, i, &h->schemas[i], place);
+		if (h->schemas[i].n == 0)
+			tracker_set_missing(&h->tracker, i, place);
 		rc = check_key(h, i, &h->schemas[i], e);
 	}
 	return rc;
@@ -171,6 +181,8 @@ void my_capture_follow_catalog(struct capture_handle *h)
 	if (tracker_find_stop(&h->tracker, &i)) {
 		h->reshaped = &h->setup.tables[i];
 		h->stop.code = ERR_SCHEMA;
+	} else {
+		my_capture_stop_drained(h);
 	}
 }
 

@@ -288,7 +288,13 @@ static bool parse_name(struct capture_handle *h, const char *text,
 	return true;
 }
 
-int my_capture_missing(struct capture_handle *h, size_t i, struct err *e)
+static int fail_dropped(const struct connector_table *t, struct err *e)
+{
+	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+}
+
+/* ERR_SCHEMA reports that a missing table has a new name. */
+static int check_renamed(struct capture_handle *h, size_t i, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
 	struct search s = {.h = h, .take = find_new_name};
@@ -297,11 +303,37 @@ int my_capture_missing(struct capture_handle *h, size_t i, struct err *e)
 	if (h->setup.level >= LEVEL_COMPLETE_LOG &&
 	    parse_name(h, t->side->table, &h->schema_arena, &s.table))
 		error = search_binlog(&s, &h->at, e);
+	if (error || !s.new_name)
+		return error;
+	return capture_report_rename(&h->setup, t, s.new_name, e);
+}
+
+int my_capture_missing(struct capture_handle *h, size_t i, struct err *e)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	const int error = check_renamed(h, i, e);
+
 	if (error)
 		return error;
-	if (s.new_name)
-		return capture_report_rename(&h->setup, t, s.new_name, e);
-	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+	if (!tracker_can_drain(position_find(&h->at.tables, t->table->id)) ||
+	    !parse_name(h, t->side->table, &h->schema_arena, &h->names[i]))
+		return fail_dropped(t, e);
+	h->schemas[i] =
+		(struct my_schema_table){.database = h->names[i].database,
+					 .name = h->names[i].name,
+					 .path = t->side->table};
+	return 0;
+}
+
+void my_capture_stop_drained(struct capture_handle *h)
+{
+	uint64_t place = 0;
+	size_t i = 0;
+
+	if (h->tracker.n_missing && h->at.file[0] &&
+	    my_position_order(h->now.file, h->now.pos, &place) &&
+	    tracker_find_drained(&h->tracker, place, &i))
+		(void)fail_dropped(&h->setup.tables[i], &h->stop);
 }
 
 static bool is_empty(struct capture_handle *h, size_t i)
@@ -407,11 +439,18 @@ int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 
 	int error = my_capture_side(h, e);
 	if (!error)
-		error = my_capture_await(h, i, GONE_WAIT_MS, &now, e);
+		error = my_capture_await(
+			h, i,
+			h->tracker.tables[i].missing_at ? 0 : GONE_WAIT_MS,
+			&now, e);
 	if (error == ERR_NOTFOUND && is_dropped && is_two_way)
 		my_capture_let_others_win(h, i);
-	if (error == ERR_NOTFOUND)
-		return my_capture_missing(h, i, e);
+	if (error == ERR_NOTFOUND) {
+		error = check_renamed(h, i, e);
+		return error ? error : fail_dropped(&h->setup.tables[i], e);
+	}
+	if (!error)
+		tracker_set_missing(&h->tracker, i, 0);
 	if (!error && is_two_way)
 		error = search_binlog(&s, &h->now, e);
 	/* A renamed copy was complete when it got the name. In doubt, a dropped

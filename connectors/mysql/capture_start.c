@@ -76,12 +76,13 @@ static int check_columns(struct my_schema_table *schema,
 	return error;
 }
 
-static int read_schema(struct capture_handle *h, size_t i, struct err *e)
+static int read_schema(struct capture_handle *h, size_t i, int64_t wait_ms,
+		       struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
 	struct my_schema_table *schema = &h->schemas[i];
 
-	int error = my_capture_await(h, i, CAPTURE_START_WAIT_MS, schema, e);
+	int error = my_capture_await(h, i, wait_ms, schema, e);
 	if (error == ERR_NOTFOUND)
 		return my_capture_missing(h, i, e);
 	if (!error && !layout_is_reported(&h->setup))
@@ -101,6 +102,7 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 {
 	size_t n = h->setup.n_tables;
 	struct arena *arena = &h->schema_arena;
+	int64_t wait_ms = CAPTURE_START_WAIT_MS;
 
 	arena_clear(arena);
 	h->references = (struct foreign_keys){.arena = arena};
@@ -108,9 +110,11 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 	h->names = arena_alloc(arena, (n + 1) * sizeof *h->names);
 	h->columns = arena_zero(arena, n + 1, sizeof *h->columns);
 	for (size_t i = 0; i < n; i++) {
-		int error = read_schema(h, i, e);
+		int error = read_schema(h, i, wait_ms, e);
 		if (error)
 			return error;
+		if (h->schemas[i].n == 0)
+			wait_ms = 0; /* One wait serves all missing tables. */
 	}
 	h->spec = (struct table_spec){
 		.tables = h->setup.tables,

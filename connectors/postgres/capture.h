@@ -169,9 +169,14 @@ int pg_capture_side(struct capture_handle *h, struct err *e);
  * ERR_SCHEMA. */
 int pg_capture_schemas(struct capture_handle *h, struct position *at,
 		       struct err *e);
-/* Table i of the setup is not there: ERR_SCHEMA, which may report a rename. */
+/* The catalog lacks table i. Returns 0 if it is now marked as dropped, and its
+ * last changes come first. Otherwise ERR_SCHEMA, which may report a rename. */
 int pg_capture_gone(struct capture_handle *h, size_t i,
 		    const struct position_table *was, struct err *e);
+/* Fails for a dropped table that has no change left in the stream. */
+int pg_capture_report_drained(struct capture_handle *h, struct err *e);
+/* Fails for any dropped table. */
+int pg_capture_report_dropped(struct capture_handle *h, struct err *e);
 /* ERR_SCHEMA reports that a table has taken the name of a renamed one. */
 int pg_capture_check_vacated(struct capture_handle *h, struct err *e);
 /* Table i is not the one that was published. 1: it did not bring the rows
@@ -210,6 +215,8 @@ int pg_capture_defer_altered(struct capture_handle *h, struct err *e);
 /* At a start, behind the schemas: the tables of the catalog, into h->altered.
  * ERR_SCHEMA: a column is another one than that of the position. */
 int pg_capture_read_altered(struct capture_handle *h, struct err *e);
+/* Reads the end of the WAL, including commits that are not flushed yet. */
+int pg_capture_read_lsn(struct capture_handle *h, uint64_t *out, struct err *e);
 /* Opens the tracker, with h->schemas and h->altered as the catalog. */
 int pg_capture_track(struct capture_handle *h, struct err *e);
 /* Gives the tracker the current catalog of table i. *out lives in h->arena. */

@@ -33,7 +33,8 @@ static enum altered judge_altered(const struct capture_handle *h, size_t i,
 		h->tracker.tables[i].is_restored ||
 		(h->is_streaming && layout_is_reported(&h->setup));
 
-	if (!at || at->shape.n > h->setup.tables[i].table->n_fields)
+	if (!at || h->schemas[i].is_dropped ||
+	    at->shape.n > h->setup.tables[i].table->n_fields)
 		return ALTERED_NOT;
 	if (is_tracked)
 		return pg_altered_has_other_leaves(at->shape.leaves, now)
@@ -147,8 +148,9 @@ static int look_at(struct capture_handle *h, size_t i,
 		position_find(&h->at.tables, h->setup.tables[i].table->id);
 	struct schema_table schema;
 
-	if (!at || (at->state == POSITION_FOLLOWED &&
-		    !lookup_rowless(h->setup.tables[i].table)))
+	if (!at || h->schemas[i].is_dropped ||
+	    (at->state == POSITION_FOLLOWED &&
+	     !lookup_rowless(h->setup.tables[i].table)))
 		return 0;
 	const struct position_shape shape =
 		pg_altered_shape(now, &h->setup.tables[i], at->shape.n);

@@ -85,8 +85,7 @@ static void observe_table(struct capture_handle *h, size_t i,
 	h->observed_ms = wait_now_ms();
 }
 
-/* The insert position also covers commits that are not flushed yet. */
-static int read_lsn(struct capture_handle *h, uint64_t *out, struct err *e)
+int pg_capture_read_lsn(struct capture_handle *h, uint64_t *out, struct err *e)
 {
 	return pg_session_number(
 		&h->side, "select pg_current_wal_insert_lsn() - '0/0'", out, e);
@@ -110,7 +109,7 @@ int pg_capture_observe(struct capture_handle *h, size_t i,
 		if (rc == ERR_NOTFOUND)
 			schema.n = 0;
 		if (rc == 0 || rc == ERR_NOTFOUND)
-			rc = read_lsn(h, &lsn, e);
+			rc = pg_capture_read_lsn(h, &lsn, e);
 		if (rc == 0 && is_consistent(&schema, *out)) {
 			observe_table(h, i, &schema, *out, lsn);
 			return 0;
@@ -139,12 +138,14 @@ int pg_capture_track(struct capture_handle *h, struct err *e)
 			      e);
 
 	if (rc == 0)
-		rc = read_lsn(h, &lsn, e);
+		rc = pg_capture_read_lsn(h, &lsn, e);
 	for (size_t i = 0; rc == 0 && i < h->setup.n_tables; i++) {
 		if (!is_consistent(&h->schemas[i], &h->altered[i]))
 			return fail_altered(h->schemas[i].path, e);
 		arena_clear(&h->arena);
 		observe_table(h, i, &h->schemas[i], &h->altered[i], lsn);
+		if (h->schemas[i].is_dropped)
+			tracker_set_missing(&h->tracker, i, lsn);
 		/* The schema was read before the signature. If its key may have
 		 * changed in between, the next check has to read it again. */
 		if (!has_same_primary_key(&h->schemas[i], &h->altered[i]))

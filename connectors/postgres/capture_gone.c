@@ -86,11 +86,17 @@ static int find_shadow(struct capture_handle *h, uint32_t oid, const char *name,
 	return 0;
 }
 
+static int fail_dropped(const struct connector_table *t, struct err *e)
+{
+	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+}
+
 int pg_capture_gone(struct capture_handle *h, size_t i,
 		    const struct position_table *was, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
-	struct schema_table now;
+	struct schema_table now, *known = &h->schemas[i];
+	struct sql_path path;
 	int error = was && h->setup.level >= LEVEL_COMPLETE_LOG
 			    ? read_member(h, was->member, &now, e)
 			    : ERR_NOTFOUND;
@@ -101,7 +107,44 @@ int pg_capture_gone(struct capture_handle *h, size_t i,
 		return capture_report_rename(&h->setup, t, now.path, e);
 	if (error != ERR_NOTFOUND)
 		return error;
-	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+	if (!tracker_can_drain(was) ||
+	    !pg_sql_parse_path(t->side->table, &h->schema_arena, &path) ||
+	    !path.schema)
+		return fail_dropped(t, e);
+	known->schema = path.schema;
+	known->name = path.name;
+	known->path = t->side->table;
+	known->is_dropped = true;
+	return 0;
+}
+
+int pg_capture_report_drained(struct capture_handle *h, struct err *e)
+{
+	struct schema_table now;
+	size_t i = 0;
+
+	if (!tracker_find_drained(&h->tracker, h->at.lsn, &i))
+		return 0;
+	const struct connector_table *t = &h->setup.tables[i];
+	int error = pg_capture_side(h, e);
+
+	if (!error)
+		error = pg_schema_read(&h->side, t->side->table, &h->look_arena,
+				       &now, e);
+	if (error)
+		return error == ERR_NOTFOUND ? fail_dropped(t, e) : error;
+	/* The next start treats it like any other replaced table. */
+	return err_set(e, ERR_BUSY,
+		       "table %s was re-created; no action is needed",
+		       now.path);
+}
+
+int pg_capture_report_dropped(struct capture_handle *h, struct err *e)
+{
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (h->schemas[i].is_dropped)
+			return fail_dropped(&h->setup.tables[i], e);
+	return 0;
 }
 
 int pg_capture_check_vacated(struct capture_handle *h, struct err *e)

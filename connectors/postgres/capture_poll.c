@@ -76,7 +76,6 @@ void pg_capture_push(struct capture_handle *h, int64_t *since_ms)
 	}
 }
 
-/* The insert position also covers commits that are not flushed yet. */
 int pg_capture_is_visible(struct capture_handle *h, struct err *e)
 {
 	struct value_reader in = value_reader(value_buf_view(&h->polled));
@@ -110,9 +109,7 @@ int pg_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e)
 
 	if (is_new && !error) {
 		h->catch_up_ms = wait_now_ms();
-		error = pg_session_number(
-			&h->side, "select pg_current_wal_insert_lsn() - '0/0'",
-			&h->catch_up_lsn, e);
+		error = pg_capture_read_lsn(h, &h->catch_up_lsn, e);
 	}
 	if (error)
 		return error;
@@ -313,6 +310,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	int n = stop_at_shape(h, e);
 	if (n == 0)
 		n = pg_capture_check(h, e);
+	if (n == 0)
+		n = pg_capture_report_drained(h, e);
 	if (n == 0)
 		n = pg_capture_prune_writers(h, e);
 	if (h->check != CHECK_NONE && wait_ms > CAPTURE_CHECK_WAIT_MS)

@@ -468,9 +468,7 @@ int pg_capture_follow_labels(struct capture_handle *h, struct relation *r,
 
 	if (rc || !is_visible)
 		return rc;
-	rc = pg_session_number(&h->side,
-			       "select pg_current_wal_insert_lsn() - '0/0'",
-			       &lsn, e);
+	rc = pg_capture_read_lsn(h, &lsn, e);
 	for (size_t i = 0; rc == 0 && i < r->n_uses; i++)
 		rc = pg_capture_observe(h, r->uses[i].table, &altered, e);
 	if (rc == 0)

@@ -60,6 +60,11 @@ static int leave_gap(struct capture_handle *h, struct position *p,
 	int kind = pg_capture_look_gap(h, p, &now, &why);
 	if (kind < 0)
 		return err_set(e, kind, "%s", why.text);
+	/* A table that caused the gap may have been dropped since, which must
+	 * not pass for another history. */
+	error = kind == GAP_TABLES ? 0 : pg_capture_report_dropped(h, e);
+	if (error)
+		return error;
 	*is_rewound = kind == GAP_OTHER || kind == GAP_NONE;
 	h->skipped_checkpoints.len = 0;
 	if (kind == GAP_TABLES)

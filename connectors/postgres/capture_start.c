@@ -62,6 +62,37 @@ static int check_columns(const struct schema_table *schema,
 	return error;
 }
 
+static int read_captured_table(struct capture_handle *h, size_t i,
+			       const struct position *at, struct err *e)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	int error = pg_schema_read(&h->side, t->side->table, &h->schema_arena,
+				   &h->schemas[i], e);
+
+	if (!error && !layout_is_reported(&h->setup))
+		error = check_columns(&h->schemas[i], t, e);
+	if (!error)
+		error = pg_collation_read(&h->side, t, e);
+	if (!error)
+		error = check_identity(&h->schemas[i], e);
+	if (!error && !keyless_is(t->table))
+		error = pg_schema_has_key(&h->schemas[i], e);
+	if (!error && !h->schemas[i].can_select && t->wants_load)
+		error = cannot_read(h, &h->schemas[i], e);
+	/* A DROP between two queries looks like a lost key or privilege. */
+	if (error == ERR_SCHEMA || error == ERR_PERMISSION) {
+		pg_catalog_end(&h->side);
+		if (pg_schema_read(&h->side, t->side->table, &h->schema_arena,
+				   &h->schemas[i], NULL) == ERR_NOTFOUND)
+			error = ERR_NOTFOUND;
+	}
+	if (error != ERR_NOTFOUND)
+		return error;
+	h->schemas[i] = (struct schema_table){0};
+	return pg_capture_gone(h, i, position_find(&at->tables, t->table->id),
+			       e);
+}
+
 int pg_capture_schemas(struct capture_handle *h, struct position *at,
 		       struct err *e)
 {
@@ -72,23 +103,8 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 	h->schemas =
 		arena_alloc(&h->schema_arena, (n + 1) * sizeof *h->schemas);
 	for (size_t i = 0; i < n; i++) {
-		const struct connector_table *t = &h->setup.tables[i];
-		int error = pg_schema_read(&h->side, t->side->table,
-					   &h->schema_arena, &h->schemas[i], e);
-		if (error == ERR_NOTFOUND)
-			return pg_capture_gone(
-				h, i, position_find(&at->tables, t->table->id),
-				e);
-		if (!error && !layout_is_reported(&h->setup))
-			error = check_columns(&h->schemas[i], t, e);
-		if (!error)
-			error = pg_collation_read(&h->side, t, e);
-		if (!error)
-			error = check_identity(&h->schemas[i], e);
-		if (!error && !keyless_is(t->table))
-			error = pg_schema_has_key(&h->schemas[i], e);
-		if (!error && !h->schemas[i].can_select && t->wants_load)
-			error = cannot_read(h, &h->schemas[i], e);
+		const int error = read_captured_table(h, i, at, e);
+
 		if (error)
 			return error;
 	}
@@ -120,6 +136,9 @@ static int learn_publication(struct capture_handle *h, struct err *e)
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		const Synod__Definition__Table *t = h->setup.tables[i].table;
 		struct position_table *at = position_find(&h->at.tables, t->id);
+
+		if (h->schemas[i].is_dropped)
+			continue;
 		at->member = now.list[i];
 		if (!at->member && h->setup.level >= LEVEL_COMPLETE_LOG)
 			at->member = h->schemas[i].oid;
@@ -171,14 +190,23 @@ static int look_for_gone(struct capture_handle *h, struct err *e)
 
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		const struct connector_table *t = &h->setup.tables[i];
+		uint64_t lsn = 0;
+
+		if (h->schemas[i].is_dropped)
+			continue;
 		int error = pg_schema_read(&h->side, t->side->table,
 					   &h->look_arena, &now, e);
 		if (error == ERR_NOTFOUND)
 			error = pg_capture_gone(
 				h, i,
 				position_find(&h->at.tables, t->table->id), e);
+		if (!error && h->schemas[i].is_dropped)
+			error = pg_capture_read_lsn(h, &lsn, e);
+		/* After an interrupt, the next check must find it again. */
+		h->schemas[i].is_dropped = lsn != 0;
 		if (error)
 			return error;
+		tracker_set_missing(&h->tracker, i, lsn);
 	}
 	return 0;
 }
@@ -198,8 +226,13 @@ int pg_capture_look_published(struct capture_handle *h, const PGresult *members,
 		return 0;
 	arena_clear(&h->look_arena);
 	pg_publication_members(members, &spec, &h->look_arena, &now);
-	const enum gap_kind kind = pg_gap_judge_publication(&gap, &now, &why);
-	int error = kind == GAP_TABLES ? look_for_gone(h, e) : 0;
+	enum gap_kind kind = pg_gap_judge_publication(&gap, &now, &why);
+	int error = 0;
+
+	if (kind == GAP_TABLES) {
+		error = look_for_gone(h, e);
+		kind = pg_gap_judge_publication(&gap, &now, &why);
+	}
 	if (!error)
 		error = pg_capture_check_vacated(h, e);
 	if (error)

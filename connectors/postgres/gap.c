@@ -105,6 +105,8 @@ static int look_slot(struct session *s, const struct gap_spec *p, struct err *e)
 bool pg_gap_is_member(const struct position_table *t,
 		      const struct publication_members *now, size_t i)
 {
+	if (now->tables[i].is_dropped)
+		return true;
 	if (!t->member &&
 	    (t->resync != POSITION_IN_SYNC || t->state == POSITION_LOADING))
 		return true;

@@ -156,6 +156,15 @@ static bool is_repeated(const struct publication_spec *p, size_t i)
 	return false;
 }
 
+static bool must_add(const struct publication_spec *p, const struct found *f,
+		     size_t i)
+{
+	const struct schema_table *t = &p->tables[i];
+
+	return !t->is_dropped && !is_published(f, t->schema, t->name) &&
+	       !is_repeated(p, i);
+}
+
 /* Everything but the tables. Where the replica identity is FULL, the server
  * refuses an UPDATE by the application unless stored generated columns are
  * published, as soon as it can (18). */
@@ -196,7 +205,7 @@ static const char *first_missing(const struct publication_spec *p,
 			is_published(f, p->options->schema, CHECKPOINT_TABLE);
 
 	for (size_t i = 0; i < p->n && is_ready; i++)
-		if (!is_published(f, p->tables[i].schema, p->tables[i].name))
+		if (must_add(p, f, i))
 			return p->tables[i].path;
 	return NULL;
 }
@@ -212,7 +221,7 @@ static size_t list_missing(const struct publication_spec *p,
 	}
 	for (size_t i = 0; i < p->n; i++) {
 		const struct schema_table *t = &p->tables[i];
-		if (is_published(f, t->schema, t->name) || is_repeated(p, i))
+		if (!must_add(p, f, i))
 			continue;
 		sql_comma(sql, n++);
 		/* A table that inherits from it may have no key, and then its
@@ -236,7 +245,7 @@ static void add_locked(const struct publication_spec *p, const struct found *f,
 {
 	for (size_t i = 0; i < p->n; i++) {
 		const struct schema_table *t = &p->tables[i];
-		if (is_published(f, t->schema, t->name) || is_repeated(p, i))
+		if (!must_add(p, f, i))
 			continue;
 		sql_add(sql,
 			"%sbegin; set local lock_timeout = 300; lock table ",

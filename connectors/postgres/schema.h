@@ -75,6 +75,8 @@ struct schema_table {
 	bool is_logged;    /* neither unlogged nor temporary */
 	bool is_owned;     /* by our role, or one that it is member of */
 	bool can_select, can_insert, can_update, can_delete, can_truncate;
+	/* Capture is reading its last changes. Only the names are certain. */
+	bool is_dropped;
 	enum schema_key key;
 	struct schema_column *columns;
 	size_t n;

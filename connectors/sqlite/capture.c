@@ -419,6 +419,16 @@ static int read_capture_head(struct capture_handle *h, struct err *e)
 			rc == ERR_GAP || (rc == ERR_SCHEMA && e->about.is_away);
 		if (is_torn && is_unsettled(h, version))
 			return 1;
+		/* A drop is reported after the table's last record. The schema
+		 * stays unverified until then, so each poll comes back here. */
+		for (size_t i = 0; is_torn && rc != ERR_GAP && i < h->n_tables;
+		     i++) {
+			const int n =
+				sqlite_verify_has_records(h, &h->tables[i], e);
+
+			if (n)
+				return n < 0 ? n : 0;
+		}
 		h->torn_us = 0;
 		/* Of a gap, the tables know. */
 		if (rc == 0 || rc == ERR_GAP)

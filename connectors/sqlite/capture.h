@@ -108,6 +108,9 @@ int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
  * write transaction. If it renews them, *n_altered grows by t->n_altered. */
 int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 		       int64_t *n_altered, struct err *e);
+/* Returns 1 if the table was dropped, and has records after h->at. */
+int sqlite_verify_has_records(struct capture_handle *h,
+			      const struct captured *t, struct err *e);
 /* Install those that were lost. */
 int sqlite_verify_repair(struct capture_handle *h, struct captured *t,
 			 struct err *e);

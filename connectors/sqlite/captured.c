@@ -67,17 +67,38 @@ static int read_fields(struct captured *t, const struct table *table,
 	return 0;
 }
 
+void sqlite_captured_assume(struct captured *t, struct arena *arena)
+{
+	const struct table_column untyped = {.declared = ""};
+
+	t->n = (uint32_t)t->ct.table->n_fields;
+	t->fields = arena_alloc(arena, t->n * sizeof(*t->fields));
+	for (uint32_t i = 0; i < t->n; i++) {
+		const Synod__Definition__Field *f = t->ct.table->fields[i];
+
+		t->fields[i] = sqlite_types_field(&untyped, f->type, f->native,
+						  f->is_key);
+		t->fields[i].may_odd = t->ct.may_odd;
+		t->n_key += t->fields[i].is_key;
+	}
+}
+
+int sqlite_captured_dropped(const struct captured *t, struct err *e)
+{
+	return err_about_away(
+		e,
+		sqlite_captured_changed(t, e, "the table no longer exists", ""),
+		t->ct.side->table);
+}
+
 int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 			 struct table *table, struct err *e)
 {
 	int rc = sqlite_table_read(db, t->ct.side->table, arena, table, e);
 
-	if (rc == ERR_NOTFOUND)
-		return err_about_away(
-			e,
-			sqlite_captured_changed(
-				t, e, "the table no longer exists", ""),
-			t->ct.side->table);
+	t->is_dropped = rc == ERR_NOTFOUND;
+	if (t->is_dropped)
+		return sqlite_captured_dropped(t, e);
 	if (rc == 0)
 		rc = read_fields(t, table, arena, e);
 	return rc || t->ct.side->has_old_key

@@ -23,6 +23,7 @@ struct captured {
 	int n_altered;
 	/* The name of a column has passed to another one. */
 	bool has_wrong_records;
+	bool is_dropped; /* only its records are left */
 };
 
 /* Which rows. The key's values are bound from place CAPTURED_KEY on, the number
@@ -38,6 +39,11 @@ enum { CAPTURED_KEY = 2 };
  * what was planned. */
 int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 			 struct table *table, struct err *e);
+/* Takes the fields of a dropped table from the definition. t->declared stays
+ * NULL. */
+void sqlite_captured_assume(struct captured *t, struct arena *arena);
+/* Returns the ERR_SCHEMA of a dropped table. */
+int sqlite_captured_dropped(const struct captured *t, struct err *e);
 /* A field's column, and how its values are read. */
 int sqlite_captured_field(const struct captured *t, const struct table *table,
 			  uint32_t i, struct types_field *out, struct err *e);

@@ -171,8 +171,11 @@ static int complete_row(struct reading *x, struct captured *t,
 {
 	struct capture_handle *h = x->h;
 	const struct captured_room room = {&h->row, h->values};
-	int rc = sqlite_captured_find(t, &h->db,
-				      (struct bytes){key->data, key->len}, e);
+	int rc = t->is_dropped
+			 ? 0
+			 : sqlite_captured_find(
+				   t, &h->db,
+				   (struct bytes){key->data, key->len}, e);
 
 	if (rc < 0)
 		return rc;

@@ -42,6 +42,23 @@ static int check_name(struct capture_handle *h, const struct connector_table *t,
 	return capture_report_rename(&h->setup, t, trigger.table, e);
 }
 
+int sqlite_verify_has_records(struct capture_handle *h,
+			      const struct captured *t, struct err *e)
+{
+	int64_t has_any = 0;
+
+	if (!t->is_dropped || h->setup.level < LEVEL_COMPLETE_LOG)
+		return 0;
+	const int rc = sqlite_db_numberf(
+		&h->db, &has_any, e,
+		"SELECT EXISTS (SELECT 1 FROM \"_synod_%lld_change\" "
+		"WHERE seq > %lld AND tab = %u)",
+		(long long)h->triggers.id, (long long)h->at.seq,
+		t->ct.table->id);
+
+	return rc ? rc : (int)has_any;
+}
+
 int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 		       int64_t *n_altered, struct err *e)
 {
@@ -51,6 +68,12 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 
 	if (rc == 0)
 		rc = sqlite_captured_read(t, &h->db, &h->arena, &table, e);
+	const int has_records = sqlite_verify_has_records(h, t, e);
+
+	if (has_records) {
+		sqlite_captured_assume(t, &h->arena);
+		return has_records < 0 ? has_records : 0;
+	}
 	if (rc == 0)
 		rc = sqlite_triggers_look(&h->triggers, &t->ct, &table, &state,
 					  e);
@@ -189,7 +212,8 @@ static int verify_table(struct capture_handle *h, struct captured *t,
 	struct table table;
 	int rc = sqlite_captured_read(&now, &h->db, arena, &table, e);
 
-	for (uint32_t i = 0; rc == 0 && i < t->n; i++) {
+	t->is_dropped = now.is_dropped;
+	for (uint32_t i = 0; rc == 0 && t->declared && i < t->n; i++) {
 		if (now.fields[i].affinity != t->fields[i].affinity)
 			rc = sqlite_captured_changed(t, e,
 						     "changed type of column",

@@ -231,7 +231,7 @@ bool tracker_is_waiting(const struct tracker *t)
 		     (table->is_pending || t->position->has_layouts)))
 			return true;
 	}
-	return false;
+	return t->n_missing > 0;
 }
 
 struct layout tracker_from_catalog(const struct tracker *t, size_t i,
@@ -261,6 +261,31 @@ void tracker_advance(struct tracker *t, size_t i, struct layout *next)
 	t->first_due = 0;
 }
 
+/* -- dropped tables -------------------------------------------------------- */
+bool tracker_can_drain(const struct position_table *at)
+{
+	return at && position_layout(at).len && at->state != POSITION_LOADING &&
+	       at->resync == POSITION_IN_SYNC;
+}
+
+void tracker_set_missing(struct tracker *t, size_t i, uint64_t place)
+{
+	t->n_missing -= t->tables[i].missing_at != 0;
+	t->n_missing += place != 0;
+	t->tables[i].missing_at = place;
+}
+
+bool tracker_find_drained(const struct tracker *t, uint64_t place, size_t *i)
+{
+	for (size_t j = 0; t->n_missing && j < t->n; j++)
+		if (t->tables[j].missing_at &&
+		    t->tables[j].missing_at <= place) {
+			*i = j;
+			return true;
+		}
+	return false;
+}
+
 /* -- stopping -------------------------------------------------------------- */
 bool tracker_is_behind(const struct tracker *t, size_t i)
 {
@@ -271,7 +296,7 @@ bool tracker_is_behind(const struct tracker *t, size_t i)
 	for (size_t j = 0; j < table->layout.table->table->n_fields; j++)
 		if (layout_is_expected(&table->layout, j))
 			return true;
-	return table->is_pending ||
+	return table->is_pending || table->missing_at ||
 	       (table->is_catalog_due &&
 		!has_same_columns(&table->layout, &table->catalog));
 }

@@ -8,6 +8,9 @@
  * provisional until the stream gets there, and rows are matched by name
  * meanwhile. Below LEVEL_COMPLETE_LOG, every start is of this kind.
  *
+ * A dropped table is reported only when the stream has passed the place at
+ * which it was found missing. Until then, its layout decodes its last changes.
+ *
  * Tables are named by their index in the setup. Owned by one thread. */
 #ifndef CONNECTORS_COMMON_STREAM_TRACKER_H
 #define CONNECTORS_COMMON_STREAM_TRACKER_H
@@ -20,6 +23,7 @@ struct tracked_table {
 	struct arena layout_arena, catalog_arena;
 	uint64_t provisional_until; /* a place; 0: it is not provisional */
 	uint64_t catalog_place;     /* where it was read; 0: it was applied */
+	uint64_t missing_at;        /* a place after its drop; 0: it exists */
 	bool is_catalog_due;        /* it differs from the layout */
 	bool is_restored;           /* the position had its layout */
 	bool is_written;            /* tracker_confirm was called for it */
@@ -32,6 +36,7 @@ struct tracker {
 	struct tracked_table *tables;
 	size_t n;
 	uint64_t first_due; /* no table waits for an earlier place */
+	size_t n_missing;
 	bool may_be_pending;
 	/* A stored layout has changed. The connector clears this when it has
 	 * returned the position. */
@@ -65,6 +70,14 @@ struct layout tracker_from_catalog(const struct tracker *t, size_t i,
 				   struct arena *arena);
 /* Replaces the table's layout with a copy of its linked successor. */
 void tracker_advance(struct tracker *t, size_t i, struct layout *next);
+
+/* Can the changes of this table be captured although the catalog lacks it? An
+ * unfinished load or comparison would need the table itself. at may be NULL. */
+bool tracker_can_drain(const struct position_table *at);
+/* The catalog lacked the table before `place`. With 0, it exists again. */
+void tracker_set_missing(struct tracker *t, size_t i, uint64_t place);
+/* Finds a missing table that has no change after `place`. */
+bool tracker_find_drained(const struct tracker *t, uint64_t place, size_t *i);
 
 /* Does the table's next change have to wait for the definition? */
 static inline bool tracker_is_blocked(const struct tracker *t, size_t i)

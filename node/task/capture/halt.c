@@ -81,6 +81,23 @@ static const struct connector_table *next_form(const struct capture *c,
 	return t;
 }
 
+enum batches { BATCHES_IN_FLIGHT, BATCHES_LOST, BATCHES_LOGGED };
+
+/* Lost batches are read again after the halt, which then recurs. */
+static enum batches check_batches(struct capture *c)
+{
+	window_expire(&c->window, capture_now(c));
+	c->ledger.len = 0;
+	if (!window_is_known(&c->window) ||
+	    c->ports->position(c->ports->ctx, c->spec->id, &c->ledger) <
+		    window_last_index(&c->window))
+		return BATCHES_IN_FLIGHT;
+	return bytes_compare(value_buf_view(&c->ledger),
+			     value_buf_view(&c->proposed))
+		       ? BATCHES_LOST
+		       : BATCHES_LOGGED;
+}
+
 /* -- a shape that the source has reported ---------------------------------- */
 void capture_halt_note(void *ctx, const struct capture_shape *shape)
 {
@@ -102,16 +119,10 @@ static bool waits_for_revision(struct capture *c,
 {
 	struct capture_halt *h = &c->halt;
 	struct err e = {0};
+	const enum batches batches = check_batches(c);
 
-	window_expire(&c->window, capture_now(c));
-	c->ledger.len = 0;
-	if (!window_is_known(&c->window) ||
-	    c->ports->position(c->ports->ctx, c->spec->id, &c->ledger) <
-		    window_last_index(&c->window))
-		return true;
-	if (bytes_compare(value_buf_view(&c->ledger),
-			  value_buf_view(&c->proposed)) != 0)
-		return false;
+	if (batches != BATCHES_LOGGED)
+		return batches == BATCHES_IN_FLIGHT;
 	if (c->ports->reshape(c->ports->ctx, h->shape, &e) >= 0)
 		return true;
 	if (e.about.column[0])
@@ -122,18 +133,12 @@ static bool waits_for_revision(struct capture *c,
 }
 
 /* -- the halt -------------------------------------------------------------- */
-bool capture_halt_begin(struct capture *c, const struct err *e)
+static bool begin_evolution(struct capture *c, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&c->tables, e);
 	struct capture_halt *h = &c->halt;
 	int64_t now_us = capture_now(c);
 
-	if (h->shape) {
-		h->is_on = true;
-		h->asked_id = h->shape->table_id;
-		h->why = *e;
-		return true;
-	}
 	/* A gap of a table without a load is no change of its schema. */
 	if (named && c->is_gap && c->handle &&
 	    c->spec->level < LEVEL_COMPLETE_LOG &&
@@ -154,6 +159,33 @@ bool capture_halt_begin(struct capture *c, const struct err *e)
 	return true;
 }
 
+bool capture_halt_begin(struct capture *c, const struct err *e)
+{
+	struct capture_halt *h = &c->halt;
+
+	h->is_draining = !h->shape && e->about.is_away && c->window.n;
+	if (!h->shape && !h->is_draining)
+		return begin_evolution(c, e);
+	if (h->shape)
+		h->asked_id = h->shape->table_id;
+	h->is_on = true;
+	h->why = *e;
+	return true;
+}
+
+/* A paused table is not read again, so its last changes must be in the log
+ * before the pause. */
+static bool waits_for_last_changes(struct capture *c)
+{
+	const enum batches batches = check_batches(c);
+	const struct err why = c->halt.why;
+
+	c->halt.is_on = c->halt.is_draining = batches == BATCHES_IN_FLIGHT;
+	if (batches == BATCHES_LOGGED && !begin_evolution(c, &why))
+		(void)capture_pause_named(c, &why);
+	return c->halt.is_on;
+}
+
 bool capture_halt_waits(struct capture *c)
 {
 	struct capture_halt *h = &c->halt;
@@ -161,6 +193,8 @@ bool capture_halt_waits(struct capture *c)
 		task_tables_find(&c->tables, h->asked_id);
 	struct err e = {0};
 
+	if (h->is_draining)
+		return waits_for_last_changes(c);
 	h->is_on = false;
 	if (!table)
 		return false;

@@ -29,6 +29,7 @@ struct capture_halt {
 	uint32_t asked_id; /* that one, or a later form of its table */
 	int64_t until_us;
 	bool lacks_nothing; /* the other sides, and yet it stopped again */
+	bool is_draining; /* a missing table waits for the batches in flight */
 	struct err why;
 	struct capture_shape *shape; /* that the source has reported, or NULL */
 	struct arena arena;          /* of that shape */

@@ -1,0 +1,143 @@
+"""A target gets the last changes of a table that is dropped before capture has read them."""
+
+import os
+import signal
+
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+
+TABLES = ("first", "second", "kept")
+
+
+class DroppedTable(Story):
+    def start(self, source, schema="evolve"):
+        self.a, self.b, self.cluster = source, Sqlite(self, "b"), Cluster(self)
+        for table in TABLES:
+            for db in (self.a, self.b):
+                db.sql(f"CREATE TABLE {table} (id bigint PRIMARY KEY, note text)")
+            self.a.sql(f"INSERT INTO {table} VALUES (1, 'loaded'), (2, 'loaded')")
+        self.cluster.apply(
+            f"synod: 1\nconnections:\n  a: {self.a.connection()}\n  b: {self.b.connection()}\n"
+            f"syncs:\n  s: {{ from: a, to: b, tables: all, schema: {schema} }}\n")
+        for table in TABLES:
+            self.expect(table, [("1", "loaded"), ("2", "loaded")])
+        self.expect_replication("before")
+
+    def expect(self, table, rows):
+        wait_until(lambda: self.b.sql(f"SELECT id, note FROM {table} ORDER BY id") == rows,
+                   f"the rows of {table}")
+
+    def expect_replication(self, note):
+        self.a.sql(f"UPDATE kept SET note = '{note}'")
+        self.expect("kept", [("1", note), ("2", note)])
+
+    def change_and_drop(self, table):
+        self.a.sql(f"""BEGIN; UPDATE {table} SET note = 'last' WHERE id = 1;
+                       DELETE FROM {table} WHERE id = 2;
+                       INSERT INTO {table} (id, note) VALUES (3, 'new');
+                       DROP TABLE {table}; COMMIT""")
+
+    def is_reported(self, table):
+        return any("schema_pending" in line and table in line and "no longer exists" in line
+                   for line in self.cluster.logs().splitlines())
+
+    def expect_last_changes(self, *tables):
+        for table in tables:
+            self.expect(table, [("1", "last"), ("3", "new")])
+            wait_until(lambda name=table: self.is_reported(name), f"the drop of {table}")
+        self.expect_replication("after")
+
+    def drop_during_an_outage(self, migration="SELECT 1"):
+        self.cluster.kill("n1")
+        self.a.sql(migration)
+        self.change_and_drop("first")
+        self.change_and_drop("second")
+        self.cluster.start("n1")
+        self.expect_last_changes("first", "second")
+
+    def test_short_postgres(self):
+        self.start(Postgres(self).database("a"))
+        self.drop_during_an_outage()
+
+    def test_mariadb(self):
+        self.start(Mariadb(self).database("a"))
+        self.drop_during_an_outage()
+
+    def test_sqlite(self):
+        self.start(Sqlite(self, "a"), "follow")
+        self.drop_during_an_outage()
+
+    def test_postgres_after_other_migrations(self):
+        self.start(Postgres(self).database("a"))
+        self.drop_during_an_outage(
+            "ALTER TABLE kept ADD x int; UPDATE kept SET x = 1; ALTER TABLE first ADD x int")
+
+    def test_mariadb_after_other_migrations(self):
+        self.start(Mariadb(self).database("a"))
+        self.drop_during_an_outage(
+            "ALTER TABLE kept ADD x int; UPDATE kept SET x = 1; ALTER TABLE first ADD x int")
+
+    def test_postgres_while_another_table_is_replaced(self):
+        self.start(Postgres(self).database("a"), "follow")
+        self.drop_during_an_outage("""CREATE TABLE copy (LIKE kept INCLUDING ALL);
+                                      INSERT INTO copy TABLE kept; DROP TABLE kept;
+                                      ALTER TABLE copy RENAME TO kept""")
+
+    def test_postgres_while_the_stream_lags(self):
+        self.start(Postgres(self).database("a"))
+        sender = int(self.a.value("SELECT active_pid FROM pg_replication_slots"))
+        os.kill(sender, signal.SIGSTOP)
+        try:
+            self.change_and_drop("first")
+            end = self.a.value("SELECT now()")
+            # Synod writes to the WAL while it waits for the stream.
+            wait_until(lambda: self.is_reported("first") or self.a.sql(
+                f"SELECT 1 FROM pg_stat_activity WHERE query_start > '{end}' "
+                "AND query LIKE 'select pg_logical_emit_message%'"), "the drop to be noticed")
+        finally:
+            os.kill(sender, signal.SIGCONT)
+        self.expect_last_changes("first")
+
+    def test_short_sqlite_while_it_is_captured(self):
+        self.start(Sqlite(self, "a"), "follow")
+        self.change_and_drop("first")
+        self.expect_last_changes("first")
+
+    def test_mariadb_drop_outside_the_binlog(self):
+        self.start(Mariadb(self).database("a"), "follow")
+        self.cluster.kill("n1")
+        self.a.sql("""UPDATE first SET note = 'last';
+                      UPDATE first SET id = 3, note = 'new' WHERE id = 2;
+                      SET sql_log_bin = 0; DROP TABLE first; SET sql_log_bin = 1""")
+        self.cluster.start("n1")
+        self.expect_last_changes("first")
+
+    def test_paused_partition_keeps_its_backlog(self):
+        a, cluster, out = Postgres(self).database("a"), Cluster(self), self.dir / "out"
+        out.mkdir()
+        a.sql("""CREATE TABLE t (id int PRIMARY KEY, note text) PARTITION BY LIST (id);
+                 CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1);
+                 CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2);
+                 INSERT INTO t VALUES (1, 'loaded')""")
+        cluster.apply(f"""synod: 1
+connections:
+  a: {a.connection(partitions="tables")}
+  b: {{ type: files, path: {out}, format: ndjson, every: 1s }}
+syncs:
+  s: {{ from: a, to: b, tables: all }}
+""")
+
+        def is_written(note):
+            return any(note in path.read_text() for path in out.rglob("*.ndjson"))
+
+        wait_until(lambda: is_written("loaded"), "the load")
+        cluster.ctl("sync", "pause", "s", "--table", "public.t1", "--yes")
+        a.sql("UPDATE t SET note = 'held'; DROP TABLE t1")
+        wait_until(lambda: "tables_left_out" in cluster.logs(), "the drop to be noticed")
+        cluster.ctl("sync", "resume", "s", "--table", "public.t1", "--yes")
+        wait_until(lambda: is_written("held"), "the backlog")
+        wait_until(lambda: "public.t1" not in cluster.run("sync", "show", "s").stdout,
+                   "t1 to leave the sync")
+
+
+if __name__ == "__main__":
+    main()
