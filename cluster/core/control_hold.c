@@ -67,6 +67,19 @@ static void end_if_unwanted(struct control_turn *t, struct hold *h)
 }
 
 /* -- the requests of an apply task ----------------------------------------- */
+/* A key change moves the pause to a new table ID, so a task that still runs the
+ * previous revision does not see it. Only a begun transaction is completed. */
+static bool is_step_allowed(const struct control_turn *t,
+			    const Synod__Command__Hold *in, uint32_t table_id)
+{
+	const struct hold *h = holds_find(&t->c->tasks, in->task_id, table_id);
+
+	return is_open(h) &&
+	       (in->step == SYNOD__COMMAND__HOLD__STEP__ADVANCE ||
+		hold_last(h)->is_part ||
+		!holds_is_paused(&t->c->tasks, t->c->catalog, table_id));
+}
+
 static bool is_valid(const struct control_turn *t,
 		     const Synod__Command__Hold *in)
 {
@@ -88,7 +101,7 @@ static bool is_valid(const struct control_turn *t,
 
 		if (!table || table->sync->id != task_sync(in->task_id) ||
 		    (i > 0 && id <= in->table_ids[i - 1]) ||
-		    (!is_begin && !is_open(holds_find(tasks, in->task_id, id))))
+		    (!is_begin && !is_step_allowed(t, in, id)))
 			return false;
 	}
 	return true;

@@ -181,6 +181,21 @@ static void test_late_requests_are_refused(void **state)
 	assert_false(commit(w, &h.base));
 }
 
+static void test_a_paused_table_only_completes_its_transaction(void **state)
+{
+	struct world *w = *state;
+	const uint64_t paused = pause_table(w);
+
+	assert_false(request(w, STEP(RELEASE_ALL), last_index(w)));
+	assert_int_equal(catch_up(w), paused);
+
+	entry_pause(w->m, STOCK, ITEMS, false);
+	assert_true(request(w, STEP(RELEASE_PART), paused + 1));
+	entry_pause(w->m, STOCK, ITEMS, true);
+	assert_true(request(w, STEP(RELEASE), paused + 2));
+	assert_false(request(w, STEP(RELEASE), paused + 3));
+}
+
 static void test_a_long_release_keeps_few_steps(void **state)
 {
 	struct world *w = *state;
@@ -216,6 +231,7 @@ int main(void)
 		TEST(test_the_log_is_pinned_until_a_release_is_written),
 		TEST(test_a_failure_cancels_unwritten_releases),
 		TEST(test_late_requests_are_refused),
+		TEST(test_a_paused_table_only_completes_its_transaction),
 		TEST(test_a_long_release_keeps_few_steps),
 		TEST(test_a_pause_from_before_the_upgrade_stays_uncaptured),
 	};
