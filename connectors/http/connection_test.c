@@ -5,6 +5,7 @@
 #include "connectors/http/preflight.h"
 #include "connectors/http/signature.h"
 #include "connectors/http/template.h"
+#include "proto/calendar.h"
 
 /* The listing is to be short, but some APIs refuse the last minute. */
 #define SINCE_US INT64_C(3600000000)
@@ -62,7 +63,9 @@ int remote_sample_request(struct remote *r, size_t table,
 
 	v.records = &record;
 	v.n_records = 1;
-	v.now_us = connector_wall_us();
+	/* Some APIs, such as Redmine, reject a fraction of a second. */
+	v.now_us =
+		connector_wall_us() / CALENDAR_SECOND_US * CALENDAR_SECOND_US;
 	v.since_us = v.now_us - SINCE_US;
 	if (t->changes.next == API_NEXT_COUNT)
 		v.page = bytes_of_text("1");
