@@ -40,6 +40,17 @@ static void show_batch(struct machine *m, const struct kv *kv, uint64_t index,
 		atomic_store(&m->decided.letters_index, index);
 }
 
+/* No request waits for these. When a sync is removed, thousands can be refused
+ * at once, which would displace the refusals that requests do wait for. */
+static bool is_routine_command(const Synod__Command__Command *c)
+{
+	return c->body_case == SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT ||
+	       c->body_case == SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT ||
+	       c->body_case == SYNOD__COMMAND__COMMAND__BODY_TIDY ||
+	       c->body_case == SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE ||
+	       c->body_case == SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
+}
+
 static void show_command(struct machine *m, uint64_t index,
 			 const Synod__Command__Command *c)
 {
@@ -60,14 +71,11 @@ static void show_command(struct machine *m, uint64_t index,
 		/* Those of a table that goes on are replayed by it. */
 		if (atomic_load(&m->decided.n_letters))
 			atomic_store(&m->decided.letters_index, index);
-		return;
-	case SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT:
-	case SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT:
-		return; /* nobody waits for these */
+		break;
 	default:
 		break;
 	}
-	if (refusal->code)
+	if (refusal->code && !is_routine_command(c))
 		decided_refuse(&m->decided, index, refusal->code,
 			       refusal->text);
 }
