@@ -255,6 +255,53 @@ static void test_a_late_side_adds_only_its_own_counters(void **state)
 	}
 }
 
+/* Each side writes each label at most once. NORTH migrates at a random step. */
+static void run_with_concurrent_writes(int64_t *last)
+{
+	bool is_written[N_SIDES + 1][N_ROWS] = {0};
+
+	for (unsigned steps = 20 + draw(200); steps > 0; steps--) {
+		const uint32_t id = 1 + draw(N_SIDES);
+		const int key = (int)draw(N_ROWS);
+		const unsigned step = draw(16);
+
+		if (step < 4 && m.sides[id].is_declared &&
+		    !is_written[id][key]) {
+			is_written[id][key] = true;
+			last[key] = id;
+			update(id, key, LABEL, id);
+		} else if (step < 7) {
+			if (id != EAST || !draw(4))
+				capture(id);
+		} else if (step < 12) {
+			apply(id, !draw(5));
+		} else if (step < 15) {
+			read_next(id);
+		} else if (!m.sides[NORTH].is_declared) {
+			migrate(NORTH);
+		}
+	}
+	settle();
+}
+
+static void test_the_last_write_wins_during_a_backfill(void **state)
+{
+	for (failing_seed = count_seeds(); failing_seed > 0; failing_seed--) {
+		int64_t last[N_ROWS] = {0};
+
+		begin_model(true);
+		m.random = failing_seed;
+		migrate(WEST);
+		migrate(EAST);
+		if (draw(2))
+			settle();
+		run_with_concurrent_writes(last);
+		for (int key = 0; key < N_ROWS; key++)
+			expect(key, LABEL, last[key]);
+		end_model();
+	}
+}
+
 static int print_seed(void **state)
 {
 	if (failing_seed)
@@ -288,6 +335,7 @@ int main(void)
 		RANDOM_TEST(test_sides_converge_without_before_images),
 		RANDOM_TEST(test_a_hidden_write_is_kept_or_journaled),
 		RANDOM_TEST(test_a_late_side_adds_only_its_own_counters),
+		RANDOM_TEST(test_the_last_write_wins_during_a_backfill),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

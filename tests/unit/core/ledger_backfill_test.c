@@ -671,6 +671,44 @@ static void test_a_lagging_side_does_not_undo_a_write(void **state)
 	}
 }
 
+/* EAST's earlier write is captured after WEST's, during NORTH's backfill. */
+static void expect_later_write_to_win(bool is_decided, bool west_has_before)
+{
+	begin_model(true);
+	table()->sides[WEST - 1]->tells_before = west_has_before;
+	migrate(WEST);
+	migrate(EAST);
+	settle();
+	update(EAST, 0, LABEL, 5);
+	m.has_before = west_has_before;
+	update(WEST, 0, LABEL, 7);
+	capture_all(WEST);
+	migrate(NORTH);
+	if (is_decided) {
+		assert_false(apply(WEST, false));
+		read_next(WEST);
+		assert_true(capture(WEST));
+	}
+	capture_all(EAST);
+	settle();
+	expect(0, LABEL, 7);
+	assert_int_equal(count_journaled(0, LABEL, 5), 1);
+	assert_int_equal(count_journaled(0, LABEL, 7), 0);
+	end_model();
+}
+
+static void test_a_write_that_was_read_still_conflicts(void **state)
+{
+	expect_later_write_to_win(true, true);
+	expect_later_write_to_win(true, false);
+}
+
+static void test_a_write_that_was_not_read_still_conflicts(void **state)
+{
+	expect_later_write_to_win(false, true);
+	expect_later_write_to_win(false, false);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -720,6 +758,9 @@ int main(void)
 			test_a_counter_in_a_restored_row_is_not_added_twice),
 		cmocka_unit_test(test_a_copied_counter_is_not_an_increment),
 		cmocka_unit_test(test_a_lagging_side_does_not_undo_a_write),
+		cmocka_unit_test(test_a_write_that_was_read_still_conflicts),
+		cmocka_unit_test(
+			test_a_write_that_was_not_read_still_conflicts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

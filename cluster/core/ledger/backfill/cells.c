@@ -60,7 +60,7 @@ static void read_cell(struct cells *x, struct value_reader *in,
 
 	c->index = value_read_varint(in);
 	c->owner_id = (uint32_t)value_read_varint(in);
-	c->is_written = value_read_varint(in);
+	c->conflicting = connection_set_read(in);
 	c->is_uncertain = value_read_varint(in);
 	c->waiting = connection_set_read(in);
 	c->pending = connection_set_read(in);
@@ -238,7 +238,7 @@ static void write_cell(const struct cell *c, struct value_buf *out,
 	value_buf_varint(out, c->field);
 	value_buf_varint(out, c->index);
 	value_buf_varint(out, c->owner_id);
-	value_buf_varint(out, c->is_written);
+	connection_set_write(out, c->conflicting);
 	value_buf_varint(out, c->is_uncertain);
 	connection_set_write(out, c->waiting);
 	connection_set_write(out, c->pending);

@@ -9,7 +9,6 @@
 #include "cluster/core/ledger/backfill/reread.h"
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/absent.h"
-#include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/counter.h"
 
@@ -49,7 +48,7 @@ static void rebase_column(struct cells *x, struct cell *c,
 	/* The side's previous change may have become the winning version with
 	 * the written value, which the side has still not seen. */
 	const bool is_conflict =
-		c->is_written && !(x->r->has & catalog_bit(u->source_id));
+		(c->conflicting & ~x->r->has & catalog_bit(u->source_id)) != 0;
 	struct value sum = current;
 
 	if (!value_is_told(&u->was))
@@ -133,16 +132,13 @@ static void correct_value(const struct cells *x, const struct cell *c,
 }
 
 /* Does the winning version have a value that none of its changes wrote? */
-static bool is_merely_carried(const struct cells *x, const struct cell *c)
+static bool is_merely_carried(const struct cells *x, const struct cell *c,
+			      uint32_t source_id)
 {
 	const struct value head = cell_head(x, c);
-	struct credits credits;
 
-	credits_read(x->t, x->r, 0, &credits);
-	for (size_t i = 0; i < credits.n; i++)
-		if (credits.list[i].field == c->field)
-			return false;
-	return value_is_told(&head);
+	return value_is_told(&head) &&
+	       !(cell_find_conflicting(x, c) & catalog_bit(source_id));
 }
 
 /*
@@ -172,7 +168,7 @@ static void replace_values(struct cells *x, struct cell *c,
 	/* A side that got the winning version without this column causes no
 	 * conflict, although it has not seen the value. */
 	if (own->connection_id != BACKFILL_SHARED &&
-	    (is_merely_carried(x, c) ||
+	    (is_merely_carried(x, c, u->source_id) ||
 	     (x->r->has & catalog_bit(u->source_id))))
 		bulk_journal(x, c, x->r->maker, head);
 }
@@ -227,7 +223,7 @@ static void take_undecided(struct cells *x, struct cell *c,
 		c->written = u->now;
 		if (!u->is_insert)
 			replace_values(x, c, u, v);
-		if (is_merely_carried(x, c))
+		if (is_merely_carried(x, c, u->source_id))
 			u->was = cell_head(x, c);
 		return;
 	}
@@ -392,7 +388,7 @@ static void decide_written(struct cells *x, struct cell *c, uint32_t source_id)
 		receivers |= c->waiting & catalog_bit(source_id);
 	cell_open(c, source_id)->now = c->written;
 	c->written = (struct value){.state = VALUE_ABSENT};
-	c->is_written = true;
+	c->conflicting = x->t->table->members;
 	cell_set(x, c, head, receivers);
 }
 

@@ -9,6 +9,7 @@
 
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/row/absent.h"
+#include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/counter.h"
 
@@ -69,6 +70,23 @@ struct value cell_current(const struct cells *x, const struct cell *c)
 	const struct value head = cell_head(x, c);
 
 	return value_is_told(&head) ? head : c->value;
+}
+
+connection_set cell_find_conflicting(const struct cells *x,
+				     const struct cell *c)
+{
+	const connection_set all = x->t->table->members;
+	struct credits credits;
+
+	credits_read(x->t, x->r, 0, &credits);
+	for (size_t i = 0; i < credits.n; i++)
+		if (credits.list[i].field == c->field)
+			return all;
+	if (!credits.rest.connection_id)
+		return 0;
+	/* A change without a base may have written any column. Only a side that
+	 * had the previous value can tell, by its own before image. */
+	return all & ~c->waiting & (~c->pending | c->conflicting);
 }
 
 connection_set cell_sides_of(const struct cells *x, const struct cell *c,
@@ -355,7 +373,12 @@ void cell_decide(struct cells *x, struct cell *c)
 	/* An initial value must not replace one that was never read. */
 	if (best.strength < STRENGTH_FOUND && !cell_is_complete(x, c))
 		best.value = (struct value){.state = VALUE_ABSENT};
-	c->is_written = false;
+	const struct value head = cell_head(x, c);
+
+	/* A write in flight remains one although a reader has reported it. */
+	c->conflicting = value_equal(&head, &best.value)
+				 ? cell_find_conflicting(x, c)
+				 : 0;
 	c->owner_id = best.connection_id;
 	c->value = best.value;
 	for (size_t i = 0; i < c->n_values; i++) {

@@ -25,10 +25,13 @@ struct cell {
 	uint64_t index;         /* of the entry that decided it last; or 0 */
 	struct value value;     /* as decided then */
 	uint32_t owner_id;      /* the side that it is from */
-	bool is_written;        /* that value is from a captured write */
 	bool is_uncertain;      /* sides may not have what was reported */
 	connection_set waiting; /* sides that await the next decision */
 	connection_set pending; /* sides that have not echoed the last one */
+	/* Sides for which that value is a captured write. Their concurrent
+	 * writes conflict with it, while those of other sides simply replace
+	 * it. */
+	connection_set conflicting;
 	/* Sides on which that value overwrites a newer one. */
 	connection_set overwritten;
 	/* Sides whose value that write replaces, and which is not known yet. */
@@ -112,6 +115,10 @@ struct value cell_initial(const struct cells *x, uint32_t field,
 struct value cell_head(const struct cells *x, const struct cell *c);
 /* The decided value, or a later one. */
 struct value cell_current(const struct cells *x, const struct cell *c);
+/* The sides for which the winning version's value counts as a captured write,
+ * and not as one that its changes merely carry. The cell must be undecided. */
+connection_set cell_find_conflicting(const struct cells *x,
+				     const struct cell *c);
 /* The sides for which this reported value stands. */
 connection_set cell_sides_of(const struct cells *x, const struct cell *c,
 			     const struct cell_value *v);
