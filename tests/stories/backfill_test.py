@@ -174,22 +174,45 @@ class Backfill(Story):
             self.assertIn(str(987654320 + key), journal)
         self.assertEqual(len(journal.splitlines()), 3)
 
-    def test_column_is_dropped_and_added_during_an_outage(self):
+    def write_old_column_during_an_outage(self):
+        """Returns the MariaDB side. Its binlog has only whole seconds."""
         _, b = (self.add_postgres(name, ", score bigint") for name in "ab")
-        self.add(Mariadb(self).database("c"), ", score bigint")
+        c = self.add(Mariadb(self).database("c"), ", score bigint")
         self.start("between: [a, b, c]")
         self.cluster.kill("n1")
         b.sql("UPDATE item SET score = -1 WHERE id < 9")
+        return c
+
+    def add_column_again(self):
         for side in self.sides:
             side.sql("ALTER TABLE item DROP COLUMN score")
         for key, side in enumerate(self.sides, 1):
             side.sql("ALTER TABLE item ADD COLUMN score bigint")
             side.sql(f"UPDATE item SET score = id, visits = 1 WHERE id = {key}")
             self.visits[key] = 1
+
+    def test_column_is_dropped_and_added_during_an_outage(self):
+        c = self.write_old_column_during_an_outage()
+        # Within one second, last-write-wins cannot tell that c wrote after b.
+        second = c.value("SELECT UNIX_TIMESTAMP()")
+        wait_until(lambda: c.value("SELECT UNIX_TIMESTAMP()") != second, "the next second")
+        self.add_column_again()
         self.cluster.start("n1")
         self.expect("greatest(coalesce(score, 0), 0)",
                     {key: key * (key <= 3) for key in self.visits})
         self.finish()
+
+    def test_write_that_loses_to_the_dropped_column_is_journaled(self):
+        c = self.write_old_column_during_an_outage()
+        c.sql("SET timestamp = UNIX_TIMESTAMP() - 3600")
+        self.add_column_again()
+        self.cluster.start("n1")
+        self.wait_equal(lambda: [self.read(side, "score")[3] for side in self.sides], ["-1"] * 3)
+        self.finish()
+        journal = map(json.loads, self.cluster.run("conflict", "export").stdout.splitlines())
+        [conflict] = (entry for entry in journal
+                      if (entry["key"], entry["kind"]) == ("id=3", "update_update"))
+        self.assertEqual({conflict[version]["row"]["score"] for version in "ab"}, {"-1", "3"})
 
     def test_a_lost_position_hides_the_added_column(self):
         a, b = self.add(Mariadb(self).database("a")), self.add_postgres("b")
