@@ -11,7 +11,10 @@
  *
  * Notes are stored in a spool, partitioned by a digest of the key, so only one
  * bucket is in memory at a time. One thread owns a sweep. Errors are those of
- * spool.h. */
+ * spool.h.
+ *
+ * "Key sets" in docs/internals/design/reconcile.md says which structure answers
+ * the related questions. */
 #ifndef NODE_TASK_SWEEP_H
 #define NODE_TASK_SWEEP_H
 
