@@ -30,9 +30,8 @@ static const char pair[] =
 /* Arguments with which a command gets as far as its highest request, where it
  * needs any. A word that begins with @ is a file in the fleet's folder; % is
  * the node's own address; # is the number of the change of schema that waits.
- * Third: with what synodctl itself stops it in a cluster of one, before it asks
- * for the change. */
-static const char *const calls[][3] = {
+ */
+static const char *const calls[][2] = {
 	{"check disk", "-w 100 -c 100"}, /* A full disk also exits with 2. */
 	{"sync show", "one"},
 	{"sync stats", "one"},
@@ -66,7 +65,7 @@ static const char *const calls[][3] = {
 	{"conflict undo", "1"},
 	{"conflict export", "@conflicts.jsonl"},
 	{"conflict policy-test", "@pair.yaml"},
-	{"gap show", "a", "no gap of a was found"},
+	{"gap show", "a"},
 	{"dlq show", "1"},
 	{"dlq replay", "1"},
 	{"dlq discard", "1"},
@@ -89,7 +88,6 @@ static const char *const calls[][3] = {
 	{"node set", "n1=% n9=% --wait 2s"},
 	{"node promote", "n9"},
 	{"node demote", "n9"},
-	{"node drain", "n1", "no other node can take"},
 	{"node add", "n1 % --no-wait"},
 	{"node replace", "n8 n1 % --no-wait"},
 	{"node remove", "n8 --no-wait"},
@@ -207,12 +205,16 @@ static unsigned declare_pair(struct fleet *f)
 				 NULL, 10);
 }
 
-static bool has_stopped_early(const char *line)
+/* `gap show` sends its highest request only if the connection has had a gap. */
+static void cause_gap(struct fleet *f)
 {
-	for (size_t i = 0; i < N_CALLS; i++)
-		if (calls[i][2] && strstr(line, calls[i][0]) == line)
-			return strstr(operator_seen(), calls[i][2]) != NULL;
-	return false;
+	operator_sql(f, "a", "INSERT INTO t VALUES(1)");
+	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 1);
+	operator_sql(f, "a",
+		     "BEGIN IMMEDIATE; DROP TABLE t;"
+		     "CREATE TABLE t(id INTEGER PRIMARY KEY);"
+		     "INSERT INTO t VALUES(1), (2); COMMIT");
+	operator_wait(f, 0, "gap list", "healed");
 }
 
 /* 1: the node does otherwise than help says, or calls[] lacks the command. */
@@ -228,12 +230,25 @@ static int count_wrong(struct callers *c, const char *line, enum role has,
 		 has ? "the role " : "no role", role_name(has));
 	bool is_refused = strstr(operator_seen(), refusal) &&
 			  strstr(operator_seen(), "requires the role");
-	if (has < needed ? (is_refused || has_stopped_early(line)) && rc != 0
+	if (has < needed ? is_refused && rc != 0
 			 : !is_refused && rc != USAGE_CODE)
 		return 0;
 	print_error("%s needs %s by its help; %s gets %d: %.300s\n", line,
 		    role_name(needed), people[has], rc, operator_seen());
 	return 1;
+}
+
+/* synodctl asks to drain the only node only while that has no tasks. */
+static int count_wrong_drains(struct callers *c)
+{
+	char name[] = "node drain";
+	const enum role needed = role_in_help(c->fleet, name);
+	int n_wrong = 0;
+
+	for (enum role has = ROLE_NONE; has < ROLE__N; has++)
+		n_wrong += count_wrong(c, "node drain -y n1", has, needed);
+	assert_int_equal(operator_run(c->fleet, 0, "node undrain -y n1"), 0);
+	return n_wrong;
 }
 
 static void test_each_command_needs_the_role_that_its_help_names(void **state)
@@ -244,7 +259,9 @@ static void test_each_command_needs_the_role_that_its_help_names(void **state)
 	int n_wrong = 0;
 
 	callers_up(&c, "  roles: required\n");
+	n_wrong += count_wrong_drains(&c);
 	unsigned change = declare_pair(c.fleet);
+	cause_gap(c.fleet);
 	size_t n = read_commands(c.fleet, all);
 	assert_true(n > N_CALLS);
 	join(input, sizeof(input), fleet_dir(c.fleet), "/pair.yaml");
@@ -254,7 +271,8 @@ static void test_each_command_needs_the_role_that_its_help_names(void **state)
 			put_call(&c, all[i].name, change, line);
 			/* Who reads his input inherits some. */
 			assert_non_null(freopen(input, "r", stdin));
-			if (all[i].needed)
+			if (all[i].needed &&
+			    strcmp(all[i].name, "node drain") != 0)
 				n_wrong += count_wrong(&c, line, has,
 						       all[i].needed);
 		}
