@@ -149,7 +149,6 @@ rt_make() (
 		-e "s#'/\(var\|etc\|usr/local\)/#\$ENV{RT_HOME} . '/\1/#" \
 		"$rt/lib/RT/Generated.pm" &&
 		sed -i "s|\"/usr/share/|\"$home/root/usr/share/|" \
-			"$rt/libexec/standalone_httpd" \
 			root/usr/sbin/rt-setup-database-5 || exit
 	cat >site.pm <<-'END'
 		Set($rtname, 'localhost');

@@ -397,7 +397,7 @@ class Mock(LoginStory):
 
 
 class Gitea(trackers.Gitea):
-    CONFIG = trackers.Gitea.CONFIG + """
+    CONFIG = """
         [oauth2]
         ACCESS_TOKEN_EXPIRATION_TIME = 4
         INVALIDATE_REFRESH_TOKENS = true

@@ -3,11 +3,11 @@
 import json
 import os
 import shutil
-import subprocess
 import urllib.error
 import urllib.request
 
 from harness import BUILD, Proxy, wait_until
+from soak.lab.server import launcher
 
 SERVERS = BUILD.parent
 
@@ -21,6 +21,14 @@ class Tracker:
             story.skipTest(f"no {self.home}; sh tests/run.sh full installs it")
         self.dir, self.port = story.dir / name, story.port()
         self.proxy = Proxy(story, self.port, f"{name}-proxy")
+
+    def launch(self, story, *args):
+        """Starts the server's script in bench/servers, and waits for its token."""
+        story.spawn(self.dir.name,
+                    [*launcher(self.home.name), self.home, self.dir, self.port, *args])
+        secret = story.dir / f"{self.dir.name}.secret"
+        wait_until(lambda: secret.exists() and secret.read_text(), f"the token in {secret}")
+        self.token = secret.read_text()
 
     def wait_ready(self, path):
         def responds():
@@ -113,51 +121,11 @@ class Gitea(Tracker):
     POLLED, CHILDREN = ["milestones", "issues"], ["comments", "attachments"]
     VARS = {"repo": "synod/shop"}
     REPO = "/api/v1/repos/synod/shop"
-    CONFIG = """
-        [server]
-        HTTP_ADDR = 127.0.0.1
-        HTTP_PORT = {port}
-        ROOT_URL = {url}/
-        OFFLINE_MODE = true
-        DISABLE_SSH = true
-        [database]
-        DB_TYPE = sqlite3
-        SQLITE_JOURNAL_MODE = WAL
-        SQLITE_TIMEOUT = 20000
-        [security]
-        INSTALL_LOCK = true
-        [cron.update_checker]
-        ENABLED = false
-        [indexer]
-        ISSUE_INDEXER_TYPE = db
-        [attachment]
-        ALLOWED_TYPES = */*
-        [log]
-        LEVEL = warn
-    """
+    CONFIG = ""  # More sections of app.ini.
 
     def __init__(self, story, name="gitea"):
         super().__init__(story, name)
-        self.dir.mkdir()
-        (self.dir / "app.ini").write_text(self.CONFIG.format(port=self.port, url=self.proxy.url))
-        # Gitea refuses to run as root, and another user may not reach the checkout.
-        command = [shutil.copy(self.home / "bin/gitea", self.dir),
-                   "-w", self.dir, "-c", self.dir / "app.ini"]
-        options = {"cwd": self.dir, "env": {"PATH": os.environ["PATH"], "HOME": self.dir}}
-        if os.getuid() == 0:
-            for path in (self.dir, self.dir / "app.ini"):
-                shutil.chown(path, "nobody")
-            options.update(user="nobody", group="nogroup", extra_groups=[])
-
-        def run(words):
-            return subprocess.run(command + words.split(), check=True, text=True,
-                                  capture_output=True, **options).stdout
-        run("migrate")
-        run("admin user create --admin --username synod --random-password "
-            "--email synod@example.org --must-change-password=false")
-        self.token = run("admin user generate-access-token --username synod "
-                         "--scopes all --raw").split()[-1]
-        story.spawn(name, command + ["web"], **options)
+        self.launch(story, self.proxy.url, self.CONFIG)
         self.wait_ready("/api/v1/version")
         self.call("POST", "/api/v1/user/repos", {"name": "shop", "private": True})
 
@@ -190,21 +158,10 @@ class Gitea(Tracker):
 class RT(Tracker):
     POLLED, CHILDREN = ["tickets"], ["comments"]
     VARS = {"user": "root"}
-    # Its own server would listen on every address.
-    SERVE = """
-        use RT; RT::LoadConfig(); RT::Init();
-        require RT::Interface::Web::Handler; require HTTP::Server::PSGI;
-        require RT::REST2;
-        HTTP::Server::PSGI->new(host => "127.0.0.1", port => $ARGV[0])->run(
-            RT::REST2->PSGIWrap(sub { [404, [], []] }));
-    """
 
     def __init__(self, story, name="rt"):
         super().__init__(story, name)
-        shutil.copytree(self.home / "data", self.dir)
-        self.token = (self.dir / "token").read_text()
-        story.spawn(name, [self.home / "bin/perl", "-e", self.SERVE, self.port],
-                    env={**os.environ, "RT_HOME": str(self.dir)})
+        self.launch(story)
         self.wait_ready("/REST/2.0/rt")
 
     def headers(self, user):
