@@ -1,6 +1,6 @@
 # Embeds the launcher scripts for C programs, and installs those of synod-soak.
 set(launcher_texts "")
-foreach(name kafka mongodb mysql postgres)
+foreach(name kafka mongodb mosquitto mysql nats postgres redis seaweedfs slapd)
   set(path ${CMAKE_CURRENT_LIST_DIR}/${name}.sh)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})
   file(READ ${path} hex HEX)
@@ -10,4 +10,5 @@ endforeach()
 file(CONFIGURE OUTPUT launchers.c
   CONTENT "#include \"bench/servers/launchers.h\"\n${launcher_texts}")
 target_sources(synod_fleet PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/launchers.c)
-install(PROGRAMS servers/mysql.sh servers/postgres.sh DESTINATION share/synod/servers)
+install(PROGRAMS servers/mysql.sh servers/postgres.sh servers/redis.sh
+  DESTINATION share/synod/servers)

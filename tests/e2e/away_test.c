@@ -241,9 +241,7 @@ static void test_redis_that_is_away_costs_its_own_syncs(void **state)
 			   .count_bulk = count_in_redis};
 
 	peer_open(&redis, "redis-server");
-	peer_start(&redis,
-		   "--bind 127.0.0.1 --port %u --appendonly yes --appendfsync "
-		   "always",
+	peer_start(&redis, "%u --appendonly yes --appendfsync always",
 		   redis.port);
 	snprintf(b.address, sizeof b.address, "127.0.0.1:%u", redis.port);
 	snprintf(b.connection, sizeof b.connection,

@@ -130,8 +130,8 @@ void test_ordeal_of_a_folder(void **state)
 }
 
 /* -- the ordeal of a bucket ------------------------------------------------ */
-/* The ports of SeaweedFS behind that of S3. */
-enum { MASTER = 1, VOLUME, FILER, RPC };
+/* The offset of the filer's port (bench/servers/seaweedfs.sh). */
+enum { FILER = 3 };
 
 static void plan_with_key_that_only_reads(struct rig *r)
 {
@@ -177,13 +177,6 @@ static void start_seaweed(void)
 	const unsigned p = peer.port;
 
 	peer_write(
-		&peer, "s3.json",
-		"{\"identities\": [{\"name\": \"t\", \"actions\": "
-		"[\"Admin\"], \"credentials\": [{\"accessKey\": \"tester\", "
-		"\"secretKey\": \"s3cret\"}]}, {\"name\": \"r\", \"actions\": "
-		"[\"Read\", \"List\"], \"credentials\": [{\"accessKey\": "
-		"\"reader\", \"secretKey\": \"s3cret\"}]}]}");
-	peer_write(
 		&peer, "copy.sh",
 		"at='http://127.0.0.1:%u/buckets/lake/a%%20b'\n"
 		"names() { curl -s -H 'Accept: application/json' "
@@ -195,17 +188,7 @@ static void start_seaweed(void)
 		"   [ -e lake/$to ] || curl -sf -o lake/$to $at/$to || exit\n"
 		"done; done; done\n",
 		p + FILER);
-	peer_start(&peer,
-		   "server -ip=127.0.0.1 -ip.bind=127.0.0.1 -dir=. -filer -s3 "
-		   "-s3.config=s3.json -s3.port=%u -master.port=%u "
-		   "-volume.port=%u -filer.port=%u -s3.port.grpc=%u "
-		   "-master.port.grpc=%u -volume.port.grpc=%u "
-		   "-filer.port.grpc=%u -s3.port.iceberg=0 "
-		   "-master.telemetry=false -master.volumeSizeLimitMB=64 "
-		   "-volume.max=32 -s3.localSocket=s3.sock "
-		   "-filer.localSocket=filer.sock",
-		   p, p + MASTER, p + VOLUME, p + FILER, p + RPC,
-		   p + RPC + MASTER, p + RPC + VOLUME, p + RPC + FILER);
+	peer_start(&peer, "%u", p);
 	peer_run(&peer,
 		 "mkdir lake && curl -sf --retry 30 --retry-all-errors "
 		 "--retry-delay 1 -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -u "

@@ -19,20 +19,12 @@ static const char CONTAINERS[] =
 	"dn: ou=R&D\\, East," LDAP_RIG_STAFF
 	"\nobjectClass: organizationalUnit\n";
 
-static const char SLAPD[] =
-	"include /etc/ldap/schema/core.schema\n"
-	"include /etc/ldap/schema/cosine.schema\n"
-	"include /etc/ldap/schema/inetorgperson.schema\n"
-	"modulepath /usr/lib/ldap\nmoduleload back_mdb\nmoduleload ppolicy\n"
-	"TLSCertificateFile server.pem\nTLSCertificateKeyFile server.key\n"
-	"database mdb\nsuffix " LDAP_RIG_TOP "\ndirectory .\ndbnosync\n"
-	"maxsize 200000000\n"
-	"rootdn cn=root," LDAP_RIG_TOP "\nrootpw " LDAP_RIG_PASSWORD "\n"
-	"index objectClass,employeeNumber,manager eq\n"
-	"access to * by dn.exact=cn=writer," LDAP_RIG_TOP " write by * auth\n"
-	"overlay ppolicy\n"
-	"database mdb\nsuffix " LDAP_RIG_PLAIN "\ndirectory plain\ndbnosync\n"
-	"rootdn cn=writer," LDAP_RIG_TOP "\n";
+#define WRITER "cn=writer," LDAP_RIG_TOP
+
+static const char DIRECTIVES[] =
+	"'access to * by dn.exact=" WRITER " write by * auth' "
+	"'database mdb' 'suffix " LDAP_RIG_PLAIN "' 'directory plain' dbnosync "
+	"'rootdn " WRITER "'";
 
 void ldap_rig_start_slapd(struct ldap_rig *r)
 {
@@ -40,24 +32,25 @@ void ldap_rig_start_slapd(struct ldap_rig *r)
 
 	peer_open(p, "slapd");
 	peer_make_certificates(p);
-	peer_write(p, "slapd.conf", "%s", SLAPD);
-	peer_write(p, "in.ldif",
-		   "dn: " LDAP_RIG_PLAIN "\nobjectClass: domain\n");
-	peer_run(p, "mkdir plain; '%s' -T add -q -f slapd.conf -n 2 -l in.ldif",
-		 p->program);
+	peer_run(p, "mkdir plain");
 	peer_start(p,
-		   "-d 0 -f slapd.conf -h "
-		   "'ldaps://127.0.0.1:%u ldap://127.0.0.1:%u'",
-		   p->port + 1, p->port);
+		   "'ldaps://127.0.0.1:%u ldap://127.0.0.1:%u' " LDAP_RIG_TOP
+		   " cn=root," LDAP_RIG_TOP " " LDAP_RIG_PASSWORD " %s",
+		   p->port + 1, p->port, DIRECTIVES);
 	snprintf(r->login, sizeof r->login,
 		 "-x -H ldap://127.0.0.1:%u -D cn=root," LDAP_RIG_TOP
 		 " -w " LDAP_RIG_PASSWORD,
 		 p->port);
-	ldap_rig_write(r,
-		       "dn: " LDAP_RIG_TOP "\nobjectClass: domain\n\n"
-		       "dn: cn=writer," LDAP_RIG_TOP "\nobjectClass: person\n"
-		       "sn: w\nuserPassword: " LDAP_RIG_PASSWORD "\n");
+	ldap_rig_write(r, "dn: " LDAP_RIG_TOP "\nobjectClass: domain\n\n"
+			  "dn: " WRITER "\nobjectClass: person\n"
+			  "sn: w\nuserPassword: " LDAP_RIG_PASSWORD "\n");
 	ldap_rig_write(r, CONTAINERS);
+	peer_write(p, "in.ldif",
+		   "dn: " LDAP_RIG_PLAIN "\nobjectClass: domain\n");
+	peer_run(p,
+		 "ldapadd -x -H ldap://127.0.0.1:%u -D " WRITER
+		 " -w " LDAP_RIG_PASSWORD " -f in.ldif",
+		 p->port);
 }
 
 static void enter_namespace(void)

@@ -17,11 +17,8 @@ static struct peer broker;
 static void start_broker(void)
 {
 	peer_open(&broker, "mosquitto");
-	peer_write(&broker, "conf",
-		   "listener %u 127.0.0.1\nallow_anonymous true\n"
-		   "max_queued_messages 0\nlog_type subscribe\n",
+	peer_start(&broker, "%u 'max_queued_messages 0' 'log_type subscribe'",
 		   broker.port);
-	peer_start(&broker, "-c conf");
 }
 
 /* The session keeps what comes between two looks. The client sometimes hangs
@@ -90,11 +87,7 @@ static void test_the_ordeal_of_a_broker_that_has_not_saved(void **state)
 	struct rig r;
 
 	peer_open(&broker, "mosquitto");
-	peer_write(&broker, "conf",
-		   "listener %u 127.0.0.1\nallow_anonymous true\n"
-		   "user root\npersistence true\n",
-		   broker.port);
-	peer_start(&broker, "-c conf");
+	peer_start(&broker, "%u 'persistence true'", broker.port);
 	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
 	link_once(&r.a,
 		  "CREATE TABLE item (id INTEGER PRIMARY KEY, n INTEGER); "
@@ -249,11 +242,7 @@ static void test_retained_messages_are_loaded_whole_and_once(void **state)
 	struct rig r;
 
 	peer_open(&broker, "mosquitto");
-	peer_write(&broker, "conf",
-		   "listener %u 127.0.0.1\nallow_anonymous true\n"
-		   "max_queued_messages 100\n",
-		   broker.port);
-	peer_start(&broker, "-c conf");
+	peer_start(&broker, "%u 'max_queued_messages 100'", broker.port);
 	retain_items("a", 5000);
 	retain_items("b", 10);
 	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
@@ -284,11 +273,7 @@ static void test_retained_messages_are_loaded_whole_and_once(void **state)
 
 static void start_broker_that_takes(int n_bytes)
 {
-	peer_write(&broker, "conf",
-		   "listener %u 127.0.0.1\nallow_anonymous true\n"
-		   "max_packet_size %d\n",
-		   broker.port, n_bytes);
-	peer_start(&broker, "-c conf");
+	peer_start(&broker, "%u 'max_packet_size %d'", broker.port, n_bytes);
 }
 
 static void test_plan_names_bad_topics_and_replay_sees_a_new_limit(void **state)

@@ -123,8 +123,7 @@ void nats_cluster_ordeal(void **state)
 		peer_open(&servers[i], "nats-server");
 	for (unsigned i = 0; i < SERVERS; i++)
 		peer_start(&servers[i],
-			   "-js -sd data -a 127.0.0.1 -p %u -n %u "
-			   "--cluster_name c "
+			   "%u -js -n %u --cluster_name c "
 			   "--cluster nats://127.0.0.1:%u "
 			   "--routes nats://127.0.0.1:%u,nats://127.0.0.1:%u",
 			   servers[i].port, i, servers[i].port + 1,

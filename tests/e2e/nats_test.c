@@ -63,8 +63,7 @@ static void bus_open(struct bus *b)
 	*b = (struct bus){0};
 	peer_open(&b->peer, "nats-server");
 	peer_write(&b->peer, "conf", "max_payload: 4MB\n");
-	peer_start(&b->peer, "-c conf -js -sd data -a 127.0.0.1 -p %u",
-		   b->peer.port);
+	peer_start(&b->peer, "%u -c conf -js", b->peer.port);
 	snprintf(b->url, sizeof b->url, "nats://127.0.0.1:%u", b->peer.port);
 	snprintf(b->yaml, sizeof b->yaml,
 		 "  b: {type: nats, url: '%s', stream: SHOP, "
@@ -427,7 +426,6 @@ static void test_ordeal_of_a_source_that_is_another_stream(void **state)
 #define EXPECT(code, text, ...)                                               \
 	brokers_expect(&connector_nats, WORDS("stream", "SHOP", __VA_ARGS__), \
 		       code, text)
-#define SERVER "-sd data -a 127.0.0.1 -p %u "
 
 static void test_connection_names_what_is_wrong(void **state)
 {
@@ -443,14 +441,14 @@ static void test_connection_names_what_is_wrong(void **state)
 	EXPECT(ERR_NETWORK, "check that it is running", "url", url);
 	EXPECT(ERR_INVALID, "user and password", "url", "nats://a:b@127.0.0.1");
 
-	peer_start(&p, SERVER "--auth one", p.port);
+	peer_start(&p, "%u --auth one", p.port);
 	EXPECT(ERR_PERMISSION, "token", "url", url, "token", "two");
 	EXPECT(ERR_BUSY, "is enabled (-js)", "url", url, "token", "one");
 	EXPECT(ERR_TLS, "does not support TLS", "url", tls, "token", "one");
 
 	peer_start(&p,
-		   SERVER "-js --user ann --pass one --tlscert server.pem "
-			  "--tlskey server.key",
+		   "%u -js --user ann --pass one --tlscert server.pem "
+		   "--tlskey server.key",
 		   p.port);
 	EXPECT(0, "does not exist yet", "url", tls, "ca", ca, "user", "ann",
 	       "password", "one");
@@ -458,7 +456,7 @@ static void test_connection_names_what_is_wrong(void **state)
 	EXPECT(ERR_TLS, "ca", "url", tls);
 	EXPECT(ERR_TLS, "ca", "url", url);
 
-	peer_start(&p, SERVER "-js --tlscert ca.pem --tlskey ca.key", p.port);
+	peer_start(&p, "%u -js --tlscert ca.pem --tlskey ca.key", p.port);
 	EXPECT(ERR_TLS, "mismatch", "url", tls, "ca", ca);
 	peer_close(&p);
 }

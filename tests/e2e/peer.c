@@ -5,10 +5,33 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "bench/servers/launchers.h"
 #include "tests/e2e/acts.h"
+
+static const struct {
+	const char *program, *script;
+} launchers[] = {
+	{"mongod", launcher_mongodb},   {"mosquitto", launcher_mosquitto},
+	{"nats-server", launcher_nats}, {"redis-server", launcher_redis},
+	{"slapd", launcher_slapd},      {"weed", launcher_seaweedfs},
+};
+
+static void write_launcher(struct peer *p)
+{
+	const char *slash = strrchr(p->program, '/');
+	const char *name = slash ? slash + 1 : p->program;
+
+	for (size_t i = 0; i < sizeof launchers / sizeof *launchers; i++) {
+		if (strcmp(name, launchers[i].program) != 0)
+			continue;
+		peer_write(p, "launcher", "%s", launchers[i].script);
+		p->has_launcher = true;
+	}
+}
 
 void peer_open(struct peer *p, const char *program)
 {
@@ -28,6 +51,7 @@ void peer_open(struct peer *p, const char *program)
 		fail_msg("%s", e.text);
 	p->port = port;
 	snprintf(p->log, sizeof(p->log), "%s/peer.log", p->dir.path);
+	write_launcher(p);
 }
 
 void peer_close(struct peer *p)
@@ -50,12 +74,6 @@ void peer_write(struct peer *p, const char *name, const char *fmt, ...)
 	vfprintf(out, fmt, args);
 	va_end(args);
 	assert_int_equal(fclose(out), 0);
-}
-
-void peer_use_launcher(struct peer *p, const char *script)
-{
-	peer_write(p, "launcher", "%s", script);
-	p->has_launcher = true;
 }
 
 static void start_shell(struct peer *p, const char *command,

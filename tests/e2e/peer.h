@@ -2,7 +2,10 @@
  * of its own. Every wait has a deadline and fails the test.
  *
  *   peer_open(&p, "redis-server");
- *   peer_start(&p, "--port %u --dir %s", p.port, p.dir.path);
+ *   peer_start(&p, "%u --appendonly yes", p.port);
+ *
+ * A program that has a script in bench/servers/ starts through it. The script
+ * gets the program's path, followed by the words of peer_start().
  *
  * One thread: the main one (bench/process.h). */
 #ifndef TESTS_E2E_PEER_H
@@ -28,9 +31,6 @@ struct peer {
  * in PATH and /usr/sbin; where it is missing the test is skipped, so call this
  * first. */
 void peer_open(struct peer *p, const char *program);
-/* Starts the program through a script of bench/servers/launchers.h, which gets
- * its path as the first argument. */
-void peer_use_launcher(struct peer *p, const char *script);
 /* Kills it, and deletes the folder unless KEEP_FILES is set. */
 void peer_close(struct peer *p);
 

@@ -153,7 +153,7 @@ static void check_events(enum side_kind source, const char *alter)
 	struct rig r;
 
 	peer_open(&redis, "redis-server");
-	peer_start(&redis, "--bind 127.0.0.1 --save '' --port %u", redis.port);
+	peer_start(&redis, "%u", redis.port);
 	rig_open(&r, source, SIDE_SQLITE);
 	link_oncef(
 		&r.a,

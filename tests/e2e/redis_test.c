@@ -11,7 +11,6 @@
 enum { TEXT_BYTES = 512 };
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
-#define SERVER "--bind 127.0.0.1 --save '' "
 
 /* The answer lives until the next call. */
 static struct bytes order(const struct peer *p, const char *const *words)
@@ -124,8 +123,7 @@ static void test_ordeal_over_tls_behind_entries_of_others(void **state)
 	peer_open(&p, "redis-server");
 	peer_make_certificates(&p);
 	peer_start(&p,
-		   SERVER
-		   "--appendonly yes --port %u --tls-port %u "
+		   "%u --appendonly yes --tls-port %u "
 		   "--tls-cert-file server.pem --tls-key-file server.key "
 		   "--tls-auth-clients no",
 		   p.port, p.port + 1);
@@ -178,13 +176,13 @@ static void go_back(void *ctx)
 {
 	struct peer *p = ctx;
 
-	peer_start(p, SERVER "--port %u", p->port);
+	peer_start(p, "%u", p->port);
 }
 
 static struct broker open_broker(struct peer *p, char yaml[TEXT_BYTES])
 {
 	peer_open(p, "redis-server");
-	peer_start(p, SERVER "--port %u --proto-max-bulk-len 1mb", p->port);
+	peer_start(p, "%u --proto-max-bulk-len 1mb", p->port);
 	order(p, WORDS("ACL", "SETUSER", "default", "-@all", "+acl", "+eval",
 		       "+ping", "+info", "+config", "+save", "+@stream",
 		       "+hmget", "+hget", "+hset", "+exists"));
@@ -305,8 +303,8 @@ static void test_connection_names_what_is_wrong(void **state)
 	EXPECT(ERR_NETWORK, port, HOST);
 
 	peer_start(&p,
-		   SERVER "--port %u --requirepass one --maxmemory-policy "
-			  "allkeys-lru --user ann on '>two' +ping",
+		   "%u --requirepass one --maxmemory-policy "
+		   "allkeys-lru --user ann on '>two' +ping",
 		   p.port);
 	EXPECT(ERR_PERMISSION, "user and password", HOST);
 	EXPECT(ERR_PERMISSION, "WRONGPASS", HOST, "password", "two");
@@ -316,23 +314,22 @@ static void test_connection_names_what_is_wrong(void **state)
 	EXPECT(ERR_INVALID, "database", HOST, "password", "one", "database",
 	       "99");
 
-	peer_start(&p,
-		   SERVER "--port %u --cluster-enabled yes --cluster-port %u",
-		   p.port, p.port + 1);
+	peer_start(&p, "%u --cluster-enabled yes --cluster-port %u", p.port,
+		   p.port + 1);
 	EXPECT(ERR_INVALID, "Cluster is not supported", HOST);
 
 	peer_make_certificates(&p);
 	peer_start(&p,
-		   SERVER "--port 0 --tls-port %u --tls-cert-file server.pem "
-			  "--tls-key-file server.key --tls-auth-clients no",
+		   "0 --tls-port %u --tls-cert-file server.pem "
+		   "--tls-key-file server.key --tls-auth-clients no",
 		   p.port);
 	EXPECT(0, "Redis", HOST, "ca", ca);
 	EXPECT(ERR_TLS, "", HOST, "tls", "verify-full");
 	EXPECT(ERR_NETWORK, port, HOST);
 
 	peer_start(&p,
-		   SERVER "--port 0 --tls-port %u --tls-cert-file ca.pem "
-			  "--tls-key-file ca.key --tls-auth-clients no",
+		   "0 --tls-port %u --tls-cert-file ca.pem "
+		   "--tls-key-file ca.key --tls-auth-clients no",
 		   p.port);
 	EXPECT(ERR_TLS, "mismatch", HOST, "ca", ca);
 	peer_close(&p);

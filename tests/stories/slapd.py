@@ -5,30 +5,11 @@ import collections
 import subprocess
 
 from harness import wait_until
+from soak.lab.server import launcher
 
 TOP = "dc=acme,dc=example"
 PEOPLE, TEAMS = f"ou=People,{TOP}", f"ou=Teams,{TOP}"
 ADMIN, PASSWORD = f"cn=provisioning,{TOP}", "directory-secret"
-
-CONFIG = f"""
-include /etc/ldap/schema/core.schema
-include /etc/ldap/schema/cosine.schema
-include /etc/ldap/schema/inetorgperson.schema
-modulepath /usr/lib/ldap
-moduleload back_mdb
-moduleload ppolicy
-TLSCertificateFile server.pem
-TLSCertificateKeyFile server.key
-database mdb
-suffix {TOP}
-directory .
-dbnosync
-rootdn {ADMIN}
-rootpw {PASSWORD}
-index objectClass,employeeNumber,manager,member eq
-overlay ppolicy
-ppolicy_default cn=policy,{TOP}
-"""
 
 
 class Slapd:
@@ -37,7 +18,6 @@ class Slapd:
     def __init__(self, story):
         home = story.dir / "slapd"
         home.mkdir()
-        (home / "slapd.conf").write_text(CONFIG)
         subprocess.run(
             "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 "
             "-nodes -subj /CN=slapd -addext subjectAltName=IP:127.0.0.1 "
@@ -45,8 +25,9 @@ class Slapd:
             cwd=home, check=True, capture_output=True)
         self.ca = home / "server.pem"
         self.url = f"ldap://127.0.0.1:{story.port()}"
-        story.spawn("slapd", ["/usr/sbin/slapd", "-d", "0", "-f", "slapd.conf",
-                              "-h", self.url], cwd=home)
+        story.spawn("slapd", [
+            *launcher("slapd"), "/usr/sbin/slapd", self.url, TOP, ADMIN, PASSWORD,
+            f"ppolicy_default cn=policy,{TOP}"], cwd=home)
         wait_until(lambda: self.can_bind(ADMIN, PASSWORD), "slapd to start")
         self.write(f"dn: {TOP}\nobjectClass: domain\n\n"
                    f"dn: cn=policy,{TOP}\nobjectClass: device\n"

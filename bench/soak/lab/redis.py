@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from .sandbox import Sandbox, find_program
-from .server import Server
+from .server import Server, launcher
 
 REPLY_TIMEOUT_S = 30
 
@@ -33,9 +33,8 @@ class Redis(Server):
 
     def __init__(self, sandbox: Sandbox) -> None:
         super().__init__(sandbox)
-        self._command = [self._program(), "--bind", "127.0.0.1", "--port",
-                         self.port, "--appendonly", "yes", "--appendfsync",
-                         "always", "--save", ""]
+        self._command = [*launcher("redis"), self._program(), self.port,
+                         "--appendonly", "yes", "--appendfsync", "always"]
         self.start()
 
     @staticmethod

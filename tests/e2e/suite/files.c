@@ -55,9 +55,6 @@ const struct suite_adapter suite_files = {
 };
 
 /* -- a bucket -------------------------------------------------------------- */
-/* The ports of SeaweedFS after that of S3. */
-enum { MASTER = 1, VOLUME, FILER, RPC };
-
 #define CURL_S3 "curl -sf --aws-sigv4 aws:amz:us-east-1:s3 -u tester:s3cret "
 
 static void prepare_bucket(struct suite *s)
@@ -69,23 +66,10 @@ static void open_bucket(struct suite *s)
 {
 	const unsigned p = s->peer.port;
 
-	peer_write(&s->peer, "s3.json",
-		   "{\"identities\": [{\"name\": \"t\", \"actions\": "
-		   "[\"Admin\"], \"credentials\": [{\"accessKey\": \"tester\", "
-		   "\"secretKey\": \"s3cret\"}]}]}");
-	peer_start(&s->peer,
-		   "server -ip=127.0.0.1 -ip.bind=127.0.0.1 -dir=. -filer -s3 "
-		   "-s3.config=s3.json -s3.port=%u -master.port=%u "
-		   "-volume.port=%u -filer.port=%u -s3.port.grpc=%u "
-		   "-master.port.grpc=%u -volume.port.grpc=%u "
-		   "-filer.port.grpc=%u -s3.port.iceberg=0 "
-		   "-master.telemetry=false -s3.localSocket=s3.sock "
-		   "-filer.localSocket=filer.sock -volume.max=32 "
-		   "-volume.preStopSeconds=0 -master.volumeSizeLimitMB=%s",
-		   p, p + MASTER, p + VOLUME, p + FILER, p + RPC,
-		   p + RPC + MASTER, p + RPC + VOLUME, p + RPC + FILER,
-		   s->is_tight ? "1 -filer.maxMB=1 -volume.fileSizeLimitMB=1"
-			       : "64");
+	peer_start(&s->peer, "%u %s", p,
+		   s->is_tight ? "-master.volumeSizeLimitMB=1 -filer.maxMB=1 "
+				 "-volume.fileSizeLimitMB=1"
+			       : "");
 	/* It makes buckets some seconds before it can store an object. */
 	peer_run(&s->peer,
 		 CURL_S3

@@ -1,7 +1,6 @@
 /* The adapter of MongoDB: a replica set of one member. */
 #include <stdio.h>
 
-#include "bench/servers/launchers.h"
 #include "tests/e2e/suite/suite.h"
 
 #include <mongoc/mongoc.h>
@@ -9,7 +8,6 @@
 static void prepare_server(struct suite *s)
 {
 	peer_open(&s->peer, BUILD_DIR "/mongodb/bin/mongod");
-	peer_use_launcher(&s->peer, launcher_mongodb);
 	mongoc_init();
 }
 

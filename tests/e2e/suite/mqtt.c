@@ -20,15 +20,13 @@ static void open_broker(struct suite *s)
 {
 	const int n_queued = !s->is_source ? 0 : s->is_tight ? 20 : 1000;
 
-	peer_write(&s->peer, "conf",
-		   "listener %u 127.0.0.1\nallow_anonymous true\nuser root\n"
-		   "persistence true\nset_tcp_nodelay true\n"
-		   "max_queued_messages %d\n%s",
+	peer_start(&s->peer,
+		   "%u 'persistence true' 'set_tcp_nodelay true' "
+		   "'max_queued_messages %d' %s",
 		   s->peer.port, n_queued,
-		   s->is_tight ? "max_inflight_messages 2\n"
-				 "max_packet_size 2048\n"
-			       : "");
-	peer_start(&s->peer, "-c conf");
+		   s->is_tight
+			   ? "'max_inflight_messages 2' 'max_packet_size 2048'"
+			   : "");
 	suite_connect(s, "{ type: mqtt, host: 127.0.0.1, port: %u%s }",
 		      s->peer.port,
 		      s->is_source ? "" : ", topic: 'shop/{table}'");

@@ -44,10 +44,10 @@ static void open_server(struct suite *s)
 {
 	jsStreamConfig cfg;
 
-	peer_write(&s->peer, "conf", "jetstream { store_dir: data\n%s }\n%s",
+	peer_write(&s->peer, "conf", "jetstream { %s }\n%s",
 		   s->is_tight ? "limits { max_request_batch: 10 }" : "",
 		   s->is_tight ? "max_payload: 4KB\nmax_connections: 8\n" : "");
-	peer_start(&s->peer, "-c conf -a 127.0.0.1 -p %u", s->peer.port);
+	peer_start(&s->peer, "%u -c conf -js", s->peer.port);
 	suite_connect(s,
 		      "{ type: nats, url: 'nats://127.0.0.1:%u', stream: SHOP, "
 		      "%s }",

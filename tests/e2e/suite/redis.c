@@ -8,9 +8,7 @@ static void prepare_server(struct suite *s)
 
 static void open_server(struct suite *s)
 {
-	peer_start(&s->peer,
-		   "--bind 127.0.0.1 --save '' --appendonly yes --port %u %s",
-		   s->peer.port,
+	peer_start(&s->peer, "%u --appendonly yes %s", s->peer.port,
 		   s->is_tight
 			   ? "--maxmemory 1500kb --maxclients 8 --timeout 1 "
 			     "--client-query-buffer-limit 1mb"

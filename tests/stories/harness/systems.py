@@ -44,10 +44,10 @@ class System:
         self.table = name
         self.options = {"type": self.kind, **self.create(name)}
 
-    def serve(self, program, *args):
+    def serve(self, program, *args, through=()):
         if not shutil.which(program):
             self.story.skipTest(f"{program} is not installed")
-        self.story.spawn(self.kind, [program, *args], cwd=self.story.dir)
+        self.story.spawn(self.kind, [*through, program, *args], cwd=self.story.dir)
 
         def accepts():
             with socket.socket() as probe:
@@ -367,7 +367,7 @@ class Mqtt(Stream):
     def start(self):
         self.port = self.story.port()
         self.client = ["-h", "127.0.0.1", "-p", str(self.port), "-q", "1"]
-        self.serve("/usr/sbin/mosquitto", "-p", self.port)
+        self.serve("/usr/sbin/mosquitto", self.port, through=launcher("mosquitto"))
 
     def create(self, name):
         self.seen = ""
@@ -388,7 +388,7 @@ class Mqtt(Stream):
 class JetStream(Stream):
     def start(self):
         self.port = self.story.port()
-        self.serve("/usr/sbin/nats-server", "-js", "-sd", ".", "-a", "127.0.0.1", "-p", self.port)
+        self.serve("/usr/sbin/nats-server", self.port, "-js", through=launcher("nats"))
 
     def request(self, subject, body):
         with socket.create_connection(("127.0.0.1", self.port), 30) as link, \
