@@ -151,6 +151,14 @@ static void admin_login(struct admin *admin, struct door_request *request,
 		refuse_unapplied(request, in->name);
 		return;
 	}
+	/* A new cluster has no feature version yet. */
+	if (!admin->ground->members.has_cluster) {
+		admin_decline(request, ERR_NO_LEADER,
+			      "the cluster is still being initialized; try "
+			      "again shortly",
+			      ground_propose_hint(ERR_NO_LEADER));
+		return;
+	}
 	if (admin->ground->members.level < LEVEL_LOGIN) {
 		admin_refuse(request, ERR_REFUSED,
 			     "an OAuth login needs cluster feature version 4; "

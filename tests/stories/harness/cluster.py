@@ -55,6 +55,11 @@ class Cluster:
             self.start(name)
         story.reporters.append(self._report)
         self.wait_ready()
+        # The first leader sets the feature version, and then the ID.
+        for name in self.names:
+            wait_until(lambda node=name: re.search(
+                r'"cluster_id": *"\w', self.run("status", "-o", "json", node=node).stdout),
+                "the cluster's ID")
 
     def start(self, name):
         path = str(self.story.dir / f"{name}.yaml")
