@@ -21,22 +21,29 @@ static void start_broker(void)
 		   broker.port);
 }
 
-/* The session keeps what comes between two looks. The client sometimes hangs
- * beyond its own time limit. */
-static void listen_to_broker(void)
+#define SUBSCRIBE \
+	"mosquitto_sub -h 127.0.0.1 -p %u -c -i reader -q 1 -R -t 'shop/#'"
+
+/* One client runs throughout, because mosquitto_sub can acknowledge a message
+ * without printing it while it exits. The first call creates its session. */
+static void start_reader(struct process *reader)
 {
-	peer_run(&broker,
-		 "timeout -s KILL 20 "
-		 "mosquitto_sub -h 127.0.0.1 -p %u -c -i reader -q 1 -R "
-		 "-t 'shop/#' -W 1 >>heard 2>/dev/null || true",
-		 broker.port);
+	char command[TEXT_BYTES + SCRATCH_PATH_MAX];
+	const struct process_spec spec = {
+		(const char *[]){"sh", "-c", command, NULL}, broker.log};
+
+	peer_run(&broker, SUBSCRIBE " -E >printed", broker.port);
+	(void)snprintf(command, sizeof command,
+		       "exec " SUBSCRIBE " >>'%s/printed'", broker.port,
+		       broker.dir.path);
+	assert_int_equal(process_start(reader, &spec, NULL), 0);
 }
 
 static void read_heard(void *ctx, struct ordeal *o)
 {
 	char path[SCRATCH_PATH_MAX + 8];
 
-	listen_to_broker();
+	peer_run(&broker, "head -n $(wc -l <printed) printed >heard");
 	snprintf(path, sizeof path, "%s/heard", broker.dir.path);
 	ordeal_lines(o, path);
 }
@@ -44,9 +51,10 @@ static void read_heard(void *ctx, struct ordeal *o)
 static void test_the_ordeal_loses_nothing(void **state)
 {
 	char connection[TEXT_BYTES];
+	struct process reader = {0};
 
 	start_broker();
-	listen_to_broker();
+	start_reader(&reader);
 	snprintf(connection, sizeof connection,
 		 "  b: {type: mqtt, host: 127.0.0.1, port: %u, "
 		 "topic: 'shop/{table}'}\n",
@@ -54,6 +62,7 @@ static void test_the_ordeal_loses_nothing(void **state)
 	ordeal_run(&(struct ordeal_spec){.connection = connection,
 					 .promise = ORDEAL_MAY_REPEAT,
 					 .read = read_heard});
+	process_kill(&reader);
 	peer_close(&broker);
 }
 
