@@ -145,6 +145,11 @@ class Broker:
         self._client = {"bootstrap.servers": self.brokers, "log_level": 2}
         self._admin = self._producer = None
         self._is_ready = bool(attach)
+        story.addCleanup(self._close_clients)
+
+    def _close_clients(self):
+        """They would create their topics on the next broker that gets this port."""
+        self._admin = self._producer = None
 
     def _configure(self, properties, listeners):
         protocols = {"PLAINTEXT": "PLAINTEXT", **listeners}
