@@ -32,6 +32,7 @@ install_servers() {
 	s3_install
 	[ "$tier" != ci ] || return 0
 	postgres_install 14 15 16 17
+	pgvector_install
 	trackers_install
 	scripting_install
 	older_kafka_install 2.8.2 3.9.1

@@ -45,7 +45,13 @@ postgres_make() {
 			chmod 755 "$public" && ln -s "$public/$1" "$home" || return
 		home=$public/$1
 	fi
-	conda_make "postgresql=$1"
+	conda_make "postgresql=$1" ${2:+"$2"}
+}
+
+# Debian 12 has no package of this extension.
+pgvector_install() {
+	server_install "PostgreSQL with pgvector" pgvector micromamba \
+		postgres_make 16 pgvector
 }
 
 # mysql_install VERSION FOLDER

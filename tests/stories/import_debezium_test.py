@@ -5,7 +5,7 @@ import json
 import re
 import subprocess
 
-from harness import Cluster, Mariadb, Postgres, Story, main, wait_until
+from harness import BUILD, Cluster, Mariadb, Postgres, Story, main, wait_until
 from harness.cluster import SYNODCTL
 from harness.kafka import (CONNECTORS, JSON_CONVERTER, THEIRS, KafkaStory,
                            assert_same_records, debezium_config)
@@ -60,6 +60,10 @@ def chain(*steps):
             f"t{i}", kind if "." in kind else TRANSFORMS + kind, **options))
     return {**config, "predicates": ",".join(predicates),
             "transforms": ",".join(f"t{i}" for i in range(len(steps)))}
+
+
+class Pgvector(Postgres):
+    PREFIX = BUILD.parent / "pgvector"
 
 
 class CommandLine(Story):
@@ -393,7 +397,7 @@ class BesideDebezium(KafkaStory):
         self.compare(db, WITH_SCHEMAS, "UPDATE item SET spot = '(2)'; DELETE FROM item", (1, 4))
 
     def with_extension(self, extension):
-        db = Postgres(self).database("crm")
+        db = (Pgvector if extension == "vector" else Postgres)(self).database("crm")
         if db.value("SELECT count(*) FROM pg_available_extensions "
                     f"WHERE name = '{extension}'") == "0":
             self.skipTest(f"PostgreSQL lacks the extension {extension}")
