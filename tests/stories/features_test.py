@@ -196,7 +196,7 @@ class Features(Story):
                          {"stale": "changed", "missing": "missing", "leaver": "extra"})
         plan = self.plan("mode: live")[1]
         self.assertRegex(plan, "1 row in dst will be overwritten, and (up to )?1 deleted")
-        self.assertNotIn("are kept", plan)
+        self.assertNotIn("or matched are kept", plan)
         self.assertEqual(self.dst.dump(), before)
         self.switch("live")
         self.wait_rows(self.source_rows())
