@@ -16,4 +16,7 @@ foreach(file ${stories})
     synod_story(${name}_short ${file} "SYNOD_TEST=test_short*")
   endif()
 endforeach()
+# These replay hundreds of migrations or cases, so they start first.
+set_tests_properties(story.django_history story.features PROPERTIES
+  TIMEOUT 7200 COST 1000)
 synod_runs(it synodd synodctl)
