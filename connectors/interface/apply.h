@@ -6,6 +6,7 @@
 #include "connectors/interface/target.h"
 
 struct apply_handle;
+struct apply_row;
 struct reader_handle;
 struct row_deps;
 
@@ -36,6 +37,11 @@ struct apply_setup {
 	 * `status`, unless text is NULL. True: the cluster has stored one, and
 	 * the write may commit. Optional. */
 	bool (*report_loss)(void *ctx, uint32_t table_id, const char *text);
+	/* Within a write: sets, for each field of the row, the log index at
+	 * which the sync last took it over from another writer, or 0. What the
+	 * connector wrote before then may have been replaced. Optional. */
+	void (*find_cut_overs)(void *ctx, const struct apply_row *row,
+			       uint64_t *indexes);
 };
 /* One row to be written, in order. */
 struct apply_row {

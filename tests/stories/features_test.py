@@ -558,6 +558,43 @@ class HttpById(Features):
     def moves_within(self):
         return []  # A record cannot get another ID.
 
+    def test_http_second_cut_over_overwrites_only_its_part(self):
+        on, off = ON[0], OFF[0]
+        self.insert(on, off)
+        self.switch("live")
+        self.wait_rows(self.source_rows())
+        for settings, rows in (
+                ("mode: shadow", self.source_rows()),
+                ("flags: { item: 50% }", {on: ("old", "old"), off: ("new", "note")}),
+                ("flags: { item.note: off }", {on: ("old", "note"), off: ("old", "note")})):
+            self.cluster.apply(self.text(settings))
+            wait_until(lambda: not self.show()["sync"][0]["switching"], "the switch")
+            for key in on, off:
+                self.dst.put(key, "old", "old")
+            self.switch("live")
+            self.wait_rows(rows)
+
+    def test_http_second_cut_over_without_a_load(self):
+        def switch(mode):
+            self.switch(mode + ", initial: { load: none }")
+
+        switch("live")
+        self.insert("a")
+        self.wait_rows(self.source_rows())
+        switch("shadow")
+        self.src.sql("UPDATE item SET name = 'interim'")
+        self.wait_dry_run(1, 0)
+        self.dst.put("a", "interim", "note")
+        switch("live")
+        # The source returns to the value that Synod wrote last.
+        self.src.sql("UPDATE item SET name = 'new'")
+        self.wait_rows(self.source_rows())
+
+        self.dst.put("a", "new", "edited")
+        self.cluster.restart("n1")
+        self.src.sql("UPDATE item SET name = 'newer'")
+        self.wait_rows({"a": ("newer", "edited")})
+
 
 def read_features():
     """Yields each type, with whether it has each feature."""

@@ -8,7 +8,7 @@
 struct apply_handle {
 	struct connector_target target;
 	struct job_queue *queue;
-	uint32_t task_id;
+	struct job_origin origin;
 	struct job *job; /* under way */
 	bool is_woken;   /* under the lock of the job queue */
 };
@@ -29,7 +29,8 @@ int adapter_apply_open(const struct apply_setup *setup,
 	*out = mem_zero(1, sizeof **out);
 	(*out)->target = setup->target;
 	(*out)->queue = job_queue_open(&setup->target);
-	(*out)->task_id = setup->task_id;
+	(*out)->origin = (struct job_origin){setup->task_id, setup->ctx,
+					     setup->find_cut_overs};
 	return 0;
 }
 
@@ -37,7 +38,7 @@ int adapter_apply_write(struct apply_handle *h, const struct apply_group *g,
 			struct apply_rejects *rejects, struct err *e)
 {
 	CHECK(!h->job);
-	h->job = adapter_job_of_group(h->task_id, g);
+	h->job = adapter_job_of_group(&h->origin, g);
 	job_queue_put(h->queue, h->job);
 	return 1;
 }

@@ -1,19 +1,22 @@
-/* Stored as varints: the flags, then a digest for each field after the key. A
- * digest is 0 while a write of its field is unconfirmed, because the source may
- * return to the old value after that write has taken effect. */
+/* Stored as varints: the flags, a log index if they have CUT_OVER, then a
+ * digest for each field after the key. A digest is 0 while a write of its field
+ * is unconfirmed, because the source may return to the old value after that
+ * write has taken effect. */
 #include "connectors/common/adapter/baseline.h"
 
 enum {
 	WRITTEN = 1,
 	MAY_ACTIVATE = 2, /* Synod deactivated it, or an operator agreed. */
 	DELETED = 4,      /* in the API */
-	REPORTED = 8      /* A dead letter has asked the operator. */
+	REPORTED = 8,     /* A dead letter has asked the operator. */
+	CUT_OVER = 16     /* only in the stored form */
 };
 
 struct baseline {
 	struct state_key name;
 	struct bytes stored;
 	uint64_t flags;
+	uint64_t cut_over_index; /* the last one that the digests allow for */
 	uint64_t *digests;
 };
 
@@ -31,6 +34,9 @@ static struct baseline load(const struct resource *s, struct bytes key)
 
 	b.stored = stored;
 	b.flags = value_read_varint(&in);
+	if (b.flags & CUT_OVER)
+		b.cut_over_index = value_read_varint(&in);
+	b.flags &= ~(uint64_t)CUT_OVER;
 	for (size_t i = 1; i < s->table->n_fields; i++)
 		b.digests[i] = value_read_varint(&in);
 	return b;
@@ -45,7 +51,9 @@ static void store(const struct resource *s, const struct baseline *b)
 			state_view_delete(s->entries.view, &b->name);
 		return;
 	}
-	value_buf_varint(&buf, b->flags);
+	value_buf_varint(&buf, b->flags | (b->cut_over_index ? CUT_OVER : 0));
+	if (b->cut_over_index)
+		value_buf_varint(&buf, b->cut_over_index);
 	for (size_t i = 1; (b->flags & WRITTEN) && i < s->table->n_fields; i++)
 		value_buf_varint(&buf, b->digests[i]);
 	if (bytes_compare(b->stored, value_buf_view(&buf)))
@@ -68,6 +76,26 @@ static uint64_t digest_field(const struct mutation *o, size_t field)
 		return 0;
 	return adapter_field_digest(f, &o->values[field],
 				    o->resource->entries.arena);
+}
+
+/* Drops the digests of the fields that the sync has since taken over from
+ * another writer, whose values would otherwise pass for edits. */
+static void follow_cut_overs(const struct mutation *o, struct baseline *b)
+{
+	const struct service_table *t = o->resource->table;
+	const uint64_t known_index = b->cut_over_index;
+
+	for (size_t i = 0; o->cut_overs && i < o->table->n_columns; i++) {
+		if (o->cut_overs[i] <= known_index)
+			continue;
+		const size_t at = adapter_field_find(t, o->table->columns[i]);
+
+		if (at < t->n_fields &&
+		    !adapter_edits_are_kept(o->resource, at))
+			b->digests[at] = 0;
+		if (b->cut_over_index < o->cut_overs[i])
+			b->cut_over_index = o->cut_overs[i];
+	}
 }
 
 static bool sets_active(const struct mutation *o, bool is_active)
@@ -153,6 +181,7 @@ void adapter_baseline_plan(struct job *job, struct mutation *o,
 	}
 	struct baseline b = load(o->resource, o->key);
 
+	follow_cut_overs(o, &b);
 	if (entry)
 		plan_update(job, o, &b, entry);
 	else if ((b.flags & DELETED) && !o->pair_id.len && !is_confirmed(o, &b))
@@ -173,6 +202,7 @@ void adapter_baseline_save(const struct mutation *o)
 		sets_active(o, false) ||
 		((b.flags & MAY_ACTIVATE) && !sets_active(o, true));
 
+	follow_cut_overs(o, &b);
 	b.flags = WRITTEN | (is_inactive ? MAY_ACTIVATE : 0);
 	for (size_t i = 1; i < o->resource->table->n_fields; i++)
 		if (mutation_writes(o, i))

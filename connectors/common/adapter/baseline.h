@@ -1,7 +1,8 @@
 /* The baseline of a record in a one-way target: digests of the values that the
  * source last sent. An update omits the fields that the source has not changed
  * since, so the target's own edits of them stay. Syncs that were created before
- * feature version 5 have no baselines, and a repair ignores them. */
+ * feature version 5 have no baselines, and a repair ignores them. A cut-over
+ * resets the fields that it switches on, except those with `edits: keep`. */
 #ifndef CONNECTORS_COMMON_ADAPTER_BASELINE_H
 #define CONNECTORS_COMMON_ADAPTER_BASELINE_H
 

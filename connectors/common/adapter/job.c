@@ -121,11 +121,25 @@ copy_before(struct job *job, const struct mutation *o, const struct change *c)
 		       : adapter_job_keep_values(job, values, n);
 }
 
-struct job *adapter_job_of_group(uint32_t task_id, const struct apply_group *g)
+static const uint64_t *find_cut_overs(struct job *job,
+				      const struct job_origin *origin,
+				      const struct apply_row *row)
+{
+	if (!origin->find_cut_overs)
+		return NULL;
+	uint64_t *indexes = arena_zero(&job->arena, row->table->table->n_fields,
+				       sizeof *indexes);
+
+	origin->find_cut_overs(origin->ctx, row, indexes);
+	return indexes;
+}
+
+struct job *adapter_job_of_group(const struct job_origin *origin,
+				 const struct apply_group *g)
 {
 	struct job *job = adapter_job_new(g->n);
 
-	job->task_id = task_id;
+	job->task_id = origin->task_id;
 	job->from_index = g->from_index;
 	job->to_index = g->to_index;
 	job->goes_on = g->goes_on;
@@ -137,7 +151,7 @@ struct job *adapter_job_of_group(uint32_t task_id, const struct apply_group *g)
 
 		*o = (struct mutation){
 			.table = copy_table(job, row->table),
-			.place = {task_id, row->index, row->ordinal},
+			.place = {job->task_id, row->index, row->ordinal},
 			.op = c->op,
 			.row_key = adapter_job_keep(job, c->key),
 			.old_row_key = adapter_job_keep(job, c->old_key),
@@ -153,6 +167,7 @@ struct job *adapter_job_of_group(uint32_t task_id, const struct apply_group *g)
 			.is_approved = row->is_replay && !row->is_automatic};
 		o->row = copy_row(job, o, row);
 		o->row_before = copy_before(job, o, c);
+		o->cut_overs = find_cut_overs(job, origin, row);
 	}
 	return job;
 }

@@ -53,6 +53,8 @@ struct mutation {
 	enum change_op op;
 	struct bytes row_key, old_row_key;    /* as in the log */
 	const struct value *row, *row_before; /* one per column */
+	/* One per column, from apply_setup.find_cut_overs; or NULL. */
+	const uint64_t *cut_overs;
 	int64_t commit_us;
 	bool is_insert, is_key_changed, is_early, is_authority, is_replay;
 	bool is_approved;    /* An operator has replayed it. */
@@ -170,9 +172,18 @@ struct job {
 	struct err problem; /* what blocks it, or why it failed */
 };
 
+/* The apply task that submits a job. The fields are as in apply_setup. */
+struct job_origin {
+	uint32_t task_id;
+	void *ctx;
+	void (*find_cut_overs)(void *ctx, const struct apply_row *row,
+			       uint64_t *indexes);
+};
+
 /* -- job.c ----------------------------------------------------------------- */
 struct job *adapter_job_new(size_t n_mutations);
-struct job *adapter_job_of_group(uint32_t task_id, const struct apply_group *g);
+struct job *adapter_job_of_group(const struct job_origin *origin,
+				 const struct apply_group *g);
 void adapter_job_free(struct job *job);
 /* These return copies in the job's arena. */
 struct bytes adapter_job_keep(struct job *job, struct bytes b);

@@ -163,6 +163,7 @@ static int64_t open_stages(struct apply *a)
 	struct err e = {0};
 	uint64_t applied = 0;
 
+	setup.find_cut_overs = flags_find_cut_overs;
 	if (holding_check_withheld(a, &e) || target_prepare(a, &setup, &e))
 		return apply_fail(a, &e);
 	echo_expect_capture(a);

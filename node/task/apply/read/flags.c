@@ -148,6 +148,32 @@ bool flags_is_key_off(struct apply *a, const struct apply_row *row)
 	return t && !flag_is_on(t->off_percent, bucket_in(t, row->change.key));
 }
 
+void flags_find_cut_overs(void *ctx, const struct apply_row *row,
+			  uint64_t *indexes)
+{
+	const struct task_spec *spec = ((const struct apply *)ctx)->spec;
+	const Synod__Definition__Table *t = row->table->table;
+	const uint32_t sync_id = task_sync(spec->id);
+	struct write_gate_period p =
+		write_gate_at(spec->catalog, sync_id, row->index);
+	uint32_t *off = mem_zero(t->n_fields, sizeof *off);
+	uint32_t bucket = 0;
+
+	memset(indexes, 0, t->n_fields * sizeof *indexes);
+	while (p.from && row->change.key.len) {
+		p = write_gate_at(spec->catalog, sync_id, p.from);
+		(void)write_gate_flags(&p, t, off);
+		for (size_t i = 0; i < t->n_fields; i++) {
+			if (!bucket && flag_is_share(off[i]))
+				bucket = bucket_of_key(row->change.key);
+			if (!indexes[i] && (write_gate_is_shadow(p.gate) ||
+					    !flag_is_on(off[i], bucket)))
+				indexes[i] = p.end;
+		}
+	}
+	free(off);
+}
+
 /* -- fields ---------------------------------------------------------------- */
 /* The group keeps the whole row, for a dead letter or another attempt. */
 static void mask_row(struct apply *a, const struct flags_table *t,

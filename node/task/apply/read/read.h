@@ -143,5 +143,8 @@ void flags_mask(struct apply *a, size_t n);
 bool flags_is_table_off(struct apply *a, size_t place, uint64_t index);
 bool flags_is_key_off(struct apply *a, const struct apply_row *row);
 bool flags_restrict(struct apply *a, const struct apply_row *row);
+/* Implements apply_setup.find_cut_overs; ctx is the task. */
+void flags_find_cut_overs(void *ctx, const struct apply_row *row,
+			  uint64_t *indexes);
 
 #endif
