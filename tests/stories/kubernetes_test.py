@@ -210,12 +210,12 @@ class Chart(Story):
         self.wait_for(3)
 
         self.step("restart all pods at once, with new addresses")
-        self.kube.kubectl("delete", "pod", *pods(3))
+        self.kube.delete("pod", *pods(3))
         self.wait_for(3)
 
         for name in "synod-0", "synod-2":
             self.step(f"lose the volume of {name}")
-            self.kube.kubectl("delete", f"pvc/data-{name}", f"pod/{name}")
+            self.kube.delete(f"pvc/data-{name}", f"pod/{name}")
             self.wait_for(3)
         self.assertEqual(self.log("synod-0").count("event=cluster_found"), 1)
         self.helm("test", "synod")
@@ -273,13 +273,13 @@ class Chart(Story):
         self.step("lose the quorum for good, and recover from synod-2")
         self.kubelet.held = set()
         self.upgrade(replicas=3, diagnosticMode=True, bootstrap=False)
-        self.kube.kubectl("delete", "pod", "-l", "app.kubernetes.io/component=node")
+        self.kube.delete("pod", "-l", "app.kubernetes.io/component=node")
         wait_until(lambda: self.is_rolled_out(3), "diagnostic mode")
         for name in pods(2):
             self.exec("rm", "-rf", "/var/lib/synod/data", pod=name)
         self.exec("synodd", "--recover", "--yes", pod="synod-2")
         self.upgrade(diagnosticMode=False)
-        self.kube.kubectl("delete", "pod", "-l", "app.kubernetes.io/component=node")
+        self.kube.delete("pod", "-l", "app.kubernetes.io/component=node")
         self.wait_for(3)
         self.assert_nothing_lost()
 

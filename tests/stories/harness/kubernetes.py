@@ -109,6 +109,16 @@ class Kubernetes:
     def kubectl(self, *args, stdin=""):
         return run(TOOLS / "kubectl", *args, env=self.env, input=stdin)
 
+    def delete(self, *selection):
+        """Waits by UID, because a StatefulSet reuses a name at once."""
+        def uids():
+            return set(self.kubectl("get", *selection, "--ignore-not-found", "--no-headers",
+                                    "-o", "custom-columns=:metadata.uid").split())
+
+        deleted = uids()
+        self.kubectl("delete", *selection, "--wait=false")
+        wait_until(lambda: not deleted & uids(), f"the deletion of {selection}")
+
     def secret(self, name, files):
         """Creates or replaces a Secret."""
         body = {"metadata": {"name": name}, "stringData": files}
