@@ -2,6 +2,8 @@
  * takes for our own doing, and what that costs. */
 #include "node/task/apply/check/sample.h"
 
+#include <string.h>
+
 #include "base/map.h"
 #include "node/task/apply/target/internal.h"
 #include "proto/limits.h"
@@ -19,14 +21,22 @@ struct rig {
 	uint64_t rows[ROWS]; /* 0: not there */
 	uint64_t n_more, touch;
 	int n_finds, n_counts, error;
+	int n_until_emptied; /* queries; 0: never */
 	int64_t now_us;
 };
+
+static void begin_query(struct rig *r)
+{
+	if (r->n_until_emptied && --r->n_until_emptied == 0)
+		memset(r->rows, 0, sizeof r->rows);
+}
 
 static int find(struct apply_handle *h, const struct apply_row *row,
 		uint64_t *digest, struct err *e)
 {
 	struct rig *r = (struct rig *)h;
 
+	begin_query(r);
 	r->n_finds++;
 	*digest = r->rows[row->change.key.data[0]];
 	return r->error;
@@ -37,6 +47,7 @@ static int count(struct apply_handle *h, size_t table, uint64_t *n,
 {
 	struct rig *r = (struct rig *)h;
 
+	begin_query(r);
 	r->n_counts++;
 	*n = r->n_more;
 	for (size_t i = 0; i < ROWS; i++)
@@ -210,6 +221,48 @@ static void test_sample_misses_an_anchor_unless_we_deleted_it(void **state)
 	sample_free(&r.sample);
 }
 
+static void empty_at_query(int query, bool is_read_back)
+{
+	struct rig r;
+
+	begin(&r);
+	if (!is_read_back)
+		sample_forget_recent(&r.sample);
+	r.touch = 1;
+	r.n_until_emptied = query;
+
+	assert_int_equal(look(&r) > SAMPLE_INTACT, is_read_back);
+
+	assert_true(r.sample.is_emptied);
+	sample_free(&r.sample);
+}
+
+static void test_sample_notices_emptying_at_any_query(void **state)
+{
+	for (int query = 1; query <= SAMPLE_RING_ROWS + 1; query++) {
+		empty_at_query(query, true);
+		empty_at_query(query, false);
+	}
+}
+
+static void test_sample_is_not_emptied_by_edits_or_by_us(void **state)
+{
+	struct rig r;
+
+	begin(&r);
+	for (int i = 10; i < ROWS - 1; i++)
+		put(&r, (uint8_t)i, 0);
+	assert_int_equal(look(&r), SAMPLE_INTACT);
+	assert_false(r.sample.is_emptied);
+
+	r.rows[ROWS - 1] = 0;
+	r.touch = 1;
+
+	assert_int_equal(look(&r), SAMPLE_EDITED);
+	assert_false(r.sample.is_emptied);
+	sample_free(&r.sample);
+}
+
 static void test_rows_of_different_tables_have_different_digests(void **state)
 {
 	enum { TABLES = 4, KEYS = 2000 };
@@ -244,6 +297,8 @@ int main(void)
 		cmocka_unit_test(test_sample_misses_a_row_and_minds_no_new_one),
 		cmocka_unit_test(test_sample_knows_when_a_comparison_hides_it),
 		cmocka_unit_test(test_sample_counts_a_large_table_once),
+		cmocka_unit_test(test_sample_notices_emptying_at_any_query),
+		cmocka_unit_test(test_sample_is_not_emptied_by_edits_or_by_us),
 		cmocka_unit_test(
 			test_sample_misses_an_anchor_unless_we_deleted_it),
 		cmocka_unit_test(

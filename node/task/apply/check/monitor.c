@@ -190,15 +190,36 @@ static void back_off_table(struct apply *a, struct monitor_table *t)
 	t->resume_us = apply_now(a) + t->rest_us;
 }
 
+static void note_missing_anchor(struct apply *a, size_t at, bool is_emptied)
+{
+	struct monitor_table *t = &a->check->monitor.tables[at];
+	const struct loss_sign sign = {
+		"rows are missing that the source did not delete",
+		edits_are_kept(apply_sync(a), a->spec->level), false};
+
+	if (leave_to_verification(a, t, is_emptied))
+		return;
+	note_sign(a, at, sign, true);
+	back_off_table(a, t);
+}
+
 /* One changed or missing row does not prove that an older table was restored,
  * so rows that only the replica has are kept. */
 static void judge_sample(struct apply *a, size_t at, uint64_t touch)
 {
 	struct monitor_table *t = &a->check->monitor.tables[at];
-	const int verdict = t->is_shared || apply_now(a) < t->resume_us
-				    ? SAMPLE_INTACT
-				    : sample_check(&t->sample, a, at, touch);
 
+	if (t->is_shared || apply_now(a) < t->resume_us)
+		return;
+	const int verdict = sample_check(&t->sample, a, at, touch);
+
+	/* The table may have been emptied since its ends were read. The next
+	 * inspection could not tell, because this one uses up the evidence. */
+	if (t->sample.is_emptied &&
+	    edits_are_kept(apply_sync(a), a->spec->level)) {
+		note_missing_anchor(a, at, true);
+		return;
+	}
 	if (verdict <= SAMPLE_INTACT || leave_to_verification(a, t, false))
 		return;
 	const struct loss_sign sign = {
@@ -387,16 +408,10 @@ static bool judge_ends(struct inspection *l, size_t at,
 	if (l->is_first || apply_now(l->a) < t->resume_us)
 		return false;
 	int rc = sample_check_anchors(&t->sample, l->a, at, &l->reader);
-	const bool is_emptied =
-		rc > 0 && sample_is_mostly_lost(&t->sample, l->a, at);
-	const struct loss_sign sign = {
-		"rows are missing that the source did not delete",
-		edits_are_kept(apply_sync(l->a), l->a->spec->level), false};
 
-	if (rc > 0 && !leave_to_verification(l->a, t, is_emptied)) {
-		note_sign(l->a, at, sign, true);
-		back_off_table(l->a, t);
-	}
+	if (rc > 0)
+		note_missing_anchor(
+			l->a, at, sample_is_mostly_lost(&t->sample, l->a, at));
 	return rc == 0;
 }
 

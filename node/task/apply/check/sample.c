@@ -186,6 +186,28 @@ int sample_read_back(struct sample *s, struct apply *a, size_t place)
 	return read_recent_rows(s, a, place, false);
 }
 
+static int find_anchors(const struct sample *s, struct apply *a, size_t place)
+{
+	for (size_t i = ANCHOR_OLD; i <= ANCHOR_NEWEST; i++) {
+		uint64_t digest = 0;
+
+		if (s->anchors[i].len == 0)
+			continue;
+		const int rc =
+			read_row_digest(a, place, &s->anchors[i], &digest);
+		if (rc || digest == 0)
+			return rc ? rc : SAMPLE_REPLACED;
+	}
+	return SAMPLE_INTACT;
+}
+
+static bool is_less_than_half(const struct sample *s, uint64_t n)
+{
+	const uint64_t n_expected = s->n_counted ? s->n_counted : s->n_sent;
+
+	return n < LIMIT_COUNT_ROWS && 2 * n < n_expected;
+}
+
 /* Counting delays our writes, so it is done less often while there are any. */
 static int check_row_count(struct sample *s, struct apply *a, size_t place)
 {
@@ -203,6 +225,8 @@ static int check_row_count(struct sample *s, struct apply *a, size_t place)
 	if (rc)
 		return rc;
 	const bool has_lost = n < s->n_least;
+	s->is_emptied =
+		is_less_than_half(s, n) && find_anchors(s, a, place) > 0;
 	s->n_least = s->n_counted = n;
 	s->n_sent = 0;
 	s->counted_us = now_us;
@@ -213,12 +237,11 @@ static int check_row_count(struct sample *s, struct apply *a, size_t place)
 bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
 			   size_t place)
 {
-	const uint64_t n_expected = s->n_counted ? s->n_counted : s->n_sent;
 	struct err e = {0};
 	uint64_t n = 0;
 
 	return a->spec->connector->apply.count(a->handle, place, &n, &e) == 0 &&
-	       n < LIMIT_COUNT_ROWS && 2 * n < n_expected;
+	       is_less_than_half(s, n);
 }
 
 int sample_check(struct sample *s, struct apply *a, size_t place,
@@ -228,6 +251,8 @@ int sample_check(struct sample *s, struct apply *a, size_t place,
 	int rc = is_touched ? read_recent_rows(s, a, place, true) : 0;
 
 	s->wants_count |= is_touched;
+	s->is_emptied = rc > SAMPLE_INTACT && find_anchors(s, a, place) > 0 &&
+			sample_is_mostly_lost(s, a, place);
 	if (rc == SAMPLE_INTACT)
 		rc = check_row_count(s, a, place);
 	if (rc != SAMPLE_INTACT)
@@ -275,16 +300,10 @@ static int choose_anchor(struct value_buf *anchor, struct apply *a,
 int sample_check_anchors(struct sample *s, struct apply *a, size_t place,
 			 struct reader_handle **reader)
 {
-	for (size_t i = ANCHOR_OLD; i <= ANCHOR_NEWEST; i++) {
-		uint64_t digest = 0;
+	const int rc = find_anchors(s, a, place);
 
-		if (s->anchors[i].len == 0)
-			continue;
-		const int rc =
-			read_row_digest(a, place, &s->anchors[i], &digest);
-		if (rc || digest == 0)
-			return rc ? rc : SAMPLE_REPLACED;
-	}
+	if (rc)
+		return rc;
 	return s->anchors[ANCHOR_OLD].len
 		       ? SAMPLE_INTACT
 		       : choose_anchor(&s->anchors[ANCHOR_OLD], a, place,

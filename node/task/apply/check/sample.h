@@ -42,6 +42,9 @@ struct sample {
 	bool wants_count;
 	uint64_t n_counted;
 	int64_t counted_us;
+	/* The last sample_check missed an anchor and most rows. Its verdict may
+	 * still be SAMPLE_INTACT, if it had nothing to compare with. */
+	bool is_emptied;
 };
 
 enum sample_verdict {
