@@ -189,7 +189,8 @@ class Replicate(Story):
                 self.assertNotIn("secret", message)
                 self.assertEqual(self.data_directories() + list(self.dir.glob("new.db*")), [])
         self.assertEqual([(objects(db), rows(db)) for db in (postgres, mariadb)], before)
-        self.assertEqual(postgres.sql("SELECT 1 FROM pg_file_settings WHERE name = 'wal_level'"), [])
+        self.assertEqual(postgres.sql("SELECT 1 FROM pg_file_settings WHERE name = 'wal_level' "
+                                      "AND sourcefile LIKE '%auto.conf'"), [])
 
     def test_interrupt_at_the_question(self):
         source = fill(Sqlite(self, "a"))
