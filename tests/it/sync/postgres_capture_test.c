@@ -8,6 +8,7 @@
 #include "base/thread.h"
 #include "proto/ddl.pb-c.h"
 #include "proto/level.h"
+#include "tests/unit/applicable.h"
 
 static struct rig rig;
 
@@ -293,7 +294,7 @@ static void test_messages_resume_at_every_position(void **state)
 	rig_open_with(&rig, "messages", "create table t(id int primary key)");
 	if (strcmp(rig_text(&rig, "show server_version_num"), "14") < 0) {
 		rig_close(&rig);
-		skip();
+		not_applicable("pgoutput sends messages from PostgreSQL 14");
 	}
 	rig_option(&rig, "logical_messages", "capture");
 	rig.level = LEVEL_NOW;
