@@ -330,8 +330,8 @@ int my_capture_read_cascades(struct capture_handle *h, size_t i, struct err *e);
 void my_capture_let_others_win(struct capture_handle *h, size_t i);
 /* Others still may, behind a load: tables that heal for that wait for it. */
 bool my_capture_may_cascade(const struct capture_handle *h);
-/* Table i was dropped, or got another name. When there is one of its name again
- * it heals. Otherwise ERR_SCHEMA, which may report a rename. */
+/* Table i was dropped or renamed. If a table has its name again, that one is
+ * resynchronized. Otherwise returns ERR_SCHEMA, which may report a rename. */
 int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		    struct err *e);
 /* Table i does not exist at a start. Returns 0 if its last changes come first,
