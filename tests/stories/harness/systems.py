@@ -370,8 +370,11 @@ class Mqtt(Stream):
         self.serve("/usr/sbin/mosquitto", self.port, through=launcher("mosquitto"))
 
     def create(self, name):
-        self.seen = ""
-        self.text()  # This begins the session, in which the broker queues messages.
+        # One client runs throughout, because an exiting one can lose a message. The first call
+        # creates its session, in which the broker queues messages until it connects.
+        reader = ["mosquitto_sub", *self.client, "-c", "-i", self.table, "-t", f"{self.table}/#"]
+        subprocess.run([*reader, "-E"], check=True, capture_output=True)
+        self.story.spawn(f"mqtt-{self.table}", reader)
         return {"host": "127.0.0.1", "port": self.port, "topic": "{table}"}
 
     def publish(self, message):
@@ -379,10 +382,7 @@ class Mqtt(Stream):
                        check=True)
 
     def text(self):
-        self.seen += subprocess.run(
-            ["mosquitto_sub", *self.client, "-c", "-i", self.table, "-t", f"{self.table}/#",
-             "-W", "1"], capture_output=True, text=True, check=False).stdout
-        return self.seen
+        return (self.story.dir / f"mqtt-{self.table}.log").read_text()
 
 
 class JetStream(Stream):
