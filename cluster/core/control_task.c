@@ -137,7 +137,7 @@ void control_take_revision(struct control_turn *t,
 	revision_expire(t->kv, c->level);
 	if (c->level >= LEVEL_COMPLETE_LOG)
 		table_versions_follow(t->kv, c->catalog, after, &r);
-	loss_note_reloads(t, after, in->time_us);
+	loss_note_revision(t, after, in->time_us);
 	write_gates_follow(t->kv, &gates);
 	forget_reach(t, c->catalog, after);
 	tasks_follow(&c->tasks, t->kv, after, t->index);

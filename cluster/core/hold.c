@@ -138,7 +138,7 @@ bool holds_drain_in_pause(const struct catalog_table *table, int32_t code)
 {
 	const Synod__Definition__Sync *s = table->sync;
 
-	return code == ERR_NOTFOUND && !s->is_two_way && !s->mirrored_id &&
+	return pause_is_missing(code) && !s->is_two_way && !s->mirrored_id &&
 	       !sync_is_shadow(s);
 }
 

@@ -66,6 +66,19 @@ bool holds_delay_load(const struct tasks *t, const struct catalog *catalog,
 		      const struct catalog_table *table);
 /* Is it held because its target cannot write the table? */
 bool holds_is_failing(const struct tasks *t, const struct hold *h);
+
+/* The codes of a pause for a table that is missing on its source. */
+enum {
+	PAUSE_MISSING = ERR_NOTFOUND,
+	/* Level 5: it was not captured to its end. */
+	PAUSE_MISSING_UNREAD = ERR_CHANGED,
+};
+
+static inline bool pause_is_missing(int32_t code)
+{
+	return code == PAUSE_MISSING || code == PAUSE_MISSING_UNREAD;
+}
+
 /* Is delivery paused for the table, or for the one that has succeeded it? See
  * holds_drain_in_pause for the pause that stops only capture. */
 bool holds_is_paused(const struct tasks *t, const struct catalog *catalog,

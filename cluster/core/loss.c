@@ -2,6 +2,8 @@
 
 #include "base/phrase.h"
 #include "cluster/core/control_internal.h"
+#include "cluster/core/hold.h"
+#include "cluster/core/migration.h"
 #include "cluster/core/tasks_internal.h"
 #include "proto/level.h"
 #include "proto/withheld.h"
@@ -169,17 +171,60 @@ static void note_reload(struct control_turn *t, const struct catalog_table *old,
 	}
 }
 
-void loss_note_reloads(struct control_turn *t, const struct catalog *after,
-		       int64_t time_us)
+/* Only a target that Synod migrates has a migration record. */
+static bool mirrors_drops(const struct kv *kv,
+			  const Synod__Definition__Sync *sync,
+			  uint32_t target_id)
+{
+	Synod__Command__Migration *m =
+		migration_read(kv, task_apply_id(sync->id, target_id));
+	const bool is_migrated = m != NULL;
+
+	migration_record_free(m);
+	return sync->mirrored_id && is_migrated;
+}
+
+/* Until the table leaves its sync, it may come back and be resynchronized. */
+static void note_unread(struct control_turn *t, const struct catalog_table *old,
+			const Synod__Definition__Sync *sync, int64_t time_us)
+{
+	const struct tasks_pause *p =
+		tasks_pause_of(&t->c->tasks, old->sync->id, old->table->id);
+	const struct ledger_world w = control_world(t);
+	struct loss notice = {.table_id = old->table->id, .time_us = time_us};
+
+	if (!p || p->code != PAUSE_MISSING_UNREAD ||
+	    lookup_table_named(sync, old->table->name))
+		return;
+	for (size_t i = 0; i < old->table->n_sides; i++) {
+		const Synod__Definition__Side *s = old->table->sides[i];
+
+		notice.connection_id = s->connection_id;
+		if (s->is_target && s->connection_id != p->connection_id &&
+		    !mirrors_drops(t->kv, old->sync, s->connection_id))
+			loss_raise(&w, &notice,
+				   "the table was dropped before it was "
+				   "captured to its end, so rows or changes "
+				   "may be missing");
+	}
+}
+
+void loss_note_revision(struct control_turn *t, const struct catalog *after,
+			int64_t time_us)
 {
 	const struct catalog_table *old;
 
 	if (t->c->level < LEVEL_COMPLETE_LOG)
 		return;
-	for (size_t i = 0; (old = catalog_at(t->c->catalog, i)); i++)
-		if (old->is_current && !catalog_current(after, old->table->id))
-			note_reload(t, old, catalog_sync(after, old->sync->id),
-				    time_us);
+	for (size_t i = 0; (old = catalog_at(t->c->catalog, i)); i++) {
+		if (!old->is_current || catalog_current(after, old->table->id))
+			continue;
+		const Synod__Definition__Sync *sync =
+			catalog_sync(after, old->sync->id);
+
+		note_reload(t, old, sync, time_us);
+		note_unread(t, old, sync, time_us);
+	}
 }
 
 void loss_follow(const struct ledger_world *w)

@@ -97,7 +97,10 @@ static int check_collection(struct capture_handle *h, const struct map *uuids,
 	uint32_t digest;
 
 	if (!map_get(uuids, bytes_of_text(name), &found))
-		return connector_table_gone(t, e);
+		return err_set_about(e, ERR_SCHEMA, name, NULL,
+				     "collection %s no longer exists, and was "
+				     "not captured to its end",
+				     name);
 	memcpy(&digest, found.data, sizeof digest);
 	if (at->member && at->member != digest)
 		return err_set_about(e, ERR_SCHEMA, name, NULL,

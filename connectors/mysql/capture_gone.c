@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/common/stream/dropped.h"
 #include "connectors/common/table/lineage.h"
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/sql.h"
@@ -288,9 +289,11 @@ static bool parse_name(struct capture_handle *h, const char *text,
 	return true;
 }
 
-static int fail_dropped(const struct connector_table *t, struct err *e)
+static int report_drained(struct capture_handle *h, size_t i, struct err *e)
 {
-	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+	const struct connector_table *t = &h->setup.tables[i];
+
+	return dropped_report(t, position_find(&h->at.tables, t->table->id), e);
 }
 
 /* ERR_SCHEMA reports that a missing table has a new name. */
@@ -311,13 +314,15 @@ static int check_renamed(struct capture_handle *h, size_t i, struct err *e)
 int my_capture_missing(struct capture_handle *h, size_t i, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
+	const struct position_table *at =
+		position_find(&h->at.tables, t->table->id);
 	const int error = check_renamed(h, i, e);
 
 	if (error)
 		return error;
-	if (!tracker_can_drain(position_find(&h->at.tables, t->table->id)) ||
+	if (!dropped_can_drain(t, at) || !position_layout(at).len ||
 	    !parse_name(h, t->side->table, &h->schema_arena, &h->names[i]))
-		return fail_dropped(t, e);
+		return dropped_report(t, NULL, e);
 	h->schemas[i] =
 		(struct my_schema_table){.database = h->names[i].database,
 					 .name = h->names[i].name,
@@ -333,7 +338,7 @@ void my_capture_stop_drained(struct capture_handle *h)
 	if (h->tracker.n_missing && h->at.file[0] &&
 	    my_position_order(h->now.file, h->now.pos, &place) &&
 	    tracker_find_drained(&h->tracker, place, &i))
-		(void)fail_dropped(&h->setup.tables[i], &h->stop);
+		(void)report_drained(h, i, &h->stop);
 }
 
 static bool is_empty(struct capture_handle *h, size_t i)
@@ -443,11 +448,14 @@ int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 			h, i,
 			h->tracker.tables[i].missing_at ? 0 : GONE_WAIT_MS,
 			&now, e);
-	if (error == ERR_NOTFOUND && is_dropped && is_two_way)
-		my_capture_let_others_win(h, i);
 	if (error == ERR_NOTFOUND) {
 		error = check_renamed(h, i, e);
-		return error ? error : fail_dropped(&h->setup.tables[i], e);
+		if (!error)
+			error = report_drained(h, i, e);
+		/* This comes last, because it makes a comparison due. */
+		if (is_dropped && is_two_way)
+			my_capture_let_others_win(h, i);
+		return error;
 	}
 	if (!error)
 		tracker_set_missing(&h->tracker, i, 0);

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "connectors/common/stream/dropped.h"
 #include "connectors/common/table/lineage.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/publication.h"
@@ -86,11 +87,6 @@ static int find_shadow(struct capture_handle *h, uint32_t oid, const char *name,
 	return 0;
 }
 
-static int fail_dropped(const struct connector_table *t, struct err *e)
-{
-	return err_about_away(e, connector_table_gone(t, e), t->side->table);
-}
-
 int pg_capture_gone(struct capture_handle *h, size_t i,
 		    const struct position_table *was, struct err *e)
 {
@@ -107,10 +103,10 @@ int pg_capture_gone(struct capture_handle *h, size_t i,
 		return capture_report_rename(&h->setup, t, now.path, e);
 	if (error != ERR_NOTFOUND)
 		return error;
-	if (!tracker_can_drain(was) ||
+	if (!dropped_can_drain(t, was) || !position_layout(was).len ||
 	    !pg_sql_parse_path(t->side->table, &h->schema_arena, &path) ||
 	    !path.schema)
-		return fail_dropped(t, e);
+		return dropped_report(t, NULL, e);
 	known->schema = path.schema;
 	known->name = path.name;
 	known->path = t->side->table;
@@ -131,8 +127,11 @@ int pg_capture_report_drained(struct capture_handle *h, struct err *e)
 	if (!error)
 		error = pg_schema_read(&h->side, t->side->table, &h->look_arena,
 				       &now, e);
+	if (error == ERR_NOTFOUND)
+		return dropped_report(
+			t, position_find(&h->at.tables, t->table->id), e);
 	if (error)
-		return error == ERR_NOTFOUND ? fail_dropped(t, e) : error;
+		return error;
 	/* The next start treats it like any other replaced table. */
 	return err_set(e, ERR_BUSY,
 		       "table %s was re-created; no action is needed",
@@ -143,7 +142,7 @@ int pg_capture_report_dropped(struct capture_handle *h, struct err *e)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		if (h->schemas[i].is_dropped)
-			return fail_dropped(&h->setup.tables[i], e);
+			return dropped_report(&h->setup.tables[i], NULL, e);
 	return 0;
 }
 

@@ -42,8 +42,6 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 /* Takes the fields of a dropped table from the definition. t->declared stays
  * NULL. */
 void sqlite_captured_assume(struct captured *t, struct arena *arena);
-/* Returns the ERR_SCHEMA of a dropped table. */
-int sqlite_captured_dropped(const struct captured *t, struct err *e);
 /* A field's column, and how its values are read. */
 int sqlite_captured_field(const struct captured *t, const struct table *table,
 			  uint32_t i, struct types_field *out, struct err *e);

@@ -2,6 +2,7 @@
  * became of each table since? */
 
 #include "base/advice.h"
+#include "connectors/common/stream/dropped.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/replaced.h"
 #include "proto/level.h"
@@ -168,11 +169,8 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	bool is_known = old && (position_has_loaded(old) || old->key_len > 0);
 	int rc = 0;
 
-	/* A load or a comparison needs the table itself. */
-	if (t->is_dropped && (!old || !position_has_loaded(old) ||
-			      old->resync != POSITION_IN_SYNC ||
-			      old->load != resend_stamp(t->ct.side)))
-		return sqlite_captured_dropped(t, e);
+	if (t->is_dropped && !dropped_can_drain(&t->ct, old))
+		return dropped_report(&t->ct, NULL, e);
 	if (t->is_lost && is_known && old->resync == POSITION_IN_SYNC)
 		return fail_lost(t, e);
 	if (t->is_lost)

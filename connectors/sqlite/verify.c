@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "connectors/common/stream/dropped.h"
 #include "connectors/common/table/lineage.h"
 #include "connectors/common/table/origin.h"
 #include "connectors/sqlite/capture.h"
@@ -68,11 +69,10 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 
 	if (rc == 0)
 		rc = sqlite_captured_read(t, &h->db, &h->arena, &table, e);
-	const int has_records = sqlite_verify_has_records(h, t, e);
-
-	if (has_records) {
+	/* Only the position tells what is left to read. */
+	if (t->is_dropped && h->setup.level >= LEVEL_COMPLETE_LOG) {
 		sqlite_captured_assume(t, &h->arena);
-		return has_records < 0 ? has_records : 0;
+		return 0;
 	}
 	if (rc == 0)
 		rc = sqlite_triggers_look(&h->triggers, &t->ct, &table, &state,
@@ -213,6 +213,10 @@ static int verify_table(struct capture_handle *h, struct captured *t,
 	int rc = sqlite_captured_read(&now, &h->db, arena, &table, e);
 
 	t->is_dropped = now.is_dropped;
+	if (t->is_dropped)
+		rc = dropped_report(
+			&t->ct, position_find(&h->at.tables, t->ct.table->id),
+			e);
 	for (uint32_t i = 0; rc == 0 && t->declared && i < t->n; i++) {
 		if (now.fields[i].affinity != t->fields[i].affinity)
 			rc = sqlite_captured_changed(t, e,

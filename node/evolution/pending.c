@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/hold.h"
 #include "node/evolution/evolution.h"
 #include "proto/lookup.h"
 
@@ -46,7 +47,7 @@ bool evolve_find_pending(const struct catalog *catalog,
 
 bool evolve_is_away(const struct tasks_pause *p)
 {
-	return p->table_id && p->code == ERR_NOTFOUND;
+	return p->table_id && pause_is_missing(p->code);
 }
 
 /*

@@ -1,4 +1,5 @@
-"""A target gets the last changes of a table that is dropped before capture has read them."""
+"""A target gets the last changes of a table that is dropped before capture has read them,
+or a notice says that it has not."""
 
 import os
 import signal
@@ -110,6 +111,59 @@ class DroppedTable(Story):
                       SET sql_log_bin = 0; DROP TABLE first; SET sql_log_bin = 1""")
         self.cluster.start("n1")
         self.expect_last_changes("first")
+
+    def notices_after_removal(self, sync, table):
+        def summary():
+            return self.cluster.ctl("sync", "show", sync)["summary"]
+
+        wait_until(lambda: not any(t["name"].endswith(table) for t in summary()["tables"]),
+                   f"{table} to leave {sync}")
+        return [notice["target"] for notice in summary().get("notices", [])]
+
+    def test_postgres_after_a_lost_position(self):
+        self.start(Postgres(self).database("a"))
+        self.cluster.kill("n1")
+        self.change_and_drop("first")
+        self.wait_equal(lambda: self.a.sql("SELECT 1 FROM pg_replication_slots WHERE active"), [])
+        self.a.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
+        self.cluster.start("n1")
+        self.assertEqual(self.notices_after_removal("s", "first"), ["b"])
+        self.expect_replication("after")
+
+    def drop_during_the_load_of_a_second_sync(self, a):
+        """The first sync gets everything. The second one's table is too large to be loaded yet."""
+        b, c, self.cluster = Sqlite(self, "b"), Sqlite(self, "c"), Cluster(self)
+        for db in (a, b, c):
+            db.sql("""CREATE TABLE kept (id bigint PRIMARY KEY);
+                      CREATE TABLE first (id bigint PRIMARY KEY, note text, kept bigint,
+                                          FOREIGN KEY (kept) REFERENCES kept (id))""")
+        a.sql("INSERT INTO kept VALUES " + ", ".join(f"({i})" for i in range(400)))
+        a.sql("""INSERT INTO first SELECT x.id * 400 + y.id, 'loaded', x.id FROM kept x, kept y;
+                 DELETE FROM first WHERE id = 3""")
+        text = "synod: 1\nconnections:\n" + "".join(
+            f"  {db.name}: {db.connection()}\n" for db in (a, b, c))
+        text += "syncs:\n  s: { from: a, to: b, tables: all, schema: evolve }\n"
+        self.cluster.apply(text)
+        self.wait_equal(lambda: b.value("SELECT count(*) FROM first"), "159999")
+        self.cluster.apply(text + "  late: { from: a, to: c, tables: all, schema: evolve }\n")
+        self.cluster.kill("n1")
+        self.a = a
+        self.change_and_drop("first")
+        self.cluster.start("n1")
+        self.wait_equal(lambda: b.sql("SELECT id, note FROM first WHERE id IN (1, 2, 3)"),
+                        [("1", "last"), ("3", "new")])
+        self.assertEqual(self.notices_after_removal("s", "first"), [])
+        self.assertEqual(self.notices_after_removal("late", "first"), ["c"])
+        self.wait_equal(lambda: c.value("SELECT count(*) FROM kept"), "400")
+
+    def test_postgres_during_a_load(self):
+        self.drop_during_the_load_of_a_second_sync(Postgres(self).database("a"))
+
+    def test_mariadb_during_a_load(self):
+        self.drop_during_the_load_of_a_second_sync(Mariadb(self).database("a"))
+
+    def test_sqlite_during_a_load(self):
+        self.drop_during_the_load_of_a_second_sync(Sqlite(self, "a"))
 
     def test_paused_partition_keeps_its_backlog(self):
         a, cluster, out = Postgres(self).database("a"), Cluster(self), self.dir / "out"

@@ -262,12 +262,6 @@ void tracker_advance(struct tracker *t, size_t i, struct layout *next)
 }
 
 /* -- dropped tables -------------------------------------------------------- */
-bool tracker_can_drain(const struct position_table *at)
-{
-	return at && position_layout(at).len && at->state != POSITION_LOADING &&
-	       at->resync == POSITION_IN_SYNC;
-}
-
 void tracker_set_missing(struct tracker *t, size_t i, uint64_t place)
 {
 	t->n_missing -= t->tables[i].missing_at != 0;

@@ -71,9 +71,6 @@ struct layout tracker_from_catalog(const struct tracker *t, size_t i,
 /* Replaces the table's layout with a copy of its linked successor. */
 void tracker_advance(struct tracker *t, size_t i, struct layout *next);
 
-/* Can the changes of this table be captured although the catalog lacks it? An
- * unfinished load or comparison would need the table itself. at may be NULL. */
-bool tracker_can_drain(const struct position_table *at);
 /* The catalog lacked the table before `place`. With 0, it exists again. */
 void tracker_set_missing(struct tracker *t, size_t i, uint64_t place);
 /* Finds a missing table that has no change after `place`. */

@@ -5,8 +5,10 @@
 #include "base/advice.h"
 #include "base/shell.h"
 #include "cluster/core/command.h"
+#include "cluster/core/hold.h"
 #include "node/task/capture/inner.h"
 #include "node/task/viewer/reason.h"
+#include "proto/level.h"
 
 static void propose_pause(struct capture *c, const struct capture_pause *p)
 {
@@ -23,6 +25,15 @@ static void propose_pause(struct capture *c, const struct capture_pause *p)
 	task_propose_pause(c->spec, c->ports, &pause, ++c->last_ticket);
 }
 
+static int pause_code(const struct capture *c, const struct err *e)
+{
+	if (!e->about.is_away)
+		return e->code;
+	return e->about.is_ahead && c->spec->level >= LEVEL_COMPLETE_LOG
+		       ? PAUSE_MISSING_UNREAD
+		       : PAUSE_MISSING;
+}
+
 /* Also takes it out of what is captured until the state has it; from then on
  * the state says what is. */
 static void want_pause(struct capture *c, uint32_t table_id,
@@ -32,8 +43,7 @@ static void want_pause(struct capture *c, uint32_t table_id,
 		catalog_table(c->spec->catalog, table_id);
 	struct capture_pause p = {.sync_id = t->sync->id,
 				  .table_id = table_id,
-				  .code = e->about.is_away ? ERR_NOTFOUND
-							   : e->code};
+				  .code = pause_code(c, e)};
 
 	memcpy(p.column, e->about.column, sizeof p.column);
 	p.has_column = p.column[0] && !e->about.is_gone;

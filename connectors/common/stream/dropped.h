@@ -1,0 +1,19 @@
+/* Reports that a captured table was dropped, and whether all of its rows and
+ * changes were captured before (docs/internals/design/tables.md). */
+#ifndef CONNECTORS_COMMON_STREAM_DROPPED_H
+#define CONNECTORS_COMMON_STREAM_DROPPED_H
+
+#include "connectors/common/stream/position.h"
+#include "connectors/interface/capture.h"
+
+/* Does the source's log have all that the targets lack? A load or comparison
+ * that is unfinished or due would need the table itself. at may be NULL. */
+bool dropped_can_drain(const struct connector_table *t,
+		       const struct position_table *at);
+
+/* Returns the ERR_SCHEMA that pauses the table. `drained` is its position after
+ * its last change, or NULL if capture stops before that change. */
+int dropped_report(const struct connector_table *t,
+		   const struct position_table *drained, struct err *e);
+
+#endif
