@@ -67,6 +67,12 @@ static bool has_baseline(const struct mutation *o)
 	       o->resource->table->can_get;
 }
 
+bool adapter_baseline_is_overridden(const struct mutation *o)
+{
+	return o->is_repair && o->op != CHANGE_DELETE &&
+	       o->state == MUTATION_WAITS && has_baseline(o);
+}
+
 static uint64_t digest_field(const struct mutation *o, size_t field)
 {
 	const struct service_field *f = &o->resource->table->fields[field];

@@ -8,6 +8,8 @@
 
 #include "connectors/common/adapter/inner.h"
 
+/* Is it a repair that also writes the fields which equal their baseline? */
+bool adapter_baseline_is_overridden(const struct mutation *o);
 /* May the mutation make its record active? Not if the record was deactivated in
  * the API, unless an operator has decided so. */
 bool adapter_baseline_may_activate(const struct mutation *o);

@@ -195,6 +195,9 @@ static void take_mutation(struct adapter *c, struct job *job,
 
 static bool supersedes_previous(const struct mutation *o)
 {
+	/* A later row would omit the repaired fields as unchanged. */
+	if (adapter_baseline_is_overridden(o->previous))
+		return false;
 	for (size_t i = 0; o->op == CHANGE_PUT && i < o->table->n_columns; i++)
 		if (!value_is_told(&o->row[i]) &&
 		    value_is_told(&o->previous->row[i]))

@@ -10,7 +10,7 @@
 
 enum { KEY, SUBJECT, BODY, STATUS, OWNER, PRIORITY, LABEL, N_FIELDS };
 enum { ISSUES_MAX = 3, TEXT_MAX = 32, REPORT_MAX = 512, STEPS = 150 };
-enum { TASK = 7, STEP_US = 50 * 1000 };
+enum { TASK = 7, STEP_US = 50 * 1000, ROWS_MAX = 3 };
 enum fault { FAULT_NONE, FAULT_LOST, FAULT_KILLED, FAULT_KILLED_AFTER };
 
 static const struct service_reference to_users = {.table = 1,
@@ -47,7 +47,7 @@ struct rig {
 
 	struct map *view;
 	struct value_buf position;
-	uint64_t index, applied;
+	uint64_t index, applied, cut_over_index;
 	char captured[REPORT_MAX]; /* echoes and changes, in their order */
 
 	Synod__Definition__Connection connection;
@@ -333,15 +333,24 @@ static void idle(struct rig *r)
 		step(r);
 }
 
+static void find_cut_overs(void *ctx, const struct apply_row *row,
+			   uint64_t *indexes)
+{
+	for (size_t i = 0; i < N_FIELDS; i++)
+		indexes[i] = ((const struct rig *)ctx)->cut_over_index;
+}
+
 /* False: the node was killed, and has restarted. */
 static bool deliver(struct rig *r, const struct apply_group *g)
 {
 	const struct apply_setup setup = {.target = r->setup.target,
-					  .task_id = TASK};
+					  .task_id = TASK,
+					  .ctx = r,
+					  .find_cut_overs = find_cut_overs};
 	struct apply_rejects rejects = {0};
 	struct apply_handle *h = NULL;
 	uint64_t checkpoint = 0;
-	bool is_done = false;
+	bool is_done[ROWS_MAX] = {false};
 	int rc = 1;
 
 	assert_int_equal(adapter_apply_open(&setup, &h, &checkpoint, NULL), 0);
@@ -349,7 +358,7 @@ static bool deliver(struct rig *r, const struct apply_group *g)
 	for (int i = 0; rc > 0 && !r->is_killed && !r->is_dying; i++) {
 		assert_true(i < STEPS);
 		step(r);
-		rc = adapter_apply_await(h, 0, &is_done, &rejects, NULL);
+		rc = adapter_apply_await(h, 0, is_done, &rejects, NULL);
 		apply_rejects_clear(&rejects);
 	}
 	adapter_apply_close(h);
@@ -363,30 +372,49 @@ static bool deliver(struct rig *r, const struct apply_group *g)
 	return false;
 }
 
-static void write_row(struct rig *r, enum change_op op, const struct issue *row)
+struct row {
+	enum change_op op;
+	const struct issue *issue;
+	enum txn_kind kind; /* 0 in a one-way sync: a repair */
+};
+
+/* The rows have the same key. */
+static void write_group(struct rig *r, const struct row *rows, size_t n)
 {
-	struct value values[N_FIELDS];
+	struct value values[ROWS_MAX][N_FIELDS];
+	struct apply_row changes[ROWS_MAX];
+	const struct value id = text_value(rows->issue->values[KEY]);
 	struct value_buf key = {0};
 
-	for (size_t i = 0; i < N_FIELDS; i++)
-		values[i] = text_value(row->values[i]);
-	change_key(&key, values, 1);
-	const struct apply_row change = {.table = &r->table,
-					 .index = ++r->index,
-					 .change = {.op = op,
-						    .key = value_buf_view(&key),
-						    .n_values = N_FIELDS},
-					 .values = values};
-	const struct apply_group g = {.rows = &change,
-				      .n = 1,
+	change_key(&key, &id, 1);
+	for (size_t k = 0; k < n; k++) {
+		for (size_t i = 0; i < N_FIELDS; i++)
+			values[k][i] = text_value(rows[k].issue->values[i]);
+		changes[k] = (struct apply_row){
+			.table = &r->table,
+			.index = ++r->index,
+			.kind = rows[k].kind,
+			.is_authority = !r->table.is_two_way,
+			.change = {.op = rows[k].op,
+				   .key = value_buf_view(&key),
+				   .n_values = N_FIELDS},
+			.values = values[k]};
+	}
+	const struct apply_group g = {.rows = changes,
+				      .n = n,
 				      .from_index = r->applied,
-				      .to_index = change.index};
+				      .to_index = r->index};
 
 	r->captured[0] = '\0';
 	if (!deliver(r, &g))
 		assert_true(deliver(r, &g));
 	value_buf_free(&key);
 	idle(r);
+}
+
+static void write_row(struct rig *r, enum change_op op, const struct issue *row)
+{
+	write_group(r, &(struct row){.op = op, .issue = row}, 1);
 }
 
 static void define(struct rig *r)
@@ -411,7 +439,7 @@ static void define(struct rig *r)
 		.table = &r->definition, .side = &r->side, .is_two_way = true};
 }
 
-static void open_rig(struct rig *r, enum service_key key)
+static void init_rig(struct rig *r, enum service_key key)
 {
 	*r = (struct rig){.view = map_new(), .now_us = STEP_US};
 	r->tables[0] = (struct service_table){.name = "issues",
@@ -445,8 +473,6 @@ static void open_rig(struct rig *r, enum service_key key)
 			 .is_mapped = is_mapped,
 			 .report = report,
 			 .event = event}};
-	start(r);
-	idle(r);
 }
 
 static void close_rig(struct rig *r)
@@ -475,7 +501,9 @@ static void run(const struct scenario *s, enum fault fault, int fault_at)
 	char result[REPORT_MAX] = "";
 	struct rig r;
 
-	open_rig(&r, s->key);
+	init_rig(&r, s->key);
+	start(&r);
+	idle(&r);
 	r.fields[BODY].describes_file = s->has_file_name;
 	if (s->before)
 		write_row(&r, CHANGE_PUT, s->before);
@@ -625,6 +653,99 @@ static void test_a_renamed_file_is_found(void **state)
 			    "Low none"});
 }
 
+/* -- several rows of one key in a group of a one-way sync ------------------ */
+static const struct issue first = {{"k", "s", "b", "New", "", "Low", "none"}};
+static const struct issue second = {{"k", "t", "b", "New", "", "Low", "none"}};
+
+/* A user has edited the body, and the last row changes only the subject. */
+struct chain {
+	struct row rows[ROWS_MAX];
+	size_t n_rows;
+	bool is_cut_over, is_old_sync;
+	const char *body; /* afterward */
+	int n_writes;
+};
+
+static void run_chain(const struct chain *s, enum fault fault, int fault_at)
+{
+	struct rig r;
+	Synod__Definition__Table *tables[] = {&r.definition};
+	Synod__Definition__Sync sync = {.n_tables = 1,
+					.tables = tables,
+					.created_level =
+						s->is_old_sync ? 0 : LEVEL_NOW};
+	Synod__Definition__Sync *syncs[] = {&sync};
+	const Synod__Definition__Definition all = {.n_syncs = 1,
+						   .syncs = syncs};
+
+	init_rig(&r, SERVICE_KEY_FIELD);
+	r.table.definition = &all;
+	r.table.is_two_way = false;
+	r.side.is_source = false;
+	r.setup.n_tables = 0;
+	start(&r);
+	idle(&r);
+	write_group(&r, &(struct row){CHANGE_PUT, &first, TXN_LOCAL}, 1);
+	set(&r.issues[0], BODY, "edited");
+	r.cut_over_index = s->is_cut_over ? ++r.index : 0;
+	r.n_writes = 0;
+	r.fault = fault;
+	r.fault_at = fault_at;
+	write_group(&r, s->rows, s->n_rows);
+	close_rig(&r);
+	assert_int_equal(r.n_issues, 1);
+	assert_string_equal(r.issues[0].values[SUBJECT], "t");
+	assert_string_equal(r.issues[0].values[BODY], s->body);
+	assert_int_equal(r.n_writes, s->n_writes);
+}
+
+static void interrupt_chain(const struct chain *s)
+{
+	run_chain(s, FAULT_NONE, 0);
+	for (int at = 1; at <= s->n_writes; at++) {
+		run_chain(s, FAULT_LOST, at);
+		run_chain(s, FAULT_KILLED, at);
+		run_chain(s, FAULT_KILLED_AFTER, at);
+	}
+}
+
+static void test_a_repair_survives_later_changes(void **state)
+{
+	struct chain s = {.rows = {{CHANGE_PUT, &first, 0},
+				   {CHANGE_PUT, &second, TXN_LOCAL},
+				   {CHANGE_PUT, &second, TXN_LOCAL}},
+			  .n_rows = 2,
+			  .body = "b",
+			  .n_writes = 2};
+
+	interrupt_chain(&s);
+	s.rows[1].op = CHANGE_DELETE;
+	s.n_rows = 3;
+	interrupt_chain(&s);
+}
+
+static void test_other_rows_of_a_key_are_merged(void **state)
+{
+	const struct issue row = {{"k", "u", "b", "New", "", "Low", "none"}};
+	struct chain s = {.rows = {{CHANGE_PUT, &row, TXN_LOCAL},
+				   {CHANGE_PUT, &second, TXN_LOCAL}},
+			  .n_rows = 2,
+			  .body = "edited",
+			  .n_writes = 1};
+
+	interrupt_chain(&s);
+	/* After a cut-over, the update itself overwrites the edit. */
+	s.rows[0] = (struct row){CHANGE_READ, &first, TXN_HEAL};
+	s.is_cut_over = true;
+	s.body = "b";
+	interrupt_chain(&s);
+	/* So it does in a sync without baselines. */
+	s.rows[0] = (struct row){CHANGE_PUT, &first, 0};
+	s.is_cut_over = false;
+	s.is_old_sync = true;
+	interrupt_chain(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -634,6 +755,8 @@ int main(void)
 		cmocka_unit_test(test_a_renamed_file_is_found),
 		cmocka_unit_test(test_an_edit_omits_what_the_create_left),
 		cmocka_unit_test(test_a_status_that_a_user_set_is_captured),
+		cmocka_unit_test(test_a_repair_survives_later_changes),
+		cmocka_unit_test(test_other_rows_of_a_key_are_merged),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
