@@ -22,6 +22,12 @@ synod_module(synod_task
     apply/announce.c
     apply/apply.c
     apply/dry_run.c
+    apply/journal/census.c
+    apply/journal/collect.c
+    apply/journal/recorder.c
+    apply/journal/scope.c
+    apply/journal/survey.c
+    apply/journal/truncate.c
     apply/lifecycle.c
     apply/mode.c
     apply/check/check.c
@@ -188,14 +194,8 @@ synod_module(synod_task
     history/reach.c
     history/record.c
     history/scan.c
-    journal/census.c
-    journal/collect.c
     journal/layout.c
     journal/put_back.c
-    journal/recorder.c
-    journal/scope.c
-    journal/survey.c
-    journal/truncate.c
     background.c
     viewer/masked.c
     translate/apply.c

@@ -7,11 +7,11 @@
 #include "node/task/apply/driver.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gather/gather.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/write.h"
-#include "node/task/journal/recorder.h"
 
 struct apply_turn {
 	enum apply_phase next; /* APPLY__PHASES ends the step */

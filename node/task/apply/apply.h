@@ -12,6 +12,7 @@
  *   check/     detects a restored target or a damaged replica
  *   dlq/       dead letters and their replay
  *   refill/    defers the deletes of a table that is emptied and reloaded
+ *   journal/   records the rows that a write is about to overwrite
  *   gather/    chooses the rows of the next transaction
  *   conflict/  protects the local writes of a bidirectional target
  *   write/     sends the rows, and handles the answer

@@ -8,11 +8,11 @@
 #include "node/task/apply/driver.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gather/gather.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/write.h"
-#include "node/task/journal/recorder.h"
 
 struct apply *apply_new(const struct task_spec *spec,
 			const struct task_ports *ports)

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
-#include "node/task/journal/recorder.h"
 
 enum { AWAIT_MS = 100, AWAIT_AGAIN_US = 1000 };
 

@@ -3,11 +3,11 @@
  * may be sent ahead of their turn, by speculation.c and pipeline.c. */
 #include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/gather/gather.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
-#include "node/task/journal/recorder.h"
 
 bool plain_is_task(const struct apply *a)
 {

@@ -5,9 +5,9 @@
 #include "base/check.h"
 #include "cluster/core/scrub.h"
 #include "node/task/apply/check/check.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/write/internal.h"
-#include "node/task/journal/recorder.h"
 
 enum {
 	SPAN_LOOK_US = 20 * 1000,

@@ -7,11 +7,11 @@
 #include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/gather.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
-#include "node/task/journal/recorder.h"
 
 static const char stop_hint[] =
 	"change the quality rule of the sync or set on_fail: dlq, "

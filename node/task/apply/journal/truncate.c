@@ -1,6 +1,6 @@
 /* A verification has listed the rows that Synod may not have written. For a
  * TRUNCATE only these are read, so its cost does not grow with the table. */
-#include "node/task/journal/inner.h"
+#include "node/task/apply/journal/internal.h"
 
 static bool is_fired(const struct survey_edge *edge,
 		     const struct survey_table *child)

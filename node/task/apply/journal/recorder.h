@@ -10,8 +10,8 @@
  *   census.c    the source's rows of a table without a key
  *
  * Every function does nothing for a target that cannot be read back. */
-#ifndef NODE_TASK_JOURNAL_RECORDER_H
-#define NODE_TASK_JOURNAL_RECORDER_H
+#ifndef NODE_TASK_APPLY_JOURNAL_RECORDER_H
+#define NODE_TASK_APPLY_JOURNAL_RECORDER_H
 
 #include "node/task/apply/context/context.h"
 

@@ -4,8 +4,8 @@
 
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/context/context.h"
+#include "node/task/apply/journal/internal.h"
 #include "node/task/apply/refill/refill.h"
-#include "node/task/journal/inner.h"
 #include "node/task/table_keys.h"
 #include "node/task/viewer/viewer.h"
 

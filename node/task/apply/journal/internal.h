@@ -1,6 +1,6 @@
 /* What the files of the recorder share (recorder.h). */
-#ifndef NODE_TASK_JOURNAL_INNER_H
-#define NODE_TASK_JOURNAL_INNER_H
+#ifndef NODE_TASK_APPLY_JOURNAL_INTERNAL_H
+#define NODE_TASK_APPLY_JOURNAL_INTERNAL_H
 
 #include "base/map.h"
 #include "cluster/core/ledger/resync/resync.h"

@@ -5,11 +5,11 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/revision.h"
 #include "node/script/bucket.h"
+#include "node/task/apply/journal/internal.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
-#include "node/task/journal/inner.h"
-#include "node/task/journal/recorder.h"
 #include "proto/keyless.h"
 #include "proto/resend.h"
 

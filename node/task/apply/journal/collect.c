@@ -9,8 +9,8 @@
 #include "connectors/common/value/canonical.h"
 #include "connectors/common/value/raw_value.h"
 #include "connectors/interface/spare_columns.h"
+#include "node/task/apply/journal/internal.h"
 #include "node/task/apply/target/target.h"
-#include "node/task/journal/inner.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "connectors/common/table/mapping.h"
+#include "node/task/apply/journal/internal.h"
 #include "node/task/condition.h"
 #include "node/task/convert.h"
-#include "node/task/journal/inner.h"
 
 enum { CENSUS_ROWS_MAX = 4 << 20, READ_ROWS = 1000 };
 

@@ -1,12 +1,12 @@
-#include "node/task/journal/recorder.h"
+#include "node/task/apply/journal/recorder.h"
 
 #include <stdlib.h>
 
 #include "base/shell.h"
 #include "connectors/common/session/option.h"
+#include "node/task/apply/journal/internal.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
-#include "node/task/journal/inner.h"
 #include "proto/codec.h"
 #include "proto/level.h"
 
