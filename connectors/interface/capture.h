@@ -9,9 +9,9 @@ struct capture_handle;
 struct connector_exports; /* export.h */
 struct capture_shape;     /* shape.h */
 
-/* What the task does for a kind, most of it for one that has connector state.
- * On its thread, within a call of the handle. */
-struct capture_desk {
+/* The task provides these to its connector. They may be called only on the
+ * task's thread, during a call of the handle. */
+struct capture_callbacks {
 	void *ctx;
 	/* Within confirm: the entry of the batch that is confirmed. */
 	uint64_t (*confirmed_index)(void *ctx);
@@ -53,7 +53,7 @@ struct capture_setup {
 	uint32_t task_id;
 	uint64_t epoch;
 	uint32_t level; /* what changes may tell: proto/level.h */
-	struct capture_desk desk;
+	struct capture_callbacks callbacks;
 };
 bool capture_is_paused(const struct capture_setup *s, uint32_t table_id);
 /* Does any table get the rows that this apply task writes? */

@@ -448,6 +448,6 @@ bool capture_hand_over(const struct capture_setup *s, size_t table)
 
 	if (!lookup_rowless(t))
 		return false;
-	s->desk.altered(s->desk.ctx, t->id);
+	s->callbacks.altered(s->callbacks.ctx, t->id);
 	return true;
 }

@@ -3,9 +3,9 @@
  *
  * From LEVEL_COMPLETE_LOG, a capture keeps each table's shape in its position.
  * When the shape changes, the capture returns all earlier changes, calls
- * capture_desk.reshaped and fails with an ERR_SCHEMA that names the table's ID.
- * It does so after every start, until Side.shape_digest equals `digest`. The
- * side's column names then have to be those of this shape. */
+ * capture_callbacks.reshaped and fails with an ERR_SCHEMA that names the
+ * table's ID. It does so after every start, until Side.shape_digest equals
+ * `digest`. The side's column names then have to be those of this shape. */
 #ifndef CONNECTORS_INTERFACE_SHAPE_H
 #define CONNECTORS_INTERFACE_SHAPE_H
 

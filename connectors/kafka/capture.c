@@ -168,7 +168,7 @@ struct extent {
 static int meet_gap(struct capture_handle *h, const struct err *what,
 		    struct err *e)
 {
-	const struct capture_desk *desk = &h->setup.desk;
+	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 	struct err why = {0};
 
 	if (!kafka_option_is(&h->options, "lost", "skip"))
@@ -180,8 +180,8 @@ static int meet_gap(struct capture_handle *h, const struct err *what,
 		"%.400s; continuing from the oldest available message (lost: "
 		"skip), so publish missed messages again if you need them",
 		what->text);
-	if (desk->event)
-		desk->event(desk->ctx, "gap_left", &why);
+	if (callbacks->event)
+		callbacks->event(callbacks->ctx, "gap_left", &why);
 	return 0;
 }
 
@@ -524,7 +524,7 @@ static int tell(struct capture_handle *h, struct follower *f,
 static int meet_hole(struct capture_handle *h, struct follower *f,
 		     const rd_kafka_message_t *m, struct err *e)
 {
-	const struct capture_desk *desk = &h->setup.desk;
+	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 	struct kafka_topic t = {.name = h->feeds[f->feed].name};
 	struct err what = {0};
 
@@ -536,7 +536,7 @@ static int meet_hole(struct capture_handle *h, struct follower *f,
 	const int64_t away_ms = h->started_ms - f->left_ms;
 
 	f->left_ms = 0;
-	if (!t.is_compacted || away_ms <= t.tombstone_ms || !desk->event)
+	if (!t.is_compacted || away_ms <= t.tombstone_ms || !callbacks->event)
 		return 0;
 	err_set(&what, ERR_GAP,
 		"topic %s was not read for longer than its "
@@ -544,7 +544,7 @@ static int meet_hole(struct capture_handle *h, struct follower *f,
 		"rows may remain in the target; to be safe, remove the table "
 		"from its sync, empty the target table, and add it again",
 		t.name);
-	desk->event(desk->ctx, "messages_lost", &what);
+	callbacks->event(callbacks->ctx, "messages_lost", &what);
 	return 0;
 }
 
@@ -718,7 +718,8 @@ int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	int rc = kafka_client_may_wait(&h->client, wait_now_ms(),
 				       "could not fetch messages", e);
 
-	if (kafka_group_is_due(&h->group, !h->is_published, &h->setup.desk))
+	if (kafka_group_is_due(&h->group, !h->is_published,
+			       &h->setup.callbacks))
 		publish_offsets(h);
 	if (rc == 0 && h->n_feeds && wait_now_ms() - h->looked_ms >= LOOK_MS)
 		rc = watch_feed(h, h->next_look++ % h->n_feeds, e);

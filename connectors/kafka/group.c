@@ -150,7 +150,8 @@ static const char *advice_for(rd_kafka_resp_err_t code)
 	return "see the broker's log, or set group: none";
 }
 
-static void report(const struct kafka_group *g, const struct capture_desk *desk)
+static void report(const struct kafka_group *g,
+		   const struct capture_callbacks *callbacks)
 {
 	struct err what = {0};
 
@@ -158,11 +159,11 @@ static void report(const struct kafka_group *g, const struct capture_desk *desk)
 		"could not publish offsets to consumer group %s, so Kafka's "
 		"tools do not show Synod's lag (%s); %s",
 		g->name, rd_kafka_err2str(g->result), advice_for(g->result));
-	desk->event(desk->ctx, "offsets_not_published", &what);
+	callbacks->event(callbacks->ctx, "offsets_not_published", &what);
 }
 
 bool kafka_group_is_due(struct kafka_group *g, bool has_changed,
-			const struct capture_desk *desk)
+			const struct capture_callbacks *callbacks)
 {
 	if (g->thread.is_running && !atomic_load(&g->has_ended))
 		return false;
@@ -173,8 +174,8 @@ bool kafka_group_is_due(struct kafka_group *g, bool has_changed,
 
 	if (!is_transient && g->result != g->reported) {
 		g->reported = g->result;
-		if (g->result && desk->event)
-			report(g, desk);
+		if (g->result && callbacks->event)
+			report(g, callbacks);
 	}
 	return g->name[0] &&
 	       (!g->sent_ms || wait_now_ms() - g->sent_ms >=

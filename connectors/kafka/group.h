@@ -38,7 +38,7 @@ void kafka_group_close(struct kafka_group *g); /* accepts a zeroed one */
 /* Whether it is time for kafka_group_publish. Reports a new reason why the last
  * request was rejected as an event. */
 bool kafka_group_is_due(struct kafka_group *g, bool has_changed,
-			const struct capture_desk *desk);
+			const struct capture_callbacks *callbacks);
 /* Adds a partition to the list, or lowers its offset there. */
 void kafka_group_add_offset(rd_kafka_topic_partition_list_t *offsets,
 			    const char *topic, int partition, int64_t offset);

@@ -226,12 +226,12 @@ static void report_missing_images(struct capture_handle *h,
 				  const struct mongodb_source *s,
 				  const struct mongodb_event *event)
 {
-	const struct capture_desk *desk = &h->setup.desk;
+	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 	struct err what = {0};
 
 	if (!(s->table->is_two_way || s->mapping->has_natural_key) ||
 	    !s->wants_before || s->lacks_images || event->before.len ||
-	    event->operation == MONGODB_OP_INSERT || !desk->event)
+	    event->operation == MONGODB_OP_INSERT || !callbacks->event)
 		return;
 	h->sources[s - h->sources].lacks_images = true;
 	err_set(&what, ERR_INVALID,
@@ -243,7 +243,7 @@ static void report_missing_images(struct capture_handle *h,
 			? "deletes and key changes are not replicated"
 			: "a concurrent change can be overwritten without a "
 			  "conflict record");
-	desk->event(desk->ctx, "images_missing", &what);
+	callbacks->event(callbacks->ctx, "images_missing", &what);
 }
 
 /* An apply task locks a document by setting a field and removing it again. */

@@ -145,7 +145,8 @@ static void tell_loss(const struct capture_handle *h)
 		"meantime are lost unless they were retained; make it persist "
 		"sessions (mosquitto: persistence true)",
 		socket_name(h->visit.socket));
-	h->setup.desk.event(h->setup.desk.ctx, "messages_lost", &lost);
+	h->setup.callbacks.event(h->setup.callbacks.ctx, "messages_lost",
+				 &lost);
 }
 
 /* A new connection, on which all comes again that was not acknowledged. */

@@ -469,7 +469,7 @@ int my_capture_ddl_take(struct capture_handle *h, const struct statement *s,
 	struct ddl_match m = {.statement = *s, .text = text};
 	struct ddl_report *r = &m.report;
 
-	if (!h->setup.desk.schema_change || h->txn.is_known ||
+	if (!h->setup.callbacks.schema_change || h->txn.is_known ||
 	    !h->txn.is_alone || !classify(&m))
 		return 0;
 	const struct origin_place place = my_capture_origin(h);

@@ -243,7 +243,7 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return err_set(
 			e, ERR_NETWORK,
 			"the binlog stream was interrupted" ADVICE_RETRY);
-	heartbeat_query_report(h->heartbeat, &h->setup.desk);
+	heartbeat_query_report(h->heartbeat, &h->setup.callbacks);
 	/* The position remembers what was missed, and not why it stopped. */
 	int n = h->stop.code ? 0 : my_capture_missed(h, e);
 	if (n < 0)

@@ -71,7 +71,7 @@ static void drop_consumer(struct capture_handle *h)
 static void tell_event(const struct capture_handle *h, const char *type,
 		       const struct err *what)
 {
-	h->setup.desk.event(h->setup.desk.ctx, type, what);
+	h->setup.callbacks.event(h->setup.callbacks.ctx, type, what);
 }
 
 /* 0: the definition says to go on, behind this sequence. It is no ERR_GAP: the

@@ -80,12 +80,12 @@ bool pg_capture_add_message(struct capture_handle *h,
 
 void pg_capture_flush_messages(struct capture_handle *h)
 {
-	const struct capture_desk *desk = &h->setup.desk;
+	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 	struct value_buf *pending = &h->messages.pending;
 
 	if (pending->len == 0)
 		return;
-	desk->schema_change(desk->ctx, 0, value_buf_view(pending));
+	callbacks->schema_change(callbacks->ctx, 0, value_buf_view(pending));
 	h->messages.batch_bytes += pending->len;
 	pending->len = 0;
 	if (h->txn.is_open)

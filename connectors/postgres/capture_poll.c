@@ -303,7 +303,7 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return err_set(e, ERR_NETWORK,
 			       "the replication stream was interrupted; Synod "
 			       "reconnects automatically");
-	heartbeat_query_report(h->heartbeat, &h->setup.desk);
+	heartbeat_query_report(h->heartbeat, &h->setup.callbacks);
 	h->polled.len = 0;
 	if (h->has_references && h->txn.is_open)
 		value_buf_varint(&h->polled, h->txn.own_xid);

@@ -213,7 +213,7 @@ static int start_reading(const char *lost)
 	const struct capture_setup setup = {.target = the.rig.setup.target,
 					    .tables = &the.table,
 					    .n_tables = 1,
-					    .desk.event = note_event};
+					    .callbacks.event = note_event};
 
 	kafka_capture_close(the.h);
 	kafka_rig_set(&the.rig, "lost", lost);

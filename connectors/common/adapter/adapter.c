@@ -38,8 +38,8 @@ int adapter_open(const struct capture_setup *setup,
 	arena_init(&c->turn, 16384);
 	arena_init(&c->pass.arena, 4096);
 	translator_init(&c->translator, &c->service, &c->view,
-			(struct translator_columns){setup->desk.ctx,
-						    setup->desk.is_mapped},
+			(struct translator_columns){setup->callbacks.ctx,
+						    setup->callbacks.is_mapped},
 			&c->life);
 	const int rc = resources_open(c, e);
 
@@ -139,7 +139,7 @@ int adapter_confirm(struct capture_handle *h, struct bytes position,
 
 	c->confirmed = adapter_position_batch(position);
 	adapter_emit_confirmed(
-		c, c->setup.desk.confirmed_index(c->setup.desk.ctx));
+		c, c->setup.callbacks.confirmed_index(c->setup.callbacks.ctx));
 	return 0;
 }
 

@@ -202,7 +202,7 @@ void adapter_problem_report(struct adapter *c)
 {
 	static const struct err none;
 	const struct err *e = adapter_problem_of(c, NULL);
-	const struct capture_desk *desk = &c->setup.desk;
+	const struct capture_callbacks *callbacks = &c->setup.callbacks;
 
 	if (!e)
 		e = &none;
@@ -214,11 +214,12 @@ void adapter_problem_report(struct adapter *c)
 		struct err warning = *e;
 
 		warning.code = 0;
-		desk->report(desk->ctx, &warning, hint_of_warning(c, e));
+		callbacks->report(callbacks->ctx, &warning,
+				  hint_of_warning(c, e));
 		return;
 	}
-	desk->report(desk->ctx, e->code ? e : NULL,
-		     e->code ? hint_of_problem(c, e) : NULL);
+	callbacks->report(callbacks->ctx, e->code ? e : NULL,
+			  e->code ? hint_of_problem(c, e) : NULL);
 }
 
 void adapter_event(struct adapter *c, const char *type,
@@ -242,5 +243,5 @@ void adapter_event(struct adapter *c, const char *type,
 	err_set_about(&e, ERR_DATA, s->table->name, NULL, "table %s: %s",
 		      s->table->name, text);
 	err_about_row(&e, ERR_DATA, arena_text(&c->turn, name.data, name.len));
-	c->setup.desk.event(c->setup.desk.ctx, type, &e);
+	c->setup.callbacks.event(c->setup.callbacks.ctx, type, &e);
 }

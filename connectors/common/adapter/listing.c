@@ -103,15 +103,15 @@ static bool awaits_parents(const struct adapter *c, const struct resource *s,
 static bool may_load(struct adapter *c, const struct resource *s,
 		     const struct source *load)
 {
-	const struct capture_desk *desk = &c->setup.desk;
+	const struct capture_callbacks *callbacks = &c->setup.callbacks;
 
 	if (!position_of(c, load)->key_len && awaits_parents(c, s, true))
 		return false;
 	if (!s->pairs || !s->is_written || !load->table->is_two_way ||
 	    position_of(c, load)->key_len)
 		return true;
-	if (s->is_surveyed &&
-	    desk->have_loads_arrived(desk->ctx, load->table->table->id))
+	if (s->is_surveyed && callbacks->have_loads_arrived(
+				      callbacks->ctx, load->table->table->id))
 		return true;
 	adapter_is_due(c, adapter_now(c) + LOADS_LOOK_US);
 	return false;

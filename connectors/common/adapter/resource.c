@@ -91,7 +91,8 @@ static void open_resource(struct adapter *c, size_t place)
 		.number = state_key_table(t->name),
 		.arena = &c->turn,
 		.ranks = arena_zero(&c->life, t->n_fields, sizeof(uint32_t))};
-	s->is_written = c->setup.desk.is_written(c->setup.desk.ctx, t->name);
+	s->is_written =
+		c->setup.callbacks.is_written(c->setup.callbacks.ctx, t->name);
 	for (size_t i = 0; i < c->setup.n_tables; i++)
 		s->is_two_way |=
 			c->setup.tables[i].is_two_way &&

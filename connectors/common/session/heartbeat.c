@@ -58,16 +58,17 @@ static void set_warning(struct heartbeat_query *q, const struct err *failure)
 }
 
 void heartbeat_query_report(struct heartbeat_query *q,
-			    const struct capture_desk *desk)
+			    const struct capture_callbacks *callbacks)
 {
-	if (!q || !desk->report || !atomic_exchange(&q->has_news, false))
+	if (!q || !callbacks->report || !atomic_exchange(&q->has_news, false))
 		return;
 	pthread_mutex_lock(&q->lock);
 	const struct err warning = q->warning;
 	pthread_mutex_unlock(&q->lock);
-	desk->report(desk->ctx, warning.text[0] ? &warning : NULL,
-		     "check heartbeat_query and the user's privileges; capture "
-		     "continues");
+	callbacks->report(
+		callbacks->ctx, warning.text[0] ? &warning : NULL,
+		"check heartbeat_query and the user's privileges; capture "
+		"continues");
 }
 
 static void *run_queries(void *ctx)

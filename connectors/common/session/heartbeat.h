@@ -41,7 +41,7 @@ int heartbeat_query_start(const struct option_source *options,
 /* Makes a failure of the last run a warning of the task, or withdraws the
  * warning. Accepts NULL. */
 void heartbeat_query_report(struct heartbeat_query *q,
-			    const struct capture_desk *desk);
+			    const struct capture_callbacks *callbacks);
 /* Interrupts a running query. Accepts NULL. */
 void heartbeat_query_stop(struct heartbeat_query *q);
 

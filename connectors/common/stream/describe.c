@@ -15,8 +15,8 @@ size_t describe_report(const struct capture_setup *setup,
 	uint8_t *packed = mem_alloc(len);
 
 	synod__ddl__changes__pack(&list, packed);
-	setup->desk.schema_change(setup->desk.ctx, change->table_id,
-				  (struct bytes){packed, len});
+	setup->callbacks.schema_change(setup->callbacks.ctx, change->table_id,
+				       (struct bytes){packed, len});
 	free(packed);
 	return len;
 }

@@ -9,7 +9,7 @@
 
 bool layout_is_reported(const struct capture_setup *setup)
 {
-	return setup->level >= LEVEL_COMPLETE_LOG && setup->desk.reshaped;
+	return setup->level >= LEVEL_COMPLETE_LOG && setup->callbacks.reshaped;
 }
 
 /* -- lookups --------------------------------------------------------------- */
@@ -477,7 +477,7 @@ int layout_report(const struct layout *l, const struct layout *catalog,
 			add_to_shape(&shape, &c->column,
 				     (struct shape_link){.known_as = name});
 	}
-	setup->desk.reshaped(setup->desk.ctx, &shape);
+	setup->callbacks.reshaped(setup->callbacks.ctx, &shape);
 	arena_free(&arena);
 	if (l->is_key_changed || layout_check(l, e) == 0)
 		err_set_about(e, ERR_SCHEMA, t->side->table, NULL,

@@ -31,8 +31,8 @@ int capture_report_rename(const struct capture_setup *s,
 					    .schema.table = name,
 					    .is_renamed = true};
 
-	if (s->desk.reshaped)
-		s->desk.reshaped(s->desk.ctx, &shape);
+	if (s->callbacks.reshaped)
+		s->callbacks.reshaped(s->callbacks.ctx, &shape);
 	err_set(e, ERR_SCHEMA, "table %s was renamed to %s", t->side->table,
 		name);
 	err_about_away(e, ERR_SCHEMA, t->side->table);

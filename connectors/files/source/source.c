@@ -442,8 +442,9 @@ static void skip_export(struct capture_handle *h, struct change_writer *w)
 	err_set(&e, ERR_DATA,
 		"skipped the full export %.100s, because %.100s is newer",
 		k.entry.name, x->name);
-	if (h->setup.desk.event)
-		h->setup.desk.event(h->setup.desk.ctx, "export_skipped", &e);
+	if (h->setup.callbacks.event)
+		h->setup.callbacks.event(h->setup.callbacks.ctx,
+					 "export_skipped", &e);
 	finish(h, k, h->file->same);
 }
 
@@ -608,7 +609,7 @@ static int go_on(struct capture_handle *h, struct change_writer *w,
 /* A file that is refused stops nothing, and is only a dead letter. */
 static void report(const struct capture_handle *h)
 {
-	const struct capture_desk *desk = &h->setup.desk;
+	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 	const struct err *e = NULL;
 	const char *hint = "create the directory and give the node read access";
 	struct err warning = {0};
@@ -623,8 +624,8 @@ static void report(const struct capture_handle *h)
 			hint = "deliver a file with the column, or remove it "
 			       "from the sync";
 		}
-	if (desk->report)
-		desk->report(desk->ctx, e, hint);
+	if (callbacks->report)
+		callbacks->report(callbacks->ctx, e, hint);
 }
 
 static size_t find_table(const struct capture_handle *h, uint32_t table_id)

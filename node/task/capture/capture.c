@@ -70,7 +70,7 @@ static void close_handle(struct capture *c)
 	pthread_mutex_unlock(&c->lock);
 	if (h)
 		c->spec->connector->capture.close(h);
-	capture_desk_end(c);
+	capture_status_end(c);
 	translate_capture_free(c->translate);
 	c->translate = NULL;
 	convert_free(c->convert);
@@ -96,7 +96,7 @@ void capture_free(struct capture *c)
 		value_buf_free(&c->spans[i].to);
 	change_writer_free(&c->writer);
 	free(c->pauses);
-	free(c->desk.loaded);
+	free(c->connector_status.loaded);
 	capture_altered_end(c);
 	pthread_mutex_destroy(&c->lock);
 	free(c);
@@ -246,7 +246,7 @@ static int confirm_each(struct capture *c, size_t n, struct err *e)
 			break;
 		count_taken(c, f);
 		c->n_torn = 0;
-		c->desk.confirmed_index = f->index;
+		c->connector_status.confirmed_index = f->index;
 		if (c->handle && f->to.len)
 			rc = c->spec->connector->capture.confirm(
 				c->handle, value_buf_view(&f->to), e);
@@ -363,7 +363,7 @@ static int open_handle(struct capture *c, struct err *e)
 		.task_id = c->spec->id,
 		.epoch = c->spec->epoch,
 		.level = c->spec->level,
-		.desk = capture_desk(c),
+		.callbacks = capture_callbacks(c),
 	};
 	if (c->tables.n == 0 && c->proposed.len == 0 &&
 	    !capture_uses_adapter(c))
@@ -473,8 +473,8 @@ static int64_t start_source(struct capture *c)
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
 	/* The batch that ended a gap may have been taken after all, and then no
 	 * job is left to withdraw the report. */
-	const bool is_gap_over =
-		c->desk.own.e.code && !reconcile_owns_report(c->reconcile);
+	const bool is_gap_over = c->connector_status.own.e.code &&
+				 !reconcile_owns_report(c->reconcile);
 
 	if ((c->state != TASK_RUNNING || c->stall.is_load_held ||
 	     is_gap_over) &&
@@ -681,7 +681,7 @@ int64_t capture_step(struct capture *c, int wait_ms)
 	capture_stall_begin(c, wait_ms);
 	int64_t wait_us = step_by_state(c, wait_ms);
 
-	capture_desk_step(c);
+	capture_status_step(c);
 	const int64_t look_us = reconcile_schedule(c->reconcile);
 
 	capture_stall_end(c);

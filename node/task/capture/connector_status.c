@@ -20,7 +20,7 @@ static void set_word(struct capture_word *w, const struct err *e,
 
 static void report_running(const struct capture *c)
 {
-	const struct capture_asked *d = &c->desk;
+	const struct connector_status *d = &c->connector_status;
 
 	if (!d->own.e.code && d->problem.e.text[0])
 		task_report(c->ports, &d->problem.e, d->problem.hint);
@@ -31,24 +31,24 @@ static void report_running(const struct capture *c)
 
 void capture_report(struct capture *c, const struct err *e, const char *hint)
 {
-	if (!e && c->desk.standing.e.code)
-		e = &c->desk.standing.e;
-	set_word(&c->desk.own, e, hint);
-	if (!c->desk.problem.e.code)
+	if (!e && c->connector_status.standing.e.code)
+		e = &c->connector_status.standing.e;
+	set_word(&c->connector_status.own, e, hint);
+	if (!c->connector_status.problem.e.code)
 		report_running(c);
 }
 
 void capture_warn(struct capture *c, const struct err *e)
 {
-	set_word(&c->desk.standing, e, NULL);
-	if (!c->desk.own.e.code)
+	set_word(&c->connector_status.standing, e, NULL);
+	if (!c->connector_status.own.e.code)
 		capture_report(c, NULL, NULL);
 }
 
 /* Only a note: the node asks the handle for its figures with each report. */
-static void desk_report(void *ctx, const struct err *e, const char *hint)
+static void on_report(void *ctx, const struct err *e, const char *hint)
 {
-	struct capture_asked *d = &((struct capture *)ctx)->desk;
+	struct connector_status *d = &((struct capture *)ctx)->connector_status;
 	const struct capture_word was = d->problem;
 
 	if (e && (e->code || e->text[0]))
@@ -60,9 +60,9 @@ static void desk_report(void *ctx, const struct err *e, const char *hint)
 		       strcmp(was.hint, d->problem.hint) != 0;
 }
 
-void capture_desk_step(struct capture *c)
+void capture_status_step(struct capture *c)
 {
-	struct capture_asked *d = &c->desk;
+	struct connector_status *d = &c->connector_status;
 
 	if (!d->has_news || c->state != TASK_RUNNING)
 		return;
@@ -75,35 +75,35 @@ void capture_desk_step(struct capture *c)
 		report_running(c);
 }
 
-void capture_desk_end(struct capture *c)
+void capture_status_end(struct capture *c)
 {
 	capture_halt_note(c, NULL);
-	set_word(&c->desk.problem, NULL, NULL);
-	set_word(&c->desk.own, NULL, NULL);
-	c->desk.has_news = false;
+	set_word(&c->connector_status.problem, NULL, NULL);
+	set_word(&c->connector_status.own, NULL, NULL);
+	c->connector_status.has_news = false;
 }
 
-static void desk_event(void *ctx, const char *type, const struct err *e)
+static void on_event(void *ctx, const char *type, const struct err *e)
 {
 	const struct capture *c = ctx;
 
 	task_event(c->ports, type, &e->about, "%s", e->text);
 }
 
-static void desk_altered(void *ctx, uint32_t table_id)
+static void on_altered(void *ctx, uint32_t table_id)
 {
 	capture_altered_note(ctx, table_id);
 }
 
 /* -- questions ------------------------------------------------------------- */
-static uint64_t desk_confirmed_index(void *ctx)
+static uint64_t confirmed_index(void *ctx)
 {
-	return ((const struct capture *)ctx)->desk.confirmed_index;
+	return ((const struct capture *)ctx)->connector_status.confirmed_index;
 }
 
 /* A capture stores keys in the new records of a table that is also written.
  * Shadow mode must not cause that. */
-static bool desk_is_written(void *ctx, const char *table)
+static bool is_written(void *ctx, const char *table)
 {
 	const struct capture *c = ctx;
 	const struct catalog_table *t;
@@ -123,7 +123,7 @@ static bool desk_is_written(void *ctx, const char *table)
 	return is_target && !is_source;
 }
 
-static bool desk_is_mapped(void *ctx, const char *table, const char *column)
+static bool is_mapped(void *ctx, const char *table, const char *column)
 {
 	const struct capture *c = ctx;
 	const struct catalog_table *t;
@@ -170,7 +170,7 @@ static bool find_loaded(const struct capture *c,
 static const struct capture_loaded *loaded_of(struct capture *c,
 					      const Synod__Definition__Table *t)
 {
-	struct capture_asked *d = &c->desk;
+	struct connector_status *d = &c->connector_status;
 	uint64_t index;
 
 	for (size_t i = 0; i < d->n_loaded; i++)
@@ -183,7 +183,7 @@ static const struct capture_loaded *loaded_of(struct capture *c,
 	return &d->loaded[d->n_loaded++];
 }
 
-static bool desk_have_loads_arrived(void *ctx, uint32_t table_id)
+static bool have_loads_arrived(void *ctx, uint32_t table_id)
 {
 	struct capture *c = ctx;
 	const struct task_ports *p = c->ports;
@@ -204,17 +204,17 @@ static bool desk_have_loads_arrived(void *ctx, uint32_t table_id)
 			  : p->arrived(p->ctx, t->sync->id)) >= loaded->index;
 }
 
-struct capture_desk capture_desk(struct capture *c)
+struct capture_callbacks capture_callbacks(struct capture *c)
 {
-	return (struct capture_desk){
+	return (struct capture_callbacks){
 		.ctx = c,
-		.confirmed_index = desk_confirmed_index,
-		.is_written = desk_is_written,
-		.is_mapped = desk_is_mapped,
-		.have_loads_arrived = desk_have_loads_arrived,
-		.report = desk_report,
-		.event = desk_event,
-		.altered = desk_altered,
+		.confirmed_index = confirmed_index,
+		.is_written = is_written,
+		.is_mapped = is_mapped,
+		.have_loads_arrived = have_loads_arrived,
+		.report = on_report,
+		.event = on_event,
+		.altered = on_altered,
 		.schema_change = capture_ddl_note,
 		.reshaped = c->spec->level >= LEVEL_COMPLETE_LOG &&
 					    c->ports->reshape

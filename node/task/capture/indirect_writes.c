@@ -28,7 +28,8 @@ void capture_check_writer(struct capture *c, uint32_t task_id)
 	const uint32_t there = task_connection(task_id);
 
 	if (!task_id || there == capture_connection(c) ||
-	    task_id == c->checked_writer || c->desk.standing.e.code ||
+	    task_id == c->checked_writer ||
+	    c->connector_status.standing.e.code ||
 	    c->spec->level < LEVEL_COMPLETE_LOG)
 		return;
 	c->checked_writer = task_id;

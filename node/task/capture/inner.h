@@ -91,7 +91,7 @@ struct capture_stall {
 
 /* What a kind with connector state asks and says: capture/connector_status.c.
  */
-struct capture_asked {
+struct connector_status {
 	uint64_t confirmed_index;
 	/* What it says to stand in the way, and what the task itself said last.
 	 */
@@ -173,7 +173,7 @@ struct capture {
 	struct value_buf ddl; /* Batch.schema_changes of the next batch */
 	struct capture_refused refused;
 	struct capture_sift sift;
-	struct capture_asked desk;
+	struct connector_status connector_status;
 };
 
 static inline uint32_t capture_connection(const struct capture *c)
@@ -207,17 +207,16 @@ static inline bool capture_uses_adapter(const struct capture *c)
 	return c->spec->connector->traits.uses_adapter;
 }
 
-/* -- capture/connector_status.c: for kinds that have connector state
- * ------------------- */
-struct capture_desk capture_desk(struct capture *c);
+/* -- capture/connector_status.c -------------------------------------------- */
+struct capture_callbacks capture_callbacks(struct capture *c);
 /* As task_report. It is put off while the connector says what is in its way. */
 void capture_report(struct capture *c, const struct err *e, const char *hint);
 /* Is reported whenever nothing else is, for as long as the task runs. */
 void capture_warn(struct capture *c, const struct err *e);
 /* Behind calls of the handle: tell what it has said. */
-void capture_desk_step(struct capture *c);
+void capture_status_step(struct capture *c);
 /* The handle is closed: what it said holds no more. */
-void capture_desk_end(struct capture *c);
+void capture_status_end(struct capture *c);
 
 /* -- capture/indirect_writes.c
  * -------------------------------------------------- */
@@ -287,7 +286,7 @@ bool capture_halt_begin(struct capture *c, const struct err *e);
 bool capture_halt_waits(struct capture *c);
 /* It went on. */
 void capture_halt_forget(struct capture *c);
-/* capture_desk.reshaped. NULL forgets the shape. */
+/* capture_callbacks.reshaped. NULL forgets the shape. */
 void capture_halt_note(void *ctx, const struct capture_shape *shape);
 
 /* -- capture/site_load_filter.c: loads of sites that join, and for them
@@ -301,14 +300,15 @@ bool capture_sift_is_ready(struct capture *c);
 void capture_sift(struct capture *c);
 
 /* -- capture/altered.c: an ALTER, where a target keeps no rows ------------- */
-/* As capture_desk.altered. */
+/* As capture_callbacks.altered. */
 void capture_altered_note(struct capture *c, uint32_t table_id);
 /* After a poll: the tables that refer to a row whose key has changed. */
 void capture_altered_references(struct capture *c);
 /* The source begins anew, and finds again what the log does not have. */
 void capture_altered_end(struct capture *c);
 
-/* -- capture/ddl.c: capture_desk.schema_change ----------------------------- */
+/* -- capture/ddl.c: capture_callbacks.schema_change
+ * ----------------------------- */
 void capture_ddl_note(void *ctx, uint32_t table_id, struct bytes packed);
 
 /* -- capture/span.c: rows that targets read from the source ---------------- */

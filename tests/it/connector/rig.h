@@ -32,8 +32,8 @@ struct rig {
 	size_t n_tables;
 	const uint32_t *paused; /* of the next captures */
 	size_t n_paused;
-	uint32_t level;           /* likewise; 0: the first */
-	struct capture_desk desk; /* likewise */
+	uint32_t level;                     /* likewise; 0: the first */
+	struct capture_callbacks callbacks; /* likewise */
 
 	struct connector_findings findings; /* of the last preflight */
 

@@ -22,7 +22,7 @@ int rig_try_open(struct rig *r, uint64_t epoch, struct err *e)
 					    .task_id = 1,
 					    .epoch = epoch,
 					    .level = r->level,
-					    .desk = r->desk};
+					    .callbacks = r->callbacks};
 
 	rig_stop(r);
 	return rig_kind.connector->capture.open(&setup, &r->capture, e);

@@ -149,7 +149,7 @@ static void begin_with(const char *create)
 	deadline_ms = rig_now_ms() + RIG_WAIT_MS;
 	t->stops_at_news = t->wants_load = true;
 	rig->level = LEVEL_COMPLETE_LOG;
-	rig->desk.reshaped = take_shape;
+	rig->callbacks.reshaped = take_shape;
 	rig_run(rig, "insert into t(id, a, z) values (1, 'x', 1)");
 	expect("load read 1 1,\"x\",1\n");
 	rig_await_loaded(rig);

@@ -298,8 +298,8 @@ static void test_messages_resume_at_every_position(void **state)
 	}
 	rig_option(&rig, "logical_messages", "capture");
 	rig.level = LEVEL_NOW;
-	rig.desk = (struct capture_desk){.ctx = &seen,
-					 .schema_change = collect_prefixes};
+	rig.callbacks = (struct capture_callbacks){
+		.ctx = &seen, .schema_change = collect_prefixes};
 	rig_start(&rig, 10);
 	rig_run(&rig, "insert into t values (1)");
 	rig_run(&rig, EMIT("a", 1));

@@ -467,12 +467,12 @@ static void init_rig(struct rig *r, enum service_key key)
 		.tables = &r->table,
 		.n_tables = 1,
 		.level = LEVEL_NOW,
-		.desk = {.ctx = r,
-			 .confirmed_index = confirmed_index,
-			 .is_written = is_written,
-			 .is_mapped = is_mapped,
-			 .report = report,
-			 .event = event}};
+		.callbacks = {.ctx = r,
+			      .confirmed_index = confirmed_index,
+			      .is_written = is_written,
+			      .is_mapped = is_mapped,
+			      .report = report,
+			      .event = event}};
 }
 
 static void close_rig(struct rig *r)

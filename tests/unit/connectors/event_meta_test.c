@@ -296,7 +296,7 @@ static struct apply_ddl ddl_of(uint64_t index, bool is_leading)
 
 static void report_column(const char *native, const char *preset)
 {
-	const struct capture_setup setup = {.desk.schema_change = collect};
+	const struct capture_setup setup = {.callbacks.schema_change = collect};
 	Synod__Ddl__Change change;
 	Synod__Ddl__Column column, *list = &column;
 
@@ -407,7 +407,7 @@ static void test_declared_table_is_described_once(void **state)
 	Synod__Definition__Declared id, v, *declared[] = {&id, &v};
 	const struct capture_setup setup = {.tables = &bed.table,
 					    .n_tables = 1,
-					    .desk.schema_change = collect};
+					    .callbacks.schema_change = collect};
 	struct position_tables tables = {0};
 
 	assert_int_equal(open_meta(PG, "schema_changes=true"), 0);

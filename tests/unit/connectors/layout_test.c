@@ -122,7 +122,7 @@ static void expect_report(struct layout *l, const char *columns)
 {
 	char text[REPORT_BYTES] = "";
 	const struct capture_setup setup = {
-		.desk = {.ctx = text, .reshaped = print_shape}};
+		.callbacks = {.ctx = text, .reshaped = print_shape}};
 
 	assert_true(layout_review(l));
 	assert_int_equal(layout_report(l, l, &setup, NULL), ERR_SCHEMA);

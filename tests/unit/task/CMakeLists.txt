@@ -8,7 +8,7 @@ add_library(test_task_fixture STATIC ../core/declare.c heal_sides.c ports.c)
 target_include_directories(test_task_fixture PUBLIC . ../core)
 target_link_libraries(test_task_fixture
   PUBLIC synod_task PkgConfig::CMOCKA PRIVATE synod_strict)
-foreach(test alike backoff capture capture_batch convert desk halt hint tail)
+foreach(test alike backoff callbacks capture capture_batch convert halt hint tail)
   synod_test(task.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_task_fixture)
 endforeach()

@@ -191,13 +191,13 @@ static int report_shape(const struct stream *h, const struct connector_table *t,
 {
 	const struct site *s = h->client.site;
 	const struct site_layout *now = s->stream[h->at.seq].altered;
-	const struct capture_desk *desk = &h->setup.desk;
+	const struct capture_callbacks *callbacks = &h->setup.callbacks;
 
-	if (desk->reshaped)
-		desk->reshaped(desk->ctx,
-			       site_shape(s->w, t->table->id,
-					  add_evolved(s, t, now->previous),
-					  add_evolved(s, t, now)));
+	if (callbacks->reshaped)
+		callbacks->reshaped(callbacks->ctx,
+				    site_shape(s->w, t->table->id,
+					       add_evolved(s, t, now->previous),
+					       add_evolved(s, t, now)));
 	err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
 		      "table %s was altered", t->side->table);
 	e->about.table_id = t->table->id;

@@ -22,7 +22,7 @@ static struct rig {
 	struct task_ports ports;
 	struct capture *capture;
 	struct capture_handle handle;
-	struct capture_desk desk;
+	struct capture_callbacks callbacks;
 	size_t n_opened, n_polled;
 	char next, position;
 	uint64_t confirmed[BATCHES], tickets[BATCHES];
@@ -38,7 +38,7 @@ static struct rig {
 static int fake_open(const struct capture_setup *s, struct capture_handle **out,
 		     struct err *e)
 {
-	rig.desk = s->desk;
+	rig.callbacks = s->callbacks;
 	rig.n_opened++;
 	*out = &rig.handle;
 	return 0;
@@ -70,7 +70,7 @@ static int fake_confirm(struct capture_handle *h, struct bytes position,
 {
 	assert_int_equal(position.data[0], 'a' + rig.n_confirmed);
 	rig.confirmed[rig.n_confirmed++] =
-		rig.desk.confirmed_index(rig.desk.ctx);
+		rig.callbacks.confirmed_index(rig.callbacks.ctx);
 	return 0;
 }
 
@@ -227,16 +227,16 @@ static void test_a_problem_is_shown_while_it_is_polled(void **state)
 
 	begin(false);
 	err_set(&e, ERR_NETWORK, "no way there");
-	rig.desk.report(rig.desk.ctx, &e, NULL);
+	rig.callbacks.report(rig.callbacks.ctx, &e, NULL);
 	step();
 	assert_int_equal(rig.state, TASK_RETRYING);
 	err_set(&e, ERR_PERMISSION, "the token has expired");
-	rig.desk.report(rig.desk.ctx, &e, "renew it");
+	rig.callbacks.report(rig.callbacks.ctx, &e, "renew it");
 	step();
 	assert_int_equal(rig.state, TASK_BLOCKED);
 	assert_int_equal(rig.code, ERR_PERMISSION);
 
-	rig.desk.report(rig.desk.ctx, NULL, NULL);
+	rig.callbacks.report(rig.callbacks.ctx, NULL, NULL);
 	step();
 	assert_int_equal(rig.state, TASK_RUNNING);
 	assert_int_equal(rig.code, 0);
@@ -250,14 +250,14 @@ static void test_the_task_speaks_when_the_problem_is_gone(void **state)
 
 	begin(true);
 	err_set(&e, ERR_NETWORK, "no way there");
-	rig.desk.report(rig.desk.ctx, &e, NULL);
+	rig.callbacks.report(rig.callbacks.ctx, &e, NULL);
 	step();
 	rig.held_ms = 60000;
 	rig.now_us += 2000000;
 	step();
 	assert_int_equal(rig.code, ERR_NETWORK);
 
-	rig.desk.report(rig.desk.ctx, NULL, NULL);
+	rig.callbacks.report(rig.callbacks.ctx, NULL, NULL);
 	step();
 	assert_int_equal(rig.state, TASK_RUNNING);
 	assert_int_equal(rig.code, ERR_LOCKED);
@@ -268,7 +268,7 @@ static void test_a_warning_does_not_hide_a_problem(void **state)
 	const struct err warning = {.text = "the query failed"};
 
 	begin(true);
-	rig.desk.report(rig.desk.ctx, &warning, "fix it");
+	rig.callbacks.report(rig.callbacks.ctx, &warning, "fix it");
 	step();
 	assert_int_equal(rig.state, TASK_RUNNING);
 	assert_int_equal(rig.code, 0);
@@ -281,17 +281,17 @@ static void test_a_warning_does_not_hide_a_problem(void **state)
 static void test_loads_of_the_sides_in_front_are_awaited(void **state)
 {
 	begin(true);
-	assert_true(rig.desk.is_written(rig.desk.ctx, "t"));
-	assert_false(rig.desk.is_written(rig.desk.ctx, "other"));
+	assert_true(rig.callbacks.is_written(rig.callbacks.ctx, "t"));
+	assert_false(rig.callbacks.is_written(rig.callbacks.ctx, "other"));
 	rig.beside = 5;
-	assert_false(rig.desk.have_loads_arrived(rig.desk.ctx, 1));
+	assert_false(rig.callbacks.have_loads_arrived(rig.callbacks.ctx, 1));
 
 	rig.loaded = catalog_bit(SHOP);
 	rig.decided = 9;
-	assert_false(rig.desk.have_loads_arrived(rig.desk.ctx, 1));
+	assert_false(rig.callbacks.have_loads_arrived(rig.callbacks.ctx, 1));
 	rig.decided = 30;
 	rig.beside = 9;
-	assert_true(rig.desk.have_loads_arrived(rig.desk.ctx, 1));
+	assert_true(rig.callbacks.have_loads_arrived(rig.callbacks.ctx, 1));
 }
 
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
