@@ -2,6 +2,7 @@
  * mirrored side. */
 #include <stdio.h>
 
+#include "base/check.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/common/schema/writer.h"
 #include "node/evolution/internal.h"
@@ -19,6 +20,8 @@ static int drop_on_side(struct evolve *v, size_t side, struct err *e)
 	const struct ddl_writer w = {.dialect = s->connector->kind,
 				     .arena = &v->out->arena};
 
+	CHECK(v->ask->goal == EVOLVE_APPROVE);
+	CHECK(!sync_is_shadow(v->sync));
 	if (!s->connector->alter.read ||
 	    s->was->connection_id == v->sync->mirrored_id ||
 	    s->was->n_constants)

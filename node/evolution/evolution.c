@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "cluster/core/definition.h"
 #include "node/evolution/internal.h"
 #include "proto/level.h"
@@ -49,6 +50,7 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	}
 	if (v->out->is_another)
 		s->tables[n++] = (Synod__Definition__Table *)(uintptr_t)t;
+	CHECK(n == v->sync->n_tables - (t ? 0 : 1));
 	s->n_tables = n;
 	return s;
 }
@@ -59,6 +61,9 @@ int evolve_make_definition(struct evolve *v, const Synod__Definition__Table *t,
 	const Synod__Definition__Definition *current = v->env->current;
 	Synod__Definition__Definition d = *current;
 
+	/* A request yields one definition, and uses at most one new ID. */
+	CHECK(!v->out->definition);
+	CHECK(!v->out->is_another || (t && t->id == current->next_table_id));
 	if (t && definition_same(&v->was->base, &t->base))
 		return 0;
 	d.syncs = arena_copy(&v->out->arena, current->syncs,

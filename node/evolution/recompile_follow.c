@@ -1,6 +1,7 @@
 /* Follows a migration that an application runs on each side at a different
  * time, without altering any table. A column is replicated once all sides have
  * it, and retired once all have dropped it. */
+#include "base/check.h"
 #include "cluster/core/definition.h"
 #include "connectors/common/types/column_default.h"
 #include "node/evolution/internal.h"
@@ -85,6 +86,9 @@ int evolve_follow(struct evolve *v, struct err *e)
 		v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW;
 	bool is_known = true;
 
+	/* An approval can assign a new ID, which the fallback at the end of
+	 * this function would not undo. */
+	CHECK(v->ask->goal != EVOLVE_APPROVE);
 	if ((v->is_lost && (v->is_uneven || v->n_down)) ||
 	    (!follows && !is_everywhere(v)))
 		return err_set(

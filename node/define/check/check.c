@@ -27,6 +27,7 @@ void check_databases(struct compile *c)
 void check_definition(struct compile *c)
 {
 	CHECK(!c->is_partial);
+	CHECK(!c->text->is_diff);
 	check_single_writers(c);
 	check_masked_columns(c);
 	check_net_batches(c);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "node/config/nearest.h"
 #include "node/define/common/names.h"
 #include "node/define/parse/internal.h"
@@ -83,6 +84,7 @@ static void add_member(struct check *c, struct define_sync *s,
 		return;
 	}
 	check_known(c, &name);
+	CHECK(s->n_members < s->n_between + s->n_to + 1);
 	s->members[s->n_members++] = name;
 }
 

@@ -368,6 +368,8 @@ static uint64_t digest_definition(const Synod__Definition__Definition *d,
 
 void plan_compare(struct compile *c)
 {
+	/* The hash must cover the definition that will be stored. */
+	CHECK(c->plan->definition == c->out);
 	Synod__Definition__Definition none;
 	synod__definition__definition__init(&none);
 	struct compare k = {.plan = c->plan,

@@ -129,6 +129,8 @@ static bool resolve_replication(struct compile *c)
 bool resolve_definition(struct compile *c)
 {
 	CHECK(!c->is_partial);
+	CHECK(c->out->n_connections == 0);
+	CHECK(c->out->n_syncs == 0);
 	sites_check_level(c);
 	resolve_connections(c);
 	resolve_aliases(c);

@@ -2,6 +2,7 @@
  * that do not capture the table. Their catalogs are read instead. */
 #include <string.h>
 
+#include "base/check.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
@@ -105,6 +106,7 @@ static void link_column(struct live_shape *l, const struct connector_column *c,
 		return;
 	const size_t at = (size_t)(c - l->seen->schema.columns);
 
+	CHECK(at < l->seen->schema.n);
 	l->shape->links[at] = (struct shape_link){SHAPE_KNOWN, name, false};
 	if (c == resolve_find_column(&l->seen->schema, name))
 		l->shape->schema.columns[at].name = name;

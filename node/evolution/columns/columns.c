@@ -3,12 +3,14 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/scrub.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 bool reshaping_has_rule(const Synod__Definition__Table *t,
@@ -280,6 +282,8 @@ static int decide_columns(struct reshaping *r, struct err *e)
 
 int reshaping_run(struct evolve *v, struct err *e)
 {
+	CHECK(v->env->level >= LEVEL_COMPLETE_LOG);
+	CHECK(!v->ask->is_halted);
 	struct arena *arena = &v->out->arena;
 	struct reshaping r = {
 		.v = v,

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/check.h"
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/lookup.h"
@@ -239,6 +240,8 @@ void reshaping_doubt_values(struct reshaping *r, Synod__Definition__Side *side,
 
 struct reshaping_match *reshaping_match(struct reshaping *r, size_t side)
 {
+	/* Without a catalog, every column would seem to be dropped. */
+	CHECK(!r->v->sides[side].is_down);
 	const size_t n = r->t->n_fields;
 	struct matching m = {r, r->t->sides[side], &r->v->sides[side].schema,
 			     arena_zero(r->arena, n, sizeof *m.fields)};

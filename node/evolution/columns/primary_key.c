@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "cluster/core/catalog.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/interface/declared_types.h"
@@ -292,6 +293,8 @@ static void give_next_id(struct reshaping *r)
 {
 	Synod__Definition__Table *t = r->t;
 
+	/* Otherwise evolve_make_definition would not reserve the ID. */
+	CHECK(r->v->out->is_another);
 	t->predecessor_ids = arena_widen(r->arena, t->predecessor_ids,
 					 t->n_predecessor_ids, 1, sizeof t->id);
 	t->predecessor_ids[t->n_predecessor_ids++] = t->id;

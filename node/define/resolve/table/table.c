@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "base/shell.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/interface/declared_types.h"
@@ -521,6 +522,8 @@ void table_refuse(struct table_work *w, const struct table_side *s,
 
 static Synod__Definition__Table *make_table(struct table_work *w)
 {
+	/* After a problem, the fields and the key may be incomplete. */
+	CHECK(!w->is_bad);
 	struct arena *arena = w->c->arena;
 	Synod__Definition__Table *t = arena_alloc(arena, sizeof *t);
 	synod__definition__table__init(t);

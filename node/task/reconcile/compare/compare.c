@@ -297,6 +297,9 @@ static int step_search(struct compare *c, struct err *e)
 
 static int step_confirm(struct compare *c, int64_t *wait_us, struct err *e)
 {
+	/* No candidate is handed out before the whole batch is confirmed. */
+	CHECK(c->batch.n > 0);
+	CHECK(c->next == 0);
 	const size_t n = c->batch.n;
 	const int rc = compare_confirm_step(c, wait_us, e);
 
@@ -313,6 +316,8 @@ static int step_confirm(struct compare *c, int64_t *wait_us, struct err *e)
 
 static void step_give(struct compare *c)
 {
+	CHECK(c->phase == COMPARE_GIVE);
+	CHECK(c->next <= c->batch.n);
 	if (!is_batch_taken(c))
 		return;
 	compare_set_reset(&c->batch);

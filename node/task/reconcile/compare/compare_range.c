@@ -239,6 +239,9 @@ static bool seems_before(struct bytes a, struct bytes b)
 
 static bool window_ends_before(const struct compare *c, size_t a, size_t b)
 {
+	/* read_window leaves a window empty only at the end of its table. */
+	CHECK(c->readers[a].n_window > 0);
+	CHECK(c->readers[b].n_window > 0);
 	const size_t last_a = c->readers[a].window[c->readers[a].n_window - 1];
 	const size_t last_b = c->readers[b].window[c->readers[b].n_window - 1];
 
@@ -353,6 +356,8 @@ static int step_window(struct compare *c, struct err *e)
 
 int compare_range_step(struct compare *c, struct err *e)
 {
+	CHECK(c->has_ranges);
+	CHECK(!c->is_searched);
 	for (size_t i = 0; i < c->spec.n_sides; i++) {
 		const int rc = compare_open_side(c, i, e);
 

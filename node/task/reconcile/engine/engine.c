@@ -268,6 +268,9 @@ static int step_choose(struct job *j, struct err *e)
 	struct reconcile_job *s = &j->shared;
 	struct reconcile_item item;
 
+	/* No worker may still use the foreign keys or the last request. */
+	CHECK(!j->relating);
+	CHECK(!j->scan);
 	while (order_next(&j->order, s, &item, &j->shared.has_children)) {
 		s->request = (struct reconcile_request){.item = item};
 		if (!s->cause->begin(s)) {
@@ -364,6 +367,9 @@ static int probe_keys(struct job *j, const struct capture_probe *probe,
 
 static int step_repair(struct job *j, struct err *e)
 {
+	/* The source would take a probe without keys for a flush. */
+	CHECK(j->batch.n > 0);
+	CHECK(!j->batch.is_deferred);
 	const struct reconcile_request *q = &j->shared.request;
 	const bool do_others_win =
 		q->winner == RECONCILE_OTHERS ||
@@ -385,6 +391,8 @@ static int step_repair(struct job *j, struct err *e)
 bool reconcile_look_up(struct reconcile_job *j, const struct bytes *keys,
 		       size_t n)
 {
+	/* Only step_flush reports look_up_error. */
+	CHECK(((struct job *)j)->state == JOB_FLUSH);
 	const struct capture_probe probe = {
 		.table_id = j->request.item.table->table->id,
 		.keys = keys,
@@ -428,6 +436,8 @@ static int step_commit(struct job *j, struct err *e)
 {
 	struct reconcile_context *c = j->shared.context;
 
+	/* Waiting for the log must not block the look-ups of other jobs. */
+	CHECK(!reconcile_owns_answers(&j->shared));
 	if (!context_is_accepted(c, j->ticket))
 		return STEP_WAIT;
 	j->watermark = context_decided(c);
@@ -486,6 +496,9 @@ static int run_job(struct job *j, struct err *e)
 		j->state = JOB_CHOOSE;
 	}
 	for (;;) {
+		/* Exactly the states after CHOOSE have a request. */
+		CHECK((s->request.item.table != NULL) ==
+		      (j->state > JOB_CHOOSE));
 		const int rc = job_states[j->state].step(j, e);
 
 		if (rc <= STEP_WAIT)

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "node/task/reconcile/engine/fk_graph.h"
 
 enum order_state { ORDER_PENDING, ORDER_FAILED, ORDER_FINISHED };
@@ -94,6 +95,8 @@ bool order_next(struct order *o, struct reconcile_job *j,
 
 void order_end(struct order *o, enum reconcile_outcome outcome)
 {
+	CHECK(o->at < o->n);
+	CHECK(o->entries[o->at].state == ORDER_PENDING);
 	struct order_entry *x = &o->entries[o->at];
 	struct reconcile_item *deferred = find_deferred(o, &x->item);
 
