@@ -125,7 +125,8 @@ struct define_env {
 	Synod__Definition__Creation *const *created;
 	size_t n_created;
 	uint32_t level; /* the cluster's feature version */
-	/* For databases that this node cannot reach. May be NULL. */
+	/* Other nodes check the databases that this one cannot reach. It may be
+	 * NULL. */
 	const struct define_others *others;
 	const struct define_inventories *inventories; /* NULL: none is used */
 };
@@ -176,8 +177,8 @@ struct define_plan {
 	/* The matched tables of syncs with two sides. */
 	struct Synod__Admin__TablePair **pairs;
 	size_t n_pairs, pairs_cap;
-	/* In execution order. `definition` does not have these tables yet. They
-	 * borrow from the parsed file. */
+	/* The statements are in execution order, and borrow from the parsed
+	 * file. `definition` does not have their tables yet. */
 	struct define_create *creates;
 	size_t n_creates;
 	Synod__Definition__Definition *definition; /* lives in the arena */

@@ -86,7 +86,7 @@ struct line_counts {
 
 /* What precedes such a number in a text: "up to ", for example. */
 const char *line_bound(enum line_accuracy accuracy);
-/* As in DefineChange.accuracy. */
+/* Returns the name that DefineChange.accuracy uses. */
 const char *line_accuracy_name(enum line_accuracy accuracy);
 /* Copies the counts and their names. A plan that is very long already sums them
  * up in one line of that kind, so that it still fits into a frame. */

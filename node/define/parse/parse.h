@@ -7,6 +7,17 @@
  *   3. fill the structs below from it      keys.c
  *   4. validate combinations of settings   connection.c, sync.c
  *
+ * For example, a file has this connection:
+ *
+ *   shop: {url: 'sqlite:///$site.db', sites: [1, 2]}
+ *
+ * Step 2 copies it to shop-1 and shop-2, and replaces $site. Only then is each
+ * URL complete, and is replaced by a type and a path. Step 3 fills two struct
+ * define_connection, and step 4 checks their options against those of the
+ * SQLite connector. The derived keys keep the position of the URL, so a problem
+ * points at what the operator wrote. After any problem, define_read returns
+ * NULL.
+ *
  * The expansions come first so that their results are validated like anything
  * else. Later stages only read these structs. A define_text owns all its
  * memory, and belongs to one thread at a time. */
@@ -45,7 +56,8 @@ struct define_connection {
 	const char *type;
 	const char *zone; /* NULL: not declared */
 	struct config_others options;
-	/* Only for the key table. Sites are expanded before it is applied. */
+	/* Only the key table needs these. Sites are expanded before it is
+	 * applied. */
 	struct define_name *sites;
 	size_t n_sites;
 	const struct connector *connector; /* NULL: unknown, reported */

@@ -58,7 +58,7 @@ struct compile {
 	struct config_problems *problems;
 	struct arena *arena; /* of the plan */
 	Synod__Definition__Definition *out;
-	/* In the order of out->connections. */
+	/* These are in the order of out->connections. */
 	struct compile_connection *connections;
 	struct missing_table *missing;
 	size_t n_missing, cap_missing;

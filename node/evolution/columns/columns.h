@@ -1,7 +1,18 @@
 /* From LEVEL_COMPLETE_LOG, a table follows the columns of each side separately
  * (docs/internals/design/schema.md). The pure edits are in
  * connectors/common/table/reshape.h. These files choose among them, based on
- * the definition file, the `schema` setting and the catalogs of the targets. */
+ * the definition file, the `schema` setting and the catalogs of the targets.
+ *
+ * For example, under `schema: evolve`, berlin reports the new column `note`,
+ * which its replica paris lacks. reshaping_run edits a copy of the table:
+ *
+ *   inspect  takes berlin's columns from the report, and describes paris
+ *   follow   records `note` as a column of berlin that is not synced yet
+ *   decide   gives it a field, and adds the column to paris
+ *   finish   keeps the table's ID, because the key is the same
+ *
+ * The report is followed instead of berlin's catalog, which may already show
+ * later changes than the stream has reached. */
 #ifndef NODE_EVOLUTION_COLUMNS_COLUMNS_H
 #define NODE_EVOLUTION_COLUMNS_COLUMNS_H
 
@@ -14,13 +25,15 @@ struct reshaping {
 	Synod__Definition__Table *t;
 	/* For each side: it has no columns of its own, like a broker. */
 	bool *is_derived;
-	const struct capture_shape **shapes; /* that were followed, or NULL */
-	const struct evolve_side
-		*rekeyed; /* the source with a new key, or NULL */
+	/* Each side has the shape that was followed, or NULL. */
+	const struct capture_shape **shapes;
+	/* This is the source with a new key, or NULL. */
+	const struct evolve_side *rekeyed;
 	/* The catalog of the source that reported a shape, once it was read. */
 	struct connector_schema *catalog;
 	struct err obstacle; /* why a column is not synced or altered */
-	struct err refusal;  /* of a statement of reshaping_migrate */
+	/* This says why a statement of reshaping_migrate failed. */
+	struct err refusal;
 };
 
 /* -- columns/columns.c ----------------------------------------------------- */

@@ -27,25 +27,30 @@ enum {
 };
 
 struct described_table {
-	const struct fit *fit; /* NULL: `why` */
+	/* If fit is NULL, rows are rejected with the message in `why`. */
+	const struct fit *fit;
 	const char *why;
 };
 
 struct dry_run {
 	struct arena schemas;
 	struct described_table *described; /* one for each table of the task */
-	int64_t describe_us;               /* when that is due again */
+	/* The tables are described again at this time. */
+	int64_t describe_us;
 
-	uint64_t position; /* of the last report, as the state has it */
-	uint64_t at;       /* the last entry that was counted */
+	/* The state has this position for the last report. */
+	uint64_t position;
+	uint64_t at; /* the last entry that was counted */
 	uint64_t span_index;
 	int64_t stamp_us; /* source commit of the newest change */
 
 	struct arena arena; /* of the report */
 	Synod__Command__DryRun report;
-	Synod__Command__DryRun__Table **counts; /* as described; or NULL */
+	/* The counts are in the order of `described`, and may be NULL. */
+	Synod__Command__DryRun__Table **counts;
 	size_t n_refusals;
-	int64_t report_us; /* the next one is not sent earlier */
+	/* The next report is not sent before this time. */
+	int64_t report_us;
 	bool is_reporting;
 	struct proposal proposal;
 };

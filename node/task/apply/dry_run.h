@@ -20,7 +20,8 @@ void dry_run_close(struct apply *a);
 int64_t dry_run_step(struct apply *a);
 void dry_run_fate(struct apply *a, const struct task_fate *fate);
 
-/* As dry_run_position. Returns the entry up to which the state is known. */
+/* Reads the task's dry_run_position from the state. Returns the entry up to
+ * which the state is known. */
 uint64_t dry_run_read_position(const struct apply *a, uint64_t *position);
 
 #endif

@@ -2,7 +2,13 @@
  * pairs their columns into fields, chooses the key, and finds each field's
  * type. It then builds the Table message, with its mappings, filters and rules.
  * A step that reports a problem sets is_bad, and the table is then not built or
- * is discarded. */
+ * is discarded.
+ *
+ * For example, both sides have `orders (note, id)` with the primary key
+ * `id`. Pairing by name gives two fields, and `id` becomes the key. Key
+ * fields are sorted first, so the Table has `id` and then `note`. It has no
+ * ID yet, because resolve_table_id needs the finished table to compare it
+ * with the active one. */
 #ifndef NODE_DEFINE_RESOLVE_TABLE_TABLE_H
 #define NODE_DEFINE_RESOLVE_TABLE_TABLE_H
 
@@ -118,7 +124,7 @@ const struct connector_column *
 altered_find_partner(const struct table_work *w, size_t side,
 		     const struct connector_column *first,
 		     const struct connector_column *named);
-/* As resolve_is_excluded, by all names that the column has had. */
+/* Applies resolve_is_excluded to all names that the column has had. */
 bool altered_is_left_out(const struct table_work *w, size_t side,
 			 const struct connector_column *c);
 /* Returns the active field if it is an altered one, and otherwise NULL. */

@@ -32,12 +32,15 @@ struct overwrite {
 	uint64_t gap_index; /* no echo is missing because of this gap */
 	uint64_t read_index; /* it was decided before the last check */
 	int64_t looked_us, echoed_us, repeated_us;
-	struct map *written; /* rows of the transaction so far; or NULL */
-	/* Of these, rows that the target has called newer; or NULL. */
+	/* These sets cover the current transaction, and may be NULL. `written`
+	 * has its rows so far, and `suspects` those among them that the target
+	 * has called newer. `reported` has the row versions that were already
+	 * reported. */
+	struct map *written;
 	struct map *suspects;
-	struct map *reported; /* versions, likewise */
-	unsigned n_rounds;    /* checks of the group that led to reports */
-	uint32_t n_taken;     /* numbers reports of a TRUNCATE or a cascade */
+	struct map *reported;
+	unsigned n_rounds; /* checks of the group that led to reports */
+	uint32_t n_taken;  /* numbers reports of a TRUNCATE or a cascade */
 	uint64_t truncate_index; /* the last TRUNCATE that waited for an echo */
 	int64_t truncate_us;     /* the end of that wait */
 	bool has_read_rows;      /* the last check covered all tables */
@@ -54,7 +57,9 @@ struct commit_barrier {
 	uint64_t heard;  /* the digest of the capture's position */
 	uint64_t looked; /* newer changes up to this entry are omitted */
 	bool is_missed;  /* the last wait timed out */
-	bool is_blind;   /* it did, or the target could not compare positions */
+	/* The last wait timed out, or the target could not compare
+	 * positions. */
+	bool is_blind;
 };
 
 struct apply_echo {

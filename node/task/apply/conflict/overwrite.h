@@ -28,13 +28,16 @@ struct overwrite_check {
 	struct apply_row *probes;     /* ask what the target has under a key */
 	size_t *rows; /* of each probe, its place in the group */
 	size_t n;
-	/* Of each probe: an earlier TRUNCATE reports the row if it exists. */
+	/* This is set for a probe if an earlier TRUNCATE reports its row,
+	 * provided that the row exists. */
 	bool *is_truncated;
-	bool *is_for_backfill; /* likewise: nothing else is at risk */
+	/* This is set for a probe if only a backfill puts its row at risk. */
+	bool *is_for_backfill;
 	/* The last answer of ledger_do_gaps_overlap(), and its table. */
 	uint32_t overlap_table_id;
 	bool do_gaps_overlap;
-	/* Likewise of overwrite_has_source_gap() for all sides. */
+	/* These cache the last answer of overwrite_has_source_gap() for all
+	 * sides, and its table. */
 	uint32_t gap_table_id;
 	bool has_other_gap;
 };

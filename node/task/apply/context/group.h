@@ -29,8 +29,8 @@ struct group {
 	size_t n_complete;
 	uint64_t complete_index;
 	connection_set open; /* sources with an unfinished transaction */
-	/* Those that have had no batch since heard_index, which therefore
-	 * advances only while every unfinished transaction does. */
+	/* These open sources have had no batch since heard_index, which
+	 * therefore advances only while every unfinished transaction does. */
 	connection_set silent;
 	uint64_t heard_index;
 	/* The highest apply_row.txn so far, and that of each source. */

@@ -35,7 +35,7 @@ struct net_batch {
 	uint32_t n_commits;
 	uint32_t *order; /* of the slots; NULL until the input has ended */
 	struct value_buf buf;
-	/* Of the slot and of the change that are being merged. */
+	/* During a merge, these hold the values of the slot and the change. */
 	struct value old[CHANGE_VALUES_MAX], new[CHANGE_VALUES_MAX];
 };
 

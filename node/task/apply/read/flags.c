@@ -20,8 +20,9 @@
 #include "proto/flag.h"
 
 struct flags_table {
-	/* As of the period. fields: one for each, with the table's included;
-	 * NULL while no field has a flag of its own. */
+	/* These percentages apply in the period. `fields` has one for each
+	 * field, which includes the table's. It is NULL while no field has a
+	 * flag of its own. */
 	uint32_t off_percent, *fields;
 	bool has_share;
 	bool is_caught_up; /* no resynchronization is pending */

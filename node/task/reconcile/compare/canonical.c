@@ -32,8 +32,8 @@ struct canonical_form {
 	struct convert **converts; /* one a side */
 	const struct value **theirs;
 	struct reader_handle **normalizers; /* one a side; mostly NULL */
-	/* By the hash of a key: a source document lacked a value. NULL until
-	 * one was read. */
+	/* This records, by the hash of its key, that a source document lacked a
+	 * value. It is NULL until such a document is read. */
 	bool *is_lacking;
 	bool is_exact; /* during canonical_row_exact */
 	struct arena arena;

@@ -9,6 +9,10 @@
  *    arrived, and drop those that are now equal.
  * 4. Give: the caller takes the rest, and the search continues.
  *
+ * For example, a replica has lost row 3, and an application updates row 5
+ * during the search. Both rows become candidates. Once the update has arrived,
+ * row 5 is equal and is dropped, so compare_take() returns only key 3.
+ *
  * It is a step function that runs on one thread and may block for the length of
  * a connector call. Any thread may call compare_interrupt(). Row digests and
  * range checksums have 64 bits.
@@ -30,7 +34,8 @@ enum {
 struct cleared_view;
 struct inventory;
 
-/* Of a table with `flags`: the parts that Synod writes, all, or the others. */
+/* Selects what is compared of a table with `flags`: the parts that Synod
+ * writes, all parts, or the others. */
 enum compare_scope { COMPARE_ON, COMPARE_ALL, COMPARE_OFF };
 
 struct compare_side {
@@ -87,11 +92,12 @@ struct compare_spec {
 	/* Ignore rows that only other sides lack, whatever the inventory says,
 	 * because each side reports its own missing rows. */
 	bool leaves_lacking;
-	/* Not NULL: keys (ledger_inventory_number) of rows that count even
-	 * where they are equal. */
+	/* Rows with these keys (ledger_inventory_number) count even where they
+	 * are equal. It may be NULL. */
 	const struct inventory *contested;
-	/* From compare_cursor: resume there. Empty, or not valid for these
-	 * sides: start at the first row. Only borrowed by compare_new. */
+	/* The search resumes at this result of compare_cursor. If it is empty
+	 * or not valid for these sides, the search starts at the first row.
+	 * compare_new only borrows it. */
 	struct bytes cursor;
 	/* The share of time during which a query may be running; the pauses
 	 * come back as *wait_us. 0: no pauses. */
@@ -131,7 +137,8 @@ const struct compare_difference *compare_differences(const struct compare *c);
 /* Appends a small opaque position, with the row counts so far. Every difference
  * before it has been taken; some after it may be given again on resumption. */
 void compare_cursor(const struct compare *c, struct value_buf *out);
-/* With is_parted: the first side lacks those that were taken last. */
+/* Does the first side lack the rows that were taken last? This is known only
+ * with is_parted. */
 bool compare_were_missing(const struct compare *c);
 void compare_figures_of(const struct compare *c, struct compare_figures *out);
 /* Rows of a side that take part, as they were read one after the other. */

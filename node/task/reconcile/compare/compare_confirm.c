@@ -20,7 +20,8 @@ enum {
 	ARRIVAL_WAIT_US = 5 * 1000 * 1000, /* the longest for a watermark */
 	/* A row in flight that alternates passes a sample one time in four. */
 	SAMPLES = 16,
-	/* Of a large batch in a table where no write has been seen. */
+	/* These suffice for a large batch if no write to the table has been
+	 * seen. */
 	FEW_SAMPLES = 3,
 	LARGE_BATCH_ROWS = 5000,
 	/* Without ranges a look may cost a full scan, or a request for each

@@ -8,7 +8,7 @@
 #include "node/task/reconcile/compare/compare.h"
 #include "node/task/reconcile/compare/compare_row.h"
 
-/* For compare_cell.foreign. */
+/* Computes compare_cell.foreign for a row. */
 connection_set compare_foreign(const struct compare_side *side,
 			       const struct reader_row *row);
 /* Normalizes one row's cells, so that they equal the first side's wherever a

@@ -17,8 +17,8 @@ struct reader_handle {
 	uint64_t n_keys;
 	bool is_hashed, is_reordered;
 
-	/* Of the call in progress. The sink may write to disk, so it gets the
-	 * keys after the state is released. */
+	/* These belong to the call in progress. The sink may write to disk, so
+	 * it gets the keys after the state is released. */
 	const struct bytes *wanted;
 	size_t n;
 	struct value_buf found;

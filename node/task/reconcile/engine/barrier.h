@@ -2,6 +2,11 @@
  * when the wait began. The protocol is described in
  * cluster/core/ledger/resync/verify/barrier.h.
  *
+ * For example, a wait for a one-way table begins at entry 40, which becomes its
+ * token. The source's capture catches up with its database in entries 41 and
+ * 42, and answers in entry 43. The barrier has passed once every target has
+ * reached 43.
+ *
  * A job waits with struct barrier. Every capture answers, for its own jobs and
  * those of other captures, with struct barrier_answer. All calls are on the
  * capture's thread, except barrier_has_passed. */
@@ -20,9 +25,10 @@ struct barrier {
 	connection_set sides;
 	_Atomic uint64_t wanted, passed; /* log indexes */
 
-	/* Of the wait in progress; goal is 0 without one. */
+	/* These describe the wait in progress. Without one, goal is 0. */
 	uint64_t goal, token;
-	bool is_second; /* pass, for what the ledger sent during the first */
+	/* A second pass waits for what the ledger sent during the first. */
+	bool is_second;
 	connection_set behind; /* the sides that it waits for */
 	int64_t begun_us, ask_us, look_us;
 };
@@ -33,7 +39,8 @@ void barrier_init(struct barrier *b, const struct catalog_table *table,
 /* index: what was decided when the wait began. The first call with it starts
  * the wait. Any thread. */
 bool barrier_has_passed(struct barrier *b, uint64_t index);
-/* Between two polls. Returns how long it has been waiting; 0: it is not. */
+/* Advances the wait between two polls. Returns how long it has lasted, or 0 if
+ * there is none. */
 int64_t barrier_step(struct barrier *b, struct reconcile_context *c);
 
 /* -- answering ------------------------------------------------------------- */
@@ -47,7 +54,7 @@ struct barrier_answer {
 	int64_t begun_us, begun_wall_us, look_us, repeat_us;
 };
 
-/* Between two polls. An error is the source's. */
+/* Answers barriers between two polls. An error is the source's. */
 int barrier_answer_step(struct reconcile_context *c, struct err *e);
 
 #endif

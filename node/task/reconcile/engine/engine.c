@@ -342,8 +342,8 @@ static void count_repaired(struct job *j, uint64_t n)
 		task_count(j->shared.context->ports, TASK_COUNT_HEALED, n);
 }
 
-/* As probe_source, for keys: those of an exclusive request never wait in the
- * source together with others. */
+/* Hands keys to the source. Those of an exclusive request never wait there
+ * together with others. */
 static int probe_keys(struct job *j, const struct capture_probe *probe,
 		      struct err *e)
 {

@@ -8,6 +8,22 @@
  * its stream, and they travel through the log like any other change. A cause
  * that journals what it replaces proposes its rows itself, in `decide`.
  *
+ * For example, a replica has lost row 7 of `orders`:
+ *
+ *   IDLE     cause_replica lists the table
+ *   RELATE   one table needs no order, so no foreign keys are read
+ *   CHOOSE   the cause lets the source win, and a worker starts comparing
+ *   COMPARE  the worker confirms that row 7 differs, and pauses
+ *   DECIDE   the cause keeps the key in the batch
+ *   REPAIR   the source accepts the key, and a later poll returns the row
+ *   COMPARE  the worker resumes, and finds nothing more
+ *   FLUSH    the source has looked up all keys
+ *   COMMIT   the ledger accepts the batch with the row as entry 90
+ *   ARRIVE   the replica applies entry 90, and the request ends
+ *
+ * The cause learns of the end only after COMMIT. If it recorded the repair
+ * earlier and the node died, no owner would send row 7 again.
+ *
  * The engine stores nothing. What is due follows from the replicated state, so
  * the next owner of the task finds the same work. It runs on the capture's
  * thread, between two polls; only a worker reads the databases. */
@@ -69,8 +85,8 @@ struct reconcile_batch {
 
 enum reconcile_outcome {
 	RECONCILE_FINISHED,
-	RECONCILE_DEFERRED, /* compared again after the tables that refer to it
-			     */
+	/* The table is compared again after those that refer to it. */
+	RECONCILE_DEFERRED,
 	RECONCILE_FAILED,   /* job.error says why; it is listed again later */
 	RECONCILE_CANCELLED /* cause.is_valid was false */
 };
@@ -103,9 +119,9 @@ struct reconcile_cause {
 	/* Sees each batch once before it is repaired, and may remove keys.
 	 * j->compare may be read. False: not yet, ask again. */
 	bool (*decide)(struct reconcile_job *j, struct reconcile_batch *batch);
-	/* After the last batch. False: not yet, ask again. */
+	/* Is called after the last batch, and again until it returns true. */
 	bool (*may_finish)(struct reconcile_job *j);
-	/* Once for each begin that returned true. */
+	/* Is called once for each begin that returned true. */
 	void (*end)(struct reconcile_job *j, enum reconcile_outcome outcome);
 	/* No item can begin any more; j->n_left of them are unfinished. It may
 	 * postpone j->due_us. Also after a list that was empty. */
@@ -130,25 +146,27 @@ struct reconcile_job {
 	struct fk_graph *foreign_keys[2]; /* [is_two_way]; NULL: not known */
 	struct err error;                 /* the last one of this round */
 
-	/* Of the request in progress; item.table is NULL without one. */
+	/* The remaining fields describe the request in progress. Without one,
+	 * request.item.table is NULL. */
 	struct reconcile_request request;
 	bool has_children; /* tables whose deletes must come before its own */
 	struct compare_sides sides;
 	struct compare *compare; /* the worker's, save in decide and end */
 	struct compare_figures figures;
-	/* As compare_cursor; the cause has seen all differences before it. */
+	/* The cause has seen all differences before this compare_cursor. */
 	struct value_buf cursor;
 	uint64_t n_repaired; /* rows that were looked up */
 	int64_t busy_us;     /* of the worker; known in end */
 };
 
-/* In cause.list; also in cause.end, to repeat an item in the same round. */
+/* Adds an item to the round. Call it in cause.list, or in cause.end to repeat
+ * an item in the same round. */
 void reconcile_add(struct reconcile_job *j, struct reconcile_item item);
-/* In cause.may_finish: sends these rows too, as the source has them. False: not
- * yet, ask again. */
+/* Sends these rows too, as the source has them. Only cause.may_finish may call
+ * it. Returns false if the call has to be repeated later. */
 bool reconcile_look_up(struct reconcile_job *j, const struct bytes *keys,
 		       size_t n);
-/* As cause.has_arrived, with its default. */
+/* Calls cause.has_arrived, or its default if the cause has none. */
 bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index);
 /* In cause.polled: do all rows that were looked up answer its exclusive
  * request? */
@@ -157,19 +175,19 @@ bool reconcile_owns_answers(const struct reconcile_job *j);
 /* -- what reconcile.c calls ------------------------------------------------ */
 struct engine;
 
-/* For a source that has just started. */
+/* Creates the engine for a source that has just started. */
 struct engine *engine_new(struct reconcile_context *c);
 void engine_free(struct engine *r); /* NULL is allowed */
-/* Between two polls. An error is the source's. */
+/* Advances the jobs between two polls. An error is the source's. */
 int engine_step(struct engine *r, struct err *e);
-/* After a poll, when its changes have the form of the log. */
+/* Call this after a poll, once its changes have the form of the log. */
 void engine_polled(struct engine *r);
 /* Does a job want its next step soon? */
 bool engine_is_busy(const struct engine *r);
 /* Does the job of another cause than this one repair rows now? */
 bool engine_is_repairing(const struct engine *r,
 			 const struct reconcile_cause *except);
-/* NULL if r is. */
+/* Returns the job of a cause, or NULL if r is NULL. */
 const struct reconcile_job *engine_job(const struct engine *r,
 				       const struct reconcile_cause *cause);
 

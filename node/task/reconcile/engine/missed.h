@@ -7,7 +7,7 @@
 #include "connectors/common/table/recovery.h"
 #include "node/task/reconcile/engine/engine.h"
 
-/* Of one request. */
+/* This describes the missed changes of one request. */
 struct missed {
 	uint64_t index;     /* the changes were missed before this entry */
 	const char *cause;  /* completes "deletes may be missing ..." */
@@ -19,7 +19,8 @@ connection_set missed_targets(const struct reconcile_job *j,
 			      const struct missed *m);
 /* Proposes their notices. True: the state has them all. */
 bool missed_raise(struct reconcile_job *j, struct missed *m);
-/* Likewise one notice with this text, for all targets of the table. */
+/* Proposes one notice with this text for all targets of the table. Returns true
+ * once the state has it. */
 bool missed_raise_text(struct reconcile_context *c, struct missed *m,
 		       uint32_t table_id, const char *text);
 

@@ -58,8 +58,8 @@ static connection_set scan_normalize(void *ctx, size_t side,
 	return canonical_row(s->job->sides.alike, side, row);
 }
 
-/* Before a batch is taken, so that the cursor never passes differences which
- * the cause has not seen. */
+/* This must run before a batch is taken, so that the cursor never passes
+ * differences which the cause has not seen. */
 static void publish_progress(struct scan *s)
 {
 	thread_lock(&s->lock);

@@ -11,11 +11,11 @@ struct scan;
 /* Starts comparing j->request. Returns ERR_INVALID if there is no other
  * side. */
 int scan_start(struct reconcile_job *j, struct scan **out, struct err *e);
-/* As background_poll; it also updates the job's progress. With
+/* Updates the job's progress, and returns the result of background_poll. With
  * BACKGROUND_PAUSED the batch is valid until the next call, which resumes the
  * comparison. */
 int scan_poll(struct scan *s, struct reconcile_batch *out, struct err *e);
-/* As background_cancel. NULL is allowed. */
+/* Asks the worker to end, and returns true once it has. NULL is allowed. */
 bool scan_cancel(struct scan *s);
 /* Ends the worker. j->compare stays readable. NULL is allowed in both. */
 void scan_stop(struct scan *s);

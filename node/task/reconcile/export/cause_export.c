@@ -49,7 +49,7 @@ struct export_table {
 struct exports {
 	struct export_table *tables; /* one for each of the capture's */
 	size_t n;
-	/* Of the request in progress. */
+	/* These belong to the request in progress. */
 	struct connector_table compared;
 	struct barrier barrier;
 	uint64_t begun_index;

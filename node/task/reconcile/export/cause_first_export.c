@@ -33,7 +33,7 @@ static void count_row_values(void *ctx, const struct reader_row *row)
 				  !held_is_empty(&row->values[i]);
 }
 
-/* As connector_read.next. */
+/* Counts one page. The result is that of connector_read.next. */
 static int count_page(struct value_count *x,
 		      const Synod__Definition__Side *side, struct err *e)
 {

@@ -321,8 +321,8 @@ static void gap_started(struct reconcile_job *j)
 				   catalog_name(catalog, id, ""));
 	}
 	x->unread |= missed;
-	/* Also after a failure: only with this code do idle apply tasks report
-	 * the progress that the comparison waits for. */
+	/* The code stays ERR_GAP after a failure, because only then do idle
+	 * apply tasks report the progress that the comparison waits for. */
 	err_set(&e, ERR_GAP,
 		"changes were missed: resynchronizing table %s with the other "
 		"sides%s%.*s",

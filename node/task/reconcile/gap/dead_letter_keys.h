@@ -17,7 +17,8 @@ struct parked_keys {
 /* Adds the new dead letters of the request's table. They are remembered because
  * one may be replayed after the comparison has passed its key. */
 void parked_collect(struct parked_keys *p, const struct reconcile_job *j);
-/* For cause.may_finish. True once the source has accepted all keys. */
+/* Only cause.may_finish may call this. Returns true once the source has
+ * accepted all keys. */
 bool parked_look_up(struct parked_keys *p, struct reconcile_job *j);
 void parked_clear(struct parked_keys *p);
 

@@ -10,6 +10,11 @@
  *   tail.h        Finds the transactions that a promoted standby lacks.
  *   swap.h        Finds the outdated rows of a table that a copy replaced.
  *
+ * For example, a purged binary log had changes to `orders` and `items`. The
+ * source resumes at a position that lists both. If the node dies after a
+ * position without `orders` is committed, the next owner resynchronizes only
+ * `items`.
+ *
  * All calls are made on the capture's thread. */
 #ifndef NODE_TASK_RECONCILE_GAP_GAP_H
 #define NODE_TASK_RECONCILE_GAP_GAP_H

@@ -6,7 +6,7 @@
 #include "node/task/reconcile/gap/swap_inner.h"
 #include "proto/limits.h"
 
-/* For the headers of the transactions that one report adds. */
+/* This leaves room for the headers of the transactions that one report adds. */
 enum { STALE_HEAD_BYTES = 64 };
 
 /* Sets *out to what is outdated of a row of the copy. False: nothing is. */

@@ -45,7 +45,7 @@ struct backfills {
 	struct backfill_work work;
 	struct arena arena; /* of one round, or one answer */
 	bool has_arena, is_failure_reported;
-	/* Of the table that was last read from the state. */
+	/* These describe the table that was last read from the state. */
 	uint32_t table_id;
 	struct backfill stored; /* id 0: it has only single rows */
 	/* The last table that was read to its end, which the state may not show

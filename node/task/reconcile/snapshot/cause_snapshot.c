@@ -103,7 +103,7 @@ static void propose_report(struct reconcile_job *j, const struct snapshot *s,
 	(void)context_propose(c, &body.base);
 }
 
-/* Of the table that x->stored has. */
+/* Reports a problem with the table in x->stored. */
 static void report_problem(struct reconcile_job *j, const char *problem)
 {
 	const struct snapshots *x = j->data;

@@ -4,8 +4,9 @@
 
 #include "node/task/reconcile/engine/engine.h"
 
-/* For the batch of the last poll. True: it has rows of a snapshot, and now
- * names their table, target and cursor, which j lends. j may be NULL. */
+/* If the batch of the last poll has rows of a snapshot, sets their table,
+ * target and cursor in it, and returns true. The batch borrows them from j,
+ * which may be NULL. */
 bool snapshot_name_batch(const struct reconcile_job *j,
 			 Synod__Command__Batch *batch);
 

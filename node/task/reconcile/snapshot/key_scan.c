@@ -88,7 +88,7 @@ static int open_reader(struct key_scan *s, struct err *e)
 	return 0;
 }
 
-/* As read.next. */
+/* Reads the next range. The result means the same as that of read.next. */
 static int select_range(struct key_scan *s, const struct reader_sink *sink,
 			struct err *e)
 {

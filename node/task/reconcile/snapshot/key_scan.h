@@ -40,7 +40,8 @@ int key_scan_start(const struct key_scan_spec *spec, struct key_scan **out,
 /* 1: *page is the next one; 0: not yet. After an error or the last page, the
  * scan can only be freed. */
 int key_scan_poll(struct key_scan *s, struct key_page *page, struct err *e);
-/* As background_cancel. NULL is allowed in both. */
+/* Asks the worker to end, and returns true once it has. Both functions accept
+ * NULL. */
 bool key_scan_cancel(struct key_scan *s);
 void key_scan_free(struct key_scan *s);
 
