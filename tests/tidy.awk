@@ -133,9 +133,10 @@ function begin_file() {
 	is_header = FILENAME ~ /\.h$/
 	is_code = is_header || FILENAME ~ /\.c$/
 	is_test = module == "tests"
+	is_older = substr(FILENAME, 1, length(FILENAME) - 2) in older
 	is_pure = module == "cluster/core" || FILENAME ~ /_decode\.c$/
 	is_text = FILENAME ~ /\.md$/
-	in_comment = in_body = n_includes = 0
+	in_comment = in_body = is_manual = n_includes = 0
 	declaration = ""
 	own_header = FILENAME
 	sub(/\.c$/, ".h", own_header)
@@ -224,7 +225,8 @@ function check_named_files(    i, n, word) {
 }
 
 function check_layout(was_comment) {
-	if (columns($0) > 80)
+	# A string literal stays whole, so that a search finds it.
+	if (columns($0) > 80 && code !~ /"|\\$/)
 		finding(FNR, columns($0) " columns, at most 80")
 	if (!was_comment && $0 ~ /^\t*        /)
 		finding(FNR, "spaces where a tab belongs")
@@ -232,6 +234,17 @@ function check_layout(was_comment) {
 		finding(FNR, "a // comment; the house writes /* */")
 	if (code ~ /^typedef/ && code !~ /\(|__int128/)
 		finding(FNR, "typedef hides what it is; only callbacks have one")
+}
+
+# Finds a literal that continues the previous line's in the middle of a phrase.
+# SQL may break before a keyword, and tables with a manual layout anywhere.
+function check_literal() {
+	if ($0 ~ /clang-format o(n|ff)/)
+		is_manual = $0 ~ /clang-format off/
+	if (ends_in_phrase && !is_manual &&
+	    $0 ~ /^[ \t]*"[a-z]+[ ,;"]/ && $0 !~ sql_clause)
+		finding(FNR, "break this string after punctuation, or not at all")
+	ends_in_phrase = $0 ~ /[ "][a-z]+ [a-z]+ "[ \t\\]*$/
 }
 
 function check_library(header,    name) {
@@ -401,6 +414,11 @@ function check_link(    name, rest) {
 }
 
 BEGIN {
+	sql_clause = "^[ \t]*\"(select|from|left|join|on|where|and|or|group|" \
+		"order|limit|union|values|set|when|then|else|returning) "
+	while ((getline <"tests/lint.older") > 0)
+		for (i = 2; i <= NF; i++)
+			older[$1 $i] = 1
 	for (i = 2; i < ARGC; i++) {
 		has_file[ARGV[i]] = 1
 		note_names(ARGV[i])
@@ -435,6 +453,8 @@ is_code {
 	check_layout(was_comment)
 	if (code ~ /^#[ \t]*include/)
 		check_include($0)
+	if (!is_test && !is_older)
+		check_literal()
 	check_calls()
 	check_function()
 	if (!is_test && /LIMIT_/)
