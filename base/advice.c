@@ -11,10 +11,10 @@ enum { CAUSE_BYTES_MIN = 32 };
 
 /* ADVICE_REBUILD for a buffer that is too small for it: the same conditions,
  * with the steps left to the manual. */
-#define REBUILD_SHORT                                                       \
-	"; if the other nodes are a healthy majority and none is catching " \
-	"up, rebuild the node (docs/operations/members.md), otherwise see " \
-	"docs/operations/recovery.md"
+#define REBUILD_SHORT                                                           \
+	"; if the other nodes are a healthy majority and none is catching up, " \
+	"rebuild the node (docs/operations/members.md), "                       \
+	"otherwise see docs/operations/recovery.md"
 
 bool advice_has_step(const char *text)
 {

@@ -22,9 +22,8 @@
 #define ADVICE_RETRY "; Synod retries automatically"
 
 /* A healthy system should not cause the failure, but it may be transient. */
-#define ADVICE_RECURS                                                  \
-	"; if this recurs, report it as a bug (synodctl debug bundle " \
-	"synod.tar)"
+#define ADVICE_RECURS \
+	"; if this recurs, report it as a bug (synodctl debug bundle synod.tar)"
 
 /* The node cannot serve a request now. */
 #define ADVICE_AGAIN "; try again, or connect to another node"
@@ -59,10 +58,11 @@ void advice_copy(char *out, size_t cap, const char *text);
 /* The node's own files are damaged. Use no other wording: without these
  * conditions, a rebuild can lose data or found a second cluster. advice_copy()
  * keeps them when it shortens a message. */
-#define ADVICE_REBUILD                                                         \
-	"; if the other nodes are a healthy majority and none is catching "    \
-	"up, rebuild the node from its peers: stop it, set join: true in its " \
-	"node file, move its data directory away and start it (otherwise see " \
-	"docs/operations/recovery.md)"
+#define ADVICE_REBUILD                                                          \
+	"; if the other nodes are a healthy majority and none is catching up, " \
+	"rebuild the node from its peers: "                                     \
+	"stop it, set join: "                                                   \
+	"true in its node file, "                                               \
+	"move its data directory away and start it (otherwise see docs/operations/recovery.md)"
 
 #endif

@@ -49,10 +49,10 @@ int csv_input_line(struct csv_input *in, struct csv_line *out, struct err *e)
 		for (size_t i = 0; end == in->separator; i++) {
 			end = read_csv_cell(in, &cell);
 			if (!cell || end == '"')
-				return err_set(e, ERR_INVALID,
-					       "line %u: a quotation mark is "
-					       "not closed; correct the file",
-					       out->number);
+				return err_set(
+					e, ERR_INVALID,
+					"line %u: a quotation mark is not closed; correct the file",
+					out->number);
 			if (i >= CSV_COLUMNS)
 				continue;
 			out->cells[i] = cell;

@@ -65,10 +65,10 @@ int args_resolve_workload(struct args *a, struct err *e)
 			       find_misfit(a));
 	if (w->kind == SIDE_MARIADB && a->has_rival &&
 	    a->rival == RELAY_PGLOGICAL)
-		return err_set(e, ERR_INVALID,
-			       "--vs pglogical requires PostgreSQL, and "
-			       "--workload %s runs on MariaDB",
-			       w->name);
+		return err_set(
+			e, ERR_INVALID,
+			"--vs pglogical requires PostgreSQL, and --workload %s runs on MariaDB",
+			w->name);
 	if (!a->has_rows && rows_need_workload)
 		a->n_rows = w->n_rows;
 	return 0;

@@ -186,9 +186,8 @@ int counts_start(struct counts **out, struct fleet *f, struct err *e)
 	if (why)
 		fprintf(stderr,
 			"synod-bench: warning: only messages are counted, "
-			"because kernel tracepoints are unavailable: %s; run "
-			"as root, with tracefs mounted on "
-			"/sys/kernel/tracing\n",
+			"because kernel tracepoints are unavailable: %s; "
+			"run as root, with tracefs mounted on /sys/kernel/tracing\n",
 			strerror(why));
 	const int rc = add_metrics(f, c->at_start, e);
 

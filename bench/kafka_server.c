@@ -73,9 +73,9 @@ static int find_jars(struct kafka_server *s, struct err *e)
 	char path[PATH_MAX];
 
 	if (!process_find("java", path, sizeof path))
-		return err_set(e, ERR_NOTFOUND,
-			       "Java was not found; apt-get install "
-			       "default-jre-headless");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"Java was not found; apt-get install default-jre-headless");
 	if (named && access(named, R_OK) == 0) {
 		snprintf(s->jars, sizeof s->jars, "%s", named);
 		return 0;
@@ -88,10 +88,11 @@ static int find_jars(struct kafka_server *s, struct err *e)
 		if (access(s->jars, R_OK) == 0)
 			return 0;
 	}
-	return err_set(e, ERR_NOTFOUND,
-		       "the Kafka jars were not found: download them with "
-		       "kafka_install in tests/servers.sh (needs Maven), or "
-		       "set " KAFKA_SERVER_JARS " to their directory");
+	return err_set(
+		e, ERR_NOTFOUND,
+		"the Kafka jars were not found: "
+		"download them with kafka_install in tests/servers.sh (needs Maven), or set " KAFKA_SERVER_JARS
+		" to their directory");
 }
 
 /* words: the class and its arguments, up to NULL. */

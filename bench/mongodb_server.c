@@ -33,10 +33,10 @@ int mongodb_server_choose_jars(struct err *e)
 	char jars[PATH_MAX];
 
 	if (!find_installed("debezium-mongodb/jars", jars, sizeof jars))
-		return err_set(e, ERR_NOTFOUND,
-			       "Debezium's MongoDB connector was not found; "
-			       "download it with debezium_mongodb_install in "
-			       "tests/servers.sh");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"Debezium's MongoDB connector was not found; "
+			"download it with debezium_mongodb_install in tests/servers.sh");
 	/* The benchmark has no other thread yet. */
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	(void)setenv(KAFKA_SERVER_JARS, jars, 1);
@@ -84,9 +84,10 @@ int mongodb_server_open(struct mongodb_server *s, struct err *e)
 
 	*s = (struct mongodb_server){0};
 	if (!find_installed("mongodb/bin/mongod", mongod, sizeof mongod))
-		return err_set(e, ERR_NOTFOUND,
-			       "mongod was not found; download it with "
-			       "mongodb_install in tests/servers.sh");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"mongod was not found; "
+			"download it with mongodb_install in tests/servers.sh");
 	mongoc_init();
 	/* Another user might not be allowed to run the program. */
 	const int rc = service_open(&s->service, "root", "KILL", e);

@@ -72,8 +72,8 @@ static struct bar bar_of(const json_t *figures, const struct subject *s,
 static void print_bar(const struct bar *b, const char *unit, double scale,
 		      int y)
 {
-	printf("<rect x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"%d\" "
-	       "fill=\"%s\"/>\n<path d=\"M%.1f %d.5H%.1f\" stroke=\"#222\"/>\n"
+	printf("<rect x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"%d\" fill=\"%s\"/>\n"
+	       "<path d=\"M%.1f %d.5H%.1f\" stroke=\"#222\"/>\n"
 	       "<text x=\"%d\" y=\"%d\">",
 	       BAR_LEFT, y, b->median * scale, BAR_HEIGHT, b->color,
 	       BAR_LEFT + b->min * scale, y + BAR_HEIGHT / 2,

@@ -20,9 +20,10 @@ static int find_jar(char jar[PATH_MAX + sizeof JAR], struct err *e)
 		if (access(jar, R_OK) == 0)
 			return 0;
 	}
-	return err_set(e, ERR_NOTFOUND,
-		       "the schema registry was not found; download it with "
-		       "apicurio_install in tests/servers.sh (needs Maven)");
+	return err_set(
+		e, ERR_NOTFOUND,
+		"the schema registry was not found; "
+		"download it with apicurio_install in tests/servers.sh (needs Maven)");
 }
 
 static bool responds(void *ctx)

@@ -129,10 +129,11 @@ static int compare(struct heat *h, const struct consumer *c, struct err *e)
 	if (rc == 0 && from)
 		rc = side_number(from, "SELECT sum(id) FROM item", &id_sum, e);
 	if (rc == 0 && (n_rows != c->n_rows || id_sum != c->id_sum))
-		return err_set(e, ERR_CORRUPT,
-			       "the rows rebuilt from the topic differ from "
-			       "the table: %" PRId64 " and %" PRId64,
-			       c->n_rows, n_rows);
+		return err_set(
+			e, ERR_CORRUPT,
+			"the rows rebuilt from the topic differ from the table: %" PRId64
+			" and %" PRId64,
+			c->n_rows, n_rows);
 	return rc;
 }
 

@@ -314,12 +314,12 @@ static void report_page(const struct page_run *r)
 
 	if (!r->args->is_json) {
 		printf("One of three nodes, %d syncs, ten rows a second. "
-		       "Percent of a core:\nmedian (least-most) of %d "
-		       "rounds.\n\n"
+		       "Percent of a core:\n"
+		       "median (least-most) of %d rounds.\n\n"
 		       "no page     %6.2f (%.2f-%.2f)\n"
 		       "%d pages   %+6.2f (%.2f-%.2f)\n\n"
-		       "A view has %zu bytes. The slowest took %.1f ms, the "
-		       "slowest /livez %.1f ms.\n",
+		       "A view has %zu bytes. "
+		       "The slowest took %.1f ms, the slowest /livez %.1f ms.\n",
 		       PAGE_SYNCS, PAGE_ROUNDS, without.median, without.min,
 		       without.max, PAGE_OPEN, more.median, more.min, more.max,
 		       r->view_bytes, view_ms, livez_ms);

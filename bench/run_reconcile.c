@@ -325,13 +325,13 @@ static int find_programs(struct bench *b, struct err *e)
 	find_program((const char *const[]){"../../reladiff/bin", NULL},
 		     "reladiff", b->reladiff);
 	if (!b->reladiff[0])
-		(void)fputs("reladiff is skipped: it was not found in "
-			    "build/reladiff or in PATH\n",
-			    stderr);
-	return b->synodctl[0] ? 0
-			      : err_set(e, ERR_NOTFOUND,
-					"synodctl was not found next to this "
-					"program or in PATH");
+		(void)fputs(
+			"reladiff is skipped: it was not found in build/reladiff or in PATH\n",
+			stderr);
+	return b->synodctl[0]
+		       ? 0
+		       : err_set(e, ERR_NOTFOUND,
+				 "synodctl was not found next to this program or in PATH");
 }
 
 /* No initial load, and no scheduled verification during the measurement. */
@@ -344,10 +344,15 @@ static int start_sync(struct bench *b, struct err *e)
 	unsigned leader;
 
 	(void)snprintf(text, sizeof text,
-		       "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n    from: "
-		       "a\n    to: b\n"
-		       "    tables: [public.item]\n    initial: { load: none "
-		       "}\n    reconcile: off\n",
+		       "synod: 1\n"
+		       "connections:\n"
+		       "%s%ssyncs:\n"
+		       "  pair:\n"
+		       "    from: a\n"
+		       "    to: b\n"
+		       "    tables: [public.item]\n"
+		       "    initial: { load: none }\n"
+		       "    reconcile: off\n",
 		       b->pair.sides[0].yaml, b->pair.sides[1].yaml);
 	if (fleet_open(&b->fleet, &cfg, e) || fleet_start_all(b->fleet, e) ||
 	    fleet_wait_ready(b->fleet, FLEET_START_MS, &leader, e) ||

@@ -133,8 +133,8 @@ static int write_mariadb(const struct workload_site *s, uint64_t n_changes,
 	snprintf(sql, sizeof sql,
 		 "SET GLOBAL sync_binlog = %d, "
 		 "innodb_flush_log_at_trx_commit = %d; "
-		 "BEGIN NOT ATOMIC SET @n = 0; WHILE @n < %" PRIu64 " DO "
-		 "START TRANSACTION; CALL transact(%" PRIu64 ", %u, %u); "
+		 "BEGIN NOT ATOMIC SET @n = 0; WHILE @n < %" PRIu64
+		 " DO START TRANSACTION; CALL transact(%" PRIu64 ", %u, %u); "
 		 "COMMIT; SET @n = @n + @n_changes; END WHILE; END; "
 		 "SET GLOBAL sync_binlog = 1, "
 		 "innodb_flush_log_at_trx_commit = 1; SELECT @n",
@@ -228,10 +228,10 @@ static int compare_table(const struct workload_site *source,
 	if (rc == 0)
 		rc = read_digest(&target, table, "false", &have, e);
 	if (rc == 0 && strcmp(want.rows[0], have.rows[0]) != 0)
-		rc = err_set(e, ERR_CORRUPT,
-			     "table %s differs: its digest is %s in the source "
-			     "and %s in the target",
-			     table, want.rows[0], have.rows[0]);
+		rc = err_set(
+			e, ERR_CORRUPT,
+			"table %s differs: its digest is %s in the source and %s in the target",
+			table, want.rows[0], have.rows[0]);
 	side_rows_free(&want);
 	side_rows_free(&have);
 	return rc;

@@ -17,8 +17,8 @@ static const char tables[] =
 	"ALTER TABLE pgbench_history REPLICA IDENTITY FULL";
 
 static const char fill[] =
-	"CREATE PROCEDURE fill(n_rows bigint) LANGUAGE plpgsql AS $$ "
-	"DECLARE " SIZES "BEGIN "
+	"CREATE PROCEDURE fill(n_rows bigint) LANGUAGE plpgsql AS $$ DECLARE " SIZES
+	"BEGIN "
 	"INSERT INTO pgbench_branches SELECT i, 0 "
 	"FROM generate_series(1, n_branches) i; "
 	"INSERT INTO pgbench_tellers SELECT i, (i + 9) / 10, 0 "

@@ -28,8 +28,8 @@ static const char tables[] =
 	"units integer NOT NULL, UNIQUE (order_id, product_id))";
 
 static const char fill[] =
-	"CREATE PROCEDURE fill(n_rows bigint) LANGUAGE plpgsql AS $$ "
-	"DECLARE " SIZES "BEGIN "
+	"CREATE PROCEDURE fill(n_rows bigint) LANGUAGE plpgsql AS $$ DECLARE " SIZES
+	"BEGIN "
 	"INSERT INTO customers SELECT i, 'user' || i || '@example.org', 0, "
 	"now() FROM generate_series(1, n_customers) i; "
 	"INSERT INTO products SELECT i, 'P' || i, 1000000 "

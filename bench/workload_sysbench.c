@@ -22,8 +22,8 @@ static const char fill[] =
 	"CASE step WHEN 1 THEN UPDATE " table " SET k = k + 1 WHERE id = i; " \
 	"WHEN 2 THEN UPDATE " table " SET c = text WHERE id = i; "            \
 	"ELSE DELETE FROM " table " WHERE id = i; INSERT INTO " table         \
-	" VALUES (i, 1 + floor(rand() * n), text, right(text, 59)); END "     \
-	"CASE; "
+	" VALUES (i, 1 + floor(rand() * n), text, right(text, 59)); "         \
+	"END CASE; "
 #define STEPS_1 STEPS("sbtest1")
 #define STEPS_2 STEPS("sbtest2")
 #define STEPS_3 STEPS("sbtest3")
@@ -31,14 +31,13 @@ static const char fill[] =
 
 static const char transact[] =
 	"CREATE PROCEDURE transact(n_rows bigint, side integer, "
-	"n_sides integer) BEGIN "
-	"DECLARE n integer DEFAULT n_rows DIV 4 DIV n_sides; "
-	"DECLARE i integer; DECLARE text char(119); FOR step IN 1 .. 3 DO "
-	"SET i = side * n + 1 + "
-	"floor(n * IF(rand() < 0.75, 0.495 + rand() / 100, rand())), "
-	"text = left(sha2(rand(), 512), 119); CASE floor(rand() * 4) "
-	"WHEN 0 THEN " STEPS_1 "WHEN 1 THEN " STEPS_2 "WHEN 2 THEN " STEPS_3
-	"ELSE " STEPS_4 "END CASE; END FOR; SET @n_changes = 4; END";
+	"n_sides integer) BEGIN DECLARE n integer DEFAULT n_rows DIV 4 DIV n_sides; "
+	"DECLARE i integer; DECLARE text char(119); FOR step IN 1 .. "
+	"3 DO SET i = side * n + 1 + floor(n * IF(rand() < 0.75, "
+	"0.495 + rand() / 100, rand())), text = left(sha2(rand(), 512), 119); "
+	"CASE floor(rand() * 4) WHEN 0 THEN " STEPS_1 "WHEN 1 THEN " STEPS_2
+	"WHEN 2 THEN " STEPS_3 "ELSE " STEPS_4
+	"END CASE; END FOR; SET @n_changes = 4; END";
 
 static const char *const scripts[] = {tables, fill, transact, NULL};
 

@@ -71,8 +71,8 @@ static const char noise[] =
 
 /* Each customer has one order, and the last 30% are not delivered. */
 static const char fill[] =
-	"CREATE PROCEDURE fill(n_rows bigint) LANGUAGE plpgsql AS $$ "
-	"DECLARE " SIZES "BEGIN "
+	"CREATE PROCEDURE fill(n_rows bigint) LANGUAGE plpgsql AS $$ DECLARE " SIZES
+	"BEGIN "
 	"INSERT INTO warehouse SELECT w, noise(8), " ADDRESS "0.1, 300000 "
 	"FROM generate_series(1, 2) w; "
 	"INSERT INTO district SELECT w_id, d, noise(8), " ADDRESS "0.1, 30000, "
@@ -170,8 +170,8 @@ static const char transact[] =
 	"n_sides integer) RETURNS integer LANGUAGE plpgsql AS $$ "
 	"DECLARE " SIZES "w integer := pick(2, side, n_sides); "
 	"remote integer := CASE n_sides WHEN 1 THEN 3 - w ELSE w END; "
-	"kind integer := pick(92, 0, 1); BEGIN IF kind <= 45 THEN "
-	"RETURN place_order(w, remote, n_customers, n_items); "
+	"kind integer := pick(92, 0, 1); "
+	"BEGIN IF kind <= 45 THEN RETURN place_order(w, remote, n_customers, n_items); "
 	"ELSIF kind <= 88 THEN RETURN pay(w, remote, n_customers); END IF; "
 	"RETURN deliver(w); END $$";
 

@@ -28,11 +28,11 @@ int cargo_intake_put(struct cargo_intake *in, struct bytes data, struct err *e)
 	const size_t max = in->is_whole ? LIMIT_ROW_BYTES : LIMIT_PIECE_BYTES;
 
 	if (in->is_whole && in->len + data.len > max)
-		return err_set(e, ERR_DATA,
-			       "a value that is converted cannot be larger "
-			       "than %zu MiB; give the column the type bytes "
-			       "and no expression on every side",
-			       max >> 20);
+		return err_set(
+			e, ERR_DATA,
+			"a value that is converted cannot be larger than %zu MiB; "
+			"give the column the type bytes and no expression on every side",
+			max >> 20);
 	while (data.len) {
 		const int rc = in->piece.len == max ? flush_piece(in, e) : 0;
 		const size_t room = max - in->piece.len;

@@ -13,10 +13,10 @@
 #define HELD_CLEARS_TEXT " would be cleared within an hour (max_clears); "
 /* The text of a held clearing starts with the column's name and this. */
 #define HELD_COLUMN_END ": more than "
-#define HELD_CLEARS_FORMAT                                                     \
-	"%.200s" HELD_COLUMN_END "%llu values" HELD_CLEARS_TEXT                \
-	"use synodctl dlq replay --held clears to clear them, or restore the " \
-	"values at the source"
+#define HELD_CLEARS_FORMAT                                      \
+	"%.200s" HELD_COLUMN_END "%llu values" HELD_CLEARS_TEXT \
+	"use synodctl dlq replay --held clears to clear them, " \
+	"or restore the values at the source"
 
 /* The numbers are part of the admin protocol. */
 enum held_kind {

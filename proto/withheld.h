@@ -23,8 +23,7 @@ static inline const char *withheld_column(const Synod__Definition__Table *t)
 static inline const char *withheld_cause(const Synod__Definition__Table *t)
 {
 	if (t->excluded_key[0])
-		return "is now part of the key, but is excluded, transformed "
-		       "or affects a flag";
+		return "is now part of the key, but is excluded, transformed or affects a flag";
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (retype_is_marked(t->fields[i]) &&
 		    strcmp(t->sides[0]->columns[retype_follow(t, i)],

@@ -58,9 +58,9 @@ static void set(struct mock *m, struct exchange *x, struct faults faults)
 	json_object_foreach(x->json, name, value) is_good =
 		is_good && set_one(&faults, name, value);
 	if (!is_good) {
-		exchange_refuse(x, 400,
-				"send an object with some of the names and "
-				"types that GET /mock/switches shows");
+		exchange_refuse(
+			x, 400,
+			"send an object with some of the names and types that GET /mock/switches shows");
 		return;
 	}
 	m->faults = faults;

@@ -163,10 +163,10 @@ static int listen_on(struct mock *m, struct err *e)
 						MHD_DAEMON_INFO_BIND_PORT)
 			  : NULL;
 	if (!info)
-		return err_set(e, ERR_NETWORK,
-			       "cannot listen on 127.0.0.1:%u: choose a port "
-			       "that is free",
-			       m->cfg.port);
+		return err_set(
+			e, ERR_NETWORK,
+			"cannot listen on 127.0.0.1:%u: choose a port that is free",
+			m->cfg.port);
 	thread_lock(&m->lock);
 	m->port = info->port;
 	thread_unlock(&m->lock);

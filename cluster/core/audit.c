@@ -42,10 +42,10 @@ void audit_take(struct control_turn *t, const Synod__Command__Audit *in)
 	struct audit_head head;
 
 	if (synod__command__audit__get_packed_size(in) > LIMIT_AUDIT_BYTES) {
-		control_refuse(t, ERR_LIMIT,
-			       "the audit record is too large (more than %zu "
-			       "bytes) and was not stored",
-			       (size_t)LIMIT_AUDIT_BYTES);
+		control_refuse(
+			t, ERR_LIMIT,
+			"the audit record is too large (more than %zu bytes) and was not stored",
+			(size_t)LIMIT_AUDIT_BYTES);
 		return;
 	}
 	size_t len = AUDIT_CHAIN_FRONT_BYTES +
@@ -117,19 +117,20 @@ void audit_take_revoke(struct control_turn *t, const Synod__Command__Revoke *in)
 
 	if (!role_read_serial(in->serial, serial) ||
 	    synod__command__revoke__get_packed_size(in) > sizeof(packed)) {
-		control_refuse(t, ERR_INVALID,
-			       "the serial number is invalid, or the name or "
-			       "reason is too long; use a hexadecimal serial "
-			       "number and a shorter reason");
+		control_refuse(
+			t, ERR_INVALID,
+			"the serial number is invalid, or the name or reason is too long; "
+			"use a hexadecimal serial number and a shorter reason");
 		return;
 	}
 	if (audit_is_revoked(t->kv, serial))
 		return; /* the first word stays */
 	if (count_revoked(t->kv) == LIMIT_REVOKED) {
-		control_refuse(t, ERR_LIMIT,
-			       "the limit of %d revoked certificates has been "
-			       "reached; replace the certificate authority",
-			       LIMIT_REVOKED);
+		control_refuse(
+			t, ERR_LIMIT,
+			"the limit of %d revoked certificates has been reached; "
+			"replace the certificate authority",
+			LIMIT_REVOKED);
 		return;
 	}
 	size_t len = synod__command__revoke__pack(in, packed);

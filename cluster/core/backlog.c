@@ -132,9 +132,8 @@ static void forget_removed_tables(const struct ledger_world *w, int64_t time_us)
 		else if (is_target)
 			(void)loss_raise(
 				w, &loss,
-				"changes were skipped at the backlog "
-				"limit, and the table was removed or "
-				"redefined before it was resynchronized");
+				"changes were skipped at the backlog limit, "
+				"and the table was removed or redefined before it was resynchronized");
 	}
 }
 
@@ -308,10 +307,11 @@ static bool take_step(struct control_turn *t, const Synod__Command__Backlog *in)
 		if (state != BACKLOG_OK)
 			return false;
 		set_state(t->kv, in->task_id, BACKLOG_WARNING);
-		say_backlog(t, in, "backlog_warning",
-			    may_skip ? "it is skipped at the limit, unless the "
-				       "target makes progress"
-				     : "all capture stops if it fills the log");
+		say_backlog(
+			t, in, "backlog_warning",
+			may_skip
+				? "it is skipped at the limit, unless the target makes progress"
+				: "all capture stops if it fills the log");
 		return true;
 	case SYNOD__COMMAND__BACKLOG__STEP__CLEAR:
 		if (state != BACKLOG_WARNING)
@@ -323,9 +323,9 @@ static bool take_step(struct control_turn *t, const Synod__Command__Backlog *in)
 		if (state == BACKLOG_SKIPPED || !may_skip ||
 		    !skip_backlog(t, in))
 			return false;
-		say_backlog(t, in, "backlog_skipped",
-			    "it was skipped, and its tables are resynchronized "
-			    "when they can be written again");
+		say_backlog(
+			t, in, "backlog_skipped",
+			"it was skipped, and its tables are resynchronized when they can be written again");
 		release_log(t);
 		return true;
 	}
@@ -336,9 +336,10 @@ void backlog_take(struct control_turn *t, const Synod__Command__Backlog *in)
 	if (t->c->level < LEVEL_COMPLETE_LOG ||
 	    task_kind(in->task_id) != TASK_APPLY ||
 	    !tasks_find(&t->c->tasks, in->task_id) || !take_step(t, in))
-		control_refuse(t, ERR_CHANGED,
-			       "the target's backlog has changed; the request "
-			       "was ignored, and no action is needed");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the target's backlog has changed; "
+			"the request was ignored, and no action is needed");
 }
 
 /* A task announces itself after it has opened its target, and before it writes

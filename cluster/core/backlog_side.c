@@ -121,9 +121,10 @@ static void raise_notice(const struct side_walk *x, const char *text)
 static void end_skip(struct side_walk *x)
 {
 	if (!skipped_end(&x->turn, x->connection_id))
-		raise_notice(x, "values of an added column may have been "
-				"skipped at the backlog limit; verify and "
-				"repair the table");
+		raise_notice(
+			x,
+			"values of an added column may have been skipped at the backlog limit; "
+			"verify and repair the table");
 }
 
 static void end_turn(struct control_turn *t, const struct side_walk *x)
@@ -148,10 +149,11 @@ void backlog_side_resume(struct control_turn *t,
 			.is_held = x.hold && hold_last(x.hold)->is_held};
 
 		if (in->applied < memory_seen(x.turn.m, in->task_id))
-			raise_notice(&x, "the side reverted to an older state "
-					 "while its backlog was skipped, so "
-					 "older rows may return; check the "
-					 "conflict journal");
+			raise_notice(
+				&x,
+				"the side reverted to an older state while its backlog was skipped, "
+				"so older rows may return; "
+				"check the conflict journal");
 		skipped_begin(&x.turn, x.connection_id,
 			      hold_position(x.hold, in->applied));
 		if (x.hold) {

@@ -261,8 +261,8 @@ static void create_token(struct control_turn *t,
 		if (strcmp(b.name, in->name) != 0)
 			continue;
 		control_refuse(t, ERR_EXISTS,
-			       "token '%s' already exists; choose another "
-			       "name, or revoke it first",
+			       "token '%s' already exists; "
+			       "choose another name, or revoke it first",
 			       in->name);
 		return;
 	}
@@ -343,13 +343,13 @@ void bearer_take(struct control_turn *t, const Synod__Command__Token *in)
 	else if (in->is_revocation)
 		revoke_named(t, in);
 	else if (!can_create(t->kv, in))
-		control_refuse(t, ERR_INVALID,
-			       "the token is malformed and was not "
-			       "stored" ADVICE_BUG);
+		control_refuse(
+			t, ERR_INVALID,
+			"the token is malformed and was not stored" ADVICE_BUG);
 	else if (is_creator_revoked(t->kv, in))
-		control_refuse(t, ERR_PERMISSION,
-			       "your token has been revoked; get a new one, or "
-			       "sign in again");
+		control_refuse(
+			t, ERR_PERMISSION,
+			"your token has been revoked; get a new one, or sign in again");
 	else if (in->is_session)
 		create_session(t, in);
 	else

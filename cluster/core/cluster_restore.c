@@ -18,9 +18,9 @@
 #include "proto/level.h"
 
 static const char adapter_reason[] =
-	"the cluster was restored or recovered and may not know the API's "
-	"newest records, so resuming could create duplicates; see "
-	"docs/operations/recovery.md";
+	"the cluster was restored or recovered and may not know the API's newest records, "
+	"so resuming could create duplicates; "
+	"see docs/operations/recovery.md";
 
 /* All of these are about nodes of the old cluster. */
 static void forget_nodes(const struct kv *kv)

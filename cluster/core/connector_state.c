@@ -332,18 +332,18 @@ int connector_state_take_inbox(const struct kv *kv, uint64_t index,
 
 	if (slot < 0)
 		return err_set(e, ERR_NOTFOUND,
-			       "the connection does not accept webhooks; check "
-			       "the URL that the sender uses");
+			       "the connection does not accept webhooks; "
+			       "check the URL that the sender uses");
 	if (post.table.len == 0 || in->time_us <= 0)
-		return err_set(e, ERR_INVALID,
-			       "the webhook event has no table or no "
-			       "timestamp" ADVICE_BUG);
+		return err_set(
+			e, ERR_INVALID,
+			"the webhook event has no table or no timestamp" ADVICE_BUG);
 	struct slot_head head = head_read(kv, slot);
 	if (head.n_posts >= LIMIT_POSTS || head.post_bytes >= LIMIT_POSTS_BYTES)
-		return err_set(e, ERR_FULL,
-			       "the webhook inbox of the connection is full; "
-			       "run synodctl status to see why its capture "
-			       "task is not processing it");
+		return err_set(
+			e, ERR_FULL,
+			"the webhook inbox of the connection is full; "
+			"run synodctl status to see why its capture task is not processing it");
 	for (size_t i = 0; i < in->n_items; i++) {
 		struct key name = {.data = {CONNECTOR_STATE_INBOX}, .len = 1};
 

@@ -12,10 +12,10 @@
 
 static void refuse_outdated(struct control_turn *t)
 {
-	control_refuse(t, ERR_CHANGED,
-		       "the report of a circuit breaker, alert or webhook is "
-		       "outdated; it was ignored, which is normal after a "
-		       "failover");
+	control_refuse(
+		t, ERR_CHANGED,
+		"the report of a circuit breaker, alert or webhook is outdated; "
+		"it was ignored, which is normal after a failover");
 }
 
 static void record_event(struct control_turn *t,
@@ -79,10 +79,10 @@ static void say_switched(struct control_turn *t,
 			   n.connection, in->n_failures,
 			   phrase_s(in->n_failures), in->reason);
 	else
-		phrase_add(n.text, sizeof n.text,
-			   "the circuit breaker of %s closed, and replication "
-			   "has resumed",
-			   n.connection);
+		phrase_add(
+			n.text, sizeof n.text,
+			"the circuit breaker of %s closed, and replication has resumed",
+			n.connection);
 	notify(t, sync, OUTBOX_BREAKER, &n);
 }
 
@@ -142,9 +142,9 @@ void control_take_alert(struct control_turn *t, const Synod__Command__Alert *in)
 	struct alert alert;
 
 	if (in->kind >= ALERT__KINDS || in->severity >= ALERT__SEVERITIES) {
-		control_refuse(t, ERR_INVALID,
-			       "the alert is not valid and was "
-			       "ignored" ADVICE_BUG);
+		control_refuse(
+			t, ERR_INVALID,
+			"the alert is not valid and was ignored" ADVICE_BUG);
 		return;
 	}
 	alert_read(t->kv, in->sync_id, kind, &alert);

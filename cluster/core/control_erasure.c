@@ -241,16 +241,17 @@ void control_report_erasures(struct control_turn *t)
 	const char *result =
 		is_reused ? "; it is a new row, and is replicated"
 		: table->targets & catalog_bit(n.connection_id)
-			? "; it is not replicated; if it is still there, run "
-			  "synodctl erase again"
-			: "; it is not replicated; delete it there, and if "
-			  "it is a new row, insert it again";
+			? "; it is not replicated; "
+			  "if it is still there, run synodctl erase again"
+			: "; it is not replicated; "
+			  "delete it there, and if it is a new row, insert it again";
 
-	control_say(t, &note,
-		    "%s: table %s on %s has a row with a key of erasure "
-		    "%" PRIu64 "%s",
-		    note.about.sync, note.about.table, note.about.connection,
-		    n.id, result);
+	control_say(
+		t, &note,
+		"%s: table %s on %s has a row with a key of erasure %" PRIu64
+		"%s",
+		note.about.sync, note.about.table, note.about.connection, n.id,
+		result);
 }
 
 void control_skip_erasures(struct control_turn *t,
@@ -275,8 +276,9 @@ void control_skip_erasures(struct control_turn *t,
 		arena_clear(&arena);
 	}
 	if (r)
-		(void)loss_raise(&w, &loss,
-				 "the deletes of an erasure were skipped with "
-				 "the backlog; run synodctl erase again");
+		(void)loss_raise(
+			&w, &loss,
+			"the deletes of an erasure were skipped with the backlog; "
+			"run synodctl erase again");
 	arena_free(&arena);
 }

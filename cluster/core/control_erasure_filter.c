@@ -63,9 +63,8 @@ static void screen_letter(struct screen *s, Synod__Command__DeadLetter in)
 		in.existing.len = in.origin.len = 0;
 		if (in.text[0])
 			in.text = command_text(
-				"the target rejected the delete of an erased "
-				"row; remove the rows that reference it or "
-				"allow the delete, then replay");
+				"the target rejected the delete of an erased row; "
+				"remove the rows that reference it or allow the delete, then replay");
 	} else if (is_erased_image(s, codec_bytes(in.existing))) {
 		in.existing.len = 0;
 		in.text = arena_strdup(&s->arena, in.text);

@@ -200,10 +200,10 @@ static void take_release(struct control_turn *t, const Synod__Command__Hold *in,
 void control_take_hold(struct control_turn *t, const Synod__Command__Hold *in)
 {
 	if (!is_valid(t, in)) {
-		control_refuse(t, ERR_CHANGED,
-			       "the request came from a former owner of the "
-			       "task, or its held tables have changed; it was "
-			       "ignored, and no action is needed");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the request came from a former owner of the task, or its held tables have changed; "
+			"it was ignored, and no action is needed");
 		return;
 	}
 	if (in->step != SYNOD__COMMAND__HOLD__STEP__BEGIN &&

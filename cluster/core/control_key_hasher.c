@@ -33,8 +33,8 @@ void control_take_key_hasher(struct control_turn *t,
 	if (v->is_on)
 		return; /* proposed twice: the first one counts */
 	control_say(t, &note,
-		    "a node uses encryption at rest; row keys are now stored "
-		    "in the state as keyed hashes");
+		    "a node uses encryption at rest; "
+		    "row keys are now stored in the state as keyed hashes");
 	v->has_past = catalog_revision(t->c->catalog) > 0;
 	key_hasher_start(v, in->key.data);
 	control_move_key_hasher(t);

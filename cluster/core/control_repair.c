@@ -74,11 +74,10 @@ static void take_replaced(struct control_turn *t,
 				  world.catalog, task_connection(in->task_id),
 				  "?")}};
 
-	control_say(
-		t, &note,
-		"sync %s is overwriting or deleting rows in %s; see the old "
-		"rows with synodctl reconcile journal %" PRIu64,
-		sync->name, note.about.connection, r.id);
+	control_say(t, &note,
+		    "sync %s is overwriting or deleting rows in %s; "
+		    "see the old rows with synodctl reconcile journal %" PRIu64,
+		    sync->name, note.about.connection, r.id);
 }
 
 void control_take_repair(struct control_turn *t,

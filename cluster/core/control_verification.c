@@ -40,8 +40,8 @@ static void say_news(struct control_turn *t,
 			 sum->n_tables - 1);
 	if (is_found)
 		control_say(t, &note,
-			    "%s: %" PRIu64 " %s in table %s%s; synodctl "
-			    "reconcile report %s",
+			    "%s: %" PRIu64
+			    " %s in table %s%s; synodctl reconcile report %s",
 			    note.about.sync, sum->n_rows,
 			    sum->n_rows == 1 ? "row differs" : "rows differ",
 			    note.about.table, others, note.about.sync);
@@ -80,6 +80,6 @@ void control_take_barrier(struct control_turn *t,
 	if (!ledger_barrier_take(&world, in))
 		control_refuse(
 			t, ERR_CHANGED,
-			"the request came from a former owner of the task and "
-			"was ignored, which is normal after a failover");
+			"the request came from a former owner of the task and was ignored, "
+			"which is normal after a failover");
 }

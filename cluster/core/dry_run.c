@@ -326,10 +326,10 @@ void dry_run_take(struct control_turn *t, const Synod__Command__DryRun *in)
 	    !tasks_is_owner(&t->c->tasks, in->task_id, in->epoch) ||
 	    in->previous != record.position || in->upto <= in->previous ||
 	    in->upto >= t->index) {
-		control_refuse(t, ERR_CHANGED,
-			       "the dry-run result came from a former owner of "
-			       "the task or is already recorded; it was "
-			       "ignored, and no action is needed");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the dry-run result came from a former owner of the task or is already recorded; "
+			"it was ignored, and no action is needed");
 		return;
 	}
 	record.position = in->upto;

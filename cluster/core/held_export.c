@@ -78,11 +78,11 @@ static void decide_export(struct control_turn *t, uint32_t table_id,
 	if (x.id && x.step == in->step)
 		return;
 	if (!x.id || x.step != SYNOD__COMMAND__HELD_EXPORT__STEP__HOLD) {
-		control_refuse(t, ERR_NOTFOUND,
-			       "no export with ID %" PRIu64
-			       " is held; it may have been decided, or "
-			       "replaced by a newer export",
-			       in->id);
+		control_refuse(
+			t, ERR_NOTFOUND,
+			"no export with ID %" PRIu64 " is held; "
+			"it may have been decided, or replaced by a newer export",
+			in->id);
 		return;
 	}
 	x.step = in->step;
@@ -124,10 +124,10 @@ void held_export_take(struct control_turn *t,
 	else if (task_kind(in->task_id) != TASK_CAPTURE ||
 		 !tasks_is_owner(&t->c->tasks, in->task_id, in->epoch) ||
 		 !catalog_current(t->c->catalog, in->table_id))
-		control_refuse(t, ERR_CHANGED,
-			       "the request came from a former owner of the "
-			       "task and was ignored, which is normal after a "
-			       "failover");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the request came from a former owner of the task and was ignored, "
+			"which is normal after a failover");
 	else if (in->step == SYNOD__COMMAND__HELD_EXPORT__STEP__HOLD)
 		hold_export(t, in);
 	else if (held_export_of(t->kv, in->table_id).digest == in->digest)

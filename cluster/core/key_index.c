@@ -462,11 +462,11 @@ static void drop_index(struct control_turn *t,
 					       .version = t->index,
 					       .node_id = in->node_id,
 					       .quota = in->quota});
-	control_say(t, &note,
-		    "%s: the key index of table %s was dropped because the "
-		    "state is running out of room; raise the state's quota to "
-		    "rebuild it",
-		    note.about.sync, note.about.table);
+	control_say(
+		t, &note,
+		"%s: the key index of table %s was dropped because the state is running out of room; "
+		"raise the state's quota to rebuild it",
+		note.about.sync, note.about.table);
 }
 
 static void take_page(const struct control_turn *t, struct key_index *x,
@@ -514,9 +514,10 @@ void key_index_take(struct control_turn *t, const Synod__Command__KeyIndex *in)
 	    !may_have_index(catalog_table(t->c->catalog, in->table_id)) ||
 	    (x.version != in->version && !is_drop) ||
 	    !is_step_allowed(t->kv, &x, in)) {
-		control_refuse(t, ERR_CHANGED,
-			       "the key index has changed; the request was "
-			       "ignored, and no action is needed");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the key index has changed; "
+			"the request was ignored, and no action is needed");
 	} else if (is_drop) {
 		drop_index(t, in);
 	} else if (in->step == SYNOD__COMMAND__KEY_INDEX__STEP__DISABLE) {

@@ -86,9 +86,9 @@ static void take_notice(struct control_turn *t, const Synod__Command__Loss *in)
 				  .time_us = in->time_us};
 
 	if (!loss_raise(&w, &loss, in->text)) {
-		control_refuse(t, ERR_NOTFOUND,
-			       "the table does not exist any more; the notice "
-			       "was ignored");
+		control_refuse(
+			t, ERR_NOTFOUND,
+			"the table does not exist any more; the notice was ignored");
 		return;
 	}
 	const struct catalog_table *table =
@@ -164,10 +164,10 @@ static void note_reload(struct control_turn *t, const struct catalog_table *old,
 		    !is_compared &&
 		    (was_stopped ||
 		     withheld_from(old->table, sync, s->connection_id)))
-			loss_raise(&w, &notice,
-				   "changes between a schema change and the "
-				   "table's reload were not replicated, and a "
-				   "reload brings no deletes");
+			loss_raise(
+				&w, &notice,
+				"changes between a schema change and the table's reload were not replicated, "
+				"and a reload brings no deletes");
 	}
 }
 
@@ -202,10 +202,10 @@ static void note_unread(struct control_turn *t, const struct catalog_table *old,
 		notice.connection_id = s->connection_id;
 		if (s->is_target && s->connection_id != p->connection_id &&
 		    !mirrors_drops(t->kv, old->sync, s->connection_id))
-			loss_raise(&w, &notice,
-				   "the table was dropped before it was "
-				   "captured to its end, so rows or changes "
-				   "may be missing");
+			loss_raise(
+				&w, &notice,
+				"the table was dropped before it was captured to its end, "
+				"so rows or changes may be missing");
 	}
 }
 

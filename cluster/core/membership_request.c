@@ -49,8 +49,8 @@ static int check_turn(const struct draft *d,
 	if (!other)
 		return 0;
 	return err_set(e, ERR_REFUSED,
-		       "a membership change for %s is still in progress; wait "
-		       "for it, or cancel it with `synodctl node %s %s`",
+		       "a membership change for %s is still in progress; "
+		       "wait for it, or cancel it with `synodctl node %s %s`",
 		       other->name,
 		       other->is_new                     ? "remove"
 		       : other->want == MEMBERSHIP_VOTER ? "demote"
@@ -67,11 +67,11 @@ static int check_address(const struct draft *d,
 
 		if (s->id != who->id && strcmp(s->host, who->host) == 0 &&
 		    s->port + 1 >= who->port && who->port + 1 >= s->port)
-			return err_set(e, ERR_EXISTS,
-				       "%s already uses ports %u and %u on "
-				       "that host; choose other ports, or "
-				       "remove that member first",
-				       s->name, s->port, s->port + 1U);
+			return err_set(
+				e, ERR_EXISTS,
+				"%s already uses ports %u and %u on that host; "
+				"choose other ports, or remove that member first",
+				s->name, s->port, s->port + 1U);
 	}
 	return 0;
 }
@@ -82,10 +82,11 @@ static int seat_new(struct draft *d, const struct membership_seat *who,
 	if (check_turn(d, NULL, e) || check_address(d, who, e))
 		return e->code;
 	if (d->r.n == LIMIT_NODES)
-		return err_set(e, ERR_LIMIT,
-			       "a cluster can have at most %d members, even "
-			       "temporarily; remove one first",
-			       LIMIT_NODES);
+		return err_set(
+			e, ERR_LIMIT,
+			"a cluster can have at most %d members, even temporarily; "
+			"remove one first",
+			LIMIT_NODES);
 	struct membership_seat *s = &d->r.seats[d->r.n];
 	*s = *who;
 	s->want = want;
@@ -113,15 +114,17 @@ static int wish_add(struct draft *d, const struct membership_wish *w,
 	if (!s)
 		return seat_new(d, &w->who, w->who.want, e);
 	if (s->want == MEMBERSHIP_GONE)
-		return err_set(e, ERR_REFUSED,
-			       "%s is being removed; wait for the removal, or "
-			       "cancel it with `synodctl node promote %s`",
-			       s->name, s->name);
+		return err_set(
+			e, ERR_REFUSED,
+			"%s is being removed; "
+			"wait for the removal, or cancel it with `synodctl node promote %s`",
+			s->name, s->name);
 	if (w->who.want == MEMBERSHIP_STANDBY && s->want != MEMBERSHIP_STANDBY)
-		return err_set(e, ERR_EXISTS,
-			       "%s is a voter; to make it a standby, run "
-			       "`synodctl node demote %s`",
-			       s->name, s->name);
+		return err_set(
+			e, ERR_EXISTS,
+			"%s is a voter; "
+			"to make it a standby, run `synodctl node demote %s`",
+			s->name, s->name);
 	return seat_move(d, s, &w->who, e);
 }
 
@@ -138,16 +141,15 @@ static int wish_replace(struct draft *d, const struct membership_wish *w,
 	if (s == old)
 		return err_set(
 			e, ERR_EXISTS,
-			"%s cannot be replaced by a node of the same name; to "
-			"change its address, run `synodctl node add %s "
-			"HOST:PORT`; if its data is lost, follow \"Rebuild a "
-			"node\" in docs/operations/members.md",
+			"%s cannot be replaced by a node of the same name; "
+			"to change its address, run `synodctl node add %s HOST:PORT`; "
+			"if its data is lost, follow \"Rebuild a node\" in docs/operations/members.md",
 			s->name, s->name);
 	if (s)
 		return err_set(
 			e, ERR_EXISTS,
-			"%s is already a member, so %s was not replaced; name "
-			"a new node, or run `synodctl node remove %s`",
+			"%s is already a member, so %s was not replaced; "
+			"name a new node, or run `synodctl node remove %s`",
 			s->name, old->name, old->name);
 	if (seat_new(d, &w->who, old->want, e))
 		return e->code;
@@ -214,15 +216,15 @@ static int check_quorum(const struct draft *d, const struct membership_wish *w,
 	}
 	if (n == 0)
 		return err_set(e, ERR_INVALID,
-			       "a cluster needs at least one voter; add or "
-			       "promote another one first");
+			       "a cluster needs at least one voter; "
+			       "add or promote another one first");
 	if (n_up * 2 > n || w->is_forced)
 		return 0;
-	return err_set(e, ERR_REFUSED,
-		       "the cluster would lose its quorum: only %zu of %zu "
-		       "voters would be up (down: %s); start or remove those "
-		       "first, or use --force",
-		       n_up, n, missing);
+	return err_set(
+		e, ERR_REFUSED,
+		"the cluster would lose its quorum: only %zu of %zu voters would be up (down: %s); "
+		"start or remove those first, or use --force",
+		n_up, n, missing);
 }
 
 static int take_wish(struct draft *d, const struct membership_wish *w,

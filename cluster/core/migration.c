@@ -30,9 +30,9 @@ void migration_take(struct control_turn *t, const Synod__Command__Migration *in)
 {
 	if (task_kind(in->task_id) != TASK_APPLY ||
 	    !tasks_is_owner(&t->c->tasks, in->task_id, in->epoch)) {
-		control_refuse(t, ERR_CHANGED,
-			       "the task has another owner now, which repeats "
-			       "the work");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the task has another owner now, which repeats the work");
 		return;
 	}
 	const struct ledger_world w = control_world(t);

@@ -466,8 +466,7 @@ const char *placement_refuse_move(const struct placement_input *in,
 	if (t->node_id == node_id)
 		return "the task already runs on that node";
 	if (!node->has_log)
-		return "the node is a spare or is still joining, so it cannot "
-		       "run tasks";
+		return "the node is a spare or is still joining, so it cannot run tasks";
 	if (!node->is_well)
 		return "the node is not healthy";
 	if (node->is_leaving)

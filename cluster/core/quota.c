@@ -38,9 +38,10 @@ void quota_take(struct control_turn *t, const Synod__Command__Quota *in)
 	}
 	if (!is_named || in->bytes > QUOTA_BYTES_MAX ||
 	    (in->bytes && in->bytes < QUOTA_BYTES_MIN)) {
-		control_refuse(t, ERR_INVALID,
-			       "a limit must be for log or state, and between "
-			       "16MiB and 16TiB; nothing was changed");
+		control_refuse(
+			t, ERR_INVALID,
+			"a limit must be for log or state, and between 16MiB and 16TiB; "
+			"nothing was changed");
 		return;
 	}
 	key_put(t->kv, key_table(KEY_QUOTA),

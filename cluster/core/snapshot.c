@@ -124,20 +124,18 @@ static struct control_note note_about(const struct control_turn *t,
 const char *snapshot_refusal(const struct catalog_table *t, uint32_t target_id)
 {
 	if (!t || !t->is_current)
-		return "the table was removed from its sync or replaced; start "
-		       "a new snapshot if it is still needed";
+		return "the table was removed from its sync or replaced; "
+		       "start a new snapshot if it is still needed";
 	if (t->is_two_way)
-		return "the table is bidirectional, so no side has the rows "
-		       "that the others must get; use `synodctl reconcile run` "
-		       "and `reconcile repair` instead";
+		return "the table is bidirectional, so no side has the rows that the others must get; "
+		       "use `synodctl reconcile run` and `reconcile repair` instead";
 	if (keyless_is(t->table))
-		return "the table has no key by which to order its rows with "
-		       "concurrent changes; set its `key` in the definition, "
-		       "or remove the table from the sync and add it again";
+		return "the table has no key by which to order its rows with concurrent changes; "
+		       "set its `key` in the definition, or remove the table from the sync and add it again";
 	if (target_id > CATALOG_CONNECTIONS ||
 	    !(t->targets & catalog_bit(target_id)))
-		return "the connection is not a target of the table; see "
-		       "`synodctl sync show` for the targets";
+		return "the connection is not a target of the table; "
+		       "see `synodctl sync show` for the targets";
 	return NULL;
 }
 
@@ -185,8 +183,8 @@ static bool may_start(struct control_turn *t,
 	if (count_snapshots(t->kv, true) + in->n_tables <= SNAPSHOT_RUNNING_MAX)
 		return true;
 	control_refuse(t, ERR_LIMIT,
-		       "more than %d tables would wait for a snapshot; wait "
-		       "for some of them, or cancel them",
+		       "more than %d tables would wait for a snapshot; "
+		       "wait for some of them, or cancel them",
 		       SNAPSHOT_RUNNING_MAX);
 	return false;
 }
@@ -314,10 +312,10 @@ static void take_report(struct control_turn *t,
 	struct snapshot s;
 
 	if (!is_report_current(t, in, &s)) {
-		control_refuse(t, ERR_CHANGED,
-			       "the report came from a former owner of the "
-			       "task, or the snapshot has moved on; it was "
-			       "ignored, and no action is needed");
+		control_refuse(
+			t, ERR_CHANGED,
+			"the report came from a former owner of the task, or the snapshot has moved on; "
+			"it was ignored, and no action is needed");
 	} else if (in->step != SYNOD__COMMAND__SNAPSHOT__STEP__PROGRESS) {
 		finish_snapshot(t, &s, in);
 	} else {

@@ -246,9 +246,8 @@ int vault_take_recipient(const struct kv *kv,
 	    !is_member_now(kv, in->node_id, in->incarnation))
 		return err_set(
 			e, ERR_INVALID,
-			"invalid public key for a member's data directory; the "
-			"key is malformed, or the member was rebuilt or "
-			"removed" ADVICE_RECURS);
+			"invalid public key for a member's data directory; "
+			"the key is malformed, or the member was rebuilt or removed" ADVICE_RECURS);
 	const bool is_other =
 		is_known &&
 		memcmp(old.data + 8, in->public_key.data, VAULT_KEY_BYTES) != 0;
@@ -326,9 +325,10 @@ static int set_secret(const struct kv *kv, const Synod__Command__Secret *in,
 			       "remove an unused one",
 			       LIMIT_SECRETS);
 	if (!put_secret(kv, in, in->time_us, (struct bytes){0}))
-		return err_set(e, ERR_BUSY,
-			       "the members changed concurrently and none of "
-			       "them could decrypt the secret; set it again");
+		return err_set(
+			e, ERR_BUSY,
+			"the members changed concurrently and none of them could decrypt the secret; "
+			"set it again");
 	return 0;
 }
 
@@ -374,8 +374,8 @@ static int remove_secret(const struct kv *kv,
 
 	if (!vault_find(kv, in->name, &s))
 		return err_set(e, ERR_NOTFOUND,
-			       "secret '%s' does not exist in the cluster; see "
-			       "synodctl secret list",
+			       "secret '%s' does not exist in the cluster; "
+			       "see synodctl secret list",
 			       in->name);
 	vault_each_use(d, note_first_user, &first);
 	if (first.user[0] && !in->is_forced)

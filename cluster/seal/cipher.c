@@ -170,9 +170,8 @@ int cipher_open(const struct keyring *ring, struct bytes context,
 	if (!id || sealed.len > INT_MAX)
 		return err_set(
 			e, ERR_CORRUPT,
-			"encrypted data is corrupt; for a backup, use another "
-			"copy; for a data directory, see \"Rebuild a node\" in "
-			"docs/operations/members.md");
+			"encrypted data is corrupt; for a backup, use another copy; "
+			"for a data directory, see \"Rebuild a node\" in docs/operations/members.md");
 	EVP_CIPHER_CTX *aes = ring ? find_aes(cipher_of_thread(), ring, id,
 					      get_u32(sealed.data + AT_SALT))
 				   : NULL;
@@ -189,10 +188,11 @@ int cipher_open(const struct keyring *ring, struct bytes context,
 		return 0;
 	if (body.len)
 		explicit_bzero(dst, body.len);
-	return err_set(e, ERR_CORRUPT,
-		       "data encrypted with key " KEY_ID
-		       " was modified after it was encrypted; check the disk, "
-		       "and for a data directory see \"Rebuild a node\" in "
-		       "docs/operations/members.md",
-		       id);
+	return err_set(
+		e, ERR_CORRUPT,
+		"data encrypted with key " KEY_ID
+		" was modified after it was encrypted; "
+		"check the disk, "
+		"and for a data directory see \"Rebuild a node\" in docs/operations/members.md",
+		id);
 }

@@ -36,9 +36,8 @@ int envelope_complete(struct envelope_pair *pair, struct err *e)
 	EVP_PKEY_free(key);
 	return is_done ? 0
 		       : err_set(e, ERR_SYSTEM,
-				 "OpenSSL does not provide X25519, which "
-				 "secrets require; check the providers in "
-				 "openssl.cnf");
+				 "OpenSSL does not provide X25519, which secrets require; "
+				 "check the providers in openssl.cnf");
 }
 
 /* Gives AES, ready for the text; NULL: the other key is none. */

@@ -112,11 +112,11 @@ int keyring_add(struct keyring *ring, const uint8_t key[KEYRING_KEY_BYTES],
 			       "; generate the newer one again",
 			       id);
 	if (!known && ring->ids.n == KEYRING_KEYS_MAX)
-		return err_set(e, ERR_INVALID,
-			       "the key ring has more than %d keys; remove "
-			       "those that `synodctl encryption status` shows "
-			       "as no longer needed",
-			       KEYRING_KEYS_MAX);
+		return err_set(
+			e, ERR_INVALID,
+			"the key ring has more than %d keys; "
+			"remove those that `synodctl encryption status` shows as no longer needed",
+			KEYRING_KEYS_MAX);
 	remember_key(ring, id, key);
 	key_ids_add(&ring->ids, id);
 	atomic_store(&ring->first, ring->ids.id[0]);
@@ -192,15 +192,16 @@ int keyring_check(const struct keyring *ring, const struct key_ids *needed,
 		return 0;
 	key_ids_text(&lacks, lacks_text);
 	if (!ring)
-		return err_set(e, ERR_IDENTITY,
-			       "%s is encrypted with key %s, but no key is "
-			       "configured; set it under `encryption` in the "
-			       "node file",
-			       what, lacks_text);
-	return err_set(e, ERR_IDENTITY,
-		       "%s is encrypted with key %s, but the key ring has only "
-		       "%s; add that key to the key ring on a new line",
-		       what, lacks_text, key_ids_text(&has, has_text));
+		return err_set(
+			e, ERR_IDENTITY,
+			"%s is encrypted with key %s, but no key is configured; "
+			"set it under `encryption` in the node file",
+			what, lacks_text);
+	return err_set(
+		e, ERR_IDENTITY,
+		"%s is encrypted with key %s, but the key ring has only %s; "
+		"add that key to the key ring on a new line",
+		what, lacks_text, key_ids_text(&has, has_text));
 }
 
 bool keyring_derive(const struct keyring *ring, uint32_t id, uint32_t salt,

@@ -29,16 +29,16 @@ static int fail_errno(struct err *e, int error)
 static int fail_late(struct err *e)
 {
 	return err_set(e, ERR_INVALID,
-		       "timed out after %d s; run it manually as the node's "
-		       "user to see why",
+		       "timed out after %d s; "
+		       "run it manually as the node's user to see why",
 		       KEYRING_COMMAND_MS / 1000);
 }
 
 static int fail_large(struct err *e)
 {
 	return err_set(e, ERR_INVALID,
-		       "a key ring cannot be larger than %d bytes; it must "
-		       "contain only keys, one per line",
+		       "a key ring cannot be larger than %d bytes; "
+		       "it must contain only keys, one per line",
 		       KEYRING_TEXT_BYTES);
 }
 
@@ -74,9 +74,10 @@ static int read_file(const char *path, struct text *t, struct err *e)
 	if (fstat(fd, &st))
 		rc = fail_errno(e, errno);
 	else if (S_ISREG(st.st_mode) && secret_file_is_exposed(fd, path))
-		rc = err_set(e, ERR_INVALID,
-			     "the file is accessible to all users on this "
-			     "host; run chmod 600 on it");
+		rc = err_set(
+			e, ERR_INVALID,
+			"the file is accessible to all users on this host; "
+			"run chmod 600 on it");
 	else
 		rc = read_all(fd, t, e);
 	close(fd);
@@ -91,14 +92,14 @@ static int read_credential(const char *name, struct text *t, struct err *e)
 	if (strchr(name, '/'))
 		return err_set(
 			e, ERR_INVALID,
-			"the credential name must not contain a slash; correct "
-			"it under `encryption` in the node file");
+			"the credential name must not contain a slash; "
+			"correct it under `encryption` in the node file");
 	snprintf(path, sizeof(path), "%s/%s", dir ? dir : "", name);
 	if (!dir || access(path, F_OK))
-		return err_set(e, ERR_INVALID,
-			       "not provided by systemd; the unit needs "
-			       "LoadCredential= or LoadCredentialEncrypted= "
-			       "with that name");
+		return err_set(
+			e, ERR_INVALID,
+			"not provided by systemd; "
+			"the unit needs LoadCredential= or LoadCredentialEncrypted= with that name");
 	return read_file(path, t, e);
 }
 

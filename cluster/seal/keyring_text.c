@@ -67,11 +67,9 @@ static int add_lines(struct keyring *ring, struct bytes text, struct err *e)
 		rc = read_key(line, key)
 			     ? keyring_add(ring, key, e)
 			     : err_set(e, ERR_INVALID,
-				       "line %zu is not a valid key (32 bytes, "
-				       "as 64 hex digits or 44 base64 "
-				       "characters); correct it, or if no data "
-				       "is encrypted yet, generate a key with "
-				       "`synodctl encryption keygen FILE`",
+				       "line %zu is not a valid key (32 bytes, as 64 hex digits or 44 base64 characters); "
+				       "correct it, "
+				       "or if no data is encrypted yet, generate a key with `synodctl encryption keygen FILE`",
 				       number);
 	}
 	explicit_bzero(key, sizeof(key));
@@ -107,10 +105,11 @@ int keyring_parse(struct keyring **out, struct bytes text, struct err *e)
 	else
 		rc = add_lines(ring, text, e);
 	if (!rc && !keyring_first(ring))
-		rc = err_set(e, ERR_INVALID,
-			     "no key found; restore the key, or if no data is "
-			     "encrypted yet, generate one with `synodctl "
-			     "encryption keygen FILE`");
+		rc = err_set(
+			e, ERR_INVALID,
+			"no key found; "
+			"restore the key, "
+			"or if no data is encrypted yet, generate one with `synodctl encryption keygen FILE`");
 	if (rc)
 		keyring_free(ring);
 	else

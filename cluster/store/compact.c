@@ -260,8 +260,8 @@ int compact_snapshot(struct env *v, const char *path, struct err *e)
 static int fail_busy(const struct copier *c)
 {
 	return err_set(c->e, ERR_BUSY,
-		       "%s changed faster than it could be rewritten; the node "
-		       "will try again",
+		       "%s changed faster than it could be rewritten; "
+		       "the node will try again",
 		       c->source->path);
 }
 
@@ -269,9 +269,9 @@ static int fail_busy(const struct copier *c)
 static int may_continue(const struct copier *c)
 {
 	if (*c->is_canceled)
-		return err_set(c->e, ERR_BUSY,
-			       "the rewrite was interrupted; the node will try "
-			       "again");
+		return err_set(
+			c->e, ERR_BUSY,
+			"the rewrite was interrupted; the node will try again");
 	return disk_lacks(file_of(c->copy.mdb), env_step_bytes(c->source))
 		       ? fail_full(c)
 		       : 0;

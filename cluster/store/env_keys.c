@@ -26,9 +26,9 @@ int env_keys_get(MDB_txn *txn, MDB_dbi meta, struct key_ids *out, struct err *e)
 	if (v.mv_size <= HEAD_BYTES || v.mv_size % ID_BYTES ||
 	    v.mv_size > HEAD_BYTES + ID_BYTES * KEYRING_KEYS_MAX ||
 	    !file_seal_is_right(p, v.mv_size))
-		return err_set(e, ERR_CORRUPT,
-			       "checksum mismatch in the data directory's list "
-			       "of key IDs");
+		return err_set(
+			e, ERR_CORRUPT,
+			"checksum mismatch in the data directory's list of key IDs");
 	for (size_t at = HEAD_BYTES; at < v.mv_size; at += ID_BYTES)
 		key_ids_add(&keys, get_u32(p + at));
 	*out = keys;

@@ -77,11 +77,12 @@ int key_pair_open(struct key_pair *p, const char *dir,
 		rc = unpack_pair(p, (struct bytes){buf, len}, ring, &why);
 	explicit_bzero(buf, sizeof buf);
 	if (rc)
-		return err_set(e, rc,
-			       "%.150s: %.150s; if you cannot fix this, remove "
-			       "the file, and the node will fetch the secrets "
-			       "from the other nodes",
-			       path, why.text);
+		return err_set(
+			e, rc,
+			"%.150s: %.150s; "
+			"if you cannot fix this, remove the file, "
+			"and the node will fetch the secrets from the other nodes",
+			path, why.text);
 	return envelope_complete(&p->keys, e);
 }
 

@@ -160,11 +160,12 @@ static uint8_t *reseal_run(struct log_store *s, uint64_t index,
 		if (log_record_key_id(record) == sealer.id)
 			continue;
 		if (log_record_open(record, index, &opener, &entry, &e)) {
-			log_event(LOG_ERROR, "log_read_failed",
-				  "index=%" PRIu64 " why=%s"
-				  " next=\"the entry was not re-encrypted; "
-				  "keep the old keys and check the disk\"",
-				  index, LOG_Q(e.text));
+			log_event(
+				LOG_ERROR, "log_read_failed",
+				"index=%" PRIu64
+				" why=%s next=\"the entry was not re-encrypted; "
+				"keep the old keys and check the disk\"",
+				index, LOG_Q(e.text));
 			continue;
 		}
 		if (!copy)

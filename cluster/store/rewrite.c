@@ -71,19 +71,19 @@ static int fail_write(const struct copy *c, int rc, struct err *e)
 	int fd;
 
 	if (rc == MDB_MAP_FULL)
-		return err_set(e, ERR_LIMIT,
-			       "%s would exceed its quota when rewritten; "
-			       "raise limits.log or limits.state in the node "
-			       "file and start the node again",
-			       c->path);
+		return err_set(
+			e, ERR_LIMIT,
+			"%s would exceed its quota when rewritten; "
+			"raise limits.log or limits.state in the node file and start the node again",
+			c->path);
 	if (rc == ENOSPC || rc == EDQUOT ||
 	    (rc == EIO && !mdb_env_get_fd(c->src.mdb, &fd) &&
 	     disk_lacks(fd, ENV_STEP_BYTES_MIN)))
-		return err_set(e, ERR_FULL,
-			       "%s must be rewritten, but the disk has no room "
-			       "for a second copy; free as much space as the "
-			       "file takes and start the node again",
-			       c->path);
+		return err_set(
+			e, ERR_FULL,
+			"%s must be rewritten, but the disk has no room for a second copy; "
+			"free as much space as the file takes and start the node again",
+			c->path);
 	return env_error(e, rc, c->path);
 }
 
@@ -242,10 +242,11 @@ int rewrite_env(const struct rewrite *r, struct err *e)
 		return remove_file(r->env.path, ASKED, e);
 	if (is_other_form(r) || (why.code != ERR_FULL && why.code != ERR_LIMIT))
 		return err_copy(e, &why);
-	log_event(LOG_WARN, "rewrite_put_off",
-		  "why=%s next=\"the store's file was not rewritten and stays "
-		  "in use; make room, and the next start tries again\"",
-		  LOG_Q(why.text));
+	log_event(
+		LOG_WARN, "rewrite_put_off",
+		"why=%s next=\"the store's file was not rewritten and stays in use; "
+		"make room, and the next start tries again\"",
+		LOG_Q(why.text));
 	return 0;
 }
 

@@ -43,8 +43,8 @@ static int check_path(const char *path, struct err *e)
 	if (lstat(path, &st) != 0 || S_ISSOCK(st.st_mode))
 		return 0;
 	return err_set(e, ERR_EXISTS,
-		       "%s exists and is not a socket; choose another path for "
-		       "admin.socket",
+		       "%s exists and is not a socket; "
+		       "choose another path for admin.socket",
 		       path);
 }
 
@@ -68,8 +68,8 @@ int door_port_open_local(const char *path, int *fd, struct err *e)
 		       : why == EACCES || why == EPERM || why == EROFS
 			       ? ERR_PERMISSION
 			       : ERR_NETWORK,
-		       "could not listen on %s: %s; check admin.socket in the "
-		       "node file",
+		       "could not listen on %s: %s; "
+		       "check admin.socket in the node file",
 		       path, strerror(why));
 }
 
@@ -99,12 +99,11 @@ int door_port_open_remote(const struct door_config *cfg, int *fd, struct err *e)
 	bool is_tls = cfg->tls.ca_file != NULL;
 
 	if (!is_tls && !cfg->is_insecure && !wire_is_loopback(cfg->remote_host))
-		return err_set(e, ERR_INVALID,
-			       "the admin endpoint at %s is reachable from "
-			       "other hosts but TLS is not configured; set "
-			       "`tls` in the node file, or `insecure: true` to "
-			       "allow unauthenticated access",
-			       cfg->remote_host);
+		return err_set(
+			e, ERR_INVALID,
+			"the admin endpoint at %s is reachable from other hosts but TLS is not configured; "
+			"set `tls` in the node file, or `insecure: true` to allow unauthenticated access",
+			cfg->remote_host);
 	if (wire_url(url, is_tls, cfg->remote_host, cfg->remote_port, e))
 		return e->code;
 	int made = listen_at_host(cfg->remote_host, cfg->remote_port);

@@ -250,10 +250,10 @@ static int open_parts(struct door *d, const struct door_config *cfg,
 {
 	d->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	if (d->wake_fd < 0)
-		return err_set(e, ERR_SYSTEM,
-			       "eventfd: %s; check the limit on open files "
-			       "(LimitNOFILE)",
-			       strerror(errno));
+		return err_set(
+			e, ERR_SYSTEM,
+			"eventfd: %s; check the limit on open files (LimitNOFILE)",
+			strerror(errno));
 	if (cfg->ipc_path && open_ipc(d, cfg->ipc_path, e))
 		return e->code;
 	if (cfg->remote_host &&

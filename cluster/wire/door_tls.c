@@ -129,8 +129,8 @@ int door_read_certificate(const char *path, struct caller *out, struct err *e)
 			path);
 	else if (!cert || !read_caller(cert, out))
 		rc = err_set(e, ERR_INVALID,
-			     "%s contains no PEM certificate; check that it is "
-			     "the intended file",
+			     "%s contains no PEM certificate; "
+			     "check that it is the intended file",
 			     path);
 	X509_free(cert);
 	BIO_free(in);
@@ -144,8 +144,8 @@ static int open_context(struct door_tls *t, const struct wire_pem *pem,
 {
 	if (!pem->cert)
 		return err_set(e, ERR_TLS,
-			       "a node needs a certificate and its key; set "
-			       "tls.cert and tls.key in the node file");
+			       "a node needs a certificate and its key; "
+			       "set tls.cert and tls.key in the node file");
 	t->until_s = pem->cert_until_s;
 	if (!t->until_s || (pem->ca_until_s && pem->ca_until_s < t->until_s))
 		t->until_s = pem->ca_until_s;

@@ -72,11 +72,11 @@ static int check_way(const char *path, const char *name, gid_t group,
 	while ((end = strrchr(folder, '/')) && end != folder) {
 		*end = '\0';
 		if (keeps_out(folder, group))
-			return err_set(e, ERR_PERMISSION,
-				       "admin.groups: group %s cannot access "
-				       "%s; put admin.socket in a directory "
-				       "that it can access, such as /run/synod",
-				       name, folder);
+			return err_set(
+				e, ERR_PERMISSION,
+				"admin.groups: group %s cannot access %s; "
+				"put admin.socket in a directory that it can access, such as /run/synod",
+				name, folder);
 	}
 	return 0;
 }
@@ -92,8 +92,8 @@ int door_find_groups(const char *const names[ROLE__N], const char *ipc_path,
 		if (!find_group(names[role], &all.ids[role]))
 			return err_set(
 				e, ERR_NOTFOUND,
-				"admin.groups.%s: group %s does not exist on "
-				"this host; create it with groupadd",
+				"admin.groups.%s: group %s does not exist on this host; "
+				"create it with groupadd",
 				role_name(role), names[role]);
 		int rc = check_way(ipc_path, names[role], all.ids[role], e);
 		if (rc)

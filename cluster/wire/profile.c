@@ -49,8 +49,8 @@ static int find_path(const char *folder, const char *name,
 		       folder, name))
 		return 0;
 	return err_set(e, ERR_INVALID,
-		       "the path of the contexts directory is too long; set "
-		       "XDG_CONFIG_HOME to a shorter path");
+		       "the path of the contexts directory is too long; "
+		       "set XDG_CONFIG_HOME to a shorter path");
 }
 
 static int find_profile(const char *name, char path[PATH_BYTES], struct err *e)
@@ -59,18 +59,18 @@ static int find_profile(const char *name, char path[PATH_BYTES], struct err *e)
 	if (is_name(name))
 		return find_path(FOLDER, name, path, e);
 	return err_set(e, ERR_INVALID,
-		       "'%.64s' is not a valid context name; use up to %d "
-		       "letters, digits, '-', '_' and '.'",
+		       "'%.64s' is not a valid context name; "
+		       "use up to %d letters, digits, '-', '_' and '.'",
 		       name, PROFILE_NAME_MAX - 1);
 }
 
 static int refuse_file(const char *name, const char *path, struct err *e)
 {
 	if (errno == ENOENT)
-		return err_set(e, ERR_INVALID,
-			       "context '%s' does not exist; see synodctl "
-			       "context list",
-			       name);
+		return err_set(
+			e, ERR_INVALID,
+			"context '%s' does not exist; see synodctl context list",
+			name);
 	return err_set(e, ERR_INVALID, "%s: %s", path, strerror(errno));
 }
 
@@ -128,11 +128,11 @@ int profile_read(const char *name, struct profile *p, struct err *e)
 	int rc = 0;
 	for (int n = 1; !rc && fgets(line, sizeof line, f); n++)
 		if (!take_line(p, line))
-			rc = err_set(e, ERR_INVALID,
-				     "%s:%d: expected 'KEY: VALUE', where KEY "
-				     "is endpoint, server-name, ca, cert or "
-				     "key, each at most once",
-				     path, n);
+			rc = err_set(
+				e, ERR_INVALID,
+				"%s:%d: expected 'KEY: VALUE', where KEY is endpoint, server-name, ca, "
+				"cert or key, each at most once",
+				path, n);
 	(void)fclose(f);
 	/* The local node would be asked in the name of another cluster. */
 	if (!rc && !p->values[PROFILE_ENDPOINT][0])
@@ -219,11 +219,12 @@ static int replace_file(char *path, const char *text, struct err *e)
 	const int fd = mkstemp(draft);
 	const bool is_done = fd >= 0 && write(fd, text, len) == (ssize_t)len &&
 			     !fsync(fd) && !rename(draft, path);
-	const int rc = is_done ? 0
-			       : err_set(e, ERR_IO,
-					 "could not write %s: %s; check the "
-					 "directory and its permissions",
-					 path, strerror(errno));
+	const int rc =
+		is_done ? 0
+			: err_set(e, ERR_IO,
+				  "could not write %s: %s; "
+				  "check the directory and its permissions",
+				  path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
 	if (fd >= 0 && rc)

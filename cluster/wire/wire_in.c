@@ -32,8 +32,8 @@ static void refuse_frame(struct wire_in *in)
 	w->stats.frames_bad++;
 	wire_verdict_set(
 		&v, WIRE_REFUSED_FORMAT,
-		"the first frame of the connection is not a handshake; check "
-		"which program connects to this port");
+		"the first frame of the connection is not a handshake; "
+		"check which program connects to this port");
 	wire_report_refused(w, in->link, 0, in->channel, &v);
 	wire_in_lose(in, true);
 }
@@ -154,8 +154,8 @@ static void evict_stranger(struct wire *w, enum wire_channel channel)
 	if (!oldest)
 		return;
 	wire_verdict_set(&v, WIRE_REFUSED_CROWDED,
-			 "more than %d connections are open; closed the oldest "
-			 "one that sent no handshake",
+			 "more than %d connections are open; "
+			 "closed the oldest one that sent no handshake",
 			 LIMIT_WIRE_CONNECTIONS);
 	wire_report_refused(w, NULL, 0, channel, &v);
 	wire_in_lose(oldest, true);

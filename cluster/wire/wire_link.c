@@ -53,17 +53,17 @@ int wire_check_address(const struct wire *w, const struct wire_peer *p,
 	char url[WIRE_URL_MAX];
 
 	if (p->port == 0 || p->port == UINT16_MAX)
-		return err_set(e, ERR_INVALID,
-			       "invalid port %u for %s: a node uses its port "
-			       "and the next one, so it must be between 1 and "
-			       "%d; correct the member's address",
-			       p->port, p->name, UINT16_MAX - 1);
+		return err_set(
+			e, ERR_INVALID,
+			"invalid port %u for %s: a node uses its port and the next one, "
+			"so it must be between 1 and %d; "
+			"correct the member's address",
+			p->port, p->name, UINT16_MAX - 1);
 	if (!w->is_tls && !w->is_insecure && !wire_is_loopback(p->host))
 		return err_set(
 			e, ERR_INVALID,
-			"%s at %s is on another host but TLS is not "
-			"configured; set `tls` in the node file, or `insecure: "
-			"true` to send everything unencrypted",
+			"%s at %s is on another host but TLS is not configured; "
+			"set `tls` in the node file, or `insecure: true` to send everything unencrypted",
 			p->name, p->host);
 	return wire_url(url, w->is_tls, p->host, p->port, e);
 }
@@ -109,18 +109,18 @@ int wire_add_peer(struct wire *w, const struct wire_peer *peer, struct err *e)
 	if (link && is_same_peer(&link->peer, peer))
 		return 0;
 	if (peer->id == w->self.id)
-		return err_set(e, ERR_INVALID,
-			       "%s and %s have the same ID, which is derived "
-			       "from the node name; add the newer node under "
-			       "another name (synodctl node replace)",
-			       peer->name, w->self.name);
+		return err_set(
+			e, ERR_INVALID,
+			"%s and %s have the same ID, which is derived from the node name; "
+			"add the newer node under another name (synodctl node replace)",
+			peer->name, w->self.name);
 	link = link ? link : find_free_link(w);
 	if (!link)
-		return err_set(e, ERR_LIMIT,
-			       "could not add peer %s: a node supports at most "
-			       "%d peers; remove unused members (synodctl node "
-			       "list, synodctl node remove NAME)",
-			       peer->name, LIMIT_PEERS);
+		return err_set(
+			e, ERR_LIMIT,
+			"could not add peer %s: a node supports at most %d peers; "
+			"remove unused members (synodctl node list, synodctl node remove NAME)",
+			peer->name, LIMIT_PEERS);
 	int rc = wire_check_address(w, peer, e);
 	if (rc == 0)
 		rc = wire_name_open(&name, peer->host, e);

@@ -164,9 +164,9 @@ static void on_broken(void *ctx, int error)
 	if (error == WIRE_SOCKET_ETLS)
 		wire_refusal_note(
 			o, "certificate",
-			"TLS handshake failed: each node's tls.cert must be "
-			"currently valid, name that node and this cluster, and "
-			"be signed by a CA in the other node's tls.ca");
+			"TLS handshake failed: "
+			"each node's tls.cert must be currently valid, name that node and this cluster, "
+			"and be signed by a CA in the other node's tls.ca");
 	if (!o->is_ready)
 		wire_name_skip(o->link->name, o->address);
 	/* On an established connection, ECONNREFUSED comes from an ICMP message

@@ -92,16 +92,16 @@ static int fill_context(SSL_CTX *context, const struct wire_pem *pem,
 {
 	if (!trust_authorities(context, pem->ca))
 		return err_set(e, ERR_TLS,
-			       "%s cannot be used as a CA certificate; check "
-			       "it with synodctl cert check",
+			       "%s cannot be used as a CA certificate; "
+			       "check it with synodctl cert check",
 			       pem->ca_file);
 	if (use_certificate(context, pem->cert) && use_key(context, pem->key))
 		return 0;
 	const char *why = ERR_reason_error_string(ERR_peek_last_error());
 	return err_set(
 		e, ERR_TLS,
-		"%s or its key cannot be used%s: %s (ECDSA P-256 and RSA "
-		"are supported); reissue it with such a key",
+		"%s or its key cannot be used%s: %s (ECDSA P-256 and RSA are supported); "
+		"reissue it with such a key",
 		pem->cert_file, use, why ? why : "rejected by OpenSSL");
 }
 

@@ -94,16 +94,15 @@ int wire_tcp_listen_failed(const char *url, int error, const char *key,
 	if (error == EADDRINUSE)
 		return err_set(
 			e, ERR_NETWORK,
-			"could not listen on %s: Address in use: another "
-			"process is using the port; stop it, or change "
-			"the port in the node file",
+			"could not listen on %s: Address in use: another process is using the port; "
+			"stop it, or change the port in the node file",
 			url);
 	if (error == EADDRNOTAVAIL)
-		return err_set(e, ERR_NETWORK,
-			       "could not listen on %s: Address invalid: the "
-			       "address does not belong to this host; correct "
-			       "it in the node file",
-			       url);
+		return err_set(
+			e, ERR_NETWORK,
+			"could not listen on %s: Address invalid: the address does not belong to this host; "
+			"correct it in the node file",
+			url);
 	return err_set(e, ERR_NETWORK,
 		       "could not listen on %s: %s; check %s in the node file",
 		       url, strerror(error), key);

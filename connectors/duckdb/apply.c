@@ -70,13 +70,13 @@ static void add_is_ours(struct duck *d, const char *cluster, uint32_t task_id)
 
 static void add_begin(struct duck *d)
 {
-	duck_add(d,
-		 "BEGIN; CREATE SCHEMA IF NOT EXISTS {%s}._synod;"
-		 "CREATE TABLE IF NOT EXISTS {%s}._synod.checkpoints (cluster "
-		 "VARCHAR, task UINTEGER, epoch UBIGINT, applied UBIGINT);"
-		 "CREATE TABLE IF NOT EXISTS {%s}._synod.tables (cluster "
-		 "VARCHAR, task UINTEGER, id UINTEGER);",
-		 d->catalog, d->catalog, d->catalog);
+	duck_add(
+		d,
+		"BEGIN; CREATE SCHEMA IF NOT EXISTS {%s}._synod;CREATE TABLE IF NOT EXISTS {%s}._synod.checkpoints (cluster VARCHAR, "
+		"task UINTEGER, epoch UBIGINT, "
+		"applied UBIGINT);CREATE TABLE IF NOT EXISTS {%s}._synod.tables (cluster VARCHAR, "
+		"task UINTEGER, id UINTEGER);",
+		d->catalog, d->catalog, d->catalog);
 }
 
 static void add_forget(struct duck *d, const char *cluster, uint32_t task_id)
@@ -259,9 +259,8 @@ static int begin(struct apply_handle *h, const struct apply_group *g,
 	if (rc == ERR_SCHEMA || (rc == 0 && number_in(&moved, 0) != 1))
 		return err_set(
 			e, ERR_BUSY,
-			"%.300s was modified or replaced since this "
-			"task last wrote to it; Synod reopens it and resumes "
-			"from its checkpoint, so no action is needed",
+			"%.300s was modified or replaced since this task last wrote to it; "
+			"Synod reopens it and resumes from its checkpoint, so no action is needed",
 			d->path);
 	return rc;
 }

@@ -35,9 +35,9 @@ static const struct {
 };
 /* clang-format on */
 
-#define GET_IT                                                                \
-	"install libduckdb.so 1.4 or a later 1.x (from duckdb.org) on every " \
-	"host, and set the option `library` to its path"
+#define GET_IT                                                                      \
+	"install libduckdb.so 1.4 or a later 1.x (from duckdb.org) on every host, " \
+	"and set the option `library` to its path"
 
 /* A process has one libstdc++, and may have loaded the system's before it knew
  * of this library (base/dynlib.h). */
@@ -50,10 +50,9 @@ static int explain_dlerror(struct err *e)
 	if (strstr(why, "libstdc++") && strstr(why, "version `"))
 		return err_set(
 			e, ERR_INVALID,
-			"the DuckDB library needs a newer libstdc++ than "
-			"this process has: %.250s; use the build from "
-			"duckdb.org, or start synodd with LD_PRELOAD set "
-			"to the library's own libstdc++.so.6",
+			"the DuckDB library needs a newer libstdc++ than this process has: %.250s; "
+			"use the build from duckdb.org, "
+			"or start synodd with LD_PRELOAD set to the library's own libstdc++.so.6",
 			why);
 	return err_set(e, ERR_INVALID, "%.300s; " GET_IT, why);
 }
@@ -119,8 +118,8 @@ int duck_init(struct duck *d, const struct option_source *options,
 	if (access(folder, W_OK | X_OK))
 		return err_set(
 			e, errno == ENOENT ? ERR_NETWORK : ERR_PERMISSION,
-			"%.300s: %s; create the directory on the task's node "
-			"and make it writable by the user that runs synodd",
+			"%.300s: %s; "
+			"create the directory on the task's node and make it writable by the user that runs synodd",
 			folder, strerror(errno));
 	if (duck_load(d->calls, library, e))
 		return ERR_INVALID;
@@ -212,14 +211,15 @@ static int tell_holder(struct duck *d, const char *we, struct err *e)
 	if (d->has_neighbour)
 		return err_set(
 			e, ERR_BUSY,
-			"waiting for another sync on this node to finish "
-			"writing the file (%.300s); no action is needed",
+			"waiting for another sync on this node to finish writing the file (%.300s); "
+			"no action is needed",
 			d->path);
-	return err_set(e, ERR_BUSY,
-		       "another synodd (%s) is writing the file; if this "
-		       "persists, that process is frozen: resume it (kill "
-		       "-CONT) or kill it (kill -9); no data is lost (%.200s)",
-		       holder[0] ? holder : "on another node", d->path);
+	return err_set(
+		e, ERR_BUSY,
+		"another synodd (%s) is writing the file; "
+		"if this persists, that process is frozen: resume it (kill -CONT) or kill it (kill -9); "
+		"no data is lost (%.200s)",
+		holder[0] ? holder : "on another node", d->path);
 }
 
 /* DuckDB's own lock is of the process: it would let two of our tasks in. */
@@ -261,8 +261,8 @@ static void tell_reader(const struct duck *d, const char *why, struct err *e)
 			 who);
 	}
 	err_set(e, ERR_BUSY,
-		"another program has the file open%s; changes wait until it "
-		"closes %.300s",
+		"another program has the file open%s; "
+		"changes wait until it closes %.300s",
 		reader, d->path);
 }
 

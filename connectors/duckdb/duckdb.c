@@ -18,18 +18,17 @@ static const char *const deletes[] = {"mark", "remove", NULL};
 
 static const struct connector_option options[] = {
 	{.name = "path",
-	 .doc = "Path of the DuckDB file. Synod creates the file; its "
-		"directory must exist.",
+	 .doc = "Path of the DuckDB file. Synod creates the file; "
+		"its directory must exist.",
 	 .is_required = true,
 	 .is_path = true},
 	{.name = "library",
-	 .doc = "Path of libduckdb.so, version 1.4 or later. By default, the "
-		"host's library path is searched.",
+	 .doc = "Path of libduckdb.so, version 1.4 or later. "
+		"By default, the host's library path is searched.",
 	 .is_path = true},
 	WAREHOUSE_OPTIONS,
 	{.name = "deletes",
-	 .doc = "Whether a deleted row is kept and flagged (mark) or removed "
-		"(remove).",
+	 .doc = "Whether a deleted row is kept and flagged (mark) or removed (remove).",
 	 .preset = "mark",
 	 .words = deletes},
 	{.name = "synced_at",
@@ -37,16 +36,15 @@ static const struct connector_option options[] = {
 		"or none to omit it.",
 	 .preset = "_synod_synced_at"},
 	{.name = "deleted",
-	 .doc = "Name of the Boolean column that flags deleted rows (with "
-		"deletes: mark).",
+	 .doc = "Name of the Boolean column that flags deleted rows (with deletes: mark).",
 	 .preset = "_synod_deleted"},
 	{.name = "deleted_at",
-	 .doc = "Name of a column that records when a row was flagged as "
-		"deleted (NULL until then), or none to omit it.",
+	 .doc = "Name of a column that records when a row was flagged as deleted (NULL until then), "
+		"or none to omit it.",
 	 .preset = "none"},
 	{.name = "index",
-	 .doc = "Name of the column that holds the log index of a row's last "
-		"change, or none to omit it.",
+	 .doc = "Name of the column that holds the log index of a row's last change, "
+		"or none to omit it.",
 	 .preset = "_synod_index"},
 	{.name = "memory_mib",
 	 .doc = "Memory limit for DuckDB while it writes, in MiB.",
@@ -114,11 +112,9 @@ static void check_names(const struct warehouse_table *t,
 					out, true, t->of->side->table, NULL,
 					"two columns would be named %s; %s",
 					names[i],
-					i < t->n ? "remove one from `fields`"
-						 : "choose another name with "
-						   "the option synced_at, "
-						   "deleted, deleted_at or "
-						   "index");
+					i < t->n
+						? "remove one from `fields`"
+						: "choose another name with the option synced_at, deleted, deleted_at or index");
 	}
 }
 
@@ -133,11 +129,11 @@ static void check_twins(const struct mirror *mirrors, size_t n,
 
 			if (mirror_is_twin(&mirrors[i], &mirrors[j]) &&
 			    strcmp(one, other) != 0)
-				connector_find(out, true, one, NULL,
-					       "DuckDB treats this table and "
-					       "%s as the same table; rename "
-					       "one of them on this connection",
-					       other);
+				connector_find(
+					out, true, one, NULL,
+					"DuckDB treats this table and %s as the same table; "
+					"rename one of them on this connection",
+					other);
 		}
 }
 
@@ -150,12 +146,13 @@ static void check_own(const struct option_source *o,
 	if (flag && strcmp(flag, "none") == 0)
 		connector_find(
 			out, true, NULL, NULL,
-			"option deleted: without this column, deleted rows "
-			"would look like live rows; set `deletes: remove`");
+			"option deleted: without this column, deleted rows would look like live rows; "
+			"set `deletes: remove`");
 	if (!flag && strcmp(option_find(o, "deleted_at"), "none") != 0)
-		connector_find(out, false, NULL, NULL,
-			       "option deleted_at cannot be used with "
-			       "`deletes: remove`; remove one of the two");
+		connector_find(
+			out, false, NULL, NULL,
+			"option deleted_at cannot be used with `deletes: remove`; "
+			"remove one of the two");
 }
 
 /* In shadow mode and with flags, the old job writes the table too. */
@@ -183,11 +180,12 @@ static void check_existing_table(struct mirror *m,
 	if (has_old_job(t) && mirror_check_exists(m, out->arena, &why))
 		connector_find(out, false, name, NULL, "%s", why.text);
 	if (m->blocked)
-		connector_find(out, false, name, NULL,
-			       "column %s needs a wider type, but an index or "
-			       "a constraint prevents the change, which stops "
-			       "the sync; remove it before Synod writes",
-			       m->blocked->name);
+		connector_find(
+			out, false, name, NULL,
+			"column %s needs a wider type, "
+			"but an index or a constraint prevents the change, which stops the sync; "
+			"remove it before Synod writes",
+			m->blocked->name);
 }
 
 /* Tables that are there already have to take what comes. */
@@ -219,9 +217,9 @@ static void check_comparison(const struct warehouse_table *t,
 		connector_find(
 			out, is_needed, t->of->side->table, NULL, "%s; %s",
 			why.text,
-			is_needed ? "shadow mode and flags need a comparison"
-				  : "deletes may be missed after a lost "
-				    "replication position or a pause");
+			is_needed
+				? "shadow mode and flags need a comparison"
+				: "deletes may be missed after a lost replication position or a pause");
 }
 
 static int mart_check(const struct connector_target *t,
@@ -267,9 +265,9 @@ static int mart_check(const struct connector_target *t,
 	if (warehouse_check_host(folder, out))
 		connector_find(
 			out, false, NULL, NULL,
-			"other hosts cannot read the file; if capture runs on "
-			"one of them, deletes may be missed after a lost "
-			"replication position or while a table is paused");
+			"other hosts cannot read the file; "
+			"if capture runs on one of them, "
+			"deletes may be missed after a lost replication position or while a table is paused");
 	duck_clear(&d);
 	return 0;
 }

@@ -111,8 +111,8 @@ static void add_last_words(const struct mirror *m)
 	}
 	duck_add(
 		d,
-		"max(entry) AS entry, arg_max(gone, CASE WHEN fill THEN 0 "
-		"ELSE nth END) AS gone, bool_and(fill) AS fill, "
+		"max(entry) AS entry, arg_max(gone, "
+		"CASE WHEN fill THEN 0 ELSE nth END) AS gone, bool_and(fill) AS fill, "
 		"bool_and(gone OR fill) AS never FROM temp.main.{%s} GROUP BY ",
 		m->stage);
 	for (size_t i = 0; i < m->table.n_keys; i++)

@@ -321,8 +321,8 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 	if (!is_widened)
 		return err_set_about(
 			e, ERR_SCHEMA, NULL, c->name,
-			"column %.100s has type %.60s in DuckDB but receives "
-			"values of type %s; change its type in DuckDB",
+			"column %.100s has type %.60s in DuckDB but receives values of type %s; "
+			"change its type in DuckDB",
 			c->name, type, type_names[c->type]);
 	/* A narrow integer then rejects only the values that do not fit. */
 	if (now.type == VALUE_INT64 && is_pinned(there, c->name))
@@ -466,10 +466,10 @@ int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 	if (rc)
 		return rc;
 	if (there.n == 0 && is_known)
-		return err_set(e, ERR_SCHEMA,
-			       "the table was dropped or renamed in DuckDB; "
-			       "restore it, or remove it from the sync and add "
-			       "it again to reload it");
+		return err_set(
+			e, ERR_SCHEMA,
+			"the table was dropped or renamed in DuckDB; "
+			"restore it, or remove it from the sync and add it again to reload it");
 	if (there.n == 0)
 		return create(m, arena, e);
 	for (size_t i = 0; rc == 0 && i < m->table.n; i++)
@@ -557,17 +557,16 @@ static int report_missing_table(const struct mirror *m, struct arena *arena,
 	if (rc)
 		return rc;
 	if (other.n)
-		return err_set(e, ERR_SCHEMA,
-			       "the table is not in DuckDB's schema %.64s, but "
-			       "schema %.64s has one of that name; to use it, "
-			       "name it %.64s.%.100s for this connection in "
-			       "the sync's `tables`",
-			       schema_of(m), other.cells[0], other.cells[0],
-			       m->table.name);
-	return err_set(e, ERR_SCHEMA,
-		       "the table does not exist in DuckDB, so it cannot be "
-		       "compared; create it, or correct the option `path` or "
-		       "its name in the sync's `tables`");
+		return err_set(
+			e, ERR_SCHEMA,
+			"the table is not in DuckDB's schema %.64s, but schema %.64s has one of that name; "
+			"to use it, name it %.64s.%.100s for this connection in the sync's `tables`",
+			schema_of(m), other.cells[0], other.cells[0],
+			m->table.name);
+	return err_set(
+		e, ERR_SCHEMA,
+		"the table does not exist in DuckDB, so it cannot be compared; "
+		"create it, or correct the option `path` or its name in the sync's `tables`");
 }
 
 int mirror_check_exists(const struct mirror *m, struct arena *arena,
@@ -579,9 +578,8 @@ int mirror_check_exists(const struct mirror *m, struct arena *arena,
 		if (m->lacks_column[i])
 			return err_set(
 				e, ERR_SCHEMA,
-				"column %.100s does not exist in DuckDB, so "
-				"the table cannot be compared; add the column, "
-				"or map or omit it in `fields`",
+				"column %.100s does not exist in DuckDB, so the table cannot be compared; "
+				"add the column, or map or omit it in `fields`",
 				m->table.columns[i].name);
 	return 0;
 }
@@ -602,9 +600,10 @@ int mirror_check_foreign_keys(const struct mirror *m, struct arena *arena,
 
 	if (rc || key.n == 0)
 		return rc;
-	return err_set(e, ERR_SCHEMA,
-		       "the foreign key from %.100s to %.100s can make DuckDB "
-		       "reject valid changes, which stops the sync; re-create "
-		       "%.100s without it before Synod writes",
-		       key.cells[0], key.cells[1], key.cells[0]);
+	return err_set(
+		e, ERR_SCHEMA,
+		"the foreign key from %.100s to %.100s can make DuckDB reject valid changes, "
+		"which stops the sync; "
+		"re-create %.100s without it before Synod writes",
+		key.cells[0], key.cells[1], key.cells[0]);
 }

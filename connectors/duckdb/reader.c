@@ -50,13 +50,11 @@ int mart_can_read(const struct warehouse_table *t, struct err *e)
 
 		if (f->type == VALUE_DECIMAL || f->type == VALUE_INTERVAL ||
 		    warehouse_is_untyped(f))
-			return err_set(e, ERR_SCHEMA,
-				       "the table cannot be compared because "
-				       "the source has several representations "
-				       "of the same value of key %.100s; to "
-				       "compare it, use a key that is not a "
-				       "decimal, an interval or untyped",
-				       t->columns[i].name);
+			return err_set(
+				e, ERR_SCHEMA,
+				"the table cannot be compared because the source has several representations of the same value of key %.100s; "
+				"to compare it, use a key that is not a decimal, an interval or untyped",
+				t->columns[i].name);
 	}
 	return 0;
 }
@@ -76,13 +74,12 @@ int mart_reader_open(const struct connector_target *t,
 	arena_init(&h->row_arena, ARENA_BYTES);
 	mart_own(&o, h->own);
 	if (rc == ERR_NETWORK || (rc == 0 && access(h->duck.path, F_OK)))
-		rc = err_set(e, ERR_REFUSED,
-			     "DuckDB file %.200s is not on this host, which "
-			     "runs the comparison; run sync compare on the "
-			     "node that writes the file, and for verification "
-			     "move the capture there: synodctl sync move "
-			     "SOURCE/capture --to NODE",
-			     h->duck.path);
+		rc = err_set(
+			e, ERR_REFUSED,
+			"DuckDB file %.200s is not on this host, which runs the comparison; "
+			"run sync compare on the node that writes the file, "
+			"and for verification move the capture there: synodctl sync move SOURCE/capture --to NODE",
+			h->duck.path);
 	if (rc == 0 && (rc = warehouse_read_options(&o, &settings, e)) == 0) {
 		h->mirror =
 			(struct mirror){.duck = &h->duck,

@@ -62,13 +62,15 @@ static int refuse_scan(const char *why, struct err *e)
 	    strstr(why, "Too many open files"))
 		return err_set(e, ERR_IO, "%.200s", why);
 	if (strstr(why, "Out of Memory"))
-		return err_set(e, ERR_DATA,
-			       "reading the Parquet file needs more than 1 GiB "
-			       "of memory; write it with smaller row groups");
-	return err_set(e, ERR_DATA,
-		       "the Parquet file is corrupt, encrypted or unsupported "
-		       "(%.*s); copy or export it again",
-		       (int)(len < 160 ? len : 160), why);
+		return err_set(
+			e, ERR_DATA,
+			"reading the Parquet file needs more than 1 GiB of memory; "
+			"write it with smaller row groups");
+	return err_set(
+		e, ERR_DATA,
+		"the Parquet file is corrupt, encrypted or unsupported (%.*s); "
+		"copy or export it again",
+		(int)(len < 160 ? len : 160), why);
 }
 
 static void drop_result(struct duck_scan *s)
@@ -154,9 +156,8 @@ static int read_metadata(struct duck_scan *s, struct err *e)
 	const char *wide = result_text(s, 1, 0);
 
 	return wide[0] ? err_set(e, ERR_DATA,
-				 "column %.64s is a decimal of more than 38 "
-				 "digits, which would be rounded; export it as "
-				 "a string",
+				 "column %.64s is a decimal of more than 38 digits, which would be rounded; "
+				 "export it as a string",
 				 wide)
 		       : 0;
 }
@@ -172,8 +173,8 @@ static enum duck_scan_kind select_column(const struct duck_scan *s, size_t i,
 
 	sql_add(out, i ? ", " : "SELECT ");
 	if (is_nested && !s->has_json) {
-		sql_add(out, "'this DuckDB library cannot convert nested "
-			     "values; use the build from duckdb.org'");
+		sql_add(out,
+			"'this DuckDB library cannot convert nested values; use the build from duckdb.org'");
 		return SCAN_UNREADABLE;
 	}
 	sql_add(out, "CAST(%s(#%zu) AS %s)", is_nested ? "to_json" : "", i + 1,

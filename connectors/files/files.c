@@ -27,25 +27,23 @@ static const struct connector_option options[] = {
 	/* -- as a target -- */
 	WAREHOUSE_OPTIONS,
 	{.name = "partition",
-	 .doc = "Whether to write one subdirectory per day or hour, by commit "
-		"time (UTC).",
+	 .doc = "Whether to write one subdirectory per day or hour, by commit time (UTC).",
 	 .preset = "none",
 	 .words = partitions},
 	{.name = "formulas",
-	 .doc = "Protection against CSV formula injection. For a target, guard "
-		"prefixes ' to text that a spreadsheet would evaluate. For a "
-		"source, keep never strips that prefix.",
+	 .doc = "Protection against CSV formula injection. "
+		"For a target, guard prefixes ' to text that a spreadsheet would evaluate. "
+		"For a source, keep never strips that prefix.",
 	 .preset = "guard",
 	 .words = formulas},
 	{.name = "numbers",
-	 .doc = "NDJSON targets only: text writes integers as strings, for "
-		"readers that round numbers above 2^53.",
+	 .doc = "NDJSON targets only: "
+		"text writes integers as strings, for readers that round numbers above 2^53.",
 	 .preset = "plain",
 	 .words = numbers},
 	{.name = "parquet_types",
-	 .doc = "Parquet targets only: portable (the default) writes UUIDs and "
-		"times of day as text; native uses Parquet's own types, which "
-		"Spark rejects.",
+	 .doc = "Parquet targets only: portable (the default) writes UUIDs and times of day as text; "
+		"native uses Parquet's own types, which Spark rejects.",
 	 .words = parquet_types,
 	 .level = LEVEL_FILES},
 	AWS_OPTIONS,

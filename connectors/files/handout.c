@@ -204,11 +204,11 @@ static int read_last(struct handout *j, struct value_buf *text,
 	if (rc)
 		return rc == ERR_NOTFOUND ? was_overtaken(j, e) : rc;
 	if (!decode(value_buf_view(text), r))
-		return err_set(e, ERR_CORRUPT,
-			       "%.200s/%.100s was modified after Synod wrote "
-			       "it; restore it, or remove the sync and that "
-			       "file and apply the sync again",
-			       j->store->path, name.text);
+		return err_set(
+			e, ERR_CORRUPT,
+			"%.200s/%.100s was modified after Synod wrote it; "
+			"restore it, or remove the sync and that file and apply the sync again",
+			j->store->path, name.text);
 	return 0;
 }
 
@@ -235,10 +235,10 @@ static int take_over(struct handout *j, const struct record *last,
 	int rc;
 
 	if (last->epoch > j->epoch)
-		return err_set(e, ERR_FENCED,
-			       "a newer owner of the task is writing to "
-			       "%.300s" ADVICE_FENCED,
-			       j->store->path);
+		return err_set(
+			e, ERR_FENCED,
+			"a newer owner of the task is writing to %.300s" ADVICE_FENCED,
+			j->store->path);
 	if (last->state.index < known_index)
 		return warehouse_is_elsewhere(j->store->path, e);
 	if ((rc = publish(j, last, e)) || (rc = append(j, &ours, e)) ||
@@ -285,8 +285,8 @@ int handout_add(struct handout *j, const char *name, struct bytes data,
 	if (j->names.len > STORE_GET_BYTES_MAX - HEAD_BYTES)
 		return err_set(
 			e, ERR_LIMIT,
-			"a single transaction would produce more than %zu "
-			"files; use a coarser `partition`, or split the sync",
+			"a single transaction would produce more than %zu files; "
+			"use a coarser `partition`, or split the sync",
 			j->n_parts);
 	return j->store->calls->put(j->store, part.text, data, e);
 }

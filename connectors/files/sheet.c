@@ -32,11 +32,11 @@ int sheet_lay_out(const struct warehouse_table *t,
 			all[i].type = VALUE_TEXT;
 		for (size_t j = 0; j < SHEET__OWN; j++)
 			if (strcasecmp(all[i].name, own[j].name) == 0)
-				return err_set(e, ERR_INVALID,
-					       "column name %s is reserved in "
-					       "the files; remove the table's "
-					       "column from `fields`",
-					       own[j].name);
+				return err_set(
+					e, ERR_INVALID,
+					"column name %s is reserved in the files; "
+					"remove the table's column from `fields`",
+					own[j].name);
 	}
 	*out = (struct sheet_layout){*style, *t, all, t->n + SHEET__OWN};
 	return 0;

@@ -19,8 +19,7 @@ static int fail(const struct store *s, const char *name, struct err *e)
 	const bool is_full = why == ENOSPC || why == EDQUOT || why == EFBIG;
 	const bool is_shut = why == EACCES || why == EPERM || why == EROFS;
 	const char *way_out =
-		is_full   ? "; free up disk space, and writing resumes "
-			    "automatically"
+		is_full ? "; free up disk space, and writing resumes automatically"
 		: is_shut ? "; give the user that runs synodd write access"
 			  : "";
 
@@ -206,18 +205,18 @@ int store_open(struct store *s, const struct option_source *options,
 	if (strstr(option_find(options, "path"), "://"))
 		return err_set(
 			e, ERR_INVALID,
-			"option path must be a directory or s3://BUCKET/PREFIX "
-			"(with `endpoint` for an S3-compatible server)");
+			"option path must be a directory or s3://BUCKET/PREFIX (with `endpoint` for an S3-compatible server)");
 	if (option_path(s->path, sizeof s->path, options, "path", e))
 		return e->code;
 	s->fd = open(s->path, O_DIRECTORY | O_CLOEXEC);
 	if (s->fd >= 0)
 		return 0;
 	/* This class has the task tried on other nodes. */
-	return err_set(e, errno == EACCES ? ERR_PERMISSION : ERR_NETWORK,
-		       "%.300s: %s; create the directory and make it writable "
-		       "by the user that runs synodd",
-		       s->path, strerror(errno));
+	return err_set(
+		e, errno == EACCES ? ERR_PERMISSION : ERR_NETWORK,
+		"%.300s: %s; "
+		"create the directory and make it writable by the user that runs synodd",
+		s->path, strerror(errno));
 }
 
 void store_close(struct store *s)

@@ -219,11 +219,11 @@ static int take_page(const struct store *s, struct bytes xml, struct map *out,
 		return 0;
 	if (!next_element(&xml, "<NextContinuationToken>", &text) ||
 	    !unescape(text, next) || strcmp(next, token) == 0)
-		return err_set(e, ERR_INVALID,
-			       "%.300s: a truncated listing has no new "
-			       "continuation token; use a server that supports "
-			       "ListObjectsV2",
-			       s->path);
+		return err_set(
+			e, ERR_INVALID,
+			"%.300s: a truncated listing has no new continuation token; "
+			"use a server that supports ListObjectsV2",
+			s->path);
 	memcpy(token, next, strlen(next) + 1);
 	return 1;
 }

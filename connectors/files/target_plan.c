@@ -71,11 +71,11 @@ int lake_plan_table(const struct connector_table *of,
 		.folder = arena_text(arena, folder.data, folder.len)};
 	value_buf_free(&folder);
 	if (strlen(out->folder) > FOLDER_BYTES_MAX)
-		return err_set(e, ERR_INVALID,
-			       "the name of table %.200s is too long for a "
-			       "directory (at most %d bytes, percent-encoded); "
-			       "give it a shorter name on this connection",
-			       t.name, FOLDER_BYTES_MAX);
+		return err_set(
+			e, ERR_INVALID,
+			"the name of table %.200s is too long for a directory (at most %d bytes, percent-encoded); "
+			"give it a shorter name on this connection",
+			t.name, FOLDER_BYTES_MAX);
 	return sheet_lay_out(&t, &s->style, arena, &out->layout, e);
 }
 
@@ -99,12 +99,11 @@ static void check_table(const struct connector_table *of,
 		if (strcasecmp(name, LAKE_DATE) == 0 ||
 		    (s->slot_us == LAKE_HOUR_US &&
 		     strcasecmp(name, LAKE_HOUR) == 0))
-			connector_find(out, false, of->side->table, NULL,
-				       "column %s has the same name as a "
-				       "partition key, so readers replace its "
-				       "values; turn off partition discovery "
-				       "in the reader, or remove `partition`",
-				       name);
+			connector_find(
+				out, false, of->side->table, NULL,
+				"column %s has the same name as a partition key, so readers replace its values; "
+				"turn off partition discovery in the reader, or remove `partition`",
+				name);
 	}
 }
 
@@ -145,9 +144,8 @@ static void check_folders(const struct connector_table *tables, size_t n,
 			    strcmp(tables[j].side->table, name) != 0)
 				connector_find(
 					out, true, name, NULL,
-					"the table would share directory %s "
-					"with table %s; rename one of them on "
-					"this connection",
+					"the table would share directory %s with table %s; "
+					"rename one of them on this connection",
 					t.folder, tables[j].side->table);
 	}
 }
@@ -176,8 +174,8 @@ void lake_check(const struct connector_target *t,
 		return;
 	check_folders(tables, n, &s, out);
 	connector_find(out, false, NULL, NULL,
-		       "each change is written to the files exactly once; new "
-		       "files appear every %s",
+		       "each change is written to the files exactly once; "
+		       "new files appear every %s",
 		       option_find(&o, "every"));
 	connector_find_label(out, FINDING_NOTE);
 	if (store_is_bucket(&o)) {

@@ -52,8 +52,7 @@ static struct api_limit read_rate(const struct api_reader *r,
 		api_report(
 			r, t, CONNECTOR_BAD_VALUE,
 			api_say(r, "'%.64s' is not a valid rate limit", text),
-			"write requests per period, as in 100/10s, 4/s or "
-			"5000/h");
+			"write requests per period, as in 100/10s, 4/s or 5000/h");
 	return out;
 }
 
@@ -158,10 +157,10 @@ int api_read(const Synod__Definition__Connection *connection,
 			t->text = arena_strdup(arena, o->value);
 		} else if (!connector_tree_read(t, bytes_of_text(o->value),
 						arena)) {
-			return err_set(e, ERR_INVALID,
-				       "option '%s' is not valid JSON; apply "
-				       "the definition again",
-				       o->name);
+			return err_set(
+				e, ERR_INVALID,
+				"option '%s' is not valid JSON; apply the definition again",
+				o->name);
 		}
 	}
 	api_read_tree(&r, options, &api);
@@ -290,8 +289,8 @@ int api_describe(const struct api *api, const char *name, struct arena *arena,
 			phrase_add(all, sizeof all, "%s%s", i ? ", " : "",
 				   api->services[i].name);
 		return err_set(e, ERR_NOTFOUND,
-			       "table '%.64s' does not exist; the connection's "
-			       "`tables` are %s",
+			       "table '%.64s' does not exist; "
+			       "the connection's `tables` are %s",
 			       name, all);
 	}
 	const struct service_table *s = &api->services[at];

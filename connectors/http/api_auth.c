@@ -120,12 +120,12 @@ static enum api_auth_kind read_auth_kind(const struct api_reader *r,
 		return API_AUTH_NONE;
 	for (const struct connector_tree *m = t->first; m; m = m->next)
 		if (is_auth_word(m->name) && !takes_word(method, m->name))
-			api_report(r, m, CONNECTOR_CONFLICT,
-				   api_say(r,
-					   "'%s' belongs to a different "
-					   "authentication method",
-					   m->name),
-				   ways);
+			api_report(
+				r, m, CONNECTOR_CONFLICT,
+				api_say(r,
+					"'%s' belongs to a different authentication method",
+					m->name),
+				ways);
 	for (const char *const *w = method->needs; *w; w++)
 		if (!connector_tree_at(t, *w))
 			api_report(r, t, CONNECTOR_MISSING_KEY,
@@ -151,14 +151,13 @@ static void vet_provider(const struct api_reader *r,
 {
 	if (r->is_new && url && !strcmp(login->text, "jira") &&
 	    strstr(url, ".atlassian.net"))
-		api_report(r, login, CONNECTOR_CONFLICT,
-			   "Jira does not accept OAuth tokens at the site's "
-			   "own address",
-			   api_say(r,
-				   "write url: https://api.atlassian.com/ex/"
-				   "jira/CLOUD_ID; the ID is shown at "
-				   "%.100s/_edge/tenant_info",
-				   url));
+		api_report(
+			r, login, CONNECTOR_CONFLICT,
+			"Jira does not accept OAuth tokens at the site's own address",
+			api_say(r,
+				"write url: https://api.atlassian.com/ex/jira/CLOUD_ID; "
+				"the ID is shown at %.100s/_edge/tenant_info",
+				url));
 }
 
 /* Older versions read the token_url of plain client credentials, and accept no

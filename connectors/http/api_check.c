@@ -24,21 +24,20 @@ static void check_source(const struct use *u)
 
 	if (s->is_push)
 		say(u, true,
-		    "a table with `push` has no records to read, so it can "
-		    "only be a target ('to')");
+		    "a table with `push` has no records to read, so it can only be a target ('to')");
 	else if (!s->can_list && !u->t->webhook.header)
 		say(u, true,
-		    "the table's changes cannot be captured; add `changes` or "
-		    "`webhook`");
+		    "the table's changes cannot be captured; "
+		    "add `changes` or `webhook`");
 	else if (!s->can_list && !u->t->webhook.takes_payload)
 		say(u, false,
-		    "the table has no `changes` request, so existing records "
-		    "and those whose webhook is lost are not captured");
+		    "the table has no `changes` request, "
+		    "so existing records and those whose webhook is lost are not captured");
 	if (!u->t->webhook.takes_payload || s->can_get || s->omits)
 		return;
 	say(u, false,
-	    "in a new sync, a field that an event omits keeps its value; if "
-	    "the sender omits empty fields, set `omits_empty: true`");
+	    "in a new sync, a field that an event omits keeps its value; "
+	    "if the sender omits empty fields, set `omits_empty: true`");
 	connector_find_label(u->out, FINDING_NOTE);
 }
 
@@ -55,34 +54,29 @@ static void check_target(const struct use *u)
 	}
 	if (!s->can_get)
 		say(u, is_two_way,
-		    "the table has no `get` request, so writes cannot be read "
-		    "back; add a request that reads a record by its ID");
+		    "the table has no `get` request, so writes cannot be read back; "
+		    "add a request that reads a record by its ID");
 	if (!s->can_create)
 		say(u, is_two_way,
-		    "rows cannot be inserted; add a `create` or `upsert` "
-		    "request");
+		    "rows cannot be inserted; add a `create` or `upsert` request");
 	/* Comments and associations often cannot be edited. */
 	if (!s->can_update && s->parent_field && s->key != SERVICE_KEY_PARTS)
 		say(u, false,
-		    "the table has no `update` request, so an edit on another "
-		    "side becomes a dead letter");
+		    "the table has no `update` request, so an edit on another side becomes a dead letter");
 	else if (!s->can_update && s->key != SERVICE_KEY_PARTS)
 		say(u, is_two_way,
 		    "rows cannot be updated; add an `update` request");
 	if (s->active_field && is_two_way)
 		say(u, true,
-		    "a deleted row only deactivates its record, which would "
-		    "bring the row back; use a one-way sync, or set "
-		    "`on_delete: ~` in the table's fields");
+		    "a deleted row only deactivates its record, which would bring the row back; "
+		    "use a one-way sync, or set `on_delete: ~` in the table's fields");
 	if (!s->can_delete && !s->active_field && !u->on->table->keeps_deleted)
 		say(u, false,
 		    is_two_way
-			    ? "rows cannot be deleted, so a delete becomes a "
-			      "dead letter; discard it to keep the record, or "
-			      "add a `delete` request to have records deleted"
-			    : "rows cannot be deleted, so a delete becomes a "
-			      "dead letter; set deletes: keep, or add a "
-			      "`delete` request to have records deleted");
+			    ? "rows cannot be deleted, so a delete becomes a dead letter; "
+			      "discard it to keep the record, or add a `delete` request to have records deleted"
+			    : "rows cannot be deleted, so a delete becomes a dead letter; "
+			      "set deletes: keep, or add a `delete` request to have records deleted");
 }
 
 static bool has_match(const struct service_table *s)
@@ -107,10 +101,8 @@ static void check_pairing(const struct use *u)
 	} else if (!pairs && s->can_create) {
 		connector_find(
 			u->out, false, s->name, NULL,
-			"%s, so rows that already "
-			"exist on both sides will be duplicated; name the "
-			"fields "
-			"that identify them, as in match: [email]",
+			"%s, so rows that already exist on both sides will be duplicated; "
+			"name the fields that identify them, as in match: [email]",
 			s->key == SERVICE_KEY_MARK
 				? "only records that Synod creates store a key"
 				: "the records do not store a key");
@@ -120,8 +112,8 @@ static void check_pairing(const struct use *u)
 	    !u->t->update.method)
 		say(u, false,
 		    "records created in the API cannot be assigned their key, "
-		    "which `upsert` needs to find them; add an `update` "
-		    "request");
+		    "which `upsert` needs to find them; "
+		    "add an `update` request");
 }
 
 static void check_key_parts(const struct use *u)
@@ -145,8 +137,8 @@ static void check_key_parts(const struct use *u)
 	if (n_keys != s->n_key_parts || n_parts != n_keys)
 		connector_find(
 			u->out, true, s->name, NULL,
-			"the sync's key is not the table's key (%s); map "
-			"these fields to a primary key of as many columns",
+			"the sync's key is not the table's key (%s); "
+			"map these fields to a primary key of as many columns",
 			names);
 }
 
@@ -161,11 +153,11 @@ static void check_key(const struct use *u)
 		is_same &= (t->fields[i]->is_key != 0) ==
 			   (strcmp(u->on->side->columns[i], key) == 0);
 	if (!is_same)
-		connector_find(u->out, true, u->s->name, NULL,
-			       "the sync's key is not the table's key '%.64s'; "
-			       "map it to a single-column primary key, as in "
-			       "key: { db: id, api: %.64s }",
-			       key, key);
+		connector_find(
+			u->out, true, u->s->name, NULL,
+			"the sync's key is not the table's key '%.64s'; "
+			"map it to a single-column primary key, as in key: { db: id, api: %.64s }",
+			key, key);
 }
 
 /* What happens to the other sides' values of a field that updates do not send.
@@ -180,13 +172,11 @@ static const char *unwritten_effect(const struct use *u,
 	    u->s->key == SERVICE_KEY_PARTS)
 		return NULL;
 	if (f->writes == SERVICE_AT_CREATE)
-		return "has `write: create`, so later edits on other sides do "
-		       "not reach the API";
+		return "has `write: create`, so later edits on other sides do not reach the API";
 	if (side->is_source)
-		return "has `write: never`, so the API's value overwrites the "
-		       "other sides, also in rows that they created";
-	return "has `write: never`, so it is replicated only to the other "
-	       "targets";
+		return "has `write: never`, "
+		       "so the API's value overwrites the other sides, also in rows that they created";
+	return "has `write: never`, so it is replicated only to the other targets";
 }
 
 static void check_unwritten(const struct use *u)
@@ -234,16 +224,12 @@ static bool may_create_twice(const struct use *u)
 static const char *promise_of(const struct use *u)
 {
 	if (u->s->is_push)
-		return "at least once: a message can be delivered again, with "
-		       "the same webhook-id";
+		return "at least once: a message can be delivered again, with the same webhook-id";
 	if (!u->on->side->is_target)
-		return "read-only: Synod writes only the key of a new record "
-		       "to the API";
+		return "read-only: Synod writes only the key of a new record to the API";
 	if (u->s->is_guarded)
-		return "guarded: the API rejects a write that would overwrite "
-		       "an edit Synod has not seen";
-	return "window: an edit of the same field between Synod's read and its "
-	       "write is overwritten";
+		return "guarded: the API rejects a write that would overwrite an edit Synod has not seen";
+	return "window: an edit of the same field between Synod's read and its write is overwritten";
 }
 
 static void tell_promise(const struct use *u)
@@ -252,18 +238,18 @@ static void tell_promise(const struct use *u)
 	bool is_target = u->on->side->is_target;
 	bool gives_keys = s->key == SERVICE_KEY_FIELD && s->can_update;
 
-	connector_find(u->out, false, s->name, NULL, "%s%s%s",
-		       is_target || gives_keys
-			       ? promise_of(u)
-			       : "read-only: Synod writes nothing to the API",
-		       is_target && may_need_person(s)
-			       ? "; a create whose response is lost may need a "
-				 "manual decision"
-			       : "",
-		       is_target && may_create_twice(u)
-			       ? "; after a restore from a disk snapshot, "
-				 "newer records may be created twice"
-			       : "");
+	connector_find(
+		u->out, false, s->name, NULL, "%s%s%s",
+		is_target || gives_keys
+			? promise_of(u)
+			: "read-only: Synod writes nothing to the API",
+		is_target && may_need_person(s)
+			? "; a create whose response is lost may need a manual decision"
+			: "",
+		is_target && may_create_twice(u)
+			? "; after a restore from a disk snapshot, "
+			  "newer records may be created twice"
+			: "");
 	connector_find_label(u->out, FINDING_NOTE);
 }
 
@@ -277,8 +263,7 @@ static void note_merges(const struct use *u)
 	    s->key == SERVICE_KEY_FIELD || s->key == SERVICE_KEY_PARTS)
 		return;
 	say(u, false,
-	    "if a merge gives a record a new ID, its row is replaced "
-	    "and loses any unreplicated columns; "
+	    "if a merge gives a record a new ID, its row is replaced and loses any unreplicated columns; "
 	    "to keep them, store the key with key: { field: NAME }");
 	connector_find_label(u->out,
 			     FINDING_NOTE | FINDING_FIRST | FINDING_ALIKE);
@@ -297,11 +282,10 @@ static void check_table(const struct use *u)
 	} else if (side->is_source && !u->on->is_two_way && has_match(u->s)) {
 		connector_find(
 			u->out, false, u->s->name, NULL,
-			"`match` links records to existing rows only if the "
-			"sync is new, has one database as its target, and "
-			"shares these tables with no other sync; see synodctl "
-			"link report -f FILE, because each unmatched record "
-			"becomes a new row");
+			"`match` links records to existing rows only if the sync is new, "
+			"has one database as its target, "
+			"and shares these tables with no other sync; "
+			"see synodctl link report -f FILE, because each unmatched record becomes a new row");
 		connector_find_label(u->out, FINDING_NOTE | FINDING_FIRST);
 	}
 	if (u->s->key == SERVICE_KEY_PARTS)
@@ -311,8 +295,8 @@ static void check_table(const struct use *u)
 	check_unwritten(u);
 	if (side->n_holds > 0)
 		say(u, true,
-		    "an API does not support row filters; remove `holds`, and "
-		    "select records with `changes` or `skip`");
+		    "an API does not support row filters; "
+		    "remove `holds`, and select records with `changes` or `skip`");
 	for (size_t i = from; i < u->out->n; i++)
 		if (u->out->list[i].is_fatal)
 			return;
@@ -328,10 +312,10 @@ void api_check(const struct api *api, const struct connector_table *tables,
 		if (at < api->n_tables)
 			api_check_links(api, tables, n, i, out);
 		if (at == api->n_tables)
-			connector_find(out, true, tables[i].side->table, NULL,
-				       "the table is not described in the "
-				       "connection's `tables`; add it there, "
-				       "or correct its name");
+			connector_find(
+				out, true, tables[i].side->table, NULL,
+				"the table is not described in the connection's `tables`; "
+				"add it there, or correct its name");
 		else
 			check_table(&(struct use){&tables[i],
 						  &api->services[at],

@@ -39,11 +39,11 @@ static void check_lookup(const struct check *c, const struct service_field *f)
 				f->writes != SERVICE_NEVER;
 
 	if (!of->can_list && (!of->can_get || (is_written && !of->can_search)))
-		connector_find(c->out, true, c->s->name, NULL,
-			       "field '%.64s' is looked up in table '%.64s', "
-			       "which cannot be searched; give that table "
-			       "`changes`, or both `get` and `search`",
-			       f->name, of->name);
+		connector_find(
+			c->out, true, c->s->name, NULL,
+			"field '%.64s' is looked up in table '%.64s', which cannot be searched; "
+			"give that table `changes`, or both `get` and `search`",
+			f->name, of->name);
 }
 
 /* Existing records of a table with `only: referenced` are in no initial load,
@@ -61,13 +61,13 @@ static void check_existing(const struct check *c, const char *table)
 		may_duplicate &= !of->fields[i].is_matched;
 	if (!may_duplicate)
 		return;
-	connector_find(c->out, false, of->name, NULL,
-		       "a record that already exists in the API will be "
-		       "duplicated when its row arrives from another side; %s"
-		       "name the fields that identify it, as in match: [email]",
-		       of->key == SERVICE_KEY_FIELD
-			       ? "store the same key on both sides first, or "
-			       : "");
+	connector_find(
+		c->out, false, of->name, NULL,
+		"a record that already exists in the API will be duplicated when its row arrives from another side; "
+		"%sname the fields that identify it, as in match: [email]",
+		of->key == SERVICE_KEY_FIELD
+			? "store the same key on both sides first, or "
+			: "");
 	connector_find_label(c->out, FINDING_FIRST);
 }
 
@@ -77,29 +77,28 @@ static void check_reference(const struct check *c, size_t field)
 	const struct api_reference *r = &c->t->fields[field].reference;
 
 	if (!r->translates)
-		connector_find(c->out, false, c->s->name, NULL,
-			       "field '%.64s' is copied as the API's own IDs "
-			       "of table '%.64s', which mean nothing on the "
-			       "other sides; to replicate that table's keys "
-			       "instead, give the field `translate: true` in "
-			       "the connection's `tables`",
-			       f->name, r->table);
+		connector_find(
+			c->out, false, c->s->name, NULL,
+			"field '%.64s' is copied as the API's own IDs of table '%.64s', "
+			"which mean nothing on the other sides; "
+			"to replicate that table's keys instead, "
+			"give the field `translate: true` in the connection's `tables`",
+			f->name, r->table);
 	else if (r->flaw)
-		connector_find(c->out, true, c->s->name, NULL,
-			       "the references of field '%.64s' cannot be "
-			       "translated: %s; correct its `references` and "
-			       "`by`",
-			       f->name, r->flaw);
+		connector_find(
+			c->out, true, c->s->name, NULL,
+			"the references of field '%.64s' cannot be translated: %s; "
+			"correct its `references` and `by`",
+			f->name, r->flaw);
 	else if (r->by)
 		check_lookup(c, f);
 	else if (!find_side(c, r->table))
 		connector_find(
 			c->out, true, c->s->name, NULL,
-			"field '%.64s' holds the API's own IDs of table "
-			"'%.64s', which is in no sync; add that table to the "
-			"sync, or in the connection's `tables` give the field "
-			"`by: FIELD` to replicate a natural key such as an "
-			"email address, or `translate: false` to copy the IDs",
+			"field '%.64s' holds the API's own IDs of table '%.64s', which is in no sync; "
+			"add that table to the sync, "
+			"or in the connection's `tables` give the field `by: FIELD` to replicate a natural key such as an email address, "
+			"or `translate: false` to copy the IDs",
 			f->name, r->table);
 	else
 		check_existing(c, r->table);
@@ -118,19 +117,19 @@ static void note_unguarded(const struct check *c, size_t field)
 	const struct service_table *of = &c->api->services[f->reference->table];
 
 	if (!parent && has_natural_key && c->side->is_source)
-		connector_find(c->out, false, c->s->name, NULL,
-			       "field '%.64s' is not captured again if '%.64s' "
-			       "changes in table '%.64s'; verify and repair "
-			       "after such a change",
-			       f->name, r->by, r->table);
+		connector_find(
+			c->out, false, c->s->name, NULL,
+			"field '%.64s' is not captured again if '%.64s' changes in table '%.64s'; "
+			"verify and repair after such a change",
+			f->name, r->by, r->table);
 	else if (parent && parent->is_target && of->can_delete &&
 		 !of->active_field && !r->is_many &&
 		 (has_natural_key || !is_mapped(c, field)))
-		connector_find(c->out, false, c->s->name, NULL,
-			       "field '%.64s' does not hold back deletes in "
-			       "table '%.64s'; if the API cascades them, map "
-			       "the field without `by`",
-			       f->name, r->table);
+		connector_find(
+			c->out, false, c->s->name, NULL,
+			"field '%.64s' does not hold back deletes in table '%.64s'; "
+			"if the API cascades them, map the field without `by`",
+			f->name, r->table);
 	else
 		return;
 	connector_find_label(c->out, FINDING_NOTE);
@@ -143,18 +142,19 @@ static void check_parent(const struct check *c)
 	const Synod__Definition__Side *side = find_side(c, parent);
 
 	if (!is_mapped(c, field))
-		connector_find(c->out, true, c->s->name, NULL,
-			       "the sync does not map field '%.64s', which "
-			       "says to which record of table '%.64s' a row "
-			       "belongs; add it to the sync's `fields`",
-			       c->s->fields[field].name, parent);
+		connector_find(
+			c->out, true, c->s->name, NULL,
+			"the sync does not map field '%.64s', "
+			"which says to which record of table '%.64s' a row belongs; "
+			"add it to the sync's `fields`",
+			c->s->fields[field].name, parent);
 	else if (side && !side->is_source && c->side->is_source &&
 		 c->s->has_child_ids)
-		connector_find(c->out, true, c->s->name, NULL,
-			       "the table's changes are found through table "
-			       "'%.64s', which is only written; make that "
-			       "table a source too",
-			       parent);
+		connector_find(
+			c->out, true, c->s->name, NULL,
+			"the table's changes are found through table '%.64s', which is only written; "
+			"make that table a source too",
+			parent);
 }
 
 void api_check_links(const struct api *api, const struct connector_table *all,
@@ -176,10 +176,10 @@ void api_check_links(const struct api *api, const struct connector_table *all,
 			note_unguarded(&c, i);
 		if (c.s->fields[i].is_private && c.t->privacy.when.path &&
 		    c.side->is_source && !is_mapped(&c, i))
-			connector_find(out, true, c.s->name, NULL,
-				       "the sync does not map field 'private', "
-				       "so private records would become "
-				       "public; add it to the sync's `fields`");
+			connector_find(
+				out, true, c.s->name, NULL,
+				"the sync does not map field 'private', so private records would become public; "
+				"add it to the sync's `fields`");
 	}
 	if (c.t->parent_field && c.t->fields[c.t->parent_field].reference.table)
 		check_parent(&c);

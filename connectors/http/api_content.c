@@ -84,10 +84,10 @@ static void check_format(const struct content *c, size_t i,
 		conflict(c, as, "'as' requires 'format'",
 			 "add the format in which the API stores the text");
 	if (format && (i == 0 || c->columns[i].type != VALUE_TEXT))
-		conflict(c, format,
-			 "only a text field that is not the key can have a "
-			 "format",
-			 "remove `format`, or the field's `type`");
+		conflict(
+			c, format,
+			"only a text field that is not the key can have a format",
+			"remove `format`, or the field's `type`");
 	if (i && i == c->t->mark_field && c->columns[i].format == RICHTEXT_ADF)
 		conflict(c, format,
 			 "a field of format adf cannot hold the key marker",
@@ -96,10 +96,10 @@ static void check_format(const struct content *c, size_t i,
 		if (c->columns[k].is_byline &&
 		    c->t->fields[k].byline.field == i &&
 		    c->columns[i].as == RICHTEXT_HTML)
-			conflict(c, as,
-				 "a field with a byline cannot be synced as "
-				 "html",
-				 "write as: markdown or as: text");
+			conflict(
+				c, as,
+				"a field with a byline cannot be synced as html",
+				"write as: markdown or as: text");
 }
 
 static int64_t read_max(const struct content *c,
@@ -197,14 +197,14 @@ static void read_upload(const struct content *c,
 		conflict(c, tree, "'upload' requires a file field",
 			 "add a field with `file`");
 	if (u->call.method && (!u->token || !api_names(create, "token")))
-		conflict(c, tree, "the token of the upload is not used",
-			 "give its path as `token`, and put {token} into the "
-			 "body of `create`");
+		conflict(
+			c, tree, "the token of the upload is not used",
+			"give its path as `token`, and put {token} into the body of `create`");
 	if (!u->call.method && (u->token || u->id || create->body))
-		conflict(c, tree,
-			 "'token', 'id' and a body require the upload's 'call'",
-			 "add `call`, or remove them to send the file with "
-			 "`create`");
+		conflict(
+			c, tree,
+			"'token', 'id' and a body require the upload's 'call'",
+			"add `call`, or remove them to send the file with `create`");
 	if (create->max > 1 || c->t->upsert.method)
 		conflict(c, tree, "files cannot be batched or upserted",
 			 "remove `max` from `create`, and remove `upsert`");
@@ -227,11 +227,10 @@ static void read_uploads(const struct content *c)
 	}
 	if (c->s->file_field && c->s->can_create &&
 	    !connector_tree_at(create, "upload"))
-		conflict(
-			c, create ? create : c->tree,
-			"a table with a file field needs 'upload' in 'create'",
-			"write upload: { form: NAME } for a multipart form, or "
-			"upload: {} to send the file as the body");
+		conflict(c, create ? create : c->tree,
+			 "a table with a file field needs 'upload' in 'create'",
+			 "write upload: { form: NAME } for a multipart form, "
+			 "or upload: {} to send the file as the body");
 }
 
 void api_read_content(const struct api_reader *r,

@@ -33,10 +33,10 @@ static const char *find_target(const struct api_reader *r,
 		return api_say(r, "table '%.64s' has no field '%.64s'", s->name,
 			       wanted->by);
 	if (s->has_child_ids || (s->key == SERVICE_KEY_PARTS && !wanted->by))
-		return api_say(r,
-			       "a record of table '%.64s' cannot be identified "
-			       "by one ID",
-			       s->name);
+		return api_say(
+			r,
+			"a record of table '%.64s' cannot be identified by one ID",
+			s->name);
 	if (api->tables[table].fields[by].reference.table)
 		return api_say(r, "field '%.64s' is a reference itself",
 			       s->fields[by].name);

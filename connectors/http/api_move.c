@@ -117,11 +117,12 @@ const char *api_refuse_move(const Synod__Definition__Connection *old,
 	snprintf(word, sizeof word, "m%08" PRIx32, (uint32_t)m.digest);
 	if (!m.table || (is.moved && strstr(is.moved, word)))
 		return NULL;
-	snprintf(text, sizeof text,
-		 "the IDs in its ID map may now refer to other records. If the "
-		 "records or keys are different, rename the connection; if the "
-		 "same records have a new address, add `moved: %s` next to its "
-		 "`type`. Table %.64s%s: %.200s -> %.200s",
-		 word, m.table, m.n > 1 ? ", among others" : "", m.from, m.to);
+	snprintf(
+		text, sizeof text,
+		"the IDs in its ID map may now refer to other records. "
+		"If the records or keys are different, rename the connection; "
+		"if the same records have a new address, add `moved: %s` next to its `type`. "
+		"Table %.64s%s: %.200s -> %.200s",
+		word, m.table, m.n > 1 ? ", among others" : "", m.from, m.to);
 	return arena_strdup(arena, text);
 }

@@ -75,10 +75,10 @@ static struct nested read_nested(const struct api_reader *r,
 			   "`delete`, `query` and `get` apply only to a list",
 			   "add `members`, or remove them");
 	if (out.n_members && (!out.path || out.update))
-		api_report(r, tree, CONNECTOR_CONFLICT,
-			   "a list needs a `path`, and cannot have `update`",
-			   "a list is replaced by `create`, together with "
-			   "`delete` or `query`");
+		api_report(
+			r, tree, CONNECTOR_CONFLICT,
+			"a list needs a `path`, and cannot have `update`",
+			"a list is replaced by `create`, together with `delete` or `query`");
 	return out;
 }
 
@@ -98,16 +98,15 @@ static void vet_list(const struct api_reader *r,
 	if (!has_item || f->reference.is_many ||
 	    (f->reference.table && (!f->reference.by || list->get.method)))
 		api_report(r, at, CONNECTOR_CONFLICT,
-			   "a reference in a list needs `item` and `by`, and "
-			   "works with neither `many` nor the list's `get`",
+			   "a reference in a list needs `item` and `by`, "
+			   "and works with neither `many` nor the list's `get`",
 			   "name the member that holds the ID, as in { "
 			   "references: products, by: code, item: sku }");
 	if (column->writes == SERVICE_ALWAYS && !list->remove && !list->query)
-		api_report(r, at, CONNECTOR_CONFLICT,
-			   "an update would add the list's records a second "
-			   "time",
-			   "give the list `delete` or `query`, or give the "
-			   "field write: create or write: never");
+		api_report(
+			r, at, CONNECTOR_CONFLICT,
+			"an update would add the list's records a second time",
+			"give the list `delete` or `query`, or give the field write: create or write: never");
 }
 
 static void connect_field(const struct api_reader *r,

@@ -43,10 +43,8 @@ static void put_login_hint(const char *name, FILE *out)
 		if (!strncmp(name, *p, strlen(*p)))
 			(void)fprintf(
 				out,
-				"    # To grant access in a browser with "
-				"synodctl connection login, use:\n"
-				"    # auth: { login: %s, client: ID, secret: "
-				"secret://%s }\n",
+				"    # To grant access in a browser with synodctl connection login, use:\n"
+				"    # auth: { login: %s, client: ID, secret: secret://%s }\n",
 				*p, *p);
 }
 
@@ -58,8 +56,8 @@ static void put_key_hint(const struct connector_tree *tables, FILE *out)
 		if (!key || key->kind != CONNECTOR_TREE_MAPPING)
 			continue;
 		fprintf(out,
-			"    # Keys are UUIDs. If your table has an integer "
-			"key, use:\n"
+			"    # Keys are UUIDs. "
+			"If your table has an integer key, use:\n"
 			"    # tables: { %s: { key: { new: number } } }\n",
 			m->name);
 		return;
@@ -75,10 +73,9 @@ void api_sample(const char *name, const struct connector_tree *known,
 		connector_tree_at(known, "tables");
 
 	fprintf(out,
-		"# Replace each CHANGE-ME, and set the value of each "
-		"secret://NAME with\n"
-		"# synodctl secret set NAME. The SQLite file must exist; to "
-		"create it, run:\n"
+		"# Replace each CHANGE-ME, and set the value of each secret://NAME with\n"
+		"# synodctl secret set NAME. The SQLite file must exist; "
+		"to create it, run:\n"
 		"# sqlite3 %s.db VACUUM\n"
 		"# Then run: synodctl config apply --create -f FILE\n"
 		"synod: 1\n"

@@ -96,10 +96,10 @@ static const struct api_precondition *precondition_of(const struct table *t,
 		p->when =
 			api_read_conditions(t->r, connector_tree_at(m, "when"));
 		if (is_list && m->next ? !p->follow : !p->when.path)
-			api_report(t->r, m, CONNECTOR_MISSING_KEY,
-				   "a request of 'check' decides nothing",
-				   "give the last request `when`, and each "
-				   "other one `follow`");
+			api_report(
+				t->r, m, CONNECTOR_MISSING_KEY,
+				"a request of 'check' decides nothing",
+				"give the last request `when`, and each other one `follow`");
 		*link = p;
 		link = &p->next;
 	}
@@ -170,10 +170,10 @@ static struct api_webhook webhook_of(const struct table *t)
 		return out;
 	}
 	if (n < 1 || n > 2)
-		api_report(t->r, secret, CONNECTOR_BAD_VALUE,
-			   "a webhook must have one or two secrets",
-			   "list the new secret, and the old one while it is "
-			   "still in use");
+		api_report(
+			t->r, secret, CONNECTOR_BAD_VALUE,
+			"a webhook must have one or two secrets",
+			"list the new secret, and the old one while it is still in use");
 	n = 0;
 	for (const struct connector_tree *m = secret->first; m; m = m->next)
 		out.secrets[n++ % 2] = api_text_as(t->r, API_HOW_SECRET, m);
@@ -225,10 +225,10 @@ static void read_key(struct table *t)
 		t->columns[0] = (struct service_field){.name = "synod_key",
 						       .type = VALUE_TEXT};
 		if (connector_tree_count(key) > 1)
-			api_report(t->r, key, CONNECTOR_CONFLICT,
-				   "a key that consists of fields cannot have "
-				   "other settings",
-				   "write only `of`");
+			api_report(
+				t->r, key, CONNECTOR_CONFLICT,
+				"a key that consists of fields cannot have other settings",
+				"write only `of`");
 		return;
 	}
 	if (key ? key->kind == CONNECTOR_TREE_MAPPING : has_child_ids(t)) {
@@ -243,10 +243,10 @@ static void read_key(struct table *t)
 		t->columns[0].type = d.gives_numbers ? VALUE_INT64 : VALUE_UUID;
 		t->fields[0].path = d.field;
 		if (d.field && (d.mark || d.name))
-			api_report(t->r, key, CONNECTOR_CONFLICT,
-				   "a key that is stored in a field cannot "
-				   "also have a marker or another name",
-				   "use either `field` or the other settings");
+			api_report(
+				t->r, key, CONNECTOR_CONFLICT,
+				"a key that is stored in a field cannot also have a marker or another name",
+				"use either `field` or the other settings");
 		return;
 	}
 	if (key && api_text(t->r, key) && strcmp(key->text, "id") != 0)
@@ -280,8 +280,7 @@ static void read_on_delete(struct table *t, const struct connector_tree *field,
 	if (i == 0 || f->type != VALUE_BOOL || f->writes != SERVICE_ALWAYS) {
 		api_report(
 			t->r, key, CONNECTOR_CONFLICT,
-			"'on_delete' needs a Boolean field that updates can "
-			"write",
+			"'on_delete' needs a Boolean field that updates can write",
 			"give the field `type: bool`, and remove its `write`");
 		return;
 	}
@@ -303,11 +302,11 @@ static void read_visibility(struct table *t, const struct connector_tree *field,
 		return;
 	if (i == 0 || v->field || t->columns[i].writes == SERVICE_ALWAYS ||
 	    !t->d.get.r.method || has_child_ids(t) || t->d.history.r.method) {
-		api_report(t->r, tree, CONNECTOR_CONFLICT,
-			   "this field cannot have 'public'",
-			   "it applies to one field with `write: create` or "
-			   "`never`, other than the key, in a table that has "
-			   "`changes` and `get` and no `history`");
+		api_report(
+			t->r, tree, CONNECTOR_CONFLICT,
+			"this field cannot have 'public'",
+			"it applies to one field with `write: create` or `never`, "
+			"other than the key, in a table that has `changes` and `get` and no `history`");
 		return;
 	}
 	api_read_words(t->r, api_word(words, "public")->below, tree, v);

@@ -170,15 +170,15 @@ static void vet_batch(const struct vet *v, const char *word,
 	if (!q->batch)
 		return;
 	if (q->batch->max < 2 || q->max > 1)
-		conflict(v, t,
-			 "`batch` needs a `max` above 1, and its request must "
-			 "not have one",
-			 "write the number of records per request in `batch`");
+		conflict(
+			v, t,
+			"`batch` needs a `max` above 1, and its request must not have one",
+			"write the number of records per request in `batch`");
 	if (q->guard_header || q->guard_fields || q->once || q->is_whole)
-		conflict(v, t,
-			 "a request with `guard`, `once` or `whole` cannot "
-			 "have a `batch`",
-			 "remove `batch`");
+		conflict(
+			v, t,
+			"a request with `guard`, `once` or `whole` cannot have a `batch`",
+			"remove `batch`");
 	if ((q == &v->t->get || q == &v->t->remove ||
 	     (q == &v->t->update && q->batch->body)) &&
 	    !api_names(q->batch, "id"))
@@ -199,8 +199,8 @@ static void vet_write(const struct vet *v, const char *word,
 	if (is_guarded && !connector_tree_at(v->tree, "version"))
 		conflict(v, at_or(t, "guard"),
 			 "a guard requires the table's 'version'",
-			 "name a value that changes with every update, as in "
-			 "version: updated_at or version: ETag");
+			 "name a value that changes with every update, "
+			 "as in version: updated_at or version: ETag");
 	if (q->guard_fields && !api_names(&guard, "version"))
 		conflict(v, at_or(t, "guard"),
 			 "the guard does not contain {version}",
@@ -222,17 +222,17 @@ static void vet_listing(const struct vet *v, const char *word,
 	if (!l->request.method)
 		return;
 	if (has_page && l->next == API_NEXT_NONE)
-		conflict(v, at_or(t, "call"),
-			 api_say(v->r, "'%s' contains {page} but has no 'next'",
-				 word),
-			 "set next to count, offset, or the path of the next "
-			 "page's token");
+		conflict(
+			v, at_or(t, "call"),
+			api_say(v->r, "'%s' contains {page} but has no 'next'",
+				word),
+			"set next to count, offset, or the path of the next page's token");
 	if (!has_page &&
 	    (l->next == API_NEXT_COUNT || l->next == API_NEXT_OFFSET))
-		conflict(v, at_or(t, "next"),
-			 "the request does not contain {page}",
-			 "add it where the API expects the page, as in "
-			 "?page={page}");
+		conflict(
+			v, at_or(t, "next"),
+			"the request does not contain {page}",
+			"add it where the API expects the page, as in ?page={page}");
 	if (has_cursor && !connector_tree_at(t, "cursor"))
 		conflict(v, at_or(t, "call"),
 			 api_say(v->r,
@@ -240,10 +240,10 @@ static void vet_listing(const struct vet *v, const char *word,
 				 word),
 			 "give its path in the response: cursor: PATH");
 	if (!has_cursor && l->cursor)
-		conflict(v, at_or(t, "cursor"),
-			 "the request does not contain {cursor}",
-			 "add it where the API expects it, as in "
-			 "?since={cursor}");
+		conflict(
+			v, at_or(t, "cursor"),
+			"the request does not contain {cursor}",
+			"add it where the API expects it, as in ?since={cursor}");
 }
 
 static void vet_every(const struct vet *v, const char *word, int64_t us)
@@ -282,15 +282,15 @@ static void vet_requests(const struct vet *v)
 	vet_every(v, "changes", v->s->every_us);
 	vet_every(v, "deleted", v->s->deleted_every_us);
 	if (t->upsert.method && !has_key_there)
-		conflict(v, at_or(v->tree, "upsert"),
-			 "'upsert' requires a field that stores the key",
-			 "write key: { field: NAME }, or key: id if the API "
-			 "accepts the key as its ID");
+		conflict(
+			v, at_or(v->tree, "upsert"),
+			"'upsert' requires a field that stores the key",
+			"write key: { field: NAME }, or key: id if the API accepts the key as its ID");
 	if (t->find.method && v->s->key == SERVICE_KEY_OURS)
-		conflict(v, at_or(v->tree, "find"),
-			 "'find' searches by key, but the records do not store "
-			 "one",
-			 "write key: { field: NAME } or { mark: FIELD }");
+		conflict(
+			v, at_or(v->tree, "find"),
+			"'find' searches by key, but the records do not store one",
+			"write key: { field: NAME } or { mark: FIELD }");
 	if (t->create.method && t->create.reply == API_REPLY_NONE &&
 	    v->s->key == SERVICE_KEY_OURS)
 		conflict(v, at_or(at_or(v->tree, "create"), "reply"),
@@ -310,12 +310,12 @@ static void vet_key(const struct vet *v)
 	bool is_number = type == VALUE_INT64 || type == VALUE_DECIMAL;
 	if (s->key != SERVICE_KEY_ID && type != VALUE_TEXT &&
 	    (s->gives_numbers ? !is_number : type != VALUE_UUID))
-		conflict(v, key,
-			 api_say(v->r, "a key of type %s cannot hold a new %s",
-				 value_type_name(type),
-				 s->gives_numbers ? "number" : "uuid"),
-			 "new: uuid needs uuid or text, new: number needs "
-			 "int64, decimal or text");
+		conflict(
+			v, key,
+			api_say(v->r, "a key of type %s cannot hold a new %s",
+				value_type_name(type),
+				s->gives_numbers ? "number" : "uuid"),
+			"new: uuid needs uuid or text, new: number needs int64, decimal or text");
 	if (s->key == SERVICE_KEY_FIELD && s->fields[0].writes == SERVICE_NEVER)
 		conflict(v, key,
 			 "the field that stores the key is never written",
@@ -367,11 +367,11 @@ static void vet_webhook(const struct vet *v)
 			    w->event[0] == '/' ? API_HOW_PATH : API_HOW_HEADER,
 			    at_or(t, "event"));
 	if (w->header && !w->takes_payload && !v->s->can_get)
-		conflict(v, t,
-			 "the webhook only identifies the record, but the "
-			 "table has no 'get' request to read it",
-			 "add `get`, or write take: payload if the event "
-			 "contains the record");
+		conflict(
+			v, t,
+			"the webhook only identifies the record, "
+			"but the table has no 'get' request to read it",
+			"add `get`, or write take: payload if the event contains the record");
 }
 
 static bool has_requests(const struct service_table *s)
@@ -426,11 +426,9 @@ static void vet_tables(const struct api_reader *r,
 				api_report(
 					r, t, CONNECTOR_UNKNOWN_KEY,
 					api_say(r,
-						"the ID map cannot distinguish "
-						"table '%.64s' from '%.64s'",
+						"the ID map cannot distinguish table '%.64s' from '%.64s'",
 						t->name, api->services[j].name),
-					"the names have the same hash; rename "
-					"one of them");
+					"the names have the same hash; rename one of them");
 	}
 	if (api->n_tables > LIMIT_TABLES)
 		api_report(r, tables, CONNECTOR_BAD_VALUE,
@@ -514,8 +512,9 @@ void api_vet(const struct connector_tree *options, struct arena *arena,
 	if (tables && api.n_tables > 0)
 		vet_tables(&r, tables, &api);
 	else if (!tables || tables->kind == CONNECTOR_TREE_MAPPING)
-		api_report(&r, tables ? tables : options, CONNECTOR_MISSING_KEY,
-			   api_say(&r, "'%.64s' has no tables", options->name),
-			   "describe them under `tables`, or name a built-in "
-			   "API; to list these, run synodctl connection types");
+		api_report(
+			&r, tables ? tables : options, CONNECTOR_MISSING_KEY,
+			api_say(&r, "'%.64s' has no tables", options->name),
+			"describe them under `tables`, or name a built-in API; "
+			"to list these, run synodctl connection types");
 }

@@ -29,11 +29,11 @@ static void vet_field(const struct vet *v, size_t i)
 		return;
 	if (!f->reference.table &&
 	    (f->reference.by || f->reference.is_many || f->reference.item))
-		api_report(v->r, at, CONNECTOR_MISSING_KEY,
-			   api_say(v->r, "'%.64s' has no 'references'",
-				   column->name),
-			   "`by`, `many` and `item` describe a reference; name "
-			   "its table");
+		api_report(
+			v->r, at, CONNECTOR_MISSING_KEY,
+			api_say(v->r, "'%.64s' has no 'references'",
+				column->name),
+			"`by`, `many` and `item` describe a reference; name its table");
 	if (f->reference.skips_missing &&
 	    (!f->reference.by || f->reference.is_many))
 		api_report(v->r, at, CONNECTOR_CONFLICT,
@@ -62,11 +62,11 @@ static void vet_parent(const struct vet *v)
 		return;
 	if (!parent->table || parent->by || parent->is_many ||
 	    !parent->translates || strcmp(parent->table, v->s->name) == 0)
-		conflict(v, "parent",
-			 "the parent field must refer to one record of another "
-			 "table",
-			 "give the field `references: TABLE`, without `by`, "
-			 "`many` or `translate`");
+		conflict(
+			v, "parent",
+			"the parent field must refer to one record of another table",
+			"give the field `references: TABLE`, without `by`, "
+			"`many` or `translate`");
 	if (!t->changes.request.method && !t->children.request.method &&
 	    (t->get.method || t->webhook.header))
 		conflict(v, "parent", "the child table cannot be listed",
@@ -87,22 +87,19 @@ static void vet_child_ids(const struct vet *v)
 	if (v->s->key == SERVICE_KEY_ID)
 		conflict(
 			v, "key",
-			"the IDs of a table that is listed by parent cannot be "
-			"its key",
-			"remove `key`, or store the key in a field or a "
-			"marker");
+			"the IDs of a table that is listed by parent cannot be its key",
+			"remove `key`, or store the key in a field or a marker");
 	for (const char *const *key = refused; *key; key++) {
 		const bool is_condition_only = strcmp(*key, "deleted") == 0 &&
 					       !t->deleted.request.method;
 
 		if (connector_tree_at(v->tree, *key) && !is_condition_only)
-			conflict(v, *key,
-				 api_say(v->r,
-					 "a table that is listed by parent "
-					 "cannot have '%s'",
-					 *key),
-				 "remove it; the records are read when their "
-				 "parent changes");
+			conflict(
+				v, *key,
+				api_say(v->r,
+					"a table that is listed by parent cannot have '%s'",
+					*key),
+				"remove it; the records are read when their parent changes");
 	}
 }
 
@@ -121,12 +118,10 @@ void api_vet_links(const struct api_reader *r,
 	for (size_t i = 0; i < sizeof requests / sizeof(void *); i++)
 		names_parent |= api_names(requests[i], "parent");
 	if (names_parent && !connector_tree_at(tree, "parent"))
-		conflict(&v, "parent",
-			 "a request contains {parent}, but the table has no "
-			 "'parent'",
-			 "name the field that refers to the owning record, as "
-			 "in "
-			 "parent: issue");
+		conflict(
+			&v, "parent",
+			"a request contains {parent}, but the table has no 'parent'",
+			"name the field that refers to the owning record, as in parent: issue");
 	vet_parent(&v);
 	if (s->has_child_ids)
 		vet_child_ids(&v);

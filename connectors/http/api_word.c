@@ -89,10 +89,10 @@ bool api_is_mapping(const struct api_reader *r, const struct connector_tree *t)
 {
 	if (t->kind == CONNECTOR_TREE_MAPPING)
 		return true;
-	api_report(r, t, CONNECTOR_BAD_TYPE,
-		   api_say(r, "'%.64s' must be a mapping", t->name),
-		   "write { name: value }, or one indented name: value per "
-		   "line below it");
+	api_report(
+		r, t, CONNECTOR_BAD_TYPE,
+		api_say(r, "'%.64s' must be a mapping", t->name),
+		"write { name: value }, or one indented name: value per line below it");
 	return false;
 }
 
@@ -147,10 +147,10 @@ static bool is_url(const struct api_reader *r, const struct connector_tree *t)
 		return false;
 	}
 	if (strpbrk(t->text, "?#")) {
-		api_report(r, t, CONNECTOR_SECRET,
-			   "the URL must not have a query string",
-			   "add it to the path of each request; put an API key "
-			   "in `auth`");
+		api_report(
+			r, t, CONNECTOR_SECRET,
+			"the URL must not have a query string",
+			"add it to the path of each request; put an API key in `auth`");
 		return false;
 	}
 	if (!host)
@@ -206,8 +206,7 @@ static void read_duration(const struct api_reader *r,
 		*us = 0;
 	else if (!option_duration(t->text, us))
 		refuse(r, t, "duration",
-		       "write an integer and a unit, as in 250ms, 5s, 10m, 1h "
-		       "or 7d");
+		       "write an integer and a unit, as in 250ms, 5s, 10m, 1h or 7d");
 }
 
 static void read_count(const struct api_reader *r,

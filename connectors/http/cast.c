@@ -202,8 +202,9 @@ static struct value cast_base64(struct bytes text, struct arena *arena)
 	size_t len;
 
 	if (!base64_read(text, data, &len))
-		return value_unread("the value is not valid base64; correct it "
-				    "in the API, or change the field's type");
+		return value_unread(
+			"the value is not valid base64; "
+			"correct it in the API, or change the field's type");
 	return (struct value){
 		.state = VALUE_SET, .type = VALUE_BYTES, .bytes = {data, len}};
 }
@@ -230,8 +231,8 @@ static struct value unfit(enum value_type type, const char *what,
 	char why[160];
 
 	snprintf(why, sizeof why,
-		 "%s is not a valid %s; give the field a `path` into it, or "
-		 "the type json",
+		 "%s is not a valid %s; "
+		 "give the field a `path` into it, or the type json",
 		 what, value_type_name(type));
 	return value_unread(arena_strdup(arena, why));
 }
@@ -298,14 +299,15 @@ struct value cast_value(enum value_type type, struct bytes json, int32_t zone_s,
 		return unfit(type, first == '{' ? "an object" : "a list",
 			     arena);
 	if (!path_text(json, NULL, arena, &text))
-		return value_unread("the string has an invalid escape "
-				    "sequence; correct it in the API");
+		return value_unread(
+			"the string has an invalid escape sequence; "
+			"correct it in the API");
 	if (type == VALUE_BYTES)
 		return first == '"'
 			       ? cast_base64(text, arena)
-			       : value_unread("the value is not valid base64; "
-					      "correct it in the API, or "
-					      "change the field's type");
+			       : value_unread(
+					 "the value is not valid base64; "
+					 "correct it in the API, or change the field's type");
 	if (text.len == 0 && type != VALUE_TEXT)
 		return null;
 	if (type == VALUE_INT64 || type == VALUE_UINT64)

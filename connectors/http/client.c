@@ -296,8 +296,8 @@ static void run(struct client *c, struct call *call)
 			return;
 	}
 	err_set(&c->error, ERR_CLOSED,
-		"the request was interrupted because its task or command "
-		"stopped; no action is needed");
+		"the request was interrupted because its task or command stopped; "
+		"no action is needed");
 }
 
 int client_send(struct client *c, struct client_request *requests, size_t n,

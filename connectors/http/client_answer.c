@@ -174,13 +174,14 @@ static void redirected(struct client_slot *s)
 	/* These two are also what a server says when it has done the work. */
 	if (r->is_write && (r->status == 302 || r->status == 303))
 		r->fate = CLIENT_LOST;
-	client_answer_say(s, ERR_INVALID,
-			  "status %d redirects to %s; Synod follows redirects "
-			  "only for GET, at most %d times and on the same "
-			  "server; put the new location in the definition",
-			  r->status,
-			  is_url ? client_url_show(&to, c->answers) : "nowhere",
-			  REDIRECTS_MAX);
+	client_answer_say(
+		s, ERR_INVALID,
+		"status %d redirects to %s; "
+		"Synod follows redirects only for GET, at most %d times and on the same server; "
+		"put the new location in the definition",
+		r->status,
+		is_url ? client_url_show(&to, c->answers) : "nowhere",
+		REDIRECTS_MAX);
 }
 
 /* Salesforce returns 300 if several records have the key of an upsert, which
@@ -267,8 +268,8 @@ static void answered(struct client_slot *s, struct gate_news *news)
 	} else if (r->status == 407) {
 		news->is_failed = true;
 		say_status(s, ERR_PERMISSION,
-			   "; the proxy requires authentication; check "
-			   "`proxy`, or outbound.proxy in the node file");
+			   "; the proxy requires authentication; "
+			   "check `proxy`, or outbound.proxy in the node file");
 	} else if (client_is_login(s)) {
 		token_answered(s);
 		news->is_failed = r->status >= 400;
@@ -276,10 +277,10 @@ static void answered(struct client_slot *s, struct gate_news *news)
 		again(s);
 	} else if (is_anonymous(s)) {
 		news->is_failed = true;
-		client_answer_say(s, ERR_PERMISSION,
-				  "the API rejected the credentials "
-				  "(X-Seraph-LoginReason); the token may have "
-				  "expired; check `auth`");
+		client_answer_say(
+			s, ERR_PERMISSION,
+			"the API rejected the credentials (X-Seraph-LoginReason); "
+			"the token may have expired; check `auth`");
 	} else if (r->status == 401 || r->status == 403) {
 		news->is_failed = true;
 		r->is_forbidden = r->status == 403;
@@ -320,9 +321,9 @@ static void unanswered(struct client_slot *s, struct gate_news *news)
 		client_answer_say(s, 0,
 				  "the request timed out before it was sent");
 	} else if (result->end == TRANSFER_RUNNING) {
-		client_answer_say(s, 0,
-				  "Synod canceled the request after an "
-				  "interruption or another error");
+		client_answer_say(
+			s, 0,
+			"Synod canceled the request after an interruption or another error");
 	} else if (result->end == TRANSFER_FORBIDDEN) {
 		r->is_unreachable = true;
 		client_answer_say(s, ERR_PERMISSION, "%s", result->detail);
@@ -330,10 +331,10 @@ static void unanswered(struct client_slot *s, struct gate_news *news)
 		client_answer_say(s, is_error ? s->file_error.code : 0, "%s",
 				  s->file_error.text);
 	} else if (r->is_too_large) {
-		client_answer_say(s, is_error ? ERR_LIMIT : 0,
-				  "the response is larger than %d MiB; request "
-				  "smaller pages",
-				  (int)(LIMIT_API_ANSWER_BYTES >> 20));
+		client_answer_say(
+			s, is_error ? ERR_LIMIT : 0,
+			"the response is larger than %d MiB; request smaller pages",
+			(int)(LIMIT_API_ANSWER_BYTES >> 20));
 	} else if (result->is_resend_stopped && !r->is_write &&
 		   !s->was_repeated) {
 		/* The server may have closed an idle connection just then. The

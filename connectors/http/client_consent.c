@@ -108,12 +108,12 @@ static int check_consent(const struct client *c, struct err *e)
 {
 	if (c->grant && c->grant->store)
 		return 0;
-	return err_set(e, ERR_INVALID,
-		       "connection '%s' does not use the OAuth consent flow; "
-		       "write auth: { login: PROVIDER, client: ID, secret: "
-		       "secret://NAME }, or give `authorize_url` and "
-		       "`token_url` instead of `login`",
-		       c->target.connection->name);
+	return err_set(
+		e, ERR_INVALID,
+		"connection '%s' does not use the OAuth consent flow; "
+		"write auth: { login: PROVIDER, client: ID, secret: secret://NAME }, "
+		"or give `authorize_url` and `token_url` instead of `login`",
+		c->target.connection->name);
 }
 
 /* A missing secret should be reported before the user has consented. */
@@ -140,9 +140,9 @@ int client_consent_begin(struct client *c, struct arena *arena,
 	if (check_consent(c, e) || check_secret(c, e))
 		return e->code;
 	if (!http_url_read(c->base.text, auth->authorize_url, arena, &url))
-		return err_set(e, ERR_INVALID,
-			       "`authorize_url` must be a URL such as "
-			       "https://host/path");
+		return err_set(
+			e, ERR_INVALID,
+			"`authorize_url` must be a URL such as https://host/path");
 	jwt_random_word(state);
 	jwt_random_word(verifier);
 	jwt_challenge(verifier, challenge);
@@ -186,20 +186,19 @@ int client_consent_finish(struct client *c,
 	c->answers = arena;
 	c->error.code = 0;
 	if (redeem(c, fields, client_now_us() + c->timeout_us))
-		return err_set(e, c->error.code,
-			       "could not redeem the authorization code, so "
-			       "nothing was stored: %.350s%s",
-			       c->error.text,
-			       is_refusal(c->token.request.status)
-				       ? "; check `client`, `secret` and "
-					 "`redirect_url`, and log in again "
-					 "(synodctl connection login)"
-				       : "");
+		return err_set(
+			e, c->error.code,
+			"could not redeem the authorization code, so nothing was stored: %.350s%s",
+			c->error.text,
+			is_refusal(c->token.request.status)
+				? "; check `client`, `secret` and `redirect_url`, "
+				  "and log in again (synodctl connection login)"
+				: "");
 	if (!c->token.refresh)
-		return err_set(e, ERR_INVALID,
-			       "the provider returned no refresh token, so "
-			       "nothing was stored; allow refresh tokens for "
-			       "the application, or add its offline scope, "
-			       "such as offline_access, to `scope`");
+		return err_set(
+			e, ERR_INVALID,
+			"the provider returned no refresh token, so nothing was stored; "
+			"allow refresh tokens for the application, or add its offline scope, "
+			"such as offline_access, to `scope`");
 	return grant_replace(c->grant, c->token.refresh, e);
 }

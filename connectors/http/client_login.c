@@ -67,11 +67,12 @@ static int header(struct client_slot *s, const char *name, const char *prefix,
 	explicit_bzero(line, sizeof line);
 	if (is_fit)
 		return 0;
-	return err_set(e, ERR_INVALID,
-		       "header %s cannot be sent: it contains a line break or "
-		       "another control character, or is too long; correct its "
-		       "value or secret",
-		       name);
+	return err_set(
+		e, ERR_INVALID,
+		"header %s cannot be sent: it contains a line break or another control character, "
+		"or is too long; "
+		"correct its value or secret",
+		name);
 }
 
 static int basic(struct client_slot *s, const char *user, const char *password,
@@ -81,10 +82,10 @@ static int basic(struct client_slot *s, const char *user, const char *password,
 	int len = snprintf(pair, sizeof pair, "%s:%s", user, password), rc;
 
 	if (len < 0 || (size_t)len >= sizeof pair) {
-		rc = err_set(e, ERR_LIMIT,
-			     "`user` and `password` of `auth` are too long for "
-			     "an HTTP header; check that the secret contains "
-			     "only the password");
+		rc = err_set(
+			e, ERR_LIMIT,
+			"`user` and `password` of `auth` are too long for an HTTP header; "
+			"check that the secret contains only the password");
 	} else {
 		base64_write(bytes_of_text(pair), coded);
 		coded[base64_len((size_t)len)] = '\0';

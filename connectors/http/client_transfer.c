@@ -124,9 +124,9 @@ int client_transfer_start(struct client_slot *s, struct err *e)
 	const char *method = s->request->method;
 
 	if (!*method || method[strspn(method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")])
-		return err_set(e, ERR_INVALID,
-			       "a request has an invalid HTTP method; correct "
-			       "its `call`");
+		return err_set(
+			e, ERR_INVALID,
+			"a request has an invalid HTTP method; correct its `call`");
 	s->unsent[0] = s->request->body_head;
 	s->unsent[1] = s->request->body;
 	s->unsent[2] = s->request->body_tail;

@@ -70,14 +70,14 @@ int client_url_aim(struct client_slot *s, struct err *e)
 	    (r->is_link && !r->download_max && !bring_home(c, &url)))
 		return err_set(
 			e, ERR_INVALID,
-			"a request has an invalid URL; percent-encode spaces "
-			"and other special characters in `url` and its path");
+			"a request has an invalid URL; "
+			"percent-encode spaces and other special characters in `url` and its path");
 	s->has_left_origin = !client_url_is_home(c, &url);
 	if (s->has_left_origin && !r->download_max)
 		return err_set(
 			e, ERR_INVALID,
-			"the link points to %s, but requests can go only to "
-			"the origin of `url`; correct `url` or `next`",
+			"the link points to %s, but requests can go only to the origin of `url`; "
+			"correct `url` or `next`",
 			client_url_show(&url, c->answers));
 	s->url = url;
 	return 0;

@@ -98,14 +98,14 @@ static int test_table(struct trial *t, size_t table, struct err *e)
 	if (rc)
 		return rc;
 	if (q.fate != CLIENT_ANSWERED)
-		return err_set(e, ERR_BUSY,
-			       "`limit` allowed no request within %d s; try "
-			       "again later",
-			       CONNECTOR_CALL_MS / 1000);
+		return err_set(
+			e, ERR_BUSY,
+			"`limit` allowed no request within %d s; try again later",
+			CONNECTOR_CALL_MS / 1000);
 	if (q.status / 100 != 2 && !is_get)
 		return err_set(e, ERR_INVALID,
-			       "could not list table %s (%s); check `url` and "
-			       "the table's `changes`",
+			       "could not list table %s (%s); "
+			       "check `url` and the table's `changes`",
 			       name, q.why ? q.why : "no reason was given");
 	(void)snprintf(
 		t->text, sizeof t->text, "%s %s: status %d in %" PRId64 " ms",
@@ -134,9 +134,10 @@ static int test_read(struct trial *t, struct err *e)
 		if (api->tables[i].get.method &&
 		    !api->services[i].has_child_ids)
 			return test_table(t, i, e);
-	(void)snprintf(t->text, sizeof t->text,
-		       "the secrets are set; no request was sent "
-		       "because no table has a read request");
+	(void)snprintf(
+		t->text, sizeof t->text,
+		"the secrets are set; "
+		"no request was sent because no table has a read request");
 	return test_secret(t->remote, api->auth.secret, false, e);
 }
 

@@ -228,19 +228,20 @@ static void fetch_fields(struct fetch *f)
 		has_source = true;
 		if (!fetch_source(f, &e) && !fetch_pick_lists(f, &e))
 			continue;
-		discover_note(d->out,
-			      "could not list the fields of %s (request `%s` "
-			      "of `discover.fields`): %s",
-			      d->object, f->source->title, e.text);
+		discover_note(
+			d->out,
+			"could not list the fields of %s (request `%s` of `discover.fields`): %s",
+			d->object, f->source->title, e.text);
 		/* Later requests only complete what this one lists. */
 		if (d->list.n == 0)
 			break;
 	}
 	if (!has_source)
-		discover_note(d->out,
-			      "the API's fields are not listed, because no "
-			      "request in `discover.fields` applies to %s",
-			      d->object);
+		discover_note(
+			d->out,
+			"the API's fields are not listed, "
+			"because no request in `discover.fields` applies to %s",
+			d->object);
 	if (d->list.n > 0)
 		discover_declare_fields(d);
 }
@@ -252,8 +253,8 @@ static void keep_first(void *ctx, const struct connector_problem *p)
 
 	if (!first->code)
 		err_set(first, ERR_INVALID,
-			"the connection's `discover` is not valid: %s; correct "
-			"it in the definition",
+			"the connection's `discover` is not valid: %s; "
+			"correct it in the definition",
 			p->text);
 }
 
@@ -272,8 +273,8 @@ static int read_plan(struct discover *d, struct err *e)
 					 arena))
 			return err_set(
 				e, ERR_INVALID,
-				"the connection's `discover` is not valid "
-				"JSON; correct it in the definition");
+				"the connection's `discover` is not valid JSON; "
+				"correct it in the definition");
 		discover_read(&(struct api_reader){.arena = arena,
 						   .problems = &problems},
 			      t, &d->plan);
@@ -281,12 +282,9 @@ static int read_plan(struct discover *d, struct err *e)
 	}
 	return err_set(
 		e, ERR_NOTFOUND,
-		"the API was not asked, because the connection has no "
-		"`discover`%s",
+		"the API was not asked, because the connection has no `discover`%s",
 		d->api.known
-			? "; if its built-in description has one, "
-			  "upgrade all nodes and apply the "
-			  "definition again"
+			? "; if its built-in description has one, upgrade all nodes and apply the definition again"
 			: "; add it, or write the tables and fields by hand");
 }
 
@@ -300,9 +298,8 @@ static int choose_object(struct discover *d, struct err *e)
 	if (!discover_is_object(d->object))
 		return err_set(
 			e, ERR_INVALID,
-			"the API was not asked, because an object's name "
-			"can have only ASCII letters, digits, spaces, "
-			"'_', '-' and '.'");
+			"the API was not asked, "
+			"because an object's name can have only ASCII letters, digits, spaces, '_', '-' and '.'");
 	if (d->out->is_new && discover_table_of(d, d->object))
 		return err_set(e, ERR_INVALID,
 			       "API object %s is already declared as table %s; "

@@ -300,9 +300,9 @@ static const char *link_reference(const struct table *t,
 	discover_remove(settings, "item");
 	return f->is_polymorphic
 		       ? "raw ID; it can refer to several objects"
-		       : discover_replace("raw ID; declare {object} first to "
-					  "make it a reference",
-					  "{object}", object, t->arena);
+		       : discover_replace(
+				 "raw ID; declare {object} first to make it a reference",
+				 "{object}", object, t->arena);
 }
 
 static void put_remark(struct value_buf *buf, const struct discovery_item *item,
@@ -418,10 +418,11 @@ static struct connector_tree *fill_pattern(struct discover *d)
 	     (m = discover_next(d->plan.needs, m));) {
 		if (has_field(d, m->text))
 			continue;
-		discover_note(d->out,
-			      "no table can be derived for %s, because it has "
-			      "no field %s; add that field in the system",
-			      d->object, m->text);
+		discover_note(
+			d->out,
+			"no table can be derived for %s, because it has no field %s; "
+			"add that field in the system",
+			d->object, m->text);
 		return NULL;
 	}
 	return discover_copy(NULL, d->plan.table, slot, d->out->arena);
@@ -447,12 +448,12 @@ static void fit_key(struct table *t, struct connector_tree *table,
 		t->id = text_of(table, "id") ? text_of(table, "id") : "id";
 	if (!field)
 		return;
-	discover_put(yaml,
-		     "        # The object has no field %s, so only Synod "
-		     "stores the keys. To make\n"
-		     "        # creates safe to retry, add it as a unique text "
-		     "field and run this command again.\n",
-		     field);
+	discover_put(
+		yaml,
+		"        # The object has no field %s, so only Synod stores the keys. "
+		"To make\n"
+		"        # creates safe to retry, add it as a unique text field and run this command again.\n",
+		field);
 	discover_remove(key, "field");
 	discover_remove(table, "upsert");
 	discover_remove(table, "find");

@@ -311,11 +311,10 @@ void discover_vet(const struct api_reader *r, const struct connector_tree *t)
 		return;
 	discover_read(r, t, &plan);
 	if (plan.object && !strstr(plan.object, "{object}"))
-		api_report(r, connector_tree_at(t, "object"),
-			   CONNECTOR_BAD_VALUE,
-			   "'object' does not contain {object}",
-			   "write the text around the object's name in a "
-			   "request, as in '/items/{object}/'");
+		api_report(
+			r, connector_tree_at(t, "object"), CONNECTOR_BAD_VALUE,
+			"'object' does not contain {object}",
+			"write the text around the object's name in a request, as in '/items/{object}/'");
 	vet_types(r, field, plan.types);
 	for (size_t i = 0; i < plan.n_sources; i++) {
 		vet_types(r, field, plan.sources[i].types);

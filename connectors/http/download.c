@@ -61,9 +61,10 @@ static int make_request(const struct api_file *f, const struct record *r,
 	if (r->file_link.len == 0)
 		return err_set(
 			e, ERR_DATA,
-			"the record has no link at `%s`; if the link is "
-			"elsewhere, correct `url` in the table's `file` and "
-			"run synodctl config apply, and Synod tries again",
+			"the record has no link at `%s`; "
+			"if the link is elsewhere, "
+			"correct `url` in the table's `file` and run synodctl config apply, "
+			"and Synod tries again",
 			f->url);
 	q->method = "GET";
 	q->path = arena_text(arena, r->file_link.data, r->file_link.len);
@@ -73,12 +74,13 @@ static int make_request(const struct api_file *f, const struct record *r,
 
 static int too_large(const struct api_file *f, struct err *e)
 {
-	return err_set(e, ERR_DATA,
-		       "it is larger than %" PRId64
-		       " bytes; to replicate it as it is, raise `max` in the "
-		       "table's `file` (up to 250MiB) and run synodctl config "
-		       "apply, and Synod tries again",
-		       f->max_bytes);
+	return err_set(
+		e, ERR_DATA,
+		"it is larger than %" PRId64
+		" bytes; to replicate it as it is, "
+		"raise `max` in the table's `file` (up to 250MiB) and run synodctl config apply, "
+		"and Synod tries again",
+		f->max_bytes);
 }
 
 static int fetch(struct remote *remote, const struct service_call *call,
@@ -104,11 +106,11 @@ static int fetch(struct remote *remote, const struct service_call *call,
 		return err_set(e, ERR_NETWORK, "%s", q.why);
 	/* A server may answer with its login page, and status 200. */
 	if (r->file_bytes >= 0 && q.intake->len != (uint64_t)r->file_bytes)
-		return err_set(e, ERR_NETWORK,
-			       "received %" PRIu64 " bytes instead of %" PRId64
-			       "; Synod retries, and if this persists, check "
-			       "`url` and `size` in the table's `file`",
-			       q.intake->len, r->file_bytes);
+		return err_set(
+			e, ERR_NETWORK,
+			"received %" PRIu64 " bytes instead of %" PRId64
+			"; Synod retries, and if this persists, check `url` and `size` in the table's `file`",
+			q.intake->len, r->file_bytes);
 	return 1;
 }
 

@@ -144,11 +144,9 @@ static void tell_polling(const struct api *api, const struct usage *all,
 		if (percent > WARN_PERCENT)
 			connector_find(
 				out, false, NULL, NULL,
-				"idle polling alone needs %.0f%% of `limit`%s"
-				"%.64s (%s of %s requests a day), so changes "
-				"will be delayed; lengthen `every` in the "
-				"tables' `changes` and `deleted`, or raise "
-				"`limit`",
+				"idle polling alone needs %.0f%% of `limit`%s%.64s (%s of %s requests a day), "
+				"so changes will be delayed; "
+				"lengthen `every` in the tables' `changes` and `deleted`, or raise `limit`",
 				percent, of, part, COUNT(polls),
 				COUNT(allowed));
 	}
@@ -311,9 +309,9 @@ static void put_child_reads(char *text, const struct usage *u)
 			   ", and %s per 10,000 parents for verification",
 			   COUNT(u->verifications * RECORDS));
 	if (u->is_source)
-		phrase_add(text, CONNECTOR_TEXT_MAX,
-			   "; 1 per loaded or changed parent; 1 per captured "
-			   "change");
+		phrase_add(
+			text, CONNECTOR_TEXT_MAX,
+			"; 1 per loaded or changed parent; 1 per captured change");
 }
 
 static void tell_table(const struct usage *u, struct connector_findings *out)

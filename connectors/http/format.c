@@ -61,10 +61,11 @@ int format_write(const struct service_field *column, struct value *v,
 		return 0;
 	if (richtext_convert((struct richtext){column->as, v->bytes},
 			     column->format, arena, &v->bytes, &why))
-		return err_set(e, ERR_DATA,
-			       "field %s contains %s, which cannot be "
-			       "converted; correct it in the source",
-			       column->name, why.text);
+		return err_set(
+			e, ERR_DATA,
+			"field %s contains %s, which cannot be converted; "
+			"correct it in the source",
+			column->name, why.text);
 	if (column->format == RICHTEXT_ADF)
 		v->type = VALUE_JSON;
 	return 0;

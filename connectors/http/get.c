@@ -119,8 +119,8 @@ static int take_lacking(const struct remote_source *from, struct asked asked,
 		if (n_rows > asked.n || (n_rows && from->request->next_link))
 			return err_set_about(
 				e, ERR_DATA, table, NULL,
-				"`get` of table %s returns records that were "
-				"not requested, or only one page of them; "
+				"`get` of table %s returns records that were not requested, "
+				"or only one page of them; "
 				"check its {id}, or lower its `max`",
 				table);
 		asked.records[i].state = asked.n == 1 && n_others
@@ -147,9 +147,8 @@ static int take_error(const struct remote_source *from, struct asked asked,
 		if (asked.records[i].state == RECORD_UNASKED)
 			return err_set_about(
 				e, ERR_DATA, table, NULL,
-				"`get` of table %s returned an error instead "
-				"of a record: %s; Synod retries, so check the "
-				"record in the API only if this persists",
+				"`get` of table %s returned an error instead of a record: %s; "
+				"Synod retries, so check the record in the API only if this persists",
 				table,
 				client_quote(from->remote->client, error,
 					     arena));
@@ -519,8 +518,8 @@ int remote_unpack(void *ctx, const struct service_call *call,
 	if (rc == 0)
 		return err_set_about(
 			e, ERR_DATA, table, NULL,
-			"the record in a webhook event matches `skip` of table "
-			"%s; it is not replicated, and no action is needed",
+			"the record in a webhook event matches `skip` of table %s; "
+			"it is not replicated, and no action is needed",
 			table);
 	*out = got;
 	return 0;

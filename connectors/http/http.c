@@ -287,9 +287,9 @@ static const char *http_refuses(const struct connector_column *column,
 		return NULL;
 	if ((type == VALUE_DATE && is_moment(to)) ||
 	    (is_moment(type) && to == VALUE_DATE))
-		return "give both sides one type; in `fields`, an API's "
-		       "timestamp can get `type: date`, with `time_of_day` if "
-		       "the API requires a time";
+		return "give both sides one type; "
+		       "in `fields`, an API's timestamp can get `type: date`, "
+		       "with `time_of_day` if the API requires a time";
 	return "the field has a different type; in the connection's `fields`, "
 	       "give it the other side's type, or text";
 }

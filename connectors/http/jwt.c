@@ -206,7 +206,7 @@ int jwt_sign(const struct jwt_assertion *a, struct value_buf *out,
 		return 0;
 	out->len = from;
 	return err_set(e, ERR_PERMISSION,
-		       "could not sign with `private_key`: %s; set the secret "
-		       "to such a key",
+		       "could not sign with `private_key`: %s; "
+		       "set the secret to such a key",
 		       why);
 }

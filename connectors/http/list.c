@@ -104,10 +104,10 @@ static int open_listing(struct lister *x, struct bytes cursor, struct err *e)
 		l->since_us = x->is_deleted ? rules->wall_us - DELETED_BACK_US
 					    : FIRST_SINCE_US;
 	else if (!listing_read(cursor, l))
-		return err_set_about(e, ERR_GAP, rules->table, NULL,
-				     "the stored cursor of `%s` of table %s "
-				     "cannot be read by this release",
-				     rules->word, rules->table);
+		return err_set_about(
+			e, ERR_GAP, rules->table, NULL,
+			"the stored cursor of `%s` of table %s cannot be read by this release",
+			rules->word, rules->table);
 	/* The pages of another request say nothing of this one. */
 	if (l->form != form)
 		*l = (struct listing){.form = form,
@@ -216,11 +216,11 @@ static int read_answer(const struct lister *x, struct listing_answer *a,
 	a->is_last = a->tells_last &&
 		     (text_is_word(last, "true") || text_is_word(last, "1"));
 	if (a->next.len > LISTING_TOKEN_MAX || a->feed.len > LISTING_TOKEN_MAX)
-		return err_set_about(e, ERR_LIMIT, x->rules.table, NULL,
-				     "`next` or `cursor` in `%s` of table %s "
-				     "is longer than %d bytes; check its path",
-				     x->rules.word, x->rules.table,
-				     LISTING_TOKEN_MAX);
+		return err_set_about(
+			e, ERR_LIMIT, x->rules.table, NULL,
+			"`next` or `cursor` in `%s` of table %s is longer than %d bytes; "
+			"check its path",
+			x->rules.word, x->rules.table, LISTING_TOKEN_MAX);
 	return 0;
 }
 
@@ -251,19 +251,18 @@ static int take_refusal(struct lister *x, struct err *e)
 			return rc < 0 ? rc : 0;
 		return err_set_about(
 			e, ERR_DATA, x->rules.table, NULL,
-			"the API always rejects the next page of `%s` of table "
-			"%s; check `next`, or set `cap` if the API limits the "
-			"rows per query: %s",
+			"the API always rejects the next page of `%s` of table %s; "
+			"check `next`, or set `cap` if the API limits the rows per query: %s",
 			x->rules.word, x->rules.table,
 			x->sent.why ? x->sent.why : "");
 	}
 	if (is_bad &&
 	    (l->feed.len || (l->is_later && (status == 410 || is_forgotten))))
-		return err_set_about(e, ERR_GAP, x->rules.table, NULL,
-				     "`%s` of table %s can no longer resume "
-				     "from the stored position: %s",
-				     x->rules.word, x->rules.table,
-				     x->sent.why ? x->sent.why : "");
+		return err_set_about(
+			e, ERR_GAP, x->rules.table, NULL,
+			"`%s` of table %s can no longer resume from the stored position: %s",
+			x->rules.word, x->rules.table,
+			x->sent.why ? x->sent.why : "");
 	return remote_refused(&x->from, x->rules.word, e);
 }
 

@@ -130,19 +130,20 @@ static int pass_cap(struct listing *l, const struct listing_rules *rules,
 		    struct err *e)
 {
 	static const char one_time[] =
-		"all of them have the same modification time; use a request "
-		"without this limit, or split the records into several tables "
-		"with a filter";
+		"all of them have the same modification time; "
+		"use a request without this limit, "
+		"or split the records into several tables with a filter";
 	struct listing_run *run = &l->run;
 	const struct listing_query *q = &run->query;
 	int64_t low_us = run->from_us, high_us = run->ends_us[run->n_ends - 1];
 
 	if (!rules->has_since || (q->is_unsorted && !rules->has_now))
-		return too_many(rules,
-				"cannot continue after them; make the request "
-				"start at {since}, and either end at {now} or "
-				"sort by `changed`, oldest first",
-				e);
+		return too_many(
+			rules,
+			"cannot continue after them; "
+			"make the request start at {since}, "
+			"and either end at {now} or sort by `changed`, oldest first",
+			e);
 	if (!rules->has_now) {
 		if (q->oldest_us == q->newest_us || low_us >= q->newest_us)
 			return too_many(rules, one_time, e);

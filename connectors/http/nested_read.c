@@ -54,9 +54,9 @@ static struct value convert_list(const struct nested *list, struct bytes json,
 		value_buf_put(&out, out.len ? "," : "[", 1);
 		if (!put_element(&out, list, w.value, zone_s, arena)) {
 			value_buf_free(&out);
-			return value_unread("a value in the list does not have "
-					    "the type of its member; correct "
-					    "that type under `members`");
+			return value_unread(
+				"a value in the list does not have the type of its member; "
+				"correct that type under `members`");
 		}
 	}
 	if (out.len == 0)
@@ -82,8 +82,7 @@ bool nested_read(const struct remote_source *from, struct bytes row,
 		if (list->more && nested_find(row, at, list->more).len)
 			values[i] = value_unread(
 				"the API returned only part of the list; "
-				"shorten the list there, or remove the field "
-				"from the sync");
+				"shorten the list there, or remove the field from the sync");
 		else if (!list->get.method)
 			values[i] = convert_list(
 				list, nested_find(row, at, list->path),

@@ -87,10 +87,11 @@ static struct bytes find_existing(const struct nested_writer *g,
 static int refuse_missing(const struct nested_writer *g,
 			  const struct nested *nested, const char *word)
 {
-	return err_set(g->e, ERR_DATA,
-		       "`nested.%s` has no `%s`, so its values cannot be "
-		       "written; add it, or set `write` on its fields",
-		       nested->name, word);
+	return err_set(
+		g->e, ERR_DATA,
+		"`nested.%s` has no `%s`, so its values cannot be written; "
+		"add it, or set `write` on its fields",
+		nested->name, word);
 }
 
 /* -- a single record ------------------------------------------------------- */
@@ -144,22 +145,23 @@ static int convert_element(const struct nested_writer *g,
 	struct arena *arena = g->form->arena;
 
 	if (element.data[0] != '{')
-		return err_set(g->e, ERR_DATA,
-			       "an element of the list for `nested.%s` is not "
-			       "a JSON object; correct it in the source",
-			       list->name);
+		return err_set(
+			g->e, ERR_DATA,
+			"an element of the list for `nested.%s` is not a JSON object; "
+			"correct it in the source",
+			list->name);
 	for (struct json_walk w = json_walk(element); json_walk_next(&w);) {
 		const struct nested_member *m =
 			find_member(list, w.name, arena);
 		struct value_buf json = {0}, all = {0};
 
 		if (!m)
-			return err_set(g->e, ERR_DATA,
-				       "`nested.%s` has no member %.*s; add it "
-				       "to `members`, or remove it in the "
-				       "source",
-				       list->name, (int)w.name.len,
-				       (const char *)w.name.data);
+			return err_set(
+				g->e, ERR_DATA,
+				"`nested.%s` has no member %.*s; "
+				"add it to `members`, or remove it in the source",
+				list->name, (int)w.name.len,
+				(const char *)w.name.data);
 		const struct value v = cast_value(
 			m->type, w.value, g->form->table->zone_s, arena);
 
@@ -197,10 +199,10 @@ static int delete_existing(struct nested_writer *g, const struct nested *list)
 	n = 0;
 	for (struct json_walk w = json_walk(existing); json_walk_next(&w);)
 		if (!path_text(w.value, list->id, g->form->arena, &ids[n++].id))
-			return err_set(g->e, ERR_DATA,
-				       "a record of `nested.%s` has no ID at "
-				       "`%s`; correct its `id`",
-				       list->name, list->id);
+			return err_set(
+				g->e, ERR_DATA,
+				"a record of `nested.%s` has no ID at `%s`; correct its `id`",
+				list->name, list->id);
 	return add_template(g, list->remove, ids, n);
 }
 

@@ -104,10 +104,10 @@ static int load_refresh(struct grant *g, struct err *e)
 			      "add -f FILE if it is not applied yet",
 			      SHELL_Q(g->connection));
 	else if (rc)
-		(void)grant_needs_login(g,
-					"this node cannot decrypt the refresh "
-					"token, as after a restore",
-					e);
+		(void)grant_needs_login(
+			g,
+			"this node cannot decrypt the refresh token, as after a restore",
+			e);
 	return rc ? ERR_PERMISSION : 0;
 }
 
@@ -197,10 +197,10 @@ int grant_acquire(struct grant *g, uint64_t rejected, struct err *e)
 	const struct grant_access *a = &g->access;
 
 	if (!g->store)
-		return err_set(e, ERR_PERMISSION,
-			       "the OAuth login is stored in the cluster, so "
-			       "only a node can use this connection; run the "
-			       "command against a node (--endpoint URL)");
+		return err_set(
+			e, ERR_PERMISSION,
+			"the OAuth login is stored in the cluster, so only a node can use this connection; "
+			"run the command against a node (--endpoint URL)");
 	/* The reverse of the order of writing: an old refresh token next to a
 	 * new access token would cause a needless refresh. */
 	load_access(g);
@@ -223,8 +223,8 @@ int grant_acquire(struct grant *g, uint64_t rejected, struct err *e)
 	if (age_us < PATIENCE_US)
 		return GRANT_WAIT;
 	return err_set(e, ERR_BUSY,
-		       "another task or node is refreshing the OAuth token; if "
-		       "it has stopped, this node takes over in %" PRId64
+		       "another task or node is refreshing the OAuth token; "
+		       "if it has stopped, this node takes over in %" PRId64
 		       " s, so no action is needed",
 		       (g->lock_us - age_us) / 1000000 + 1);
 }
@@ -246,10 +246,11 @@ static int take_tokens(struct grant *g, const struct grant_tokens *t,
 		.renew_us = t->life_us ? now_us + t->renew_us : INT64_MAX,
 		.expiry_us = t->life_us ? now_us + t->life_us : INT64_MAX};
 	if (len > LIMIT_SECRET_BYTES - HEAD_MAX)
-		return err_set(e, ERR_LIMIT,
-			       "the access token has %zu bytes, and the limit "
-			       "is %d; request fewer scopes",
-			       len, LIMIT_SECRET_BYTES - HEAD_MAX);
+		return err_set(
+			e, ERR_LIMIT,
+			"the access token has %zu bytes, and the limit is %d; "
+			"request fewer scopes",
+			len, LIMIT_SECRET_BYTES - HEAD_MAX);
 	memcpy(g->access.token, t->access, len + 1);
 	return rc;
 }

@@ -470,11 +470,11 @@ int outcome_read(const struct outcome_batch *b, struct err *e)
 	}
 	if (is_gone && b->writes[0]->op == SERVICE_CREATE &&
 	    !template_names(b->form->request, "parent"))
-		return err_set_about(e, ERR_NOTFOUND, table, NULL,
-				     "could not create records of table %s at "
-				     "this URL (%s); check `url`, the request "
-				     "and the account's permissions",
-				     table, why);
+		return err_set_about(
+			e, ERR_NOTFOUND, table, NULL,
+			"could not create records of table %s at this URL (%s); "
+			"check `url`, the request and the account's permissions",
+			table, why);
 	if (b->n > 1)
 		return take_refused_batch(b, why);
 	if (q->is_forbidden)

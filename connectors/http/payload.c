@@ -259,8 +259,8 @@ static int put_key(const struct payload_form *f, const struct service_write *w,
 	    !template_names(r, "id"))
 		return err_set(
 			e, ERR_DATA,
-			"the record does not store its key yet, so `upsert` "
-			"would create a duplicate; add an `update` request");
+			"the record does not store its key yet, so `upsert` would create a duplicate; "
+			"add an `update` request");
 	if (template_names(&(struct api_request){.path = r->path}, "key") ||
 	    f->table->fields[0].nested)
 		return 0;
@@ -310,10 +310,10 @@ static int put_guard(const struct payload_form *f,
 
 	if (!of->version.len && (r->guard_header || r->guard_fields ||
 				 template_names(r, "version")))
-		return err_set(e, ERR_DATA,
-			       "`guard` needs the record's version, but the "
-			       "API returned none; set the table's `version` "
-			       "to a value that every record has");
+		return err_set(
+			e, ERR_DATA,
+			"`guard` needs the record's version, but the API returned none; "
+			"set the table's `version` to a value that every record has");
 	if (!r->guard_fields)
 		return 0;
 	int rc = template_json(r->guard_fields, &v, &guard, e);
@@ -384,15 +384,16 @@ int payload_record(const struct payload_form *f, const struct service_write *w,
 	if (f->service->key == SERVICE_KEY_ID && !t.id.len)
 		t.id = t.key;
 	if (!t.key.len && template_names(r, "key"))
-		return err_set(e, ERR_DATA,
-			       "the request contains {key}, but the key is "
-			       "empty; give the record a key");
+		return err_set(
+			e, ERR_DATA,
+			"the request contains {key}, but the key is empty; "
+			"give the record a key");
 	if (r->is_whole && w->op == SERVICE_UPDATE &&
 	    !path_find(w->raw, NULL, &record))
 		return err_set(
 			e, ERR_DATA,
-			"the request replaces the whole record, but the record "
-			"could not be read first; add a `get` request");
+			"the request replaces the whole record, but the record could not be read first; "
+			"add a `get` request");
 	if (r->with)
 		rc = put_constants(f, &t, &record, e);
 	if (!rc && w->op != SERVICE_DELETE && w->values)
@@ -496,11 +497,11 @@ int payload_request(const struct payload_form *f, const struct service_write *w,
 		*header = (struct api_header){r->guard_header,
 					      guard_of(f, w->version)};
 		if (!header->value)
-			return err_set(e, ERR_DATA,
-				       "the record's version is not valid in "
-				       "header %s; set `version` to the value "
-				       "that this header expects",
-				       r->guard_header);
+			return err_set(
+				e, ERR_DATA,
+				"the record's version is not valid in header %s; "
+				"set `version` to the value that this header expects",
+				r->guard_header);
 	}
 	*out = q;
 	return 0;

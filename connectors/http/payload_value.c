@@ -87,8 +87,7 @@ int payload_value(struct value_buf *out, const struct value *v, bool is_quoted,
 	value_buf_free(&room);
 	return flaw ? err_set(e, ERR_DATA,
 			      "%s contains %s, which cannot be sent as JSON; "
-			      "correct it in the source, or convert it with a "
-			      "rule on the field",
+			      "correct it in the source, or convert it with a rule on the field",
 			      name, flaw)
 		    : 0;
 }

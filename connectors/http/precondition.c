@@ -141,9 +141,10 @@ static int run_check(struct check *c, const struct api_precondition *first,
 		follow(c, i, answer);
 	}
 	return refuse(c, "not sent",
-		      first->hint ? first->hint
-				  : "its `check` is not satisfied; correct "
-				    "that in the API, and replay the row");
+		      first->hint
+			      ? first->hint
+			      : "its `check` is not satisfied; "
+				"correct that in the API, and replay the row");
 }
 
 int precondition_check(struct remote *r, const struct service_call *call,

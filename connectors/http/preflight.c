@@ -69,8 +69,8 @@ static enum answer send_request(struct preflight *p, struct client_request *q)
 		return REJECTED;
 	p->has_given_up = true;
 	connector_find(p->out, false, NULL, NULL,
-		       "not all fields and permissions were checked (%s); run "
-		       "synodctl connection test later",
+		       "not all fields and permissions were checked (%s); "
+		       "run synodctl connection test later",
 		       q->why);
 	return UNKNOWN;
 }
@@ -107,11 +107,11 @@ static void check_columns(const struct preflight *p, struct bytes answer)
 		    !p->service->fields[i].is_private &&
 		    !p->service->fields[i].is_file &&
 		    is_in_no_row(p, rows, f->path))
-			connector_find(p->out, false, p->service->name, NULL,
-				       "no listed record has the field %s; "
-				       "check that it exists and that the "
-				       "account may read it",
-				       f->path);
+			connector_find(
+				p->out, false, p->service->name, NULL,
+				"no listed record has the field %s; "
+				"check that it exists and that the account may read it",
+				f->path);
 	}
 }
 
@@ -132,8 +132,8 @@ static bool check_listing(struct preflight *p)
 	if (answer == REJECTED)
 		connector_find(
 			p->out, true, p->service->name, NULL,
-			"the table cannot be listed (%s); check the "
-			"account's permissions and the table's `changes`",
+			"the table cannot be listed (%s); "
+			"check the account's permissions and the table's `changes`",
 			q.why);
 	return answer != REJECTED;
 }
@@ -160,10 +160,11 @@ static bool covers(const struct preflight *p, const struct requirement *q,
 static void report_missing(const struct preflight *p,
 			   const struct requirement *q, const char *what)
 {
-	connector_find(p->out, !q->is_optional, p->service->name, NULL,
-		       "the account needs %s; set that up, or turn this check "
-		       "off with requires: { %s: { skip: true } }",
-		       what, q->tree->name);
+	connector_find(
+		p->out, !q->is_optional, p->service->name, NULL,
+		"the account needs %s; "
+		"set that up, or turn this check off with requires: { %s: { skip: true } }",
+		what, q->tree->name);
 }
 
 /* The need for one field, or NULL if it does not apply to that field. One that
@@ -277,8 +278,8 @@ static void check_requirement(struct preflight *p,
 			api_say(&p->reader, "%s (%s)", q.denied, request.why));
 	} else if (answer == REJECTED) {
 		connector_find(p->out, false, p->service->name, NULL,
-			       "the API rejected the check '%s' (%s); check "
-			       "the account's permissions yourself",
+			       "the API rejected the check '%s' (%s); "
+			       "check the account's permissions yourself",
 			       tree->name, request.why);
 	}
 }

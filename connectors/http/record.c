@@ -202,8 +202,8 @@ static void read_key(const struct remote_source *from, struct record *r,
 	if (key->bytes.len == 0)
 		*key = (struct value){.state = VALUE_NULL};
 	else if (key->bytes.len > SERVICE_ID_MAX)
-		*key = value_unread("the key is longer than 400 bytes; shorten "
-				    "it in the API");
+		*key = value_unread(
+			"the key is longer than 400 bytes; shorten it in the API");
 }
 
 static bool is_private(const struct remote_source *from, struct bytes row,
@@ -425,8 +425,8 @@ int remote_record(const struct remote_source *from, struct bytes row,
 	}
 	if (id_flaw(r.id))
 		return err_set_about(e, ERR_DATA, service_of(from)->name, NULL,
-				     "a record of table %s has %s at `%s`; set "
-				     "`id` and `row` to the path of the ID",
+				     "a record of table %s has %s at `%s`; "
+				     "set `id` and `row` to the path of the ID",
 				     service_of(from)->name, id_flaw(r.id), id);
 	if (!is_bare && remote_holds(from, &t->deleted_where, row, arena))
 		r.state = RECORD_DELETED;

@@ -8,8 +8,8 @@
 #include "connectors/http/path.h"
 
 static const char NOT_AN_ID[] =
-	"the reference is not an ID; set the field's `path` to the ID, and use "
-	"`many` and `item` for a list";
+	"the reference is not an ID; "
+	"set the field's `path` to the ID, and use `many` and `item` for a list";
 
 static bool is_none(const struct api_field *f, struct bytes json)
 {

@@ -167,14 +167,14 @@ int remote_refused(const struct remote_source *from, const char *what,
 			what, table, why);
 	/* Many systems hide what one may not see behind a 404. */
 	if (q->status == 404 || q->status == 403)
-		return err_set_about(e, ERR_PERMISSION, table, NULL,
-				     "the `%s` request of table %s was not "
-				     "found or not permitted; check its path "
-				     "and the account's permissions: %s",
-				     what, table, why);
+		return err_set_about(
+			e, ERR_PERMISSION, table, NULL,
+			"the `%s` request of table %s was not found or not permitted; "
+			"check its path and the account's permissions: %s",
+			what, table, why);
 	return err_set_about(e, ERR_DATA, table, NULL,
-			     "the `%s` request of table %s was rejected; check "
-			     "the request: %s",
+			     "the `%s` request of table %s was rejected; "
+			     "check the request: %s",
 			     what, table, why);
 }
 
@@ -213,10 +213,11 @@ int remote_rows(const struct remote_source *from, const char *what,
 	struct bytes all, found;
 
 	if (!json_walk_whole(from->request->answer, &all))
-		return err_set_about(e, ERR_DATA, table, NULL,
-				     "the response to `%s` of table %s is not "
-				     "JSON; check `url` and `auth`",
-				     what, table);
+		return err_set_about(
+			e, ERR_DATA, table, NULL,
+			"the response to `%s` of table %s is not JSON; "
+			"check `url` and `auth`",
+			what, table);
 	found = all;
 	if (all.data[0] != '[' &&
 	    (!path_find(all, rows, &found) || found.data[0] != '['))
@@ -245,8 +246,8 @@ int remote_records(const struct remote_source *from, struct bytes rows,
 	    !flatten_rows(rows, from->shape->each, arena, &rows))
 		return err_set(
 			e, ERR_LIMIT,
-			"the records at `each` of table %s are too large for "
-			"one page; lower the page size in the table's request",
+			"the records at `each` of table %s are too large for one page; "
+			"lower the page size in the table's request",
 			from->remote->api.services[from->table].name);
 	for (struct json_walk w = json_walk(rows); json_walk_next(&w);)
 		n++;

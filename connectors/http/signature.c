@@ -100,10 +100,10 @@ int signature_with_secret(struct bytes secret, const struct bytes *pieces,
 {
 	size_t skip = sizeof KEY_PREFIX - 1;
 	if (!secret.len)
-		return err_set(e, ERR_INVALID,
-			       "the webhook secret is empty, so anyone could "
-			       "forge a signature; set it with synodctl secret "
-			       "set NAME");
+		return err_set(
+			e, ERR_INVALID,
+			"the webhook secret is empty, so anyone could forge a signature; "
+			"set it with synodctl secret set NAME");
 	if (secret.len < skip || memcmp(secret.data, KEY_PREFIX, skip) != 0) {
 		*out = signature_make(secret, pieces, n);
 		return 0;
@@ -117,10 +117,8 @@ int signature_with_secret(struct bytes secret, const struct bytes *pieces,
 	OPENSSL_cleanse(key, sizeof key);
 	return len ? 0
 		   : err_set(e, ERR_INVALID,
-			     "the webhook secret starts with %s but is not "
-			     "followed by a base64 key of 1 to %d bytes; copy "
-			     "it again and store it with synodctl secret set "
-			     "NAME",
+			     "the webhook secret starts with %s but is not followed by a base64 key of 1 to %d bytes; "
+			     "copy it again and store it with synodctl secret set NAME",
 			     KEY_PREFIX, SIGNATURE_KEY_MAX);
 }
 

@@ -202,16 +202,17 @@ static int check_value(const struct filling *f, const struct slot *s,
 	      json_walk_whole(value, &whole) && whole.len == value.len))
 		return err_set(
 			f->e, ERR_DATA,
-			"the value of {%s} is not a number; if it need not be "
-			"one, remove :number from the table's request",
+			"the value of {%s} is not a number; "
+			"if it need not be one, remove :number from the table's request",
 			words[s->word]);
 	if (place == PLACE_PATH && s->word <= WORD_KEY && value.len <= 2 &&
 	    (!value.len || memcmp(value.data, "..", value.len) == 0))
-		return err_set(f->e, ERR_DATA,
-			       "the value of {%s} is empty, \".\" or \"..\", "
-			       "which would change the meaning of the URL "
-			       "path; correct it in the source",
-			       words[s->word]);
+		return err_set(
+			f->e, ERR_DATA,
+			"the value of {%s} is empty, \".\" or \"..\", "
+			"which would change the meaning of the URL path; "
+			"correct it in the source",
+			words[s->word]);
 	return 0;
 }
 
@@ -451,8 +452,8 @@ static int put_document(const struct filling *f, const char *json,
 
 	if (!json_walk_whole(bytes_of_text(json), &whole))
 		return err_set(f->e, ERR_INVALID,
-			       "the request body is not valid JSON; correct "
-			       "`body` in the table's request");
+			       "the request body is not valid JSON; "
+			       "correct `body` in the table's request");
 	return put_json(f, whole, out);
 }
 

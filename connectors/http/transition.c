@@ -39,13 +39,12 @@ static void refuse_transition(const struct api_transition *t,
 			       (int)(now.len < SHOWN ? now.len : SHOWN),
 			       now.len ? (const char *)now.data : "");
 	}
-	(void)snprintf(why, sizeof why,
-		       "no workflow transition changes %.64s from %s to "
-		       "'%.*s'; change it in the API, or choose a value that "
-		       "the workflow allows",
-		       t->field_name, from,
-		       (int)(to.len < SHOWN ? to.len : SHOWN),
-		       to.len ? (const char *)to.data : "");
+	(void)snprintf(
+		why, sizeof why,
+		"no workflow transition changes %.64s from %s to '%.*s'; "
+		"change it in the API, or choose a value that the workflow allows",
+		t->field_name, from, (int)(to.len < SHOWN ? to.len : SHOWN),
+		to.len ? (const char *)to.data : "");
 	w->outcome = SERVICE_REFUSED;
 	w->why = arena_strdup(arena, why);
 }

@@ -152,8 +152,7 @@ static int check_file(const struct upload *u, struct err *e)
 	if (cargo_len(content) > (uint64_t)f->max_bytes)
 		return err_set(e, ERR_DATA,
 			       "the file in field %s has %" PRIu64
-			       " bytes, which is "
-			       "more than %" PRId64
+			       " bytes, which is more than %" PRId64
 			       "; raise the field's `max`, or discard this row",
 			       s->fields[s->file_field].name,
 			       cargo_len(content), f->max_bytes);
@@ -250,8 +249,9 @@ static int stage(struct upload *u, struct err *e)
 	}
 	if ((how->id && !copy_text(u, q.answer, how->id, staged->id)) ||
 	    !copy_text(u, q.answer, how->token, staged->token))
-		return refuse(u, "the response to the upload has no token or "
-				 "ID; check `token` and `id` of `upload`");
+		return refuse(u,
+			      "the response to the upload has no token or ID; "
+			      "check `token` and `id` of `upload`");
 	return 1;
 }
 

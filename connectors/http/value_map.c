@@ -29,12 +29,12 @@ static void add_member(const struct api_reader *r, struct value_map **map,
 	for (; *map; map = &(*map)->next)
 		if (is_null((*map)->member) == is_null(member) &&
 		    strcmp((*map)->member->text, member->text) == 0)
-			api_report(r, member, CONNECTOR_CONFLICT,
-				   api_say(r,
-					   "this value is already listed for "
-					   "'%.64s'",
-					   (*map)->name),
-				   "list each of the API's values once");
+			api_report(
+				r, member, CONNECTOR_CONFLICT,
+				api_say(r,
+					"this value is already listed for '%.64s'",
+					(*map)->name),
+				"list each of the API's values once");
 	*map = arena_zero(r->arena, 1, sizeof **map);
 	**map = (struct value_map){.name = name, .member = member};
 }
@@ -50,11 +50,11 @@ const struct value_map *value_map_read(const struct api_reader *r,
 		return NULL;
 	if (type != VALUE_TEXT || connector_tree_at(field, "format") ||
 	    connector_tree_at(field, "references"))
-		api_report(r, all, CONNECTOR_CONFLICT,
-			   "`values` needs a text field without `references` "
-			   "or `format`",
-			   "set `type: text` and remove those keys; the API's "
-			   "values may still be numbers");
+		api_report(
+			r, all, CONNECTOR_CONFLICT,
+			"`values` needs a text field without `references` or `format`",
+			"set `type: text` and remove those keys; "
+			"the API's values may still be numbers");
 	for (const struct connector_tree *g = all->first; g; g = g->next) {
 		const bool is_list = g->kind == CONNECTOR_TREE_LIST;
 		const struct connector_tree *first = is_list ? g->first : g;

@@ -201,11 +201,11 @@ static int take(struct pushing *p, const struct client_request *q,
 	if (q->fate == CLIENT_ANSWERED &&
 	    (q->status == 404 || q->status == 405 || q->status == 410 ||
 	     q->status / 100 == 3))
-		return err_set_about(e, ERR_NOTFOUND, f->service->name, NULL,
-				     "nothing accepts the messages of table %s "
-				     "at this URL (%s); check `url` and `push`",
-				     f->service->name,
-				     outcome_why(q, f->arena));
+		return err_set_about(
+			e, ERR_NOTFOUND, f->service->name, NULL,
+			"nothing accepts the messages of table %s at this URL (%s); "
+			"check `url` and `push`",
+			f->service->name, outcome_why(q, f->arena));
 	w->why = outcome_why(q, f->arena);
 	w->outcome = q->fate == CLIENT_LOST ? SERVICE_LOST : SERVICE_REFUSED;
 	w->is_answered = q->status != 0;

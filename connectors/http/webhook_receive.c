@@ -99,8 +99,8 @@ static int sign_with(const struct connector_secrets *secrets,
 	if (!rc && !secret.len)
 		rc = err_set(
 			e, ERR_INVALID,
-			"the webhook secret is empty; set the secret that the "
-			"table's `webhook` names: synodctl secret set NAME");
+			"the webhook secret is empty; "
+			"set the secret that the table's `webhook` names: synodctl secret set NAME");
 	if (!rc)
 		out->list[out->n++] = signature_make(secret, p->list, p->n);
 	if (!rc && strncmp(text, "whsec_", 6) == 0 &&
@@ -168,15 +168,16 @@ static int check_time(const struct api_webhook *w, const struct hook_request *r,
 		us = n * (n < HOOK_MS_FROM ? 1000000 : 1000);
 	else if (text_read_timestamp(text, &us))
 		return err_set(e, ERR_TIMEOUT,
-			       "header %s does not contain a timestamp; check "
-			       "`time` of the webhook",
+			       "header %s does not contain a timestamp; "
+			       "check `time` of the webhook",
 			       w->time);
 	if (us >= r->wall_us - w->age_us && us <= r->wall_us + w->age_us)
 		return 0;
-	return err_set(e, ERR_TIMEOUT,
-		       "the event's timestamp is further in the %s than `age` "
-		       "allows; check the clocks of the sender and the nodes",
-		       us < r->wall_us ? "past" : "future");
+	return err_set(
+		e, ERR_TIMEOUT,
+		"the event's timestamp is further in the %s than `age` allows; "
+		"check the clocks of the sender and the nodes",
+		us < r->wall_us ? "past" : "future");
 }
 
 int hook_verify(const struct api_webhook *w,
@@ -191,14 +192,14 @@ int hook_verify(const struct api_webhook *w,
 
 	if (!header)
 		return err_set(e, ERR_IDENTITY,
-			       "the request lacks header %s; configure the "
-			       "secret on the sender",
+			       "the request lacks header %s; "
+			       "configure the secret on the sender",
 			       w->header);
 	for (const char *at = w->sign ? w->sign : "{body}"; *at;) {
 		if (pieces.n + 3 > HOOK_PIECES)
-			return err_set(e, ERR_INVALID,
-				       "`sign` of the webhook has too many "
-				       "parts; shorten it");
+			return err_set(
+				e, ERR_INVALID,
+				"`sign` of the webhook has too many parts; shorten it");
 		add_piece(w, request, &at, &pieces);
 	}
 	for (size_t i = 0; i < 2 && w->secrets[i]; i++)
@@ -209,8 +210,8 @@ int hook_verify(const struct api_webhook *w,
 	if (fit < 0)
 		return err_set(
 			e, ERR_IDENTITY,
-			"header %s does not have the format '%s'; compare the "
-			"webhook's settings with the sender's",
+			"header %s does not have the format '%s'; "
+			"compare the webhook's settings with the sender's",
 			w->header, form);
 	/* The one that is missing might have fitted: let it come again. */
 	if (lack.code)
@@ -268,15 +269,15 @@ static int add_row(struct reading *r, struct bytes row, struct err *e)
 	bool has_id = find_id(r, row, &id);
 
 	if (is_payload && row.data[0] != '{')
-		return err_set(e, ERR_DATA,
-			       "an event is not a JSON object; check `rows` of "
-			       "the webhook");
+		return err_set(
+			e, ERR_DATA,
+			"an event is not a JSON object; check `rows` of the webhook");
 	if (is_payload && has_id && id.len > SERVICE_ID_MAX)
-		return err_set(e, ERR_DATA,
-			       "an ID in the webhook event is longer than %d "
-			       "bytes; correct `id` of the webhook, and have "
-			       "the event sent again",
-			       SERVICE_ID_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"an ID in the webhook event is longer than %d bytes; "
+			"correct `id` of the webhook, and have the event sent again",
+			SERVICE_ID_MAX);
 	if (!has_id || id.len > SERVICE_ID_MAX) {
 		r->news.n_passed++;
 		return 0;
@@ -300,8 +301,8 @@ static int add_rows(struct reading *r, struct bytes rows, struct err *e)
 		n++;
 	if (n > LIMIT_HOOK_EVENTS)
 		return err_set(e, ERR_LIMIT,
-			       "the request has more than %d events; configure "
-			       "the sender to send smaller batches",
+			       "the request has more than %d events; "
+			       "configure the sender to send smaller batches",
 			       LIMIT_HOOK_EVENTS);
 	r->news.events = arena_zero(r->arena, n, sizeof *r->news.events);
 	for (struct json_walk w = json_walk(rows); !rc && json_walk_next(&w);)
@@ -324,14 +325,14 @@ int hook_read(const struct api_table *t, const struct hook_request *request,
 
 	if (r.event.len > LIMIT_HOOK_EVENT_BYTES)
 		return err_set(e, ERR_DATA,
-			       "header %s is longer than %d bytes; check "
-			       "`event` of the webhook",
+			       "header %s is longer than %d bytes; "
+			       "check `event` of the webhook",
 			       w->event, LIMIT_HOOK_EVENT_BYTES);
 	/* A hint may be lost, and pings come in all forms. */
 	if (!is_json && request->body.len && w->takes_payload)
 		return err_set(e, ERR_DATA,
-			       "the body is not valid UTF-8 JSON; configure "
-			       "the sender to send application/json");
+			       "the body is not valid UTF-8 JSON; "
+			       "configure the sender to send application/json");
 	if (is_json && path_find(json, w->rows, &rows))
 		rc = add_rows(&r, rows, e);
 	else
@@ -373,9 +374,10 @@ int hook_judge(void *hook, const struct hook_request *request,
 	size_t i = api_find(&h->api, request->table);
 
 	if (i == h->api.n_tables || !h->api.tables[i].webhook.header)
-		return err_set(e, ERR_NOTFOUND,
-			       "the connection has no such table with a "
-			       "`webhook`; check the URL that the sender uses");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the connection has no such table with a `webhook`; "
+			"check the URL that the sender uses");
 	const struct api_table *t = &h->api.tables[i];
 	int rc = hook_verify(&t->webhook, h->secrets, request, e);
 	return rc ? rc : hook_read(t, request, arena, out, e);

@@ -259,15 +259,14 @@ static int write_records(struct remote *r, const struct service_call *call,
 	if (g.one.form.request->batch)
 		g.many.form.request = g.one.form.request->batch;
 	if (!g.one.form.request->method)
-		return err_set_about(e, ERR_INVALID, s->name, NULL,
-				     "table %s has no `%s` request, so the "
-				     "change cannot be written; add one to the "
-				     "table in the connection's `tables`",
-				     s->name,
-				     writes[0].op == SERVICE_CREATE ? "create"
-				     : writes[0].op == SERVICE_UPDATE
-					     ? "update"
-					     : "delete");
+		return err_set_about(
+			e, ERR_INVALID, s->name, NULL,
+			"table %s has no `%s` request, so the change cannot be written; "
+			"add one to the table in the connection's `tables`",
+			s->name,
+			writes[0].op == SERVICE_CREATE   ? "create"
+			: writes[0].op == SERVICE_UPDATE ? "update"
+							 : "delete");
 	if (!r->halved)
 		r->halved = arena_zero(&r->arena, r->api.n_tables,
 				       sizeof *r->halved);

@@ -143,9 +143,8 @@ enum apply_verdict {
 enum { APPLY_PENDING = 1, APPLY_PROGRESSING = 2 };
 /* Result of apply.is_told for a server that cannot answer it. */
 enum { APPLY_CANNOT_TELL = 2 };
-#define APPLY_REMOVAL_WAITS                                                    \
-	"the row no longer belongs on this side and is deleted once no other " \
-	"row references it"
+#define APPLY_REMOVAL_WAITS \
+	"the row no longer belongs on this side and is deleted once no other row references it"
 /* Why a row was not written. */
 struct apply_reject {
 	size_t row; /* place in the group */

@@ -239,8 +239,8 @@ int connector_table_gone(const struct connector_table *t, struct err *e)
 int connector_null_key(const struct connector_table *t, struct err *e)
 {
 	return err_set(e, ERR_DATA,
-		       "table %.100s: a row has a NULL key; choose another "
-		       "`key`, or exclude the row with `where`",
+		       "table %.100s: a row has a NULL key; "
+		       "choose another `key`, or exclude the row with `where`",
 		       t->side->table);
 }
 
@@ -256,10 +256,10 @@ int connector_table_takes(const struct connector_table *t,
 {
 	if (v->state != VALUE_RAW || t->may_odd)
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the value is not valid for the column's type (such as "
-		       "a zero date); correct it, or upgrade all nodes to this "
-		       "release, which can replicate it");
+	return err_set(
+		e, ERR_DATA,
+		"the value is not valid for the column's type (such as a zero date); "
+		"correct it, or upgrade all nodes to this release, which can replicate it");
 }
 
 bool connector_may_stream(const Synod__Definition__Table *t, size_t field)
@@ -364,8 +364,8 @@ void apply_rejects_sort(struct apply_rejects *r)
 int apply_rejects_fail(const struct apply_rejects *r, struct err *e)
 {
 	return err_set(e, ERR_DATA,
-		       "the target rejected %zu rows: %.300s; they become dead "
-		       "letters (synodctl dlq list)",
+		       "the target rejected %zu rows: %.300s; "
+		       "they become dead letters (synodctl dlq list)",
 		       r->n, r->list[0].text);
 }
 

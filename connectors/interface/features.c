@@ -37,8 +37,7 @@ static const char *why_one_way(const struct connector *k)
 static const char *why_no_field_flags(const struct connector *k)
 {
 	if (k->traits.replaces_rows)
-		return "it writes whole rows, which could undo the old job's "
-		       "change of a field";
+		return "it writes whole rows, which could undo the old job's change of a field";
 	return why_unreadable(k);
 }
 
@@ -124,10 +123,9 @@ feature_cut_over_obstacle(const struct connector *k,
 	if (!k->trees.hides_foreign ||
 	    !k->trees.hides_foreign(connection, side->table))
 		return NULL;
-	return "the old job's records cannot be found; that needs 'get' and "
-	       "'changes' requests, the key as the ID or in a field (or "
-	       "'match'), and no "
-	       "parent table";
+	return "the old job's records cannot be found; "
+	       "that needs 'get' and 'changes' requests, the key as the ID or in a field (or 'match'), "
+	       "and no parent table";
 }
 
 const char *feature_netting_obstacle(const Synod__Definition__Table *table,

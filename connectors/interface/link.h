@@ -6,9 +6,9 @@
 #include "connectors/interface/read.h"
 
 /* For the plan of a table with `match`. */
-#define LINK_PLAN_ADVICE                                                       \
-	"existing records are linked by `match`; review the pairs first with " \
-	"synodctl link report -f FILE"
+#define LINK_PLAN_ADVICE                           \
+	"existing records are linked by `match`; " \
+	"review the pairs first with synodctl link report -f FILE"
 
 /* The generated key number n, counted from 0, is -(n * LINK_NUMBER_STEP + the
  * connection's ID), so two connections never generate the same one. */

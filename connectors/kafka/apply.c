@@ -51,11 +51,11 @@ static int check_size(const struct kafka_topic *t, enum kafka_codec codec,
 	n = kafka_compressed_bytes(m, codec);
 	if (n <= t->bytes_max)
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the message is %zu bytes%s, but topic %s accepts at "
-		       "most %zu; raise the topic's max.message.bytes",
-		       n, codec ? " after compression" : "", t->name,
-		       t->bytes_max);
+	return err_set(
+		e, ERR_DATA,
+		"the message is %zu bytes%s, but topic %s accepts at most %zu; "
+		"raise the topic's max.message.bytes",
+		n, codec ? " after compression" : "", t->name, t->bytes_max);
 }
 
 static int topic_takes(const struct kafka_topic *t, enum kafka_codec codec,
@@ -64,17 +64,17 @@ static int topic_takes(const struct kafka_topic *t, enum kafka_codec codec,
 	if (check_size(t, codec, m, e))
 		return ERR_DATA;
 	if (t->is_compacted && !m->key.data)
-		return err_set(e, ERR_DATA,
-			       "the message has no key, but topic %s is "
-			       "compacted; use a topic without compaction, or "
-			       "give the table a key if it has none",
-			       t->name);
+		return err_set(
+			e, ERR_DATA,
+			"the message has no key, but topic %s is compacted; "
+			"use a topic without compaction, or give the table a key if it has none",
+			t->name);
 	if (m->has_partition &&
 	    (m->partition < 0 || m->partition >= t->n_partitions))
 		return err_set(e, ERR_DATA,
 			       "the message is for partition %" PRId64
-			       ", but topic %s has %d partitions; add "
-			       "partitions to the topic",
+			       ", but topic %s has %d partitions; "
+			       "add partitions to the topic",
 			       m->partition, t->name, t->n_partitions);
 	return m->time_ms ? kafka_topic_takes_time(t, m->time_ms, e) : 0;
 }
@@ -364,11 +364,11 @@ static int write_carefully(struct apply_handle *h, const struct apply_group *g,
 
 static int refuse_unconnected(struct err *e)
 {
-	return err_set(e, ERR_NETWORK,
-		       "the connection to the brokers is unusable after a "
-		       "failed write; Synod reconnects and sends the pending "
-		       "changes, but if this persists, check the brokers with "
-		       "synodctl connection test");
+	return err_set(
+		e, ERR_NETWORK,
+		"the connection to the brokers is unusable after a failed write; "
+		"Synod reconnects and sends the pending changes, "
+		"but if this persists, check the brokers with synodctl connection test");
 }
 
 int kafka_apply_write(struct apply_handle *h, const struct apply_group *g,

@@ -43,13 +43,14 @@ int kafka_apply_read_checkpoint(struct apply_handle *h, struct err *e)
 			h->records.topic);
 	if (h->setup.known_index &&
 	    !kafka_option_is(&h->options, "lost", "skip"))
-		return err_set(e, ERR_INVALID,
-			       "the checkpoint is missing from topic %s: it "
-			       "was deleted, or this is a different Kafka "
-			       "cluster; check `brokers`, or set lost: skip on "
-			       "the connection to continue after Synod's last "
-			       "messages (or re-send all if none are left)",
-			       h->records.topic);
+		return err_set(
+			e, ERR_INVALID,
+			"the checkpoint is missing from topic %s: it was deleted, "
+			"or this is a different Kafka cluster; "
+			"check `brokers`, "
+			"or set lost: "
+			"skip on the connection to continue after Synod's last messages (or re-send all if none are left)",
+			h->records.topic);
 	return 0;
 }
 

@@ -58,8 +58,8 @@ static void drop_outputs(struct apply_handle *h, size_t n_kept)
 static int refuse_reserved(const char *name, struct err *e)
 {
 	return err_set(e, ERR_INVALID,
-		       "topic %s is reserved for checkpoints; choose another "
-		       "topic for the table",
+		       "topic %s is reserved for checkpoints; "
+		       "choose another topic for the table",
 		       name);
 }
 
@@ -123,11 +123,11 @@ static void begin_output(struct kafka_output *o)
 
 static int refuse_deleted(const char *name, struct err *e)
 {
-	return err_set(e, ERR_SCHEMA,
-		       "topic %s was deleted along with its messages; "
-		       "re-create it or set lost: skip on the connection to "
-		       "deliver the pending changes",
-		       name);
+	return err_set(
+		e, ERR_SCHEMA,
+		"topic %s was deleted along with its messages; "
+		"re-create it or set lost: skip on the connection to deliver the pending changes",
+		name);
 }
 
 /* -- the topics of the tables ---------------------------------------------- */

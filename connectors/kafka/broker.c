@@ -51,12 +51,12 @@ struct value_buf *kafka_broker_begin(struct kafka_broker *b, enum kafka_api api)
 int kafka_broker_send(struct kafka_broker *b, struct err *e)
 {
 	if (b->versions[b->api] < 0)
-		return err_set(e, ERR_INVALID,
-			       "%s does not support versions %d to %d of the "
-			       "request %s; if it lacks only transactions, set "
-			       "delivery: quick",
-			       socket_name(b->socket), apis[b->api].min,
-			       apis[b->api].max, apis[b->api].name);
+		return err_set(
+			e, ERR_INVALID,
+			"%s does not support versions %d to %d of the request %s; "
+			"if it lacks only transactions, set delivery: quick",
+			socket_name(b->socket), apis[b->api].min,
+			apis[b->api].max, apis[b->api].name);
 	kafka_set_int(b->request.data, KAFKA_INT32,
 		      (int64_t)b->request.len - KAFKA_INT32);
 	b->n_sent++;
@@ -67,8 +67,8 @@ int kafka_broker_send(struct kafka_broker *b, struct err *e)
 int kafka_broker_malformed(const struct kafka_broker *b, struct err *e)
 {
 	return err_set(e, ERR_NETWORK,
-		       "%s did not respond in Kafka's protocol; check the "
-		       "options brokers and tls",
+		       "%s did not respond in Kafka's protocol; "
+		       "check the options brokers and tls",
 		       socket_name(b->socket));
 }
 
@@ -80,8 +80,8 @@ static int receive_bytes(struct kafka_broker *b, size_t len, struct err *e)
 
 		if (rc == 0)
 			return err_set(e, ERR_TIMEOUT,
-				       "%s has not responded for %d s; check "
-				       "that the broker is healthy",
+				       "%s has not responded for %d s; "
+				       "check that the broker is healthy",
 				       socket_name(b->socket),
 				       b->timeout_ms / 1000);
 		if (rc < 0)
@@ -196,10 +196,11 @@ static int choose_mechanism(struct kafka_broker *b, const char *name,
 	if (code == RD_KAFKA_RESP_ERR_NO_ERROR)
 		return 0;
 	if (code != RD_KAFKA_RESP_ERR_UNSUPPORTED_SASL_MECHANISM)
-		return err_set(e, ERR_PERMISSION,
-			       "%s does not use SASL; use the brokers' SASL "
-			       "port, or remove the credentials",
-			       socket_name(b->socket));
+		return err_set(
+			e, ERR_PERMISSION,
+			"%s does not use SASL; "
+			"use the brokers' SASL port, or remove the credentials",
+			socket_name(b->socket));
 	for (size_t n = kafka_get_count(&r), len = 0;
 	     n && len + 2 < sizeof offered; n--, len = strlen(offered)) {
 		offered[len++] = ' ';

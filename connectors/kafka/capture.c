@@ -172,10 +172,10 @@ static int meet_gap(struct capture_handle *h, const struct err *what,
 	struct err why = {0};
 
 	if (!kafka_option_is(&h->options, "lost", "skip"))
-		return err_set(e, ERR_NOTFOUND,
-			       "%.400s; to continue from the oldest available "
-			       "message, set lost: skip on the connection",
-			       what->text);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"%.400s; to continue from the oldest available message, set lost: skip on the connection",
+			what->text);
 	err_set(&why, ERR_GAP,
 		"%.400s; continuing from the oldest available message (lost: "
 		"skip), so publish missed messages again if you need them",
@@ -214,8 +214,8 @@ static int meet_stranger(struct capture_handle *h, struct follower *f,
 	struct err what = {0};
 
 	err_set(&what, ERR_GAP,
-		"topic %s: partition %d no longer has the records that were "
-		"read; the topic was re-created or truncated",
+		"topic %s: partition %d no longer has the records that were read; "
+		"the topic was re-created or truncated",
 		h->feeds[f->feed].name, partition);
 	int rc = meet_gap(h, &what, e);
 	if (rc == 0) {
@@ -357,8 +357,8 @@ static int look_at_feed(struct capture_handle *h, size_t feed, struct err *e)
 	if (rc == 0 && n == 0)
 		return err_set(
 			e, ERR_BUSY,
-			"topic %s does not exist; create it or correct the "
-			"table's name, and capture continues automatically",
+			"topic %s does not exist; "
+			"create it or correct the table's name, and capture continues automatically",
 			f->name);
 	if (rc == 0 && x.topic.n_partitions > f->merge.n_lanes) {
 		x.firsts = mem_zero(n, sizeof *x.firsts);
@@ -471,8 +471,8 @@ static int fail_feed(struct capture_handle *h, const struct feed *f,
 	if (rc == ERR_GAP)
 		return err_set(
 			e, ERR_BUSY,
-			"topic %s no longer has the stored offset of partition "
-			"%d; reconnecting to check whether messages were lost",
+			"topic %s no longer has the stored offset of partition %d; "
+			"reconnecting to check whether messages were lost",
 			f->name, (int)m->partition);
 	return rc == ERR_PERMISSION ? err_about(e, rc, f->table, NULL) : rc;
 }
@@ -539,10 +539,9 @@ static int meet_hole(struct capture_handle *h, struct follower *f,
 	if (!t.is_compacted || away_ms <= t.tombstone_ms || !callbacks->event)
 		return 0;
 	err_set(&what, ERR_GAP,
-		"topic %s was not read for longer than its "
-		"delete.retention.ms, so tombstones may be lost and deleted "
-		"rows may remain in the target; to be safe, remove the table "
-		"from its sync, empty the target table, and add it again",
+		"topic %s was not read for longer than its delete.retention.ms, "
+		"so tombstones may be lost and deleted rows may remain in the target; "
+		"to be safe, remove the table from its sync, empty the target table, and add it again",
 		t.name);
 	callbacks->event(callbacks->ctx, "messages_lost", &what);
 	return 0;

@@ -182,14 +182,15 @@ static bool compare_schema_ids(struct survey *s, size_t table,
 		if (s->key_ids[i] == id &&
 		    strcmp(event_topic(s->maker, i), topic) == 0)
 			return true;
-	connector_find(s->out, true, s->setup.tables[table].side->table, NULL,
-		       "topic %s has keys %s, which would split a row's "
-		       "history; set key_encoding, prefix, schema_names, "
-		       "decimal and time to match the previous producer, use "
-		       "another topic, or set keys: ignore",
-		       topic,
-		       id < 0 ? "that are not Avro"
-			      : "with another Avro schema ID than Synod's");
+	connector_find(
+		s->out, true, s->setup.tables[table].side->table, NULL,
+		"topic %s has keys %s, which would split a row's history; "
+		"set key_encoding, prefix, schema_names, "
+		"decimal and time to match the previous producer, use another topic, "
+		"or set keys: ignore",
+		topic,
+		id < 0 ? "that are not Avro"
+		       : "with another Avro schema ID than Synod's");
 	return false;
 }
 
@@ -212,12 +213,11 @@ static bool compare_bytes(struct survey *s, size_t table, struct bytes theirs)
 			shown = rebuilt;
 	}
 	if (!shown.data) {
-		connector_find(s->out, false,
-			       s->setup.tables[table].side->table, NULL,
-			       "could not compare Synod's keys with the "
-			       "existing keys in topic %s; check their format "
-			       "yourself, or set keys: ignore",
-			       topic);
+		connector_find(
+			s->out, false, s->setup.tables[table].side->table, NULL,
+			"could not compare Synod's keys with the existing keys in topic %s; "
+			"check their format yourself, or set keys: ignore",
+			topic);
 		return false;
 	}
 	while (at < shown.len && at < theirs.len &&
@@ -226,10 +226,10 @@ static bool compare_bytes(struct survey *s, size_t table, struct bytes theirs)
 	at = at > SHOWN_BEFORE ? at - SHOWN_BEFORE : 0;
 	connector_find(
 		s->out, true, s->setup.tables[table].side->table, NULL,
-		"topic %s has keys in a different format, which would split a "
-		"row's history: it has `%s` where Synod would write `%s`; set "
-		"schemas, prefix, decimal and time to match the previous "
-		"producer, use another topic, or set keys: ignore",
+		"topic %s has keys in a different format, "
+		"which would split a row's history: it has `%s` where Synod would write `%s`; "
+		"set schemas, prefix, decimal and time to match the previous producer, use another topic, "
+		"or set keys: ignore",
 		topic, excerpt(s, theirs, at), excerpt(s, shown, at));
 	return false;
 }
@@ -258,19 +258,18 @@ static void compare_partitions(struct survey *s, const char *table,
 	while (n && !are_placed(samples, t->n_partitions, n))
 		n--;
 	if (n == 0)
-		connector_find(s->out, true, table, NULL,
-			       "topic %s is not partitioned like the Java "
-			       "client's default partitioner, which Synod "
-			       "uses, so a row's history would be split; use "
-			       "another topic, or set keys: ignore",
-			       t->name);
+		connector_find(
+			s->out, true, table, NULL,
+			"topic %s is not partitioned like the Java client's default partitioner, "
+			"which Synod uses, so a row's history would be split; "
+			"use another topic, or set keys: ignore",
+			t->name);
 	else if (n < t->n_partitions)
 		connector_find(
 			s->out, false, table, NULL,
-			"topic %s has %d partitions, but some keys were placed "
-			"when it had %d; new versions of a row may go to a "
-			"different partition than its old ones; use a new "
-			"topic if consumers rely on the order",
+			"topic %s has %d partitions, but some keys were placed when it had %d; "
+			"new versions of a row may go to a different partition than its old ones; "
+			"use a new topic if consumers rely on the order",
 			t->name, t->n_partitions, n);
 }
 
@@ -286,11 +285,11 @@ static void warn_of_units(struct survey *s, const struct connector_table *t,
 		    (type != VALUE_DECIMAL && type != VALUE_BYTES &&
 		     type != VALUE_TIME && type != VALUE_DATETIME))
 			continue;
-		connector_find(s->out, false, t->side->table, NULL,
-			       "the keys in topic %s have no schema that shows "
-			       "how column %s is encoded; check that decimal, "
-			       "time and bytes match the previous producer",
-			       topic, t->side->columns[i]);
+		connector_find(
+			s->out, false, t->side->table, NULL,
+			"the keys in topic %s have no schema that shows how column %s is encoded; "
+			"check that decimal, time and bytes match the previous producer",
+			topic, t->side->columns[i]);
 		connector_find_label(s->out, FINDING_FIRST);
 	}
 }
@@ -357,17 +356,17 @@ static int check_existing(struct survey *s, size_t table, struct kafka_topic *t,
 	if (rc == 0 && t->is_secret)
 		connector_find(
 			s->out, false, name, NULL,
-			"could not read the configuration of topic %s, so any "
-			"message above 1 MiB becomes a dead letter; grant the "
-			"user DescribeConfigs on the topic",
+			"could not read the configuration of topic %s, "
+			"so any message above 1 MiB becomes a dead letter; "
+			"grant the user DescribeConfigs on the topic",
 			t->name);
 	if (rc == 0)
 		kafka_check_cleanup(&s->options, t, name, s->out);
 	if (t->is_compacted && is_quick(s))
 		connector_find(
 			s->out, false, name, NULL,
-			"topic %s is compacted, so a duplicate message could "
-			"replace a newer one; set delivery: transactions",
+			"topic %s is compacted, so a duplicate message could replace a newer one; "
+			"set delivery: transactions",
 			t->name);
 	if (rc || !kafka_option_is(&s->options, "keys", "compare"))
 		return rc;
@@ -378,8 +377,8 @@ static int check_existing(struct survey *s, size_t table, struct kafka_topic *t,
 	return is_quick(s)
 		       ? 0
 		       : err_set(e, rc,
-				 "the user lacks the Read permission on topic "
-				 "%s, so its existing keys cannot be checked; "
+				 "the user lacks the Read permission on topic %s, "
+				 "so its existing keys cannot be checked; "
 				 "grant it with an ACL, or set keys: ignore",
 				 t->name);
 }
@@ -399,8 +398,8 @@ static int check_written(struct survey *s, size_t table, struct err *e)
 
 	if (kafka_option_is(&s->options, "checkpoints", t.name))
 		rc = err_set(&why, ERR_INVALID,
-			     "topic %s is reserved for checkpoints; choose "
-			     "another topic for the table",
+			     "topic %s is reserved for checkpoints; "
+			     "choose another topic for the table",
 			     t.name);
 	if (rc == 0)
 		rc = t.n_partitions
@@ -428,8 +427,8 @@ static int check_checkpoints(struct survey *s, struct err *e)
 	if (t.is_secret)
 		connector_find(s->out, false, NULL, NULL,
 			       "could not read the configuration of topic %s; "
-			       "check that its cleanup.policy is compact, or "
-			       "grant the user DescribeConfigs on the topic",
+			       "check that its cleanup.policy is compact, "
+			       "or grant the user DescribeConfigs on the topic",
 			       t.name);
 	return tell(s, NULL, rc ? rc : kafka_checkpoint_fits(&t, &why), &why,
 		    e);
@@ -476,17 +475,17 @@ static void check_rights(struct survey *s)
 static void tell_promise(struct survey *s)
 {
 	if (is_quick(s)) {
-		connector_find(s->out, false, NULL, NULL,
-			       "delivery: quick can duplicate a message (with "
-			       "the same synod-id) if partitions were added "
-			       "after a crash, or if the message was still in "
-			       "flight from a frozen node or to a frozen "
-			       "broker when another node took over");
+		connector_find(
+			s->out, false, NULL, NULL,
+			"delivery: "
+			"quick can duplicate a message (with the same synod-id) if partitions were added after a crash, "
+			"or if the message was still in flight from a frozen node or to a frozen broker when another node took over");
 		return;
 	}
-	connector_find(s->out, false, NULL, NULL,
-		       "each change is delivered exactly once, in order per "
-		       "key, to consumers with isolation.level=read_committed");
+	connector_find(
+		s->out, false, NULL, NULL,
+		"each change is delivered exactly once, in order per key, "
+		"to consumers with isolation.level=read_committed");
 	connector_find_label(s->out, FINDING_NOTE);
 }
 
@@ -498,20 +497,19 @@ static void check_transactions(struct survey *s)
 		kafka_topic_transaction_log(&s->tail.asker);
 
 	if (log.n_replicas > log.n_brokers)
-		connector_find(s->out, log.is_missing, NULL, NULL,
-			       "the brokers cannot run transactions, because "
-			       "transaction.state.log.replication.factor is "
-			       "%ld and the number of running brokers is %ld; "
-			       "lower it and transaction.state.log.min.isr, "
-			       "add brokers, or set delivery: quick",
-			       log.n_replicas, log.n_brokers);
+		connector_find(
+			s->out, log.is_missing, NULL, NULL,
+			"the brokers cannot run transactions, "
+			"because transaction.state.log.replication.factor is %ld and the number of running brokers is %ld; "
+			"lower it and transaction.state.log.min.isr, add brokers, or set delivery: quick",
+			log.n_replicas, log.n_brokers);
 	else if (log.n_replicas && log.min_in_sync > log.n_replicas)
-		connector_find(s->out, false, NULL, NULL,
-			       "the brokers may reject transactions, because "
-			       "transaction.state.log.min.isr is %ld and the "
-			       "log's replication factor is %ld; lower the "
-			       "former, or set delivery: quick",
-			       log.min_in_sync, log.n_replicas);
+		connector_find(
+			s->out, false, NULL, NULL,
+			"the brokers may reject transactions, "
+			"because transaction.state.log.min.isr is %ld and the log's replication factor is %ld; "
+			"lower the former, or set delivery: quick",
+			log.min_in_sync, log.n_replicas);
 }
 
 static int open_registry(struct survey *s, struct err *e)
@@ -578,10 +576,10 @@ static int check_read(struct survey *s, const char *name, struct err *e)
 	int rc = kafka_topic_count(&s->tail.asker, &t, &why);
 
 	if (rc == 0 && t.n_partitions == 0)
-		rc = err_set(&why, ERR_INVALID,
-			     "topic %s does not exist; create it or correct "
-			     "the name",
-			     name);
+		rc = err_set(
+			&why, ERR_INVALID,
+			"topic %s does not exist; create it or correct the name",
+			name);
 	return tell(s, name, rc, &why, e);
 }
 

@@ -148,12 +148,12 @@ void kafka_check_cleanup(const struct option_source *options,
 		if (strcmp(s->name, "cleanup.policy") == 0 &&
 		    (t->is_compacted != (strstr(s->value, "compact") != NULL) ||
 		     t->is_expiring != (strstr(s->value, "delete") != NULL)))
-			connector_find(out, false, table, NULL,
-				       "topic %s exists with another "
-				       "cleanup.policy than %s, and Synod does "
-				       "not change existing topics; change it "
-				       "with kafka-configs.sh",
-				       t->name, s->value);
+			connector_find(
+				out, false, table, NULL,
+				"topic %s exists with another cleanup.policy than %s, "
+				"and Synod does not change existing topics; "
+				"change it with kafka-configs.sh",
+				t->name, s->value);
 }
 
 /* Fills in what the options say of a topic that Synod would create. */
@@ -183,17 +183,16 @@ void kafka_check_fit(const struct kafka_fit *f, const struct kafka_topic *found)
 	if (t.n_partitions && t.n_partitions < needed)
 		connector_find(
 			f->out, true, f->table, NULL,
-			"partition_by chooses from %d partitions, but topic %s "
-			"%s only %d; lower the rule's `partitions`, or give "
-			"the topic more",
+			"partition_by chooses from %d partitions, but topic %s %s only %d; "
+			"lower the rule's `partitions`, or give the topic more",
 			needed, t.name,
 			found->n_partitions ? "has" : "would be created with",
 			t.n_partitions);
 	if (t.is_compacted && kafka_option_is(f->options, "truncates", "true"))
-		connector_find(f->out, false, f->table, NULL,
-			       "a TRUNCATE is not emitted, because its message "
-			       "has no key and topic %s is compacted",
-			       t.name);
+		connector_find(
+			f->out, false, f->table, NULL,
+			"a TRUNCATE is not emitted, because its message has no key and topic %s is compacted",
+			t.name);
 }
 
 void kafka_check_outbox(const struct kafka_fit *f)
@@ -206,16 +205,15 @@ void kafka_check_outbox(const struct kafka_fit *f)
 	if (!kafka_topic_is_name(name))
 		connector_find(
 			f->out, true, f->table, NULL,
-			"option outbox gives topics such as '%.100s', which is "
-			"not a valid name; write ${routedByValue} or $1 for "
-			"the column's value, and otherwise only A-Z, a-z, 0-9 "
-			"and ._-",
+			"option outbox gives topics such as '%.100s', which is not a valid name; "
+			"write ${routedByValue} or $1 for the column's value, "
+			"and otherwise only A-Z, a-z, 0-9 and ._-",
 			name);
 	else if (as_created(f->options, name, f->out->arena).is_compacted)
 		connector_find(
 			f->out, false, f->table, NULL,
-			"outbox topics such as %s are created compacted, so "
-			"Kafka deletes all but the last event of each key; "
+			"outbox topics such as %s are created compacted, "
+			"so Kafka deletes all but the last event of each key; "
 			"give them cleanup.policy: delete in topic_groups",
 			name);
 }
@@ -226,8 +224,7 @@ void kafka_check_schema_topic(const struct option_source *options,
 	if (as_created(options, name, out->arena).is_compacted)
 		connector_find(
 			out, false, NULL, NULL,
-			"topic %s is created compacted, so Kafka deletes all "
-			"but the last schema change; give it cleanup.policy: "
-			"delete in topic_groups",
+			"topic %s is created compacted, so Kafka deletes all but the last schema change; "
+			"give it cleanup.policy: delete in topic_groups",
 			name);
 }

@@ -41,11 +41,11 @@ static void check_source(const struct event_meta *meta,
 		return;
 	if (event_meta_topic(meta, META_TRANSACTION) ||
 	    event_meta_topic(meta, META_SCHEMA))
-		connector_find(out, false, NULL, NULL,
-			       "transaction_events and schema_changes are "
-			       "supported only for PostgreSQL, MariaDB and "
-			       "MySQL sources, not for %s",
-			       source->type);
+		connector_find(
+			out, false, NULL, NULL,
+			"transaction_events and schema_changes are supported only for PostgreSQL, "
+			"MariaDB and MySQL sources, not for %s",
+			source->type);
 }
 
 int kafka_check_meta(struct kafka_client *asker, struct event_maker *maker,
@@ -69,8 +69,7 @@ int kafka_check_meta(struct kafka_client *asker, struct event_maker *maker,
 		const char *use = other_use(asker, maker, setup, topic);
 
 		rc = use ? err_set(&why, ERR_INVALID,
-				   "topic %s is already used for %s; choose "
-				   "another name",
+				   "topic %s is already used for %s; choose another name",
 				   topic, use)
 			 : try_topic(asker, topic, &why);
 		if (rc != ERR_INVALID && rc != ERR_PERMISSION)

@@ -20,8 +20,8 @@ int kafka_checkpoint_fits(const struct kafka_topic *t, struct err *e)
 {
 	if (t->is_expiring)
 		return err_set(e, ERR_INVALID,
-			       "topic %s would expire Synod's checkpoints; set "
-			       "its cleanup.policy to compact",
+			       "topic %s would expire Synod's checkpoints; "
+			       "set its cleanup.policy to compact",
 			       t->name);
 	return 0;
 }
@@ -153,12 +153,12 @@ int kafka_checkpoint_read(struct kafka_tail *tail, struct kafka_records *l,
 	l->n_epochs = 0;
 	int rc = kafka_tail_search(tail, &search, e);
 	if (rc == 0 && r.is_bad)
-		return err_set(e, ERR_FORMAT,
-			       "the record at offset %" PRId64
-			       " of topic %s is not a valid checkpoint; "
-			       "upgrade this node, or check whether another "
-			       "producer writes to the topic",
-			       r.offset, l->topic);
+		return err_set(
+			e, ERR_FORMAT,
+			"the record at offset %" PRId64
+			" of topic %s is not a valid checkpoint; "
+			"upgrade this node, or check whether another producer writes to the topic",
+			r.offset, l->topic);
 	return rc;
 }
 

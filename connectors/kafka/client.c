@@ -14,14 +14,12 @@ static const struct meaning {
 	const char *way;
 } meanings[] = {
 	{CODE(_TIMED_OUT), ERR_TIMEOUT,
-	 "check that the brokers are healthy and that each partition has a "
-	 "leader and at least min.insync.replicas in-sync replicas"},
+	 "check that the brokers are healthy and that each partition has a leader and at least min.insync.replicas in-sync replicas"},
 	{CODE(_TIMED_OUT_QUEUE), ERR_TIMEOUT, NULL},
 	{CODE(_MSG_TIMED_OUT), ERR_TIMEOUT, NULL},
 	{CODE(REQUEST_TIMED_OUT), ERR_TIMEOUT, NULL},
 	{CODE(_TRANSPORT), ERR_NETWORK,
-	 "check the options brokers and tls, and the brokers' advertised "
-	 "addresses"},
+	 "check the options brokers and tls, and the brokers' advertised addresses"},
 	{CODE(_SSL), ERR_TLS,
 	 "option ca must contain the CA that signed the brokers' certificates, "
 	 "and these must match the advertised host names"},
@@ -29,13 +27,11 @@ static const struct meaning {
 	 "check the options user, password and sasl"},
 	{CODE(UNKNOWN), ERR_BUSY, "see the broker's log"},
 	{CODE(TOPIC_AUTHORIZATION_FAILED), ERR_PERMISSION,
-	 "grant the user Describe on the topic, plus Read, Write or Create as "
-	 "needed"},
+	 "grant the user Describe on the topic, plus Read, Write or Create as needed"},
 	{CODE(CLUSTER_AUTHORIZATION_FAILED), ERR_PERMISSION,
 	 "grant the user IdempotentWrite on the cluster"},
 	{CODE(TRANSACTIONAL_ID_AUTHORIZATION_FAILED), ERR_PERMISSION,
-	 "grant the user Write and Describe on transactional IDs with the "
-	 "prefix synod-"},
+	 "grant the user Write and Describe on transactional IDs with the prefix synod-"},
 	{CODE(MSG_SIZE_TOO_LARGE), ERR_DATA,
 	 "raise the topic's max.message.bytes"},
 	{CODE(RECORD_LIST_TOO_LARGE), ERR_DATA,
@@ -49,19 +45,16 @@ static const struct meaning {
 	{CODE(_UNKNOWN_PARTITION), ERR_BUSY, NULL},
 	{CODE(LEADER_NOT_AVAILABLE), ERR_BUSY, NULL},
 	{CODE(NOT_ENOUGH_REPLICAS), ERR_BUSY,
-	 "the topic has too few in-sync replicas, so check that its brokers "
-	 "are running"},
+	 "the topic has too few in-sync replicas, so check that its brokers are running"},
 	{CODE(NOT_ENOUGH_REPLICAS_AFTER_APPEND), ERR_BUSY,
-	 "the topic has too few in-sync replicas, so check that its brokers "
-	 "are running"},
+	 "the topic has too few in-sync replicas, so check that its brokers are running"},
 	{CODE(CONCURRENT_TRANSACTIONS), ERR_BUSY, NULL},
 	{CODE(COORDINATOR_NOT_AVAILABLE), ERR_NETWORK,
-	 "check that all brokers are running; with fewer than their "
-	 "transaction.state.log.replication.factor or min.isr, a target needs "
-	 "delivery: quick"},
+	 "check that all brokers are running; "
+	 "with fewer than their transaction.state.log.replication.factor or min.isr, "
+	 "a target needs delivery: quick"},
 	{CODE(TOPIC_EXCEPTION), ERR_INVALID,
-	 "a topic name must have at most 249 characters from A-Z, a-z, 0-9 and "
-	 "._-"},
+	 "a topic name must have at most 249 characters from A-Z, a-z, 0-9 and ._-"},
 	{CODE(INVALID_REPLICATION_FACTOR), ERR_INVALID,
 	 "check the option replicas"},
 	{CODE(INVALID_PARTITIONS), ERR_INVALID, "check the option partitions"},
@@ -69,14 +62,14 @@ static const struct meaning {
 	{CODE(INVALID_TRANSACTION_TIMEOUT), ERR_INVALID,
 	 "the brokers' transaction.max.timeout.ms must be at least 30000"},
 	{CODE(_UNSUPPORTED_FEATURE), ERR_INVALID,
-	 "the brokers are too old or are not Kafka; if they do not support "
-	 "transactions, set delivery: quick"},
+	 "the brokers are too old or are not Kafka; "
+	 "if they do not support transactions, set delivery: quick"},
 	{CODE(UNSUPPORTED_COMPRESSION_TYPE), ERR_INVALID,
-	 "the brokers do not support this codec; change the option "
-	 "compression"},
+	 "the brokers do not support this codec; "
+	 "change the option compression"},
 	{CODE(UNSUPPORTED_FOR_MESSAGE_FORMAT), ERR_INVALID,
-	 "the topic's message.format.version must be at least 0.11, and the "
-	 "brokers must support the codec of the option compression"},
+	 "the topic's message.format.version must be at least 0.11, "
+	 "and the brokers must support the codec of the option compression"},
 	{CODE(OFFSET_OUT_OF_RANGE), ERR_GAP, NULL},
 	{CODE(_AUTO_OFFSET_RESET), ERR_GAP, NULL},
 };
@@ -130,12 +123,11 @@ int kafka_client_fail(struct kafka_client *c, rd_kafka_resp_err_t code,
 				       : meaning_of(code);
 
 	if (is_certificate_rejected(why))
-		m = (struct meaning){code, ERR_TLS,
-				     "set the option cert to a client "
-				     "certificate that the brokers trust"};
+		m = (struct meaning){
+			code, ERR_TLS,
+			"set the option cert to a client certificate that the brokers trust"};
 	else if (code == CODE(_SSL) && !strstr(why, "certificate"))
-		m.way = "use the brokers' TLS port, or set tls: disable if "
-			"they have none";
+		m.way = "use the brokers' TLS port, or set tls: disable if they have none";
 	return err_set(e, m.class, "%s: %s%s%s", what, why, m.way ? "; " : "",
 		       m.way ? m.way : "");
 }
@@ -211,8 +203,8 @@ static int set(rd_kafka_conf_t *conf, const char *name, const char *value,
 	if (rd_kafka_conf_set(conf, name, value, why, sizeof why))
 		return err_set(
 			e, ERR_INVALID,
-			"librdkafka %s rejected the value of %s; check the "
-			"connection's options, or upgrade librdkafka",
+			"librdkafka %s rejected the value of %s; "
+			"check the connection's options, or upgrade librdkafka",
 			rd_kafka_version_str(), name);
 	return 0;
 }
@@ -330,10 +322,11 @@ int kafka_client_open(struct kafka_client *c,
 	rd_kafka_conf_destroy(conf);
 	if (rc || !strstr(why, "ssl"))
 		return rc ? rc : err_set(e, ERR_INVALID, "%s", why);
-	return err_set(e, ERR_TLS,
-		       "%s; ca must be a readable PEM file, and cert one with "
-		       "the certificate and its unencrypted private key",
-		       why);
+	return err_set(
+		e, ERR_TLS,
+		"%s; ca must be a readable PEM file, "
+		"and cert one with the certificate and its unencrypted private key",
+		why);
 }
 
 void kafka_client_close(struct kafka_client *c)

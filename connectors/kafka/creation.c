@@ -26,8 +26,8 @@ const struct connector_option kafka_group_keys[] = {
 	 .max = KAFKA_REPLICAS_MAX},
 	{.name = "config",
 	 .form = "{NAME: VALUE}",
-	 .doc = "Configuration of the group's topics. It replaces "
-		"topic_config as a whole.",
+	 .doc = "Configuration of the group's topics. "
+		"It replaces topic_config as a whole.",
 	 .below = kafka_config_keys},
 	{.name = NULL},
 };

@@ -145,8 +145,7 @@ static const char *advice_for(rd_kafka_resp_err_t code)
 	if (code == CODE(GROUP_AUTHORIZATION_FAILED))
 		return "grant the user Read on the group, or set group: none";
 	if (code == CODE(UNKNOWN_MEMBER_ID) || code == CODE(ILLEGAL_GENERATION))
-		return "the group has active consumers, so set the option "
-		       "group to another name";
+		return "the group has active consumers, so set the option group to another name";
 	return "see the broker's log, or set group: none";
 }
 
@@ -156,8 +155,8 @@ static void report(const struct kafka_group *g,
 	struct err what = {0};
 
 	err_set(&what, ERR_PERMISSION,
-		"could not publish offsets to consumer group %s, so Kafka's "
-		"tools do not show Synod's lag (%s); %s",
+		"could not publish offsets to consumer group %s, "
+		"so Kafka's tools do not show Synod's lag (%s); %s",
 		g->name, rd_kafka_err2str(g->result), advice_for(g->result));
 	callbacks->event(callbacks->ctx, "offsets_not_published", &what);
 }

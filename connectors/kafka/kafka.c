@@ -23,27 +23,26 @@ static const char *const keys_words[] = {"compare", "ignore", NULL};
 
 static const struct connector_option options[] = {
 	{.name = "brokers",
-	 .doc = "Comma-separated list of bootstrap brokers, as in "
-		"k1:9092,k2:9092.",
+	 .doc = "Comma-separated list of bootstrap brokers, as in k1:9092,k2:9092.",
 	 .is_required = true},
 	KAFKA_LOGIN_OPTIONS,
 	{.name = "tls",
-	 .doc = "TLS mode. Only verify-full checks the brokers' certificates "
-		"and host names. The default is verify-full with SASL, ca or "
-		"cert, and disable otherwise.",
+	 .doc = "TLS mode. "
+		"Only verify-full checks the brokers' certificates and host names. "
+		"The default is verify-full with SASL, ca or cert, and disable otherwise.",
 	 .words = socket_tls_words},
 	{.name = "ca",
-	 .doc = "File with the certificate authority (CA) that signed the "
-		"brokers' certificates. The default is the host's trust store.",
+	 .doc = "File with the certificate authority (CA) that signed the brokers' certificates. "
+		"The default is the host's trust store.",
 	 .is_path = true},
 	{.name = "cert",
-	 .doc = "File with a client certificate and its private key, for "
-		"brokers that require mutual TLS.",
+	 .doc = "File with a client certificate and its private key, for brokers that require mutual TLS.",
 	 .is_path = true},
 	{.name = "delivery",
-	 .doc = "Delivery mode. transactions writes each message exactly once. "
-		"quick has lower latency, but can duplicate messages that were "
-		"in flight when a node froze.",
+	 .doc = "Delivery mode. "
+		"transactions writes each message exactly once. "
+		"quick has lower latency, "
+		"but can duplicate messages that were in flight when a node froze.",
 	 .preset = "transactions",
 	 .words = delivery_words},
 	{.name = "compression",
@@ -51,13 +50,13 @@ static const struct connector_option options[] = {
 	 .preset = "none",
 	 .words = compression_words},
 	{.name = "partitions",
-	 .doc = "Number of partitions of the topics that Synod creates. The "
-		"default is the brokers' setting.",
+	 .doc = "Number of partitions of the topics that Synod creates. "
+		"The default is the brokers' setting.",
 	 .is_number = true,
 	 .max = KAFKA_PARTITIONS_MAX},
 	{.name = "replicas",
-	 .doc = "Replication factor of the topics that Synod creates. The "
-		"default is the brokers' setting.",
+	 .doc = "Replication factor of the topics that Synod creates. "
+		"The default is the brokers' setting.",
 	 .is_number = true,
 	 .max = KAFKA_REPLICAS_MAX},
 	KAFKA_CREATION_OPTIONS,
@@ -65,8 +64,8 @@ static const struct connector_option options[] = {
 	 .doc = "Compacted topic in which Synod stores its checkpoints.",
 	 .preset = "_synod_checkpoint"},
 	{.name = "keys",
-	 .doc = "With compare, the plan rejects an existing topic whose latest "
-		"keys are serialized or partitioned differently from Synod's. "
+	 .doc = "With compare, "
+		"the plan rejects an existing topic whose latest keys are serialized or partitioned differently from Synod's. "
 		"ignore skips this check.",
 	 .preset = "compare",
 	 .words = keys_words},
@@ -78,14 +77,13 @@ static const struct connector_option options[] = {
 	INGEST_OPTIONS,
 	INGEST_START_OPTION,
 	{.name = "group",
-	 .doc = "As a source: the consumer group to which Synod publishes its "
-		"offsets for monitoring, or none. The default is synod- "
-		"followed by the name of this connection.",
+	 .doc = "As a source: the consumer group to which Synod publishes its offsets for monitoring, "
+		"or none. "
+		"The default is synod- followed by the name of this connection.",
 	 .level = 4},
 	{.name = "lost",
-	 .doc = "Whether to stop or continue when source messages were deleted "
-		"before they were read, or when a target topic or its "
-		"checkpoint was deleted.",
+	 .doc = "Whether to stop or continue when source messages were deleted before they were read, "
+		"or when a target topic or its checkpoint was deleted.",
 	 .preset = "stop",
 	 .words = lost_words},
 	{.name = NULL},

@@ -44,10 +44,10 @@ int kafka_landmark_is_gone(struct kafka_client *c, const char *topic,
 		p++;
 	free(young);
 	if (code)
-		return err_set(e, ERR_BUSY,
-			       "could not read the record timestamps of topic "
-			       "%s: %s" ADVICE_RETRY,
-			       topic, rd_kafka_err2str(code));
+		return err_set(
+			e, ERR_BUSY,
+			"could not read the record timestamps of topic %s: %s" ADVICE_RETRY,
+			topic, rd_kafka_err2str(code));
 	if (p == m->n_partitions)
 		return 0;
 	*partition = p;

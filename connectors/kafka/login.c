@@ -54,16 +54,16 @@ static int check_options(const struct option_source *o, struct err *e)
 		if (!option_find(o, rules[i].option))
 			continue;
 		if (mechanism && !kafka_option_is(o, "sasl", mechanism))
-			return err_set(e, ERR_INVALID,
-				       "option %s requires sasl: %s; add that "
-				       "to the connection, or remove %s",
-				       rules[i].option, mechanism,
-				       rules[i].option);
+			return err_set(
+				e, ERR_INVALID,
+				"option %s requires sasl: %s; "
+				"add that to the connection, or remove %s",
+				rules[i].option, mechanism, rules[i].option);
 		if (other && !option_find(o, other))
-			return err_set(e, ERR_INVALID,
-				       "option %s requires option %s; add it "
-				       "to the connection",
-				       rules[i].option, other);
+			return err_set(
+				e, ERR_INVALID,
+				"option %s requires option %s; add it to the connection",
+				rules[i].option, other);
 	}
 	return 0;
 }
@@ -77,20 +77,22 @@ static int open_oauth(struct kafka_login *l, struct err *e)
 	char ca[PATH_MAX];
 
 	if (option_find(o, "token") ? option_find(o, "user") != NULL : !url)
-		return err_set(e, ERR_INVALID,
-			       "sasl: " OAUTH " requires either token_url with "
-			       "user and password, or token; correct the "
-			       "connection");
+		return err_set(
+			e, ERR_INVALID,
+			"sasl: " OAUTH
+			" requires either token_url with user and password, or token; "
+			"correct the connection");
 	if (extensions && !kafka_sasl_are_extensions(extensions))
-		return err_set(e, ERR_INVALID,
-			       "option sasl_extensions is invalid; write it as "
-			       "in logicalCluster=lkc-1,identityPoolId=pool-1");
+		return err_set(
+			e, ERR_INVALID,
+			"option sasl_extensions is invalid; "
+			"write it as in logicalCluster=lkc-1,identityPoolId=pool-1");
 	if (!url)
 		return option_secret(o, "token", &l->password, e);
 	if (!httpclient_parse_url(url, &parsed))
-		return err_set(e, ERR_INVALID,
-			       "option token_url is invalid; write it as "
-			       "https://HOST/PATH");
+		return err_set(
+			e, ERR_INVALID,
+			"option token_url is invalid; write it as https://HOST/PATH");
 	const int rc = option_path(ca, sizeof ca, o, "token_ca", e);
 
 	if (rc)
@@ -115,9 +117,9 @@ static int open_sasl(struct kafka_login *l, struct err *e)
 	if (l->has_iam)
 		return option_find(o, "user")
 			       ? err_set(e, ERR_INVALID,
-					 "sasl: " MSK_IAM " does not use user "
-					 "and password; replace them with "
-					 "access_key and secret_key")
+					 "sasl: " MSK_IAM
+					 " does not use user and password; "
+					 "replace them with access_key and secret_key")
 			       : aws_credentials_read(&l->aws, o, e);
 	l->has_sasl = option_find(o, "user") != NULL;
 	l->mechanism = KAFKA_PLAIN;
@@ -139,9 +141,9 @@ int kafka_login_open(struct kafka_login *l, const struct option_source *options,
 	if (check_options(options, &why) || open_sasl(l, &why))
 		return err_copy(e, &why);
 	if (l->has_sasl && !l->password && !l->has_iam)
-		return err_set(e, ERR_INVALID,
-			       "option password or token is empty; set it to "
-			       "secret://NAME");
+		return err_set(
+			e, ERR_INVALID,
+			"option password or token is empty; set it to secret://NAME");
 	if (!l->tls)
 		l->tls = l->has_sasl || option_find(options, "ca") ||
 					 option_find(options, "cert")
@@ -192,14 +194,13 @@ static int read_token(struct kafka_login *l,
 
 		return err_set(
 			e, is_transient ? ERR_NETWORK : ERR_PERMISSION,
-			"the token endpoint returned no access token: HTTP %d "
-			"%s %s; check %s",
+			"the token endpoint returned no access token: HTTP %d %s %s; check %s",
 			r->status,
 			kafka_printable(bytes_of_text(name), code, sizeof code),
 			kafka_printable(bytes_of_text(why), text, sizeof text),
-			is_transient ? "the identity provider"
-				     : "token_url, token_scope, user and "
-				       "password");
+			is_transient
+				? "the identity provider"
+				: "token_url, token_scope, user and password");
 	}
 	int64_t lifetime_s =
 		strtoll(member(r->body, "\"expires_in\"", arena), NULL, 10);
@@ -300,10 +301,10 @@ const char *kafka_login_reject(struct kafka_login *l)
 	l->refresh_ms = l->expiry_ms = 0;
 	thread_unlock(&l->lock);
 	if (l->has_iam)
-		return "check the AWS credentials, region, the node's clock "
-		       "and the IAM permission kafka-cluster:Connect";
+		return "check the AWS credentials, region, "
+		       "the node's clock and the IAM permission kafka-cluster:Connect";
 	return l->mechanism == KAFKA_OAUTHBEARER
-		       ? "check that the token is current, and that the "
-			 "brokers accept its issuer, audience and scope"
+		       ? "check that the token is current, "
+			 "and that the brokers accept its issuer, audience and scope"
 		       : "check the options user, password and sasl";
 }

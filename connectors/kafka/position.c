@@ -53,11 +53,8 @@ int kafka_position_read(struct kafka_position *p, struct bytes bytes,
 		is_good = read_mark(p, &r);
 	return is_good ? 0
 		       : err_set(e, ERR_FORMAT,
-				 "the stored Kafka offsets cannot be read, "
-				 "probably because a newer Synod release wrote "
-				 "them; upgrade Synod on the node that runs "
-				 "this task (synodctl node list -o wide shows "
-				 "the versions)");
+				 "the stored Kafka offsets cannot be read, probably because a newer Synod release wrote them; "
+				 "upgrade Synod on the node that runs this task (synodctl node list -o wide shows the versions)");
 }
 
 void kafka_position_write(const struct kafka_position *p, struct value_buf *out)

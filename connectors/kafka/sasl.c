@@ -146,9 +146,9 @@ static int scram_verify(const struct kafka_sasl *s, struct bytes challenge,
 {
 	if (bytes_compare(take_attribute(&challenge, 'v'),
 			  value_buf_view(&s->final_challenge)) != 0)
-		return err_set(e, ERR_PERMISSION,
-			       "the broker did not prove that it knows the "
-			       "password");
+		return err_set(
+			e, ERR_PERMISSION,
+			"the broker did not prove that it knows the password");
 	return 0;
 }
 
@@ -171,9 +171,9 @@ bool kafka_sasl_are_extensions(const char *text)
 static int oauth_first(struct kafka_sasl *s, struct err *e)
 {
 	if (s->secret[strspn(s->secret, LETTERS "0123456789-._~+/=")])
-		return err_set(e, ERR_PERMISSION,
-			       "the token contains a space, a line break or "
-			       "another invalid character");
+		return err_set(
+			e, ERR_PERMISSION,
+			"the token contains a space, a line break or another invalid character");
 	put_text(&s->message, GS2_HEADER "\001auth=Bearer ");
 	put_text(&s->message, s->secret);
 	if (s->extensions)

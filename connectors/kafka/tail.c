@@ -128,9 +128,9 @@ static int read_pieces(struct scan *s, rd_kafka_queue_t *queue, struct err *e)
 	if (rc == ERR_TIMEOUT)
 		return err_set(
 			e, ERR_BUSY,
-			"could not read topic %s to its end: it has an open "
-			"transaction, or its broker is not responding; if this "
-			"persists, check the topic's producers and brokers",
+			"could not read topic %s to its end: it has an open transaction, "
+			"or its broker is not responding; "
+			"if this persists, check the topic's producers and brokers",
 			s->search->topic);
 	return rc;
 }

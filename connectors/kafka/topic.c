@@ -60,10 +60,11 @@ bool kafka_topic_is_name(const char *name)
 
 int kafka_topic_misnamed(const char *name, struct err *e)
 {
-	return err_set(e, ERR_INVALID,
-		       "'%.100s' is not a valid topic name; a name must have 1 "
-		       "to %d characters from A-Z, a-z, 0-9 and ._-",
-		       name, KAFKA_TOPIC_NAME_MAX);
+	return err_set(
+		e, ERR_INVALID,
+		"'%.100s' is not a valid topic name; "
+		"a name must have 1 to %d characters from A-Z, a-z, 0-9 and ._-",
+		name, KAFKA_TOPIC_NAME_MAX);
 }
 
 int kafka_topic_takes_time(const struct kafka_topic *t, int64_t time_ms,
@@ -76,9 +77,8 @@ int kafka_topic_takes_time(const struct kafka_topic *t, int64_t time_ms,
 		return 0;
 	return err_set(
 		e, ERR_DATA,
-		"the message's timestamp is %lld ms in the %s, but topic "
-		"%s allows %" PRId64 " ms; check the column's time "
-		"zone, or raise the topic's message.timestamp.%s.max.ms",
+		"the message's timestamp is %lld ms in the %s, but topic %s allows %" PRId64
+		" ms; check the column's time zone, or raise the topic's message.timestamp.%s.max.ms",
 		llabs(ahead_ms), ahead_ms > 0 ? "future" : "past", t->name, max,
 		ahead_ms > 0 ? "after" : "before");
 }
@@ -86,8 +86,8 @@ int kafka_topic_takes_time(const struct kafka_topic *t, int64_t time_ms,
 int kafka_topic_denied(const char *name, const char *right, struct err *e)
 {
 	return err_set(e, ERR_PERMISSION,
-		       "the user lacks the %s permission on topic %s; grant it "
-		       "with an ACL",
+		       "the user lacks the %s permission on topic %s; "
+		       "grant it with an ACL",
 		       right, name);
 }
 
@@ -163,16 +163,17 @@ static int judge_creation(struct kafka_client *c, const char *name,
 	if (!code || code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
 		return 0;
 	if (code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
-		return err_set(e, ERR_PERMISSION,
-			       "topic %s does not exist and the user lacks the "
-			       "Create permission; create the topic manually, "
-			       "or grant the permission with an ACL",
-			       name);
+		return err_set(
+			e, ERR_PERMISSION,
+			"topic %s does not exist and the user lacks the Create permission; "
+			"create the topic manually, or grant the permission with an ACL",
+			name);
 	if (code == RD_KAFKA_RESP_ERR_INVALID_CONFIG)
-		return err_set(e, ERR_INVALID,
-			       "the brokers reject the settings for topic %s "
-			       "(%s); correct topic_config or topic_groups",
-			       name, words ? words : "no reason given");
+		return err_set(
+			e, ERR_INVALID,
+			"the brokers reject the settings for topic %s (%s); "
+			"correct topic_config or topic_groups",
+			name, words ? words : "no reason given");
 	snprintf(what, sizeof what,
 		 "topic %s does not exist and could not be created (%s)", name,
 		 words ? words : "no reason given");

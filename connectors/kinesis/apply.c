@@ -111,16 +111,15 @@ static int fit_records(void *ctx, const struct apply_row *row,
 		if (m->key.len + m->value.len > h->record_bytes_max)
 			return err_set(
 				e, ERR_DATA,
-				"the record is %zu KiB, which exceeds "
-				"record_kib (%zu); raise that option and the "
-				"stream's limit, or exclude the large column",
+				"the record is %zu KiB, which exceeds record_kib (%zu); "
+				"raise that option and the stream's limit, or exclude the large column",
 				kib_of(m), h->record_bytes_max >> 10);
 		if (strcmp(m->id, h->too_large) == 0)
-			return err_set(e, ERR_DATA,
-				       "the record is %zu KiB, more than "
-				       "stream %s accepts; raise the stream's "
-				       "limit, or exclude the large column",
-				       kib_of(m), m->topic);
+			return err_set(
+				e, ERR_DATA,
+				"the record is %zu KiB, more than stream %s accepts; "
+				"raise the stream's limit, or exclude the large column",
+				kib_of(m), m->topic);
 	}
 	return 0;
 }
@@ -223,9 +222,10 @@ static int read_answer(struct apply_handle *h, struct bytes answer,
 			}
 		}
 	if (n < h->n_sent)
-		return err_set(e, ERR_NETWORK,
-			       "the response to PutRecords is not a Kinesis "
-			       "response; check `endpoint`");
+		return err_set(
+			e, ERR_NETWORK,
+			"the response to PutRecords is not a Kinesis response; "
+			"check `endpoint`");
 	return n_taken;
 }
 

@@ -13,12 +13,11 @@ const struct event_manner kinesis_manner = {.topic_option = "stream",
 static const struct connector_option options[] = {
 	AWS_OPTIONS,
 	{.name = "stream",
-	 .doc = "Template for a table's stream name, with the same "
-		"placeholders as `topic`. The stream must exist. Tables can "
-		"share a stream."},
+	 .doc = "Template for a table's stream name, with the same placeholders as `topic`. "
+		"The stream must exist. Tables can share a stream."},
 	{.name = "record_kib",
-	 .doc = "Maximum record size that the streams accept, in KiB. A larger "
-		"record becomes a dead letter.",
+	 .doc = "Maximum record size that the streams accept, in KiB. "
+		"A larger record becomes a dead letter.",
 	 .preset = "1024",
 	 .is_number = true,
 	 .max = 10240},
@@ -55,11 +54,11 @@ int kinesis_begin_body(struct value_buf *body, const char *stream,
 			       "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
 
 	if (len == 0 || len > NAME_LEN_MAX || stream[len])
-		return err_set(e, ERR_INVALID,
-			       "'%.140s' is not a valid stream name (at most "
-			       "%d letters, digits, '_', '.' and '-'); change "
-			       "the connection's option `stream`",
-			       stream, NAME_LEN_MAX);
+		return err_set(
+			e, ERR_INVALID,
+			"'%.140s' is not a valid stream name (at most %d letters, digits, '_', '.' and '-'); "
+			"change the connection's option `stream`",
+			stream, NAME_LEN_MAX);
 	value_buf_put(body, head, strlen(head));
 	value_buf_put(body, stream, len);
 	value_buf_put(body, "\"", 1);
@@ -76,17 +75,17 @@ int kinesis_about_stream(const char *stream, const struct err *why,
 			stream, why->text,
 			strstr(why->text, "ProvisionedThroughput")
 				? "add shards, or switch it to on-demand mode"
-				: "if this persists, check the stream's status "
-				  "in AWS");
+				: "if this persists, check the stream's status in AWS");
 	/* To a task ERR_NOTFOUND would say that our log is too short. */
 	if (!strstr(why->text, "ResourceNotFound"))
 		return err_set(
 			e, why->code == ERR_NOTFOUND ? ERR_INVALID : why->code,
 			"%s", why->text);
-	return err_set(e, ERR_INVALID,
-		       "stream %s does not exist in this region; create it "
-		       "with: aws kinesis create-stream --stream-name %s",
-		       stream, stream);
+	return err_set(
+		e, ERR_INVALID,
+		"stream %s does not exist in this region; "
+		"create it with: aws kinesis create-stream --stream-name %s",
+		stream, stream);
 }
 
 /* Who may only write is known all the same: a wrong key is refused otherwise.
@@ -146,10 +145,10 @@ static int kinesis_check(const struct connector_target *t,
 	struct aws *a = NULL;
 
 	event_check(&source, &kinesis_manner, tables, n, out);
-	connector_find(out, false, NULL, NULL,
-		       "each change is delivered to Kinesis at least once; "
-		       "after a failure, the most recent changes are re-sent "
-		       "with the same IDs");
+	connector_find(
+		out, false, NULL, NULL,
+		"each change is delivered to Kinesis at least once; "
+		"after a failure, the most recent changes are re-sent with the same IDs");
 	/* What is wrong with the options has just been told. */
 	if (event_open(&setup, &source, &kinesis_manner, &maker,
 		       &(struct err){0}))

@@ -78,11 +78,11 @@ static int set_password(struct work *w, struct err *e)
 	explicit_bzero(dice, sizeof dice);
 	explicit_bzero(text, sizeof text);
 	if (rc == ERR_PERMISSION && w->d->result == LDAP_INSUFFICIENT_ACCESS)
-		return err_reword(e, rc,
-				  "could not set the initial password of "
-				  "%.200s; delegate the \"Reset password\" "
-				  "permission to the `bind` account",
-				  w->entry.dn);
+		return err_reword(
+			e, rc,
+			"could not set the initial password of %.200s; "
+			"delegate the \"Reset password\" permission to the `bind` account",
+			w->entry.dn);
 	return rc;
 }
 
@@ -154,11 +154,11 @@ int account_begin(struct work *w, struct err *e)
 	const char *dn = name_in_ascii(&w->d->scratch, w->entry.dn);
 
 	if (!dn || strlen(dn) > DIRECTORY_DN_BYTES)
-		return err_set(e, ERR_DATA,
-			       "the DN is longer than %d bytes (a non-ASCII "
-			       "character counts as six or more); use a "
-			       "shorter name or container",
-			       DIRECTORY_DN_BYTES);
+		return err_set(
+			e, ERR_DATA,
+			"the DN is longer than %d bytes (a non-ASCII character counts as six or more); "
+			"use a shorter name or container",
+			DIRECTORY_DN_BYTES);
 	return write_note(w,
 			  name_format(&w->d->scratch, "%s %s",
 				      text_of(w->d, w->s, NOTE_NEW), dn),

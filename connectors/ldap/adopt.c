@@ -112,17 +112,18 @@ int adopt_find_reserved(struct work *w, struct err *e)
 
 	if (note.tie == TIE_REMOVED)
 		return err_set(e, ERR_DATA,
-			       "the row's link was removed; link it to an "
-			       "entry with synodctl link set");
+			       "the row's link was removed; "
+			       "link it to an entry with synodctl link set");
 	if (rc || note.tie != TIE_RESERVED)
 		return rc;
 	rc = entry_read(w->d, note.rest, w->s->attributes, &w->entry, e);
 	if (rc || (w->entry.dn && !carries_key(w)))
 		return rc;
-	return err_set(e, ERR_DATA,
-		       "the reserved entry %.200s was moved or has another "
-		       "key; run synodctl link set again",
-		       note.rest);
+	return err_set(
+		e, ERR_DATA,
+		"the reserved entry %.200s was moved or has another key; "
+		"run synodctl link set again",
+		note.rest);
 }
 
 bool adopt_is_kept(const struct adopt_note *note, const char *attribute)

@@ -231,9 +231,8 @@ static int guard_deletes(struct apply_handle *h, const struct apply_group *g,
 	h->n_entries = 0; /* there may be more by the next time */
 	err_set(e, ERR_DATA,
 		"more than %" PRIu64 " entries" HELD_DELETES_TEXT
-		"use synodctl dlq replay --held deletes to delete them, or dlq "
-		"discard to keep them and drop the later changes queued for "
-		"them",
+		"use synodctl dlq replay --held deletes to delete them, "
+		"or dlq discard to keep them and drop the later changes queued for them",
 		n_max);
 	for (size_t i = 0; i < rejects->n; i++)
 		snprintf(rejects->list[i].text, sizeof rejects->list[i].text,
@@ -294,11 +293,11 @@ static int confess(struct apply_handle *h, const struct apply_row *row,
 	h->d.is_late = false;
 	if (late_confess(&late, &why) == 0)
 		return first.code;
-	return err_set(e, first.code,
-		       "%.150s, and a delayed write could not be recorded "
-		       "(%.200s); it may have overwritten newer data, so run "
-		       "synodctl sync compare",
-		       first.text, why.text);
+	return err_set(
+		e, first.code,
+		"%.150s, and a delayed write could not be recorded (%.200s); "
+		"it may have overwritten newer data, so run synodctl sync compare",
+		first.text, why.text);
 }
 
 static int write_row(struct apply_handle *h, const struct apply_row *row,
@@ -306,10 +305,10 @@ static int write_row(struct apply_handle *h, const struct apply_row *row,
 {
 	/* The task then deletes row by row, and the guard counts them. */
 	if (row->change.op == CHANGE_TRUNCATE)
-		return err_set(e, ERR_DATA,
-			       "the source table was truncated; use synodctl "
-			       "dlq replay to delete all its entries, or dlq "
-			       "discard to keep them");
+		return err_set(
+			e, ERR_DATA,
+			"the source table was truncated; "
+			"use synodctl dlq replay to delete all its entries, or dlq discard to keep them");
 	const int rc = row_write(&h->refer, shape_of(h, row), row, e);
 
 	if (h->d.is_late)

@@ -49,19 +49,20 @@ int checkpoint_read(const struct checkpoint *c, struct checkpoint_state *out,
 	if (strcmp(text_of(c->d, out), text) != 0)
 		return err_set(
 			e, ERR_PERMISSION,
-			"checkpoint entry %.200s was modified after Synod "
-			"wrote it, or the `bind` account cannot read it; grant "
-			"read access, or restore its previous `description`",
+			"checkpoint entry %.200s was modified after Synod wrote it, "
+			"or the `bind` account cannot read it; "
+			"grant read access, or restore its previous `description`",
 			note_dn(c->d, c->name));
 	return 1;
 }
 
 static int fenced(const struct checkpoint_state *there, struct err *e)
 {
-	return err_set(e, ERR_FENCED,
-		       "a newer instance of this task has taken over, and the "
-		       "checkpoint belongs to epoch %" PRIu64 ADVICE_FENCED,
-		       there->epoch);
+	return err_set(
+		e, ERR_FENCED,
+		"a newer instance of this task has taken over, and the checkpoint belongs to epoch %" PRIu64
+			ADVICE_FENCED,
+		there->epoch);
 }
 
 static int look_again(struct checkpoint *c, struct err *e)

@@ -94,8 +94,8 @@ static int judge_search(struct directory *d, int result, const char *base,
 	if (rc != ERR_DATA)
 		return rc;
 	return err_reword(e, ERR_PERMISSION,
-			  "could not search %.200s: %s; create it and give the "
-			  "`bind` account read access",
+			  "could not search %.200s: %s; "
+			  "create it and give the `bind` account read access",
 			  base, ldap_err2string(result));
 }
 
@@ -141,10 +141,11 @@ static int find_below(struct directory *d, const struct entry_search *s,
 
 		rc = take_entry(d, m, &d->scratch, out, e);
 		if (rc == 0 && first)
-			rc = err_set(e, ERR_DATA,
-				     "two entries match %.100s; remove the "
-				     "value from either %.150s or %.150s",
-				     s->filter, first, out->dn);
+			rc = err_set(
+				e, ERR_DATA,
+				"two entries match %.100s; "
+				"remove the value from either %.150s or %.150s",
+				s->filter, first, out->dn);
 	}
 	ldap_msgfree(answer);
 	return rc;

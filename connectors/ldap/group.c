@@ -86,15 +86,15 @@ int group_check(struct directory *d, struct bytes text, struct err *e)
 			       "use fewer groups, and nest them",
 			       max);
 	if (!split_names(&d->scratch, text, &names))
-		return err_set(e, ERR_DATA,
-			       "groups must be a JSON array of strings, or "
-			       "names separated by semicolons" ADVICE_VALUE);
+		return err_set(
+			e, ERR_DATA,
+			"groups must be a JSON array of strings, or names separated by semicolons" ADVICE_VALUE);
 	for (size_t i = 0; i < names.n; i++)
 		if (names.list[i].len > DIRECTORY_NAME_BYTES)
-			return err_set(e, ERR_DATA,
-				       "a group name is longer than %d "
-				       "bytes" ADVICE_VALUE,
-				       DIRECTORY_NAME_BYTES);
+			return err_set(
+				e, ERR_DATA,
+				"a group name is longer than %d bytes" ADVICE_VALUE,
+				DIRECTORY_NAME_BYTES);
 	return 0;
 }
 
@@ -228,8 +228,8 @@ static int grant(struct directory *d, struct bytes name, const char *dn,
 		return create_group(d, name, dn, e);
 	if (f.n > 1)
 		return err_set(e, ERR_DATA,
-			       "%zu groups have the name of %.200s; rename all "
-			       "but one, then replay",
+			       "%zu groups have the name of %.200s; "
+			       "rename all but one, then replay",
 			       f.n, f.group.dn);
 	if (!d->is_active && (rc = find_groups(d, name, d->home, &empty, e)))
 		return rc;

@@ -18,13 +18,12 @@ static const char *const fates[] = {"disable", "move", "remove", NULL};
 
 const struct connector_option directory_options[] = {
 	{.name = "url",
-	 .doc = "Server URL: ldaps://HOST, or ldap://HOST for StartTLS. It "
-		"must name one specific server.",
+	 .doc = "Server URL: ldaps://HOST, or ldap://HOST for StartTLS. "
+		"It must name one specific server.",
 	 .is_required = true},
 	{.name = "kind",
-	 .doc = "Server type, which determines how accounts are created and "
-		"disabled. Use openldap for any server other than Active "
-		"Directory.",
+	 .doc = "Server type, which determines how accounts are created and disabled. "
+		"Use openldap for any server other than Active Directory.",
 	 .preset = "openldap",
 	 .words = kinds},
 	{.name = "bind",
@@ -38,53 +37,50 @@ const struct connector_option directory_options[] = {
 	 .doc = "Base DN under which entries are searched for and created.",
 	 .is_required = true},
 	{.name = "rdn",
-	 .doc = "Attribute used as the relative distinguished name (RDN) of "
-		"new entries.",
+	 .doc = "Attribute used as the relative distinguished name (RDN) of new entries.",
 	 .preset = "cn"},
 	{.name = "match",
-	 .doc = "Attribute, such as mail, by which a row adopts an existing "
-		"entry that has no key yet.",
+	 .doc = "Attribute, "
+		"such as mail, by which a row adopts an existing entry that has no key yet.",
 	 .level = LEVEL_GROUPS},
 	{.name = "groups",
-	 .doc = "DN of the container with the groups that the column `groups` "
-		"may name. Synod creates missing groups there.",
+	 .doc = "DN of the container with the groups that the column `groups` may name. "
+		"Synod creates missing groups there.",
 	 .level = LEVEL_GROUPS},
 	{.name = "on_delete",
 	 .doc = "What happens to an entry when its row is deleted.",
 	 .preset = "disable",
 	 .words = fates},
 	{.name = "move_to",
-	 .doc = "DN of the container that entries are moved to when their rows "
-		"are deleted. It can also be combined with on_delete: "
-		"disable."},
+	 .doc = "DN of the container that entries are moved to when their rows are deleted. "
+		"It can also be combined with on_delete: disable."},
 	{.name = "disabled",
-	 .doc = "The ATTRIBUTE=VALUE that disables an entry. Not used for "
-		"Active Directory.",
+	 .doc = "The ATTRIBUTE=VALUE that disables an entry. "
+		"Not used for Active Directory.",
 	 .preset = PPOLICY_LOCK "=000001010000Z"},
 	{.name = "max_deletes",
-	 .doc = "Maximum number of deletes per sync and hour; further deletes "
-		"become dead letters. The default is 5% of the sync's entries, "
-		"and at least 20."},
+	 .doc = "Maximum number of deletes per sync and hour; "
+		"further deletes become dead letters. "
+		"The default is 5% of the sync's entries, and at least 20."},
 	{.name = "max_clears",
-	 .doc = "Maximum number of entries per hour in which one column is "
-		"cleared; more become dead letters. The default is 5% of the "
-		"sync's entries, and at least 20 or `max_deletes`.",
+	 .doc = "Maximum number of entries per hour in which one column is cleared; "
+		"more become dead letters. "
+		"The default is 5% of the sync's entries, and at least 20 or `max_deletes`.",
 	 .level = LEVEL_COMPLETE_LOG},
 	{.name = "state",
-	 .doc = "DN of the container in which Synod keeps its state "
-		"(cn=synod). The default is the base DN."},
+	 .doc = "DN of the container in which Synod keeps its state (cn=synod). "
+		"The default is the base DN."},
 	{.name = "tls",
-	 .doc = "TLS mode. Only verify-full checks the server's certificate "
-		"and host name.",
+	 .doc = "TLS mode. "
+		"Only verify-full checks the server's certificate and host name.",
 	 .preset = "verify-full",
 	 .words = socket_tls_words},
 	{.name = "ca",
-	 .doc = "File with the certificate authority (CA) that signed the "
-		"server's certificate. The default is the host's trust store.",
+	 .doc = "File with the certificate authority (CA) that signed the server's certificate. "
+		"The default is the host's trust store.",
 	 .is_path = true},
 	{.name = "cert",
-	 .doc = "File with a client certificate and its private key, for "
-		"mutual TLS.",
+	 .doc = "File with a client certificate and its private key, for mutual TLS.",
 	 .is_path = true},
 	{.name = NULL},
 };
@@ -93,8 +89,8 @@ static const struct contract_row types[] = {
 	{.type = VALUE_TEXT,
 	 .natives = "text|texts|reference",
 	 .write = CONTRACT_CONDITION,
-	 .condition = "as the attribute allows; an empty string is stored as "
-		      "no value"},
+	 .condition = "as the attribute allows; "
+		      "an empty string is stored as no value"},
 	{.type = VALUE_BOOL, .natives = "boolean"},
 	{.type = VALUE_INT64, .natives = "integer"},
 	{.type = VALUE_TIMESTAMP,
@@ -142,8 +138,8 @@ static int find_containers(struct directory *d, struct err *e)
 		if (dns[i] && !entry.dn)
 			return err_set(
 				e, ERR_INVALID,
-				"option %s: %.200s does not exist; create it "
-				"and give the `bind` account read access",
+				"option %s: %.200s does not exist; "
+				"create it and give the `bind` account read access",
 				options[i], dns[i]);
 	}
 	return 0;
@@ -278,37 +274,39 @@ static void check_column(struct checked *k, const struct connector_column *c)
 
 	if (at == s->n) {
 		if (!c->is_nullable && !c->is_generated)
-			connector_find(k->out, true, table, NULL,
-				       "every %s must have attribute %s; add a "
-				       "field for it",
-				       table, c->name);
+			connector_find(
+				k->out, true, table, NULL,
+				"every %s must have attribute %s; add a field for it",
+				table, c->name);
 		return;
 	}
 	const char *by = s->columns[at].refers_to;
 	const char *length = strchr(c->native, '(');
 
 	if (by && !schema_has_attribute(k->look->schema, by))
-		connector_find(k->out, true, table, NULL,
-			       "refers_to of %s: no attribute has the primary "
-			       "name %.64s; correct refers_to",
-			       c->name, by);
+		connector_find(
+			k->out, true, table, NULL,
+			"refers_to of %s: no attribute has the primary name %.64s; "
+			"correct refers_to",
+			c->name, by);
 	if (!by && strcmp(c->native, REFERS_NATIVE) == 0)
-		connector_find(k->out, false, table, NULL,
-			       "%s holds a DN; unless the rows contain DNs, "
-			       "set refers_to to the attribute that identifies "
-			       "the referenced entry",
-			       c->name);
+		connector_find(
+			k->out, false, table, NULL,
+			"%s holds a DN; "
+			"unless the rows contain DNs, "
+			"set refers_to to the attribute that identifies the referenced entry",
+			c->name);
 	/* The schema has the limit of groups; accounts have a lower one. */
 	if (strcmp(c->name, "sAMAccountName") == 0 &&
 	    has_column(&k->schema, DIRECTORY_ACCOUNT))
 		length = "(20)";
 	if (length && k->look->d.is_active) {
-		connector_find(k->out, false, table, NULL,
-			       "%s holds at most %.*s characters; rows with "
-			       "longer values may become dead letters; shorten "
-			       "them with an expression",
-			       c->name, (int)strcspn(length + 1, ")"),
-			       length + 1);
+		connector_find(
+			k->out, false, table, NULL,
+			"%s holds at most %.*s characters; "
+			"rows with longer values may become dead letters; "
+			"shorten them with an expression",
+			c->name, (int)strcspn(length + 1, ")"), length + 1);
 		connector_find_label(k->out, FINDING_NOTE);
 	}
 }
@@ -323,44 +321,44 @@ static void check_disabling(struct checked *k)
 	if (is_account && !d->is_encrypted)
 		connector_find(
 			k->out, true, table, NULL,
-			"new accounts get a password, which Active Directory "
-			"accepts only over TLS; remove tls: disable");
+			"new accounts get a password, which Active Directory accepts only over TLS; "
+			"remove tls: disable");
 	if ((d->disables || is_account) &&
 	    place_of(&k->shape, d->off_attribute) < k->shape.n)
-		connector_find(k->out, true, table, NULL,
-			       "Synod sets %s itself when a row is inserted or "
-			       "deleted; remove its field, and select rows "
-			       "with `where`",
-			       d->off_attribute);
+		connector_find(
+			k->out, true, table, NULL,
+			"Synod sets %s itself when a row is inserted or deleted; "
+			"remove its field, and select rows with `where`",
+			d->off_attribute);
 	if (d->disables &&
 	    !(d->is_active ? is_account
 			   : schema_has_attribute(k->look->schema,
 						  d->off_attribute)))
 		connector_find(
 			k->out, true, table, NULL,
-			"a %s entry cannot be disabled because it has no "
-			"attribute %s; %sset on_delete: move or remove",
+			"a %s entry cannot be disabled because it has no attribute %s; "
+			"%sset on_delete: move or remove",
 			table, d->off_attribute,
-			d->is_active ? ""
-				     : "load the ppolicy overlay, name another "
-				       "attribute in `disabled`, or ");
+			d->is_active
+				? ""
+				: "load the ppolicy overlay, name another attribute in `disabled`, or ");
 	else if (d->disables &&
 		 strcasecmp(d->off_attribute, PPOLICY_LOCK) == 0 &&
 		 trial_lacks_ppolicy(d))
-		connector_find(k->out, true, table, NULL,
-			       "a disabled %s could still log in; add the "
-			       "ppolicy overlay to the database of `base`, or "
-			       "set on_delete: move or remove",
-			       table);
+		connector_find(
+			k->out, true, table, NULL,
+			"a disabled %s could still log in; "
+			"add the ppolicy overlay to the database of `base`, or set on_delete: move or remove",
+			table);
 	else if (d->disables &&
 		 strcasecmp(d->off_attribute, PPOLICY_LOCK) == 0 &&
 		 trial_lacks_lockout(d))
-		connector_find(k->out, false, table, NULL,
-			       "a disabled %s can still log in unless its "
-			       "password policy has pwdLockout: TRUE, and the "
-			       "`bind` account sees no such policy; create one "
-			       "and make it the overlay's default",
-			       table);
+		connector_find(
+			k->out, false, table, NULL,
+			"a disabled %s can still log in unless its password policy has pwdLockout: TRUE, "
+			"and the `bind` account sees no such policy; "
+			"create one and make it the overlay's default",
+			table);
 }
 
 static void promise(struct checked *k, const char *text)
@@ -372,19 +370,19 @@ static void promise(struct checked *k, const char *text)
 
 static void tell_promises(struct checked *k)
 {
-	promise(k, "each row is one entry that holds its latest state; entries "
-		   "are written one by one, not in transactions; entries whose "
-		   "key never belonged to a row are not modified, except by a "
-		   "cut-over");
-	promise(k, "if a node freezes or is cut off during a write, that write "
-		   "can arrive after those of the node that took over; Synod "
-		   "repairs this, but in rare cases only synodctl sync compare "
-		   "detects it (docs/connectors/ldap.md)");
+	promise(k,
+		"each row is one entry that holds its latest state; "
+		"entries are written one by one, not in transactions; "
+		"entries whose key never belonged to a row are not modified, except by a cut-over");
+	promise(k,
+		"if a node freezes or is cut off during a write, "
+		"that write can arrive after those of the node that took over; "
+		"Synod repairs this, "
+		"but in rare cases only synodctl sync compare detects it (docs/connectors/ldap.md)");
 	if (!k->look->d.is_active)
-		promise(k, "a renamed or moved entry loses the group "
-			   "memberships that Synod did not grant, unless the "
-			   "server updates `member` "
-			   "(slapd: the refint overlay)");
+		promise(k,
+			"a renamed or moved entry loses the group memberships that Synod did not grant, "
+			"unless the server updates `member` (slapd: the refint overlay)");
 }
 
 static void check_table(struct checked *k)
@@ -395,10 +393,11 @@ static void check_table(struct checked *k)
 
 	if (!s->columns[0].attribute || s->columns[0].refers_to ||
 	    (s->n > 1 && s->table->table->fields[1]->is_key))
-		connector_find(k->out, true, side->table, NULL,
-			       "entries are looked up by one attribute, so the "
-			       "key must be a single column that is not a "
-			       "reference; change `key`");
+		connector_find(
+			k->out, true, side->table, NULL,
+			"entries are looked up by one attribute, "
+			"so the key must be a single column that is not a reference; "
+			"change `key`");
 	for (size_t i = 0; i < s->n; i++)
 		n_places += !strcmp(side->columns[i], DIRECTORY_CONTAINER) ||
 			    !strcmp(side->columns[i], DIRECTORY_CONTAINER_DN);
@@ -407,17 +406,18 @@ static void check_table(struct checked *k)
 			       "set container or container_dn, not both");
 	if (side->n_constants)
 		connector_find(k->out, true, side->table, NULL,
-			       "LDAP does not support constants; use an "
-			       "expression on a field");
+			       "LDAP does not support constants; "
+			       "use an expression on a field");
 	if (place_of(s, k->look->d.rdn) == s->n)
-		connector_find(k->out, true, side->table, NULL,
-			       "%.64s is the RDN of new entries; add a field "
-			       "for it, or set `rdn` to another attribute",
-			       k->look->d.rdn);
+		connector_find(
+			k->out, true, side->table, NULL,
+			"%.64s is the RDN of new entries; "
+			"add a field for it, or set `rdn` to another attribute",
+			k->look->d.rdn);
 	if (k->look->d.match && place_of(s, k->look->d.match) == s->n)
 		connector_find(k->out, true, side->table, NULL,
-			       "existing entries are matched by %.64s; add a "
-			       "field for it, or remove `match`",
+			       "existing entries are matched by %.64s; "
+			       "add a field for it, or remove `match`",
 			       k->look->d.match);
 	if (k->look->d.match) {
 		connector_find(k->out, false, side->table, NULL,

@@ -170,9 +170,9 @@ int name_of_value(struct arena *arena, const struct value *v, struct bytes *out,
 		*out = bytes_of_text(v->boolean ? "TRUE" : "FALSE");
 	} else if (v->type == VALUE_TIMESTAMP) {
 		if (write_time(arena, v->i64, out))
-			return err_set(e, ERR_DATA,
-				       "the time is outside the years 1 to "
-				       "9999" ADVICE_VALUE);
+			return err_set(
+				e, ERR_DATA,
+				"the time is outside the years 1 to 9999" ADVICE_VALUE);
 	} else if (value_to_text(v, &buf, NULL)) {
 		value_buf_free(&buf);
 		return err_set(

@@ -15,10 +15,11 @@ static int judge_note(struct directory *d, int rc, struct err *e)
 	/* The advice for a rejected row does not apply. */
 	const char *step = strstr(why.text, "; ");
 
-	return err_set(e, ERR_PERMISSION,
-		       "could not write Synod's state: %.*s; set `state` to a "
-		       "container in which Synod can create its own entries",
-		       step ? (int)(step - why.text) : ERR_TEXT_MAX, why.text);
+	return err_set(
+		e, ERR_PERMISSION,
+		"could not write Synod's state: %.*s; "
+		"set `state` to a container in which Synod can create its own entries",
+		step ? (int)(step - why.text) : ERR_TEXT_MAX, why.text);
 }
 
 static int add_own(struct directory *d, const char *dn, const char *name,
@@ -84,8 +85,7 @@ int note_swap(struct directory *d, const char *name, const char *was,
 	if (rc == ERR_DATA && d->result == LDAP_NO_SUCH_ATTRIBUTE)
 		return err_set(
 			e, ERR_BUSY,
-			"another client modified Synod's state entry "
-			"%.200s" ADVICE_RETRY
+			"another client modified Synod's state entry %.200s" ADVICE_RETRY
 			", but if this recurs, find out what else writes to it",
 			note.dn);
 	return judge_note(d, rc, e);

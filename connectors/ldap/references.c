@@ -98,11 +98,11 @@ static int remember(struct refer *r, const struct refer_from *from,
 	struct value_buf all = {0};
 
 	if (map_count(r->by_note) >= DIRECTORY_ENTRIES_MAX)
-		return err_set(e, ERR_LIMIT,
-			       "more than %d references point to entries that "
-			       "do not exist yet; check that refers_to names "
-			       "the right attribute",
-			       DIRECTORY_ENTRIES_MAX);
+		return err_set(
+			e, ERR_LIMIT,
+			"more than %d references point to entries that do not exist yet; "
+			"check that refers_to names the right attribute",
+			DIRECTORY_ENTRIES_MAX);
 	value_buf_put(&all, &w, sizeof w);
 	value_buf_put(&all, from->key.data, from->key.len);
 	value_buf_put(&all, wanted.data, wanted.len);

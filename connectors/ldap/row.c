@@ -17,8 +17,7 @@ int row_refresh(struct work *w, struct err *e)
 	if (rc == 0 && !w->entry.dn)
 		return err_set(
 			e, ERR_BUSY,
-			"%.200s was moved concurrently, or the `bind` account "
-			"cannot read it" ADVICE_RETRY
+			"%.200s was moved concurrently, or the `bind` account cannot read it" ADVICE_RETRY
 			", but if this recurs, grant the account read access",
 			dn);
 	return rc;
@@ -48,20 +47,20 @@ static int take_container(struct work *w, struct err *e)
 		dn = name_dn(arena,
 			     arena_text(arena, c->text.data, c->text.len), 0);
 	if (!dn)
-		return err_set(e, ERR_DATA,
-			       DIRECTORY_CONTAINER_DN
-			       " must be a DN such as "
-			       "ou=Sales,ou=Europe" ADVICE_VALUE);
+		return err_set(
+			e, ERR_DATA,
+			DIRECTORY_CONTAINER_DN
+			" must be a DN such as ou=Sales,ou=Europe" ADVICE_VALUE);
 	w->container = name_is_below(arena, dn, w->d->base)
 			       ? dn
 			       : name_format(arena, "%s,%s", dn, w->d->base);
 	if (name_is_below(arena, w->container, w->d->move_to) ||
 	    name_is_below(arena, w->container, w->d->home))
-		return err_set(e, ERR_DATA,
-			       "container %.200s is reserved for deleted "
-			       "entries (move_to) or Synod's state; give the "
-			       "row another container in the source",
-			       w->container);
+		return err_set(
+			e, ERR_DATA,
+			"container %.200s is reserved for deleted entries (move_to) or Synod's state; "
+			"give the row another container in the source",
+			w->container);
 	return 0;
 }
 
@@ -96,10 +95,10 @@ static int take_cells(struct work *w, const struct apply_row *row,
 			c->wanted = wanted;
 	}
 	if (n_bytes > DIRECTORY_ROW_BYTES)
-		return err_set(e, ERR_DATA,
-			       "the row's values exceed %d MiB; exclude the "
-			       "large column",
-			       DIRECTORY_ROW_BYTES >> 20);
+		return err_set(
+			e, ERR_DATA,
+			"the row's values exceed %d MiB; exclude the large column",
+			DIRECTORY_ROW_BYTES >> 20);
 	return take_container(w, e);
 }
 
@@ -118,10 +117,10 @@ static int check_name(const struct cell *c, const char *attribute,
 {
 	if (c && c->text.len && c->text.len <= DIRECTORY_NAME_BYTES)
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the RDN attribute %s is empty or longer than %d "
-		       "bytes" ADVICE_VALUE,
-		       attribute, DIRECTORY_NAME_BYTES);
+	return err_set(
+		e, ERR_DATA,
+		"the RDN attribute %s is empty or longer than %d bytes" ADVICE_VALUE,
+		attribute, DIRECTORY_NAME_BYTES);
 }
 
 int row_is_there(struct directory *d, const struct shape *s,
@@ -172,10 +171,11 @@ static int read_name(const struct work *w, struct name_first *out,
 {
 	if (name_first(&w->d->scratch, w->entry.dn, out))
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the name of the row's entry, %.200s, is not a valid "
-		       "DN; rename the entry in the directory",
-		       w->entry.dn);
+	return err_set(
+		e, ERR_DATA,
+		"the name of the row's entry, %.200s, is not a valid DN; "
+		"rename the entry in the directory",
+		w->entry.dn);
 }
 
 /* -- a row that is there --------------------------------------------------- */
@@ -356,10 +356,11 @@ static int find_match(struct work *w, const struct apply_row *row,
 	else if ((rc = find_duplicates(w, row, (size_t)(c - w->cells), e)) !=
 		 LINK_DUPLICATE)
 		return rc;
-	return err_set(e, ERR_DATA,
-		       "%s %.200s; link them with synodctl link set, or change "
-		       "its %.64s and run synodctl dlq replay",
-		       why, w->entry.dn, d->match);
+	return err_set(
+		e, ERR_DATA,
+		"%s %.200s; "
+		"link them with synodctl link set, or change its %.64s and run synodctl dlq replay",
+		why, w->entry.dn, d->match);
 }
 
 static int put(struct work *w, const struct apply_row *row, struct err *e)
@@ -565,11 +566,9 @@ int row_write(struct refer *r, const struct shape *s,
 		return c->is_early || c->is_key_changed
 			       ? 0
 			       : err_set(e, ERR_DATA,
-					 "the row has no entry in the "
-					 "directory, and the change has too "
-					 "few columns to create one; discard "
-					 "this dead letter, then run synodctl "
-					 "reconcile repair");
+					 "the row has no entry in the directory, "
+					 "and the change has too few columns to create one; "
+					 "discard this dead letter, then run synodctl reconcile repair");
 	rc = take_cells(&w, row, e);
 	return rc ? rc : put(&w, row, e);
 }

@@ -71,10 +71,10 @@ int schema_read(struct directory *d, struct schema **out, struct err *e)
 	if (rc)
 		return rc;
 	if (!entry_get(&entry, lists[1]).n)
-		return err_set(e, ERR_PERMISSION,
-			       "could not read the server's schema; give the "
-			       "`bind` account read access to the root DSE and "
-			       "the subschema entry");
+		return err_set(
+			e, ERR_PERMISSION,
+			"could not read the server's schema; "
+			"give the `bind` account read access to the root DSE and the subschema entry");
 	*out = mem_zero(1, sizeof **out);
 	(*out)->is_active = d->is_active;
 	(*out)->has_groups = d->groups != NULL;
@@ -310,11 +310,11 @@ int schema_describe(const struct schema *s, const char *name,
 
 		if (!c ||
 		    (!t.out.table && c->oc_kind != LDAP_SCHEMA_STRUCTURAL))
-			return err_set(e, ERR_NOTFOUND,
-				       "the server has no %sobject class "
-				       "%.100s; correct the table name, or "
-				       "load its schema on the server",
-				       c ? "structural " : "", word);
+			return err_set(
+				e, ERR_NOTFOUND,
+				"the server has no %sobject class %.100s; "
+				"correct the table name, or load its schema on the server",
+				c ? "structural " : "", word);
 		t.out.table = t.out.table
 				      ? name_format(arena, "%s+%s", t.out.table,
 						    c->oc_names[0])
@@ -322,9 +322,9 @@ int schema_describe(const struct schema *s, const char *name,
 		add_class(&t, c);
 	}
 	if (!t.out.table)
-		return err_set(e, ERR_NOTFOUND,
-			       "the table name must be an object class, such "
-			       "as inetOrgPerson");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the table name must be an object class, such as inetOrgPerson");
 	for (int i = 1; i <= SPARE_COLUMNS; i++) {
 		t.out.columns[t.out.n] = places[0];
 		t.out.columns[t.out.n++].name =

@@ -70,8 +70,8 @@ static ber_slen_t io_write(Sockbuf_IO_Desc *io, void *buf, ber_len_t len)
 	if (d->is_leased && directory_now_ms() > d->lease_ms)
 		err_set(&d->broke, ERR_TIMEOUT,
 			"a write to %s took more than %d ms and was abandoned; "
-			"Synod retries it, but if this recurs, check the load "
-			"on that server and on the node that runs the task",
+			"Synod retries it, "
+			"but if this recurs, check the load on that server and on the node that runs the task",
 			socket_name(d->socket), DIRECTORY_LEASE_MS);
 	d->has_left |= !d->broke.code;
 	if (d->broke.code ||
@@ -94,8 +94,8 @@ static int attach(struct directory *d, struct err *e)
 	if (ldap_init_fd(d->bell.fd, LDAP_PROTO_EXT, "ldap://synod", &d->ld))
 		return err_set(
 			e, ERR_SYSTEM,
-			"libldap could not create a session; check the memory "
-			"and ldap.conf of the node that runs the task");
+			"libldap could not create a session; "
+			"check the memory and ldap.conf of the node that runs the task");
 	CHECK(!ldap_get_option(d->ld, LDAP_OPT_SOCKBUF, &below));
 	CHECK(!ber_sockbuf_add_io(below, &socket_io, LBER_SBIOD_LEVEL_PROVIDER,
 				  d));
@@ -129,19 +129,17 @@ static const struct {
 	{LDAP_INSUFFICIENT_ACCESS, ERR_PERMISSION,
 	 "; give the `bind` account write access"},
 	{LDAP_SIZELIMIT_EXCEEDED, ERR_PERMISSION,
-	 "; lift the size limit of the `bind` account (slapd: limits "
-	 "dn.exact=DN size=unlimited)"},
+	 "; lift the size limit of the `bind` account (slapd: limits dn.exact=DN size=unlimited)"},
 	{LDAP_ADMINLIMIT_EXCEEDED, ERR_PERMISSION,
-	 "; index the key attribute, or raise the limits of the `bind` "
-	 "account"},
+	 "; index the key attribute, or raise the limits of the `bind` account"},
 	{LDAP_REFERRAL, ERR_PERMISSION,
-	 "; referrals are not followed, so set `url` to the server that "
-	 "accepts writes for this subtree"},
+	 "; referrals are not followed, "
+	 "so set `url` to the server that accepts writes for this subtree"},
 	{LDAP_UNDEFINED_TYPE, ERR_SCHEMA, ""},
 	{LDAP_NO_SUCH_OBJECT, ERR_DATA, "; create the container, then replay"},
 	{LDAP_ALREADY_EXISTS, ERR_DATA,
-	 "; another entry has this name or account; rename one of them, or "
-	 "give that entry this row's key"},
+	 "; another entry has this name or account; "
+	 "rename one of them, or give that entry this row's key"},
 	{LDAP_NOT_ALLOWED_ON_NONLEAF, ERR_DATA,
 	 "; the entry has child entries, so move or delete them, then replay"},
 	{LDAP_NO_SUCH_ATTRIBUTE, ERR_DATA, ""},
@@ -196,10 +194,10 @@ static int read_dn(struct directory *d, const struct option_source *o,
 	const char *text = option_find(o, option);
 
 	if (text && !(*out = name_dn(&d->arena, text, 0)))
-		return err_set(e, ERR_INVALID,
-			       "option %s must be a DN such as "
-			       "ou=people,dc=example,dc=org",
-			       option);
+		return err_set(
+			e, ERR_INVALID,
+			"option %s must be a DN such as ou=people,dc=example,dc=org",
+			option);
 	return 0;
 }
 
@@ -225,18 +223,18 @@ static int read_deletes(struct directory *d, const struct option_source *o,
 	d->disables = strcmp(fate, "disable") == 0;
 	d->removes = strcmp(fate, "remove") == 0;
 	if (!d->disables && d->removes == (d->move_to != NULL))
-		return err_set(e, ERR_INVALID,
-			       "on_delete: move requires move_to, and "
-			       "on_delete: remove does not allow it; correct "
-			       "one of these options");
+		return err_set(
+			e, ERR_INVALID,
+			"on_delete: move requires move_to, and on_delete: remove does not allow it; "
+			"correct one of these options");
 	if (d->move_to && name_is_below(&d->scratch, d->base, d->move_to))
-		return err_set(e, ERR_INVALID,
-			       "option move_to must be a container below or "
-			       "beside base");
+		return err_set(
+			e, ERR_INVALID,
+			"option move_to must be a container below or beside base");
 	if (!sign || sign == off || !sign[1])
-		return err_set(e, ERR_INVALID,
-			       "option disabled must have the form "
-			       "ATTRIBUTE=VALUE, such as nsAccountLock=TRUE");
+		return err_set(
+			e, ERR_INVALID,
+			"option disabled must have the form ATTRIBUTE=VALUE, such as nsAccountLock=TRUE");
 	d->off_value = sign + 1;
 	d->off_attribute =
 		d->is_active ? DIRECTORY_ACCOUNT
@@ -258,8 +256,8 @@ static int read_options(struct directory *d, const struct option_source *o,
 		return ERR_INVALID;
 	if (!d->base || !option_find(o, "url") || !option_find(o, "bind"))
 		return err_set(e, ERR_INVALID,
-			       "options url, bind and base are required; add "
-			       "them to the connection");
+			       "options url, bind and base are required; "
+			       "add them to the connection");
 	d->is_active = strcmp(option_find(o, "kind"), "active-directory") == 0;
 	d->rdn = option_find(o, "rdn");
 	d->match = option_find(o, "match");
@@ -280,18 +278,19 @@ static int start_tls(struct directory *d, const struct option_source *plain,
 	struct err why = {0};
 
 	if (result <= 0 && directory_judge(d, result, "StartTLS", &why))
-		return err_set(e, why.code,
-			       "StartTLS failed: %.350s; if the port expects "
-			       "TLS (usually 636), use an ldaps:// URL, "
-			       "otherwise check the server",
-			       why.text);
+		return err_set(
+			e, why.code,
+			"StartTLS failed: %.350s; "
+			"if the port expects TLS (usually 636), use an ldaps:// URL, otherwise check the server",
+			why.text);
 	/* What came in clear must not be taken for an answer within TLS. */
 	if (result || d->n_taken != d->received.len)
-		return err_set(e, ERR_TLS,
-			       "%s does not support StartTLS; configure a "
-			       "certificate on it, or set tls: disable, which "
-			       "sends the password unencrypted",
-			       socket_name(d->socket));
+		return err_set(
+			e, ERR_TLS,
+			"%s does not support StartTLS; "
+			"configure a certificate on it, or set tls: disable, "
+			"which sends the password unencrypted",
+			socket_name(d->socket));
 	return socket_start_tls(d->socket, plain, verifies, e);
 }
 
@@ -341,8 +340,8 @@ static int log_in(struct directory *d, const struct option_source *o,
 	if (!password || !*password) {
 		option_wipe(password);
 		return err_set(e, ERR_PERMISSION,
-			       "the password is empty; set the option password "
-			       "to secret://NAME");
+			       "the password is empty; "
+			       "set the option password to secret://NAME");
 	}
 	const int result = ldap_sasl_bind_s(
 		d->ld, bind, LDAP_SASL_SIMPLE,
@@ -380,8 +379,7 @@ int directory_open(struct directory *d, const struct connector_target *t,
 		return err_copy(e, &why);
 	if (ldap_url_parse(option_find(&o, "url"), &url) || !is_server(url))
 		err_set(&why, ERR_INVALID,
-			"option url must be ldaps://HOST[:PORT] or "
-			"ldap://HOST[:PORT]");
+			"option url must be ldaps://HOST[:PORT] or ldap://HOST[:PORT]");
 	else if (reach(d, &o, url, &why) == 0)
 		log_in(d, &o, &why);
 	ldap_free_urldesc(url);

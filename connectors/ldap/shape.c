@@ -100,9 +100,8 @@ int shape_find(struct directory *d, const struct shape *s, struct bytes key,
 	if (rc == 0 && out->dn && !entry_has(out, by, key))
 		return err_set(
 			e, ERR_DATA,
-			"entry %.200s has the same %s spelled differently, "
-			"which LDAP treats as equal; make the values "
-			"identical, or differ by more than case or spaces",
+			"entry %.200s has the same %s spelled differently, which LDAP treats as equal; "
+			"make the values identical, or differ by more than case or spaces",
 			out->dn, by);
 	return rc;
 }
@@ -124,12 +123,11 @@ int shape_key(struct directory *d, struct bytes key, struct bytes *out,
 	if (change_key_values(key, &v, 1) != 1 ||
 	    name_of_value(&d->scratch, &v, out, NULL) || out->len == 0 ||
 	    out->len > DIRECTORY_KEY_BYTES)
-		return err_set(e, ERR_DATA,
-			       "the key is empty or longer than %d bytes, so "
-			       "it cannot identify an LDAP entry; in the "
-			       "source, delete the row and insert it with a "
-			       "valid key, then discard this dead letter",
-			       DIRECTORY_KEY_BYTES);
+		return err_set(
+			e, ERR_DATA,
+			"the key is empty or longer than %d bytes, so it cannot identify an LDAP entry; "
+			"in the source, delete the row and insert it with a valid key, then discard this dead letter",
+			DIRECTORY_KEY_BYTES);
 	return 0;
 }
 

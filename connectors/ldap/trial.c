@@ -23,11 +23,11 @@ int trial_notes(struct directory *d, struct err *e)
 	if (rc || !above.dn ||
 	    entry_has(&above, what[0], bytes_of_text("container")))
 		return rc;
-	return err_set(e, ERR_PERMISSION,
-		       "the `bind` account cannot create a container object "
-		       "below %.200s; give it write access, or set `state` to "
-		       "another container",
-		       above.dn);
+	return err_set(
+		e, ERR_PERMISSION,
+		"the `bind` account cannot create a container object below %.200s; "
+		"give it write access, or set `state` to another container",
+		above.dn);
 }
 
 /* The module brings the attribute to all databases; only one that has the

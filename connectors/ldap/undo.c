@@ -121,8 +121,9 @@ int undo_plan(struct reader_handle *h, const struct work *w,
 	}
 	if (n_found >= n_wanted)
 		return 0;
-	return err_set(e, ERR_NOTFOUND,
-		       "the repair journal no longer has the old values of "
-		       "%.200s; remove this link without --undo",
-		       w->entry.dn);
+	return err_set(
+		e, ERR_NOTFOUND,
+		"the repair journal no longer has the old values of %.200s; "
+		"remove this link without --undo",
+		w->entry.dn);
 }

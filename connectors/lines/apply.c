@@ -151,8 +151,8 @@ int lines_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (!is_kept)
 		return err_set(
 			e, ERR_SYSTEM,
-			"could not write to the connection's file (option "
-			"path); check that its disk works and has free space");
+			"could not write to the connection's file (option path); "
+			"check that its disk works and has free space");
 	return rejects->n ? err_set(e, ERR_DATA, "%s", rejects->list[0].text)
 			  : 0;
 }

@@ -48,8 +48,7 @@ int lines_capture_start(struct capture_handle *h, struct bytes position,
 				    : 0;
 	return h->offset > size
 		       ? err_set(e, ERR_GAP,
-				 "the connection's file (option path) was "
-				 "truncated, so changes may have been missed")
+				 "the connection's file (option path) was truncated, so changes may have been missed")
 		       : 0;
 }
 

@@ -60,9 +60,9 @@ static int lines_describe(const struct connector_target *t, const char *name,
 			  struct err *e)
 {
 	if (strcmp(name, "lines") != 0)
-		return err_set(e, ERR_NOTFOUND,
-			       "the connection has no such table; its only "
-			       "table is 'lines'");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the connection has no such table; its only table is 'lines'");
 	*out = (struct connector_schema){
 		.table = "lines",
 		.columns = arena_copy(arena, columns, sizeof columns),
@@ -107,9 +107,10 @@ static int lines_check(const struct connector_target *t,
 
 		if (s->is_source &&
 		    (s->n_where || s->n_holds || s->condition[0]))
-			connector_find(out, true, s->table, NULL,
-				       "this connector does not support row "
-				       "filters; remove the condition");
+			connector_find(
+				out, true, s->table, NULL,
+				"this connector does not support row filters; "
+				"remove the condition");
 	}
 	return 0;
 }

@@ -327,15 +327,15 @@ static int explain_failure(const struct attempt *a, int rc, struct err *e)
 		return err_set(
 			e, ERR_LIMIT,
 			"MongoDB aborted a large transaction (error %u): "
-			"it exceeded transactionLifetimeLimitSeconds or "
-			"the WiredTiger cache, or met another write; "
+			"it exceeded transactionLifetimeLimitSeconds or the WiredTiger cache, "
+			"or met another write; "
 			"raise these limits if this recurs",
 			code);
 	if (code == WRITE_CONFLICT)
-		return err_reword(e, rc,
-				  "other transactions keep writing the same "
-				  "documents, or the server's cache is full "
-				  "(WriteConflict)" ADVICE_RETRY);
+		return err_reword(
+			e, rc,
+			"other transactions keep writing the same documents, "
+			"or the server's cache is full (WriteConflict)" ADVICE_RETRY);
 	return rc;
 }
 
@@ -351,8 +351,8 @@ static int check_continuation(struct apply_handle *h, struct err *e)
 		return 0;
 	mongodb_abort_transaction(&h->client);
 	return err_set(e, ERR_LIMIT,
-		       "the transaction exceeds %d MiB or %d s, which is too "
-		       "much for one MongoDB transaction",
+		       "the transaction exceeds %d MiB or %d s, "
+		       "which is too much for one MongoDB transaction",
 		       TRANSACTION_MIB, TRANSACTION_S);
 }
 

@@ -283,9 +283,10 @@ static void delete_item(const struct step *s, struct batch_item *item)
 static void reject_missing(const struct step *s, const struct change *change)
 {
 	if (!change->is_early)
-		mongodb_batch_reject(s->batch->attempt, s->row,
-				     "the document to update does not exist on "
-				     "the target; insert it there first");
+		mongodb_batch_reject(
+			s->batch->attempt, s->row,
+			"the document to update does not exist on the target; "
+			"insert it there first");
 }
 
 static void reject_existing(const struct step *s, const struct batch_item *item,
@@ -323,8 +324,8 @@ static void move_item(const struct step *s, const struct change *change,
 	}
 	if (to->values && !change->is_key_changed) {
 		mongodb_batch_reject(s->batch->attempt, s->row,
-				     "another document has the new key; delete "
-				     "it on the target first");
+				     "another document has the new key; "
+				     "delete it on the target first");
 		return;
 	}
 	if (!to->values) {
@@ -372,9 +373,9 @@ static void apply_to_item(const struct step *s, const struct apply_row *row,
 	} else if (op == CHANGE_READ && is_probe && item->values) {
 		if (!mongodb_batch_is_equal(s->mapping, item->values,
 					    s->values))
-			reject_existing(s, item,
-					"the document already exists with "
-					"different values");
+			reject_existing(
+				s, item,
+				"the document already exists with different values");
 	} else if (op == CHANGE_ABSENT && is_probe) {
 		if (item->values)
 			reject_existing(s, item, "the document already exists");
@@ -410,9 +411,10 @@ static void apply_in_memory(struct batch *b, size_t i)
 	if (!item)
 		return;
 	if (item->is_ambiguous || (from && from->is_ambiguous)) {
-		mongodb_batch_reject(b->attempt, i,
-				     "several documents have this key; delete "
-				     "all but one, and create a unique index");
+		mongodb_batch_reject(
+			b->attempt, i,
+			"several documents have this key; "
+			"delete all but one, and create a unique index");
 		return;
 	}
 	for (size_t f = 0; f < m->n_fields && f < change->n_values; f++)

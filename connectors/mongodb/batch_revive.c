@@ -202,9 +202,9 @@ static int store_notice(struct apply_handle *h, uint32_t table_id,
 
 	while (rc == 0 && !h->report_loss(h->ctx, table_id, text)) {
 		if (wait_now_ms() > until_ms)
-			return err_set(e, ERR_TIMEOUT,
-				       "the cluster did not store a notice of "
-				       "missing fields in time" ADVICE_RETRY);
+			return err_set(
+				e, ERR_TIMEOUT,
+				"the cluster did not store a notice of missing fields in time" ADVICE_RETRY);
 		text = NULL;
 		rc = wait_for_socket(&none, &h->client.transport.bell, POLL_MS,
 				     e);
@@ -216,9 +216,9 @@ static int store_notice(struct apply_handle *h, uint32_t table_id,
 static int report_missing(const struct search *s, struct err *e)
 {
 	static const char text[] =
-		"unmapped fields may be missing, because an update recreated a "
-		"document whose pre-image was not found; restore them from a "
-		"backup";
+		"unmapped fields may be missing, "
+		"because an update recreated a document whose pre-image was not found; "
+		"restore them from a backup";
 	const struct mongodb_mapping *m = s->collection->target->mapping;
 	struct apply_handle *h = s->batch->attempt->handle;
 

@@ -97,10 +97,11 @@ static int check_size(const bson_t *document, struct err *e)
 {
 	if (document->len <= DOCUMENT_BYTES_MAX)
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the document would have %u bytes, and MongoDB allows "
-		       "16 MiB; shorten the value or exclude its column",
-		       document->len);
+	return err_set(
+		e, ERR_DATA,
+		"the document would have %u bytes, and MongoDB allows 16 MiB; "
+		"shorten the value or exclude its column",
+		document->len);
 }
 
 /* In a replacement, the server would take such a field for an operator. */
@@ -111,10 +112,11 @@ static int check_names(const bson_t *document, struct err *e)
 	for (bool has_more = bson_iter_init(&it, document);
 	     has_more && bson_iter_next(&it);)
 		if (bson_iter_key(&it)[0] == '$')
-			return err_set(e, ERR_DATA,
-				       "the top-level field %.64s begins with "
-				       "$; rename it in the source",
-				       bson_iter_key(&it));
+			return err_set(
+				e, ERR_DATA,
+				"the top-level field %.64s begins with $; "
+				"rename it in the source",
+				bson_iter_key(&it));
 	return 0;
 }
 
@@ -570,8 +572,7 @@ static int send_phase(struct writer *w, enum phase phase, struct err *e)
 			rc = i < next - first
 				     ? classify_failure(c, &failure, e)
 				     : err_set(e, ERR_CORRUPT,
-					       "MongoDB reported an error for "
-					       "a statement that was not sent");
+					       "MongoDB reported an error for a statement that was not sent");
 			if (rc == 0)
 				rc = take_failure(
 					w, phase,

@@ -34,8 +34,8 @@ static int check_stream(struct mongodb_client *c, const struct mongodb_hello *h,
 
 	if (rc == ERR_PERMISSION)
 		connector_find(out, true, NULL, NULL,
-			       "the user may not open a change stream; grant "
-			       "it the role read on database %s",
+			       "the user may not open a change stream; "
+			       "grant it the role read on database %s",
 			       c->database);
 	else if (rc && c->error_code == UNKNOWN_STAGE)
 		connector_find(out, true, NULL, NULL,
@@ -53,17 +53,16 @@ static int check_token(struct mongodb_client *c, const struct mongodb_hello *h,
 	int rc = mongodb_position_after(&from, token, e);
 
 	if (rc == 0 && from.time > h->last_write)
-		rc = err_set(e, ERR_INVALID,
-			     "option after_token is later than the last write "
-			     "of this replica set; check that it is the one "
-			     "that the token came from");
+		rc = err_set(
+			e, ERR_INVALID,
+			"option after_token is later than the last write of this replica set; "
+			"check that it is the one that the token came from");
 	rc = rc ? rc : try_stream(c, &from, e);
 	mongodb_position_free(&from);
 	return rc == ERR_GAP
 		       ? err_set(e, ERR_INVALID,
-				 "the oplog no longer reaches back to "
-				 "after_token; remove the option, and start "
-				 "with an initial load")
+				 "the oplog no longer reaches back to after_token; "
+				 "remove the option, and start with an initial load")
 		       : rc;
 }
 
@@ -91,10 +90,10 @@ static int check_value(const struct mongodb_mapping *m, size_t i,
 			       (const char *)v->bytes.data);
 	if (v->state == VALUE_NULL && i < side->n_declared &&
 	    side->declared[i]->is_required)
-		return err_set(e, ERR_DATA,
-			       "the field is missing or null, and the column "
-			       "is NOT NULL; allow NULL, give the column a "
-			       "constant default, or exclude it");
+		return err_set(
+			e, ERR_DATA,
+			"the field is missing or null, and the column is NOT NULL; "
+			"allow NULL, give the column a constant default, or exclude it");
 	return v->state == VALUE_SET && f->limit && !f->element
 		       ? limit_check(f->limit, v, f->is_lossy, e)
 		       : 0;
@@ -145,18 +144,19 @@ static void report_keys(const struct sample *s, const char *table,
 			struct connector_findings *out)
 {
 	if (s->n_duplicates)
-		connector_find(out, false, table, NULL,
-			       "%zu of %zu sampled documents repeat the key of "
-			       "another one, and would overwrite its row; "
-			       "remove the duplicates, or choose another key",
-			       s->n_duplicates, s->n);
+		connector_find(
+			out, false, table, NULL,
+			"%zu of %zu sampled documents repeat the key of another one, "
+			"and would overwrite its row; "
+			"remove the duplicates, or choose another key",
+			s->n_duplicates, s->n);
 	else if (s->n_shadowed)
-		connector_find(out, false, table, NULL,
-			       "key column %s gets the _id, although %zu of "
-			       "%zu sampled documents have a field of that "
-			       "name; to use the field, name it in 'key' and "
-			       "give it a unique index",
-			       s->mapping->fields[0].name, s->n_shadowed, s->n);
+		connector_find(
+			out, false, table, NULL,
+			"key column %s gets the _id, "
+			"although %zu of %zu sampled documents have a field of that name; "
+			"to use the field, name it in 'key' and give it a unique index",
+			s->mapping->fields[0].name, s->n_shadowed, s->n);
 	else
 		return;
 	connector_find_label(out, FINDING_FIRST);
@@ -170,22 +170,20 @@ static void report_sample(const struct sample *s, const char *table,
 		const struct mongodb_field *f = &s->mapping->fields[i];
 
 		if (s->n_unfit[i])
-			connector_find(out, false, table, NULL,
-				       "%zu of %zu sampled documents would "
-				       "become dead letters because of column "
-				       "%s: %s",
-				       s->n_unfit[i], s->n, f->name, s->why[i]);
+			connector_find(
+				out, false, table, NULL,
+				"%zu of %zu sampled documents would become dead letters because of column %s: %s",
+				s->n_unfit[i], s->n, f->name, s->why[i]);
 		else if (!s->n_present[i])
-			connector_find(out, false, table, NULL,
-				       "none of %zu sampled documents has the "
-				       "field %s, so its column will be %s; "
-				       "if the field has another name or path, "
-				       "pair the two in 'fields'",
-				       s->n, f->path,
-				       f->fallback.state == VALUE_SET ||
-						       f->may_be_absent
-					       ? "its default"
-					       : "NULL");
+			connector_find(
+				out, false, table, NULL,
+				"none of %zu sampled documents has the field %s, so its column will be %s; "
+				"if the field has another name or path, pair the two in 'fields'",
+				s->n, f->path,
+				f->fallback.state == VALUE_SET ||
+						f->may_be_absent
+					? "its default"
+					: "NULL");
 		else
 			continue;
 		connector_find_label(out, FINDING_FIRST);
@@ -219,8 +217,8 @@ static int check_sample(struct mongodb_client *c,
 	if (rc != ERR_PERMISSION)
 		return rc;
 	connector_find(out, true, t->side->table, NULL,
-		       "the user may not read the collection; grant it the "
-		       "role read on database %s",
+		       "the user may not read the collection; "
+		       "grant it the role read on database %s",
 		       c->database);
 	return 0;
 }

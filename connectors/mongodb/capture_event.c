@@ -102,9 +102,9 @@ static int read_images(struct capture_handle *h, const struct mongodb_source *s,
 	if (((before.len || is_delete) &&
 	     read_image(h, s->mapping, event->key, before, old)) ||
 	    (!is_delete && read_image(h, s->mapping, event->key, after, now)))
-		return err_set(e, ERR_CORRUPT,
-			       "MongoDB sent a change event without a valid "
-			       "document");
+		return err_set(
+			e, ERR_CORRUPT,
+			"MongoDB sent a change event without a valid document");
 	mark_added(s->mapping, old, now);
 	forget_unread(old);
 	if (is_update && s->mapping->update)
@@ -235,14 +235,12 @@ static void report_missing_images(struct capture_handle *h,
 		return;
 	h->sources[s - h->sources].lacks_images = true;
 	err_set(&what, ERR_INVALID,
-		"a change in collection %s has no pre-image, so %s; enable "
-		"changeStreamPreAndPostImages on it, and keep the images as "
-		"long as the oplog",
+		"a change in collection %s has no pre-image, so %s; "
+		"enable changeStreamPreAndPostImages on it, and keep the images as long as the oplog",
 		event->collection,
 		s->mapping->has_natural_key
 			? "deletes and key changes are not replicated"
-			: "a concurrent change can be overwritten without a "
-			  "conflict record");
+			: "a concurrent change can be overwritten without a conflict record");
 	callbacks->event(callbacks->ctx, "images_missing", &what);
 }
 
@@ -351,10 +349,10 @@ static int take_removal(struct capture_handle *h,
 	if (w->buf.len)
 		return STOP;
 	if (!is_left)
-		return err_set_about(e, ERR_SCHEMA, name, NULL,
-				     "collection %s was replaced by renaming "
-				     "%s.%s",
-				     name, event->database, event->collection);
+		return err_set_about(
+			e, ERR_SCHEMA, name, NULL,
+			"collection %s was replaced by renaming %s.%s", name,
+			event->database, event->collection);
 	return err_set_about(
 		e, ERR_SCHEMA, name, NULL, "collection %s was %s%s", name,
 		event->operation == MONGODB_OP_DROP ? "dropped" : "renamed to ",

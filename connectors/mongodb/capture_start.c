@@ -23,9 +23,9 @@ static int greet_primary(struct capture_handle *h, struct mongodb_hello *hello,
 			       "the server is not a member of a replica set, "
 			       "which capture requires");
 	if (rc == 0 && (!hello->is_primary || !hello->majority_write))
-		return err_set(e, ERR_BUSY,
-			       "the replica set has no primary with a "
-			       "committed write yet");
+		return err_set(
+			e, ERR_BUSY,
+			"the replica set has no primary with a committed write yet");
 	return rc;
 }
 
@@ -63,8 +63,8 @@ static int check_not_older(struct capture_handle *h,
 
 	return rc ? rc
 		  : err_set(e, ERR_GAP,
-			    "the replica set is older than the replication "
-			    "position, so it was restored or replaced");
+			    "the replica set is older than the replication position, "
+			    "so it was restored or replaced");
 }
 
 /* -- the identity of collections ------------------------------------------- */
@@ -97,16 +97,16 @@ static int check_collection(struct capture_handle *h, const struct map *uuids,
 	uint32_t digest;
 
 	if (!map_get(uuids, bytes_of_text(name), &found))
-		return err_set_about(e, ERR_SCHEMA, name, NULL,
-				     "collection %s no longer exists, and was "
-				     "not captured to its end",
-				     name);
+		return err_set_about(
+			e, ERR_SCHEMA, name, NULL,
+			"collection %s no longer exists, and was not captured to its end",
+			name);
 	memcpy(&digest, found.data, sizeof digest);
 	if (at->member && at->member != digest)
-		return err_set_about(e, ERR_SCHEMA, name, NULL,
-				     "collection %s was dropped and created "
-				     "again, or restored from a dump",
-				     name);
+		return err_set_about(
+			e, ERR_SCHEMA, name, NULL,
+			"collection %s was dropped and created again, or restored from a dump",
+			name);
 	at->member = digest;
 	return 0;
 }

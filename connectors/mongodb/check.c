@@ -198,21 +198,21 @@ static int check_deployment(struct check *k, struct err *e)
 	if (rc)
 		return rc;
 	if (strtol(version, NULL, 10) < MAJOR_VERSION_MIN) {
-		connector_find(k->out, true, NULL, NULL,
-			       "MongoDB %s is too old; upgrade it to %d.0 or "
-			       "later",
-			       version, MAJOR_VERSION_MIN);
+		connector_find(
+			k->out, true, NULL, NULL,
+			"MongoDB %s is too old; upgrade it to %d.0 or later",
+			version, MAJOR_VERSION_MIN);
 	} else if (hello.is_router) {
-		connector_find(k->out, true, NULL, NULL,
-			       "sharded clusters are not supported; connect to "
-			       "a replica set");
+		connector_find(
+			k->out, true, NULL, NULL,
+			"sharded clusters are not supported; connect to a replica set");
 	} else if (!hello.replica_set[0]) {
-		connector_find(k->out, true, NULL,
-			       "set replication.replSetName in mongod.conf, "
-			       "restart mongod and run rs.initiate()",
-			       "a standalone server has neither change streams "
-			       "nor transactions; convert it to a replica set, "
-			       "which may have a single member");
+		connector_find(
+			k->out, true, NULL,
+			"set replication.replSetName in mongod.conf, "
+			"restart mongod and run rs.initiate()",
+			"a standalone server has neither change streams nor transactions; "
+			"convert it to a replica set, which may have a single member");
 		connector_find_label(k->out, FINDING_BY_HAND);
 	} else {
 		return 1;
@@ -272,8 +272,8 @@ static int check_oplog(struct check *k, struct err *e)
 	if (rc && k->client.error_code) {
 		connector_find(
 			k->out, false, NULL, NULL,
-			"the user cannot read the oplog, so its window "
-			"was not checked; see rs.printReplicationInfo()");
+			"the user cannot read the oplog, so its window was not checked; "
+			"see rs.printReplicationInfo()");
 		connector_find_label(k->out, FINDING_NOTE);
 		return 0;
 	}
@@ -285,9 +285,9 @@ static int check_oplog(struct check *k, struct err *e)
 			     "db.adminCommand({replSetResizeOplog: 1, "
 			     "minRetentionHours: %d});",
 			     OPLOG_HOURS_MIN),
-		       "the oplog holds only %lld minutes of changes, and a "
-		       "longer outage requires a resynchronization; keep more "
-		       "on each member if its disk has room",
+		       "the oplog holds only %lld minutes of changes, "
+		       "and a longer outage requires a resynchronization; "
+		       "keep more on each member if its disk has room",
 		       (long long)minutes);
 	connector_find_label(k->out, FINDING_CHOICE);
 	return 0;
@@ -349,11 +349,11 @@ static void check_writable(struct check *k, const char *table,
 	for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
 		if (has_privilege(k, collection, actions[i]))
 			continue;
-		connector_find(k->out, true, table,
-			       grant(&k->client, "readWrite", k->out->arena),
-			       "the user lacks the privilege %s on collection "
-			       "%s",
-			       actions[i], collection);
+		connector_find(
+			k->out, true, table,
+			grant(&k->client, "readWrite", k->out->arena),
+			"the user lacks the privilege %s on collection %s",
+			actions[i], collection);
 		return;
 	}
 }
@@ -371,11 +371,11 @@ static const char *enable_images(const struct check *k, const char *name)
 
 static void require_images(struct check *k, const char *name, const char *user)
 {
-	connector_find(k->out, true, name, enable_images(k, name),
-		       "%s needs each document as it was "
-		       "before and after a change; enable "
-		       "changeStreamPreAndPostImages",
-		       user);
+	connector_find(
+		k->out, true, name, enable_images(k, name),
+		"%s needs each document as it was before and after a change; "
+		"enable changeStreamPreAndPostImages",
+		user);
 }
 
 static void check_options(struct check *k, const struct connector_table *t,
@@ -388,21 +388,18 @@ static void check_options(struct check *k, const struct connector_table *t,
 		connector_find(
 			out, t->side->is_target, name, NULL, "%s",
 			t->side->is_target
-				? "a capped collection cannot be written "
-				  "in a transaction; use an ordinary "
-				  "collection"
-				: "a capped collection discards its "
-				  "oldest documents, and those deletes "
-				  "may be replicated");
+				? "a capped collection cannot be written in a transaction; "
+				  "use an ordinary collection"
+				: "a capped collection discards its oldest documents, "
+				  "and those deletes may be replicated");
 		if (t->side->is_target)
 			connector_find_label(out, FINDING_UNFIT);
 	}
 	if (t->side->is_target && info->has_collation)
 		connector_find(
 			out, false, name, NULL,
-			"the collection has a collation, so a row whose "
-			"key it considers equal to another one becomes a "
-			"dead letter");
+			"the collection has a collation, "
+			"so a row whose key it considers equal to another one becomes a dead letter");
 	if (t->is_two_way && t->side->is_source && !info->has_images)
 		require_images(k, name, "a bidirectional sync");
 }
@@ -422,8 +419,8 @@ static void suggest_key_index(struct check *k, const struct mongodb_mapping *m)
 		      "{unique: true});",
 		      quote(arena, k->client.database), quote(arena, name),
 		      fields),
-		"the key has no unique index, so lookups may scan the "
-		"collection, and documents with the same key become one row");
+		"the key has no unique index, so lookups may scan the collection, "
+		"and documents with the same key become one row");
 	connector_find_label(k->out, FINDING_CHOICE);
 }
 
@@ -444,21 +441,17 @@ static int check_indexes(struct check *k, const struct connector_table *t,
 		connector_find(
 			k->out, false, t->side->table,
 			enable_images(k, t->side->table),
-			"without "
-			"changeStreamPreAndPostImages, " BEFORE_EDITS_LOST);
+			"without changeStreamPreAndPostImages, " BEFORE_EDITS_LOST);
 	for (size_t i = 0; i < x.n_ttl; i++) {
 		connector_find(
 			k->out, false, t->side->table, NULL,
-			"a TTL index expires documents %lld s after their "
-			"field %s; %s",
+			"a TTL index expires documents %lld s after their field %s; %s",
 			(long long)x.ttl[i].seconds, x.ttl[i].path,
 			t->side->is_source
 				? "these deletes are captured like any other"
 			: x.ttl[i].field < m->n_fields || m->whole
-				? "verification does not count expired "
-				  "documents as missing"
-				: "that field has no column, so verification "
-				  "reports them as missing");
+				? "verification does not count expired documents as missing"
+				: "that field has no column, so verification reports them as missing");
 		connector_find_label(k->out, FINDING_FIRST);
 	}
 	mongodb_mapping_free(m);
@@ -484,11 +477,10 @@ static int check_table(struct check *k, const struct connector_table *t,
 	if (has_privilege(k, name, "find") &&
 	    has_privilege(k, "", "changeStream"))
 		return 0;
-	connector_find(k->out, true, name,
-		       grant(&k->client, "read", k->out->arena),
-		       "the user needs the privileges find and changeStream on "
-		       "database %s",
-		       k->client.database);
+	connector_find(
+		k->out, true, name, grant(&k->client, "read", k->out->arena),
+		"the user needs the privileges find and changeStream on database %s",
+		k->client.database);
 	return 0;
 }
 

@@ -73,10 +73,11 @@ static int run_write(struct mongodb_client *c, bson_t *command, bson_t *reply,
 	const bool has_text = element_document(&it, &failure) &&
 			      element_find(&failure, "errmsg", &it);
 
-	return err_set(e, ERR_BUSY,
-		       "could not write " MONGODB_CHECKPOINTS ": %.300s; check "
-		       "that a majority of the replica set is up",
-		       has_text ? element_text(&it) : "no reason was given");
+	return err_set(
+		e, ERR_BUSY,
+		"could not write " MONGODB_CHECKPOINTS
+		": %.300s; check that a majority of the replica set is up",
+		has_text ? element_text(&it) : "no reason was given");
 }
 
 static int take_stored(void *ctx, const bson_t *document, struct err *e)
@@ -87,9 +88,10 @@ static int take_stored(void *ctx, const bson_t *document, struct err *e)
 
 	if (!find_number(document, "epoch", &out->epoch) ||
 	    !find_number(document, "applied", &out->applied))
-		return err_set(e, ERR_CORRUPT,
-			       "a document in " MONGODB_CHECKPOINTS " was "
-			       "edited; restore its fields epoch and applied");
+		return err_set(
+			e, ERR_CORRUPT,
+			"a document in " MONGODB_CHECKPOINTS
+			" was edited; restore its fields epoch and applied");
 	if (!out->session && element_find(document, "session", &it) &&
 	    element_document(&it, &session))
 		out->session = bson_copy(&session);

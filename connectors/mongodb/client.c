@@ -40,10 +40,10 @@ static int parse_uri(const struct option_source *o, mongoc_uri_t **out,
 		return err_set(e, ERR_INVALID,
 			       "set exactly one of the options uri and host");
 	if (host && strpbrk(host, "/?@%"))
-		return err_set(e, ERR_INVALID,
-			       "option host must be a list such as "
-			       "db1:27017,db2:27017; put a connection string "
-			       "in the option uri");
+		return err_set(
+			e, ERR_INVALID,
+			"option host must be a list such as db1:27017,db2:27017; "
+			"put a connection string in the option uri");
 	char *text = uri ? bson_strdup(uri)
 			 : bson_strdup_printf("mongodb://%s/", host);
 
@@ -58,8 +58,8 @@ static int parse_uri(const struct option_source *o, mongoc_uri_t **out,
 	    libmongoc.uri_has_option(*out,
 				     MONGOC_URI_TLSCERTIFICATEKEYFILEPASSWORD))
 		return err_set(e, ERR_INVALID,
-			       "option uri must not contain a password; set "
-			       "user, and password: secret://NAME");
+			       "option uri must not contain a password; "
+			       "set user, and password: secret://NAME");
 	if (!is_supported_mechanism(libmongoc.uri_get_auth_mechanism(*out)))
 		return err_set(
 			e, ERR_INVALID,
@@ -88,10 +88,10 @@ static int set_login(const struct option_source *o, mongoc_uri_t *uri,
 				 uri, MONGOC_URI_REPLICASET, set));
 
 	option_wipe(password);
-	return is_valid ? 0
-			: err_set(e, ERR_INVALID,
-				  "the option password requires user, and both "
-				  "must be valid UTF-8");
+	return is_valid
+		       ? 0
+		       : err_set(e, ERR_INVALID,
+				 "the option password requires user, and both must be valid UTF-8");
 }
 
 static int set_tls(const struct option_source *o, mongoc_uri_t *uri,
@@ -192,9 +192,9 @@ int mongodb_client_open(struct mongodb_client *c,
 	if (mongodb_driver_load(e))
 		return ERR_INVALID;
 	if (!c->database || !c->database[0] || strpbrk(c->database, "/\\. \"$"))
-		return err_set(e, ERR_INVALID,
-			       "option database must name one MongoDB "
-			       "database, without any of /\\.\"$ or a space");
+		return err_set(
+			e, ERR_INVALID,
+			"option database must name one MongoDB database, without any of /\\.\"$ or a space");
 	int rc = wait_bell_open(&c->transport.bell, e);
 
 	rc = rc ? rc : parse_uri(&o, &uri, e);
@@ -294,23 +294,24 @@ int mongodb_error(struct mongodb_client *c, const bson_error_t *error,
 	    (error->domain == MONGOC_ERROR_CLIENT &&
 	     error->code == MONGOC_ERROR_CLIENT_AUTHENTICATE &&
 	     !strstr(error->message, "socket error")))
-		return err_set(e, ERR_PERMISSION,
-			       "could not log in to MongoDB: %.300s; check the "
-			       "options user, password and auth_source",
-			       error->message);
+		return err_set(
+			e, ERR_PERMISSION,
+			"could not log in to MongoDB: %.300s; "
+			"check the options user, password and auth_source",
+			error->message);
 	if (error->domain == MONGOC_ERROR_SERVER_SELECTION &&
 	    c->transport.failure[0])
-		return err_set(e, ERR_NETWORK,
-			       "no MongoDB primary is reachable; could not "
-			       "connect to %s",
-			       c->transport.failure);
+		return err_set(
+			e, ERR_NETWORK,
+			"no MongoDB primary is reachable; could not connect to %s",
+			c->transport.failure);
 	if (error->domain == MONGOC_ERROR_SERVER_SELECTION)
-		return err_set(e, ERR_NETWORK,
-			       "no MongoDB primary is reachable: %.400s",
-			       strchr(error->message, '[')
-				       ? strchr(error->message, '[')
-				       : "the replica set has none, or has "
-					 "another name");
+		return err_set(
+			e, ERR_NETWORK,
+			"no MongoDB primary is reachable: %.400s",
+			strchr(error->message, '[')
+				? strchr(error->message, '[')
+				: "the replica set has none, or has another name");
 	return err_set(
 		e, error->domain == MONGOC_ERROR_BSON ? ERR_DATA : ERR_NETWORK,
 		"MongoDB: %.400s", error->message);

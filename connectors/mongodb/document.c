@@ -197,21 +197,20 @@ static const char *find_flaw(const struct mongodb_mapping *m,
 	if (f->storage >= MONGODB_STORAGE_DOCUMENT &&
 	    f->storage != MONGODB_STORAGE_JSON_ID &&
 	    (f->is_key || (f->type != VALUE_JSON && f->type != VALUE_TEXT)))
-		return "only a JSON or text column outside the key can hold a "
-		       "document; correct the table's types";
+		return "only a JSON or text column outside the key can hold a document; "
+		       "correct the table's types";
 	if (is_whole(f) && f != m->whole)
-		return "another column holds the whole document, too; remove "
-		       "one of them";
+		return "another column holds the whole document, too; "
+		       "remove one of them";
 	if (!f->path)
 		return NULL;
 	if (m->has_natural_key && f->is_key && f->type == VALUE_JSON)
-		return "a JSON column can be the key only as _id; correct "
-		       "'key'";
+		return "a JSON column can be the key only as _id; correct 'key'";
 	if (m->has_natural_key && f->is_key && has_position(f->path))
 		return "an array element cannot be the key; correct 'key'";
 	if (!is_valid_path(f->path))
-		return "a part of the path is empty or begins with $; pair the "
-		       "column with another path in 'fields'";
+		return "a part of the path is empty or begins with $; "
+		       "pair the column with another path in 'fields'";
 	if (f->is_key && is_in_id(f->path) &&
 	    strchr(f->path + strlen(ID_PREFIX), '.'))
 		return "a key column must be _id or a field directly in it; "
@@ -219,8 +218,8 @@ static const char *find_flaw(const struct mongodb_mapping *m,
 	for (const struct mongodb_field *o = m->fields; is_written && o < f;
 	     o++)
 		if (o->path && paths_overlap(o->path, f->path))
-			return "its path overlaps that of another column, so "
-			       "both cannot be written; exclude one of them";
+			return "its path overlaps that of another column, so both cannot be written; "
+			       "exclude one of them";
 	return NULL;
 }
 
@@ -252,9 +251,8 @@ static struct value read_path(const struct mongodb_field *f,
 		return mongodb_field_read(f, &it, arena);
 	if (result == PATH_BLOCKED)
 		return value_unread(
-			"its path leads through a value that is neither a "
-			"document nor an array; correct the document, or map "
-			"that value to a JSON column");
+			"its path leads through a value that is neither a document nor an array; "
+			"correct the document, or map that value to a JSON column");
 	if (f->may_be_absent)
 		return (struct value){.state = VALUE_ABSENT};
 	return f->fallback.state == VALUE_SET
@@ -288,9 +286,8 @@ void mongodb_document_read_id(const struct mongodb_mapping *m,
 		values[i] = read_path(&m->fields[i], document, arena);
 	for (size_t i = 0; m->has_natural_key && i < m->n_keys; i++)
 		if (values[i].state == VALUE_NULL)
-			values[i] =
-				value_unread("the key field is missing or "
-					     "null; set it in the document");
+			values[i] = value_unread(
+				"the key field is missing or null; set it in the document");
 	if (has_embedded_id(m) && !is_id_of_key(m, document))
 		values[0] = value_unread(
 			"_id is not a document with exactly the key columns, "
@@ -392,9 +389,9 @@ int mongodb_id_append(const struct mongodb_mapping *m, struct bytes key,
 		struct value v;
 
 		if (!value_read(&r, &v))
-			rc = err_set(e, ERR_DATA,
-				     "the key does not match the table's key "
-				     "columns" ADVICE_BUG);
+			rc = err_set(
+				e, ERR_DATA,
+				"the key does not match the table's key columns" ADVICE_BUG);
 		else if (m->has_natural_key)
 			rc = mongodb_field_append(f, &v, f->path, &id, e);
 		else if (is_embedded)
@@ -441,10 +438,10 @@ static int check_repeated(struct mongodb_mapping *m, const struct value *values,
 		const struct value v = read_path(f, document, &arena);
 
 		if (!value_equal(&v, &values[i]))
-			rc = refuse_whole(f,
-					  "it differs from the same field in "
-					  "the column with the whole document",
-					  e);
+			rc = refuse_whole(
+				f,
+				"it differs from the same field in the column with the whole document",
+				e);
 	}
 	arena_free(&arena);
 	return rc;
@@ -469,10 +466,10 @@ static int build_whole(struct mongodb_mapping *m, struct bytes key,
 			     ? 0
 			     : mongodb_id_append(m, key, "_id", out, e);
 	else if (rc == 0 && f->storage == MONGODB_STORAGE_DOCUMENT)
-		rc = refuse_whole(f,
-				  "the document must not contain _id, which "
-				  "is the table's key",
-				  e);
+		rc = refuse_whole(
+			f,
+			"the document must not contain _id, which is the table's key",
+			e);
 	if (rc == 0)
 		bson_concat(out, &body);
 	bson_destroy(&holder);

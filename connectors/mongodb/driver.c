@@ -42,9 +42,9 @@ int mongodb_driver_load(struct err *e)
 
 	CHECK(pthread_once(&once, load) == 0);
 	if (!is_loaded)
-		return err_set(e, ERR_INVALID,
-			       "could not load " LIBRARY "; install libmongoc "
-			       "1.23 or later (libmongoc-1.0-0) on each node, "
-			       "and restart synodd");
+		return err_set(
+			e, ERR_INVALID,
+			"could not load " LIBRARY
+			"; install libmongoc 1.23 or later (libmongoc-1.0-0) on each node, and restart synodd");
 	return 0;
 }

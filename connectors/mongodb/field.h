@@ -60,9 +60,9 @@ int mongodb_field_append(const struct mongodb_field *f, const struct value *v,
 
 /* -- shared by the field_*.c files ----------------------------------------- */
 #define MONGODB_DAY_MS INT64_C(86400000)
-#define MONGODB_AMBIGUOUS                                                      \
-	"it contains a field such as $date, or a DBPointer, which JSON would " \
-	"turn into another type"
+#define MONGODB_AMBIGUOUS                                     \
+	"it contains a field such as $date, or a DBPointer, " \
+	"which JSON would turn into another type"
 
 /* A text key stands for an _id of any type: 24 hex digits for an ObjectId, a
  * string for itself, and {"_id": VALUE} for the rest, including the strings

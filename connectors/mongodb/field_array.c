@@ -122,9 +122,9 @@ struct value mongodb_array_read(const struct mongodb_field *f,
 
 	if (!put_array(&element, array, 0, arena, &text)) {
 		value_buf_free(&text);
-		return value_unread("an element of the array does not fit the "
-				    "type of the column's elements; correct "
-				    "the document, or use a JSON column");
+		return value_unread(
+			"an element of the array does not fit the type of the column's elements; "
+			"correct the document, or use a JSON column");
 	}
 	return (struct value){.state = VALUE_SET,
 			      .type = f->type,

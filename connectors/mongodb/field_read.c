@@ -41,11 +41,13 @@ static struct value refuse(const struct mongodb_field *f, const bson_iter_t *it,
 	if (type == BSON_TYPE_OID && f->type == VALUE_TEXT)
 		advice = "declare it as objectid in the table's types";
 	else if (type == BSON_TYPE_UTF8)
-		advice = "use a text column, or declare it as string in the "
-			 "table's types if all its values are strings";
+		advice =
+			"use a text column, "
+			"or declare it as string in the table's types if all its values are strings";
 	else if (type == BSON_TYPE_DATE_TIME && f->type == VALUE_DATE)
-		advice = "it is not midnight in UTC, so use a timestamp "
-			 "column, or set lossy: allow to drop the time";
+		advice =
+			"it is not midnight in UTC, so use a timestamp column, "
+			"or set lossy: allow to drop the time";
 	snprintf(text, sizeof text,
 		 "a value of BSON type %s does not fit a column of type %s; %s",
 		 mongodb_type_name(type),
@@ -162,8 +164,8 @@ static struct value read_string(const struct mongodb_field *f,
 
 	if (value_to_text(&v, &again, NULL) ||
 	    bytes_compare(value_buf_view(&again), text) != 0)
-		v = value_unread("the string is not the canonical form of its "
-				 "value, which a key requires");
+		v = value_unread(
+			"the string is not the canonical form of its value, which a key requires");
 	value_buf_free(&again);
 	return v;
 }

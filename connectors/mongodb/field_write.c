@@ -127,17 +127,16 @@ static const char *append_json(const struct mongodb_field *f, struct slot s,
 	else if (f->storage == MONGODB_STORAGE_JSON_ID)
 		j.style = EXTJSON_KEY;
 	if (!extjson_read(text, &holder, &value))
-		return "the value is not valid Extended JSON, is nested too "
-		       "deeply, or has an integer of more than 64 bits";
+		return "the value is not valid Extended JSON, is nested too deeply, "
+		       "or has an integer of more than 64 bits";
 	const char *why = extjson_write_value(&j, &value);
 
 	if (j.has_code_in_array)
 		why = "JavaScript code cannot be written into an array";
 	if (!why && !f->is_lossy && !is_same_json(text, value_buf_view(&again)))
-		why = "BSON would change the JSON value: a number has more "
-		      "digits than a double, or a typed value such as $date is "
-		      "not in relaxed Extended JSON; correct it, or set lossy: "
-		      "allow";
+		why = "BSON would change the JSON value: a number has more digits than a double, "
+		      "or a typed value such as $date is not in relaxed Extended JSON; "
+		      "correct it, or set lossy: allow";
 	if (!why)
 		why = appended(
 			bson_append_iter(s.document, s.name, -1, &value));
@@ -244,13 +243,12 @@ static const char *append_date(const struct mongodb_field *f, struct slot s,
 	if (v->i64 == INT64_MIN || v->i64 == INT64_MAX ||
 	    (v->type == VALUE_DATE &&
 	     __builtin_mul_overflow(v->i64, MONGODB_DAY_MS, &ms)))
-		return "a BSON date cannot be infinite; declare the column as "
-		       "string in the table's types";
+		return "a BSON date cannot be infinite; "
+		       "declare the column as string in the table's types";
 	if (v->type != VALUE_DATE && v->i64 % 1000 &&
 	    (!f->is_lossy || f->is_key))
-		return "a BSON date has only milliseconds; set lossy: allow to "
-		       "truncate, or declare the column as string in the "
-		       "table's types";
+		return "a BSON date has only milliseconds; "
+		       "set lossy: allow to truncate, or declare the column as string in the table's types";
 	return appended(BSON_APPEND_DATE_TIME(s.document, s.name, ms));
 }
 
@@ -300,8 +298,7 @@ static const char *append_value(const struct mongodb_field *f, struct slot s,
 				const struct value *v)
 {
 	if (v->state != VALUE_SET || v->type == VALUE_CARGO)
-		return "the value is not of the column's type, and BSON cannot "
-		       "store it";
+		return "the value is not of the column's type, and BSON cannot store it";
 	switch (f->storage) {
 	case MONGODB_STORAGE_DEFAULT:
 		return append_default(f, s, v);
@@ -318,9 +315,8 @@ static const char *append_value(const struct mongodb_field *f, struct slot s,
 				       mongodb_array_append(f, v->bytes, s.name,
 							    s.document)
 			       ? NULL
-			       : "the array does not start at 1, or BSON "
-				 "cannot store an element exactly; declare the "
-				 "column as string in the table's types";
+			       : "the array does not start at 1, or BSON cannot store an element exactly; "
+				 "declare the column as string in the table's types";
 	default:
 		return v->type == VALUE_JSON || v->type == VALUE_TEXT
 			       ? append_json(f, s, v->bytes)

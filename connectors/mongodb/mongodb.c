@@ -19,16 +19,16 @@ static const char *const capture_words[] = {
 
 static const struct connector_option options[] = {
 	{.name = "host",
-	 .doc = "Comma-separated members of the replica set, as in "
-		"db1:27017,db2:27017. Set either this or uri.",
+	 .doc = "Comma-separated members of the replica set, as in db1:27017,db2:27017. "
+		"Set either this or uri.",
 	 .is_address = true},
 	{.name = "uri",
-	 .doc = "Connection string (mongodb:// or mongodb+srv://), without a "
-		"password. The other options override it.",
+	 .doc = "Connection string (mongodb:// or mongodb+srv://), without a password. "
+		"The other options override it.",
 	 .is_address = true},
 	{.name = "replica_set",
-	 .doc = "Name of the replica set. If it is set, members of any other "
-		"set are rejected."},
+	 .doc = "Name of the replica set. "
+		"If it is set, members of any other set are rejected."},
 	{.name = "database",
 	 .doc = "Database whose collections are the tables.",
 	 .is_required = true,
@@ -39,31 +39,30 @@ static const struct connector_option options[] = {
 	 .doc = "Password of the user, as secret://NAME.",
 	 .is_secret = true},
 	{.name = "auth_source",
-	 .doc = "Database in which the user is defined. The default is that of "
-		"the uri, or admin."},
+	 .doc = "Database in which the user is defined. "
+		"The default is that of the uri, or admin."},
 	{.name = "tls",
-	 .doc = "TLS mode. Only verify-full checks the server's certificate "
-		"and host name. The default is verify-full if ca or cert is "
-		"set, and otherwise what the uri says, or disable.",
+	 .doc = "TLS mode. "
+		"Only verify-full checks the server's certificate and host name. "
+		"The default is verify-full if ca or cert is set, "
+		"and otherwise what the uri says, or disable.",
 	 .words = tls_words},
 	{.name = "ca",
-	 .doc = "File with the certificate authority (CA) that signed the "
-		"servers' certificates. The default is the host's trust store.",
+	 .doc = "File with the certificate authority (CA) that signed the servers' certificates. "
+		"The default is the host's trust store.",
 	 .is_path = true},
 	{.name = "cert",
-	 .doc = "File with a client certificate and its private key, for "
-		"mutual TLS.",
+	 .doc = "File with a client certificate and its private key, for mutual TLS.",
 	 .is_path = true},
 	{.name = "capture_mode",
-	 .doc = "Source only: what change events contain, like Debezium's "
-		"capture.mode. update_full adds the document to an update, and "
-		"with_pre_image adds the previous document to an update or "
-		"delete.",
+	 .doc = "Source only: what change events contain, like Debezium's capture.mode. "
+		"update_full adds the document to an update, "
+		"and with_pre_image adds the previous document to an update or delete.",
 	 .preset = "change_streams_update_full",
 	 .words = capture_words},
 	{.name = "after_token",
-	 .doc = "Source only: the resume token after which the first capture "
-		"starts, such as the resume_token in Debezium's offsets."},
+	 .doc = "Source only: the resume token after which the first capture starts, "
+		"such as the resume_token in Debezium's offsets."},
 	{.name = NULL},
 };
 

@@ -130,9 +130,8 @@ static const char *edit_all(struct edit edit, bson_iter_t *elements,
 			    bson_t *out)
 {
 	static const char mismatch[] =
-		"its path leads through an array, so it needs one value for "
-		"each element; map that array to a JSON column to add or "
-		"remove elements";
+		"its path leads through an array, so it needs one value for each element; "
+		"map that array to a JSON column to add or remove elements";
 	const char *why = NULL;
 	bson_iter_t values;
 
@@ -163,8 +162,8 @@ static const char *edit_element(struct edit edit, const bson_iter_t *old,
 		return NULL;
 	}
 	if (old && !has_children && !BSON_ITER_HOLDS_NULL(old))
-		return "its path leads through a value that is neither a "
-		       "document nor an array; correct the document";
+		return "its path leads through a value that is neither a document nor an array; "
+		       "correct the document";
 	const long position = position_of(edit.path);
 	const bool is_array =
 		has_children

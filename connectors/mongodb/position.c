@@ -99,8 +99,7 @@ int mongodb_position_read(struct mongodb_position *p, struct bytes encoded,
 {
 	return read_position(p, encoded, 0)
 		       ? err_set(e, ERR_CORRUPT,
-				 "the stored replication position is not one "
-				 "of a MongoDB source")
+				 "the stored replication position is not one of a MongoDB source")
 		       : 0;
 }
 
@@ -147,10 +146,10 @@ int mongodb_position_after(struct mongodb_position *p, const char *token,
 
 	free(decoded);
 	if (!is_token)
-		return err_set(e, ERR_INVALID,
-			       "option after_token is not a resume token; copy "
-			       "resume_token from Debezium's offsets, or the "
-			       "_data of a token");
+		return err_set(
+			e, ERR_INVALID,
+			"option after_token is not a resume token; "
+			"copy resume_token from Debezium's offsets, or the _data of a token");
 	p->time = mongodb_token_time(value_buf_view(&p->token));
 	p->is_by_time = true;
 	return 0;

@@ -231,11 +231,12 @@ static int meet_unfit_id(struct reader_handle *h, const bson_t *document,
 			&(struct reader_row){key, values, row->n_values, true});
 		return 0;
 	}
-	return err_set(e, ERR_DATA,
-		       "collection %.100s has a document whose _id does not "
-		       "fit the table's key, so it cannot be compared; delete "
-		       "such documents, or declare the key's type in `types`",
-		       t->side->table);
+	return err_set(
+		e, ERR_DATA,
+		"collection %.100s has a document whose _id does not fit the table's key, "
+		"so it cannot be compared; "
+		"delete such documents, or declare the key's type in `types`",
+		t->side->table);
 }
 
 static int emit_row(struct reader_handle *h, const bson_t *document,

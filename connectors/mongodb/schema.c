@@ -28,8 +28,8 @@ const struct contract_row mongodb_types[MONGODB_N_TYPES] = {
 	    "a long that a double represents exactly"),
 	ROW(TEXT, "string", ALL, ALL, NULL),
 	ROW(TEXT, "objectId", ALL, SOME,
-	    "24 hexadecimal digits; written to a key, or if declared as "
-	    "objectid"),
+	    "24 hexadecimal digits; "
+	    "written to a key, or if declared as objectid"),
 	ROW(BYTES, "binData", SOME, ALL,
 	    "only subtype 0 in a key or in a collection that is written"),
 	ROW(DATE, "date", SOME, SOME, "midnight in UTC; not infinite"),
@@ -39,8 +39,8 @@ const struct contract_row mongodb_types[MONGODB_N_TYPES] = {
 	ROW(INTERVAL, "string", SOME, ALL, "as in 1 day 02:00:00"),
 	ROW(UUID, "binData", SOME, ALL, "subtype 4"),
 	ROW(JSON, "object|array|null|any of the above", SOME, SOME,
-	    "relaxed Extended JSON; no field named like $date; numbers that a "
-	    "long or a double represents"),
+	    "relaxed Extended JSON; no field named like $date; "
+	    "numbers that a long or a double represents"),
 	ROW(JSON, "timestamp|regex|minKey|maxKey", ALL, ALL, NULL),
 	ROW(JSON, "javascript|javascriptWithScope", ALL, SOME,
 	    "not as an element of an array"),
@@ -77,25 +77,25 @@ static int describe_one(struct mongodb_client *c, const char *name,
 	struct mongodb_collection info;
 
 	if (!name[0] || strchr(name, '$') || is_internal(name))
-		return err_set(e, ERR_INVALID,
-			       "'%.100s' is not the name of a collection that "
-			       "can be replicated",
-			       name);
+		return err_set(
+			e, ERR_INVALID,
+			"'%.100s' is not the name of a collection that can be replicated",
+			name);
 	const int rc = mongodb_collection_info(c, name, &info, e);
 
 	if (rc)
 		return rc;
 	if (!info.exists)
-		return err_set(e, ERR_NOTFOUND,
-			       "collection %.100s does not exist in database "
-			       "%.64s",
-			       name, c->database);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"collection %.100s does not exist in database %.64s",
+			name, c->database);
 	if (info.is_view)
-		return err_set(e, ERR_INVALID,
-			       "%.100s is a view or a time series collection, "
-			       "which has no change stream; use an ordinary "
-			       "collection",
-			       name);
+		return err_set(
+			e, ERR_INVALID,
+			"%.100s is a view or a time series collection, which has no change stream; "
+			"use an ordinary collection",
+			name);
 	*out = (struct connector_schema){
 		.table = arena_strdup(arena, name),
 		.columns = arena_copy(arena, columns, sizeof columns),

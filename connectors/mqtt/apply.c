@@ -60,8 +60,8 @@ int mqtt_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		goto fail;
 	if ((h->retains || h->checkpoint[0]) && h->visit.welcome.lacks_retain) {
 		err_set(e, ERR_INVALID,
-			"the broker does not support retained messages; set "
-			"retain: false and remove checkpoint");
+			"the broker does not support retained messages; "
+			"set retain: false and remove checkpoint");
 		goto fail;
 	}
 	/* Behind our own connection, which a restart from now on breaks. */
@@ -140,11 +140,11 @@ static int check_limit(struct apply_handle *h, struct err *e)
 		return e->code;
 	h->is_limit_fresh = v.welcome.bytes_max <= h->visit.welcome.bytes_max;
 	visit_close(&v);
-	return h->is_limit_fresh ? 0
-				 : err_set(e, ERR_BUSY,
-					   "the broker's message size limit "
-					   "was raised; Synod reconnects to "
-					   "use it, and " ADVICE_NO_ACTION);
+	return h->is_limit_fresh
+		       ? 0
+		       : err_set(e, ERR_BUSY,
+				 "the broker's message size limit was raised; "
+				 "Synod reconnects to use it, and " ADVICE_NO_ACTION);
 }
 
 static int weigh_message(struct apply_handle *h, const struct event_message *m,
@@ -154,10 +154,11 @@ static int weigh_message(struct apply_handle *h, const struct event_message *m,
 		strlen(m->topic) + m->value.len + PACKET_PUBLISH_EXTRA;
 
 	if (strlen(m->topic) > PACKET_TEXT_MAX)
-		return err_set(e, ERR_DATA,
-			       "the key is too long for a topic name, which "
-			       "can have at most %d bytes; use a shorter key",
-			       PACKET_TEXT_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the key is too long for a topic name, which can have at most %d bytes; "
+			"use a shorter key",
+			PACKET_TEXT_MAX);
 	if (len > h->bytes_max)
 		return err_set(
 			e, ERR_DATA,
@@ -168,11 +169,11 @@ static int weigh_message(struct apply_handle *h, const struct event_message *m,
 		return 0;
 	if (check_limit(h, e))
 		return e->code;
-	return err_set(e, ERR_DATA,
-		       "the message is %zu bytes, but the broker accepts at "
-		       "most %zu; raise its limit (mosquitto: "
-		       "max_packet_size), then replay the dead letter",
-		       len, (size_t)h->visit.welcome.bytes_max);
+	return err_set(
+		e, ERR_DATA,
+		"the message is %zu bytes, but the broker accepts at most %zu; "
+		"raise its limit (mosquitto: max_packet_size), then replay the dead letter",
+		len, (size_t)h->visit.welcome.bytes_max);
 }
 
 static int fit_messages(void *ctx, const struct apply_row *row,
@@ -221,9 +222,9 @@ static int take_answer(struct visit *v, const struct parcel *p, size_t at,
 						    : e->code;
 	}
 	if (answer.type != PACKET_PUBACK || answer.id != id_of(at))
-		return err_set(e, ERR_NETWORK,
-			       "the broker sent an unexpected response instead "
-			       "of acknowledging a message" ADVICE_RETRY);
+		return err_set(
+			e, ERR_NETWORK,
+			"the broker sent an unexpected response instead of acknowledging a message" ADVICE_RETRY);
 	return 0;
 }
 

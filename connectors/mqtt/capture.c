@@ -125,10 +125,8 @@ static int resume(struct capture_handle *h, struct bytes position,
 				stored, has_session))
 		return err_set(
 			e, ERR_FORMAT,
-			"the stored MQTT position cannot be read, probably "
-			"because a newer Synod release wrote it; upgrade Synod "
-			"on the node that runs this task (synodctl node list "
-			"-o wide shows the versions)");
+			"the stored MQTT position cannot be read, probably because a newer Synod release wrote it; "
+			"upgrade Synod on the node that runs this task (synodctl node list -o wide shows the versions)");
 	subscribe(h, h->setup.level < SUBSCRIPTIONS_LEVEL ||
 			     (position.len && !stored.len && has_session));
 	return visit_send(&h->visit, e);
@@ -141,9 +139,9 @@ static void tell_loss(const struct capture_handle *h)
 	struct err lost = {0};
 
 	err_set(&lost, ERR_GAP,
-		"broker %s lost Synod's session, so messages published in the "
-		"meantime are lost unless they were retained; make it persist "
-		"sessions (mosquitto: persistence true)",
+		"broker %s lost Synod's session, "
+		"so messages published in the meantime are lost unless they were retained; "
+		"make it persist sessions (mosquitto: persistence true)",
 		socket_name(h->visit.socket));
 	h->setup.callbacks.event(h->setup.callbacks.ctx, "messages_lost",
 				 &lost);
@@ -164,9 +162,8 @@ int mqtt_capture_start(struct capture_handle *h, struct bytes position,
 	if (h->setup.n_paused)
 		return err_set(
 			e, ERR_BUSY,
-			"a table is paused, so all messages queue at "
-			"the broker, up to its queue limit; resume it "
-			"(synodctl sync resume) before that limit is reached");
+			"a table is paused, so all messages queue at the broker, up to its queue limit; "
+			"resume it (synodctl sync resume) before that limit is reached");
 	mqtt_client(&h->setup.target, h->setup.task_id, client);
 	if (visit_open(&h->visit, &h->setup.target, login, &h->bell, e))
 		return e->code;

@@ -68,9 +68,10 @@ static int ask(struct visit *v, const char *topic, uint64_t *index,
 		    (rc = send_text(v, topic, "?", false, e)))
 			return rc;
 	}
-	return err_set(e, ERR_TIMEOUT,
-		       "could not read back the checkpoint message; check that "
-		       "the broker's ACL lets this user read its topic");
+	return err_set(
+		e, ERR_TIMEOUT,
+		"could not read back the checkpoint message; "
+		"check that the broker's ACL lets this user read its topic");
 }
 
 int mqtt_checkpoint_read(const struct connector_target *t, const char *topic,

@@ -26,30 +26,27 @@ static const struct connector_option options[] = {
 	 .doc = "Password of the user, as secret://NAME.",
 	 .is_secret = true},
 	{.name = "client",
-	 .doc = "Source only: MQTT client ID of the persistent session. By "
-		"default, Synod generates one."},
+	 .doc = "Source only: MQTT client ID of the persistent session. "
+		"By default, Synod generates one."},
 	{.name = "topics",
-	 .doc = "Source only: a single topic filter to subscribe to. By "
-		"default, Synod subscribes to one filter per table."},
+	 .doc = "Source only: a single topic filter to subscribe to. "
+		"By default, Synod subscribes to one filter per table."},
 	{.name = "retain",
-	 .doc = "Target only: whether the broker retains the last message of "
-		"each row.",
+	 .doc = "Target only: whether the broker retains the last message of each row.",
 	 .preset = "true",
 	 .words = event_words_switch},
 	{.name = "message_kib",
-	 .doc = "Target only: maximum message size in KiB. A larger message "
-		"becomes a dead letter.",
+	 .doc = "Target only: maximum message size in KiB. "
+		"A larger message becomes a dead letter.",
 	 .preset = "16384",
 	 .is_number = true,
 	 .max = PACKET_BYTES_MAX >> 10},
 	{.name = "checkpoint",
-	 .doc = "Target only: topic prefix under which Synod stores its "
-		"checkpoint as a retained message. With it, Synod re-sends the "
-		"messages that a crashed broker had not saved."},
+	 .doc = "Target only: topic prefix under which Synod stores its checkpoint as a retained message. "
+		"With it, Synod re-sends the messages that a crashed broker had not saved."},
 	{.name = "sync_s",
-	 .doc = "With checkpoint: the interval at which the broker saves to "
-		"disk, in seconds. The change log retains each change for "
-		"twice this time.",
+	 .doc = "With checkpoint: the interval at which the broker saves to disk, in seconds. "
+		"The change log retains each change for twice this time.",
 	 .preset = "1800",
 	 .is_number = true,
 	 .max = SYNC_S_MAX},
@@ -105,17 +102,17 @@ static void check_topic(const struct event_maker *maker,
 	while (strcmp(event_topic(maker, first), topic) != 0)
 		first++;
 	if (strpbrk(topic, "+#"))
-		connector_find(out, true, table, NULL,
-			       "cannot publish to '%s'; a topic must not "
-			       "contain + or #",
-			       topic);
+		connector_find(
+			out, true, table, NULL,
+			"cannot publish to '%s'; a topic must not contain + or #",
+			topic);
 	else if (first < at &&
 		 strcmp(option_find(&source, "retain"), "true") == 0)
 		connector_find(
 			out, false, table, NULL,
-			"the table shares topic %s with table %s, so rows with "
-			"equal keys overwrite or delete each other's retained "
-			"message; add {table} to `topic`",
+			"the table shares topic %s with table %s, "
+			"so rows with equal keys overwrite or delete each other's retained message; "
+			"add {table} to `topic`",
 			topic, setup->tables[first].side->table);
 }
 
@@ -155,9 +152,8 @@ static int mqtt_check(const struct connector_target *t,
 	if (is_read)
 		connector_find(
 			out, false, NULL, NULL,
-			"each message is received at least once if it was "
-			"published with QoS 1 and the broker queues it while "
-			"Synod is disconnected (mosquitto: persistence true, "
+			"each message is received at least once if it was published with QoS 1 and the broker queues it while Synod is disconnected (mosquitto: "
+			"persistence true, "
 			"and max_queued_messages, which is 1000 by default)");
 	if (!is_written)
 		return 0;
@@ -165,22 +161,21 @@ static int mqtt_check(const struct connector_target *t,
 	check_topics(t, tables, n, out);
 	connector_find(
 		out, false, NULL, NULL,
-		"each change is published at least once; after a failure, the "
-		"most recent changes are re-sent with the same IDs");
+		"each change is published at least once; "
+		"after a failure, the most recent changes are re-sent with the same IDs");
 	const char *head = option_find(&source, "checkpoint");
 
 	if (!head)
 		connector_find(
 			out, false, NULL, NULL,
-			"a broker that crashes silently loses the messages it "
-			"has not saved (mosquitto: up to 30 minutes); set "
-			"checkpoint: synod to have them re-sent");
+			"a broker that crashes silently loses the messages it has not saved (mosquitto: "
+			"up to 30 minutes); "
+			"set checkpoint: synod to have them re-sent");
 	else if (!head[0] || head[0] == '$' || strpbrk(head, "+#") ||
 		 strlen(head) > CHECKPOINT_HEAD_MAX)
 		connector_find(
 			out, true, NULL, NULL,
-			"option checkpoint must be a topic of at most %d bytes "
-			"that has no + or # and does not start with $",
+			"option checkpoint must be a topic of at most %d bytes that has no + or # and does not start with $",
 			CHECKPOINT_HEAD_MAX);
 	return 0;
 }

@@ -82,11 +82,12 @@ int retained_next(struct retained *r, int wait_ms, struct packet *out,
 					       : RETAINED_NONE_YET;
 	if (r->quiet_ms < CONNECTOR_CALL_MS)
 		return RETAINED_NONE_YET;
-	return err_set(e, ERR_TIMEOUT,
-		       "broker %s has not finished sending its retained "
-		       "messages, and may have dropped some; raise its queue "
-		       "limit (mosquitto: max_queued_messages)",
-		       socket_name(r->visit.socket));
+	return err_set(
+		e, ERR_TIMEOUT,
+		"broker %s has not finished sending its retained messages, "
+		"and may have dropped some; "
+		"raise its queue limit (mosquitto: max_queued_messages)",
+		socket_name(r->visit.socket));
 }
 
 void retained_close(struct retained *r)

@@ -8,13 +8,13 @@ static const struct {
 	const char *text;
 } failures[] = {
 	{0x84, ERR_INVALID,
-	 "it does not support MQTT 5, which Synod requires; upgrade the "
-	 "broker"},
+	 "it does not support MQTT 5, which Synod requires; "
+	 "upgrade the broker"},
 	{0x85, ERR_INVALID, "it rejected the client ID; set another `client`"},
 	{0x86, ERR_PERMISSION, "`user` or `password` is wrong"},
 	{0x87, ERR_PERMISSION,
-	 "not authorized; check `user` and `password`, and that the broker's "
-	 "ACL allows these topics"},
+	 "not authorized; "
+	 "check `user` and `password`, and that the broker's ACL allows these topics"},
 	{0x88, ERR_BUSY, "it is not available"},
 	{0x89, ERR_BUSY, "it is busy"},
 	{0x8a, ERR_PERMISSION,
@@ -22,8 +22,8 @@ static const struct {
 	{0x8b, ERR_NETWORK, "it is shutting down"},
 	{0x8d, ERR_NETWORK, "the keep-alive timed out"},
 	{0x8e, ERR_NETWORK,
-	 "another client connected with the same client ID; `client` must be "
-	 "unique"},
+	 "another client connected with the same client ID; "
+	 "`client` must be unique"},
 	{0x8f, ERR_INVALID,
 	 "the topic filter is invalid; correct the tables' topics"},
 	{0x90, ERR_INVALID, "it rejected the topic name; change `topic`"},
@@ -34,8 +34,8 @@ static const struct {
 	 "a quota was exceeded; check the broker's log and limits"},
 	{0x9f, ERR_BUSY, "its connection rate limit was exceeded"},
 	{0xa2, ERR_INVALID,
-	 "it does not support wildcard subscriptions; enable them, or name "
-	 "exact topics"},
+	 "it does not support wildcard subscriptions; "
+	 "enable them, or name exact topics"},
 };
 
 static int judge_packet(const struct visit *v, const struct packet *p,
@@ -48,10 +48,11 @@ static int judge_packet(const struct visit *v, const struct packet *p,
 			return err_set(e, failures[i].code, "broker %s: %s",
 				       socket_name(v->socket),
 				       failures[i].text);
-	return err_set(e, ERR_NETWORK,
-		       "broker %s rejected the request with MQTT 5 reason code "
-		       "0x%02x; check the broker's log",
-		       socket_name(v->socket), p->reason);
+	return err_set(
+		e, ERR_NETWORK,
+		"broker %s rejected the request with MQTT 5 reason code 0x%02x; "
+		"check the broker's log",
+		socket_name(v->socket), p->reason);
 }
 
 static int not_mqtt(const struct visit *v, struct err *e)
@@ -129,10 +130,11 @@ static int log_in(struct visit *v, const struct option_source *options,
 	if (v->welcome.type != PACKET_CONNACK)
 		return not_mqtt(v, e);
 	if (v->welcome.lacks_qos)
-		return err_set(e, ERR_INVALID,
-			       "broker %s does not support QoS 1, which Synod "
-			       "requires; enable it",
-			       socket_name(v->socket));
+		return err_set(
+			e, ERR_INVALID,
+			"broker %s does not support QoS 1, which Synod requires; "
+			"enable it",
+			socket_name(v->socket));
 	return 0;
 }
 

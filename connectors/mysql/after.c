@@ -28,8 +28,8 @@ static int read_size(struct my_session *s, const struct my_options *o,
 		e, ERR_INVALID,
 		"binlog position %.200s %" PRIu32
 		" does not exist: it was purged or belongs to another server; "
-		"connect to the server that Debezium read, or remove "
-		"after_file and after_pos and run a new initial load",
+		"connect to the server that Debezium read, "
+		"or remove after_file and after_pos and run a new initial load",
 		o->after_file, o->after_pos);
 }
 
@@ -54,10 +54,10 @@ static int check_event(struct my_session *s, const struct my_options *o,
 	struct err why = {0};
 	MYSQL_RES *r;
 
-	int error = my_session_queryf(s, &r, &why,
-				      "SHOW BINLOG EVENTS IN {'%s'} FROM "
-				      "%" PRIu32 " LIMIT 1",
-				      o->after_file, o->after_pos);
+	int error = my_session_queryf(
+		s, &r, &why,
+		"SHOW BINLOG EVENTS IN {'%s'} FROM %" PRIu32 " LIMIT 1",
+		o->after_file, o->after_pos);
 	if (error && (s->is_broken || error == ERR_PERMISSION))
 		return err_copy(e, &why);
 	if (!error) {
@@ -74,8 +74,8 @@ static int check_event(struct my_session *s, const struct my_options *o,
 	return err_set(
 		e, ERR_INVALID,
 		"no transaction starts at binlog position %.200s %" PRIu32
-		"; use file and pos from the stopped connector's offsets (GET "
-		"/connectors/NAME/offsets), not from a message",
+		"; use file and pos from the stopped connector's offsets (GET /connectors/NAME/offsets), "
+		"not from a message",
 		o->after_file, o->after_pos);
 }
 
@@ -94,12 +94,13 @@ static int read_gtids(struct my_session *s, const struct my_options *o,
 		return error;
 	if (strlen(text) + 1 < sizeof text && my_gtid_parse(out, text) == 0)
 		return 0;
-	return err_set(e, ERR_INVALID,
-		       "the server cannot map binlog position %.200s %" PRIu32
-		       " to GTIDs; let the Debezium connector run into the "
-		       "next file (FLUSH BINARY LOGS), stop it again, and set "
-		       "after_file and after_pos to its new offsets",
-		       o->after_file, o->after_pos);
+	return err_set(
+		e, ERR_INVALID,
+		"the server cannot map binlog position %.200s %" PRIu32
+		" to GTIDs; "
+		"let the Debezium connector run into the next file (FLUSH BINARY LOGS), stop it again, "
+		"and set after_file and after_pos to its new offsets",
+		o->after_file, o->after_pos);
 }
 
 int my_after_look(struct my_session *s, const struct my_options *o,
@@ -128,11 +129,11 @@ int my_after_check(const struct my_preflight *p, struct err *e)
 	    my_after_look(p->session, o, &gtids, &why))
 		return after_refuse(p->findings, &why, e);
 	my_gtid_free(&gtids);
-	connector_find(p->findings, false, NULL, NULL,
-		       "capture starts at binlog position %s %" PRIu32
-		       "; keep the previous connector stopped, because Synod "
-		       "cannot check that on the server",
-		       o->after_file, o->after_pos);
+	connector_find(
+		p->findings, false, NULL, NULL,
+		"capture starts at binlog position %s %" PRIu32
+		"; keep the previous connector stopped, because Synod cannot check that on the server",
+		o->after_file, o->after_pos);
 	connector_find_label(p->findings, FINDING_NOTE | FINDING_FIRST);
 	return 0;
 }

@@ -227,9 +227,8 @@ int my_apply_check_model(struct apply_handle *h, const struct apply_group *g,
 	if (is_outdated)
 		return err_set(
 			e, ERR_CLOSED,
-			"reconnecting because the triggers, unique indexes "
-			"or foreign keys of a table have changed; no action "
-			"is needed");
+			"reconnecting because the triggers, unique indexes or foreign keys of a table have changed; "
+			"no action is needed");
 	if (has_checked) {
 		const int64_t pause_us =
 			PAUSE_PER_CHECK * (connector_now_us() - from_us);

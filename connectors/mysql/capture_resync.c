@@ -194,9 +194,9 @@ static int take_over(struct capture_handle *h, struct position *p,
 	if (error)
 		return error;
 	if (is_rewound)
-		return err_set(e, ERR_GAP,
-			       "the server was replaced or restored to an "
-			       "earlier state");
+		return err_set(
+			e, ERR_GAP,
+			"the server was replaced or restored to an earlier state");
 	resync_reload_filtered(&p->tables, &h->setup);
 	my_position_fold(p);
 	return has_past;

@@ -86,12 +86,12 @@ static const char *find_obstacle(const char *text)
 					       : NULL;
 		const struct token name = token_read(argument ? argument : "");
 
-		if (token_is_one(&t, "load_file sleep benchmark get_lock "
-				     "setval directory tablespace") ||
+		if (token_is_one(
+			    &t,
+			    "load_file sleep benchmark get_lock setval directory tablespace") ||
 		    token_is(&t, ";") || token_is(&t, "@") ||
 		    name.at[name.len] == '.')
-			return "it uses a function, variable or file that "
-			       "Synod does not use on a target";
+			return "it uses a function, variable or file that Synod does not use on a target";
 	}
 	return NULL;
 }

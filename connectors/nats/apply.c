@@ -66,20 +66,20 @@ static int weigh(void *ctx, const struct event_message *m, struct err *e)
 	const size_t head = header_bytes(h, m);
 
 	if (head > HEADER_BYTES_MAX)
-		return err_set(e, ERR_DATA,
-			       "the key and headers are %zu bytes, but NATS "
-			       "accepts at most %d; use a shorter key or fewer "
-			       "headers (options headers and add_headers)",
-			       head, HEADER_BYTES_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the key and headers are %zu bytes, but NATS accepts at most %d; "
+			"use a shorter key or fewer headers (options headers and add_headers)",
+			head, HEADER_BYTES_MAX);
 	if (head + m->value.len <= h->stream.message_bytes_max)
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the message is %zu bytes, but stream %s accepts at "
-		       "most %" PRIu64
-		       "; raise its max_msg_size or the server's max_payload, "
-		       "then replay the dead letter",
-		       head + m->value.len, h->link.stream,
-		       h->stream.message_bytes_max);
+	return err_set(
+		e, ERR_DATA,
+		"the message is %zu bytes, but stream %s accepts at most %" PRIu64
+		"; raise its max_msg_size or the server's max_payload, "
+		"then replay the dead letter",
+		head + m->value.len, h->link.stream,
+		h->stream.message_bytes_max);
 }
 
 /* The checkpoint in it holds of a stream that ends with this message. */
@@ -140,11 +140,11 @@ static int take_ack(struct apply_handle *h, const struct event_message *m,
 	if (rc)
 		return rc;
 	if (nats_link_number(&h->link, "seq") != h->mark.sequence + 1)
-		return err_set(e, ERR_BUSY,
-			       "another client replies on subject %s or writes "
-			       "to stream %s; give the sync a dedicated stream "
-			       "and subject",
-			       m->topic, h->link.stream);
+		return err_set(
+			e, ERR_BUSY,
+			"another client replies on subject %s or writes to stream %s; "
+			"give the sync a dedicated stream and subject",
+			m->topic, h->link.stream);
 	h->mark.place = m->place;
 	h->stream.last_sequence = ++h->mark.sequence;
 	return 0;
@@ -299,11 +299,11 @@ static int find_last(struct apply_handle *h, uint64_t behind,
 	for (uint64_t at = s->last_sequence;
 	     at > behind && at >= s->first_sequence && !out->sequence; at--) {
 		if (s->last_sequence - at >= LOOKS_MAX)
-			return err_set(e, ERR_INVALID,
-				       "other clients have written more than "
-				       "%d messages to stream %s; give the "
-				       "sync a dedicated stream",
-				       LOOKS_MAX, h->link.stream);
+			return err_set(
+				e, ERR_INVALID,
+				"other clients have written more than %d messages to stream %s; "
+				"give the sync a dedicated stream",
+				LOOKS_MAX, h->link.stream);
 		const int sender = look_at(h, at, out, e);
 		if (sender < 0)
 			return sender;
@@ -351,11 +351,11 @@ static int make_stream(struct apply_handle *h, struct err *e)
 	h->stream.n_replicas = words_number(
 		bytes_of_text(option_find(&h->options, "replicas")));
 	if (n == 0)
-		return err_set(e, ERR_BUSY,
-			       "stream %s does not exist and cannot be created "
-			       "while all tables are paused; resume one with "
-			       "synodctl sync resume SYNC --table TABLE",
-			       h->link.stream);
+		return err_set(
+			e, ERR_BUSY,
+			"stream %s does not exist and cannot be created while all tables are paused; "
+			"resume one with synodctl sync resume SYNC --table TABLE",
+			h->link.stream);
 	const char **subjects = mem_zero(n, sizeof *subjects);
 	for (size_t i = 0; i < n; i++)
 		subjects[i] = event_topic(h->maker, i);
@@ -377,10 +377,11 @@ static int take_over(struct apply_handle *h, struct err *e)
 	    (rc = nats_mark_read(l, &h->setup, h->stream.n_replicas, m, e)))
 		return rc;
 	if (m->epoch > h->setup.epoch)
-		return err_set(e, ERR_FENCED,
-			       "stream %s is being written by a newer owner of "
-			       "the task (epoch %" PRIu64 ")" ADVICE_FENCED,
-			       l->stream, m->epoch);
+		return err_set(
+			e, ERR_FENCED,
+			"stream %s is being written by a newer owner of the task (epoch %" PRIu64
+			")" ADVICE_FENCED,
+			l->stream, m->epoch);
 	m->epoch = h->setup.epoch;
 	/* Who has deleted the stream wanted its messages gone. */
 	if (is_new)

@@ -80,10 +80,10 @@ static int meet_gap(struct capture_handle *h, const struct err *what,
 		    uint64_t sequence, struct err *e)
 {
 	if (strcmp(option_find(&h->options, "lost"), "skip") != 0)
-		return err_set(e, ERR_NOTFOUND,
-			       "%.400s; to continue with the available "
-			       "messages, set lost: skip on the connection",
-			       what->text);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"%.400s; to continue with the available messages, set lost: skip on the connection",
+			what->text);
 	tell_event(h, "gap_left", what);
 	drop_consumer(h);
 	h->at.sequence = sequence;
@@ -102,8 +102,8 @@ static int meet_stranger(struct capture_handle *h, const struct nats_stream *s,
 
 	err_set(&what, ERR_GAP,
 		"stream %s was read up to sequence %" PRIu64
-		" but now has different messages; it was re-created or "
-		"truncated",
+		" but now has different messages; "
+		"it was re-created or truncated",
 		h->link.stream, h->at.sequence);
 	const int rc = meet_gap(h, &what, before_first(s), e);
 	if (rc == 0 && h->read_us < h->at.time_ns / 1000)
@@ -307,10 +307,10 @@ static void tell_holes(struct capture_handle *h)
 	if (h->n_holes == 0)
 		return;
 	err_set(&what, ERR_GAP,
-		"%" PRIu64 " messages in the middle of stream %s, starting at "
-		"sequence %" PRIu64
-		", were deleted before they were read; capture continues "
-		"without them, so publish them again if you need them",
+		"%" PRIu64
+		" messages in the middle of stream %s, starting at sequence %" PRIu64
+		", were deleted before they were read; "
+		"capture continues without them, so publish them again if you need them",
 		h->n_holes, h->link.stream, h->first_hole);
 	tell_event(h, "messages_lost", &what);
 	h->n_holes = 0;
@@ -338,8 +338,8 @@ static int take_status(struct capture_handle *h, natsMsg *m, struct err *e)
 	}
 	return err_set(
 		e, ERR_BUSY,
-		"%s refused to deliver stream %s: %.100s (%.8s); check the "
-		"consumer limits of the server, the account and the stream",
+		"%s refused to deliver stream %s: %.100s (%.8s); "
+		"check the consumer limits of the server, the account and the stream",
 		h->link.url, h->link.stream, why, code);
 }
 

@@ -17,31 +17,28 @@ static const char *const sole_options[] = {"stream", "url", NULL};
 
 static const struct connector_option options[] = {
 	{.name = "url",
-	 .doc = "Comma-separated server URLs, as nats://HOST:PORT or "
-		"tls://HOST:PORT. With tls://, the certificate and host name "
-		"are verified.",
+	 .doc = "Comma-separated server URLs, as nats://HOST:PORT or tls://HOST:PORT. "
+		"With tls://, the certificate and host name are verified.",
 	 .is_required = true},
 	{.name = "stream",
-	 .doc = "Name of the JetStream stream. A target stream is created if "
-		"it does not exist, and must be used by only one sync.",
+	 .doc = "Name of the JetStream stream. "
+		"A target stream is created if it does not exist, and must be used by only one sync.",
 	 .is_required = true},
 	{.name = "subject",
-	 .doc = "Template for a table's subject, used instead of `topic`, as "
-		"in shop.{table}."},
+	 .doc = "Template for a table's subject, used instead of `topic`, as in shop.{table}."},
 	{.name = "replicas",
 	 .doc = "Number of replicas of a stream that Synod creates.",
 	 .preset = "1",
 	 .is_number = true,
 	 .max = REPLICAS_MAX},
 	{.name = "sync_s",
-	 .doc = "Target only: the servers' sync_interval, in seconds. The "
-		"change log retains each change for twice this time.",
+	 .doc = "Target only: the servers' sync_interval, in seconds. "
+		"The change log retains each change for twice this time.",
 	 .preset = "120",
 	 .is_number = true,
 	 .max = SYNC_S_MAX},
 	{.name = "credentials",
-	 .doc = "Contents of a .creds file (user JWT and seed), as "
-		"secret://NAME.",
+	 .doc = "Contents of a .creds file (user JWT and seed), as secret://NAME.",
 	 .is_secret = true},
 	{.name = "user", .doc = "User name for password authentication."},
 	{.name = "password",
@@ -51,19 +48,18 @@ static const struct connector_option options[] = {
 	 .doc = "Token for token authentication, as secret://NAME.",
 	 .is_secret = true},
 	{.name = "ca",
-	 .doc = "File with the certificate authority (CA) that signed the "
-		"server's certificate. The default is the host's trust store.",
+	 .doc = "File with the certificate authority (CA) that signed the server's certificate. "
+		"The default is the host's trust store.",
 	 .is_path = true},
 	{.name = "cert",
-	 .doc = "File with a client certificate and its private key, for "
-		"mutual TLS.",
+	 .doc = "File with a client certificate and its private key, for mutual TLS.",
 	 .is_path = true},
 	EVENT_OPTIONS,
 	INGEST_OPTIONS,
 	INGEST_START_OPTION,
 	{.name = "lost",
-	 .doc = "Source only: whether to stop or continue when messages were "
-		"deleted before they were read, or the stream was re-created.",
+	 .doc = "Source only: whether to stop or continue when messages were deleted before they were read, "
+		"or the stream was re-created.",
 	 .preset = "stop",
 	 .words = lost_words},
 	{.name = NULL},
@@ -80,12 +76,11 @@ int nats_look_at_target(struct nats_link *l, const struct event_maker *maker,
 		const char *subject = event_topic(maker, i);
 
 		if (!words_is_subject(subject))
-			return err_set(e, ERR_INVALID,
-				       "'%s' is not a valid subject (no "
-				       "spaces, empty tokens or any of * > \\ "
-				       "\"); correct the option subject, or "
-				       "the table's name on this connection",
-				       subject);
+			return err_set(
+				e, ERR_INVALID,
+				"'%s' is not a valid subject (no spaces, empty tokens or any of * > \\ \"); "
+				"correct the option subject, or the table's name on this connection",
+				subject);
 		rc = out->is_there ? nats_stream_takes(l, subject, e)
 				   : nats_stream_could_take(l, subject, e);
 	}
@@ -132,17 +127,17 @@ static void warn_of_losses(const struct option_source *o,
 	const char *stream = option_find(o, "stream");
 
 	if (s->is_in_memory)
-		connector_find(out, false, NULL, NULL,
-			       "stream %s uses memory storage, so its messages "
-			       "are lost when its servers stop; create it with "
-			       "file storage",
-			       stream);
+		connector_find(
+			out, false, NULL, NULL,
+			"stream %s uses memory storage, so its messages are lost when its servers stop; "
+			"create it with file storage",
+			stream);
 	else if (count_replicas(o, s) < 2)
 		connector_find(
 			out, false, NULL, NULL,
-			"stream %s has one replica, so a power failure loses "
-			"unsynced messages; Synod re-sends them, and consumers "
-			"may see them twice; use three replicas",
+			"stream %s has one replica, so a power failure loses unsynced messages; "
+			"Synod re-sends them, and consumers may see them twice; "
+			"use three replicas",
 			stream);
 }
 
@@ -171,13 +166,12 @@ static int check_target(struct nats_link *l, const struct option_source *o,
 		return 0;
 	}
 	warn_of_losses(o, &s, out);
-	connector_find(out, false, NULL, NULL,
-		       "each change is stored in stream %s exactly once, in "
-		       "source order%s",
-		       l->stream,
-		       s.is_there
-			       ? ""
-			       : "; the stream will be created without limits");
+	connector_find(
+		out, false, NULL, NULL,
+		"each change is stored in stream %s exactly once, in source order%s",
+		l->stream,
+		s.is_there ? ""
+			   : "; the stream will be created without limits");
 	connector_find_label(out, FINDING_NOTE);
 	return 0;
 }
@@ -199,21 +193,20 @@ static int check_source(struct nats_link *l,
 		    !nats_stream_feeds(l, tables[i].side->table))
 			connector_find(
 				out, false, tables[i].side->table, NULL,
-				"stream %s does not include this subject, so "
-				"no messages will arrive; correct the name, or "
-				"add the subject to the stream",
+				"stream %s does not include this subject, so no messages will arrive; "
+				"correct the name, or add the subject to the stream",
 				l->stream);
 	if (s.drops_read)
-		connector_find(out, true, NULL, NULL,
-			       "stream %s deletes a message when it is read, "
-			       "before it is in the change log; use a stream "
-			       "with retention policy limits",
-			       l->stream);
-	connector_find(out, false, NULL, NULL,
-		       "each message of stream %s is captured exactly once, in "
-		       "order; if the stream discards unread messages, Synod "
-		       "reports a lost replication position",
-		       l->stream);
+		connector_find(
+			out, true, NULL, NULL,
+			"stream %s deletes a message when it is read, before it is in the change log; "
+			"use a stream with retention policy limits",
+			l->stream);
+	connector_find(
+		out, false, NULL, NULL,
+		"each message of stream %s is captured exactly once, in order; "
+		"if the stream discards unread messages, Synod reports a lost replication position",
+		l->stream);
 	connector_find_label(out, FINDING_NOTE);
 	return 0;
 }

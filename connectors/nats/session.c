@@ -35,26 +35,29 @@ int nats_link_fail(struct nats_link *l, natsStatus status, struct err *e)
 		why = natsStatus_GetText(status);
 	switch (status) {
 	case NATS_CONNECTION_AUTH_FAILED:
-		return err_set(e, ERR_PERMISSION,
-			       "authentication to %s failed; check the options "
-			       "credentials, user and password, or token",
-			       l->url);
+		return err_set(
+			e, ERR_PERMISSION,
+			"authentication to %s failed; "
+			"check the options credentials, user and password, or token",
+			l->url);
 	case NATS_SSL_ERROR:
 		return err_set(e, ERR_TLS,
 			       "%s: %s; check the options ca and cert", l->url,
 			       why);
 	case NATS_SECURE_CONNECTION_WANTED:
-		return err_set(e, ERR_TLS,
-			       "%s does not support TLS; enable it on the "
-			       "server, or use nats:// and remove ca and cert",
-			       l->url);
+		return err_set(
+			e, ERR_TLS,
+			"%s does not support TLS; "
+			"enable it on the server, or use nats:// and remove ca and cert",
+			l->url);
 	case NATS_NO_SERVER:
 	case NATS_TIMEOUT:
 	case NATS_PROTOCOL_ERROR:
-		return err_set(e, ERR_NETWORK,
-			       "%s: no NATS server responded; check that it is "
-			       "running and that the option url is correct",
-			       l->url);
+		return err_set(
+			e, ERR_NETWORK,
+			"%s: no NATS server responded; "
+			"check that it is running and that the option url is correct",
+			l->url);
 	case NATS_INVALID_ARG:
 		return err_set(e, ERR_INVALID, "%s: %s", l->url, why);
 	default:
@@ -187,8 +190,8 @@ int nats_link_open(struct nats_link *l, const struct option_source *options,
 	if (!l->url || !l->url[0] || strchr(l->url, '@'))
 		return err_set(
 			e, ERR_INVALID,
-			"option url must be nats://HOST:PORT; put credentials "
-			"in the options user and password, or token");
+			"option url must be nats://HOST:PORT; "
+			"put credentials in the options user and password, or token");
 	if (!l->stream || !words_is_subject(l->stream) ||
 	    strpbrk(l->stream, "./") || strlen(l->stream) >= LINK_NAME_BYTES)
 		return err_set(
@@ -270,10 +273,10 @@ int nats_link_next(struct nats_link *l, natsSubscription *from, int64_t wait_ms,
 				       "%s: the connection was lost", l->url);
 		if (natsConnection_GetLastError(l->connection, &why) ==
 		    NATS_NOT_PERMITTED)
-			return err_set(e, ERR_PERMISSION,
-				       "%s: %s; see docs/connectors/nats.md "
-				       "for the required permissions",
-				       l->url, why);
+			return err_set(
+				e, ERR_PERMISSION,
+				"%s: %s; see docs/connectors/nats.md for the required permissions",
+				l->url, why);
 	} while ((wait_ms = until_ms - wait_now_ms()) > 0);
 	return 0;
 }
@@ -288,15 +291,15 @@ static int refuse(const struct nats_link *l, struct err *e)
 	case JET_WRONG_LAST_ID:
 	case JET_WRONG_LAST_SEQUENCE:
 		code = ERR_BUSY;
-		way_out = "; another client wrote to the stream, so Synod "
-			  "continues after its messages";
+		way_out =
+			"; another client wrote to the stream, so Synod continues after its messages";
 		break;
 	case JET_NO_STREAM:
 		way_out = "; create it, or change the option stream";
 		break;
 	case JET_SUBJECTS_OVERLAP:
-		way_out = "; change the option subject, or create the stream "
-			  "manually";
+		way_out =
+			"; change the option subject, or create the stream manually";
 		break;
 	case JET_NO_REPLICAS:
 		return err_set(e, ERR_INVALID, LINK_ONE_REPLICA, l->url,

@@ -32,9 +32,9 @@ enum {
 };
 
 /* Of the url and the stream. */
-#define LINK_ONE_REPLICA                                                      \
-	"%s is not a cluster, so stream %s can have only one replica; lower " \
-	"the option replicas"
+#define LINK_ONE_REPLICA                                                \
+	"%s is not a cluster, so stream %s can have only one replica; " \
+	"lower the option replicas"
 
 struct nats_link {
 	const char *url, *stream;     /* the options */

@@ -86,12 +86,12 @@ int nats_stream_takes(const struct nats_link *l, const char *subject,
 				   words_covers(value_buf_view(&pattern),
 						bytes_of_text(subject));
 	value_buf_free(&pattern);
-	return is_taken ? 0
-			: err_set(e, ERR_INVALID,
-				  "stream %s does not include subject %s; add "
-				  "it to the stream's subjects, or change the "
-				  "option subject",
-				  l->stream, subject);
+	return is_taken
+		       ? 0
+		       : err_set(e, ERR_INVALID,
+				 "stream %s does not include subject %s; "
+				 "add it to the stream's subjects, or change the option subject",
+				 l->stream, subject);
 }
 
 /* A search for the subjects of a table, from a stream to those that feed it. */
@@ -211,12 +211,12 @@ int nats_stream_could_take(struct nats_link *l, const char *subject,
 	if (rc || nats_link_number(l, "total") == 0)
 		return rc;
 	const struct bytes names = words_member(l->said, "streams");
-	return err_set(e, ERR_INVALID,
-		       "could not create stream %s for %.*s%s because the "
-		       "subjects overlap with other streams (%.*s); change the "
-		       "option subject, or create the stream manually",
-		       l->stream, (int)len, subject, len ? "*" : subject,
-		       (int)names.len, (const char *)names.data);
+	return err_set(
+		e, ERR_INVALID,
+		"could not create stream %s for %.*s%s because the subjects overlap with other streams (%.*s); "
+		"change the option subject, or create the stream manually",
+		l->stream, (int)len, subject, len ? "*" : subject,
+		(int)names.len, (const char *)names.data);
 }
 
 /* The library does not tell whether the server is one of a cluster. What only a
@@ -237,11 +237,11 @@ int nats_stream_could_have(struct nats_link *l, uint64_t n_replicas,
 
 static int refuse_unlimited(const struct nats_link *l, struct err *e)
 {
-	return err_set(e, ERR_INVALID,
-		       "could not create stream %s because the account has "
-		       "max_bytes_required; create it manually, with max_bytes "
-		       "and the subjects of its tables",
-		       l->stream);
+	return err_set(
+		e, ERR_INVALID,
+		"could not create stream %s because the account has max_bytes_required; "
+		"create it manually, with max_bytes and the subjects of its tables",
+		l->stream);
 }
 
 int nats_stream_could_be_unlimited(struct nats_link *l, struct err *e)

@@ -32,35 +32,33 @@ static int check_slot(struct session *s, const struct options *o,
 	if (error)
 		return error;
 	if (!slot->is_there || slot->is_lost)
-		return err_set(e, ERR_INVALID,
-			       "replication slot %s %s, so capture cannot "
-			       "continue from it; set after_slot to the "
-			       "Debezium connector's slot.name, or remove "
-			       "after_slot and run a new initial load",
-			       o->after_slot,
-			       slot->is_there ? "has lost its WAL"
-					      : "does not exist");
+		return err_set(
+			e, ERR_INVALID,
+			"replication slot %s %s, so capture cannot continue from it; "
+			"set after_slot to the Debezium connector's slot.name, "
+			"or remove after_slot and run a new initial load",
+			o->after_slot,
+			slot->is_there ? "has lost its WAL" : "does not exist");
 	if (slot->is_foreign)
 		return err_set(
 			e, ERR_INVALID,
-			"replication slot %s belongs to another database or "
-			"does not use pgoutput; name a slot of database %s, or "
-			"remove after_slot and run a new initial load",
+			"replication slot %s belongs to another database or does not use pgoutput; "
+			"name a slot of database %s, or remove after_slot and run a new initial load",
 			o->after_slot, o->database);
 	if (slot->is_active)
-		return err_set(e, ERR_INVALID,
-			       "replication slot %s is still active, so every "
-			       "change would be sent twice; stop its connector "
-			       "first (PUT /connectors/NAME/stop); the slot "
-			       "retains the changes made in the meantime",
-			       o->after_slot);
+		return err_set(
+			e, ERR_INVALID,
+			"replication slot %s is still active, so every change would be sent twice; "
+			"stop its connector first (PUT /connectors/NAME/stop); "
+			"the slot retains the changes made in the meantime",
+			o->after_slot);
 	if (o->after_lsn > end)
-		return err_set(e, ERR_INVALID,
-			       "after_lsn %" PRIu64
-			       " is beyond the end of this server's WAL; use "
-			       "lsn_commit from the Debezium connector's "
-			       "offsets, or remove after_lsn",
-			       o->after_lsn);
+		return err_set(
+			e, ERR_INVALID,
+			"after_lsn %" PRIu64
+			" is beyond the end of this server's WAL; "
+			"use lsn_commit from the Debezium connector's offsets, or remove after_lsn",
+			o->after_lsn);
 	return 0;
 }
 
@@ -86,12 +84,11 @@ static int check_published(struct session *s, const struct options *o,
 	if (PQntuples(r) == 0)
 		error = err_set(
 			e, ERR_INVALID,
-			"publication %s does not publish all changes of table "
-			"%s (the table is missing, filtered or published under "
-			"another name), so the takeover from Debezium would "
-			"miss some; set after_publication to that connector's "
-			"publication.name, or add the table to the sync after "
-			"the cutover",
+			"publication %s does not publish all changes of table %s (the table is missing, "
+			"filtered or published under another name), "
+			"so the takeover from Debezium would miss some; "
+			"set after_publication to that connector's publication.name, "
+			"or add the table to the sync after the cutover",
 			o->after_publication, t->path);
 	PQclear(r);
 	return error;
@@ -105,9 +102,9 @@ static void warn_of_own(const struct preflight *p, const struct slot_state *own)
 		return;
 	connector_find(
 		p->findings, false, NULL, NULL,
-		"replication slot %s already exists; Synod will terminate its "
-		"consumer, drop it and create it again; to continue from its "
-		"position, name it in after_slot instead",
+		"replication slot %s already exists; "
+		"Synod will terminate its consumer, drop it and create it again; "
+		"to continue from its position, name it in after_slot instead",
 		p->options->slot);
 	connector_find_label(p->findings, FINDING_FIRST);
 }
@@ -124,12 +121,12 @@ static int warn_of_theirs(const struct preflight *p, struct err *e)
 		p->findings, false, NULL,
 		pg_sql_print(p->findings->arena,
 			     "SELECT pg_drop_replication_slot({'%s'});", name),
-		slot.is_active ? "replication slot %s is active again "
-				 "alongside Synod's slot, so every change is "
-				 "sent twice; stop its connector"
-			       : "replication slot %s retains all WAL since "
-				 "the cutover; drop it when you no longer need "
-				 "to roll back",
+		slot.is_active
+			? "replication slot %s is active again alongside Synod's slot, "
+			  "so every change is sent twice; "
+			  "stop its connector"
+			: "replication slot %s retains all WAL since the cutover; "
+			  "drop it when you no longer need to roll back",
 		name);
 	connector_find_label(p->findings, FINDING_CHOICE);
 	return 0;
@@ -142,17 +139,16 @@ static void tell_beginning(const struct preflight *p,
 
 	connector_find(
 		p->findings, false, NULL, NULL,
-		"capture starts at the position of replication slot %s; that "
-		"slot is not modified and retains WAL until you drop it",
+		"capture starts at the position of replication slot %s; "
+		"that slot is not modified and retains WAL until you drop it",
 		o->after_slot);
 	connector_find_label(p->findings, FINDING_NOTE | FINDING_FIRST);
 	if (o->after_lsn && o->after_lsn < slot->confirmed_lsn) {
 		connector_find(
 			p->findings, false, NULL, NULL,
-			"replication slot %s is already past after_lsn, so the "
-			"slot's position is used; check that you read the "
-			"offsets after stopping the connector; if the slot was "
-			"re-created, changes are missing",
+			"replication slot %s is already past after_lsn, so the slot's position is used; "
+			"check that you read the offsets after stopping the connector; "
+			"if the slot was re-created, changes are missing",
 			o->after_slot);
 		connector_find_label(p->findings, FINDING_FIRST);
 	}
@@ -240,10 +236,8 @@ int pg_after_stream(struct capture_handle *h, uint64_t from, struct err *e)
 	if (!o.after_slot[0])
 		return err_set(
 			e, ERR_INVALID,
-			"after_slot was removed while changes from before the "
-			"Debezium cutover are still being read; put after_slot "
-			"and after_publication back in the definition until "
-			"the sync has caught up");
+			"after_slot was removed while changes from before the Debezium cutover are still being read; "
+			"put after_slot and after_publication back in the definition until the sync has caught up");
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
 		if (!position_find(&h->at.tables, h->setup.tables[i].table->id))
 			error = check_published(&h->side, &o, &h->schemas[i],
@@ -273,9 +267,9 @@ int pg_after_cross(struct capture_handle *h, struct err *e)
 		error = pg_capture_stream(h, at, &now, e);
 	if (!error &&
 	    (now.system_id != at->system_id || now.timeline != at->timeline))
-		error = err_set(e, ERR_NETWORK,
-				"the connection now reaches a different "
-				"server" ADVICE_RETRY);
+		error = err_set(
+			e, ERR_NETWORK,
+			"the connection now reaches a different server" ADVICE_RETRY);
 	if (!error)
 		error = pg_stream_start(&h->stream, &h->options, at->lsn, e);
 	if (error)

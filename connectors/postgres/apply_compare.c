@@ -24,9 +24,8 @@ int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
 			return err_set_about(
 				e, ERR_SCHEMA, t->schema.path,
 				t->columns[i]->name,
-				"table %s, column %s: the value in the target "
-				"does not match the field's type; correct that "
-				"value or the column's type",
+				"table %s, column %s: the value in the target does not match the field's type; "
+				"correct that value or the column's type",
 				t->schema.path, t->columns[i]->name);
 	}
 	return 0;

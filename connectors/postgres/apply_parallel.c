@@ -292,9 +292,10 @@ static int write_rest(struct apply_handle *h, const struct parallel_group *x,
 	apply_rejects_clear(rejects);
 	if (error != ERR_DATA && error != ERR_FENCED)
 		return error;
-	return err_set(e, ERR_CLOSED,
-		       "reconnecting because only a part of a group of changes "
-		       "was committed; no action is needed");
+	return err_set(
+		e, ERR_CLOSED,
+		"reconnecting because only a part of a group of changes was committed; "
+		"no action is needed");
 }
 
 int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,

@@ -44,13 +44,13 @@ static const char *text_of_refusal(const struct err *why, const PGresult *r,
 				   enum apply_op op)
 {
 	if (pg_apply_has_heir(op) && is_missed(r))
-		return "the row's new key already exists in the target, and "
-		       "rows that reference it would be deleted; grant Synod's "
-		       "role UPDATE on the referencing tables, or point those "
-		       "rows to the other row";
+		return "the row's new key already exists in the target, "
+		       "and rows that reference it would be deleted; "
+		       "grant Synod's role UPDATE on the referencing tables, "
+		       "or point those rows to the other row";
 	if ((op == APPLY_PATCH || op == APPLY_MOVE) && is_missed(r))
-		return "the row to update does not exist in the target; insert "
-		       "it there first";
+		return "the row to update does not exist in the target; "
+		       "insert it there first";
 	return op == APPLY_DELETE && is_missed(r) ? APPLY_REMOVAL_WAITS
 						  : why->text;
 }
@@ -192,8 +192,7 @@ static int check_deferred(struct writing *w, struct err *e)
 	PQclear(r);
 	return w->code ? 0
 		       : execute(w->h,
-				 "set constraints all deferred; release "
-				 "savepoint synod_call",
+				 "set constraints all deferred; release savepoint synod_call",
 				 e);
 }
 
@@ -310,9 +309,9 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 			(void)execute(h, "rollback", NULL);
 		return rc;
 	}
-	return rejects->n ? apply_rejects_fail(rejects, e)
-			  : err_set(e, ERR_BUSY,
-				    "the target rejected a row but accepted it "
-				    "on a second attempt; Synod retries "
-				    "automatically");
+	return rejects->n
+		       ? apply_rejects_fail(rejects, e)
+		       : err_set(e, ERR_BUSY,
+				 "the target rejected a row but accepted it on a second attempt; "
+				 "Synod retries automatically");
 }

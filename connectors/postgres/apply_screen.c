@@ -154,8 +154,7 @@ static int evaluate_checks(struct screening *x, const struct apply_target *t,
 			if (t->columns[i])
 				add_column(x, t, i, &sql, &p);
 		sql_add(&sql,
-			"generate_subscripts($1, 1) as synod_place) u where %s "
-			"order by 1",
+			"generate_subscripts($1, 1) as synod_place) u where %s order by 1",
 			PQgetvalue(violation, 0, 0));
 		error = pg_apply_run_text(x->h, sql.text, &p, &found, &why);
 		if (!error)

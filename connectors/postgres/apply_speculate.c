@@ -251,8 +251,8 @@ static int end_transaction(struct apply_handle *h, bool commits, struct err *e)
 
 	return may_have_expired
 		       ? err_set(e, ERR_CLOSED,
-				 "reconnecting because a speculative "
-				 "transaction timed out; no action is needed")
+				 "reconnecting because a speculative transaction timed out; "
+				 "no action is needed")
 		       : error;
 }
 

@@ -13,8 +13,7 @@ static int key_values(struct bytes key, struct value values[FETCH_KEYS_MAX],
 
 	return n >= 0 ? n
 		      : err_set(e, ERR_CORRUPT,
-				"a row cannot be looked up because its key is "
-				"corrupt" ADVICE_BUG);
+				"a row cannot be looked up because its key is corrupt" ADVICE_BUG);
 }
 
 static char *text_in(struct arena *arena, const struct value_buf *buf)
@@ -69,10 +68,10 @@ static int add_key_to_arrays(struct bytes key, int n_columns,
 	if (n < 0)
 		return n;
 	if (n != n_columns)
-		return err_set(e, ERR_CORRUPT,
-			       "could not look up a row: its key has %d "
-			       "columns, but the table's key has %d" ADVICE_BUG,
-			       n, n_columns);
+		return err_set(
+			e, ERR_CORRUPT,
+			"could not look up a row: its key has %d columns, but the table's key has %d" ADVICE_BUG,
+			n, n_columns);
 	for (int i = 0; i < n && !error; i++) {
 		text.len = 0;
 		error = value_to_text(&values[i], &text, e);
@@ -92,8 +91,8 @@ int pg_fetch_key_arrays(const struct fetch_keys *keys, size_t n_columns,
 	if (n_columns > FETCH_KEYS_MAX)
 		return err_set(
 			e, ERR_INVALID,
-			"the table's key has more than %d columns; set `key` "
-			"in the table's definition to fewer columns",
+			"the table's key has more than %d columns; "
+			"set `key` in the table's definition to fewer columns",
 			FETCH_KEYS_MAX);
 	for (size_t i = 0; i < keys->n && !error; i++)
 		error = add_key_to_arrays(keys->list[i], (int)n_columns, arrays,

@@ -512,6 +512,6 @@ int pg_objects_read(struct session *s, const struct schema_query *q,
 			return error ? err_copy(e, &why) : 0;
 	}
 	return err_set(e, ERR_BUSY,
-		       "the schema keeps changing; try again when the "
-		       "migration has ended");
+		       "the schema keeps changing; "
+		       "try again when the migration has ended");
 }

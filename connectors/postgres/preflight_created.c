@@ -103,11 +103,11 @@ static int add_note(const struct preflight *p, bool is_source, struct err *e)
 		"%sEND LOOP; %sEND LOOP; END $synod$;",
 		p->options->user, tables, is_source ? set_range : "", publish);
 
-	connector_find(p->findings, false, NULL, repair,
-		       "if the setup script creates the tables, it also %s "
-		       "role %s access",
-		       publish[0] ? "publishes them and gives" : "gives",
-		       p->options->user);
+	connector_find(
+		p->findings, false, NULL, repair,
+		"if the setup script creates the tables, it also %s role %s access",
+		publish[0] ? "publishes them and gives" : "gives",
+		p->options->user);
 	connector_find_label(p->findings, FINDING_NOTE | FINDING_LAST);
 	return 0;
 }

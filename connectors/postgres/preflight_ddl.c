@@ -52,13 +52,12 @@ static int query_tables(const struct preflight *p, const char *query,
 
 		if ((wants_all || p->tables[i].needs_ddl) &&
 		    pg_sql_parse_path(side->table, p->findings->arena, &path))
-			pg_sql_add(&s, "%s({'%s'}, {'%s'}, %s)",
-				   s.len ? ", "
-					 : "with t (nsp, name, is_target) as "
-					   "(values ",
-				   path.schema ? path.schema : "public",
-				   path.name,
-				   side->is_target ? "true" : "false");
+			pg_sql_add(
+				&s, "%s({'%s'}, {'%s'}, %s)",
+				s.len ? ", "
+				      : "with t (nsp, name, is_target) as (values ",
+				path.schema ? path.schema : "public", path.name,
+				side->is_target ? "true" : "false");
 	}
 	if (!s.len)
 		return 0;
@@ -73,20 +72,17 @@ static int check_owners(const struct preflight *p, struct err *e)
 	const int error = query_tables(p, owners_sql, false, &r, e);
 
 	for (int i = 0; i < PQntuples(r); i++) {
-		connector_find(p->findings, false, NULL,
-			       PQgetisnull(r, i, 1) ? NULL
-						    : PQgetvalue(r, i, 1),
-			       "role %s is not a member of %s, which owns "
-			       "replicated tables, so %s%s",
-			       p->options->user, PQgetvalue(r, i, 0),
-			       PQgetvalue(r, i, 2)[0] == 't'
-				       ? "Synod cannot alter them"
-				       : "a new table joins only after the "
-					 "setup script has run again",
-			       PQgetisnull(r, i, 1)
-				       ? "; connect as the owner, or transfer "
-					 "the tables to an ordinary role"
-				       : "");
+		connector_find(
+			p->findings, false, NULL,
+			PQgetisnull(r, i, 1) ? NULL : PQgetvalue(r, i, 1),
+			"role %s is not a member of %s, which owns replicated tables, so %s%s",
+			p->options->user, PQgetvalue(r, i, 0),
+			PQgetvalue(r, i, 2)[0] == 't'
+				? "Synod cannot alter them"
+				: "a new table joins only after the setup script has run again",
+			PQgetisnull(r, i, 1)
+				? "; connect as the owner, or transfer the tables to an ordinary role"
+				: "");
 		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 	PQclear(r);
@@ -99,10 +95,10 @@ int pg_preflight_ddl(const struct preflight *p, bool is_new, struct err *e)
 	const int error = query_tables(p, schemas_sql, false, &r, e);
 
 	for (int i = 0; i < PQntuples(r); i++)
-		connector_find(p->findings, is_new, NULL, PQgetvalue(r, i, 1),
-			       "role %s may not create tables, indexes or "
-			       "views in schema %s",
-			       p->options->user, PQgetvalue(r, i, 0));
+		connector_find(
+			p->findings, is_new, NULL, PQgetvalue(r, i, 1),
+			"role %s may not create tables, indexes or views in schema %s",
+			p->options->user, PQgetvalue(r, i, 0));
 	PQclear(r);
 	return error || is_new ? error : check_owners(p, e);
 }
@@ -162,8 +158,9 @@ int pg_preflight_join_owners(const struct preflight *p, struct err *e)
 	if (PQntuples(r) > 0) {
 		connector_find(
 			f, true, NULL, PQgetvalue(r, 0, 0),
-			"to apply the other fixes, role %s must be a member of "
-			"the roles that own the database, schemas and tables",
+			"to apply the other fixes, "
+			"role %s must be a member of the roles that own the database, "
+			"schemas and tables",
 			p->options->user);
 		const struct connector_finding first = f->list[f->n - 1];
 

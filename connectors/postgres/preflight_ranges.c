@@ -85,11 +85,11 @@ int pg_preflight_ranges(const struct preflight *p, struct err *e)
 
 	if (error || n_found)
 		return error;
-	connector_find(p->findings, false, NULL, write_repair(p, body),
-		       "a new table gets this side's key range when it joins "
-		       "the sync, and rows that both sides insert "
-		       "before then can collide; the setup script prevents "
-		       "that if its user may create event triggers");
+	connector_find(
+		p->findings, false, NULL, write_repair(p, body),
+		"a new table gets this side's key range when it joins the sync, "
+		"and rows that both sides insert before then can collide; "
+		"the setup script prevents that if its user may create event triggers");
 	connector_find_label(p->findings, FINDING_NOTE | FINDING_ALL_TABLES);
 	return 0;
 }

@@ -21,12 +21,10 @@ bool pg_span_copy_is_possible(const struct apply_target *t, struct err *e)
 {
 	if (!t->has_sets)
 		err_set(e, ERR_SCHEMA,
-			"the table has triggers, rules or foreign keys that "
-			"run for each row");
+			"the table has triggers, rules or foreign keys that run for each row");
 	else if (t->schema.key == SCHEMA_KEY_WIDER)
 		err_set(e, ERR_SCHEMA,
-			"the table has no unique index that rejects an "
-			"existing row");
+			"the table has no unique index that rejects an existing row");
 	else
 		return true;
 	return false;
@@ -143,11 +141,11 @@ static int compare_types(struct span_copy *x, struct err *e)
 
 		if (!a || a->type != b->type ||
 		    strcmp(a->native, b->native) != 0)
-			return err_set(e, ERR_SCHEMA,
-				       "column %s is %s in the source and %s "
-				       "in the target",
-				       side->columns[i],
-				       a ? a->native : "missing", b->native);
+			return err_set(
+				e, ERR_SCHEMA,
+				"column %s is %s in the source and %s in the target",
+				side->columns[i], a ? a->native : "missing",
+				b->native);
 		x->is_binary &= a->oid == b->oid;
 	}
 	return error;

@@ -25,24 +25,23 @@ static const struct connector_option options[] = {
 	 .preset = "0",
 	 .is_number = true},
 	{.name = "stream",
-	 .doc = "Template for the key of a table's stream, used instead of "
-		"`topic`, as in shop:{table}."},
+	 .doc = "Template for the key of a table's stream, used instead of `topic`, "
+		"as in shop:{table}."},
 	{.name = "entry",
-	 .doc = "Layout of a stream entry. compact is a single key-value pair; "
-		"extended has the fields key and value, plus one field per "
-		"header.",
+	 .doc = "Layout of a stream entry. "
+		"compact is a single key-value pair; "
+		"extended has the fields key and value, plus one field per header.",
 	 .preset = "compact",
 	 .words = entry_words},
 	{.name = "keep",
-	 .doc = "Approximate number of entries to keep in each stream, whether "
-		"or not they were read. By default, streams are not trimmed.",
+	 .doc = "Approximate number of entries to keep in each stream, whether or not they were read. "
+		"By default, streams are not trimmed.",
 	 .is_number = true,
 	 .max = INT64_MAX},
 	{.name = "sync_s",
-	 .doc = "Maximum time until the server has persisted a write, in "
-		"seconds. The change log retains each change for twice this "
-		"time. The default is 2 if the server syncs an append-only "
-		"file, and 300 otherwise.",
+	 .doc = "Maximum time until the server has persisted a write, in seconds. "
+		"The change log retains each change for twice this time. "
+		"The default is 2 if the server syncs an append-only file, and 300 otherwise.",
 	 .is_number = true,
 	 .max = SYNC_S_MAX},
 	EVENT_OPTIONS,
@@ -57,13 +56,12 @@ static const struct risk {
 	const char *text, *repair;
 } risks[] = {
 	{"aof_enabled", "0",
-	 "the server has no append-only file, so a restart loses the writes "
-	 "since its last snapshot; Synod re-sends them if they are still in "
-	 "the change log",
+	 "the server has no append-only file, "
+	 "so a restart loses the writes since its last snapshot; "
+	 "Synod re-sends them if they are still in the change log",
 	 "CONFIG SET appendonly yes"},
 	{"maxmemory_policy", "allkeys",
-	 "the server evicts any key when its memory is full, including streams "
-	 "and the checkpoint",
+	 "the server evicts any key when its memory is full, including streams and the checkpoint",
 	 "CONFIG SET maxmemory-policy noeviction"},
 	{"role", "slave", "the server is a read-only replica",
 	 "set the option host to the primary"},
@@ -194,14 +192,12 @@ static int redis_check(const struct connector_target *t,
 		return rc;
 	event_check(&source, &redis_manner, tables, n, out);
 	check_entry(&source, out);
-	connector_find(out, false, NULL, NULL,
-		       "each change is added to its stream exactly once, in "
-		       "source order; %s",
-		       option_find(&source, "keep")
-			       ? "old entries are trimmed whether or not they "
-				 "were read"
-			       : "streams grow without limit unless the option "
-				 "keep is set");
+	connector_find(
+		out, false, NULL, NULL,
+		"each change is added to its stream exactly once, in source order; %s",
+		option_find(&source, "keep")
+			? "old entries are trimmed whether or not they were read"
+			: "streams grow without limit unless the option keep is set");
 	connector_find_label(out, FINDING_NOTE);
 	return 0;
 }

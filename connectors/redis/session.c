@@ -6,10 +6,9 @@
 /* No command of ours has a longer answer. */
 enum { ANSWER_BYTES_MAX = 1 << 20, NUMBER_BYTES = 32, TOLD_BYTES = 200 };
 
-#define NO_CLUSTER                                                        \
-	"Redis Cluster is not supported because the streams and the "     \
-	"checkpoint must be updated in one script; use a single server, " \
-	"optionally with replicas"
+#define NO_CLUSTER                                                                                              \
+	"Redis Cluster is not supported because the streams and the checkpoint must be updated in one script; " \
+	"use a single server, optionally with replicas"
 #define LOG_IN "check the options user and password"
 
 static const struct refusal {
@@ -44,8 +43,7 @@ static const struct refusal {
 	{"CROSSSLOT", ERR_INVALID, NO_CLUSTER},
 	{"CLUSTERDOWN", ERR_INVALID, NO_CLUSTER},
 	{"ERR The ID specified", ERR_BUSY,
-	 "another client writes to the stream, so Synod continues after its "
-	 "entries"},
+	 "another client writes to the stream, so Synod continues after its entries"},
 	/* These two are said by our scripts. */
 	{"FENCED", ERR_FENCED, "the new owner continues"},
 	{"CHANGED", ERR_BUSY, "Synod continues from the stored checkpoint"},
@@ -92,8 +90,8 @@ static int refuse(const struct redis_link *l, const char *command,
 	if (begins_with(text, "ERR unknown command"))
 		return err_set(
 			e, ERR_INVALID,
-			"%s does not support the command %s; use a newer "
-			"server, and check that the command is not renamed",
+			"%s does not support the command %s; "
+			"use a newer server, and check that the command is not renamed",
 			socket_name(l->socket), command);
 	while (!begins_with(text, r->begin))
 		r++;

@@ -26,8 +26,9 @@ static void put_curl(struct value_buf *out, const struct option_source *o,
 	value_buf_put(&whole, url, strcspn(url, ", "));
 	whole.len -= whole.len && whole.data[whole.len - 1] == '/';
 	value_buf_put(&whole, path->data, path->len);
-	search_put(out, "curl -sS --fail-with-body -u \"${ADMIN:?set ADMIN to "
-			"USER:PASSWORD}\" ");
+	search_put(
+		out,
+		"curl -sS --fail-with-body -u \"${ADMIN:?set ADMIN to USER:PASSWORD}\" ");
 	if (ca) {
 		search_put(out, "--cacert ");
 		put_shell_word(out, bytes_of_text(ca));

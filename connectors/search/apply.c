@@ -23,10 +23,11 @@ struct apply_handle {
 /* -- indexes --------------------------------------------------------------- */
 static int report_deleted(const struct search_table *t, struct err *e)
 {
-	return err_set_about(e, ERR_SCHEMA, t->of->side->table, NULL,
-			     "index %.100s was deleted; create it again, even "
-			     "without mappings, and Synod refills it",
-			     t->index);
+	return err_set_about(
+		e, ERR_SCHEMA, t->of->side->table, NULL,
+		"index %.100s was deleted; "
+		"create it again, even without mappings, and Synod refills it",
+		t->index);
 }
 
 static int prepare_target(struct apply_handle *h, struct search_target *target,
@@ -97,8 +98,7 @@ static int delete_documents(struct apply_handle *h, const struct apply_row *row,
 		if (writes[i].state != SEARCH_WRITE_DONE)
 			return err_set_about(
 				e, ERR_SCHEMA, row->table->side->table, NULL,
-				"index %.80s cannot be truncated because of "
-				"document %.*s: %s",
+				"index %.80s cannot be truncated because of document %.*s: %s",
 				target->table.index,
 				(int)(ids.list[i].len < 80 ? ids.list[i].len
 							   : 80),

@@ -273,14 +273,12 @@ static int add_row(struct batch *b, const struct apply_row *rows, size_t n,
 		   rows->change.op != CHANGE_READ) {
 		if (skip_without_document(b, &w))
 			return 0;
-		w.why = "the update omits unchanged values, and the index has "
-			"no document to take them from; discard the dead "
-			"letter and run synodctl reconcile repair";
+		w.why = "the update omits unchanged values, and the index has no document to take them from; "
+			"discard the dead letter and run synodctl reconcile repair";
 	} else if (put_document(b, &w, previous, &why)) {
 		w.why = arena_strdup(&b->arena, why.text);
 	} else if (!w.id.len) {
-		w.why = "the key cannot be written as text; correct it in the "
-			"source";
+		w.why = "the key cannot be written as text; correct it in the source";
 	} else {
 		w.source = (struct bytes){
 			arena_copy(&b->arena, b->buf.data, b->buf.len),

@@ -189,11 +189,10 @@ static void take_conflict(struct sending *s, struct search_write *w,
 	} else if (current < repeated_end) {
 		add_unconfirmed(b, w, current);
 	} else if (current > FOREIGN_VERSION_MAX) {
-		reject_write(s, w,
-			     "another writer has given the document a version "
-			     "that Synod cannot exceed; delete the document, "
-			     "and replay the dead letter after "
-			     "index.gc_deletes");
+		reject_write(
+			s, w,
+			"another writer has given the document a version that Synod cannot exceed; "
+			"delete the document, and replay the dead letter after index.gc_deletes");
 		return;
 	} else {
 		if (current - version > s->base_increase)
@@ -356,11 +355,11 @@ static void take_too_large(struct sending *s)
 		b->bytes_max = b->bytes_now = b->body.len / 2;
 		return;
 	}
-	(void)snprintf(why, sizeof why,
-		       "the document has %zu bytes, which is more than the "
-		       "server accepts (HTTP 413); raise "
-		       "http.max_content_length, then replay the dead letter",
-		       s->sent[0]->source.len);
+	(void)snprintf(
+		why, sizeof why,
+		"the document has %zu bytes, which is more than the server accepts (HTTP 413); "
+		"raise http.max_content_length, then replay the dead letter",
+		s->sent[0]->source.len);
 	reject_write(s, s->sent[0], why);
 }
 

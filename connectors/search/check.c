@@ -65,12 +65,11 @@ static void check_dotted_name(const struct search_table *t, const char *name,
 		const size_t len = strlen(other);
 
 		if (strncmp(name, other, len) == 0 && name[len] == '.')
-			connector_find(out, true, t->of->side->table, NULL,
-				       "columns \"%s\" and \"%s\" cannot both "
-				       "be fields, because a dot denotes an "
-				       "object; rename one, or leave it out "
-				       "with `fields`",
-				       other, name);
+			connector_find(
+				out, true, t->of->side->table, NULL,
+				"columns \"%s\" and \"%s\" cannot both be fields, because a dot denotes an object; "
+				"rename one, or leave it out with `fields`",
+				other, name);
 	}
 }
 
@@ -80,18 +79,19 @@ static void check_definition(const struct search_table *t,
 	const char *table = t->of->side->table;
 
 	if (t->of->side->n_constants)
-		connector_find(out, true, table, NULL,
-			       "an index cannot be shared through constant "
-			       "columns; give each table its own index");
+		connector_find(
+			out, true, table, NULL,
+			"an index cannot be shared through constant columns; "
+			"give each table its own index");
 	for (size_t i = 0; i < t->n_columns; i++)
 		check_dotted_name(t, t->columns[i].name, out);
 	for (size_t i = 0; i < t->n_columns; i++)
 		if (!is_field_name(&t->columns[i]))
-			connector_find(out, true, table, NULL,
-				       "column \"%s\" has a name that is not "
-				       "allowed for a field; rename it, or "
-				       "leave it out with `fields`",
-				       t->columns[i].name);
+			connector_find(
+				out, true, table, NULL,
+				"column \"%s\" has a name that is not allowed for a field; "
+				"rename it, or leave it out with `fields`",
+				t->columns[i].name);
 }
 
 static void check_index_is_unique(const struct search_table *tables, size_t i,
@@ -102,18 +102,17 @@ static void check_index_is_unique(const struct search_table *tables, size_t i,
 
 	if (strcmp(t->index, state_index) == 0)
 		connector_find(out, true, t->of->side->table, NULL,
-			       "index %s holds Synod's checkpoints; change the "
-			       "option index or state_index",
+			       "index %s holds Synod's checkpoints; "
+			       "change the option index or state_index",
 			       t->index);
 	for (size_t j = 0; j < i; j++)
 		if (tables[j].index && strcmp(tables[j].index, t->index) == 0 &&
 		    strcmp(tables[j].of->table->name, t->of->table->name) != 0)
-			connector_find(out, true, t->of->side->table, NULL,
-				       "table %s is written to index %s too; "
-				       "add {schema} and {table} to the option "
-				       "index, or rename one table on this "
-				       "connection",
-				       tables[j].of->table->name, t->index);
+			connector_find(
+				out, true, t->of->side->table, NULL,
+				"table %s is written to index %s too; "
+				"add {schema} and {table} to the option index, or rename one table on this connection",
+				tables[j].of->table->name, t->index);
 }
 
 /* -- an existing index ----------------------------------------------------- */
@@ -130,21 +129,20 @@ static void check_field(const struct search_table *t,
 	if (c->form == SEARCH_FORM_ID)
 		return;
 	if (!field.len && search_json_is(dynamic, "strict"))
-		connector_find(out, true, t->of->side->table, NULL,
-			       "index %s has a strict mapping without the "
-			       "field %s; add the field, or leave the column "
-			       "out with `fields`",
-			       t->index, c->name);
+		connector_find(
+			out, true, t->of->side->table, NULL,
+			"index %s has a strict mapping without the field %s; "
+			"add the field, or leave the column out with `fields`",
+			t->index, c->name);
 	search_json_text(search_json_get(field, "type"), type, sizeof type);
 	(void)snprintf(word, sizeof word, " %s ", type[0] ? type : "object");
 	if (field.len && fitting_types[c->type] &&
 	    !strstr(fitting_types[c->type], word))
-		connector_find(out, false, t->of->side->table, NULL,
-			       "column %s has type %s, but index %s maps it "
-			       "as%sand a row whose value does not fit becomes "
-			       "a dead letter",
-			       c->name, value_type_name(c->type), t->index,
-			       word);
+		connector_find(
+			out, false, t->of->side->table, NULL,
+			"column %s has type %s, "
+			"but index %s maps it as%sand a row whose value does not fit becomes a dead letter",
+			c->name, value_type_name(c->type), t->index, word);
 }
 
 static void check_mapping(const struct search_table *t,
@@ -161,11 +159,11 @@ static void check_mapping(const struct search_table *t,
 			search_json_get(index->settings, pipelines[i]);
 
 		if (name.len && !search_json_is(name, "_none"))
-			connector_find(out, false, t->of->side->table, NULL,
-				       "index %s has an ingest pipeline (%s); "
-				       "verification reports the columns that "
-				       "it changes as different",
-				       t->index, pipelines[i]);
+			connector_find(
+				out, false, t->of->side->table, NULL,
+				"index %s has an ingest pipeline (%s); "
+				"verification reports the columns that it changes as different",
+				t->index, pipelines[i]);
 	}
 }
 
@@ -179,12 +177,12 @@ static int check_documents(struct checking *k, const struct search_table *t,
 		return e->code;
 	if (!search_json_number(search_json_get(r.response, "count")))
 		return 0;
-	connector_find(k->out, false, t->of->side->table, NULL,
-		       "index %s already has documents; those whose ID is a "
-		       "key of the table are overwritten, and the others "
-		       "remain; if they have other IDs, use a new index, or "
-		       "searches find each row twice",
-		       t->index);
+	connector_find(
+		k->out, false, t->of->side->table, NULL,
+		"index %s already has documents; "
+		"those whose ID is a key of the table are overwritten, and the others remain; "
+		"if they have other IDs, use a new index, or searches find each row twice",
+		t->index);
 	connector_find_label(k->out, FINDING_FIRST);
 	r.method = "POST";
 	r.body = bytes_of_text(
@@ -327,10 +325,10 @@ int search_check(const struct connector_target *t,
 	search_client_close(k.client);
 	if (rc)
 		return rc;
-	connector_find(out, false, NULL, NULL,
-		       "each row is one document, versioned by its position in "
-		       "the change log; missing indexes and fields are "
-		       "created, and existing mappings are kept");
+	connector_find(
+		out, false, NULL, NULL,
+		"each row is one document, versioned by its position in the change log; "
+		"missing indexes and fields are created, and existing mappings are kept");
 	connector_find_label(out, FINDING_NOTE);
 	return 0;
 }

@@ -64,11 +64,11 @@ static int read_urls(struct search_client *c, const char *list, struct err *e)
 		}
 		list += len;
 	}
-	return c->n_urls ? 0
-			 : err_set(e, ERR_INVALID,
-				   "option url must be https://HOST[:PORT], or "
-				   "several such URLs separated by commas; put "
-				   "credentials in `user` and `password`");
+	return c->n_urls
+		       ? 0
+		       : err_set(e, ERR_INVALID,
+				 "option url must be https://HOST[:PORT], or several such URLs separated by commas; "
+				 "put credentials in `user` and `password`");
 }
 
 static int read_credentials(struct search_client *c,
@@ -78,18 +78,19 @@ static int read_credentials(struct search_client *c,
 
 	c->user = option_find(o, "user");
 	if (!!c->user + !!option_find(o, "api_key") + has_aws > 1)
-		return err_set(e, ERR_INVALID,
-			       "the connection has several kinds of "
-			       "credentials; set only one of user, api_key and "
-			       "access_key");
+		return err_set(
+			e, ERR_INVALID,
+			"the connection has several kinds of credentials; "
+			"set only one of user, api_key and access_key");
 	if (!c->user != !option_find(o, "password"))
 		return err_set(e, ERR_INVALID,
-			       "options user and password belong together; set "
-			       "both or neither");
+			       "options user and password belong together; "
+			       "set both or neither");
 	if (has_aws && !option_find(o, "region"))
-		return err_set(e, ERR_INVALID,
-			       "AWS credentials require the AWS region of "
-			       "the domain; set `region`");
+		return err_set(
+			e, ERR_INVALID,
+			"AWS credentials require the AWS region of the domain; "
+			"set `region`");
 	if (option_secret(o, "password", &c->password, e) ||
 	    option_secret(o, "api_key", &c->api_key, e))
 		return e->code;
@@ -106,9 +107,9 @@ static int create_http(struct search_client *c, const struct option_source *o,
 	    option_path(key, sizeof key, o, "key", e))
 		return e->code;
 	if (key[0] && !cert[0])
-		return err_set(e, ERR_INVALID,
-			       "option key requires a client certificate; set "
-			       "`cert`");
+		return err_set(
+			e, ERR_INVALID,
+			"option key requires a client certificate; set `cert`");
 	c->http = httpclient_new(&(struct httpclient_config){
 		.node = o->target->node,
 		.ca = ca,
@@ -329,19 +330,19 @@ int search_report(const struct search_result *result, const char *index,
 		[SEARCH_DONE] = {ERR_BUSY, ADVICE_RETRY},
 		[SEARCH_CONFLICT] = {ERR_BUSY, ADVICE_RETRY},
 		[SEARCH_RETRY] = {ERR_BUSY, ADVICE_RETRY},
-		[SEARCH_BAD_ROW] = {ERR_INVALID,
-				    "; check the connection's options and the "
-				    "index's settings"},
+		[SEARCH_BAD_ROW] =
+			{ERR_INVALID,
+			 "; check the connection's options and the index's settings"},
 		[SEARCH_NO_INDEX] = {ERR_BUSY, ADVICE_RETRY},
-		[SEARCH_BAD_INDEX] = {ERR_SCHEMA,
-				      "; correct the index's mapping, settings "
-				      "or aliases"},
-		[SEARCH_BLOCKED] = {ERR_BUSY,
-				    "; replication resumes when the index is "
-				    "writable again"},
-		[SEARCH_PERMISSION] = {ERR_PERMISSION,
-				       "; check the credentials, and the role "
-				       "that synodctl connection setup prints"},
+		[SEARCH_BAD_INDEX] =
+			{ERR_SCHEMA,
+			 "; correct the index's mapping, settings or aliases"},
+		[SEARCH_BLOCKED] =
+			{ERR_BUSY,
+			 "; replication resumes when the index is writable again"},
+		[SEARCH_PERMISSION] =
+			{ERR_PERMISSION,
+			 "; check the credentials, and the role that synodctl connection setup prints"},
 	};
 	const bool is_misdirected = result->status < 400 ||
 				    (result->status < 429 && !result->type[0] &&
@@ -353,9 +354,9 @@ int search_report(const struct search_result *result, const char *index,
 		index ? index : "", index ? ": " : "", result->status,
 		result->type[0] ? " " : "", result->type,
 		result->reason[0] ? ": " : "", result->reason,
-		is_misdirected ? "; check that `url` is the cluster's "
-				 "REST endpoint"
-			       : reports[result->outcome].advice);
+		is_misdirected
+			? "; check that `url` is the cluster's REST endpoint"
+			: reports[result->outcome].advice);
 }
 
 int search_report_response(const struct search_request *r, struct err *e)
@@ -368,11 +369,11 @@ int search_report_response(const struct search_request *r, struct err *e)
 
 int search_report_malformed(const struct search_request *r, struct err *e)
 {
-	return err_set(e, ERR_NETWORK,
-		       "the response to %s /%.80s%s%.40s is not that of "
-		       "OpenSearch or Elasticsearch; check that `url` is the "
-		       "cluster's REST endpoint",
-		       r->method, r->index ? r->index : "",
-		       r->index && r->endpoint ? "/" : "",
-		       r->endpoint ? r->endpoint : "");
+	return err_set(
+		e, ERR_NETWORK,
+		"the response to %s /%.80s%s%.40s is not that of OpenSearch or Elasticsearch; "
+		"check that `url` is the cluster's REST endpoint",
+		r->method, r->index ? r->index : "",
+		r->index && r->endpoint ? "/" : "",
+		r->endpoint ? r->endpoint : "");
 }

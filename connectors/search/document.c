@@ -155,9 +155,10 @@ static int put_untyped(struct bytes tagged, struct value_buf *out,
 		return 0;
 	}
 	if (find_storage_class(text, true) != class)
-		return err_set(e, ERR_DATA,
-			       "the value would be read back with another "
-			       "SQLite storage class; give the column a type");
+		return err_set(
+			e, ERR_DATA,
+			"the value would be read back with another SQLite storage class; "
+			"give the column a type");
 	put_quoted(out, text);
 	return 0;
 }

@@ -103,10 +103,10 @@ int search_fetch(struct search_client *c, const char *index,
 /* -- all IDs --------------------------------------------------------------- */
 static int report_incomplete(const struct search_scan *s, struct err *e)
 {
-	return err_set(e, ERR_BUSY,
-		       "index %.100s could not be read completely because a "
-		       "shard or node failed" ADVICE_RETRY,
-		       s->index);
+	return err_set(
+		e, ERR_BUSY,
+		"index %.100s could not be read completely because a shard or node failed" ADVICE_RETRY,
+		s->index);
 }
 
 static int call_all_shards(struct search_scan *s, struct search_request *r,

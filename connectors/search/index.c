@@ -72,13 +72,12 @@ static const char *find_obstacle(struct bytes description, const char *name,
 		search_json_get(index->settings, "index.translog.durability");
 
 	if (search_json_get(description, "data_stream").len)
-		return "is a data stream, which cannot update documents; set "
-		       "the option index to a regular index";
+		return "is a data stream, which cannot update documents; "
+		       "set the option index to a regular index";
 	if (search_json_is(durability, "async") ||
 	    search_json_is(durability, "ASYNC"))
-		return "acknowledges writes before they are on disk, so a "
-		       "crash could lose them; set its "
-		       "index.translog.durability to request";
+		return "acknowledges writes before they are on disk, so a crash could lose them; "
+		       "set its index.translog.durability to request";
 	if (search_json_is(
 		    SEARCH_JSON_AT(index->mappings, "_routing", "required"),
 		    "true"))
@@ -86,8 +85,8 @@ static const char *find_obstacle(struct bytes description, const char *name,
 		       "use an index without _routing.required";
 	if (SEARCH_JSON_AT(description, "aliases", name, "index_routing").len ||
 	    SEARCH_JSON_AT(description, "aliases", name, "search_routing").len)
-		return "is an alias with a routing value, which can hide "
-		       "documents from Synod; use an alias without routing";
+		return "is an alias with a routing value, which can hide documents from Synod; "
+		       "use an alias without routing";
 	if (search_json_is(search_json_get(source, "enabled"), "false") ||
 	    search_json_get(source, "includes").len ||
 	    search_json_get(source, "excludes").len ||
@@ -95,9 +94,8 @@ static const char *find_obstacle(struct bytes description, const char *name,
 	    search_json_is(search_json_get(index->settings,
 					   "index.mapping.source.mode"),
 			   "synthetic"))
-		return "does not store whole documents in _source, which "
-		       "updates and verification need; use an index with the "
-		       "default _source";
+		return "does not store whole documents in _source, which updates and verification need; "
+		       "use an index with the default _source";
 	return NULL;
 }
 
@@ -166,8 +164,9 @@ static int read_description(const struct search_request *r,
 	const char *obstacle = find_obstacle(description, t->index, index);
 
 	if (!obstacle && json_walk_next(&w))
-		obstacle = "is an alias of several indexes, so an update could "
-			   "miss its document; point the alias to one index";
+		obstacle =
+			"is an alias of several indexes, so an update could miss its document; "
+			"point the alias to one index";
 	return obstacle ? err_set_about(e, ERR_SCHEMA, t->of->side->table, NULL,
 					"index %.100s %s", t->index, obstacle)
 			: 0;
@@ -409,10 +408,11 @@ static int add_fields(struct search_client *c, const struct search_table *t,
 	search_decode_error(r.status, r.response, &result);
 	if (result.outcome != SEARCH_BAD_ROW)
 		return search_report(&result, t->index, e);
-	return err_set(e, ERR_DATA,
-		       "index %.80s rejected the table's fields: %s; correct "
-		       "its mapping or settings, then replay the dead letters",
-		       t->index, result.reason);
+	return err_set(
+		e, ERR_DATA,
+		"index %.80s rejected the table's fields: %s; "
+		"correct its mapping or settings, then replay the dead letters",
+		t->index, result.reason);
 }
 
 int search_index_complete(struct search_client *c,

@@ -13,10 +13,10 @@
 enum { SEARCH_NAME_BYTES = 256 };
 
 /* For the index's name. */
-#define SEARCH_HAS_ROUTING                                                  \
-	"index %.100s has documents with a routing value, which Synod can " \
-	"neither update nor delete; delete the documents that match the "   \
-	"query _exists_:_routing, or use a new index"
+#define SEARCH_HAS_ROUTING                                  \
+	"index %.100s has documents with a routing value, " \
+	"which Synod can neither update nor delete; "       \
+	"delete the documents that match the query _exists_:_routing, or use a new index"
 
 struct search_index {
 	bool exists;

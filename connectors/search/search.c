@@ -11,10 +11,9 @@ enum { LEVEL = 4, BATCH_ROWS_MAX = 10000, BATCH_KIB_MAX = 100 << 10 };
 
 const struct connector_option search_options[] = {
 	{.name = "url",
-	 .doc = "URL of the cluster, as https://HOST:9200. Separate the URLs "
-		"of "
-		"several nodes with commas; the next one is used when one "
-		"fails.",
+	 .doc = "URL of the cluster, as https://HOST:9200. "
+		"Separate the URLs of several nodes with commas; "
+		"the next one is used when one fails.",
 	 .is_required = true,
 	 .level = LEVEL},
 	{.name = "user", .doc = "User name for basic authentication."},
@@ -33,13 +32,12 @@ const struct connector_option search_options[] = {
 	 .doc = "AWS secret access key, as secret://NAME.",
 	 .is_secret = true},
 	{.name = "session_token",
-	 .doc = "AWS session token for temporary credentials, as "
-		"secret://NAME.",
+	 .doc = "AWS session token for temporary credentials, as secret://NAME.",
 	 .is_secret = true},
 	AWS_PROVIDER_OPTIONS,
 	{.name = "ca",
-	 .doc = "File with the certificate authority (CA) that signed the "
-		"server's certificate. The default is the host's trust store.",
+	 .doc = "File with the certificate authority (CA) that signed the server's certificate. "
+		"The default is the host's trust store.",
 	 .is_path = true},
 	{.name = "cert",
 	 .doc = "File with a client certificate, in PEM format.",
@@ -48,8 +46,8 @@ const struct connector_option search_options[] = {
 	 .doc = "File with the private key of the client certificate.",
 	 .is_path = true},
 	{.name = "index",
-	 .doc = "Template for the name of a table's index or alias, with the "
-		"placeholders {database}, {schema} and {table}.",
+	 .doc = "Template for the name of a table's index or alias, "
+		"with the placeholders {database}, {schema} and {table}.",
 	 .preset = "{table}"},
 	{.name = "state_index",
 	 .doc = "Index in which Synod stores its checkpoints.",
@@ -60,8 +58,8 @@ const struct connector_option search_options[] = {
 	 .is_number = true,
 	 .max = BATCH_ROWS_MAX},
 	{.name = "batch_kib",
-	 .doc = "Maximum size of one bulk request, in KiB. A larger document "
-		"is sent alone.",
+	 .doc = "Maximum size of one bulk request, in KiB. "
+		"A larger document is sent alone.",
 	 .preset = "5120",
 	 .is_number = true,
 	 .max = BATCH_KIB_MAX},
@@ -86,8 +84,8 @@ static const struct contract_row types[] = {
 	{.type = VALUE_JSON,
 	 .natives = "flat_object|flattened",
 	 .write = CONTRACT_CONDITION,
-	 .condition = "no duplicate keys, and within the server's limits for "
-		      "depth and length"},
+	 .condition =
+		 "no duplicate keys, and within the server's limits for depth and length"},
 	{.type = VALUE_ENUM, .natives = "keyword"},
 	{.type = VALUE_BIT, .natives = "keyword"},
 	{.type = VALUE_NATIVE, .natives = "keyword|long|double|boolean|text"},

@@ -29,9 +29,8 @@ int search_state_init(struct search_state *s, struct search_client *c,
 	return search_is_index_name(s->index)
 		       ? 0
 		       : err_set(e, ERR_INVALID,
-				 "option state_index is not a valid index "
-				 "name; use lower-case letters, digits and "
-				 "dashes");
+				 "option state_index is not a valid index name; "
+				 "use lower-case letters, digits and dashes");
 }
 
 void search_state_clear(struct search_state *s)
@@ -102,10 +101,11 @@ static int read_state(struct search_state *s, struct search_request *r,
 
 	if (rc || epoch <= s->epoch)
 		return rc;
-	return err_set(e, ERR_FENCED,
-		       "a newer instance of this task has taken over, and the "
-		       "checkpoint belongs to epoch %" PRIu64 ADVICE_FENCED,
-		       epoch);
+	return err_set(
+		e, ERR_FENCED,
+		"a newer instance of this task has taken over, and the checkpoint belongs to epoch %" PRIu64
+			ADVICE_FENCED,
+		epoch);
 }
 
 int search_state_check(struct search_state *s, struct err *e)
@@ -166,8 +166,7 @@ int search_state_store(struct search_state *s, struct err *e)
 		return read_state(s, &r, e)
 			       ? e->code
 			       : err_set(e, ERR_BUSY,
-					 "the checkpoint in index %.100s was "
-					 "changed concurrently" ADVICE_RETRY,
+					 "the checkpoint in index %.100s was changed concurrently" ADVICE_RETRY,
 					 s->index);
 	if (!get_number(r.response, "_primary_term"))
 		return search_report_malformed(&r, e);

@@ -63,10 +63,10 @@ static int name_index(struct search_table *t, const char *template,
 
 		if (!value) {
 			value_buf_free(&buf);
-			return err_set(e, ERR_INVALID,
-				       "option index has an unknown "
-				       "placeholder; use {table}, {schema} or "
-				       "{database}");
+			return err_set(
+				e, ERR_INVALID,
+				"option index has an unknown placeholder; "
+				"use {table}, {schema} or {database}");
 		}
 		put_legal(&buf, value);
 		at += strcspn(at, "}");
@@ -75,12 +75,13 @@ static int name_index(struct search_table *t, const char *template,
 	t->index = (const char *)value_buf_end(&buf, arena).data;
 	if (search_is_index_name(t->index))
 		return 0;
-	return err_set(e, ERR_INVALID,
-		       "\"%.100s\" is not a valid index name, which has at "
-		       "most %zu bytes, does not begin with one of _-+. and "
-		       "contains no capital letter, space or \\/*?\"<>|,#:; "
-		       "change the option index",
-		       t->index, NAME_BYTES_MAX - strlen(SEARCH_ALIAS_SUFFIX));
+	return err_set(
+		e, ERR_INVALID,
+		"\"%.100s\" is not a valid index name, "
+		"which has at most %zu bytes, does not begin with one of _-+. "
+		"and contains no capital letter, space or \\/*?\"<>|,#:; "
+		"change the option index",
+		t->index, NAME_BYTES_MAX - strlen(SEARCH_ALIAS_SUFFIX));
 }
 
 /* -- columns --------------------------------------------------------------- */

@@ -66,10 +66,11 @@ int sqlite_watch_triggers(struct apply_handle *h, struct err *e)
 		return rc;
 	/* The rows of a handle's first write have been read in any case. */
 	if (h->watched.version && (rc || generations != h->watched.generations))
-		return err_set(e, ERR_CLOSED,
-			       "reopening %s because a table has lost its "
-			       "triggers; no action is needed",
-			       h->db->options.path);
+		return err_set(
+			e, ERR_CLOSED,
+			"reopening %s because a table has lost its triggers; "
+			"no action is needed",
+			h->db->options.path);
 	h->watched.version = version;
 	h->watched.generations = generations;
 	return 0;

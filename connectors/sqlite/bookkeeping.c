@@ -97,9 +97,9 @@ int sqlite_bookkeeping_take(struct db *db, const struct connector_target *t,
 	if (rc)
 		return rc;
 	if (sqlite3_changes(db->conn) == 0)
-		return err_set(e, ERR_FENCED,
-			       "%s: a newer owner of the task is capturing it "
-			       "(epoch above %llu)" ADVICE_FENCED,
-			       name, (unsigned long long)epoch);
+		return err_set(
+			e, ERR_FENCED,
+			"%s: a newer owner of the task is capturing it (epoch above %llu)" ADVICE_FENCED,
+			name, (unsigned long long)epoch);
 	return sqlite_bookkeeping_find(db, t, out, e);
 }

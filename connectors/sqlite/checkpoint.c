@@ -14,8 +14,7 @@ static int refuse_fenced(const struct apply_handle *h, struct err *e)
 {
 	return err_set(
 		e, ERR_FENCED,
-		"%s: the checkpoint of this task does not belong to epoch "
-		"%llu" ADVICE_FENCED,
+		"%s: the checkpoint of this task does not belong to epoch %llu" ADVICE_FENCED,
 		h->db->options.path, (unsigned long long)h->epoch);
 }
 
@@ -72,13 +71,13 @@ static int explain_unmoved(struct apply_handle *h, const struct apply_group *g,
 	sqlite3_finalize(stmt);
 	if (rc < 0)
 		return rc;
-	return is_older ? err_set(e, ERR_NETWORK,
-				  "%s: the file was replaced by an older copy, "
-				  "such as a backup; Synod reopens it and "
-				  "writes the missing changes again, so act "
-				  "only if the replacement was unintended",
-				  h->db->options.path)
-			: refuse_fenced(h, e);
+	return is_older
+		       ? err_set(e, ERR_NETWORK,
+				 "%s: the file was replaced by an older copy, such as a backup; "
+				 "Synod reopens it and writes the missing changes again, "
+				 "so act only if the replacement was unintended",
+				 h->db->options.path)
+		       : refuse_fenced(h, e);
 }
 
 /* The condition is the fence. A task that never wrote stands at 0 and may begin

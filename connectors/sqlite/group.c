@@ -59,9 +59,10 @@ static int fail_foreign_key(struct isolate_batch *batch)
 	batch->failure.code = c->op != CHANGE_DELETE ? ERR_NOTFOUND
 			      : c->heir.len          ? ERR_DATA
 						     : ERR_BUSY;
-	(void)snprintf(batch->failure.text, sizeof batch->failure.text,
-		       "FOREIGN KEY constraint failed: the referenced row does "
-		       "not exist, or other rows still reference this row");
+	(void)snprintf(
+		batch->failure.text, sizeof batch->failure.text,
+		"FOREIGN KEY constraint failed: the referenced row does not exist, "
+		"or other rows still reference this row");
 	batch->may_succeed_later = true;
 	return ISOLATE_FAILED;
 }
@@ -159,16 +160,16 @@ static int name_orphan(struct apply_handle *h, struct err *e)
 	if (rc > 0)
 		rc = err_set(
 			e, ERR_DATA,
-			"a large transaction violates a foreign key: row %lld "
-			"of table \"%.128s\" references a missing row of table "
-			"\"%.128s\"; add that row to the target",
+			"a large transaction violates a foreign key: "
+			"row %lld of table \"%.128s\" references a missing row of table \"%.128s\"; "
+			"add that row to the target",
 			(long long)sqlite3_column_int64(stmt, 1),
 			(const char *)sqlite3_column_text(stmt, 0),
 			(const char *)sqlite3_column_text(stmt, 2));
 	else if (rc == 0)
 		rc = err_set(e, ERR_DATA,
-			     "a large transaction violates a foreign key; add "
-			     "the missing referenced rows to the target");
+			     "a large transaction violates a foreign key; "
+			     "add the missing referenced rows to the target");
 	(void)sqlite3_finalize(stmt);
 	return rc;
 }

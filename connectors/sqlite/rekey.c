@@ -28,8 +28,8 @@ static void assign_field(struct sql *s, size_t field, long long former)
 			sql_add(s, "'" TRIGGERS_UNTOLD "'");
 		else
 			sql_add(s,
-				"CASE WHEN op / %d > %lld THEN %c%lld ELSE "
-				"'" TRIGGERS_UNTOLD "' END",
+				"CASE WHEN op / %d > %lld THEN %c%lld ELSE '" TRIGGERS_UNTOLD
+				"' END",
 				TRIGGERS_OPS, former, *image, former);
 	}
 }

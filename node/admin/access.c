@@ -89,38 +89,35 @@ static void refuse_role(const struct admin *admin, struct door_request *request,
 		 c->role ? "the role " : "no role", role_name(c->role), what,
 		 role_name(needed));
 	if (c->kind == CALLER_CERTIFICATE)
-		snprintf(hint, sizeof(hint),
-			 "ask an administrator for a certificate with that "
-			 "role: synodctl cert user %.200s --role %s",
-			 SHELL_Q(c->name), role_name(needed));
+		snprintf(
+			hint, sizeof(hint),
+			"ask an administrator for a certificate with that role: synodctl cert user %.200s --role %s",
+			SHELL_Q(c->name), role_name(needed));
 	else if (c->kind == CALLER_TOKEN)
 		snprintf(hint, sizeof(hint),
 			 "ask an administrator for a token with that role: "
 			 "synodctl token create NAME --role %s",
 			 role_name(needed));
 	else if (c->kind == CALLER_SESSION || c->kind == CALLER_OIDC)
-		snprintf(hint, sizeof(hint),
-			 "ask an administrator to add you to a group in "
-			 "oidc.roles.%s, then sign in again",
-			 role_name(needed));
+		snprintf(
+			hint, sizeof(hint),
+			"ask an administrator to add you to a group in oidc.roles.%s, then sign in again",
+			role_name(needed));
 	else
-		snprintf(hint, sizeof(hint),
-			 c->kind == CALLER_USER ? "join the group set as "
-						  "admin.groups.%s in the node "
-						  "file, or use sudo"
-						: "plain TCP does not "
-						  "authenticate clients, so it "
-						  "cannot grant the role %s; "
-						  "use the admin socket or "
-						  "TLS",
-			 role_name(needed));
+		snprintf(
+			hint, sizeof(hint),
+			c->kind == CALLER_USER
+				? "join the group set as admin.groups.%s in the node file, or use sudo"
+				: "plain TCP does not authenticate clients, so it cannot grant the role %s; "
+				  "use the admin socket or TLS",
+			role_name(needed));
 	if (!c->role && !c->is_stranger && admin->roles == NODE_ROLES_AUTO)
-		phrase_add(hint, sizeof(hint),
-			   "; %s require roles, unless the node file sets "
-			   "admin.roles to optional",
-			   admin->ground->members.has_cluster
-				   ? "new clusters"
-				   : "nodes that have yet to join a cluster");
+		phrase_add(
+			hint, sizeof(hint),
+			"; %s require roles, unless the node file sets admin.roles to optional",
+			admin->ground->members.has_cluster
+				? "new clusters"
+				: "nodes that have yet to join a cluster");
 	admin_refuse(request, ERR_PERMISSION, text, hint);
 }
 
@@ -163,10 +160,10 @@ bool admin_allows(struct admin *admin, struct door_request *request,
 		snprintf(text, sizeof(text),
 			 "the certificate of %s (serial %s) %s", c->name,
 			 c->serial, fault);
-		admin_refuse(request, ERR_PERMISSION, text,
-			     "ask an administrator for a new one: synodctl "
-			     "cert user NAME (with --new-key if the key may be "
-			     "compromised)");
+		admin_refuse(
+			request, ERR_PERMISSION, text,
+			"ask an administrator for a new one: "
+			"synodctl cert user NAME (with --new-key if the key may be compromised)");
 		return false;
 	}
 	if (role_in_force(admin, c) < needed) {
@@ -255,11 +252,11 @@ static void admin_audit(struct admin *admin, struct door_request *request,
 
 	synod__admin__audit_response__init(&r.body);
 	if (admin->ground->members.level < LEVEL_AUDIT) {
-		admin_refuse(request, ERR_REFUSED,
-			     "the cluster has no audit log until all nodes are "
-			     "upgraded; until then, see event=audit in each "
-			     "node's log",
-			     ground_propose_hint(ERR_REFUSED));
+		admin_refuse(
+			request, ERR_REFUSED,
+			"the cluster has no audit log until all nodes are upgraded; "
+			"until then, see event=audit in each node's log",
+			ground_propose_hint(ERR_REFUSED));
 		return;
 	}
 	if (r.max == 0 || r.max > LIMIT_TAIL_ENTRIES)
@@ -338,10 +335,10 @@ static void admin_revoke(struct admin *admin, struct door_request *request,
 	if (!role_read_serial(in->serial, serial) ||
 	    strlen(in->name) > LIMIT_NAME_BYTES ||
 	    strlen(in->reason) > AUDIT_REASON_MAX) {
-		snprintf(text, sizeof(text),
-			 "the serial number must be hexadecimal, and the "
-			 "reason must be at most %d bytes",
-			 AUDIT_REASON_MAX);
+		snprintf(
+			text, sizeof(text),
+			"the serial number must be hexadecimal, and the reason must be at most %d bytes",
+			AUDIT_REASON_MAX);
 		admin_refuse(request, ERR_INVALID, text, NULL);
 		return;
 	}

@@ -110,8 +110,7 @@ static const char *generic_hint(int code, const char *text)
 	if (advice_has_step(text))
 		return "";
 	if (code == ERR_UNKNOWN_FATE)
-		return "check on another node whether it took effect before "
-		       "you retry";
+		return "check on another node whether it took effect before you retry";
 	return code == ERR_CLOSED ? "try again, or connect to another node"
 				  : "";
 }
@@ -205,8 +204,8 @@ static Synod__Admin__Request *open_request(struct admin *a, struct blob *frame,
 		synod__admin__request__unpack(&allocator, body.len, body.data);
 	if (!r)
 		err_set(e, ERR_CORRUPT,
-			"could not decode the request; use a synodctl of the "
-			"same version");
+			"could not decode the request; "
+			"use a synodctl of the same version");
 	return r;
 }
 

@@ -139,10 +139,10 @@ static void admin_append(struct admin *admin, struct door_request *request,
 		return;
 	}
 	if (body->n_values == 0 || body->n_values > LIMIT_APPEND_VALUES) {
-		admin_refuse(request, ERR_LIMIT,
-			     "an append must have 1 to 1024 values; split it "
-			     "into several",
-			     NULL);
+		admin_refuse(
+			request, ERR_LIMIT,
+			"an append must have 1 to 1024 values; split it into several",
+			NULL);
 		return;
 	}
 	struct append_call *call = take_call_place(admin, body->n_values);

@@ -126,14 +126,15 @@ static void finish_record(struct record *r)
 
 	r->made_us = ground_now_us(r->admin->ground);
 	r->time_us = clock_wall_us(&r->admin->ground->clock);
-	log_event(LOG_INFO, "audit",
-		  "who=%s credential=%s from=%s request=%s outcome=%s "
-		  "n=%" PRIu64 " arguments=%s",
-		  LOG_Q(r->caller.name),
-		  LOG_Q(put_credential(&r->caller, credential)),
-		  LOG_Q(r->caller.address), LOG_Q(r->request),
-		  LOG_Q(r->outcome[0] ? r->outcome : "asked"),
-		  r->n_requests ? r->n_requests : 1, LOG_Q(r->arguments));
+	log_event(
+		LOG_INFO, "audit",
+		"who=%s credential=%s from=%s request=%s outcome=%s n=%" PRIu64
+		" arguments=%s",
+		LOG_Q(r->caller.name),
+		LOG_Q(put_credential(&r->caller, credential)),
+		LOG_Q(r->caller.address), LOG_Q(r->request),
+		LOG_Q(r->outcome[0] ? r->outcome : "asked"),
+		r->n_requests ? r->n_requests : 1, LOG_Q(r->arguments));
 }
 
 static void hear_fate(void *room, void *ctx, int code, uint64_t index)
@@ -185,10 +186,11 @@ static void append_record(struct audit_log *t, struct record *r)
 
 static void tell_unrecorded(const struct record *r, const char *why)
 {
-	log_event(LOG_WARN, "audit_unrecorded",
-		  "who=%s request=%s why=%s next=\"the request may be missing "
-		  "from the audit log; keep this line as its record\"",
-		  LOG_Q(r->caller.name), LOG_Q(r->request), LOG_Q(why));
+	log_event(
+		LOG_WARN, "audit_unrecorded",
+		"who=%s request=%s why=%s next=\"the request may be missing from the audit log; "
+		"keep this line as its record\"",
+		LOG_Q(r->caller.name), LOG_Q(r->request), LOG_Q(why));
 }
 
 /* Takes one for which nobody waits. t: NULL when the node stops. */
@@ -297,10 +299,11 @@ static void refuse_early(const struct audit_log *t,
 	const int code =
 		t->admin->ground->view.leader_id ? ERR_BUSY : ERR_NO_LEADER;
 
-	admin_decline(request, code,
-		      "nothing was done: this node is new or being rebuilt and "
-		      "has not caught up with the cluster yet",
-		      ground_propose_hint(code));
+	admin_decline(
+		request, code,
+		"nothing was done: "
+		"this node is new or being rebuilt and has not caught up with the cluster yet",
+		ground_propose_hint(code));
 }
 
 /* True: it waits, or is refused. None overtakes those that wait, for appends

@@ -27,8 +27,8 @@ static void end_inventory_job(struct inventory_job *j, int code, uint64_t index)
 	*note = (struct err){0};
 	if (j->why.code)
 		err_set(note, j->why.code,
-			"could not record the row inventory%s%.250s; a restore "
-			"from this backup may bring back deleted rows, so %s",
+			"could not record the row inventory%s%.250s; "
+			"a restore from this backup may bring back deleted rows, so %s",
 			j->n_lacking > 1 ? " of several tables, such as "
 			: j->n_lacking   ? " of table "
 					 : ": ",
@@ -117,8 +117,7 @@ void admin_take_inventory(struct admin *admin, struct submission submission)
 	j->submission = submission;
 	if (has_two_ways(c) && level < LEVEL_SITES)
 		err_set(&j->why, ERR_REFUSED,
-			"the cluster stays at feature version %u until all "
-			"nodes are upgraded",
+			"the cluster stays at feature version %u until all nodes are upgraded",
 			level);
 	if (!has_two_ways(c) || j->why.code) {
 		end_inventory_job(j, 0, 0);

@@ -208,10 +208,11 @@ int comparison_begin(struct admin *admin, const struct door_request *request,
 	for (struct comparison *c = admin->comparisons.list; c; c = c->next)
 		n_running++;
 	if (n_running >= LIMIT_COMPARING)
-		return err_set(e, ERR_BUSY,
-			       "%u comparisons are already running on this "
-			       "node; wait for one to finish",
-			       n_running);
+		return err_set(
+			e, ERR_BUSY,
+			"%u comparisons are already running on this node; "
+			"wait for one to finish",
+			n_running);
 	struct comparison *c = mem_zero(1, sizeof *c);
 
 	c->kind = wish->diff ? OF_FILE : wish->shadow ? OF_SHADOW : OF_SYNC;
@@ -240,9 +241,9 @@ uint64_t comparison_begin_or_refuse(struct admin *admin,
 	uint64_t id = 0;
 
 	if (comparison_begin(admin, request, wish, &id, &e)) {
-		admin_refuse(request, e.code, e.text,
-			     "wait for one of them to finish, or connect to "
-			     "another node: --endpoint URL");
+		admin_refuse(
+			request, e.code, e.text,
+			"wait for one of them to finish, or connect to another node: --endpoint URL");
 		return 0;
 	}
 	CHECK(id != 0);

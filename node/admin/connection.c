@@ -121,10 +121,10 @@ static int test_connection(struct connection_job *j, const struct connector *c,
 	j->findings.arena = &j->arena;
 	/* The log-in went well: that is an answer, too. */
 	if (mode_check_tables(&check, &j->findings, &why))
-		connector_find(&j->findings, true, NULL, NULL,
-			       "the check could not be completed: %s; run the "
-			       "command again",
-			       why.text);
+		connector_find(
+			&j->findings, true, NULL, NULL,
+			"the check could not be completed: %s; run the command again",
+			why.text);
 	return 0;
 }
 
@@ -199,8 +199,8 @@ static int ask_connector(struct connection_job *j)
 	if (!c)
 		return err_set(
 			&j->e, ERR_INVALID,
-			"this node has no connector of type %s; run a build "
-			"that includes it (synodctl connection types)",
+			"this node has no connector of type %s; "
+			"run a build that includes it (synodctl connection types)",
 			j->connection->type);
 	/* A test is of this very node. */
 	if (j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
@@ -356,8 +356,8 @@ static const char *hint_of_failure(const struct connection_job *j, char *buf,
 		return buf;
 	case ERR_NETWORK:
 	case ERR_TIMEOUT:
-		return "check that the system is running and reachable from "
-		       "this node, or connect to another node: --endpoint URL";
+		return "check that the system is running and reachable from this node, "
+		       "or connect to another node: --endpoint URL";
 	case ERR_PERMISSION:
 		return "check the user name and the secret";
 	default:

@@ -28,11 +28,11 @@ static void answer(struct job *job)
 	const struct err *e = &j->p->e;
 
 	if (e->code)
-		admin_refuse(j->request, e->code, e->text,
-			     e->code == ERR_CHANGED
-				     ? "stop the applications that write to "
-				       "it, and run the command again"
-				     : "synodctl status");
+		admin_refuse(
+			j->request, e->code, e->text,
+			e->code == ERR_CHANGED
+				? "stop the applications that write to it, and run the command again"
+				: "synodctl status");
 	else
 		admin_reply(j->request, &j->out.base);
 	migration_pass_free(j->p);
@@ -180,10 +180,10 @@ static int check_sync(struct migration_pass *p, bool is_reversed)
 			       "a cutover requires all nodes to be upgraded");
 	if (sync_is_shadow(p->sync) ||
 	    tasks_is_paused(&p->view->tasks, p->sync->id, 0))
-		return err_set(&p->e, ERR_REFUSED,
-			       "sync %s is paused or in shadow mode, so it "
-			       "writes nothing",
-			       p->sync->name);
+		return err_set(
+			&p->e, ERR_REFUSED,
+			"sync %s is paused or in shadow mode, so it writes nothing",
+			p->sync->name);
 	for (size_t i = 0; is_reversed && i < p->request.x.n_tables; i++)
 		if (!is_plain_copy(&p->tables[i]))
 			return err_set(
@@ -212,11 +212,11 @@ static void admin_cutover(struct admin *admin, struct door_request *request,
 				  s->connection_ids[0]);
 
 	if (!p) {
-		admin_refuse(request, ERR_INVALID,
-			     "a cutover requires a one-way sync from one "
-			     "PostgreSQL, MariaDB, MySQL or SQLite database to "
-			     "one other",
-			     "synodctl sync list");
+		admin_refuse(
+			request, ERR_INVALID,
+			"a cutover requires a one-way sync from one PostgreSQL, MariaDB, "
+			"MySQL or SQLite database to one other",
+			"synodctl sync list");
 		return;
 	}
 	struct cutover_job *j = mem_alloc(sizeof *j);

@@ -137,8 +137,8 @@ static void advance(struct cutover *c, const struct schema_object *target,
 
 	if (!next[0] && target->kind == OBJECT_SEQUENCE)
 		add_item(c, "failed", label,
-			 "the source's value cannot be read; grant SELECT on "
-			 "the sequence");
+			 "the source's value cannot be read; "
+			 "grant SELECT on the sequence");
 	else if (writer_run(p->target.connector, &p->target.target, &change,
 			    &e))
 		add_item(c, "failed", label, e.text);

@@ -71,9 +71,9 @@ static void explain_waiting(struct letters_read *r,
 	out->behind_id =
 		ledger_untold(r->kv, l->connection_id, l->table_id, l->key);
 	out->text = command_text(
-		out->behind_id ? "queued until the connection can read its own "
-				 "version of the row"
-			       : "queued behind a dead letter that is gone");
+		out->behind_id
+			? "queued until the connection can read its own version of the row"
+			: "queued behind a dead letter that is gone");
 }
 
 static Synod__Admin__LetterInfo *info_of(struct letters_read *r,
@@ -420,8 +420,7 @@ static bool prepare_replay(struct admin *admin, struct door_request *request,
 	if (r.has_failed) {
 		admin_refuse(
 			request, ERR_BUSY,
-			"the target has not finished an earlier replay of "
-			"these rows; "
+			"the target has not finished an earlier replay of these rows; "
 			"make sure that the sync is running, and try again",
 			"synodctl status");
 		return false;
@@ -587,11 +586,12 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 	if (!r->is_replay)
 		state_read(admin->ground->state, name_last_letters, r);
 	if (!r->n && !r->n_held && r->is_first && !r->next_id)
-		admin_refuse(request, ERR_NOTFOUND,
-			     in->is_replay ? "there are no dead letters that "
-					     "can be replayed"
-					   : "there are no dead letters",
-			     list_hint);
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			in->is_replay
+				? "there are no dead letters that can be replayed"
+				: "there are no dead letters",
+			list_hint);
 	else if (!r->n)
 		answer_round(r);
 	else if (admin_propose(admin, &body->base,
@@ -621,19 +621,16 @@ static void find_removed(const struct kv *kv, void *ctx)
 			continue;
 		if (has_obsolete_key(r->catalog, &l)) {
 			err_set(&r->e, ERR_CHANGED,
-				"dead letter %llu cannot be replayed, because "
-				"its table has another key now",
+				"dead letter %llu cannot be replayed, because its table has another key now",
 				(unsigned long long)l.id);
 			r->hint = "repair the table or write the row again, "
 				  "then run `synodctl dlq discard ID`";
 		} else if (is_table_removed(r->catalog, l.table_id)) {
 			err_set(&r->e, ERR_CHANGED,
-				"dead letter %llu cannot be replayed, because "
-				"its table was removed from the sync",
+				"dead letter %llu cannot be replayed, because its table was removed from the sync",
 				(unsigned long long)l.id);
 			r->hint =
-				"add the table to the sync again, which "
-				"reloads it, or run `synodctl dlq discard ID`";
+				"add the table to the sync again, which reloads it, or run `synodctl dlq discard ID`";
 		}
 	}
 }
@@ -669,10 +666,10 @@ static void admin_letters_act(struct admin *admin, struct door_request *request,
 		return;
 	}
 	if (in->n_ids == 0 || in->n_ids > ACT_MAX) {
-		admin_refuse(request, ERR_LIMIT,
-			     "specify 1 to 1000 dead letters at a time, or use "
-			     "--all",
-			     list_hint);
+		admin_refuse(
+			request, ERR_LIMIT,
+			"specify 1 to 1000 dead letters at a time, or use --all",
+			list_hint);
 		return;
 	}
 	if (in->is_replay && refuse_removed(admin, request, in))

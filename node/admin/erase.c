@@ -46,10 +46,10 @@ static void poll_erase_job(struct admin *admin, struct door_request *request,
 	struct err e = {0};
 
 	if (!job) {
-		admin_refuse(request, ERR_UNKNOWN_FATE,
-			     "the command was lost because the node restarted "
-			     "or the command expired",
-			     "run the same command again");
+		admin_refuse(
+			request, ERR_UNKNOWN_FATE,
+			"the command was lost because the node restarted or the command expired",
+			"run the same command again");
 		return;
 	}
 	const int rc = erase_job_poll(job, &body, &e);

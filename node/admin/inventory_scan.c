@@ -153,16 +153,15 @@ static int may_go_on(struct inventory_scan *s, const struct count *c,
 		s->until_us = now_us + (int64_t)LIMIT_INVENTORY_MS * 1000;
 	if (now_us > s->until_us ||
 	    worker_is_closing(&s->admin->ground->definer))
-		return err_set(e, ERR_LIMIT,
-			       "reading the tables took more than %d s, or the "
-			       "node is stopping",
-			       LIMIT_INVENTORY_MS / 1000);
+		return err_set(
+			e, ERR_LIMIT,
+			"reading the tables took more than %d s, or the node is stopping",
+			LIMIT_INVENTORY_MS / 1000);
 	if (s->n_rows + inventory_count(&c->found) > LIMIT_INVENTORY_ROWS)
-		return err_set(e, ERR_LIMIT,
-			       "the tables have more than %d rows in total, "
-			       "which is the "
-			       "limit of a row inventory",
-			       LIMIT_INVENTORY_ROWS);
+		return err_set(
+			e, ERR_LIMIT,
+			"the tables have more than %d rows in total, which is the limit of a row inventory",
+			LIMIT_INVENTORY_ROWS);
 	return 0;
 }
 
@@ -238,11 +237,12 @@ static int judge_inventory(struct inventory_scan *s,
 			return rc;
 		if ((c.n_rows == 0 && n_then) ||
 		    (c.n_rows < n_then / 2 && c.n_rows + LOST_ROWS < n_then))
-			return err_set(e, ERR_CHANGED,
-				       "%s has lost %s of its rows; they are "
-				       "treated as missing, not as deleted",
-				       sides->list[i].target.connection->name,
-				       c.n_rows ? "most" : "all");
+			return err_set(
+				e, ERR_CHANGED,
+				"%s has lost %s of its rows; "
+				"they are treated as missing, not as deleted",
+				sides->list[i].target.connection->name,
+				c.n_rows ? "most" : "all");
 	}
 	return is_known ? 0
 			: err_set(e, ERR_CHANGED,
@@ -371,12 +371,12 @@ static void add_taken(struct inventory_scan *s, const struct taken *taken)
 static void warn_no_inventory(const char *table, const char *removed,
 			      const struct err *e)
 {
-	log_event(LOG_WARN, "inventory_not_taken",
-		  "table=%s what=\"%s is being removed from the sync without a "
-		  "record of its rows\" why=%s next=\"no action is needed "
-		  "unless you add it back: rows deleted in the meantime can "
-		  "then reappear, so first delete them on all sides\"",
-		  LOG_Q(table), removed, LOG_Q(SCRUB(NULL, e)));
+	log_event(
+		LOG_WARN, "inventory_not_taken",
+		"table=%s what=\"%s is being removed from the sync without a record of its rows\" why=%s next=\"no action is needed unless you add it back: "
+		"rows deleted in the meantime can then reappear, "
+		"so first delete them on all sides\"",
+		LOG_Q(table), removed, LOG_Q(SCRUB(NULL, e)));
 }
 
 static void take_inventory(struct inventory_scan *s,
@@ -548,11 +548,11 @@ static int take_backup_inventory(struct inventory_scan *s,
 	inventory_sort(&taken.inventory);
 	if (!rc && s->n_rows + inventory_count(&taken.inventory) >
 			   LIMIT_INVENTORY_ROWS)
-		rc = err_set(e, ERR_LIMIT,
-			     "the tables need more than %d row hashes in "
-			     "total, which is the limit of a "
-			     "row inventory",
-			     LIMIT_INVENTORY_ROWS);
+		rc = err_set(
+			e, ERR_LIMIT,
+			"the tables need more than %d row hashes in total, "
+			"which is the limit of a row inventory",
+			LIMIT_INVENTORY_ROWS);
 	if (rc)
 		inventory_clear(&taken.inventory);
 	else

@@ -54,10 +54,10 @@ static int forward_transfer(struct admin *admin, const struct member *to,
 	const struct replica_view *view = &admin->ground->view;
 
 	if (to && to->role != MEMBERSHIP_VOTER)
-		return err_set(e, ERR_INVALID,
-			       "leadership can only be transferred to another "
-			       "voter; choose one from synodctl node list, or "
-			       "promote the member first");
+		return err_set(
+			e, ERR_INVALID,
+			"leadership can only be transferred to another voter; "
+			"choose one from synodctl node list, or promote the member first");
 	admin->forwarded.term = view->term;
 	admin->forwarded.from = view->leader_id;
 	admin->forwarded.to = to ? to->facts.id : 0;

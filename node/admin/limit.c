@@ -15,8 +15,7 @@ static int judge_store(const char *node, const Synod__Supply__Store *s,
 	if (wanted > s->most_bytes)
 		return err_set(
 			e, ERR_REFUSED,
-			"%s has reserved address space for a %s of only "
-			"%" PRIu64
+			"%s has reserved address space for a %s of only %" PRIu64
 			" MiB; raise limits.%s in its node file and restart it",
 			node, s->name, s->most_bytes >> 20, s->name);
 	if (wanted >= s->limit_bytes ||
@@ -29,8 +28,7 @@ static int judge_store(const char *node, const Synod__Supply__Store *s,
 		" MiB%s",
 		s->name, node, s->bytes >> 20, wanted >> 20,
 		strcmp(s->name, quota_name(QUOTA_LOG)) == 0
-			? "; lower the limit in steps, because the log shrinks "
-			  "to half of its limit"
+			? "; lower the limit in steps, because the log shrinks to half of its limit"
 			: "; choose a higher limit");
 }
 

@@ -22,26 +22,27 @@ static int check_link_request(const struct admin *admin,
 	    is_preview != (in->text[0] != '\0') ||
 	    (is_change ? !in->sync[0] : in->is_dry_run))
 		return err_set(e, ERR_INVALID,
-			       "the request lacks a sync or a definition; see "
-			       "synodctl help link");
+			       "the request lacks a sync or a definition; "
+			       "see synodctl help link");
 	for (size_t i = 0; i < in->n_links; i++)
 		for (size_t j = 0; j < in->links[i]->n_ids; j++)
 			if (strcmp(in->links[i]->ids[j], SHOWN_WITHHELD) == 0)
-				return err_set(e, ERR_INVALID,
-					       "%s is not an ID; an admin can "
-					       "get the IDs with synodctl link "
-					       "report --reveal",
-					       SHOWN_WITHHELD);
+				return err_set(
+					e, ERR_INVALID,
+					"%s is not an ID; "
+					"an admin can get the IDs with synodctl link report --reveal",
+					SHOWN_WITHHELD);
 	if (admin->ground->phase != NODE_RUNNING ||
 	    !admin->ground->members.level)
-		return err_set(e, ERR_NO_LEADER,
-			       "this node is not an active member yet; try "
-			       "again shortly");
+		return err_set(
+			e, ERR_NO_LEADER,
+			"this node is not an active member yet; try again shortly");
 	if (is_change && admin->ground->members.level < LEVEL_COMPLETE_LOG)
-		return err_set(e, ERR_REFUSED,
-			       "changing links needs cluster feature version "
-			       "%d; upgrade all nodes first",
-			       LEVEL_COMPLETE_LOG);
+		return err_set(
+			e, ERR_REFUSED,
+			"changing links needs cluster feature version %d; "
+			"upgrade all nodes first",
+			LEVEL_COMPLETE_LOG);
 	return 0;
 }
 
@@ -100,10 +101,10 @@ static void admin_link(struct admin *admin, struct door_request *request,
 	struct link_job *job = comparison_link(admin, id);
 
 	if (!job || link_job_action(job) != in->action) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the command was lost because the node restarted "
-			     "or the command expired",
-			     "run the same command again");
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			"the command was lost because the node restarted or the command expired",
+			"run the same command again");
 		return;
 	}
 	const int rc = link_job_poll(job, &news, &e);

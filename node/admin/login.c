@@ -48,8 +48,8 @@ connection_in_file(struct login_job *j)
 
 	if (!d)
 		err_set(&j->e, ERR_INVALID,
-			"%.200s is not valid on this node; run synodctl config "
-			"plan with it",
+			"%.200s is not valid on this node; "
+			"run synodctl config plan with it",
 			in->file);
 	else if (!(k = define_connection_named(d, in->name, &j->arena)))
 		err_set(&j->e, ERR_NOTFOUND,
@@ -73,8 +73,8 @@ static void run_login(struct job *job)
 
 	if (!c || !c->login.begin) {
 		err_set(&j->e, ERR_INVALID,
-			"connection '%s' is of type %s, which has no OAuth "
-			"login; set its password with synodctl secret set",
+			"connection '%s' is of type %s, which has no OAuth login; "
+			"set its password with synodctl secret set",
 			k->name, k->type);
 	} else if (j->asked->action ==
 		   SYNOD__ADMIN__LOGIN_REQUEST__ACTION__BEGIN) {
@@ -129,8 +129,8 @@ static void refuse_unapplied(struct door_request *request, const char *name)
 	char text[ERR_TEXT_MAX], hint[ERR_TEXT_MAX];
 
 	(void)snprintf(text, sizeof text,
-		       "the applied definition has no connection '%.64s'; name "
-		       "the definition file that has it",
+		       "the applied definition has no connection '%.64s'; "
+		       "name the definition file that has it",
 		       name);
 	(void)snprintf(hint, sizeof hint,
 		       "synodctl connection login %.200s -f FILE",
@@ -153,10 +153,10 @@ static void admin_login(struct admin *admin, struct door_request *request,
 	}
 	/* A new cluster has no feature version yet. */
 	if (!admin->ground->members.has_cluster) {
-		admin_decline(request, ERR_NO_LEADER,
-			      "the cluster is still being initialized; try "
-			      "again shortly",
-			      ground_propose_hint(ERR_NO_LEADER));
+		admin_decline(
+			request, ERR_NO_LEADER,
+			"the cluster is still being initialized; try again shortly",
+			ground_propose_hint(ERR_NO_LEADER));
 		return;
 	}
 	if (admin->ground->members.level < LEVEL_LOGIN) {

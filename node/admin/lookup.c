@@ -85,10 +85,10 @@ const Synod__Definition__Sync *admin_find_sync_of(struct admin *admin,
 		    !matches_table(t->table, table, is_own_name))
 			continue;
 		if (found && found->id != t->sync->id) {
-			snprintf(text, sizeof text,
-				 "the syncs '%.64s' and '%.64s' both have a "
-				 "table '%.200s'",
-				 found->name, t->sync->name, table);
+			snprintf(
+				text, sizeof text,
+				"the syncs '%.64s' and '%.64s' both have a table '%.200s'",
+				found->name, t->sync->name, table);
 			admin_refuse(request, ERR_INVALID, text,
 				     "name the sync with --sync");
 			return NULL;
@@ -126,8 +126,8 @@ admin_find_table(const Synod__Definition__Sync *sync,
 		return found;
 	char text[ERR_TEXT_MAX], hint[SHELL_WORD_MAX + 32];
 	snprintf(text, sizeof text,
-		 n ? "sync '%.64s' has several tables named '%.200s'; specify "
-		     "the full name"
+		 n ? "sync '%.64s' has several tables named '%.200s'; "
+		     "specify the full name"
 		   : "sync '%.64s' has no table '%.200s'",
 		 sync->name, name);
 	snprintf(hint, sizeof hint, "synodctl sync show %s",

@@ -61,12 +61,11 @@ static void tell_misplaced(struct admin *admin, uint64_t id,
 
 	if (m && assign_is_heard(admin->run, m) &&
 	    fitness_is_misplaced(admin->run, m, recorded))
-		phrase_add(text, SEATS_TEXT_BYTES,
-			   "%s runs at %s, but its recorded address is %s; "
-			   "move it there, or update the address with "
-			   "`synodctl node add`",
-			   m->name, fitness_of(admin->run, m)->address,
-			   recorded);
+		phrase_add(
+			text, SEATS_TEXT_BYTES,
+			"%s runs at %s, but its recorded address is %s; "
+			"move it there, or update the address with `synodctl node add`",
+			m->name, fitness_of(admin->run, m)->address, recorded);
 }
 
 static void answer(struct admin *admin, struct door_request *request,
@@ -114,9 +113,10 @@ static int read_address(struct admin *admin, const char *text,
 
 	if (!config_value_address(text, peer.host, &peer.port) ||
 	    peer.port == 0 || peer.port == UINT16_MAX)
-		return err_set(e, ERR_INVALID,
-			       "an address must be HOST:PORT with a port from "
-			       "1 to 65534; put an IPv6 host in brackets");
+		return err_set(
+			e, ERR_INVALID,
+			"an address must be HOST:PORT with a port from 1 to 65534; "
+			"put an IPv6 host in brackets");
 	memcpy(peer.name, who->name, sizeof(peer.name));
 	memcpy(who->host, peer.host, sizeof(who->host));
 	who->port = peer.port;
@@ -140,9 +140,9 @@ static int read_wish(struct admin *admin,
 	};
 
 	if ((size_t)in->action >= sizeof(verbs) / sizeof(verbs[0]))
-		return err_set(e, ERR_INVALID,
-			       "this node does not support the requested "
-			       "membership change" ADVICE_UPGRADE);
+		return err_set(
+			e, ERR_INVALID,
+			"this node does not support the requested membership change" ADVICE_UPGRADE);
 	if (!config_value_name(in->name))
 		return err_set(e, ERR_INVALID,
 			       "a name must have 1 to %d letters, digits, '-', "

@@ -17,26 +17,23 @@ static void admin_recover(struct admin *admin, struct door_request *request,
 
 	if (ground->phase != NODE_RUNNING ||
 	    !runner_is_rolled_back(admin->run)) {
-		admin_refuse(request, ERR_REFUSED,
-			     "there is nothing to recover from: no task has "
-			     "detected a rollback of the data directory",
-			     "synodctl status");
+		admin_refuse(
+			request, ERR_REFUSED,
+			"there is nothing to recover from: no task has detected a rollback of the data directory",
+			"synodctl status");
 		return;
 	}
 	if (!ground->recover_us)
 		ground->recover_us = ground_now_us(ground) + ANSWER_US;
-	log_event(LOG_WARN, "recovering", "text=%s",
-		  LOG_Q("this node is restarting as the only member of a new "
-			"cluster"));
+	log_event(
+		LOG_WARN, "recovering", "text=%s",
+		LOG_Q("this node is restarting as the only member of a new cluster"));
 	(void)snprintf(
 		text, sizeof text,
-		"%s is restarting as the only member of a new cluster and will "
-		"resynchronize all tables (synodctl gap list)%s",
+		"%s is restarting as the only member of a new cluster and will resynchronize all tables (synodctl gap list)%s",
 		ground->config.name,
 		ground->members.n > 1
-			? "; stop the other nodes, empty their data "
-			  "directories and add them again (synodctl "
-			  "node add)"
+			? "; stop the other nodes, empty their data directories and add them again (synodctl node add)"
 			: "");
 	admin_reply_done(request, 0, text);
 }

@@ -209,8 +209,7 @@ static void decide_table(struct schema_job *j)
 			j, w->code, w->e.text,
 			is_rejection
 				? approve
-				: "fix the table in the database, or update "
-				  "the definition: synodctl config plan FILE");
+				: "fix the table in the database, or update the definition: synodctl config plan FILE");
 	else if (!w->evolution.definition)
 		resume_table(j);
 	else if (evolve_work_propose(w, &revision, &e))

@@ -295,10 +295,10 @@ static void set_value(struct admin *admin, struct door_request *request,
 	/* Below the level, the proposal is refused with the better reason. */
 	if (!keystore_find_quorum(admin->ground, &m) &&
 	    admin->ground->members.level >= LEVEL_SECRETS) {
-		admin_refuse(request, ERR_BUSY,
-			     "this node does not have the public keys of a "
-			     "majority of the voters yet",
-			     "synodctl status  # then try again on a voter");
+		admin_refuse(
+			request, ERR_BUSY,
+			"this node does not have the public keys of a majority of the voters yet",
+			"synodctl status  # then try again on a voter");
 		return;
 	}
 	snprintf(s.name, sizeof s.name, "%s", in->name);

@@ -42,14 +42,15 @@ static int choose_target(struct start *x, struct err *e)
 			catalog_name(x->catalog, connection_first(rest), ""));
 	if (x->in->target[0] && (!named || !(targets & catalog_bit(named->id))))
 		return err_set(e, ERR_INVALID,
-			       "'%.64s' is not a target of sync %s; give --to "
-			       "with one of: %s",
+			       "'%.64s' is not a target of sync %s; "
+			       "give --to with one of: %s",
 			       x->in->target, x->sync->name, names);
 	if (!named && !x->sync->is_two_way && (targets & (targets - 1)))
-		return err_set(e, ERR_INVALID,
-			       "sync %s has several targets; give --to with "
-			       "the one that is to get the rows: %s",
-			       x->sync->name, names);
+		return err_set(
+			e, ERR_INVALID,
+			"sync %s has several targets; "
+			"give --to with the one that is to get the rows: %s",
+			x->sync->name, names);
 	x->body.target_id = named     ? named->id
 			    : targets ? connection_first(targets)
 				      : 0;
@@ -80,8 +81,8 @@ static int compile_where(struct start *x, const struct catalog_table *t,
 
 	if (shown > WHERE_BYTES_MAX)
 		return err_set(e, ERR_LIMIT,
-			       "the condition is longer than %d bytes; split "
-			       "it over several snapshots",
+			       "the condition is longer than %d bytes; "
+			       "split it over several snapshots",
 			       WHERE_BYTES_MAX);
 	if (where_compile(text, t->table, x->arena, &side, e))
 		return ERR_INVALID;
@@ -93,8 +94,8 @@ static int compile_where(struct start *x, const struct catalog_table *t,
 		    is_converted(source, field))
 			return err_set(
 				e, ERR_INVALID,
-				"column %s is masked or converted, or it is "
-				"sensitive; select the rows by other columns",
+				"column %s is masked or converted, or it is sensitive; "
+				"select the rows by other columns",
 				name);
 	}
 	out->filter.data = arena_alloc(
@@ -124,8 +125,8 @@ static int add_table(struct start *x, const struct catalog_table *t,
 
 	if (!snapshot_can_read(connectors_find(source->type)))
 		return err_set(e, ERR_REFUSED,
-			       "source %s (%s) cannot read rows again; have "
-			       "the system that feeds it send them again",
+			       "source %s (%s) cannot read rows again; "
+			       "have the system that feeds it send them again",
 			       source->name, source->type);
 	for (size_t i = 0; i < place; i++)
 		if (x->body.tables[i]->table_id == t->table->id)
@@ -146,10 +147,10 @@ static int add_table(struct start *x, const struct catalog_table *t,
 static int check_start(struct start *x, struct err *e)
 {
 	if (x->in->n_where > 1 && x->in->n_where != x->in->n_tables)
-		return err_set(e, ERR_INVALID,
-			       "the number of conditions does not fit the "
-			       "tables; give one --where for all tables, or "
-			       "one for each --table");
+		return err_set(
+			e, ERR_INVALID,
+			"the number of conditions does not fit the tables; "
+			"give one --where for all tables, or one for each --table");
 	if (sync_is_shadow(x->sync))
 		return err_set(e, ERR_REFUSED,
 			       "sync %s is in shadow mode and writes no rows; "

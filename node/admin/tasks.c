@@ -41,8 +41,8 @@ static bool refuse_resume(struct door_request *request,
 	if (!c)
 		return false;
 	(void)snprintf(text, sizeof text,
-		       "column %.64s of %.100s is new or was renamed; decide "
-		       "that first",
+		       "column %.64s of %.100s is new or was renamed; "
+		       "decide that first",
 		       c->name, table->name);
 	(void)snprintf(hint, sizeof hint, "synodctl schema show %u", table->id);
 	admin_refuse(request, ERR_REFUSED, text, hint);
@@ -108,8 +108,8 @@ static bool refuse_batch(struct admin *admin, struct door_request *request,
 	if (!sync->batching && !has_fallback) {
 		(void)snprintf(
 			text, sizeof text,
-			"sync %.64s has no batch_every, batch_window or "
-			"breaker.fallback, so no change waits for a batch",
+			"sync %.64s has no batch_every, batch_window or breaker.fallback, "
+			"so no change waits for a batch",
 			sync->name);
 		(void)snprintf(hint, sizeof hint, "synodctl sync lag %.160s",
 			       SHELL_Q(sync->name));
@@ -140,10 +140,11 @@ static void admin_batch(struct admin *admin, struct door_request *request,
 		return;
 	(void)snprintf(what, sizeof what, "%.100s requested a batch of %.64s",
 		       admin_author(admin, request), sync->name);
-	(void)snprintf(text, sizeof text,
-		       "requested a batch of %.64s; each target writes its "
-		       "waiting changes as soon as it is available",
-		       sync->name);
+	(void)snprintf(
+		text, sizeof text,
+		"requested a batch of %.64s; "
+		"each target writes its waiting changes as soon as it is available",
+		sync->name);
 	synod__command__event__init(&event);
 	event.type = command_text(BATCHING_REQUEST);
 	event.sync = sync->name;
@@ -278,11 +279,12 @@ static void admin_drain(struct admin *admin, struct door_request *request,
 	body.is_drained = in->is_drained;
 	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	snprintf(text, sizeof(text),
-		 in->is_drained ? "%s is handing over its tasks and will not "
-				  "be assigned new ones"
-				: "%s can be assigned tasks again",
-		 in->node);
+	snprintf(
+		text, sizeof(text),
+		in->is_drained
+			? "%s is handing over its tasks and will not be assigned new ones"
+			: "%s can be assigned tasks again",
+		in->node);
 	admin_do(admin, request, &body.base, text, "synodctl node list");
 }
 

@@ -145,9 +145,10 @@ static void on_created(void *admin, void *ctx, int code, uint64_t index)
 
 	c->key.index = index;
 	if (code == ERR_UNKNOWN_FATE && !c->record.is_session)
-		admin_refuse(c->request, code, admin_why(admin, code),
-			     "if `synodctl token list` shows the token, revoke "
-			     "it; then create it again");
+		admin_refuse(
+			c->request, code, admin_why(admin, code),
+			"if `synodctl token list` shows the token, revoke it; "
+			"then create it again");
 	else if (code)
 		admin_refuse(c->request, code, admin_why(admin, code), NULL);
 	else
@@ -215,19 +216,19 @@ static void create_token(struct admin *admin, struct door_request *request,
 	char text[ERR_TEXT_MAX];
 
 	if (!config_value_name(in->name)) {
-		(void)snprintf(text, sizeof text,
-			       "'%.80s' is not a valid token name; use up to "
-			       "%d letters, digits, '-', '_' and '.', starting "
-			       "with a letter or digit",
-			       in->name, LIMIT_NAME_BYTES);
+		(void)snprintf(
+			text, sizeof text,
+			"'%.80s' is not a valid token name; "
+			"use up to %d letters, digits, '-', '_' and '.', starting with a letter or digit",
+			in->name, LIMIT_NAME_BYTES);
 		admin_refuse(request, ERR_INVALID, text, NULL);
 		return;
 	}
 	if (!b.role) {
-		(void)snprintf(text, sizeof text,
-			       "'%.80s' is not a role; use viewer, operator or "
-			       "admin",
-			       in->role);
+		(void)snprintf(
+			text, sizeof text,
+			"'%.80s' is not a role; use viewer, operator or admin",
+			in->role);
 		admin_refuse(request, ERR_INVALID, text, NULL);
 		return;
 	}
@@ -292,10 +293,10 @@ static void revoke_user(struct admin *admin, struct door_request *request,
 
 	(void)snprintf(
 		text, sizeof text,
-		"%zu session%s and %zu API token%s%s, and any console links "
-		"and JWTs issued until now. Not revoked: certificates (use "
-		"`synodctl cert revoke`), accounts on the nodes' hosts, and "
-		"the account at the OpenID provider",
+		"%zu session%s and %zu API token%s%s, "
+		"and any console links and JWTs issued until now. "
+		"Not revoked: certificates (use `synodctl cert revoke`), accounts on the nodes' hosts, "
+		"and the account at the OpenID provider",
 		n_sessions, phrase_s(n_sessions), n_tokens, phrase_s(n_tokens),
 		n_sessions || n_tokens ? "" : " (check the spelling)");
 	admin_do(admin, request, &body.base, text, NULL);

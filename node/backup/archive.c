@@ -81,10 +81,11 @@ struct reader {
 
 static int fail_damaged(const struct reader *r, struct err *e)
 {
-	return err_set(e, ERR_CORRUPT,
-		       "the backup is corrupt in the block that starts at byte "
-		       "%" PRIu64 "; use another copy or backup",
-		       r->piece_at);
+	return err_set(
+		e, ERR_CORRUPT,
+		"the backup is corrupt in the block that starts at byte %" PRIu64
+		"; use another copy or backup",
+		r->piece_at);
 }
 
 static int read_bytes(struct reader *r, uint8_t *dst, size_t len, struct err *e)
@@ -96,8 +97,8 @@ static int read_bytes(struct reader *r, uint8_t *dst, size_t len, struct err *e)
 		return 0;
 	if (ferror(r->in))
 		return err_set(e, ERR_IO,
-			       "could not read the backup: %s; check the file "
-			       "or pipe, and try again",
+			       "could not read the backup: %s; "
+			       "check the file or pipe, and try again",
 			       strerror(errno));
 	return err_set(e, ERR_CORRUPT,
 		       "the backup is truncated after %" PRIu64
@@ -136,15 +137,14 @@ static int read_format(struct reader *r, struct err *e)
 	if (rc || memcmp(head, MAGIC, MAGIC_BYTES) != 0)
 		return err_set(
 			e, ERR_CORRUPT,
-			"the file is not a backup created by `synodctl backup "
-			"create`%s",
+			"the file is not a backup created by `synodctl backup create`%s",
 			r->offset ? "; decompress it first if it is compressed"
 				  : ": it is empty");
 	if (get_u32(head + MAGIC_BYTES) != FORMAT)
 		return err_set(e, ERR_FORMAT,
 			       "the backup has format version %" PRIu32
-			       ", but this program supports %d; use the "
-			       "version that created it",
+			       ", but this program supports %d; "
+			       "use the version that created it",
 			       get_u32(head + MAGIC_BYTES), FORMAT);
 	return 0;
 }
@@ -172,12 +172,12 @@ static int open_body(struct reader *r, struct err *e)
 {
 	if (cipher_open(r->ring, (struct bytes){r->buf, BODY_AT}, r->body,
 			r->clear, NULL))
-		return err_set(e, ERR_CORRUPT,
-			       "the backup failed its integrity check at or "
-			       "before byte %" PRIu64
-			       ": it was modified without its encryption key; "
-			       "use another copy or backup",
-			       r->piece_at);
+		return err_set(
+			e, ERR_CORRUPT,
+			"the backup failed its integrity check at or before byte %" PRIu64
+			": it was modified without its encryption key; "
+			"use another copy or backup",
+			r->piece_at);
 	r->body = (struct bytes){r->clear, r->body.len - CIPHER_EXTRA_BYTES};
 	return 0;
 }
@@ -216,11 +216,11 @@ int archive_read(FILE *in, const struct keyring *ring,
 			rc = take_piece(&r, e);
 	}
 	if (rc == 0 && fgetc(in) != EOF)
-		rc = err_set(e, ERR_CORRUPT,
-			     "the file has extra data after the end of the "
-			     "backup at byte %" PRIu64
-			     "; use another copy or backup",
-			     r.offset);
+		rc = err_set(
+			e, ERR_CORRUPT,
+			"the file has extra data after the end of the backup at byte %" PRIu64
+			"; use another copy or backup",
+			r.offset);
 	synod__admin__backup__free_unpacked(r.about, NULL);
 	free(r.clear);
 	free(r.buf);

@@ -48,8 +48,8 @@ static int take_key(const struct cert_order *order, EVP_PKEY **key,
 	*key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
 	if (!*key)
 		return err_set(e, ERR_SYSTEM,
-			       "OpenSSL could not generate a P-256 key; check "
-			       "the providers in openssl.cnf");
+			       "OpenSSL could not generate a P-256 key; "
+			       "check the providers in openssl.cnf");
 	BIO *pem = BIO_new(BIO_s_secmem());
 
 	CHECK(pem &&
@@ -131,8 +131,8 @@ static bool fill_holder(X509 *cert, X509 *ca, const struct cert_order *order)
 static int report_unsigned(const struct cert_order *order, struct err *e)
 {
 	return err_set(e, ERR_TLS,
-		       "OpenSSL could not sign the certificate for %s; ca.key "
-		       "must be an EC or RSA key",
+		       "OpenSSL could not sign the certificate for %s; "
+		       "ca.key must be an EC or RSA key",
 		       order->name);
 }
 
@@ -182,10 +182,10 @@ static int renew_authority(const struct cert_order *order,
 			   struct err *e)
 {
 	if (X509_self_signed(ca->cert, 1) != 1)
-		return err_set(e, ERR_TLS,
-			       "%.300s was signed by another CA and must be "
-			       "renewed by that CA",
-			       order->cert_file);
+		return err_set(
+			e, ERR_TLS,
+			"%.300s was signed by another CA and must be renewed by that CA",
+			order->cert_file);
 	if (!ASN1_TIME_set(X509_getm_notAfter(ca->cert), order->until_s) ||
 	    !X509_sign(ca->cert, ca->key, EVP_sha256()))
 		return report_unsigned(order, e);
@@ -211,8 +211,8 @@ static int sign_holder(struct cert_order order, const struct cert_signer *ca,
 		return err_set(
 			e, ERR_TLS,
 			"the CA certificate in directory %.200s has expired; "
-			"renew it with `synodctl cert ca --renew`, repeat this "
-			"command, and give all nodes and users the new ca.crt",
+			"renew it with `synodctl cert ca --renew`, repeat this command, "
+			"and give all nodes and users the new ca.crt",
 			order.dir);
 	if (order.until_s > facts.until_s)
 		order.until_s = facts.until_s;

@@ -38,14 +38,13 @@ static void check_end(const struct cert_check *k, X509 *cert, const char *who)
 	if (facts.until_s <= k->now_s) {
 		clock_format(facts.until_s * 1000000, when);
 		tell(k, "end",
-		     "%s expired at %.19sZ; renew it with `synodctl cert "
-		     "node`, `cert user` or `cert ca --renew`",
+		     "%s expired at %.19sZ; "
+		     "renew it with `synodctl cert node`, `cert user` or `cert ca --renew`",
 		     who, when);
 	} else if (facts.from_s > k->now_s) {
 		clock_format(facts.from_s * 1000000, when);
 		tell(k, "end",
-		     "%s is not valid before %.19sZ; check the clock of this "
-		     "host",
+		     "%s is not valid before %.19sZ; check the clock of this host",
 		     who, when);
 	}
 }
@@ -75,8 +74,8 @@ static void check_chain(const struct cert_check *k, STACK_OF(X509) * own)
 				  "its CA certificate");
 	} else {
 		tell(k, "chain",
-		     "it is not signed by a CA in %.300s (%s); reissue it with "
-		     "the cluster's CA (synodctl cert node, or cert user)",
+		     "it is not signed by a CA in %.300s (%s); "
+		     "reissue it with the cluster's CA (synodctl cert node, or cert user)",
 		     k->ca_file,
 		     X509_verify_cert_error_string(
 			     X509_STORE_CTX_get_error(ctx)));
@@ -135,18 +134,17 @@ static void check_rights(const struct cert_check *k, const char *path,
 
 	if (is_key && (mode & (S_IRWXO | S_IWGRP)))
 		tell(k, "rights",
-		     "other users can access %.300s (mode %04o); run chmod "
-		     "o=,g-w on it",
+		     "other users can access %.300s (mode %04o); "
+		     "run chmod o=,g-w on it",
 		     path, mode);
 	else if (mode & S_IWOTH)
 		tell(k, "rights",
-		     "any user can replace %.300s (mode %04o); run chmod o-w "
-		     "on it",
+		     "any user can replace %.300s (mode %04o); run chmod o-w on it",
 		     path, mode);
 	if (k->has_reader && !(mode & read_bit))
 		tell(k, "rights",
-		     "the node's account cannot read %.300s (mode %04o, owner "
-		     "%u, group %u); change its owner with chown",
+		     "the node's account cannot read %.300s (mode %04o, owner %u, group %u); "
+		     "change its owner with chown",
 		     path, mode, file.st_uid, file.st_gid);
 }
 
@@ -186,8 +184,7 @@ static void check_authorities(const struct cert_check *k, STACK_OF(X509) * list)
 
 		if (!X509_check_ca(one))
 			tell(k, "use",
-			     "certificate %d in the file is not a CA "
-			     "certificate",
+			     "certificate %d in the file is not a CA certificate",
 			     i + 1);
 		check_end(k, one, i ? "another certificate in the file" : "it");
 	}

@@ -37,8 +37,8 @@ int cert_read_list(const char *path, STACK_OF(X509) * *out, struct err *e)
 	if (sk_X509_num(list) == 0) {
 		cert_list_free(list);
 		return err_set(e, ERR_TLS,
-			       "%.300s contains no PEM certificate; check that "
-			       "it is the intended file",
+			       "%.300s contains no PEM certificate; "
+			       "check that it is the intended file",
 			       path);
 	}
 	*out = list;
@@ -61,13 +61,13 @@ int cert_read_key(const char *path, EVP_PKEY **out, struct err *e)
 		*out = key;
 	else if (strstr(text, "ENCRYPTED"))
 		rc = err_set(e, ERR_TLS,
-			     "%.300s is protected by a passphrase; remove the "
-			     "passphrase with `openssl pkey`",
+			     "%.300s is protected by a passphrase; "
+			     "remove the passphrase with `openssl pkey`",
 			     path);
 	else
 		rc = err_set(e, ERR_TLS,
-			     "%.300s contains no PEM private key; check that "
-			     "it is the intended file",
+			     "%.300s contains no PEM private key; "
+			     "check that it is the intended file",
 			     path);
 	BIO_free(in);
 	folder_forget(text);

@@ -72,20 +72,19 @@ int seed_share(const char *dir, const char *cluster, struct err *e)
 
 	if (n < 0)
 		return err_set(e, ERR_IO,
-			       "could not list %.300s: %s; check the path and "
-			       "its permissions",
+			       "could not list %.300s: %s; "
+			       "check the path and its permissions",
 			       dir, strerror(errno));
 	for (int i = 0; i < n && rc == 0; i++)
 		if (read_node(dir, all[i]->d_name, cluster, &s) &&
 		    s.address[0] &&
 		    !phrase_add(members, sizeof members, "%s%s=%s",
 				members[0] ? "," : "", s.name, s.address))
-			rc = err_set(e, ERR_LIMIT,
-				     "%.300s contains too many nodes, so their "
-				     "member lists were not updated; delete "
-				     "the directories of removed nodes and run "
-				     "the command again",
-				     dir);
+			rc = err_set(
+				e, ERR_LIMIT,
+				"%.300s contains too many nodes, so their member lists were not updated; "
+				"delete the directories of removed nodes and run the command again",
+				dir);
 	for (int i = 0; i < n; i++) {
 		if (rc == 0 && read_node(dir, all[i]->d_name, cluster, &s) &&
 		    strcmp(s.members, members) != 0) {

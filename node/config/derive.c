@@ -105,8 +105,7 @@ static void check_socket(const struct node_config *cfg,
 	config_problem_add(
 		problems, config_settings_place(&cfg->settings, "admin.socket"),
 		PROBLEM_RANGE,
-		"the path of the admin socket is too long: %zu "
-		"bytes",
+		"the path of the admin socket is too long: %zu bytes",
 		strlen(cfg->admin.socket));
 	config_problem_note(problems,
 			    "set admin.socket to a path of at most %d bytes",
@@ -143,17 +142,18 @@ static void check_pair(const struct node_config *cfg,
 		config_problem_add(
 			problems, member_place(cfg, b->name), PROBLEM_CONFLICT,
 			"'%s' and '%s' use the same port", a->name, b->name);
-		config_problem_note(problems,
-				    "a node uses its port and the next one, so "
-				    "ports must be at least 2 apart");
+		config_problem_note(
+			problems,
+			"a node uses its port and the next one, so ports must be at least 2 apart");
 	}
 	if (a->id == b->id) {
 		config_problem_add(problems, member_place(cfg, b->name),
 				   PROBLEM_CONFLICT,
 				   "'%s' and '%s' have the same node id",
 				   a->name, b->name);
-		config_problem_note(problems, "node ids are derived from the "
-					      "names; rename one of the nodes");
+		config_problem_note(
+			problems,
+			"node ids are derived from the names; rename one of the nodes");
 	}
 }
 
@@ -200,8 +200,8 @@ static void add_self(struct node_config *cfg, struct config_problems *problems)
 				   "other nodes cannot connect to '%s'",
 				   cfg->advertise.host);
 		config_problem_note(
-			problems, "set advertise to this node's DNS name or "
-				  "IP address, and use the wildcard in listen");
+			problems,
+			"set advertise to this node's DNS name or IP address, and use the wildcard in listen");
 	}
 	for (size_t i = 0; i < cfg->n_members; i++) {
 		if (strcmp(cfg->members[i].name, cfg->name) == 0) {
@@ -242,10 +242,10 @@ static void find_self(struct node_config *cfg, struct config_problems *problems)
 		problems, config_settings_place(&cfg->settings, "name"),
 		PROBLEM_CONFLICT, "'%s' is not listed in members", cfg->name);
 	if (config_settings_place(&cfg->settings, "name").line == 0)
-		config_problem_note(problems,
-				    "name defaults to the host name; set name "
-				    "or SYNOD_NAME to one of the members, or "
-				    "set advertise to join as a new node");
+		config_problem_note(
+			problems,
+			"name defaults to the host name; "
+			"set name or SYNOD_NAME to one of the members, or set advertise to join as a new node");
 	else
 		config_problem_guess(problems, near.best,
 				     "add it to members on every node");
@@ -300,8 +300,8 @@ static void check_plain(const struct node_config *cfg,
 			   "'%s' is not a loopback address, and tls is not set",
 			   address->host);
 	config_problem_note(problems,
-			    "set tls: { ca: ..., cert: ..., key: ... }, or "
-			    "'insecure: true' on a network you trust");
+			    "set tls: { ca: ..., cert: ..., key: ... "
+			    "}, or 'insecure: true' on a network you trust");
 }
 
 static void check_reach(const struct node_config *cfg,
@@ -341,8 +341,8 @@ static void derive_https(const struct node_config *cfg, const char *name,
 				     : "is not enabled");
 	config_problem_note(
 		problems,
-		"set 'tls: true' in %s, with both cert and key, or with "
-		"neither to use the node's tls.cert and tls.key",
+		"set 'tls: true' in %s, with both cert and key, "
+		"or with neither to use the node's tls.cert and tls.key",
 		name);
 }
 
@@ -375,10 +375,10 @@ static void check_page(const struct node_config *cfg,
 	config_problem_add(
 		problems, config_settings_place(&cfg->settings, "page.listen"),
 		PROBLEM_CONFLICT, "'%s' is not a loopback address", host);
-	config_problem_note(problems,
-			    "set 'tls: true' in page, or 'proxied: true' if a "
-			    "proxy terminates TLS, or listen on 127.0.0.1 and "
-			    "use an SSH tunnel (ssh -L)");
+	config_problem_note(
+		problems,
+		"set 'tls: true' in page, or 'proxied: true' if a proxy terminates TLS, "
+		"or listen on 127.0.0.1 and use an SSH tunnel (ssh -L)");
 }
 
 /* `insecure` speaks of a network that is trusted, and senders are not in it. */
@@ -407,8 +407,9 @@ static void check_hooks(const struct node_config *cfg,
 		PROBLEM_CONFLICT,
 		"'%s' is not a loopback address, and hooks.cert is not set",
 		h->listen.host);
-	config_problem_note(problems, "set cert and key, or 'proxied: true' if "
-				      "a reverse proxy terminates TLS");
+	config_problem_note(
+		problems,
+		"set cert and key, or 'proxied: true' if a reverse proxy terminates TLS");
 }
 
 static void check_admin_port(const struct node_config *cfg,
@@ -437,12 +438,14 @@ static void check_raft(const struct node_config *cfg,
 	if (place.line == 0)
 		place = config_settings_place(s, "raft.election");
 	config_problem_add(problems, place, PROBLEM_CONFLICT,
-			   "heartbeat (%" PRId64 "ms) is more than a third of "
-			   "election (%" PRId64 "ms)",
+			   "heartbeat (%" PRId64
+			   "ms) is more than a third of election (%" PRId64
+			   "ms)",
 			   cfg->raft.heartbeat_ms, cfg->raft.election_ms);
 	config_problem_note(
-		problems, "lower raft.heartbeat or raise raft.election: a "
-			  "single late heartbeat must not trigger an election");
+		problems,
+		"lower raft.heartbeat or raise raft.election: "
+		"a single late heartbeat must not trigger an election");
 }
 
 void node_config_derive(struct node_config *cfg, const char *path,

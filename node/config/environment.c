@@ -186,9 +186,9 @@ static void add_entry(struct merge *m, const struct config_field *field,
 	if (!equals && !is_host) {
 		config_problem_add(m->problems, m->place, PROBLEM_BAD_VALUE,
 				   "'%.64s' is not NAME=VALUE", text);
-		config_problem_note(m->problems,
-				    "write NAME=VALUE,NAME=VALUE, or a JSON "
-				    "object if a value contains a comma");
+		config_problem_note(
+			m->problems,
+			"write NAME=VALUE,NAME=VALUE, or a JSON object if a value contains a comma");
 		map->kind = TREE_BROKEN;
 		return;
 	}

@@ -183,12 +183,12 @@ void config_field_report(const struct config_field *field,
 		[FIELD_NAME] = "a name has at most 63 letters, digits, '-', "
 			       "'_' and '.', and starts with a letter or digit",
 		[FIELD_FILE] = "it must not be empty",
-		[FIELD_ADDRESS] = "write host:port or [v6]:port, such as "
-				  "10.0.0.1:41001",
+		[FIELD_ADDRESS] =
+			"write host:port or [v6]:port, such as 10.0.0.1:41001",
 		[FIELD_BOOL] = "allowed: true|false",
 		[FIELD_INTEGER] = "write decimal digits, without leading zeros",
-		[FIELD_SIZE] = "write a whole number and one of B KiB MiB GiB "
-			       "TiB, such as 8MiB",
+		[FIELD_SIZE] =
+			"write a whole number and one of B KiB MiB GiB TiB, such as 8MiB",
 		[FIELD_DURATION] = "write a whole number and one of ms s m h, "
 				   "such as 250ms",
 		[FIELD_PERCENT] = "write a whole number and %, such as 5%",

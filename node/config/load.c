@@ -76,14 +76,16 @@ static int report_unreadable(struct config_problems *problems, const char *path,
 		return ERR_NOTFOUND;
 	case EACCES:
 	case EPERM:
-		config_problem_note(problems, "the user that runs synodd needs "
-					      "permission to read it");
+		config_problem_note(
+			problems,
+			"the user that runs synodd needs permission to read it");
 		return ERR_PERMISSION;
 	case EISDIR:
-		config_problem_note(problems,
-				    "this is a directory; specify the file in "
-				    "it, such as %s/node.yaml",
-				    path);
+		config_problem_note(
+			problems,
+			"this is a directory; "
+			"specify the file in it, such as %s/node.yaml",
+			path);
 		return ERR_INVALID;
 	default:
 		return ERR_IO;

@@ -207,8 +207,8 @@ void config_man_later(const struct config_field *fields, FILE *out)
 {
 	if (!has_later(fields))
 		return;
-	config_man_text("These settings are reserved. They are not implemented "
-			"yet and are rejected.",
+	config_man_text("These settings are reserved. "
+			"They are not implemented yet and are rejected.",
 			out);
 	fputs(".Bl -tag -width Ds\n", out);
 	put_later(fields, out);

@@ -45,8 +45,7 @@ static const struct config_field audience_item[] = {
 static const struct config_field algorithm_item[] = {
 	{.name = "",
 	 .kind = FIELD_TEXT,
-	 .doc = "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or "
-		"ES512."},
+	 .doc = "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or ES512."},
 	{0},
 };
 
@@ -63,30 +62,29 @@ static const struct config_field role_fields[] = {
 const struct config_field node_oidc_fields[] = {
 	{.name = "issuer",
 	 .kind = FIELD_TEXT,
-	 .doc = "The provider's issuer URL, exactly as in the `iss` claim. It "
-		"must use HTTPS, except on loopback or with `insecure`.",
+	 .doc = "The provider's issuer URL, exactly as in the `iss` claim. "
+		"It must use HTTPS, except on loopback or with `insecure`.",
 	 .is_required = true,
 	 .offset = offsetof(struct node_oidc, issuer)},
 	{.name = "client_id",
 	 .kind = FIELD_TEXT,
-	 .doc = "The client ID under which Synod is registered at the "
-		"provider.",
+	 .doc = "The client ID under which Synod is registered at the provider.",
 	 .is_required = true,
 	 .offset = offsetof(struct node_oidc, client_id)},
 	TEXT(client_secret, FIELD_TEXT,
 	     "The client secret. Default: none, for a public client."),
 	TEXT(client_secret_file, FIELD_FILE,
-	     "A file that contains the client secret, instead of "
-	     "`client_secret`. It is read at each sign-in. Default: none."),
+	     "A file that contains the client secret, instead of `client_secret`. "
+	     "It is read at each sign-in. Default: none."),
 	TEXT(redirect_url, FIELD_TEXT,
 	     "The console's public address followed by /auth/callback. "
 	     "Default: built from the Host header of the request."),
 	TEXT(logout_url, FIELD_TEXT,
-	     "Where the browser goes after signing out, such as the provider's "
-	     "logout page. Default: the console."),
+	     "Where the browser goes after signing out, such as the provider's logout page. "
+	     "Default: the console."),
 	TEXT(ca, FIELD_FILE,
-	     "The CA certificates that verify the provider, in PEM format. The "
-	     "file is read at each request. Default: the system's CAs."),
+	     "The CA certificates that verify the provider, in PEM format. "
+	     "The file is read at each request. Default: the system's CAs."),
 	TEXT(proxy, FIELD_TEXT,
 	     "The URL of an HTTP proxy for requests to the provider. Default: "
 	     "`outbound.proxy`."),
@@ -97,22 +95,22 @@ const struct config_field node_oidc_fields[] = {
 	      "A JWT that is sent to the API must have one of these audiences. "
 	      "Default: `client_id`."),
 	TEXTS(node_oidc, algorithms, algorithm_item,
-	      "The signature algorithms that are accepted. Default: all RS, PS "
-	      "and ES algorithms."),
+	      "The signature algorithms that are accepted. "
+	      "Default: all RS, PS and ES algorithms."),
 	TEXT(username_claim, FIELD_TEXT,
 	     "The claim that names the user in the audit log. Default: "
 	     "`preferred_username`, then `email`, then `sub`."),
 	{.name = "groups_claim",
 	 .kind = FIELD_TEXT,
-	 .doc = "The claim that lists the user's groups. Dots select a nested "
-		"claim, as in `realm_access.roles`.",
+	 .doc = "The claim that lists the user's groups. "
+		"Dots select a nested claim, as in `realm_access.roles`.",
 	 .preset = "groups",
 	 .offset = offsetof(struct node_oidc, groups_claim)},
 	{.name = "roles",
 	 .kind = FIELD_BLOCK,
-	 .doc = "Maps groups to roles. A user gets the highest matching role, "
-		"and is refused without one. An entry `scope:NAME` matches a "
-		"scope of a JWT.",
+	 .doc = "Maps groups to roles. "
+		"A user gets the highest matching role, and is refused without one. "
+		"An entry `scope:NAME` matches a scope of a JWT.",
 	 .offset = offsetof(struct node_oidc, roles),
 	 .fields = role_fields},
 	{.name = "session",
@@ -171,13 +169,11 @@ static bool check_url(const struct node_config *cfg, const char *path,
 
 	if (!rest)
 		report(cfg, path, "is not a valid URL",
-		       "write https://HOST/PATH, without spaces and in at most "
-		       "512 characters",
+		       "write https://HOST/PATH, without spaces and in at most 512 characters",
 		       problems);
 	else if (url[4] == ':' && !cfg->is_insecure && !is_loopback(rest))
 		report(cfg, path, "does not use HTTPS",
-		       "use https://, or set 'insecure: true' on a network you "
-		       "trust",
+		       "use https://, or set 'insecure: true' on a network you trust",
 		       problems);
 	else
 		return true;
@@ -198,15 +194,14 @@ static void check_urls(const struct node_config *cfg,
 	if (check_url(cfg, "oidc.issuer", o->issuer, problems) &&
 	    (strpbrk(o->issuer, "?#") || strstr(o->issuer, "/.well-known/")))
 		report(cfg, "oidc.issuer", "is not an issuer URL",
-		       "leave out /.well-known/openid-configuration and any "
-		       "query",
+		       "leave out /.well-known/openid-configuration and any query",
 		       problems);
 	if (check_url(cfg, "oidc.redirect_url", o->redirect_url, problems) &&
 	    !ends_with(o->redirect_url, "/auth/callback"))
 		report(cfg, "oidc.redirect_url",
 		       "does not end in /auth/callback",
-		       "write the console's address and that path, as in "
-		       "https://synod.example.com/auth/callback",
+		       "write the console's address and that path, "
+		       "as in https://synod.example.com/auth/callback",
 		       problems);
 	check_url(cfg, "oidc.logout_url", o->logout_url, problems);
 }
@@ -224,10 +219,10 @@ static void check_algorithms(const struct node_config *cfg,
 			known++;
 		if (*known)
 			continue;
-		config_problem_add(problems, s->place, PROBLEM_BAD_VALUE,
-				   "'%.32s' is not a supported signature "
-				   "algorithm",
-				   s->value);
+		config_problem_add(
+			problems, s->place, PROBLEM_BAD_VALUE,
+			"'%.32s' is not a supported signature algorithm",
+			s->value);
 		config_field_note_words(algorithms, s->value, problems);
 	}
 }

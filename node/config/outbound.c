@@ -66,8 +66,9 @@ static void check_proxy(const struct node_config *cfg,
 		return;
 	config_problem_add(problems, s->place, PROBLEM_BAD_VALUE,
 			   "outbound.proxy is not a valid URL");
-	config_problem_note(problems, "write http://HOST:PORT, and "
-				      "percent-encode a user and password");
+	config_problem_note(
+		problems,
+		"write http://HOST:PORT, and percent-encode a user and password");
 }
 
 static bool is_valid_entry(const struct config_setting *s)

@@ -20,43 +20,41 @@
 #include "base/bytes.h"
 
 /* name, printable code, one sentence that says what it means. */
-#define PROBLEM_LIST(X)                                                        \
-	X(PROBLEM_UNREADABLE, "config.unreadable",                             \
-	  "The file cannot be read; nothing was checked.")                     \
-	X(PROBLEM_EMPTY, "config.empty", "The file contains no settings.")     \
-	X(PROBLEM_SYNTAX, "config.syntax",                                     \
-	  "The file is not valid YAML; nothing after this position was read.") \
-	X(PROBLEM_DIALECT, "config.dialect",                                   \
-	  "YAML anchors, aliases, tags and multiple documents are not "        \
-	  "supported.")                                                        \
-	X(PROBLEM_LIMIT, "config.limit",                                       \
-	  "The file, a value or the nesting depth exceeds a limit.")           \
-	X(PROBLEM_DUPLICATE_KEY, "config.duplicate_key",                       \
-	  "A key appears twice in one mapping.")                               \
-	X(PROBLEM_UNKNOWN_KEY, "config.unknown_key",                           \
-	  "No setting has this name.")                                         \
-	X(PROBLEM_MISSING_KEY, "config.missing_key",                           \
-	  "A required setting is missing.")                                    \
-	X(PROBLEM_BAD_TYPE, "config.bad_type",                                 \
-	  "A single value was given where a mapping is expected, or the "      \
-	  "reverse.")                                                          \
-	X(PROBLEM_BAD_VALUE, "config.bad_value",                               \
-	  "The value is not valid for this setting.")                          \
-	X(PROBLEM_RANGE, "config.range",                                       \
-	  "The value is outside the allowed range.")                           \
-	X(PROBLEM_CONFLICT, "config.conflict",                                 \
-	  "Two settings are incompatible.")                                    \
-	X(PROBLEM_LATER, "config.not_built",                                   \
-	  "The setting is reserved, but this version does not implement it.")  \
-	X(PROBLEM_REFERENCE, "config.reference",                               \
-	  "The referenced object does not exist. A file that has "             \
-	  "`connections` must list every connection that its syncs use.")      \
-	X(PROBLEM_SECRET, "config.secret",                                     \
-	  "The file contains a secret in plain text; use secret://NAME "       \
-	  "instead.")                                                          \
-	X(PROBLEM_TYPES, "config.types",                                       \
-	  "The columns of a field have incompatible types.")                   \
-	X(PROBLEM_KEY, "config.key",                                           \
+#define PROBLEM_LIST(X)                                                                   \
+	X(PROBLEM_UNREADABLE, "config.unreadable",                                        \
+	  "The file cannot be read; nothing was checked.")                                \
+	X(PROBLEM_EMPTY, "config.empty", "The file contains no settings.")                \
+	X(PROBLEM_SYNTAX, "config.syntax",                                                \
+	  "The file is not valid YAML; nothing after this position was read.")            \
+	X(PROBLEM_DIALECT, "config.dialect",                                              \
+	  "YAML anchors, aliases, tags and multiple documents are not supported.")        \
+	X(PROBLEM_LIMIT, "config.limit",                                                  \
+	  "The file, a value or the nesting depth exceeds a limit.")                      \
+	X(PROBLEM_DUPLICATE_KEY, "config.duplicate_key",                                  \
+	  "A key appears twice in one mapping.")                                          \
+	X(PROBLEM_UNKNOWN_KEY, "config.unknown_key",                                      \
+	  "No setting has this name.")                                                    \
+	X(PROBLEM_MISSING_KEY, "config.missing_key",                                      \
+	  "A required setting is missing.")                                               \
+	X(PROBLEM_BAD_TYPE, "config.bad_type",                                            \
+	  "A single value was given where a mapping is expected, or the reverse.")        \
+	X(PROBLEM_BAD_VALUE, "config.bad_value",                                          \
+	  "The value is not valid for this setting.")                                     \
+	X(PROBLEM_RANGE, "config.range",                                                  \
+	  "The value is outside the allowed range.")                                      \
+	X(PROBLEM_CONFLICT, "config.conflict",                                            \
+	  "Two settings are incompatible.")                                               \
+	X(PROBLEM_LATER, "config.not_built",                                              \
+	  "The setting is reserved, but this version does not implement it.")             \
+	X(PROBLEM_REFERENCE, "config.reference",                                          \
+	  "The referenced object does not exist. "                                        \
+	  "A file that has `connections` must list every connection that its syncs use.") \
+	X(PROBLEM_SECRET, "config.secret",                                                \
+	  "The file contains a secret in plain text; "                                    \
+	  "use secret://NAME instead.")                                                   \
+	X(PROBLEM_TYPES, "config.types",                                                  \
+	  "The columns of a field have incompatible types.")                              \
+	X(PROBLEM_KEY, "config.key",                                                      \
 	  "The tables have no primary key in common.")
 
 enum problem_code {

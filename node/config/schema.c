@@ -465,10 +465,9 @@ void config_schema_read(const struct config_field *fields,
 	const struct yaml_node *root = tree->root;
 	if (root && root->kind != TREE_MAPPING) {
 		if (root->kind != TREE_BROKEN)
-			config_problem_add(problems, root->place,
-					   PROBLEM_BAD_TYPE,
-					   "the file must be a mapping of "
-					   "settings, such as 'name: n1'");
+			config_problem_add(
+				problems, root->place, PROBLEM_BAD_TYPE,
+				"the file must be a mapping of settings, such as 'name: n1'");
 		root = NULL;
 	}
 	read_fields(&w, fields, root, &(struct spot){.target = target});

@@ -74,25 +74,25 @@ static const struct config_field redirect_item[] = {
 const struct config_field node_vault_fields[] = {
 	{.name = "address",
 	 .kind = FIELD_TEXT,
-	 .doc = "The URL of the server, such as "
-		"`https://vault.example.com:8200`. It must use HTTPS, except "
-		"on loopback or with `insecure`.",
+	 .doc = "The URL of the server, such as `https://vault.example.com:8200`. "
+		"It must use HTTPS, except on loopback or with `insecure`.",
 	 .is_required = true,
 	 .offset = offsetof(struct node_vault, address)},
 	{.name = "redirects",
 	 .kind = FIELD_LIST,
-	 .doc = "The URLs of the other servers to which a standby may redirect "
-		"a request, with its credentials. Default: none.",
+	 .doc = "The URLs of the other servers to which a standby may redirect a request, "
+		"with its credentials. "
+		"Default: none.",
 	 .offset = offsetof(struct node_vault, redirects.list),
 	 .fields = redirect_item,
 	 .item_bytes = sizeof(const char *),
 	 .n_offset = offsetof(struct node_vault, redirects.n)},
 	TEXT(node_vault, namespace, FIELD_TEXT,
-	     "The namespace of the auth method and the secrets. Default: the "
-	     "root namespace."),
+	     "The namespace of the auth method and the secrets. "
+	     "Default: the root namespace."),
 	TEXT(node_vault, ca, FIELD_FILE,
-	     "The CA certificates that verify the server, in PEM format. The "
-	     "file is read at each request. Default: the system's CAs."),
+	     "The CA certificates that verify the server, in PEM format. "
+	     "The file is read at each request. Default: the system's CAs."),
 	TEXT(node_vault, token_file, FIELD_FILE,
 	     "A file that contains a Vault token. It is read at each request. "
 	     "Set exactly one of `token_file`, `approle` and `kubernetes`."),
@@ -107,16 +107,16 @@ const struct config_field node_vault_fields[] = {
 	 .offset = offsetof(struct node_vault, kubernetes),
 	 .fields = kubernetes_fields},
 	TEXT(node_vault, path, FIELD_TEXT,
-	     "A folder of a KV engine, such as `secret/synod`. `secret://NAME` "
-	     "is read from PATH/NAME. Default: none, so that only `secrets` "
-	     "applies."),
+	     "A folder of a KV engine, such as `secret/synod`. "
+	     "`secret://NAME` is read from PATH/NAME. "
+	     "Default: none, so that only `secrets` applies."),
 	TEXT(node_vault, field, FIELD_TEXT,
 	     "The field to read from the secrets below `path`. Default: "
 	     "`password`, then `value`, then the only field."),
 	{.name = "secrets",
 	 .kind = FIELD_NAMES,
-	 .doc = "The locations of individual secrets, keyed by the NAME of "
-		"`secret://NAME`. They take precedence over `path`.",
+	 .doc = "The locations of individual secrets, keyed by the NAME of `secret://NAME`. "
+		"They take precedence over `path`.",
 	 .offset = offsetof(struct node_vault, secrets),
 	 .fields = location_fields,
 	 .item_bytes = sizeof(struct node_label),
@@ -135,9 +135,9 @@ static const struct config_field argument_fields[] = {
 const struct config_field node_secret_command_fields[] = {
 	{.name = "run",
 	 .kind = FIELD_LIST,
-	 .doc = "The program and its arguments. No shell is involved. `{name}` "
-		"in an argument is replaced by the secret's name; without it, "
-		"the name is the last argument.",
+	 .doc = "The program and its arguments. No shell is involved. "
+		"`{name}` in an argument is replaced by the secret's name; "
+		"without it, the name is the last argument.",
 	 .is_required = true,
 	 .offset = offsetof(struct node_secret_command, run.list),
 	 .min = 1,
@@ -191,8 +191,7 @@ static void check_address(const struct check *c, const char *setting,
 		       "write https://HOST:PORT, without a user or a query");
 	else if (is_plain && !c->cfg->is_insecure && !wire_is_loopback(host))
 		report(c, setting, "does not use HTTPS",
-		       "use https://, or set 'insecure: true' on a network you "
-		       "trust");
+		       "use https://, or set 'insecure: true' on a network you trust");
 }
 
 /* Dot segments would be resolved on the way, and name another path. */
@@ -216,8 +215,7 @@ static void check_path(const struct check *c, const char *setting,
 {
 	if (path && (strchr(path, '#') || !is_path(path, strlen(path))))
 		report(c, setting, "is not a valid Vault path",
-		       "write at most 200 characters, without '#', '..' or "
-		       "control characters");
+		       "write at most 200 characters, without '#', '..' or control characters");
 }
 
 static void check_locations(const struct check *c, const struct node_vault *v)
@@ -244,8 +242,7 @@ static void check_locations(const struct check *c, const struct node_vault *v)
 		(void)snprintf(setting, sizeof setting, "vault.secrets.%.64s",
 			       v->secrets[i].name);
 		report(c, setting, "is not a valid location",
-		       "write PATH or PATH#FIELD in at most 200 characters, as "
-		       "in secret/apps/crm#password");
+		       "write PATH or PATH#FIELD in at most 200 characters, as in secret/apps/crm#password");
 	}
 }
 
@@ -261,12 +258,10 @@ static void check_login(const struct check *c, const struct node_vault *v)
 		report(c, "vault.address",
 		       n_methods ? "has more than one way to log in"
 				 : "is set without a way to log in",
-		       "set exactly one of vault.token_file, vault.approle and "
-		       "vault.kubernetes");
+		       "set exactly one of vault.token_file, vault.approle and vault.kubernetes");
 	else if (is_approle && !a->role_id == !a->role_id_file)
 		report(c, "vault.approle", "needs exactly one role ID",
-		       "set either vault.approle.role_id or "
-		       "vault.approle.role_id_file");
+		       "set either vault.approle.role_id or vault.approle.role_id_file");
 }
 
 void node_config_check_secret_stores(const struct node_config *cfg,
@@ -291,8 +286,8 @@ void node_config_check_secret_stores(const struct node_config *cfg,
 	    (run->n == 1 && strchr(run->list[0], ' ')))
 		report(&c, "secret_command.run",
 		       "does not start with the name of a program",
-		       "no shell splits the command, so write a list, as in "
-		       "[/usr/bin/pass, show, \"synod/{name}\"]");
+		       "no shell splits the command, so write a list, "
+		       "as in [/usr/bin/pass, show, \"synod/{name}\"]");
 	else if (run->list[0][0] != '/' && strchr(run->list[0], '/'))
 		report(&c, "secret_command.run", "has a relative path",
 		       "write the absolute path of the program");

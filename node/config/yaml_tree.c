@@ -87,13 +87,13 @@ static void check_properties(struct reader *r, const yaml_event_t *event,
 			     const yaml_char_t *anchor, const yaml_char_t *tag)
 {
 	if (anchor)
-		refuse_dialect(r, event->start_mark, "an anchor (&) is",
-			       "repeat the value wherever it is needed, and "
-			       "quote a string that starts with &");
+		refuse_dialect(
+			r, event->start_mark, "an anchor (&) is",
+			"repeat the value wherever it is needed, and quote a string that starts with &");
 	if (tag)
-		refuse_dialect(r, event->start_mark, "a tag (!) is",
-			       "write the value without a tag, and quote a "
-			       "string that starts with !");
+		refuse_dialect(
+			r, event->start_mark, "a tag (!) is",
+			"write the value without a tag, and quote a string that starts with !");
 }
 
 static void on_scalar(struct reader *r, const yaml_event_t *event)
@@ -120,9 +120,9 @@ static void on_scalar(struct reader *r, const yaml_event_t *event)
 
 static void on_alias(struct reader *r, const yaml_event_t *event)
 {
-	refuse_dialect(r, event->start_mark, "an alias (*) is",
-		       "write the value itself, and quote a string that starts "
-		       "with *");
+	refuse_dialect(
+		r, event->start_mark, "an alias (*) is",
+		"write the value itself, and quote a string that starts with *");
 	attach_node(r, node_new(r, TREE_BROKEN, event->start_mark));
 }
 
@@ -136,11 +136,10 @@ static void on_begin(struct reader *r, const yaml_event_t *event)
 		check_properties(r, event, event->data.sequence_start.anchor,
 				 event->data.sequence_start.tag);
 	if (r->depth == LIMIT_CONFIG_DEPTH) {
-		config_problem_add(r->problems, place_of(event->start_mark),
-				   PROBLEM_LIMIT,
-				   "nested more than %d levels deep; flatten "
-				   "the structure",
-				   LIMIT_CONFIG_DEPTH);
+		config_problem_add(
+			r->problems, place_of(event->start_mark), PROBLEM_LIMIT,
+			"nested more than %d levels deep; flatten the structure",
+			LIMIT_CONFIG_DEPTH);
 		r->is_stopped = true;
 		return;
 	}
@@ -199,9 +198,9 @@ static void on_end(struct reader *r)
 static void on_document(struct reader *r, const yaml_event_t *event)
 {
 	if (r->tree->root) {
-		refuse_dialect(r, event->start_mark, "a second document is",
-			       "a file contains only one YAML document; remove "
-			       "the '---'");
+		refuse_dialect(
+			r, event->start_mark, "a second document is",
+			"a file contains only one YAML document; remove the '---'");
 		r->is_stopped = true;
 		return;
 	}
@@ -286,8 +285,8 @@ static void on_syntax_error(struct reader *r, struct bytes text)
 		 is_one_of_at(text, p->problem_mark.index, "{[?"))
 		config_problem_note(
 			r->problems,
-			"%s that starts on line %zu; inside it, quote any "
-			"string that contains braces, brackets or '?'",
+			"%s that starts on line %zu; "
+			"inside it, quote any string that contains braces, brackets or '?'",
 			p->context, p->context_mark.line + 1);
 	else if (p->context)
 		config_problem_note(r->problems, "%s that starts on line %zu",

@@ -82,8 +82,8 @@ static int check_stored(const struct auth *a, const struct bearer *b,
 			       "the session has expired; sign in again");
 	clock_format(b->expires_us, when);
 	return err_set(e, ERR_IDENTITY,
-		       "token '%s' expired at %.19sZ; create a new one with "
-		       "`synodctl token create`",
+		       "token '%s' expired at %.19sZ; "
+		       "create a new one with `synodctl token create`",
 		       b->name, when);
 }
 
@@ -96,19 +96,20 @@ static int identify_stored(struct auth *a, const char *text, struct caller *out,
 	if (s.finding == FINDING_BEHIND)
 		await_state(a, &s);
 	if (s.finding == FINDING_BEHIND)
-		return err_set(e, ERR_BUSY,
-			       "this node cannot check the token because it "
-			       "has not caught up with the cluster; try again, "
-			       "or use another node");
+		return err_set(
+			e, ERR_BUSY,
+			"this node cannot check the token because it has not caught up with the cluster; "
+			"try again, or use another node");
 	if (s.finding == FINDING_FOREIGN)
-		return err_set(e, ERR_IDENTITY,
-			       "the token is incomplete or belongs to another "
-			       "cluster; check that it was copied in full");
+		return err_set(
+			e, ERR_IDENTITY,
+			"the token is incomplete or belongs to another cluster; "
+			"check that it was copied in full");
 	if (s.finding == FINDING_GONE)
-		return err_set(e, ERR_IDENTITY,
-			       "the token has been revoked or has expired; "
-			       "sign in again, or create a new one with "
-			       "`synodctl token create`");
+		return err_set(
+			e, ERR_IDENTITY,
+			"the token has been revoked or has expired; "
+			"sign in again, or create a new one with `synodctl token create`");
 	if (check_stored(a, &s.bearer, e))
 		return e->code;
 	*out = (struct caller){.kind = s.bearer.is_session ? CALLER_SESSION
@@ -138,20 +139,21 @@ static int check_revocation(struct auth *a, const struct caller *c,
 	struct revocation r = {.caller = c};
 
 	state_read(a->state, read_revocation, &r);
-	return r.is_revoked ? err_set(e, ERR_IDENTITY,
-				      "the token of %s has been revoked; get a "
-				      "new one",
-				      c->name)
-			    : 0;
+	return r.is_revoked
+		       ? err_set(e, ERR_IDENTITY,
+				 "the token of %s has been revoked; get a new one",
+				 c->name)
+		       : 0;
 }
 
 static int identify_jwt(struct auth *a, const char *text, struct caller *out,
 			struct err *e)
 {
 	if (!a->oidc)
-		return err_set(e, ERR_IDENTITY,
-			       "this node does not accept JWTs; set oidc in "
-			       "the node file, or use `synodctl token create`");
+		return err_set(
+			e, ERR_IDENTITY,
+			"this node does not accept JWTs; "
+			"set oidc in the node file, or use `synodctl token create`");
 	const int rc = oidc_check_bearer(a->oidc, text, out, e);
 
 	return rc ? rc : check_revocation(a, out, e);
@@ -179,11 +181,11 @@ unsigned auth_identify(struct auth *a, const char *token,
 			       ? auth_status_of(e->code)
 			       : 0;
 	else
-		rc = err_set(e, ERR_IDENTITY,
-			     "the token is not valid, has expired or belongs "
-			     "to another node; get a new link with `synodctl "
-			     "page token`, or a token for all nodes with "
-			     "`synodctl token create`");
+		rc = err_set(
+			e, ERR_IDENTITY,
+			"the token is not valid, has expired or belongs to another node; "
+			"get a new link with `synodctl page token`, "
+			"or a token for all nodes with `synodctl token create`");
 	if (rc)
 		return auth_status_of(rc);
 	CHECK(caller.role);

@@ -64,8 +64,8 @@ const struct commands_allowed commands_allowed[] = {
 	{"schema show", ""},
 	{"schema approve", "plan yes"},
 	{"schema reject", "plan yes"},
-	{"config new", "api choices from to both-ways set all file rule "
-		       "first authority sync alone"},
+	{"config new",
+	 "api choices from to both-ways set all file rule first authority sync alone"},
 	{"config validate", "file"},
 	{"config plan", "file prune create"},
 	{"config apply", "file plan prune create message yes"},
@@ -173,8 +173,7 @@ int commands_run_body(const char *endpoint, struct bytes body,
 	else
 		rc = err_set(
 			e, ERR_INVALID,
-			"the request body must be JSON with `args` (a list of "
-			"1 to %d strings) and optionally `input` (a string)",
+			"the request body must be JSON with `args` (a list of 1 to %d strings) and optionally `input` (a string)",
 			LIMIT_PAGE_ARGS);
 	json_decref(asked);
 	return rc;

@@ -9,9 +9,9 @@
 /* Of each role, in addition to LIMIT_PAGE_RUNS. */
 enum { LANES_LONG_RUNS = 8 };
 
-#define LANES_FULL_TEXT                                                      \
-	"the command was not run because too many console and API commands " \
-	"are running on this node; try again, or use synodctl"
+#define LANES_FULL_TEXT                                                                                \
+	"the command was not run because too many console and API commands are running on this node; " \
+	"try again, or use synodctl"
 
 struct lanes;
 

@@ -63,8 +63,7 @@ void console_give_stats(struct console *p, struct door_request *request,
 			request, ERR_NOTFOUND,
 			"this node keeps no history of lag and throughput, "
 			"because its console is not enabled",
-			"add `page: { listen: 127.0.0.1:7430 }` to its "
-			"node file and restart it");
+			"add `page: { listen: 127.0.0.1:7430 }` to its node file and restart it");
 		return;
 	}
 	struct ground *ground = p->admin->ground;
@@ -163,10 +162,10 @@ void console_give_token(struct console *p, struct door_request *request)
 	char token[TOKENS_LEN + 1];
 
 	if (!p) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the console is not enabled on this node",
-			     "add `page: { listen: 127.0.0.1:7430 }` to its "
-			     "node file and restart it");
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			"the console is not enabled on this node",
+			"add `page: { listen: 127.0.0.1:7430 }` to its node file and restart it");
 		return;
 	}
 	struct tokens_holder holder = {
@@ -178,16 +177,16 @@ void console_give_token(struct console *p, struct door_request *request)
 			clock_wall_us(&p->admin->ground->clock);
 	if (!holder.role)
 		admin_refuse(request, ERR_PERMISSION,
-			     "your certificate has expired; ask an "
-			     "administrator for a new one",
+			     "your certificate has expired; "
+			     "ask an administrator for a new one",
 			     NULL);
 	else if (tokens_give(p->tokens, &holder, thread_now_us(), token))
 		answer_link(p, request, holder.role, token);
 	else
-		admin_refuse(request, ERR_BUSY,
-			     "this node cannot issue more tokens: all are held "
-			     "by users with higher roles",
-			     "use another node");
+		admin_refuse(
+			request, ERR_BUSY,
+			"this node cannot issue more tokens: all are held by users with higher roles",
+			"use another node");
 }
 
 /* -- life ------------------------------------------------------------------ */

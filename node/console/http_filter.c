@@ -123,8 +123,8 @@ http_filter_check(const struct http_filter_policy *house,
 	if (!head->host || (!is_local && !house->is_tls && !house->is_proxied))
 		return refusal_of(
 			word, 403,
-			"without TLS, the console is available only as "
-			"localhost or 127.0.0.1: use an SSH tunnel (ssh -L), "
+			"without TLS, the console is available only as localhost or 127.0.0.1: "
+			"use an SSH tunnel (ssh -L), "
 			"or set page.tls or page.proxied in the node file");
 	/* A link in a ticket may lead to the files. */
 	if (is_foreign(house, head) || (!http_filter_is_public(word.wish) &&
@@ -152,8 +152,7 @@ http_filter_check(const struct http_filter_policy *house,
 	return refusal_of(
 		word, 401,
 		word.is_v1 && !is_ours
-			? "the API requires the header Authorization: Bearer "
-			  "TOKEN; create a token with `synodctl token create`"
-			: "the console requires a token: open the link that "
-			  "`synodctl page token` prints");
+			? "the API requires the header Authorization: Bearer TOKEN; "
+			  "create a token with `synodctl token create`"
+			: "the console requires a token: open the link that `synodctl page token` prints");
 }

@@ -107,14 +107,15 @@ static int take_place(struct local_link *c, struct err *e)
 	thread_lock(&c->lock);
 	if (c->is_stopping)
 		rc = err_set(e, ERR_CLOSED,
-			     "the node is shutting down; try again when it is "
-			     "back, or use another node");
+			     "the node is shutting down; "
+			     "try again when it is back, or use another node");
 	else if (c->n_unanswered == LOCAL_LINK_REQUESTS)
-		rc = err_set(e, ERR_BUSY,
-			     "the request was not sent because %d console "
-			     "requests are already waiting for this node: try "
-			     "again, or use synodctl",
-			     LOCAL_LINK_REQUESTS);
+		rc = err_set(
+			e, ERR_BUSY,
+			"the request was not sent because %d console requests are already waiting for this node: "
+			"try again, "
+			"or use synodctl",
+			LOCAL_LINK_REQUESTS);
 	else
 		c->n_unanswered++;
 	thread_unlock(&c->lock);
@@ -138,11 +139,11 @@ static int await_answer(struct call *call, int64_t until_us,
 	if (is_answered)
 		free(call);
 	if (!answer)
-		return err_set(e, has_time ? ERR_UNKNOWN_FATE : ERR_TIMEOUT,
-			       "%s; the command may or may not have run, so "
-			       "check before you retry",
-			       has_time ? "the node is shutting down"
-					: "the request timed out");
+		return err_set(
+			e, has_time ? ERR_UNKNOWN_FATE : ERR_TIMEOUT,
+			"%s; the command may or may not have run, so check before you retry",
+			has_time ? "the node is shutting down"
+				 : "the request timed out");
 	*response = answer;
 	return 0;
 }

@@ -324,8 +324,7 @@ static unsigned start_session(struct signin *s, const struct signin_request *r,
 		return auth_status_of(rc);
 	if (!rc && !is_within_limit(s, c.serial)) {
 		err_set(e, ERR_LIMIT,
-			"%s has signed in %d times in 10 minutes; try again "
-			"later",
+			"%s has signed in %d times in 10 minutes; try again later",
 			c.name, RECENT_EACH);
 		return MHD_HTTP_TOO_MANY_REQUESTS;
 	}
@@ -337,8 +336,8 @@ static unsigned start_session(struct signin *s, const struct signin_request *r,
 	if (rc || *secret)
 		return rc ? auth_status_of(rc) : 0;
 	err_set(e, why.code,
-		"could not store the session: %.380s; try again, or get a link "
-		"with `synodctl page token`, which needs no leader",
+		"could not store the session: %.380s; "
+		"try again, or get a link with `synodctl page token`, which needs no leader",
 		why.text);
 	return MHD_HTTP_SERVICE_UNAVAILABLE;
 }
@@ -372,11 +371,11 @@ static void answer_callback(struct signin *s, const struct signin_request *r,
 	put_cookie_name(url, state, name);
 	if (!oidc_login_resume(&login, value_of(r, MHD_COOKIE_KIND, name),
 			       state)) {
-		reply_page(MHD_HTTP_BAD_REQUEST,
-			   "this sign-in was not started in this browser, or "
-			   "took more than 10 minutes; allow cookies and sign "
-			   "in again",
-			   out);
+		reply_page(
+			MHD_HTTP_BAD_REQUEST,
+			"this sign-in was not started in this browser, or took more than 10 minutes; "
+			"allow cookies and sign in again",
+			out);
 		return;
 	}
 	login.redirect_url = url;
@@ -417,8 +416,8 @@ static void answer_logout(struct signin *s, const struct signin_request *r,
 	}
 	if (holder.caller.kind != CALLER_SESSION) {
 		reply_error(MHD_HTTP_BAD_REQUEST,
-			    "the token is not a console session; end an API "
-			    "token with `synodctl token revoke`",
+			    "the token is not a console session; "
+			    "end an API token with `synodctl token revoke`",
 			    out);
 		return;
 	}
@@ -481,8 +480,8 @@ enum MHD_Result signin_answer(struct signin *s,
 			    "this path requires another method", &out);
 	else if (route->needs_provider && !s->auth->oidc)
 		reply_page(MHD_HTTP_NOT_FOUND,
-			   "single sign-on is not enabled on this node; set "
-			   "oidc in the node file of every node",
+			   "single sign-on is not enabled on this node; "
+			   "set oidc in the node file of every node",
 			   &out);
 	else
 		route->answer(s, request, &out);

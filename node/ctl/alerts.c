@@ -38,18 +38,18 @@ static void judge_breaker(struct health *h, const Synod__Admin__TaskInfo *t,
 
 	h->harm = HEALTH_HARM_WAIT;
 	if (strcmp(b->state, "closed") != 0)
-		health_add(h, HEALTH_WARN, next,
-			   "%.63s: the circuit breaker of %.63s has been open "
-			   "since %s (%" PRIu32 " failure%s in a row); its "
-			   "changes are queued in the change log",
-			   t->sync, t->connection,
-			   time_text(b->since_us, since), b->n_failures,
-			   phrase_s(b->n_failures));
+		health_add(
+			h, HEALTH_WARN, next,
+			"%.63s: the circuit breaker of %.63s has been open since %s (%" PRIu32
+			" failure%s in a row); "
+			"its changes are queued in the change log",
+			t->sync, t->connection, time_text(b->since_us, since),
+			b->n_failures, phrase_s(b->n_failures));
 	else if (b->is_fallback)
-		health_add(h, HEALTH_OK, next,
-			   "%.63s: %.63s is far behind and is catching up in "
-			   "net batches",
-			   t->sync, t->connection);
+		health_add(
+			h, HEALTH_OK, next,
+			"%.63s: %.63s is far behind and is catching up in net batches",
+			t->sync, t->connection);
 }
 
 static void judge_alert(struct health *h, const char *sync,

@@ -177,8 +177,8 @@ static int finish_file(struct fetch *f, const char *partial)
 		return ctl_error(
 			f->c, e.code,
 			"check the disk, then run the command again",
-			"no backup was created, because the file failed "
-			"verification after it was written: %.*s",
+			"no backup was created, "
+			"because the file failed verification after it was written: %.*s",
 			(int)strcspn(e.text, ";"), e.text);
 	if (rename(partial, f->path))
 		return fail_file(f->c, f->path);
@@ -225,19 +225,20 @@ static int run_create(struct ctl *c)
 	struct stat st;
 
 	if (is_stream && c->world->is_out_tty)
-		return ctl_usage(c, "cannot write a backup to a terminal: name "
-				    "a file or redirect the output");
+		return ctl_usage(
+			c,
+			"cannot write a backup to a terminal: name a file or redirect the output");
 	if (!is_stream && stat(f.path, &st) == 0) {
 		if (!S_ISREG(st.st_mode))
-			return ctl_usage(c,
-					 "%.300s is not a regular file: name a "
-					 "file, or - for standard output",
-					 f.path);
+			return ctl_usage(
+				c,
+				"%.300s is not a regular file: name a file, or - for standard output",
+				f.path);
 		if (!c->options.is_force)
-			return ctl_error(c, ERR_EXISTS,
-					 "choose another name, or use --force "
-					 "to replace it",
-					 "%.300s already exists", f.path);
+			return ctl_error(
+				c, ERR_EXISTS,
+				"choose another name, or use --force to replace it",
+				"%.300s already exists", f.path);
 	}
 	if (stop_begin(&f.stop, &e))
 		return ctl_fail(c, &e, NULL);
@@ -258,12 +259,13 @@ const struct ctl_command command_backup_create = {
 	.verb = "create",
 	.args = "FILE",
 	.summary = "back up a running cluster to one file",
-	.detail = "The backup contains the definitions, the conflict journal, "
-		  "the audit log and the keys of the rows in the databases. It "
-		  "contains no secrets in clear text, and it is encrypted if "
-		  "the node has an encryption key. Use - as FILE for standard "
-		  "output. `synodd --restore FILE` creates a new cluster from "
-		  "the backup.",
+	.detail =
+		"The backup contains the definitions, the conflict journal, "
+		"the audit log and the keys of the rows in the databases. "
+		"It contains no secrets in clear text, "
+		"and it is encrypted if the node has an encryption key. "
+		"Use - as FILE for standard output. "
+		"`synodd --restore FILE` creates a new cluster from the backup.",
 	.flags = create_flags,
 	.examples = {"synodctl backup create prod.backup",
 		     "synodctl backup create - | zstd > prod.backup.zst"},
@@ -291,9 +293,10 @@ static int show_about(void *ctx, const Synod__Admin__Backup *about,
 
 	show_backup(c, c->args[0], about);
 	if (about->key_id && !c->options.ring)
-		ctl_note(c, "the backup is encrypted: without --ring this "
-			    "command detects corruption, but does not check "
-			    "that you have the key");
+		ctl_note(
+			c,
+			"the backup is encrypted: without --ring this command detects corruption, "
+			"but does not check that you have the key");
 	return 0;
 }
 
@@ -332,9 +335,9 @@ static int run_verify(struct ctl *c)
 }
 
 static const struct ctl_flag verify_flags[] = {
-	OPTION_TEXT("ring", 0, "FILE", ring,
-		    "also decrypt the backup with this key ring (same format "
-		    "as `encryption.key`)"),
+	OPTION_TEXT(
+		"ring", 0, "FILE", ring,
+		"also decrypt the backup with this key ring (same format as `encryption.key`)"),
 	{0},
 };
 
@@ -343,9 +346,10 @@ const struct ctl_command command_backup_verify = {
 	.verb = "verify",
 	.args = "FILE",
 	.summary = "check the integrity of a backup file",
-	.detail = "Reads the whole backup and prints its cluster, time and log "
-		  "index. Exits with 1 if the file is truncated or corrupt. "
-		  "Use - as FILE for standard input.",
+	.detail =
+		"Reads the whole backup and prints its cluster, time and log index. "
+		"Exits with 1 if the file is truncated or corrupt. "
+		"Use - as FILE for standard input.",
 	.flags = verify_flags,
 	.examples = {"synodctl backup verify prod.backup",
 		     "synodctl backup verify prod.backup --ring keys"},

@@ -283,9 +283,9 @@ static void put_all_members(struct bundle *b, struct ask *a)
 	}
 	for (size_t i = 0; i < a->view.n_nodes; i++)
 		if (!a->view.nodes[i].is_own)
-			note_missing(b, a->view.nodes[i].status->name,
-				     "none of the responding endpoints is this "
-				     "node");
+			note_missing(
+				b, a->view.nodes[i].status->name,
+				"none of the responding endpoints is this node");
 	put_cluster_status(b, a);
 	put_doctor_verdicts(b);
 	put_json_member(b, "versions.json", versions);
@@ -322,8 +322,8 @@ static int write_bundle(struct ctl *c, struct ask *a)
 	const bool has_failed = ferror(b.file);
 	if (fclose(b.file) || has_failed) {
 		const int rc = ctl_error(c, ERR_IO, NULL,
-					 "could not write %.200s: %s; check "
-					 "the path and its permissions",
+					 "could not write %.200s: %s; "
+					 "check the path and its permissions",
 					 path, strerror(errno));
 		unlink(path);
 		return rc;
@@ -349,8 +349,9 @@ static int run_debug_bundle(struct ctl *c)
 	struct ask a;
 
 	if (is_stream && c->world->is_out_tty)
-		return ctl_usage(c, "cannot write a bundle to a terminal: name "
-				    "a file or redirect the output");
+		return ctl_usage(
+			c,
+			"cannot write a bundle to a terminal: name a file or redirect the output");
 	int rc = ask_status(c, &a);
 
 	if (!rc && is_stream)
@@ -366,13 +367,13 @@ const struct ctl_command command_debug_bundle = {
 	.verb = "bundle",
 	.args = "FILE",
 	.summary = "write a support bundle without data or secrets",
-	.detail = "Writes a tar file with the status, doctor results, tasks, "
-		  "events, metrics, settings, definition and recent log lines "
-		  "of every endpoint that responds. It works without a leader. "
-		  "The bundle contains names (of hosts, tables and columns) "
-		  "and statistics. It contains no rows, keys, constants, "
-		  "connection options or database error messages. Use - as "
-		  "FILE for standard output.",
+	.detail =
+		"Writes a tar file with the status, doctor results, tasks, events, metrics, "
+		"settings, definition and recent log lines of every endpoint that responds. "
+		"It works without a leader. "
+		"The bundle contains names (of hosts, tables and columns) and statistics. "
+		"It contains no rows, keys, constants, connection options or database error messages. "
+		"Use - as FILE for standard output.",
 	.examples = {"synodctl debug bundle synod.tar"},
 	.risk = RISK_READ,
 	.args_max = 1,

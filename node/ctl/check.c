@@ -74,8 +74,9 @@ static int read_bounds(struct check *k, const struct bound_form *form)
 		return EXIT_USAGE;
 	if ((k->free_bytes.warn >= 0) != (k->free_bytes.crit >= 0) && o->warn &&
 	    o->crit)
-		return ctl_usage(k->c, "--warn and --crit must both be "
-				       "percentages or both be sizes");
+		return ctl_usage(
+			k->c,
+			"--warn and --crit must both be percentages or both be sizes");
 	if (o->warn && o->crit &&
 	    (is_reversed(b) || is_reversed(&k->free_bytes)))
 		return ctl_usage(
@@ -289,11 +290,11 @@ static const Synod__Supply__Supply *supply_of(struct check *k,
 	if (is_heard && n->status->supply)
 		return n->status->supply;
 	if (view_is_member(n))
-		plugin_say(&k->plugin, PLUGIN_UNKNOWN, "%s %s", n->status->name,
-			   is_heard
-				   ? "did not report: it is starting, or it or "
-				     "the queried node runs an older version"
-				   : "is unreachable");
+		plugin_say(
+			&k->plugin, PLUGIN_UNKNOWN, "%s %s", n->status->name,
+			is_heard
+				? "did not report: it is starting, or it or the queried node runs an older version"
+				: "is unreachable");
 	return NULL;
 }
 
@@ -419,18 +420,18 @@ static int check_disks(struct check *k)
 			quota_most = quota > quota_most ? quota : quota_most;
 		}
 	}
-	plugin_say(&k->plugin, PLUGIN_OK,
-		   "the fullest disk is at %.0f%%, the fullest store at %.0f%% "
-		   "of its limit",
-		   disk_most, quota_most);
+	plugin_say(
+		&k->plugin, PLUGIN_OK,
+		"the fullest disk is at %.0f%%, the fullest store at %.0f%% of its limit",
+		disk_most, quota_most);
 	return 0;
 }
 
 static int run_check_disk(struct ctl *c)
 {
-	const struct bound_form form = {AMOUNT_PERCENT, 1,
-					"a usage limit, such as 80%, or a "
-					"minimum of free space, such as 10GiB"};
+	const struct bound_form form = {
+		AMOUNT_PERCENT, 1,
+		"a usage limit, such as 80%, or a minimum of free space, such as 10GiB"};
 
 	return run_check(c, &USED_PERCENT, &form, check_disks);
 }
@@ -451,9 +452,10 @@ const struct ctl_command command_check_cluster = {
 	.verb = "cluster",
 	.args = "",
 	.summary = "monitoring check: leader and missing nodes",
-	.detail = "The thresholds are the number of nodes that may be missing; "
-		  "by default any missing node is a warning. It is critical if "
-		  "there is no leader or no node responds." CHECK_EXITS,
+	.detail =
+		"The thresholds are the number of nodes that may be missing; "
+		"by default any missing node is a warning. "
+		"It is critical if there is no leader or no node responds." CHECK_EXITS,
 	.flags = flags,
 	.examples = {"synodctl check cluster",
 		     "synodctl check cluster --warn 0 --crit 1"},
@@ -470,11 +472,11 @@ const struct ctl_command command_check_sync = {
 	.verb = "sync",
 	.args = "[NAME]",
 	.summary = "monitoring check: replication lag and errors",
-	.detail = "The thresholds are the replication lag. They default to "
-		  "`lag_warn` and `lag_crit` of a sync that has one of them in "
-		  "its `alerts`, and otherwise to 30s and 5m. Any other "
-		  "problem that `status` reports for a sync also "
-		  "counts." CHECK_EXITS,
+	.detail =
+		"The thresholds are the replication lag. "
+		"They default to `lag_warn` and `lag_crit` of a sync that has one of them in its `alerts`, "
+		"and otherwise to 30s and 5m. "
+		"Any other problem that `status` reports for a sync also counts." CHECK_EXITS,
 	.flags = flags,
 	.examples = {"synodctl check sync",
 		     "synodctl check sync stock --warn 5s --crit 1m"},
@@ -492,9 +494,9 @@ const struct ctl_command command_check_cert = {
 	.verb = "cert",
 	.args = "",
 	.summary = "monitoring check: certificate expiry",
-	.detail = "Checks the certificates in use on all nodes. The thresholds "
-		  "are the remaining validity, by default 30d and "
-		  "7d." CHECK_EXITS,
+	.detail =
+		"Checks the certificates in use on all nodes. "
+		"The thresholds are the remaining validity, by default 30d and 7d." CHECK_EXITS,
 	.flags = flags,
 	.examples = {"synodctl check cert --warn 60d --crit 2w"},
 	.risk = RISK_READ,
@@ -510,10 +512,11 @@ const struct ctl_command command_check_disk = {
 	.verb = "disk",
 	.args = "",
 	.summary = "monitoring check: disk space and storage limits",
-	.detail = "The thresholds are either the percentage of a disk or "
-		  "storage limit that may be used, by default 80% and 90%, or "
-		  "the space that must be free on each disk. It is critical if "
-		  "a store is refusing changes." CHECK_EXITS,
+	.detail =
+		"The thresholds are either the percentage of a disk or storage limit that may be used, "
+		"by default 80% and 90%, "
+		"or the space that must be free on each disk. "
+		"It is critical if a store is refusing changes." CHECK_EXITS,
 	.flags = flags,
 	.examples = {"synodctl check disk",
 		     "synodctl check disk --warn 20GiB --crit 5GiB"},

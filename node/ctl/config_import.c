@@ -178,12 +178,12 @@ static const struct ctl_flag flags[] = {
 		    "their login and the default converters"),
 	OPTION_TEXT("brokers", 0, "LIST", own[IMPORT_BROKERS].text,
 		    "Kafka's bootstrap brokers, as in k1:9092,k2:9092"),
-	OPTION_TEXTS("set", 0, "KEY=VALUE", values,
-		     "add or replace an option of the connector; may be "
-		     "repeated"),
-	OPTION_TEXT("offsets", 0, "FILE", own[IMPORT_OFFSETS].text,
-		    "the stopped connector's offsets (GET "
-		    "/connectors/NAME/offsets), to continue at its position"),
+	OPTION_TEXTS(
+		"set", 0, "KEY=VALUE", values,
+		"add or replace an option of the connector; may be repeated"),
+	OPTION_TEXT(
+		"offsets", 0, "FILE", own[IMPORT_OFFSETS].text,
+		"the stopped connector's offsets (GET /connectors/NAME/offsets), to continue at its position"),
 	{0},
 };
 
@@ -193,24 +193,23 @@ const struct ctl_command command_config_import_debezium = {
 	.args = "FILE",
 	.summary = "translate a Debezium connector, offline",
 	.detail =
-		"FILE is the connector's JSON or properties, or a Strimzi "
-		"KafkaConnector resource; - is standard input. The definition "
-		"goes to standard output. A report on standard error lists "
-		"every option as translated, not needed or not honored, and "
-		"the commands that set the secrets. The exit code is 6 if any "
-		"option is not honored. With -o json, the report is the result "
-		"and the definition is in the summary.",
+		"FILE is the connector's JSON or properties, or a Strimzi KafkaConnector resource; "
+		"- is standard input. "
+		"The definition goes to standard output. "
+		"A report on standard error lists every option as translated, not needed or not honored, "
+		"and the commands that set the secrets. "
+		"The exit code is 6 if any option is not honored. "
+		"With -o json, the report is the result and the definition is in the summary.",
 	.flags = flags,
-	.examples = {"synodctl config import-debezium shop.json --worker "
-		     "connect.properties",
-		     "synodctl config import-debezium shop.json --brokers "
-		     "k1:9092 > shop.yaml"},
+	.examples =
+		{"synodctl config import-debezium shop.json --worker connect.properties",
+		 "synodctl config import-debezium shop.json --brokers k1:9092 > shop.yaml"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "missing argument FILE: the connector's configuration",
 	.is_offline = true,
-	.without_route = "reads files on the caller's machine, whose passwords "
-			 "no node should receive",
+	.without_route =
+		"reads files on the caller's machine, whose passwords no node should receive",
 	.order = 600,
 	.api_order = 891,
 	.run = run_import,

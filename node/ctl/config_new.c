@@ -157,8 +157,9 @@ static int tick_listed(struct draft *d, const char *path)
 	int rc = config_file_load(d->c, path, &f);
 
 	if (!rc && f.len > LIMIT_CONFIG_BYTES)
-		rc = ctl_usage(d->c, "the list of tables exceeds the maximum "
-				     "size of a definition file");
+		rc = ctl_usage(
+			d->c,
+			"the list of tables exceeds the maximum size of a definition file");
 	for (const char *line = rc ? NULL : strtok_r(f.text, "\r\n", &rest);
 	     line && !rc; line = strtok_r(NULL, "\r\n", &rest))
 		rc = draft_tick(d, line);
@@ -191,14 +192,16 @@ static int put_drafted(struct draft *d)
 				 d->tables[i].pair->tables[0],
 				 d->tables[i].loss);
 	if (d->wanted.creates)
-		ctl_note(c, "some tables are missing on one side: apply this "
-			    "definition with --create");
+		ctl_note(
+			c,
+			"some tables are missing on one side: apply this definition with --create");
 	if (d->is_two_way && !d->first && !d->authority)
-		ctl_note(c,
-			 "if a key already exists on both sides, the row from "
-			 "%s wins, except in columns that have their own "
-			 "conflict rule; see --first and `config plan`",
-			 d->sides[0].name);
+		ctl_note(
+			c,
+			"if a key already exists on both sides, the row from %s wins, "
+			"except in columns that have their own conflict rule; "
+			"see --first and `config plan`",
+			d->sides[0].name);
 	return 0;
 }
 
@@ -216,8 +219,9 @@ static int run_flags(struct draft *d)
 	if (names_tables(c))
 		return put_drafted(d);
 	draft_show_tables(d);
-	ctl_note(c, "to generate the definition, add table names after the "
-		    "flags, or use --all");
+	ctl_note(
+		c,
+		"to generate the definition, add table names after the flags, or use --all");
 	return 0;
 }
 
@@ -232,9 +236,10 @@ static int run_draft(struct ctl *c, bool asks)
 		rc = asks ? draft_ask(&d) : run_flags(&d);
 	} else if (asks && rc == EXIT_ENVIRONMENT) {
 		ctl_note(c, "%s", c->failure.text);
-		ctl_note(c,
-			 "the databases cannot be inspected without a running "
-			 "node; printing a sample definition instead");
+		ctl_note(
+			c,
+			"the databases cannot be inspected without a running node; "
+			"printing a sample definition instead");
 		c->failure = (struct ctl_failure){0};
 		rc = put_definition(c, shortest);
 	}
@@ -253,12 +258,14 @@ static int run_new(struct ctl *c)
 	const int n_samples = !!o->api + !!o->template_name;
 
 	if (has_answers + n_samples + o->wants_questions + o->wants_choices > 1)
-		return ctl_usage(c, "--api, --template, --ask, --choices and "
-				    "the flags that "
-				    "describe a sync are mutually exclusive");
+		return ctl_usage(
+			c,
+			"--api, --template, --ask, "
+			"--choices and the flags that describe a sync are mutually exclusive");
 	if (has_answers && !(o->source && o->to))
-		return ctl_usage(c, "both connections are required: use --from "
-				    "NAME --to NAME");
+		return ctl_usage(
+			c,
+			"both connections are required: use --from NAME --to NAME");
 	if (o->rules.n && !names_tables(c))
 		return ctl_usage(c, "--rule requires table names or --all");
 	if (o->api)
@@ -280,9 +287,9 @@ static const struct ctl_flag flags[] = {
 		    "jira-zendesk or new-hire"),
 	OPTION_SWITCH("ask", 0, wants_questions,
 		      "run interactively even without a terminal"),
-	OPTION_SWITCH("choices", 0, wants_choices,
-		      "list the existing connections, the connection types and "
-		      "the rule presets"),
+	OPTION_SWITCH(
+		"choices", 0, wants_choices,
+		"list the existing connections, the connection types and the rule presets"),
 	OPTION_TEXT(
 		"from", 0, "NAME", source,
 		"name of the source (or first) connection, or a database URL"),
@@ -291,28 +298,30 @@ static const struct ctl_flag flags[] = {
 		"name of the target (or second) connection, or a database URL"),
 	OPTION_SWITCH("both-ways", 0, is_two_way,
 		      "replicate in both directions"),
-	OPTION_TEXTS("set", 0, "A.KEY=VALUE", values,
-		     "set option KEY of the new connection A, with JSON for a "
-		     "mapping or list; may be repeated"),
+	OPTION_TEXTS(
+		"set", 0, "A.KEY=VALUE", values,
+		"set option KEY of the new connection A, with JSON for a mapping or list; "
+		"may be repeated"),
 	OPTION_SWITCH("all", 0, is_all,
-		      "select all compatible tables; they are created on a "
-		      "side that has no tables"),
+		      "select all compatible tables; "
+		      "they are created on a side that has no tables"),
 	OPTION_TEXT("file", 'f', "FILE", file,
-		    "read table names from FILE, one per line; - is standard "
-		    "input"),
+		    "read table names from FILE, one per line; "
+		    "- is standard input"),
 	OPTION_TEXTS("rule", 0, "RULE", rules,
 		     "conflict rule for a column, as TABLE.COLUMN=EXAMPLE; "
 		     "--choices lists the presets"),
-	OPTION_TEXT("first", 0, "NAME", first,
-		    "connection whose row wins if a key already exists on both "
-		    "sides; the other row is kept in the conflict journal"),
-	OPTION_TEXT("authority", 0, "NAME", authority,
-		    "like --first, but the other row is kept in the repair "
-		    "journal"),
+	OPTION_TEXT(
+		"first", 0, "NAME", first,
+		"connection whose row wins if a key already exists on both sides; "
+		"the other row is kept in the conflict journal"),
+	OPTION_TEXT(
+		"authority", 0, "NAME", authority,
+		"like --first, but the other row is kept in the repair journal"),
 	OPTION_TEXT("sync", 0, "NAME", sync, "name of the new sync"),
-	OPTION_SWITCH("alone", 0, is_alone,
-		      "write only the new sync, without the active definition "
-		      "(useful if its databases are down)"),
+	OPTION_SWITCH(
+		"alone", 0, is_alone,
+		"write only the new sync, without the active definition (useful if its databases are down)"),
 	{0},
 };
 
@@ -345,23 +354,25 @@ const struct ctl_command command_config_new = {
 	.verb = "new",
 	.args = "[TABLE...]",
 	.summary = "create a definition file",
-	.detail = "On a terminal, this command asks for two connections, shows "
-		  "their tables side by side, writes a file with the active "
-		  "definition plus the new sync, and offers to apply it. With "
-		  "--from and --to it asks no questions: it lists the tables "
-		  "or, if you name tables, prints their definition. In both "
-		  "cases a node inspects the databases, which requires the "
-		  "admin role. The password in a URL is stored as a cluster "
-		  "secret. Otherwise it prints a sample definition for two "
-		  "SQLite files or, with --api, for a built-in API. With "
-		  "--template it prints a complete integration, in which you "
-		  "replace each FILL_IN(example) with your value.",
+	.detail =
+		"On a terminal, this command asks for two connections, "
+		"shows their tables side by side, "
+		"writes a file with the active definition plus the new sync, "
+		"and offers to apply it. "
+		"With --from and --to it asks no questions: "
+		"it lists the tables or, if you name tables, prints their definition. "
+		"In both cases a node inspects the databases, which requires the admin role. "
+		"The password in a URL is stored as a cluster secret. "
+		"Otherwise it prints a sample definition for two SQLite files or, "
+		"with --api, for a built-in API. "
+		"With --template it prints a complete integration, "
+		"in which you replace each FILL_IN(example) with your value.",
 	.flags = flags,
-	.examples = {"synodctl config new > stock.yaml",
-		     "synodctl config new --api jira > jira.yaml",
-		     "synodctl config new --from crm --to shop --both-ways",
-		     "synodctl config new --from a --to b --both-ways t --rule "
-		     "t.n=counter"},
+	.examples =
+		{"synodctl config new > stock.yaml",
+		 "synodctl config new --api jira > jira.yaml",
+		 "synodctl config new --from crm --to shop --both-ways",
+		 "synodctl config new --from a --to b --both-ways t --rule t.n=counter"},
 	.risk = RISK_READ,
 	.args_max = -1,
 	.role = ROLE_ADMIN,

@@ -116,15 +116,16 @@ static void show_replay(struct ctl *c, const Synod__Admin__DefineResponse *plan,
 		note_replayed(c, r->tables[i]);
 	history_put_notes(c, r);
 	if (plan->n_passed_over)
-		ctl_note(c,
-			 "%u conflicts were not re-evaluated: no rule decided "
-			 "them, or their table would be reloaded",
-			 plan->n_passed_over);
-	ctl_note(c,
-		 "replay: %" PRIu64 " of %" PRIu64
-		 " changes to the affected tables and %u of %u conflicts would "
-		 "have had another result",
-		 n_differing, n_changes, plan->n_otherwise, plan->n_tested);
+		ctl_note(
+			c,
+			"%u conflicts were not re-evaluated: no rule decided them, "
+			"or their table would be reloaded",
+			plan->n_passed_over);
+	ctl_note(
+		c,
+		"replay: %" PRIu64 " of %" PRIu64
+		" changes to the affected tables and %u of %u conflicts would have had another result",
+		n_differing, n_changes, plan->n_otherwise, plan->n_tested);
 	output_summary_number(o, "replay_differing", n_differing);
 	output_summary_number(o, "replay_first_index", r->first_index);
 }

@@ -35,9 +35,10 @@ static void put_consent(struct ctl *c, const Synod__Admin__LoginResponse *r)
 	c->output.width = 0;
 	output_begin(&c->output, consent_columns, N_OF(consent_columns));
 	output_row(&c->output, cells);
-	ctl_note(c, "open the URL and grant access, check that the redirect "
-		    "has the same state, then repeat this command with its "
-		    "code and the verifier");
+	ctl_note(
+		c,
+		"open the URL and grant access, check that the redirect has the same state, "
+		"then repeat this command with its code and the verifier");
 }
 
 /* These are prompts, so --quiet does not hide them. */
@@ -66,9 +67,8 @@ static int show_login(struct ctl *c, const struct config_file *file)
 	if (r->code)
 		return ctl_error(
 			c, r->code, NULL,
-			"the login is stored, but the connection test "
-			"failed: %s; check the scopes and the user's "
-			"permissions, then run synodctl connection test %s",
+			"the login is stored, but the connection test failed: %s; "
+			"check the scopes and the user's permissions, then run synodctl connection test %s",
 			r->text, c->args[0]);
 	phrase_add(text, sizeof text, "logged in; %s", r->text);
 	const struct cell cells[] = {cell_text(c->args[0]), cell_text(text)};
@@ -94,8 +94,8 @@ static int finish_login(struct ctl *c, Synod__Admin__LoginRequest *ask,
 
 	if (!rc && r->error[0])
 		rc = ctl_error(c, ERR_REFUSED, c->line,
-			       "the provider did not grant access: %s; nothing "
-			       "was stored, so run the command again",
+			       "the provider did not grant access: %s; "
+			       "nothing was stored, so run the command again",
 			       r->error);
 	ask->action = SYNOD__ADMIN__LOGIN_REQUEST__ACTION__FINISH;
 	ask->code = r->code;
@@ -151,8 +151,8 @@ static const struct ctl_flag login_flags[] = {
 	OPTION_DURATION("wait", 0, "TIME", wait_ms,
 			"how long to wait for the browser (default 10m)"),
 	OPTION_SWITCH("no-wait", 0, no_wait,
-		      "only print the consent URL and a verifier; finish with "
-		      "--code and --verifier"),
+		      "only print the consent URL and a verifier; "
+		      "finish with --code and --verifier"),
 	OPTION_TEXT(
 		"code", 0, "CODE", code,
 		"finish a login with the code from the provider's redirect"),
@@ -166,14 +166,13 @@ const struct ctl_command command_connection_login = {
 	.verb = "login",
 	.args = "NAME",
 	.summary = "grant an HTTP connection access with OAuth 2",
-	.detail = "Prints the provider's consent URL and waits for the "
-		  "browser's redirect on a loopback port. If the browser runs "
-		  "on another machine, paste the URL of its last page. The "
-		  "cluster stores the refresh token as a secret and rotates "
-		  "it. The connection's `auth` must have `login` or "
-		  "`authorize_url`. Use --file for a connection that is not "
-		  "applied yet. A new login replaces the old one, and waiting "
-		  "tasks resume by themselves.",
+	.detail =
+		"Prints the provider's consent URL and waits for the browser's redirect on a loopback port. "
+		"If the browser runs on another machine, paste the URL of its last page. "
+		"The cluster stores the refresh token as a secret and rotates it. "
+		"The connection's `auth` must have `login` or `authorize_url`. "
+		"Use --file for a connection that is not applied yet. "
+		"A new login replaces the old one, and waiting tasks resume by themselves.",
 	.flags = login_flags,
 	.examples = {"synodctl connection login crm -f synod.yaml",
 		     "synodctl connection login crm"},

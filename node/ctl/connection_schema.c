@@ -218,10 +218,11 @@ static void put_rows(const struct listing *l)
 
 		output_aside_end(o);
 		if (n > 0 && o->format != OUTPUT_JSON)
-			ctl_note(c,
-				 "the system has %zu more that the definition "
-				 "does not declare; add --all to list them",
-				 n);
+			ctl_note(
+				c,
+				"the system has %zu more that the definition does not declare; "
+				"add --all to list them",
+				n);
 	}
 	output_flush(o);
 }
@@ -282,8 +283,8 @@ static int put_yaml_only(const struct listing *l, const char *yaml)
 	if (!yaml)
 		return ctl_error(
 			l->c, ERR_NOTFOUND, NULL,
-			"no undeclared fields were found for table '%.64s', so "
-			"there is nothing to add to the definition",
+			"no undeclared fields were found for table '%.64s', "
+			"so there is nothing to add to the definition",
 			l->c->args[1]);
 	fputs(yaml, l->c->output.file);
 	output_finish(&l->c->output);
@@ -302,15 +303,16 @@ static int put_listing(const struct listing *l, const char *yaml)
 	put_rows(l);
 	if (yaml && output_is_table(&c->output))
 		fprintf(c->output.file,
-			"\nTo use undeclared fields in a sync, add their lines "
-			"to the definition:\n\n%s",
+			"\n"
+			"To use undeclared fields in a sync, add their lines to the definition:\n\n"
+			"%s",
 			yaml);
 	else if (!l->has_table && l->discovery->n_items > 0 &&
 		 output_is_table(&c->output))
 		fprintf(c->output.file,
-			"\nTo see an object's fields and the YAML that "
-			"declares "
-			"it: synodctl connection schema %s TABLE\n",
+			"\n"
+			"To see an object's fields and the YAML that declares it: "
+			"synodctl connection schema %s TABLE\n",
 			SHELL_Q(c->args[0]));
 	return 0;
 }
@@ -343,9 +345,9 @@ static int run_schema(struct ctl *c)
 }
 
 static const struct ctl_flag schema_flags[] = {
-	OPTION_SWITCH("all", 0, is_all,
-		      "list an API's undeclared objects or fields in every "
-		      "output format"),
+	OPTION_SWITCH(
+		"all", 0, is_all,
+		"list an API's undeclared objects or fields in every output format"),
 	OPTION_SWITCH("yaml", 0, is_yaml,
 		      "print only the YAML that declares the fields"),
 	{0},
@@ -365,13 +367,13 @@ const struct ctl_command command_connection_schema = {
 	.verb = "schema",
 	.args = "NAME [TABLE [COLUMN...]]",
 	.summary = "list a connection's tables or a table's columns",
-	.detail = "An HTTP API is also asked for the objects and fields that "
-		  "the definition does not declare, with their types, pick "
-		  "lists and references. For these, the command prints YAML to "
-		  "add to the connection. TABLE can be an undeclared object. "
-		  "If the API cannot be asked, the declared tables or columns "
-		  "are listed with the reason. For a MongoDB collection, the "
-		  "fields of a sample of its documents are listed.",
+	.detail =
+		"An HTTP API is also asked for the objects and fields that the definition does not declare, "
+		"with their types, pick lists and references. "
+		"For these, the command prints YAML to add to the connection. "
+		"TABLE can be an undeclared object. "
+		"If the API cannot be asked, the declared tables or columns are listed with the reason. "
+		"For a MongoDB collection, the fields of a sample of its documents are listed.",
 	.flags = schema_flags,
 	.examples = {"synodctl connection schema crm",
 		     "synodctl connection schema crm public.customer",

@@ -23,10 +23,10 @@ static void warn_of_export(struct ctl *c)
 
 	if (c->options.context && exported && c->options.endpoint == exported &&
 	    strcmp(exported, c->profile.values[PROFILE_ENDPOINT]) != 0)
-		ctl_note(c,
-			 "SYNODCTL_ENDPOINT is set and overrides the endpoint "
-			 "of context '%s'",
-			 c->profile.name);
+		ctl_note(
+			c,
+			"SYNODCTL_ENDPOINT is set and overrides the endpoint of context '%s'",
+			c->profile.name);
 }
 
 /* A script may have SYNOD_DATA for its own purposes and rely on the default. */
@@ -178,8 +178,9 @@ static int run_context_use(struct ctl *c)
 	    profile_set_default(c->args[0], &e))
 		return ctl_fail(c, &e, NULL);
 	if (getenv("SYNODCTL_ENDPOINT") || getenv("SYNODCTL_CONTEXT"))
-		ctl_note(c, "SYNODCTL_ENDPOINT or SYNODCTL_CONTEXT is set and "
-			    "overrides the default context");
+		ctl_note(
+			c,
+			"SYNODCTL_ENDPOINT or SYNODCTL_CONTEXT is set and overrides the default context");
 	return show_context(c);
 }
 
@@ -209,11 +210,12 @@ const struct ctl_command command_context_add = {
 	.verb = "add",
 	.args = "NAME",
 	.summary = "save the settings for connecting to a cluster",
-	.detail = "Saves --endpoint, --server-name, --ca, --cert and --key "
-		  "under a name, in ~/.config/synod or under XDG_CONFIG_HOME. "
-		  "Only the paths of files are stored. The first context "
-		  "becomes the default. Flags override environment variables, "
-		  "which override the context.",
+	.detail =
+		"Saves --endpoint, --server-name, --ca, --cert and --key under a name, "
+		"in ~/.config/synod or under XDG_CONFIG_HOME. "
+		"Only the paths of files are stored. "
+		"The first context becomes the default. "
+		"Flags override environment variables, which override the context.",
 	.flags = add_flags,
 	.examples = {"synodctl context add lab --endpoint ipc:///run/n1.sock"},
 	.risk = RISK_SAFE,
@@ -258,9 +260,9 @@ const struct ctl_command command_context_remove = {
 	.verb = "remove",
 	.args = "NAME",
 	.summary = "remove a saved context",
-	.detail = "The certificate files are not deleted. If you remove the "
-		  "default context, there is no default until you run `context "
-		  "use`.",
+	.detail =
+		"The certificate files are not deleted. "
+		"If you remove the default context, there is no default until you run `context use`.",
 	.examples = {"synodctl context remove lab"},
 	.risk = RISK_SAFE,
 	.args_max = 1,

@@ -21,8 +21,8 @@ static void judge_notices(struct health *h, const Synod__Admin__SyncInfo *sync)
 	char next[HEALTH_NEXT_MAX] = "", more[HEALTH_TEXT_MAX] = "";
 
 	phrase_add(next, sizeof next,
-		   "synodctl sync acknowledge %s  # after the target or its "
-		   "consumers were checked",
+		   "synodctl sync acknowledge %s  "
+		   "# after the target or its consumers were checked",
 		   SHELL_Q(sync->name));
 	if (sync->n_losses > 1)
 		phrase_add(more, sizeof more, " (sync show lists %zu more)",
@@ -42,20 +42,20 @@ static void judge_backlog(struct health *h, const char *sync,
 	phrase_add(next, sizeof next, "synodctl sync show %s", SHELL_Q(sync));
 	h->harm = HEALTH_HARM_RISK;
 	if (strcmp(b->state, "warning") == 0)
-		health_add(h, HEALTH_WARN, next,
-			   "%s: the backlog of %s is %s (limit %s); %s", sync,
-			   b->target, shown(COLUMN_BYTES, b->bytes, bytes),
-			   shown(COLUMN_BYTES, b->limit, limit),
-			   strcmp(b->at_limit, "hold") == 0
-				   ? "all capture stops if it fills the log"
-				   : "it is skipped at the limit, unless the "
-				     "target makes progress");
+		health_add(
+			h, HEALTH_WARN, next,
+			"%s: the backlog of %s is %s (limit %s); %s", sync,
+			b->target, shown(COLUMN_BYTES, b->bytes, bytes),
+			shown(COLUMN_BYTES, b->limit, limit),
+			strcmp(b->at_limit, "hold") == 0
+				? "all capture stops if it fills the log"
+				: "it is skipped at the limit, unless the target makes progress");
 	else if (strcmp(b->state, "ok") != 0)
-		health_add(h, HEALTH_WARN, next,
-			   "%s: changes for %s were skipped at the backlog "
-			   "limit; its tables are resynchronized as soon as "
-			   "they can be written",
-			   sync, b->target);
+		health_add(
+			h, HEALTH_WARN, next,
+			"%s: changes for %s were skipped at the backlog limit; "
+			"its tables are resynchronized as soon as they can be written",
+			sync, b->target);
 }
 
 static void judge_indexes(struct health *h, const Synod__Admin__SyncInfo *sync)
@@ -68,12 +68,13 @@ static void judge_indexes(struct health *h, const Synod__Admin__SyncInfo *sync)
 			table = sync->key_indexes[i]->table;
 	h->harm = HEALTH_HARM_RISK;
 	if (table)
-		health_add(h, HEALTH_WARN,
-			   "synodctl limit list  # then synodctl limit set "
-			   "state SIZE; or set key_index: false",
-			   "%s: the key index of table %s%s does not fit into "
-			   "the state, so a lost position would lose deletes",
-			   sync->name, table, n > 1 ? " and others" : "");
+		health_add(
+			h, HEALTH_WARN,
+			"synodctl limit list  # then synodctl limit set state SIZE; "
+			"or set key_index: false",
+			"%s: the key index of table %s%s does not fit into the state, "
+			"so a lost position would lose deletes",
+			sync->name, table, n > 1 ? " and others" : "");
 }
 
 static void judge_schema(struct health *h, const Synod__Admin__SyncInfo *sync,
@@ -253,9 +254,10 @@ const struct ctl_command command_sync_acknowledge = {
 	.verb = "acknowledge",
 	.args = "NAME",
 	.summary = "clear a sync's notices that changes may be missing",
-	.detail = "`status` warns about such a notice until it is "
-		  "acknowledged, and `sync show` lists them all. The command "
-		  "sends nothing to the targets.",
+	.detail =
+		"`status` warns about such a notice until it is acknowledged, "
+		"and `sync show` lists them all. "
+		"The command sends nothing to the targets.",
 	.flags = acknowledge_flags,
 	.examples = {"synodctl sync acknowledge orders",
 		     "synodctl sync acknowledge orders --table items"},

@@ -43,9 +43,9 @@ static void tell_lost(uint64_t n, char text[DLQ_TEXT_MAX])
 
 static void tell_difference(char text[DLQ_TEXT_MAX])
 {
-	phrase_add(text, DLQ_TEXT_MAX,
-		   ". The target will differ until the row is changed again or "
-		   "a repair or resynchronization rewrites it.");
+	phrase_add(
+		text, DLQ_TEXT_MAX,
+		". The target will differ until the row is changed again or a repair or resynchronization rewrites it.");
 }
 
 void dlq_loss_tell(const struct dlq_loss *loss, char text[DLQ_TEXT_MAX])

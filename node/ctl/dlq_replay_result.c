@@ -106,12 +106,12 @@ void dlq_fate_tell(struct ctl *c, const struct dlq_fate *f)
 			   found.n_refused, found.n_refused == 1 ? "" : "s",
 			   found.is_tried ? "" : " so far", found.first);
 	else
-		phrase_add(text, sizeof text, "%s",
-			   found.is_tried
-				   ? "the target accepted all replayed changes"
-				   : "the target has not applied the changes "
-				     "yet; run synodctl status to see whether "
-				     "it is paused or down");
+		phrase_add(
+			text, sizeof text, "%s",
+			found.is_tried
+				? "the target accepted all replayed changes"
+				: "the target has not applied the changes yet; "
+				  "run synodctl status to see whether it is paused or down");
 	output_summary(&c->output, "fate", json_string(fate));
 	output_summary(&c->output, "fate_text", output_string(text));
 	ctl_note(c, "%s: %s",

@@ -127,8 +127,8 @@ static int show_receipt(struct ctl *c, const Synod__Admin__EraseResponse *r)
 		return EXIT_DONE;
 	phrase_add(hint, sizeof hint, "synodctl erasure show %" PRIu64, r->id);
 	return ctl_pending(c, hint,
-			   "erasure %" PRIu64 " is recorded, but %u of its "
-			   "steps %s not finished",
+			   "erasure %" PRIu64
+			   " is recorded, but %u of its steps %s not finished",
 			   r->id, r->n_pending,
 			   r->n_pending == 1 ? "has" : "have");
 }
@@ -155,11 +155,11 @@ static int report_lost_job(struct ctl *c, const Synod__Admin__EraseRequest *r,
 				"it is safe to repeat the command");
 	phrase_add(hint, sizeof hint, "synodctl erasure show %" PRIu64,
 		   erasure_id);
-	return ctl_pending(c, hint,
-			   "erasure %" PRIu64
-			   " is recorded and continues, but has not been "
-			   "verified: %s",
-			   erasure_id, e->text);
+	return ctl_pending(
+		c, hint,
+		"erasure %" PRIu64
+		" is recorded and continues, but has not been verified: %s",
+		erasure_id, e->text);
 }
 
 /* Polls the node that sent c->response, until that is the job's result. */
@@ -223,9 +223,9 @@ static int check_erase_options(struct ctl *c)
 	const struct ctl_options *o = &c->options;
 
 	if (o->is_reapply && (!o->file || o->table || o->sync || o->keys.n))
-		return ctl_usage(c,
-				 "--reapply needs --file with the output of "
-				 "erasure export, and takes no table or key");
+		return ctl_usage(
+			c,
+			"--reapply needs --file with the output of erasure export, and takes no table or key");
 	if (!o->is_reapply && (!o->table || (!o->keys.n && !o->file)))
 		return ctl_usage(c, "specify --table, and --key or --file");
 	return 0;
@@ -243,9 +243,9 @@ static int confirm_erasure(struct ctl *c, const Synod__Admin__EraseRequest *r)
 		show_erase_report(c, plan);
 	output_put_duration(r->within_ms * 1000, within);
 	phrase_add(effect, sizeof effect,
-		   "This erases %" PRIu64 " row%s in %zu table%s, and cannot "
-		   "be undone. %s%s, the history of all tables up to now is "
-		   "deleted too.",
+		   "This erases %" PRIu64
+		   " row%s in %zu table%s, and cannot be undone. "
+		   "%s%s, the history of all tables up to now is deleted too.",
 		   plan->n_rows, phrase_s(plan->n_rows), plan->n_tables,
 		   phrase_s(plan->n_tables),
 		   r->within_ms ? "After " : "As soon as possible",
@@ -409,13 +409,15 @@ const struct ctl_command command_erase = {
 	.args = "",
 	.summary = "erase rows from all targets and from the cluster",
 	.detail =
-		"Shows a plan, deletes the rows and the rows that reference "
-		"them from every side that Synod writes, and prints a receipt. "
-		"A one-way source is not written; the plan says if it still "
-		"has the rows. The values are hidden immediately, and leave "
-		"the nodes' files with the purge, which also deletes the "
-		"earlier history of all tables. Exits with 7 if a target, or a "
-		"purge that is due, has not finished.",
+		"Shows a plan, "
+		"deletes the rows and the rows that reference them from every side that Synod writes, "
+		"and prints a receipt. "
+		"A one-way source is not written; "
+		"the plan says if it still has the rows. "
+		"The values are hidden immediately, "
+		"and leave the nodes' files with the purge, "
+		"which also deletes the earlier history of all tables. "
+		"Exits with 7 if a target, or a purge that is due, has not finished.",
 	.flags = erase_flags,
 	.examples = {"synodctl erase --table customer --key 7",
 		     "synodctl erase --table customer -f leavers.csv --dry-run",
@@ -436,10 +438,11 @@ const struct ctl_command command_erasure_show = {
 	.verb = "show",
 	.args = "[ID]",
 	.summary = "list erasures, or show the receipt of one",
-	.detail = "A receipt contains no keys or values. Systems that are not "
-		  "yet verified are checked again, which reads their tables in "
-		  "full. Exits with 7 if a target, or a purge that is due, has "
-		  "not finished.",
+	.detail =
+		"A receipt contains no keys or values. "
+		"Systems that are not yet verified are checked again, "
+		"which reads their tables in full. "
+		"Exits with 7 if a target, or a purge that is due, has not finished.",
 	.examples = {"synodctl erasure show", "synodctl erasure show 4711"},
 	.risk = RISK_READ,
 	.args_max = 1,
@@ -459,9 +462,10 @@ const struct ctl_command command_erasure_export = {
 	.verb = "export",
 	.args = "",
 	.summary = "export all erasures, to reapply them after a restore",
-	.detail = "Writes JSON Lines with digests instead of keys. After "
-		  "restoring an older backup of the cluster or of a database, "
-		  "pass the file to `erase --reapply`.",
+	.detail =
+		"Writes JSON Lines with digests instead of keys. "
+		"After restoring an older backup of the cluster or of a database, "
+		"pass the file to `erase --reapply`.",
 	.examples = {"synodctl erasure export"},
 	.risk = RISK_READ,
 	.role = ROLE_ADMIN,

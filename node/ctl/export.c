@@ -10,9 +10,10 @@ static int decide_export(struct ctl *c, bool is_accepted)
 	int rc = act_number(c, c->args[0], &body.id);
 
 	if (rc == 0 && is_accepted)
-		rc = ctl_confirm(c, "The rows that the export lacks will be "
-				    "deleted from all targets, and its held "
-				    "clearings applied.");
+		rc = ctl_confirm(
+			c,
+			"The rows that the export lacks will be deleted from all targets, "
+			"and its held clearings applied.");
 	if (rc)
 		return rc;
 	body.is_accepted = is_accepted;
@@ -35,11 +36,12 @@ const struct ctl_command command_export_accept = {
 	.verb = "accept",
 	.args = "ID",
 	.summary = "delete the rows that a held full export lacks",
-	.detail = "Synod holds the deletes of a full export that may be "
-		  "truncated, and `status` shows its ID. If more rows are "
-		  "missing by now than `status` reported, the deletes are held "
-		  "again under a new ID. If the export empties a column, those "
-		  "values are cleared too.",
+	.detail =
+		"Synod holds the deletes of a full export that may be truncated, "
+		"and `status` shows its ID. "
+		"If more rows are missing by now than `status` reported, "
+		"the deletes are held again under a new ID. "
+		"If the export empties a column, those values are cleared too.",
 	.examples = {"synodctl export accept 4711"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
@@ -58,9 +60,9 @@ const struct ctl_command command_export_reject = {
 	.verb = "reject",
 	.args = "ID",
 	.summary = "keep the rows that a held full export lacks",
-	.detail = "The export's inserts and updates stay applied, and values "
-		  "that it would clear are kept. The next "
-		  "export is compared with the targets as usual.",
+	.detail = "The export's inserts and updates stay applied, "
+		  "and values that it would clear are kept. "
+		  "The next export is compared with the targets as usual.",
 	.examples = {"synodctl export reject 4711"},
 	.risk = RISK_SAFE,
 	.args_max = 1,

@@ -130,10 +130,10 @@ find_sync(struct ctl *c, const struct overview *o, int *rc)
 	if (!s)
 		*rc = overview_no_sync(c, o, c->args[0]);
 	else if (s->is_two_way)
-		*rc = ctl_error(c, ERR_INVALID, "synodctl sync list",
-				"sync %.64s is bidirectional, and only one-way "
-				"syncs have flags",
-				s->name);
+		*rc = ctl_error(
+			c, ERR_INVALID, "synodctl sync list",
+			"sync %.64s is bidirectional, and only one-way syncs have flags",
+			s->name);
 	else if (s->n_tables && !s->tables[0]->flags)
 		*rc = ctl_error(c, ERR_REFUSED,
 				"synodctl node list  # then finish the upgrade",
@@ -156,8 +156,9 @@ static int draw_flags(struct ctl *c)
 				put_flags(&c->output, o.all->syncs[i]);
 		output_flush(&c->output);
 		if (c->output.n_rows == 0)
-			ctl_note(c, "everything is on; switch a part off with "
-				    "synodctl flag set");
+			ctl_note(
+				c,
+				"everything is on; switch a part off with synodctl flag set");
 	}
 	overview_clear(&o);
 	return rc;
@@ -178,13 +179,14 @@ const struct ctl_command command_flag_list = {
 	.verb = "list",
 	.args = "[SYNC]",
 	.summary = "show which tables, fields and keys Synod writes",
-	.detail = "Lists each table and each field that has a flag, with the "
-		  "flow that is authoritative for it. Without SYNC it lists "
-		  "the syncs in which something is off or catching up. STATE "
-		  "is `switching` until every target has reached the last "
-		  "revision, `catching up` while the table is being "
-		  "resynchronized, and then `in effect`. SHARE-BY is the key "
-		  "column whose hash decides a share.",
+	.detail =
+		"Lists each table and each field that has a flag, "
+		"with the flow that is authoritative for it. "
+		"Without SYNC it lists the syncs in which something is off or catching up. "
+		"STATE is `switching` until every target has reached the last revision, "
+		"`catching up` while the table is being resynchronized, "
+		"and then `in effect`. "
+		"SHARE-BY is the key column whose hash decides a share.",
 	.flags = list_flags,
 	.examples = {"synodctl flag list", "synodctl flag list orders --watch"},
 	.risk = RISK_READ,
@@ -271,12 +273,12 @@ static int put_owner(struct ctl *c, struct part part, const char *key)
 
 	if (f->key_field[0] &&
 	    bucket_of_text((enum value_type)f->key_type, key, &bucket, &e))
-		return ctl_error(c, ERR_INVALID,
-				 "give the value of that column alone, also if "
-				 "the key has several",
-				 "'%.64s' is not a value of key column %.64s: "
-				 "%.200s",
-				 key, f->key_field, e.text);
+		return ctl_error(
+			c, ERR_INVALID,
+			"give the value of that column alone, also if the key has several",
+			"'%.64s' is not a value of key column %.64s: "
+			"%.200s",
+			key, f->key_field, e.text);
 	const struct cell cells[] = {
 		cell_text(key),
 		f->key_field[0] ? cell_number(bucket) : cell_none(),
@@ -311,11 +313,11 @@ const struct ctl_command command_flag_owner = {
 	.verb = "owner",
 	.args = "SYNC TABLE[.FIELD] KEY...",
 	.summary = "show whether Synod or the old job writes a key",
-	.detail = "KEY is a value of the table's first key column. Its BUCKET "
-		  "is the first four bytes of the SHA-256 of its text, "
-		  "big-endian, modulo 100, and is the same in every table. "
-		  "Under a flag of N%, Synod writes the keys whose bucket is "
-		  "less than N.",
+	.detail =
+		"KEY is a value of the table's first key column. "
+		"Its BUCKET is the first four bytes of the SHA-256 of its text, big-endian, modulo 100, "
+		"and is the same in every table. "
+		"Under a flag of N%, Synod writes the keys whose bucket is less than N.",
 	.examples = {"synodctl flag owner orders customer 42 43",
 		     "synodctl flag owner orders customer.points 42 -o json"},
 	.risk = RISK_READ,
@@ -419,10 +421,10 @@ static int wait_for_effect(struct ctl *c, struct stop *stop, uint32_t table_id)
 
 	while (!is_in_effect(c, revision, table_id))
 		if (stop_wait(stop, LOOK_MS) || clock_mono_us(&clock) >= end_us)
-			return ctl_pending(c, "synodctl flag list",
-					   "the flag is set, but table %.100s "
-					   "is still switching or catching up",
-					   c->args[1]);
+			return ctl_pending(
+				c, "synodctl flag list",
+				"the flag is set, but table %.100s is still switching or catching up",
+				c->args[1]);
 	ctl_note(c, "the flag is in effect");
 	return 0;
 }
@@ -455,10 +457,11 @@ static int run_flag_set(struct ctl *c)
 	if (c->n_args < 3)
 		return ctl_usage(c, "%s", c->command->without_args);
 	if (!flag_parse(c->args[2], &off_percent))
-		return ctl_usage(c,
-				 "a flag cannot be '%.40s'; use on, off, or a "
-				 "whole percentage such as 25%%",
-				 c->args[2]);
+		return ctl_usage(
+			c,
+			"a flag cannot be '%.40s'; "
+			"use on, off, or a whole percentage such as 25%%",
+			c->args[2]);
 	int rc = overview_ask(c, OVERVIEW_EVERYONE, &o);
 	const struct part part = rc ? (struct part){0} : find_part(c, &o, &rc);
 
@@ -494,19 +497,20 @@ const struct ctl_command command_flag_set = {
 	.verb = "set",
 	.args = "SYNC TABLE[.FIELD] on|off|NN%",
 	.summary = "switch a table, a field or a share of the keys on or off",
-	.detail = "Edits `flags` in the active definition and applies it as a "
-		  "new revision, so make the same change in your definition "
-		  "file. Synod neither writes nor verifies what is off. What "
-		  "comes on is resynchronized from the source, which needs "
-		  "confirmation: rows that differ are overwritten, and rows "
-		  "that the source lacks are deleted.",
+	.detail =
+		"Edits `flags` in the active definition and applies it as a new revision, "
+		"so make the same change in your definition file. "
+		"Synod neither writes nor verifies what is off. "
+		"What comes on is resynchronized from the source, "
+		"which needs confirmation: rows that differ are overwritten, "
+		"and rows that the source lacks are deleted.",
 	.flags = set_flags,
 	.examples = {"synodctl flag set orders invoice 25% --yes",
 		     "synodctl flag set orders customer.points off --wait"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 3,
-	.without_args = "missing arguments; expected SYNC TABLE[.FIELD] "
-			"on|off|NN%",
+	.without_args =
+		"missing arguments; expected SYNC TABLE[.FIELD] on|off|NN%",
 	.role = ROLE_ADMIN,
 	.route = {.method = "POST",
 		  .path = "/syncs/{sync}/flags",

@@ -16,8 +16,8 @@ static void judge_quota(struct health *h, const Synod__Admin__NodeStatus *s,
 	uint64_t percent = (uint64_t)((double)used * 100 / (double)max);
 	(void)snprintf(
 		next, sizeof next,
-		"synodctl limit list  # then synodctl limit set %s SIZE; or "
-		"raise limits.%s in the node file, and reload",
+		"synodctl limit list  # then synodctl limit set %s SIZE; "
+		"or raise limits.%s in the node file, and reload",
 		what, what);
 	if (percent >= LIMIT_LOG_FULL_PERCENT)
 		health_add(h, HEALTH_CRITICAL, next,
@@ -46,10 +46,10 @@ static void judge_tls(struct health *h, const char *node, const char *use,
 	else
 		output_put_duration((uint64_t)left_us, left);
 	if (left_us <= 0)
-		health_add(h, HEALTH_CRITICAL, next,
-			   "%s certificate of %s has expired: new TLS "
-			   "connections to the node will fail",
-			   use, node);
+		health_add(
+			h, HEALTH_CRITICAL, next,
+			"%s certificate of %s has expired: new TLS connections to the node will fail",
+			use, node);
 	else
 		health_add(h, HEALTH_WARN, next,
 			   "%s certificate of %s expires in %s", use, node,
@@ -80,23 +80,22 @@ void health_judge_supply(struct health *h, const struct view *v,
 	if (s->supply->reload_problem[0])
 		health_add(
 			h, HEALTH_WARN,
-			"journalctl -u synodd -g reload  # on that node; fix "
-			"the error and reload again before its next restart",
-			"reloading %s failed, so it still uses its previous "
-			"configuration: %.300s",
+			"journalctl -u synodd -g reload  # on that node; "
+			"fix the error and reload again before its next restart",
+			"reloading %s failed, so it still uses its previous configuration: %.300s",
 			s->name, s->supply->reload_problem);
 	for (size_t i = 0; i < s->supply->n_stores; i++) {
 		const Synod__Supply__Store *x = s->supply->stores[i];
 		judge_quota(h, s, x->name, x->bytes, x->limit_bytes);
 		if (x->limit_bytes <
 		    (x->cluster_bytes ? x->cluster_bytes : x->file_bytes))
-			health_add(h, HEALTH_WARN,
-				   "synodctl limit list  # set that limit in "
-				   "its node file and restart it",
-				   "the %s of %s has a lower limit than "
-				   "configured: the process does not have "
-				   "enough address space",
-				   x->name, s->name);
+			health_add(
+				h, HEALTH_WARN,
+				"synodctl limit list  "
+				"# set that limit in its node file and restart it",
+				"the %s of %s has a lower limit than configured: "
+				"the process does not have enough address space",
+				x->name, s->name);
 	}
 	for (size_t i = 0; now_us && i < s->supply->n_certificates; i++) {
 		const Synod__Supply__Certificate *x =

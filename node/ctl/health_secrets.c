@@ -83,11 +83,12 @@ static void collect_node(struct groups *all, const struct view_node *n,
 		if (!s->is_failing || strcmp(s->store, store->name) != 0)
 			continue;
 		has_secret = true;
-		add_failure(all, n->status->name, s,
-			    s->problem[0]       ? s->problem
-			    : store->problem[0] ? store->problem
-						: "see secret_read_failed in "
-						  "the node's log");
+		add_failure(
+			all, n->status->name, s,
+			s->problem[0] ? s->problem
+			: store->problem[0]
+				? store->problem
+				: "see secret_read_failed in the node's log");
 	}
 	if (!has_secret && store->problem[0])
 		add_failure(all, n->status->name, NULL, store->problem);
@@ -103,10 +104,10 @@ static void judge_group(struct health *h, const struct group *g)
 			   "%s cannot read secrets: %.380s", g->nodes,
 			   g->problem);
 	else if (g->has_value)
-		health_add(h, HEALTH_WARN, next,
-			   "%s cannot refresh secret%s %s, so the last value "
-			   "stays in use: %.380s",
-			   g->nodes, plural, g->secrets, g->problem);
+		health_add(
+			h, HEALTH_WARN, next,
+			"%s cannot refresh secret%s %s, so the last value stays in use: %.380s",
+			g->nodes, plural, g->secrets, g->problem);
 	else
 		health_add(h, HEALTH_WARN, next,
 			   "%s cannot read secret%s %s: %.380s", g->nodes,

@@ -66,28 +66,28 @@ static void warn_of_zone(struct health *h, const struct view *v,
 	char next[HEALTH_NEXT_MAX] = "", pinned[HEALTH_TEXT_MAX] = "";
 
 	if (standby)
-		phrase_add(next, sizeof next,
-			   "synodctl node promote %s  # then: synodctl node "
-			   "demote %s",
-			   SHELL_Q(standby->status->name),
-			   SHELL_Q(voter->status->name));
+		phrase_add(
+			next, sizeof next,
+			"synodctl node promote %s  # then: synodctl node demote %s",
+			SHELL_Q(standby->status->name),
+			SHELL_Q(voter->status->name));
 	else
-		phrase_add(next, sizeof next,
-			   "synodctl node list  # spread the voters over at "
-			   "least three zones with synodctl node add or node "
-			   "replace");
+		phrase_add(
+			next, sizeof next,
+			"synodctl node list  "
+			"# spread the voters over at least three zones with synodctl node add or node replace");
 	if (standby &&
 	    (standby->status->is_role_pinned || voter->status->is_role_pinned))
-		phrase_add(pinned, sizeof pinned,
-			   "; Synod does not exchange %s for %s because node "
-			   "promote or node demote pinned the role of %s",
-			   voter->status->name, standby->status->name,
-			   (standby->status->is_role_pinned ? standby : voter)
-				   ->status->name);
-	health_add(h, HEALTH_WARN, next,
-		   "the cluster will lose quorum if zone %.63s fails: it has "
-		   "%zu of the %zu voters%.330s",
-		   zone, n, view_count_voters(v, false), pinned);
+		phrase_add(
+			pinned, sizeof pinned,
+			"; Synod does not exchange %s for %s because node promote or node demote pinned the role of %s",
+			voter->status->name, standby->status->name,
+			(standby->status->is_role_pinned ? standby : voter)
+				->status->name);
+	health_add(
+		h, HEALTH_WARN, next,
+		"the cluster will lose quorum if zone %.63s fails: it has %zu of the %zu voters%.330s",
+		zone, n, view_count_voters(v, false), pinned);
 }
 
 static void judge_zone(struct health *h, const struct view *v, const char *zone)
@@ -130,12 +130,14 @@ void health_judge_zones(struct health *h, const struct view *v)
 	if (!has_zones || !unlabeled[0])
 		return;
 	health_about(h, "zones");
-	health_add(h, HEALTH_OK,
-		   "synodctl node list  # set `labels: {zone: NAME}` in the "
-		   "node file and reload it; upgrade an older node first",
-		   "some members have a zone label, but not %s: the check for "
-		   "the loss of a zone is incomplete",
-		   unlabeled);
+	health_add(
+		h, HEALTH_OK,
+		"synodctl node list  "
+		"# set `labels: {zone: NAME}` in the node file and reload it; "
+		"upgrade an older node first",
+		"some members have a zone label, "
+		"but not %s: the check for the loss of a zone is incomplete",
+		unlabeled);
 }
 
 void health_judge_placement(struct health *h,
@@ -161,10 +163,10 @@ void health_judge_placement(struct health *h,
 	if (!names[0])
 		return;
 	health_about(h, "zones");
-	health_add(h, HEALTH_OK,
-		   "synodctl node list  # start or undrain a node in that "
-		   "zone, or correct the `zone` of the connection",
-		   "tasks run outside the zone of their connection because no "
-		   "node there can run them: %s",
-		   names);
+	health_add(
+		h, HEALTH_OK,
+		"synodctl node list  "
+		"# start or undrain a node in that zone, or correct the `zone` of the connection",
+		"tasks run outside the zone of their connection because no node there can run them: %s",
+		names);
 }

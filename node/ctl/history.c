@@ -165,10 +165,10 @@ static int run_history(struct ctl *c)
 
 	synod__admin__history_request__init(&request);
 	if (!c->options.table || !c->options.row)
-		return ctl_usage(c,
-				 "missing --%s: history needs a table and "
-				 "the key of a row",
-				 c->options.table ? "key" : "table");
+		return ctl_usage(
+			c,
+			"missing --%s: history needs a table and the key of a row",
+			c->options.table ? "key" : "table");
 	request.sync = ctl_text(c->options.sync);
 	request.table = ctl_text(c->options.table);
 	request.key = ctl_text(c->options.row);
@@ -188,8 +188,8 @@ static const struct ctl_flag flags[] = {
 		    "the row's key: 7, '7 EU' or 'id=7 region=EU'"),
 	OPTION_TEXT("sync", 0, "SYNC", sync,
 		    "the table's sync, if several have such a table"),
-	OPTION_COUNT("number of events to show, the newest (default 100, at "
-		     "most 1000)"),
+	OPTION_COUNT(
+		"number of events to show, the newest (default 100, at most 1000)"),
 	OPTION_REVEAL,
 	{0},
 };
@@ -208,17 +208,18 @@ const struct ctl_command command_history = {
 	.noun = "history",
 	.args = "",
 	.summary = "show what happened to one row",
-	.detail = "Reads the retained change log and lists the row's changes "
-		  "with their source, commit time and old and new values, and "
-		  "its conflicts, dead letters, repairs and restores. It also "
-		  "says how far back the log reaches, and where it may lack "
-		  "changes. Values of masked columns are withheld. Here --key "
-		  "is the row's key; give a client certificate's --key before "
-		  "the command.",
+	.detail =
+		"Reads the retained change log and lists the row's changes with their source, "
+		"commit time and old and new values, "
+		"and its conflicts, dead letters, repairs and restores. "
+		"It also says how far back the log reaches, and where it may lack changes. "
+		"Values of masked columns are withheld. "
+		"Here --key is the row's key; "
+		"give a client certificate's --key before the command.",
 	.flags = flags,
-	.examples = {"synodctl history --table customer --key 7",
-		     "synodctl history --table item --key '7 EU' --sync shop "
-		     "-o json"},
+	.examples =
+		{"synodctl history --table customer --key 7",
+		 "synodctl history --table item --key '7 EU' --sync shop -o json"},
 	.risk = RISK_READ,
 	.role = ROLE_OPERATOR,
 	.route = {.method = "GET", .path = "/history", .traits = API_WAITS},

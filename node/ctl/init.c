@@ -69,8 +69,8 @@ static int find_owner(struct setup *s)
 	if (!account)
 		return ctl_error(
 			s->c, ERR_NOTFOUND,
-			"install the package, or create the account: useradd "
-			"--system --user-group --shell /usr/sbin/nologin NAME",
+			"install the package, "
+			"or create the account: useradd --system --user-group --shell /usr/sbin/nologin NAME",
 			"user account '%.64s' does not exist on this host",
 			name);
 	if (geteuid() != 0)
@@ -86,8 +86,8 @@ static int find_owner(struct setup *s)
 
 static int read_folder(struct setup *s)
 {
-	static const char hint[] = "specify the directory that `synodctl cert "
-				   "node` created for this node";
+	static const char hint[] =
+		"specify the directory that `synodctl cert node` created for this node";
 	struct folder_path paths[PART__N];
 	struct err e = {0};
 
@@ -132,14 +132,14 @@ static int put_members(struct setup *s, struct ctl_member *self, FILE *out)
 			*self = m;
 	}
 	if (!self->address[0])
-		return ctl_usage(s->c,
-				 "the address of %.64s is unknown: list all "
-				 "nodes with --members NAME=HOST,...",
-				 s->seed.name);
+		return ctl_usage(
+			s->c,
+			"the address of %.64s is unknown: list all nodes with --members NAME=HOST,...",
+			s->seed.name);
 	if (o->is_join && n < 2)
-		return ctl_usage(s->c,
-				 "--join needs at least one other node: list "
-				 "all nodes with --members NAME=HOST,...");
+		return ctl_usage(
+			s->c,
+			"--join needs at least one other node: list all nodes with --members NAME=HOST,...");
 	return 0;
 }
 
@@ -150,8 +150,9 @@ static int put_node_file(struct setup *s, FILE *out)
 	char door[CONFIG_VALUE_TEXT_MAX];
 
 	if (o->data && (o->data[0] != '/' || strpbrk(o->data, "\"\\\n")))
-		return ctl_usage(s->c, "--data must be an absolute path "
-				       "without quotes or backslashes");
+		return ctl_usage(
+			s->c,
+			"--data must be an absolute path without quotes or backslashes");
 	fprintf(out,
 		"# You can edit this file; see man synod-node.yaml.\n"
 		"synod: 1\n"
@@ -166,10 +167,10 @@ static int put_node_file(struct setup *s, FILE *out)
 	if (rc)
 		return rc;
 	if (self.port > UINT16_MAX - DOOR_ABOVE_PORT)
-		return ctl_usage(s->c,
-				 "port %u is too high: the admin endpoint uses "
-				 "the node's port plus 10",
-				 self.port);
+		return ctl_usage(
+			s->c,
+			"port %u is too high: the admin endpoint uses the node's port plus 10",
+			self.port);
 	config_value_put_address(
 		&(struct config_address){
 			self.host, (uint16_t)(self.port + DOOR_ABOVE_PORT)},
@@ -182,8 +183,8 @@ static int put_node_file(struct setup *s, FILE *out)
 		"  ca: ca.crt\n"
 		"  cert: node.crt\n"
 		"  key: node.key\n"
-		"# Console. Port 0 picks a free port; synodctl page token "
-		"prints the link.\n"
+		"# Console. Port 0 picks a free port; "
+		"synodctl page token prints the link.\n"
 		"page:\n"
 		"  listen: 127.0.0.1:0\n",
 		o->dir && o->data ? "" : "  socket: /run/synod/admin.sock\n",
@@ -236,15 +237,15 @@ static int check_kept_file(struct setup *s)
 		return ctl_error(
 			s->c, ERR_EXISTS,
 			"check that this is the right host and directory",
-			"%.200s is for node %s in cluster %s, not for node "
-			"%.64s in cluster %.64s",
+			"%.200s is for node %s in cluster %s, not for node %.64s in cluster %.64s",
 			path, s->cfg.name, s->cfg.cluster, s->seed.name,
 			s->seed.cluster);
 	if (!s->cfg.tls.ca)
-		return ctl_error(s->c, ERR_EXISTS, hint,
-				 "%.300s has no tls section; add one, or move "
-				 "the file away and run the command again",
-				 path);
+		return ctl_error(
+			s->c, ERR_EXISTS, hint,
+			"%.300s has no tls section; "
+			"add one, or move the file away and run the command again",
+			path);
 	/* Who asked for --join must not be left with a founder. */
 	if (o->is_join && !s->cfg.must_join)
 		return ctl_error(
@@ -341,17 +342,17 @@ static int call_systemctl(struct ctl *c, const char *verb, const char *flag)
 
 	posix_spawn_file_actions_destroy(&actions);
 	if (rv)
-		return ctl_error(c, ERR_SYSTEM,
-				 "start the node under its own account: synodd "
-				 "--config " HOST_DIR "/node.yaml",
-				 "the files were written, but systemctl could "
-				 "not be run: %s",
-				 strerror(rv));
+		return ctl_error(
+			c, ERR_SYSTEM,
+			"start the node under its own account: synodd --config " HOST_DIR
+			"/node.yaml",
+			"the files were written, but systemctl could not be run: %s",
+			strerror(rv));
 	if (waitpid(pid, &status, 0) != pid || status != 0)
-		return ctl_error(c, ERR_SYSTEM, "journalctl -u synodd",
-				 "the files were written, but `systemctl %s "
-				 "synodd` failed",
-				 verb);
+		return ctl_error(
+			c, ERR_SYSTEM, "journalctl -u synodd",
+			"the files were written, but `systemctl %s synodd` failed",
+			verb);
 	return 0;
 }
 
@@ -369,10 +370,10 @@ static void say_next(struct setup *s)
 	const struct ctl_options *o = &s->c->options;
 	char address[CONFIG_VALUE_TEXT_MAX];
 
-	ctl_note(s->c,
-		 "%s contains a copy of the private key and can now be deleted "
-		 "from this host",
-		 s->from);
+	ctl_note(
+		s->c,
+		"%s contains a copy of the private key and can now be deleted from this host",
+		s->from);
 	if (o->dir)
 		ctl_note(s->c,
 			 "next: synodd --config %s (if it is already running, "
@@ -439,9 +440,9 @@ static const struct ctl_flag flags[] = {
 		"enable and start the service, or reload it if it is running"),
 	OPTION_SWITCH("join", 0, is_join,
 		      "join an existing cluster and never create a new one"),
-	OPTION_TEXT("members", 0, "NAME=HOST,...", members,
-		    "all nodes of the cluster (default: those given to `cert "
-		    "node`)"),
+	OPTION_TEXT(
+		"members", 0, "NAME=HOST,...", members,
+		"all nodes of the cluster (default: those given to `cert node`)"),
 	OPTION_TEXT("data", 0, "DIR", data,
 		    "data directory (default " HOST_DATA ")"),
 	OPTION_TEXT("dir", 0, "DIR", dir,
@@ -456,20 +457,21 @@ const struct ctl_command command_init = {
 	.noun = "init",
 	.args = "FOLDER",
 	.summary = "set up this host as a node, or renew its certificate",
-	.detail = "FOLDER is the directory that `cert node` created for this "
-		  "node. The command installs the certificates and writes the "
-		  "node file, with the correct owners and permissions. The "
-		  "admin endpoint listens on the node's port plus 10, and the "
-		  "console on the loopback interface. An existing node file is "
-		  "left unchanged. The command asks for confirmation only "
-		  "before it replaces a different key or CA certificate.",
+	.detail =
+		"FOLDER is the directory that `cert node` created for this node. "
+		"The command installs the certificates and writes the node file, "
+		"with the correct owners and permissions. "
+		"The admin endpoint listens on the node's port plus 10, "
+		"and the console on the loopback interface. "
+		"An existing node file is left unchanged. "
+		"The command asks for confirmation only before it replaces a different key or CA certificate.",
 	.flags = flags,
 	.examples = {"synodctl init n1 --start",
 		     "synodctl init n4 --join --start"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
-	.without_args = "missing argument FOLDER: the directory created by "
-			"`synodctl cert node`",
+	.without_args =
+		"missing argument FOLDER: the directory created by `synodctl cert node`",
 	.is_offline = true,
 	.without_route = "sets up the caller's machine as a node",
 	.order = 1010,

@@ -39,10 +39,10 @@ static void show_limits(struct ctl *c, const struct view *v)
 		const Synod__Supply__Supply *all = heard_supply(&v->nodes[i]);
 		const char *node = v->nodes[i].status->name;
 		if (!all)
-			ctl_note(c,
-				 "%s is unreachable or did not report its "
-				 "limits",
-				 node);
+			ctl_note(
+				c,
+				"%s is unreachable or did not report its limits",
+				node);
 		for (size_t j = 0; all && j < all->n_stores; j++) {
 			const Synod__Supply__Store *s = all->stores[j];
 			const struct cell cells[] = {
@@ -122,9 +122,9 @@ static int change_limit(struct ctl *c, uint64_t bytes)
 	if (!rc)
 		show_limits(c, &a.view);
 	if (!rc && !is_in_effect(&a.view, &body))
-		rc = ctl_pending(c, "synodctl limit list",
-				 "the limit is committed but not yet in effect "
-				 "on every node");
+		rc = ctl_pending(
+			c, "synodctl limit list",
+			"the limit is committed but not yet in effect on every node");
 	ask_clear(&a);
 	return rc;
 }
@@ -170,9 +170,10 @@ static int run_limit_set(struct ctl *c)
 		return set_age(c);
 	if (c->n_args < 2 || !amount_read(c->args[1], &a) ||
 	    a.kind != AMOUNT_BYTES || a.value < 0x1p24 || a.value > 0x1p44)
-		return ctl_usage(c, "specify log or state, and a size from "
-				    "16MiB to 16TiB; or age, log-age, "
-				    "journal-age or dlq-age, and a duration");
+		return ctl_usage(
+			c,
+			"specify log or state, and a size from 16MiB to 16TiB; "
+			"or age, log-age, journal-age or dlq-age, and a duration");
 	return change_limit(c, (uint64_t)a.value);
 }
 
@@ -208,15 +209,17 @@ const struct ctl_command command_limit_set = {
 	.args = "LIMIT VALUE",
 	.summary = "set a storage limit or a maximum age",
 	.detail =
-		"Sets the size limit of the change log or the state store on "
-		"all nodes. It overrides the node files and works even while "
-		"a store is full. A limit at which a store would be full "
-		"immediately is refused. "
-		"LIMIT is log or state for a size. For a maximum age it is "
-		"log-age (the change log and history), journal-age (conflicts, "
-		"repairs and other journals), dlq-age (dead letters), or age "
-		"for all three. Only an age needs confirmation. Undelivered "
-		"changes and open decisions never expire; `status` lists them.",
+		"Sets the size limit of the change log or the state store on all nodes. "
+		"It overrides the node files and works even while a store is full. "
+		"A limit at which a store would be full immediately is refused. "
+		"LIMIT is log or state for a size. "
+		"For a maximum age it is log-age (the change log and history), "
+		"journal-age (conflicts, repairs and other journals), "
+		"dlq-age (dead letters), "
+		"or age for all three. "
+		"Only an age needs confirmation. "
+		"Undelivered changes and open decisions never expire; "
+		"`status` lists them.",
 	.examples = {"synodctl limit set log 128GiB",
 		     "synodctl limit set age 30d",
 		     "synodctl limit set log-age 7d --yes"},

@@ -71,11 +71,11 @@ static void advise(struct ctl *c, struct change *x, const char *node_file)
 		ctl_note(c, "    %.*s", (int)len, at);
 		at += len + (at[len] != '\0');
 	}
-	ctl_note(c,
-		 "With TLS, the node needs its own certificate (synodctl cert "
-		 "node %s). Start it with an empty data directory: systemctl "
-		 "enable --now synodd",
-		 name);
+	ctl_note(
+		c,
+		"With TLS, the node needs its own certificate (synodctl cert node %s). "
+		"Start it with an empty data directory: systemctl enable --now synodd",
+		name);
 	ctl_note(c, "To cancel: synodctl node remove %s", name);
 }
 
@@ -112,27 +112,26 @@ static int finish(struct ctl *c, const struct change *x,
 	const char *role = r->is_removed && is_removal ? "none" : r->role;
 
 	if (x->role ? strcmp(role, x->role) != 0 : strcmp(role, "none") == 0)
-		return ctl_error(c, ERR_CHANGED, "synodctl events",
-				 "the membership change of %s was canceled in "
-				 "the meantime",
-				 x->wish.name);
+		return ctl_error(
+			c, ERR_CHANGED, "synodctl events",
+			"the membership change of %s was canceled in the meantime",
+			x->wish.name);
 	put_row(c, x, role, "done");
 	if (!r->is_changing && r->step[0])
 		ctl_note(c, "%s", r->step);
 	if (x->wish.action == ACTION(REPLACE) && !r->is_changing)
 		ctl_note(c, "The replacement is complete.");
 	if (is_removal || x->wish.action == ACTION(REPLACE))
-		ctl_note(c,
-			 "%s is no longer a member. If it is still running, it "
-			 "shuts down when it learns of its removal. If its "
-			 "host still exists, run systemctl disable synodd "
-			 "there and delete its "
-			 "data directory.",
-			 is_removal ? x->wish.name : x->wish.old_name);
+		ctl_note(
+			c,
+			"%s is no longer a member. "
+			"If it is still running, it shuts down when it learns of its removal. "
+			"If its host still exists, run systemctl disable synodd there and delete its data directory.",
+			is_removal ? x->wish.name : x->wish.old_name);
 	if (r->n_voters % 2 == 0)
 		ctl_note(c,
-			 "%u voters tolerate no more failures than %u; use an "
-			 "odd number of voters.",
+			 "%u voters tolerate no more failures than %u; "
+			 "use an odd number of voters.",
 			 r->n_voters, r->n_voters - 1);
 	return 0;
 }
@@ -168,19 +167,18 @@ static int await_end(struct ctl *c, struct change *x)
 		if (knows)
 			tell(c, x, r);
 		if (stop_wait(&x->stop, LOOK_MS))
-			return ctl_pending(c, hint,
-					   "interrupted; the membership change "
-					   "continues in the cluster");
+			return ctl_pending(
+				c, hint,
+				"interrupted; the membership change continues in the cluster");
 		if (now_us() - x->answered_us > AWAY_US)
 			return ctl_pending(
 				c, hint,
-				"the node stopped responding; the other nodes "
-				"continue the membership change");
+				"the node stopped responding; "
+				"the other nodes continue the membership change");
 		if ((now_us() - x->begun_us) / 1000 >= wait_ms)
 			return ctl_pending(
 				c, hint,
-				"the membership change has not finished and "
-				"continues in the cluster%s%s",
+				"the membership change has not finished and continues in the cluster%s%s",
 				x->step[0] ? ": " : "", x->step);
 	}
 }
@@ -232,8 +230,9 @@ static struct change change_of(Synod__Admin__MembersRequest__Action action,
 static int run_add(struct ctl *c)
 {
 	if (c->n_args < 2)
-		return ctl_usage(c, "missing argument HOST:PORT: the address "
-				    "at which the other nodes reach the node");
+		return ctl_usage(
+			c,
+			"missing argument HOST:PORT: the address at which the other nodes reach the node");
 	struct change x = change_of(ACTION(ADD), c->args[0], NULL);
 	x.wish.address = c->args[1];
 	x.wish.is_standby = c->options.is_standby;
@@ -244,18 +243,20 @@ static int confirm(struct ctl *c, const char *what)
 {
 	char effect[TEXT_BYTES];
 
-	snprintf(effect, sizeof(effect), "%.64s %s%s", c->args[0], what,
-		 c->options.is_force ? " With --force, the cluster may be "
-				       "unavailable until more voters are up."
-				     : "");
+	snprintf(
+		effect, sizeof(effect), "%.64s %s%s", c->args[0], what,
+		c->options.is_force
+			? " With --force, the cluster may be unavailable until more voters are up."
+			: "");
 	return ctl_confirm(c, effect);
 }
 
 static int run_remove(struct ctl *c)
 {
 	struct change x = change_of(ACTION(REMOVE), c->args[0], "none");
-	int rc = confirm(c, "will hand over its tasks, leave the cluster and "
-			    "shut down. Its data directory cannot be reused.");
+	int rc = confirm(
+		c, "will hand over its tasks, leave the cluster and shut down. "
+		   "Its data directory cannot be reused.");
 
 	return rc ? rc : run_change(c, &x);
 }
@@ -263,11 +264,13 @@ static int run_remove(struct ctl *c)
 static int run_replace(struct ctl *c)
 {
 	if (c->n_args < 3)
-		return ctl_usage(c, "missing arguments NEW and HOST:PORT: the "
-				    "name and address of the new node");
+		return ctl_usage(
+			c,
+			"missing arguments NEW and HOST:PORT: the name and address of the new node");
 	struct change x = change_of(ACTION(REPLACE), c->args[1], NULL);
-	int rc = confirm(c, "will hand over its tasks and leave the cluster "
-			    "once the new node has replaced it.");
+	int rc = confirm(
+		c,
+		"will hand over its tasks and leave the cluster once the new node has replaced it.");
 	x.wish.old_name = c->args[0];
 	x.wish.address = c->args[2];
 	return rc ? rc : run_change(c, &x);
@@ -290,30 +293,33 @@ static int run_demote(struct ctl *c)
 	return rc ? rc : run_change(c, &x);
 }
 
-#define OPTIONS_WAIT                                                           \
-	OPTION_DURATION("wait", 0, "TIME", wait_ms,                            \
-			"wait at most TIME for the change to finish (default " \
-			"10m); exit with 7 on timeout"),                       \
-		OPTION_SWITCH("no-wait", 0, no_wait,                           \
+#define OPTIONS_WAIT                                                         \
+	OPTION_DURATION(                                                     \
+		"wait", 0, "TIME", wait_ms,                                  \
+		"wait at most TIME for the change to finish (default 10m); " \
+		"exit with 7 on timeout"),                                   \
+		OPTION_SWITCH("no-wait", 0, no_wait,                         \
 			      "return as soon as the request is recorded")
 
 static const struct ctl_flag add_flags[] = {
-	OPTION_SWITCH("standby", 0, is_standby,
-		      "add it as a standby, which receives the change log and "
-		      "runs tasks but does not vote; with zone labels, it may "
-		      "replace a voter in a zone that has too many"),
+	OPTION_SWITCH(
+		"standby", 0, is_standby,
+		"add it as a standby, "
+		"which receives the change log and runs tasks but does not vote; "
+		"with zone labels, it may replace a voter in a zone that has too many"),
 	OPTIONS_WAIT,
 	{0},
 };
 
 #define OPTION_FORCE_CHANGE                                                   \
-	OPTION_SWITCH("force", 0, is_force,                                   \
-		      "proceed even if quorum would be lost or tasks cannot " \
-		      "move; the use of --force is recorded")
-#define OPTION_UNPIN_ROLE                                                     \
-	OPTION_SWITCH("unpin", 0, is_unpin,                                   \
-		      "let Synod change the role again to spread the voters " \
-		      "over zones")
+	OPTION_SWITCH(                                                        \
+		"force", 0, is_force,                                         \
+		"proceed even if quorum would be lost or tasks cannot move; " \
+		"the use of --force is recorded")
+#define OPTION_UNPIN_ROLE             \
+	OPTION_SWITCH(                \
+		"unpin", 0, is_unpin, \
+		"let Synod change the role again to spread the voters over zones")
 
 static const struct ctl_flag promote_flags[] = {
 	OPTION_UNPIN_ROLE, OPTIONS_WAIT, {0}};
@@ -329,10 +335,10 @@ const struct ctl_command command_node_add = {
 	.verb = "add",
 	.args = "NAME HOST:PORT",
 	.summary = "add a node, or change a member's address",
-	.detail = "The new node first receives the change log and becomes a "
-		  "voter when it has caught up. Start it with an empty data "
-		  "directory, before or after you run this command. To cancel, "
-		  "run `node remove`.",
+	.detail =
+		"The new node first receives the change log and becomes a voter when it has caught up. "
+		"Start it with an empty data directory, before or after you run this command. "
+		"To cancel, run `node remove`.",
 	.flags = add_flags,
 	.examples = {"synodctl node add n4 10.0.0.4:7400",
 		     "synodctl node add n5 db5:7400 --standby --no-wait"},
@@ -352,8 +358,8 @@ const struct ctl_command command_node_remove = {
 	.args = "NAME",
 	.summary = "remove a node from the cluster permanently",
 	.detail = "The node's tasks and leadership move to other nodes first. "
-		  "The node does not have to be running; if it is, it shuts "
-		  "down with exit code 78.",
+		  "The node does not have to be running; "
+		  "if it is, it shuts down with exit code 78.",
 	.flags = leave_flags,
 	.examples = {"synodctl node remove n3",
 		     "synodctl node remove n3 --yes"},
@@ -372,9 +378,10 @@ const struct ctl_command command_node_replace = {
 	.verb = "replace",
 	.args = "OLD NEW HOST:PORT",
 	.summary = "replace a member with a new node",
-	.detail = "OLD is removed only after NEW has taken over its role. OLD "
-		  "does not have to be running, so this also replaces a dead "
-		  "node. To cancel, run `node remove NEW`.",
+	.detail =
+		"OLD is removed only after NEW has taken over its role. "
+		"OLD does not have to be running, so this also replaces a dead node. "
+		"To cancel, run `node remove NEW`.",
 	.flags = leave_flags,
 	.examples = {"synodctl node replace n1 n4 10.0.0.4:7400"},
 	.risk = RISK_DISRUPTIVE,
@@ -394,9 +401,9 @@ const struct ctl_command command_node_promote = {
 	.verb = "promote",
 	.args = "NAME",
 	.summary = "promote a standby to voter",
-	.detail = "The standby becomes a voter once it is running and has "
-		  "caught up with the leader. The role is pinned: Synod does "
-		  "not demote the node to spread the voters over zones.",
+	.detail =
+		"The standby becomes a voter once it is running and has caught up with the leader. "
+		"The role is pinned: Synod does not demote the node to spread the voters over zones.",
 	.flags = promote_flags,
 	.examples = {"synodctl node promote n4"},
 	.risk = RISK_SAFE,
@@ -416,10 +423,10 @@ const struct ctl_command command_node_demote = {
 	.verb = "demote",
 	.args = "NAME",
 	.summary = "demote a voter to standby",
-	.detail = "A standby receives the change log and runs tasks. It does "
-		  "not count toward the quorum and never becomes the leader. "
-		  "The role is pinned: Synod does not promote the node to "
-		  "spread the voters over zones.",
+	.detail =
+		"A standby receives the change log and runs tasks. "
+		"It does not count toward the quorum and never becomes the leader. "
+		"The role is pinned: Synod does not promote the node to spread the voters over zones.",
 	.flags = demote_flags,
 	.examples = {"synodctl node demote n4 --yes"},
 	.risk = RISK_DISRUPTIVE,

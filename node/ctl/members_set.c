@@ -57,10 +57,9 @@ static int read_list(struct ctl *c, struct job *j)
 		if (rc)
 			return rc;
 		if (!m->address[0])
-			return ctl_usage(c,
-					 "%.64s has no address; write "
-					 "NAME=HOST:PORT",
-					 m->name);
+			return ctl_usage(
+				c, "%.64s has no address; write NAME=HOST:PORT",
+				m->name);
 		if (is_wanted(j, m->name))
 			return ctl_usage(c, "%.64s is listed twice", m->name);
 		j->n_wanted++;
@@ -239,14 +238,14 @@ static int confirm(struct ctl *c, const struct job *j,
 				   text[0] ? ", " : "", name);
 	}
 	if (!n_staying && c->options.no_add)
-		return ctl_error(c, ERR_REFUSED, "synodctl node list",
-				 "none of the listed nodes is a member, so "
-				 "--no-add would remove every member");
+		return ctl_error(
+			c, ERR_REFUSED, "synodctl node list",
+			"none of the listed nodes is a member, so --no-add would remove every member");
 	if (!text[0])
 		return 0;
 	phrase_add(text, sizeof(text),
-		   " will be removed from the cluster and shut down. A removed "
-		   "node's data directory cannot be reused.");
+		   " will be removed from the cluster and shut down. "
+		   "A removed node's data directory cannot be reused.");
 	return ctl_confirm(c, text);
 }
 
@@ -330,8 +329,8 @@ static int run_round(struct ctl *c, struct job *j)
 
 static int converge(struct ctl *c, struct job *j)
 {
-	static const char hint[] = "synodctl status  # then run this command "
-				   "again to continue";
+	static const char hint[] =
+		"synodctl status  # then run this command again to continue";
 	const int64_t wait_ms =
 		c->options.wait_ms ? c->options.wait_ms : WAIT_MS;
 	struct clock clock = clock_system();
@@ -344,9 +343,10 @@ static int converge(struct ctl *c, struct job *j)
 			return rc;
 		if (stop_wait(&j->stop,
 			      rc == ROUND_RETRY ? RETRY_MS : ROUND_MS))
-			return ctl_pending(c, hint,
-					   "interrupted; the cluster completes "
-					   "only the change in progress");
+			return ctl_pending(
+				c, hint,
+				"interrupted; "
+				"the cluster completes only the change in progress");
 		if ((clock_mono_us(&clock) - begun_us) / 1000 >= wait_ms)
 			return ctl_pending(
 				c, hint,
@@ -374,9 +374,10 @@ static int run_set(struct ctl *c)
 static const struct ctl_flag set_flags[] = {
 	OPTION_SWITCH("no-add", 0, no_add,
 		      "only remove the members that are not listed"),
-	OPTION_DURATION("wait", 0, "TIME", wait_ms,
-			"wait at most TIME for the cluster and for all changes "
-			"(default 10m); exit with 7 on timeout"),
+	OPTION_DURATION(
+		"wait", 0, "TIME", wait_ms,
+		"wait at most TIME for the cluster and for all changes (default 10m); "
+		"exit with 7 on timeout"),
 	{0},
 };
 
@@ -385,12 +386,13 @@ const struct ctl_command command_node_set = {
 	.verb = "set",
 	.args = "NAME=HOST:PORT...",
 	.summary = "add and remove nodes until the members match a list",
-	.detail = "Adds the listed nodes that are not members, and then "
-		  "removes the members that are not listed, one at a time and "
-		  "never at the cost of the quorum. It cancels a change in "
-		  "progress that contradicts the list, and waits while the "
-		  "cluster is unreachable. Members that stay keep their "
-		  "address and role. The command is safe to repeat.",
+	.detail = "Adds the listed nodes that are not members, "
+		  "and then removes the members that are not listed, "
+		  "one at a time and never at the cost of the quorum. "
+		  "It cancels a change in progress that contradicts the list, "
+		  "and waits while the cluster is unreachable. "
+		  "Members that stay keep their address and role. "
+		  "The command is safe to repeat.",
 	.flags = set_flags,
 	.examples = {"synodctl node set n1=db1:7400 n2=db2:7400 n4=db4:7400"},
 	.risk = RISK_DISRUPTIVE,

@@ -347,8 +347,8 @@ static void print_setup_step(struct summary *s, enum urgency urgency,
 {
 	static const char *const steps[] = {
 		[URGENCY_BLOCKING] = "Print the setup script and run it:",
-		[URGENCY_KEYS] = ("Before applications write to more than one "
-				  "side, run the setup script:"),
+		[URGENCY_KEYS] =
+			("Before applications write to more than one side, run the setup script:"),
 		[URGENCY_OPTIONAL] =
 			"Optionally, print the setup script and run it:",
 	};

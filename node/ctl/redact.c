@@ -16,9 +16,7 @@ static const struct {
 } ALLOWED[] = {
 	{"admin.StatusResponse", "cluster cluster_id"},
 	{"admin.NodeStatus",
-	 "name address role state durability version data "
-	 "own_address recorded_address "
-	 "file_adds file_lacks shunned_by unresolved change"},
+	 "name address role state durability version data own_address recorded_address file_adds file_lacks shunned_by unresolved change"},
 	{"supply.Supply", ""},
 	{"supply.Store", "name"},
 	{"supply.Certificate", "use"},
@@ -34,8 +32,7 @@ static const struct {
 	{"admin.TableProgress", "connection state"},
 	{"admin.WaitingColumn", "name connection table lacking"},
 	{"admin.TaskInfo",
-	 "name kind sync connection node state table_healing phase "
-	 "pinned_node"},
+	 "name kind sync connection node state table_healing phase pinned_node"},
 	{"admin.ConnectionInfo", "name type unreachable_from syncs"},
 	{"definition.Definition", ""},
 	{"definition.Connection", "name type list"},
@@ -62,9 +59,7 @@ static const struct {
 };
 
 static const char LABELS[] =
-	"action at command connection kind le lmdb nng peer "
-	"phase queue raft reason result "
-	"role rule side stage state store sync table task version";
+	"action at command connection kind le lmdb nng peer phase queue raft reason result role rule side stage state store sync table task version";
 
 static bool has_word(const char *list, const char *word, size_t len)
 {

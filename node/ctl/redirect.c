@@ -103,9 +103,10 @@ static void read_pasted(struct redirect *r)
 			*end = '\0';
 		if (s->line[strspn(s->line, " \r")] &&
 		    !take_redirect(r, s->line))
-			ctl_note(r->ctl,
-				 "that URL is not from this login; paste the "
-				 "whole URL, with its code and state");
+			ctl_note(
+				r->ctl,
+				"that URL is not from this login; "
+				"paste the whole URL, with its code and state");
 		s->len -= len;
 		memmove(s->line, s->line + len, s->len + 1);
 	}
@@ -131,14 +132,14 @@ static void read_peer(struct redirect *r, struct redirect_source *s)
 	s->line[strcspn(s->line, "\r\n")] = '\0';
 	const bool is_ours = take_redirect(r, s->line);
 
-	phrase_add(response, sizeof response,
-		   "HTTP/1.1 %s\r\nContent-Type: text/plain\r\n"
-		   "Cache-Control: no-store\r\nConnection: close\r\n\r\n%s\n",
-		   is_ours ? "200 OK" : "400 Bad Request",
-		   is_ours ? "You can close this page. The result is in the "
-			     "terminal."
-			   : "This is not the login that synodctl is waiting "
-			     "for. Open the URL that it printed.");
+	phrase_add(
+		response, sizeof response,
+		"HTTP/1.1 %s\r\nContent-Type: text/plain\r\n"
+		"Cache-Control: no-store\r\nConnection: close\r\n\r\n%s\n",
+		is_ours ? "200 OK" : "400 Bad Request",
+		is_ours ? "You can close this page. The result is in the terminal."
+			: "This is not the login that synodctl is waiting for. "
+			  "Open the URL that it printed.");
 	(void)send(s->fd, response, strlen(response), MSG_NOSIGNAL);
 	close_peer(s);
 }
@@ -253,8 +254,8 @@ int redirect_wait(struct redirect *r, int64_t wait_ms)
 		if (left_ms <= 0)
 			return ctl_error(
 				r->ctl, ERR_REFUSED, r->ctl->line,
-				"access was not granted within --wait; nothing "
-				"was stored, so run the command again");
+				"access was not granted within --wait; "
+				"nothing was stored, so run the command again");
 		poll_sources(r, left_ms < POLL_MAX_MS ? (int)left_ms
 						      : POLL_MAX_MS);
 	}

@@ -187,10 +187,11 @@ static int judge_snapshot(struct waiter *w)
 	if (w->known)
 		put_snapshots(w->c, w->known->snapshot);
 	if (!w->known || (w->wait_ms && find_pending(w)))
-		return ctl_pending(w->c, w->hint,
-				   "snapshot %" PRIu64 " has not finished and "
-				   "continues in the cluster",
-				   w->id);
+		return ctl_pending(
+			w->c, w->hint,
+			"snapshot %" PRIu64
+			" has not finished and continues in the cluster",
+			w->id);
 	for (size_t i = 0; i < w->known->snapshot->n_snapshots; i++) {
 		const Synod__Admin__SnapshotInfo *s =
 			w->known->snapshot->snapshots[i];
@@ -204,8 +205,7 @@ static int judge_snapshot(struct waiter *w)
 	}
 	if (!w->wait_ms && find_pending(w))
 		ctl_note(w->c,
-			 "the snapshot runs in the cluster; to follow "
-			 "it: %s",
+			 "the snapshot runs in the cluster; to follow it: %s",
 			 w->hint);
 	return EXIT_DONE;
 }
@@ -269,19 +269,18 @@ static int run_sync_snapshot(struct ctl *c)
 
 static const struct ctl_flag start_flags[] = {
 	OPTION_TEXTS("table", 0, "T", tables,
-		     "table to read; repeat it for more, which are read in "
-		     "that order"),
-	OPTION_TEXTS("where", 0, "CONDITION", wheres,
-		     "only rows that match; once for all tables, or once for "
-		     "each"),
+		     "table to read; "
+		     "repeat it for more, which are read in that order"),
+	OPTION_TEXTS(
+		"where", 0, "CONDITION", wheres,
+		"only rows that match; once for all tables, or once for each"),
 	OPTION_TEXT("to", 0, "TARGET", to,
 		    "the target that gets the rows, if the sync has several"),
 	{.name = "wait",
 	 .kind = FLAG_AGE,
 	 .value = "TIME",
 	 .preset = "24h",
-	 .doc = "wait until the target has the rows, for at most TIME (default "
-		"24h)",
+	 .doc = "wait until the target has the rows, for at most TIME (default 24h)",
 	 .offset = OPTION_AT(wait_ms)},
 	{0},
 };
@@ -292,16 +291,16 @@ const struct ctl_command command_sync_snapshot = {
 	.args = "NAME",
 	.summary = "send the current rows of tables to a target again",
 	.detail =
-		"Starts an incremental snapshot of one-way tables that have a "
-		"key, and prints its ID. Changes keep flowing, and a row "
-		"never replaces a newer change. The snapshot deletes nothing. "
-		"It runs in the cluster, so it survives a failover and "
-		"continues after Ctrl-C. With --wait, the exit codes are "
-		"those of `snapshot wait`.",
+		"Starts an incremental snapshot of one-way tables that have a key, "
+		"and prints its ID. "
+		"Changes keep flowing, and a row never replaces a newer change. "
+		"The snapshot deletes nothing. "
+		"It runs in the cluster, so it survives a failover and continues after Ctrl-C. "
+		"With --wait, the exit codes are those of `snapshot wait`.",
 	.flags = start_flags,
-	.examples = {"synodctl sync snapshot shop --table orders --wait",
-		     ("synodctl sync snapshot shop --table orders --where "
-		      "\"id < 5000\"")},
+	.examples =
+		{"synodctl sync snapshot shop --table orders --wait",
+		 ("synodctl sync snapshot shop --table orders --where \"id < 5000\"")},
 	.risk = RISK_SAFE,
 	.args_max = 1,
 	.without_args = "missing argument NAME; see synodctl sync list",
@@ -342,8 +341,9 @@ const struct ctl_command command_snapshot_list = {
 	.verb = "list",
 	.args = "[SYNC]",
 	.summary = "list incremental snapshots and their progress",
-	.detail = "Shows one line for each table of a `sync snapshot`, oldest "
-		  "first. The last 200 that have ended are kept.",
+	.detail =
+		"Shows one line for each table of a `sync snapshot`, oldest first. "
+		"The last 200 that have ended are kept.",
 	.examples = {"synodctl snapshot list", "synodctl snapshot list shop"},
 	.risk = RISK_READ,
 	.args_max = 1,
@@ -391,8 +391,9 @@ const struct ctl_command command_snapshot_wait = {
 	.verb = "wait",
 	.args = "ID",
 	.summary = "wait until the target has all rows of a snapshot",
-	.detail = "Exits with 0 when it has, 1 if the snapshot failed or was "
-		  "cancelled, and 7 if the wait timed out or was interrupted.",
+	.detail =
+		"Exits with 0 when it has, 1 if the snapshot failed or was cancelled, "
+		"and 7 if the wait timed out or was interrupted.",
 	.flags = wait_flags,
 	.examples = {"synodctl snapshot wait 4711"},
 	.risk = RISK_READ,

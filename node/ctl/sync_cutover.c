@@ -76,10 +76,10 @@ static int catch_up(struct cutover *x)
 		}
 		if (stop_wait(&x->stop, POLL_MS) ||
 		    clock_mono_us(&clock) >= end_us)
-			return ctl_pending(c, "synodctl status",
-					   "the cutover is incomplete; it was "
-					   "waiting for %s",
-					   r->waits_for);
+			return ctl_pending(
+				c, "synodctl status",
+				"the cutover is incomplete; it was waiting for %s",
+				r->waits_for);
 		if (n >= NOTE_AFTER_POLLS &&
 		    strncmp(noted, r->waits_for, sizeof noted - 1) != 0) {
 			(void)snprintf(noted, sizeof noted, "%s", r->waits_for);
@@ -198,8 +198,8 @@ static int reverse(struct cutover *x)
 	if (rc)
 		return rc;
 	ctl_note(x->c,
-		 "%s now replicates from %s to %s; update your definition file "
-		 "from `synodctl config export`",
+		 "%s now replicates from %s to %s; "
+		 "update your definition file from `synodctl config export`",
 		 x->body.sync, x->result->cutover->target,
 		 x->result->cutover->source);
 	/* Without a load, nothing may be written before the capture runs. */
@@ -226,10 +226,8 @@ static int check_reversal(struct cutover *x)
 		if (strcmp(d->class_name, "check failed") == 0)
 			rc = ctl_error(
 				c, ERR_REFUSED,
-				"swap `from` and `to` in a copy of the "
-				"definition, and run the script of `synodctl "
-				"connection setup NAME --sql -f COPY` for both "
-				"connections",
+				"swap `from` and `to` in a copy of the definition, "
+				"and run the script of `synodctl connection setup NAME --sql -f COPY` for both connections",
 				"the sync cannot be reversed yet: %s: %s",
 				d->what, d->text);
 		else if (strcmp(d->class_name, "warning") == 0)
@@ -249,11 +247,11 @@ static int confirm(struct cutover *x)
 		return rc;
 	x->result = ctl_take_response(x->c);
 	rc = check_reversal(x);
-	phrase_add(effect, sizeof effect,
-		   "Sync %s will be reversed: changes of %s will be written to "
-		   "%s.",
-		   x->body.sync, x->result->cutover->target,
-		   x->result->cutover->source);
+	phrase_add(
+		effect, sizeof effect,
+		"Sync %s will be reversed: changes of %s will be written to %s.",
+		x->body.sync, x->result->cutover->target,
+		x->result->cutover->source);
 	return rc ? rc : ctl_confirm(x->c, effect);
 }
 
@@ -272,11 +270,12 @@ static void show_result(struct ctl *c, const Synod__Admin__CutoverResponse *r)
 							cell_text(item->text)});
 	}
 	output_flush(&c->output);
-	ctl_note(c, "%s%s; users and grants are not replicated",
-		 n_missing ? "review the missing objects, and then start the "
-			     "applications on "
-			   : "the applications can start on ",
-		 r->target);
+	ctl_note(
+		c, "%s%s; users and grants are not replicated",
+		n_missing
+			? "review the missing objects, and then start the applications on "
+			: "the applications can start on ",
+		r->target);
 }
 
 static int run_steps(struct cutover *x)
@@ -336,8 +335,8 @@ static const struct ctl_flag flags[] = {
 	OPTION_SWITCH("reverse", 0, is_reverse,
 		      "then replicate from the new database to the old one"),
 	OPTION_DURATION("wait", 0, "TIME", wait_ms,
-			"wait at most TIME for the backlog (default 10m); exit "
-			"with 7 on timeout"),
+			"wait at most TIME for the backlog (default 10m); "
+			"exit with 7 on timeout"),
 	{0},
 };
 
@@ -346,13 +345,15 @@ const struct ctl_command command_sync_cutover = {
 	.verb = "cutover",
 	.args = "NAME",
 	.summary = "prepare a sync's target to replace its source",
-	.detail = "Stop the applications first. The command waits for the "
-		  "backlog and for index builds, compares all rows, advances "
-		  "the target's sequences, and lists the objects that the "
-		  "target lacks. It fails if the source is written meanwhile "
-		  "or if rows differ, and can then be run again. With "
-		  "--reverse it asks for confirmation, and applies a revision "
-		  "that swaps `from` and `to`.",
+	.detail =
+		"Stop the applications first. "
+		"The command waits for the backlog and for index builds, compares all rows, "
+		"advances the target's sequences, "
+		"and lists the objects that the target lacks. "
+		"It fails if the source is written meanwhile or if rows differ, "
+		"and can then be run again. "
+		"With --reverse it asks for confirmation, "
+		"and applies a revision that swaps `from` and `to`.",
 	.flags = flags,
 	.examples = {"synodctl sync cutover move",
 		     "synodctl sync cutover move --reverse --yes"},

@@ -31,16 +31,16 @@ static void describe_shortfalls(const Synod__Admin__ModeInfo *m,
 	char names[NAMES_MAX] = "";
 
 	list_targets(m->incomplete, m->n_incomplete, names);
-	phrase_add(text, MODE_TEXT_MAX,
-		   "; writing has stopped, but %s may lack earlier changes "
-		   "because %s%s%s; run the old job in full, not incrementally",
-		   names,
-		   m->has_unwritten_letters ? "dead letters were not written"
-					    : "",
-		   m->has_unwritten_letters && m->has_canceled_resync ? " and "
-								      : "",
-		   m->has_canceled_resync ? "a resynchronization was canceled"
-					  : "");
+	phrase_add(
+		text, MODE_TEXT_MAX,
+		"; writing has stopped, but %s may lack earlier changes because %s%s%s; "
+		"run the old job in full, not incrementally",
+		names,
+		m->has_unwritten_letters ? "dead letters were not written" : "",
+		m->has_unwritten_letters && m->has_canceled_resync ? " and "
+								   : "",
+		m->has_canceled_resync ? "a resynchronization was canceled"
+				       : "");
 }
 
 static void describe_mode(const Synod__Admin__ModeInfo *m,
@@ -60,10 +60,11 @@ static void describe_mode(const Synod__Admin__ModeInfo *m,
 	else if (m->n_incomplete)
 		describe_shortfalls(m, text);
 	else if (m->is_shadow && m->has_switched)
-		phrase_add(text, MODE_TEXT_MAX,
-			   "; writing has stopped, and the switch is complete: "
-			   "all earlier changes are written, and the old job "
-			   "may run again");
+		phrase_add(
+			text, MODE_TEXT_MAX,
+			"; writing has stopped, "
+			"and the switch is complete: all earlier changes are written, "
+			"and the old job may run again");
 	else if (m->is_shadow)
 		phrase_add(text, MODE_TEXT_MAX, "; nothing is written");
 	else if (m->n_pending)

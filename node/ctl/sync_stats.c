@@ -60,11 +60,11 @@ const struct ctl_command command_sync_stats = {
 	.verb = "stats",
 	.args = "NAME",
 	.summary = "show the lag and throughput of a sync over time",
-	.detail = "Prints the highest lag and the mean rate of applied changes "
-		  "for each interval: 2 seconds for a period of up to 15 "
-		  "minutes, 10 seconds for up to an hour, and otherwise 2 "
-		  "minutes. Each node that has a `page` section keeps this "
-		  "history in memory, from its own start.",
+	.detail =
+		"Prints the highest lag and the mean rate of applied changes for each interval: "
+		"2 seconds for a period of up to 15 minutes, 10 seconds for up to an hour, "
+		"and otherwise 2 minutes. "
+		"Each node that has a `page` section keeps this history in memory, from its own start.",
 	.flags = flags,
 	.examples = {"synodctl sync stats stock",
 		     "synodctl sync stats stock --since 24h -o csv"},

@@ -106,8 +106,9 @@ static int run_sync_tap(struct ctl *c)
 	if (c->n_args == 0)
 		return ctl_usage(c, "missing argument NAME: the sync to watch");
 	if (c->output.format == OUTPUT_JSON && !c->options.count)
-		return ctl_usage(c, "-o json needs --count: use -o jsonl to "
-				    "watch until Ctrl-C");
+		return ctl_usage(
+			c,
+			"-o json needs --count: use -o jsonl to watch until Ctrl-C");
 	if (stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
 	const int rc = follow_tap(c, &stop);
@@ -131,15 +132,15 @@ const struct ctl_command command_sync_tap = {
 	.args = "NAME",
 	.summary = "show changes live, with the result on each side",
 	.detail =
-		"Prints each change once, when its targets have dealt with it "
-		"or after two seconds. A result is applied, pending, dead "
-		"letter ID, lost conflict ID, filtered (by `holds` or "
-		"`deletes: keep`), removed (the row left the side's `holds`), "
-		"shadow, flag off, paused, or not sent (the side has the row "
-		"already). Rows that `where` excludes are not captured, and "
-		"are not shown. Values of masked columns are withheld. Here "
-		"--key is the row's key; give a client certificate's --key "
-		"before the command.",
+		"Prints each change once, when its targets have dealt with it or after two seconds. "
+		"A result is applied, pending, dead letter ID, lost conflict ID, "
+		"filtered (by `holds` or `deletes: keep`), "
+		"removed (the row left the side's `holds`), shadow, flag off, paused, "
+		"or not sent (the side has the row already). "
+		"Rows that `where` excludes are not captured, and are not shown. "
+		"Values of masked columns are withheld. "
+		"Here --key is the row's key; "
+		"give a client certificate's --key before the command.",
 	.flags = flags,
 	.examples = {"synodctl sync tap shop",
 		     "synodctl sync tap shop --table item --key 7 -o jsonl"},

@@ -164,9 +164,8 @@ static int parse_moment(const char *text, int64_t now_us, int days_ago,
 	if (!is_civil || (!is_local && !read_zone_offset(&t, &offset_s)))
 		return err_set(
 			e, ERR_INVALID,
-			"'%.64s' is not a time; write it as "
-			"2026-12-29T14:05:00Z, '2026-12-29 14:05' (local "
-			"time) or '2h ago'",
+			"'%.64s' is not a time; "
+			"write it as 2026-12-29T14:05:00Z, '2026-12-29 14:05' (local time) or '2h ago'",
 			text);
 	const int64_t local_s = calendar_days(&t.date) * DAY_S + t.second;
 	const int n = is_local ? find_local_offset(local_s, &offset_s) : 1;
@@ -174,8 +173,8 @@ static int parse_moment(const char *text, int64_t now_us, int days_ago,
 	if (n != 1)
 		return err_set(
 			e, ERR_INVALID,
-			"local time '%.64s' %s because the clocks were "
-			"changed; add the offset from UTC, such as +01:00",
+			"local time '%.64s' %s because the clocks were changed; "
+			"add the offset from UTC, such as +01:00",
 			text, n ? "occurred twice" : "did not occur");
 	*out_us = (local_s - offset_s) * CALENDAR_SECOND_US + t.fraction_us;
 	return 0;

@@ -15,8 +15,8 @@ static void fail_statement(struct define_plan *p, struct define_create *of,
 {
 	struct define_change *change =
 		line_add(p, LINE_FAILED, of_connection(of->connection->name),
-			 "%s: could not create the table; its owner can create "
-			 "it manually: %s",
+			 "%s: could not create the table; "
+			 "its owner can create it manually: %s",
 			 of->table, why);
 
 	of->failure = arena_strdup(&p->arena, why);

@@ -100,8 +100,7 @@ static const char *drop_if_unknown(const struct asof *a, size_t field,
 	else if (is_large && !cargo_is(source, target)) {
 		if (!has_other_form(a, field))
 			return NULL;
-		doubt = "the change log has only the fingerprint of a large "
-			"value of this version";
+		doubt = "the change log has only the fingerprint of a large value of this version";
 	}
 	*source = *target = (struct value){.state = VALUE_ABSENT};
 	return doubt;
@@ -283,8 +282,7 @@ static char *note_other_version(struct asof *a, const struct asof_row *row,
 		if (seems_equal(a, row, i))
 			(void)snprintf(
 				note, sizeof note,
-				"newer than the run: the source got this "
-				"version at %s",
+				"newer than the run: the source got this version at %s",
 				asof_time(row->versions[i].time_us, time));
 	return arena_strdup(arena, note);
 }
@@ -329,8 +327,8 @@ static bool has_version_of_run(struct asof *a, const struct asof_row *row,
 		if (m.doubt)
 			*doubt = m.doubt;
 		if (v->is_found && v->time_us > a->run.from_us)
-			*doubt = "the row changed while the replication "
-				 "position was lost";
+			*doubt =
+				"the row changed while the replication position was lost";
 		if (is_after)
 			break;
 	}
@@ -384,8 +382,7 @@ Synod__Admin__DiffRow *asof_judge(struct asof *a, const struct asof_row *row,
 
 	if (is_unchanged && found && !a->is_bidirectional &&
 	    seems_equal(a, row, at))
-		doubt = "the source changed the row without logging it, so the "
-			"time is not known";
+		doubt = "the source changed the row without logging it, so the time is not known";
 	if (m.doubt == unlogged_doubt)
 		return unknown_row(a, row->key, m.doubt, arena);
 	if (doubt && (found || !is_unchanged))

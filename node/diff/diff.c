@@ -72,17 +72,17 @@ static int choose_table(struct diff *d, struct err *e)
 		if (!is_table_called(t->table->name, typed))
 			continue;
 		if (d->differ.table_id)
-			return err_set(e, ERR_INVALID,
-				       "several tables are named %.100s; "
-				       "name the sync as an argument, or use "
-				       "--table SCHEMA.TABLE",
-				       typed);
+			return err_set(
+				e, ERR_INVALID,
+				"several tables are named %.100s; "
+				"name the sync as an argument, or use --table SCHEMA.TABLE",
+				typed);
 		d->differ.table_id = t->table->id;
 	}
 	if (typed[0] && !d->differ.table_id)
 		return err_set(e, ERR_INVALID,
-			       "%.200s does not include table %.100s; correct "
-			       "the name, or add the table to its sync",
+			       "%.200s does not include table %.100s; "
+			       "correct the name, or add the table to its sync",
 			       d->request.file, typed);
 	return 0;
 }
@@ -95,8 +95,8 @@ static int fail_as_plan(const struct define_plan *plan, struct err *e)
 				       plan->changes[i].what,
 				       plan->changes[i].text);
 	return err_set(e, ERR_INVALID,
-		       "the definition cannot be compiled; synodctl config "
-		       "plan -f FILE shows why");
+		       "the definition cannot be compiled; "
+		       "synodctl config plan -f FILE shows why");
 }
 
 /* 0 without a catalog: the file has problems. */

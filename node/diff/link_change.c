@@ -195,10 +195,10 @@ static int take_decision(struct link_change *c, int64_t *wait_us, struct err *e)
 		*wait_us = RETRY_US;
 		c->sent_to = c->at;
 	} else if (fate->code) {
-		return err_set(e, fate->code,
-			       "%s; some links may have changed, so run the "
-			       "command again",
-			       err_sentence(fate->code));
+		return err_set(
+			e, fate->code,
+			"%s; some links may have changed, so run the command again",
+			err_sentence(fate->code));
 	} else {
 		c->w->n_steps++;
 	}
@@ -239,10 +239,11 @@ static const char *shown_refusal(const struct link_change *c,
 
 static void report_overtaken(struct link_change *c, struct change_record *r)
 {
-	link_add_problem(c, r->line,
-			 "%s=%s or its row was linked differently in the "
-			 "meantime; see synodctl link report",
-			 r->side->name, link_shown_id(c, r, r->link.id));
+	link_add_problem(
+		c, r->line,
+		"%s=%s or its row was linked differently in the meantime; "
+		"see synodctl link report",
+		r->side->name, link_shown_id(c, r, r->link.id));
 	settle_record(c, r, NULL);
 }
 
@@ -256,9 +257,8 @@ static void look_at_removal(struct link_change *c, struct change_record *r,
 	} else if (now->refusal_number != r->link.refusal_number) {
 		link_add_problem(
 			c, r->line,
-			"%s=%s is unlinked from the row with key %s, "
-			"but was not restored; correct the cause and "
-			"run the command again: %s",
+			"%s=%s is unlinked from the row with key %s, but was not restored; "
+			"correct the cause and run the command again: %s",
 			r->side->name, link_shown_id(c, r, r->link.id),
 			link_shown_id(c, r,
 				      bytes_of_text(link_key_text(
@@ -275,10 +275,10 @@ static void look_at_decline(struct link_change *c, struct change_record *r,
 	if (r->side->takes_keys && now->tie == TIE_LINKED) {
 		settle_record(c, r, &c->w->result.n_changed);
 	} else if (now->tie <= TIE_RESERVED) {
-		link_add_problem(c, r->line,
-				 "%s=%s was linked in the meantime; see "
-				 "synodctl link report",
-				 r->side->name, link_shown_id(c, r, now->id));
+		link_add_problem(
+			c, r->line,
+			"%s=%s was linked in the meantime; see synodctl link report",
+			r->side->name, link_shown_id(c, r, now->id));
 		settle_record(c, r, NULL);
 	} else if (now->is_declined || now->tie == TIE_REMOVED) {
 		settle_record(c, r, &c->w->result.n_changed);

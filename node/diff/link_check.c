@@ -143,8 +143,8 @@ static const struct change_table *find_changed(struct link_change *c,
 	if (n != 1) {
 		if (n)
 			err_set(e, ERR_INVALID,
-				"the sync has several tables; give the full "
-				"name of one with --table");
+				"the sync has several tables; "
+				"give the full name of one with --table");
 		else
 			err_set(e, ERR_NOTFOUND,
 				"the sync has no table '%.200s' with a key; "
@@ -189,10 +189,10 @@ static bool name_record(struct link_change *c, const struct change_group *g,
 		if (c->records[i].side == s)
 			s = NULL;
 	if (!s) {
-		link_add_problem(c, in->line,
-				 "side '%.100s' is unknown or repeated; the "
-				 "sides are %s",
-				 in->sides[at], names);
+		link_add_problem(
+			c, in->line,
+			"side '%.100s' is unknown or repeated; the sides are %s",
+			in->sides[at], names);
 		return false;
 	}
 	const struct link_entry link =
@@ -205,8 +205,8 @@ static bool name_record(struct link_change *c, const struct change_group *g,
 
 	if (!id.len || (!s->rules.can_change && !link.key.len)) {
 		link_add_problem(c, in->line,
-				 "'%.200s' is not a valid ID in %s; copy it "
-				 "from synodctl link report",
+				 "'%.200s' is not a valid ID in %s; "
+				 "copy it from synodctl link report",
 				 in->ids[at], s->name);
 		return false;
 	}
@@ -222,8 +222,8 @@ static bool can_change_table(struct link_change *c,
 			return true;
 	link_add_problem(
 		c, line,
-		"table %s has no target with an ID map or `match`; to link two "
-		"records, give them the same key in their systems",
+		"table %s has no target with an ID map or `match`; "
+		"to link two records, give them the same key in their systems",
 		t->table->table->name);
 	return false;
 }
@@ -387,12 +387,13 @@ static bool check_referrers(struct link_change *c,
 			: NULL;
 
 	if (other)
-		link_add_problem(c, r->line,
-				 "%s in %s still refers to an earlier link of "
-				 "this row or record, and would change its "
-				 "owner; delete it, or remove its link too",
-				 link_shown_id(c, r, bytes_of_text(other)),
-				 r->side->name);
+		link_add_problem(
+			c, r->line,
+			"%s in %s still refers to an earlier link of this row or record, "
+			"and would change its owner; "
+			"delete it, or remove its link too",
+			link_shown_id(c, r, bytes_of_text(other)),
+			r->side->name);
 	return !other;
 }
 
@@ -422,8 +423,8 @@ static bool plan_record(struct link_change *c, struct change_record *r,
 
 	if (holder.tie == TIE_LINKED) {
 		link_add_problem(c, r->line,
-				 "%s=%s is already linked to %s=%s; run "
-				 "synodctl link remove for it first",
+				 "%s=%s is already linked to %s=%s; "
+				 "run synodctl link remove for it first",
 				 origin->side->name, id_text(origin), s->name,
 				 link_shown_id(c, r, holder.id));
 		return false;
@@ -431,8 +432,8 @@ static bool plan_record(struct link_change *c, struct change_record *r,
 	r->link.key = key;
 	if (!links_of(s)->prepare(s->handle, LINK_RESERVE, &r->link).len) {
 		link_add_problem(c, r->line,
-				 "%s cannot store the row's key; check the "
-				 "type of its key field",
+				 "%s cannot store the row's key; "
+				 "check the type of its key field",
 				 s->name);
 		return false;
 	}
@@ -444,10 +445,11 @@ static bool plan_record(struct link_change *c, struct change_record *r,
 	if (by_key && by_key == by_id)
 		return true;
 	if (by_key || by_id) {
-		link_add_problem(c, r->line,
-				 "line %u links one of these records to "
-				 "another; remove one of the two lines",
-				 (by_id ? by_id : by_key) - 1);
+		link_add_problem(
+			c, r->line,
+			"line %u links one of these records to another; "
+			"remove one of the two lines",
+			(by_id ? by_id : by_key) - 1);
 		return false;
 	}
 	r->is_named_only = false;
@@ -465,16 +467,17 @@ static void plan_set(struct link_change *c, const struct change_group *g)
 
 	for (const struct change_record *r = first; r < end; r++)
 		if (!r->exists) {
-			link_add_problem(c, r->line,
-					 "%s has no record '%.200s'; copy the "
-					 "ID from synodctl link report",
-					 r->side->name, id_text(r));
+			link_add_problem(
+				c, r->line,
+				"%s has no record '%.200s'; "
+				"copy the ID from synodctl link report",
+				r->side->name, id_text(r));
 			return;
 		}
 	if (!origin || g->n < 2) {
-		link_add_problem(c, first->line,
-				 "name a record of a source and a record of "
-				 "another side");
+		link_add_problem(
+			c, first->line,
+			"name a record of a source and a record of another side");
 		return;
 	}
 	const bool is_new = origin->side->rules.can_change &&
@@ -509,8 +512,8 @@ static void add_removal(struct link_change *c, struct link_reader *s,
 		if (!c->w->result.n_failed)
 			link_add_problem(
 				c, 0,
-				"%s does not support --undo; omit it, and take "
-				"the old values from the repair journal",
+				"%s does not support --undo; "
+				"omit it, and take the old values from the repair journal",
 				s->name);
 		return;
 	}
@@ -620,10 +623,10 @@ static void plan_removed_pair(struct link_change *c,
 		if (r != first && r->link.tie < TIE_REMOVED &&
 		    first->link.tie < TIE_REMOVED &&
 		    !bytes_compare(r->link.key, first->link.key))
-			link_add_problem(c, r->line,
-					 "%s=%.200s is already linked; run "
-					 "synodctl link remove for it",
-					 r->side->name, id_text(r));
+			link_add_problem(
+				c, r->line,
+				"%s=%.200s is already linked; run synodctl link remove for it",
+				r->side->name, id_text(r));
 		r->is_unlinked = r->link.tie == TIE_NONE;
 		is_open |= r->is_unlinked;
 	}

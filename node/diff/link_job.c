@@ -92,8 +92,8 @@ static int fail_as_planned(const struct define_plan *plan, struct err *e)
 				       plan->changes[i].what,
 				       plan->changes[i].text);
 	return err_set(e, ERR_INVALID,
-		       "the definition cannot be compiled; synodctl config "
-		       "plan -f FILE shows why");
+		       "the definition cannot be compiled; "
+		       "synodctl config plan -f FILE shows why");
 }
 
 /* The cluster's connections keep their IDs, and so their ID maps. Returns 0 if

@@ -187,8 +187,7 @@ static bool is_too_hot(const struct past *p, const struct past_row *row)
 }
 
 static const char in_gap[] =
-	"the change log has no version of the row between the table's last "
-	"resynchronization and the run";
+	"the change log has no version of the row between the table's last resynchronization and the run";
 
 /* A row's first change can reveal what the row was before. */
 static struct asof_version first_version(struct past *p,
@@ -268,8 +267,7 @@ static void take_current(struct past *p, struct bytes record)
 		append_version(
 			p, row,
 			unknown_version(
-				"the table was emptied, and the change log "
-				"does not have the rows that it had"));
+				"the table was emptied, and the change log does not have the rows that it had"));
 		v->time_us = emptied_us;
 	}
 	append_version(p, row, *v);

@@ -114,10 +114,10 @@ static char *failure_of(struct shadow_report *r, int rc, const struct err *e)
 		return arena_strdup(&r->arena, e->text);
 	for (const char *at = e->text; (at = strstr(at, ": ")); at++)
 		reason = at;
-	phrase_add(text, sizeof text,
-		   "%.*s%s; check that the account can log in and has SELECT "
-		   "on the table",
-		   (int)strcspn(e->text, ":"), e->text, reason);
+	phrase_add(
+		text, sizeof text,
+		"%.*s%s; check that the account can log in and has SELECT on the table",
+		(int)strcspn(e->text, ":"), e->text, reason);
 	return arena_strdup(&r->arena, text);
 }
 
@@ -166,9 +166,9 @@ int shadow_report_start(const struct shadow_job *job,
 			struct shadow_report **out, struct err *e)
 {
 	if (!catalog_sync(job->spec.catalog, job->sync_id))
-		return err_set(e, ERR_CHANGED,
-			       "the sync has just been removed; see synodctl "
-			       "sync list");
+		return err_set(
+			e, ERR_CHANGED,
+			"the sync has just been removed; see synodctl sync list");
 	struct shadow_report *r = mem_zero(1, sizeof *r);
 	const struct background_spec spec = {.ports = &r->job.ports,
 					     .ctx = r,

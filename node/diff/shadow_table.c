@@ -144,13 +144,13 @@ static int refuse_loading(const struct shadow_table *t, struct err *e)
 {
 	t->result->state->obstacle =
 		SYNOD__ADMIN__TABLE_VERIFICATION__OBSTACLE__LOADING;
-	return err_set(e, ERR_INVALID,
-		       "%s is still loading or resynchronizing the table%s",
-		       side_name(t, SHADOW_SOURCE),
-		       tells_cascades(t)
-			       ? ""
-			       : " (a foreign key cascade right after a load "
-				 "starts a resynchronization within 30 s)");
+	return err_set(
+		e, ERR_INVALID,
+		"%s is still loading or resynchronizing the table%s",
+		side_name(t, SHADOW_SOURCE),
+		tells_cascades(t)
+			? ""
+			: " (a foreign key cascade right after a load starts a resynchronization within 30 s)");
 }
 
 static int check_captured(const struct shadow_table *t, struct err *e)
@@ -159,13 +159,14 @@ static int check_captured(const struct shadow_table *t, struct err *e)
 
 	if (capture_mask_is_used(t->sides[SHADOW_SOURCE]))
 		return err_set(e, ERR_INVALID,
-			       "the table is masked at capture; compare it "
-			       "with synodctl reconcile diff");
+			       "the table is masked at capture; "
+			       "compare it with synodctl reconcile diff");
 	if (job->ports.is_paused(job->ports.ctx, job->sync_id,
 				 t->definition.id))
-		return err_set(e, ERR_INVALID,
-			       "the table is paused, so the change log may "
-			       "lack changes; resume it first");
+		return err_set(
+			e, ERR_INVALID,
+			"the table is paused, so the change log may lack changes; "
+			"resume it first");
 	if (!task_has_to_load(&job->spec, &job->ports, t->definition.id,
 			      t->sides[SHADOW_SOURCE]))
 		return 0;
@@ -293,10 +294,10 @@ static int step_keyless(struct shadow_table *t, int64_t *wait_us, struct err *e)
 	    !compare_rows(t->compare, SHADOW_SOURCE) &&
 	    !compare_rows(t->compare, SHADOW_TARGET))
 		return rc;
-	return err_set(e, ERR_INVALID,
-		       "the table has no key, so its rows have no history; "
-		       "compare it with synodctl reconcile diff while the "
-		       "source is idle");
+	return err_set(
+		e, ERR_INVALID,
+		"the table has no key, so its rows have no history; "
+		"compare it with synodctl reconcile diff while the source is idle");
 }
 
 static int step_compare(struct shadow_table *t, struct shadow_page *page,
@@ -345,9 +346,9 @@ static int step_catch_up(struct shadow_table *t, int64_t *wait_us,
 	if (shadow_now_us(t) < t->deadline_us)
 		return 1;
 	return err_set(e, ERR_TIMEOUT,
-		       "the capture of %s has not caught up within %d s, so "
-		       "recent changes would look like differences; check "
-		       "synodctl status",
+		       "the capture of %s has not caught up within %d s, "
+		       "so recent changes would look like differences; "
+		       "check synodctl status",
 		       side_name(t, t->awaited), SHADOW_CATCH_UP_S);
 }
 
@@ -377,12 +378,12 @@ static int step_read(struct shadow_table *t, struct err *e)
 	if (!known.from_us)
 		return refuse_loading(t, e);
 	if (run.to_us && run.from_us < known.from_us)
-		return err_set(e, ERR_INVALID,
-			       "the change log has this table only since %s, "
-			       "which is after %s; run the report after the "
-			       "job's next run",
-			       asof_time(known.from_us, earliest),
-			       asof_time(run.from_us, asked));
+		return err_set(
+			e, ERR_INVALID,
+			"the change log has this table only since %s, which is after %s; "
+			"run the report after the job's next run",
+			asof_time(known.from_us, earliest),
+			asof_time(run.from_us, asked));
 	if (run.to_us) {
 		begin_judging(t, run);
 		return 1;
@@ -414,9 +415,10 @@ static int end_vote(struct shadow_table *t, struct err *e)
 
 	t->result->shadow->is_inferred = true;
 	if (!vote_result(&t->vote, &run))
-		t->asof.doubt = "the target has none of the logged changes, so "
-				"the job may have run before the log begins; "
-				"use --as-of";
+		t->asof.doubt =
+			"the target has none of the logged changes, "
+			"so the job may have run before the log begins; "
+			"use --as-of";
 	else if (t->asof.newest_us > run.to_us + ASOF_TOLERANCE_US)
 		return err_set(e, ERR_INVALID,
 			       "the time of the job's run cannot be inferred: "

@@ -124,8 +124,8 @@ static int refuse_key(const struct keyed *k, const char *what,
 	char text[KEY_TEXT_MAX];
 
 	return err_set(e, ERR_DATA,
-		       "table %.100s: %s %s; choose another `key`, or omit it "
-		       "to compare whole rows",
+		       "table %.100s: %s %s; "
+		       "choose another `key`, or omit it to compare whole rows",
 		       k->table->side->table, what,
 		       print_key_values(k, values, text));
 }

@@ -4,8 +4,7 @@
 #include "node/diff/asof.h"
 
 const char unlogged_doubt[] =
-	"a foreign key cascade may have changed the row, and the source does "
-	"not log cascades";
+	"a foreign key cascade may have changed the row, and the source does not log cascades";
 
 struct unlogged unlogged_of(const struct cascade_keys *cascades,
 			    const struct connector_table *source,

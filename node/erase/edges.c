@@ -152,8 +152,8 @@ static void add_other_syncs(const struct erase_side *s)
 			add_gap(s, s->side->table,
 				erase_text(
 					s->w,
-					"sync %s identifies these rows "
-					"differently; erase them with --sync",
+					"sync %s identifies these rows differently; "
+					"erase them with --sync",
 					other->table->entry->sync->name));
 	}
 }

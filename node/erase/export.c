@@ -134,17 +134,18 @@ int erase_read_export(struct erase_work *w, struct err *e)
 
 		json_decref(line);
 		if (!is_valid)
-			return err_set(e, ERR_INVALID,
-				       "record %zu of the file is not valid; "
-				       "use the output of synodctl erasure "
-				       "export",
-				       w->scopes.n + 1);
+			return err_set(
+				e, ERR_INVALID,
+				"record %zu of the file is not valid; "
+				"use the output of synodctl erasure export",
+				w->scopes.n + 1);
 		at += end.position;
 	}
-	return w->scopes.n ? 0
-			   : err_set(e, ERR_INVALID,
-				     "the file has no erasures; use the output "
-				     "of synodctl erasure export");
+	return w->scopes.n
+		       ? 0
+		       : err_set(e, ERR_INVALID,
+				 "the file has no erasures; "
+				 "use the output of synodctl erasure export");
 }
 
 /* -- matching -------------------------------------------------------------- */
@@ -205,10 +206,12 @@ static void warn_if_unused(struct erase_work *w,
 					w->reached[i]->def))
 			return;
 	if (scope->n_names)
-		erase_warn(w, erase_text(w,
-					 "no sync reads %s with the exported "
-					 "key, so its rows were not searched",
-					 scope->names[0]));
+		erase_warn(
+			w,
+			erase_text(
+				w,
+				"no sync reads %s with the exported key, so its rows were not searched",
+				scope->names[0]));
 }
 
 int erase_find_exported(struct erase_work *w, struct err *e)

@@ -150,8 +150,8 @@ static int refuse_key(const struct erase_table *t, const char *place,
 			   value_type_name(
 				   (enum value_type)t->def->fields[i]->type));
 	return err_set(e, ERR_INVALID,
-		       "%s %zu is not a key of %s, so nothing was erased; give "
-		       "%s, and name these columns in a file's header",
+		       "%s %zu is not a key of %s, so nothing was erased; "
+		       "give %s, and name these columns in a file's header",
 		       place, number, t->def->name, form);
 }
 
@@ -229,10 +229,12 @@ static size_t *find_key_header(struct erase_work *w, struct csv_input *in)
 		if (!places || (n && ahead.header.n < 2))
 			continue;
 		if (n)
-			erase_warn(w, erase_text(w,
-						 "the lines before the header "
-						 "in line %u were skipped",
-						 ahead.header.number));
+			erase_warn(
+				w,
+				erase_text(
+					w,
+					"the lines before the header in line %u were skipped",
+					ahead.header.number));
 		*in = ahead;
 		return places;
 	}
@@ -247,9 +249,9 @@ static int read_key_file(struct erase_work *w, struct err *e)
 	int rc;
 
 	if (!text_is_utf8(bytes_of_text(in.at)))
-		return err_set(e, ERR_INVALID,
-			       "the file is neither UTF-8 nor UTF-16; save it "
-			       "as CSV UTF-8");
+		return err_set(
+			e, ERR_INVALID,
+			"the file is neither UTF-8 nor UTF-16; save it as CSV UTF-8");
 	if (strncasecmp(in.at, "sep=", 4) == 0 && csv_input_line(&in, &line, e))
 		return e->code;
 	const size_t *places = find_key_header(w, &in);

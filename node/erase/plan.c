@@ -110,8 +110,7 @@ const char *erase_why_unwritten(const struct erase_side *s)
 	if (!s->table->is_current)
 		return ERASE_NOT_REPLICATED;
 	if (!s->side->is_target)
-		return "Synod does not write this source; delete the rows "
-		       "there";
+		return "Synod does not write this source; delete the rows there";
 	if (erase_side_kind(s) == SIDE_FILES)
 		return "files that were already written keep the values";
 	if (s->table->deactivating & catalog_bit(s->side->connection_id))
@@ -119,8 +118,7 @@ const char *erase_why_unwritten(const struct erase_side *s)
 	if (sync_is_shadow(s->table->entry->sync))
 		return "the sync is in shadow mode; delete the rows there";
 	if (s->table->def->off_percent)
-		return "rows whose flag is off are not written; delete them "
-		       "there";
+		return "rows whose flag is off are not written; delete them there";
 	return NULL;
 }
 
@@ -222,11 +220,13 @@ static void warn_of_changed_keys(struct erase_work *w,
 			row->is_named && row->has_later_key && !row->present;
 	}
 	if (is_reused)
-		erase_warn(w, erase_text(w,
-					 "an earlier key in %s was reused by "
-					 "another row, so its history stays "
-					 "visible until the purge",
-					 t->def->name));
+		erase_warn(
+			w,
+			erase_text(
+				w,
+				"an earlier key in %s was reused by another row, "
+				"so its history stays visible until the purge",
+				t->def->name));
 	if (has_moved)
 		erase_warn(
 			w,
@@ -297,16 +297,19 @@ static void warn_of_unknown_keys(struct erase_work *w)
 		print_row_key(t, t->rows[i]->key, keys);
 	}
 	if (n)
-		erase_warn(w,
-			   erase_text(w,
-				      "%zu requested key%s matched no row in "
-				      "any side, journal or the change log%s",
-				      n, phrase_s(n), keys));
+		erase_warn(
+			w,
+			erase_text(
+				w,
+				"%zu requested key%s matched no row in any side, journal or the change log%s",
+				n, phrase_s(n), keys));
 	if (!t->is_current)
-		erase_warn(w, erase_text(w,
-					 "%s is no longer replicated, so its "
-					 "foreign keys were not followed",
-					 t->def->name));
+		erase_warn(
+			w,
+			erase_text(
+				w,
+				"%s is no longer replicated, so its foreign keys were not followed",
+				t->def->name));
 }
 
 /* Independent of the order in which the rows were found. */
@@ -339,8 +342,8 @@ static void describe_plan(struct erase_work *w)
 		    !is_superseded(w, w->reached[i]))
 			plan_table(w, w->reached[i]);
 	add_gap_once(w, erase_new_item(w, "backups", ERASE_BEYOND_REACH,
-				       "older ones keep the values; after a "
-				       "restore, run erase --reapply"));
+				       "older ones keep the values; "
+				       "after a restore, run erase --reapply"));
 	purge->time_us = w->ports.wall_us(w->ports.ctx) +
 			 (int64_t)w->request->within_ms * 1000;
 	ERASE_APPEND(&w->arena, w->result.items, w->result.n_items, purge);
@@ -389,14 +392,15 @@ int erase_plan(struct erase_work *w, struct err *e)
 		return e->code;
 	describe_plan(w);
 	if (request->plan[0] && strcmp(request->plan, w->result.plan) != 0)
-		return err_set(e, ERR_CHANGED,
-			       "nothing was erased, because the rows have "
-			       "changed since the plan; review a new plan");
+		return err_set(
+			e, ERR_CHANGED,
+			"nothing was erased, because the rows have changed since the plan; "
+			"review a new plan");
 	erase_read_state(w, find_running_restore, &check);
 	if (check.busy)
 		return err_set(e, ERR_BUSY,
-			       "a restore or undo of table %s is running; try "
-			       "again when it has finished",
+			       "a restore or undo of table %s is running; "
+			       "try again when it has finished",
 			       check.busy->def->name);
 	return 0;
 }

@@ -298,11 +298,12 @@ static void verify_side(struct receipt *r, const struct erase_side *s,
 		set_state(item, PENDING, undelivered ? undelivered : "");
 	} else if (m.n_letters) {
 		item->n_rows = m.n_letters;
-		set_state(item, "still there",
-			  erase_text(s->w,
-				     "the delete was rejected; see synodctl "
-				     "dlq list %s, then erase again",
-				     s->table->entry->sync->name));
+		set_state(
+			item, "still there",
+			erase_text(s->w,
+				   "the delete was rejected; "
+				   "see synodctl dlq list %s, then erase again",
+				   s->table->entry->sync->name));
 	} else if (!is_readable) {
 		set_state(
 			item, TOMBSTONE_SENT,
@@ -405,19 +406,24 @@ static void warn_of_record(struct erase_work *w,
 {
 	w->result.n_pending += !record->is_complete;
 	if (!record->is_complete)
-		erase_warn(w,
-			   command_text("not all rows have been submitted; if "
-					"the command has ended, run it again"));
+		erase_warn(
+			w,
+			command_text("not all rows have been submitted; "
+				     "if the command has ended, run it again"));
 	if (record->n_suppressed)
-		erase_warn(w, erase_text(w,
-					 "later changes of erased rows that "
-					 "were suppressed: %" PRIu64,
-					 record->n_suppressed));
+		erase_warn(
+			w,
+			erase_text(
+				w,
+				"later changes of erased rows that were suppressed: %" PRIu64,
+				record->n_suppressed));
 	if (record->n_reused)
-		erase_warn(w, erase_text(w,
-					 "erased keys that new rows have "
-					 "taken: %" PRIu64,
-					 record->n_reused));
+		erase_warn(
+			w,
+			erase_text(
+				w,
+				"erased keys that new rows have taken: %" PRIu64,
+				record->n_reused));
 }
 
 static struct bytes fill_receipt(struct receipt *r)
@@ -458,7 +464,7 @@ int erase_make_receipt(struct erase_work *w, struct bytes *update,
 	tasks_clear(&r->tasks);
 	return r->record ? 0
 			 : err_set(e, ERR_NOTFOUND,
-				   "erasure %" PRIu64 " does not exist; see "
-				   "synodctl erasure show",
+				   "erasure %" PRIu64
+				   " does not exist; see synodctl erasure show",
 				   w->id);
 }

@@ -242,9 +242,8 @@ static int search_sides(struct erase_work *w, struct erase_edge *edge,
 		if (s.n_peers)
 			return err_set(
 				e, ERR_REFUSED,
-				"nothing was erased, because other rows of %s "
-				"depend on these (%zu in %s, where %s); change "
-				"their references, or erase them too",
+				"nothing was erased, because other rows of %s depend on these (%zu in %s, where %s); "
+				"change their references, or erase them too",
 				def->name, s.n_peers, erase_side_name(&s.side),
 				edge->reason);
 	}
@@ -450,8 +449,8 @@ static int extend_table(struct erase_work *w, struct erase_table *t,
 			return e->code;
 	if (w->n_rows > ERASE_ROWS_MAX)
 		return err_set(e, ERR_LIMIT,
-			       "the erasure exceeds %d rows in table %s; erase "
-			       "fewer keys at a time",
+			       "the erasure exceeds %d rows in table %s; "
+			       "erase fewer keys at a time",
 			       ERASE_ROWS_MAX, t->def->name);
 	t->is_dirty = false;
 	if (search_past(w, t, e))

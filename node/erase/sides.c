@@ -54,13 +54,15 @@ static bool close_side(const struct erase_side *s, struct link_reader *r,
 		s->table->unread |= bit;
 		if (!r->handle && (rc == ERR_NETWORK || rc == ERR_TIMEOUT))
 			s->w->unreachable |= bit;
-		erase_warn(s->w,
-			   erase_text(s->w, "could not read %s in %s%s: %s",
-				      s->side->table, erase_side_name(s),
-				      s->w->id ? ""
-					       : ", so dependent rows may have "
-						 "been missed",
-				      r->handle ? err_sentence(rc) : e->text));
+		erase_warn(
+			s->w,
+			erase_text(
+				s->w, "could not read %s in %s%s: %s",
+				s->side->table, erase_side_name(s),
+				s->w->id
+					? ""
+					: ", so dependent rows may have been missed",
+				r->handle ? err_sentence(rc) : e->text));
 	}
 	link_reader_close(r);
 	return rc == 0;

@@ -151,16 +151,18 @@ static int find_root(struct erase_work *w, struct err *e)
 			best = rank_of(w, w->root);
 		}
 	if (!w->root)
-		return err_set(e, ERR_NOTFOUND,
-			       "no sync%s has a table '%.200s', now or in the "
-			       "change log; see synodctl sync list",
-			       w->request->sync[0] ? " of that name" : "",
-			       w->request->table);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"no sync%s has a table '%.200s', now or in the change log; "
+			"see synodctl sync list",
+			w->request->sync[0] ? " of that name" : "",
+			w->request->table);
 	if (!w->root->n_key_fields)
-		return err_set(e, ERR_INVALID,
-			       "table %s has no key; delete the rows in its "
-			       "source, and let retention remove their history",
-			       w->root->def->name);
+		return err_set(
+			e, ERR_INVALID,
+			"table %s has no key; "
+			"delete the rows in its source, and let retention remove their history",
+			w->root->def->name);
 	erase_reach(w, w->root);
 	w->root->is_root = true;
 	w->root->reason = "requested";
@@ -194,8 +196,8 @@ static int check_root_is_unique(struct erase_work *w, struct err *e)
 		if (!t->is_root && rank_of(w, t) == rank_of(w, w->root))
 			return err_set(
 				e, ERR_INVALID,
-				"%s of sync %s and %s of sync %s are different "
-				"tables; choose one with --sync or its schema",
+				"%s of sync %s and %s of sync %s are different tables; "
+				"choose one with --sync or its schema",
 				w->root->def->name, w->root->entry->sync->name,
 				t->def->name, t->entry->sync->name);
 	}
@@ -209,11 +211,11 @@ static int check_collations(const struct erase_table *t, struct err *e)
 		const char *collation = t->def->fields[i]->collation;
 
 		if (collation[0] && !fold_find(collation))
-			return err_set(e, ERR_NETWORK,
-				       "could not load collation %s of table "
-				       "%s; try again when one of its "
-				       "databases is reachable",
-				       collation, t->def->name);
+			return err_set(
+				e, ERR_NETWORK,
+				"could not load collation %s of table %s; "
+				"try again when one of its databases is reachable",
+				collation, t->def->name);
 	}
 	return 0;
 }

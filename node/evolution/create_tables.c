@@ -63,10 +63,11 @@ static const char *write_drop(const struct ddl_writer *w, const char *table)
 				   "BEGIN IMMEDIATE; %s DROP TABLE %s; COMMIT",
 				   guard, path);
 	/* If the guard fails, the lock ends with the session. */
-	return writer_text(w,
-			   "SET SESSION foreign_key_checks = 0; LOCK TABLES %s "
-			   "WRITE; %s DROP TABLE %s; UNLOCK TABLES",
-			   path, guard, path);
+	return writer_text(
+		w,
+		"SET SESSION foreign_key_checks = 0; LOCK TABLES %s WRITE; "
+		"%s DROP TABLE %s; UNLOCK TABLES",
+		path, guard, path);
 }
 
 bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s)
@@ -238,10 +239,11 @@ int join_check_created(struct compile *c, struct creations done,
 		else if (t->columns !=
 			 digest_columns(compile_connection_of(c, t->source_id),
 					t->source))
-			return err_set(e, ERR_CHANGED,
-				       "table %.200s was altered while it was "
-				       "copied; Synod retries automatically",
-				       t->source);
+			return err_set(
+				e, ERR_CHANGED,
+				"table %.200s was altered while it was copied; "
+				"Synod retries automatically",
+				t->source);
 	}
 	return 0;
 }

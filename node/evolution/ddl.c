@@ -70,10 +70,10 @@ int evolve_type_for(struct evolve *v, const struct evolve_new_column *news,
 	char buf[NATIVE_MAX_BYTES];
 
 	if (!s->connector->alter.column_type)
-		return err_set(e, ERR_SCHEMA,
-			       "Synod cannot add columns on %.60s; add %.60s "
-			       "there manually",
-			       s->connection->name, news->column->name);
+		return err_set(
+			e, ERR_SCHEMA,
+			"Synod cannot add columns on %.60s; add %.60s there manually",
+			s->connection->name, news->column->name);
 	/* Choose the same type as for a table that Synod creates. */
 	if (news->column->type == VALUE_ENUM &&
 	    s->connector->kind == NATIVE_POSTGRES &&
@@ -103,11 +103,11 @@ static int check_alone(const struct evolve *v,
 	const struct connector_column *c = news->column;
 
 	if (c->is_key)
-		return err_set(e, ERR_SCHEMA,
-			       "column %.60s is now part of the key; add the "
-			       "column on the other sides yourself, and "
-			       "include it in their keys",
-			       c->name);
+		return err_set(
+			e, ERR_SCHEMA,
+			"column %.60s is now part of the key; "
+			"add the column on the other sides yourself, and include it in their keys",
+			c->name);
 	/* The column is added as nullable, and backfilled. That would break the
 	 * inserts of another side's application, unless it also gets the
 	 * default later. */
@@ -325,8 +325,8 @@ int evolve_check_shadow(const struct evolve *v, struct err *e)
 		return 0;
 	return err_set(
 		e, ERR_SCHEMA,
-		"shadow mode does not alter %.63s; make the change there "
-		"yourself (%.200s) and approve it, or reject it",
+		"shadow mode does not alter %.63s; "
+		"make the change there yourself (%.200s) and approve it, or reject it",
 		v->out->ddl[0].connection, v->out->ddl[0].text);
 }
 

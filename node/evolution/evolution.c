@@ -20,10 +20,11 @@ int evolve_find_text(struct evolve *v, struct err *e)
 			  : NULL;
 	if (v->text_table)
 		return 0;
-	return err_set(e, ERR_SCHEMA,
-		       "the definition file that declares %.100s is no longer "
-		       "retained; apply it again with synodctl config apply",
-		       v->was->name);
+	return err_set(
+		e, ERR_SCHEMA,
+		"the definition file that declares %.100s is no longer retained; "
+		"apply it again with synodctl config apply",
+		v->was->name);
 }
 
 /*
@@ -87,10 +88,11 @@ int evolve_check_hash(const struct evolve *v, struct err *e)
 {
 	if (!v->ask->hash[0] || strcmp(v->ask->hash, v->out->hash) == 0)
 		return 0;
-	return err_set(e, ERR_CHANGED,
-		       "the table or the definition has changed since it was "
-		       "shown; nothing was done; review it again with synodctl "
-		       "schema pending");
+	return err_set(
+		e, ERR_CHANGED,
+		"the table or the definition has changed since it was shown; "
+		"nothing was done; "
+		"review it again with synodctl schema pending");
 }
 
 /* A table that some source cannot capture needs a new key, filter or ID, which
@@ -119,8 +121,8 @@ int evolution_update_table(const struct define_text *d,
 	v.was = lookup_table(v.sync, ask->table_id);
 	if (!v.was)
 		return err_set(e, ERR_NOTFOUND,
-			       "no table has the schema change ID %u; see "
-			       "synodctl schema pending",
+			       "no table has the schema change ID %u; "
+			       "see synodctl schema pending",
 			       ask->table_id);
 	struct evolve attempt = v;
 	int rc = evolve_approve_drop(&attempt, e);

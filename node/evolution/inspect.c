@@ -21,11 +21,11 @@ int evolve_find_connector(struct evolve *v, struct evolve_side *s,
 						    s->connection->type)
 				     : NULL;
 	if (!s->connector)
-		return err_set(e, ERR_INVALID,
-			       "this node has no connector for connection "
-			       "%.64s; use a node that has it (--endpoint URL)",
-			       s->connection ? s->connection->name
-					     : "(removed)");
+		return err_set(
+			e, ERR_INVALID,
+			"this node has no connector for connection %.64s; "
+			"use a node that has it (--endpoint URL)",
+			s->connection ? s->connection->name : "(removed)");
 	s->target = define_target(v->env, s->connection);
 	return 0;
 }
@@ -72,9 +72,8 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 		take_own_names(v, s);
 		return v->sides[0].is_down
 			       ? err_set(e, ERR_NETWORK,
-					 "the source is unreachable, so its "
-					 "schema cannot be checked; see "
-					 "synodctl doctor")
+					 "the source is unreachable, so its schema cannot be checked; "
+					 "see synodctl doctor")
 			       : 0;
 	}
 	slice_hide(s->was, &s->schema, &v->out->arena);
@@ -211,14 +210,16 @@ static void look_for_return(struct evolve *v, const struct evolve_side *s)
 		if (strcmp(s->was->columns[i], name) != 0 ||
 		    v->was->fields[i]->is_retired || find_loss(v, s, i))
 			continue;
-		snprintf(text, sizeof text,
-			 "column %.60s was dropped and exists again. If it was "
-			 "re-created, resuming also clears it on the other "
-			 "sides, so fill it in %.63s first. The old values %s",
-			 name, s->connection->name,
-			 v->sync->is_two_way ? "would remain only in the "
-					       "conflict journal (kind gap)"
-					     : "would be lost");
+		snprintf(
+			text, sizeof text,
+			"column %.60s was dropped and exists again. "
+			"If it was re-created, resuming also clears it on the other sides, "
+			"so fill it in %.63s first. "
+			"The old values %s",
+			name, s->connection->name,
+			v->sync->is_two_way
+				? "would remain only in the conflict journal (kind gap)"
+				: "would be lost");
 		add_line(v, s, '!', text);
 		return;
 	}

@@ -369,11 +369,11 @@ static void describe_join(struct join *j)
 
 	describe_old(j, &l);
 	for (size_t i = j->was->n_tables - j->n_dropped; i < s->n_tables; i++)
-		line_put_item(&l, "%s is added%s", s->tables[i]->name,
-			      lookup_rowless(s->tables[i])
-				      ? " (as a snapshot, without its earlier "
-					"changes)"
-				      : "");
+		line_put_item(
+			&l, "%s is added%s", s->tables[i]->name,
+			lookup_rowless(s->tables[i])
+				? " (as a snapshot, without its earlier changes)"
+				: "");
 	for (size_t i = 0; i < s->n_left_out; i++)
 		if (s->left_out[i]->n_creations)
 			line_put_item(&l, "%s is being created",
@@ -423,10 +423,11 @@ static int create_tables(struct join *j, struct err *e)
 		return settle_join(j, e);
 	}
 	*j->created = join_create(j->c, j->next);
-	return j->created->n ? JOIN_AGAIN
-			     : err_set(e, ERR_BUSY,
-				       "the schema of a new table could not be "
-				       "read; Synod retries automatically");
+	return j->created->n
+		       ? JOIN_AGAIN
+		       : err_set(e, ERR_BUSY,
+				 "the schema of a new table could not be read; "
+				 "Synod retries automatically");
 }
 
 static int join_tables(struct join *j, struct err *e)
@@ -464,10 +465,10 @@ static int join_tables(struct join *j, struct err *e)
 	if (!j->c->is_broken)
 		check_databases(j->c);
 	if (j->c->is_broken)
-		return err_set(e, ERR_NETWORK,
-			       "a connection of the sync is unreachable, so "
-			       "its tables cannot be checked; find it with "
-			       "synodctl doctor");
+		return err_set(
+			e, ERR_NETWORK,
+			"a connection of the sync is unreachable, so its tables cannot be checked; "
+			"find it with synodctl doctor");
 	if (j->created->n &&
 	    define_set_replica_identities(
 		    j->env, lookup_connection(d, mirror_origin_id(j->was)),
@@ -536,9 +537,9 @@ int evolution_add_tables(const struct define_text *d,
 	if (!text)
 		return err_set(
 			e, ERR_NOTFOUND,
-			"cannot add new tables to the sync, because the "
-			"definition file that declares it is no longer "
-			"retained; run synodctl config apply -f FILE again");
+			"cannot add new tables to the sync, "
+			"because the definition file that declares it is no longer retained; "
+			"run synodctl config apply -f FILE again");
 	next.creates =
 		mirror_origin_id(j.was) && env->level >= LEVEL_COMPLETE_LOG;
 	int rc = JOIN_AGAIN;

@@ -69,8 +69,7 @@ static void describe_untold(struct evolve *v, const Synod__Definition__Table *t)
 	size_t used = strlen(v->out->message);
 
 	put(v->out, &used,
-	    "; values that the ALTER TABLE set in existing rows are not sent "
-	    "to %.63s",
+	    "; values that the ALTER TABLE set in existing rows are not sent to %.63s",
 	    lookup_connection_name(v->env->current,
 				   lookup_rowless(t)->connection_id));
 }
@@ -91,9 +90,8 @@ static Synod__Definition__Table *resolve_again(struct evolve *v, struct err *e)
 			first->note ? first->note : "");
 	else if (!t)
 		err_set(e, ERR_NETWORK,
-			"a connection of the sync is unreachable, so its "
-			"tables cannot be checked; find it with synodctl "
-			"doctor");
+			"a connection of the sync is unreachable, so its tables cannot be checked; "
+			"find it with synodctl doctor");
 	compile_partial_close(&a);
 	return t;
 }
@@ -211,8 +209,8 @@ int evolve_resolve_table(struct evolve *v, struct err *e)
 		return e->code;
 	if (withheld_column(v->was) && v->ask->goal != EVOLVE_APPROVE)
 		return err_set(e, ERR_SCHEMA,
-			       "an earlier change is still pending; see "
-			       "synodctl schema pending");
+			       "an earlier change is still pending; "
+			       "see synodctl schema pending");
 	spec.may_backfill = altered_can_backfill(v->env, t);
 	flags_inherit(v->was, t);
 	find_loads(v, t, &spec);
@@ -221,11 +219,11 @@ int evolve_resolve_table(struct evolve *v, struct err *e)
 		if (!v->sides[i].connector->traits.gives_what_fits)
 			keep_recorded_types(v, t->sides[i]);
 	if (strcmp(t->name, v->was->name) != 0)
-		return err_set(e, ERR_SCHEMA,
-			       "the table's entry in the definition file now "
-			       "matches another table, %.100s; correct the "
-			       "entry and run synodctl config apply",
-			       t->name);
+		return err_set(
+			e, ERR_SCHEMA,
+			"the table's entry in the definition file now matches another table, %.100s; "
+			"correct the entry and run synodctl config apply",
+			t->name);
 	if (!inherit_table(&v->out->arena, v->was, t, &spec)) {
 		if (v->ask->goal != EVOLVE_APPROVE)
 			return err_set(
@@ -410,9 +408,10 @@ int evolve_recompile(struct evolve *v, struct err *e)
 		return evolve_follow(v, e);
 	rc = evolve_find_text(v, e);
 	if (!rc && v->is_gone && v->ask->goal == EVOLVE_PROPAGATE)
-		return err_set(e, ERR_SCHEMA,
-			       "a column was dropped; approve or revert the "
-			       "change (synodctl schema pending)");
+		return err_set(
+			e, ERR_SCHEMA,
+			"a column was dropped; "
+			"approve or revert the change (synodctl schema pending)");
 	if (!rc)
 		rc = evolve_ddl(v, e);
 	if (!rc && v->ask->is_look) {

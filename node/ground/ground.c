@@ -132,9 +132,9 @@ static int refuse_newer(const struct members *m, struct err *e)
 
 	/* The first leader sets the level, then the id. */
 	if (!m->has_cluster)
-		return err_set(e, ERR_NO_LEADER,
-			       "the cluster is still being initialized; try "
-			       "again shortly");
+		return err_set(
+			e, ERR_NO_LEADER,
+			"the cluster is still being initialized; try again shortly");
 	for (size_t i = 0; i < m->n; i++)
 		if (i != m->self && m->list[i].facts.level <= m->level)
 			phrase_add(older, sizeof(older), "%s%s%s",
@@ -144,8 +144,8 @@ static int refuse_newer(const struct members *m, struct err *e)
 					   ? ""
 					   : " (not responding)");
 	return err_set(e, ERR_REFUSED,
-		       "this request requires all nodes to be upgraded; the "
-		       "cluster is at feature version %" PRIu32
+		       "this request requires all nodes to be upgraded; "
+		       "the cluster is at feature version %" PRIu32
 		       "%s; finish the upgrade, then try again",
 		       m->level, older);
 }

@@ -121,11 +121,12 @@ int keystore_get(void *ctx, const char *name, char *buf, size_t cap,
 	if (!o.is_known)
 		return ERR_NOTFOUND;
 	if (o.code)
-		return err_set(e, ERR_PERMISSION,
-			       "secret '%s' is not encrypted for this node; "
-			       "start a node that has it (synodctl secret "
-			       "list), or set it again: synodctl secret set %s",
-			       name, name);
+		return err_set(
+			e, ERR_PERMISSION,
+			"secret '%s' is not encrypted for this node; "
+			"start a node that has it (synodctl secret list), "
+			"or set it again: synodctl secret set %s",
+			name, name);
 	const size_t len = strlen(o.value);
 
 	if (len < cap)
@@ -134,8 +135,8 @@ int keystore_get(void *ctx, const char *name, char *buf, size_t cap,
 	return len < cap
 		       ? 0
 		       : err_set(e, ERR_LIMIT,
-				 "secret '%s' is too long for this use: it has "
-				 "%zu bytes, and the limit here is %zu bytes; "
+				 "secret '%s' is too long for this use: it has %zu bytes, "
+				 "and the limit here is %zu bytes; "
 				 "set a shorter one with synodctl secret set",
 				 name, len, cap - 1);
 }

@@ -213,18 +213,18 @@ static void run_look(struct job *job)
 
 	if (key_pair_follow(&ground->keystore.pair, ground->config.data,
 			    ground->keyring, &e))
-		log_event(LOG_ERROR, "key_pair_not_sealed",
-			  "reason=%s next=\"the node's key pair was not saved "
-			  "with the current encryption key; fix the cause, and "
-			  "keep the old keys until then\"",
-			  LOG_Q(e.text));
+		log_event(
+			LOG_ERROR, "key_pair_not_sealed",
+			"reason=%s next=\"the node's key pair was not saved with the current encryption key; "
+			"fix the cause, and keep the old keys until then\"",
+			LOG_Q(e.text));
 	state_read(ground->state, look_at_state, l);
 	if (l->is_rewrite_due && state_ask_rewrite(ground->state, &e)) {
-		log_event(LOG_ERROR, "rewrite_not_asked",
-			  "reason=%s next=\"the state file could not be marked "
-			  "for a rewrite at the next start; check the free "
-			  "space and permissions of the data directory\"",
-			  LOG_Q(e.text));
+		log_event(
+			LOG_ERROR, "rewrite_not_asked",
+			"reason=%s next=\"the state file could not be marked for a rewrite at the next start; "
+			"check the free space and permissions of the data directory\"",
+			LOG_Q(e.text));
 		l->is_rewrite_due = false;
 	}
 }

@@ -23,10 +23,9 @@ int submissions_propose(struct ground *ground, const Synod__Command__Command *c,
 		return err_set(
 			e, ERR_NO_LEADER,
 			ground->phase < NODE_RUNNING
-				? "this node waits for the others to join the "
-				  "cluster; start them, then try again"
-				: "this node is shutting down; connect to "
-				  "another node");
+				? "this node waits for the others to join the cluster; "
+				  "start them, then try again"
+				: "this node is shutting down; connect to another node");
 	struct blob *sealed = command_seal(c);
 	uint64_t serial = ++d->last_serial;
 	int rc = ground_propose(ground, blob_bytes(sealed),
@@ -91,10 +90,8 @@ void submissions_turn(struct ground *ground)
 		    decided_is_forgotten(d, call->index))
 			r = (struct decided_refusal){
 				.code = ERR_UNKNOWN_FATE,
-				.text = "the request was committed, but this "
-					"node no longer knows whether it took "
-					"effect; check the result before you "
-					"retry"};
+				.text = "the request was committed, but this node no longer knows whether it took effect; "
+					"check the result before you retry"};
 		finish_submission(ground, at, r.code, r.text);
 	}
 }

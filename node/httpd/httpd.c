@@ -51,8 +51,8 @@ int httpd_start(const struct httpd_spec *spec, struct MHD_Daemon **out,
 	if (!daemon)
 		return err_set(
 			e, ERR_NETWORK,
-			"could not open %s.listen %s:%s; check that no other "
-			"process uses the port, that this user may bind it, "
+			"could not open %s.listen %s:%s; "
+			"check that no other process uses the port, that this user may bind it, "
 			"and that the address belongs to this host",
 			spec->setting, spec->host, port);
 	*out = daemon;

@@ -72,10 +72,10 @@ int https_renew(struct https *h, const char *cert, const char *key,
 		rc = find_first_end(pair);
 	if (rc < 0) {
 		https_leave(pair);
-		return err_set(e, ERR_TLS,
-			       "%s and %s must be a PEM certificate and its "
-			       "key without a passphrase: %s",
-			       cert, key, gnutls_strerror(rc));
+		return err_set(
+			e, ERR_TLS,
+			"%s and %s must be a PEM certificate and its key without a passphrase: %s",
+			cert, key, gnutls_strerror(rc));
 	}
 	struct https_pair *old = h->newest;
 	thread_lock(&h->lock);

@@ -44,11 +44,11 @@ static struct import_option *setting(struct translation *t, const char *name)
 		if (first && o && o->finding.is_worker &&
 		    first == import_find(t, name, false) &&
 		    strcmp(first->value, o->value) != 0)
-			import_mark(t, first, IMPORT_DIFFERS,
-				    "the definition has this value, but Kafka "
-				    "Connect uses the worker's; remove it, or "
-				    "write it as producer.override.%s",
-				    name);
+			import_mark(
+				t, first, IMPORT_DIFFERS,
+				"the definition has this value, but Kafka Connect uses the worker's; "
+				"remove it, or write it as producer.override.%s",
+				name);
 		if (first)
 			import_mark(t, o, IMPORT_NOT_NEEDED, "overridden by %s",
 				    first->finding.option);
@@ -70,8 +70,8 @@ static void choose_brokers(struct translation *t)
 	if (!o) {
 		import_put(t, NULL, t->kafka, "brokers", "FILL_IN(k1:9092)");
 		import_note(t, "bootstrap.servers", IMPORT_MISSING,
-			    "the brokers are a setting of the worker; pass "
-			    "--worker FILE or --brokers HOST:PORT");
+			    "the brokers are a setting of the worker; "
+			    "pass --worker FILE or --brokers HOST:PORT");
 		return;
 	}
 	const struct pattern_list list = import_split(t, o->value, ",");
@@ -148,9 +148,10 @@ static void put_jaas_option(struct translation *t, struct import_option *o,
 		return;
 	}
 	/* After a stray quote, the name could be a part of the password. */
-	import_mark(t, o, IMPORT_DIFFERS,
-		    "only its user, password, OAuth client, scope, token "
-		    "endpoint, extensions and AWS region were translated");
+	import_mark(
+		t, o, IMPORT_DIFFERS,
+		"only its user, password, OAuth client, scope, token endpoint, "
+		"extensions and AWS region were translated");
 }
 
 static void read_jaas(struct translation *t, struct import_option *o)
@@ -160,8 +161,8 @@ static void read_jaas(struct translation *t, struct import_option *o)
 	o->is_secret = true;
 	if (strncmp(at, "${", 2) == 0) {
 		import_mark(t, o, IMPORT_MISSING,
-			    "its value comes from a config provider; fill in "
-			    "`user` on the Kafka connection");
+			    "its value comes from a config provider; "
+			    "fill in `user` on the Kafka connection");
 		import_put(t, NULL, t->kafka, "user", "FILL_IN(user)");
 		import_put_part_secret(t, o, "", "password");
 		return;
@@ -181,8 +182,7 @@ static void read_jaas(struct translation *t, struct import_option *o)
 
 static const struct import_rule sasl_rules[] = {
 	{MAP("sasl.mechanism", "sasl",
-	     "plain scram-sha-256 scram-sha-512 oauthbearer "
-	     "aws_msk_iam=aws-msk-iam"),
+	     "plain scram-sha-256 scram-sha-512 oauthbearer aws_msk_iam=aws-msk-iam"),
 	 .text = "give Synod a listener with one of these"},
 	{COPY("sasl.oauthbearer.token.endpoint.url", "token_url")},
 	{COPY("sasl.oauthbearer.client.credentials.client.id", "user")},
@@ -201,9 +201,10 @@ static void log_in(struct translation *t)
 	for (size_t i = 0; i < SCOPES; i++)
 		import_apply(t, sasl_rules, scope_at(t, i), t->kafka);
 	if (!setting(t, "sasl.mechanism"))
-		import_note(t, "sasl.mechanism", IMPORT_UNSUPPORTED,
-			    "its default is GSSAPI, but Synod does not support "
-			    "Kerberos; pass --set sasl.mechanism=NAME");
+		import_note(
+			t, "sasl.mechanism", IMPORT_UNSUPPORTED,
+			"its default is GSSAPI, but Synod does not support Kerberos; "
+			"pass --set sasl.mechanism=NAME");
 	if (jaas)
 		read_jaas(t, jaas);
 	if (strcmp(import_text(t->kafka, "sasl"), "aws-msk-iam") == 0) {
@@ -212,8 +213,8 @@ static void log_in(struct translation *t)
 		import_put_part_secret(t, o, "", "access_key");
 		import_put_part_secret(t, o, "", "secret_key");
 		import_mark(t, o, IMPORT_DIFFERS,
-			    "Synod has no default credential chain; set the "
-			    "access key, or replace it with aws_role");
+			    "Synod has no default credential chain; "
+			    "set the access key, or replace it with aws_role");
 	} else if (!jaas && !json_object_get(t->kafka, "user")) {
 		import_require(t, t->kafka, "user", "sasl.jaas.config");
 	}
@@ -229,10 +230,11 @@ static void use_store(struct translation *t, const char *store, const char *key)
 	if (file && import_is(type, "PEM"))
 		import_put(t, file, t->kafka, key, file->value);
 	else
-		import_mark(t, file, IMPORT_UNSUPPORTED,
-			    "Synod cannot read Java key stores; convert it to "
-			    "a PEM file and set `%s` on the Kafka connection",
-			    key);
+		import_mark(
+			t, file, IMPORT_UNSUPPORTED,
+			"Synod cannot read Java key stores; "
+			"convert it to a PEM file and set `%s` on the Kafka connection",
+			key);
 	import_mark(t, type, IMPORT_NOT_NEEDED, "Synod reads PEM files");
 }
 
@@ -244,17 +246,17 @@ static void secure(struct translation *t)
 		import_is(o, "SASL_PLAINTEXT") || import_is(o, "SASL_SSL");
 
 	if (o && !has_tls && !has_sasl && !import_is(o, "PLAINTEXT")) {
-		import_mark(t, o, IMPORT_UNSUPPORTED,
-			    "the value must be PLAINTEXT, SSL, SASL_PLAINTEXT "
-			    "or SASL_SSL");
+		import_mark(
+			t, o, IMPORT_UNSUPPORTED,
+			"the value must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
 		import_put(t, NULL, t->kafka, "tls", "FILL_IN(verify-full)");
 		return;
 	}
 	import_put(t, o, t->kafka, "tls", has_tls ? "verify-full" : "disable");
 	if (!o && !t->has_worker)
 		import_note(t, "security.protocol", IMPORT_DEFAULT,
-			    "tls: disable, because PLAINTEXT is assumed; pass "
-			    "--worker FILE if the worker sets it");
+			    "tls: disable, because PLAINTEXT is assumed; "
+			    "pass --worker FILE if the worker sets it");
 	if (has_sasl)
 		log_in(t);
 	if (!has_tls)
@@ -264,22 +266,22 @@ static void secure(struct translation *t)
 	if (json_object_get(t->kafka, "cert"))
 		import_mark(
 			t, setting(t, "ssl.key.password"), IMPORT_UNSUPPORTED,
-			"Synod cannot read an encrypted private key; decrypt "
-			"it in the file of `cert` with openssl pkey");
+			"Synod cannot read an encrypted private key; "
+			"decrypt it in the file of `cert` with openssl pkey");
 	for (size_t i = 0; i < SCOPES; i++) {
 		o = find_in(t, i, "ssl.endpoint.identification.algorithm");
 		if (import_is(o, ""))
-			import_mark(t, o, IMPORT_DIFFERS,
-				    "tls: verify-full checks the brokers' host "
-				    "names; `require` checks nothing");
+			import_mark(
+				t, o, IMPORT_DIFFERS,
+				"tls: verify-full checks the brokers' host names; "
+				"`require` checks nothing");
 	}
 }
 
 static const struct import_rule producer_rules[] = {
 	{MAP("compression.type", "compression", "none gzip snappy lz4 zstd")},
 	{IGNORE("acks enable.idempotence max.in.flight.*",
-		"Synod always waits for all in-sync replicas and keeps the "
-		"order")},
+		"Synod always waits for all in-sync replicas and keeps the order")},
 	{IGNORE("max.request.size",
 		"the topic's max.message.bytes is the only limit")},
 	{IGNORE("batch.size linger.ms buffer.memory retries retry.* "
@@ -289,15 +291,13 @@ static const struct import_rule producer_rules[] = {
 		"metric* transactional.id",
 		"Synod configures its producer itself")},
 	{REJECT("partitioner.* interceptor.classes",
-		"Synod does not run Java classes; it partitions by key as the "
-		"default partitioner does")},
+		"Synod does not run Java classes; "
+		"it partitions by key as the default partitioner does")},
 	{REJECT("ssl.truststore.certificates ssl.keystore.key "
 		"ssl.keystore.certificate.chain",
-		"save it as a PEM file and set `ca` or `cert` on the Kafka "
-		"connection")},
+		"save it as a PEM file and set `ca` or `cert` on the Kafka connection")},
 	{IGNORE("ssl.* sasl.*",
-		"the security protocol does not use it, or it only concerns "
-		"Java's implementation")},
+		"the security protocol does not use it, or it only concerns Java's implementation")},
 	{0},
 };
 
@@ -318,18 +318,20 @@ void import_client(struct translation *t)
 	import_put(t, once, t->kafka, "delivery", delivery);
 	import_put(t, worker, t->kafka, "delivery", delivery);
 	if (!once && !worker)
-		import_note(t, "exactly.once.support", IMPORT_DEFAULT,
-			    "delivery: quick, which is at least once like "
-			    "Debezium; `transactions` is exactly once");
+		import_note(
+			t, "exactly.once.support", IMPORT_DEFAULT,
+			"delivery: quick, which is at least once like Debezium; "
+			"`transactions` is exactly once");
 	import_mark_rest(t, "consumer.override.", false, IMPORT_NOT_NEEDED,
 			 "Synod has one login for the brokers");
 	import_mark_rest(t, "admin.override.", false, IMPORT_NOT_NEEDED,
 			 "Synod has one login for the brokers");
 	import_mark_rest(
 		t, "producer.override.", false, IMPORT_UNSUPPORTED,
-		"Synod has no such producer setting; `synodctl explain "
-		"connections.kafka` lists its options");
-	import_mark_rest(t, "producer.", false, IMPORT_NOT_NEEDED,
-			 "Kafka Connect ignores it, because a connector's "
-			 "settings start with producer.override");
+		"Synod has no such producer setting; "
+		"`synodctl explain connections.kafka` lists its options");
+	import_mark_rest(
+		t, "producer.", false, IMPORT_NOT_NEEDED,
+		"Kafka Connect ignores it, "
+		"because a connector's settings start with producer.override");
 }

@@ -75,15 +75,15 @@ static const char *hash(struct translation *t, struct import_option *o,
 	if (!salt)
 		return NULL;
 	if (strncasecmp(rest, same, strlen(same)) == 0)
-		import_mark(t, o, IMPORT_DIFFERS,
-			    "the hashes are the same, but Debezium cuts them "
-			    "to the column's length; for varchar(N) below 64, "
-			    "put left(..., N) around the expression");
+		import_mark(
+			t, o, IMPORT_DIFFERS,
+			"the hashes are the same, but Debezium cuts them to the column's length; "
+			"for varchar(N) below 64, put left(..., N) around the expression");
 	else
-		import_mark(t, o, IMPORT_DIFFERS,
-			    "the column is hashed with SHA-256, but the hashes "
-			    "are not Debezium's; only "
-			    "column.mask.hash.v2.SHA-256 can be reproduced");
+		import_mark(
+			t, o, IMPORT_DIFFERS,
+			"the column is hashed with SHA-256, but the hashes are not Debezium's; "
+			"only column.mask.hash.v2.SHA-256 can be reproduced");
 	return import_format(t, "v and sha256(concat('%s', v))",
 			     lua_string(t, salt + strlen(marker)));
 }
@@ -123,9 +123,9 @@ static void read_mask(struct translation *t, struct column_rules *rules,
 	rule->expression = expression;
 	if (strcmp(import_text(t->kafka, "schemas"), "true") == 0 ||
 	    strcmp(import_text(t->kafka, "encoding"), "avro") == 0)
-		import_mark(t, o, IMPORT_DIFFERS,
-			    "the column's schema lacks Debezium's parameter "
-			    "`masked` or `truncateLength`");
+		import_mark(
+			t, o, IMPORT_DIFFERS,
+			"the column's schema lacks Debezium's parameter `masked` or `truncateLength`");
 }
 
 struct column_rules *import_column_rules(struct translation *t,
@@ -209,8 +209,8 @@ static bool applies(struct translation *t, const struct column_rule *rule,
 	if (has_own_entry || !import_overlaps(name, table))
 		return false;
 	import_mark(t, rule->option, IMPORT_DIFFERS,
-		    "'%s' is excluded from all of '%s.%s'; name the schema "
-		    "and the table to narrow that",
+		    "'%s' is excluded from all of '%s.%s'; "
+		    "name the schema and the table to narrow that",
 		    name.column, table.schema, table.table);
 	return true;
 }
@@ -228,10 +228,10 @@ static bool add_included(struct translation *t, const struct column_rule *rule,
 		if (strcmp(name.column, "*") == 0)
 			return json_object_del(entry, "fields") == 0;
 		if (names_is_pattern(name.column))
-			import_mark(t, rule->option, IMPORT_UNSUPPORTED,
-				    "`fields` takes no patterns, so list the "
-				    "columns that '%s' matches",
-				    name.column);
+			import_mark(
+				t, rule->option, IMPORT_UNSUPPORTED,
+				"`fields` takes no patterns, so list the columns that '%s' matches",
+				name.column);
 		else if (find_column(fields, name.column) < 0)
 			json_array_append_new(
 				fields, strcmp(name.column, "all") == 0
@@ -283,11 +283,11 @@ static void apply_rule(struct translation *t, const struct column_rule *rule,
 			continue;
 		}
 		if (rule->expression)
-			import_mark(t, rule->option, IMPORT_DIFFERS,
-				    "'%s.%s' is excluded instead, because an "
-				    "expression needs the exact names of its "
-				    "table and column",
-				    name.table, name.column);
+			import_mark(
+				t, rule->option, IMPORT_DIFFERS,
+				"'%s.%s' is excluded instead, "
+				"because an expression needs the exact names of its table and column",
+				name.table, name.column);
 		exclude(entry, name.column);
 	}
 	if (rule->names.is_incomplete)

@@ -37,8 +37,7 @@ static void use_json(struct translation *t, const struct converter *c)
 	static const struct import_rule rules[] = {
 		{ONLY("replace.null.with.default", "true", null_advice)},
 		{ONLY("decimal.format", "base64",
-		      "for readable numbers, set `decimal: string` or "
-		      "`double`")},
+		      "for readable numbers, set `decimal: string` or `double`")},
 		{IGNORE("schemas.cache.size", "Synod keeps all schemas")},
 		{IGNORE("schema.registry.* basic.auth.* apicurio.*",
 			"the JSON converter uses no registry")},
@@ -65,19 +64,19 @@ static void use_plain(struct translation *t, const struct converter *c)
 	static const struct import_rule rules[] = {
 		{ONLY("encoding", "UTF-8 UTF8", "strings are sent in UTF-8")},
 		{IGNORE("schemas.enable", "this converter writes no schemas")},
-		{REJECT("delegate.*", "one connection has one encoding; send "
-				      "the other tables "
-				      "through a second Kafka connection")},
+		{REJECT("delegate.*",
+			"one connection has one encoding; "
+			"send the other tables through a second Kafka connection")},
 		{0},
 	};
 
 	import_apply(t, rules, c->scope, t->kafka);
 	if (!json_object_get(t->kafka, "outbox") &&
 	    !import_has_transform(t, "extract", c->part))
-		import_mark(t, c->option, IMPORT_DIFFERS,
-			    "this converter suits outbox messages and single "
-			    "fields; for change "
-			    "events, use JSON or Avro");
+		import_mark(
+			t, c->option, IMPORT_DIFFERS,
+			"this converter suits outbox messages and single fields; "
+			"for change events, use JSON or Avro");
 }
 
 static void use_cloudevents(struct translation *t, const struct converter *c)
@@ -191,11 +190,9 @@ static void use_avro(struct translation *t, const struct converter *c)
 		{IGNORE("schemas.cache.* max.schemas.per.subject",
 			"Synod keeps all schemas")},
 		{REJECT("schema.registry.ssl.*",
-			"convert the key stores to PEM files, and set "
-			"`registry_ca` and `registry_cert`")},
+			"convert the key stores to PEM files, and set `registry_ca` and `registry_cert`")},
 		{REJECT("use.schema.id bearer.auth.* latest.* id.*",
-			"`synodctl explain connections.kafka` lists the "
-			"registry's options")},
+			"`synodctl explain connections.kafka` lists the registry's options")},
 		{0},
 	};
 	const struct import_rule subject[] = {
@@ -243,8 +240,8 @@ static void use_apicurio(struct translation *t, const struct converter *c)
 		{IGNORE("apicurio.registry.find-latest schemas.enable "
 			"apicurio.registry.dereference-schema",
 			"Synod looks up the schema of each table")},
-		{REJECT("apicurio.*", "Synod uses only the registry's "
-				      "Confluent-compatible API")},
+		{REJECT("apicurio.*",
+			"Synod uses only the registry's Confluent-compatible API")},
 		{0},
 	};
 	struct import_option *url = member(t, c, "apicurio.registry.url");
@@ -256,10 +253,10 @@ static void use_apicurio(struct translation *t, const struct converter *c)
 	    !import_is(member(t, c, "apicurio.registry.headers.enabled"),
 		       "false") ||
 	    !import_is(member(t, c, "apicurio.registry.use-id"), "contentId"))
-		import_mark(t, c->option, IMPORT_DIFFERS,
-			    "Synod writes Confluent's wire format; configure "
-			    "the consumers with as-confluent=true and "
-			    "use-id=contentId");
+		import_mark(
+			t, c->option, IMPORT_DIFFERS,
+			"Synod writes Confluent's wire format; "
+			"configure the consumers with as-confluent=true and use-id=contentId");
 	import_apply(t, rules, c->scope, t->kafka);
 	import_require(
 		t, t->kafka, "registry",
@@ -302,16 +299,17 @@ static struct converter find_converter(struct translation *t, const char *part)
 		import_mark_rest(
 			t, c.scope.prefix, false,
 			t->has_worker ? IMPORT_NOT_NEEDED : IMPORT_DIFFERS,
-			import_format(t,
-				      "Kafka Connect ignores it unless the "
-				      "connector also sets %s",
-				      name));
+			import_format(
+				t,
+				"Kafka Connect ignores it unless the connector also sets %s",
+				name));
 	if (!c.option)
 		c.option = import_find(t, name, true);
 	if (!c.option)
-		import_note(t, name, IMPORT_DEFAULT,
-			    "JSON with schemas is assumed; pass --worker FILE "
-			    "if the worker has another converter");
+		import_note(
+			t, name, IMPORT_DEFAULT,
+			"JSON with schemas is assumed; "
+			"pass --worker FILE if the worker has another converter");
 	return c;
 }
 
@@ -342,8 +340,8 @@ static void translate(struct translation *t, const char *part)
 	}
 	import_mark(
 		t, c.option, IMPORT_UNSUPPORTED,
-		"this converter is not supported; choose json, avro, string "
-		"or bytes, and configure the consumers for it");
+		"this converter is not supported; "
+		"choose json, avro, string or bytes, and configure the consumers for it");
 	put_own(t, &c, NULL, "encoding", "FILL_IN(json)");
 	import_mark_rest(t, c.scope.prefix, c.scope.is_worker,
 			 IMPORT_UNSUPPORTED, "its converter is not supported");

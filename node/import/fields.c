@@ -21,8 +21,7 @@ static json_t *add_entry(struct translation *t, const struct transform *x,
 {
 	static const struct import_rule rules[] = {
 		{ONLY("replace.null.with.default", "true",
-		      "`values: exact` sends null, but also changes other "
-		      "values")},
+		      "`values: exact` sends null, but also changes other values")},
 		{0},
 	};
 	json_t *entry = json_object();
@@ -68,9 +67,9 @@ void import_extract_field(struct translation *t, const struct transform *x)
 		(void)add_entry(t, x, field, "extract", path.items[i]);
 	import_mark(t, syntax, IMPORT_TRANSLATED, "an entry for each level");
 	if (is_path && field && strchr(field->value, '`'))
-		import_mark(t, field, IMPORT_UNSUPPORTED,
-			    "backticks are not read; correct the names in "
-			    "`transforms`");
+		import_mark(
+			t, field, IMPORT_UNSUPPORTED,
+			"backticks are not read; correct the names in `transforms`");
 	require(t, x, "field");
 }
 
@@ -78,8 +77,8 @@ void import_insert_field(struct translation *t, const struct transform *x)
 {
 	static const struct import_rule rules[] = {
 		{REJECT("partition.field offset.field timestamp.field",
-			"the field is not added, and is usually null in a "
-			"source connector; for a time, use `add_fields`")},
+			"the field is not added, and is usually null in a source connector; "
+			"for a time, use `add_fields`")},
 		{0},
 	};
 	struct import_option *value = member(t, x, "static.value");
@@ -107,10 +106,11 @@ void import_replace_field(struct translation *t, const struct transform *x)
 			import_mark(t, old, IMPORT_NOT_NEEDED,
 				    "superseded by %s", name);
 		else if (add_option(t, x, lists[i][1], name))
-			import_mark(t, old, IMPORT_DIFFERS,
-				    "it is applied, but Kafka Connect 4 "
-				    "ignores it; remove it, or rename it to %s",
-				    name);
+			import_mark(
+				t, old, IMPORT_DIFFERS,
+				"it is applied, but Kafka Connect 4 ignores it; "
+				"remove it, or rename it to %s",
+				name);
 	}
 	(void)add_option(t, x, "renames", "rename");
 	require(t, x, "exclude, include or renames");
@@ -187,8 +187,8 @@ void import_fields_before_reader(struct translation *t,
 		if (reads_key || !is_for_key(json_array_get(list, i)))
 			import_mark(
 				t, x->type, IMPORT_DIFFERS,
-				"Synod applies it before the field transforms "
-				"that precede it here; check `transforms`");
+				"Synod applies it before the field transforms that precede it here; "
+				"check `transforms`");
 }
 
 void import_fields_before_rename(struct translation *t,
@@ -204,10 +204,10 @@ void import_fields_before_rename(struct translation *t,
 		     !json_object_get(entry, "insert_topic")))
 			continue;
 		if (has_renames(t))
-			import_mark(t, x->type, IMPORT_DIFFERS,
-				    "a field transform between two routers "
-				    "sees the final topic; check `match` and "
-				    "`insert_topic` in `transforms`");
+			import_mark(
+				t, x->type, IMPORT_DIFFERS,
+				"a field transform between two routers sees the final topic; "
+				"check `match` and `insert_topic` in `transforms`");
 		else
 			import_put(t, NULL, entry, "before_routes", "true");
 	}
@@ -235,13 +235,13 @@ void import_check_fields(struct translation *t)
 
 	if (t->type == SOURCE_MONGODB && strcmp(format, "row") == 0 &&
 	    import_has_transform(t, NULL, NULL))
-		import_mark(t, o, IMPORT_UNSUPPORTED,
-			    "field transforms need a schema, which flattened "
-			    "documents lack; declare the fields in each "
-			    "table's `types`");
+		import_mark(
+			t, o, IMPORT_UNSUPPORTED,
+			"field transforms need a schema, which flattened documents lack; "
+			"declare the fields in each table's `types`");
 	if (strcmp(format, "cloudevents") == 0 &&
 	    import_has_transform(t, NULL, "value"))
 		import_mark(t, o, IMPORT_UNSUPPORTED,
-			    "the fields of a CloudEvent are fixed; remove the "
-			    "entries for values from `transforms`");
+			    "the fields of a CloudEvent are fixed; "
+			    "remove the entries for values from `transforms`");
 }

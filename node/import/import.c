@@ -21,9 +21,9 @@ static int add_override(struct translation *t, const char *text, struct err *e)
 
 	json_decref(valid);
 	if (!is_valid)
-		return err_set(e, ERR_INVALID,
-			       "--set and --brokers need UTF-8 text, and --set "
-			       "the form KEY=VALUE");
+		return err_set(
+			e, ERR_INVALID,
+			"--set and --brokers need UTF-8 text, and --set the form KEY=VALUE");
 	return import_add(t,
 			  arena_text(t->arena, text, (size_t)(equals - text)),
 			  equals + 1, false, e);
@@ -58,17 +58,16 @@ static void finish_option(struct translation *t, struct import_option *o)
 	if (!o->finding.detail && !*o->value)
 		import_mark(t, o, IMPORT_NOT_NEEDED, "it is empty");
 	else if (!o->finding.detail)
-		import_mark(t, o, IMPORT_UNKNOWN,
-			    "this is not a known option of %s, so it has no "
-			    "effect on the definition; check its spelling",
-			    o->finding.is_worker ? "the worker"
-						 : "this connector");
+		import_mark(
+			t, o, IMPORT_UNKNOWN,
+			"this is not a known option of %s, so it has no effect on the definition; "
+			"check its spelling",
+			o->finding.is_worker ? "the worker" : "this connector");
 	else if (o->finding.status != IMPORT_NOT_NEEDED && !o->is_secret &&
 		 import_is_unresolved(o->name, o->value))
 		import_mark(
 			t, o, IMPORT_MISSING,
-			"its value comes from a config provider or a "
-			"variable; %s",
+			"its value comes from a config provider or a variable; %s",
 			o->finding.is_worker
 				? "replace it in a copy of the worker's file"
 				: import_format(t, "pass --set %s=VALUE", key));

@@ -15,8 +15,8 @@ static char *as_utf8(struct translation *t, const struct import_file *file,
 
 	if (in.len > LIMIT_CONFIG_BYTES || memchr(in.data, 0, in.len)) {
 		err_set(e, ERR_INVALID,
-			"this is not a text file of at most %zu bytes in "
-			"UTF-8, or in UTF-16 with a byte order mark",
+			"this is not a text file of at most %zu bytes in UTF-8, "
+			"or in UTF-16 with a byte order mark",
 			LIMIT_CONFIG_BYTES);
 		return NULL;
 	}
@@ -88,10 +88,11 @@ static json_t *parse_json(struct translation *t, char *text, struct err *e)
 	json_t *root = json_loads(text, JSON_REJECT_DUPLICATES, &error);
 
 	if (!root && json_error_code(&error) == json_error_duplicate_key) {
-		import_note(t, import_format(t, "(line %d)", error.line),
-			    IMPORT_DEFAULT,
-			    "this key is repeated; as in Kafka Connect, the "
-			    "last value of a repeated key counts");
+		import_note(
+			t, import_format(t, "(line %d)", error.line),
+			IMPORT_DEFAULT,
+			"this key is repeated; "
+			"as in Kafka Connect, the last value of a repeated key counts");
 		root = json_loads(text, 0, &error);
 	}
 	if (root)
@@ -158,8 +159,8 @@ static int add_options(struct translation *t, json_t *config, bool is_worker,
 
 		if (!text)
 			return err_set(e, ERR_INVALID,
-				       "the value of '%.100s' is nested; Kafka "
-				       "Connect expects a string",
+				       "the value of '%.100s' is nested; "
+				       "Kafka Connect expects a string",
 				       key);
 		if (import_add(t, key, text, is_worker, e))
 			return ERR_INVALID;
@@ -200,13 +201,15 @@ static int add_sibling(struct translation *t, const char *key,
 		return err_set(e, ERR_INVALID, "there are more than %d keys",
 			       IMPORT_OPTIONS_MAX);
 	if (i < SIBLINGS)
-		import_note(t, key, IMPORT_NOT_NEEDED,
-			    "it describes how Kafka Connect runs the "
-			    "connector; a sync starts when it is applied");
+		import_note(
+			t, key, IMPORT_NOT_NEEDED,
+			"it describes how Kafka Connect runs the connector; "
+			"a sync starts when it is applied");
 	else
-		import_note(t, key, IMPORT_UNKNOWN,
-			    "it stands outside of `config`, so it was not "
-			    "read; move it there if it is an option");
+		import_note(
+			t, key, IMPORT_UNKNOWN,
+			"it stands outside of `config`, so it was not read; "
+			"move it there if it is an option");
 	return 0;
 }
 
@@ -220,9 +223,10 @@ static int add_document(struct translation *t, json_t *root, bool is_worker,
 	/* The response to GET /connectors?expand=info. */
 	if (json_is_array(root) ||
 	    (json_object_get(only, "info") && json_object_size(root) > 1))
-		return err_set(e, ERR_INVALID,
-			       "the file is a list; import one connector at a "
-			       "time, from GET /connectors/NAME");
+		return err_set(
+			e, ERR_INVALID,
+			"the file is a list; "
+			"import one connector at a time, from GET /connectors/NAME");
 	if (json_object_get(only, "info"))
 		root = json_object_get(only, "info");
 	json_t *config = json_object_get(root, "config");

@@ -5,8 +5,9 @@
 #include "node/import/translation.h"
 
 static const char no_masking[] =
-	"whole documents are sent; list the fields to send in the table's "
-	"`fields` and `types`, which changes the format of the events";
+	"whole documents are sent; "
+	"list the fields to send in the table's `fields` and `types`, "
+	"which changes the format of the events";
 
 static const struct import_rule rules[] = {
 	{COPY("mongodb.user", "user")},
@@ -23,14 +24,14 @@ static const struct import_rule rules[] = {
 	{ONLY("provide.transaction.metadata", "false",
 	      "there is no transaction topic for MongoDB")},
 	{REJECT("field.exclude.list field.renames", no_masking)},
-	{REJECT("cursor.pipeline", "change streams are not filtered; select "
-				   "documents with the table's `where`")},
+	{REJECT("cursor.pipeline",
+		"change streams are not filtered; "
+		"select documents with the table's `where`")},
 	{ONLY("capture.start.op.time", "-1",
 	      "start from a resume token with --offsets")},
 	{ONLY("filters.match.mode", "regex literal", "")},
 	{ONLY("json.serialization.mode", "legacy",
-	      "documents have Debezium's "
-	      "default JSON form")},
+	      "documents have Debezium's default JSON form")},
 	{ONLY("mongodb.authentication.class", "DefaultMongoDbAuthProvider",
 	      "log in with `user` and `password`, or with `cert`")},
 	{ONLY("mongodb.connection.mode", "replica_set",
@@ -42,8 +43,7 @@ static const struct import_rule rules[] = {
 		"and set `ca` and `cert` on the source connection")},
 	{MAP("mongodb.ssl.enabled", "tls", "true=verify-full")},
 	{IGNORE("mongodb.allow.offset.invalidation",
-		"Synod resynchronizes the collections if its position is "
-		"lost")},
+		"Synod resynchronizes the collections if its position is lost")},
 	{IGNORE("cursor.* mongodb.*.ms mongodb.poll.interval.sec "
 		"mongodb.task.id "
 		"mongodb.members.auto.discover initial.sync.max.threads",
@@ -76,11 +76,10 @@ static const char *without_secrets(struct translation *t,
 
 	for (size_t i = 0; i < all.n; i++)
 		if (is_secret_parameter(all.items[i]))
-			import_mark(t, o, IMPORT_DIFFERS,
-				    "%.*s was omitted, because it can contain "
-				    "a secret",
-				    (int)strcspn(all.items[i], "="),
-				    all.items[i]);
+			import_mark(
+				t, o, IMPORT_DIFFERS,
+				"%.*s was omitted, because it can contain a secret",
+				(int)strcspn(all.items[i], "="), all.items[i]);
 		else
 			pattern_list_add(&kept, all.items[i], t->arena);
 	return import_format(t, "%.*s%s%s", (int)len, hosts, kept.n ? "?" : "",

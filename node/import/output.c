@@ -185,9 +185,9 @@ const char *import_output(struct translation *t,
 
 	CHECK(out);
 	if (result->n_not_honored)
-		(void)fputs("# These options of the Debezium connector are not "
-			    "honored:\n",
-			    out);
+		(void)fputs(
+			"# These options of the Debezium connector are not honored:\n",
+			out);
 	for (size_t i = 0; i < result->n_findings; i++) {
 		if (result->findings[i].status < IMPORT_DIFFERS)
 			continue;

@@ -77,8 +77,8 @@ static int add_line(struct translation *t, const char *line, bool is_worker,
 
 	if (!key || !value)
 		return err_set(e, ERR_INVALID,
-			       "'%.100s' has a malformed \\u escape; write a "
-			       "backslash as \\\\",
+			       "'%.100s' has a malformed \\u escape; "
+			       "write a backslash as \\\\",
 			       key ? key : "a key");
 	return import_add(t, key, value, is_worker, e);
 }

@@ -46,16 +46,16 @@ int import_source_type(struct translation *t, struct err *e)
 	struct import_option *o = import_get(t, "connector.class");
 
 	if (!o && import_get(t, "debezium.source.connector.class"))
-		return err_set(e, ERR_INVALID,
-			       "this file is for Debezium Server; import only "
-			       "the connector's options, as printed by: sed -n "
-			       "'s/^debezium[.]source[.]//p' FILE");
+		return err_set(
+			e, ERR_INVALID,
+			"this file is for Debezium Server; "
+			"import only the connector's options, "
+			"as printed by: sed -n 's/^debezium[.]source[.]//p' FILE");
 	if (!o)
 		return err_set(
 			e, ERR_INVALID,
-			"connector.class is missing; give a connector's "
-			"JSON or properties, or a Strimzi KafkaConnector "
-			"resource");
+			"connector.class is missing; "
+			"give a connector's JSON or properties, or a Strimzi KafkaConnector resource");
 	const char *dot = strrchr(o->value, '.');
 	const bool is_debezium =
 		!dot || strncmp(o->value, package, strlen(package)) == 0;
@@ -71,20 +71,18 @@ int import_source_type(struct translation *t, struct err *e)
 	}
 	return err_set(
 		e, ERR_INVALID,
-		"the connector class %.200s cannot be imported, only "
-		"Debezium's source connectors for PostgreSQL, MySQL, "
+		"the connector class %.200s cannot be imported, "
+		"only Debezium's source connectors for PostgreSQL, MySQL, "
 		"MariaDB and MongoDB; %s",
 		o->value,
 		strstr(o->value, "Sink")
-			? "to replace a sink, write a sync from a Kafka "
-			  "connection (docs/guides/ingest.md)"
-			: "`synodctl connection types` lists the systems "
-			  "that Synod can read");
+			? "to replace a sink, write a sync from a Kafka connection (docs/guides/ingest.md)"
+			: "`synodctl connection types` lists the systems that Synod can read");
 }
 
 static const char pem_advice[] =
-	"Synod cannot read Java key stores; export the CA certificate as a PEM "
-	"file and set `ca` on the source connection";
+	"Synod cannot read Java key stores; "
+	"export the CA certificate as a PEM file and set `ca` on the source connection";
 
 static const struct import_rule connection_rules[] = {
 	{COPY("database.hostname", "host")},
@@ -107,8 +105,8 @@ static const struct import_rule connection_rules[] = {
 	{REJECT("database.ssl.truststore*", pem_advice)},
 	{REJECT("database.sslcert database.sslkey database.sslpassword "
 		"database.sslfactory database.ssl.keystore*",
-		"Synod needs the client certificate as PEM files; remove this "
-		"setting, and add cert and key to the connection")},
+		"Synod needs the client certificate as PEM files; "
+		"remove this setting, and add cert and key to the connection")},
 	{0},
 };
 
@@ -139,11 +137,11 @@ static const struct {
 	{"recovery", "none", NULL},
 	{"schema_only_recovery", "none", NULL},
 	{"always", "merge",
-	 "Synod loads the tables once, not at each start; repeat a load with "
-	 "`synodctl sync snapshot`"},
+	 "Synod loads the tables once, not at each start; "
+	 "repeat a load with `synodctl sync snapshot`"},
 	{"initial_only", "merge",
-	 "Synod continues to stream after the load; remove the sync when the "
-	 "load has finished"},
+	 "Synod continues to stream after the load; "
+	 "remove the sync when the load has finished"},
 };
 
 static void set_load(struct translation *t, struct import_option *o,
@@ -167,9 +165,10 @@ static void choose_snapshot(struct translation *t)
 				    snapshots[i].difference);
 		return;
 	}
-	import_mark(t, o, IMPORT_UNSUPPORTED,
-		    "this mode is not supported, so the tables are loaded "
-		    "once; set `initial: { load: none }` to skip that");
+	import_mark(
+		t, o, IMPORT_UNSUPPORTED,
+		"this mode is not supported, so the tables are loaded once; "
+		"set `initial: { load: none }` to skip that");
 }
 
 void import_source(struct translation *t)
@@ -212,13 +211,14 @@ static bool take_slot(struct translation *t, const json_t *offset)
 			   publication->value);
 	(void)put_offset(t, offset, "lsn_commit", "after_lsn");
 	if (import_is(drop, "true"))
-		import_mark(t, drop, IMPORT_UNSUPPORTED,
-			    "stopping the connector drops the slot that Synod "
-			    "continues from; remove this option first");
+		import_mark(
+			t, drop, IMPORT_UNSUPPORTED,
+			"stopping the connector drops the slot that Synod continues from; "
+			"remove this option first");
 	if (!import_is(plugin, "pgoutput")) {
 		static const char detail[] =
-			"Synod can only continue from a pgoutput slot; import "
-			"without --offsets";
+			"Synod can only continue from a pgoutput slot; "
+			"import without --offsets";
 
 		if (plugin)
 			import_mark(t, plugin, IMPORT_UNSUPPORTED, detail);
@@ -263,14 +263,15 @@ static int take_over(struct translation *t, const json_t *root, struct err *e)
 	const struct import_option *prefix = import_get(t, "topic.prefix");
 
 	if (json_array_size(list) != 1 || !offset)
-		return err_set(e, ERR_INVALID,
-			       "expected exactly one offset; save the response "
-			       "to GET /connectors/NAME/offsets");
+		return err_set(
+			e, ERR_INVALID,
+			"expected exactly one offset; "
+			"save the response to GET /connectors/NAME/offsets");
 	if (*server && prefix && strcmp(server, prefix->value) != 0)
-		return err_set(e, ERR_INVALID,
-			       "these offsets belong to the topic prefix "
-			       "'%.100s', not '%.100s'",
-			       server, prefix->value);
+		return err_set(
+			e, ERR_INVALID,
+			"these offsets belong to the topic prefix '%.100s', not '%.100s'",
+			server, prefix->value);
 	if (is_in_snapshot(offset))
 		return err_set(e, ERR_INVALID,
 			       "the connector's snapshot has not finished; "
@@ -281,9 +282,9 @@ static int take_over(struct translation *t, const json_t *root, struct err *e)
 			       "use the offsets of this connector",
 			       import_text(t->source, "type"));
 	set_load(t, NULL, "none");
-	import_mark(t, import_get(t, "snapshot.mode"), IMPORT_NOT_NEEDED,
-		    "Synod continues at the connector's position, without a "
-		    "snapshot");
+	import_mark(
+		t, import_get(t, "snapshot.mode"), IMPORT_NOT_NEEDED,
+		"Synod continues at the connector's position, without a snapshot");
 	return 0;
 }
 
@@ -294,10 +295,10 @@ static void check_publication(struct translation *t)
 
 	if (t->type == SOURCE_POSTGRESQL &&
 	    (import_is(o, "disabled") || import_is(o, "no_tables")))
-		import_mark(t, o, IMPORT_DIFFERS,
-			    "Synod creates its own publication; if yours omits "
-			    "tables, columns or rows, omit them with `tables`, "
-			    "`except` and `where`");
+		import_mark(
+			t, o, IMPORT_DIFFERS,
+			"Synod creates its own publication; "
+			"if yours omits tables, columns or rows, omit them with `tables`, `except` and `where`");
 }
 
 int import_position(struct translation *t, const struct import_file *offsets,

@@ -16,8 +16,7 @@ static const char no_plugins[] = "Synod does not run Java classes";
 static const struct import_rule event_rules[] = {
 	{MAP("decimal.handling.mode", "decimal", "precise string double")},
 	{MAP("time.precision.mode", "time",
-	     "adaptive adaptive_time_microseconds=adaptive connect isostring "
-	     "microseconds nanoseconds"),
+	     "adaptive adaptive_time_microseconds=adaptive connect isostring microseconds nanoseconds"),
 	 .sources = SOURCE_BINLOG},
 	{MAP("time.precision.mode", "time",
 	     "adaptive connect isostring microseconds nanoseconds"),
@@ -43,15 +42,14 @@ static const struct import_rule event_rules[] = {
 		"this connector has no schema change topic")},
 
 	{ONLY("bigint.unsigned.handling.mode", "long",
-	      "`values: exact` sends a decimal, but also changes other "
-	      "values")},
+	      "`values: exact` sends a decimal, but also changes other values")},
 	{ONLY("hstore.handling.mode", "json", "hstore is sent as JSON text")},
 	{MAP("include.unknown.datatypes", "unknown_types", "false=debezium"),
 	 .text = "columns of such types are sent as text, not as bytes",
 	 .sources = SOURCE_POSTGRESQL},
 	{REJECT("include.unknown.datatypes",
-		"Synod always sends columns of such types, as text; omit them "
-		"with the table's `except`")},
+		"Synod always sends columns of such types, as text; "
+		"omit them with the table's `except`")},
 	{ONLY("include.query", "false", "source.query is always null")},
 	{ONLY("include.schema.comments", "false", "comments are not sent")},
 	{ONLY("enable.time.adjuster", "true", "years are sent as stored")},
@@ -60,8 +58,7 @@ static const struct import_rule event_rules[] = {
 	{ONLY("xmin.fetch.interval.ms", "0", "source.xmin is always null")},
 	{ONLY("source.struct.version", "v2", "consumers must read version 2")},
 	{ONLY("sourceinfo.struct.maker",
-	      "PostgresSourceInfoStructMaker MySqlSourceInfoStructMaker "
-	      "MariaDbSourceInfoStructMaker MongoDbSourceInfoStructMaker",
+	      "PostgresSourceInfoStructMaker MySqlSourceInfoStructMaker MariaDbSourceInfoStructMaker MongoDbSourceInfoStructMaker",
 	      no_plugins)},
 	{ONLY("transaction.metadata.factory",
 	      "DefaultTransactionMetadataFactory", no_plugins)},
@@ -71,8 +68,8 @@ static const struct import_rule event_rules[] = {
 	{ONLY("header.converter", "SimpleHeaderConverter",
 	      "headers are sent as plain text")},
 	{REJECT("column.propagate.source.type datatype.propagate.source.type",
-		"schemas do not carry the source's column types; give the "
-		"sink's tables their types beforehand")},
+		"schemas do not carry the source's column types; "
+		"give the sink's tables their types beforehand")},
 	{IGNORE("message.prefix.include.list message.prefix.exclude.list",
 		"only PostgreSQL has logical decoding messages")},
 	{0},
@@ -80,26 +77,24 @@ static const struct import_rule event_rules[] = {
 
 static const struct import_rule capture_rules[] = {
 	{IGNORE("slot.name publication.name",
-		"Synod creates its own; pass --offsets to continue from the "
-		"connector's position")},
+		"Synod creates its own; "
+		"pass --offsets to continue from the connector's position")},
 	{IGNORE("plugin.name", "Synod always uses pgoutput")},
 	{ONLY("slot.failover", "false",
-	      "Synod manages its own slot; docs/connectors/postgresql.md says "
-	      "what happens in a failover")},
+	      "Synod manages its own slot; "
+	      "docs/connectors/postgresql.md says what happens in a failover")},
 	{REJECT("slot.stream.params",
 		"Synod sets the slot's parameters itself")},
 	{REJECT("replica.identity.autoset.values",
-		"run ALTER TABLE ... REPLICA IDENTITY yourself; it stays set "
-		"if "
-		"the connector has already done so")},
+		"run ALTER TABLE ... REPLICA IDENTITY yourself; "
+		"it stays set if the connector has already done so")},
 	{IGNORE("slot.drop.on.stop slot.drop_on_stop "
 		"publication.autocreate.mode "
 		"flush.lsn.source lsn.flush.* offset.mismatch.strategy "
 		"status.update.interval.ms",
 		"Synod manages its own slot and publication")},
 	{IGNORE("heartbeat.action.query",
-		"Debezium runs it only with heartbeat.interval.ms, and not on "
-		"MongoDB")},
+		"Debezium runs it only with heartbeat.interval.ms, and not on MongoDB")},
 	{IGNORE("database.server.id database.server.id.offset",
 		"Synod generates its own, so that both can run at once")},
 	{REJECT("gtid.source.includes gtid.source.excludes",
@@ -121,10 +116,8 @@ static const struct import_rule capture_rules[] = {
 	{REJECT("snapshot.select.statement.overrides* "
 		"snapshot.collection.filter.overrides* "
 		"snapshot.include.collection.list",
-		"the initial load reads all rows of all tables; set `initial: "
-		"{ "
-		"load: none }` and run `synodctl sync snapshot --table TABLE "
-		"--where CONDITION`")},
+		"the initial load reads all rows of all tables; "
+		"set `initial: { load: none }` and run `synodctl sync snapshot --table TABLE --where CONDITION`")},
 	{ONLY("snapshot.query.mode", "select_all", no_plugins)},
 	{IGNORE("snapshot.mode.* snapshot.custom.class snapshot.query.mode.*",
 		"it belongs to a custom snapshot mode")},
@@ -132,11 +125,10 @@ static const struct import_rule capture_rules[] = {
 		"snapshot.isolation.mode snapshot.new.tables",
 		"the initial load is consistent without locking the tables")},
 	{IGNORE("signal.* incremental.snapshot.* read.only internal.signal.*",
-		"request a snapshot with `synodctl sync snapshot`; rows in a "
-		"signal table or topic have no effect")},
+		"request a snapshot with `synodctl sync snapshot`; "
+		"rows in a signal table or topic have no effect")},
 	{IGNORE("notification.*",
-		"follow snapshots with `synodctl snapshot list` and `synodctl "
-		"events`")},
+		"follow snapshots with `synodctl snapshot list` and `synodctl events`")},
 
 	{IGNORE("snapshot.fetch.size snapshot.max.threads* snapshot.delay.ms "
 		"snapshot.tables.order.by.row.count "
@@ -163,13 +155,13 @@ static const struct import_rule capture_rules[] = {
 		"database.allowPublicKeyRetrieval connector.adapter",
 		"Synod does not use JDBC")},
 	{REJECT("database.connectionTimeZone database.serverTimezone",
-		"Synod sends TIMESTAMP columns in UTC and DATETIME columns as "
-		"stored, whatever the session's time zone")},
+		"Synod sends TIMESTAMP columns in UTC and DATETIME columns as stored, "
+		"whatever the session's time zone")},
 	{REJECT("database.initial.statements",
 		"set session parameters on the database user instead")},
 	{REJECT("database.* driver.*",
-		"Synod does not use JDBC; `synodctl explain connections` lists "
-		"the options of a connection")},
+		"Synod does not use JDBC; "
+		"`synodctl explain connections` lists the options of a connection")},
 	{0},
 };
 
@@ -235,23 +227,24 @@ static void add_defaults(struct translation *t)
 					  mode));
 	}
 	if (t->is_version_1)
-		import_note(t, "(version)", IMPORT_DEFAULT,
-			    "these are the options of Debezium 1; Synod writes "
-			    "the events of Debezium 3, which have more fields");
+		import_note(
+			t, "(version)", IMPORT_DEFAULT,
+			"these are the options of Debezium 1; "
+			"Synod writes the events of Debezium 3, which have more fields");
 	if (t->type != SOURCE_POSTGRESQL)
 		return;
 	if (!import_get(t, "publish.via.partition.root")) {
 		import_put(t, NULL, t->source, "partitions", "tables");
-		import_note(t, "publish.via.partition.root", IMPORT_DEFAULT,
-			    "partitions: tables, so each partition has a "
-			    "topic; remove that if the connector's publication "
-			    "has publish_via_partition_root");
+		import_note(
+			t, "publish.via.partition.root", IMPORT_DEFAULT,
+			"partitions: tables, so each partition has a topic; "
+			"remove that if the connector's publication has publish_via_partition_root");
 	}
 	if (!import_get(t, "include.unknown.datatypes")) {
 		import_put(t, NULL, t->kafka, "unknown_types", "debezium");
-		import_note(t, "include.unknown.datatypes", IMPORT_DEFAULT,
-			    "unknown_types: debezium, so columns of such types "
-			    "are omitted");
+		import_note(
+			t, "include.unknown.datatypes", IMPORT_DEFAULT,
+			"unknown_types: debezium, so columns of such types are omitted");
 	}
 }
 

@@ -77,15 +77,16 @@ static void convert_item(struct translation *t, struct import_option *o,
 
 	names->is_incomplete |= fit == PATTERN_NONE;
 	if (fit == PATTERN_NONE)
-		import_mark(t, o, IMPORT_UNSUPPORTED,
-			    "'%s' cannot be written with * as the only "
-			    "wildcard, so list the names that it matches",
-			    regex);
+		import_mark(
+			t, o, IMPORT_UNSUPPORTED,
+			"'%s' cannot be written with * as the only wildcard, "
+			"so list the names that it matches",
+			regex);
 	else if (found.n == 0)
-		import_mark(t, o, IMPORT_DIFFERS,
-			    "'%s' was omitted because it cannot match a name "
-			    "of %zu parts",
-			    regex, n_parts);
+		import_mark(
+			t, o, IMPORT_DIFFERS,
+			"'%s' was omitted because it cannot match a name of %zu parts",
+			regex, n_parts);
 	else if (fit == PATTERN_WIDER)
 		import_mark(t, o, IMPORT_DIFFERS,
 			    "'%s' became '%s', which can match more names",
@@ -209,10 +210,10 @@ static void select_included(struct translation *t, struct table_selection *s,
 		const char *both = narrower(name.schema, schema);
 
 		if (!both && pattern_overlaps(name.schema, schema))
-			import_mark(t, of_tables, IMPORT_DIFFERS,
-				    "'%s.%s' was omitted because it cannot be "
-				    "combined with '%s'",
-				    name.schema, name.table, schema);
+			import_mark(
+				t, of_tables, IMPORT_DIFFERS,
+				"'%s.%s' was omitted because it cannot be combined with '%s'",
+				name.schema, name.table, schema);
 		struct import_option *origin =
 			both == name.schema ? of_tables : of_schemas;
 
@@ -335,10 +336,10 @@ static void note_new_tables(struct translation *t,
 	for (size_t i = 0; i < included->n; i++)
 		has_pattern |= is_pattern(included->items[i]);
 	if (has_pattern)
-		import_note(t, "(new tables)", IMPORT_DEFAULT,
-			    "a new table or partition joins within 30 s, with "
-			    "its rows of that time as `r` events; create it "
-			    "ahead of its first write to get every change");
+		import_note(
+			t, "(new tables)", IMPORT_DEFAULT,
+			"a new table or partition joins within 30 s, with its rows of that time as `r` events; "
+			"create it ahead of its first write to get every change");
 }
 
 void import_tables(struct translation *t)

@@ -185,8 +185,7 @@ static void create_topics(struct translation *t)
 		    IMPORT_NOT_NEEDED, "Synod always creates missing topics");
 	import_mark_rest(
 		t, "topic.creation.", false, IMPORT_NOT_NEEDED,
-		"its group is not in topic.creation.groups, or includes "
-		"no topics");
+		"its group is not in topic.creation.groups, or includes no topics");
 }
 
 void import_topics(struct translation *t)
@@ -259,10 +258,9 @@ void import_route_metadata(struct translation *t)
 			continue;
 		import_put(t, NULL, t->kafka, key, renamed);
 		if (import_has_transform(t, "before_routes", NULL))
-			import_mark(t, import_get(t, "transforms"),
-				    IMPORT_DIFFERS,
-				    "field transforms see the metadata topic "
-				    "%s under its new name",
-				    topic);
+			import_mark(
+				t, import_get(t, "transforms"), IMPORT_DIFFERS,
+				"field transforms see the metadata topic %s under its new name",
+				topic);
 	}
 }

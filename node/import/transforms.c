@@ -81,8 +81,7 @@ static void logical_router(struct translation *t, const struct transform *x)
 		{ONLY("key.enforce.uniqueness", "true", "")},
 		{IGNORE("logical.*.cache.size", "Synod keeps all schemas")},
 		{REJECT("schema.name.adjustment.mode",
-			"the connection's `schema_names` applies to all "
-			"schemas")},
+			"the connection's `schema_names` applies to all schemas")},
 		{0},
 	};
 	json_t *route = add_rename(t, x, "topic.regex", "topic.replacement");
@@ -103,9 +102,10 @@ static void logical_router(struct translation *t, const struct transform *x)
 	}
 	apply(t, x, rules, route);
 	if (is_flattened(t))
-		import_mark(t, x->type, IMPORT_DIFFERS,
-			    "Synod routes before it flattens events, but "
-			    "Debezium does not route flattened ones this way");
+		import_mark(
+			t, x->type, IMPORT_DIFFERS,
+			"Synod routes before it flattens events, "
+			"but Debezium does not route flattened ones this way");
 }
 
 static void partition_router(struct translation *t, const struct transform *x)
@@ -122,8 +122,8 @@ static void partition_router(struct translation *t, const struct transform *x)
 	apply(t, x, rules, add_route(t, x));
 	if (is_flattened(t))
 		import_mark(t, x->type, IMPORT_DIFFERS,
-			    "Synod routes before it flattens events, but "
-			    "Debezium does not partition flattened ones");
+			    "Synod routes before it flattens events, "
+			    "but Debezium does not partition flattened ones");
 }
 
 static void outbox(struct translation *t, const struct transform *x)
@@ -150,20 +150,21 @@ static void outbox(struct translation *t, const struct transform *x)
 		{SWITCH("route.tombstone.on.empty.payload", "tombstones")},
 		{MAP("table.op.invalid.behavior debezium.op.invalid.behavior",
 		     "updates", "warn=skip error=skip"),
-		 .text = "`updates: reject` makes an update a dead letter, but "
-			 "does not stop the sync"},
+		 .text = "`updates: reject` makes an update a dead letter, but does not stop the sync"},
 		{IGNORE("table.field.event.type", "Debezium does not use it")},
 		{REJECT("table.field.event.payload.id",
 			"name the column of the key with `outbox.key`")},
-		{REJECT("tracing.*", "Synod creates no spans; pass the context "
-				     "on as a header with `outbox.fields`")},
+		{REJECT("tracing.*",
+			"Synod creates no spans; "
+			"pass the context on as a header with `outbox.fields`")},
 		{0},
 	};
 
 	if (json_object_get(t->kafka, "outbox")) {
-		import_mark(t, x->type, IMPORT_UNSUPPORTED,
-			    "a connection has one `outbox`; use a second Kafka "
-			    "connection and sync for this one");
+		import_mark(
+			t, x->type, IMPORT_UNSUPPORTED,
+			"a connection has one `outbox`; "
+			"use a second Kafka connection and sync for this one");
 		return;
 	}
 	json_t *target = import_member(t->kafka, "outbox", json_object());
@@ -174,9 +175,10 @@ static void outbox(struct translation *t, const struct transform *x)
 	apply(t, x, rules, target);
 	import_fields_before_reader(t, x, true);
 	if (json_object_get(t->kafka, "routes") || is_flattened(t))
-		import_mark(t, x->type, IMPORT_DIFFERS,
-			    "Synod applies the outbox before the transforms "
-			    "that precede it here; check `routes`");
+		import_mark(
+			t, x->type, IMPORT_DIFFERS,
+			"Synod applies the outbox before the transforms that precede it here; "
+			"check `routes`");
 }
 
 /* -- flattening ------------------------------------------------------------ */
@@ -199,12 +201,13 @@ static void choose_deletes(struct translation *t, const struct transform *x)
 	if (member(t, x, "delete.tombstone.handling.mode"))
 		return;
 	if (!mode && !drop && !t->is_version_1) {
-		import_note(t,
-			    import_format(t, "%sdelete.tombstone.handling.mode",
-					  x->prefix),
-			    IMPORT_DEFAULT,
-			    "a delete is a tombstone, as in Debezium 3.2 and "
-			    "later; set `deletes: drop` for an older version");
+		import_note(
+			t,
+			import_format(t, "%sdelete.tombstone.handling.mode",
+				      x->prefix),
+			IMPORT_DEFAULT,
+			"a delete is a tombstone, as in Debezium 3.2 and later; "
+			"set `deletes: drop` for an older version");
 		return;
 	}
 	for (size_t i = 0; i < sizeof older_deletes / sizeof *older_deletes;
@@ -230,15 +233,13 @@ static void flatten(struct translation *t, const struct transform *x)
 {
 	static const struct import_rule rules[] = {
 		{MAP("delete.tombstone.handling.mode", "deletes",
-		     "tombstone drop rewrite rewrite-with-tombstone "
-		     "delete-to-tombstone")},
+		     "tombstone drop rewrite rewrite-with-tombstone delete-to-tombstone")},
 		{IGNORE("delete.handling.mode drop.tombstones",
 			"superseded by delete.tombstone.handling.mode")},
 		{COPY("add.fields", "add_fields")},
 		{COPY("add.headers", "add_headers")},
 		{ONLY("replace.null.with.default", "true",
-		      "`values: exact` sends null, but also changes other "
-		      "values")},
+		      "`values: exact` sends null, but also changes other values")},
 		{REJECT("route.by.field",
 			"add an entry with an `expression` to `routes`")},
 		{REJECT("drop.fields.*",
@@ -309,9 +310,10 @@ static void filter(struct translation *t, const struct transform *x)
 {
 	if (!x->is_tombstone || is_flattened(t) ||
 	    json_object_get(t->kafka, "outbox")) {
-		import_mark(t, x->type, IMPORT_UNSUPPORTED,
-			    "these records are not filtered; use the sync's "
-			    "`except`, a table's `where`, or `deletes`");
+		import_mark(
+			t, x->type, IMPORT_UNSUPPORTED,
+			"these records are not filtered; "
+			"use the sync's `except`, a table's `where`, or `deletes`");
 		return;
 	}
 	import_put(t, x->type, t->kafka, "tombstones", "false");
@@ -324,8 +326,8 @@ enum { TAKES_TOPICS = 1, TAKES_TOMBSTONES = 2 };
 #define KAFKA "org.apache.kafka.connect.transforms."
 #define DEBEZIUM "io.debezium.transforms."
 
-static const char use_expression[] = "give the field an expression "
-				     "(docs/reference/expressions.md)";
+static const char use_expression[] =
+	"give the field an expression (docs/reference/expressions.md)";
 
 static const struct transform_class {
 	const char *name; /* Without $Key or $Value. */
@@ -353,11 +355,11 @@ static const struct transform_class {
 	{KAFKA "InsertHeader", insert_header, 0, NULL},
 	{KAFKA "Filter", filter, TAKES_TOPICS | TAKES_TOMBSTONES, NULL},
 	{DEBEZIUM "Filter",
-	 .advice = "rows are not filtered until you rewrite the condition as "
-		   "the table's `where`"},
+	 .advice =
+		 "rows are not filtered until you rewrite the condition as the table's `where`"},
 	{DEBEZIUM "ContentBasedRouter",
-	 .advice = "rewrite the script as an `expression` in `routes` "
-		   "(docs/guides/route-events.md)"},
+	 .advice =
+		 "rewrite the script as an `expression` in `routes` (docs/guides/route-events.md)"},
 	{KAFKA "HeaderFrom", .advice = "use `add_headers`"},
 	{DEBEZIUM "TimezoneConverter", .advice = use_expression},
 };
@@ -399,13 +401,13 @@ static void read_predicate(struct translation *t, struct transform *x,
 	const bool is_used = x->topics || x->is_tombstone;
 
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-		import_mark(t, all[i],
-			    is_used ? IMPORT_TRANSLATED : IMPORT_UNSUPPORTED,
-			    is_used ? "the condition of %stype"
-				    : "%stype cannot have this condition and "
-				      "applies to all tables; give the others "
-				      "their own Kafka connection and sync",
-			    x->prefix);
+		import_mark(
+			t, all[i],
+			is_used ? IMPORT_TRANSLATED : IMPORT_UNSUPPORTED,
+			is_used ? "the condition of %stype"
+				: "%stype cannot have this condition and applies to all tables; "
+				  "give the others their own Kafka connection and sync",
+			x->prefix);
 }
 
 static void translate(struct translation *t, struct import_option *chain,
@@ -423,11 +425,11 @@ static void translate(struct translation *t, struct import_option *chain,
 		import_mark(t, chain, IMPORT_UNSUPPORTED, "%stype is missing",
 			    x.prefix);
 	} else if (!class || !class->translate) {
-		import_mark(t, x.type, IMPORT_UNSUPPORTED,
-			    "%s is not applied; %s", x.type->value,
-			    class ? class->advice
-				  : "move it to the sink connector or the "
-				    "consumer");
+		import_mark(
+			t, x.type, IMPORT_UNSUPPORTED, "%s is not applied; %s",
+			x.type->value,
+			class ? class->advice
+			      : "move it to the sink connector or the consumer");
 	} else {
 		if (x.predicate)
 			read_predicate(t, &x, class->predicates);
@@ -453,9 +455,9 @@ void import_transforms(struct translation *t)
 	import_mark(t, o, IMPORT_TRANSLATED, "see the type of each transform");
 	for (size_t i = 0; i < chain.n && i < IMPORT_OPTIONS_MAX; i++)
 		translate(t, o, chain.items[i]);
-	import_mark_rest(t, "transforms.", false, IMPORT_NOT_NEEDED,
-			 "Kafka Connect ignores it, because `transforms` does "
-			 "not list its alias");
+	import_mark_rest(
+		t, "transforms.", false, IMPORT_NOT_NEEDED,
+		"Kafka Connect ignores it, because `transforms` does not list its alias");
 	import_mark(t, import_get(t, "predicates"), IMPORT_NOT_NEEDED,
 		    "a condition is a part of its route, outbox or transform");
 	import_mark_rest(t, "predicates.", false, IMPORT_NOT_NEEDED,

@@ -130,11 +130,11 @@ void import_find_version(struct translation *t)
 		    strcmp(o->name, o->finding.option) == 0)
 			continue;
 		if (has_old_prefix) {
-			import_mark(t, o, IMPORT_DIFFERS,
-				    "it is applied as in Debezium 1, but later "
-				    "versions ignore it; remove it, or rename "
-				    "it to %s",
-				    o->name);
+			import_mark(
+				t, o, IMPORT_DIFFERS,
+				"it is applied as in Debezium 1, but later versions ignore it; "
+				"remove it, or rename it to %s",
+				o->name);
 			continue;
 		}
 		import_mark(t, o, IMPORT_NOT_NEEDED,
@@ -367,8 +367,8 @@ void import_put_part(struct translation *t, struct import_option *o,
 	import_put(t, o, target, key, part);
 	if (import_has_variable(part))
 		import_mark(t, o, IMPORT_MISSING,
-			    "a part of it comes from a config provider; fill "
-			    "in `%s` in the definition",
+			    "a part of it comes from a config provider; "
+			    "fill in `%s` in the definition",
 			    key);
 }
 

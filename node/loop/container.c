@@ -53,8 +53,8 @@ void container_leave_pid_1(void)
 
 	if (node < 0) {
 		log_event(LOG_ERROR, "start_failed",
-			  "code=%s why=\"could not fork: %s; raise the "
-			  "container's process limit\" exit=%d",
+			  "code=%s why=\"could not fork: %s; "
+			  "raise the container's process limit\" exit=%d",
 			  err_name(ERR_SYSTEM), strerror(errno), EX_OSERR);
 		_exit(EX_OSERR);
 	}
@@ -90,8 +90,8 @@ static void apply_limits(void)
 	if (bytes < BUDGET_MIN_BYTES)
 		log_event(
 			LOG_WARN, "memory_limit_low",
-			"memory_limit_bytes=%zu next=\"the node may be killed "
-			"under load; raise the limit to at least %zu MiB\"",
+			"memory_limit_bytes=%zu next=\"the node may be killed under load; "
+			"raise the limit to at least %zu MiB\"",
 			bytes, BUDGET_MIN_BYTES >> 20);
 }
 
@@ -111,11 +111,11 @@ static void wait_for_own_name(const char *host)
 
 	if (!wire_name_is_pending(host))
 		return;
-	log_event(LOG_WARN, "waiting_for_dns",
-		  "host=%s next=\"the name does not resolve to an address of "
-		  "this host yet; to start without DNS, set SYNOD_LISTEN to "
-		  "0.0.0.0:PORT\"",
-		  LOG_Q(host));
+	log_event(
+		LOG_WARN, "waiting_for_dns",
+		"host=%s next=\"the name does not resolve to an address of this host yet; "
+		"to start without DNS, set SYNOD_LISTEN to 0.0.0.0:PORT\"",
+		LOG_Q(host));
 	do
 		(void)poll(NULL, 0, NAME_RETRY_MS);
 	while (thread_now_us() < until_us && wire_name_is_pending(host));

@@ -116,10 +116,10 @@ void sealing_note_image(struct sealing *s, const struct err *why)
 	if (!why)
 		return;
 	s->image_index = s->node->ground.state_done;
-	log_event(LOG_ERROR, "image_refused",
-		  "why=%s next=\"this node cannot catch up until the cause is "
-		  "fixed\"",
-		  LOG_Q(why->text));
+	log_event(
+		LOG_ERROR, "image_refused",
+		"why=%s next=\"this node cannot catch up until the cause is fixed\"",
+		LOG_Q(why->text));
 	snprintf(s->image_problem, sizeof(s->image_problem),
 		 "the node cannot catch up: %.400s", why->text);
 }
@@ -137,12 +137,12 @@ bool sealing_may_send_image(struct sealing *s, uint64_t peer)
 		return true;
 	const bool is_new = !s->withheld[0];
 	s->withheld_us = ground_now_us(ground);
-	snprintf(s->withheld, sizeof(s->withheld),
-		 "%s cannot catch up because its version cannot read an "
-		 "encrypted state snapshot; upgrade it and give it the key, or "
-		 "make a node without encryption the leader (synodctl node "
-		 "transfer-leader)",
-		 m->name);
+	snprintf(
+		s->withheld, sizeof(s->withheld),
+		"%s cannot catch up because its version cannot read an encrypted state snapshot; "
+		"upgrade it and give it the key, "
+		"or make a node without encryption the leader (synodctl node transfer-leader)",
+		m->name);
 	if (is_new)
 		log_event(LOG_ERROR, "image_withheld", "why=%s",
 			  LOG_Q(s->withheld));
@@ -211,16 +211,17 @@ void sealing_reload(struct sealing *s, const struct node_config *cfg)
 	bool is_given = source->file || source->credential || source->command;
 
 	if (!is_given && ground->keyring) {
-		refuse_reload(s, "the node file specifies no key, but the next "
-				 "start needs one; to disable encryption, keep "
-				 "the key and set `decrypt: true`");
+		refuse_reload(
+			s,
+			"the node file specifies no key, but the next start needs one; "
+			"to disable encryption, keep the key and set `decrypt: true`");
 		return;
 	}
 	if (is_given &&
 	    (!s->ring || cfg->encryption.is_decrypting != !ground->keyring))
-		log_event(LOG_WARN, "reload_ignored",
-			  "setting=encryption why=\"enabling or disabling "
-			  "encryption takes effect at the next restart\"");
+		log_event(
+			LOG_WARN, "reload_ignored",
+			"setting=encryption why=\"enabling or disabling encryption takes effect at the next restart\"");
 	if (!is_given || !s->ring)
 		return;
 	struct load_job *j = mem_alloc(sizeof(*j));

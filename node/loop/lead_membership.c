@@ -75,8 +75,7 @@ static int take_step(struct node *n, struct membership *r,
 		membership_spread_cancel(r);
 		return propose_membership(
 			n, r,
-			"the exchange of a voter was canceled "
-			"because the standby is not responding",
+			"the exchange of a voter was canceled because the standby is not responding",
 			e);
 	default:
 		return 0;
@@ -157,11 +156,12 @@ int64_t lead_membership(struct node *n)
 		log_event(LOG_INFO, "members_step", "what=%s", LOG_Q(text));
 	n->lead.step_kind = step.kind;
 	if (take_step(n, &s.membership, step, &e)) {
-		log_event(e.code == ERR_BUSY ? LOG_DEBUG : LOG_WARN,
-			  "members_step_failed",
-			  "what=%s why=%s next=\"Synod retries the membership "
-			  "change; if this recurs, run synodctl status\"",
-			  LOG_Q(text), LOG_Q(e.text));
+		log_event(
+			e.code == ERR_BUSY ? LOG_DEBUG : LOG_WARN,
+			"members_step_failed",
+			"what=%s why=%s next=\"Synod retries the membership change; "
+			"if this recurs, run synodctl status\"",
+			LOG_Q(text), LOG_Q(e.text));
 		n->lead.step_us = now_us + AGAIN_US;
 	}
 	return 0; /* the replica has its turn first */

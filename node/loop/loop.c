@@ -169,8 +169,8 @@ int loop_open(struct loop *l, const struct loop_hooks *hooks,
 	}
 	if (rc)
 		return err_set(e, ERR_SYSTEM,
-			       "could not start the event loop: %s; check the "
-			       "limit on open files (LimitNOFILE)",
+			       "could not start the event loop: %s; "
+			       "check the limit on open files (LimitNOFILE)",
 			       uv_strerror(rc));
 	return 0;
 }

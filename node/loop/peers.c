@@ -181,13 +181,14 @@ static void stop_removed(struct node *n)
 {
 	if (!n->ground.members.removed_us)
 		n->ground.members.removed_us = ground_now_us(&n->ground);
-	ground_fatal(&n->ground, ground_exit_code(ERR_IDENTITY),
-		     "%s was removed from the cluster. To add it again, delete "
-		     "%s, set `join: true` in its node file, start it, and run "
-		     "`synodctl node add %s %s` on a member",
-		     n->ground.config.name, n->ground.config.data,
-		     n->ground.config.name,
-		     members_self(&n->ground.members)->address);
+	ground_fatal(
+		&n->ground, ground_exit_code(ERR_IDENTITY),
+		"%s was removed from the cluster. "
+		"To add it again, delete %s, set `join: true` in its node file, start it, "
+		"and run `synodctl node add %s %s` on a member",
+		n->ground.config.name, n->ground.config.data,
+		n->ground.config.name,
+		members_self(&n->ground.members)->address);
 }
 
 void peers_turn(struct node *n)
@@ -255,10 +256,11 @@ static bool believes(struct node *n, const struct member *from,
 	if (members_find(m, from->facts.id) ||
 	    !members_find(m, n->ground.view.leader_id))
 		return true;
-	log_event(LOG_WARN, "guest_not_believed",
-		  "node=%s says=%s next=\"the claim was ignored because that "
-		  "node is not a member; stop it unless you are adding it\"",
-		  from->name, what);
+	log_event(
+		LOG_WARN, "guest_not_believed",
+		"node=%s says=%s next=\"the claim was ignored because that node is not a member; "
+		"stop it unless you are adding it\"",
+		from->name, what);
 	return false;
 }
 
@@ -276,11 +278,11 @@ static void hear_standing(struct node *n, struct member *from,
 	    !believes(n, from, "removed"))
 		return;
 	m->removed_us = ground_now_us(&n->ground);
-	log_event(LOG_WARN, "removed",
-		  "told_by=%s next=\"this node was removed from the cluster "
-		  "and shuts down; to use the host again, see "
-		  "docs/operations/members.md\"",
-		  from->name);
+	log_event(
+		LOG_WARN, "removed",
+		"told_by=%s next=\"this node was removed from the cluster and shuts down; "
+		"to use the host again, see docs/operations/members.md\"",
+		from->name);
 }
 
 void peers_heard(struct node *n, const struct wire_hello *hello)
@@ -433,8 +435,8 @@ void peers_read_state(struct node *n)
 	if (self->facts.is_retired && !self->facts.in_state)
 		stop_removed(n);
 	else if (self->facts.is_retired)
-		ground_fatal(&n->ground, ground_exit_code(ERR_IDENTITY),
-			     "data directory %s of %s has been superseded by a "
-			     "newer one" ADVICE_REBUILD,
-			     n->ground.config.data, self->name);
+		ground_fatal(
+			&n->ground, ground_exit_code(ERR_IDENTITY),
+			"data directory %s of %s has been superseded by a newer one" ADVICE_REBUILD,
+			n->ground.config.data, self->name);
 }

@@ -35,11 +35,11 @@ static bool disk_read(void *ctx, uint64_t index, struct log_entry *out)
 	struct err e = {0};
 
 	if (log_read_begin(n->ground.log, &reader, &e)) {
-		log_event(LOG_ERROR, "log_read_failed",
-			  "index=%llu why=%s next=\"the change log is "
-			  "unreadable; check the disk, then see "
-			  "docs/operations/recovery.md\"",
-			  (unsigned long long)index, LOG_Q(e.text));
+		log_event(
+			LOG_ERROR, "log_read_failed",
+			"index=%llu why=%s next=\"the change log is unreadable; "
+			"check the disk, then see docs/operations/recovery.md\"",
+			(unsigned long long)index, LOG_Q(e.text));
 		return false;
 	}
 	int rc = log_read(&reader, index, out, &e);
@@ -52,11 +52,11 @@ static bool disk_read(void *ctx, uint64_t index, struct log_entry *out)
 			memcpy(n->read_buf, out->data, out->len);
 		out->data = n->read_buf;
 	} else {
-		log_event(LOG_ERROR, "log_read_failed",
-			  "index=%llu why=%s next=\"the change log is "
-			  "unreadable; check the disk, then see "
-			  "docs/operations/recovery.md\"",
-			  (unsigned long long)index, LOG_Q(e.text));
+		log_event(
+			LOG_ERROR, "log_read_failed",
+			"index=%llu why=%s next=\"the change log is unreadable; "
+			"check the disk, then see docs/operations/recovery.md\"",
+			(unsigned long long)index, LOG_Q(e.text));
 	}
 	log_read_end(&reader);
 	return rc == 0;
@@ -73,11 +73,11 @@ static void disk_set_hard_state(void *ctx, uint64_t term, uint64_t vote)
 		return;
 	/* Whatever was promised may not be on disk: not one more message may
 	 * leave this process. */
-	log_event(LOG_ERROR, "hard_state_failed",
-		  "why=%s next=\"the node stops because it could not save its "
-		  "Raft term and vote; check the disk and its free space, then "
-		  "start it\"",
-		  LOG_Q(e.text));
+	log_event(
+		LOG_ERROR, "hard_state_failed",
+		"why=%s next=\"the node stops because it could not save its Raft term and vote; "
+		"check the disk and its free space, then start it\"",
+		LOG_Q(e.text));
 	_Exit(e.code == ERR_FULL ? EX_TEMPFAIL : EX_IOERR);
 }
 

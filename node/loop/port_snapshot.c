@@ -30,8 +30,8 @@ static int make_folder(const char *path, struct err *e)
 	bool is_full = errno == ENOSPC || errno == EDQUOT;
 	int code = errno == EACCES ? ERR_PERMISSION : ERR_IO;
 	return err_set(e, is_full ? ERR_FULL : code,
-		       "could not create %s: %s; check the data directory's "
-		       "permissions and free space",
+		       "could not create %s: %s; "
+		       "check the data directory's permissions and free space",
 		       path, strerror(errno));
 }
 
@@ -59,10 +59,11 @@ int images_open(struct node *n, struct err *e)
 	char incoming[IMAGES_PATH_MAX];
 
 	if (strlen(dir) + 32 > IMAGES_PATH_MAX)
-		return err_set(e, ERR_LIMIT,
-			       "data: path is too long (%zu bytes, the limit "
-			       "is %d); shorten it in the node file",
-			       strlen(dir), IMAGES_PATH_MAX - 32);
+		return err_set(
+			e, ERR_LIMIT,
+			"data: path is too long (%zu bytes, the limit is %d); "
+			"shorten it in the node file",
+			strlen(dir), IMAGES_PATH_MAX - 32);
 	snprintf(im->made_dir, sizeof(im->made_dir), "%s/images", dir);
 	snprintf(incoming, sizeof(incoming), "%s/incoming", dir);
 	snprintf(im->incoming_path, sizeof(im->incoming_path),
@@ -153,11 +154,11 @@ static void make_done(struct job *job)
 	} else {
 		n->images.made_id = 0;
 		if (j->e.code)
-			log_event(LOG_WARN, "image_failed",
-				  "why=%s next=\"a peer cannot catch up "
-				  "without this state snapshot; Synod retries, "
-				  "so fix the cause if this recurs\"",
-				  LOG_Q(j->e.text));
+			log_event(
+				LOG_WARN, "image_failed",
+				"why=%s next=\"a peer cannot catch up without this state snapshot; "
+				"Synod retries, so fix the cause if this recurs\"",
+				LOG_Q(j->e.text));
 		replica_image_made(n->ground.replica, NULL);
 	}
 	job_drop(job);
@@ -256,8 +257,7 @@ static void write_run(struct job *job)
 	}
 	if (fd < 0 || at < j->data->len || (is_sync_due(j) && fdatasync(fd)))
 		err_set(&j->e, ERR_IO,
-			"could not write %s: %s; check the disk of the data "
-			"directory",
+			"could not write %s: %s; check the disk of the data directory",
 			j->path, strerror(errno));
 	if (fd >= 0)
 		close(fd);

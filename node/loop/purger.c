@@ -171,11 +171,11 @@ static void end_attempt(struct job *job)
 	} else if (p->result.code != p->problem.code &&
 		   !atomic_load(&p->is_canceled)) {
 		p->problem = p->result;
-		log_event(LOG_WARN, "purge_waiting",
-			  "why=%s next=\"deleted data stays on this node's "
-			  "disk meanwhile; fix the cause, and the purge "
-			  "continues by itself\"",
-			  LOG_Q(p->problem.text));
+		log_event(
+			LOG_WARN, "purge_waiting",
+			"why=%s next=\"deleted data stays on this node's disk meanwhile; "
+			"fix the cause, and the purge continues by itself\"",
+			LOG_Q(p->problem.text));
 	}
 	images_try_install(p->node);
 }

@@ -53,10 +53,10 @@ static bool http_differs(const struct node_http *a, const struct node_http *b)
 
 static void needs_restart(const char *setting)
 {
-	log_event(LOG_WARN, "reload_ignored",
-		  "setting=%s why=\"the change takes effect at the next "
-		  "restart\"",
-		  LOG_Q(setting));
+	log_event(
+		LOG_WARN, "reload_ignored",
+		"setting=%s why=\"the change takes effect at the next restart\"",
+		LOG_Q(setting));
 }
 
 static void tell_ignored(const struct node_config *old,
@@ -113,9 +113,9 @@ void reload_config(struct node *n)
 	config_problems_init(&problems);
 	if (node_config_load(n->ground.config_path, &new, &problems)) {
 		config_problems_log(&problems);
-		log_event(LOG_ERROR, "reload_failed",
-			  "why=\"the node file is invalid; no settings were "
-			  "changed\"");
+		log_event(
+			LOG_ERROR, "reload_failed",
+			"why=\"the node file is invalid; no settings were changed\"");
 		/* The problems quote the file, which no viewer may read. */
 		supply_note_reload(n, "the node file is invalid");
 	} else {
@@ -144,34 +144,34 @@ void reload_dump(struct node *n)
 	struct log_bounds b;
 
 	log_bounds(n->ground.log, &b);
-	log_event(LOG_INFO, "dump_node",
-		  "phase=%s term=%llu leader=%s last=%llu commit=%llu "
-		  "applied=%llu proposals=%zu",
-		  phases[n->ground.phase], (unsigned long long)v->term,
-		  members_name(&n->ground.members, v->leader_id),
-		  (unsigned long long)v->last_index,
-		  (unsigned long long)v->commit_index,
-		  (unsigned long long)v->applied_index, v->proposals);
-	log_event(LOG_INFO, "dump_log",
-		  "first=%llu last=%llu base=%llu bytes=%zu limit=%zu "
-		  "waiting=%llu",
-		  (unsigned long long)b.first_index,
-		  (unsigned long long)b.last_index,
-		  (unsigned long long)b.base_index, b.bytes_used, b.bytes_max,
-		  (unsigned long long)(n->disk_wanted - n->disk_done));
+	log_event(
+		LOG_INFO, "dump_node",
+		"phase=%s term=%llu leader=%s last=%llu commit=%llu applied=%llu proposals=%zu",
+		phases[n->ground.phase], (unsigned long long)v->term,
+		members_name(&n->ground.members, v->leader_id),
+		(unsigned long long)v->last_index,
+		(unsigned long long)v->commit_index,
+		(unsigned long long)v->applied_index, v->proposals);
+	log_event(
+		LOG_INFO, "dump_log",
+		"first=%llu last=%llu base=%llu bytes=%zu limit=%zu waiting=%llu",
+		(unsigned long long)b.first_index,
+		(unsigned long long)b.last_index,
+		(unsigned long long)b.base_index, b.bytes_used, b.bytes_max,
+		(unsigned long long)(n->disk_wanted - n->disk_done));
 	for (size_t i = 0; i < n->ground.members.n; i++) {
 		const struct member *m = &n->ground.members.list[i];
 		uint64_t match =
 			n->ground.replica
 				? replica_match(n->ground.replica, m->facts.id)
 				: 0;
-		log_event(LOG_INFO, "dump_member",
-			  "member=%s connected=%s quarantined=%s "
-			  "incarnation=%016llx recorded=%016llx match=%llu",
-			  m->name, m->is_connected ? "yes" : "no",
-			  m->is_quarantined ? "yes" : "no",
-			  (unsigned long long)m->facts.incarnation,
-			  (unsigned long long)admission_recorded(&m->facts),
-			  (unsigned long long)match);
+		log_event(
+			LOG_INFO, "dump_member",
+			"member=%s connected=%s quarantined=%s incarnation=%016llx recorded=%016llx match=%llu",
+			m->name, m->is_connected ? "yes" : "no",
+			m->is_quarantined ? "yes" : "no",
+			(unsigned long long)m->facts.incarnation,
+			(unsigned long long)admission_recorded(&m->facts),
+			(unsigned long long)match);
 	}
 }

@@ -79,24 +79,23 @@ static void reload_limit(struct node *n, Synod__Supply__Store *s,
 	(void)snprintf(setting, sizeof setting, "limits.%s", s->name);
 	if (!s->cluster_bytes && bytes < s->limit_bytes &&
 	    s->bytes >= bytes / 100 * LIMIT_LOG_FULL_PERCENT) {
-		log_event(LOG_ERROR, "reload_failed",
-			  "setting=%s used_bytes=%" PRIu64 " why=%s", setting,
-			  s->bytes,
-			  LOG_Q("the store would be full immediately, so the "
-				"old limit was kept"));
+		log_event(
+			LOG_ERROR, "reload_failed",
+			"setting=%s used_bytes=%" PRIu64 " why=%s", setting,
+			s->bytes,
+			LOG_Q("the store would be full immediately, so the old limit was kept"));
 		supply_note_reload(
 			n,
 			"a store would be full immediately with the new limit");
 		return;
 	}
 	if (s->cluster_bytes || bytes > s->most_bytes)
-		log_event(LOG_WARN, "reload_ignored", "setting=%s why=%s",
-			  setting,
-			  LOG_Q(s->cluster_bytes ? "the cluster-wide limit "
-						   "takes precedence until you "
-						   "run synodctl limit reset"
-						 : "a limit this large "
-						   "requires a restart"));
+		log_event(
+			LOG_WARN, "reload_ignored", "setting=%s why=%s",
+			setting,
+			LOG_Q(s->cluster_bytes
+				      ? "the cluster-wide limit takes precedence until you run synodctl limit reset"
+				      : "a limit this large requires a restart"));
 	s->file_bytes = bytes;
 	config_value_put_size(wanted, text);
 	config_settings_derive(&n->ground.config.settings, setting, text,

@@ -107,12 +107,12 @@ bool retention_is_vital(struct bytes command)
 
 static void say_full(struct node *n, bool is_full)
 {
-	const char *why = "capture is waiting: an apply task is far behind, or "
-			  "limits.log is too small (see synodctl status)";
+	const char *why = "capture is waiting: an apply task is far behind, "
+			  "or limits.log is too small (see synodctl status)";
 
 	if (n->run.fitness.told.is_disk_full)
-		why = "the node's disk is full; free some space (see synodctl "
-		      "status)";
+		why = "the node's disk is full; "
+		      "free some space (see synodctl status)";
 	runner_say(&n->run, is_full ? "store_full" : "store_has_room",
 		   is_full ? why : "capture has resumed");
 }
@@ -217,14 +217,15 @@ void retention_turn(struct node *n)
 		log_is_full(n->ground.log) || state_is_full(n->ground.state);
 	fitness_set_disk_full(&n->run, is_full && is_disk_full(n));
 	if (is_full != n->ground.is_full) {
-		log_event(is_full ? LOG_WARN : LOG_INFO,
-			  is_full ? "store_full" : "store_has_room",
-			  "log_bytes=%zu log_limit_bytes=%zu%s",
-			  bounds.bytes_used, bounds.bytes_max,
-			  is_full ? " next=\"synodctl status  # capture waits "
-				    "until there is room; shows whether the "
-				    "disk or a quota is full\""
-				  : "");
+		log_event(
+			is_full ? LOG_WARN : LOG_INFO,
+			is_full ? "store_full" : "store_has_room",
+			"log_bytes=%zu log_limit_bytes=%zu%s",
+			bounds.bytes_used, bounds.bytes_max,
+			is_full ? " next=\"synodctl status  "
+				  "# capture waits until there is room; "
+				  "shows whether the disk or a quota is full\""
+				: "");
 		say_full(n, is_full);
 	}
 	n->ground.is_full = is_full;

@@ -65,11 +65,12 @@ static struct offers offers_of(const struct members *m)
 static void tell_rivals(struct node *n, const struct offers *o)
 {
 	if (o->rival && !n->has_two_clusters)
-		log_event(LOG_WARN, "two_clusters", "one=%s other=%s text=%s",
-			  o->first->name, o->rival->name,
-			  LOG_Q("these nodes belong to different clusters with "
-				"the same name, so this node joins neither; "
-				"stop the nodes of the old cluster"));
+		log_event(
+			LOG_WARN, "two_clusters", "one=%s other=%s text=%s",
+			o->first->name, o->rival->name,
+			LOG_Q("these nodes belong to different clusters with the same name, "
+			      "so this node joins neither; "
+			      "stop the nodes of the old cluster"));
 	n->has_two_clusters = o->rival != NULL;
 }
 

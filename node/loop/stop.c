@@ -28,10 +28,11 @@ void stop_asked(struct node *n, int signum)
 {
 	if (n->signal) {
 		/* Asked twice: whatever is durable is durable. */
-		log_event(LOG_WARN, "stop_now",
-			  "signal=%d next=\"a second signal ended the node "
-			  "without a handover; no committed data is lost\"",
-			  signum);
+		log_event(
+			LOG_WARN, "stop_now",
+			"signal=%d next=\"a second signal ended the node without a handover; "
+			"no committed data is lost\"",
+			signum);
 		_exit(128 + signum);
 	}
 	n->signal = signum;
@@ -89,8 +90,8 @@ void stop_transferred(struct node *n, int code)
 	log_event(code ? LOG_WARN : LOG_INFO, "handed_over", "to=%s code=%s%s",
 		  members_name(&n->ground.members, n->ground.view.leader_id),
 		  err_name(code),
-		  code ? " next=\"the leadership transfer failed; if this node "
-			 "stops, the others elect a leader\""
+		  code ? " next=\"the leadership transfer failed; "
+			 "if this node stops, the others elect a leader\""
 		       : "");
 	if (n->admin.transfer)
 		admin_transferred(&n->admin, code);

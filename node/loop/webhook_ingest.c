@@ -184,8 +184,8 @@ static enum listener_result post_judge(struct hooks *h, const char *connection,
 	}
 	if (news.is_payload && !is_synced(c, id, r->table)) {
 		err_set(why, ERR_NOTFOUND,
-			"no sync includes this table; add it to a sync, or "
-			"remove the webhook at the sender");
+			"no sync includes this table; "
+			"add it to a sync, or remove the webhook at the sender");
 		return LISTENER_UNUSED;
 	}
 	p->inbox.connection_id = id;
@@ -236,10 +236,9 @@ static int post_await(struct hooks *h, struct post *p, struct err *why)
 		*why = p->fate;
 	else
 		err_set(why, ERR_UNKNOWN_FATE, "%s",
-			h->is_stopping ? "this node is shutting down; send the "
-					 "event again"
-				       : "a quorum did not confirm the event "
-					 "in time; send it again");
+			h->is_stopping
+				? "this node is shutting down; send the event again"
+				: "a quorum did not confirm the event in time; send it again");
 	thread_unlock(&h->lock);
 	return why->code;
 }
@@ -342,9 +341,9 @@ static void warn_of_tables(struct hooks *h, const struct catalog *c)
 		if (table)
 			log_event(
 				LOG_WARN, "hooks_off",
-				"connection=%s table=%s why=\"the table has a "
-				"webhook, but this node does not accept "
-				"webhooks; set hooks.listen in the node file\"",
+				"connection=%s table=%s why=\"the table has a webhook, "
+				"but this node does not accept webhooks; "
+				"set hooks.listen in the node file\"",
 				all->connections[i]->name, LOG_Q(table));
 		j.kind->hook.close(j.hook);
 	}

@@ -128,8 +128,8 @@ static void on_connection(void *ctx, struct MHD_Connection *c, void **seat,
 		return;
 	}
 	l->cfg.tell(l->cfg.ctx, LISTENER_CROWDED, "",
-		    "too many connections, in total or from one address; if "
-		    "there is a reverse proxy, set hooks.proxied");
+		    "too many connections, in total or from one address; "
+		    "if there is a reverse proxy, set hooks.proxied");
 	shutdown(fd, SHUT_RDWR);
 }
 

@@ -138,8 +138,8 @@ static int check_period(const json_t *claims, int64_t now_s, struct err *e)
 	if (from_s > now_s + CLAIMS_SKEW_S) {
 		clock_format(from_s * 1000000, when);
 		return err_set(e, ERR_IDENTITY,
-			       "the token is not valid before %.19sZ; check "
-			       "the clocks of this node and the provider",
+			       "the token is not valid before %.19sZ; "
+			       "check the clocks of this node and the provider",
 			       when);
 	}
 	return 0;
@@ -152,12 +152,11 @@ int claims_check(const json_t *claims, const char *issuer,
 	char found[LIST_TEXT_MAX];
 
 	if (strcmp(claims_text(claims, "iss"), issuer) != 0)
-		return err_set(
-			e, ERR_IDENTITY,
-			"the token's issuer (%s) is not %.200s; get a token "
-			"from that issuer",
-			put_items(json_object_get(claims, "iss"), found),
-			issuer);
+		return err_set(e, ERR_IDENTITY,
+			       "the token's issuer (%s) is not %.200s; "
+			       "get a token from that issuer",
+			       put_items(json_object_get(claims, "iss"), found),
+			       issuer);
 	if (!contains_any(json_object_get(claims, "aud"), audience))
 		return err_set(
 			e, ERR_IDENTITY,
@@ -232,33 +231,32 @@ static int refuse_user(const json_t *claims, const struct node_oidc *cfg,
 	char found[LIST_TEXT_MAX];
 
 	if (groups)
-		return err_set(e, ERR_PERMISSION,
-			       "%s has no role, because no group of this user "
-			       "is listed in oidc.roles (groups: %s); ask an "
-			       "administrator for access",
-			       name, put_items(groups, found));
+		return err_set(
+			e, ERR_PERMISSION,
+			"%s has no role, because no group of this user is listed in oidc.roles (groups: %s); "
+			"ask an administrator for access",
+			name, put_items(groups, found));
 	/* Entra ID replaces a long list of groups with a reference. */
 	if (json_object_get(json_object_get(claims, "_claim_names"),
 			    cfg->groups_claim))
-		return err_set(e, ERR_PERMISSION,
-			       "%s has no role, because the provider left out "
-			       "the user's groups as too many; ask an "
-			       "administrator to send only the application's "
-			       "groups, or to use app roles",
-			       name);
+		return err_set(
+			e, ERR_PERMISSION,
+			"%s has no role, because the provider left out the user's groups as too many; "
+			"ask an administrator to send only the application's groups, or to use app roles",
+			name);
 	if (scopes_of(claims))
-		return err_set(e, ERR_PERMISSION,
-			       "%s has no role, because the provider sent no "
-			       "groups in the claim '%.60s' (scopes: %s); for "
-			       "a service, ask an administrator to list a "
-			       "scope in oidc.roles as scope:NAME",
-			       name, cfg->groups_claim,
-			       put_items(scopes_of(claims), found));
-	return err_set(e, ERR_PERMISSION,
-		       "%s has no role, because the provider sent no groups "
-		       "in the claim '%.100s'; ask an administrator for "
-		       "access, or to check oidc.groups_claim and oidc.scopes",
-		       name, cfg->groups_claim);
+		return err_set(
+			e, ERR_PERMISSION,
+			"%s has no role, "
+			"because the provider sent no groups in the claim '%.60s' (scopes: %s); "
+			"for a service, ask an administrator to list a scope in oidc.roles as scope:NAME",
+			name, cfg->groups_claim,
+			put_items(scopes_of(claims), found));
+	return err_set(
+		e, ERR_PERMISSION,
+		"%s has no role, because the provider sent no groups in the claim '%.100s'; "
+		"ask an administrator for access, or to check oidc.groups_claim and oidc.scopes",
+		name, cfg->groups_claim);
 }
 
 int claims_to_caller(const json_t *claims, const struct node_oidc *cfg,

@@ -42,8 +42,8 @@ static int read_response(const struct fetch *f, long status, struct bytes body,
 			     detail[0] ? ": " : "", detail);
 	else
 		rc = err_set(e, ERR_NETWORK,
-			     "%.200s responded with status %ld%s; check "
-			     "oidc.issuer and the provider",
+			     "%.200s responded with status %ld%s; "
+			     "check oidc.issuer and the provider",
 			     f->url, status,
 			     status == 200 ? " but not with JSON" : "");
 	json_decref(object);
@@ -94,10 +94,11 @@ int fetch_json(const struct fetch *f, json_t **out, struct err *e)
 
 	if (strncmp(f->url, "http://", 7) == 0 &&
 	    strncmp(o->cfg->issuer, "http://", 7) != 0)
-		return err_set(e, ERR_NETWORK,
-			       "the provider's endpoint %.160s does not use "
-			       "HTTPS; correct its public URL at the provider",
-			       f->url);
+		return err_set(
+			e, ERR_NETWORK,
+			"the provider's endpoint %.160s does not use HTTPS; "
+			"correct its public URL at the provider",
+			f->url);
 	struct httpclient *http = httpclient_new(&(struct httpclient_config){
 		.node = &node,
 		.ca = o->cfg->ca,

@@ -90,22 +90,23 @@ int jws_parse(struct jws *t, const char *text, const struct node_texts *allowed,
 	*t = (struct jws){.text = text};
 	if (!split(t))
 		return err_set(e, ERR_IDENTITY,
-			       "the token is not a signed JWT; opaque and "
-			       "encrypted tokens are not supported");
+			       "the token is not a signed JWT; "
+			       "opaque and encrypted tokens are not supported");
 	const char *name = claims_text(t->header, "alg");
 	const struct jws_algorithm *a = algorithms;
 
 	while (a->name && strcmp(a->name, name) != 0)
 		a++;
 	if (!a->name || (allowed->n && !claims_is_listed(allowed, name)))
-		return err_set(e, ERR_IDENTITY,
-			       "the token's signature algorithm '%.16s' is not "
-			       "allowed; see oidc.algorithms",
-			       name);
+		return err_set(
+			e, ERR_IDENTITY,
+			"the token's signature algorithm '%.16s' is not allowed; "
+			"see oidc.algorithms",
+			name);
 	if (json_object_get(t->header, "crit"))
-		return err_set(e, ERR_IDENTITY,
-			       "the token requires an extension (crit) that is "
-			       "not supported");
+		return err_set(
+			e, ERR_IDENTITY,
+			"the token requires an extension (crit) that is not supported");
 	t->algorithm = a;
 	t->key_id = json_string_value(json_object_get(t->header, "kid"));
 	return 0;
@@ -238,7 +239,8 @@ int jws_verify(const struct jws *t, const struct jws_keys *keys, struct err *e)
 	if (has_named_key)
 		return err_set(e, ERR_IDENTITY,
 			       "the token's signature is not valid");
-	return err_set(e, ERR_NOTFOUND,
-		       "the token is not signed with a current key of the "
-		       "OpenID provider; get a new token");
+	return err_set(
+		e, ERR_NOTFOUND,
+		"the token is not signed with a current key of the OpenID provider; "
+		"get a new token");
 }

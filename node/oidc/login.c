@@ -108,9 +108,10 @@ int oidc_login_url(struct oidc *o, const struct oidc_login *l, char **url,
 	    (strncmp(endpoint, "https://", 8) != 0 &&
 	     strncmp(endpoint, o->cfg->issuer, 7) != 0)) {
 		json_decref(metadata);
-		return err_set(e, ERR_NETWORK,
-			       "the provider's metadata has no usable "
-			       "authorization_endpoint; check oidc.issuer");
+		return err_set(
+			e, ERR_NETWORK,
+			"the provider's metadata has no usable authorization_endpoint; "
+			"check oidc.issuer");
 	}
 	value_buf_put(&buf, endpoint, strlen(endpoint));
 	if (!strchr(endpoint, '?'))
@@ -143,17 +144,16 @@ static int read_secret(const struct node_oidc *cfg, char out[SECRET_MAX],
 		return 0;
 	FILE *file = fopen(path, "re");
 	if (!file)
-		return err_set(e, ERR_IO,
-			       "could not read %.300s: %s; check "
-			       "oidc.client_secret_file",
-			       path, strerror(errno));
+		return err_set(
+			e, ERR_IO,
+			"could not read %.300s: %s; check oidc.client_secret_file",
+			path, strerror(errno));
 	out[fread(out, 1, SECRET_MAX - 1, file)] = '\0';
 	(void)fclose(file);
 	out[strcspn(out, "\r\n")] = '\0';
 	return out[0] ? 0
 		      : err_set(e, ERR_IO,
-				"%.300s is empty; write the client secret to "
-				"its first line",
+				"%.300s is empty; write the client secret to its first line",
 				path);
 }
 
@@ -229,16 +229,17 @@ static int check_id_token(struct oidc *o, struct redemption *r, struct err *e)
 
 	if (!jwt[0])
 		return err_set(e, ERR_IDENTITY,
-			       "the provider returned no ID token; allow the "
-			       "scope openid for this client");
+			       "the provider returned no ID token; "
+			       "allow the scope openid for this client");
 	if (provider_verify(o, jwt, &audience, &r->claims, e))
 		return e->code;
 	const char *party = claims_text(r->claims, "azp");
 	if (strcmp(claims_text(r->claims, "nonce"), r->login->nonce) != 0 ||
 	    (party[0] && strcmp(party, o->cfg->client_id) != 0))
-		return err_set(e, ERR_IDENTITY,
-			       "the ID token was issued for another sign-in "
-			       "(its nonce or azp differs); sign in again");
+		return err_set(
+			e, ERR_IDENTITY,
+			"the ID token was issued for another sign-in (its nonce or azp differs); "
+			"sign in again");
 	return 0;
 }
 
@@ -265,10 +266,10 @@ static int add_userinfo(struct oidc *o, struct redemption *r, struct err *e)
 	if (is_same_user)
 		json_object_update_missing(r->claims, info);
 	json_decref(info);
-	return is_same_user ? 0
-			    : err_set(e, ERR_IDENTITY,
-				      "the provider's UserInfo describes "
-				      "another user than its ID token");
+	return is_same_user
+		       ? 0
+		       : err_set(e, ERR_IDENTITY,
+				 "the provider's UserInfo describes another user than its ID token");
 }
 
 int oidc_login_finish(struct oidc *o, const struct oidc_login *l,

@@ -37,10 +37,11 @@ static int fetch_metadata(struct oidc *o, json_t **out, struct err *e)
 
 	free(url);
 	if (!rc && strcmp(claims_text(*out, "issuer"), issuer) != 0)
-		return err_set(e, ERR_NETWORK,
-			       "the provider's issuer is '%.160s', but "
-			       "oidc.issuer is '%.160s'; make them identical",
-			       claims_text(*out, "issuer"), issuer);
+		return err_set(
+			e, ERR_NETWORK,
+			"the provider's issuer is '%.160s', but oidc.issuer is '%.160s'; "
+			"make them identical",
+			claims_text(*out, "issuer"), issuer);
 	return rc;
 }
 
@@ -51,9 +52,9 @@ static int fetch_keys(struct oidc *o, const json_t *metadata,
 	json_t *set = NULL;
 
 	if (!f.url[0])
-		return err_set(e, ERR_NETWORK,
-			       "the provider's metadata has no jwks_uri; check "
-			       "oidc.issuer");
+		return err_set(
+			e, ERR_NETWORK,
+			"the provider's metadata has no jwks_uri; check oidc.issuer");
 	int rc = fetch_json(&f, &set, e);
 
 	if (!rc && !json_is_array(json_object_get(set, "keys")))
@@ -158,10 +159,10 @@ static int await_fetch(struct oidc *o, struct err *e)
 			       "the OpenID provider is unavailable: %.460s",
 			       o->failure.text);
 	if (o->is_fetching && o->n_fetches == n_before)
-		return err_set(e, ERR_NETWORK,
-			       "the OpenID provider %.200s has not responded "
-			       "yet; try again",
-			       o->cfg->issuer);
+		return err_set(
+			e, ERR_NETWORK,
+			"the OpenID provider %.200s has not responded yet; try again",
+			o->cfg->issuer);
 	return 0;
 }
 

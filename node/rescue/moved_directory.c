@@ -75,23 +75,23 @@ static int take_on(struct stopped *s, const struct rescue_order *order,
 	const uint64_t incarnation = choose_incarnation(s, order->is_original);
 
 	stopped_say_last(s, say);
-	(void)fputs(incarnation ? "No majority is available to readmit this "
-				  "node, so the copy will be treated as\n"
-				  "the original. This is safe only if the "
-				  "original has not run since it was copied.\n"
-				  "If it has, do not start this node: adopt "
-				  "the copy with --yes, and then create a\n"
-				  "new cluster with --recover.\n"
-				: "The other nodes form a majority and will "
-				  "readmit this node, so the age of the\n"
-				  "copy does not matter. If they have no "
-				  "leader because they are waiting to be\n"
-				  "rebuilt, add --as-original.\n",
-		    say);
+	(void)fputs(
+		incarnation
+			? "No majority is available to readmit this node, so the copy will be treated as\n"
+			  "the original. "
+			  "This is safe only if the original has not run since it was copied.\n"
+			  "If it has, do not start this node: adopt the copy with --yes, and then create a\n"
+			  "new cluster with --recover.\n"
+			: "The other nodes form a majority and will readmit this node, so the age of the\n"
+			  "copy does not matter. "
+			  "If they have no leader because they are waiting to be\n"
+			  "rebuilt, add --as-original.\n",
+		say);
 	if (!order->is_sure) {
-		(void)fputs("Nothing was changed. If the original will never "
-			    "be started again, add --yes.\n",
-			    say);
+		(void)fputs(
+			"Nothing was changed. "
+			"If the original will never be started again, add --yes.\n",
+			say);
 		return 0;
 	}
 	if (store_dir_take_on(s->dir, incarnation, e))

@@ -53,11 +53,12 @@ static void on_flush(void *ctx, const struct kv *kv)
 
 static int refuse_empty(const char *data, struct err *e)
 {
-	return err_set(e, ERR_NOTFOUND,
-		       "%s contains no cluster data; use a node that still has "
-		       "its data, or restore a backup (synodd --config FILE "
-		       "--restore BACKUP)",
-		       data);
+	return err_set(
+		e, ERR_NOTFOUND,
+		"%s contains no cluster data; "
+		"use a node that still has its data, "
+		"or restore a backup (synodd --config FILE --restore BACKUP)",
+		data);
 }
 
 static bool has_cluster_id(const struct store_dir *dir)

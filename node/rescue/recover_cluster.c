@@ -76,11 +76,11 @@ int refound_check(const char *data, struct err *e)
 {
 	for (enum refound_cause i = 0; i < REFOUND__N; i++)
 		if (refound_is_marked(data, i))
-			return err_set(e, ERR_IDENTITY,
-				       "an earlier restore or recovery of %s "
-				       "was interrupted; run `synodd --config "
-				       "FILE %s` again",
-				       data, markers[i].flags);
+			return err_set(
+				e, ERR_IDENTITY,
+				"an earlier restore or recovery of %s was interrupted; "
+				"run `synodd --config FILE %s` again",
+				data, markers[i].flags);
 	return 0;
 }
 
@@ -93,22 +93,18 @@ int refound_look(const struct node_config *cfg, FILE *say, struct err *e)
 	int rc = open_stopped(&s, cfg, e ? e : &local);
 	if (!rc) {
 		stopped_say_last(&s, say);
-		(void)fputs("Nothing was changed. Run this command on every "
-			    "node that still has its data, and\n"
-			    "choose the node with the highest term and, among "
-			    "those, the highest index. On\n"
-			    "that node, --recover --yes creates a new "
-			    "single-node cluster and permanently\n"
-			    "locks out all other nodes.\n"
-			    "Anything that the other nodes committed after "
-			    "that entry may be lost:\n"
-			    "definitions, secrets, pauses, conflicts and their "
-			    "resolutions, and appended\n"
-			    "values. Rows remain in the databases and are "
-			    "resynchronized by comparing\n"
-			    "the databases. Dead letters that this replaces "
-			    "are dropped.\n",
-			    say);
+		(void)fputs(
+			"Nothing was changed. "
+			"Run this command on every node that still has its data, and\n"
+			"choose the node with the highest term and, among those, the highest index. On\n"
+			"that node, --recover --yes creates a new single-node cluster and permanently\n"
+			"locks out all other nodes.\n"
+			"Anything that the other nodes committed after that entry may be lost:\n"
+			"definitions, secrets, pauses, conflicts and their resolutions, and appended\n"
+			"values. Rows remain in the databases and are resynchronized by comparing\n"
+			"the databases. "
+			"Dead letters that this replaces are dropped.\n",
+			say);
 	}
 	stopped_close(&s);
 	return rc;
@@ -129,8 +125,8 @@ static int choose_index(struct founding *f, struct err *e)
 	if (r->index <= s->last_index + 1 || r->time_us < s->last_us)
 		return err_set(
 			e, ERR_INVALID,
-			"the clock of this host is earlier than the last log "
-			"entry; correct the clock and try again");
+			"the clock of this host is earlier than the last log entry; "
+			"correct the clock and try again");
 	return 0;
 }
 
@@ -183,43 +179,42 @@ static void say_report(const struct founding *f, FILE *say)
 	(void)fprintf(say, "%s is now the only member of a new cluster.\n",
 		      s->cfg->name);
 	if (r->n_tables)
-		(void)fprintf(say,
-			      "Tables to be resynchronized at startup: %zu "
-			      "(synodctl gap list).\n"
-			      "To review the resulting conflicts: synodctl "
-			      "conflict list --all\n",
-			      r->n_tables);
+		(void)fprintf(
+			say,
+			"Tables to be resynchronized at startup: %zu (synodctl gap list).\n"
+			"To review the resulting conflicts: synodctl conflict list --all\n",
+			r->n_tables);
 	if (r->n_without_inventory)
-		(void)fprintf(say,
-			      "Bidirectional tables without a row inventory "
-			      "from a backup: %zu. A row whose\n"
-			      "delete was in flight when the old cluster "
-			      "stopped may reappear; it is listed\n"
-			      "among those conflicts as kept.\n",
-			      r->n_without_inventory);
+		(void)fprintf(
+			say,
+			"Bidirectional tables without a row inventory from a backup: %zu. "
+			"A row whose\n"
+			"delete was in flight when the old cluster stopped may reappear; "
+			"it is listed\n"
+			"among those conflicts as kept.\n",
+			r->n_without_inventory);
 	if (r->n_paused)
-		(void)fprintf(say,
-			      "Tables paused because they are synced with an "
-			      "API: %zu (synodctl status).\n",
-			      r->n_paused);
+		(void)fprintf(
+			say,
+			"Tables paused because they are synced with an API: %zu (synodctl status).\n",
+			r->n_paused);
 	if (r->n_letters)
-		(void)fprintf(say,
-			      "Dead letters dropped: %" PRIu64
-			      ". Rows that are rejected again become new dead "
-			      "letters.\n",
-			      r->n_letters);
+		(void)fprintf(
+			say,
+			"Dead letters dropped: %" PRIu64
+			". Rows that are rejected again become new dead letters.\n",
+			r->n_letters);
 	if (r->n_tokens)
-		(void)fprintf(say,
-			      "API tokens that remain valid: %zu. Any that was "
-			      "revoked after that entry is\n"
-			      "valid again; review them with synodctl token "
-			      "list.\n",
-			      r->n_tokens);
-	(void)fputs("Next, make sure that no node of the old cluster is "
-		    "running, start this node, and\n"
-		    "add other nodes with empty data directories (synodctl "
-		    "node add).\n",
-		    say);
+		(void)fprintf(
+			say,
+			"API tokens that remain valid: %zu. "
+			"Any that was revoked after that entry is\n"
+			"valid again; review them with synodctl token list.\n",
+			r->n_tokens);
+	(void)fputs(
+		"Next, make sure that no node of the old cluster is running, start this node, and\n"
+		"add other nodes with empty data directories (synodctl node add).\n",
+		say);
 }
 
 static void make_record(struct founding *f, const char *node,

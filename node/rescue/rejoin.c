@@ -81,9 +81,9 @@ static int erase_locked(const char *data, const char *mark, struct err *e)
 	if (remove_node_data(data, e) || file_sync_dir(data, e) ||
 	    rejoin_unmark(data, e))
 		return e->code;
-	log_event(LOG_WARN, "data_erased", "path=%s next=%s", LOG_Q(data),
-		  LOG_Q("this node was removed from the cluster, and now waits "
-			"to be added again"));
+	log_event(
+		LOG_WARN, "data_erased", "path=%s next=%s", LOG_Q(data),
+		LOG_Q("this node was removed from the cluster, and now waits to be added again"));
 	return 0;
 }
 

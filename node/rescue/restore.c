@@ -25,16 +25,17 @@ static int take_about(void *ctx, const Synod__Admin__Backup *about,
 	char when[STOPPED_TIME_BYTES];
 
 	if (strcmp(about->cluster, cluster) != 0)
-		return err_set(e, ERR_IDENTITY,
-			       "the backup is from cluster %.64s, but the node "
-			       "file specifies %s; use another backup, or "
-			       "correct `cluster`",
-			       about->cluster, cluster);
+		return err_set(
+			e, ERR_IDENTITY,
+			"the backup is from cluster %.64s, but the node file specifies %s; "
+			"use another backup, or correct `cluster`",
+			about->cluster, cluster);
 	if (about->level > LEVEL_NOW)
-		return err_set(e, ERR_FORMAT,
-			       "the backup was created by the newer version "
-			       "%.32s; install that version",
-			       about->version);
+		return err_set(
+			e, ERR_FORMAT,
+			"the backup was created by the newer version %.32s; "
+			"install that version",
+			about->version);
 	(void)fprintf(u->say, "Backup of cluster %s, created %s by %.64s.\n",
 		      cluster, stopped_time(about->time_us, when), about->node);
 	if (about->caveat[0])
@@ -101,11 +102,11 @@ static int open_empty(struct stopped *s, const struct node_config *cfg,
 		return e->code;
 	if (!store_dir_identity(s->dir)->is_blank &&
 	    !refound_is_marked(cfg->data, REFOUND_RESTORE))
-		return err_set(e, ERR_IDENTITY,
-			       "%s contains cluster data that may be newer "
-			       "than the backup; continue from it with "
-			       "--recover, or move it away",
-			       cfg->data);
+		return err_set(
+			e, ERR_IDENTITY,
+			"%s contains cluster data that may be newer than the backup; "
+			"continue from it with --recover, or move it away",
+			cfg->data);
 	return stopped_open_stores(s, e);
 }
 

@@ -69,9 +69,9 @@ static int refuse_damaged(const struct stopped *s, struct err *e)
 {
 	return err_set(
 		e, ERR_CORRUPT,
-		"%s/%s is corrupt. It contains changes from brokers and file "
-		"sources that had not reached their targets; remove it to "
-		"recover without them, and then send them again",
+		"%s/%s is corrupt. "
+		"It contains changes from brokers and file sources that had not reached their targets; "
+		"remove it to recover without them, and then send them again",
 		s->cfg->data, file_name);
 }
 

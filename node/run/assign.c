@@ -197,8 +197,9 @@ static void end_loss(struct running *run, struct assign_loss *l)
 		  (unsigned long long)l->detect_us,
 		  (unsigned long long)l->elect_us,
 		  (unsigned long long)assign_us,
-		  LOG_Q("synodctl status  # the member's tasks have moved to "
-			"other nodes; find out why it failed"));
+		  LOG_Q("synodctl status  "
+			"# the member's tasks have moved to other nodes; "
+			"find out why it failed"));
 	propose_failover(run, l, assign_us);
 }
 

@@ -140,9 +140,9 @@ static void on_verdict_fate(void *room, void *ctx, int code, uint64_t index)
 		   0) {
 		come_back(&run->referee, fate.id);
 	} else if (!fate.is_given_up) {
-		snprintf(verdict.text, sizeof(verdict.text),
-			 "the row changed before the conflict script's result "
-			 "could be applied");
+		snprintf(
+			verdict.text, sizeof(verdict.text),
+			"the row changed before the conflict script's result could be applied");
 		if (propose_verdict(run, fate.id, &verdict))
 			look_again(run, fate.id);
 	}
@@ -192,13 +192,13 @@ static void on_scripts_called(struct job *job)
 		const struct referee_item *item = &j->items[i];
 		uint64_t id = item->asked.conflict->id;
 		if (item->verdict.change.len == 0)
-			log_event(LOG_WARN, "script_gave_up",
-				  "conflict=%llu next=\"the script did "
-				  "not resolve the conflict; review it with "
-				  "synodctl conflict show %llu\"",
-				  (unsigned long long)id,
+			log_event(
+				LOG_WARN, "script_gave_up",
+				"conflict=%llu next=\"the script did not resolve the conflict; "
+				"review it with synodctl conflict show %llu\"",
+				(unsigned long long)id,
 
-				  (unsigned long long)id);
+				(unsigned long long)id);
 		if (propose_verdict(run, id, &item->verdict))
 			look_again(run, id);
 	}

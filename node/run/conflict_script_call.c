@@ -9,9 +9,9 @@
 #include "proto/lookup.h"
 
 /* One conflict while its scripts are asked. */
-#define RESOLVE_MANUALLY                                                      \
-	"; the conflict stays open until you run: synodctl conflict resolve " \
-	"%" PRIu64 " --pick CONNECTION"
+#define RESOLVE_MANUALLY                                                              \
+	"; the conflict stays open until you run: synodctl conflict resolve %" PRIu64 \
+	" --pick CONNECTION"
 
 struct call {
 	const struct catalog *catalog;
@@ -94,10 +94,10 @@ static int ask_script(struct call *k, uint32_t i, const struct value *against,
 	int function;
 
 	if (!source.text)
-		return err_set(e, ERR_NOTFOUND,
-			       "field %.64s no longer has a conflict "
-			       "script" RESOLVE_MANUALLY,
-			       f->name, k->c->id);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"field %.64s no longer has a conflict script" RESOLVE_MANUALLY,
+			f->name, k->c->id);
 	if (k->base[i].state != VALUE_ABSENT)
 		conflict.base = (struct script_version){.value = &k->base[i],
 							.row = &base};
@@ -155,15 +155,14 @@ static int ask_scripts(struct call *k, struct err *e)
 		if (!choice.is_open)
 			continue;
 		if (choice.field >= k->table->table->n_fields)
-			return err_set(e, ERR_NOTFOUND,
-				       "a conflicting field is no longer in "
-				       "table %.64s" RESOLVE_MANUALLY,
-				       k->table->table->name, k->c->id);
+			return err_set(
+				e, ERR_NOTFOUND,
+				"a conflicting field is no longer in table %.64s" RESOLVE_MANUALLY,
+				k->table->table->name, k->c->id);
 		if (strcmp(choice.rule, "script") != 0)
 			return err_set(
 				e, ERR_INVALID,
-				"field %.64s needs manual "
-				"resolution" RESOLVE_MANUALLY,
+				"field %.64s needs manual resolution" RESOLVE_MANUALLY,
 				k->table->table->fields[choice.field]->name,
 				k->c->id);
 		rc = judge_field(k, choice.field, e);
@@ -226,9 +225,9 @@ void referee_call(const struct catalog *catalog,
 		return;
 	}
 	if (asked->now.image.len && image_is_delete(asked->now.image)) {
-		snprintf(out->text, sizeof(out->text),
-			 "the row was deleted before the conflict script's "
-			 "result could be applied");
+		snprintf(
+			out->text, sizeof(out->text),
+			"the row was deleted before the conflict script's result could be applied");
 		return;
 	}
 	k.now = open_row(&k, asked->now.image);

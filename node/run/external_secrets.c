@@ -91,8 +91,8 @@ int external_secrets_get(void *ctx, const char *name, char *buf, size_t cap,
 		return rc;
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, rc,
-			       "secret '%s' was not found: %.340s; create it "
-			       "there, or run synodctl secret set %s",
+			       "secret '%s' was not found: %.340s; "
+			       "create it there, or run synodctl secret set %s",
 			       name, asked, name);
 	if (rc)
 		return err_copy(e, &why);
@@ -104,8 +104,8 @@ int external_secrets_get(void *ctx, const char *name, char *buf, size_t cap,
 	return len < cap
 		       ? 0
 		       : err_set(e, ERR_LIMIT,
-				 "secret '%s' is too long for this use, which "
-				 "allows %zu bytes; store a shorter one",
+				 "secret '%s' is too long for this use, which allows %zu bytes; "
+				 "store a shorter one",
 				 name, cap - 1);
 }
 

@@ -193,12 +193,13 @@ static void renew_lease(struct running *run, int64_t now_us)
 	 */
 	run->runner.gate = GATE_CLOSED;
 	run->runner.look_us = 0;
-	log_event(LOG_WARN, "lease_expired",
-		  "lease_ms=%lld silent_ms=%lld next=%s",
-		  (long long)(l->lease_us / MS),
-		  (long long)((now_us - l->contact_us) / MS),
-		  LOG_Q("this node runs no tasks until it reaches a quorum "
-			"again; check the other nodes and the network"));
+	log_event(
+		LOG_WARN, "lease_expired",
+		"lease_ms=%lld silent_ms=%lld next=%s",
+		(long long)(l->lease_us / MS),
+		(long long)((now_us - l->contact_us) / MS),
+		LOG_Q("this node runs no tasks until it reaches a quorum again; "
+		      "check the other nodes and the network"));
 }
 
 /* Raft neither sends nor answers heartbeats while it waits for the disk. */

@@ -15,10 +15,11 @@
 static inline const char *log_next_paused(const struct catalog_table *t,
 					  char out[LOG_QUOTE_MAX])
 {
-	(void)snprintf(out, LOG_QUOTE_MAX,
-		       "the table is paused; fix the cause, then run: synodctl "
-		       "sync resume %.200s --table %.600s",
-		       SHELL_Q(t->sync->name), SHELL_Q(t->table->name));
+	(void)snprintf(
+		out, LOG_QUOTE_MAX,
+		"the table is paused; "
+		"fix the cause, then run: synodctl sync resume %.200s --table %.600s",
+		SHELL_Q(t->sync->name), SHELL_Q(t->table->name));
 	return out;
 }
 

@@ -137,13 +137,11 @@ void seats_tell(const struct seats *s, struct membership_step step,
 		[MEMBERSHIP_WAIT_OLD_LOG] =
 			"is receiving older log entries that tasks need",
 		[MEMBERSHIP_WAIT_TASKS] =
-			("is moving its tasks to nodes that are not drained "
-			 "and can reach their connections"),
+			("is moving its tasks to nodes that are not drained and can reach their connections"),
 		[MEMBERSHIP_WAIT_SECRETS] =
 			"is handing its secrets to another member",
 		[MEMBERSHIP_WAIT_QUORUM] =
-			("is waiting until a majority of the "
-			 "other voters are up and have the log"),
+			("is waiting until a majority of the other voters are up and have the log"),
 	};
 	const struct membership_seat *seat = &s->membership.seats[step.seat];
 
@@ -153,9 +151,9 @@ void seats_tell(const struct seats *s, struct membership_step step,
 			 seat->name, seat->host, (unsigned)seat->port,
 			 seat->is_new ? " with an empty data directory" : "");
 	else if (step.kind == MEMBERSHIP_STEP_SETTLE && !has_leader(s))
-		snprintf(out, SEATS_TEXT_BYTES,
-			 "the change will complete when the voters have "
-			 "elected a leader");
+		snprintf(
+			out, SEATS_TEXT_BYTES,
+			"the change will complete when the voters have elected a leader");
 	else if (texts[step.kind])
 		snprintf(out, SEATS_TEXT_BYTES, "%s %s", seat->name,
 			 texts[step.kind]);

@@ -135,10 +135,11 @@ static void hand_over(struct running *run, bool is_transferring, int64_t now_us)
 	if (!to || replica_transfer(run->ground->replica, to->facts.id, &e))
 		return;
 	c->hand_over_us = now_us + HAND_OVER_US;
-	log_event(LOG_WARN, "lead_given_away",
-		  "to=%s why=disk_full next=\"this node is transferring "
-		  "leadership; free some space on its disk\"",
-		  to->name);
+	log_event(
+		LOG_WARN, "lead_given_away",
+		"to=%s why=disk_full next=\"this node is transferring leadership; "
+		"free some space on its disk\"",
+		to->name);
 }
 
 /* -- the node file --------------------------------------------------------- */
@@ -181,14 +182,14 @@ static void look_at_members(struct running *run)
 			add_name(c->file_adds, m->name);
 	}
 	if (!was_said && (c->file_adds[0] || c->file_lacks[0]))
-		log_event(run->ground->members.membership.index ? LOG_INFO
-								: LOG_WARN,
-			  "members_differ",
-			  "config=%s adds=%s lacks=%s next=\"the node file "
-			  "does not change the membership; correct the file, "
-			  "or use synodctl node add or node remove\"",
-			  LOG_Q(run->ground->config_path), LOG_Q(c->file_adds),
-			  LOG_Q(c->file_lacks));
+		log_event(
+			run->ground->members.membership.index ? LOG_INFO
+							      : LOG_WARN,
+			"members_differ",
+			"config=%s adds=%s lacks=%s next=\"the node file does not change the membership; "
+			"correct the file, or use synodctl node add or node remove\"",
+			LOG_Q(run->ground->config_path), LOG_Q(c->file_adds),
+			LOG_Q(c->file_lacks));
 }
 
 bool fitness_is_misplaced(struct running *run, const struct member *m,
@@ -245,11 +246,11 @@ static void look_at_peers(struct running *run)
 			add_name(c->unresolved, m->name);
 	}
 	if (!was_said && c->shunned_by[0] && !c->refusal[0])
-		log_event(LOG_WARN, "peers_do_not_speak", "members=%s why=%s",
-			  LOG_Q(c->shunned_by),
-			  LOG_Q("these nodes are running but reject this node "
-				"or cannot reach it; search their logs for "
-				"wire_refused"));
+		log_event(
+			LOG_WARN, "peers_do_not_speak", "members=%s why=%s",
+			LOG_Q(c->shunned_by),
+			LOG_Q("these nodes are running but reject this node or cannot reach it; "
+			      "search their logs for wire_refused"));
 }
 
 static void look_at_handshakes(struct running *run, int64_t now_us)
@@ -264,10 +265,10 @@ static void look_at_handshakes(struct running *run, int64_t now_us)
 	bool is_refusing =
 		c->auth_failed_us && now_us - c->auth_failed_us < AUTH_QUIET_US;
 	if (is_refusing && !c->told.refuses_certificates)
-		log_event(LOG_WARN, "handshakes_fail", "why=%s",
-			  LOG_Q("the certificate of this node or of a peer "
-				"could not be verified; check that each is "
-				"signed by a CA in tls.ca on all nodes"));
+		log_event(
+			LOG_WARN, "handshakes_fail", "why=%s",
+			LOG_Q("the certificate of this node or of a peer could not be verified; "
+			      "check that each is signed by a CA in tls.ca on all nodes"));
 	c->told.refuses_certificates = is_refusing;
 }
 

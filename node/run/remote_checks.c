@@ -102,9 +102,8 @@ ask_peers(void *ctx, const Synod__Peer__ErrandQuestion *question,
 	pthread_mutex_unlock(&x->lock);
 	if (!answer)
 		err_set(e, ERR_NETWORK,
-			"no other node can reach the connection; check that "
-			"its system is running and that its host and port are "
-			"correct");
+			"no other node can reach the connection; "
+			"check that its system is running and that its host and port are correct");
 	return answer;
 }
 

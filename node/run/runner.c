@@ -294,11 +294,11 @@ static void start_task(struct running *run, const struct view *before,
 	rng_entropy(&t->spec.seed, sizeof(t->spec.seed));
 	task_name(c, t->id, t->name, sizeof(t->name));
 	if (runner_task_start(run, t, &e)) {
-		log_event(LOG_ERROR, "task_start_failed",
-			  "task=%s why=%s next=\"Synod retries; if this "
-			  "recurs, check the node's memory and its limits on "
-			  "threads and open files\"",
-			  t->name, LOG_Q(e.text));
+		log_event(
+			LOG_ERROR, "task_start_failed",
+			"task=%s why=%s next=\"Synod retries; "
+			"if this recurs, check the node's memory and its limits on threads and open files\"",
+			t->name, LOG_Q(e.text));
 		runner_task_free(t);
 		return;
 	}
@@ -357,11 +357,11 @@ static void judge_task(struct running *run, struct runner_task **at,
 		unlink_task(&run->runner, at);
 		break;
 	case GOAL_ABANDON:
-		log_event(LOG_ERROR, "task_abandoned",
-			  "task=%s epoch=%llu next=\"the task did not stop in "
-			  "time and is fenced by its successor; if this "
-			  "recurs, look for blocked sessions in its database\"",
-			  t->name, (unsigned long long)t->is.epoch);
+		log_event(
+			LOG_ERROR, "task_abandoned",
+			"task=%s epoch=%llu next=\"the task did not stop in time and is fenced by its successor; "
+			"if this recurs, look for blocked sessions in its database\"",
+			t->name, (unsigned long long)t->is.epoch);
 		t->is_abandoned = true;
 		break;
 	}

@@ -56,16 +56,16 @@ static void say_failed(struct running *run, const struct forget *f)
 	char text[CONTROL_EVENT_TEXT_MAX];
 
 	task_name(f->view->catalog, f->task_id, name, sizeof(name));
-	snprintf(text, sizeof(text),
-		 "%.*s: could not remove Synod's objects, so remove them "
-		 "yourself: %.*s",
-		 140, name, 295, f->e.text);
+	snprintf(
+		text, sizeof(text),
+		"%.*s: could not remove Synod's objects, so remove them yourself: %.*s",
+		140, name, 295, f->e.text);
 	runner_say(run, "forget_failed", text);
-	log_event(LOG_WARN, "forget_failed",
-		  "task=%s why=%s next=\"remove Synod's objects (such as a "
-		  "replication slot or triggers) from that system yourself; "
-		  "see its page in docs/connectors\"",
-		  name, LOG_Q(f->e.text));
+	log_event(
+		LOG_WARN, "forget_failed",
+		"task=%s why=%s next=\"remove Synod's objects (such as a replication slot or triggers) from that system yourself; "
+		"see its page in docs/connectors\"",
+		name, LOG_Q(f->e.text));
 }
 
 static void forget_unlink(struct running *run, struct forget *f)

@@ -102,11 +102,11 @@ static int bring_spool(struct runner_task *t, const struct cargo_spool *spool,
 
 	for (; rc == 0 && n * LIMIT_PIECE_BYTES < cargo->size; n++) {
 		if (spool->read(spool, n, &piece, &e)) {
-			log_event(LOG_WARN, "spool_read_failed",
-				  "task=%s why=%s next=\"Synod downloads the "
-				  "file again; if this recurs, check the disk "
-				  "of the data directory\"",
-				  t->name, LOG_Q(e.text));
+			log_event(
+				LOG_WARN, "spool_read_failed",
+				"task=%s why=%s next=\"Synod downloads the file again; "
+				"if this recurs, check the disk of the data directory\"",
+				t->name, LOG_Q(e.text));
 			break;
 		}
 		cargo->base = n * LIMIT_PIECE_BYTES;
@@ -170,10 +170,10 @@ static int fetch(struct running *run, struct cargo_read *r, struct err *e)
 	mapped_look(run->ground);
 	if (r->is_read)
 		return 0;
-	return err_set(e, ERR_NOTFOUND,
-		       "a large value of %llu bytes was discarded because no "
-		       "task was expected to read it" ADVICE_BUG,
-		       (unsigned long long)r->size);
+	return err_set(
+		e, ERR_NOTFOUND,
+		"a large value of %llu bytes was discarded because no task was expected to read it" ADVICE_BUG,
+		(unsigned long long)r->size);
 }
 
 int runner_fetch(void *ctx, const struct cargo *name, uint8_t *out,

@@ -314,11 +314,11 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		return 0;
 	}
 	if (after < atomic_load(&t->run->ground->machine.decided.floor))
-		return err_set(e, ERR_NOTFOUND,
-			       "the outcomes of log entries after %llu are no "
-			       "longer retained on this node, so the task "
-			       "cannot read them here" ADVICE_RECURS,
-			       (unsigned long long)after);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the outcomes of log entries after %llu are no longer retained on this node, "
+			"so the task cannot read them here" ADVICE_RECURS,
+			(unsigned long long)after);
 	pthread_rwlock_rdlock(&r->stores);
 	int rc = fill_window(t, after, limit, e);
 	pthread_rwlock_unlock(&r->stores);

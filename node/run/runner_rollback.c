@@ -99,15 +99,15 @@ static void report_rollback(struct runner_task *t, char *evidence)
 	if (advice)
 		*advice = '\0';
 	err_set(&e, ERR_IDENTITY,
-		"the data directory was rolled back, or a cluster restored "
-		"from this one has taken over: %.160s",
+		"the data directory was rolled back, "
+		"or a cluster restored from this one has taken over: %.160s",
 		evidence);
-	t->ports.report(t, TASK_BLOCKED, &e,
-			"synodctl cluster recover --yes" SHELL_REMARK
-			"only if no newer data directory or cluster exists "
-			"(else put that directory back, or stop this cluster); "
-			"it resynchronizes all tables from one node: see "
-			"docs/operations/backup.md, Disk snapshots");
+	t->ports.report(
+		t, TASK_BLOCKED, &e,
+		"synodctl cluster recover --yes" SHELL_REMARK
+		"only if no newer data directory or cluster exists (else put that directory back, "
+		"or stop this cluster); "
+		"it resynchronizes all tables from one node: see docs/operations/backup.md, Disk snapshots");
 }
 
 /* An owner that was replaced may get here, too, before it knows. The cluster
@@ -235,10 +235,9 @@ static void report_wait(struct runner_task *t, const struct view *view,
 	t->rollback.told_code = code;
 	task_name(view->catalog, awaited->id, name, sizeof name);
 	err_set(&e, code,
-		is_blocked ? "the source is not read, because %s found that "
-			     "the data directory was rolled back"
-			   : "the source is not read until %s has checked its "
-			     "checkpoint against the change log",
+		is_blocked
+			? "the source is not read, because %s found that the data directory was rolled back"
+			: "the source is not read until %s has checked its checkpoint against the change log",
 		name);
 	t->ports.report(t, is_blocked ? TASK_BLOCKED : TASK_RETRYING, &e,
 			is_blocked ? awaited->hint : NULL);

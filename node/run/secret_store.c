@@ -110,11 +110,11 @@ static int swap_stored(void *ctx, const char *name, const char *value,
 
 	CHECK(len > 0 && strlen(name) <= LIMIT_NAME_BYTES);
 	if (len > LIMIT_SECRET_BYTES)
-		return err_set(e, ERR_LIMIT,
-			       "could not store secret '%s': it has %zu bytes, "
-			       "and the limit is %d; configure the system that "
-			       "issued it to use shorter tokens",
-			       name, len, LIMIT_SECRET_BYTES);
+		return err_set(
+			e, ERR_LIMIT,
+			"could not store secret '%s': it has %zu bytes, and the limit is %d; "
+			"configure the system that issued it to use shorter tokens",
+			name, len, LIMIT_SECRET_BYTES);
 	struct secret_update *u = mem_zero(1, sizeof *u);
 
 	memcpy(u->secret.name, name, strlen(name) + 1);
@@ -124,12 +124,12 @@ static int swap_stored(void *ctx, const char *name, const char *value,
 	if (version)
 		u->replaces = *version;
 	if (!await_update(ctx, u))
-		return err_set(e, ERR_TIMEOUT,
-			       "could not store secret '%s' on a quorum yet; "
-			       "start any nodes that are down (synodctl node "
-			       "list), then repeat the command, or wait for "
-			       "the task to retry",
-			       name);
+		return err_set(
+			e, ERR_TIMEOUT,
+			"could not store secret '%s' on a quorum yet; "
+			"start any nodes that are down (synodctl node list), then repeat the command, "
+			"or wait for the task to retry",
+			name);
 	const int rc = u->result.code ? err_copy(e, &u->result) : 0;
 
 	if (!rc && version)
@@ -191,11 +191,11 @@ static int propose_update(struct secret_store *s, struct secret_update *u,
 	struct arena arena;
 
 	if (!keystore_find_quorum(s->ground, &members))
-		return err_set(e, ERR_BUSY,
-			       "the secret cannot be encrypted yet, because "
-			       "too few nodes have published their keys; start "
-			       "the nodes that are down (synodctl node list), "
-			       "then repeat the command");
+		return err_set(
+			e, ERR_BUSY,
+			"the secret cannot be encrypted yet, "
+			"because too few nodes have published their keys; "
+			"start the nodes that are down (synodctl node list), then repeat the command");
 	arena_init(&arena, 4096);
 	Synod__Command__Secret *c = keystore_seal(
 		&members, &u->secret, bytes_of_text(u->value), &arena);

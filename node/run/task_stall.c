@@ -55,18 +55,17 @@ struct task_stuck figures_stuck_judge(struct runner_task *t, int64_t now_us)
 	const bool was_stuck = t->spec.stuck_us && !t->total;
 
 	if (t->is.state == GOAL_STOPPING && now_us - t->is.told_us >= STUCK_US)
-		return stuck_since("stop",
-				   "it needs to restart, but a call to the "
-				   "external system has not returned",
-				   t->is.told_us, now_us);
+		return stuck_since(
+			"stop",
+			"it needs to restart, but a call to the external system has not returned",
+			t->is.told_us, now_us);
 	if (t->is.state == GOAL_ENDED && t->state == TASK_ENDED)
-		return stuck_since("fenced",
-				   "the external system has fenced it as a "
-				   "former owner of the task",
-				   was_stuck ? t->started_us -
-						       (int64_t)t->spec.stuck_us
-					     : t->is.ended_us,
-				   now_us);
+		return stuck_since(
+			"fenced",
+			"the external system has fenced it as a former owner of the task",
+			was_stuck ? t->started_us - (int64_t)t->spec.stuck_us
+				  : t->is.ended_us,
+			now_us);
 	/* A source that waits for a person has no backlog that we know of. */
 	if (t->is.state != GOAL_RUNNING ||
 	    (t->capture && t->state == TASK_BLOCKED))

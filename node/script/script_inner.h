@@ -99,9 +99,9 @@ size_t script_text_offset(struct bytes text, lua_Integer n);
 
 /* -- script_text.c, script_hash.c ------------------------------------------ */
 extern const luaL_Reg script_text_functions[], script_hash_functions[];
-#define SCRIPT_HMAC_RULE                                                     \
-	"the key of hmac must be 'secret://NAME', and hmac is only allowed " \
-	"in a field expression of a one-way sync"
+#define SCRIPT_HMAC_RULE                            \
+	"the key of hmac must be 'secret://NAME', " \
+	"and hmac is only allowed in a field expression of a one-way sync"
 void script_hash_open(lua_State *L);
 /* A text names this secret. Fails where it cannot be read. */
 void script_hash_learn(lua_State *L, struct bytes reference);

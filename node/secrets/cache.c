@@ -180,8 +180,7 @@ static void record_secret(struct cache *c, struct entry *x, struct step *s)
 	/* A broken script may print nothing, so this is no reason to forget. */
 	if (s->code == ERR_NOTFOUND && x->value[0])
 		err_set(&s->call.e, ERR_INVALID,
-			"%s; restore the secret, or restart the node to forget "
-			"its last value",
+			"%s; restore the secret, or restart the node to forget its last value",
 			s->call.e.text);
 	x->is_absent = s->code == ERR_NOTFOUND && !x->value[0];
 	s->is_secret_news =
@@ -381,10 +380,11 @@ static int get_locked(struct cache *c, const char *name,
 	struct entry *x = open_entry(c, name);
 
 	if (!x)
-		return err_set(e, ERR_NETWORK,
-			       "could not read secret '%s': more than %d "
-			       "external secrets are in use; use fewer",
-			       name, ENTRIES_MAX);
+		return err_set(
+			e, ERR_NETWORK,
+			"could not read secret '%s': more than %d external secrets are in use; "
+			"use fewer",
+			name, ENTRIES_MAX);
 	x->asked_us = thread_now_us();
 	await_read(c, x);
 	if (x->value[0]) {
@@ -394,10 +394,11 @@ static int get_locked(struct cache *c, const char *name,
 	if (x->is_absent)
 		return err_set(e, ERR_NOTFOUND, "%s", x->problem);
 	/* With this code, the task moves to a node that has the value. */
-	return err_set(e, ERR_NETWORK, "could not read secret '%s': %s", name,
-		       x->problem[0] ? x->problem
-				     : "its store has not responded yet; see "
-				       "synodctl secret list");
+	return err_set(
+		e, ERR_NETWORK, "could not read secret '%s': %s", name,
+		x->problem[0]
+			? x->problem
+			: "its store has not responded yet; see synodctl secret list");
 }
 
 int cache_get(struct cache *c, const char *name,

@@ -98,9 +98,9 @@ static int read_secret(struct backend *b, const char *name,
 	if (rc)
 		err_set(&call->e, rc, "the secret command %.200s %.100s%s",
 			b->address, call->e.text,
-			rc == ERR_NOTFOUND ? ""
-					   : "; run it manually as the node's "
-					     "user to see why");
+			rc == ERR_NOTFOUND
+				? ""
+				: "; run it manually as the node's user to see why");
 	return rc;
 }
 

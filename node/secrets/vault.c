@@ -83,9 +83,8 @@ static int add_mount(struct hcv *v, const char *path, const json_t *about)
 	if (!at[0] || strlen(at) >= sizeof m->path || !starts_with(path, at))
 		return err_set(
 			&v->call->e, ERR_INVALID,
-			"%.200s is not a path within a secrets engine of "
-			"Vault; write MOUNT/PATH, and set a namespace "
-			"with vault.namespace",
+			"%.200s is not a path within a secrets engine of Vault; "
+			"write MOUNT/PATH, and set a namespace with vault.namespace",
 			path);
 	memcpy(m->path, at, strlen(at) + 1);
 	m->is_kv = strcmp(type, "kv") == 0 || strcmp(type, "generic") == 0;
@@ -106,12 +105,12 @@ static int discover_mount(struct hcv *v, const char *path)
 	if (!rc && r.status == 200)
 		rc = add_mount(v, path, json_object_get(r.body, "data"));
 	else if (!rc)
-		rc = err_set(&v->call->e,
-			     r.status == 403 ? ERR_PERMISSION : ERR_INVALID,
-			     "Vault has no secrets engine for %.200s that this "
-			     "login may use (status %ld); check the path, "
-			     "vault.namespace and the login's policy",
-			     path, r.status);
+		rc = err_set(
+			&v->call->e,
+			r.status == 403 ? ERR_PERMISSION : ERR_INVALID,
+			"Vault has no secrets engine for %.200s that this login may use (status %ld); "
+			"check the path, vault.namespace and the login's policy",
+			path, r.status);
 	hcv_response_clear(&r);
 	return rc;
 }
@@ -126,10 +125,9 @@ static int make_api_path(struct hcv *v, const struct hcv_mount *m,
 	if (!m->is_kv && !starts_with(rest, "static-cred"))
 		return err_set(
 			&v->call->e, ERR_INVALID,
-			"%.200s in Vault is neither a KV secret nor a "
-			"static role, and dynamic credentials are not "
-			"supported because a connection has a fixed "
-			"user; use a static role: %.80sstatic-creds/ROLE",
+			"%.200s in Vault is neither a KV secret nor a static role, "
+			"and dynamic credentials are not supported because a connection has a fixed user; "
+			"use a static role: %.80sstatic-creds/ROLE",
 			path, m->path);
 	out[0] = '\0';
 	phrase_add(out, HCV_PATH_BYTES, "%s%s%s", m->path,
@@ -175,8 +173,8 @@ static int take_field(struct hcv *v, const struct target *t, json_t *data)
 	    memchr(text, '\0', len))
 		return err_set(
 			&v->call->e, ERR_INVALID,
-			"the field of %.200s in Vault is not a string of "
-			"1 to %d bytes without NUL; correct it in Vault",
+			"the field of %.200s in Vault is not a string of 1 to %d bytes without NUL; "
+			"correct it in Vault",
 			t->path, SECRET_EXTERNAL_BYTES_MAX);
 	memcpy(v->call->value, text, len);
 	v->call->value[len] = '\0';
@@ -193,18 +191,18 @@ static int report_status(struct hcv *v, const struct target *t,
 			       t->path);
 	if (r->status == 404)
 		return err_set(e, ERR_INVALID,
-			       "Vault has no secret at %.300s; create it, or "
-			       "correct vault.secrets",
+			       "Vault has no secret at %.300s; "
+			       "create it, or correct vault.secrets",
 			       t->path);
 	if (r->status == 403)
-		return err_set(e, ERR_PERMISSION,
-			       "Vault denied access to %.300s; grant the "
-			       "capability read on that path in the login's "
-			       "policy",
-			       api_path);
+		return err_set(
+			e, ERR_PERMISSION,
+			"Vault denied access to %.300s; "
+			"grant the capability read on that path in the login's policy",
+			api_path);
 	return err_set(e, ERR_INVALID,
-		       "Vault could not read %.200s (%s); check the path and "
-		       "the server's log",
+		       "Vault could not read %.200s (%s); "
+		       "check the path and the server's log",
 		       api_path, r->error);
 }
 

@@ -58,20 +58,20 @@ static int report_transfer(const struct hcv *v, const struct transfer_result *r,
 		return err_set(e, ERR_NETWORK, "Vault at %s: %.280s",
 			       v->cfg.address, why->text);
 	if (r->end == TRANSFER_TLS_SERVER)
-		return err_set(e, ERR_NETWORK,
-			       "the certificate of Vault at %s could not be "
-			       "verified (%.160s); set vault.ca to its CA, and "
-			       "use a host name that it contains",
-			       v->cfg.address, r->detail);
+		return err_set(
+			e, ERR_NETWORK,
+			"the certificate of Vault at %s could not be verified (%.160s); "
+			"set vault.ca to its CA, and use a host name that it contains",
+			v->cfg.address, r->detail);
 	if (r->end == TRANSFER_TIMED_OUT)
 		return err_set(e, ERR_NETWORK,
-			       "Vault at %s did not respond within %g s; check "
-			       "the server and the network",
+			       "Vault at %s did not respond within %g s; "
+			       "check the server and the network",
 			       v->cfg.address,
 			       (double)v->cfg.timeout_ms / 1000);
 	return err_set(e, ERR_NETWORK,
-		       "Vault at %s is unreachable (%s); check the server and "
-		       "vault.address",
+		       "Vault at %s is unreachable (%s); "
+		       "check the server and vault.address",
 		       v->cfg.address,
 		       r->end == TRANSFER_REJECTED
 			       ? "the response exceeds 1 MiB"
@@ -139,10 +139,8 @@ static int follow_redirect(const struct hcv *v, const char *from,
 		rc = is_configured(v, &to, &arena)
 			     ? send_to(v, to.text, x)
 			     : err_set(&v->call->e, ERR_NETWORK,
-				       "Vault at %s redirects to "
-				       "%s://%.100s:%u, which is not "
-				       "configured; if that is one of its "
-				       "servers, add it to vault.redirects",
+				       "Vault at %s redirects to %s://%.100s:%u, which is not configured; "
+				       "if that is one of its servers, add it to vault.redirects",
 				       v->cfg.address,
 				       to.place.is_plain ? "http" : "https",
 				       to.place.host, to.place.port);
@@ -194,16 +192,16 @@ static int judge_response(const struct hcv *v, const struct hcv_response *r)
 			       v->cfg.address);
 	if (r->status / 100 == 3 || r->status == 412 || r->status == 429 ||
 	    r->status > 500)
-		return err_set(e, ERR_NETWORK,
-			       "Vault at %s is unavailable (%s); check the "
-			       "server",
-			       v->cfg.address, r->error);
+		return err_set(
+			e, ERR_NETWORK,
+			"Vault at %s is unavailable (%s); check the server",
+			v->cfg.address, r->error);
 	if (!json_is_object(r->body))
-		return err_set(e, ERR_NETWORK,
-			       "%s responded with status %ld, but not like "
-			       "Vault; check the scheme, host and port of "
-			       "vault.address",
-			       v->cfg.address, r->status);
+		return err_set(
+			e, ERR_NETWORK,
+			"%s responded with status %ld, but not like Vault; "
+			"check the scheme, host and port of vault.address",
+			v->cfg.address, r->status);
 	return 0;
 }
 

@@ -37,18 +37,20 @@ static int read_credential(struct hcv *v, const char *setting, const char *path,
 	if (fd >= 0)
 		close(fd);
 	if (len < 0)
-		return err_set(&v->call->e, ERR_NETWORK,
-			       "the Vault credential %.200s could not be read "
-			       "(%s); check vault.%s",
-			       path, strerror(error), setting);
+		return err_set(
+			&v->call->e, ERR_NETWORK,
+			"the Vault credential %.200s could not be read (%s); "
+			"check vault.%s",
+			path, strerror(error), setting);
 	while (len > 0 && len < HCV_CREDENTIAL_BYTES &&
 	       strchr(" \r\n", out[len - 1]))
 		len--;
 	if (!is_token(out, (size_t)len))
-		return err_set(&v->call->e, ERR_NETWORK,
-			       "the Vault credential %.200s is empty or is not "
-			       "a single word; check vault.%s",
-			       path, setting);
+		return err_set(
+			&v->call->e, ERR_NETWORK,
+			"the Vault credential %.200s is empty or is not a single word; "
+			"check vault.%s",
+			path, setting);
 	out[len] = '\0';
 	return 0;
 }
@@ -128,12 +130,12 @@ static uint64_t digest_approle(const json_t *body)
 
 static int report_rejected_approle(struct hcv *v)
 {
-	return err_set(&v->call->e, ERR_NETWORK,
-		       "Vault at %s rejected the AppRole's role ID or secret "
-		       "ID; write a valid secret ID to "
-		       "vault.approle.secret_id_file, or correct the role and "
-		       "reload the node",
-		       v->cfg.address);
+	return err_set(
+		&v->call->e, ERR_NETWORK,
+		"Vault at %s rejected the AppRole's role ID or secret ID; "
+		"write a valid secret ID to vault.approle.secret_id_file, "
+		"or correct the role and reload the node",
+		v->cfg.address);
 }
 
 static int take_login(struct hcv *v, const char *path, const json_t *sent,
@@ -151,12 +153,12 @@ static int take_login(struct hcv *v, const char *path, const json_t *sent,
 	}
 	if (r->status != 200 ||
 	    !is_token(json_string_value(token), json_string_length(token)))
-		return err_set(&v->call->e, ERR_NETWORK,
-			       "Vault at %.100s rejected the login at %.80s "
-			       "(%s); check vault.%s and the role in Vault",
-			       v->cfg.address, path, r->error,
-			       v->cfg.kubernetes.role ? "kubernetes"
-						      : "approle");
+		return err_set(
+			&v->call->e, ERR_NETWORK,
+			"Vault at %.100s rejected the login at %.80s (%s); "
+			"check vault.%s and the role in Vault",
+			v->cfg.address, path, r->error,
+			v->cfg.kubernetes.role ? "kubernetes" : "approle");
 	memcpy(v->token, json_string_value(token),
 	       json_string_length(token) + 1);
 	v->login_ttl_s = note_lifetime(v, auth, "lease_duration");
@@ -247,11 +249,12 @@ int hcv_login_verify(struct hcv *v, bool *is_new)
 	if (rc || is_valid)
 		return rc;
 	if (v->cfg.token_file)
-		return err_set(&v->call->e, ERR_NETWORK,
-			       "Vault at %.100s rejected the token in %.200s, "
-			       "which is invalid, has expired or lacks the "
-			       "default policy; write a new token to that file",
-			       v->cfg.address, v->cfg.token_file);
+		return err_set(
+			&v->call->e, ERR_NETWORK,
+			"Vault at %.100s rejected the token in %.200s, "
+			"which is invalid, has expired or lacks the default policy; "
+			"write a new token to that file",
+			v->cfg.address, v->cfg.token_file);
 	*is_new = true;
 	return log_in(v);
 }

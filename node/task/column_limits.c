@@ -89,12 +89,13 @@ static int check_fit_value(const struct fit *f, size_t i, const struct value *v,
 		return 0;
 	if (!c->column)
 		return err_set(e, ERR_DATA,
-			       "the column does not exist; add it, or remove "
-			       "the field from the sync");
+			       "the column does not exist; "
+			       "add it, or remove the field from the sync");
 	if (v->state == VALUE_NULL && !c->column->is_nullable)
-		return err_set(e, ERR_DATA,
-			       "the value cannot be NULL; correct it in the "
-			       "source, or allow NULL in the column");
+		return err_set(
+			e, ERR_DATA,
+			"the value cannot be NULL; "
+			"correct it in the source, or allow NULL in the column");
 	return c->has_limit
 		       ? limit_check(&c->limit, v,
 				     f->table->table->fields[i]->is_lossy, e)

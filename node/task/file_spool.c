@@ -22,12 +22,11 @@ struct file_spool {
 
 static int fail(const char *verb, int cause, struct err *e)
 {
-	return err_set(e,
-		       cause == ENOSPC || cause == EDQUOT ? ERR_FULL : ERR_IO,
-		       "could not %s a temporary file in the data directory: "
-		       "%s; check the disk and its free space on the node that "
-		       "runs the task",
-		       verb, strerror(cause));
+	return err_set(
+		e, cause == ENOSPC || cause == EDQUOT ? ERR_FULL : ERR_IO,
+		"could not %s a temporary file in the data directory: %s; "
+		"check the disk and its free space on the node that runs the task",
+		verb, strerror(cause));
 }
 
 /* Returns 0 or an errno value. */

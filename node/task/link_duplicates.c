@@ -383,10 +383,10 @@ static int find_target_row(void *ctx, const struct link_row *row,
 	if (rc >= 0)
 		return rc;
 	drop_scan(at);
-	return err_set(e, rc == ERR_CLOSED ? rc : ERR_NETWORK,
-		       "cannot compare the records with the target's rows for "
-		       "`match`: %.400s",
-		       SCRUB(NULL, &why));
+	return err_set(
+		e, rc == ERR_CLOSED ? rc : ERR_NETWORK,
+		"cannot compare the records with the target's rows for `match`: %.400s",
+		SCRUB(NULL, &why));
 }
 
 const struct link_duplicates *

@@ -141,22 +141,23 @@ static void report_absent(struct resource *s, size_t field)
 		"table %s: field %s %s; %" PRIu64 " of %" PRIu64
 		" rows keep their value, and all other changes are replicated",
 		table, name,
-		has_vanished ? "has disappeared from the API's records (a "
-			       "schema change, or a lost permission)"
-			     : what,
+		has_vanished
+			? "has disappeared from the API's records (a schema change, or a lost permission)"
+			: what,
 		n, s->n_records);
 	if (w->counted.n_held)
-		t->hint = "restore the values in the API; to release the held "
-			  "clearings, raise the table's max_clears to at least "
-			  "their number and run synodctl config apply";
+		t->hint =
+			"restore the values in the API; "
+			"to release the held clearings, "
+			"raise the table's max_clears to at least their number and run synodctl config apply";
 	else if (is_unstated)
 		t->hint = "if the API omits empty fields, set `omits_empty: "
 			  "true` on the connection to clear the values; "
 			  "otherwise restore the field, or set `omits_empty: "
 			  "false`";
 	else
-		t->hint = "restore the field or the permission in the API, or "
-			  "remove the field from the sync";
+		t->hint =
+			"restore the field or the permission in the API, or remove the field from the sync";
 }
 
 static bool begin_audit(struct adapter *c, struct resource *s)

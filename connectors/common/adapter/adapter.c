@@ -336,9 +336,10 @@ int adapter_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	struct adapter *c = &h->adapter;
 
 	if (!c->is_ready && is_overtaken(c))
-		return err_set(e, ERR_BUSY,
-			       "an earlier batch was committed late; capture "
-			       "restarts after it, and no action is needed");
+		return err_set(
+			e, ERR_BUSY,
+			"an earlier batch was committed late; "
+			"capture restarts after it, and no action is needed");
 	c->w = w;
 	c->bytes_max = bytes_max;
 	c->view.edits = &w->state_edits;
@@ -354,10 +355,10 @@ int adapter_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	c->view.edits = NULL;
 	c->w = NULL;
 	if (!has_moved)
-		return c->is_stopping ? err_set(e, ERR_CLOSED,
-						"the task was stopped; no "
-						"action is needed")
-				      : 0;
+		return c->is_stopping
+			       ? err_set(e, ERR_CLOSED,
+					 "the task was stopped; no action is needed")
+			       : 0;
 	c->batch++;
 	c->has_moved = false;
 	adapter_position_write(c, position);

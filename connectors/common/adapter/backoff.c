@@ -176,16 +176,17 @@ static const char *hint_of_problem(struct adapter *c, const struct err *e)
 		return "check that the API is up and reachable from this node; "
 		       "Synod retries automatically";
 	if (e->code == ERR_BUSY)
-		return "no action is needed; Synod retries automatically. If "
-		       "this happens often, lower the connection's limit";
+		return "no action is needed; Synod retries automatically. "
+		       "If this happens often, lower the connection's limit";
 	if (e->code == ERR_CHANGED)
-		return "nothing is deleted for now. If the account lost a "
-		       "permission, restore it; if the records were really "
-		       "deleted, raise the table's max_deletes and run "
-		       "synodctl config apply";
+		return "nothing is deleted for now. "
+		       "If the account lost a permission, restore it; "
+		       "if the records were really deleted, "
+		       "raise the table's max_deletes and run synodctl config apply";
 	if (e->code == ERR_PERMISSION)
-		return "synodctl connection test NAME  # check the token and "
-		       "its permissions; Synod then resumes automatically";
+		return "synodctl connection test NAME  "
+		       "# check the token and its permissions; "
+		       "Synod then resumes automatically";
 	return "synodctl connection test NAME  # Synod retries automatically";
 }
 

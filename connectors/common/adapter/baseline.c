@@ -156,8 +156,8 @@ static void plan_update(struct job *job, struct mutation *o, struct baseline *b,
 
 	if (is_inactive && !writes_active && !(b->flags & WRITTEN)) {
 		ask_operator(job, o, b,
-			     "the record with the row's key is inactive; run "
-			     "synodctl dlq replay to activate it");
+			     "the record with the row's key is inactive; "
+			     "run synodctl dlq replay to activate it");
 		return;
 	}
 	if (writes_active && (is_inactive || sets_active(o, false)))
@@ -192,8 +192,8 @@ void adapter_baseline_plan(struct job *job, struct mutation *o,
 		plan_update(job, o, &b, entry);
 	else if ((b.flags & DELETED) && !o->pair_id.len && !is_confirmed(o, &b))
 		ask_operator(job, o, &b,
-			     "the record was deleted in the API; run synodctl "
-			     "dlq replay to create it again");
+			     "the record was deleted in the API; "
+			     "run synodctl dlq replay to create it again");
 	else
 		b.flags = 0;
 	store(o->resource, &b);

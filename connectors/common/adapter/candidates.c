@@ -489,7 +489,7 @@ void adapter_candidate_report_late(struct adapter *c, const struct resource *s,
 		    (uint64_t)adapter_now(c))
 		adapter_event(
 			c, "record_twin", s, (struct bytes){0},
-			"record %.*s matches a row for which Synod has just "
-			"created another record; merge the two in the API",
+			"record %.*s matches a row for which Synod has just created another record; "
+			"merge the two in the API",
 			(int)r->id.len, (const char *)r->id.data);
 }

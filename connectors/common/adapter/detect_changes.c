@@ -234,9 +234,8 @@ static void observe_unreadable(struct adapter *c,
 	else
 		adapter_event(
 			c, "record_unread", s, (struct bytes){0},
-			"the ID \"%.*s\" cannot be used in a `get` "
-			"request; the "
-			"record is not replicated until it has another ID",
+			"the ID \"%.*s\" cannot be used in a `get` request; "
+			"the record is not replicated until it has another ID",
 			(int)id.len, (const char *)id.data);
 }
 
@@ -342,13 +341,13 @@ static bool is_table_visible(struct adapter *c, struct resource *s,
 	if (s->sources && s->table->can_list)
 		adapter_sweep_ask(s);
 	else
-		err_set_about(&s->problems[CALL_PROBLEM_GONE].err, ERR_CHANGED,
-			      s->table->name, NULL,
-			      "table %s: the API returned none of the "
-			      "requested records (%" PRIu64
-			      " are known); no row was deleted; check whether "
-			      "the account has lost a permission",
-			      s->table->name, s->n_records);
+		err_set_about(
+			&s->problems[CALL_PROBLEM_GONE].err, ERR_CHANGED,
+			s->table->name, NULL,
+			"table %s: the API returned none of the requested records (%" PRIu64
+			" are known); no row was deleted; "
+			"check whether the account has lost a permission",
+			s->table->name, s->n_records);
 	s->unseen_us = adapter_now(c) + UNSEEN_US;
 	return false;
 }

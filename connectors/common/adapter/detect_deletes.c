@@ -174,14 +174,13 @@ static void judge_count(struct adapter *c)
 	} else if (!is_blind && w->n_gone <= resource_allowance(s, 0)) {
 		begin_phase(w, SWEEP_EMITS);
 	} else {
-		err_set_about(&s->problems[CALL_PROBLEM_GONE].err, ERR_CHANGED,
-			      s->table->name, NULL,
-			      "table %s: %" PRIu64 " of %" PRIu64
-			      " records are no longer visible, such as %s; "
-			      "check whether the account has lost a "
-			      "permission, or a filter hides them",
-			      s->table->name, w->n_gone, s->n_records,
-			      w->first_gone);
+		err_set_about(
+			&s->problems[CALL_PROBLEM_GONE].err, ERR_CHANGED,
+			s->table->name, NULL,
+			"table %s: %" PRIu64 " of %" PRIu64
+			" records are no longer visible, such as %s; "
+			"check whether the account has lost a permission, or a filter hides them",
+			s->table->name, w->n_gone, s->n_records, w->first_gone);
 		give_up(c);
 	}
 }

@@ -61,11 +61,11 @@ void adapter_edits_reject(struct adapter *c, struct attempt *a,
 		entry->digests = digests;
 		id_map_put(&o->resource->entries, entry);
 	}
-	mutation_reject(c->round.job, o,
-			"field %s was also changed in the API; run synodctl "
-			"dlq replay to overwrite it there, or dlq discard to "
-			"keep it",
-			o->resource->table->fields[field].name);
+	mutation_reject(
+		c->round.job, o,
+		"field %s was also changed in the API; "
+		"run synodctl dlq replay to overwrite it there, or dlq discard to keep it",
+		o->resource->table->fields[field].name);
 	o->is_question = true;
 }
 

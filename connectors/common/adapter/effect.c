@@ -205,15 +205,16 @@ static void judge_created(struct adapter *c, struct effect *x, size_t field)
 				ADAPTER_DEFAULT_YES;
 	}
 	if (is_guess)
-		report_field(c, x, field,
-			     "is taken to have its initial value after an "
-			     "interrupted create, and gets the row's value; if "
-			     "a user had changed it, change it again");
+		report_field(
+			c, x, field,
+			"is taken to have its initial value after an interrupted create, "
+			"and gets the row's value; "
+			"if a user had changed it, change it again");
 	if (role == ROLE_SKIPPED && f->reference && !f->is_byline &&
 	    x->digests[field])
-		report_field(c, x, field,
-			     "was skipped because the API has no record for "
-			     "its value");
+		report_field(
+			c, x, field,
+			"was skipped because the API has no record for its value");
 }
 
 static void judge_field(struct adapter *c, struct effect *x,

@@ -237,16 +237,16 @@ bool adapter_file_is_unchanged(struct adapter *c, struct mutation *o,
 	} else if (rc == ERR_BUSY || rc == ERR_CLOSED) {
 		o->state = MUTATION_WAITS;
 	} else if (rc) {
-		mutation_reject(c->round.job, o,
-				"could not check that field %s is "
-				"unchanged: %s",
-				s->table->fields[i].name, e.text);
+		mutation_reject(
+			c->round.job, o,
+			"could not check that field %s is unchanged: %s",
+			s->table->fields[i].name, e.text);
 	} else {
-		mutation_reject(c->round.job, o,
-				"the file in field %s cannot be changed in "
-				"the API; discard this change, and insert "
-				"the new file as another row",
-				s->table->fields[i].name);
+		mutation_reject(
+			c->round.job, o,
+			"the file in field %s cannot be changed in the API; "
+			"discard this change, and insert the new file as another row",
+			s->table->fields[i].name);
 	}
 	return o->is_file_checked;
 }

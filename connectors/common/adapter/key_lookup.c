@@ -51,8 +51,7 @@ int adapter_probe_add(struct adapter *c, const struct capture_probe *probe,
 	if (c->probes.len >= (probe->n ? LIMIT_PROBE_BYTES : 1))
 		return err_set(
 			e, ERR_BUSY,
-			"an earlier request to re-read rows for a comparison "
-			"or repair is still running" ADVICE_WAIT);
+			"an earlier request to re-read rows for a comparison or repair is still running" ADVICE_WAIT);
 	CHECK(to);
 	for (size_t i = 0; i < probe->n; i++) {
 		const struct bytes key = adapter_key_from_row(

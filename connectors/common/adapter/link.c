@@ -9,10 +9,9 @@
  * not show that it was deleted.
  */
 #define LISTED_US (3600 * INT64_C(1000000))
-#define ADVICE_LINK                                                         \
-	"; see synodctl link report, and choose a record with synodctl "    \
-	"link set; synodctl dlq replay would create another record unless " \
-	"the cause is gone"
+#define ADVICE_LINK                                                                \
+	"; see synodctl link report, and choose a record with synodctl link set; " \
+	"synodctl dlq replay would create another record unless the cause is gone"
 
 /* Larger originals are only in the journal, because a batch has many links. */
 enum { ORIGINAL_BYTES_MAX = 32 << 10, EDITS_BYTES_MAX = 2 << 20 };
@@ -237,11 +236,12 @@ static bool may_create_record(struct adapter *c, struct job *job,
 	const struct bytes key = adapter_key_text(taken.key, &c->turn);
 	char why[ERR_TEXT_MAX] = "";
 
-	phrase_add(why, sizeof why,
-		   "several rows match record %.*s, and the one with key %.*s "
-		   "has it; if that is wrong, run synodctl link remove --undo",
-		   (int)taken.id.len, (const char *)taken.id.data, (int)key.len,
-		   (const char *)key.data);
+	phrase_add(
+		why, sizeof why,
+		"several rows match record %.*s, and the one with key %.*s has it; "
+		"if that is wrong, run synodctl link remove --undo",
+		(int)taken.id.len, (const char *)taken.id.data, (int)key.len,
+		(const char *)key.data);
 	return ask_operator(c, job, o, why);
 }
 
@@ -337,9 +337,8 @@ bool adapter_link_make(struct adapter *c, struct mutation *o,
 		if (!is_free || !is_chosen(c, o, r)) {
 			mutation_reject(
 				c->round.job, o,
-				"record %.*s was chosen for the row, but does "
-				"not exist or belongs to another; correct that "
-				"with synodctl link set or link remove",
+				"record %.*s was chosen for the row, but does not exist or belongs to another; "
+				"correct that with synodctl link set or link remove",
 				(int)r->id.len, (const char *)r->id.data);
 			o->is_question = true;
 			return false;

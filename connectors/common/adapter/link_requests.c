@@ -253,11 +253,10 @@ static void keep_refused(struct adapter *c, const struct resource *s,
 
 	link_refusal_put(&s->entries, id, &refusal);
 	link_note_put(&s->entries, PREFIX_UNLINK, id, (struct link_note){0});
-	adapter_event(
-		c, "unlink_refused", s, (struct bytes){0},
-		"the API refused to restore record %.*s; correct the cause "
-		"and repeat synodctl link remove: %s",
-		(int)id.len, (const char *)id.data, why);
+	adapter_event(c, "unlink_refused", s, (struct bytes){0},
+		      "the API refused to restore record %.*s; "
+		      "correct the cause and repeat synodctl link remove: %s",
+		      (int)id.len, (const char *)id.data, why);
 }
 
 static void restore_records(struct adapter *c, struct resource *s,

@@ -82,9 +82,10 @@ static int ask_for_row(struct adapter *c, struct resource *s,
 		adapter_problem_take(c, &s->problems[CALL_PROBLEM_READS], rc,
 				     &e);
 	if (rc == LINK_UNCHECKED && !s->has_skipped_match)
-		adapter_event(c, "match_skipped", s, (struct bytes){0},
-			      "this node cannot read the target, so `match` is "
-			      "not applied; check the target for duplicates");
+		adapter_event(
+			c, "match_skipped", s, (struct bytes){0},
+			"this node cannot read the target, so `match` is not applied; "
+			"check the target for duplicates");
 	s->has_skipped_match |= rc == LINK_UNCHECKED;
 	return rc;
 }
@@ -148,20 +149,20 @@ static void warn_of_held(struct adapter *c, struct resource *s)
 	struct bytes note;
 
 	t->err.code = 0;
-	t->hint = "see synodctl link report; synodctl link set chooses the "
-		  "record's row, and link remove gives it a new one";
+	t->hint =
+		"see synodctl link report; "
+		"synodctl link set chooses the record's row, and link remove gives it a new one";
 	while (!t->err.code && state_view_next(&c->view, &at, STATE_KEY_HEAD,
 					       &c->turn, &note)) {
 		const struct bytes id = state_key_rest(&at);
 
 		if (note.data[0] == LINK_HELD)
-			err_set_about(&t->err, ERR_CHANGED, s->table->name,
-				      NULL,
-				      "table %s: records whose match needs a "
-				      "decision are not replicated; the first "
-				      "is %.*s",
-				      s->table->name, (int)id.len,
-				      (const char *)id.data);
+			err_set_about(
+				&t->err, ERR_CHANGED, s->table->name, NULL,
+				"table %s: records whose match needs a decision are not replicated; "
+				"the first is %.*s",
+				s->table->name, (int)id.len,
+				(const char *)id.data);
 	}
 }
 

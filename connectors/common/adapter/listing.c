@@ -279,18 +279,18 @@ static void report_without_id(struct adapter *c, const struct pass *p)
 		return;
 	if (s->n_without_id && !t->err.code)
 		adapter_event(c, "record_unread", s, (struct bytes){0},
-			      "records without a valid ID were skipped; give "
-			      "them an ID in the API");
+			      "records without a valid ID were skipped; "
+			      "give them an ID in the API");
 	t->err.code = 0;
-	t->hint = "give each record an ID in the API, or leave such records "
-		  "out with the table's `skip`";
+	t->hint =
+		"give each record an ID in the API, or leave such records out with the table's `skip`";
 	if (s->n_without_id)
-		err_set_about(&t->err, ERR_CHANGED, s->table->name, NULL,
-			      "table %s: skipped %llu record%s without a valid "
-			      "ID; all other records are replicated",
-			      s->table->name,
-			      (unsigned long long)s->n_without_id,
-			      s->n_without_id == 1 ? "" : "s");
+		err_set_about(
+			&t->err, ERR_CHANGED, s->table->name, NULL,
+			"table %s: skipped %llu record%s without a valid ID; "
+			"all other records are replicated",
+			s->table->name, (unsigned long long)s->n_without_id,
+			s->n_without_id == 1 ? "" : "s");
 	s->n_without_id = 0;
 }
 
@@ -315,9 +315,10 @@ static void lose_cursor(struct adapter *c, const struct pass *p)
 {
 	struct resource *s = p->resource;
 
-	adapter_event(c, "cursor_lost", s, (struct bytes){0},
-		      "the API no longer accepts the stored cursor; Synod "
-		      "compares all records instead, and no action is needed");
+	adapter_event(
+		c, "cursor_lost", s, (struct bytes){0},
+		"the API no longer accepts the stored cursor; "
+		"Synod compares all records instead, and no action is needed");
 	if (p->kind == PASS_LOAD)
 		position_reach(position_of(c, p->load), (struct bytes){0});
 	else if (p->kind == PASS_SWEEP)

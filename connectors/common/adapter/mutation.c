@@ -149,9 +149,9 @@ static void convert_field(struct job *job, struct mutation *o, size_t column,
 		 v->boolean)
 		mutation_reject(
 			job, o,
-			"the row is private, but every record of table %s is "
-			"public; discard the dead letter, and leave such rows "
-			"out with `where: { SOURCE: private = false }`",
+			"the row is private, but every record of table %s is public; "
+			"discard the dead letter, "
+			"and leave such rows out with `where: { SOURCE: private = false }`",
 			t->name);
 }
 
@@ -185,10 +185,10 @@ static void take_mutation(struct adapter *c, struct job *job,
 	if (job->from_index < checkpoint && o->place.index <= checkpoint)
 		o->state = MUTATION_DONE;
 	else if (!o->resource)
-		mutation_reject(job, o,
-				"the connection has no table %s; describe "
-				"it under `tables`",
-				o->table->name);
+		mutation_reject(
+			job, o,
+			"the connection has no table %s; describe it under `tables`",
+			o->table->name);
 	else if (!o->resource->table->is_push)
 		convert_mutation(job, o);
 }
@@ -309,9 +309,8 @@ static void count_deletes(struct adapter *c, struct job *job,
 				job, &job->mutations[i],
 				"more than %" PRIu64
 				" records" HELD_DELETES_TEXT
-				"use synodctl dlq replay --held deletes to "
-				"delete them, or dlq discard to keep them and "
-				"drop the later changes queued for them",
+				"use synodctl dlq replay --held deletes to delete them, "
+				"or dlq discard to keep them and drop the later changes queued for them",
 				n_max);
 }
 

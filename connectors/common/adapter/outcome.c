@@ -30,8 +30,8 @@ static void give_key_up(struct adapter *c, struct attempt *a, const char *why)
 
 	adapter_event(
 		c, "key_not_taken", s, a->entry.key,
-		"could not store the key of record %.*s in field %s, so only "
-		"the ID map has it: %s; check that the field is writable",
+		"could not store the key of record %.*s in field %s, so only the ID map has it: %s; "
+		"check that the field is writable",
 		(int)a->entry.id.len, (const char *)a->entry.id.data,
 		s->table->fields[0].name, why);
 	a->entry.lacks_key = false;
@@ -203,12 +203,12 @@ static void take_missing(struct adapter *c, struct attempt *a)
 
 	write_ahead_delete(c, o);
 	if (o->action != SERVICE_UPDATE || ++o->n_stale > 2) {
-		adapter_outcome_refuse(c, a,
-				       a->write->why
-					       ? a->write->why
-					       : "the record does not exist in "
-						 "the API; create it there, or "
-						 "discard this dead letter");
+		adapter_outcome_refuse(
+			c, a,
+			a->write->why
+				? a->write->why
+				: "the record does not exist in the API; "
+				  "create it there, or discard this dead letter");
 		return;
 	}
 	if (!o->resource->table->can_get)

@@ -54,16 +54,16 @@ static void report_dangling(struct adapter *c, const struct observation *seen,
 		return;
 	adapter_memo_put(c, MEMO_DANGLING, parent, id,
 			 (uint64_t)(adapter_now(c) + DANGLING_US));
-	adapter_event(c, "reference_unknown", seen->resource, (struct bytes){0},
-		      "field %s of record %.*s refers to record %.*s of table "
-		      "%s, which %s; the other sides keep their value%s",
-		      f->name, (int)r->id.len, (const char *)r->id.data,
-		      (int)(id.len < ITEM_SHOWN ? id.len : ITEM_SHOWN),
-		      (const char *)id.data, parent->table->name,
-		      f->reference->is_lookup
-			      ? "cannot be read or has no natural key"
-			      : "does not exist or is not replicated",
-		      f->reference->is_lookup ? "" : " until that changes");
+	adapter_event(
+		c, "reference_unknown", seen->resource, (struct bytes){0},
+		"field %s of record %.*s refers to record %.*s of table %s, which %s; "
+		"the other sides keep their value%s",
+		f->name, (int)r->id.len, (const char *)r->id.data,
+		(int)(id.len < ITEM_SHOWN ? id.len : ITEM_SHOWN),
+		(const char *)id.data, parent->table->name,
+		f->reference->is_lookup ? "cannot be read or has no natural key"
+					: "does not exist or is not replicated",
+		f->reference->is_lookup ? "" : " until that changes");
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most ADAPTER_DEPTH_MAX deep. */
@@ -327,17 +327,14 @@ static const char *parent_flaw(struct adapter *c, const struct mutation *o,
 	if (!entry)
 		return v->state == VALUE_SET || o->op == CHANGE_PATCH
 			       ? NULL
-			       : "is empty, but a record needs a parent; set "
-				 "it "
-				 "at the source";
+			       : "is empty, but a record needs a parent; set it at the source";
 	if (!value_is_told(v) ||
 	    (adapter_parent_of_mutation(c, o, &parent) &&
 	     !bytes_compare(parent.id,
 			    adapter_child_id_split(entry->id).parent)))
 		return NULL;
-	return "has changed, but the API cannot move a record to another "
-	       "parent; restore the value, or delete the row and insert a new "
-	       "one";
+	return "has changed, but the API cannot move a record to another parent; "
+	       "restore the value, or delete the row and insert a new one";
 }
 
 static void reject_orphan(struct adapter *c, struct job *job,
@@ -347,13 +344,13 @@ static void reject_orphan(struct adapter *c, struct job *job,
 		&o->resource->table->fields[found->field];
 	const size_t len = found->item.len;
 
-	mutation_reject(job, o,
-			"field %s references the row with key '%.*s' in "
-			"table %s, which is not in the API; the row is "
-			"written when that row has arrived",
-			f->name, (int)(len < ITEM_SHOWN ? len : ITEM_SHOWN),
-			(const char *)found->item.data,
-			c->resources[f->reference->table].table->name);
+	mutation_reject(
+		job, o,
+		"field %s references the row with key '%.*s' in table %s, which is not in the API; "
+		"the row is written when that row has arrived",
+		f->name, (int)(len < ITEM_SHOWN ? len : ITEM_SHOWN),
+		(const char *)found->item.data,
+		c->resources[f->reference->table].table->name);
 	o->is_orphan = true;
 }
 

@@ -27,8 +27,8 @@ static void plan_truncate(struct adapter *c, struct job *job,
 	else
 		mutation_reject(
 			job, o,
-			"TRUNCATE cannot be applied to an API; delete the "
-			"records there, then discard this dead letter");
+			"TRUNCATE cannot be applied to an API; "
+			"delete the records there, then discard this dead letter");
 }
 
 /*
@@ -70,10 +70,10 @@ static void plan_move(struct adapter *c, struct job *job, struct mutation *o)
 		o->key = old_key;
 		o->row_key = o->old_row_key;
 	} else {
-		mutation_reject(job, o,
-				"the record's key cannot be changed to the "
-				"new value; change it in the API yourself, "
-				"then discard this dead letter");
+		mutation_reject(
+			job, o,
+			"the record's key cannot be changed to the new value; "
+			"change it in the API yourself, then discard this dead letter");
 	}
 	o->old_row_key.len = 0;
 }
@@ -178,8 +178,8 @@ static void plan_unmapped(struct adapter *c, struct job *job,
 	if (o->was_created)
 		ask_operator(job, o,
 			     "the record was created but cannot be read back; "
-			     "check the account's permissions; synodctl dlq "
-			     "replay would create another record");
+			     "check the account's permissions; "
+			     "synodctl dlq replay would create another record");
 	else if (is_whole || may_be_there)
 		o->state = MUTATION_PLANNED;
 	else if (is_delete(o) || o->is_early || !o->table)
@@ -212,9 +212,9 @@ static bool passes_pending(struct adapter *c, struct job *job,
 	if (d->state == PENDING_MANUAL && !o->is_replay) {
 		ask_operator(
 			job, o,
-			"the response to the create request was lost; check "
-			"whether the record exists, and if it does not, run "
-			"synodctl dlq replay to create it");
+			"the response to the create request was lost; "
+			"check whether the record exists, "
+			"and if it does not, run synodctl dlq replay to create it");
 		return false;
 	}
 	if (d->state == PENDING_RETRY &&

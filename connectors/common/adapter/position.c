@@ -86,9 +86,7 @@ int adapter_position_read(struct adapter *c, struct bytes position,
 	c->rest_wall_us = p.rest_wall_us;
 	return is_good ? 0
 		       : err_set(e, ERR_FORMAT,
-				 "the stored replication position is corrupt "
-				 "or was written by a newer "
-				 "release" ADVICE_VERSIONS);
+				 "the stored replication position is corrupt or was written by a newer release" ADVICE_VERSIONS);
 }
 
 uint64_t adapter_position_batch(struct bytes position)

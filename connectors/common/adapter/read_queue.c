@@ -176,9 +176,8 @@ static void take_payload(struct adapter *c, struct resource *s,
 	} else if (adapter_tombstone_rejects(c, s, &r)) {
 		adapter_event(
 			c, "record_unread", s, (struct bytes){0},
-			"a webhook event for record %.*s was skipped because "
-			"it is not newer than the record's deletion; if the "
-			"record exists again, edit it",
+			"a webhook event for record %.*s was skipped because it is not newer than the record's deletion; "
+			"if the record exists again, edit it",
 			(int)r.id.len, (const char *)r.id.data);
 	} else if (r.state == RECORD_DELETED && !s->table->can_list &&
 		   s->table->key == SERVICE_KEY_ID &&

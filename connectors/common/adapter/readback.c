@@ -438,11 +438,12 @@ static void take_key(struct adapter *c, struct readback *b)
 	if (!a->entry.lacks_key || !sent_value(a, 0) ||
 	    a->write->op == SERVICE_CREATE)
 		return;
-	adapter_event(c, "key_not_taken", s, a->entry.key,
-		      "the API ignored field %s of record %.*s, so only the ID "
-		      "map has its key; check that the field exists",
-		      s->table->fields[0].name, (int)a->entry.id.len,
-		      (const char *)a->entry.id.data);
+	adapter_event(
+		c, "key_not_taken", s, a->entry.key,
+		"the API ignored field %s of record %.*s, so only the ID map has its key; "
+		"check that the field exists",
+		s->table->fields[0].name, (int)a->entry.id.len,
+		(const char *)a->entry.id.data);
 	a->entry.lacks_key = false;
 	a->entry.is_keyless = true;
 }
@@ -484,13 +485,12 @@ static void reject_not_stored(struct adapter *c, const struct readback *b)
 				    ? NULL
 				    : value_print(v, text, sizeof text);
 
-	mutation_reject(c->round.job, o,
-			"the API reported success but did not store the "
-			"value of field %s; it has %s; correct it, or "
-			"discard this dead letter",
-			o->resource->table->fields[b->not_taken].name,
-			shown && strlen(shown) <= SHOWN_MAX ? shown
-							    : "another value");
+	mutation_reject(
+		c->round.job, o,
+		"the API reported success but did not store the value of field %s; "
+		"it has %s; correct it, or discard this dead letter",
+		o->resource->table->fields[b->not_taken].name,
+		shown && strlen(shown) <= SHOWN_MAX ? shown : "another value");
 }
 
 /* The ledger merges a new row with its record as at a link, so that the journal

@@ -69,10 +69,11 @@ int adapter_reader_open(const struct connector_target *t,
 	if (!of)
 		rc = connector_table_gone(table, e);
 	else if (!of->can_get && !of->can_list && table->side->is_source)
-		rc = err_set(e, ERR_INVALID,
-			     "table %s has neither 'get' nor 'changes', so it "
-			     "cannot be read; add one of these requests",
-			     of->name);
+		rc = err_set(
+			e, ERR_INVALID,
+			"table %s has neither 'get' nor 'changes', so it cannot be read; "
+			"add one of these requests",
+			of->name);
 	else if (!of->is_push)
 		rc = resource_fields(of, table, &h->life, &h->source.fields, e);
 	if (rc || !of) {
@@ -446,8 +447,8 @@ static int check_duplicate(struct reader_handle *h, struct bytes id,
 
 	return err_set(
 		e, ERR_DATA,
-		"duplicate key %.*s: Synod uses record %.*s and ignores record "
-		"%.*s; delete the latter in the API, or clear its key",
+		"duplicate key %.*s: Synod uses record %.*s and ignores record %.*s; "
+		"delete the latter in the API, or clear its key",
 		(int)text.len, (const char *)text.data, (int)entry.id.len,
 		(const char *)entry.id.data, (int)id.len,
 		(const char *)id.data);

@@ -350,9 +350,9 @@ static void reject_delete(struct job *job, struct mutation *o,
 
 	mutation_reject(
 		job, o,
-		"record %.*s of table %s still refers to this record, and the "
-		"API might delete both; update or delete that row, or fix its "
-		"dead letter, and this delete is retried automatically",
+		"record %.*s of table %s still refers to this record, and the API might delete both; "
+		"update or delete that row, or fix its dead letter, "
+		"and this delete is retried automatically",
 		(int)(id.len < ID_SHOWN ? id.len : ID_SHOWN),
 		(const char *)id.data, x->resource->table->name);
 	o->is_referred = true;

@@ -43,8 +43,8 @@ int resource_fields(const struct service_table *of,
 		    (t->table->fields[i]->is_key != 0))
 			return err_set_about(
 				e, ERR_SCHEMA, of->name, column,
-				"table %s: its key is %s, but the sync uses a "
-				"different key; correct `key` in the sync",
+				"table %s: its key is %s, but the sync uses a different key; "
+				"correct `key` in the sync",
 				of->name, of->fields[0].name);
 	}
 	*out = fields;

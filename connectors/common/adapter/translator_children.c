@@ -65,10 +65,9 @@ int translator_adopt(const struct translator *t,
 	    call->parent.len + r->id.len >= SERVICE_ID_MAX)
 		return err_set_about(
 			e, ERR_DATA, of->name, NULL,
-			"a record of table %s has an ID that is empty, "
-			"contains '/' or, with its parent's, is longer than %d "
-			"bytes; set the table's `id` to the path of another "
-			"unique field",
+			"a record of table %s has an ID that is empty, contains '/' or, "
+			"with its parent's, is longer than %d bytes; "
+			"set the table's `id` to the path of another unique field",
 			of->name, SERVICE_ID_MAX);
 	r->id = adapter_child_id_join((struct child_id){call->parent, r->id},
 				      call->arena);

@@ -28,10 +28,10 @@ static void refuse(const struct outgoing *o, size_t field, struct bytes item,
 		 (int)(item.len < ITEM_SHOWN ? item.len : ITEM_SHOWN),
 		 (const char *)item.data, parent->name,
 		 result == LOOKUP_NONE
-			 ? "which does not exist; the row is written when that "
-			   "record exists"
-			 : "which several records have; make the value unique "
-			   "there, then replay the row");
+			 ? "which does not exist; "
+			   "the row is written when that record exists"
+			 : "which several records have; "
+			   "make the value unique there, then replay the row");
 	o->given->outcome = SERVICE_REFUSED;
 	o->given->is_orphan = result == LOOKUP_NONE;
 	o->given->why = arena_strdup(o->call->arena, why);

@@ -216,9 +216,9 @@ static struct bytes key_if_unused(struct adapter *c, const struct resource *s,
 		return key;
 	adapter_event(
 		c, "record_twin", s, key,
-		"record %.*s has the same key as record %.*s and is "
-		"probably a copy; it is treated as a separate row; delete "
-		"it if it is a duplicate",
+		"record %.*s has the same key as record %.*s and is probably a copy; "
+		"it is treated as a separate row; "
+		"delete it if it is a duplicate",
 		(int)r->id.len, (const char *)r->id.data, (int)other.id.len,
 		(const char *)other.id.data);
 	return (struct bytes){0};
@@ -290,11 +290,12 @@ bool unmapped_observe(struct adapter *c, const struct observation *seen)
 	if (key.len == 0 && s->table->key == SERVICE_KEY_PARTS)
 		return true;
 	if (key.len == 0 && s->table->key == SERVICE_KEY_ID) {
-		adapter_event(c, "record_unread", s, r->id,
-			      "a record was skipped because its ID is not a "
-			      "valid %s; change the type of field %s",
-			      value_type_name(s->table->fields[0].type),
-			      s->table->fields[0].name);
+		adapter_event(
+			c, "record_unread", s, r->id,
+			"a record was skipped because its ID is not a valid %s; "
+			"change the type of field %s",
+			value_type_name(s->table->fields[0].type),
+			s->table->fields[0].name);
 		return true;
 	}
 	if (key.len == 0)

@@ -153,11 +153,11 @@ static void report_difference(struct adapter *c, struct mutation *o,
 	for (size_t i = 0; i < n; i++) {
 		if (value_is_told(&row[i]))
 			continue;
-		mutation_reject(job, o,
-				"the record in the API differs, and its "
-				"field %s cannot be read: %.*s",
-				o->table->columns[i], (int)row[i].bytes.len,
-				(const char *)row[i].bytes.data);
+		mutation_reject(
+			job, o,
+			"the record in the API differs, and its field %s cannot be read: %.*s",
+			o->table->columns[i], (int)row[i].bytes.len,
+			(const char *)row[i].bytes.data);
 		return;
 	}
 	mutation_reject(job, o,
@@ -341,9 +341,9 @@ static bool prepare_create(struct adapter *c, struct attempt *a,
 	else if (o->op != CHANGE_PUT && o->op != CHANGE_READ)
 		o->state = MUTATION_DONE;
 	else if (!o->resource->table->can_create)
-		mutation_reject(c->round.job, o,
-				"the record does not exist, and the table "
-				"has no 'create' request; add one");
+		mutation_reject(
+			c->round.job, o,
+			"the record does not exist, and the table has no 'create' request; add one");
 	return o->state == MUTATION_PLANNED && fill_values(c, a, NULL);
 }
 
@@ -406,16 +406,15 @@ static bool prepare_change(struct adapter *c, struct attempt *a,
 		adapter_readback(c, a, there);
 	else if (o->action == SERVICE_UPDATE && !t->can_update)
 		mutation_reject(c->round.job, o,
-				"the table has no 'update' request; add one "
-				"to the connection's `tables`");
+				"the table has no 'update' request; "
+				"add one to the connection's `tables`");
 	else if (o->action != SERVICE_UPDATE && !t->can_delete)
 		mutation_reject(
 			c->round.job, o,
-			"the row was deleted or left `where`, but the table "
-			"has no 'delete' request, so the record stays in the "
-			"API; discard this dead letter to keep it; if it must "
-			"go (it became private, for example), remove it there "
-			"first");
+			"the row was deleted or left `where`, "
+			"but the table has no 'delete' request, so the record stays in the API; "
+			"discard this dead letter to keep it; "
+			"if it must go (it became private, for example), remove it there first");
 	else if (there && adapter_replaced_is_wanted(c, o, &a->entry))
 		offer_replaced(c, a, there);
 	return o->state == MUTATION_PLANNED;
@@ -436,17 +435,17 @@ static bool prepare(struct adapter *c, struct attempt *a,
 		return true;
 	}
 	if (there && there->state == RECORD_NAMED && there->is_forbidden) {
-		mutation_reject(c->round.job, o,
-				"the account is not permitted to read the "
-				"record; grant it access, then run synodctl "
-				"dlq replay");
+		mutation_reject(
+			c->round.job, o,
+			"the account is not permitted to read the record; "
+			"grant it access, then run synodctl dlq replay");
 		return false;
 	}
 	if (there && there->state == RECORD_NAMED) {
-		mutation_reject(c->round.job, o,
-				"the record's ID cannot be used in a `get` "
-				"request (such as \"..\" in a path); give "
-				"the record another ID");
+		mutation_reject(
+			c->round.job, o,
+			"the record's ID cannot be used in a `get` request (such as \"..\" in a path); "
+			"give the record another ID");
 		return false;
 	}
 	a->write->key =

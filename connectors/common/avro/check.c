@@ -11,11 +11,11 @@ static void report_unregistered(const struct avro_check *c, const char *table,
 
 	registry_put_command(c->registry, entry, &command);
 	put_char(&command, 0);
-	connector_find(c->out, true, table, (const char *)command.data,
-		       "subject %s does not have the table's schema, and "
-		       "auto_register is false; register it, adding your "
-		       "credentials to the command",
-		       entry->subject);
+	connector_find(
+		c->out, true, table, (const char *)command.data,
+		"subject %s does not have the table's schema, and auto_register is false; "
+		"register it, adding your credentials to the command",
+		entry->subject);
 	connector_find_label(c->out, FINDING_BY_HAND);
 	value_buf_free(&command);
 }
@@ -46,10 +46,10 @@ static int check_subject(const struct avro_check *c, const char *table,
 	else if (rc == ERR_UNFIT || rc == ERR_DATA)
 		connector_find(
 			c->out, true, table, NULL,
-			"the schema registry would reject the schema for "
-			"subject %s: %s; match the previous producer's "
-			"settings, change the table or the subject's "
-			"compatibility level, or use another topic",
+			"the schema registry would reject the schema for subject %s: %s; "
+			"match the previous producer's settings, "
+			"change the table or the subject's compatibility level, "
+			"or use another topic",
 			entry.subject, why.text);
 	else if (rc)
 		return err_copy(e, &why);
@@ -66,11 +66,11 @@ static void check_names(const struct avro_check *c, const struct layout *l)
 		if (strcmp(name, f->name) == 0 ||
 		    option_find(c->options, "field_names"))
 			continue;
-		connector_find(c->out, false, l->table->side->table, NULL,
-			       "column %s becomes the field %s, because its "
-			       "name is not valid in Avro; set field_names: "
-			       "avro to accept that",
-			       f->name, name);
+		connector_find(
+			c->out, false, l->table->side->table, NULL,
+			"column %s becomes the field %s, because its name is not valid in Avro; "
+			"set field_names: avro to accept that",
+			f->name, name);
 	}
 }
 
@@ -92,8 +92,7 @@ int avro_check_target(const struct avro_check *c, const struct event_maker *m,
 	if (event_is_routed(m, table)) {
 		connector_find(
 			c->out, false, name, NULL,
-			"the table's topics depend on its rows, so their "
-			"subjects are not checked in advance");
+			"the table's topics depend on its rows, so their subjects are not checked in advance");
 		connector_find_label(c->out, FINDING_NOTE | FINDING_ALIKE);
 		return 0;
 	}
@@ -118,11 +117,8 @@ void avro_check_source(const struct avro_check *c,
 		if (field[0] != '$' && strcmp(name, field) != 0)
 			connector_find(
 				c->out, false, t->side->table, NULL,
-				"%s is not a valid Avro field name, so its "
-				"column probably gets no values; map the "
-				"column "
-				"in `fields` to the messages' field, such as "
-				"%s",
+				"%s is not a valid Avro field name, so its column probably gets no values; "
+				"map the column in `fields` to the messages' field, such as %s",
 				field, name);
 	}
 }

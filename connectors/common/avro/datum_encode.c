@@ -326,10 +326,9 @@ int datum_encode(const struct schema *s, struct bytes json,
 
 	if ((is_raw ? encode_bytes(&c, false) : encode(&c, s)) && c.at == c.end)
 		return 0;
-	return err_set(
-		e, ERR_DATA,
-		"%s%.100s: the value does not fit its Avro type; correct "
-		"it in the source",
-		c.failed_field ? "field " : "message",
-		c.failed_field ? c.failed_field : "");
+	return err_set(e, ERR_DATA,
+		       "%s%.100s: the value does not fit its Avro type; "
+		       "correct it in the source",
+		       c.failed_field ? "field " : "message",
+		       c.failed_field ? c.failed_field : "");
 }

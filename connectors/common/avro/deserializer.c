@@ -181,9 +181,8 @@ int deserializer_read(struct deserializer *d, struct ingest_message *m,
 		rc = datum_schema_id(m->value) >= 0
 			     ? read_part(d, false, &m->value, &m->value_schema)
 			     : err_set(&d->why, ERR_DATA,
-				       "the value is not in Confluent's wire "
-				       "format, which starts with a zero byte "
-				       "and a schema ID" ADVICE_RESEND);
+				       "the value is not in Confluent's wire format, "
+				       "which starts with a zero byte and a schema ID" ADVICE_RESEND);
 	if (rc == ERR_DATA)
 		m->unreadable = d->why.text;
 	return rc && rc != ERR_DATA ? err_copy(e, &d->why) : 0;

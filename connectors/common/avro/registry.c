@@ -51,8 +51,8 @@ static int read_urls(struct registry *r, const char *list, struct err *e)
 		return 0;
 	return err_set(
 		e, ERR_INVALID,
-		"option registry must list 1 to %d URLs such as "
-		"https://registry:8081, without credentials or a query; "
+		"option registry must list 1 to %d URLs such as https://registry:8081, "
+		"without credentials or a query; "
 		"use registry_user and registry_password for credentials",
 		URLS_MAX);
 }
@@ -71,19 +71,19 @@ static int check_options(const struct option_source *o, struct err *e)
 	const bool has_user = option_find(o, "registry_user");
 
 	if (has_avro && !option_find(o, "registry"))
-		return err_set(e, ERR_INVALID,
-			       "Avro requires a schema registry; set registry "
-			       "to its URL");
+		return err_set(
+			e, ERR_INVALID,
+			"Avro requires a schema registry; set registry to its URL");
 	if (!has_avro && option_find(o, "registry"))
 		return err_set(e, ERR_INVALID,
-			       "option registry is only used for Avro; set "
-			       "encoding: avro, or remove it");
+			       "option registry is only used for Avro; "
+			       "set encoding: avro, or remove it");
 	if (has_user != (option_find(o, "registry_password") != NULL) ||
 	    (has_user && option_find(o, "registry_token")))
-		return err_set(e, ERR_INVALID,
-			       "the registry's credentials are incomplete or "
-			       "ambiguous; set either registry_user and "
-			       "registry_password, or registry_token");
+		return err_set(
+			e, ERR_INVALID,
+			"the registry's credentials are incomplete or ambiguous; "
+			"set either registry_user and registry_password, or registry_token");
 	return 0;
 }
 
@@ -178,32 +178,31 @@ static int fail_response(const struct registry *r,
 	if (status == 401)
 		return err_set(
 			e, ERR_PERMISSION,
-			"schema registry %.150s did not accept the "
-			"credentials (HTTP 401); check registry_user and "
-			"registry_password, or registry_token",
+			"schema registry %.150s did not accept the credentials (HTTP 401); "
+			"check registry_user and registry_password, or registry_token",
 			url);
 	if (status == 403 || response->code == CODE_READ_ONLY)
-		return err_set(e, ERR_PERMISSION,
-			       "schema registry %.150s does not permit the "
-			       "request (HTTP %d): %s; check the user's "
-			       "permissions and the registry's mode",
-			       url, status, read_reason(response, reason));
+		return err_set(
+			e, ERR_PERMISSION,
+			"schema registry %.150s does not permit the request (HTTP %d): %s; "
+			"check the user's permissions and the registry's mode",
+			url, status, read_reason(response, reason));
 	if (status >= 500 || status == 408 || status == 429)
-		return err_set(e, ERR_NETWORK,
-			       "schema registry %.150s is unavailable (HTTP "
-			       "%d): %s",
-			       url, status, read_reason(response, reason));
+		return err_set(
+			e, ERR_NETWORK,
+			"schema registry %.150s is unavailable (HTTP %d): %s",
+			url, status, read_reason(response, reason));
 	if (status >= 300 && status < 400)
-		return err_set(e, ERR_INVALID,
-			       "schema registry %.150s redirects (HTTP %d), "
-			       "which Synod does not follow; set registry to "
-			       "the final URL",
-			       url, status);
-	return err_set(e, ERR_INVALID,
-		       "%.150s did not respond like a schema registry (HTTP "
-		       "%d); check option registry, which for Apicurio ends in "
-		       "/apis/ccompat/v7",
-		       url, status);
+		return err_set(
+			e, ERR_INVALID,
+			"schema registry %.150s redirects (HTTP %d), which Synod does not follow; "
+			"set registry to the final URL",
+			url, status);
+	return err_set(
+		e, ERR_INVALID,
+		"%.150s did not respond like a schema registry (HTTP %d); "
+		"check option registry, which for Apicurio ends in /apis/ccompat/v7",
+		url, status);
 }
 
 /* Secrets are read for each request, because they can be rotated. */
@@ -473,8 +472,7 @@ int registry_fetch(struct registry *r, const struct registry_address *address,
 	if (type.len && type.data[0] == '"' && !json_is_string(type, "AVRO"))
 		return err_set(
 			e, ERR_DATA,
-			"it is not an Avro schema, and Protobuf and JSON "
-			"Schema are not supported");
+			"it is not an Avro schema, and Protobuf and JSON Schema are not supported");
 	*out = s;
 	return 0;
 }

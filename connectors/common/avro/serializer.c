@@ -49,10 +49,11 @@ int serializer_describe(const struct option_source *options,
 	struct value_buf b = {0};
 
 	if (!is_by_topic && !record)
-		return err_set(e, ERR_INVALID,
-			       "the %ss for topic %s are not records, so they "
-			       "have no name for a subject; set %s: topic",
-			       part, datum->topic, option);
+		return err_set(
+			e, ERR_INVALID,
+			"the %ss for topic %s are not records, so they have no name for a subject; "
+			"set %s: topic",
+			part, datum->topic, option);
 	if (translate_schema(&datum->schema->root, &b, e)) {
 		value_buf_free(&b);
 		return ERR_DATA;
@@ -134,19 +135,18 @@ static int request_id(struct serializer *s, const struct event_datum *datum,
 		     : registry_find(s->registry, &entry, id, &why);
 
 	if (rc == ERR_NOTFOUND && !serializer_may_register(s->options))
-		return err_set(e, rejected,
-			       "subject %s does not have the schema, and "
-			       "auto_register is false; register it with the "
-			       "command that synodctl connection setup %s "
-			       "prints",
-			       entry.subject,
-			       SHELL_Q(s->options->target->connection->name));
+		return err_set(
+			e, rejected,
+			"subject %s does not have the schema, and auto_register is false; "
+			"register it with the command that synodctl connection setup %s prints",
+			entry.subject,
+			SHELL_Q(s->options->target->connection->name));
 	if (rc == ERR_DATA)
-		return err_set(e, invalid,
-			       "the registry considers the schema for subject "
-			       "%s invalid: %s; check the names and defaults "
-			       "of its fields",
-			       entry.subject, why.text);
+		return err_set(
+			e, invalid,
+			"the registry considers the schema for subject %s invalid: %s; "
+			"check the names and defaults of its fields",
+			entry.subject, why.text);
 	if (rc != ERR_UNFIT)
 		return rc ? err_copy(e, &why) : 0;
 	serializer_explain(s->registry, entry.subject, datum, &why);

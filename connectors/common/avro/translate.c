@@ -172,21 +172,21 @@ static int put_field(struct translation *t, const struct schema *record,
 		     const struct schema *f)
 {
 	if (!f->field[0])
-		return err_set(t->e, ERR_DATA,
-			       "a field has an empty name, which Avro does not "
-			       "allow; correct it in the source");
+		return err_set(
+			t->e, ERR_DATA,
+			"a field has an empty name, which Avro does not allow; "
+			"correct it in the source");
 	if (!is_name(f->field))
 		return err_set(t->e, ERR_DATA,
-			       "'%.100s' is not a valid Avro field name; set "
-			       "field_names: avro on the connection",
+			       "'%.100s' is not a valid Avro field name; "
+			       "set field_names: avro on the connection",
 			       f->field);
 	for (const struct schema *other = record->children; other < f; other++)
 		if (strcmp(other->field, f->field) == 0)
 			return err_set(
 				t->e, ERR_DATA,
 				"two fields have the Avro name '%.100s'; "
-				"set field_names: avro_unicode on the "
-				"connection, or leave one column out",
+				"set field_names: avro_unicode on the connection, or leave one column out",
 				f->field);
 	put_raw(t->b, f == record->children ? "{\"name\":" : ",{\"name\":");
 	put_text(t->b, f->field);
@@ -214,11 +214,11 @@ static int put_record(struct translation *t, const struct schema *s)
 	const bool is_inside = bytes_compare(space, outer) == 0;
 
 	if (!is_name(last) || (known && !is_same(s, known->schema)))
-		return err_set(t->e, ERR_DATA,
-			       "'%.200s' is not a valid Avro record name, or "
-			       "names two different records; set schema_names: "
-			       "avro or avro_unicode on the connection",
-			       name);
+		return err_set(
+			t->e, ERR_DATA,
+			"'%.200s' is not a valid Avro record name, or names two different records; "
+			"set schema_names: avro or avro_unicode on the connection",
+			name);
 	if (known) {
 		put_text(t->b, is_inside ? last : name);
 		return 0;

@@ -27,9 +27,9 @@ static int read_endpoint(struct aws *a, const struct option_source *options,
 		       strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
 	if (!httpclient_parse_url(endpoint ? endpoint : usual, &a->endpoint) ||
 	    (a->endpoint.path[0] && strcmp(a->endpoint.path, "/") != 0))
-		return err_set(e, ERR_INVALID,
-			       "option endpoint must be https://HOST or "
-			       "https://HOST:PORT, without a path");
+		return err_set(
+			e, ERR_INVALID,
+			"option endpoint must be https://HOST or https://HOST:PORT, without a path");
 	a->endpoint.path = "";
 	return 0;
 }

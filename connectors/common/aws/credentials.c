@@ -51,9 +51,8 @@ static int check_one_set(const struct aws_credentials *c,
 	if (again && strcmp(again, c->access_key) != 0)
 		rc = err_set(
 			e, ERR_NETWORK,
-			"access_key changed while secret_key and session_token "
-			"were read; if the store issues new credentials for "
-			"each read, use the option aws_credentials instead");
+			"access_key changed while secret_key and session_token were read; "
+			"if the store issues new credentials for each read, use the option aws_credentials instead");
 	option_wipe(again);
 	return rc;
 }
@@ -66,15 +65,15 @@ static int read_access_keys(struct aws_credentials *c,
 	    option_secret(options, "session_token", &c->token, e))
 		return e->code;
 	if (!c->access_key || !c->secret_key)
-		return err_set(e, ERR_INVALID,
-			       "options access_key and secret_key are "
-			       "required; add them to the connection, or set "
-			       "aws_role or aws_credentials");
+		return err_set(
+			e, ERR_INVALID,
+			"options access_key and secret_key are required; "
+			"add them to the connection, or set aws_role or aws_credentials");
 	if (!is_plain_word(c->access_key) || !is_plain_word(c->token))
 		return err_set(
 			e, ERR_INVALID,
-			"the secret for access_key or session_token contains a "
-			"space or line break; set it again without one");
+			"the secret for access_key or session_token contains a space or line break; "
+			"set it again without one");
 	return c->token ? check_one_set(c, options, e) : 0;
 }
 
@@ -82,18 +81,18 @@ int aws_credentials_read(struct aws_credentials *c,
 			 const struct option_source *options, struct err *e)
 {
 	if (count_credential_kinds(options) > 1)
-		return err_set(e, ERR_INVALID,
-			       "the connection has several kinds of AWS "
-			       "credentials; set only one of access_key, "
-			       "aws_role and aws_credentials");
+		return err_set(
+			e, ERR_INVALID,
+			"the connection has several kinds of AWS credentials; "
+			"set only one of access_key, aws_role and aws_credentials");
 	if (option_copy(c->region, sizeof c->region, options, "region", e))
 		return e->code;
 	if (!c->region[0] ||
 	    c->region[strspn(c->region,
 			     "abcdefghijklmnopqrstuvwxyz0123456789-")])
-		return err_set(e, ERR_INVALID,
-			       "option region must be a region name such as "
-			       "eu-central-1");
+		return err_set(
+			e, ERR_INVALID,
+			"option region must be a region name such as eu-central-1");
 	if (!option_find(options, "aws_role") &&
 	    !option_find(options, "aws_credentials"))
 		return read_access_keys(c, options, e);

@@ -46,8 +46,8 @@ static int read_token_file(struct provider_call *c, const char *path)
 		close(fd);
 	if (n <= 0 || (size_t)n == sizeof c->token)
 		return err_set(c->e, ERR_IO,
-			       "could not read token file %s: %s; check that "
-			       "the node's user can read it",
+			       "could not read token file %s: %s; "
+			       "check that the node's user can read it",
 			       path, why);
 	c->token[n] = '\0';
 	c->token[strcspn(c->token, "\r\n")] = '\0';
@@ -175,10 +175,10 @@ static int fetch_web_identity(struct provider_call *c, const char *region)
 	struct value_buf form = {0};
 
 	if (!role || !file)
-		return err_set(c->e, ERR_INVALID,
-			       "the node has no web identity; set AWS_ROLE_ARN "
-			       "and AWS_WEB_IDENTITY_TOKEN_FILE in its "
-			       "environment");
+		return err_set(
+			c->e, ERR_INVALID,
+			"the node has no web identity; "
+			"set AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE in its environment");
 	int rc = read_token_file(c, file);
 
 	if (rc)
@@ -228,11 +228,10 @@ static int fetch_container_role(struct provider_call *c)
 					     .timeout_ms = SERVICE_TIMEOUT_MS};
 
 	if (!base)
-		return err_set(c->e, ERR_INVALID,
-			       "the node's environment has no "
-			       "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or "
-			       "AWS_CONTAINER_CREDENTIALS_FULL_URI; give its "
-			       "task or pod a role");
+		return err_set(
+			c->e, ERR_INVALID,
+			"the node's environment has no AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or AWS_CONTAINER_CREDENTIALS_FULL_URI; "
+			"give its task or pod a role");
 	set_provider_url(c, base, path);
 	int rc = file ? read_token_file(c, file) : 0;
 

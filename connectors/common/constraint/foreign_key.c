@@ -362,13 +362,13 @@ static void refuse_reference(const struct foreign_key *r,
 	if (r->replace &&
 	    snprintf(text, sizeof text, "%s;", r->replace) < (int)sizeof text)
 		repair = text;
-	connector_find(out, true, r->child->side->table, repair,
-		       "foreign key %.64s cascades (%s), and cascaded changes "
-		       "to this table are not in the binlog; also replicate "
-		       "table %.128s and the foreign key columns so that each "
-		       "side cascades by itself, or apply the fix, after which "
-		       "a referenced row can no longer be deleted",
-		       r->name, what, r->parent_name);
+	connector_find(
+		out, true, r->child->side->table, repair,
+		"foreign key %.64s cascades (%s), "
+		"and cascaded changes to this table are not in the binlog; "
+		"also replicate table %.128s and the foreign key columns so that each side cascades by itself, "
+		"or apply the fix, after which a referenced row can no longer be deleted",
+		r->name, what, r->parent_name);
 	connector_find_label(out, FINDING_CHOICE);
 	out->list[out->n - 1].lacks = arena_strdup(out->arena, r->parent_name);
 }
@@ -407,9 +407,10 @@ static void check_parent(const struct foreign_key *r,
 		return;
 	connector_find(
 		out, false, r->child->side->table, NULL,
-		"%s references table %.128s, which is not replicated and "
-		"generates its keys separately on each side, so the same key "
-		"can identify different rows; replicate that table too",
+		"%s references table %.128s, "
+		"which is not replicated and generates its keys separately on each side, "
+		"so the same key can identify different rows; "
+		"replicate that table too",
 		columns_of(r, columns, sizeof columns), r->parent_name);
 }
 
@@ -423,9 +424,9 @@ static void check_part(const struct foreign_key *r,
 		return;
 	connector_find(
 		out, false, r->child->side->table, NULL,
-		"%s references table %.128s, which has a row filter on this "
-		"side, so rows that reference filtered-out rows become dead "
-		"letters; add a matching `holds` filter to this table",
+		"%s references table %.128s, which has a row filter on this side, "
+		"so rows that reference filtered-out rows become dead letters; "
+		"add a matching `holds` filter to this table",
 		columns_of(r, columns, sizeof columns), r->parent_name);
 }
 
@@ -437,8 +438,9 @@ static void check_index(const struct foreign_key *r,
 	if (r->add_index && r->child->side->is_target && r->parent)
 		connector_find(
 			out, false, r->child->side->table, r->add_index,
-			"the foreign key on %s has no index, so every delete "
-			"from table %.128s scans this table; create one",
+			"the foreign key on %s has no index, "
+			"so every delete from table %.128s scans this table; "
+			"create one",
 			columns_of(r, columns, sizeof columns), r->parent_name);
 }
 
@@ -451,23 +453,20 @@ static void check_stranger(const struct foreign_key *r,
 	if (r->on_delete)
 		connector_find(
 			out, false, r->parent->side->table, NULL,
-			"table %.128s is not replicated and references this "
-			"table with ON DELETE %s, so a replicated delete also "
-			"changes its rows, %s",
+			"table %.128s is not replicated and references this table with ON DELETE %s, "
+			"so a replicated delete also changes its rows, %s",
 			r->child_name, actions[r->on_delete],
 			r->parent->is_two_way
-				? "even if the row is re-inserted at once (as "
-				  "when a table is emptied and reloaded)"
-				: "unless the table is emptied and the row is "
-				  "re-inserted in time (see refill)");
+				? "even if the row is re-inserted at once (as when a table is emptied and reloaded)"
+				: "unless the table is emptied and the row is re-inserted in time (see refill)");
 	else
-		connector_find(out, false, r->parent->side->table, NULL,
-			       "table %.128s is not replicated and references "
-			       "this table; while a row is referenced, a "
-			       "replicated delete cannot remove it here, and a "
-			       "bidirectional sync restores it on the other "
-			       "side; replicate that table too",
-			       r->child_name);
+		connector_find(
+			out, false, r->parent->side->table, NULL,
+			"table %.128s is not replicated and references this table; "
+			"while a row is referenced, a replicated delete cannot remove it here, "
+			"and a bidirectional sync restores it on the other side; "
+			"replicate that table too",
+			r->child_name);
 }
 
 void foreign_keys_check(const struct foreign_keys *r, bool is_hidden,

@@ -66,17 +66,17 @@ uint64_t numbers_above(const struct numbers *n, uint64_t number, size_t n_rows);
 uint64_t numbers_in(const struct apply_row *row);
 
 /* For people. */
-#define NUMBERS_TEXT                                                         \
-	"each side generates its own key values, so new rows on two sides "  \
-	"can get the same key and need a manual decision; the setup script " \
-	"gives this side its own range of numbers"
+#define NUMBERS_TEXT                                                                 \
+	"each side generates its own key values, "                                   \
+	"so new rows on two sides can get the same key and need a manual decision; " \
+	"the setup script gives this side its own range of numbers"
 /* Likewise, where there are none to be had. */
-#define NUMBERS_FULL_TEXT                                                    \
-	"each side generates its own key values, so new rows on two sides "  \
-	"can get the same key and need a manual decision; the key, or a "    \
-	"column that references it, has too few values left to split into "  \
-	"ranges; change it to bigint on all sides and apply the definition " \
-	"again"
+#define NUMBERS_FULL_TEXT                                                                \
+	"each side generates its own key values, "                                       \
+	"so new rows on two sides can get the same key and need a manual decision; "     \
+	"the key, "                                                                      \
+	"or a column that references it, has too few values left to split into ranges; " \
+	"change it to bigint on all sides and apply the definition again"
 
 /* Of n tables, of which this is the first: e says so. Returns n. */
 int numbers_tell(const char *table, const char *text, int n, struct err *e);

@@ -206,8 +206,9 @@ static void take_insert(struct walk *w)
 	/* replace() is a function as well, and so is insert(). */
 	if (token_is(&w->next, "("))
 		return;
-	pass_words(w, "low_priority delayed high_priority ignore or abort fail "
-		      "replace rollback into only");
+	pass_words(
+		w,
+		"low_priority delayed high_priority ignore or abort fail replace rollback into only");
 	write_table(w, "INSERT");
 }
 
@@ -466,10 +467,10 @@ const char *trigger_text(const struct trigger_look *l,
 
 	switch (l->kind) {
 	case TRIGGER_SYNCED:
-		snprintf(out, TRIGGER_TEXT_MAX,
-			 "modifies replicated data (%.*s), so replicated rows "
-			 "would differ from their source",
-			 shown_length(l->synced), synced);
+		snprintf(
+			out, TRIGGER_TEXT_MAX,
+			"modifies replicated data (%.*s), so replicated rows would differ from their source",
+			shown_length(l->synced), synced);
 		break;
 	case TRIGGER_LOCAL:
 		snprintf(out, TRIGGER_TEXT_MAX,
@@ -477,17 +478,18 @@ const char *trigger_text(const struct trigger_look *l,
 			 shown_length(l->local), local);
 		break;
 	case TRIGGER_BOTH:
-		snprintf(out, TRIGGER_TEXT_MAX,
-			 "modifies replicated data (%.*s) and writes other "
-			 "data (%.*s)",
-			 shown_length(l->synced), synced,
-			 shown_length(l->local), local);
+		snprintf(
+			out, TRIGGER_TEXT_MAX,
+			"modifies replicated data (%.*s) and writes other data (%.*s)",
+			shown_length(l->synced), synced, shown_length(l->local),
+			local);
 		break;
 	case TRIGGER_GUARD:
-		snprintf(out, TRIGGER_TEXT_MAX,
-			 "rejects rows based on other data (%.*s), so a row "
-			 "that another side accepted may become a dead letter",
-			 shown_length(l->guard), (const char *)l->guard.data);
+		snprintf(
+			out, TRIGGER_TEXT_MAX,
+			"rejects rows based on other data (%.*s), "
+			"so a row that another side accepted may become a dead letter",
+			shown_length(l->guard), (const char *)l->guard.data);
 		break;
 	case TRIGGER_UNSURE:
 		snprintf(out, TRIGGER_TEXT_MAX,

@@ -30,8 +30,8 @@ int unique_is_gone(const char *table, struct err *e)
 	return err_about_away(
 		e,
 		err_set(e, ERR_SCHEMA,
-			"table %s: the unique index on its key was dropped, so "
-			"rows cannot be identified; re-create the index",
+			"table %s: the unique index on its key was dropped, so rows cannot be identified; "
+			"re-create the index",
 			table),
 		table);
 }
@@ -49,8 +49,8 @@ int unique_is_missing(const struct connector_table *planned, struct err *e)
 				       planned->side->columns[i]);
 	}
 	err_set(e, ERR_SCHEMA,
-		"table %s has no unique index on the replicated key (%s); give "
-		"all sides the same primary key",
+		"table %s has no unique index on the replicated key (%s); "
+		"give all sides the same primary key",
 		planned->side->table, key);
 	err_about_away(e, ERR_SCHEMA, planned->side->table);
 	if (e)
@@ -139,11 +139,9 @@ void unique_tell_none(struct connector_findings *f, const char *table,
 	connector_find(
 		f, true, table, repair,
 		"rows are looked up by the source's key, but %s",
-		repair ? "those columns have no unique index of their own in "
-			 "this table"
+		repair ? "those columns have no unique index of their own in this table"
 		       : "this table has no unique index on those columns; "
-			 "create one on them plus the partition key, and "
-			 "replicate the partition key too");
+			 "create one on them plus the partition key, and replicate the partition key too");
 	connector_find_label(f, FINDING_UNFIT);
 }
 
@@ -152,27 +150,30 @@ void unique_tell_slow(struct connector_findings *f, const char *table,
 {
 	connector_find(
 		f, false, table, repair,
-		"rows are looked up by the source's key, but no index starts "
-		"with it, so every change scans the table; create one");
+		"rows are looked up by the source's key, but no index starts with it, "
+		"so every change scans the table; "
+		"create one");
 }
 
 /* -- a table without any key ----------------------------------------------- */
 void unique_tell_filled(struct connector_findings *f, const char *table,
 			const char *empty_sql)
 {
-	connector_find(f, true, table, empty_sql,
-		       "the source table has no key, and the target already "
-		       "has rows, which the initial load would replace; empty "
-		       "the target table, then apply the definition again");
+	connector_find(
+		f, true, table, empty_sql,
+		"the source table has no key, and the target already has rows, "
+		"which the initial load would replace; "
+		"empty the target table, then apply the definition again");
 	connector_find_label(f, FINDING_UNFIT | FINDING_FIRST | FINDING_CHOICE);
 }
 
 void unique_tell_referred(struct connector_findings *f, const char *table)
 {
-	connector_find(f, true, table, NULL,
-		       "the source table has no key, so an update is applied "
-		       "as a delete and an insert, which a foreign key that "
-		       "references the target table would reject or cascade; "
-		       "add a primary key to the source table");
+	connector_find(
+		f, true, table, NULL,
+		"the source table has no key, "
+		"so an update is applied as a delete and an insert, "
+		"which a foreign key that references the target table would reject or cascade; "
+		"add a primary key to the source table");
 	connector_find_label(f, FINDING_UNFIT);
 }

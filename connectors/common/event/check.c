@@ -88,35 +88,35 @@ static const struct {
 	 "exact to emit null",
 	 0},
 	{overflows,
-	 "numbers of 2^63 and above are emitted as negative numbers, as in "
-	 "Debezium; set values: exact to emit them unchanged",
+	 "numbers of 2^63 and above are emitted as negative numbers, as in Debezium; "
+	 "set values: exact to emit them unchanged",
 	 0},
 	{is_cut, "time: connect truncates times to milliseconds", 0},
 	{is_short_lived,
-	 "time: nanoseconds emits null for times before 1678 or after 2261, as "
-	 "in Debezium; set values: exact to emit a string",
+	 "time: nanoseconds emits null for times before 1678 or after 2261, as in Debezium; "
+	 "set values: exact to emit a string",
 	 0},
 	{hides_unchanged,
-	 "a large value that an UPDATE does not change is emitted as null; set "
-	 "REPLICA IDENTITY FULL on the table, or schemas: false and "
-	 "unknown_types: text",
+	 "a large value that an UPDATE does not change is emitted as null; "
+	 "set REPLICA IDENTITY FULL on the table, or schemas: false and unknown_types: text",
 	 0},
 	{is_rounded, "decimal: double preserves only 15 digits", 0},
 	{may_become_null,
-	 "NaN, zero dates, times above 24 hours and nested arrays are emitted "
-	 "as null, as in Debezium; set values: exact to emit them",
+	 "NaN, zero dates, times above 24 hours and nested arrays are emitted as null, "
+	 "as in Debezium; "
+	 "set values: exact to emit them",
 	 FINDING_NOTE},
 	{is_lost,
-	 "values are always emitted as null, as in Debezium; set "
-	 "unknown_types: text to emit them",
+	 "values are always emitted as null, as in Debezium; "
+	 "set unknown_types: text to emit them",
 	 0},
 	{differs_from_debezium,
 	 "values are emitted as text, and their type differs from Debezium's; "
 	 "check that consumers can read them",
 	 0},
 	{is_unknown,
-	 "values are emitted in the source's text form, whereas Debezium omits "
-	 "the column or uses a specific type",
+	 "values are emitted in the source's text form, "
+	 "whereas Debezium omits the column or uses a specific type",
 	 FINDING_NOTE},
 };
 
@@ -149,28 +149,29 @@ static void check_keyless(const struct style *s, const struct layout *l,
 {
 	if (s->format == FORMAT_ROW && keyless_is(l->table->table) &&
 	    !l->route.n_keys && !l->route.outbox)
-		connector_find(out, false, l->table->side->table, NULL,
-			       "the table has no key and format row omits the "
-			       "old row, so consumers cannot tell which row "
-			       "was updated or deleted; use format debezium");
+		connector_find(
+			out, false, l->table->side->table, NULL,
+			"the table has no key and format row omits the old row, "
+			"so consumers cannot tell which row was updated or deleted; "
+			"use format debezium");
 }
 
 static void check_style(const struct style *s, struct connector_findings *out)
 {
 	if (!s->has_truncates) {
-		connector_find(out, false, NULL, NULL,
-			       "TRUNCATE is not emitted, as in Debezium, so "
-			       "consumers keep the rows; %s",
-			       s->format == FORMAT_ROW
-				       ? "format row has no message for it"
-				       : "set truncates: true to emit it");
+		connector_find(
+			out, false, NULL, NULL,
+			"TRUNCATE is not emitted, as in Debezium, so consumers keep the rows; %s",
+			s->format == FORMAT_ROW
+				? "format row has no message for it"
+				: "set truncates: true to emit it");
 		connector_find_label(out, FINDING_NOTE);
 	}
 	if (s->format == FORMAT_ROW && s->deletes == DELETES_DROP)
 		connector_find(
 			out, false, NULL, NULL,
-			"with deletes: drop, consumers never learn that a row "
-			"was deleted; remove that option if they must");
+			"with deletes: drop, consumers never learn that a row was deleted; "
+			"remove that option if they must");
 	if (s->lacks_headers && (s->headers[0] || s->add_headers[0]))
 		connector_find(out, true, NULL, NULL,
 			       "messages on this connection have no headers; "
@@ -219,15 +220,13 @@ static bool check_pair(const struct style *s, const struct layout *l,
 	if (is_collision(s->topic, l, other)) {
 		connector_find(
 			out, true, table, NULL,
-			"the table would share topic %s with table %s and "
-			"their rows would mix, because topic names have _ in "
-			"place of any character other than a-z, A-Z, 0-9, . "
-			"and -; name a topic for one of them, as in { SOURCE: "
-			"TABLE, TARGET: TOPIC }",
+			"the table would share topic %s with table %s and their rows would mix, "
+			"because topic names have _ in place of any character other than a-z, A-Z, 0-9, . and -; "
+			"name a topic for one of them, as in { SOURCE: TABLE, TARGET: TOPIC }",
 			l->topic, other->table->side->table);
 		connector_find(out, false, other->table->side->table, NULL,
-			       "topic %s is also used by table %s; name "
-			       "another topic for one of them",
+			       "topic %s is also used by table %s; "
+			       "name another topic for one of them",
 			       l->topic, table);
 		return true;
 	}
@@ -236,13 +235,11 @@ static bool check_pair(const struct style *s, const struct layout *l,
 		return false;
 	connector_find(
 		out, false, table, NULL,
-		"the table shares topic %s with table %s.%s; for consumers "
-		"that rely on the key, rows with equal keys overwrite each "
-		"other; %s",
+		"the table shares topic %s with table %s.%s; "
+		"for consumers that rely on the key, rows with equal keys overwrite each other; %s",
 		l->topic, schema_of(o), o->table,
 		l->route.is_renamed || other->route.is_renamed
-			? "give the rule merge: true and a key_field that "
-			  "distinguishes them"
+			? "give the rule merge: true and a key_field that distinguishes them"
 			: "add {table} to `topic` to separate them");
 	/* One topic for all tables is a choice. */
 	if (!strstr(s->topic, "{table}"))

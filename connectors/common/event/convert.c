@@ -134,8 +134,8 @@ static int put_binary(struct value_buf *b, const struct event_datum *d,
 		    : type == SCHEMA_BYTES && put_decoded(b, d->json))
 		return 0;
 	return err_set(e, ERR_DATA,
-		       "the message's %s is neither binary nor a string; set "
-		       "%s to json or avro",
+		       "the message's %s is neither binary nor a string; "
+		       "set %s to json or avro",
 		       d->is_key ? "key" : "value",
 		       d->is_key ? "key_encoding" : "encoding");
 }
@@ -163,11 +163,12 @@ static int convert(struct event_maker *m, const struct event_datum *d,
 	    (c->encoding == ENCODING_AVRO && !m->serializer.write))
 		return 0;
 	if (!d->schema)
-		return err_set(e, ERR_DATA,
-			       "the message's %s has no usable schema: it is "
-			       "nested too deeply, or the task has seen %d "
-			       "distinct schemas; use JSON without schemas",
-			       d->is_key ? "key" : "value", SCHEMAS_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the message's %s has no usable schema: it is nested too deeply, "
+			"or the task has seen %d distinct schemas; "
+			"use JSON without schemas",
+			d->is_key ? "key" : "value", SCHEMAS_MAX);
 	b->len = 0;
 	if (c->encoding == ENCODING_JSON)
 		convert_put_wrapped(b, d->schema->text, d->json);

@@ -96,11 +96,11 @@ static int find_topic(struct draft *d, struct err *e)
 	d->l->schema_name = name_schemas(d);
 	d->l->topic = fill(d, d->s->topic);
 	if (!d->l->topic)
-		return err_set(e, ERR_INVALID,
-			       "the topic pattern '%.100s' has an unknown "
-			       "placeholder; use only {prefix}, {database}, "
-			       "{schema} and {table}",
-			       d->s->topic);
+		return err_set(
+			e, ERR_INVALID,
+			"the topic pattern '%.100s' has an unknown placeholder; "
+			"use only {prefix}, {database}, {schema} and {table}",
+			d->s->topic);
 	if (t->table->n_sides &&
 	    strcmp(t->side->table, t->table->sides[0]->table) != 0)
 		d->l->topic = t->side->table;
@@ -116,17 +116,17 @@ static int read_added(struct draft *d, const char *list,
 	int n = style_items(list, ':', d->arena, items, e);
 
 	if (n > 0 && d->s->format != FORMAT_ROW)
-		return err_set(e, ERR_INVALID,
-			       "it requires format: row; set that, or remove "
-			       "the option");
+		return err_set(
+			e, ERR_INVALID,
+			"it requires format: row; set that, or remove the option");
 	for (int i = 0; i < n; i++) {
 		const struct fact *f = fact_find(items[i].front);
 
 		if (!f)
 			return err_set(
 				e, ERR_INVALID,
-				"the envelope has no field '%.64s'; its fields "
-				"include op, table and source.ts_ms",
+				"the envelope has no field '%.64s'; "
+				"its fields include op, table and source.ts_ms",
 				items[i].front);
 		put_raw(&d->b, "__");
 		put_raw(&d->b,

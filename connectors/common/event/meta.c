@@ -57,10 +57,10 @@ static int name_topic(struct event_meta *x, const struct option_source *options,
 		}
 	}
 	if (x->buf.len == 0)
-		return err_set(e, ERR_INVALID,
-			       "option %s is empty; name a topic, or remove "
-			       "the option",
-			       option);
+		return err_set(
+			e, ERR_INVALID,
+			"option %s is empty; name a topic, or remove the option",
+			option);
 	x->streams[topic].topic =
 		(const char *)maker_take(&x->buf, &x->arena).data;
 	return 0;
@@ -73,11 +73,11 @@ static int open_heartbeat(struct event_meta *x, const char *interval,
 
 	if (!option_duration(interval, &x->heartbeat_us) ||
 	    x->heartbeat_us < HEARTBEAT_US_MIN)
-		return err_set(e, ERR_INVALID,
-			       "option heartbeat: '%.40s' is not an interval; "
-			       "write one such as 500ms, 10s or 5m, or remove "
-			       "the option",
-			       interval);
+		return err_set(
+			e, ERR_INVALID,
+			"option heartbeat: '%.40s' is not an interval; "
+			"write one such as 500ms, 10s or 5m, or remove the option",
+			interval);
 	s->key_schema = event_schema(x->maker, bytes_of_text(heartbeat_key));
 	s->value_schema =
 		event_schema(x->maker, bytes_of_text(heartbeat_value));

@@ -438,10 +438,11 @@ int meta_ddl_send(struct event_meta *x, const struct apply_ddl *ddl,
 	int rc = 0;
 
 	if (!changes || (changes->n_list && !source))
-		return err_set(e, ERR_CORRUPT,
-			       "could not read the schema changes of log entry "
-			       "%" PRIu64 ADVICE_BUG,
-			       ddl->index);
+		return err_set(
+			e, ERR_CORRUPT,
+			"could not read the schema changes of log entry %" PRIu64
+				ADVICE_BUG,
+			ddl->index);
 	/* Another target of the sync may be the one that wants them. */
 	if (!x->streams[META_SCHEMA].topic || changes->n_list == 0)
 		return 0;

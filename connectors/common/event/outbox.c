@@ -45,11 +45,11 @@ static void warn(const struct route_work *w, const char *event,
 static int put_column(const struct draft *d, const struct form *f)
 {
 	if (!value_is_told(&d->row[f->field]))
-		return err_set(d->w->e, ERR_DATA,
-			       "column %.64s: the source did not send the "
-			       "value; insert outbox rows, and do not update "
-			       "them",
-			       f->name);
+		return err_set(
+			d->w->e, ERR_DATA,
+			"column %.64s: the source did not send the value; "
+			"insert outbox rows, and do not update them",
+			f->name);
 	return route_put_column(d->w, f, d->row);
 }
 
@@ -254,13 +254,12 @@ static int make_topic(struct draft *d, const struct route_event *event)
 	const struct bytes text = unquote(d, json);
 	routed.topic = d->routed_by = (const char *)text.data;
 	if (is_null(json) || strlen(d->routed_by) != text.len)
-		return err_set(d->w->e, ERR_DATA,
-			       "column %.64s chooses the topic, but %s; insert "
-			       "the row again with a valid value, and discard "
-			       "this change",
-			       d->o->route_by->name,
-			       is_null(json) ? "is NULL"
-					     : "has a NUL character");
+		return err_set(
+			d->w->e, ERR_DATA,
+			"column %.64s chooses the topic, but %s; "
+			"insert the row again with a valid value, and discard this change",
+			d->o->route_by->name,
+			is_null(json) ? "is NULL" : "has a NUL character");
 	if (pattern_replace(d->o->route_match, d->o->topic, &routed.topic,
 			    d->w->pen->arena, d->w->e) < 0 ||
 	    route_apply_steps(d->w, &routed))
@@ -280,11 +279,11 @@ static int make_time(const struct draft *d)
 	 * none. */
 	if (v->state != VALUE_SET || v->type != f->type || v->i64 < 1000 ||
 	    v->i64 == INT64_MAX)
-		return err_set(d->w->e, ERR_DATA,
-			       "column %.64s: a message's timestamp must be a "
-			       "finite time after 1970; insert the row again "
-			       "with a valid value, and discard this change",
-			       f->name);
+		return err_set(
+			d->w->e, ERR_DATA,
+			"column %.64s: a message's timestamp must be a finite time after 1970; "
+			"insert the row again with a valid value, and discard this change",
+			f->name);
 	d->out->time_ms = v->i64 / 1000;
 	return 0;
 }
@@ -292,9 +291,10 @@ static int make_time(const struct draft *d)
 static int skip_update(const struct route_work *w, struct outbox_table *o)
 {
 	if (o->rejects_updates)
-		return err_set(w->e, ERR_DATA,
-			       "a row of an outbox table was updated; insert a "
-			       "new row instead, and discard this change");
+		return err_set(
+			w->e, ERR_DATA,
+			"a row of an outbox table was updated; "
+			"insert a new row instead, and discard this change");
 	warn(w, "outbox_update_skipped", &o->update_logged_us);
 	return 0;
 }

@@ -23,8 +23,8 @@ static int bind_column(const struct binding *b, const char *key,
 	if (!name || *out)
 		return 0;
 	return err_set(b->e, ERR_SCHEMA,
-		       "there is no synced column '%.64s'; set `%s` to the "
-		       "name of one",
+		       "there is no synced column '%.64s'; "
+		       "set `%s` to the name of one",
 		       name, key);
 }
 
@@ -105,12 +105,11 @@ static int bind_field(const struct binding *b, const struct style_item *item)
 	     strcasecmp(place, "partition") != 0) ||
 	    !field.alias[0] || strchr(field.alias, ':') ||
 	    strcmp(field.alias, EVENT_ID_HEADER) == 0)
-		return err_set(b->e, ERR_INVALID,
-			       "the item for column '%.64s' in `fields` is "
-			       "invalid; write COLUMN:PLACE or "
-			       "COLUMN:PLACE:ALIAS, where PLACE is header, "
-			       "envelope or partition",
-			       name);
+		return err_set(
+			b->e, ERR_INVALID,
+			"the item for column '%.64s' in `fields` is invalid; "
+			"write COLUMN:PLACE or COLUMN:PLACE:ALIAS, where PLACE is header, envelope or partition",
+			name);
 	if (!field.form)
 		return nested_is(b->option, "missing_fields", "ignore")
 			       ? 0

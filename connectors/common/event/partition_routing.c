@@ -34,11 +34,11 @@ static int read_field(const struct layout *l, const char *name,
 						    FACT_NULL};
 	}
 	if (out->form && !can_hash(out->form))
-		return err_set(e, ERR_SCHEMA,
-			       "partition_by cannot use column '%.64s'; choose "
-			       "one that is emitted as a string, an integer or "
-			       "a boolean",
-			       out->form->name);
+		return err_set(
+			e, ERR_SCHEMA,
+			"partition_by cannot use column '%.64s'; "
+			"choose one that is emitted as a string, an integer or a boolean",
+			out->form->name);
 	if (!out->form && (!fact || fact->way > FACT_OP))
 		return route_lacks_column(name, e);
 	if (!out->form && fact_is_of(fact, &l->origin))

@@ -45,10 +45,11 @@ int pattern_compile(const char *text, bool ignores_case, struct arena *arena,
 
 	/* PCRE2 would read Java's [a-z&&[^x]] as something else. */
 	if (strstr(text, "&&"))
-		return err_set(e, ERR_INVALID,
-			       "the regular expression '%.100s' uses &&, which "
-			       "is not supported; list the characters instead",
-			       text);
+		return err_set(
+			e, ERR_INVALID,
+			"the regular expression '%.100s' uses &&, which is not supported; "
+			"list the characters instead",
+			text);
 	pcre2_set_max_pattern_length(context, PATTERN_BYTES_MAX);
 	p.code = pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED,
 			       PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C |
@@ -56,10 +57,11 @@ int pattern_compile(const char *text, bool ignores_case, struct arena *arena,
 			       &code, &offset, context);
 	if (!p.code) {
 		pcre2_get_error_message(code, reason, sizeof reason);
-		return err_set(e, ERR_INVALID,
-			       "the regular expression '%.100s' is invalid at "
-			       "offset %zu: %s; correct it",
-			       text, (size_t)offset, (const char *)reason);
+		return err_set(
+			e, ERR_INVALID,
+			"the regular expression '%.100s' is invalid at offset %zu: %s; "
+			"correct it",
+			text, (size_t)offset, (const char *)reason);
 	}
 	pcre2_pattern_info(p.code, PCRE2_INFO_CAPTURECOUNT, &p.n_groups);
 	*out = arena_copy(arena, &p, sizeof p);
@@ -132,17 +134,15 @@ int pattern_check_replacement(const struct pattern *p, const char *replacement,
 		const char c = *at++;
 
 		if (c == '\\' && !*at++)
-			return err_set(e, ERR_INVALID,
-				       "the replacement '%.100s' ends with a "
-				       "backslash; remove it",
-				       replacement);
+			return err_set(
+				e, ERR_INVALID,
+				"the replacement '%.100s' ends with a backslash; remove it",
+				replacement);
 		if (c == '$' && read_group(p, &at) < 0)
 			return err_set(
 				e, ERR_INVALID,
-				"the replacement '%.100s' refers to a group "
-				"that '%.100s' does not have; write $1 or "
-				"${NAME} for a group, and \\$ for a dollar "
-				"sign",
+				"the replacement '%.100s' refers to a group that '%.100s' does not have; "
+				"write $1 or ${NAME} for a group, and \\$ for a dollar sign",
 				replacement, p->text);
 	}
 	return 0;

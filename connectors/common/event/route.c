@@ -165,10 +165,10 @@ static int rename_topic(struct layout *l, const struct route_rule *rule,
 			    e) < 0)
 		return ERR_INVALID;
 	if (!topic[0])
-		return err_set(e, ERR_SCHEMA,
-			       "the new name of topic %s is empty; correct "
-			       "`topic`",
-			       l->topic);
+		return err_set(
+			e, ERR_SCHEMA,
+			"the new name of topic %s is empty; correct `topic`",
+			l->topic);
 	if (rule->is_merge && rule->key_field && r->n_keys &&
 	    add_key_field(l, rule, m, e))
 		return e->code;
@@ -247,8 +247,8 @@ static int apply_rule(struct layout *l, struct route_rule *rule,
 		return rename_topic(l, rule, m, e);
 	if (rule->is_merge)
 		return err_set(e, ERR_SCHEMA,
-			       "a merge cannot follow an expression; move the "
-			       "rule up, or restrict it with `table`");
+			       "a merge cannot follow an expression; "
+			       "move the rule up, or restrict it with `table`");
 	struct route_step *step = &r->steps[r->n_steps++];
 	*step = (struct route_step){.rule = rule,
 				    .match = l->is_routed ? rule->filter.match
@@ -279,10 +279,10 @@ static int apply_rules(struct layout *l, struct event_maker *m, struct err *e)
 		return err_wrap(e, what);
 	}
 	if (l->document.body && (r->has_own_key || r->splits_moves))
-		return err_set(e, ERR_SCHEMA,
-			       "message_keys and moves: delete do not apply to "
-			       "whole documents; declare the fields in the "
-			       "table's types");
+		return err_set(
+			e, ERR_SCHEMA,
+			"message_keys and moves: delete do not apply to whole documents; "
+			"declare the fields in the table's types");
 	r->is_active =
 		r->outbox || r->has_own_key || r->key_members.len || r->n_steps;
 	return 0;

@@ -15,25 +15,25 @@ static void check_unused(const struct route_rules *rules,
 	const size_t from = out->n;
 
 	if (rules->outbox && !rules->outbox_filter.is_used)
-		connector_find(out, true, NULL, NULL,
-			       "option outbox matches no table of this "
-			       "connection; correct its pattern, or add the "
-			       "outbox table to a sync");
+		connector_find(
+			out, true, NULL, NULL,
+			"option outbox matches no table of this connection; "
+			"correct its pattern, or add the outbox table to a sync");
 	for (size_t i = 0; i < rules->n_keys; i++)
 		if (!rules->keys[i].filter.is_used)
-			connector_find(out, true, NULL, NULL,
-				       "option message_keys: '%.100s' matches "
-				       "no table of this connection that has "
-				       "change events; correct or remove it",
-				       rules->keys[i].table);
+			connector_find(
+				out, true, NULL, NULL,
+				"option message_keys: '%.100s' matches no table of this connection that has change events; "
+				"correct or remove it",
+				rules->keys[i].table);
 	/* A rule may be meant for tables that do not exist yet. */
 	for (size_t i = 0; i < rules->n; i++)
 		if (!rules->list[i].filter.is_used)
-			connector_find(out, false, NULL, NULL,
-				       "option routes: rule %zu matches no "
-				       "table or topic; a pattern must match "
-				       "the whole name",
-				       i + 1);
+			connector_find(
+				out, false, NULL, NULL,
+				"option routes: rule %zu matches no table or topic; "
+				"a pattern must match the whole name",
+				i + 1);
 	for (size_t i = from; i < out->n; i++)
 		out->list[i].labels |= FINDING_ALL_TABLES;
 }
@@ -45,9 +45,9 @@ static void describe_outbox(const struct layout *l,
 
 	connector_find(
 		out, false, l->table->side->table, NULL,
-		"outbox table: each inserted or loaded row goes to topic "
-		"%s by column %s%s, with key %s and value %s; updates "
-		"%s, and deletes are skipped",
+		"outbox table: "
+		"each inserted or loaded row goes to topic %s by column %s%s, with key %s and value %s; "
+		"updates %s, and deletes are skipped",
 		o->topic, o->route_by->name,
 		l->route.n_steps ? " and then through routes" : "",
 		o->key->name, o->payload->name,
@@ -61,9 +61,10 @@ static void describe_table(const struct layout *l,
 	const struct route *r = &l->route;
 	struct value_buf b = {0};
 
-	put_raw(&b, l->is_routed ? "goes to the topic that its expression "
-				   "returns, or else to "
-				 : "goes to topic ");
+	put_raw(&b,
+		l->is_routed
+			? "goes to the topic that its expression returns, or else to "
+			: "goes to topic ");
 	put_raw(&b, l->topic);
 	for (size_t i = 0; i < r->n_keys; i++) {
 		put_raw(&b, i ? ", " : ", with key ");
@@ -139,18 +140,16 @@ static void need_old_row(const struct layout *l, const struct form *f,
 	const char *table = l->table->side->table;
 
 	if (l->origin.kind == NATIVE_POSTGRES)
-		connector_find(out, false, table, NULL,
-			       "the source does not send the old value of "
-			       "column %s, so %s; if rows are updated or "
-			       "deleted, run at the source: ALTER TABLE %s "
-			       "REPLICA IDENTITY FULL",
-			       f->name, consequence,
-			       l->table->table->sides[0]->table);
+		connector_find(
+			out, false, table, NULL,
+			"the source does not send the old value of column %s, so %s; "
+			"if rows are updated or deleted, run at the source: ALTER TABLE %s REPLICA IDENTITY FULL",
+			f->name, consequence, l->table->table->sides[0]->table);
 	else
-		connector_find(out, false, table, NULL,
-			       "the source does not send the old value of "
-			       "column %s, so %s",
-			       f->name, consequence);
+		connector_find(
+			out, false, table, NULL,
+			"the source does not send the old value of column %s, so %s",
+			f->name, consequence);
 	/* SQLite's triggers record only the key of a deleted row. */
 	if (l->origin.kind != NATIVE_SQLITE)
 		connector_find_label(out, FINDING_NEEDS_OLD_ROW);
@@ -165,25 +164,26 @@ static void check_table(const struct layout *l, struct connector_findings *out)
 	while (key < r->n_keys && is_primary(l, r->keys[key]))
 		key++;
 	if (key < r->n_keys)
-		need_old_row(l, r->keys[key],
-			     "a delete has a wrong message key, and a change "
-			     "of the column does not delete the old key",
-			     out);
+		need_old_row(
+			l, r->keys[key],
+			"a delete has a wrong message key, "
+			"and a change of the column does not delete the old key",
+			out);
 	if (read)
-		need_old_row(l, read,
-			     !l->is_routed
-				     ? "a delete goes to a wrong partition"
-			     : r->splits_moves
-				     ? "each update and delete becomes a dead "
-				       "letter"
-				     : "each delete becomes a dead letter",
-			     out);
+		need_old_row(
+			l, read,
+			!l->is_routed ? "a delete goes to a wrong partition"
+			: r->splits_moves
+				? "each update and delete becomes a dead letter"
+				: "each delete becomes a dead letter",
+			out);
 	if (!read || !l->is_routed || r->splits_moves)
 		return;
-	connector_find(out, false, l->table->side->table, NULL,
-		       "if an update gives a row another topic, consumers of "
-		       "the old topic keep the row, as in Debezium; set moves: "
-		       "delete in the rule to send them a delete");
+	connector_find(
+		out, false, l->table->side->table, NULL,
+		"if an update gives a row another topic, consumers of the old topic keep the row, "
+		"as in Debezium; "
+		"set moves: delete in the rule to send them a delete");
 	connector_find_label(out, FINDING_NOTE | FINDING_ALIKE);
 }
 

@@ -36,9 +36,9 @@ static int make_image(const struct route_work *w, const struct value *values,
 		return 0;
 	if (change_key_values(key, parts, (uint32_t)l->n_keys) !=
 	    (int)l->n_keys)
-		return err_set(w->e, ERR_DATA,
-			       "the key does not match the table's key "
-			       "columns" ADVICE_BUG);
+		return err_set(
+			w->e, ERR_DATA,
+			"the key does not match the table's key columns" ADVICE_BUG);
 	for (size_t i = 0; i < l->n_keys; i++)
 		image[l->keys[i].form->field] = parts[l->keys[i].nth];
 	return 0;
@@ -166,14 +166,13 @@ static int evaluate(const struct route_work *w, const struct route_step *step,
 	const int rc = w->m->setup->target.expressions->run(step->expression,
 							    &in, &result, &why);
 	if (rc)
-		return err_set(w->e, rc == ERR_NOTFOUND ? rc : ERR_DATA,
-			       "could not choose the topic: %.300s; %s",
-			       why.text,
-			       rc == ERR_NOTFOUND
-				       ? "make the source send whole rows "
-					 "(REPLICA IDENTITY FULL), or change "
-					 "the expression in routes"
-				       : "correct the expression in routes");
+		return err_set(
+			w->e, rc == ERR_NOTFOUND ? rc : ERR_DATA,
+			"could not choose the topic: %.300s; %s", why.text,
+			rc == ERR_NOTFOUND
+				? "make the source send whole rows (REPLICA IDENTITY FULL), "
+				  "or change the expression in routes"
+				: "correct the expression in routes");
 	if (result.state != VALUE_SET)
 		return 0;
 	event->topic =
@@ -181,8 +180,8 @@ static int evaluate(const struct route_work *w, const struct route_step *step,
 	return strlen(event->topic) == result.bytes.len
 		       ? 0
 		       : err_set(w->e, ERR_DATA,
-				 "the topic name has a NUL character; correct "
-				 "the row, or the expression in routes");
+				 "the topic name has a NUL character; "
+				 "correct the row, or the expression in routes");
 }
 
 /* ERR_NOTFOUND: an expression needs a value that is not known. */
@@ -353,9 +352,9 @@ int route_change(const struct route_work *w, const struct apply_row *row,
 	case CHANGE_MOVE:
 		return add_key_change(w, row, &rows, out);
 	default:
-		return err_set(w->e, ERR_DATA,
-			       "a change of type %s cannot be emitted as an "
-			       "event" ADVICE_BUG,
-			       change_op_name(c->op));
+		return err_set(
+			w->e, ERR_DATA,
+			"a change of type %s cannot be emitted as an event" ADVICE_BUG,
+			change_op_name(c->op));
 	}
 }

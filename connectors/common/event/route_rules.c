@@ -6,8 +6,8 @@
 static int refuse_target(const char *what, struct err *e)
 {
 	return err_set(e, ERR_INVALID,
-		       "%s requires a connection of type kafka; remove it, or "
-		       "send these tables to Kafka",
+		       "%s requires a connection of type kafka; "
+		       "remove it, or send these tables to Kafka",
 		       what);
 }
 
@@ -73,10 +73,10 @@ static int read_rule(const struct connector_tree *t, bool takes_any_topic,
 	if (!nested_is(t, "key_field", "none"))
 		r->key_field = nested_text(t, "key_field", ROUTE_KEY_FIELD);
 	if (!r->topic + !r->expression + !r->partition_by != 2)
-		return err_set(e, ERR_INVALID,
-			       "a rule must have exactly one of topic, "
-			       "expression and partition_by; write a rule for "
-			       "each");
+		return err_set(
+			e, ERR_INVALID,
+			"a rule must have exactly one of topic, expression and partition_by; "
+			"write a rule for each");
 	if (!r->topic && !takes_any_topic)
 		return refuse_target(
 			r->expression ? "`expression`" : "`partition_by`", e);
@@ -151,6 +151,6 @@ int route_rules_read(const struct option_source *options,
 	return filter->table || filter->match
 		       ? 0
 		       : err_set(e, ERR_INVALID,
-				 "option outbox names no table; add one, as in "
-				 "outbox: { table: public.outbox }");
+				 "option outbox names no table; "
+				 "add one, as in outbox: { table: public.outbox }");
 }

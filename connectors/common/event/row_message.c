@@ -57,9 +57,9 @@ static int put_key(struct work *w, struct bytes key)
 	if (l->n_keys == 0 ||
 	    change_key_values(key, w->key, (uint32_t)l->n_keys) !=
 		    (int)l->n_keys)
-		return err_set(w->e, ERR_DATA,
-			       "the key does not match the table's key "
-			       "columns" ADVICE_BUG);
+		return err_set(
+			w->e, ERR_DATA,
+			"the key does not match the table's key columns" ADVICE_BUG);
 	for (size_t i = 0; i < l->n_keys; i++) {
 		put_char(w->pen.b, i ? ',' : '{');
 		put_bytes(w->pen.b, l->keys[i].form->label);
@@ -576,10 +576,10 @@ static int tell_change(struct work *w, const struct change *c)
 	case CHANGE_TRUNCATE:
 		return tell(w, 't', none, none);
 	default:
-		return err_set(w->e, ERR_DATA,
-			       "a change of type %s cannot be emitted as an "
-			       "event" ADVICE_BUG,
-			       change_op_name(c->op));
+		return err_set(
+			w->e, ERR_DATA,
+			"a change of type %s cannot be emitted as an event" ADVICE_BUG,
+			change_op_name(c->op));
 	}
 }
 

@@ -111,9 +111,9 @@ int schema_parse(struct bytes text, struct arena *arena, struct schema *out,
 	struct schema s;
 
 	if (!json_walk_whole(text, &text) || !parse_node(text, arena, &s))
-		return err_set(e, ERR_DATA,
-			       "the message's Connect schema is malformed, or "
-			       "nested too deeply");
+		return err_set(
+			e, ERR_DATA,
+			"the message's Connect schema is malformed, or nested too deeply");
 	*out = s;
 	return 0;
 }

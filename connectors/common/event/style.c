@@ -30,10 +30,10 @@ static const char *read_text(struct reading *r, const char *name,
 	const char *text = name ? option_find(r->options, name) : NULL;
 
 	if (text && !text_is_utf8(bytes_of_text(text)))
-		r->rc = err_set(r->e, ERR_INVALID,
-				"option %s is not valid UTF-8; correct it in "
-				"the definition",
-				name);
+		r->rc = err_set(
+			r->e, ERR_INVALID,
+			"option %s is not valid UTF-8; correct it in the definition",
+			name);
 	return text && text[0] ? text : otherwise;
 }
 
@@ -103,9 +103,10 @@ static void read_converters(struct reading *r, struct style *s)
 	s->has_data_schema = has_schemas && s->format == FORMAT_CLOUDEVENTS;
 	if (s->format == FORMAT_CLOUDEVENTS &&
 	    s->value.encoding != ENCODING_JSON)
-		r->rc = err_set(r->e, ERR_INVALID,
-				"format cloudevents is always JSON; remove the "
-				"option encoding, or choose another format");
+		r->rc = err_set(
+			r->e, ERR_INVALID,
+			"format cloudevents is always JSON; "
+			"remove the option encoding, or choose another format");
 }
 
 int style_read(const struct option_source *options,

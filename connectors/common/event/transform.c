@@ -83,8 +83,8 @@ static void pick_fields(struct draft *d)
 			add_member(d, name, from, NULL);
 		else
 			refuse(d, name,
-			       "does not exist; correct the name, or restrict "
-			       "the entry with `match`");
+			       "does not exist; "
+			       "correct the name, or restrict the entry with `match`");
 	}
 }
 
@@ -133,8 +133,8 @@ make_plan(struct event_maker *m, struct transform *r, const struct schema *from)
 		add_member(&d, NULL, from, r->fields);
 	else if (from->type != SCHEMA_STRUCT)
 		refuse(&d, NULL,
-		       "has no fields; move the entry up, or restrict it with "
-		       "`match`");
+		       "has no fields; "
+		       "move the entry up, or restrict it with `match`");
 	else if (p->is_bare || r->action == TRANSFORM_KEY_FROM)
 		pick_fields(&d);
 	else
@@ -155,8 +155,8 @@ static const struct transform_plan *find_plan(struct event_maker *m,
 					      const struct event_schema *s)
 {
 	static const struct transform_plan unusable = {
-		.problem = "the message has no usable schema; restrict the "
-			   "entry with `match`"};
+		.problem = "the message has no usable schema; "
+			   "restrict the entry with `match`"};
 
 	if (!s)
 		return &unusable;
@@ -232,8 +232,8 @@ static int put_member(const struct work *w, const struct transform_value *v,
 	else if (!transform_value_put(v, json, w->arena, b))
 		return err_set(
 			w->e, ERR_DATA,
-			"option transforms, entry %zu: could not convert the "
-			"value of %.64s; correct the row or the entry",
+			"option transforms, entry %zu: could not convert the value of %.64s; "
+			"correct the row or the entry",
 			v->rule->number,
 			v->field->name ? v->field->name : "the message");
 	return 0;
@@ -295,13 +295,12 @@ static int copy_to_key(const struct work *w, struct transform *r)
 	struct bytes json = is_tombstone ? w->stand_in : m->value;
 
 	if (apply_to(w, r, &json, &schema))
-		return is_tombstone ? err_set(w->e, ERR_DATA,
-					      "option transforms, entry %zu: a "
-					      "tombstone lacks the fields of "
-					      "key_from; use message_keys "
-					      "instead, or deletes: rewrite",
-					      r->number)
-				    : ERR_DATA;
+		return is_tombstone
+			       ? err_set(w->e, ERR_DATA,
+					 "option transforms, entry %zu: a tombstone lacks the fields of key_from; "
+					 "use message_keys instead, or deletes: rewrite",
+					 r->number)
+			       : ERR_DATA;
 	m->key = json;
 	m->key_schema = schema;
 	return 0;
@@ -412,13 +411,14 @@ static void check_deletes(const struct style *s, const struct layout *l,
 		needs_row |= l->sent.is_key[i] && !t->fields[i]->is_key;
 	if (!needs_row || s->deletes == DELETES_DROP)
 		return;
-	connector_find(out, false, l->table->side->table, NULL,
-		       "key_from uses fields outside the primary key, so %s",
-		       s->deletes == DELETES_REWRITE
-			       ? "a delete has a wrong message key; make the "
-				 "source send whole old rows"
-			       : "a delete with a tombstone becomes a dead "
-				 "letter; use message_keys instead");
+	connector_find(
+		out, false, l->table->side->table, NULL,
+		"key_from uses fields outside the primary key, so %s",
+		s->deletes == DELETES_REWRITE
+			? "a delete has a wrong message key; "
+			  "make the source send whole old rows"
+			: "a delete with a tombstone becomes a dead letter; "
+			  "use message_keys instead");
 	if (s->deletes == DELETES_REWRITE && l->origin.kind != NATIVE_SQLITE)
 		connector_find_label(out, FINDING_NEEDS_OLD_ROW);
 }
@@ -442,11 +442,11 @@ void transform_check(const struct event_maker *m,
 	     r = r->next) {
 		if (r->has_effect)
 			continue;
-		connector_find(out, false, NULL, NULL,
-			       "option transforms: entry %zu matches no field "
-			       "of any table; check its names, and set format: "
-			       "row to reach the columns of a value",
-			       r->number);
+		connector_find(
+			out, false, NULL, NULL,
+			"option transforms: entry %zu matches no field of any table; "
+			"check its names, and set format: row to reach the columns of a value",
+			r->number);
 		connector_find_label(out, FINDING_ALL_TABLES);
 	}
 }

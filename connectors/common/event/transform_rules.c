@@ -23,14 +23,11 @@ const struct connector_option transform_keys[] = {
 	{.name = "insert_topic",
 	 .doc = "Adds this field, with the name of the topic."},
 	{.name = "key_from",
-	 .doc = "Replaces the key with these comma-separated fields of the "
-		"value."},
+	 .doc = "Replaces the key with these comma-separated fields of the value."},
 	{.name = "mask",
-	 .doc = "Replaces these comma-separated fields with `value`, or with "
-		"an empty or zero value."},
+	 .doc = "Replaces these comma-separated fields with `value`, or with an empty or zero value."},
 	{.name = "cast",
-	 .doc = "Converts fields, as comma-separated FIELD:TYPE, or the whole "
-		"key or value, as TYPE."},
+	 .doc = "Converts fields, as comma-separated FIELD:TYPE, or the whole key or value, as TYPE."},
 	{.name = "timestamp",
 	 .doc = "Converts the time in `field` to this form.",
 	 .words = moment_words},
@@ -42,17 +39,15 @@ const struct connector_option transform_keys[] = {
 	 .form = "REGEX",
 	 .doc = "Applies the transform only if the topic matches."},
 	{.name = "before_routes",
-	 .doc = "Whether `match` and `insert_topic` use the topic that the "
-		"table has without routes.",
+	 .doc = "Whether `match` and `insert_topic` use the topic that the table has without routes.",
 	 .preset = "false",
 	 .words = event_words_switch},
 	{.name = "value", .doc = "The value for `insert` or `mask`."},
 	{.name = "field",
-	 .doc = "With `timestamp`: the field. The default is the whole key or "
-		"value."},
+	 .doc = "With `timestamp`: the field. "
+		"The default is the whole key or value."},
 	{.name = "format",
-	 .doc = "With `timestamp`: the format of strings, as in yyyy-MM-dd "
-		"HH:mm:ss."},
+	 .doc = "With `timestamp`: the format of strings, as in yyyy-MM-dd HH:mm:ss."},
 	{.name = "unit",
 	 .doc = "With `timestamp`: the unit of Unix times.",
 	 .preset = "milliseconds",
@@ -93,11 +88,11 @@ static int read_pair(const struct transform *r, struct transform_field *f,
 	const int type = find_word(cast_words, f->new_name);
 
 	if (type < 0 || (!colon && r->n_fields > 1))
-		return err_set(e, ERR_INVALID,
-			       "'%.64s' must have the form FIELD:TYPE, with "
-			       "the type boolean, int8, int16, int32, int64, "
-			       "float32, float64 or string",
-			       item);
+		return err_set(
+			e, ERR_INVALID,
+			"'%.64s' must have the form FIELD:TYPE, with the type boolean, int8, int16, int32, int64, "
+			"float32, float64 or string",
+			item);
 	f->type = (enum schema_type)type;
 	return 0;
 }
@@ -209,15 +204,15 @@ static int read_transform(struct transform *r, const struct connector_tree *t,
 	if (n_actions != 1)
 		return err_set(
 			e, ERR_INVALID,
-			"an entry must have exactly one action, such as "
-			"extract, rename or cast; write an entry for each");
+			"an entry must have exactly one action, such as extract, rename or cast; "
+			"write an entry for each");
 	r->is_for_key = nested_is(t, "part", "key");
 	r->is_before_routes = nested_is(t, "before_routes", "true");
 	r->value = nested_text(t, "value", NULL);
 	if (style->format == FORMAT_CLOUDEVENTS && !r->is_for_key)
-		return err_set(e, ERR_INVALID,
-			       "the fields of a CloudEvent are fixed; choose "
-			       "another format");
+		return err_set(
+			e, ERR_INVALID,
+			"the fields of a CloudEvent are fixed; choose another format");
 	if (check_keys(r, t, e) ||
 	    nested_pattern(t, "match", arena, &r->match, e))
 		return ERR_INVALID;

@@ -322,8 +322,8 @@ const char *transform_value_schema(const struct transform_value *v,
 
 		value_buf_free(&b);
 		return fits ? NULL
-			    : "has a type that cannot hold the mask; change "
-			      "`value`, or exclude the field";
+			    : "has a type that cannot hold the mask; "
+			      "change `value`, or exclude the field";
 	}
 	/* Connect keeps the name of a schema only when it casts the whole. */
 	if (r->action == TRANSFORM_TIMESTAMP || v->field->name)
@@ -335,8 +335,8 @@ const char *transform_value_schema(const struct transform_value *v,
 	to->name = moments[r->moment].name;
 	to->version = bytes_of_text(to->name ? "1" : "");
 	if (moment_of(v->from) < 0)
-		return "is not a string, a 64-bit number or one of Connect's "
-		       "times; for a date column, set time: connect";
+		return "is not a string, a 64-bit number or one of Connect's times; "
+		       "for a date column, set time: connect";
 	return moment_of(v->from) == MOMENT_STRING && !r->format
 		       ? "is a string; add its `format`"
 		       : NULL;

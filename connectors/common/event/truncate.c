@@ -21,11 +21,10 @@ static bool skips_truncates_by_choice(const Synod__Definition__Connection *c)
 static const char *truncate_notice(const struct style *s)
 {
 	if (s->format == FORMAT_ROW)
-		return "format row has no message for a TRUNCATE, so consumers "
-		       "keep the rows; remove them there, and use DELETE "
-		       "instead or set truncates: false";
-	return "a TRUNCATE was not emitted, so consumers keep the rows; remove "
-	       "them there, and set truncates to true or false";
+		return "format row has no message for a TRUNCATE, so consumers keep the rows; "
+		       "remove them there, and use DELETE instead or set truncates: false";
+	return "a TRUNCATE was not emitted, so consumers keep the rows; "
+	       "remove them there, and set truncates to true or false";
 }
 
 int event_report_truncate(const struct event_maker *m,
@@ -48,7 +47,7 @@ int event_report_truncate(const struct event_maker *m,
 			return 0;
 		(void)poll(NULL, 0, NOTICE_POLL_MS);
 	}
-	return err_set(e, ERR_TIMEOUT,
-		       "the cluster did not store the notice of a skipped "
-		       "TRUNCATE in time" ADVICE_RETRY);
+	return err_set(
+		e, ERR_TIMEOUT,
+		"the cluster did not store the notice of a skipped TRUNCATE in time" ADVICE_RETRY);
 }

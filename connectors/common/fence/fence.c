@@ -19,18 +19,19 @@ int fence_take(const struct fence_dialect *d, void *ctx, uint64_t *applied,
 
 int fence_refuse_take(const struct fence_owner *o, struct err *e)
 {
-	return err_set(e, ERR_FENCED,
-		       "the task has been taken over by an owner newer than "
-		       "epoch %" PRIu64 ADVICE_FENCED,
-		       o->epoch);
+	return err_set(
+		e, ERR_FENCED,
+		"the task has been taken over by an owner newer than epoch %" PRIu64
+			ADVICE_FENCED,
+		o->epoch);
 }
 
 int fence_refuse_move(const struct fence_owner *o, uint64_t from_index,
 		      struct err *e)
 {
-	return err_set(e, ERR_FENCED,
-		       "the checkpoint in the target does "
-		       "not belong to epoch %" PRIu64
-		       " or is not at log index %" PRIu64 ADVICE_FENCED,
-		       o->epoch, from_index);
+	return err_set(
+		e, ERR_FENCED,
+		"the checkpoint in the target does not belong to epoch %" PRIu64
+		" or is not at log index %" PRIu64 ADVICE_FENCED,
+		o->epoch, from_index);
 }

@@ -262,20 +262,22 @@ static int report_end(const struct httpclient *c, struct err *e)
 			       "check %s",
 			       where, c->body_bytes_max, c->cfg.url_option);
 	case TRANSFER_TLS_HANDSHAKE:
-		return err_set(e, ERR_TLS,
-			       "%.100s: %s; use http:// for a server without "
-			       "TLS",
-			       where, what);
+		return err_set(
+			e, ERR_TLS,
+			"%.100s: %s; use http:// for a server without TLS",
+			where, what);
 	case TRANSFER_TLS_SERVER:
-		return err_set(e, ERR_TLS,
-			       "%.100s: %s; set %s to the CA that signed the "
-			       "server's certificate",
-			       where, what, c->cfg.ca_option);
+		return err_set(
+			e, ERR_TLS,
+			"%.100s: %s; "
+			"set %s to the CA that signed the server's certificate",
+			where, what, c->cfg.ca_option);
 	case TRANSFER_TLS_CLIENT:
-		return err_set(e, ERR_TLS,
-			       "%.100s: %s; check the files of the client "
-			       "certificate and its key",
-			       where, what);
+		return err_set(
+			e, ERR_TLS,
+			"%.100s: %s; "
+			"check the files of the client certificate and its key",
+			where, what);
 	default:
 		return err_set(e, ERR_NETWORK, "%.100s: %s; check %s", where,
 			       what, c->cfg.url_option);
@@ -319,16 +321,16 @@ int httpclient_send(struct httpclient *c, const struct httpclient_request *r,
 
 	drop_response(c);
 	if (!httpclient_parse_url(r->url, &c->url))
-		return err_set(e, ERR_INVALID,
-			       "the URL is not of the form "
-			       "https://HOST[:PORT][/PATH]; check %s",
-			       c->cfg.url_option);
+		return err_set(
+			e, ERR_INVALID,
+			"the URL is not of the form https://HOST[:PORT][/PATH]; check %s",
+			c->cfg.url_option);
 	if (bad_header)
-		return err_set(e, ERR_INVALID,
-			       "the HTTP header %.40s would contain a line "
-			       "break or control character; set its secret or "
-			       "option again without one",
-			       bad_header);
+		return err_set(
+			e, ERR_INVALID,
+			"the HTTP header %.40s would contain a line break or control character; "
+			"set its secret or option again without one",
+			bad_header);
 	c->body_bytes_max = r->response_bytes_max
 				    ? r->response_bytes_max
 				    : HTTPCLIENT_RESPONSE_BYTES_MAX;

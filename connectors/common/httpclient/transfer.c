@@ -125,8 +125,8 @@ static int choose_route(struct transfer *t, struct err *e)
 			NULL; /* oidc.proxy may have any form of libcurl's. */
 	else
 		return err_set(e, ERR_INVALID,
-			       "the proxy's URL is not valid; correct "
-			       "outbound.proxy in the node file");
+			       "the proxy's URL is not valid; "
+			       "correct outbound.proxy in the node file");
 	/* The rule against http:// applies to the destination alone. */
 	t->hop.is_plain = false;
 	return r->is_trusted ? 0 : reach_judge(r->node, &r->place, NULL, e);
@@ -239,9 +239,10 @@ int transfer_start(struct transfer_pool *p, const struct transfer_request *r,
 	if (!rc && !(set_connection(t) && set_security(t->easy, r) &&
 		     set_body(t) && set_message(t->easy, &t->request) &&
 		     !curl_multi_add_handle(p->multi, t->easy)))
-		rc = err_set(e, ERR_SYSTEM,
-			     "libcurl rejected the request; version 7.87 or "
-			     "later with TLS and zlib is required");
+		rc = err_set(
+			e, ERR_SYSTEM,
+			"libcurl rejected the request; "
+			"version 7.87 or later with TLS and zlib is required");
 	if (rc)
 		transfer_free(t);
 	else
@@ -374,8 +375,8 @@ void transfer_pool_free(struct transfer_pool *p)
 static int report_pool_failure(struct err *e)
 {
 	return err_set(e, ERR_SYSTEM,
-		       "libcurl failed during the transfer; check the memory "
-		       "and open-file limit of the node");
+		       "libcurl failed during the transfer; "
+		       "check the memory and open-file limit of the node");
 }
 
 int transfer_pool_run(struct transfer_pool *p, struct err *e)

@@ -106,9 +106,9 @@ static int read_unscaled(struct bytes text, int64_t scale, struct arena *arena,
 	if (!read_base64(text, arena, &raw) || raw.len == 0 ||
 	    raw.len > sizeof n || scale < -TEXT_DECIMAL_SCALE ||
 	    scale > TEXT_DECIMAL_SCALE)
-		return err_set(e, ERR_DATA,
-			       "the value is not a base64-encoded "
-			       "decimal" ADVICE_RESEND);
+		return err_set(
+			e, ERR_DATA,
+			"the value is not a base64-encoded decimal" ADVICE_RESEND);
 	bool is_negative = raw.data[0] & 0x80;
 	unsigned carry = is_negative;
 	for (size_t i = raw.len; i-- > 0; carry >>= 8) {
@@ -130,8 +130,7 @@ static int read_unscaled(struct bytes text, int64_t scale, struct arena *arena,
 	snprintf(digits + 1 + n_digits, room, "e%d", (int)-scale);
 	return text_read_decimal(bytes_of_text(digits), arena, out)
 		       ? err_set(e, ERR_DATA,
-				 "the base64-encoded decimal is too "
-				 "large" ADVICE_RESEND)
+				 "the base64-encoded decimal is too large" ADVICE_RESEND)
 		       : 0;
 }
 
@@ -164,9 +163,9 @@ static int read_precise(const struct cell *c, const struct cell_field *f,
 			     "org.apache.kafka.connect.data.Decimal"))
 			return 0;
 		if (!read_parameter(c, "scale", &scale))
-			return err_set(e, ERR_DATA,
-				       "the field's schema has no "
-				       "scale" ADVICE_RESEND);
+			return err_set(
+				e, ERR_DATA,
+				"the field's schema has no scale" ADVICE_RESEND);
 		return read_unscaled(*text, scale, f->arena, text, e) ? ERR_DATA
 								      : 1;
 	}
@@ -176,10 +175,10 @@ static int read_precise(const struct cell *c, const struct cell_field *f,
 		return 0;
 	if (m->decimal == CELL_UNSAID &&
 	    text_read_decimal(*text, f->arena, &other) == 0)
-		return err_set(e, ERR_DATA,
-			       "the value could be digits or base64; on the "
-			       "connection, set decimal: string for digits, or "
-			       "decimal: precise for base64");
+		return err_set(
+			e, ERR_DATA,
+			"the value could be digits or base64; "
+			"on the connection, set decimal: string for digits, or decimal: precise for base64");
 	if (!cell_has_scale(f))
 		return err_set(
 			e, ERR_DATA,
@@ -291,9 +290,9 @@ static int read_plain(struct bytes text, const struct cell_field *f,
 		int64_t us;
 		if (text_read_datetime(text, &us) &&
 		    text_read_timestamp(text, &us) == 0)
-			return err_set(e, ERR_DATA,
-				       "the value has a time zone, but the "
-				       "column does not" ADVICE_FIT);
+			return err_set(
+				e, ERR_DATA,
+				"the value has a time zone, but the column does not" ADVICE_FIT);
 	}
 	if (text_to_value(f->type, text, f->arena, out, NULL) == 0)
 		return 0;
@@ -409,9 +408,9 @@ static int read_quoted(const struct cell *c, const struct cell_field *f,
 	if (f->type == VALUE_JSON && !f->manner->is_debezium)
 		return read_plain(c->text, f, out, e);
 	if (!cell_unquote(c->text, f->arena, &text))
-		return err_set(e, ERR_DATA,
-			       "the string has an invalid escape "
-			       "sequence" ADVICE_RESEND);
+		return err_set(
+			e, ERR_DATA,
+			"the string has an invalid escape sequence" ADVICE_RESEND);
 	const struct bytes name = cell_member(c->schema, "name");
 	struct bytes raw;
 
@@ -524,8 +523,9 @@ static int read_many(const struct cell *c, const struct cell_field *f,
 	}
 	return err_set(
 		e, ERR_DATA,
-		"the value is an object or array; map the column to one of its "
-		"members in `fields`, as in a.b, or use a JSON or text column");
+		"the value is an object or array; "
+		"map the column to one of its members in `fields`, as in a.b, "
+		"or use a JSON or text column");
 }
 
 /* -- placeholders ---------------------------------------------------------- */

@@ -55,9 +55,9 @@ int cell_read(const struct cell *c, const struct cell_field *f,
 /* Is it known where the point of a decimal in base64 stands? */
 bool cell_has_scale(const struct cell_field *f);
 /* Takes the name of the field. */
-#define CELL_SCALE_ADVICE                                              \
-	"add types: { %.64s: 'decimal(P,S)' } to the table, with the " \
-	"precision and scale of the source column"
+#define CELL_SCALE_ADVICE      \
+	"add types: { %.64s: " \
+	"'decimal(P,S)' } to the table, with the precision and scale of the source column"
 
 /* The last member of that name; empty: there is none, or that is no object. */
 struct bytes cell_member(struct bytes object, const char *name);

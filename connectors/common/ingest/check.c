@@ -54,8 +54,8 @@ static void check_wildcards(const struct topic *t,
 			continue;
 		connector_find(
 			out, true, t->pattern, NULL,
-			"%.*s: each level must be a name, %s for any single "
-			"level, or a final %s for all remaining levels",
+			"%.*s: each level must be a name, %s for any single level, "
+			"or a final %s for all remaining levels",
 			(int)level.len, text, any, rest);
 	}
 }
@@ -69,16 +69,15 @@ static void check_levels(const struct row_table *t,
 	for (size_t i = 0; topic_field(&t->topic, i, &name); i++) {
 		(void)topic_level(table, t->topic.separator, i, &level);
 		if (name.len == 0 && memchr(level.data, '{', level.len))
-			connector_find(out, true, table, NULL,
-				       "%.*s: a field placeholder must be a "
-				       "whole level of the name",
-				       (int)level.len, level.data);
+			connector_find(
+				out, true, table, NULL,
+				"%.*s: a field placeholder must be a whole level of the name",
+				(int)level.len, level.data);
 		else if (name.len && !has_field(t, name))
 			connector_find(
 				out, false, table, NULL,
-				"{%.*s} is not a field of the table, so rows "
-				"do not record where they came from; add it to "
-				"the table if you need that",
+				"{%.*s} is not a field of the table, so rows do not record where they came from; "
+				"add it to the table if you need that",
 				(int)name.len, name.data);
 	}
 }
@@ -89,9 +88,9 @@ static void check_key(const struct row_table *t, struct connector_findings *out)
 		if (t->fields[i].source == ROW_TIME)
 			connector_find(
 				out, false, t->topic.pattern, NULL,
-				"$time is part of the key; a message without a "
-				"timestamp gets its arrival time, so a "
-				"redelivered message becomes a second row");
+				"$time is part of the key; "
+				"a message without a timestamp gets its arrival time, "
+				"so a redelivered message becomes a second row");
 }
 
 static void check_scales(const struct option_source *options,
@@ -115,10 +114,10 @@ static void check_scales(const struct option_source *options,
 		first = first ? first : f->name;
 	}
 	if (first)
-		connector_find(out, false, t->topic.pattern, NULL,
-			       "a base64 decimal without a schema becomes a "
-			       "dead letter (%s); " CELL_SCALE_ADVICE,
-			       names.text, first);
+		connector_find(
+			out, false, t->topic.pattern, NULL,
+			"a base64 decimal without a schema becomes a dead letter (%s); " CELL_SCALE_ADVICE,
+			names.text, first);
 }
 
 /* A name that is misspelt would show in no other way. */
@@ -134,9 +133,9 @@ static void note_missing(const struct row_table *t,
 		return;
 	connector_find(
 		out, false, t->topic.pattern, NULL,
-		"messages are read for the fields %s; a missing field keeps "
-		"its value, or gets the default in a new row. With missing: "
-		"refuse, such a message becomes a dead letter",
+		"messages are read for the fields %s; "
+		"a missing field keeps its value, or gets the default in a new row. "
+		"With missing: refuse, such a message becomes a dead letter",
 		names.text);
 	connector_find_label(out, FINDING_NOTE);
 }

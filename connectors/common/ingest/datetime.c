@@ -135,24 +135,24 @@ int moment_read(const struct cell *c, const struct cell_field *f,
 			       "the time is out of range" ADVICE_RESEND);
 	int64_t unit = find_unit(c, f, n);
 	if (unit == 0 && f->manner->is_debezium)
-		return err_set(e, ERR_DATA,
-			       "the time's unit is unknown; add types: { "
-			       "%.64s: '%s(3)' } to the table for "
-			       "milliseconds, or (6) for microseconds",
-			       f->name, value_type_name(f->type));
+		return err_set(
+			e, ERR_DATA,
+			"the time's unit is unknown; "
+			"add types: { %.64s: '%s(3)' } to the table for milliseconds, or (6) for microseconds",
+			f->name, value_type_name(f->type));
 	if (unit == 0)
 		return err_set(e, ERR_DATA,
 			       "the time's unit is unknown; set epoch: s, ms, "
 			       "us or ns on the connection");
 	if (!count_us(decimal, unit, &us))
-		return err_set(e, ERR_DATA,
-			       "the time is out of range; if the number is in "
-			       "another unit, set epoch: s, ms, us or ns, "
-			       "otherwise correct the data");
+		return err_set(
+			e, ERR_DATA,
+			"the time is out of range; "
+			"if the number is in another unit, set epoch: s, ms, us or ns, otherwise correct the data");
 	if (f->type == VALUE_DATE && us % DAY_US != 0)
-		return err_set(e, ERR_DATA,
-			       "the value has a time of day, but the column "
-			       "does not" ADVICE_FIT);
+		return err_set(
+			e, ERR_DATA,
+			"the value has a time of day, but the column does not" ADVICE_FIT);
 	if (f->type == VALUE_INTERVAL) {
 		v.interval.months = v.interval.days = 0;
 		v.interval.us = us;
@@ -196,9 +196,9 @@ int moment_read_period(struct bytes text, const struct cell_field *f,
 	}
 	if (!is_good || sums[0] != (int32_t)sums[0] ||
 	    sums[1] != (int32_t)sums[1])
-		return err_set(e, ERR_DATA,
-			       "the value is not an ISO 8601 duration such as "
-			       "P1DT2H" ADVICE_RESEND);
+		return err_set(
+			e, ERR_DATA,
+			"the value is not an ISO 8601 duration such as P1DT2H" ADVICE_RESEND);
 	*out = (struct value){
 		.state = VALUE_SET,
 		.type = f->type,

@@ -91,8 +91,8 @@ int ingest_open(const struct capture_setup *setup,
 
 	if (missing < 0 || epoch < 0)
 		return err_set(e, ERR_INVALID,
-			       "option %s has an unknown value; see synodctl "
-			       "explain connections",
+			       "option %s has an unknown value; "
+			       "see synodctl explain connections",
 			       missing < 0 ? "missing" : "epoch");
 	struct ingest *in = mem_zero(1, sizeof *in);
 	in->meters = setup->target.meters;
@@ -439,10 +439,10 @@ static void find_marks(struct bytes object, struct bytes marks[MARK__N])
 static void take_truncate(const struct reading *r)
 {
 	if (topic_is_pattern(&r->t->topic)) {
-		row_refuse(r->t, r->m,
-			   "the event truncates one topic, but the table has "
-			   "rows from several" ADVICE_RESEND,
-			   r->w);
+		row_refuse(
+			r->t, r->m,
+			"the event truncates one topic, but the table has rows from several" ADVICE_RESEND,
+			r->w);
 		return;
 	}
 	change_turn(r->w, TXN_LOCAL, connector_wall_us());
@@ -552,8 +552,7 @@ static void take_list(const struct reading *r, struct bytes list)
 static const char *guess_why(struct bytes payload)
 {
 	if (payload.len && payload.data[0] == '{')
-		return " (it is truncated or malformed, as with NaN or an "
-		       "extra comma)";
+		return " (it is truncated or malformed, as with NaN or an extra comma)";
 	return payload.len && !payload.data[0]
 		       ? " (for Avro in Kafka, set encoding: avro)"
 		       : "";

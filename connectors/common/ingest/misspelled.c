@@ -78,11 +78,11 @@ static void report_member(struct row_table *t, struct bytes name,
 			continue;
 		f->checks_spelling = false;
 		sample.place = f->name;
-		(void)snprintf(why, sizeof why,
-			       "rows are written without this field, and "
-			       "member %.*s is ignored; map it in 'fields', or "
-			       "confirm this with missing: keep",
-			       (int)name.len, (const char *)name.data);
+		(void)snprintf(
+			why, sizeof why,
+			"rows are written without this field, and member %.*s is ignored; "
+			"map it in 'fields', or confirm this with missing: keep",
+			(int)name.len, (const char *)name.data);
 		row_refuse(t, &sample, why, w);
 	}
 }

@@ -130,9 +130,10 @@ int row_may_lack(const struct ingest *in, const struct row_field *f,
 		return err_set(e, ERR_DATA,
 			       "this key field is missing" ADVICE_RESEND);
 	if (in->missing == ROW_REFUSE)
-		return err_set(e, ERR_DATA,
-			       "the field is missing; send the data again with "
-			       "it, or set missing: keep on the connection");
+		return err_set(
+			e, ERR_DATA,
+			"the field is missing; "
+			"send the data again with it, or set missing: keep on the connection");
 	return 0;
 }
 
@@ -212,9 +213,9 @@ static int read_field(struct ingest *in, struct row_table *t, size_t i,
 	if (v->state == VALUE_SET || f->source == ROW_RETIRED ||
 	    (!f->is_key && (f->is_nullable || v->state != VALUE_NULL)))
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the value is null, but the column requires a "
-		       "value" ADVICE_RESEND);
+	return err_set(
+		e, ERR_DATA,
+		"the value is null, but the column requires a value" ADVICE_RESEND);
 }
 
 /* -- changes --------------------------------------------------------------- */
@@ -399,11 +400,12 @@ void row_put(struct ingest *in, struct row_table *t,
 	if (verdict == WHERE_TRUE)
 		add_change(in, t, op, w);
 	else if (verdict != WHERE_FALSE)
-		row_refuse(t, m,
-			   verdict < 0 ? e.text
-				       : "the message lacks a field that "
-					 "'where' uses" ADVICE_RESEND,
-			   w);
+		row_refuse(
+			t, m,
+			verdict < 0
+				? e.text
+				: "the message lacks a field that 'where' uses" ADVICE_RESEND,
+			w);
 	else if (t->table->side->keeps_left)
 		w->n_left_out++;
 	else

@@ -231,8 +231,9 @@ static void open_block(struct reader *r, const char *name,
 
 	if (is_among(name, " p dl figure details "))
 		f->boundary = BOUNDARY_BLOCK;
-	if (is_among(name, " div dt dd section article header footer address "
-			   "aside nav main center caption figcaption summary "))
+	if (is_among(
+		    name,
+		    " div dt dd section article header footer address aside nav main center caption figcaption summary "))
 		f->boundary = BOUNDARY_LINE;
 	for (size_t i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
 		if (strcmp(name, blocks[i].name) != 0)

@@ -283,9 +283,9 @@ static void plan_drops(struct table_differ *x)
 			continue;
 		if (!claim_object(x, o)) {
 			if (wanted && x->mode == DIFF_MIRROR)
-				diff_add_note(x->d, wanted,
-					      "the target has its own under "
-					      "that name");
+				diff_add_note(
+					x->d, wanted,
+					"the target has its own under that name");
 		} else if (may_drop(x, o) && o->kind == OBJECT_PARTITION) {
 			drop_partition(x, o, wanted != NULL);
 		} else if (may_drop(x, o)) {

@@ -205,12 +205,12 @@ bool syntax_is_alike(const char *a, const char *b)
 enum type_class syntax_class_of(const struct schema_object *column)
 {
 	static const char *const types[] = {
-		[CLASS_EXACT] = "tinyint smallint mediumint int integer bigint "
-				"numeric decimal",
+		[CLASS_EXACT] =
+			"tinyint smallint mediumint int integer bigint numeric decimal",
 		[CLASS_FLOAT] = "real float double",
 		[CLASS_BOOLEAN] = "bool boolean",
-		[CLASS_TEXT] = "char character varchar nvarchar tinytext text "
-			       "mediumtext longtext enum json jsonb",
+		[CLASS_TEXT] =
+			"char character varchar nvarchar tinytext text mediumtext longtext enum json jsonb",
 		[CLASS_DATE] = "date",
 		[CLASS_TIMESTAMP] = "datetime timestamp",
 	};
@@ -266,8 +266,9 @@ const char *syntax_port_default(const char *expression,
 		rest = token_read(skip_term(rest));
 	if (skip_decoration(rest).len)
 		return NULL;
-	if (token_is_one(&t, "now current_timestamp localtimestamp "
-			     "current_date curdate"))
+	if (token_is_one(
+		    &t,
+		    "now current_timestamp localtimestamp current_date curdate"))
 		return class == CLASS_DATE ||
 				       token_is_one(&t, "current_date curdate")
 			       ? "CURRENT_DATE"

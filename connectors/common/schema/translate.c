@@ -321,8 +321,9 @@ static void translate_foreign_key(const struct translator *r,
 	const struct table_pair *parent = translation_find(r->x, o->parent);
 
 	if (!parent || !map_columns(r, parent, &o->details)) {
-		obstruct(o, "it references a table or column that is not "
-			    "replicated");
+		obstruct(
+			o,
+			"it references a table or column that is not replicated");
 		o->definition = NULL;
 		return;
 	}
@@ -332,8 +333,9 @@ static void translate_foreign_key(const struct translator *r,
 	if (r->is_same_product)
 		return;
 	if (has_loose_text(r, of->columns))
-		obstruct(o, "in the source it also matches texts that differ "
-			    "in case, accents or trailing blanks");
+		obstruct(
+			o,
+			"in the source it also matches texts that differ in case, accents or trailing blanks");
 	o->on_delete = effective_action(r, of, of->on_delete);
 	o->on_update = effective_action(r, of, of->on_update);
 	const struct foreign_key key = {
@@ -403,8 +405,8 @@ static void translate_options(const struct translator *r,
 			schema_add(r->out, OBJECT_OTHER, o->table, "");
 
 		lost->definition = "the partitioning";
-		lost->obstacle = "it is only copied to an identical table of "
-				 "the same product";
+		lost->obstacle =
+			"it is only copied to an identical table of the same product";
 		o->options = "";
 		o->is_rewritten = true;
 	}

@@ -388,8 +388,8 @@ static void alter_enum(struct ddl_draft *d, const struct schema_object *from)
 			   place);
 	}
 	if (d->change.n == 0)
-		d->change.obstacle = "PostgreSQL cannot drop or reorder the "
-				     "labels of an enum type";
+		d->change.obstacle =
+			"PostgreSQL cannot drop or reorder the labels of an enum type";
 }
 
 /* -- changes --------------------------------------------------------------- */

@@ -41,9 +41,9 @@ int heartbeat_query_check(const struct option_source *options, struct err *e)
 {
 	if (read_interval_ms(options) > 0)
 		return 0;
-	return err_set(e, ERR_INVALID,
-		       "option heartbeat_interval must be a duration from 1ms "
-		       "to 7d, such as 10s");
+	return err_set(
+		e, ERR_INVALID,
+		"option heartbeat_interval must be a duration from 1ms to 7d, such as 10s");
 }
 
 static void set_warning(struct heartbeat_query *q, const struct err *failure)
@@ -65,10 +65,9 @@ void heartbeat_query_report(struct heartbeat_query *q,
 	pthread_mutex_lock(&q->lock);
 	const struct err warning = q->warning;
 	pthread_mutex_unlock(&q->lock);
-	callbacks->report(
-		callbacks->ctx, warning.text[0] ? &warning : NULL,
-		"check heartbeat_query and the user's privileges; capture "
-		"continues");
+	callbacks->report(callbacks->ctx, warning.text[0] ? &warning : NULL,
+			  "check heartbeat_query and the user's privileges; "
+			  "capture continues");
 }
 
 static void *run_queries(void *ctx)
@@ -88,10 +87,10 @@ static void *run_queries(void *ctx)
 		set_warning(q, rc ? &e : NULL);
 		if (rc && wait_now_ms() >= warn_at_ms) {
 			warn_at_ms = wait_now_ms() + WARN_MS;
-			log_event(LOG_WARN, "heartbeat_query_failed",
-				  "connection=%s error=%s next=\"check "
-				  "heartbeat_query and the user's privileges\"",
-				  q->connection, LOG_Q(e.text));
+			log_event(
+				LOG_WARN, "heartbeat_query_failed",
+				"connection=%s error=%s next=\"check heartbeat_query and the user's privileges\"",
+				q->connection, LOG_Q(e.text));
 		}
 		(void)wait_for_socket(&nothing, &q->bell,
 				      rc && q->interval_ms < RETRY_MS

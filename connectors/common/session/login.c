@@ -26,13 +26,13 @@ static int read_certificate_options(struct sql_login *l,
 	if (rc)
 		return rc;
 	if (l->key[0] && !l->cert[0])
-		return err_set(e, ERR_INVALID,
-			       "option key requires a client certificate; set "
-			       "`cert`");
+		return err_set(
+			e, ERR_INVALID,
+			"option key requires a client certificate; set `cert`");
 	if (l->cert[0] && strcmp(option_find(s, "tls"), "disable") == 0)
-		return err_set(e, ERR_INVALID,
-			       "option cert requires TLS; remove it, or remove "
-			       "tls: disable");
+		return err_set(
+			e, ERR_INVALID,
+			"option cert requires TLS; remove it, or remove tls: disable");
 	return 0;
 }
 
@@ -65,10 +65,11 @@ static int check_pem_file(const char *path, bool is_key, struct err *e)
 	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
 	if (fd < 0)
-		return err_set(e, ERR_TLS,
-			       "could not read %s: %s; set option %s to a file "
-			       "that every node can read",
-			       path, strerror(errno), option);
+		return err_set(
+			e, ERR_TLS,
+			"could not read %s: %s; "
+			"set option %s to a file that every node can read",
+			path, strerror(errno), option);
 	char *text = mem_zero(PEM_BYTES_MAX + 1, 1);
 	const bool is_usable =
 		read(fd, text, PEM_BYTES_MAX) > 0 &&
@@ -81,8 +82,8 @@ static int check_pem_file(const char *path, bool is_key, struct err *e)
 	if (is_usable)
 		return 0;
 	return err_set(e, ERR_TLS,
-		       "%s contains no %s in PEM format; set option %s to a "
-		       "file that does",
+		       "%s contains no %s in PEM format; "
+		       "set option %s to a file that does",
 		       path, is_key ? "unencrypted private key" : "certificate",
 		       option);
 }

@@ -6,8 +6,8 @@
 #include "base/check.h"
 
 static const char *const places[MANAGED__N] = {
-	[MANAGED_AMAZON] = "the parameter group of the RDS instance, or of the "
-			   "Aurora cluster",
+	[MANAGED_AMAZON] =
+		"the parameter group of the RDS instance, or of the Aurora cluster",
 	[MANAGED_GOOGLE] = "the database flags of the Cloud SQL instance",
 	[MANAGED_AZURE] = "the server parameters of the Azure server",
 };
@@ -18,15 +18,13 @@ static const struct {
 	const char *name, *words;
 } others[] = {
 	{MANAGED_AMAZON, "wal_level",
-	 "set rds.logical_replication to 1 in the parameter group of the RDS "
-	 "instance, or of the Aurora cluster"},
+	 "set rds.logical_replication to 1 in the parameter group of the RDS instance, "
+	 "or of the Aurora cluster"},
 	{MANAGED_GOOGLE, "wal_level",
-	 "set cloudsql.logical_decoding to on in the database flags of the "
-	 "Cloud SQL instance"},
+	 "set cloudsql.logical_decoding to on in the database flags of the Cloud SQL instance"},
 	{MANAGED_AMAZON, "log_bin",
-	 "set the backup retention period of the RDS instance to at least one "
-	 "day; on Aurora, set binlog_format to ROW in the cluster's parameter "
-	 "group"},
+	 "set the backup retention period of the RDS instance to at least one day; "
+	 "on Aurora, set binlog_format to ROW in the cluster's parameter group"},
 	{MANAGED_GOOGLE, "log_bin",
 	 "enable point-in-time recovery of the Cloud SQL instance"},
 };

@@ -146,11 +146,11 @@ int reach_judge(const struct connector_node *node,
 		if (is_named(node->allowed[i], name, place->port, &a))
 			return 0;
 	if (!what)
-		return err_set(e, ERR_PERMISSION,
-			       "http:// is not encrypted; use https://, or add "
-			       "outbound: { allow: [\"%s:%u\"] } to the node "
-			       "file of every node",
-			       place->host, place->port);
+		return err_set(
+			e, ERR_PERMISSION,
+			"http:// is not encrypted; "
+			"use https://, or add outbound: { allow: [\"%s:%u\"] } to the node file of every node",
+			place->host, place->port);
 	return err_set(e, ERR_PERMISSION,
 		       "%s is %s; to allow requests to it, add outbound: { "
 		       "allow: [\"%s:%u\"] } to the node file of every node",

@@ -18,10 +18,10 @@ int wait_bell_open(struct wait_bell *b, struct err *e)
 {
 	b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (b->fd < 0)
-		return err_set(e, ERR_SYSTEM,
-			       "eventfd: %s; check the limit on open files "
-			       "(LimitNOFILE)",
-			       strerror(errno));
+		return err_set(
+			e, ERR_SYSTEM,
+			"eventfd: %s; check the limit on open files (LimitNOFILE)",
+			strerror(errno));
 	return 0;
 }
 
@@ -50,11 +50,11 @@ int wait_for_socket(struct pollfd *socket, const struct wait_bell *b,
 		int64_t left_ms = end_ms - wait_now_ms();
 		int n = poll(fds, 2, left_ms > 0 ? (int)left_ms : 0);
 		if (n < 0 && errno != EINTR)
-			return err_set(e, ERR_SYSTEM,
-				       "could not wait for the connection "
-				       "(poll): %s; check the memory and "
-				       "open-file limit of the task's node",
-				       strerror(errno));
+			return err_set(
+				e, ERR_SYSTEM,
+				"could not wait for the connection (poll): %s; "
+				"check the memory and open-file limit of the task's node",
+				strerror(errno));
 		if (n > 0 && fds[1].revents) {
 			eventfd_t rung;
 			(void)eventfd_read(fds[1].fd, &rung);

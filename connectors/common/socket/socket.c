@@ -68,10 +68,10 @@ static int connect_to(struct socket *s, const struct addrinfo *a, struct err *e)
 		CHECK(!getsockopt(s->fd, SOL_SOCKET, SO_ERROR, &error, &len));
 	}
 	if (error)
-		return err_set(e, ERR_NETWORK,
-			       "%s: %s; check that the server is running and "
-			       "that host and port are correct",
-			       s->name, strerror(error));
+		return err_set(
+			e, ERR_NETWORK,
+			"%s: %s; check that the server is running and that host and port are correct",
+			s->name, strerror(error));
 	(void)setsockopt(s->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, len);
 	(void)setsockopt(s->fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, len);
 	return 0;
@@ -139,19 +139,19 @@ static int load_files(SSL_CTX *ctx, const struct option_source *options,
 	if (rc || (rc = option_path(cert, sizeof cert, options, "cert", e)))
 		return rc;
 	if (!load_authorities(ctx, ca))
-		return err_set(e, ERR_TLS,
-			       "option ca: could not read PEM certificates "
-			       "from %.200s; check that the file exists on "
-			       "every node and is readable",
-			       ca);
+		return err_set(
+			e, ERR_TLS,
+			"option ca: could not read PEM certificates from %.200s; "
+			"check that the file exists on every node and is readable",
+			ca);
 	if (cert[0] &&
 	    (!SSL_CTX_use_certificate_chain_file(ctx, cert) ||
 	     !SSL_CTX_use_PrivateKey_file(ctx, cert, SSL_FILETYPE_PEM)))
-		return err_set(e, ERR_TLS,
-			       "option cert: could not read a PEM certificate "
-			       "and private key from %.200s; check that the "
-			       "file exists on every node and is readable",
-			       cert);
+		return err_set(
+			e, ERR_TLS,
+			"option cert: could not read a PEM certificate and private key from %.200s; "
+			"check that the file exists on every node and is readable",
+			cert);
 	return 0;
 }
 
@@ -162,12 +162,12 @@ static int shake_hands(struct socket *s, struct err *e)
 		const long verdict = SSL_get_verify_result(s->tls);
 
 		if (!events && verdict && SSL_get_verify_mode(s->tls))
-			return err_set(e, ERR_TLS,
-				       "could not verify the certificate of "
-				       "%s: %s; set `ca` to its CA, and use a "
-				       "host name that is in the certificate",
-				       s->name,
-				       X509_verify_cert_error_string(verdict));
+			return err_set(
+				e, ERR_TLS,
+				"could not verify the certificate of %s: %s; "
+				"set `ca` to its CA, and use a host name that is in the certificate",
+				s->name,
+				X509_verify_cert_error_string(verdict));
 		if (!events)
 			return err_set(e, ERR_TLS,
 				       "TLS handshake with %s failed: %s; "
@@ -205,8 +205,8 @@ int socket_start_tls(struct socket *s, const struct option_source *options,
 	     !SSL_ctrl(s->tls, SSL_CTRL_SET_TLSEXT_HOSTNAME,
 		       TLSEXT_NAMETYPE_host_name, s->host)))
 		return err_set(e, ERR_INVALID,
-			       "option host is not a valid host name; correct "
-			       "it in the connection");
+			       "option host is not a valid host name; "
+			       "correct it in the connection");
 	ERR_clear_error();
 	return shake_hands(s, e);
 }

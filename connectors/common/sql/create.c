@@ -92,11 +92,11 @@ static int convert_column(const struct connector *into, enum native_kind from,
 	if (into->kind == NATIVE_MARIADB && from != NATIVE_MARIADB)
 		keep_blanks(native, sizeof native);
 	if (!is_safe_type(native))
-		return err_set(e, ERR_INVALID,
-			       "column %.64s: type %.100s cannot be created in "
-			       "the target; create the table yourself with a "
-			       "suitable type",
-			       c->name, native);
+		return err_set(
+			e, ERR_INVALID,
+			"column %.64s: type %.100s cannot be created in the target; "
+			"create the table yourself with a suitable type",
+			c->name, native);
 	c->native = arena_strdup(arena, native);
 	c->preset = preset_is(c) && preset_literal(c, preset, sizeof preset)
 			    ? arena_strdup(arena, preset)
@@ -156,8 +156,7 @@ static void put_type(struct sql *s, const struct connector *into,
 	sql_put(s, native, (size_t)(at - native));
 	if (strstr(name, "_bin")) {
 		sql_add(s,
-			" /*M! collate utf8mb4_nopad_bin */ /*!80017 collate "
-			"utf8mb4_0900_bin */");
+			" /*M! collate utf8mb4_nopad_bin */ /*!80017 collate utf8mb4_0900_bin */");
 		return;
 	}
 	const char *level = strstr(name, "_cs")    ? "as_cs"
@@ -165,8 +164,7 @@ static void put_type(struct sql *s, const struct connector *into,
 						   : "ai_ci";
 	if (is_mysql)
 		sql_add(s,
-			" /*M!101001 collate utf8mb4_uca1400_nopad_%s */ "
-			"/*!80000 collate %s */",
+			" /*M!101001 collate utf8mb4_uca1400_nopad_%s */ /*!80000 collate %s */",
 			level, name);
 	else
 		sql_add(s, " /*M!101001 collate %s */", name);

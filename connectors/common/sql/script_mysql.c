@@ -8,12 +8,10 @@
 #include "connectors/common/sql/script_inner.h"
 
 static const char about[] =
-	"-- synod_run waits only a second for a metadata lock, because the "
-	"application\n"
-	"-- queues up behind it, and retries for about ten minutes. A change "
-	"that\n"
-	"-- cannot run online is made only to a table of at most 50,000 "
-	"rows.\n" ONLINE_MYSQL
+	"-- synod_run waits only a second for a metadata lock, because the application\n"
+	"-- queues up behind it, and retries for about ten minutes. "
+	"A change that\n"
+	"-- cannot run online is made only to a table of at most 50,000 rows.\n" ONLINE_MYSQL
 	" /*!80003 , information_schema_stats_expiry = 0 */;\n";
 
 /* A second run must not set AUTO_INCREMENT back, to just after a row of another
@@ -25,48 +23,40 @@ static const char body[] =
 	"SQL SECURITY INVOKER attempts: BEGIN\n"
 	"  DECLARE attempt INT DEFAULT 0;\n"
 	"  DECLARE why TEXT CHARSET utf8mb4;\n"
-	"  IF step LIKE 'ALTER TABLE % AUTO_INCREMENT = %' AND EXISTS (SELECT "
-	"1\n"
+	"  IF step LIKE 'ALTER TABLE % AUTO_INCREMENT = %' AND EXISTS (SELECT 1\n"
 	"      FROM information_schema.tables WHERE table_schema = DATABASE()\n"
-	"      AND BINARY tbl = CONCAT('`', DATABASE(), '`.`', "
-	"REPLACE(table_name, '`', '``'), '`')\n"
-	"      AND auto_increment >= "
-	"CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(step, ' = ', -2), ',', 1) AS "
-	"UNSIGNED)) THEN\n"
+	"      AND BINARY tbl = CONCAT('`', DATABASE(), '`.`', REPLACE(table_name, '`', '``'), '`')\n"
+	"      AND auto_increment >= CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(step, ' = ', -2), ',', "
+	"1) AS UNSIGNED)) THEN\n"
 	"    LEAVE attempts;\n"
 	"  END IF;\n"
 	"  LOOP BEGIN\n"
 	"    DECLARE EXIT HANDLER FOR 1205, 1213 BEGIN\n"
 	"      SET attempt = attempt + 1;\n"
 	"      IF attempt = 200 THEN\n"
-	"        SET why = LEFT(CONCAT('No lock: end the open transaction, run "
-	"this again. ', step), 128);\n"
+	"        SET why = LEFT(CONCAT('No lock: end the open transaction, run this again. ', step), 128);\n"
 	"        RESIGNAL SET MESSAGE_TEXT = why;\n"
 	"      END IF;\n"
 	"      DO SLEEP(2);\n"
 	"    END;\n"
 	"    DECLARE EXIT HANDLER FOR 1061, 1068, 1091, 1826 SET step = NULL;\n"
 	"    DECLARE EXIT HANDLER FOR 1005, 1823 BEGIN\n"
-	"      IF NOT EXISTS (SELECT 1 FROM "
-	"information_schema.referential_constraints\n"
-	"          WHERE constraint_schema = DATABASE() AND step NOT LIKE "
-	"'%DROP FOREIGN%'\n"
-	"          AND LOCATE(BINARY CONCAT(' CONSTRAINT ', constraint_name, ' "
-	"'), BINARY step)) THEN\n"
+	"      IF NOT EXISTS (SELECT 1 FROM information_schema.referential_constraints\n"
+	"          WHERE constraint_schema = DATABASE() AND step NOT LIKE '%DROP FOREIGN%'\n"
+	"          AND LOCATE(BINARY CONCAT(' CONSTRAINT ', constraint_name, ' '), "
+	"BINARY step)) THEN\n"
 	"        RESIGNAL;\n"
 	"      END IF;\n"
 	"      SET step = NULL;\n"
 	"    END;\n"
 	"    DECLARE EXIT HANDLER FOR 1845, 1846 BEGIN\n"
-	"      SET @synod_sql = CONCAT('SELECT COUNT(*) INTO @synod_rows FROM "
-	"(SELECT 1 FROM ',\n"
+	"      SET @synod_sql = CONCAT('SELECT COUNT(*) INTO @synod_rows FROM (SELECT 1 FROM ',\n"
 	"        tbl, ' LIMIT 50001) t');\n"
 	"      PREPARE synod_count FROM @synod_sql;\n"
 	"      EXECUTE synod_count;\n"
 	"      IF @synod_rows > 50000 OR NOT LOCATE('" ONLINE_MYSQL_UNLOCKED
 	"', step) THEN\n"
-	"        SET why = LEFT(CONCAT('This blocks writes; run it in a "
-	"maintenance window: ',\n"
+	"        SET why = LEFT(CONCAT('This blocks writes; run it in a maintenance window: ',\n"
 	"          REPLACE(step, '" ONLINE_MYSQL_UNLOCKED "', '')), 128);\n"
 	"        RESIGNAL SET MESSAGE_TEXT = why;\n"
 	"      END IF;\n"
@@ -158,12 +148,10 @@ static void need_check(struct sql_script *s, struct ddl *d)
 	struct sql text = {0};
 	struct ddl next;
 
-	sql_add(&text, "-- Stops before any change unless you may replace this "
-		       "definer's triggers.\n"
-		       "-- Error 1419: set log_bin_trust_function_creators to "
-		       "ON on the server.\n"
-		       "-- Error 1227: replace the triggers as the definer, "
-		       "then print this again.\n");
+	sql_add(&text,
+		"-- Stops before any change unless you may replace this definer's triggers.\n"
+		"-- Error 1419: set log_bin_trust_function_creators to ON on the server.\n"
+		"-- Error 1227: replace the triggers as the definer, then print this again.\n");
 	put_plain(d, &text);
 	while (ddl_read(d->next, &next) && ddl_has(&next, ONLINE_MYSQL_CHECK)) {
 		*d = next;

@@ -116,11 +116,11 @@ void sql_script_join_owners(struct sql_script *s)
 		return;
 	sql_script_need(s, SCRIPT_POSTGRES_STOP);
 	sql_add(&s->head,
-		"\n-- Makes you a member of the roles that own these objects "
-		"until the script ends,\n"
+		"\n"
+		"-- Makes you a member of the roles that own these objects until the script ends,\n"
 		"-- unless you already have their privileges.\n"
-		"DO $synod$ DECLARE r record; undo text := ''; names text[] := "
-		"string_to_array($names$%s%s",
+		"DO $synod$ DECLARE r record; undo text := ''; "
+		"names text[] := string_to_array($names$%s%s",
 		s->objects.text, join_owners);
 	sql_add(&s->tail,
 		"\n-- Revokes the temporary memberships.\n"

@@ -7,20 +7,20 @@ int after_check_tables(const struct connector_table *tables, size_t n,
 
 	for (size_t i = 0; i < n; i++) {
 		if (tables[i].is_two_way)
-			return err_set(e, ERR_INVALID,
-				       "table %s is bidirectional, so it "
-				       "cannot start from another connector's "
-				       "position; add it after the cutover",
-				       tables[i].side->table);
+			return err_set(
+				e, ERR_INVALID,
+				"table %s is bidirectional, so it cannot start from another connector's position; "
+				"add it after the cutover",
+				tables[i].side->table);
 		is_loaded |= tables[i].wants_load;
 	}
 	if (!is_loaded)
 		return 0;
 	connector_find(
 		findings, false, NULL, NULL,
-		"capture continues from another connector's position, but the "
-		"initial load will send all rows again; if the consumers "
-		"already have them, set initial: { load: none }");
+		"capture continues from another connector's position, "
+		"but the initial load will send all rows again; "
+		"if the consumers already have them, set initial: { load: none }");
 	connector_find_label(findings, FINDING_FIRST);
 	return 0;
 }

@@ -17,8 +17,7 @@ int dropped_report(const struct connector_table *t,
 		connector_table_gone(t, e);
 	} else {
 		err_set(e, ERR_SCHEMA,
-			"table %s no longer exists, and was not captured to "
-			"its end",
+			"table %s no longer exists, and was not captured to its end",
 			t->side->table);
 		err_about_ahead(e, ERR_SCHEMA);
 	}

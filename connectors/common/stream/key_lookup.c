@@ -11,9 +11,9 @@
 
 int key_lookup_busy(struct err *e)
 {
-	return err_set(e, ERR_BUSY,
-		       "an earlier request to re-read rows for a comparison "
-		       "or repair is still running" ADVICE_WAIT);
+	return err_set(
+		e, ERR_BUSY,
+		"an earlier request to re-read rows for a comparison or repair is still running" ADVICE_WAIT);
 }
 
 int key_lookup_check(const struct position_tables *p,
@@ -24,18 +24,18 @@ int key_lookup_check(const struct position_tables *p,
 	const struct position_table *at = position_find(p, probe->table_id);
 
 	if (at && at->state == POSITION_LOADING)
-		return err_set(e, ERR_BUSY,
-			       "the table's initial load is still "
-			       "running" ADVICE_WAIT);
+		return err_set(
+			e, ERR_BUSY,
+			"the table's initial load is still running" ADVICE_WAIT);
 	if (at && at->is_missed && probe->are_lost)
 		return err_set(
 			e, ERR_BUSY,
 			"the table is about to be resynchronized" ADVICE_WAIT);
 	if (!at || align_place(setup, at->id) == setup->n_tables ||
 	    (probe->is_last && !position_in_resync(at)))
-		return err_set(e, ERR_INVALID,
-			       "the table is not being resynchronized, so its "
-			       "rows cannot be re-read" ADVICE_RECURS);
+		return err_set(
+			e, ERR_INVALID,
+			"the table is not being resynchronized, so its rows cannot be re-read" ADVICE_RECURS);
 	*is_rewound = probe->are_lost || at->resync == POSITION_RESTORING;
 	return 0;
 }

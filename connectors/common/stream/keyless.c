@@ -139,9 +139,10 @@ int keyless_load_add(struct keyless_load *l, struct change_writer *w,
 		return 0;
 	return err_set_about(
 		e, ERR_LIMIT, l->table->side->table, NULL,
-		"table %s has no key, and more than %zu MiB of its rows were "
-		"updated or deleted during the initial load, so the load "
-		"restarts; add a primary key, or wait for a quieter time",
+		"table %s has no key, "
+		"and more than %zu MiB of its rows were updated or deleted during the initial load, "
+		"so the load restarts; "
+		"add a primary key, or wait for a quieter time",
 		l->table->side->table, DEFERRED_BYTES_MAX >> 20);
 }
 
@@ -273,14 +274,14 @@ int keyless_load_probe(struct position_tables *p,
 	struct position_table *at = position_find(p, probe->table_id);
 
 	if (!at || at->state == POSITION_FOLLOWED)
-		return err_set(e, ERR_INVALID,
-			       "the table has no key and no initial load, so "
-			       "its rows cannot be re-read; add a primary key, "
-			       "or remove `load: none` from the sync");
+		return err_set(
+			e, ERR_INVALID,
+			"the table has no key and no initial load, so its rows cannot be re-read; "
+			"add a primary key, or remove `load: none` from the sync");
 	if (at->state == POSITION_LOADING)
-		return err_set(e, ERR_BUSY,
-			       "the table's initial load is still "
-			       "running" ADVICE_WAIT);
+		return err_set(
+			e, ERR_BUSY,
+			"the table's initial load is still running" ADVICE_WAIT);
 	if (probe->n == 0 && probe->is_last && !at->is_missed)
 		at->resync = POSITION_IN_SYNC;
 	if (probe->n == 0)

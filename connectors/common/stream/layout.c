@@ -295,10 +295,10 @@ static int check_type(const struct layout *l, size_t field,
 	const char *path = t->side->table, *name = c->column.name;
 
 	if (!l->dialect->carries(&c->column, t->table->fields[field]))
-		return err_set_about(e, ERR_SCHEMA, path, name,
-				     "table %s: the type of column %s has "
-				     "changed since the definition was applied",
-				     path, name);
+		return err_set_about(
+			e, ERR_SCHEMA, path, name,
+			"table %s: the type of column %s has changed since the definition was applied",
+			path, name);
 	if (c->is_widened && t->stops_at_news && !t->is_width_free)
 		return err_set_about(e, ERR_SCHEMA, path, name,
 				     "table %s: column %s was widened", path,

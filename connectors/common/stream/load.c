@@ -93,18 +93,18 @@ void load_place(struct change_writer *w, const struct origin_place *place,
 int load_refuse_keyless(const struct connector_table *t, uint64_t n_rows,
 			struct err *e)
 {
-	return err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
-			     "table %s: %" PRIu64
-			     " consecutive rows have no readable key; correct "
-			     "those keys in the source, then resume the table",
-			     t->side->table, n_rows);
+	return err_set_about(
+		e, ERR_SCHEMA, t->side->table, NULL,
+		"table %s: %" PRIu64 " consecutive rows have no readable key; "
+		"correct those keys in the source, then resume the table",
+		t->side->table, n_rows);
 }
 
 int load_refuse_key(const struct connector_table *t, struct err *e)
 {
 	return err_set(e, ERR_DATA,
-		       "table %s: could not read a key; check for key values "
-		       "that are invalid for their type",
+		       "table %s: could not read a key; "
+		       "check for key values that are invalid for their type",
 		       t->side->table);
 }
 

@@ -8,11 +8,11 @@
 
 int rows_refuse_partial(const struct rows_table *t, struct err *e)
 {
-	return err_set_about(e, ERR_SCHEMA, t->name, NULL,
-			     "table %s has no key, and a change omits some "
-			     "columns; set REPLICA IDENTITY FULL (PostgreSQL) "
-			     "or binlog_row_image = FULL (MySQL)",
-			     t->name);
+	return err_set_about(
+		e, ERR_SCHEMA, t->name, NULL,
+		"table %s has no key, and a change omits some columns; "
+		"set REPLICA IDENTITY FULL (PostgreSQL) or binlog_row_image = FULL (MySQL)",
+		t->name);
 }
 
 int rows_find_key(const struct rows_table *t, struct rows_image *image,
@@ -27,9 +27,8 @@ int rows_find_key(const struct rows_table *t, struct rows_image *image,
 		    image->values[i].state < VALUE_NULL)
 			return err_set_about(
 				e, ERR_SCHEMA, t->name, columns[i],
-				"table %s: key column %s %s; the key must be "
-				"NOT NULL and logged in full (REPLICA "
-				"IDENTITY, binlog_row_image)",
+				"table %s: key column %s %s; "
+				"the key must be NOT NULL and logged in full (REPLICA IDENTITY, binlog_row_image)",
 				t->name, columns[i], lacks);
 	for (size_t i = 0; keyless_is(table) && i < table->n_fields; i++)
 		if (image->values[i].state == VALUE_UNCHANGED)

@@ -74,9 +74,9 @@ static int restore_layout(struct tracker *t, struct tracked_table *table,
 		return 0;
 	if (!layout_read(&table->layout, position_layout(at),
 			 &table->layout_arena))
-		return err_set(e, ERR_CORRUPT,
-			       "the stored replication position is "
-			       "corrupt" ADVICE_BUG);
+		return err_set(
+			e, ERR_CORRUPT,
+			"the stored replication position is corrupt" ADVICE_BUG);
 	table->is_restored = true;
 	review_table(t, table);
 	return 0;

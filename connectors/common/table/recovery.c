@@ -42,8 +42,7 @@ static const char *why_not_indexed(const struct recovery_case *c,
 	if (keyless_is(c->table))
 		return "the table has no key";
 	if (addressing == ADDRESSING_ROW)
-		return "its messages are keyed or routed by columns outside "
-		       "the table's key";
+		return "its messages are keyed or routed by columns outside the table's key";
 	return c->sync->has_no_key_index ? "the sync has `key_index: false`"
 					 : NULL;
 }
@@ -58,9 +57,9 @@ struct recovery recovery_of(const struct recovery_case *c)
 	const enum connector_addressing addressing = find_addressing(c);
 
 	if (addressing == ADDRESSING_OUTBOX)
-		return (struct recovery){RECOVERY_NONE,
-					 "an outbox table does not keep its "
-					 "messages"};
+		return (struct recovery){
+			RECOVERY_NONE,
+			"an outbox table does not keep its messages"};
 	if (c->table->keeps_deleted)
 		return (struct recovery){.kind = RECOVERY_FULL};
 	const char *why = why_not_indexed(c, addressing);

@@ -493,9 +493,8 @@ int reshape_follow(Synod__Definition__Table *t, Synod__Definition__Side *side,
 		if (!c && reshape_is_needed(t, side, i))
 			return err_set_about(
 				e, ERR_SCHEMA, side->table, name,
-				"column %.64s of %.100s was dropped, but the "
-				"%s uses it; restore it, or update the "
-				"definition",
+				"column %.64s of %.100s was dropped, but the %s uses it; "
+				"restore it, or update the definition",
 				name, side->table,
 				t->fields[i]->is_key ? "key" : "row filter");
 		if (!c)

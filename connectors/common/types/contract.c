@@ -121,11 +121,11 @@ int contract_meant(const struct connector_column *c,
 	}
 	if (strcmp(c->native, "sqlite:numeric") != 0)
 		return 0;
-	return err_set(e, ERR_INVALID,
-		       "column %.64s: a SQLite column of type %.64s can hold "
-		       "both numbers and text; create the target table "
-		       "yourself with the type that matches its values",
-		       c->name, c->declared ? c->declared : "NUMERIC");
+	return err_set(
+		e, ERR_INVALID,
+		"column %.64s: a SQLite column of type %.64s can hold both numbers and text; "
+		"create the target table yourself with the type that matches its values",
+		c->name, c->declared ? c->declared : "NUMERIC");
 }
 
 /* -- one column ------------------------------------------------------------ */
@@ -139,20 +139,18 @@ static const char *refuse_sqlite(const struct native *column,
 	switch (type) {
 	case VALUE_F32:
 	case VALUE_F64:
-		return "only a REAL column stores floating-point numbers "
-		       "unchanged";
+		return "only a REAL column stores floating-point numbers unchanged";
 	case VALUE_BOOL:
 	case VALUE_INT64:
-		return "only a column with INTEGER affinity stores integers "
-		       "unchanged";
+		return "only a column with INTEGER affinity stores integers unchanged";
 	case VALUE_BYTES:
 		return "binary data needs a BLOB column";
 	case VALUE_DECIMAL:
 		return "SQLite converts decimals to binary floating point";
 	default:
-		return is_number ? "SQLite converts text that looks like a "
-				   "number to a number"
-				 : "no column of this type can store it";
+		return is_number
+			       ? "SQLite converts text that looks like a number to a number"
+			       : "no column of this type can store it";
 	}
 }
 
@@ -168,8 +166,7 @@ static const char *refuse_native(const struct native *column,
 	if (is_same)
 		return NULL;
 	if (is_sqlite)
-		return "a dynamically typed column can be replicated only to a "
-		       "column with the same affinity";
+		return "a dynamically typed column can be replicated only to a column with the same affinity";
 	if (column->kind == NATIVE_SQLITE
 		    ? native_is(column, "text|none")
 		    : native_is(column, "text|character varying|char|varchar|"
@@ -252,9 +249,9 @@ static void judge_native(const struct native natives[2],
 		set_answer(out, CONTRACT_CONDITION,
 			   "it accepts only text that is valid for its type");
 	else
-		set_answer(out, CONTRACT_LOSSY,
-			   "it may round, truncate or reorder text when it "
-			   "parses it as its type");
+		set_answer(
+			out, CONTRACT_LOSSY,
+			"it may round, truncate or reorder text when it parses it as its type");
 }
 
 /* PostgreSQL writes over the row that it takes for the same. MariaDB is asked
@@ -270,9 +267,9 @@ static void judge_key(const struct contract_pair *p,
 			   sizeof into);
 	if (p->into.kind == NATIVE_POSTGRES && into[0] &&
 	    strcmp(from, into) != 0)
-		set_answer(out, CONTRACT_REFUSED,
-			   "keys that differ only in case are equal there, so "
-			   "one of two such rows would be lost");
+		set_answer(
+			out, CONTRACT_REFUSED,
+			"keys that differ only in case are equal there, so one of two such rows would be lost");
 }
 
 void contract_judge(const struct contract_pair *p, struct contract_answer *out)

@@ -24,42 +24,37 @@ static const char *const meanings[VALUE__N] = {
 };
 
 static const char head[] =
-	"# Type mapping\n"
-	"\n"
-	"Synod gives each replicated column one logical type. This page lists "
-	"the column types that can\n"
-	"hold it in each database. MySQL uses the `mariadb` rows, with\n"
-	"[a few differences](../connectors/mysql.md#types). `synodctl "
-	"connection types` prints the same data.\n"
-	"\n"
+	"# Type mapping\n\n"
+	"Synod gives each replicated column one logical type. "
+	"This page lists the column types that can\n"
+	"hold it in each database. "
+	"MySQL uses the `mariadb` rows, with\n"
+	"[a few differences](../connectors/mysql.md#types). "
+	"`synodctl connection types` prints the same data.\n\n"
 	"- **lossless**: every value is replicated unchanged.\n"
-	"- **condition**: values that meet the condition are replicated "
-	"unchanged. Any other value becomes\n"
-	"  a dead letter that names the column. Synod never alters a value to "
-	"make it fit.\n"
-	"- **refused**, or not listed: `synodctl config plan` rejects the "
-	"column.\n"
-	"\n"
-	"The plan also rejects a column that would round, pad or truncate "
-	"values, such as `timestamp(0)`\n"
-	"for a `timestamp(6)` source, unless you set `lossy: allow` on the "
-	"field, table or sync.\n"
-	"\n"
-	"Columns with identical declarations replicate every value. That "
-	"includes values outside the\n"
-	"declared type: a MariaDB zero date, text in a SQLite date column, or "
-	"2 in a `tinyint(1)`. The same\n"
-	"kind of database accepts such a value, and any integer column accepts "
-	"an integer. Elsewhere it\n"
-	"becomes a dead letter, unless an [expression](expressions.md), which "
-	"receives it as text,\n"
-	"converts it.\n"
-	"\n"
-	"Numbers are compared by value (1.5 equals 1.50), JSON by meaning, and "
-	"all other types bit by bit.\n"
-	"\n"
-	"<!-- Generated from connectors/common/types/contract_table.c. Do not "
-	"edit. -->\n";
+	"- **condition**: values that meet the condition are replicated unchanged. "
+	"Any other value becomes\n"
+	"  a dead letter that names the column. "
+	"Synod never alters a value to make it fit.\n"
+	"- **refused**, or not listed: `synodctl config plan` rejects the column.\n\n"
+	"The plan also rejects a column that would round, pad or truncate values, "
+	"such as `timestamp(0)`\n"
+	"for a `timestamp(6)` source, "
+	"unless you set `lossy: allow` on the field, table or sync.\n\n"
+	"Columns with identical declarations replicate every value. "
+	"That includes values outside the\n"
+	"declared type: a MariaDB zero date, text in a SQLite date column, "
+	"or 2 in a `tinyint(1)`. "
+	"The same\n"
+	"kind of database accepts such a value, and any integer column accepts an integer. "
+	"Elsewhere it\n"
+	"becomes a dead letter, unless an [expression](expressions.md), "
+	"which receives it as text,\n"
+	"converts it.\n\n"
+	"Numbers are compared by value (1.5 equals 1.50), JSON by meaning, "
+	"and all other types bit by bit.\n\n"
+	"<!-- Generated from connectors/common/types/contract_table.c. "
+	"Do not edit. -->\n";
 
 static void print_homes(FILE *out)
 {
@@ -104,11 +99,11 @@ void contract_print(FILE *out)
 		fprintf(out, "\n## %s\n\n",
 			native_kind_name((enum native_kind)k));
 		if (k == NATIVE_SQLITE)
-			fputs("Column types are given by affinity. `none` is a "
-			      "BLOB or untyped column.\n\n",
+			fputs("Column types are given by affinity. "
+			      "`none` is a BLOB or untyped column.\n\n",
 			      out);
-		fputs("| Logical type | Column types | As a source | As a "
-		      "target | Condition |\n|---|---|---|---|---|\n",
+		fputs("| Logical type | Column types | As a source | As a target | Condition |\n"
+		      "|---|---|---|---|---|\n",
 		      out);
 		for (size_t i = 0; i < n; i++)
 			if (rows[i].kind == (enum native_kind)k)

@@ -11,9 +11,9 @@
 #define NOTATION "as a source: text must parse as this type"
 #define AS_NUMBER "as a source: only 0 or 1"
 #define FIXED(type) "; " type ": the digits must fit"
-#define NO_LABEL                                                               \
-	"the label must exist in the column; the empty error value cannot be " \
-	"a key"
+#define NO_LABEL                               \
+	"the label must exist in the column; " \
+	"the empty error value cannot be a key"
 #define MY_TEXT "char|varchar|tinytext|text|mediumtext|longtext"
 #define MY_INT "tinyint|smallint|mediumint|int"
 #define LITE_INT "integer|numeric|none"
@@ -30,8 +30,8 @@ static const struct contract_row rows[] = {
 	{PG, VALUE_INT64, "smallint|integer", FULL, SOME,
 	 "must fit in 16 or 32 bits", NULL},
 	{MY, VALUE_INT64, "bigint", FULL, SOME,
-	 "bigint: any value; bigint unsigned: no negative values, and as a "
-	 "source at most 2^63 - 1",
+	 "bigint: any value; "
+	 "bigint unsigned: no negative values, and as a source at most 2^63 - 1",
 	 NULL},
 	{MY, VALUE_INT64, "tinyint|smallint|mediumint|int|year", FULL, SOME,
 	 "must be in the column's range; year: 0 or 1901 to 2155", NULL},
@@ -39,8 +39,8 @@ static const struct contract_row rows[] = {
 	 "as a source: only integers, not reals or text", NULL},
 
 	{PG, VALUE_UINT64, "numeric", SOME, SOME,
-	 "scale 0, and the digits must fit (numeric(20,0) holds any value); as "
-	 "a source: only integers from 0 to 2^64 - 1",
+	 "scale 0, and the digits must fit (numeric(20,0) holds any value); "
+	 "as a source: only integers from 0 to 2^64 - 1",
 	 NULL},
 	{MY, VALUE_UINT64, "bigint", SOME, SOME,
 	 "bigint unsigned: any value; bigint: at most 2^63 - 1", NULL},
@@ -50,12 +50,12 @@ static const struct contract_row rows[] = {
 	{LITE, VALUE_UINT64, LITE_TEXT, SOME, FULL, NOTATION, NOTATION},
 
 	{PG, VALUE_DECIMAL, "numeric", FULL, SOME,
-	 "numeric: any value; numeric(p,s): the digits must fit and are "
-	 "zero-padded to the scale, no infinity",
+	 "numeric: any value; "
+	 "numeric(p,s): the digits must fit and are zero-padded to the scale, no infinity",
 	 NULL},
 	{MY, VALUE_DECIMAL, "decimal", FULL, SOME,
-	 "the digits must fit and are zero-padded to the scale; no NaN or "
-	 "infinity; unsigned: no negative values",
+	 "the digits must fit and are zero-padded to the scale; "
+	 "no NaN or infinity; unsigned: no negative values",
 	 NULL},
 	{LITE, VALUE_DECIMAL, LITE_TEXT, SOME, FULL, NOTATION, NOTATION},
 	{LITE, VALUE_DECIMAL, "numeric|real", SOME, SOME,
@@ -81,14 +81,15 @@ static const struct contract_row rows[] = {
 	{PG, VALUE_TEXT, "text|character varying", FULL, SOME,
 	 "must fit the column's length; no NUL characters", NULL},
 	{PG, VALUE_TEXT, "character", FULL, SOME,
-	 "must fit the column's length; no trailing spaces (padding is not "
-	 "part of the value)",
+	 "must fit the column's length; "
+	 "no trailing spaces (padding is not part of the value)",
 	 NULL},
 	{PG, VALUE_TEXT, "enum", FULL, SOME,
 	 "the label must exist in the column", NULL},
 	{MY, VALUE_TEXT, MY_TEXT, FULL, SOME,
-	 "must fit the column's length and character set; char: no trailing "
-	 "spaces; keys must be distinct under the collation",
+	 "must fit the column's length and character set; "
+	 "char: no trailing spaces; "
+	 "keys must be distinct under the collation",
 	 NULL},
 	{MY, VALUE_TEXT, "enum", FULL, SOME, NO_LABEL, NULL},
 	{LITE, VALUE_TEXT, LITE_TEXT, SOME, FULL,
@@ -117,12 +118,13 @@ static const struct contract_row rows[] = {
 	{LITE, VALUE_TIME, LITE_DATE, SOME, FULL, NOTATION, NOTATION},
 
 	{PG, VALUE_DATETIME, "timestamp without time zone", FULL, SOME,
-	 "4713-11-24 BC or later, or infinity; must fit the column's "
-	 "precision; as a source: up to year 294246",
+	 "4713-11-24 BC or later, or infinity; "
+	 "must fit the column's precision; "
+	 "as a source: up to year 294246",
 	 NULL},
 	{MY, VALUE_DATETIME, "datetime", SOME, SOME,
-	 "0001-01-01 to 9999-12-31; no infinity; must fit the column's "
-	 "precision",
+	 "0001-01-01 to 9999-12-31; no infinity; "
+	 "must fit the column's precision",
 	 NULL},
 	{LITE, VALUE_DATETIME, LITE_DATE, SOME, FULL, NOTATION, NOTATION},
 
@@ -133,12 +135,12 @@ static const struct contract_row rows[] = {
 	{MY, VALUE_TIMESTAMP, "datetime", SOME, SOME,
 	 "stored as UTC; same limits as for the logical type datetime", NULL},
 	{MY, VALUE_TIMESTAMP, "timestamp", SOME, SOME,
-	 "1970-01-01 00:00:01 to 2038-01-19 03:14:07 UTC (MariaDB 11.5 and "
-	 "later: to 2106-02-07 06:28:15); must fit the column's precision",
+	 "1970-01-01 00:00:01 to 2038-01-19 03:14:07 UTC (MariaDB 11.5 and later: "
+	 "to 2106-02-07 06:28:15); "
+	 "must fit the column's precision",
 	 NULL},
 	{LITE, VALUE_TIMESTAMP, LITE_DATE, SOME, FULL,
-	 "as a source: text must parse as this type, and is UTC if it has no "
-	 "offset",
+	 "as a source: text must parse as this type, and is UTC if it has no offset",
 	 NULL},
 
 	{PG, VALUE_INTERVAL, "interval*", FULL, SOME,
@@ -157,8 +159,9 @@ static const struct contract_row rows[] = {
 
 	{PG, VALUE_JSON, "json", FULL, FULL, NULL, NULL},
 	{PG, VALUE_JSON, "jsonb", FULL, SOME,
-	 "the meaning is preserved, but not key order, whitespace, escapes or "
-	 "number notation; no duplicate keys or \\u0000",
+	 "the meaning is preserved, "
+	 "but not key order, whitespace, escapes or number notation; "
+	 "no duplicate keys or \\u0000",
 	 NULL},
 	{MY, VALUE_JSON, "json|longtext", FULL, SOME, "must pass JSON_VALID",
 	 NULL},
@@ -187,14 +190,14 @@ static const struct contract_row rows[] = {
 	{PG, VALUE_NATIVE, "*", FULL, SOME,
 	 "the same PostgreSQL type, or text that parses as it", NULL},
 	{MY, VALUE_NATIVE, MY_TEXT, SOME, SOME,
-	 "holds another system's types in text form; must fit the column's "
-	 "length and character set",
+	 "holds another system's types in text form; "
+	 "must fit the column's length and character set",
 	 NULL},
 	{MY, VALUE_NATIVE, "*", FULL, SOME,
 	 "the same MariaDB type, or text that parses as it", NULL},
 	{LITE, VALUE_NATIVE, LITE_TEXT, SOME, FULL,
-	 "holds another system's types in text form; an untyped or NUMERIC "
-	 "column pairs only with another such column",
+	 "holds another system's types in text form; "
+	 "an untyped or NUMERIC column pairs only with another such column",
 	 NULL},
 	{LITE, VALUE_NATIVE, "numeric", SOME, SOME,
 	 "a NUMERIC column pairs only with another such column", NULL},

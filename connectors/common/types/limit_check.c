@@ -40,8 +40,9 @@ static int check_float(const struct limit *l, double d, bool is_lossy,
 		       struct err *e)
 {
 	if (l->is_narrow && !is_lossy && !isnan(d) && (double)(float)d != d)
-		return refuse_value(e, "the number does not fit a 32-bit float "
-				       "exactly" ADVICE_FIT);
+		return refuse_value(
+			e,
+			"the number does not fit a 32-bit float exactly" ADVICE_FIT);
 	if (isnan(d) && !l->has_nan)
 		return refuse_value(
 			e, "the target does not support NaN" ADVICE_FIT);
@@ -56,10 +57,10 @@ static int check_float(const struct limit *l, double d, bool is_lossy,
 	bool is_f32 = l->is_narrow || l->type == VALUE_F32;
 	double kept = text_round(d, l->scale, is_f32);
 	if (fabs(kept) >= pow(10, l->whole))
-		return err_set(e, ERR_DATA,
-			       "%.60s allows only %d digits before the decimal "
-			       "point" ADVICE_FIT,
-			       l->native.text, l->whole);
+		return err_set(
+			e, ERR_DATA,
+			"%.60s allows only %d digits before the decimal point" ADVICE_FIT,
+			l->native.text, l->whole);
 	return is_lossy || kept == d ? 0 : refuse_scale(l, e);
 }
 
@@ -110,10 +111,10 @@ static int check_scale(const struct limit *l, struct bytes text,
 		return refuse_scale(l, e);
 	/* Filled up with zeros it is the same number, but another key. */
 	if (l->is_key && d->scale != most)
-		return err_set(e, ERR_DATA,
-			       "the key has %d decimal places, but %.60s would "
-			       "store it with %d" ADVICE_FIT,
-			       d->scale, l->native.text, most);
+		return err_set(
+			e, ERR_DATA,
+			"the key has %d decimal places, but %.60s would store it with %d" ADVICE_FIT,
+			d->scale, l->native.text, most);
 	return 0;
 }
 
@@ -123,26 +124,31 @@ static int check_decimal(const struct limit *l, struct bytes text,
 	uint8_t last = text.len ? text.data[text.len - 1] : '0';
 
 	if (last == 'N')
-		return l->has_nan ? 0
-				  : refuse_value(e, "the column cannot store "
-						    "NaN" ADVICE_FIT);
+		return l->has_nan
+			       ? 0
+			       : refuse_value(
+					 e,
+					 "the column cannot store NaN" ADVICE_FIT);
 	if (last == 'y')
 		return l->has_infinity
 			       ? 0
-			       : refuse_value(e, "the column cannot store "
-						 "infinity" ADVICE_FIT);
+			       : refuse_value(
+					 e,
+					 "the column cannot store infinity" ADVICE_FIT);
 	struct digits d = digits_of(text);
 	/* Whole numbers it has as such. */
 	if (l->digits && d.whole + scale_used(text, d.scale) > l->digits &&
 	    scale_used(text, d.scale))
-		return err_set(e, ERR_DATA,
-			       "the number has more than the %d digits that "
-			       "SQLite preserves; declare the column as TEXT",
-			       l->digits);
+		return err_set(
+			e, ERR_DATA,
+			"the number has more than the %d digits that SQLite preserves; "
+			"declare the column as TEXT",
+			l->digits);
 	if (l->digits && d.whole > INT64_DIGITS)
 		return refuse_value(
-			e, "the number is too large for SQLite to store "
-			   "exactly; declare the column as TEXT");
+			e,
+			"the number is too large for SQLite to store exactly; "
+			"declare the column as TEXT");
 	if (d.is_negative && !l->has_negative)
 		return refuse_value(
 			e,
@@ -150,10 +156,10 @@ static int check_decimal(const struct limit *l, struct bytes text,
 	if (!l->has_scale)
 		return 0;
 	if (d.whole > l->whole && d.whole)
-		return err_set(e, ERR_DATA,
-			       "the number has %d digits before the decimal "
-			       "point, but %.60s allows %d" ADVICE_FIT,
-			       d.whole, l->native.text, l->whole);
+		return err_set(
+			e, ERR_DATA,
+			"the number has %d digits before the decimal point, but %.60s allows %d" ADVICE_FIT,
+			d.whole, l->native.text, l->whole);
 	return is_lossy ? 0 : check_scale(l, text, &d, e);
 }
 
@@ -204,8 +210,7 @@ static int check_charset(const struct limit *l, struct bytes text,
 		if (!is_in_charset(l->charset, character_at(text, i)))
 			return err_set(
 				e, ERR_DATA,
-				"the text has a character outside the "
-				"column's character set (%s only)" ADVICE_FIT,
+				"the text has a character outside the column's character set (%s only)" ADVICE_FIT,
 				charsets[l->charset]);
 	}
 	return 0;
@@ -254,10 +259,10 @@ static int check_text(const struct limit *l, struct bytes text, bool is_lossy,
 		return check_label(l, text, e);
 
 	if (text.len && !l->has_nul && memchr(text.data, 0, text.len))
-		return refuse_value(e,
-				    "the text contains a NUL character, which "
-				    "the target cannot store; remove it in the "
-				    "source, or with an expression");
+		return refuse_value(
+			e,
+			"the text contains a NUL character, which the target cannot store; "
+			"remove it in the source, or with an expression");
 	int rc = check_charset(l, text, e);
 	if (rc == 0)
 		rc = check_length(l, n, l->is_in_bytes ? "bytes" : "characters",
@@ -314,10 +319,10 @@ static int check_digits(const struct limit *l, int64_t us, struct err *e)
 		unit *= 10;
 	if (us % unit == 0)
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "%.60s would round the value to %d fractional-second "
-		       "digits" ADVICE_FIT,
-		       l->native.text, l->second_digits);
+	return err_set(
+		e, ERR_DATA,
+		"%.60s would round the value to %d fractional-second digits" ADVICE_FIT,
+		l->native.text, l->second_digits);
 }
 
 static int check_moment(const struct limit *l, int64_t n, bool is_lossy,
@@ -329,8 +334,9 @@ static int check_moment(const struct limit *l, int64_t n, bool is_lossy,
 	if (is_infinite)
 		return l->has_infinity
 			       ? 0
-			       : refuse_value(e, "the target does not support "
-						 "infinite dates" ADVICE_FIT);
+			       : refuse_value(
+					 e,
+					 "the target does not support infinite dates" ADVICE_FIT);
 	if (l->has_range && (n < l->min || n > l->max))
 		return err_set(e, ERR_DATA,
 			       "the %s is out of range for %.60s" ADVICE_FIT,
@@ -372,8 +378,7 @@ int limit_check(const struct limit *l, const struct value *v, bool is_lossy,
 		return v->u64 <= l->max_u64
 			       ? 0
 			       : err_set(e, ERR_DATA,
-					 "the number is out of range for "
-					 "%.60s" ADVICE_FIT,
+					 "the number is out of range for %.60s" ADVICE_FIT,
 					 l->native.text);
 	case VALUE_DECIMAL:
 		return check_decimal(l, v->bytes, is_lossy, e);

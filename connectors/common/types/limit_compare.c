@@ -74,8 +74,7 @@ static void compare_scale(const struct limit *from, const struct limit *into,
 		return;
 	if (!from->has_scale || is_widened) {
 		worse(a, from->digits ? LIMIT_RARE : LIMIT_SOME,
-		      "it holds %d digits before the decimal point and %d "
-		      "after it",
+		      "it holds %d digits before the decimal point and %d after it",
 		      into->whole, into->scale);
 		return;
 	}
@@ -111,8 +110,7 @@ static void compare_decimals(const struct limit *from, const struct limit *into,
 	if (from->is_key && !is_one && from->native.kind != into->native.kind &&
 	    !(into->has_scale || from->has_scale))
 		worse(a, LIMIT_NEVER,
-		      "1.0 and 1.00 are the same key on one side but different "
-		      "keys on the other");
+		      "1.0 and 1.00 are the same key on one side but different keys on the other");
 	if (from->is_key && !is_one && are_numbers &&
 	    (into->has_scale || from->has_scale))
 		worse(a, LIMIT_NEVER,
@@ -190,18 +188,16 @@ static void compare_texts(const struct limit *from, const struct limit *into,
 
 	if (into->folds && !into->folds_case && !is_one)
 		worse(a, LIMIT_RARE,
-		      "keys that differ only in trailing spaces are equal "
-		      "there");
+		      "keys that differ only in trailing spaces are equal there");
 	if (into->folds_case && !is_one)
 		worse(a, LIMIT_SOME,
-		      "keys that differ only in case, accents or trailing "
-		      "spaces are equal there (collation %.40s), so the second "
-		      "one is rejected",
+		      "keys that differ only in case, "
+		      "accents or trailing spaces are equal there (collation %.40s), "
+		      "so the second one is rejected",
 		      into->native.collation);
 	if (into->loses_blanks && ends_in_blanks)
 		worse(a, fit_of_change(from),
-		      "it drops the trailing spaces that the other side pads "
-		      "with");
+		      "it drops the trailing spaces that the other side pads with");
 	else if (into->loses_blanks && !from->loses_blanks)
 		worse(a, LIMIT_RARE, "it drops trailing spaces");
 }
@@ -241,8 +237,7 @@ static void compare_room(const struct limit *from, const struct limit *into,
 	    !(from->native.kind == NATIVE_MARIADB &&
 	      native_is(&from->native, "uuid")))
 		worse(a, LIMIT_RARE,
-		      "it rejects UUIDs with certain combinations of version "
-		      "and variant");
+		      "it rejects UUIDs with certain combinations of version and variant");
 	if (into->has_length && into->length < most)
 		worse(a, LIMIT_SOME, "it holds at most %" PRIu64 " characters",
 		      into->length);
@@ -257,8 +252,7 @@ static void compare_key(const struct limit *from, const struct limit *into,
 		return;
 	if (from->type == VALUE_JSON || from->type == VALUE_INTERVAL)
 		worse(a, LIMIT_NEVER,
-		      "the two systems compare such values differently, so the "
-		      "column cannot be a key");
+		      "the two systems compare such values differently, so the column cannot be a key");
 }
 
 enum limit_fit limit_compare(const struct limit *from, const struct limit *into,
@@ -306,8 +300,7 @@ enum limit_fit limit_compare(const struct limit *from, const struct limit *into,
 			worse(&a, LIMIT_RARE, "it cannot store infinity");
 		if (into->is_object_once && !from->is_object_once)
 			worse(&a, LIMIT_RARE,
-			      "it normalizes JSON, and stores neither "
-			      "duplicate object keys nor \\u0000");
+			      "it normalizes JSON, and stores neither duplicate object keys nor \\u0000");
 		break;
 	case VALUE_ENUM:
 		compare_labels(from, into, &a);

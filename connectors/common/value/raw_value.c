@@ -89,13 +89,12 @@ int raw_value_check(const struct value *v, enum native_kind kind,
 	if (odd.form == RAW_VALUE_INTEGER)
 		return err_set(
 			e, ERR_DATA,
-			"the integer does not fit the column; correct it in "
-			"the source, or give the column an integer type");
+			"the integer does not fit the column; "
+			"correct it in the source, or give the column an integer type");
 	return err_set(
 		e, ERR_DATA,
-		"the source holds %s, which only %s accepts in a column of "
-		"this type; correct it in the source, or convert it with an "
-		"expression on the field",
+		"the source holds %s, which only %s accepts in a column of this type; "
+		"correct it in the source, or convert it with an expression on the field",
 		odd.form == RAW_VALUE_BYTES ? "binary data"
 		: odd.form == RAW_VALUE_REAL
 			? "a number"

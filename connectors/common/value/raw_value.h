@@ -39,9 +39,9 @@ bool raw_value_read_date(enum value_type type, struct bytes text,
 struct raw_value raw_value_of(const struct value *v);
 /* Is it a text that is not valid UTF-8? Of any value. */
 bool raw_value_is_bad_text(const struct value *v);
-#define RAW_VALUE_BAD_TEXT                                                    \
-	"the value is not valid UTF-8; correct it in the source, or convert " \
-	"it with an expression on the field"
+#define RAW_VALUE_BAD_TEXT               \
+	"the value is not valid UTF-8; " \
+	"correct it in the source, or convert it with an expression on the field"
 /* ERR_DATA: a column of that kind of system cannot hold it, and why.
  * has_integers: it is one of whole numbers. */
 int raw_value_check(const struct value *v, enum native_kind kind,

@@ -437,11 +437,12 @@ int value_to_text(const struct value *v, struct value_buf *buf, struct err *e)
 	struct cargo cargo;
 
 	if (cargo_open(v, &cargo))
-		return err_set(e, ERR_LIMIT,
-			       "a value of %" PRIu64
-			       " bytes is too long to convert to text; shorten "
-			       "it at the source, or exclude the column",
-			       cargo.len);
+		return err_set(
+			e, ERR_LIMIT,
+			"a value of %" PRIu64
+			" bytes is too long to convert to text; "
+			"shorten it at the source, or exclude the column",
+			cargo.len);
 	if (v->state == VALUE_RAW) {
 		struct bytes body = value_odd_body(v);
 		value_buf_put(buf, body.data, body.len);

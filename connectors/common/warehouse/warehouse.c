@@ -109,11 +109,11 @@ void warehouse_check_texts(const struct warehouse_table *t,
 		const char *why = NULL;
 
 		if (c->type == VALUE_TEXT && f->type == VALUE_DECIMAL)
-			why = "its source does not limit it to 38 digits; set "
-			      "the option `scale` to write it as a decimal";
+			why = "its source does not limit it to 38 digits; "
+			      "set the option `scale` to write it as a decimal";
 		else if (warehouse_is_untyped(f))
-			why = "SQLite allows any type of value in it; cast it "
-			      "when you query it";
+			why = "SQLite allows any type of value in it; "
+			      "cast it when you query it";
 		if (!why)
 			continue;
 		connector_find(out, false, t->of->side->table, NULL,
@@ -223,11 +223,11 @@ int warehouse_fit(const struct warehouse_column *c, struct value *v,
 	else
 		snprintf(what, sizeof what, "%s%s", c->max ? "narrow " : "",
 			 value_type_name(c->type));
-	return err_set_about(e, ERR_DATA, NULL, c->name,
-			     "the value does not fit column %.200s of type "
-			     "%s%s; correct the row in the source",
-			     c->name, what,
-			     c->type == VALUE_TEXT ? " (UTF-8)" : "");
+	return err_set_about(
+		e, ERR_DATA, NULL, c->name,
+		"the value does not fit column %.200s of type %s%s; "
+		"correct the row in the source",
+		c->name, what, c->type == VALUE_TEXT ? " (UTF-8)" : "");
 }
 
 /* n = n * by + more */
@@ -283,12 +283,12 @@ void warehouse_reject(struct apply_rejects *rejects, size_t row,
 
 int warehouse_is_elsewhere(const char *path, struct err *e)
 {
-	return err_set(e, ERR_NETWORK,
-		       "%.150s lacks the data that this sync wrote, so writing "
-		       "has stopped; share the directory between hosts or "
-		       "bring back the host that has it; if it was deleted, "
-		       "remove the sync and apply it again",
-		       path);
+	return err_set(
+		e, ERR_NETWORK,
+		"%.150s lacks the data that this sync wrote, so writing has stopped; "
+		"share the directory between hosts or bring back the host that has it; "
+		"if it was deleted, remove the sync and apply it again",
+		path);
 }
 
 bool warehouse_check_host(const char *folder, struct connector_findings *out)
@@ -301,17 +301,17 @@ bool warehouse_check_host(const char *folder, struct connector_findings *out)
 		return false;
 	if (fs.f_blocks && fs.f_bavail == 0)
 		connector_find(out, false, NULL, NULL,
-			       "the disk that holds %s is full; changes wait "
-			       "until you free up space",
+			       "the disk that holds %s is full; "
+			       "changes wait until you free up space",
 			       folder);
 	for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
 		if ((uint32_t)fs.f_type == shared[i])
 			return false;
 	connector_find(
 		out, false, NULL, NULL,
-		"%s is on a local disk, so the sync stays on the first host "
-		"that writes to it and waits while that host is down; create "
-		"the directory on only one host, or use shared storage",
+		"%s is on a local disk, "
+		"so the sync stays on the first host that writes to it and waits while that host is down; "
+		"create the directory on only one host, or use shared storage",
 		folder);
 	connector_find_label(out, FINDING_FIRST);
 	return true;

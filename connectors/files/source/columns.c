@@ -190,10 +190,11 @@ bool drop_columns_warn(const struct drop_columns *all,
 			phrase_add(names, sizeof names, "%s%s", n++ ? ", " : "",
 				   t->fields[i].name);
 	if (n)
-		snprintf(out->text, sizeof out->text,
-			 "table %.100s: column%s %s disappeared from the files "
-			 "(a schema change); the rows keep their values",
-			 t->table->side->table, phrase_s(n), names);
+		snprintf(
+			out->text, sizeof out->text,
+			"table %.100s: column%s %s disappeared from the files (a schema change); "
+			"the rows keep their values",
+			t->table->side->table, phrase_s(n), names);
 	return n > 0;
 }
 

@@ -8,10 +8,10 @@
 #include "connectors/common/value/text_scan.h"
 #include "connectors/files/source/inner.h"
 
-#define CHOICES                                                           \
-	"set dialect: copy (PostgreSQL COPY), mysql (mysql -B), outfile " \
-	"(INTO "                                                          \
-	"OUTFILE), plain (psql -A, sqlite3) or csv (spreadsheets)"
+#define CHOICES                                                              \
+	"set dialect: "                                                      \
+	"copy (PostgreSQL COPY), mysql (mysql -B), outfile (INTO OUTFILE), " \
+	"plain (psql -A, sqlite3) or csv (spreadsheets)"
 
 static void note(struct drop_sheet *s, enum drop_sign sign)
 {

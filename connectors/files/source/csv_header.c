@@ -8,10 +8,9 @@
 #include "connectors/common/value/text_scan.h"
 #include "connectors/files/source/inner.h"
 
-#define ALIGNED                                                                \
-	"the file is a table aligned for display, which does not preserve "    \
-	"values exactly; export it with psql --csv, mysql -B or sqlite3 -csv " \
-	"-header"
+#define ALIGNED                                                                             \
+	"the file is a table aligned for display, which does not preserve values exactly; " \
+	"export it with psql --csv, mysql -B or sqlite3 -csv -header"
 
 void drop_header_fold(struct bytes name, char out[DROP_NAME_BYTES])
 {
@@ -146,9 +145,8 @@ static int check_names(const struct drop_sheet *s, struct err *e)
 		    !f->has_default)
 			return err_set(
 				e, ERR_DATA,
-				"%s lacks column %.64s and has unknown column "
-				"'%.*s'; map one to the other in fields, or "
-				"exclude the missing column with except",
+				"%s lacks column %.64s and has unknown column '%.*s'; "
+				"map one to the other in fields, or exclude the missing column with except",
 				name_header(s, header), f->name,
 				other.len < DROP_QUOTE_BYTES ? (int)other.len
 							     : DROP_QUOTE_BYTES,
@@ -189,8 +187,8 @@ static int take_header(struct drop_sheet *s, struct err *e)
 	if (drop_text_cell(t, 0).data[0] == '\'' && !s->is_own && !t->is_typed)
 		return err_set(
 			e, ERR_DATA,
-			"the values are in single quotes, as in sqlite3's "
-			"quote mode; export the file with -csv -header");
+			"the values are in single quotes, as in sqlite3's quote mode; "
+			"export the file with -csv -header");
 	s->header_digest = drop_header_digest(t);
 	s->n_columns = t->n_cells;
 	while (drop_cell_trim(drop_text_cell(t, s->n_columns - 1)).len == 0)
@@ -204,17 +202,16 @@ static int take_header(struct drop_sheet *s, struct err *e)
 			continue;
 		size_t n = find_column(t, f->name, &s->columns[i]);
 		if (n > 1)
-			return err_set(e, ERR_DATA,
-				       "%s has column %.64s twice; rename or "
-				       "remove one of them",
-				       name_header(s, header), f->name);
+			return err_set(
+				e, ERR_DATA,
+				"%s has column %.64s twice; rename or remove one of them",
+				name_header(s, header), f->name);
 		if (n == 0 && row_may_lack(s->in, f, &why))
 			return err_set(
 				e, ERR_DATA, "%s, column %.64s: %.200s%s",
 				name_header(s, header), f->name, why.text,
 				f->is_key && s->header_line && !t->is_typed
-					? "; export one row per line, below "
-					  "a header of column names"
+					? "; export one row per line, below a header of column names"
 					: "");
 	}
 	return check_names(s, e);
@@ -239,8 +236,8 @@ static int go_to_header(struct drop_sheet *s, char separator, struct err *e)
 			return 0;
 	return rc ? rc
 		  : err_set(e, ERR_CHANGED,
-			    "the file's header is no longer there; the file "
-			    "changed while it was read" ADVICE_RETRY);
+			    "the file's header is no longer there; "
+			    "the file changed while it was read" ADVICE_RETRY);
 }
 
 static const char *name_a_member(const struct row_table *t)
@@ -267,23 +264,23 @@ static int refuse_headerless(struct drop_sheet *s, const struct err *why,
 	if (s->text->is_typed && why->code)
 		return err_copy(e, why);
 	if (s->text->is_typed)
-		return err_set(e, ERR_DATA,
-			       "no column of the %s is named like a field such "
-			       "as %.64s; map the columns in fields%s",
-			       drop_text_has_schema(s->text) ? "file" : "sheet",
-			       name_a_member(s->table),
-			       drop_text_has_schema(s->text)
-				       ? ""
-				       : ", name another sheet as in "
-					 "*.xlsx#Sheet2, or set columns");
+		return err_set(
+			e, ERR_DATA,
+			"no column of the %s is named like a field such as %.64s; "
+			"map the columns in fields%s",
+			drop_text_has_schema(s->text) ? "file" : "sheet",
+			name_a_member(s->table),
+			drop_text_has_schema(s->text)
+				? ""
+				: ", name another sheet as in *.xlsx#Sheet2, or set columns");
 	if (has_rule(s->text))
 		return err_set(e, ERR_DATA, ALIGNED);
-	return err_set(e, ERR_DATA,
-		       "the file is not NDJSON and has no header: none of its "
-		       "first rows names a field such as %.64s (export it with "
-		       "column names, or set columns)%s%.120s",
-		       name_a_member(s->table), why->code ? "; " : "",
-		       why->text);
+	return err_set(
+		e, ERR_DATA,
+		"the file is not NDJSON and has no header: "
+		"none of its first rows names a field such as %.64s (export it with column names, "
+		"or set columns)%s%.120s",
+		name_a_member(s->table), why->code ? "; " : "", why->text);
 }
 
 /* The header is the first row that names the most fields. */
@@ -382,11 +379,11 @@ static int take_columns(struct drop_sheet *s, struct err *e)
 		most = n > most ? n : most;
 	}
 	if (most == 0)
-		return err_set(e, ERR_DATA,
-			       "none of the first rows has the %zu cells that "
-			       "the option `columns` lists; correct it, and "
-			       "write - for a column that is not read",
-			       n_columns);
+		return err_set(
+			e, ERR_DATA,
+			"none of the first rows has the %zu cells that the option `columns` lists; "
+			"correct it, and write - for a column that is not read",
+			n_columns);
 	t->is_unquoted = false;
 	drop_text_rewind(t, best);
 	(void)drop_text_next(t, NULL);

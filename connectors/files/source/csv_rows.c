@@ -152,12 +152,12 @@ static int count_row(struct drop_sheet *s, enum row_kind kind, struct err *e)
 		s->n_counted++;
 		if (!s->refuses_short || t->n_cells >= s->n_columns)
 			return 0;
-		return err_set(e, ERR_DATA,
-			       "line %" PRIu64
-			       " has fewer cells than the header and may be "
-			       "the continuation of a multiline value; export "
-			       "the file as CSV, or set dialect: csv",
-			       t->row_line);
+		return err_set(
+			e, ERR_DATA,
+			"line %" PRIu64
+			" has fewer cells than the header and may be the continuation of a multiline value; "
+			"export the file as CSV, or set dialect: csv",
+			t->row_line);
 	}
 	if (s->n_columns == 1 || t->row_line <= s->header_line || t->is_typed ||
 	    !drop_dialect_footer(t, &n))
@@ -261,14 +261,15 @@ int drop_sheet_decide(struct drop_sheet *s, struct err *e)
 	if (!h->order)
 		h->order = (enum drop_order)only_seen(h->orders_seen);
 	if (h->is_mark_needed && !h->mark)
-		return err_set(e, ERR_DATA,
-			       "%s is ambiguous (decimal mark or thousands "
-			       "separator); set decimal_mark: point or comma",
-			       s->doubts[0]);
+		return err_set(
+			e, ERR_DATA,
+			"%s is ambiguous (decimal mark or thousands separator); "
+			"set decimal_mark: point or comma",
+			s->doubts[0]);
 	if (h->is_order_needed && !h->order)
 		return err_set(e, ERR_DATA,
-			       "%s is ambiguous (day or month first); set "
-			       "date_order: dmy or mdy",
+			       "%s is ambiguous (day or month first); "
+			       "set date_order: dmy or mdy",
 			       s->doubts[1]);
 	return drop_dialect_check(s, e);
 }
@@ -360,8 +361,8 @@ static const char *fill_cell(struct drop_sheet *s, size_t i)
 		return drop_typed_fill(s, i);
 	if (type == VALUE_BYTES && s->dialect >= DROP_OUTFILE) {
 		if (s->text->has_codec)
-			return "raw bytes cannot be read from a file that is "
-			       "not UTF-8; export them with --binary-as-hex";
+			return "raw bytes cannot be read from a file that is not UTF-8; "
+			       "export them with --binary-as-hex";
 		text = hex_of(drop_text_cell(s->text, s->columns[i]),
 			      &s->in->scratch);
 	}
@@ -370,8 +371,8 @@ static const char *fill_cell(struct drop_sheet *s, size_t i)
 	*c = (struct cell){CELL_TEXT, .text = text};
 	if ((type == VALUE_INT64 || type == VALUE_UINT64) &&
 	    memchr(text.data, 'e', text.len) && drop_cell_is_number(text))
-		return "an integer in scientific notation may have lost "
-		       "digits; export it with all its digits";
+		return "an integer in scientific notation may have lost digits; "
+		       "export it with all its digits";
 	return NULL;
 }
 

@@ -100,8 +100,8 @@ int drop_bytes_encoding(const struct drop_bytes *b, const char *said,
 	else if (!is_utf8 && (b->n_wide || b->has_run))
 		return err_set(
 			e, ERR_DATA,
-			"the file is not valid UTF-8 and does not look like "
-			"Windows-1252; set encoding, or save it as UTF-8");
+			"the file is not valid UTF-8 and does not look like Windows-1252; "
+			"set encoding, or save it as UTF-8");
 	else if (!is_utf8)
 		name = "WINDOWS-1252";
 	*out = name;
@@ -122,8 +122,8 @@ int drop_text_open(struct drop_text *t, int fd, const char *encoding,
 	return t->has_codec
 		       ? 0
 		       : err_set(e, ERR_DATA,
-				 "iconv on the capturing node cannot convert "
-				 "encoding %.40s; convert the file to UTF-8",
+				 "iconv on the capturing node cannot convert encoding %.40s; "
+				 "convert the file to UTF-8",
 				 encoding);
 }
 
@@ -291,9 +291,8 @@ static int take_quoted(struct drop_text *t)
 	if (!t->failure.code && (!is_closed || !ends_cell(t, c)))
 		err_set(&t->failure, ERR_DATA,
 			"the row at line %" PRIu64
-			" has an unclosed quote, or an unescaped quote inside "
-			"a cell; correct it, or set dialect if a database "
-			"client wrote the file",
+			" has an unclosed quote, or an unescaped quote inside a cell; "
+			"correct it, or set dialect if a database client wrote the file",
 			t->row_line);
 	return c;
 }
@@ -352,11 +351,12 @@ static int take_object(struct drop_text *t, struct err *e)
 	}
 	if (t->failure.code)
 		return err_copy(e, &t->failure);
-	return err_set(e, ERR_DATA,
-		       "line %" PRIu64
-		       " is not a complete JSON object, or the array is "
-		       "truncated; write one object per line, as jq -c does",
-		       t->row_line);
+	return err_set(
+		e, ERR_DATA,
+		"line %" PRIu64
+		" is not a complete JSON object, or the array is truncated; "
+		"write one object per line, as jq -c does",
+		t->row_line);
 }
 
 bool drop_text_put(struct drop_text *t, size_t column, enum drop_kind kind,
@@ -406,11 +406,11 @@ int drop_text_next(struct drop_text *t, struct err *e)
 		return take_object(t, e);
 	for (int c = 0; has_row && !t->failure.code && c != END && c != '\n';) {
 		if (t->n_cells == DROP_CELLS_MAX)
-			return err_set(e, ERR_DATA,
-				       "line %" PRIu64
-				       " has more than %d cells; check the "
-				       "separator, or export fewer columns",
-				       t->row_line, DROP_CELLS_MAX);
+			return err_set(
+				e, ERR_DATA,
+				"line %" PRIu64 " has more than %d cells; "
+				"check the separator, or export fewer columns",
+				t->row_line, DROP_CELLS_MAX);
 		c = take_cell(t, &t->cells[t->n_cells++]);
 	}
 	return t->failure.code ? err_copy(e, &t->failure) : has_row;

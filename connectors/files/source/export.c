@@ -136,8 +136,8 @@ int drop_export_check_end(const struct drop_place *p, const struct drop_file *f,
 		return 0;
 	return err_set(
 		e, ERR_DATA,
-		"the export may be truncated: unlike the previous one, it does "
-		"not end with a line break; if it is complete, touch the file");
+		"the export may be truncated: unlike the previous one, it does not end with a line break; "
+		"if it is complete, touch the file");
 }
 
 void drop_export_release(struct drop_place *p)

@@ -120,8 +120,8 @@ void drop_own_tell(struct drop_sheet *s, const struct drop_own_line *line,
 				      .table_id = s->table->table->table->id});
 	} else {
 		row_refuse(s->table, m,
-			   DROP_OWN_OP " must be load, insert, update, delete "
-				       "or truncate",
+			   DROP_OWN_OP
+			   " must be load, insert, update, delete or truncate",
 			   w);
 	}
 }

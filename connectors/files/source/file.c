@@ -152,9 +152,10 @@ static int find_typed_form(struct drop_file *f, struct err *e)
 	int rc = drop_text_next(&f->text, e);
 
 	if (rc == 0)
-		return err_set(e, ERR_DATA,
-			       "the sheet is empty; name another one in the "
-			       "table, as in *.xlsx#Sheet2");
+		return err_set(
+			e, ERR_DATA,
+			"the sheet is empty; "
+			"name another one in the table, as in *.xlsx#Sheet2");
 	if (rc < 0)
 		return rc;
 	f->phase = DROP_SURVEY;

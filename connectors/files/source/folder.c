@@ -58,11 +58,11 @@ int drop_folder_init(struct drop_folder *f, const char *root, const char *name,
 	for (size_t i = 0; topic_level(table, '/', i, &level); i++)
 		if (table[0] == '/' ||
 		    bytes_compare(level, bytes_of_text("..")) == 0)
-			return err_set(e, ERR_INVALID,
-				       "table path '%.200s' is outside the "
-				       "connection's directory; use a relative "
-				       "path without ..",
-				       table);
+			return err_set(
+				e, ERR_INVALID,
+				"table path '%.200s' is outside the connection's directory; "
+				"use a relative path without ..",
+				table);
 	if (strcspn(table, "*?[") < len)
 		return err_set(
 			e, ERR_INVALID,
@@ -331,10 +331,11 @@ int drop_folder_look(struct drop_folder *f, struct drop_place *p,
 	f->n_waiting = n;
 	if (!code)
 		return 0;
-	return err_set(e, code == EACCES ? ERR_PERMISSION : ERR_IO,
-		       "could not read directory %.300s: %s; check that it "
-		       "exists and that synodd's user can read it",
-		       f->path, strerror(code));
+	return err_set(
+		e, code == EACCES ? ERR_PERMISSION : ERR_IO,
+		"could not read directory %.300s: %s; "
+		"check that it exists and that synodd's user can read it",
+		f->path, strerror(code));
 }
 
 /* Linux gives no lease on a file that is open for writing. It gives one only to
@@ -363,9 +364,10 @@ int drop_folder_open(const struct drop_folder *f, const char *name,
 	snprintf(path, sizeof path, "%s/%s", f->path, name);
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 && errno == EACCES)
-		return err_set(e, ERR_DATA,
-			       "the user that runs synodd lacks permission to "
-			       "read the file; grant it with chmod or chown");
+		return err_set(
+			e, ERR_DATA,
+			"the user that runs synodd lacks permission to read the file; "
+			"grant it with chmod or chown");
 	if (fd < 0)
 		return err_set(e,
 			       errno == ENOENT || errno == EAGAIN ? ERR_CHANGED

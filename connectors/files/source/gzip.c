@@ -74,10 +74,10 @@ static int read_gzip(struct drop_input *in, uint8_t *buf, size_t cap,
 			return rc;
 		rc = inflate(&g->z, Z_NO_FLUSH);
 		if (rc != Z_OK && rc != Z_STREAM_END)
-			return err_set(e, ERR_DATA,
-				       "the gzip file is corrupt "
-				       "(%.60s)" DROP_ADVICE_COPY,
-				       g->z.msg ? g->z.msg : zError(rc));
+			return err_set(
+				e, ERR_DATA,
+				"the gzip file is corrupt (%.60s)" DROP_ADVICE_COPY,
+				g->z.msg ? g->z.msg : zError(rc));
 		g->is_between = rc == Z_STREAM_END;
 		if (g->is_between)
 			CHECK(inflateReset(&g->z) == Z_OK);

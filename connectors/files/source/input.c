@@ -26,8 +26,8 @@ static int refuse_expansion(const struct drop_input *in, uint64_t limit,
 	return err_set(e, ERR_DATA,
 		       "the file has %" PRIu64
 		       " bytes and expands to more than %" PRIu64
-		       " MiB, which is implausible; if it is genuine, deliver "
-		       "it as uncompressed CSV",
+		       " MiB, which is implausible; "
+		       "if it is genuine, deliver it as uncompressed CSV",
 		       in->size, limit >> 20);
 }
 

@@ -74,11 +74,12 @@ static void note_change(struct drop_mask *m, const struct change *c)
 
 static int refuse(const char *why, struct err *e)
 {
-	return err_set(e, ERR_DATA,
-		       "the file is not retried because it could overwrite "
-		       "values from newer files, and %.200s; to read it "
-		       "anyway, copy it to a new name",
-		       why);
+	return err_set(
+		e, ERR_DATA,
+		"the file is not retried because it could overwrite values from newer files, "
+		"and %.200s; "
+		"to read it anyway, copy it to a new name",
+		why);
 }
 
 static int open_newer(struct drop_mask *m, const struct drop_file *f,
@@ -185,9 +186,8 @@ static void pass_change(struct drop_mask *m, const struct drop_file *f,
 		row_refuse(
 			f->sheet.table,
 			&(struct ingest_message){.topic = f->known.entry.name},
-			"one of the file's changes was not applied because "
-			"newer files have set those rows; copy this file and "
-			"then the newer ones to new names",
+			"one of the file's changes was not applied because newer files have set those rows; "
+			"copy this file and then the newer ones to new names",
 			w);
 	else if (is_part && (c->op == CHANGE_PUT || c->op == CHANGE_PATCH))
 		add_rest(m, c, set, f->sheet.table->n_keys, w);

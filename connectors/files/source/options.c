@@ -43,14 +43,15 @@ static int read_guard(const struct option_source *o, struct drop_manner *m,
 	int64_t n = 0;
 
 	if (text && !m->is_full)
-		return err_set(e, ERR_INVALID,
-			       "option max_deletes applies only to full "
-			       "exports; add export: full, or remove it");
+		return err_set(
+			e, ERR_INVALID,
+			"option max_deletes applies only to full exports; "
+			"add export: full, or remove it");
 	if (!text_scan_number(&s, 1, 3, &n) || n > 100 ||
 	    !text_scan_is(&s, '%') || !text_scan_is_end(&s))
-		return err_set(e, ERR_INVALID,
-			       "option max_deletes must be a whole percentage "
-			       "from 0%% to 100%%");
+		return err_set(
+			e, ERR_INVALID,
+			"option max_deletes must be a whole percentage from 0%% to 100%%");
 	m->deletes_max_percent = (uint32_t)n;
 	return 0;
 }
@@ -78,16 +79,16 @@ int drop_manner_read(const struct option_source *o, struct drop_manner *m,
 			       "a source must be a directory, not a bucket; "
 			       "set `path` to a local directory");
 	if (!option_duration(option_find(o, "settle"), &m->settle_us))
-		return err_set(e, ERR_INVALID,
-			       "option settle must be a duration such as "
-			       "500ms, 5s or 2m");
+		return err_set(
+			e, ERR_INVALID,
+			"option settle must be a duration such as 500ms, 5s or 2m");
 	if (m->encoding) {
 		iconv_t codec = iconv_open("UTF-8", m->encoding);
 		if ((intptr_t)codec == -1)
-			return err_set(e, ERR_INVALID,
-				       "unknown encoding %.40s; iconv -l lists "
-				       "the valid names",
-				       m->encoding);
+			return err_set(
+				e, ERR_INVALID,
+				"unknown encoding %.40s; iconv -l lists the valid names",
+				m->encoding);
 		iconv_close(codec);
 	}
 	if (read_guard(o, m, e) ||

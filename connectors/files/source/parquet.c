@@ -13,9 +13,9 @@ static int open_parquet(struct drop_input *in, struct err *e)
 	    0)
 		return err_set(e, ERR_IO, "%s", strerror(errno));
 	if (memcmp(tail, "PAR1", sizeof tail) != 0)
-		return err_set(e, ERR_DATA,
-			       "the Parquet file is incomplete (it has no "
-			       "footer)" DROP_ADVICE_COPY);
+		return err_set(
+			e, ERR_DATA,
+			"the Parquet file is incomplete (it has no footer)" DROP_ADVICE_COPY);
 	struct duck_scan *scan = NULL;
 	const int rc = duck_scan_open(in->library, in->fd, &scan, e);
 
@@ -51,9 +51,10 @@ static int next_parquet(struct drop_input *in, struct drop_text *t,
 		if (!drop_text_put(t, i,
 				   is_header ? DROP_STRING : kinds[c->kind],
 				   text))
-			return err_set(e, ERR_DATA,
-				       "a row is longer than 2 MiB or has too "
-				       "many columns; export fewer columns");
+			return err_set(
+				e, ERR_DATA,
+				"a row is longer than 2 MiB or has too many columns; "
+				"export fewer columns");
 		t->cells[i].is_null = !text.data;
 		t->cells[i].is_quoted = true;
 	}

@@ -89,10 +89,10 @@ void drop_check(const struct connector_target *t,
 		    drop_folder_init(&table->folder, root, name, &e))
 			connector_find(out, true, name, NULL, "%s", e.text);
 		else if (drop_folder_look(&table->folder, &table->place, 0, &e))
-			connector_find(out, true, name, NULL,
-				       "%s; create it, or use a file pattern "
-				       "such as *.csv",
-				       e.text);
+			connector_find(
+				out, true, name, NULL,
+				"%s; create it, or use a file pattern such as *.csv",
+				e.text);
 		else if (strstr(name, ".parquet") &&
 			 duck_scan_check(manner.library, &e))
 			connector_find(out, false, name, NULL, "%s", e.text);
@@ -116,8 +116,8 @@ int drop_open(const struct capture_setup *setup, struct capture_handle **out,
 	int rc = drop_manner_read(&h->options, &h->manner, root, e);
 	if (rc == 0 && stat(root, &s))
 		rc = err_set(e, ERR_NOTFOUND,
-			     "directory %.300s does not exist; create it, or "
-			     "correct `path`",
+			     "directory %.300s does not exist; "
+			     "create it, or correct `path`",
 			     root);
 	if (rc == 0)
 		rc = ingest_open(&h->setup, &h->options, 0, &h->in, e);
@@ -237,8 +237,7 @@ int drop_start(struct capture_handle *h, struct bytes position, struct err *e)
 	}
 	return is_good ? 0
 		       : err_set(e, ERR_CORRUPT,
-				 "the stored position of the files source is "
-				 "invalid" ADVICE_BUG);
+				 "the stored position of the files source is invalid" ADVICE_BUG);
 }
 
 /* -- files ----------------------------------------------------------------- */
@@ -267,13 +266,13 @@ static void check_below(struct capture_handle *h, struct change_writer *w)
 	if (now->n > was->n ||
 	    (h->version != DROP_V1 && now->changed_ns > was->changed_ns &&
 	     now->sum != was->sum)) {
-		snprintf(why, sizeof why,
-			 "files older than the last %zu files read, or than "
-			 "the sync, were added or modified; they are skipped "
-			 "because they could overwrite newer values; to read "
-			 "one, copy it to a new name%s",
-			 h->n_known_max,
-			 h->manner.is_full ? " with its date" : "");
+		snprintf(
+			why, sizeof why,
+			"files older than the last %zu files read, or than the sync, were added or modified; "
+			"they are skipped because they could overwrite newer values; "
+			"to read one, copy it to a new name%s",
+			h->n_known_max,
+			h->manner.is_full ? " with its date" : "");
 		add_letter(h, h->setup.tables[h->at].side->table, why, w);
 	}
 	t->place.below = *now;
@@ -291,11 +290,11 @@ static void check_export(struct capture_handle *h, struct change_writer *w)
 		if (!x->is_held)
 			t->folder.n_waiting = t->folder.next;
 	} else if (t->folder.n_unread == 0) {
-		add_letter(h, h->setup.tables[h->at].side->table,
-			   "the last full export was removed or replaced by a "
-			   "rejected file before the rows that it lacks were "
-			   "deleted; restore it, or deliver a new export",
-			   w);
+		add_letter(
+			h, h->setup.tables[h->at].side->table,
+			"the last full export was removed or replaced by a rejected file before the rows that it lacks were deleted; "
+			"restore it, or deliver a new export",
+			w);
 		x->stage = DROP_GONE;
 	}
 }
@@ -432,9 +431,8 @@ static void skip_export(struct capture_handle *h, struct change_writer *w)
 
 	if (k.entry.changed_ns > x->arrived_ns) {
 		err_set(&e, ERR_DATA,
-			"the export is older than %.100s, which was already "
-			"applied; to apply it anyway, copy it to a name "
-			"without a date",
+			"the export is older than %.100s, which was already applied; "
+			"to apply it anyway, copy it to a name without a date",
 			x->name);
 		refuse(h, k, &e, w);
 		return;
@@ -460,15 +458,17 @@ static int check_export_age(const struct drop_entry *a, struct err *e)
 			      (day.tm_mon + 1) * 100 + day.tm_mday;
 
 	if (drop_export_age(a).date > (uint64_t)last_date)
-		return err_set(e, ERR_DATA,
-			       "the date in the export's name is more than %d "
-			       "days in the future; correct the name",
-			       AHEAD_DAYS_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the date in the export's name is more than %d days in the future; "
+			"correct the name",
+			AHEAD_DAYS_MAX);
 	if (a->written_ns / 1000000000 > limit)
-		return err_set(e, ERR_DATA,
-			       "the export's modification time is more than %d "
-			       "days in the future; touch the file",
-			       AHEAD_DAYS_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the export's modification time is more than %d days in the future; "
+			"touch the file",
+			AHEAD_DAYS_MAX);
 	return 0;
 }
 
@@ -557,11 +557,10 @@ static int advance_export(struct capture_handle *h, bool has_emitted,
 
 	if (x->id != drop_export_id(&f->known) && (has_rows || is_done)) {
 		if (!has_rows && t->folder.n_unread > 1)
-			return err_set(e, ERR_DATA,
-				       "the export has no rows, and would "
-				       "supersede others that are waiting; if "
-				       "the table is really empty, touch the "
-				       "file");
+			return err_set(
+				e, ERR_DATA,
+				"the export has no rows, and would supersede others that are waiting; "
+				"if the table is really empty, touch the file");
 		drop_export_begin(x, &f->known);
 	}
 	if (!is_done)
@@ -621,8 +620,7 @@ static void report(const struct capture_handle *h)
 		if (drop_columns_warn(&h->tables[i].place.columns,
 				      &h->in->tables[i], &warning)) {
 			e = &warning;
-			hint = "deliver a file with the column, or remove it "
-			       "from the sync";
+			hint = "deliver a file with the column, or remove it from the sync";
 		}
 	if (callbacks->report)
 		callbacks->report(callbacks->ctx, e, hint);

@@ -23,8 +23,8 @@ static const char *round_as_shown(struct bytes *text, struct arena *arena)
 	else if (size < DOUBLE_INTEGERS_END && (int64_t)n % 10 != 0)
 		snprintf(shown, sizeof shown, "%.17g", n);
 	else
-		return "a spreadsheet keeps only 15 digits of a number, so "
-		       "this one may have lost some; store it as text";
+		return "a spreadsheet keeps only 15 digits of a number, so this one may have lost some; "
+		       "store it as text";
 	*text = bytes_of_text(arena_strdup(arena, shown));
 	return NULL;
 }

@@ -8,9 +8,9 @@
 #include "connectors/common/value/text.h"
 #include "connectors/common/value/text_scan.h"
 
-#define NOT_CALCULATED                                                      \
-	"the formula has no saved result; open and save the workbook in a " \
-	"spreadsheet program"
+#define NOT_CALCULATED                      \
+	"the formula has no saved result; " \
+	"open and save the workbook in a spreadsheet program"
 
 /* The latest vertically merged cell of a column. */
 struct merged_cell {
@@ -88,8 +88,9 @@ static void put_sheet_cell(struct xlsx *x, size_t column, enum drop_kind kind,
 			   struct bytes text)
 {
 	if (!drop_text_put(x->text, column, kind, text))
-		drop_xml_fail(x->xml, "a row is longer than 2 MiB, or has a "
-				      "cell twice");
+		drop_xml_fail(
+			x->xml,
+			"a row is longer than 2 MiB, or has a cell twice");
 }
 
 /* Fills the empty cells before column `end` that a merged cell covers. */

@@ -273,8 +273,8 @@ int xlsx_book_step(struct xlsx_book *b, struct err *e)
 		return rc;
 	if (b->stage == XLSX_WORKBOOK && !b->sheet_path[0])
 		return err_set(e, ERR_DATA,
-			       "the workbook has no %s%.40s, only %.150s; name "
-			       "one in the table, as in *.xlsx#Sheet1",
+			       "the workbook has no %s%.40s, only %.150s; "
+			       "name one in the table, as in *.xlsx#Sheet1",
 			       b->wanted ? "sheet named " : "visible sheet",
 			       b->wanted ? b->wanted : "", b->names);
 	return b->stage++ < XLSX_STRINGS;

@@ -126,8 +126,8 @@ static enum drop_kind write_moment(double serial, uint8_t style, bool is_1904,
 				   struct value_buf *out)
 {
 	if (!(serial > -SERIAL_END && serial < SERIAL_END))
-		return write_flaw("the date is out of range; correct the cell "
-				  "or its number format",
+		return write_flaw("the date is out of range; "
+				  "correct the cell or its number format",
 				  out);
 	int64_t ms = (int64_t)(serial * DAY_MS + (serial < 0 ? -0.5 : 0.5));
 	const int64_t day = ms / DAY_MS;

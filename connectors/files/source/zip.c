@@ -32,17 +32,17 @@ static int refuse_zip(zip_error_t *error, struct err *e)
 	     cause == EMFILE || cause == ENFILE))
 		return err_set(e, ERR_IO, "%s", strerror(cause));
 	if (code == ZIP_ER_NOPASSWD || code == ZIP_ER_ENCRNOTSUPP)
-		return err_set(e, ERR_DATA,
-			       "the archive is encrypted; deliver it without a "
-			       "password");
+		return err_set(
+			e, ERR_DATA,
+			"the archive is encrypted; deliver it without a password");
 	if (code == ZIP_ER_COMPNOTSUPP)
 		return err_set(e, ERR_DATA,
 			       "the compression method is not supported; "
 			       "create the archive with Deflate");
-	return err_set(e, ERR_DATA,
-		       "the ZIP archive or .xlsx workbook is incomplete or "
-		       "corrupt (%.60s)" DROP_ADVICE_COPY,
-		       zip_error_strerror(error));
+	return err_set(
+		e, ERR_DATA,
+		"the ZIP archive or .xlsx workbook is incomplete or corrupt (%.60s)" DROP_ADVICE_COPY,
+		zip_error_strerror(error));
 }
 
 static int begin_member(struct drop_archive *a, uint64_t index, struct err *e)
@@ -78,11 +78,11 @@ int drop_archive_begin(struct drop_archive *a, const char *name, struct err *e)
 {
 	const zip_int64_t index = locate_part(a, name);
 
-	return index < 0 ? err_set(e, ERR_DATA,
-				   "the workbook lacks its part "
-				   "%.80s" DROP_ADVICE_COPY,
-				   name)
-			 : begin_member(a, (uint64_t)index, e);
+	return index < 0
+		       ? err_set(e, ERR_DATA,
+				 "the workbook lacks its part %.80s" DROP_ADVICE_COPY,
+				 name)
+		       : begin_member(a, (uint64_t)index, e);
 }
 
 int drop_archive_read(struct drop_archive *a, uint8_t *buf, size_t cap,
@@ -93,9 +93,9 @@ int drop_archive_read(struct drop_archive *a, uint8_t *buf, size_t cap,
 	if (n < 0)
 		return refuse_zip(zip_file_get_error(a->file), e);
 	if ((uint64_t)n > a->n_left || (n == 0 && a->n_left))
-		return err_set(e, ERR_DATA,
-			       "the archive is corrupt (a member does not have "
-			       "its declared size)" DROP_ADVICE_COPY);
+		return err_set(
+			e, ERR_DATA,
+			"the archive is corrupt (a member does not have its declared size)" DROP_ADVICE_COPY);
 	a->n_left -= (uint64_t)n;
 	return (int)n;
 }
@@ -199,15 +199,16 @@ static int refuse_other_document(const struct drop_archive *a, struct err *e)
 
 	if (is_binary || (drop_archive_has(a, "mimetype") &&
 			  drop_archive_has(a, "content.xml")))
-		return err_set(e, ERR_DATA,
-			       "the file is an office document in the %s "
-			       "format; save it as .xlsx or CSV",
-			       is_binary ? ".xlsb" : "OpenDocument (.ods)");
+		return err_set(
+			e, ERR_DATA,
+			"the file is an office document in the %s format; "
+			"save it as .xlsx or CSV",
+			is_binary ? ".xlsb" : "OpenDocument (.ods)");
 	if (drop_archive_has(a, "[Content_Types].xml"))
-		return err_set(e, ERR_DATA,
-			       "the file is an office document without the "
-			       "part xl/workbook.xml; if it is a workbook, "
-			       "save it again as .xlsx or CSV");
+		return err_set(
+			e, ERR_DATA,
+			"the file is an office document without the part xl/workbook.xml; "
+			"if it is a workbook, save it again as .xlsx or CSV");
 	return 0;
 }
 

@@ -185,8 +185,8 @@ static void begin_backup(struct admin *admin, struct door_request *request)
 	if (admin->backup) {
 		admin_refuse(request, ERR_BUSY,
 			     "this node is already creating a backup",
-			     "wait for it, or connect to another node; an "
-			     "abandoned backup ends within a minute");
+			     "wait for it, or connect to another node; "
+			     "an abandoned backup ends within a minute");
 		return;
 	}
 	if (ground->phase != NODE_RUNNING || !ground->members.has_cluster) {

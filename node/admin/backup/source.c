@@ -40,9 +40,10 @@ static int await_deletions(struct ground *ground, struct err *e)
 			return 0;
 		poll(NULL, 0, PAUSE_MS);
 	}
-	return err_set(e, ERR_BUSY,
-		       "the cluster is still deleting data that a backup must "
-		       "not contain; try again later");
+	return err_set(
+		e, ERR_BUSY,
+		"the cluster is still deleting data that a backup must not contain; "
+		"try again later");
 }
 
 /* The folder is emptied at each start, so a crash leaves nothing. */

@@ -101,15 +101,16 @@ static int read_typed_value(const struct catalog_table *table,
 
 	if (i == table->table->n_fields)
 		return err_set(e, ERR_INVALID,
-			       "%.100s has no field '%.64s'; see synodctl "
-			       "conflict show for its fields",
+			       "%.100s has no field '%.64s'; "
+			       "see synodctl conflict show for its fields",
 			       table->table->name, from->field);
 	const Synod__Definition__Field *f = table->table->fields[i];
 	if (f->is_key)
-		return err_set(e, ERR_INVALID,
-			       "'%.64s' is part of the key and cannot be "
-			       "changed; set only other fields",
-			       from->field);
+		return err_set(
+			e, ERR_INVALID,
+			"'%.64s' is part of the key and cannot be changed; "
+			"set only other fields",
+			from->field);
 	if (!from->text) {
 		values[i] = (struct value){.state = VALUE_NULL};
 		return f->is_nullable ? 0
@@ -147,9 +148,10 @@ int amend_set(const struct amend_set *in, struct arena *arena,
 
 	open_result(in->table, arena, out);
 	if (change_decode(in->from, &c) || image_is_delete(in->from))
-		return err_set(e, ERR_INVALID,
-			       "that version is a delete, so it has no field "
-			       "values; pick the other side");
+		return err_set(
+			e, ERR_INVALID,
+			"that version is a delete, so it has no field values; "
+			"pick the other side");
 	for (size_t i = 0; i < in->n; i++) {
 		int rc = read_typed_value(in->table, &in->list[i], arena,
 					  values, e);
@@ -248,8 +250,8 @@ static int find_target(struct undo *u, struct err *e)
 	if (id && id != c->a.connection_id && id != c->b.connection_id)
 		return err_set(
 			e, ERR_INVALID,
-			"that connection has no version in this conflict; pick "
-			"a side that synodctl conflict show lists");
+			"that connection has no version in this conflict; "
+			"pick a side that synodctl conflict show lists");
 	/* b, when both are of one connection: its latest. */
 	u->is_a = id ? id != c->b.connection_id : !c->is_a_winner;
 	u->target = u->is_a ? c->a.change : c->b.change;
@@ -290,8 +292,8 @@ static int put_back(struct undo *u, struct err *e)
 	if (!is_whole_row(u->in->table, was))
 		return err_set(
 			e, ERR_INVALID,
-			"some values of the deleted row are unknown, so it "
-			"cannot be restored; insert it again manually");
+			"some values of the deleted row are unknown, so it cannot be restored; "
+			"insert it again manually");
 	for (uint32_t i = 0; i < u->in->table->table->n_fields; i++)
 		note_effect(u->out, i, &u->now[i], &was[i], NULL);
 	write_change(u->arena, CHANGE_PUT, &u->place, was, u->out);
@@ -304,9 +306,9 @@ static int delete_again(struct undo *u, struct err *e)
 	if (!is_row_there(u))
 		return 0;
 	if (!is_untouched(u) && !u->in->is_forced)
-		return err_set(e, ERR_CHANGED,
-			       "this undo would delete the row, which has "
-			       "changed since the resolution");
+		return err_set(
+			e, ERR_CHANGED,
+			"this undo would delete the row, which has changed since the resolution");
 	write_change(u->arena, CHANGE_DELETE, &u->place, NULL, u->out);
 	return 0;
 }
@@ -357,16 +359,16 @@ static int take_fields_back(struct undo *u, struct err *e)
 	size_t n = 0;
 
 	if (!is_row_there(u))
-		return err_set(e, ERR_CHANGED,
-			       "the row has been deleted since the resolution, "
-			       "so nothing was undone; insert it again "
-			       "manually if you need it");
+		return err_set(
+			e, ERR_CHANGED,
+			"the row has been deleted since the resolution, so nothing was undone; "
+			"insert it again manually if you need it");
 	if (!u->in->is_forced && !is_untouched(u) &&
 	    merge_was_unmet(u->in->table, u->in->conflict))
 		return err_set(
 			e, ERR_CHANGED,
-			"the row has changed since the resolution, and the "
-			"other version can only be restored as a whole");
+			"the row has changed since the resolution, "
+			"and the other version can only be restored as a whole");
 	for (uint32_t i = 0; i < t->n_fields; i++) {
 		const struct value *then =
 			t->fields[i]->is_key ? NULL : wanted_value(u, i);

@@ -91,8 +91,8 @@ static void end_vet(struct job *job)
 
 	if (j->e.code)
 		admin_refuse(j->request, j->e.code, j->e.text,
-			     "the conflict was not resolved; specify a value "
-			     "that all sides can store");
+			     "the conflict was not resolved; "
+			     "specify a value that all sides can store");
 	else
 		admin_decide(j->admin, j->request, j->in);
 	free_vet_job(j);

@@ -63,10 +63,10 @@ void admin_tell_pause(struct admin *admin, const struct catalog_table *table,
 
 	if (view && table &&
 	    tasks_is_paused(&view->tasks, table->sync->id, table->table->id))
-		phrase_add(text, cap,
-			   "; table %.64s is paused in sync %.64s, so nothing "
-			   "is written until it is resumed",
-			   table->table->name, table->sync->name);
+		phrase_add(
+			text, cap,
+			"; table %.64s is paused in sync %.64s, so nothing is written until it is resumed",
+			table->table->name, table->sync->name);
 	view_unref(view);
 }
 
@@ -238,10 +238,10 @@ static void read_amend(const struct kv *kv, struct resolve_amend *r,
 	if (!r->table || set.from.len == 0) {
 		r->code = err_set(
 			r->e, ERR_INVALID,
-			r->table ? QUESTION_NO_VERSION
-				 : "the table of this conflict is no longer "
-				   "synced, so nothing can be written to it; "
-				   "correct the row in the databases yourself");
+			r->table
+				? QUESTION_NO_VERSION
+				: "the table of this conflict is no longer synced, so nothing can be written to it; "
+				  "correct the row in the databases yourself");
 		return;
 	}
 	/* Effects lend from it, and the kv does not wait for them. */
@@ -257,9 +257,9 @@ static void read_decision(const struct kv *kv, void *ctx)
 	if (!ledger_next_conflict(kv, r->id, &c) || c.id != r->id) {
 		/* Of a pick the ledger says it. */
 		if (r->in->n_values > 0)
-			r->code = err_set(r->e, ERR_NOTFOUND,
-					  "no conflict has this id; see "
-					  "synodctl conflict list");
+			r->code = err_set(
+				r->e, ERR_NOTFOUND,
+				"no conflict has this id; see synodctl conflict list");
 		return;
 	}
 	r->table = catalog_table(runner_catalog(r->admin->run), c.table_id);
@@ -300,8 +300,7 @@ static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,
 				  const Synod__Definition__Connection *c)
 {
 	if (in->connection[0] && !c)
-		return "no connection has this name; see synodctl connection "
-		       "list";
+		return "no connection has this name; see synodctl connection list";
 	if (in->is_kept && (in->connection[0] || in->n_values > 0))
 		return "--keep cannot be combined with a version or values";
 	if (!in->is_kept && !in->connection[0] && in->n_values == 0)
@@ -311,11 +310,10 @@ static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,
 	for (size_t i = 0; i < in->n_values; i++)
 		if (strcmp(in->values[i]->value, SHOWN_WITHHELD) == 0)
 			return SHOWN_WITHHELD
-				" is a placeholder, not a value; omit the "
-				"field to keep its value, or use --pick";
+				" is a placeholder, not a value; "
+				"omit the field to keep its value, or use --pick";
 	if (in->is_dry_run && (in->n_values == 0 || in->n_ids != 1))
-		return "a dry run requires exactly one conflict and values to "
-		       "write";
+		return "a dry run requires exactly one conflict and values to write";
 	return NULL;
 }
 

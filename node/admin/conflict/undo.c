@@ -77,16 +77,15 @@ static const char *refuse_state(const struct undo_job *j)
 	if (!j->conflict)
 		return "no conflict has this id, or it is no longer retained";
 	if (conflict_is_open(j->conflict->state))
-		return "the conflict is still open, so it has no resolution to "
-		       "undo";
+		return "the conflict is still open, so it has no resolution to undo";
 	if (j->conflict->state == CONFLICT_UNDONE)
 		return "the resolution was already undone";
 	if (!j->table || !j->table->is_current)
 		return "the table of this conflict is no longer synced; "
 		       "correct the row in the databases yourself";
 	if (j->conflict->kind == CONFLICT_UNIQUE)
-		return "a unique-key conflict between two rows cannot be "
-		       "undone; insert the deleted row again";
+		return "a unique-key conflict between two rows cannot be undone; "
+		       "insert the deleted row again";
 	return NULL;
 }
 
@@ -123,10 +122,11 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 	struct reader_handle *h = NULL;
 
 	if (!c || !c->read.open)
-		return err_set(&j->e, ERR_INVALID,
-			       "this node cannot read rows from %s; connect to "
-			       "another node, or correct the row yourself",
-			       k ? k->name : "a removed connection");
+		return err_set(
+			&j->e, ERR_INVALID,
+			"this node cannot read rows from %s; "
+			"connect to another node, or correct the row yourself",
+			k ? k->name : "a removed connection");
 	condition_open(&table, &j->admin->ground->stats.scripts);
 	int rc = c->read.open(&target, &table, &h, &j->e);
 	if (!rc)
@@ -236,12 +236,12 @@ static void end_looking(struct job *job)
 		refuse_undo(j, j->code, j->e.text, NULL);
 	else if (j->code == ERR_CHANGED)
 		refuse_undo(j, j->code, j->e.text,
-			    "nothing was undone; check the row, and use "
-			    "--force to overwrite it");
+			    "nothing was undone; "
+			    "check the row, and use --force to overwrite it");
 	else if (j->code)
 		refuse_undo(j, j->code, j->e.text,
-			    "synodctl doctor  # tests every connection; or "
-			    "connect to another node");
+			    "synodctl doctor  # tests every connection; "
+			    "or connect to another node");
 	else if (j->is_dry_run || !j->result.change.len)
 		answer_undo(j, 0);
 	else
@@ -266,8 +266,7 @@ void admin_undo(struct admin *admin, struct door_request *request,
 		admin_refuse(
 			request, ERR_INVALID,
 			in->connection[0] && !c
-				? "no connection has this name; see synodctl "
-				  "connection list"
+				? "no connection has this name; see synodctl connection list"
 				: "only one resolution can be undone at a time",
 			"run synodctl conflict undo once for each conflict");
 		return;

@@ -124,12 +124,13 @@ static void refuse_lagging_sides(struct backlog *b)
 {
 	for (connection_set rest = b->unpassed & b->going_live; rest;
 	     rest &= rest - 1)
-		line_add(b->plan, LINE_FAILED,
-			 of_connection(catalog_name(
-				 b->base->catalog, connection_first(rest), "")),
-			 "its capture has not caught up, so going live would "
-			 "repeat changes that the old job has copied; see "
-			 "synodctl status, and apply again");
+		line_add(
+			b->plan, LINE_FAILED,
+			of_connection(catalog_name(b->base->catalog,
+						   connection_first(rest), "")),
+			"its capture has not caught up, "
+			"so going live would repeat changes that the old job has copied; "
+			"see synodctl status, and apply again");
 }
 
 bool backlog_deliver(struct backlog *b, uint64_t token)

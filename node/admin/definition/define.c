@@ -143,8 +143,8 @@ static int find_cluster(struct plan_job *j)
 		if (clock_mono_us(clock) >= until_us)
 			return err_set(
 				&j->e, ERR_NO_LEADER,
-				"the cluster has no id yet; it is still being "
-				"initialized, so try again shortly");
+				"the cluster has no id yet; "
+				"it is still being initialized, so try again shortly");
 		poll(NULL, 0, CLUSTER_LOOK_MS);
 	}
 }
@@ -389,8 +389,8 @@ static void hear_revision_fate(void *room, void *ctx, int code, uint64_t index)
 		refuse_plan(
 			j, code, admin_why(admin, code),
 			code == ERR_UNKNOWN_FATE
-				? "synodctl config history  # check whether "
-				  "the revision was applied before you retry"
+				? "synodctl config history  "
+				  "# check whether the revision was applied before you retry"
 				: "synodctl config plan");
 }
 
@@ -460,10 +460,11 @@ static void start_delivery(void *room, void *ctx, int code, uint64_t index)
 	struct plan_job *j = ctx;
 
 	if (code == ERR_UNKNOWN_FATE || code == ERR_NO_LEADER) {
-		refuse_plan(j, ERR_NO_LEADER,
-			    "the leader was lost, or this node is shutting "
-			    "down; nothing was applied",
-			    "synodctl status");
+		refuse_plan(
+			j, ERR_NO_LEADER,
+			"the leader was lost, or this node is shutting down; "
+			"nothing was applied",
+			"synodctl status");
 		return;
 	}
 	j->barrier_index = code ? 0 : index;
@@ -480,12 +481,10 @@ static void apply_plan(struct admin *admin, struct plan_job *j)
 	if (j->level > admin->ground->members.level)
 		admin->ports.read_members(admin->ports.node);
 	if (catalog_revision(runner_catalog(admin->run)) != j->base_revision)
-		why = "another revision was applied concurrently, by an "
-		      "operator or by Synod itself; nothing was applied; run "
-		      "the command again";
+		why = "another revision was applied concurrently, by an operator or by Synod itself; "
+		      "nothing was applied; run the command again";
 	else if (!j->is_made && hash[0] && strcmp(hash, j->plan.hash) != 0)
-		why = "the plan has changed since it was shown; nothing was "
-		      "applied";
+		why = "the plan has changed since it was shown; nothing was applied";
 	if (j->problems.n + j->problems.n_hidden > 0 || j->plan.n_failed > 0) {
 		count_apply(admin, "result=\"invalid\"");
 		answer_plan(j, 0, 0);
@@ -644,19 +643,20 @@ static void admin_define(struct admin *admin, struct door_request *request,
 const struct request_type request_define = {
 	.body = SYNOD__ADMIN__REQUEST__BODY_DEFINE,
 	.handle = admin_define,
-	.rules = {{.when = "PLAN",
-		   .role = ROLE_ADMIN,
-		   .audit = AUDIT_NONE,
-		   .fields = "file"},
-		  {.when = "TEST",
-		   .role = ROLE_ADMIN,
-		   .audit = AUDIT_READ,
-		   .fields = "file"},
-		  {.when = "APPLY",
-		   .role = ROLE_ADMIN,
-		   .audit = AUDIT_BEFORE,
-		   .fields = "file rollback_to prune purge create plan_hash "
-			     "message"}},
+	.rules =
+		{{.when = "PLAN",
+		  .role = ROLE_ADMIN,
+		  .audit = AUDIT_NONE,
+		  .fields = "file"},
+		 {.when = "TEST",
+		  .role = ROLE_ADMIN,
+		  .audit = AUDIT_READ,
+		  .fields = "file"},
+		 {.when = "APPLY",
+		  .role = ROLE_ADMIN,
+		  .audit = AUDIT_BEFORE,
+		  .fields =
+			  "file rollback_to prune purge create plan_hash message"}},
 };
 
 /* -- history --------------------------------------------------------------- */

@@ -157,11 +157,11 @@ static void put_basis(struct line *l, const struct impact_result *found)
 	if (!found->is_compared)
 		line_put(l, "; the rows could not be compared");
 	else if (found->is_partial)
-		line_put(l,
-			 "; only the first %" PRIu64 " rows were compared, of "
-			 "which %" PRIu64 " will change",
-			 found->n_read,
-			 found->n_overwritten + found->n_deleted);
+		line_put(
+			l,
+			"; only the first %" PRIu64
+			" rows were compared, of which %" PRIu64 " will change",
+			found->n_read, found->n_overwritten + found->n_deleted);
 	if (found->n_unread)
 		line_put(l, ", and the table's size is an estimate");
 }
@@ -203,11 +203,11 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 	else
 		put_basis(&l, &found);
 	if (has_id_map)
-		line_put(&l, r->includes_foreign
-				     ? "; this includes records that Synod has "
-				       "never written, if they have a key"
-				     : "; records that Synod has never written "
-				       "or matched are kept");
+		line_put(
+			&l,
+			r->includes_foreign
+				? "; this includes records that Synod has never written, if they have a key"
+				: "; records that Synod has never written or matched are kept");
 	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
 	if (is_resolved_by_rules(r))
 		return;
@@ -242,11 +242,12 @@ static void report_api_table(struct overwrites *o,
 	put_effect(&l, &counts,
 		   catalog_name(o->after, r->source->connection_id, ""));
 	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
-	line_add(o->plan, LINE_IRREVERSIBLE, of_sync(counts.sync),
-		 "table %s of %s cannot be read before a write, so its records "
-		 "may be overwritten without a way back; export them first, or "
-		 "describe its 'get' and 'changes' requests",
-		 r->target->table, counts.target);
+	line_add(
+		o->plan, LINE_IRREVERSIBLE, of_sync(counts.sync),
+		"table %s of %s cannot be read before a write, "
+		"so its records may be overwritten without a way back; "
+		"export them first, or describe its 'get' and 'changes' requests",
+		r->target->table, counts.target);
 }
 
 /* -- one target ------------------------------------------------------------ */
@@ -290,10 +291,10 @@ static void report_dependents(struct overwrites *o, struct target_total *total)
 	struct err e = {0};
 
 	if (dependents_count(total->dependents, o->dependents_us, &e))
-		line_add(o->plan, LINE_WARNING, of_sync(total->sync->name),
-			 "the counts omit what the foreign keys of %s delete "
-			 "or change: %s",
-			 total->connection->name, SCRUB(o->after, &e));
+		line_add(
+			o->plan, LINE_WARNING, of_sync(total->sync->name),
+			"the counts omit what the foreign keys of %s delete or change: %s",
+			total->connection->name, SCRUB(o->after, &e));
 	o->dependents_us -= thread_now_us() - begun_us;
 	for (size_t at = 0; (c = dependents_next(total->dependents, &at));)
 		report_dependent(o, total, c);
@@ -306,34 +307,37 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 	const int limit_mib = LIMIT_REPAIR_JOURNAL_BYTES >> 20;
 
 	if (o->level < LEVEL_JOURNAL)
-		line_add(o->plan, LINE_IRREVERSIBLE, what,
-			 "the repair journal cannot keep the old rows of %s "
-			 "until all nodes are upgraded; back them up first",
-			 name);
+		line_add(
+			o->plan, LINE_IRREVERSIBLE, what,
+			"the repair journal cannot keep the old rows of %s until all nodes are upgraded; "
+			"back them up first",
+			name);
 	else if (t->bytes > LIMIT_REPAIR_JOURNAL_BYTES)
-		line_add(o->plan, LINE_IRREVERSIBLE, what,
-			 "the old rows of %s need up to %" PRIu64 " MiB, but "
-			 "the repair journal holds only the first %d MiB; back "
-			 "them up first",
-			 name, (t->bytes >> 20) + 1, limit_mib);
+		line_add(
+			o->plan, LINE_IRREVERSIBLE, what,
+			"the old rows of %s need up to %" PRIu64
+			" MiB, but the repair journal holds only the first %d MiB; "
+			"back them up first",
+			name, (t->bytes >> 20) + 1, limit_mib);
 	else if (t->is_unbounded)
 		line_add(o->plan, LINE_IRREVERSIBLE, what,
-			 "the size of the old rows of %s is unknown, and the "
-			 "repair journal holds only the first %d MiB; back "
-			 "them up first",
+			 "the size of the old rows of %s is unknown, "
+			 "and the repair journal holds only the first %d MiB; "
+			 "back them up first",
 			 name, limit_mib);
 	else
 		line_add(o->plan, LINE_NOTE, what,
-			 "the repair journal keeps the old rows of %s; to put "
-			 "them back, see synodctl reconcile journal",
+			 "the repair journal keeps the old rows of %s; "
+			 "to put them back, see synodctl reconcile journal",
 			 name);
 	if (o->level >= LEVEL_JOURNAL && o->journal_bytes &&
 	    o->journal_bytes + t->bytes > LIMIT_REPAIR_JOURNAL_BYTES)
-		line_add(o->plan, LINE_WARNING, what,
-			 "the old rows of %s will evict the oldest entries of "
-			 "the repair journal, which then cannot be undone; see "
-			 "synodctl reconcile journal",
-			 name);
+		line_add(
+			o->plan, LINE_WARNING, what,
+			"the old rows of %s will evict the oldest entries of the repair journal, "
+			"which then cannot be undone; "
+			"see synodctl reconcile journal",
+			name);
 }
 
 static void read_journal_bytes(const struct kv *kv, void *ctx)
@@ -364,10 +368,10 @@ static void report_target(struct overwrites *o, struct target_total *total)
 	}
 	report_dependents(o, total);
 	if (total->keeps_extra)
-		line_add(o->plan, LINE_NOTE, of_sync(total->sync->name),
-			 "in tables with a key, the load keeps any rows that "
-			 "only %s has",
-			 total->connection->name);
+		line_add(
+			o->plan, LINE_NOTE, of_sync(total->sync->name),
+			"in tables with a key, the load keeps any rows that only %s has",
+			total->connection->name);
 	if (total->is_journaled)
 		report_journal(o, total);
 }

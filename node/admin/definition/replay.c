@@ -145,8 +145,8 @@ static int begin_replay(struct replay *r, struct err *e)
 	if (r->range.from <= bounds.first && bounds.first > 1)
 		log_scan_note(
 			&r->scan, &body->notes, &body->n_notes,
-			"the change log on this node does not reach back "
-			"that far, and was replayed from its oldest entry");
+			"the change log on this node does not reach back that far, "
+			"and was replayed from its oldest entry");
 	return 1;
 }
 
@@ -157,12 +157,14 @@ static void finish_replay(struct replay *r)
 		const struct catalog_table *old = t->tables[REPLAY_OLD];
 
 		if (r->has_spans[i])
-			replay_table_note(t, "rows of an initial load bypassed "
-					     "the log, and were not replayed");
+			replay_table_note(
+				t,
+				"rows of an initial load bypassed the log, and were not replayed");
 		if (old && old->order_at > r->scan.body.first_index)
-			replay_table_note(t, "the table was added or reloaded "
-					     "within this period; only changes "
-					     "since then were replayed");
+			replay_table_note(
+				t,
+				"the table was added or reloaded within this period; "
+				"only changes since then were replayed");
 	}
 }
 

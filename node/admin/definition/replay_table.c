@@ -143,10 +143,11 @@ static void match_fields(struct replay_table *t)
 			phrase_add(missing, sizeof missing, "%s%s",
 				   missing[0] ? ", " : "", first->columns[i]);
 	}
-	(void)snprintf(text, sizeof text,
-		       "these columns were never captured, so their values and "
-		       "the rules that use them were not tested: %s",
-		       missing);
+	(void)snprintf(
+		text, sizeof text,
+		"these columns were never captured, "
+		"so their values and the rules that use them were not tested: %s",
+		missing);
 	if (missing[0])
 		replay_table_note(t, text);
 }
@@ -177,25 +178,26 @@ static void note_limits_of_side(struct replay_table *t,
 	const Synod__Definition__Side *side = s->routes[REPLAY_NEW].side.side;
 
 	if (side && side->is_source && !(was && was->is_source))
-		replay_table_note(t,
-				  "a side becomes a source; its changes were "
-				  "never captured");
+		replay_table_note(
+			t,
+			"a side becomes a source; its changes were never captured");
 	if (!was || !side)
 		return;
 	if (was->is_source && (was->n_where || was->condition[0]) &&
 	    definition_tells_otherwise(t->tables[REPLAY_OLD]->table, side))
-		replay_table_note(t, "rows that the current `where` excludes "
-				     "were never captured, so those that the "
-				     "new one includes are not counted");
+		replay_table_note(
+			t,
+			"rows that the current `where` excludes were never captured, "
+			"so those that the new one includes are not counted");
 	if (was->is_source && !has_same_from(was, side))
-		replay_table_note(t,
-				  "the log has a source's values as its "
-				  "current expressions converted them, so "
-				  "the new ones were tested only for writes");
+		replay_table_note(
+			t,
+			"the log has a source's values as its current expressions converted them, "
+			"so the new ones were tested only for writes");
 	if (s->result && (side->n_references || !has_same_constants(was, side)))
-		log_scan_note(t->scan, &s->result->notes, &s->result->n_notes,
-			      "constants and translated references were not "
-			      "compared");
+		log_scan_note(
+			t->scan, &s->result->notes, &s->result->n_notes,
+			"constants and translated references were not compared");
 }
 
 void replay_table_open(struct replay_table *t, const char *cluster)
@@ -222,8 +224,9 @@ void replay_table_open(struct replay_table *t, const char *cluster)
 				open_replay_side(t, name, cluster);
 		}
 	if (!t->tables[REPLAY_OLD]) {
-		replay_table_note(t, "the table is new, so the log has none of "
-				     "its changes");
+		replay_table_note(
+			t,
+			"the table is new, so the log has none of its changes");
 		return;
 	}
 	if (t->tables[REPLAY_NEW])

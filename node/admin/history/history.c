@@ -404,8 +404,7 @@ static void note_gaps(struct life *f, const struct history_summary *s)
 		clock_format(gap->end_us, end);
 		log_scan_note(
 			&f->scan, &body->notes, &body->n_notes,
-			"the log may lack changes of the table from %s until "
-			"%s: %s",
+			"the log may lack changes of the table from %s until %s: %s",
 			begin, gap->end_index ? end : "now",
 			history_gap_text(f->history, gap, why, sizeof why));
 	}

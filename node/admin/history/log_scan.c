@@ -174,11 +174,11 @@ int log_scan_keep(struct admin *admin, struct log_scan *s, uint64_t *id,
 	int rc = open_scans(admin, e);
 
 	if (rc == 0 && admin->scans->n >= LIMIT_COMPARING)
-		rc = err_set(e, ERR_BUSY,
-			     "%d scans of the change log are already running "
-			     "on this node; wait for one to finish, or connect "
-			     "to another node",
-			     LIMIT_COMPARING);
+		rc = err_set(
+			e, ERR_BUSY,
+			"%d scans of the change log are already running on this node; "
+			"wait for one to finish, or connect to another node",
+			LIMIT_COMPARING);
 	if (rc) {
 		log_scan_free(s);
 		return rc;
@@ -213,10 +213,10 @@ void log_scan_continue(struct admin *admin, struct door_request *request,
 
 	synod__admin__history_response__init(&over);
 	if (!s) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the scan of the change log was lost because the "
-			     "node restarted or the scan expired",
-			     "run the same command again");
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			"the scan of the change log was lost because the node restarted or the scan expired",
+			"run the same command again");
 	} else if (in->is_over) {
 		end_scan(admin->scans, s);
 		admin_reply(request, &over.base);

@@ -368,10 +368,10 @@ static void begin_call(struct admin *admin, struct waiting_call call,
 		return;
 	if (!door_set_aside(call.request)) {
 		char text[96];
-		snprintf(text, sizeof(text),
-			 "this node has reached its limit of %d clients that "
-			 "follow the log",
-			 LIMIT_DOOR_WAITING);
+		snprintf(
+			text, sizeof(text),
+			"this node has reached its limit of %d clients that follow the log",
+			LIMIT_DOOR_WAITING);
 		admin_refuse(call.request, ERR_BUSY, text,
 			     "stop one of them, or connect to another node");
 		return;

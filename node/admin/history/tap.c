@@ -337,9 +337,9 @@ static int step_tap(struct log_scan *s, struct err *e)
 	if (until && until < bounds.last)
 		bounds.last = until;
 	if (body->next_index < bounds.first) {
-		log_scan_note(s, &body->notes, &body->n_notes,
-			      "the tap fell behind, and skips the entries that "
-			      "retention has removed");
+		log_scan_note(
+			s, &body->notes, &body->n_notes,
+			"the tap fell behind, and skips the entries that retention has removed");
 		body->next_index = bounds.first;
 		body->next_event = 0;
 	}

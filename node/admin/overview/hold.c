@@ -62,11 +62,11 @@ static char *next_step(struct overview *o, const struct hold *cause)
 	if (!t)
 		return command_text("");
 	if (cause->code == ERR_PERMISSION)
-		first = "synodctl doctor  # fix what it reports; then wait, or "
-			"run: ";
+		first = "synodctl doctor  # fix what it reports; then wait, or run: ";
 	else if (cause->code)
-		first = TASK_HINT_PLAN "shows why the target rejects the "
-				       "table; fix that, then wait, or run: ";
+		first = TASK_HINT_PLAN
+			"shows why the target rejects the table; "
+			"fix that, then wait, or run: ";
 	return overview_text(o, "%ssynodctl sync resume %s --table %s", first,
 			     SHELL_Q(t->sync->name), SHELL_Q(t->table->name));
 }

@@ -71,10 +71,10 @@ static struct why explain_zone(struct overview *o, const struct proximity *p,
 	if (p->has_zone_node)
 		return (struct why){
 			"waiting",
-			overview_text(o,
-				      "it will move to zone %s once a node "
-				      "there has been healthy for %d s",
-				      p->zone, PLACEMENT_CALM_US / 1000000)};
+			overview_text(
+				o,
+				"it will move to zone %s once a node there has been healthy for %d s",
+				p->zone, PLACEMENT_CALM_US / 1000000)};
 	return (struct why){
 		"fallback",
 		overview_text(o, "no node in zone %s can run it", p->zone)};
@@ -110,10 +110,10 @@ static struct why explain_distance(struct overview *o,
 	if (proximity_rank(p, owner) == PROXIMITY_FAR)
 		return (struct why){
 			"waiting",
-			overview_text(o,
-				      "it will move once a nearer node has "
-				      "been healthy for %d s (%s)",
-				      PLACEMENT_CALM_US / 1000000, trips)};
+			overview_text(
+				o,
+				"it will move once a nearer node has been healthy for %d s (%s)",
+				PLACEMENT_CALM_US / 1000000, trips)};
 	if (nearer)
 		return (struct why){
 			"fallback",
@@ -126,13 +126,15 @@ static struct why explain_distance(struct overview *o,
 	if (!us)
 		return (struct why){
 			"balance",
-			command_text("balanced by task count; no zone is "
-				     "declared and no round trip is measured")};
-	return (struct why){"balance",
-			    overview_text(o,
-					  "balanced by task count; no node is "
-					  "much nearer (%s)",
-					  trips)};
+			command_text(
+				"balanced by task count; "
+				"no zone is declared and no round trip is measured")};
+	return (struct why){
+		"balance",
+		overview_text(
+			o,
+			"balanced by task count; no node is much nearer (%s)",
+			trips)};
 }
 
 static struct why explain_task(struct overview *o, const struct task *t,
@@ -147,10 +149,10 @@ static struct why explain_task(struct overview *o, const struct task *t,
 	if (t->pinned_id)
 		return (struct why){
 			"fallback",
-			overview_text(o,
-				      "it is pinned to %s, and will return "
-				      "when that node can run it",
-				      name_of(o, t->pinned_id))};
+			overview_text(
+				o,
+				"it is pinned to %s, and will return when that node can run it",
+				name_of(o, t->pinned_id))};
 	return p.zone ? explain_zone(o, &p, owner)
 		      : explain_distance(o, &p, owner);
 }

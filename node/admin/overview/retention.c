@@ -91,8 +91,7 @@ static void describe_lagging_task(struct overview *o, uint32_t id,
 	out->subject = overview_text(o, "sync %s", sync);
 	out->text = overview_text(
 		o,
-		"%s: old log entries cannot be purged until %s has received "
-		"their changes%s%s",
+		"%s: old log entries cannot be purged until %s has received their changes%s%s",
 		sync, catalog_name(o->view->catalog, task_connection(id), "?"),
 		held ? " to table " : "", held ? held->table->name : "");
 	if (tasks_is_paused(tasks, task_sync(id), 0))
@@ -105,8 +104,8 @@ static void describe_lagging_task(struct overview *o, uint32_t id,
 	else
 		out->hint = overview_text(
 			o,
-			"synodctl sync show %s  # fix the target, or remove it "
-			"from the sync",
+			"synodctl sync show %s  "
+			"# fix the target, or remove it from the sync",
 			SHELL_Q(sync));
 }
 
@@ -127,11 +126,10 @@ static void describe_unpurged_node(struct overview *o,
 		m->problem[0] ? m->problem : "it is unreachable");
 	out->hint = command_text(
 		m->problem[0]
-			? "synodctl limit list  # check the node's free disk "
-			  "space; it retries automatically"
-			: "systemctl start synodd  # on that node; or remove "
-			  "it "
-			  "from the cluster and wipe its disk");
+			? "synodctl limit list  # check the node's free disk space; "
+			  "it retries automatically"
+			: "systemctl start synodd  # on that node; "
+			  "or remove it from the cluster and wipe its disk");
 }
 
 static void add_retention_holder(struct retention_reading *r,

@@ -164,48 +164,48 @@ static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 		out->state = command_text("degraded");
 	if (!t) {
 		out->problem = command_text("the change log is full");
-		out->hint = command_text("synodctl limit list  # then synodctl "
-					 "limit set log SIZE");
+		out->hint = command_text(
+			"synodctl limit list  # then synodctl limit set log SIZE");
 		return;
 	}
 	const Synod__Admin__TaskInfo *info = overview_task_info(o, t);
 	if (tasks_low_index(&o->view->tasks) < task_low_index(t)) {
-		out->problem =
-			overview_text(o,
-				      "the change log is full; capture is "
-				      "waiting for the held tables of %s",
-				      info->name);
-		out->hint = overview_text(o,
-					  "synodctl sync show %s  # or "
-					  "synodctl limit set log SIZE",
-					  SHELL_Q(info->sync));
+		out->problem = overview_text(
+			o,
+			"the change log is full; "
+			"capture is waiting for the held tables of %s",
+			info->name);
+		out->hint = overview_text(
+			o,
+			"synodctl sync show %s  # or synodctl limit set log SIZE",
+			SHELL_Q(info->sync));
 		return;
 	}
 	if (t->safe_upto && !info->problem[0] && t->safe_upto < t->upto &&
 	    info->behind < t->upto - t->safe_upto) {
-		out->problem =
-			overview_text(o,
-				      "the change log is full of changes that "
-				      "the server of %s may not have flushed "
-				      "to disk yet; capture is waiting",
-				      info->name);
+		out->problem = overview_text(
+			o,
+			"the change log is full of changes that the server of %s may not have flushed to disk yet; "
+			"capture is waiting",
+			info->name);
 		out->hint = command_text(
-			"synodctl limit list  # then synodctl limit set log "
-			"SIZE; or make that server flush sooner and lower the "
-			"option sync_s");
+			"synodctl limit list  # then synodctl limit set log SIZE; "
+			"or make that server flush sooner and lower the option sync_s");
 		return;
 	}
 	out->problem = overview_text(
 		o,
-		"the change log is full; capture is waiting for %s (%s, %llu "
-		"entries behind)%s%s",
+		"the change log is full; "
+		"capture is waiting for %s (%s, %llu entries behind)%s%s",
 		info->name, info->state, (unsigned long long)info->behind,
 		info->problem[0] ? ": " : "", info->problem);
-	out->hint = info->hint[0] ? info->hint
-				  : overview_text(o,
-						  "synodctl sync lag %s  # or "
-						  "synodctl limit set log SIZE",
-						  SHELL_Q(info->sync));
+	out->hint =
+		info->hint[0]
+			? info->hint
+			: overview_text(
+				  o,
+				  "synodctl sync lag %s  # or synodctl limit set log SIZE",
+				  SHELL_Q(info->sync));
 }
 
 static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
@@ -219,22 +219,21 @@ static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
 	out->hint =
 		overview_text(o, "synodctl dlq list %s", SHELL_Q(out->name));
 	if (n == n_unread)
-		out->problem =
-			overview_text(o,
-				      "%llu row%s could not be read at the "
-				      "source; other rows are replicating",
-				      n, one);
+		out->problem = overview_text(
+			o,
+			"%llu row%s could not be read at the source; "
+			"other rows are replicating",
+			n, one);
 	else if (n_held)
 		out->problem = overview_text(
 			o,
-			"%llu of %llu change%s in the dead-letter queue %s "
-			"held for approval",
+			"%llu of %llu change%s in the dead-letter queue %s held for approval",
 			n_held, n, one, n_held == 1 ? "is" : "are");
 	else if (n == out->bad_texts)
-		out->problem = overview_text(o,
-					     "%llu change%s with invalid UTF-8 "
-					     "text %s in the dead-letter queue",
-					     n, one, n == 1 ? "is" : "are");
+		out->problem = overview_text(
+			o,
+			"%llu change%s with invalid UTF-8 text %s in the dead-letter queue",
+			n, one, n == 1 ? "is" : "are");
 	else
 		out->problem = overview_text(
 			o, "%llu rejected change%s %s in the dead-letter queue",
@@ -255,8 +254,8 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 	}
 	if (overview_is_halted(o)) {
 		out->state = command_text("stopped");
-		out->problem = command_text("replication is stopped because "
-					    "the cluster has no leader");
+		out->problem = command_text(
+			"replication is stopped because the cluster has no leader");
 		out->hint = command_text("synodctl status");
 		return;
 	}
@@ -286,12 +285,11 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 					  SHELL_Q(out->name));
 	} else if (!out->problem[0] &&
 		   pruner_lacks_text(o->admin->run, out->id)) {
-		out->problem =
-			command_text("an earlier release deleted the text of "
-				     "its definition, so it cannot follow "
-				     "schema changes or add new tables");
-		out->hint = command_text("synodctl config apply -f FILE  # the "
-					 "file that declares this sync");
+		out->problem = command_text(
+			"an earlier release deleted the text of its definition, "
+			"so it cannot follow schema changes or add new tables");
+		out->hint = command_text("synodctl config apply -f FILE  "
+					 "# the file that declares this sync");
 	}
 }
 

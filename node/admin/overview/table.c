@@ -236,10 +236,11 @@ static void add_uneven(struct overview *o, const Synod__Definition__Table *t,
 	out->reason =
 		overview_text(o, "schema: %s: %s",
 			      connection_name(o, p.connection_id), p.text);
-	out->hint = overview_text(o,
-				  "synodctl schema show %u  # make the same "
-				  "change on the other sides, or approve it",
-				  t->id);
+	out->hint = overview_text(
+		o,
+		"synodctl schema show %u  "
+		"# make the same change on the other sides, or approve it",
+		t->id);
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -255,22 +256,21 @@ static char *pause_hint(struct overview *o, const Synod__Definition__Sync *sync,
 	if (p && p->code == ERR_PERMISSION && p->connection_id)
 		first = overview_text(
 			o,
-			"synodctl connection setup %s --sql  # prints the SQL "
-			"that fixes this; then run: ",
+			"synodctl connection setup %s --sql  "
+			"# prints the SQL that fixes this; then run: ",
 			SHELL_Q(connection_name(o, p->connection_id)));
 	else if (p && p->code == ERR_PERMISSION)
 		first = "synodctl doctor  # fix what it reports; then run: ";
 	else if (p && p->code == ERR_UNFIT)
 		first = TASK_HINT_PLAN
 			"shows why the target rejects the table; "
-			"consumers miss its deletes until you fix that and "
-			"run: ";
+			"consumers miss its deletes until you fix that and run: ";
 	else if (p && evolve_is_pending(o->view->catalog, p, connection))
 		first = overview_text(
 			o,
-			"synodctl schema show %u  # approve or revert a schema "
-			"change if it shows one, otherwise fix the reported "
-			"cause; if the table stays paused, run: ",
+			"synodctl schema show %u  "
+			"# approve or revert a schema change if it shows one, otherwise fix the reported cause; "
+			"if the table stays paused, run: ",
 			t->id);
 	return overview_text(o, "%ssynodctl sync resume %s --table %s", first,
 			     SHELL_Q(sync->name), SHELL_Q(t->name));

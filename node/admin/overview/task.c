@@ -220,8 +220,8 @@ Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
 	out->breaker = overview_breaker(o, t);
 	if (out->stuck_us && out->breaker &&
 	    strcmp(out->breaker->state, "open") == 0)
-		out->phase_doing = command_text("it is waiting for the next "
-						"probe of its circuit breaker");
+		out->phase_doing = command_text(
+			"it is waiting for the next probe of its circuit breaker");
 	fill_stall(o, out);
 	if (!out->n_tables_healing && (strcmp(out->state, "healing") == 0 ||
 				       strcmp(out->state, "gap") == 0))

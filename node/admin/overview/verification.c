@@ -89,8 +89,8 @@ static void fill_obstacle(const struct reading *r,
 	if (o->admin->ground->members.level < LEVEL_RECONCILE) {
 		v->obstacle = OBSTACLE(OLD_LEVEL);
 		v->obstacle_text = command_text(
-			"requires cluster feature version 4; use `sync "
-			"compare` until all nodes are upgraded");
+			"requires cluster feature version 4; "
+			"use `sync compare` until all nodes are upgraded");
 	} else if (pause) {
 		v->obstacle = OBSTACLE(PAUSED);
 		v->obstacle_text =

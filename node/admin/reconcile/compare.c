@@ -172,10 +172,11 @@ static void look_at_comparison(struct admin *admin,
 	struct comparison_state s;
 
 	if (!comparison_look(admin, id, &s)) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "this node has no comparison with this id: the "
-			     "node restarted, or the comparison expired",
-			     "run the same command again");
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			"this node has no comparison with this id: the node restarted, "
+			"or the comparison expired",
+			"run the same command again");
 		return;
 	}
 	if (s.is_done && s.e.code)
@@ -237,11 +238,11 @@ static void admin_diff(struct admin *admin, struct door_request *request,
 	if (!id)
 		return;
 	struct diff *diff = comparison_diff(admin, id);
-	const int rc = diff ? diff_poll(diff, &body, &e)
-			    : err_set(&e, ERR_NOTFOUND,
-				      "the comparison was lost because the "
-				      "node restarted or the comparison "
-				      "expired; run the command again");
+	const int rc =
+		diff ? diff_poll(diff, &body, &e)
+		     : err_set(&e, ERR_NOTFOUND,
+			       "the comparison was lost because the node restarted or the comparison expired; "
+			       "run the command again");
 
 	body.id = id;
 	if (rc || body.is_done || in->is_over)

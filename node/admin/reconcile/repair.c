@@ -181,8 +181,8 @@ static char *describe_outcome(struct repair_answer *a,
 			      const struct listed_row *l, bool is_undo)
 {
 	static const char *const texts[REPAIR__OUTCOMES] = {
-		[REPAIR_BUSY] = ("skipped: in flight, in conflict or in the "
-				 "dead-letter queue"),
+		[REPAIR_BUSY] =
+			("skipped: in flight, in conflict or in the dead-letter queue"),
 		[REPAIR_IMPOSSIBLE] = "skipped: cannot be restored",
 		[REPAIR_STARTED] = "interrupted: may have been written",
 		[REPAIR_UNNEEDED] = "had these values already",
@@ -342,9 +342,8 @@ static void read_repair_answer(const struct kv *kv, void *ctx)
 	}
 	if (!repair_journal_get(kv, a->in->id, &r)) {
 		err_set(&a->e, ERR_NOTFOUND,
-			"repair %" PRIu64
-			" is not in the repair journal; newer repairs may have "
-			"evicted it (see synodctl reconcile journal)",
+			"repair %" PRIu64 " is not in the repair journal; "
+			"newer repairs may have evicted it (see synodctl reconcile journal)",
 			a->in->id);
 		return;
 	}
@@ -356,8 +355,9 @@ static void read_repair_answer(const struct kv *kv, void *ctx)
 		list_row_infos(kv, a, &r);
 	else if (r.is_plan)
 		err_set(&a->e, ERR_INVALID,
-			"%" PRIu64 " is only the plan of a restore and has "
-			"written nothing; no action is needed",
+			"%" PRIu64
+			" is only the plan of a restore and has written nothing; "
+			"no action is needed",
 			r.id);
 	else if (r.undo_id)
 		err_set(&a->e, ERR_INVALID,
@@ -436,18 +436,16 @@ static bool find_repair_scope(struct admin *admin, struct door_request *request,
 	if (sync_is_shadow(a->sync)) {
 		admin_refuse(
 			request, ERR_REFUSED,
-			"the sync is in shadow mode, so nothing is written "
-			"to its targets; apply `mode: live`, which also "
-			"resynchronizes them",
+			"the sync is in shadow mode, so nothing is written to its targets; "
+			"apply `mode: live`, which also resynchronizes them",
 			"synodctl config export");
 		return false;
 	}
 	if (verification_settings_of(a->sync).is_repair_refused) {
-		admin_refuse(
-			request, ERR_REFUSED,
-			"the sync is declared with `repair: never`; change "
-			"that to `propose` to allow repairs",
-			"synodctl config export");
+		admin_refuse(request, ERR_REFUSED,
+			     "the sync is declared with `repair: never`; "
+			     "change that to `propose` to allow repairs",
+			     "synodctl config export");
 		return false;
 	}
 	if (in->table[0]) {
@@ -474,11 +472,11 @@ static void admin_repair(struct admin *admin, struct door_request *request,
 		.body = SYNOD__ADMIN__REPAIR_RESPONSE__INIT};
 
 	if (admin->ground->members.level < LEVEL_RECONCILE) {
-		admin_refuse(request, ERR_REFUSED,
-			     "repairs and restores require cluster feature "
-			     "version 4; "
-			     "upgrade all nodes",
-			     "synodctl node list -o wide");
+		admin_refuse(
+			request, ERR_REFUSED,
+			"repairs and restores require cluster feature version 4; "
+			"upgrade all nodes",
+			"synodctl node list -o wide");
 		return;
 	}
 	if (in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__RESTORE_PLAN ||
@@ -490,9 +488,8 @@ static void admin_repair(struct admin *admin, struct door_request *request,
 	if (is_undo ? !in->id : is_start && (in->id || !in->plan)) {
 		admin_refuse(
 			request, ERR_INVALID,
-			"a repair requires a plan, and an undo requires a "
-			"repair id; get one with synodctl reconcile repair "
-			"--dry-run, or from synodctl reconcile journal",
+			"a repair requires a plan, and an undo requires a repair id; "
+			"get one with synodctl reconcile repair --dry-run, or from synodctl reconcile journal",
 			NULL);
 		return;
 	}
@@ -503,9 +500,8 @@ static void admin_repair(struct admin *admin, struct door_request *request,
 	viewer_clear(&a.viewer);
 	if (is_start && in->plan > a.body.applied_index)
 		err_set(&a.e, ERR_CHANGED,
-			"repair plan %" PRIu64
-			" does not exist on this node; get a new plan with "
-			"`synodctl reconcile repair --dry-run`",
+			"repair plan %" PRIu64 " does not exist on this node; "
+			"get a new plan with `synodctl reconcile repair --dry-run`",
 			in->plan);
 	if (a.e.code)
 		admin_refuse(request, a.e.code, a.e.text,

@@ -142,8 +142,8 @@ static void plan_table(const struct kv *kv, struct table_plan *p)
 		return;
 	if (a->winner_id && !(v.result.sides & catalog_bit(a->winner_id)))
 		err_set(&a->e, ERR_CHANGED,
-			"table %s: %s was not included in the last "
-			"verification; run `synodctl reconcile run` again",
+			"table %s: %s was not included in the last verification; "
+			"run `synodctl reconcile run` again",
 			p->table->table->name, a->in->winner);
 	if (plan > a->body.plan)
 		a->body.plan = plan;
@@ -186,12 +186,10 @@ static char *note_of_restored(const Synod__Definition__Table *t)
 		if (s->is_source && s->n_ignored &&
 		    s->ignored[s->n_ignored - 1][0])
 			return command_text(
-				"columns that are not replicated are "
-				"neither restored nor journaled");
+				"columns that are not replicated are neither restored nor journaled");
 		if (s->is_source && (s->n_where || s->condition[0]))
 			return command_text(
-				"rows outside the sync's filter are "
-				"not restored");
+				"rows outside the sync's filter are not restored");
 	}
 	return command_text("");
 }
@@ -220,9 +218,8 @@ static void plan_omitted(struct repair_answer *a, struct bytes note)
 		id = 0;
 		if (p.table && p.table->sync->id == a->sync->id &&
 		    !has_plan_line(a, p.table->table->name))
-			line_of(&p, 0)->note =
-				command_text("not in this restore, but related "
-					     "and changed since that time");
+			line_of(&p, 0)->note = command_text(
+				"not in this restore, but related and changed since that time");
 	}
 }
 
@@ -321,8 +318,8 @@ void repair_plan_undo(const struct kv *kv, struct repair_answer *a,
 	a->sync = catalog_sync(a->catalog, r->sync_id);
 	if (!a->sync) {
 		err_set(&a->e, ERR_NOTFOUND,
-			"only its sync can undo this entry, and that sync was "
-			"removed; restore the rows manually from the journal");
+			"only its sync can undo this entry, and that sync was removed; "
+			"restore the rows manually from the journal");
 		return;
 	}
 	begin_plan(a);

@@ -151,14 +151,13 @@ static void plan_restore(struct admin *admin, struct door_request *request,
 
 	synod__command__repair__init(&body);
 	if (in->n_tables == 0 || in->at_us <= 0)
-		why = "a restore needs a table and a time; give --table and "
-		      "--at";
+		why = "a restore needs a table and a time; give --table and --at";
 	else if (in->n_where > 1 && in->n_where != in->n_tables)
-		why = "the number of conditions does not fit the tables; give "
-		      "one --where for all tables, or one for each --table";
+		why = "the number of conditions does not fit the tables; "
+		      "give one --where for all tables, or one for each --table";
 	else if (in->at_us > clock_wall_us(&admin->ground->clock))
-		why = "the time to restore to is in the future; check its time "
-		      "zone and this host's clock";
+		why = "the time to restore to is in the future; "
+		      "check its time zone and this host's clock";
 	if (why) {
 		admin_refuse(request, ERR_INVALID, why, NULL);
 		return;
@@ -185,14 +184,13 @@ static void read_confirmed(const struct kv *kv, void *ctx)
 	repair_plan_restore(kv, a, &r, false);
 	if (a->n_table_ids == 0)
 		err_set(&a->e, ERR_CHANGED,
-			"restore %" PRIu64 " has no rows left to write; see "
-			"synodctl reconcile journal %" PRIu64,
+			"restore %" PRIu64
+			" has no rows left to write; see synodctl reconcile journal %" PRIu64,
 			r.id, r.id);
 	else if (a->n_unknown && r.is_plan && !a->in->skips_unknown)
 		err_set(&a->e, ERR_REFUSED,
 			"the change log lacks the past of %" PRIu64
-			" row%s; add "
-			"--skip-unknown to restore the others",
+			" row%s; add --skip-unknown to restore the others",
 			a->n_unknown, phrase_s(a->n_unknown));
 }
 

@@ -17,8 +17,8 @@ static bool is_anything_off(const struct comparison_wish *wish,
 			return true;
 	(void)snprintf(
 		text, sizeof text,
-		"sync %.100s is not in shadow mode, and no flag of %.200s "
-		"is off, so there is no old job to compare with",
+		"sync %.100s is not in shadow mode, and no flag of %.200s is off, "
+		"so there is no old job to compare with",
 		sync->name, wish->table ? wish->table->name : "it");
 	(void)snprintf(hint, sizeof hint, "synodctl reconcile run %.*s",
 		       LIMIT_NAME_BYTES, sync->name);
@@ -66,10 +66,10 @@ static void admin_shadow_report(struct admin *admin,
 	struct shadow_report *report = comparison_shadow(admin, id);
 
 	if (!report) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the report was lost because the node restarted "
-			     "or the report expired",
-			     "run the same command again");
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			"the report was lost because the node restarted or the report expired",
+			"run the same command again");
 		return;
 	}
 	synod__admin__diff_response__init(&body);

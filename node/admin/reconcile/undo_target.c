@@ -76,8 +76,8 @@ undo_target_find(const struct kv *kv, const struct catalog *catalog,
 		now = NULL;
 	if (chosen[0] && (!now || strcmp(chosen, old->name) != 0)) {
 		err_set(e, ERR_INVALID,
-			"these rows belong to connection %s of type %s; define "
-			"it, and use --to %s",
+			"these rows belong to connection %s of type %s; "
+			"define it, and use --to %s",
 			old->name, old->type, SHELL_Q(old->name));
 		return NULL;
 	}
@@ -91,9 +91,9 @@ undo_target_find(const struct kv *kv, const struct catalog *catalog,
 		return old;
 	print_address(old, address);
 	err_set(e, ERR_CHANGED,
-		"these rows were replaced at %.200s, and connection %s has "
-		"another address now; add --to %s if the database has moved "
-		"there, or else define a connection with the old address",
+		"these rows were replaced at %.200s, and connection %s has another address now; "
+		"add --to %s if the database has moved there, "
+		"or else define a connection with the old address",
 		address, old->name, SHELL_Q(old->name));
 	return NULL;
 }

@@ -199,8 +199,8 @@ static void answer_report(struct admin *admin, struct door_request *request,
 
 	if (in->cursor.len && in->cursor.len != sizeof p.walk.key_digest) {
 		admin_refuse(request, ERR_INVALID,
-			     "the cursor is not a valid report cursor; run the "
-			     "command again",
+			     "the cursor is not a valid report cursor; "
+			     "run the command again",
 			     NULL);
 		return;
 	}
@@ -294,10 +294,10 @@ static void look_at_values(struct admin *admin, struct door_request *request,
 	struct comparison_state s;
 
 	if (!comparison_look(admin, in->id, &s)) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the node has restarted, or this page of the "
-			     "report has expired",
-			     "synodctl reconcile report");
+		admin_refuse(
+			request, ERR_NOTFOUND,
+			"the node has restarted, or this page of the report has expired",
+			"synodctl reconcile report");
 		return;
 	}
 	answer_values(admin, request, &s);

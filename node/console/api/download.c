@@ -111,9 +111,10 @@ int download_open(struct download **out, struct operation *op,
 	int fds[N_ENDS];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds))
-		return err_set(e, ERR_BUSY,
-			       "could not start the download, because the node "
-			       "has too many open files; try again");
+		return err_set(
+			e, ERR_BUSY,
+			"could not start the download, because the node has too many open files; "
+			"try again");
 	struct download *d = mem_zero(1, sizeof *d);
 
 	*d = (struct download){.op = op,

@@ -47,10 +47,12 @@ static const char OVERVIEW[] =
 	"'$ref':'#/components/schemas/Overview'}}}}}}";
 
 static const char INTRODUCTION[] =
-	"Each operation runs the synodctl command of the same name, with the "
-	"same role and audit record. A flag such as --dry-run is the parameter "
-	"dry_run. Where a description names an exit code, the response has the "
-	"outcome unhealthy (5), different (6) or pending (7), or is a problem.";
+	"Each operation runs the synodctl command of the same name, "
+	"with the same role and audit record. "
+	"A flag such as --dry-run is the parameter dry_run. "
+	"Where a description names an exit code, "
+	"the response has the outcome unhealthy (5), different (6) or pending (7), "
+	"or is a problem.";
 
 static const char *const risks[] = {[RISK_READ] = "read",
 				    [RISK_SAFE] = "safe",
@@ -129,8 +131,8 @@ static json_t *list_responses(const struct ctl_command *c, json_t *named)
 	if (c->route.media_type) {
 		add_response(
 			responses, "200",
-			"The file. If the transfer is cut off, the file is "
-			"incomplete.",
+			"The file. "
+			"If the transfer is cut off, the file is incomplete.",
 			download_content(c));
 		add_problems(responses);
 		return responses;
@@ -146,9 +148,10 @@ static json_t *list_responses(const struct ctl_command *c, json_t *named)
 	add_response(responses, "202", "The work continues in the cluster.",
 		     content_of("application/json", schema));
 	if (params_confirmation(c))
-		add_problem(responses, "428",
-			    "Nothing was changed. To proceed, repeat the "
-			    "request with the parameter in `confirmation`.");
+		add_problem(
+			responses, "428",
+			"Nothing was changed. "
+			"To proceed, repeat the request with the parameter in `confirmation`.");
 	add_problems(responses);
 	return responses;
 }

@@ -67,11 +67,11 @@ static int read_body(struct operation *op, const struct operation_request *in,
 	if (json_is_object(op->values))
 		return 0;
 	/* Not jansson's message, which may quote a secret. */
-	return err_set(e, ERR_INVALID,
-		       "the request body is not a JSON object with unique keys "
-		       "(line %d, column %d); send a definition file as "
-		       "application/yaml",
-		       where.line, where.column);
+	return err_set(
+		e, ERR_INVALID,
+		"the request body is not a JSON object with unique keys (line %d, column %d); "
+		"send a definition file as application/yaml",
+		where.line, where.column);
 }
 
 static int choose_form(struct operation *op, const char *accept, struct err *e)

@@ -36,8 +36,8 @@ static int read_cursor(const struct ctl_command *c, const char *cursor,
 				  &number) ||
 	    number < 1)
 		return err_set(e, ERR_INVALID,
-			       "parameter 'cursor' is not valid; use "
-			       "next_cursor of the previous response");
+			       "parameter 'cursor' is not valid; "
+			       "use next_cursor of the previous response");
 	p->from = is_forward ? number : 0;
 	p->before = is_forward ? 0 : number;
 	return 0;
@@ -62,8 +62,8 @@ int paging_begin(const struct ctl_command *c, json_t *values,
 
 	if (p.count < 1 || p.count > PAGING_COUNT_MAX)
 		return err_set(e, ERR_INVALID,
-			       "parameter 'count' must be from 1 to %d; use "
-			       "'cursor' to get more rows",
+			       "parameter 'count' must be from 1 to %d; "
+			       "use 'cursor' to get more rows",
 			       PAGING_COUNT_MAX);
 	if (cursor && read_cursor(c, cursor, &p, e))
 		return ERR_INVALID;

@@ -33,8 +33,8 @@ static const struct params_entry known[] = {
 	{"definition", .doc = "the text of a definition file"},
 	{"yes", PARAMS_SWITCH, .doc = "confirm the operation"},
 	{"confirm",
-	 .doc = "confirm a loss of data by repeating the name of what it "
-		"affects; without it, the response says which name"},
+	 .doc = "confirm a loss of data by repeating the name of what it affects; "
+		"without it, the response says which name"},
 	{"count", PARAMS_NUMBER,
 	 .doc = "the size of a page (default 100, at most 1000)"},
 	{"cursor", .doc = "`next_cursor` of the previous page"},
@@ -165,11 +165,11 @@ static int refuse_unknown(const struct ctl_command *c, const struct params *all,
 	struct config_nearest near = config_nearest_init(name);
 
 	if (strcmp(name, "yes") == 0 && confirmation)
-		return err_set(e, ERR_INVALID,
-			       "this operation is confirmed with '%s', not "
-			       "with 'yes'; send it without either to get the "
-			       "value",
-			       confirmation);
+		return err_set(
+			e, ERR_INVALID,
+			"this operation is confirmed with '%s', not with 'yes'; "
+			"send it without either to get the value",
+			confirmation);
 	for (size_t i = 0; i < all->n; i++)
 		config_nearest_try(&near, all->list[i].name);
 	return err_set(e, ERR_INVALID, "unknown parameter '%.64s'%s", name,
@@ -244,10 +244,10 @@ static int check_value(const struct params_entry *p, json_t *values,
 			       : 0;
 	}
 	if (json_array_size(value) > PARAMS_ITEMS_MAX)
-		return err_set(e, ERR_INVALID,
-			       "parameter '%s' has more than %d items; split "
-			       "the request",
-			       p->name, PARAMS_ITEMS_MAX);
+		return err_set(
+			e, ERR_INVALID,
+			"parameter '%s' has more than %d items; split the request",
+			p->name, PARAMS_ITEMS_MAX);
 	value = p->is_list ? convert_list(p->type, value)
 			   : convert_value(p->type, value);
 	if (json_object_set_new(values, p->name, value))

@@ -38,10 +38,10 @@ static bool tick_numbers(struct draft *d, const char *at)
 			continue;
 		}
 		if (from == 0 || from > to || to > d->n_tables) {
-			question_say(d,
-				     "! enter numbers from 1 to %zu, such as 1 "
-				     "3-5\n",
-				     d->n_tables);
+			question_say(
+				d,
+				"! enter numbers from 1 to %zu, such as 1 3-5\n",
+				d->n_tables);
 			return false;
 		}
 		for (; from <= to; from++) {
@@ -77,10 +77,10 @@ static const char *explain_words(struct draft *d)
 	}
 	question_say(d, "\nEnter ?3 for details of table 3.\n");
 	if (n_all)
-		question_say(d,
-			     "'all' selects the tables that replicate without "
-			     "loss%s: %zu.\n",
-			     n_new ? " and exist on both sides" : "", n_all);
+		question_say(
+			d,
+			"'all' selects the tables that replicate without loss%s: %zu.\n",
+			n_new ? " and exist on both sides" : "", n_all);
 	if (n_new)
 		question_say(d,
 			     "'new' selects the tables that would be created: "
@@ -163,8 +163,9 @@ static int ask_columns(struct draft *d, struct draft_table *t)
 		if (rc || n == 0)
 			return rc;
 		if (!draft_rule_place(d, t, n - 1)) {
-			question_say(d, "! key columns and columns that are "
-					"not replicated cannot have a rule\n");
+			question_say(
+				d,
+				"! key columns and columns that are not replicated cannot have a rule\n");
 			continue;
 		}
 		while ((rc = ask_example(d, t, n - 1)) == QUESTION_AGAIN)
@@ -176,13 +177,14 @@ static int ask_columns(struct draft *d, struct draft_table *t)
 
 static int ask_rules(struct draft *d)
 {
-	question_say(d, d->is_two_way
-				? "\nIf both sides change the same column "
-				  "concurrently, the later change wins.\n"
-				  "Columns such as a price, a counter or a "
-				  "status may need another rule.\n"
-				: "\nAll columns that exist on both sides are "
-				  "replicated unless you exclude them.\n");
+	question_say(
+		d,
+		d->is_two_way
+			? "\n"
+			  "If both sides change the same column concurrently, the later change wins.\n"
+			  "Columns such as a price, a counter or a status may need another rule.\n"
+			: "\n"
+			  "All columns that exist on both sides are replicated unless you exclude them.\n");
 	for (;;) {
 		size_t n = 0;
 		int rc = question_number(
@@ -287,24 +289,27 @@ static int ask_winner(struct draft *d)
 	enum { CHOICES = 2 * DRAFT_SIDES };
 	size_t n = 0;
 
-	question_say(d, "\nIf a key already exists on both sides, one row "
-			"replaces the other.\n"
-			"Columns with a rule follow that rule; a counter is "
-			"taken from the winning row.\n");
+	question_say(
+		d,
+		"\n"
+		"If a key already exists on both sides, one row replaces the other.\n"
+		"Columns with a rule follow that rule; "
+		"a counter is taken from the winning row.\n");
 	for (size_t i = 0; i < CHOICES; i++)
-		question_say(d,
-			     i < DRAFT_SIDES
-				     ? "%3zu  %s wins; the rows of %s are kept "
-				       "in the conflict journal\n"
-				     : "%3zu  %s wins as the authority; the "
-				       "rows of %s go to the repair journal\n",
-			     i + 1, d->sides[i % DRAFT_SIDES].name,
-			     d->sides[(i + 1) % DRAFT_SIDES].name);
+		question_say(
+			d,
+			i < DRAFT_SIDES
+				? "%3zu  %s wins; "
+				  "the rows of %s are kept in the conflict journal\n"
+				: "%3zu  %s wins as the authority; "
+				  "the rows of %s go to the repair journal\n",
+			i + 1, d->sides[i % DRAFT_SIDES].name,
+			d->sides[(i + 1) % DRAFT_SIDES].name);
 	if (wants_authority(d->c->response->define))
 		question_say(
 			d,
-			"The same generated key identifies different rows on "
-			"the two sides, so you must choose an authority.\n");
+			"The same generated key identifies different rows on the two sides, "
+			"so you must choose an authority.\n");
 	while (n == 0)
 		if (question_number(d, "Which side wins", CHOICES, &n))
 			return EXIT_FAILED;
@@ -381,8 +386,8 @@ static void show_plan(struct draft *d, const Synod__Admin__DefineResponse *r)
 			ours.changes[ours.n_changes++] = r->changes[i];
 	config_plan_show(d->c, &d->wanted, &ours);
 	if (ours.n_changes < r->n_changes)
-		question_say(d, "Warnings about other syncs are not shown; see "
-				"`config plan`.\n");
+		question_say(d, "Warnings about other syncs are not shown; "
+				"see `config plan`.\n");
 }
 
 /* Before there is a file. 0: c->response is the plan of what is wanted. */
@@ -396,10 +401,11 @@ static int write_and_plan(struct draft *d)
 	if (!x)
 		return rc;
 	question_say(d, "! %s: %s\n", x->what, x->text);
-	question_say(d,
-		     "That problem does not affect %s, so the file will "
-		     "contain only this sync. The active definition is kept.\n",
-		     d->name);
+	question_say(
+		d,
+		"That problem does not affect %s, so the file will contain only this sync. "
+		"The active definition is kept.\n",
+		d->name);
 	d->is_alone = true;
 	rc = question_forgive(d, draft_write(d));
 	return rc ? rc : ask_node(d);
@@ -408,8 +414,8 @@ static int write_and_plan(struct draft *d)
 static int leave_unapplied(struct draft *d)
 {
 	question_say(d,
-		     "Nothing was applied. To apply it later: synodctl config "
-		     "apply -f %s%s\n",
+		     "Nothing was applied. "
+		     "To apply it later: synodctl config apply -f %s%s\n",
 		     d->wanted.file.name, d->wanted.creates ? " --create" : "");
 	return 0;
 }
@@ -492,9 +498,11 @@ static int ask_the_rest(struct draft *d, const char **path)
 	while (!rc && (rc = ask_name(d)) == QUESTION_AGAIN)
 		rc = 0;
 	while (!rc && (rc = ask_to_write(d, path)) == STALE) {
-		question_say(d, "! the active definition or a database changed "
-				"in the meantime, so nothing was applied. "
-				"Planning your choices again:\n");
+		question_say(
+			d,
+			"! the active definition or a database changed in the meantime, "
+			"so nothing was applied. "
+			"Planning your choices again:\n");
 		rc = 0;
 	}
 	return rc;
@@ -504,16 +512,17 @@ int draft_ask(struct draft *d)
 {
 	const char *path = NULL;
 
-	question_say(d, "Create a sync between two databases. Press Ctrl-C to "
-			"cancel.\n");
+	question_say(d, "Create a sync between two databases. "
+			"Press Ctrl-C to cancel.\n");
 	for (size_t i = 0; i < d->now.all->n_connections; i++) {
 		const Synod__Admin__ConnectionInfo *k =
 			d->now.all->connections[i];
 		question_say(d, "  %s: %s %s\n", k->name, k->type, k->address);
 	}
 	if (d->now.all->n_connections)
-		question_say(d, "Enter one of these names, or a new name to "
-				"create a connection.\n");
+		question_say(
+			d,
+			"Enter one of these names, or a new name to create a connection.\n");
 	int rc = draft_ask_sides(d);
 	while (!rc && (rc = ask_the_rest(d, &path)) == QUESTION_AGAIN)
 		rc = 0;

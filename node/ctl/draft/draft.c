@@ -24,11 +24,10 @@ int draft_catch_up(struct draft *d)
 	for (size_t i = 0; !rc && i < DRAFT_SIDES; i++)
 		if (d->sides[i].n_settings &&
 		    overview_connection(&d->now, d->sides[i].name))
-			rc = ctl_error(d->c, ERR_CHANGED,
-				       "synodctl config history",
-				       "a connection named '%s' was created in "
-				       "the meantime",
-				       d->sides[i].name);
+			rc = ctl_error(
+				d->c, ERR_CHANGED, "synodctl config history",
+				"a connection named '%s' was created in the meantime",
+				d->sides[i].name);
 	return rc ? rc : draft_text_read(d);
 }
 
@@ -138,10 +137,10 @@ static int check_setting(struct draft *d, const struct draft_side *side,
 			"%s.%s must be a secret reference: secret://NAME",
 			side->name, s->name);
 	if (draft_is_file(o) && s->value[0] != '/' && !strstr(s->value, "://"))
-		return ctl_usage(d->c,
-				 "%s.%s is read by the nodes and must be an "
-				 "absolute path",
-				 side->name, s->name);
+		return ctl_usage(
+			d->c,
+			"%s.%s is read by the nodes and must be an absolute path",
+			side->name, s->name);
 	return 0;
 }
 
@@ -182,26 +181,26 @@ static int check_side(struct draft *d, struct draft_side *side)
 	if (overview_connection(&d->now, side->name))
 		return side->n_settings == 0
 			       ? 0
-			       : ctl_usage(d->c,
-					   "connection '%s' already exists: "
-					   "use it without settings, or choose "
-					   "another name for the new one",
-					   side->name);
+			       : ctl_usage(
+					 d->c,
+					 "connection '%s' already exists: use it without settings, "
+					 "or choose another name for the new one",
+					 side->name);
 	const struct connector *kind = type ? connectors_find(type) : NULL;
 	const char *url = draft_setting(side, "url");
 	if (!kind)
 		kind = draft_kind(type ? type : url);
 	if (!kind && !type && url)
-		return ctl_usage(d->c,
-				 "connection '%s': not a database URL; use "
-				 "postgresql://, mysql://, mariadb:// or "
-				 "sqlite:///, or add --set %s.type=TYPE",
-				 side->name, side->name);
+		return ctl_usage(
+			d->c,
+			"connection '%s': not a database URL; "
+			"use postgresql://, mysql://, mariadb:// or sqlite:///, or add --set %s.type=TYPE",
+			side->name, side->name);
 	if (!kind)
 		return ctl_usage_hint(
 			d->c, "synodctl config new --choices",
-			"connection '%s' does not exist; to create it, specify "
-			"a supported type with --set %s.type=TYPE",
+			"connection '%s' does not exist; "
+			"to create it, specify a supported type with --set %s.type=TYPE",
 			side->name, side->name);
 	rc = settle_side(d, side, kind);
 	for (size_t i = 0; !rc && i < side->n_settings; i++)
@@ -214,8 +213,9 @@ int draft_check_sides(struct draft *d)
 	const char *winner = d->first ? d->first : d->authority;
 
 	if (d->first && (d->authority || !d->is_two_way))
-		return ctl_usage(d->c, "--first requires --both-ways and "
-				       "cannot be combined with --authority");
+		return ctl_usage(
+			d->c,
+			"--first requires --both-ways and cannot be combined with --authority");
 	if (winner && strcmp(winner, d->sides[0].name) != 0 &&
 	    strcmp(winner, d->sides[1].name) != 0)
 		return ctl_usage(
@@ -223,10 +223,10 @@ int draft_check_sides(struct draft *d)
 			"--%s must name the same connection as --from or --to",
 			d->first ? "first" : "authority");
 	if (strcmp(d->sides[0].name, d->sides[1].name) == 0)
-		return ctl_usage(d->c,
-				 "both sides are '%.64s': a sync needs two "
-				 "different connections",
-				 d->sides[0].name);
+		return ctl_usage(
+			d->c,
+			"both sides are '%.64s': a sync needs two different connections",
+			d->sides[0].name);
 	int rc = check_side(d, &d->sides[0]);
 	rc = rc ? rc : check_side(d, &d->sides[1]);
 	for (size_t i = 0; !rc && i < DRAFT_SIDES; i++)

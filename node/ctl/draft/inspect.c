@@ -59,9 +59,9 @@ static void take_verdict(const struct draft *d, struct draft_table *t)
 		const char *name = p->tables[i];
 		if (strchr(name, '*') ||
 		    !output_is_plain((const uint8_t *)name, strlen(name)))
-			t->why = "its name contains * or invalid characters "
-				 "and cannot be listed in a definition; "
-				 "`tables: all` includes it";
+			t->why =
+				"its name contains * or invalid characters and cannot be listed in a definition; "
+				"`tables: all` includes it";
 	}
 	t->may_tick = !t->why;
 	if (t->why)
@@ -74,8 +74,8 @@ static void take_verdict(const struct draft *d, struct draft_table *t)
 		t->why = draft_said(x);
 	}
 	if (t->state == DRAFT_CREATE)
-		t->why = "missing on one side; it will be created if you "
-			 "select it";
+		t->why =
+			"missing on one side; it will be created if you select it";
 }
 
 static bool is_whole_pair(const Synod__Admin__TablePair *p)
@@ -105,11 +105,10 @@ static int ask_look(struct draft *d, bool is_lossy)
 		return rc;
 	const Synod__Admin__DefineResponse *r = c->response->define;
 	if (!r->has_pairs)
-		return ctl_error(c, ERR_REFUSED,
-				 "upgrade the node, or use another one with "
-				 "--endpoint URL",
-				 "this node's version is too old to show "
-				 "tables side by side");
+		return ctl_error(
+			c, ERR_REFUSED,
+			"upgrade the node, or use another one with --endpoint URL",
+			"this node's version is too old to show tables side by side");
 	for (size_t i = 0; i < r->n_pairs; i++)
 		if (!is_whole_pair(r->pairs[i]))
 			return ctl_fail_answer(c, "a comparison of two sides");
@@ -143,9 +142,10 @@ static int fail_empty(struct draft *d)
 		if (is_class(r->changes[i], "check failed"))
 			return fail_check(d, r->changes[i]);
 	if (r->n_problem_list == 0)
-		return ctl_error(d->c, ERR_NOTFOUND, NULL,
-				 "neither side has any tables; check that the "
-				 "connections name the right databases");
+		return ctl_error(
+			d->c, ERR_NOTFOUND, NULL,
+			"neither side has any tables; "
+			"check that the connections name the right databases");
 	const Synod__Admin__DefineProblem *p = r->problem_list[0];
 	return ctl_error(d->c, ERR_INVALID, p->note[0] ? p->note : NULL, "%s",
 			 p->text);
@@ -195,9 +195,9 @@ static void take_losses(struct draft *d, struct draft_table *t,
 	const char *changed = columns_of(d, t, strict, FATE_CHANGED);
 	const char *narrow = columns_of(d, t, strict, FATE_NARROW);
 	if (refused)
-		t->why = draft_join(d, "the types of ", refused,
-				    " are incompatible: exclude those columns "
-				    "or change their types");
+		t->why = draft_join(
+			d, "the types of ", refused,
+			" are incompatible: exclude those columns or change their types");
 	if (!changed)
 		return;
 	t->loss = draft_join(d, changed, " may be rounded or changed; ",
@@ -314,8 +314,9 @@ int draft_tick(struct draft *d, const char *table)
 		return 0;
 	}
 	if (strstr(table, "://"))
-		return ctl_usage(d->c, "a URL is not a table name; pass it "
-				       "with --from or --to");
+		return ctl_usage(
+			d->c,
+			"a URL is not a table name; pass it with --from or --to");
 	return ctl_usage_hint(
 		d->c,
 		"run the same command without table names to list the tables",

@@ -85,10 +85,10 @@ int draft_rule_set(struct draft *d, struct draft_table *t, size_t column,
 		return ctl_usage(d->c, "%.64s cannot be %s: its type is %.64s",
 				 k->names[0], example->label, k->types[0]);
 	if (!draft_rule_is_offered(d, example))
-		return ctl_usage(d->c,
-				 "'%s' is a conflict rule, and a one-way sync "
-				 "has no conflicts",
-				 example->name);
+		return ctl_usage(
+			d->c,
+			"'%s' is a conflict rule, and a one-way sync has no conflicts",
+			example->name);
 	if (example->needs == DRAFT_NEEDS_NOTHING && argument[0])
 		return ctl_usage(d->c, "'%s' does not take an argument",
 				 example->name);
@@ -99,10 +99,10 @@ int draft_rule_set(struct draft *d, struct draft_table *t, size_t column,
 	if (example->needs == DRAFT_NEEDS_STEPS &&
 	    (!strchr(argument, ',') ||
 	     !output_is_plain((const uint8_t *)argument, strlen(argument))))
-		return ctl_usage(d->c,
-				 "%s: list its values in order, such as "
-				 "new,paid,shipped",
-				 example->label);
+		return ctl_usage(
+			d->c,
+			"%s: list its values in order, such as new,paid,shipped",
+			example->label);
 	t->rules[column] = rule;
 	return 0;
 }
@@ -139,8 +139,9 @@ int draft_rule_read(struct draft *d, const char *written)
 	}
 	return ctl_usage(
 		d->c,
-		"--rule %.200s: expected TABLE.COLUMN=EXAMPLE, with a selected "
-		"table and a non-key column that exists on both sides",
+		"--rule %.200s: "
+		"expected TABLE.COLUMN=EXAMPLE, "
+		"with a selected table and a non-key column that exists on both sides",
 		written);
 }
 

@@ -136,18 +136,19 @@ static int ask_ca(struct form *f, const struct connector_option *o)
 	const char *was = draft_setting(&f->was, o->name);
 
 	if (tls && strncmp(tls, "verify", 6) == 0) {
-		question_say(f->d, "  Enter the path, on the nodes, of the CA "
-				   "file for the server's certificate.\n");
+		question_say(
+			f->d,
+			"  Enter the path, on the nodes, of the CA file for the server's certificate.\n");
 		return ask_setting(f->d, f->side, o,
 				   was ? was : DB_URL_SYSTEM_CA);
 	}
 	if (tls || !host || host[0] == '/' || strcmp(host, "localhost") == 0 ||
 	    strncmp(host, "127.", 4) == 0)
 		return 0;
-	question_say(f->d, "  TLS is used if the server supports it. To verify "
-			   "its certificate, enter the\n"
-			   "  path of the CA file on the nodes; press Enter to "
-			   "skip verification.\n");
+	question_say(f->d, "  TLS is used if the server supports it. "
+			   "To verify its certificate, enter the\n"
+			   "  path of the CA file on the nodes; "
+			   "press Enter to skip verification.\n");
 	return ask_setting(f->d, f->side, o, NULL);
 }
 

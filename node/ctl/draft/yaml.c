@@ -329,9 +329,10 @@ static char *splice_new(const struct draft *d, struct config_combine *m,
 }
 
 static const char empty[] = "synod: 1\n";
-static const char alone[] = "# Only one sync. Other active syncs are kept "
-			    "unless you apply with --prune.\n"
-			    "synod: 1\n";
+static const char alone[] =
+	"# Only one sync. "
+	"Other active syncs are kept unless you apply with --prune.\n"
+	"synod: 1\n";
 
 char *draft_text_look(struct draft *d, bool is_lossy)
 {
@@ -379,12 +380,11 @@ static int try_written(struct draft *d)
 			d->c->response->define->pairs[i];
 		if (p->n_lacks == DRAFT_SIDES && p->n_tables == DRAFT_SIDES &&
 		    (p->lacks[0] || p->lacks[1]))
-			rc = ctl_error(d->c, ERR_REFUSED,
-				       "create the tables yourself, or add an "
-				       "`except` list to that sync",
-				       "creating the missing tables would also "
-				       "create %.200s for sync '%s'",
-				       p->tables[0], p->sync);
+			rc = ctl_error(
+				d->c, ERR_REFUSED,
+				"create the tables yourself, or add an `except` list to that sync",
+				"creating the missing tables would also create %.200s for sync '%s'",
+				p->tables[0], p->sync);
 	}
 	return rc;
 }
@@ -443,8 +443,8 @@ int draft_write(struct draft *d)
 	if (n_ticked == 0)
 		return ctl_usage(
 			d->c,
-			"no table is selected; tables that are missing on a "
-			"side or would lose data must be named explicitly");
+			"no table is selected; "
+			"tables that are missing on a side or would lose data must be named explicitly");
 	struct config_combine *m = combine_ticked(d);
 	const char *around = d->n_texts ? d->texts[0] : empty;
 	if (!d->is_alone)

@@ -15,10 +15,9 @@ static int run_schema(struct ctl *c)
 	const bool is_node = strcmp(file, "node") == 0;
 
 	if (!is_node && strcmp(file, "definition") != 0)
-		return ctl_usage(c,
-				 "unknown schema '%.64s': specify definition "
-				 "or node",
-				 file);
+		return ctl_usage(
+			c, "unknown schema '%.64s': specify definition or node",
+			file);
 	json_t *schema = is_node ? json_schema_node_file()
 				 : json_schema_definition(connectors_at);
 	char *text = json_dumps(schema, JSON_INDENT(1));
@@ -43,9 +42,10 @@ const struct ctl_command command_config_schema = {
 	.verb = "schema",
 	.args = "[definition | node]",
 	.summary = "print the JSON Schema of definitions or node files",
-	.detail = "Editors use the schema to complete and check a file. The "
-		  "default is the schema of definitions. The package installs "
-		  "both schemas in /usr/share/synod/schema.",
+	.detail =
+		"Editors use the schema to complete and check a file. "
+		"The default is the schema of definitions. "
+		"The package installs both schemas in /usr/share/synod/schema.",
 	.examples = {"synodctl config schema > definition.schema.json",
 		     "synodctl config schema node > node.schema.json"},
 	.risk = RISK_READ,

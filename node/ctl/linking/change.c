@@ -56,10 +56,10 @@ static int read_link_arguments(struct link_command *k, size_t n_each)
 		const size_t len = strcspn(text, "=");
 
 		if (!len || !text[len] || !text[len + 1])
-			return ctl_usage(k->c,
-					 "'%.100s' does not name a record: use "
-					 "SIDE=ID, as in erp=1042",
-					 text);
+			return ctl_usage(
+				k->c,
+				"'%.100s' does not name a record: use SIDE=ID, as in erp=1042",
+				text);
 		sides[i] = arena_text(&k->arena, text, len);
 		ids[i] = text + len + 1;
 		if (i % n_each)
@@ -118,13 +118,15 @@ static int show_link_change(struct link_command *k,
 		output_flush(&c->output);
 	}
 	if (k->request.all && !r->is_refused)
-		ctl_note(c, "--all covers the links made by `match` or link "
-			    "set; copies and records with equal keys stay "
-			    "linked, so deleting one also deletes its partner");
+		ctl_note(c,
+			 "--all covers the links made by `match` or link set; "
+			 "copies and records with equal keys stay linked, "
+			 "so deleting one also deletes its partner");
 	if (r->n_reserved)
-		ctl_note(c, "a reserved record is linked when its row is next "
-			    "replicated; in a live one-way sync, synodctl sync "
-			    "snapshot sends the row now");
+		ctl_note(
+			c,
+			"a reserved record is linked when its row is next replicated; "
+			"in a live one-way sync, synodctl sync snapshot sends the row now");
 	return report_link_problems(c, r);
 }
 
@@ -181,10 +183,10 @@ static int prepare_import(struct link_command *k,
 	if (synod__admin__link_request__get_packed_size(&check) +
 		    synod__admin__link_request__get_packed_size(&decline) >
 	    LIMIT_FRAME_BYTES - LIMIT_FRAME_FILL_BYTES)
-		return ctl_usage(k->c,
-				 "%.200s has too many links: split it into "
-				 "several files",
-				 k->request.file);
+		return ctl_usage(
+			k->c,
+			"%.200s has too many links: split it into several files",
+			k->request.file);
 	if (!declined->n)
 		return 0;
 	const int rc = run_import_step(k, check);
@@ -210,8 +212,8 @@ static int read_link_file(struct link_command *k, struct config_file *f)
 	if (!links.wanted.n && !links.declined.n)
 		return ctl_usage(
 			k->c,
-			"%.200s has no line to link in this sync: each needs "
-			"two IDs, and a status other than inactive",
+			"%.200s has no line to link in this sync: each needs two IDs, "
+			"and a status other than inactive",
 			f->name);
 	k->request.file = ctl_text(f->name);
 	k->request.links = links.wanted.links;
@@ -251,13 +253,12 @@ static int confirm_removal(struct link_command *k)
 		return report_link_problems(k->c, r);
 	phrase_add(
 		effect, sizeof effect,
-		"This removes %" PRIu64
-		" link%s of sync %s. The records are not replicated until they "
-		"are linked again. %s",
+		"This removes %" PRIu64 " link%s of sync %s. "
+		"The records are not replicated until they are linked again. %s",
 		r->n_changed, phrase_s(r->n_changed), k->request.sync,
 		k->request.is_undo
-			? "Each side gets back the values that linking "
-			  "replaced, except in fields that were edited since, "
+			? "Each side gets back the values that linking replaced, "
+			  "except in fields that were edited since, "
 			  "and unless the link is older than journal-age."
 			: "They keep their current values.");
 	return ctl_confirm(k->c, effect);
@@ -310,14 +311,15 @@ const struct ctl_command command_link_set = {
 	.args = "SYNC SIDE=ID SIDE=ID...",
 	.summary = "link existing records to each other",
 	.detail =
-		"SIDE is a connection. ID is a row's key in a database, and a "
-		"record's ID in an API. The fields are merged by the sync's "
-		"rules, and the row's dead letter is replayed. If the row is "
-		"not being replicated yet, as in shadow mode, the record is "
-		"reserved for it. A record that has another link is refused.",
+		"SIDE is a connection. "
+		"ID is a row's key in a database, and a record's ID in an API. "
+		"The fields are merged by the sync's rules, and the row's dead letter is replayed. "
+		"If the row is not being replicated yet, "
+		"as in shadow mode, the record is reserved for it. "
+		"A record that has another link is refused.",
 	.flags = link_set_flags,
-	.examples = {"synodctl link set customers --table Account crm=001A7 "
-		     "erp=1042"},
+	.examples =
+		{"synodctl link set customers --table Account crm=001A7 erp=1042"},
 	.risk = RISK_SAFE,
 	.args_max = -1,
 	.without_args = "missing argument SYNC; see synodctl sync list",
@@ -337,14 +339,15 @@ const struct ctl_command command_link_import = {
 	.verb = "import",
 	.args = "SYNC FILE",
 	.summary = "link the records that a CSV file lists",
-	.detail = "FILE has a column of IDs for each side, with the "
-		  "connection's name as its header, and optionally a column "
-		  "`table`. It can also be an edited `link report -o csv`: "
-		  "each line with both IDs is linked, unless its status is "
-		  "inactive, which skips it, or removed, which declines the "
-		  "match. Commas, semicolons or tabs "
-		  "separate the columns; - is standard input. If any line is "
-		  "invalid, nothing is changed.",
+	.detail =
+		"FILE has a column of IDs for each side, with the connection's name as its header, "
+		"and optionally a column `table`. "
+		"It can also be an edited `link report -o csv`: each line with both IDs is linked, "
+		"unless its status is inactive, which skips it, or removed, "
+		"which declines the match. "
+		"Commas, semicolons or tabs separate the columns; "
+		"- is standard input. "
+		"If any line is invalid, nothing is changed.",
 	.flags = link_set_flags,
 	.examples = {"synodctl link import customers links.csv"},
 	.risk = RISK_SAFE,
@@ -367,11 +370,11 @@ const struct ctl_command command_link_remove = {
 	.verb = "remove",
 	.args = "SYNC [SIDE=ID...]",
 	.summary = "separate linked records",
-	.detail = "Name either record of each link. Nothing is deleted, and "
-		  "the records are not replicated until they are linked again. "
-		  "--undo keeps fields that were edited after linking. For a "
-		  "pair that is only matched, as in shadow mode, the command "
-		  "declines the match.",
+	.detail =
+		"Name either record of each link. "
+		"Nothing is deleted, and the records are not replicated until they are linked again. "
+		"--undo keeps fields that were edited after linking. "
+		"For a pair that is only matched, as in shadow mode, the command declines the match.",
 	.flags = link_remove_flags,
 	.examples =
 		{"synodctl link remove customers --table Account erp=1042",

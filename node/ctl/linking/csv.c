@@ -34,10 +34,11 @@ static int read_csv_header(struct csv_input *in, struct err *e)
 	    (has_column(in, "other_id") &&
 	     !(has_column(in, "side") && has_column(in, "id") &&
 	       has_column(in, "other_side"))))
-		return err_set(e, ERR_INVALID,
-			       "the first line must name two connections, or "
-			       "the columns side, id, other_side and other_id; "
-			       "save the file as CSV with such a header");
+		return err_set(
+			e, ERR_INVALID,
+			"the first line must name two connections, "
+			"or the columns side, id, other_side and other_id; "
+			"save the file as CSV with such a header");
 	return 0;
 }
 

@@ -142,12 +142,13 @@ static int follow_link_job(struct ctl *c,
 	}
 	(void)ask_link_job(c, &poll, a);
 	if (!is_change)
-		return ctl_error(c, ERR_UNKNOWN_FATE, NULL,
-				 "interrupted: the report is incomplete; run "
-				 "the command again");
-	return ctl_pending(c, "synodctl status",
-			   "not all links have changed yet; make sure that the "
-			   "sync is running, and run the command again");
+		return ctl_error(
+			c, ERR_UNKNOWN_FATE, NULL,
+			"interrupted: the report is incomplete; run the command again");
+	return ctl_pending(
+		c, "synodctl status",
+		"not all links have changed yet; "
+		"make sure that the sync is running, and run the command again");
 }
 
 int linking_run(struct ctl *c, const Synod__Admin__LinkRequest *request,
@@ -191,18 +192,17 @@ static int conclude_link_report(struct ctl *c,
 	}
 	output_summary_number(o, "undecided", n_undecided);
 	if (n_undecided)
-		ctl_note(c,
-			 "%" PRIu64
-			 " ambiguous or inactive record%s will not be linked "
-			 "automatically; correct the data before the sync "
-			 "starts, or use synodctl "
-			 "link set or link import",
-			 n_undecided, phrase_s(n_undecided));
+		ctl_note(
+			c,
+			"%" PRIu64
+			" ambiguous or inactive record%s will not be linked automatically; "
+			"correct the data before the sync starts, or use synodctl link set or link import",
+			n_undecided, phrase_s(n_undecided));
 	if (n_failed)
 		return ctl_error(
 			c, ERR_SCHEMA, NULL,
-			"%zu table%s could not be read; fix the errors shown "
-			"above, or choose a table with --table",
+			"%zu table%s could not be read; "
+			"fix the errors shown above, or choose a table with --table",
 			n_failed, phrase_s(n_failed));
 	return EXIT_DONE;
 }
@@ -266,12 +266,14 @@ const struct ctl_command command_link_report = {
 	.verb = "report",
 	.args = "[SYNC]",
 	.summary = "show which existing records belong together",
-	.detail = "Reads each side in full and writes nothing. Records are "
-		  "paired by key, and then by `match`. The status is matched "
-		  "(the sync will link them), linked, unmatched (only one side "
-		  "has the record), ambiguous, inactive or removed. The last "
-		  "three are never linked automatically. A pair has one line "
-		  "for each differing field. --file needs the admin role.",
+	.detail =
+		"Reads each side in full and writes nothing. "
+		"Records are paired by key, and then by `match`. "
+		"The status is matched (the sync will link them), linked, "
+		"unmatched (only one side has the record), ambiguous, inactive or removed. "
+		"The last three are never linked automatically. "
+		"A pair has one line for each differing field. "
+		"--file needs the admin role.",
 	.flags = link_report_flags,
 	.examples = {"synodctl link report -f crm-erp.yaml",
 		     "synodctl link report customers --table Account -o csv"},

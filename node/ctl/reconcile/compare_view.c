@@ -162,10 +162,10 @@ static bool note_unread_targets(struct ctl *c, const Synod__Admin__SyncInfo *s,
 		if (strcmp(t->kind, "apply") != 0 ||
 		    is_compared(r, t->connection))
 			continue;
-		ctl_note(c,
-			 "%s was not compared: brokers and files cannot be "
-			 "read back",
-			 t->connection);
+		ctl_note(
+			c,
+			"%s was not compared: brokers and files cannot be read back",
+			t->connection);
 		has_any = true;
 	}
 	return has_any;
@@ -245,20 +245,20 @@ static int conclude_comparison(struct ctl *c,
 	if (bad)
 		return ctl_error(
 			c, ERR_SCHEMA,
-			bad->is_left_out ? "synodctl config plan -f FILE  # "
-					   "shows why; fix that, or add the "
-					   "table to the sync's `except` list"
+			bad->is_left_out
+				? "synodctl config plan -f FILE  # shows why; "
+				  "fix that, or add the table to the sync's `except` list"
 			: advice_has_step(bad->problem)
 				? NULL
 				: "synodctl doctor  # tests every connection",
 			"table %s was not compared: %s", bad->name,
 			bad->problem);
 	if (n_moving)
-		return ctl_pending(c, "synodctl sync lag",
-				   "%" PRIu64
-				   " rows could not be compared because "
-				   "changes to them are still in flight",
-				   n_moving);
+		return ctl_pending(
+			c, "synodctl sync lag",
+			"%" PRIu64
+			" rows could not be compared because changes to them are still in flight",
+			n_moving);
 	ctl_note(c, "%s", if_equal);
 	return EXIT_DONE;
 }
@@ -324,13 +324,14 @@ const struct ctl_command command_sync_compare = {
 	.verb = "compare",
 	.args = "NAME",
 	.summary = "compare the sides of a sync and list differences",
-	.detail = "Reads every table on every side while applications keep "
-		  "writing; a row with changes in flight does not count as a "
-		  "difference. WHY names the row's dead letter, or says that "
-		  "its table is paused or loading. The tsv output has one line "
-		  "per difference. Exits with 0 if the sides are equal, 1 if a "
-		  "table is not replicated or cannot be read, 6 if rows "
-		  "differ, and 7 if rows changed too often to compare.",
+	.detail =
+		"Reads every table on every side while applications keep writing; "
+		"a row with changes in flight does not count as a difference. "
+		"WHY names the row's dead letter, or says that its table is paused or loading. "
+		"The tsv output has one line per difference. "
+		"Exits with 0 if the sides are equal, "
+		"1 if a table is not replicated or cannot be read, 6 if rows differ, "
+		"and 7 if rows changed too often to compare.",
 	.flags = flags,
 	.examples = {"synodctl sync compare stock",
 		     "synodctl sync compare stock --table items -o json"},

@@ -187,16 +187,16 @@ const struct ctl_command command_reconcile_diff = {
 	.verb = "diff",
 	.args = "[SYNC]",
 	.summary = "compare tables without replicating them",
-	.detail = "FILE is a definition file whose syncs pair up the tables to "
-		  "compare; it is never applied. Nothing is written, so a "
-		  "read-only account is enough. If an endpoint is set, a node "
-		  "runs the comparison and FILE may refer to the cluster's "
-		  "connections. Otherwise it runs on this host and reads "
-		  "secrets from the directory `secrets` next to FILE. If "
-		  "`from` and `to` are the same connection, call the sides "
-		  "from and to in `tables`. Exits with 0 if the tables are "
-		  "equal, 6 if rows differ, 1 if a table could not be "
-		  "compared, and 7 if rows changed too often to compare.",
+	.detail =
+		"FILE is a definition file whose syncs pair up the tables to compare; "
+		"it is never applied. "
+		"Nothing is written, so a read-only account is enough. "
+		"If an endpoint is set, "
+		"a node runs the comparison and FILE may refer to the cluster's connections. "
+		"Otherwise it runs on this host and reads secrets from the directory `secrets` next to FILE. "
+		"If `from` and `to` are the same connection, call the sides from and to in `tables`. "
+		"Exits with 0 if the tables are equal, 6 if rows differ, 1 if a table could not be compared, "
+		"and 7 if rows changed too often to compare.",
 	.flags = flags,
 	.examples =
 		{"synodctl reconcile diff -f totals.yaml",

@@ -45,8 +45,8 @@ static int ask_node(struct diff_poller *d)
 			   : SYNOD__ADMIN__RESPONSE__BODY_DIFF))
 		return err_set(
 			&d->answer.e, ERR_FORMAT,
-			"the node sent an unexpected response; check that the "
-			"versions of synodctl and synodd match");
+			"the node sent an unexpected response; "
+			"check that the versions of synodctl and synodd match");
 	d->page = d->is_unpaged ? progress_page(d) : d->answer.response->diff;
 	d->n_unanswered = 0;
 	*d->id = d->page->id;
@@ -250,20 +250,20 @@ int diff_poller_conclude(struct diff_poller *d, const char *equal)
 	if (sum.n_failed && sum.n_failed == sum.n_loading)
 		return ctl_error(
 			c, ERR_BUSY,
-			"no repair is needed; run the report after the first "
-			"run of the job that follows the load",
-			"%zu table%s cannot be compared until the load or "
-			"resynchronization has ended",
+			"no repair is needed; "
+			"run the report after the first run of the job that follows the load",
+			"%zu table%s cannot be compared until the load or resynchronization has ended",
 			sum.n_failed, phrase_s(sum.n_failed));
 	if (sum.n_failed)
-		return ctl_error(c, ERR_SCHEMA, NULL,
-				 "%zu table%s could not be compared; fix the "
-				 "errors shown above and run the command again",
-				 sum.n_failed, phrase_s(sum.n_failed));
+		return ctl_error(
+			c, ERR_SCHEMA, NULL,
+			"%zu table%s could not be compared; "
+			"fix the errors shown above and run the command again",
+			sum.n_failed, phrase_s(sum.n_failed));
 	if (sum.n_moving)
 		return ctl_pending(c, "try again when fewer rows are changing",
-				   "%" PRIu64 " row%s changed too often to "
-				   "compare",
+				   "%" PRIu64
+				   " row%s changed too often to compare",
 				   sum.n_moving, phrase_s(sum.n_moving));
 	if (sum.n_unknown)
 		return ctl_pending(

@@ -56,8 +56,8 @@ void reconcile_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 	phrase_add(next, sizeof next, "synodctl reconcile report %s",
 		   SHELL_Q(sync->name));
 	health_add(h, HEALTH_WARN, next,
-		   "%.63s: %" PRIu64 " row%s between the sides, in table%s "
-		   "%.300s",
+		   "%.63s: %" PRIu64
+		   " row%s between the sides, in table%s %.300s",
 		   sync->name, n_rows, n_rows == 1 ? " differs" : "s differ",
 		   phrase_s(n), names);
 }

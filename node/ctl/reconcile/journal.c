@@ -218,8 +218,10 @@ static int run_reconcile_journal(struct ctl *c)
 	if (output_is_table(&c->output))
 		(void)fputc('\n', c->output.file);
 	if (r->repairs[0]->is_truncated)
-		ctl_note(c, "some rows of this entry did not fit into the "
-			    "journal, or were evicted by newer entries");
+		ctl_note(
+			c,
+			"some rows of this entry did not fit into the journal, "
+			"or were evicted by newer entries");
 	return repair_put_rows(
 		c, body, c->options.limit ? c->options.limit : UINT64_MAX, &n);
 }
@@ -242,11 +244,11 @@ const struct ctl_command command_reconcile_journal = {
 	.verb = "journal",
 	.args = "[ID]",
 	.summary = "list the rows that repairs and loads replaced",
-	.detail = "Without an ID, lists the repairs, restores and undos, "
-		  "and the loads and resynchronizations that replaced rows. "
-		  "With an ID, lists each row that was "
-		  "written to each side, with its values before and after. "
-		  "Values of masked or hashed columns are withheld.",
+	.detail =
+		"Without an ID, lists the repairs, restores and undos, "
+		"and the loads and resynchronizations that replaced rows. "
+		"With an ID, lists each row that was written to each side, with its values before and after. "
+		"Values of masked or hashed columns are withheld.",
 	.flags = flags,
 	.examples = {"synodctl reconcile journal",
 		     "synodctl reconcile journal 4711 -o csv"},

@@ -48,11 +48,10 @@ static const char *note_of_line(const struct repair *r,
 	if (l->is_reload)
 		return r->body.id
 			       ? "was reloaded; a resync entry has its old rows"
-			       : "no key: the reload cannot be undone, but the "
-				 "rows that it deletes are journaled";
+			       : "no key: the reload cannot be undone, but the rows that it deletes are journaled";
 	if (!l->connection[0])
-		return "counted but not listed; the repair finds them by "
-		       "comparing again";
+		return "counted but not listed; "
+		       "the repair finds them by comparing again";
 	if (!l->n_skipped)
 		return "";
 	return r->body.id ? "a mapping cannot restore the skipped rows"
@@ -370,11 +369,12 @@ static int judge_repair(struct repair *r, const struct reconcile_scope *s)
 
 	output_summary_number(&r->c->output, "remaining", n);
 	if (n) {
-		ctl_note(r->c,
-			 "%" PRIu64 " row%s after the repair; see synodctl "
-			 "reconcile report %s",
-			 n, n == 1 ? " differs" : "s differ",
-			 SHELL_Q(r->body.sync));
+		ctl_note(
+			r->c,
+			"%" PRIu64
+			" row%s after the repair; see synodctl reconcile report %s",
+			n, n == 1 ? " differs" : "s differ",
+			SHELL_Q(r->body.sync));
 		return EXIT_DIFFERENT;
 	}
 	/* With --plan nothing was verified first. */
@@ -410,10 +410,11 @@ static int carry_out_repair(struct repair *r, struct reconcile_scope *s)
 		return judge_repair(r, s);
 	if (c->options.is_dry_run) {
 		repair_describe_plan(r, effect, sizeof effect);
-		ctl_note(c,
-			 "%s Nothing was written; to apply this plan, replace "
-			 "--dry-run with --plan %" PRIu64,
-			 effect, r->body.plan);
+		ctl_note(
+			c,
+			"%s Nothing was written; "
+			"to apply this plan, replace --dry-run with --plan %" PRIu64,
+			effect, r->body.plan);
 		return EXIT_DONE;
 	}
 	int rc = repair_confirm_and_start(
@@ -460,9 +461,10 @@ static int run_reconcile_repair(struct ctl *c)
 
 static const struct ctl_flag repair_flags[] = {
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_TEXT("from", 0, "CONNECTION", source,
-		    "in a bidirectional sync, make this side win; rows that it "
-		    "does not have are deleted on the other sides"),
+	OPTION_TEXT(
+		"from", 0, "CONNECTION", source,
+		"in a bidirectional sync, make this side win; "
+		"rows that it does not have are deleted on the other sides"),
 	OPTION_DRY_RUN,
 	OPTION_TEXT("plan", 0, "ID", plan,
 		    "apply the plan that --dry-run showed, without asking"),
@@ -488,16 +490,17 @@ const struct ctl_command command_reconcile_repair = {
 	.args = "SYNC",
 	.summary = "repair the rows that differ between the sides",
 	.detail =
-		"Shows sample rows and the number of inserts, updates and "
-		"deletes on each side, then asks for confirmation. It verifies "
-		"first unless differences are already recorded. In a one-way "
-		"sync, the source wins. In a bidirectional sync, an existing "
-		"row wins over a missing one; if values differ, the sync's "
-		"authority wins, or its first side if it has no authority. "
-		"Rows that have changed since the plan are left alone. Every "
-		"replaced row is journaled for `reconcile undo`. Exits with 0 "
-		"if no row differs afterwards, 6 if some do, and 1 if a table "
-		"is paused or a side could not be verified.",
+		"Shows sample rows and the number of inserts, "
+		"updates and deletes on each side, then asks for confirmation. "
+		"It verifies first unless differences are already recorded. "
+		"In a one-way sync, the source wins. "
+		"In a bidirectional sync, an existing row wins over a missing one; "
+		"if values differ, the sync's authority wins, "
+		"or its first side if it has no authority. "
+		"Rows that have changed since the plan are left alone. "
+		"Every replaced row is journaled for `reconcile undo`. "
+		"Exits with 0 if no row differs afterwards, 6 if some do, "
+		"and 1 if a table is paused or a side could not be verified.",
 	.flags = repair_flags,
 	.examples = {"synodctl reconcile repair stock",
 		     "synodctl reconcile repair stock --dry-run",
@@ -520,18 +523,16 @@ static const char *advise_on_skipped(const struct repair *r,
 				     const struct repair_listed *rows)
 {
 	if (!r->plan || !r->plan->repair->repairs[0]->is_direct)
-		return "review the rows listed above and correct them manually "
-		       "if needed, and discard any that wait as dead letters";
+		return "review the rows listed above and correct them manually if needed, "
+		       "and discard any that wait as dead letters";
 	if (rows->has_later_change && !r->body.is_forced)
-		return "review the rows listed above, and add --force to "
-		       "overwrite those that an application or a trigger has "
-		       "changed, after making such triggers skip replicated "
-		       "rows (docs/guides/triggers.md)";
+		return "review the rows listed above, "
+		       "and add --force to overwrite those that an application or a trigger has changed, "
+		       "after making such triggers skip replicated rows (docs/guides/triggers.md)";
 	if (rows->has_trigger_change)
-		return "make the triggers of these tables skip replicated rows "
-		       "(docs/guides/triggers.md), then run the undo again";
-	return "remove the causes listed above and run the undo again, or "
-	       "correct the rows manually";
+		return "make the triggers of these tables skip replicated rows (docs/guides/triggers.md), "
+		       "then run the undo again";
+	return "remove the causes listed above and run the undo again, or correct the rows manually";
 }
 
 static int name_skipped(struct repair *r, bool is_truncated)
@@ -551,9 +552,8 @@ static int name_skipped(struct repair *r, bool is_truncated)
 	if (n == 0)
 		return ctl_error(
 			c, ERR_CHANGED, r->hint,
-			"some rows were not restored because they did not fit "
-			"into the journal or were evicted; restore them "
-			"from a database backup if you need them");
+			"some rows were not restored because they did not fit into the journal or were evicted; "
+			"restore them from a database backup if you need them");
 	return ctl_error(
 		c, ERR_CHANGED, r->hint, "%s%" PRIu64 " row%s not restored; %s",
 		n == SKIPPED_ROWS ? "at least " : "", n,
@@ -637,8 +637,8 @@ static int undo_repair(struct repair *r)
 	    !c->response->repair->repairs[0]->is_direct)
 		return ctl_error(
 			c, ERR_INVALID, NULL,
-			"%s applies only to a load or a resynchronization of "
-			"an SQL database; run the undo without it",
+			"%s applies only to a load or a resynchronization of an SQL database; "
+			"run the undo without it",
 			c->options.to ? "--to" : "--force");
 	r->is_restore = c->response->repair->repairs[0]->at_us != 0;
 	repair_begin_rows(&c->output);
@@ -669,12 +669,13 @@ static int run_reconcile_undo(struct ctl *c)
 
 static const struct ctl_flag undo_flags[] = {
 	OPTION_DRY_RUN,
-	OPTION_SWITCH("force", 0, is_force,
-		      "for a load or a resynchronization, also overwrite rows "
-		      "that have changed since"),
-	OPTION_TEXT("to", 0, "CONNECTION", to,
-		    "for a load or a resynchronization, write to the current "
-		    "address of its connection because the database has moved"),
+	OPTION_SWITCH(
+		"force", 0, is_force,
+		"for a load or a resynchronization, also overwrite rows that have changed since"),
+	OPTION_TEXT(
+		"to", 0, "CONNECTION", to,
+		"for a load or a resynchronization, "
+		"write to the current address of its connection because the database has moved"),
 	OPTION_REVEAL,
 	{0},
 };
@@ -692,15 +693,17 @@ const struct ctl_command command_reconcile_undo = {
 	.verb = "undo",
 	.args = "ID",
 	.summary = "write back the rows of an entry in the repair journal",
-	.detail = "Writes the journaled rows back to the sides that the repair "
-		  "changed, so the sides differ again; the undo of a `restore` "
-		  "writes all sides. The undo of a load or a resynchronization "
-		  "of an SQL database also works after the sync was paused, "
-		  "removed or reversed. Rows that have been "
-		  "written since, or that a side rejects, are listed and not "
-		  "restored; the command then exits with 4. The undo is "
-		  "journaled too, and `repair: auto` does not repair these "
-		  "tables while the rows differ.",
+	.detail =
+		"Writes the journaled rows back to the sides that the repair changed, "
+		"so the sides differ again; "
+		"the undo of a `restore` writes all sides. "
+		"The undo of a load or a resynchronization of an SQL database also works after the sync was paused, "
+		"removed or reversed. "
+		"Rows that have been written since, "
+		"or that a side rejects, are listed and not restored; "
+		"the command then exits with 4. "
+		"The undo is journaled too, "
+		"and `repair: auto` does not repair these tables while the rows differ.",
 	.flags = undo_flags,
 	.examples = {"synodctl reconcile undo 4711",
 		     "synodctl reconcile undo 4711 --yes"},

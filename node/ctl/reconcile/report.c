@@ -125,8 +125,8 @@ static int check_page(struct link_answer *a)
 	if (!a->e.code &&
 	    a->response->body_case != SYNOD__ADMIN__RESPONSE__BODY_RECONCILE)
 		err_set(&a->e, ERR_FORMAT,
-			"the node sent an unexpected response; check that the "
-			"versions of synodctl and synodd match");
+			"the node sent an unexpected response; "
+			"check that the versions of synodctl and synodd match");
 	return a->e.code;
 }
 
@@ -259,8 +259,7 @@ void reconcile_report(struct ctl *c, struct stop *stop,
 	}
 	if (stop->is_asked)
 		err_set(&r->e, ERR_UNKNOWN_FATE,
-			"interrupted: the report is incomplete; run the "
-			"command again");
+			"interrupted: the report is incomplete; run the command again");
 	output_summary_number(o, "shown", r->n_shown);
 	output_flush(o);
 }
@@ -347,13 +346,14 @@ const struct ctl_command command_reconcile_report = {
 	.verb = "report",
 	.args = "[SYNC]",
 	.summary = "show the rows that differ between the sides",
-	.detail = "Prints one line for each differing field and for each side "
-		  "on which a row is missing. Values are read again from the "
-		  "databases; those of masked or hashed columns are withheld. "
-		  "NOTE names the row's dead letter or open conflict, or says "
-		  "that the row is equal now. In csv output, a table that is "
-		  "not verified has a line without a key. Exits with 0 whether "
-		  "or not rows differ.",
+	.detail =
+		"Prints one line for each differing field and for each side on which a row is missing. "
+		"Values are read again from the databases; "
+		"those of masked or hashed columns are withheld. "
+		"NOTE names the row's dead letter or open conflict, "
+		"or says that the row is equal now. "
+		"In csv output, a table that is not verified has a line without a key. "
+		"Exits with 0 whether or not rows differ.",
 	.flags = flags,
 	.examples = {"synodctl reconcile report stock",
 		     "synodctl reconcile report stock --table items -o csv",

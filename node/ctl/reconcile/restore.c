@@ -166,16 +166,14 @@ int restore_conclude(struct repair *r)
 	}
 	rc = repair_report_outcome(r);
 	if (n)
-		ctl_note(r->c,
-			 "warning: %" PRIu64 " row%s in the dead-letter queue "
-			 "and will be written as soon as the sides accept %s; "
-			 "to "
-			 "prevent that, run `synodctl dlq list %s`, then "
-			 "`synodctl dlq discard ID...` with the IDs of all "
-			 "sides",
-			 n, n == 1 ? " waits" : "s wait",
-			 n == 1 ? "it" : "them",
-			 SHELL_Q(r->plan->repair->repairs[0]->sync));
+		ctl_note(
+			r->c,
+			"warning: %" PRIu64
+			" row%s in the dead-letter queue and will be written as soon as the sides accept %s; "
+			"to prevent that, run `synodctl dlq list %s`, "
+			"then `synodctl dlq discard ID...` with the IDs of all sides",
+			n, n == 1 ? " waits" : "s wait", n == 1 ? "it" : "them",
+			SHELL_Q(r->plan->repair->repairs[0]->sync));
 	return rc;
 }
 
@@ -194,9 +192,8 @@ int restore_judge(struct repair *r)
 	output_summary_number(&r->c->output, "remaining", n);
 	if (n) {
 		ctl_note(r->c,
-			 "%" PRIu64
-			 " row%s between the sides after the %s; see "
-			 "synodctl reconcile report %s",
+			 "%" PRIu64 " row%s between the sides after the %s; "
+			 "see synodctl reconcile report %s",
 			 n, n == 1 ? " differs" : "s differ", r->kind,
 			 SHELL_Q(r->plan->repair->repairs[0]->sync));
 		return EXIT_DIFFERENT;
@@ -210,10 +207,11 @@ int restore_judge(struct repair *r)
 			return repair_fail_unverified(r->c, v);
 		is_compared = true;
 	}
-	ctl_note(r->c, is_compared
-			       ? "verified: no row differs between the sides"
-			       : "the targets get the rows as changes, and "
-				 "cannot be verified");
+	ctl_note(
+		r->c,
+		is_compared
+			? "verified: no row differs between the sides"
+			: "the targets get the rows as changes, and cannot be verified");
 	return EXIT_DONE;
 }
 
@@ -338,19 +336,18 @@ static void warn_of_omitted(struct ctl *c,
 		has_omitted = true;
 		ctl_note(
 			c,
-			"warning: table %s is related by foreign keys and has "
-			"also changed since that time; without it, rows may be "
-			"rejected or stay missing",
+			"warning: table %s is related by foreign keys and has also changed since that time; "
+			"without it, rows may be rejected or stay missing",
 			plan->lines[i]->table);
 		add_restored_table(command, cap, plan->lines[i]->table,
 				   wheres->n ? "CONDITION" : NULL);
 	}
 	output_put_raw(COLUMN_TIME, (uint64_t)plan->repairs[0]->at_us, at);
 	if (has_omitted && tables->n && strlen(command) < RESTORE_COMMAND_MAX)
-		ctl_note(c,
-			 "to restore them together: synodctl restore --at %s "
-			 "--sync %s%s",
-			 at, SHELL_Q(plan->repairs[0]->sync), command);
+		ctl_note(
+			c,
+			"to restore them together: synodctl restore --at %s --sync %s%s",
+			at, SHELL_Q(plan->repairs[0]->sync), command);
 	free(command);
 }
 
@@ -396,13 +393,12 @@ static int refuse_unknown_rows(struct repair *r)
 
 	if (rc)
 		return rc;
-	return ctl_error(r->c, ERR_REFUSED, NULL,
-			 "nothing was written, because the change log cannot "
-			 "tell what %" PRIu64
-			 " row%s at that time; exclude such "
-			 "rows with --where, or add --skip-unknown to restore "
-			 "the others",
-			 n_unknown, n_unknown == 1 ? " was" : "s were");
+	return ctl_error(
+		r->c, ERR_REFUSED, NULL,
+		"nothing was written, because the change log cannot tell what %" PRIu64
+		" row%s at that time; "
+		"exclude such rows with --where, or add --skip-unknown to restore the others",
+		n_unknown, n_unknown == 1 ? " was" : "s were");
 }
 
 /* -- writing --------------------------------------------------------------- */
@@ -426,8 +422,8 @@ static int name_unrestored(struct repair *r)
 	else
 		phrase_add(r->hint, sizeof r->hint,
 			   "synodctl restore --plan %" PRIu64
-			   "  # tries them again; a row that has changed needs "
-			   "a new plan",
+			   "  # tries them again; "
+			   "a row that has changed needs a new plan",
 			   r->id);
 	return ctl_error(c, ERR_CHANGED, r->hint,
 			 "%s%" PRIu64 " row%s not restored, as listed above",
@@ -490,8 +486,8 @@ static int restore_tables(struct repair *r)
 		return carry_out_restore(r);
 	repair_describe_plan(r, effect, sizeof effect);
 	ctl_note(c,
-		 "%s Nothing was written; to apply this plan: synodctl restore "
-		 "--plan %" PRIu64 "%s",
+		 "%s Nothing was written; "
+		 "to apply this plan: synodctl restore --plan %" PRIu64 "%s",
 		 effect, r->id, r->total.n_skipped ? " --skip-unknown" : "");
 	return EXIT_DONE;
 }
@@ -504,13 +500,12 @@ static int run_restore(struct ctl *c)
 static const struct ctl_flag restore_flags[] = {
 	OPTION_TEXTS("table", 0, "T", tables,
 		     "table to restore; repeat it for more tables of one sync"),
-	OPTION_TEXT("at", 0, "TIME", at,
-		    "2026-12-29T14:05:00Z, '2026-12-29 14:05' (local time) or "
-		    "'2h ago'"),
-	OPTION_TEXTS(
-		"where", 0, "CONDITION", wheres,
-		"only rows whose past or current version matches; once for "
-		"all tables, or once for each"),
+	OPTION_TEXT(
+		"at", 0, "TIME", at,
+		"2026-12-29T14:05:00Z, '2026-12-29 14:05' (local time) or '2h ago'"),
+	OPTION_TEXTS("where", 0, "CONDITION", wheres,
+		     "only rows whose past or current version matches; "
+		     "once for all tables, or once for each"),
 	OPTION_TEXT("sync", 0, "SYNC", sync,
 		    "the sync, if several have a table of that name"),
 	OPTION_SWITCH("skip-unknown", 0, skips_unknown,
@@ -520,9 +515,9 @@ static const struct ctl_flag restore_flags[] = {
 	/* A text, because a number cannot tell 0 from a missing flag. */
 	OPTION_TEXT("limit", 0, "N", row,
 		    "show N rows of the plan (default 10)"),
-	OPTION_TEXT("plan", 0, "ID", plan,
-		    "apply the plan that --dry-run showed, or continue a "
-		    "restore, without asking"),
+	OPTION_TEXT(
+		"plan", 0, "ID", plan,
+		"apply the plan that --dry-run showed, or continue a restore, without asking"),
 	OPTION_REVEAL,
 	{0},
 };
@@ -543,25 +538,22 @@ const struct ctl_command command_restore = {
 	.args = "",
 	.summary = "restore rows to an earlier time, on all sides",
 	.detail =
-		"Finds in the change log what each row was at that time, shows "
-		"the inserts, updates and deletes that lead there, and asks "
-		"for "
-		"confirmation. Deleted rows come back, inserted rows are "
-		"deleted, and changed rows get their old values, in the order "
-		"of the foreign keys. In a one-way sync it writes the source, "
-		"whose account needs that privilege. A row that has changed "
-		"since the plan is left alone. `reconcile undo` reverses a "
-		"restore. Exits with 1 if the change log cannot answer, 4 if "
-		"some rows were not restored, and 6 if the sides differ "
-		"afterwards. To restore a cluster from a backup, see `synodd "
-		"--restore`.",
+		"Finds in the change log what each row was at that time, shows the inserts, "
+		"updates and deletes that lead there, "
+		"and asks for confirmation. "
+		"Deleted rows come back, inserted rows are deleted, "
+		"and changed rows get their old values, in the order of the foreign keys. "
+		"In a one-way sync it writes the source, whose account needs that privilege. "
+		"A row that has changed since the plan is left alone. "
+		"`reconcile undo` reverses a restore. "
+		"Exits with 1 if the change log cannot answer, 4 if some rows were not restored, "
+		"and 6 if the sides differ afterwards. "
+		"To restore a cluster from a backup, see `synodd --restore`.",
 	.flags = restore_flags,
 	.examples =
 		{"synodctl restore --table orders --at '2h ago' --dry-run",
-		 ("synodctl restore --table orders --table order_lines --at "
-		  "2026-12-29T14:05:00Z"),
-		 ("synodctl restore --table customer --at 09:30 --where "
-		  "\"country = 'DE'\" --yes")},
+		 ("synodctl restore --table orders --table order_lines --at 2026-12-29T14:05:00Z"),
+		 ("synodctl restore --table customer --at 09:30 --where \"country = 'DE'\" --yes")},
 	.risk = RISK_DISRUPTIVE,
 	.role = ROLE_OPERATOR,
 	.route = {.method = "POST", .path = "/restore", .traits = API_WAITS},

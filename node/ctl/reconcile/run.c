@@ -153,11 +153,11 @@ static int give_up(struct run *r)
 				 o->answers[0].e.text);
 	if (r->scope.tables.n)
 		flow = flow_of(r->scope.tables.list[0].sync);
-	return ctl_pending(r->c, hint_for(r, "reconcile status"),
-			   "the verification has not finished and continues "
-			   "in the cluster%s%s",
-			   flow.state == FLOW_HELD ? "; " : "",
-			   flow.state == FLOW_HELD ? flow.trouble : "");
+	return ctl_pending(
+		r->c, hint_for(r, "reconcile status"),
+		"the verification has not finished and continues in the cluster%s%s",
+		flow.state == FLOW_HELD ? "; " : "",
+		flow.state == FLOW_HELD ? flow.trouble : "");
 }
 
 /* A node that lags behind still has the previous result. */
@@ -245,8 +245,8 @@ static int fail_table(struct run *r, const Synod__Admin__TableVerification *v)
 		hint = "synodctl config export | synodctl config plan -f -";
 	else if (!is_lasting)
 		phrase_add(r->hint, sizeof r->hint,
-			   "  # the cause may be temporary; you can run "
-			   "`reconcile run` again");
+			   "  # the cause may be temporary; "
+			   "you can run `reconcile run` again");
 	return ctl_error(r->c, is_lasting ? ERR_REFUSED : ERR_BUSY, hint,
 			 "table %s was not verified: %s", v->table,
 			 reason[0] ? reason : "it was changed during the run");
@@ -315,9 +315,10 @@ static const struct ctl_flag flags[] = {
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
 	OPTION_NUMBER("limit", 0, "N", limit,
 		      "show at most N differing rows (default 20)"),
-	OPTION_DURATION("wait", 0, "TIME", wait_ms,
-			"wait at most TIME for the result (default: until it "
-			"finishes or the sync has been stalled for a minute)"),
+	OPTION_DURATION(
+		"wait", 0, "TIME", wait_ms,
+		"wait at most TIME for the result (default: "
+		"until it finishes or the sync has been stalled for a minute)"),
 	OPTION_REVEAL,
 	{0},
 };
@@ -327,12 +328,13 @@ const struct ctl_command command_reconcile_run = {
 	.verb = "run",
 	.args = "SYNC",
 	.summary = "verify now that all sides are equal",
-	.detail = "Verifies the sync while applications keep writing, and "
-		  "waits for the result. The verification runs in the cluster, "
-		  "so it survives a failover and continues after Ctrl-C. Exits "
-		  "with 0 if the sides are equal, 6 if rows differ, 1 if a "
-		  "table could not be verified or is not replicated, and 7 if "
-		  "the wait timed out or rows changed too often to compare.",
+	.detail =
+		"Verifies the sync while applications keep writing, and waits for the result. "
+		"The verification runs in the cluster, "
+		"so it survives a failover and continues after Ctrl-C. "
+		"Exits with 0 if the sides are equal, 6 if rows differ, "
+		"1 if a table could not be verified or is not replicated, "
+		"and 7 if the wait timed out or rows changed too often to compare.",
 	.flags = flags,
 	.examples = {"synodctl reconcile run stock",
 		     "synodctl reconcile run stock --table items -o json"},

@@ -65,8 +65,8 @@ static int refuse_old_cluster(struct ctl *c, const char *sync)
 		   SHELL_Q(sync));
 	return ctl_error(
 		c, ERR_REFUSED, hint,
-		"verification requires cluster feature version 4: upgrade all "
-		"nodes, and use `sync compare` until then");
+		"verification requires cluster feature version 4: upgrade all nodes, "
+		"and use `sync compare` until then");
 }
 
 /* As in a definition, the schema and the case may be left out. */
@@ -104,11 +104,11 @@ static int select_table(struct ctl *c, struct reconcile_tables *t)
 	const size_t n = keep_named(t, typed, false);
 
 	if (n > 1 && c->n_args > 0)
-		return ctl_usage(c,
-				 "table name '%.100s' is ambiguous: it matches "
-				 "%.100s and %.100s",
-				 typed, t->list[0].state->table,
-				 t->list[1].state->table);
+		return ctl_usage(
+			c,
+			"table name '%.100s' is ambiguous: it matches %.100s and %.100s",
+			typed, t->list[0].state->table,
+			t->list[1].state->table);
 	if (n)
 		return 0;
 	for (size_t i = 0; i < t->n; i++)

@@ -103,10 +103,11 @@ static void note_inferred(struct ctl *c, const Synod__Admin__DiffTable *t)
 	if (!t->shadow->is_inferred || !t->shadow->to_us)
 		return;
 	output_put_raw(COLUMN_TIME, (uint64_t)t->shadow->to_us, time);
-	ctl_note(c,
-		 "table %s: assumed that the job read it at %s, when the "
-		 "source matched %s best; --as-of overrides this",
-		 t->state->table, time, t->shadow->target);
+	ctl_note(
+		c,
+		"table %s: assumed that the job read it at %s, when the source matched %s best; "
+		"--as-of overrides this",
+		t->state->table, time, t->shadow->target);
 }
 
 static int conclude_shadow_report(struct diff_poller *p)
@@ -186,8 +187,8 @@ static int read_as_of(struct ctl *c, Synod__Admin__ShadowReportRequest *r)
 				    "write START..END");
 	if (r->from_us > now_us + AS_OF_SKEW_US)
 		return ctl_usage(c,
-				 "--as-of: '%s' is in the future; give the "
-				 "date and time of the job's last run",
+				 "--as-of: '%s' is in the future; "
+				 "give the date and time of the job's last run",
 				 from);
 	return 0;
 }
@@ -247,16 +248,16 @@ const struct ctl_command command_shadow_report = {
 	.verb = "report",
 	.args = "SYNC",
 	.summary = "compare the old job's result with the source",
-	.detail = "Covers what the sync does not write because of `mode: "
-		  "shadow` or `flags`. Counts the changes that would have been "
-		  "written or refused, and lists the rows in which the target "
-		  "differs from the source as it was when the job ran. Later "
-		  "changes are not differences. If the job does not read one "
-		  "snapshot, give its start and end: a row that equals any "
-		  "version in between is correct. TIME is RFC 3339, local time "
-		  "or '2h ago'. Exits with 0 if no row differs, 6 if rows "
-		  "differ, 1 if a table could not be compared, and 7 if the "
-		  "change log cannot answer for some rows.",
+	.detail =
+		"Covers what the sync does not write because of `mode: shadow` or `flags`. "
+		"Counts the changes that would have been written or refused, "
+		"and lists the rows in which the target differs from the source as it was when the job ran. "
+		"Later changes are not differences. "
+		"If the job does not read one snapshot, give its start and end: "
+		"a row that equals any version in between is correct. "
+		"TIME is RFC 3339, local time or '2h ago'. "
+		"Exits with 0 if no row differs, 6 if rows differ, 1 if a table could not be compared, "
+		"and 7 if the change log cannot answer for some rows.",
 	.flags = shadow_report_flags,
 	.examples = {"synodctl shadow report nightly",
 		     "synodctl shadow report nightly --as-of '3h ago' -o csv",

@@ -198,11 +198,11 @@ static void put_schedule(FILE *out, const Synod__Admin__SyncInfo *sync)
 	char every[OUTPUT_TEXT_MAX];
 
 	output_put_duration(v->every_us, every);
-	(void)fprintf(out,
-		      "sync     %s   %s%s   repair: %s   at most %u%% of a "
-		      "database's time\n",
-		      sync->name, v->every_us ? "every " : "reconcile: off",
-		      v->every_us ? every : "", v->repair, v->share_percent);
+	(void)fprintf(
+		out,
+		"sync     %s   %s%s   repair: %s   at most %u%% of a database's time\n",
+		sync->name, v->every_us ? "every " : "reconcile: off",
+		v->every_us ? every : "", v->repair, v->share_percent);
 }
 
 static void show_status(struct output *o, const struct reconcile_tables *t)
@@ -248,13 +248,15 @@ const struct ctl_command command_reconcile_status = {
 	.verb = "status",
 	.args = "[SYNC]",
 	.summary = "show the last verification of each table",
-	.detail = "STATE is equal, differs, partial (no differences, but rows "
-		  "or sides were skipped), pending (not verified yet), "
-		  "unverifiable, paused, off or not_synced; REASON explains "
-		  "it. MISSING counts rows that are on the first side but not "
-		  "on another, EXTRA rows that are not on the first side, and "
-		  "CHANGED rows with different values. This command does not "
-		  "query the databases.",
+	.detail =
+		"STATE is equal, differs, partial (no differences, "
+		"but rows or sides were skipped), pending (not verified yet), unverifiable, paused, "
+		"off or not_synced; "
+		"REASON explains it. "
+		"MISSING counts rows that are on the first side but not on another, "
+		"EXTRA rows that are not on the first side, "
+		"and CHANGED rows with different values. "
+		"This command does not query the databases.",
 	.flags = flags,
 	.examples = {"synodctl reconcile status",
 		     "synodctl reconcile status stock --watch"},

@@ -15,15 +15,16 @@ static int check_flags(struct ctl *c)
 
 	/* The usual message would quote an argument, and so a password. */
 	if (c->n_args != REPLICATE_SIDES)
-		return ctl_usage(c,
-				 "expected SOURCE_URL and TARGET_URL; quote "
-				 "each URL, and separate tables with commas");
+		return ctl_usage(
+			c, "expected SOURCE_URL and TARGET_URL; "
+			   "quote each URL, and separate tables with commas");
 	if (o->is_once && o->is_two_way)
 		return ctl_usage(
 			c, "--once cannot be combined with --bidirectional");
 	if (o->is_sql && (o->is_remove || output_is_json(&c->output)))
-		return ctl_usage(c, "--sql cannot be combined with --remove or "
-				    "JSON output");
+		return ctl_usage(
+			c,
+			"--sql cannot be combined with --remove or JSON output");
 	return 0;
 }
 
@@ -32,8 +33,9 @@ static int remove_replica(struct replicate *r)
 	if (r->phase == REPLICATE_PLANNING)
 		return 0;
 	int rc = ctl_confirm(
-		r->c, "This ends the replication, and removes Synod's "
-		      "objects from both databases. Tables and rows stay.");
+		r->c,
+		"This ends the replication, and removes Synod's objects from both databases. "
+		"Tables and rows stay.");
 
 	if (rc == 0 && r->phase < REPLICATE_CLEANING)
 		rc = replicate_start_node(r);
@@ -143,21 +145,21 @@ static int run_replicate(struct ctl *c)
 
 static const struct ctl_flag flags[] = {
 	OPTION_TEXTS("tables", 0, "LIST", tables,
-		     "comma-separated tables or patterns; !NAME excludes one "
-		     "(default: all)"),
+		     "comma-separated tables or patterns; "
+		     "!NAME excludes one (default: all)"),
 	OPTION_SWITCH("bidirectional", 0, is_two_way,
 		      "also replicate the target's changes to the source"),
-	OPTION_TEXT("data", 0, "DIR", data,
-		    "directory for the node (default: one for each pair of "
-		    "databases in ~/.local/state/synod)"),
-	OPTION_SWITCH("once", 0, is_once,
-		      "clean up and exit when the source is quiet and the "
-		      "target is equal and ready for applications"),
+	OPTION_TEXT(
+		"data", 0, "DIR", data,
+		"directory for the node (default: one for each pair of databases in ~/.local/state/synod)"),
+	OPTION_SWITCH(
+		"once", 0, is_once,
+		"clean up and exit when the source is quiet and the target is equal and ready for applications"),
 	OPTION_SWITCH("sql", 0, is_sql,
 		      "print the setup SQL for an administrator, and exit"),
-	OPTION_SWITCH("remove", 0, is_remove,
-		      "end the replication, and remove Synod's objects and the "
-		      "data directory"),
+	OPTION_SWITCH(
+		"remove", 0, is_remove,
+		"end the replication, and remove Synod's objects and the data directory"),
 	{0},
 };
 
@@ -165,21 +167,21 @@ const struct ctl_command command_replicate = {
 	.noun = "replicate",
 	.args = "SOURCE_URL TARGET_URL",
 	.summary = "copy a database and keep the copy current",
-	.detail = "Replicates between PostgreSQL, MySQL, MariaDB and SQLite, "
-		  "without a definition file or a running node. It checks both "
-		  "databases and shows a plan. After confirmation it runs the "
-		  "setup SQL, creates the tables, loads and verifies them, and "
-		  "streams changes until Ctrl-C. The same command resumes. The "
-		  "target's tables must be missing or empty. Passwords come "
-		  "from the URLs, PGPASSWORD, ~/.pgpass or MYSQL_PWD. With "
-		  "--once, it exits with 6 if rows differ.",
+	.detail =
+		"Replicates between PostgreSQL, MySQL, MariaDB and SQLite, "
+		"without a definition file or a running node. "
+		"It checks both databases and shows a plan. "
+		"After confirmation it runs the setup SQL, creates the tables, loads and verifies them, "
+		"and streams changes until Ctrl-C. "
+		"The same command resumes. "
+		"The target's tables must be missing or empty. "
+		"Passwords come from the URLs, PGPASSWORD, ~/.pgpass or MYSQL_PWD. "
+		"With --once, it exits with 6 if rows differ.",
 	.flags = flags,
 	.examples =
 		{"synodctl replicate postgres://app@db1/shop sqlite:shop.db",
-		 "synodctl replicate mysql://app@db1/shop "
-		 "postgres://app@db2/shop --once",
-		 "synodctl replicate postgres://app@db1/shop sqlite:shop.db "
-		 "--remove"},
+		 "synodctl replicate mysql://app@db1/shop postgres://app@db2/shop --once",
+		 "synodctl replicate postgres://app@db1/shop sqlite:shop.db --remove"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = -1,
 	.is_offline = true,

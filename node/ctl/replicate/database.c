@@ -217,11 +217,11 @@ static int check_login(struct replicate *r, struct replicate_side *side)
 		return ctl_error(
 			r->c, e.code,
 			e.code == ERR_PERMISSION && dialect != NATIVE_SQLITE
-				? REPLICATE_TEXT(r,
-						 "check the user, password and "
-						 "database in the URL; %s can "
-						 "also supply the password",
-						 password_variable(side))
+				? REPLICATE_TEXT(
+					  r,
+					  "check the user, password and database in the URL; "
+					  "%s can also supply the password",
+					  password_variable(side))
 				: "check the URL; the database must exist",
 			"cannot connect to the %s: %s", side->name,
 			e.code == ERR_PERMISSION && dialect != NATIVE_SQLITE

@@ -119,10 +119,10 @@ int replicate_select_tables(struct replicate *r)
 		name_list_add(&r->target_tables, name, &r->arena);
 	}
 	if (rc == 0 && r->tables.n == 0)
-		return ctl_error(r->c, ERR_NOTFOUND,
-				 "check the order of the URLs, the user's "
-				 "privileges and --tables",
-				 "the source has no tables to replicate");
+		return ctl_error(
+			r->c, ERR_NOTFOUND,
+			"check the order of the URLs, the user's privileges and --tables",
+			"the source has no tables to replicate");
 	return rc;
 }
 
@@ -170,9 +170,9 @@ int replicate_check_target_empty(struct replicate *r)
 		return rc;
 	return ctl_error(
 		r->c, ERR_REFUSED,
-		"check the order of the URLs; then empty these tables "
-		"or exclude them with --tables '!NAME'. To merge "
-		"existing rows, use `synodctl config new`",
+		"check the order of the URLs; "
+		"then empty these tables or exclude them with --tables '!NAME'. "
+		"To merge existing rows, use `synodctl config new`",
 		"the target already has rows in %s; nothing was changed",
 		replicate_list(r, filled));
 }

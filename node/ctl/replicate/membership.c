@@ -136,9 +136,10 @@ void replicate_revoke_memberships(struct replicate *r,
 					: ""));
 
 		if (why)
-			replicate_say(r,
-				      "warning: a role membership stays in the "
-				      "%s (%s); to remove it, run: %s",
-				      side->name, why, revoke);
+			replicate_say(
+				r,
+				"warning: a role membership stays in the %s (%s); "
+				"to remove it, run: %s",
+				side->name, why, revoke);
 	}
 }

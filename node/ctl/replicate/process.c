@@ -329,8 +329,8 @@ int replicate_start_node(struct replicate *r)
 		if (ms == START_NOTE_MS)
 			replicate_say(
 				r,
-				"Waiting for the node to recover and find "
-				"a quorum; see %s/node.log",
+				"Waiting for the node to recover and find a quorum; "
+				"see %s/node.log",
 				r->dir);
 		(void)replicate_sleep(POLL_MS);
 		rc = rc ? rc : replicate_check_node(r);

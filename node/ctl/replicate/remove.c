@@ -59,9 +59,9 @@ void replicate_record_undo(struct replicate *r,
 	if (!step->table[0] || !strstr(step->repair, "REPLICA IDENTITY FULL"))
 		return;
 	struct connector_statement is_default = {
-		.sql = for_each_partition(side, step->table,
-					  "IF c.relreplident <> 'd' THEN "
-					  "RAISE 'not the default'; END IF;")};
+		.sql = for_each_partition(
+			side, step->table,
+			"IF c.relreplident <> 'd' THEN RAISE 'not the default'; END IF;")};
 
 	replicate_run_sql(r, side, &is_default, 1);
 	if (is_default.code == 0)
@@ -78,10 +78,10 @@ static void drop_or_warn(struct replicate *r, const struct replicate_side *side,
 
 	replicate_run_sql(r, side, &s, 1);
 	if (s.code)
-		replicate_say(r,
-			      "warning: an administrator must remove %s from "
-			      "the %s: %s",
-			      object, side->name, s.why);
+		replicate_say(
+			r,
+			"warning: an administrator must remove %s from the %s: %s",
+			object, side->name, s.why);
 }
 
 /* Also the name of the publication. */
@@ -173,8 +173,8 @@ static int release_task(struct replicate *r, const struct replicate_side *side,
 	if (task_kind(id) == TASK_CAPTURE)
 		return ctl_error(
 			r->c, ERR_REFUSED,
-			"run the command again; if that database no longer "
-			"exists, delete the data directory",
+			"run the command again; "
+			"if that database no longer exists, delete the data directory",
 			"cannot remove the change capture from the %s: %s",
 			side->name, e.text);
 	replicate_say(r, "warning: Synod's checkpoint stays in the %s: %s",
@@ -213,8 +213,7 @@ static int record_tasks(struct replicate *r)
 	if (rc == 0 && o.all->n_syncs > r->has_sync)
 		rc = ctl_error(
 			r->c, ERR_REFUSED,
-			"edit the output of `synodctl config export`, and "
-			"apply it with --prune",
+			"edit the output of `synodctl config export`, and apply it with --prune",
 			"the cluster has other syncs, so nothing was removed");
 	for (size_t i = 0; rc == 0 && i < o.all->n_tasks; i++)
 		json_array_append_new(json_object_get(r->state, "tasks"),
@@ -276,9 +275,10 @@ int replicate_remove(struct replicate *r)
 	else if (rc == 0)
 		rc = replicate_delete_state(r);
 	if (rc == 0)
-		replicate_say(r, json_object_get(r->state, "is_cut_over")
-					 ? "Done. The target is ready, and the "
-					   "replication is removed."
-					 : "The replication is removed.");
+		replicate_say(
+			r,
+			json_object_get(r->state, "is_cut_over")
+				? "Done. The target is ready, and the replication is removed."
+				: "The replication is removed.");
 	return rc;
 }

@@ -13,9 +13,9 @@
 #include "node/define/common/db_url.h"
 
 #define REPLICATE_SYNC "replica"
-#define REPLICATE_RETRY_HINT                                                   \
-	"fix that, and run the command again; without --once, the node stays " \
-	"up for other commands"
+#define REPLICATE_RETRY_HINT                    \
+	"fix that, and run the command again; " \
+	"without --once, the node stays up for other commands"
 #define REPLICATE_STOPPED                                                    \
 	"Stopped. The same command resumes. To end for good, add --remove: " \
 	"until then, the source may retain changes."

@@ -177,8 +177,7 @@ void replicate_show_plan(struct replicate *r,
 				r, "  capture     adds %s to the %s",
 				r->sides[i].url.kind->kind == NATIVE_SQLITE
 					? "triggers and tables named _synod_*"
-					: "a replication slot, a publication "
-					  "and the schema synod",
+					: "a replication slot, a publication and the schema synod",
 				r->sides[i].name);
 	show_findings(r, plan);
 }
@@ -203,8 +202,9 @@ void replicate_show_setup(struct replicate *r,
 			  const Synod__Admin__DefineResponse *steps)
 {
 	if (steps->n_changes)
-		replicate_say(r, "Setup SQL (--sql prints it in full, with the "
-				 "reasons):");
+		replicate_say(
+			r,
+			"Setup SQL (--sql prints it in full, with the reasons):");
 	for (size_t i = 0; i < steps->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = steps->changes[i];
 		const char *similar = count_similar(r, steps, i);

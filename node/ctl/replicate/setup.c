@@ -147,8 +147,7 @@ static int check_plan(struct setup *s)
 			return fail_finding(
 				s, d,
 				is_failed_create(d)
-					? "create the table yourself, or "
-					  "exclude it with --tables '!NAME'; "
+					? "create the table yourself, or exclude it with --tables '!NAME'; "
 					  "then run the command again"
 					: d->repair);
 	}
@@ -284,9 +283,9 @@ static int check_repaired(struct setup *s)
 		const int rc = print_scripts(s);
 
 		return rc ? rc
-			  : fail_finding(s, d,
-					 "have an administrator run the SQL "
-					 "above, then run this command again");
+			  : fail_finding(
+				    s, d,
+				    "have an administrator run the SQL above, then run this command again");
 	}
 	return 0;
 }

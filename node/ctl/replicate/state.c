@@ -26,11 +26,11 @@ static const char *const own_files[] = {"node", "node.yaml", "node.log",
 
 static int fail_io(struct replicate *r, const char *verb)
 {
-	return ctl_error(r->c, ERR_IO,
-			 "check its permissions and free space, or choose "
-			 "another one with --data DIR",
-			 "cannot %s the data directory %s: %s", verb, r->dir,
-			 strerror(errno));
+	return ctl_error(
+		r->c, ERR_IO,
+		"check its permissions and free space, or choose another one with --data DIR",
+		"cannot %s the data directory %s: %s", verb, r->dir,
+		strerror(errno));
 }
 
 int replicate_write_file(struct replicate *r, const char *name,
@@ -187,9 +187,8 @@ static int check_unchanged(struct replicate *r, const char *key,
 	return is_same ? 0
 		       : ctl_usage_hint(
 				 r->c,
-				 "repeat the original command, with "
-				 "--remove to end that replica; or choose "
-				 "another directory with --data DIR",
+				 "repeat the original command, with --remove to end that replica; "
+				 "or choose another directory with --data DIR",
 				 "%s belongs to another replica (%s)", r->dir,
 				 json_string_value(before));
 }

@@ -116,8 +116,9 @@ static void show_missing(struct replicate *r,
 		if (strcmp(item->status, "missing") != 0)
 			continue;
 		if (json_array_size(missing) == 0)
-			replicate_say(r, "Not copied; create what the "
-					 "application needs:");
+			replicate_say(
+				r,
+				"Not copied; create what the application needs:");
 		if (r->c->options.is_verbose)
 			replicate_say(r, "  %s: %s", item->object, item->text);
 		else
@@ -166,8 +167,8 @@ static int cut_over_when_quiet(struct replicate *r,
 		if (is_first)
 			replicate_say(
 				r,
-				"The source is still being written. Streaming "
-				"changes until you stop its applications.");
+				"The source is still being written. "
+				"Streaming changes until you stop its applications.");
 		c->failure = (struct ctl_failure){0};
 		sync_cutover_clear(result);
 		rc = rc == EXIT_PENDING ? replicate_catch_up(r) : 0;

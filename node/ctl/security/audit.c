@@ -122,19 +122,19 @@ static int run_list(struct ctl *c)
 	output_summary_number(&c->output, "first", first);
 	output_summary_number(&c->output, "last", head);
 	if (from < first)
-		ctl_note(c,
-			 "audit records before %" PRIu64
-			 " are no longer available: only the last %d are "
-			 "retained",
-			 first, LIMIT_AUDIT_RECORDS);
+		ctl_note(
+			c,
+			"audit records before %" PRIu64
+			" are no longer available: only the last %d are retained",
+			first, LIMIT_AUDIT_RECORDS);
 	if (!head)
 		ctl_note(c, "the audit log is empty");
 	return put_records(c, from, count);
 }
 
 static const struct ctl_flag list_flags[] = {
-	OPTION_COUNT("number of records to show (default: the newest 50, or "
-		     "all with --from)"),
+	OPTION_COUNT(
+		"number of records to show (default: the newest 50, or all with --from)"),
 	OPTION_NUMBER("from", 0, "NUMBER", from, "start at this record number"),
 	{0},
 };
@@ -150,10 +150,11 @@ const struct ctl_command command_audit_list = {
 	.verb = "list",
 	.args = "",
 	.summary = "list who ran which request, and its outcome",
-	.detail = "Each change has two audit records: \"asked\", written "
-		  "before the change starts, and a second one with the "
-		  "outcome. If the second record is missing, the node stopped "
-		  "in between, and the change may or may not have been made.",
+	.detail =
+		"Each change has two audit records: \"asked\", written before the change starts, "
+		"and a second one with the outcome. "
+		"If the second record is missing, the node stopped in between, "
+		"and the change may or may not have been made.",
 	.flags = list_flags,
 	.examples = {"synodctl audit list",
 		     "synodctl audit list --from 1 -o jsonl"},

@@ -128,9 +128,8 @@ static void read_chain(struct ctl *c, size_t end, struct chain *ch)
 		else if (a.response->body_case !=
 			 SYNOD__ADMIN__RESPONSE__BODY_AUDIT)
 			err_set(&ch->e, ERR_FORMAT,
-				"the node sent an unexpected response; check "
-				"that the versions of synodctl and synodd "
-				"match");
+				"the node sent an unexpected response; "
+				"check that the versions of synodctl and synodd match");
 		else
 			next = take_page(ch, a.response->audit);
 		link_answer_clear(&a);
@@ -172,17 +171,17 @@ static void compare_head(struct chain *ch, const struct audit_head *noted)
 	const struct step *step = step_at(ch, noted->number);
 
 	if (noted->number > ch->last)
-		find_fault(ch, noted->number,
-			   "from --head is missing: the audit log was "
-			   "truncated, or this node is lagging");
+		find_fault(
+			ch, noted->number,
+			"from --head is missing: the audit log was truncated, or this node is lagging");
 	else if (!step)
-		find_fault(ch, noted->number,
-			   "from --head is no longer retained, so it cannot be "
-			   "checked");
+		find_fault(
+			ch, noted->number,
+			"from --head is no longer retained, so it cannot be checked");
 	else if (!is_same_hash(step->hash, noted->hash))
-		find_fault(ch, noted->number,
-			   "does not match --head: this record or an earlier "
-			   "one was modified");
+		find_fault(
+			ch, noted->number,
+			"does not match --head: this record or an earlier one was modified");
 }
 
 /* -- the command ----------------------------------------------------------- */
@@ -265,8 +264,9 @@ static int run_verify(struct ctl *c)
 	struct audit_head noted;
 
 	if (c->options.head && !read_head(c->options.head, &noted))
-		return ctl_usage(c, "--head must be NUMBER:HASH, as printed by "
-				    "audit verify");
+		return ctl_usage(
+			c,
+			"--head must be NUMBER:HASH, as printed by audit verify");
 	struct chain *all = mem_zero(c->link.n_ends, sizeof(*all));
 	for (size_t i = 0; i < c->link.n_ends; i++)
 		read_chain(c, i, &all[i]);
@@ -289,11 +289,12 @@ const struct ctl_command command_audit_verify = {
 	.verb = "verify",
 	.args = "",
 	.summary = "check the audit log for tampering",
-	.detail = "Recomputes the hash chain of the audit log on each "
-		  "endpoint, compares the nodes and prints the head of the "
-		  "chain. Store the head outside the cluster: an audit log "
-		  "that was rewritten on all nodes can only be detected with "
-		  "--head. Exits with 6 if the audit log was modified.",
+	.detail =
+		"Recomputes the hash chain of the audit log on each endpoint, "
+		"compares the nodes and prints the head of the chain. "
+		"Store the head outside the cluster: "
+		"an audit log that was rewritten on all nodes can only be detected with --head. "
+		"Exits with 6 if the audit log was modified.",
 	.flags = verify_flags,
 	.examples = {"synodctl audit verify",
 		     "synodctl audit verify --head \"$(cat head.txt)\""},

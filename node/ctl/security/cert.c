@@ -64,8 +64,7 @@ int cert_take_member(struct ctl *c, const char *text, struct ctl_member *out)
 		    !config_value_address(longer, m.host, &m.port))
 			return ctl_usage(
 				c,
-				"invalid address '%.80s': use HOST or "
-				"HOST:PORT, with an IPv6 address in brackets",
+				"invalid address '%.80s': use HOST or HOST:PORT, with an IPv6 address in brackets",
 				address);
 		config_value_put_address(
 			&(struct config_address){m.host, m.port}, m.address);
@@ -97,11 +96,11 @@ static int issue(struct ctl *c, struct cert_order order, int64_t days)
 	if (cert_issue(&order, &made, &e))
 		return ctl_fail(c, &e, NULL);
 	if (made.until_s < order.until_s)
-		ctl_note(c,
-			 "the certificate of %s expires earlier than "
-			 "requested, together with the CA; extend the CA with "
-			 "`synodctl cert ca --renew`",
-			 made.name);
+		ctl_note(
+			c,
+			"the certificate of %s expires earlier than requested, together with the CA; "
+			"extend the CA with `synodctl cert ca --renew`",
+			made.name);
 	struct cell cells[] = {
 		cell_text(order.cert_file),
 		cell_text(cert_kind_name(made.kind)),
@@ -140,8 +139,8 @@ static int run_with_authority(struct ctl *c, int (*run)(struct ctl *c))
 	if (folder_has(folder_path(dir_of(c), "ca.crt").text))
 		return run_locked(c, run);
 	return ctl_error(c, ERR_NOTFOUND,
-			 "synodctl cert ca CLUSTER  # creates one; or use "
-			 "--dir to name the directory of an existing CA",
+			 "synodctl cert ca CLUSTER  # creates one; "
+			 "or use --dir to name the directory of an existing CA",
 			 "no certificate authority (ca.crt) found in %.300s",
 			 dir_of(c));
 }
@@ -157,8 +156,7 @@ static int make_authority(struct ctl *c)
 	if (!c->options.is_renew && folder_has(cert.text))
 		return ctl_error(
 			c, ERR_EXISTS,
-			"use --renew to extend it, or --dir to create another "
-			"CA in a different directory",
+			"use --renew to extend it, or --dir to create another CA in a different directory",
 			"a certificate authority already exists: %.300s",
 			cert.text);
 	snprintf(name, sizeof name, "%s%s", c->n_args ? c->args[0] : "",
@@ -174,9 +172,10 @@ static int make_authority(struct ctl *c)
 		return rc;
 	output_flush(&c->output);
 	if (c->options.is_renew)
-		ctl_note(c, "next: run synodctl cert node NAME..., then "
-			    "synodctl init on each host to install the renewed "
-			    "CA certificate");
+		ctl_note(
+			c,
+			"next: run synodctl cert node NAME..., "
+			"then synodctl init on each host to install the renewed CA certificate");
 	else
 		ctl_note(c,
 			 "keep %s secret and do not copy it to the nodes; "
@@ -216,8 +215,9 @@ static int find_cluster(struct ctl *c, char cluster[CERT_NAME_MAX])
 	if (tail)
 		*tail = '\0';
 	if (!given && (!tail || !config_value_name(ca.name)))
-		return ctl_usage(c, "could not derive the cluster name from "
-				    "the CA certificate: specify --cluster");
+		return ctl_usage(
+			c,
+			"could not derive the cluster name from the CA certificate: specify --cluster");
 	if (given && !config_value_name(given))
 		return refuse_name(c, given);
 	snprintf(cluster, CERT_NAME_MAX, "%s", given ? given : ca.name);
@@ -252,8 +252,8 @@ static int make_node(struct ctl *c, const struct ctl_member *m,
 	    strcmp(s.cluster, cluster) != 0)
 		return ctl_error(
 			c, ERR_EXISTS,
-			"to renew it, name its cluster with --cluster; for "
-			"another cluster, use another --dir",
+			"to renew it, name its cluster with --cluster; "
+			"for another cluster, use another --dir",
 			"%.300s belongs to cluster %.64s, not to cluster %.64s",
 			dir.text, s.cluster, cluster);
 	if (folder_make(dir.text, (struct folder_rights){.mode = 0700}, &e))
@@ -277,10 +277,10 @@ static int make_node(struct ctl *c, const struct ctl_member *m,
 static int confirm_new_key(struct ctl *c)
 {
 	return c->options.wants_new_key
-		       ? ctl_confirm(c,
-				     "The private key will be replaced. "
-				     "Certificates for the old key remain "
-				     "valid until they expire or are revoked.")
+		       ? ctl_confirm(
+				 c,
+				 "The private key will be replaced. "
+				 "Certificates for the old key remain valid until they expire or are revoked.")
 		       : 0;
 }
 
@@ -308,11 +308,12 @@ static int make_nodes(struct ctl *c)
 	if (seed_share(dir_of(c), cluster, &e))
 		return ctl_fail(c, &e, NULL);
 	output_flush(&c->output);
-	ctl_note(c,
-		 "next: copy each node's directory, such as %s, to its host "
-		 "and run there: synodctl init %s --start (add --join for a "
-		 "new node of a running cluster)",
-		 folder_path(dir_of(c), m.name).text, m.name);
+	ctl_note(
+		c,
+		"next: copy each node's directory, "
+		"such as %s, to its host and run there: "
+		"synodctl init %s --start (add --join for a new node of a running cluster)",
+		folder_path(dir_of(c), m.name).text, m.name);
 	return 0;
 }
 
@@ -347,8 +348,8 @@ static int make_user(struct ctl *c)
 	if (is_renewal && old.kind != CERT_USER)
 		return ctl_error(
 			c, ERR_EXISTS, NULL,
-			"%.300s is the certificate of '%s', which is not a "
-			"user certificate; choose another user name",
+			"%.300s is the certificate of '%s', which is not a user certificate; "
+			"choose another user name",
 			cert.text, old.name);
 	if (!role)
 		role = old.role;
@@ -365,10 +366,10 @@ static int make_user(struct ctl *c)
 					       .key_file = key.text},
 			   90);
 	if (rc == 0 && is_renewal && strcmp(role, old.role) != 0)
-		ctl_note(c,
-			 "the previous certificate (serial %s) keeps its role "
-			 "until it expires or is revoked",
-			 old.serial);
+		ctl_note(
+			c,
+			"the previous certificate (serial %s) keeps its role until it expires or is revoked",
+			old.serial);
 	return rc;
 }
 
@@ -381,17 +382,18 @@ static int run_cert_user(struct ctl *c)
 		return refuse_name(c, name);
 	if (strcasecmp(name, "ca") == 0 || strcmp(name, "node") == 0 ||
 	    (last && strcasecmp(last, ".synod") == 0))
-		return ctl_usage(c,
-				 "the name '%s' is reserved for the CA or for "
-				 "nodes: choose another name",
-				 name);
+		return ctl_usage(
+			c,
+			"the name '%s' is reserved for the CA or for nodes: choose another name",
+			name);
 	return run_with_authority(c, make_user);
 }
 
-#define OPTION_DIR                                            \
-	OPTION_TEXT("dir", 0, "DIR", dir,                     \
-		    "directory of the certificate authority " \
-		    "(default " CTL_CERT_DIR ")")
+#define OPTION_DIR                                                              \
+	OPTION_TEXT(                                                            \
+		"dir", 0, "DIR", dir,                                           \
+		"directory of the certificate authority (default " CTL_CERT_DIR \
+		")")
 #define OPTION_DAYS(preset)                   \
 	OPTION_TEXT("days", 0, "COUNT", days, \
 		    "validity in days (default " preset ")")
@@ -411,16 +413,16 @@ static const struct ctl_flag node_flags[] = {
 	OPTION_DIR,
 	OPTION_DAYS("365"),
 	OPTION_NEW_KEY,
-	OPTION_TEXT("cluster", 0, "NAME", cluster,
-		    "cluster name, if it cannot be derived from the CA "
-		    "certificate"),
+	OPTION_TEXT(
+		"cluster", 0, "NAME", cluster,
+		"cluster name, if it cannot be derived from the CA certificate"),
 	{0},
 };
 
 static const struct ctl_flag user_flags[] = {
-	OPTION_TEXT("role", 0, "ROLE", role,
-		    "viewer, operator or admin (default for a renewal: the "
-		    "current role)"),
+	OPTION_TEXT(
+		"role", 0, "ROLE", role,
+		"viewer, operator or admin (default for a renewal: the current role)"),
 	OPTION_DIR,
 	OPTION_DAYS("90"),
 	OPTION_NEW_KEY,
@@ -428,17 +430,16 @@ static const struct ctl_flag user_flags[] = {
 };
 
 static const char CERT_WITHOUT_ROUTE[] =
-	"works on the files of the certificate authority, whose key no node "
-	"has";
+	"works on the files of the certificate authority, whose key no node has";
 
 const struct ctl_command command_cert_ca = {
 	.noun = "cert",
 	.verb = "ca",
 	.args = "CLUSTER",
 	.summary = "create the cluster's certificate authority (CA)",
-	.detail = "Writes ca.crt and ca.key. An existing CA is never replaced. "
-		  "--renew extends its validity, and the certificates that it "
-		  "has signed remain valid.",
+	.detail =
+		"Writes ca.crt and ca.key. An existing CA is never replaced. "
+		"--renew extends its validity, and the certificates that it has signed remain valid.",
 	.flags = ca_flags,
 	.examples = {"synodctl cert ca prod", "synodctl cert ca --renew"},
 	.risk = RISK_SAFE,
@@ -454,12 +455,12 @@ const struct ctl_command command_cert_node = {
 	.verb = "node",
 	.args = "NAME[=HOST]...",
 	.summary = "create or renew node certificates",
-	.detail = "Writes one directory per node, to be installed on its host "
-		  "with `synodctl init`. The directory contains ca.crt, "
-		  "node.crt, node.key and a file named seed with the addresses "
-		  "of all nodes. The port is 7400 unless you specify "
-		  "HOST:PORT. For an existing node, the command renews the "
-		  "certificate and keeps the key and the address.",
+	.detail =
+		"Writes one directory per node, to be installed on its host with `synodctl init`. "
+		"The directory contains ca.crt, node.crt, "
+		"node.key and a file named seed with the addresses of all nodes. "
+		"The port is 7400 unless you specify HOST:PORT. "
+		"For an existing node, the command renews the certificate and keeps the key and the address.",
 	.flags = node_flags,
 	.examples = {"synodctl cert node n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3",
 		     "synodctl cert node n1 n2 n3"},
@@ -477,9 +478,9 @@ const struct ctl_command command_cert_user = {
 	.verb = "user",
 	.args = "NAME",
 	.summary = "create or renew a user certificate",
-	.detail = "Writes NAME.crt and NAME.key, for use with --cert and "
-		  "--key. For an existing user, the command renews the "
-		  "certificate and keeps the key.",
+	.detail =
+		"Writes NAME.crt and NAME.key, for use with --cert and --key. "
+		"For an existing user, the command renews the certificate and keeps the key.",
 	.flags = user_flags,
 	.examples = {"synodctl cert user alice --role admin",
 		     "synodctl cert user nagios --role viewer --days 365"},

@@ -116,10 +116,11 @@ static int survey_host(struct survey *s, const char *dir,
 	}
 	examine(s, k, NULL, NULL);
 	if (folder_has(ca_key.text))
-		on_fault(s, "rights",
-			 "ca.key is stored on a node, so anyone who "
-			 "compromises this host can issue certificates; move "
-			 "it off the host");
+		on_fault(
+			s, "rights",
+			"ca.key is stored on a node, "
+			"so anyone who compromises this host can issue certificates; "
+			"move it off the host");
 	k.cert_file = tls->cert;
 	k.key_file = tls->key;
 	examine(s, k, cfg->name, cfg->cluster);
@@ -138,8 +139,8 @@ static int survey_node_file(struct survey *s, const char *dir)
 	if (rc) {
 		config_problems_print(&problems, s->c->world->err);
 		rc = ctl_error(s->c, rc, NULL,
-			       "the node file in %.300s is invalid; fix the "
-			       "problems shown above",
+			       "the node file in %.300s is invalid; "
+			       "fix the problems shown above",
 			       dir);
 	} else {
 		rc = survey_host(s, dir, &cfg);
@@ -196,8 +197,7 @@ static int survey_folder(struct survey *s, const char *dir)
 		return ctl_error(
 			s->c, errno == EACCES ? ERR_PERMISSION : ERR_NOTFOUND,
 			NULL,
-			"cannot list %.300s: %s; check the path and its "
-			"permissions",
+			"cannot list %.300s: %s; check the path and its permissions",
 			dir, strerror(errno));
 	output_begin(&s->c->output, columns, N_OF(columns));
 	if (folder_has(folder_path(dir, "node.yaml").text))
@@ -238,12 +238,13 @@ const struct ctl_command command_cert_check = {
 	.verb = "check",
 	.args = "[DIR]",
 	.summary = "check the certificate files in a directory",
-	.detail = "DIR is the directory of a certificate authority "
-		  "(default " CTL_CERT_DIR
-		  "), of one node's certificates, or of a node file. FAULT is "
-		  "the kind of problem: chain, name, key, use, end (validity "
-		  "period) or rights (file permissions). Exits with 5 if there "
-		  "is any problem. Expiry within 30 days is only a warning.",
+	.detail =
+		"DIR is the directory of a certificate authority (default " CTL_CERT_DIR
+		"), of one node's certificates, or of a node file. "
+		"FAULT is the kind of problem: "
+		"chain, name, key, use, end (validity period) or rights (file permissions). "
+		"Exits with 5 if there is any problem. "
+		"Expiry within 30 days is only a warning.",
 	.examples = {"synodctl cert check", "synodctl cert check /etc/synod"},
 	.risk = RISK_READ,
 	.args_max = 1,

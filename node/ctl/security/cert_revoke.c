@@ -36,15 +36,15 @@ static int check_reach(struct ctl *c)
 	if (facts.kind == CERT_AUTHORITY)
 		return ctl_usage_hint(
 			c,
-			"replace the certificate authority instead; see "
-			"docs/operations/certificates.md",
-			"%.200s is a CA certificate: revoking it would not "
-			"invalidate the certificates it has signed",
+			"replace the certificate authority instead; "
+			"see docs/operations/certificates.md",
+			"%.200s is a CA certificate: revoking it would not invalidate the certificates it has signed",
 			c->args[0]);
 	if (facts.kind == CERT_NODE)
-		ctl_note(c, "this is a node certificate, and it remains valid "
-			    "for connections between nodes. To lock the node "
-			    "out: synodctl node remove NAME");
+		ctl_note(
+			c,
+			"this is a node certificate, and it remains valid for connections between nodes. "
+			"To lock the node out: synodctl node remove NAME");
 	return 0;
 }
 
@@ -60,10 +60,11 @@ static int run_revoke(struct ctl *c)
 		rc = check_reach(c);
 	if (rc)
 		return rc;
-	snprintf(effect, sizeof effect,
-		 "All nodes will reject admin requests made with certificate "
-		 "%s%s%s. This cannot be undone.",
-		 victim.serial, victim.name[0] ? " of " : "", victim.name);
+	snprintf(
+		effect, sizeof effect,
+		"All nodes will reject admin requests made with certificate %s%s%s. "
+		"This cannot be undone.",
+		victim.serial, victim.name[0] ? " of " : "", victim.name);
 	rc = ctl_confirm_name(c, effect,
 			      victim.name[0] ? victim.name : victim.serial);
 	if (rc)
@@ -87,11 +88,11 @@ const struct ctl_command command_cert_revoke = {
 	.args = "FILE|SERIAL",
 	.summary = "revoke a certificate on all nodes",
 	.detail =
-		"The revocation also applies to open connections. A node that "
-		"is down or partitioned learns of it when it reconnects, and "
-		"makes no changes on behalf of that certificate before then. "
-		"Revocation does not affect connections between nodes; to lock "
-		"out a node, use `node remove`.",
+		"The revocation also applies to open connections. "
+		"A node that is down or partitioned learns of it when it reconnects, "
+		"and makes no changes on behalf of that certificate before then. "
+		"Revocation does not affect connections between nodes; "
+		"to lock out a node, use `node remove`.",
 	.flags = revoke_flags,
 	.examples = {"synodctl cert revoke alice.crt --reason 'laptop lost'",
 		     "synodctl cert revoke 4F2A9C -y"},

@@ -31,9 +31,8 @@ static int show_links(struct ctl *c, struct link_answer *answers)
 		}
 		if (!a->e.code)
 			err_set(&a->e, ERR_FORMAT,
-				"the node sent an unexpected response; check "
-				"that the versions of synodctl and synodd "
-				"match");
+				"the node sent an unexpected response; "
+				"check that the versions of synodctl and synodd match");
 		if (c->link.n_ends > 1)
 			ctl_note(c, "could not get a link from %s: %s",
 				 c->link.ends[i].url, a->e.text);
@@ -67,11 +66,12 @@ const struct ctl_command command_page_token = {
 	.args = "",
 	.summary = "print a login link for the console",
 	.detail =
-		"Prints one link per endpoint. The link contains a token with "
-		"your name and role, so anyone who has the link can act as "
-		"you. A token is valid only on the node that issued it, for 12 "
-		"hours or until that node restarts. The node file must have a "
-		"`page` section. This command works without a leader.",
+		"Prints one link per endpoint. "
+		"The link contains a token with your name and role, "
+		"so anyone who has the link can act as you. "
+		"A token is valid only on the node that issued it, for 12 hours or until that node restarts. "
+		"The node file must have a `page` section. "
+		"This command works without a leader.",
 	.examples = {"synodctl page token", "synodctl page token -o name"},
 	.risk = RISK_SAFE,
 	.role = ROLE_VIEWER,

@@ -65,28 +65,28 @@ static bool judge_pair(struct health *h, const struct view_node *n,
 	if (!own.is_known || theirs.needed.n == 0)
 		return false;
 	if (own.needed.n == 0)
-		health_add(h, HEALTH_WARN,
-			   "synodctl encryption status  # configure the same "
-			   "`encryption` on all nodes, and restart the nodes "
-			   "you change",
-			   "the data on %s is not encrypted at rest, but the "
-			   "data on %s is",
-			   n->status->name, other->status->name);
+		health_add(
+			h, HEALTH_WARN,
+			"synodctl encryption status  "
+			"# configure the same `encryption` on all nodes, and restart the nodes you change",
+			"the data on %s is not encrypted at rest, but the data on %s is",
+			n->status->name, other->status->name);
 	else if (lacks.n > 0)
-		health_add(h, HEALTH_WARN,
-			   "synodctl encryption status  # install the same key "
-			   "ring on all nodes, and reload them",
-			   "%s does not have key %s, which %s uses, so it "
-			   "could not be rebuilt from that node",
-			   n->status->name, key_ids_text(&lacks, text),
-			   other->status->name);
+		health_add(
+			h, HEALTH_WARN,
+			"synodctl encryption status  "
+			"# install the same key ring on all nodes, and reload them",
+			"%s does not have key %s, which %s uses, so it could not be rebuilt from that node",
+			n->status->name, key_ids_text(&lacks, text),
+			other->status->name);
 	else if (own.ring.id[0] != theirs.ring.id[0] && n > other)
-		health_add(h, HEALTH_WARN,
-			   "synodctl encryption status  # install the same key "
-			   "ring on all nodes, and reload them",
-			   "%s encrypts with key " KEY_ID ", %s with " KEY_ID,
-			   n->status->name, own.ring.id[0], other->status->name,
-			   theirs.ring.id[0]);
+		health_add(
+			h, HEALTH_WARN,
+			"synodctl encryption status  "
+			"# install the same key ring on all nodes, and reload them",
+			"%s encrypts with key " KEY_ID ", %s with " KEY_ID,
+			n->status->name, own.ring.id[0], other->status->name,
+			theirs.ring.id[0]);
 	else
 		return false;
 	return true;
@@ -163,18 +163,17 @@ static int show_nodes(struct ctl *c, const struct view *v)
 	}
 	output_flush(&c->output);
 	if (!late && do_differ)
-		return ctl_pending(c,
-				   "synodctl encryption status  # run this "
-				   "again after you install the same key ring "
-				   "on all nodes and reload them",
-				   "the nodes encrypt with different keys, so "
-				   "all of those keys are still needed");
+		return ctl_pending(
+			c,
+			"synodctl encryption status  "
+			"# run this again after you install the same key ring on all nodes and reload them",
+			"the nodes encrypt with different keys, so all of those keys are still needed");
 	if (!late)
 		return 0;
-	return ctl_pending(c,
-			   "keep the old key in every key ring, and run this "
-			   "command again later",
-			   "%s may still need an older key", late);
+	return ctl_pending(
+		c,
+		"keep the old key in every key ring, and run this command again later",
+		"%s may still need an older key", late);
 }
 
 static int run_status(struct ctl *c)
@@ -193,11 +192,12 @@ const struct ctl_command command_encryption_status = {
 	.verb = "status",
 	.args = "",
 	.summary = "show the encryption keys that each node uses",
-	.detail = "The first key in a key ring encrypts new data. You can "
-		  "remove a key from the key rings when no node needs it, but "
-		  "backups still need the keys they were created with. Exits "
-		  "with 7 while a node is rotating its key, is unreachable, or "
-		  "encrypts with a different key than the others.",
+	.detail =
+		"The first key in a key ring encrypts new data. "
+		"You can remove a key from the key rings when no node needs it, "
+		"but backups still need the keys they were created with. "
+		"Exits with 7 while a node is rotating its key, is unreachable, "
+		"or encrypts with a different key than the others.",
 	.examples = {"synodctl encryption status"},
 	.risk = RISK_READ,
 	.role = ROLE_VIEWER,
@@ -241,24 +241,24 @@ static int run_keygen(struct ctl *c)
 
 	explicit_bzero(line, sizeof(line));
 	if (error == EEXIST)
-		return ctl_error(c, ERR_EXISTS,
-				 "name a new file, then insert its line at the "
-				 "top of the key ring",
-				 "%s already exists and may contain keys that "
-				 "are still needed",
-				 path);
+		return ctl_error(
+			c, ERR_EXISTS,
+			"name a new file, then insert its line at the top of the key ring",
+			"%s already exists and may contain keys that are still needed",
+			path);
 	if (error)
 		return ctl_error(c, ERR_IO, NULL,
-				 "could not write %s: %s; check the directory "
-				 "and its permissions",
+				 "could not write %s: %s; "
+				 "check the directory and its permissions",
 				 path, strerror(error));
 	struct cell cells[] = {cell_text(key_ids_text(&id, id_text)),
 			       cell_text(path)};
 	output_begin(&c->output, keygen_columns, N_OF(keygen_columns));
 	output_row(&c->output, cells);
 	output_flush(&c->output);
-	ctl_note(c, "Keep a copy of the key off the nodes: without it, the "
-		    "encrypted data cannot be recovered.");
+	ctl_note(
+		c,
+		"Keep a copy of the key off the nodes: without it, the encrypted data cannot be recovered.");
 	return 0;
 }
 
@@ -268,8 +268,8 @@ const struct ctl_command command_encryption_keygen = {
 	.args = "FILE",
 	.summary = "generate a key for encryption at rest",
 	.detail =
-		"Writes a key ring with one key to a new file. Set "
-		"`encryption.key` to this file in the node file of every node.",
+		"Writes a key ring with one key to a new file. "
+		"Set `encryption.key` to this file in the node file of every node.",
 	.examples = {"synodctl encryption keygen data.key"},
 	.risk = RISK_SAFE,
 	.args_max = 1,

@@ -87,24 +87,26 @@ static void show_secret(struct ctl *c, const Synod__Admin__SecretInfo *s)
 		value_buf_free(&texts[i]);
 	if (s->time_us && s->n_nodes == 0)
 		ctl_note(c,
-			 "no member can decrypt '%s'; set it again: synodctl "
-			 "secret set %s",
+			 "no member can decrypt '%s'; "
+			 "set it again: synodctl secret set %s",
 			 s->name, s->name);
 	else if (s->time_us && s->n_shadows)
-		ctl_note(c,
-			 "the file %s overrides secret '%s'; remove the file "
-			 "to use the cluster's value on that node",
-			 s->shadows[0], s->name);
+		ctl_note(
+			c,
+			"the file %s overrides secret '%s'; "
+			"remove the file to use the cluster's value on that node",
+			s->shadows[0], s->name);
 	else if (s->time_us && s->source[0])
 		ctl_note(c,
-			 "the cluster's value of '%s' overrides %s; to use "
-			 "Vault: synodctl secret remove %s --force",
+			 "the cluster's value of '%s' overrides %s; "
+			 "to use Vault: synodctl secret remove %s --force",
 			 s->name, s->source, s->name);
 	else if (s->n_shadows && s->source[0])
-		ctl_note(c,
-			 "the file %s overrides %s; remove the file to use the "
-			 "store's value on that node",
-			 s->shadows[0], s->source);
+		ctl_note(
+			c,
+			"the file %s overrides %s; "
+			"remove the file to use the store's value on that node",
+			s->shadows[0], s->source);
 }
 
 static void show_secrets(struct ctl *c)
@@ -138,15 +140,16 @@ const struct ctl_command command_secret_list = {
 	.verb = "list",
 	.args = "",
 	.summary = "list the secrets and where they are used",
-	.detail = "No command ever shows the value of a secret. STATE is "
-		  "'spreading' while a member does not have the secret yet, "
-		  "'shadowed' if a node reads a file of the same name instead, "
-		  "and 'lost' if no member can decrypt it. A secret that the "
-		  "definition references but that was never set in the cluster "
-		  "is 'file' or 'unset', as seen by the responding node, "
-		  "unless it comes from Vault or a command (SOURCE). It is "
-		  "then 'stale' if a node could not refresh it and uses the "
-		  "last value, and 'unavailable' if a node has no value.",
+	.detail =
+		"No command ever shows the value of a secret. "
+		"STATE is 'spreading' while a member does not have the secret yet, "
+		"'shadowed' if a node reads a file of the same name instead, "
+		"and 'lost' if no member can decrypt it. "
+		"A secret that the definition references but that was never set in the cluster is 'file' or 'unset', "
+		"as seen by the responding node, "
+		"unless it comes from Vault or a command (SOURCE). "
+		"It is then 'stale' if a node could not refresh it and uses the last value, "
+		"and 'unavailable' if a node has no value.",
 	.examples = {"synodctl secret list", "synodctl secret list -o json"},
 	.risk = RISK_READ,
 	.role = ROLE_ADMIN,
@@ -236,8 +239,8 @@ static int read_unseen(struct ctl *c, struct termios before, struct typed *t)
 	    !(more.revents & POLLHUP))
 		rc = ctl_usage_hint(
 			c, from_file_hint(c, (char[LINK_HINT_MAX]){0}),
-			"more than one line was pasted, but a terminal accepts "
-			"only one; nothing was set");
+			"more than one line was pasted, but a terminal accepts only one; "
+			"nothing was set");
 	/* What is left over must not reach the shell. */
 	tcsetattr(fd, TCSAFLUSH, &before);
 	fputc('\n', c->world->err);
@@ -341,8 +344,7 @@ static int run_secret_set(struct ctl *c)
 	if (c->n_args > 1)
 		return ctl_usage_hint(
 			c, from_file_hint(c, (char[LINK_HINT_MAX]){0}),
-			"pass the value on standard input, because other users "
-			"can see the command line");
+			"pass the value on standard input, because other users can see the command line");
 	int rc = check_secret_name(c);
 
 	rc = rc ? rc : secret_type_in(c, c->args[0], NULL, &is_set);
@@ -356,11 +358,11 @@ const struct ctl_command command_secret_set = {
 	.verb = "set",
 	.args = "NAME",
 	.summary = "set the value of secret://NAME on all nodes",
-	.detail = "Reads the value from standard input and strips trailing "
-		  "newlines. On a terminal, it prompts for the value without "
-		  "echoing it. The value is encrypted for each member before "
-		  "it is written to the change log. Tasks use the new value "
-		  "the next time they log in.",
+	.detail =
+		"Reads the value from standard input and strips trailing newlines. "
+		"On a terminal, it prompts for the value without echoing it. "
+		"The value is encrypted for each member before it is written to the change log. "
+		"Tasks use the new value the next time they log in.",
 	.examples = {"synodctl secret set shop"},
 	.risk = RISK_SAFE,
 	.args_max = -1,
@@ -394,10 +396,10 @@ static int run_secret_remove(struct ctl *c)
 	ask.name = c->args[0];
 	ask.force = c->options.is_force;
 	rc = rc ? rc
-		: ctl_confirm_name(c,
-				   "The secret will be deleted from all nodes "
-				   "and cannot be recovered.",
-				   c->args[0]);
+		: ctl_confirm_name(
+			  c,
+			  "The secret will be deleted from all nodes and cannot be recovered.",
+			  c->args[0]);
 	rc = rc ? rc : ctl_ask(c, &ask.base, &secrets_due);
 	if (rc)
 		return rc;
@@ -421,9 +423,9 @@ const struct ctl_command command_secret_remove = {
 	.verb = "remove",
 	.args = "NAME",
 	.summary = "remove a secret from all nodes",
-	.detail = "The command fails if the definition uses the secret, unless "
-		  "you specify --force. Secret files of the same name are not "
-		  "deleted.",
+	.detail =
+		"The command fails if the definition uses the secret, unless you specify --force. "
+		"Secret files of the same name are not deleted.",
 	.flags = remove_flags,
 	.examples = {"synodctl secret remove shop",
 		     "synodctl secret remove shop --force --yes"},

@@ -32,10 +32,10 @@ static int run_token_create(struct ctl *c)
 
 	synod__admin__token_request__init(&body);
 	if (!role_named(role))
-		return ctl_usage(c,
-				 "'%.64s' is not a role; use viewer, operator "
-				 "or admin",
-				 role);
+		return ctl_usage(
+			c,
+			"'%.64s' is not a role; use viewer, operator or admin",
+			role);
 	body.action = SYNOD__ADMIN__TOKEN_REQUEST__ACTION__CREATE;
 	body.name = c->args[0];
 	body.role = ctl_text(role);
@@ -75,10 +75,11 @@ const struct ctl_command command_token_create = {
 	.verb = "create",
 	.args = "NAME",
 	.summary = "create a token for the HTTP API",
-	.detail = "The token is shown once, because the cluster stores only "
-		  "its hash. It is valid on every node until it expires or is "
-		  "revoked. Send it as `Authorization: Bearer TOKEN`. The "
-		  "audit log shows NAME as the caller.",
+	.detail =
+		"The token is shown once, because the cluster stores only its hash. "
+		"It is valid on every node until it expires or is revoked. "
+		"Send it as `Authorization: Bearer TOKEN`. "
+		"The audit log shows NAME as the caller.",
 	.flags = create_flags,
 	.examples = {"synodctl token create deploy --role admin --expires 30d",
 		     "synodctl token create grafana -o name"},
@@ -146,9 +147,10 @@ const struct ctl_command command_token_list = {
 	.verb = "list",
 	.args = "",
 	.summary = "list the API tokens, without their secrets",
-	.detail = "An expired token stays listed for at least 30 days, unless "
-		  "it is revoked or its name is reused. For a session, BY is "
-		  "the user's subject at the OpenID provider.",
+	.detail =
+		"An expired token stays listed for at least 30 days, "
+		"unless it is revoked or its name is reused. "
+		"For a session, BY is the user's subject at the OpenID provider.",
 	.flags = list_flags,
 	.examples = {"synodctl token list", "synodctl token list --sessions"},
 	.risk = RISK_READ,
@@ -174,10 +176,11 @@ static int confirm_user(struct ctl *c)
 		return rc;
 	const Synod__Admin__TokenResponse *r = c->response->token;
 
-	phrase_add(effect, sizeof effect,
-		   "All nodes will reject the sessions, console links and JWTs "
-		   "of %.80s, and %zu API token%s",
-		   body.name, r->n_tokens, phrase_s(r->n_tokens));
+	phrase_add(
+		effect, sizeof effect,
+		"All nodes will reject the sessions, console links and JWTs of %.80s, "
+		"and %zu API token%s",
+		body.name, r->n_tokens, phrase_s(r->n_tokens));
 	for (; i < r->n_tokens && strlen(effect) < NAMES_END; i++)
 		phrase_add(effect, sizeof effect, "%s %s", i ? "," : ":",
 			   r->tokens[i]->name);
@@ -239,12 +242,12 @@ const struct ctl_command command_token_revoke = {
 	.args = "NAME",
 	.summary = "revoke an API token, or all access tokens of a user",
 	.detail =
-		"With --user, NAME is a user's name or OpenID subject. That "
-		"ends the user's sessions, console links and current JWTs, an "
-		"API token of that name, and all tokens that the user created, "
-		"also through other tokens. It does not revoke certificates. A "
-		"node that is down or partitioned learns of it when it "
-		"reconnects. Until then it may answer reads for the token.",
+		"With --user, NAME is a user's name or OpenID subject. "
+		"That ends the user's sessions, console links and current JWTs, an API token of that name, "
+		"and all tokens that the user created, also through other tokens. "
+		"It does not revoke certificates. "
+		"A node that is down or partitioned learns of it when it reconnects. "
+		"Until then it may answer reads for the token.",
 	.flags = revoke_flags,
 	.examples = {"synodctl token revoke deploy",
 		     "synodctl token revoke alice@example.com --user"},

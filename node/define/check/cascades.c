@@ -102,8 +102,8 @@ static void report_missing_foreign_key(struct compile *c,
 	struct define_change *change = line_add(
 		c->plan, LINE_FAILED, of_connection(k->definition->name),
 		"%s: on %s, a foreign key to %s (%s) cascades to this table, "
-		"and cascaded changes are not captured; this side needs the "
-		"same foreign key",
+		"and cascaded changes are not captured; "
+		"this side needs the same foreign key",
 		child->side->table, source->definition->name,
 		parent ? parent->side->table : "a table that is not synced",
 		actions + 1);
@@ -132,18 +132,20 @@ static void report_uncaptured_cascade(struct compile *c,
 	const struct connector_table *parent =
 		compile_table_of(source, f->parent_id);
 
-	line_add(c->plan,
-		 child->is_two_way && k->connector->traits.has_documents
-			 ? LINE_FAILED
-			 : LINE_WARNING,
-		 of_connection(k->definition->name),
-		 "%s: on %s, a foreign key to %s (%s) cascades to this table, "
-		 "and cascaded changes are not captured, so those rows stay "
-		 "unchanged here. If such cascades occur, make the foreign key "
-		 "RESTRICT and let the application change the rows itself",
-		 child->side->table, source->definition->name,
-		 parent ? parent->side->table : "a table that is not synced",
-		 actions_of(f, c->arena) + 1)
+	line_add(
+		c->plan,
+		child->is_two_way && k->connector->traits.has_documents
+			? LINE_FAILED
+			: LINE_WARNING,
+		of_connection(k->definition->name),
+		"%s: on %s, a foreign key to %s (%s) cascades to this table, "
+		"and cascaded changes are not captured, "
+		"so those rows stay unchanged here. "
+		"If such cascades occur, "
+		"make the foreign key RESTRICT and let the application change the rows itself",
+		child->side->table, source->definition->name,
+		parent ? parent->side->table : "a table that is not synced",
+		actions_of(f, c->arena) + 1)
 		->table = child->side->table;
 }
 

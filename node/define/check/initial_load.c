@@ -157,8 +157,9 @@ static void put_winner(struct line *l, const Synod__Definition__Definition *d,
 	if (s->n_connection_ids > 2)
 		line_put(l, " (among the other sides, the one listed first)");
 	if (!fills && !prefers && !s->initial->authority_id)
-		line_put(l, ", unless the other row differs only by having "
-			    "values where it has NULLs");
+		line_put(
+			l,
+			", unless the other row differs only by having values where it has NULLs");
 }
 
 static void report_first_load(struct compile *c,
@@ -173,13 +174,14 @@ static void report_first_load(struct compile *c,
 	put_winner(&l, c->out, s);
 	line_put(&l, "; ");
 	if (s->initial->authority_id)
-		line_put(&l, "rows that lose to this authority are not "
-			     "recorded as conflicts");
+		line_put(
+			&l,
+			"rows that lose to this authority are not recorded as conflicts");
 	else
-		line_put(&l,
-			 "the last %d losing rows are recorded: synodctl "
-			 "conflict list %s --kind initial",
-			 LIMIT_CONFLICTS, s->name);
+		line_put(
+			&l,
+			"the last %d losing rows are recorded: synodctl conflict list %s --kind initial",
+			LIMIT_CONFLICTS, s->name);
 	line_add(c->plan, LINE_FIRST_LOAD, of_sync(s->name), "%s", l.text);
 }
 

@@ -26,9 +26,9 @@ enum {
 };
 
 static const char unseen[] =
-	"could not check whether rows with the same generated key on two sides "
-	"are the same row; where they are not, one of the two is lost; set "
-	"'initial: { authority: ... }' to choose the winning side";
+	"could not check whether rows with the same generated key on two sides are the same row; "
+	"where they are not, one of the two is lost; "
+	"set 'initial: { authority: ... }' to choose the winning side";
 
 /* The sampled keys, with a digest of each value, or 0 if there is no value. */
 struct sample {
@@ -254,15 +254,15 @@ static void report_collisions(struct compile *c, const struct merged_table *m,
 	const char *key = unique ? m->table->sides[0]->columns[unique] : NULL;
 	const char *lost = line_format(
 		c->plan,
-		"keys that exist on both sides identify different rows: one "
-		"row of each pair would be lost, and its references would "
-		"point to the other; %srenumber one side first, or choose the "
-		"winning side in the definition%s",
-		key ? line_format(c->plan,
-				  "to keep both, match the rows with 'key: %s' "
-				  "and add 'references' to the columns that "
-				  "hold their IDs; otherwise ",
-				  key)
+		"keys that exist on both sides identify different rows: one row of each pair would be lost, "
+		"and its references would point to the other; "
+		"%srenumber one side first, or choose the winning side in the definition%s",
+		key ? line_format(
+			      c->plan,
+			      "to keep both, "
+			      "match the rows with 'key: %s' and add 'references' to the columns that hold their IDs; "
+			      "otherwise ",
+			      key)
 		    : "",
 		key ? " with 'initial: { authority: ... }'" : "");
 	const char *table = m->table->sides[0]->table;

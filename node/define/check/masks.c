@@ -52,14 +52,14 @@ static void warn_of_side(struct compile *c, const Synod__Definition__Sync *own,
 		for (size_t j = 0; j < c->out->n_syncs; j++)
 			if (stores_column(c, c->out->syncs[j], s,
 					  s->columns[i]))
-				line_add(c->plan, LINE_WARNING,
-					 (struct line_subject){"sync",
-							       own->name},
-					 "column %s of %s is masked at "
-					 "capture, but sync %s stores it in "
-					 "clear; mask or exclude it there too",
-					 s->columns[i], s->table,
-					 c->out->syncs[j]->name);
+				line_add(
+					c->plan, LINE_WARNING,
+					(struct line_subject){"sync",
+							      own->name},
+					"column %s of %s is masked at capture, but sync %s stores it in clear; "
+					"mask or exclude it there too",
+					s->columns[i], s->table,
+					c->out->syncs[j]->name);
 	}
 }
 

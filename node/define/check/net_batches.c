@@ -11,12 +11,13 @@ static void note_target(struct compile *c, const Synod__Definition__Sync *s,
 	const char *name = k->definition->name;
 
 	if (why) {
-		line_add(c->plan, LINE_NOTE, of_sync(s->name),
-			 "%s is never written in net batches, because %s; %s",
-			 name, why,
-			 s->batching ? "it gets its changes in order when a "
-				       "batch is due"
-				     : "it catches up in order");
+		line_add(
+			c->plan, LINE_NOTE, of_sync(s->name),
+			"%s is never written in net batches, because %s; %s",
+			name, why,
+			s->batching
+				? "it gets its changes in order when a batch is due"
+				: "it catches up in order");
 		return;
 	}
 	for (size_t i = 0; i < s->n_tables; i++) {
@@ -26,11 +27,11 @@ static void note_target(struct compile *c, const Synod__Definition__Sync *s,
 
 		why = side ? feature_netting_obstacle(t, side) : NULL;
 		if (why)
-			line_add(c->plan, LINE_NOTE,
-				 of_table(c->plan, s->name, t->name),
-				 "a batch for %s has every change of this "
-				 "table, not its net changes, because %s",
-				 name, why);
+			line_add(
+				c->plan, LINE_NOTE,
+				of_table(c->plan, s->name, t->name),
+				"a batch for %s has every change of this table, not its net changes, because %s",
+				name, why);
 	}
 }
 

@@ -112,11 +112,10 @@ static bool refuse_switch(const struct mode_check *m,
 	if (s)
 		connector_find(
 			out, true, NULL, NULL,
-			"sync %.64s could not write its changes from before "
-			"the switch to shadow mode: %.64s%s%.160s; go back "
-			"with the account that can write, and change the "
-			"account after `synodctl sync show %s` says that "
-			"writing has stopped",
+			"sync %.64s could not write its changes from before the switch to shadow mode: "
+			"%.64s%s%.160s; "
+			"go back with the account that can write, "
+			"and change the account after `synodctl sync show %s` says that writing has stopped",
 			s->name, f->table ? f->table : "", f->table ? ": " : "",
 			f->text, SHELL_Q(s->name));
 	return s != NULL;

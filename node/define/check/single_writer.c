@@ -52,15 +52,15 @@ static void refuse_second(struct compile *c, const struct writer *earlier,
 	for (size_t i = 0; i < n; i++) {
 		if (!is_one_place(earlier[i].into, w->into))
 			continue;
-		line_add(c->plan, LINE_FAILED, of_sync(w->sync->name),
-			 "%s has the %s %s, which allows only one writer, but "
-			 "sync %s already writes to it through %s; put the "
-			 "tables in one sync, or use a connection with a "
-			 "different %s",
-			 w->into->definition->name, option,
-			 value_of(w->into->definition, option),
-			 earlier[i].sync->name,
-			 earlier[i].into->definition->name, option);
+		line_add(
+			c->plan, LINE_FAILED, of_sync(w->sync->name),
+			"%s has the %s %s, which allows only one writer, "
+			"but sync %s already writes to it through %s; "
+			"put the tables in one sync, or use a connection with a different %s",
+			w->into->definition->name, option,
+			value_of(w->into->definition, option),
+			earlier[i].sync->name,
+			earlier[i].into->definition->name, option);
 		return;
 	}
 }

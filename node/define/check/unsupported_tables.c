@@ -49,11 +49,12 @@ static bool orphan_table(struct orphans *o, uint32_t id, const char *parent,
 {
 	struct line l = {0};
 
-	line_put(&l,
-		 "a foreign key to '%s', which is not synced, cascades to this "
-		 "table, and '%s' does not report cascaded changes; sync that "
-		 "table too",
-		 parent, source->definition->name);
+	line_put(
+		&l,
+		"a foreign key to '%s', which is not synced, cascades to this table, "
+		"and '%s' does not report cascaded changes; "
+		"sync that table too",
+		parent, source->definition->name);
 	return mark_for_exclusion(o, id, l.text);
 }
 

@@ -214,19 +214,19 @@ static int reject_or_ignore(struct parser *p, const char *name)
 
 	/* It may be the rest of a password with a raw '&'. */
 	if (p->is_after_password)
-		return err_set(p->e, ERR_INVALID,
-			       "the URL parameter after the password is not "
-			       "supported; remove it, or write an & in the "
-			       "password as %%26");
+		return err_set(
+			p->e, ERR_INVALID,
+			"the URL parameter after the password is not supported; "
+			"remove it, or write an & in the password as %%26");
 	if (name[strspn(name, WORD "[]")])
 		return fail_syntax(p);
 	for (const char *const *word = security_words; *word; word++)
 		if (strcasestr(name, *word))
-			return err_set(p->e, ERR_INVALID,
-				       "URL parameter '%.48s' affects security "
-				       "and is not supported; remove it, and "
-				       "see synodctl explain connections.%s",
-				       name, u->kind->type);
+			return err_set(
+				p->e, ERR_INVALID,
+				"URL parameter '%.48s' affects security and is not supported; "
+				"remove it, and see synodctl explain connections.%s",
+				name, u->kind->type);
 	phrase_add(u->ignored, sizeof u->ignored, "%s%.48s",
 		   u->ignored[0] ? ", " : "", name);
 	return 0;
@@ -243,11 +243,11 @@ static int parse_option(struct parser *p, const char *option, char *value)
 	p->is_after_password = is_password;
 	if (strcmp(option, "tls") == 0) {
 		p->tls_mode = resolve_alias(tls_modes, value);
-		return p->tls_mode ? 0
-				   : err_set(p->e, ERR_INVALID,
-					     "invalid sslmode; use disable, "
-					     "prefer, require, verify-ca or "
-					     "verify-full");
+		return p->tls_mode
+			       ? 0
+			       : err_set(p->e, ERR_INVALID,
+					 "invalid sslmode; "
+					 "use disable, prefer, require, verify-ca or verify-full");
 	}
 	const bool is_system_ca =
 		strcmp(option, "ca") == 0 && strcmp(value, "system") == 0;
@@ -340,8 +340,8 @@ static int parse_hosts(struct parser *p, char *list)
 	}
 	if (!has_one_port && u->kind->kind == NATIVE_POSTGRES)
 		return err_set(p->e, ERR_INVALID,
-			       "the hosts have different ports; use the same "
-			       "port for all of them");
+			       "the hosts have different ports; "
+			       "use the same port for all of them");
 	set_url_option(u, "host", percent_decode(has_one_port ? hosts : list));
 	set_url_option(u, "port", has_one_port && port ? port : "");
 	return 0;
@@ -415,10 +415,10 @@ static int parse_file(struct parser *p, char *path)
 		path += strspn(path, "/") - 1;
 	if (!path[0] || strcmp(path, "/:memory:") == 0 ||
 	    path[strcspn(path, ":/")] == ':')
-		return err_set(p->e, ERR_INVALID,
-			       "the URL does not name a file; use "
-			       "%s:///ABSOLUTE/PATH",
-			       p->url->kind->type);
+		return err_set(
+			p->e, ERR_INVALID,
+			"the URL does not name a file; use %s:///ABSOLUTE/PATH",
+			p->url->kind->type);
 	set_url_option(p->url, "path", percent_decode(path));
 	return parse_query(p, query);
 }
@@ -476,14 +476,16 @@ int db_url_parse(struct db_url *u, const char *text, struct err *e)
 			       "not a database URL; use postgresql://, "
 			       "mysql://, mariadb:// or sqlite:///");
 	if (strcasestr(copy, "+srv://"))
-		return err_set(e, ERR_INVALID,
-			       "SRV URLs are not supported here; list the "
-			       "hosts, or use the option uri for MongoDB");
+		return err_set(
+			e, ERR_INVALID,
+			"SRV URLs are not supported here; "
+			"list the hosts, or use the option uri for MongoDB");
 	if (u->kind && u->kind->kind != named->kind)
-		return err_set(e, ERR_INVALID,
-			       "this is a %s URL, but the connection has type "
-			       "%s; correct one of them",
-			       named->type, u->kind->type);
+		return err_set(
+			e, ERR_INVALID,
+			"this is a %s URL, but the connection has type %s; "
+			"correct one of them",
+			named->type, u->kind->type);
 	u->kind = u->kind ? u->kind : named;
 	rest += has_slashes ? 3 : 1;
 	return is_file_kind(named) ? parse_file(&p, rest)

@@ -222,9 +222,9 @@ static int describe_some(struct remote_check *q, struct connector_look *looks,
 		for (size_t i = 0; i < n; i++)
 			take_schema(q->arena, answer->schemas[i], &looks[i]);
 	else
-		rc = err_set(e, ERR_FORMAT,
-			     "the other node's response is missing "
-			     "tables" ADVICE_VERSIONS);
+		rc = err_set(
+			e, ERR_FORMAT,
+			"the other node's response is missing tables" ADVICE_VERSIONS);
 	synod__peer__errand_answer__free_unpacked(answer, NULL);
 	return rc;
 }
@@ -255,9 +255,9 @@ int remote_check_run(struct remote_check *q, struct connector_statement *list,
 	if (rc)
 		return rc;
 	if (answer->n_schemas != n)
-		rc = err_set(e, ERR_FORMAT,
-			     "the other node's response is missing "
-			     "statements" ADVICE_VERSIONS);
+		rc = err_set(
+			e, ERR_FORMAT,
+			"the other node's response is missing statements" ADVICE_VERSIONS);
 	for (size_t i = 0; i < n && !rc; i++) {
 		list[i].code = answer->schemas[i]->code;
 		list[i].why = arena_strdup(q->arena, answer->schemas[i]->text);
@@ -442,8 +442,8 @@ static int run_statements(struct doing *d, struct err *e)
 	if (!d->connector->alter.run)
 		return err_set(
 			e, ERR_INVALID,
-			"Synod cannot run SQL statements on a connection of "
-			"this type; make the change in that system yourself");
+			"Synod cannot run SQL statements on a connection of this type; "
+			"make the change in that system yourself");
 	for (size_t i = 0; i < q->n_names; i++)
 		list[i] = (struct connector_statement){.sql = q->names[i]};
 	if (d->connector->alter.run(&d->target, list, q->n_names, d->arena, e))
@@ -511,8 +511,7 @@ static int check_tables(struct doing *d, struct err *e)
 		if (!t->table || !t->side)
 			return err_set(
 				e, ERR_INVALID,
-				"another node asked this node to check a table "
-				"but did not name it" ADVICE_VERSIONS);
+				"another node asked this node to check a table but did not name it" ADVICE_VERSIONS);
 		tables[i] = (struct connector_table){
 			.table = t->table,
 			.side = t->side,
@@ -551,10 +550,10 @@ static int answer_question(struct doing *d, struct err *e)
 	char line[CONNECTOR_TEXT_MAX];
 
 	if (!d->connector)
-		return err_set(e, ERR_INVALID,
-			       "the node that can reach the connection has no "
-			       "connector for its type; install a build that "
-			       "includes it (synodctl connection types)");
+		return err_set(
+			e, ERR_INVALID,
+			"the node that can reach the connection has no connector for its type; "
+			"install a build that includes it (synodctl connection types)");
 	switch (d->question->what) {
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__TEST:
 		return secrets_test(d->connector, &d->target, line,
@@ -572,8 +571,8 @@ static int answer_question(struct doing *d, struct err *e)
 	default:
 		return err_set(
 			e, ERR_INVALID,
-			"the node that can reach the connection is too old for "
-			"this check; upgrade it (synodctl node list -o wide)");
+			"the node that can reach the connection is too old for this check; "
+			"upgrade it (synodctl node list -o wide)");
 	}
 }
 

@@ -47,15 +47,16 @@ static int read_file(int fd, const char *path, char *buf, size_t cap,
 	if (fstat(fd, &st))
 		return err_set(e, ERR_IO, "%s: %s", path, strerror(errno));
 	if (!S_ISREG(st.st_mode))
-		return err_set(e, ERR_INVALID,
-			       "%s: not a regular file; a secret must be a "
-			       "file that contains only its value",
-			       path);
+		return err_set(
+			e, ERR_INVALID,
+			"%s: not a regular file; "
+			"a secret must be a file that contains only its value",
+			path);
 	if (secret_file_is_exposed(fd, path))
-		return err_set(e, ERR_PERMISSION,
-			       "%s: the file is readable by all users; run "
-			       "chmod 600 %s",
-			       path, path);
+		return err_set(
+			e, ERR_PERMISSION,
+			"%s: the file is readable by all users; run chmod 600 %s",
+			path, path);
 	for (;;) {
 		ssize_t n = read(fd, buf + len, cap - len);
 		if (n < 0 && errno == EINTR)
@@ -68,8 +69,8 @@ static int read_file(int fd, const char *path, char *buf, size_t cap,
 		len += (size_t)n;
 		if (len == cap)
 			return err_set(e, ERR_LIMIT,
-				       "%s: longer than %zu bytes; the file "
-				       "must contain only the secret",
+				       "%s: longer than %zu bytes; "
+				       "the file must contain only the secret",
 				       path, cap - 1);
 	}
 	if (len > 0 && buf[len - 1] == '\n')
@@ -80,10 +81,10 @@ static int read_file(int fd, const char *path, char *buf, size_t cap,
 			"%s: the file is empty; write the secret into it",
 			path);
 	if (memchr(buf, '\0', len))
-		return err_set(e, ERR_INVALID,
-			       "%s: the file contains a NUL byte; write the "
-			       "secret as text",
-			       path);
+		return err_set(
+			e, ERR_INVALID,
+			"%s: the file contains a NUL byte; write the secret as text",
+			path);
 	buf[len] = '\0';
 	return 0;
 }
@@ -101,10 +102,10 @@ static int read_secret(const char *dir, const char *name, char *buf, size_t cap,
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR))
 		return ERR_NOTFOUND;
 	if (fd < 0)
-		return err_set(e, ERR_PERMISSION,
-			       "%s: %s; check the owner and permissions of "
-			       "this secret file and its directory",
-			       path, strerror(errno));
+		return err_set(
+			e, ERR_PERMISSION,
+			"%s: %s; check the owner and permissions of this secret file and its directory",
+			path, strerror(errno));
 	int rc = read_file(fd, path, buf, cap, e);
 	close(fd);
 	return rc;
@@ -122,8 +123,8 @@ static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 		if (len >= cap)
 			return err_set(
 				e, ERR_LIMIT,
-				"a connection option has %zu bytes, but the "
-				"limit is %zu; shorten the value or its secret",
+				"a connection option has %zu bytes, but the limit is %zu; "
+				"shorten the value or its secret",
 				len, cap - 1);
 		memcpy(buf, reference, len + 1);
 		return 0;
@@ -131,8 +132,8 @@ static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 	/* A valid name has no slash, so it cannot leave the directories. */
 	if (!config_value_name(name))
 		return err_set(e, ERR_INVALID,
-			       "%.80s is not a valid secret name; use only "
-			       "letters, digits, '-', '_' and '.'",
+			       "%.80s is not a valid secret name; "
+			       "use only letters, digits, '-', '_' and '.'",
 			       reference);
 	int rc = read_secret(given ? given : "", name, buf, cap, e);
 	for (size_t i = 0; i < SECRETS_DIRS && rc == ERR_NOTFOUND; i++)
@@ -145,8 +146,8 @@ static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 	else if (rc == ERR_NOTFOUND)
 		return err_set(
 			e, ERR_NOTFOUND,
-			"secret '%s' was not found on this node; run synodctl "
-			"secret set %s, put it in %.120s%s%.120s (mode 600), "
+			"secret '%s' was not found on this node; "
+			"run synodctl secret set %s, put it in %.120s%s%.120s (mode 600), "
 			"or provide it with LoadCredential=",
 			name, name, s->dirs[0],
 			s->dirs[0][0] && s->dirs[1][0] ? " or " : "",

@@ -20,8 +20,9 @@ static void report_plain_secret(const struct yaml_node *node, const char *what,
 {
 	config_problem_add(problems, node->place, PROBLEM_SECRET,
 			   "%s must not be written in plain text", what);
-	config_problem_note(problems, "write secret://NAME, and store the "
-				      "value with synodctl secret set NAME");
+	config_problem_note(
+		problems,
+		"write secret://NAME, and store the value with synodctl secret set NAME");
 	config_problems_hide(problems, node->place, node->end);
 }
 
@@ -34,9 +35,9 @@ static bool check_reference(const struct yaml_node *node,
 	if (name && !config_value_name(name)) {
 		config_problem_add(problems, node->place, PROBLEM_BAD_VALUE,
 				   "the secret has no name, or an invalid one");
-		config_problem_note(problems,
-				    "write secret://NAME, where NAME has "
-				    "letters, digits, '-', '_' and '.'");
+		config_problem_note(
+			problems,
+			"write secret://NAME, where NAME has letters, digits, '-', '_' and '.'");
 	}
 	return name != NULL;
 }
@@ -66,10 +67,10 @@ static void check_url(const struct yaml_node *node,
 		   !is_printable(node->text)) {
 		config_problem_add(problems, node->place, PROBLEM_BAD_VALUE,
 				   "the webhook does not have a valid URL");
-		config_problem_note(problems,
-				    "write https://HOST/PATH, without spaces "
-				    "and in at most %d bytes, or secret://NAME",
-				    URL_MAX);
+		config_problem_note(
+			problems,
+			"write https://HOST/PATH, without spaces and in at most %d bytes, or secret://NAME",
+			URL_MAX);
 	}
 }
 
@@ -103,19 +104,19 @@ static void check_alerts(const struct define_alerts *a,
 		has_threshold |= pairs[i].warn || pairs[i].crit;
 		if (!pairs[i].crit || pairs[i].warn <= pairs[i].crit)
 			continue;
-		config_problem_add(problems, a->key->place, PROBLEM_CONFLICT,
-				   "'%s_crit' would be reached before "
-				   "'%s_warn'",
-				   pairs[i].name, pairs[i].name);
+		config_problem_add(
+			problems, a->key->place, PROBLEM_CONFLICT,
+			"'%s_crit' would be reached before '%s_warn'",
+			pairs[i].name, pairs[i].name);
 		config_problem_note(problems,
 				    "raise the one or lower the other");
 	}
 	if (!has_threshold) {
 		config_problem_add(problems, a->key->place, PROBLEM_MISSING_KEY,
 				   "'alerts' has no threshold");
-		config_problem_note(problems,
-				    "add one, such as lag_warn: 30s or "
-				    "dlq_warn: 1");
+		config_problem_note(
+			problems,
+			"add one, such as lag_warn: 30s or dlq_warn: 1");
 	}
 	check_webhook(&a->webhook, problems);
 }

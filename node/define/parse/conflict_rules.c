@@ -70,8 +70,7 @@ static void check_rule(struct check *c, const struct define_rule *r)
 		define_report_conflict(
 			c->problems, r->authority_key,
 			"an authority is only allowed in bidirectional syncs",
-			"a one-way sync replicates only the changes of its "
-			"source");
+			"a one-way sync replicates only the changes of its source");
 }
 
 static void check_row_rule(struct check *c, const struct define_rule *r)
@@ -102,10 +101,8 @@ static void check_conflicts(struct check *c, const struct define_conflicts *k,
 		if (is_whole && !r->authority_key)
 			define_report_conflict(
 				c->problems, r->key,
-				"a field has its own rule, but "
-				"conflicts are resolved for whole rows",
-				"set merge: columns to resolve "
-				"conflicts field by field");
+				"a field has its own rule, but conflicts are resolved for whole rows",
+				"set merge: columns to resolve conflicts field by field");
 	}
 }
 

@@ -21,10 +21,10 @@ const struct yaml_node *parse_key_value(struct config_problems *problems,
 	if (!node || node->kind == TREE_BROKEN)
 		return NULL;
 	if (node->kind != TREE_TEXT) {
-		config_problem_add(problems, node->place, PROBLEM_BAD_TYPE,
-				   "'%.64s' must be a single value; remove the "
-				   "list or mapping",
-				   key->text);
+		config_problem_add(
+			problems, node->place, PROBLEM_BAD_TYPE,
+			"'%.64s' must be a single value; remove the list or mapping",
+			key->text);
 		return NULL;
 	}
 	if (node->len == 0) {
@@ -90,9 +90,9 @@ static void check_secret(struct check *c, const struct connector_option *o,
 		config_problem_add(c->problems, node->place, PROBLEM_SECRET,
 				   "'%s' must not be written in plain text",
 				   o->name);
-		config_problem_note(c->problems,
-				    "write secret://NAME, and store the value "
-				    "with synodctl secret set NAME");
+		config_problem_note(
+			c->problems,
+			"write secret://NAME, and store the value with synodctl secret set NAME");
 		config_problems_hide(c->problems, node->place, node->end);
 	} else if (!o->is_secret && is_reference) {
 		config_problem_add(c->problems, node->place, PROBLEM_SECRET,
@@ -103,9 +103,9 @@ static void check_secret(struct check *c, const struct connector_option *o,
 		   !config_value_name(node->text + sizeof secret_prefix - 1)) {
 		config_problem_add(c->problems, node->place, PROBLEM_BAD_VALUE,
 				   "the secret has no name, or an invalid one");
-		config_problem_note(c->problems,
-				    "write secret://NAME, where NAME has "
-				    "letters, digits, '-', '_' and '.'");
+		config_problem_note(
+			c->problems,
+			"write secret://NAME, where NAME has letters, digits, '-', '_' and '.'");
 	}
 }
 
@@ -119,11 +119,11 @@ static void check_paths(struct check *c, const struct define_connection *k)
 		const struct connector_option *o =
 			find_option(k->connector, key->text);
 		if (o && o->is_path && key->value && key->value->is_block)
-			config_problem_add(c->problems, key->value->place,
-					   PROBLEM_BAD_VALUE,
-					   "'%s' must be on the same line as "
-					   "its key, not in a block scalar",
-					   o->name);
+			config_problem_add(
+				c->problems, key->value->place,
+				PROBLEM_BAD_VALUE,
+				"'%s' must be on the same line as its key, not in a block scalar",
+				o->name);
 	}
 }
 
@@ -164,9 +164,9 @@ static void report_nested_key(struct check *c, const struct connector_option *o,
 		config_nearest_try(&near, w->name);
 	config_problem_add(c->problems, key->place, PROBLEM_UNKNOWN_KEY,
 			   "unknown key '%.64s' in '%s'", key->text, o->name);
-	config_problem_guess(c->problems, near.best,
-			     "to list the valid keys: synodctl explain "
-			     "connections.TYPE");
+	config_problem_guess(
+		c->problems, near.best,
+		"to list the valid keys: synodctl explain connections.TYPE");
 }
 
 static void check_nested(struct check *c, const struct connector_option *o,
@@ -297,8 +297,9 @@ void parse_report_reserved_name(struct config_problems *problems,
 {
 	config_problem_add(problems, key->place, PROBLEM_BAD_VALUE,
 			   "a connection cannot be named '%s'", key->text);
-	config_problem_note(problems, "the name is reserved for a table "
-				      "setting; choose another name");
+	config_problem_note(problems,
+			    "the name is reserved for a table setting; "
+			    "choose another name");
 }
 
 /*
@@ -340,11 +341,10 @@ static void check_connection(struct check *c, struct define_connection *k)
 	     o && o->name; o++) {
 		if (!o->is_required || define_key(&k->options, o->name))
 			continue;
-		config_problem_add(c->problems, k->key->place,
-				   PROBLEM_MISSING_KEY,
-				   "'connections.%.64s.%s' is missing; add it "
-				   "to the connection",
-				   k->name, o->name);
+		config_problem_add(
+			c->problems, k->key->place, PROBLEM_MISSING_KEY,
+			"'connections.%.64s.%s' is missing; add it to the connection",
+			k->name, o->name);
 		config_problem_note(c->problems, "%s", o->doc);
 	}
 }
@@ -382,8 +382,7 @@ static void check_twins(struct check *c, const struct define_connection *a,
 		c->problems,
 		are_sites
 			? "use $site in the settings that differ between sites"
-			: "define it once; a connection can be used in many "
-			  "syncs");
+			: "define it once; a connection can be used in many syncs");
 }
 
 void parse_connection_options(struct define_text *d, connector_list kinds,

@@ -9,9 +9,8 @@ static void check_deletes(int deletes, const struct yaml_node *key,
 	define_report_conflict(
 		problems, key,
 		"'deletes: keep' is only allowed in one-way syncs",
-		"the sides would differ permanently, and an update "
-		"would bring the row back; to retain deleted rows, use "
-		"a one-way replica (from, to)");
+		"the sides would differ permanently, and an update would bring the row back; "
+		"to retain deleted rows, use a one-way replica (from, to)");
 }
 
 void parse_deletes(const struct define_sync *s,

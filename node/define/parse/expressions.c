@@ -81,8 +81,9 @@ void parse_expression(struct config_problems *problems,
 		}
 		config_problem_add(problems, place, PROBLEM_BAD_VALUE, "%s",
 				   e.text);
-		config_problem_note(problems, "for the expression syntax, see "
-					      "docs/reference/expressions.md");
+		config_problem_note(
+			problems,
+			"for the expression syntax, see docs/reference/expressions.md");
 	}
 	script_free(s);
 }
@@ -126,24 +127,25 @@ void parse_mapping_key(struct config_problems *problems,
 	if (!node || s->n_members == 0)
 		return;
 	if (!define_is_member(s, name)) {
-		config_problem_add(problems, key->place, PROBLEM_REFERENCE,
-				   "'%.64s' is not a connection of sync "
-				   "'%.64s'; correct the name",
-				   name, s->name);
+		config_problem_add(
+			problems, key->place, PROBLEM_REFERENCE,
+			"'%.64s' is not a connection of sync '%.64s'; "
+			"correct the name",
+			name, s->name);
 		return;
 	}
 	bool is_first = strcmp(name, s->members[0].text) == 0;
 	if (is_first && (is_to ? s->n_members != 2 : s->is_two_way)) {
 		config_problem_add(
 			problems, key->place, PROBLEM_CONFLICT,
-			"'%.64s' is the first connection, so its values are "
-			"the reference and cannot be transformed%s",
+			"'%.64s' is the first connection, "
+			"so its values are the reference and cannot be transformed%s",
 			name, is_to ? "" : " in a bidirectional sync");
-		config_problem_note(problems,
-				    "put the expressions on the other "
-				    "connections: to_%.64s, from_%.64s",
-				    s->members[s->n_members - 1].text,
-				    s->members[s->n_members - 1].text);
+		config_problem_note(
+			problems,
+			"put the expressions on the other connections: to_%.64s, from_%.64s",
+			s->members[s->n_members - 1].text,
+			s->members[s->n_members - 1].text);
 		return;
 	}
 	const struct script_source source = {

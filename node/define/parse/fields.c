@@ -42,10 +42,9 @@ void parse_constant_field(struct config_problems *problems,
 	if (s->is_two_way) {
 		define_report_conflict(
 			problems, value,
-			"a constant is only allowed on the target of a one-way "
-			"sync",
-			"use 'from' and 'to'; or add the column to every side "
-			"and use 'holds' to select each side's rows");
+			"a constant is only allowed on the target of a one-way sync",
+			"use 'from' and 'to'; "
+			"or add the column to every side and use 'holds' to select each side's rows");
 		return;
 	}
 	for (size_t i = 0; i < f->sides.n; i++) {
@@ -56,10 +55,10 @@ void parse_constant_field(struct config_problems *problems,
 			parse_member(problems, s, key->text, key->place);
 		if (!s->from || strcmp(key->text, s->from) != 0)
 			continue;
-		config_problem_add(problems, key->place, PROBLEM_CONFLICT,
-				   "'%.64s' is the source, but a constant is "
-				   "written to a target",
-				   key->text);
+		config_problem_add(
+			problems, key->place, PROBLEM_CONFLICT,
+			"'%.64s' is the source, but a constant is written to a target",
+			key->text);
 		config_problem_note(problems,
 				    "specify the column of the target");
 	}

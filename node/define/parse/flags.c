@@ -6,8 +6,7 @@
 const struct config_field flags_fields[] = {
 	{.name = "",
 	 .kind = FIELD_TEXT,
-	 .doc = "`on`, `off`, or the share of the keys that is on, such as "
-		"`25%`.",
+	 .doc = "`on`, `off`, or the share of the keys that is on, such as `25%`.",
 	 .offset = offsetof(struct define_named, text)},
 	{0},
 };
@@ -21,8 +20,8 @@ void parse_sync_flags(const struct define_sync *s,
 		define_report_conflict(
 			problems, s->flags_key,
 			"'flags' is only allowed in one-way syncs",
-			"a bidirectional sync would replicate the old "
-			"job's writes back; use 'from' and 'to'");
+			"a bidirectional sync would replicate the old job's writes back; "
+			"use 'from' and 'to'");
 	else if (s->initial.load == LOAD_NONE)
 		define_report_conflict(
 			problems, s->flags_key,
@@ -38,7 +37,8 @@ void parse_sync_flags(const struct define_sync *s,
 		config_problem_add(
 			problems, f->key->value->place, PROBLEM_BAD_VALUE,
 			"flag '%.100s' cannot be '%.40s'", f->name, f->text);
-		config_problem_note(problems, "use on, off, or a whole "
-					      "percentage from 0%% to 100%%");
+		config_problem_note(
+			problems,
+			"use on, off, or a whole percentage from 0%% to 100%%");
 	}
 }

@@ -14,25 +14,27 @@ static void check_one(struct config_problems *problems,
 		config_problem_add(
 			problems, k->node->place, PROBLEM_BAD_VALUE,
 			"`holds` accepts only comparisons, not expressions");
-		config_problem_note(problems, "write it like store = 7 or "
-					      "region in ('north', 'east')");
+		config_problem_note(
+			problems,
+			"write it like store = 7 or region in ('north', 'east')");
 	} else if (is_first && s->is_two_way) {
-		config_problem_add(problems, k->node->place, PROBLEM_CONFLICT,
-				   "'%.64s' is the first connection of the "
-				   "sync and must have all rows, so it cannot "
-				   "have a `holds` filter",
-				   k->connection);
-		config_problem_note(problems,
-				    "list the connection without `holds` first "
-				    "in `between`; otherwise a row that "
-				    "matches no side would be lost");
+		config_problem_add(
+			problems, k->node->place, PROBLEM_CONFLICT,
+			"'%.64s' is the first connection of the sync and must have all rows, "
+			"so it cannot have a `holds` filter",
+			k->connection);
+		config_problem_note(
+			problems,
+			"list the connection without `holds` first in `between`; "
+			"otherwise a row that matches no side would be lost");
 	} else if (is_first) {
 		config_problem_add(problems, k->node->place, PROBLEM_CONFLICT,
 				   "'%.64s' is the source and receives no rows",
 				   k->connection);
-		config_problem_note(problems,
-				    "list only targets here; use `where` to "
-				    "filter the rows that the source sends");
+		config_problem_note(
+			problems,
+			"list only targets here; "
+			"use `where` to filter the rows that the source sends");
 	}
 }
 

@@ -8,19 +8,19 @@ static const char *const actions[] = {[DEFINE_BACKLOG_RESYNC] = "resync",
 const struct config_field define_backlog_fields[] = {
 	{.name = "limit",
 	 .kind = FIELD_SIZE,
-	 .doc = "How much of the change log one target may keep from being "
-		"deleted. Synod warns at half of it. Default and maximum: two "
-		"thirds of `limits.log`.",
+	 .doc = "How much of the change log one target may keep from being deleted. "
+		"Synod warns at half of it. "
+		"Default and maximum: two thirds of `limits.log`.",
 	 KEYED(define_backlog, limit, limit_key),
 	 .min = INT64_C(1) << 20,
 	 .max = INT64_C(1) << 44},
 	{.name = "at_limit",
 	 .kind = FIELD_WORD,
-	 .doc = "What happens to a target that is at the limit and makes no "
-		"progress. `resync`: its changes are skipped, and it is "
-		"resynchronized when it returns. `hold`: they are kept, and "
-		"all capture stops when the log is full. Default: `resync` for "
-		"a new sync; an existing sync keeps its setting.",
+	 .doc = "What happens to a target that is at the limit and makes no progress. "
+		"`resync`: its changes are skipped, and it is resynchronized when it returns. "
+		"`hold`: they are kept, and all capture stops when the log is full. "
+		"Default: `resync` for a new sync; "
+		"an existing sync keeps its setting.",
 	 KEYED(define_backlog, at_limit, at_limit_key),
 	 .words = actions},
 	{0},

@@ -200,11 +200,12 @@ static struct connector_tree *known_tree(struct trees *t,
 
 	if (out)
 		return out;
-	config_problem_add(t->problems, name->place, PROBLEM_REFERENCE,
-			   known ? "the API description '%.64s' is not valid "
-				   "YAML; it is built in, so report this bug"
-				 : "unknown API '%.64s'",
-			   name->text);
+	config_problem_add(
+		t->problems, name->place, PROBLEM_REFERENCE,
+		known ? "the API description '%.64s' is not valid YAML; "
+			"it is built in, so report this bug"
+		      : "unknown API '%.64s'",
+		name->text);
 	config_problem_guess(
 		t->problems, meant,
 		"to list the known APIs: synodctl connection types %s",
@@ -494,11 +495,11 @@ static void use_vars(struct trees *t, struct connector_tree *options)
 	drop_unfilled(t, options);
 	put_vars(t, options);
 	if (t->put_bytes > LIMIT_CONFIG_BYTES) {
-		config_problem_add(t->problems, name_place(t, vars),
-				   PROBLEM_LIMIT,
-				   "the variables expand to more than %zu "
-				   "bytes; shorten their values",
-				   LIMIT_CONFIG_BYTES);
+		config_problem_add(
+			t->problems, name_place(t, vars), PROBLEM_LIMIT,
+			"the variables expand to more than %zu bytes; "
+			"shorten their values",
+			LIMIT_CONFIG_BYTES);
 		t->is_broken = true;
 		return;
 	}

@@ -105,8 +105,8 @@ static size_t report_blanks(const struct yaml_node *node,
 			PROBLEM_BAD_VALUE,
 			"a blank of the template has not been filled in");
 		config_problem_note(problems,
-				    "replace FILL_IN(...) with your value; the "
-				    "text in parentheses is an example");
+				    "replace FILL_IN(...) with your value; "
+				    "the text in parentheses is an example");
 	}
 	return n;
 }

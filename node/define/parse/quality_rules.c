@@ -20,8 +20,8 @@ static void check_clear(const struct define_sync *s,
 		define_report_conflict(
 			problems, q->on_fail_key->value,
 			"'null' is only allowed in one-way syncs",
-			"the NULL would be replicated back and overwrite the "
-			"value; use dlq to hold the row back");
+			"the NULL would be replicated back and overwrite the value; "
+			"use dlq to hold the row back");
 	else if (clears_fields(q) && !q->fields_key)
 		define_report_conflict(
 			problems, q->on_fail_key->value,
@@ -50,7 +50,6 @@ void parse_quality_rules(struct define_sync *s,
 				define_report_conflict(
 					problems, q->node,
 					"two rules have this name",
-					"names must be unique, because a dead "
-					"letter names the rule that failed");
+					"names must be unique, because a dead letter names the rule that failed");
 	}
 }

@@ -46,8 +46,7 @@ void parse_schema_mode(const struct define_sync *s,
 		 !s->schema_from)
 		define_report_conflict(
 			problems, s->schema_key,
-			"a bidirectional sync with 'schema: mirror' "
-			"must name the side that is migrated",
+			"a bidirectional sync with 'schema: mirror' must name the side that is migrated",
 			"add 'schema_from: CONNECTION'");
 	else if (!is_member)
 		define_report_conflict(

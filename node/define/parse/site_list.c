@@ -66,8 +66,8 @@ static const char *add_site(struct reader *r, struct define_list *l,
 
 	snprintf(name, sizeof name, "%s-%s", l->name, site);
 	if (!site[0] || !config_value_name(name))
-		return "is not a valid name: use letters, digits, '-', '_' and "
-		       "'.', at most 63 including the connection name";
+		return "is not a valid name: "
+		       "use letters, digits, '-', '_' and '.', at most 63 including the connection name";
 	if (define_list_of(r->d, name))
 		return "is listed twice";
 	if (r->n_sites == LIMIT_CONNECTIONS)

@@ -66,9 +66,9 @@ static void check_known(struct check *c, const struct define_name *name)
 			   name->text);
 	config_problem_guess(
 		c->problems, near.best,
-		"define it under 'connections' in this file; a file with "
-		"'connections' must list every connection that it uses, even "
-		"one that the cluster already has");
+		"define it under 'connections' in this file; "
+		"a file with 'connections' must list every connection that it uses, "
+		"even one that the cluster already has");
 }
 
 static void add_member(struct check *c, struct define_sync *s,
@@ -196,8 +196,7 @@ static void check_field(struct check *c, const struct define_sync *s,
 		"the field names a column for only %zu of the %zu sides", n,
 		s->n_members);
 	config_problem_note(c->problems,
-			    "name its column for each connection of the "
-			    "sync");
+			    "name its column for each connection of the sync");
 }
 
 static void check_condition(struct check *c, struct define_where *w,
@@ -222,20 +221,19 @@ static void check_condition(struct check *c, struct define_where *w,
 		return;
 	struct config_place place = define_place(node, where.end);
 	if (where.has_subquery) {
-		config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
-				   "a condition applies to a single row and "
-				   "cannot contain a subquery");
+		config_problem_add(
+			c->problems, place, PROBLEM_BAD_VALUE,
+			"a condition applies to a single row and cannot contain a subquery");
 		config_problem_note(
 			c->problems,
-			"add the column to filter on to this table, such as a "
-			"store id on each order line");
+			"add the column to filter on to this table, such as a store id on each order line");
 		return;
 	}
 	config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
 			   "could not parse the condition: %.200s", e.text);
-	config_problem_note(c->problems,
-			    "write comparisons such as country = 'DE' and "
-			    "total >= 100");
+	config_problem_note(
+		c->problems,
+		"write comparisons such as country = 'DE' and total >= 100");
 }
 
 static void check_where(struct check *c, const struct define_sync *s,
@@ -285,8 +283,7 @@ static void check_except(struct check *c, const struct define_sync *s)
 	define_report_conflict(
 		c->problems, s->except_key,
 		"'except' requires 'tables: all' or a pattern",
-		"'tables' lists each table, so remove the table from "
-		"that list instead");
+		"'tables' lists each table, so remove the table from that list instead");
 }
 
 static void check_table(struct check *c, const struct define_sync *s,
@@ -306,14 +303,13 @@ static void check_table(struct check *c, const struct define_sync *s,
 		if (parse_is_setting(name) && !parse_is_newer_setting(name))
 			config_problem_note(
 				c->problems,
-				"'%.64s' is also the name of a setting; write "
-				"table: NAME, or rename the connection",
+				"'%.64s' is also the name of a setting; "
+				"write table: NAME, or rename the connection",
 				name);
 		else
 			config_problem_note(
 				c->problems,
-				"add %.64s: NAME, or table: NAME if the name "
-				"is the same on all sides",
+				"add %.64s: NAME, or table: NAME if the name is the same on all sides",
 				name);
 	}
 	for (size_t i = 0; i < t->n_fields; i++) {
@@ -440,11 +436,11 @@ static bool check_limits(struct check *c)
 			"remove some, or use a second cluster",
 			n_tables, LIMIT_TABLES);
 	if (n_tasks > LIMIT_TASKS)
-		config_problem_add(c->problems, (struct config_place){0},
-				   PROBLEM_LIMIT,
-				   "the definition needs %zu tasks; the limit "
-				   "is %d; use fewer syncs or connections",
-				   n_tasks, LIMIT_TASKS);
+		config_problem_add(
+			c->problems, (struct config_place){0}, PROBLEM_LIMIT,
+			"the definition needs %zu tasks; the limit is %d; "
+			"use fewer syncs or connections",
+			n_tasks, LIMIT_TASKS);
 	return n_tables <= LIMIT_TABLES && n_tasks <= LIMIT_TASKS;
 }
 

@@ -121,14 +121,15 @@ static void advise_targets(const struct table_use *a, const struct table_use *b,
 
 	if (c)
 		snprintf(out, cap,
-			 "rows from both could have the same key; add '%.64s' "
-			 "to the target's primary key, or to a unique key "
-			 "together with the source's key",
+			 "rows from both could have the same key; "
+			 "add '%.64s' to the target's primary key, "
+			 "or to a unique key together with the source's key",
 			 c->column);
 	else if (a->n_constants && b->n_constants)
-		snprintf(out, cap,
-			 "give each a different constant in one column; the "
-			 "values must differ by more than case and accents");
+		snprintf(
+			out, cap,
+			"give each a different constant in one column; "
+			"the values must differ by more than case and accents");
 	else
 		snprintf(out, cap,
 			 "distinguish their rows by a key column, with { "
@@ -146,9 +147,10 @@ static void advise_sharing(const struct table_use *a, const struct table_use *b,
 	else if (!a->is_source && !b->is_source)
 		advise_targets(a, b, out, cap);
 	else
-		snprintf(out, cap,
-			 "a replica cannot also be written by a bidirectional "
-			 "sync; list all of its sides in one 'between'");
+		snprintf(
+			out, cap,
+			"a replica cannot also be written by a bidirectional sync; "
+			"list all of its sides in one 'between'");
 }
 
 bool use_may_share(const struct table_use *a, const struct table_use *b)

@@ -73,8 +73,8 @@ static int check_url_options(const struct db_url *u,
 {
 	if (!define_word(u->kind->options, "url"))
 		return err_set(e, ERR_INVALID,
-			       "a %s connection has no 'url'; see synodctl "
-			       "explain connections.%s",
+			       "a %s connection has no 'url'; "
+			       "see synodctl explain connections.%s",
 			       u->kind->type, u->kind->type);
 	if (u->ignored[0])
 		return err_set(e, ERR_INVALID,
@@ -86,14 +86,14 @@ static int check_url_options(const struct db_url *u,
 			define_word(u->kind->options, o->name);
 
 		if (yaml_tree_key(connection, o->name))
-			return err_set(e, ERR_INVALID,
-				       "'%s' is set both in the URL and as a "
-				       "key; remove one",
-				       o->name);
+			return err_set(
+				e, ERR_INVALID,
+				"'%s' is set both in the URL and as a key; remove one",
+				o->name);
 		if (known && known->is_path && o->value[0] != '/')
 			return err_set(e, ERR_INVALID,
-				       "the URL has a relative path; make it "
-				       "absolute, or use the key '%s'",
+				       "the URL has a relative path; "
+				       "make it absolute, or use the key '%s'",
 				       o->name);
 	}
 	return 0;
@@ -109,28 +109,28 @@ static bool expand_url(struct db_url *u, struct yaml_node *connection,
 
 	u->has_tls = yaml_tree_key(connection, "tls") != NULL;
 	u->has_ca = yaml_tree_key(connection, "ca") != NULL;
-	const int rc = scalar_of(url)[0]
-			       ? db_url_parse(u, scalar_of(url), &e)
-			       : err_set(&e, ERR_INVALID,
-					 "'url' must be a single value; write "
-					 "the URL in quotes");
+	const int rc =
+		scalar_of(url)[0]
+			? db_url_parse(u, scalar_of(url), &e)
+			: err_set(&e, ERR_INVALID,
+				  "'url' must be a single value; write the URL in quotes");
 
 	if (is_secret || has_password(u, url)) {
 		config_problem_add(problems, place, PROBLEM_SECRET,
 				   "'url' must not %s",
 				   is_secret ? "be a secret reference"
 					     : "contain a password");
-		config_problem_note(problems,
-				    "write the URL without the password, add "
-				    "password: secret://NAME, and store the "
-				    "value with synodctl secret set NAME");
+		config_problem_note(
+			problems,
+			"write the URL without the password, add password: secret://NAME, "
+			"and store the value with synodctl secret set NAME");
 	} else if (rc || check_url_options(u, connection, &e)) {
 		config_problem_add(problems, place, PROBLEM_BAD_VALUE, "%s",
 				   e.text);
 		if (!u->kind)
-			config_problem_note(problems,
-					    "for any other system, add 'type' "
-					    "to the connection");
+			config_problem_note(
+				problems,
+				"for any other system, add 'type' to the connection");
 	} else {
 		replace_url(u, connection, url);
 		return true;

@@ -152,8 +152,8 @@ static int take_literal(struct scan *s, struct where *w)
 	}
 	if (take_word(s, "null"))
 		return err_set(s->e, ERR_INVALID,
-			       "a comparison with NULL is never true; write "
-			       "'%s is null' or 'is not null'",
+			       "a comparison with NULL is never true; "
+			       "write '%s is null' or 'is not null'",
 			       w->column);
 	return take_number(s, w);
 }
@@ -232,10 +232,10 @@ int where_parse(const char *text, struct arena *arena, struct where_text *out,
 		arena_alloc(arena, LIMIT_COMPARISONS * sizeof(struct where));
 	for (bool goes_on = true; goes_on && !rc;) {
 		if (out->n == LIMIT_COMPARISONS) {
-			rc = err_set(e, ERR_INVALID,
-				     "the condition has more than %d "
-				     "comparisons; simplify it",
-				     LIMIT_COMPARISONS);
+			rc = err_set(
+				e, ERR_INVALID,
+				"the condition has more than %d comparisons; simplify it",
+				LIMIT_COMPARISONS);
 			break;
 		}
 		rc = take_comparison(&s, &out->list[out->n]);

@@ -61,10 +61,10 @@ static void put_field_rule(struct line *l,
 	else if (f->policy)
 		put_rule(l, d, f->policy);
 	else if (f->tie[0])
-		line_put(l,
-			 "resolved together with all columns that a CHECK "
-			 "constraint ties to %s",
-			 f->tie);
+		line_put(
+			l,
+			"resolved together with all columns that a CHECK constraint ties to %s",
+			f->tie);
 	else
 		line_put(l, "default");
 }

@@ -242,10 +242,11 @@ static void note_sequences(struct compare *k, const Synod__Definition__Sync *s)
 		lookup_connection(k->new, s->connection_ids[0])->type);
 
 	if (from && from->alter.read && to && to->kind == NATIVE_POSTGRES)
-		line_add(k->plan, LINE_NOTE, of_sync(s->name),
-			 "the sequences of %s are not advanced; run `synodctl "
-			 "sync cutover` before applications write there",
-			 target->name);
+		line_add(
+			k->plan, LINE_NOTE, of_sync(s->name),
+			"the sequences of %s are not advanced; "
+			"run `synodctl sync cutover` before applications write there",
+			target->name);
 }
 
 static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
@@ -263,9 +264,10 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 			line_put(&l, "; schema: %s; run migrations only there",
 				 compare_schema_text(k->plan, k->new, s));
 		else if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
-			line_put(&l, "; schema: evolve adds new columns on all "
-				     "sides, so do not add them there with "
-				     "migrations too");
+			line_put(
+				&l,
+				"; schema: evolve adds new columns on all sides, "
+				"so do not add them there with migrations too");
 		line_add(k->plan, LINE_NEW, what, "%s", l.text);
 		compare_shadow_mode(k, NULL, s);
 		note_sequences(k, s);
@@ -292,8 +294,8 @@ static bool is_in_a_sync(const Synod__Definition__Definition *d, uint32_t id)
  */
 static void add_kept(struct compare *k)
 {
-	static const char stays[] = "stays active although it is not in this "
-				    "file (--prune removes it)";
+	static const char stays[] =
+		"stays active although it is not in this file (--prune removes it)";
 	const struct define_text *d = k->compile->text;
 
 	for (size_t i = 0; i < k->new->n_syncs; i++) {
@@ -308,9 +310,9 @@ static void add_kept(struct compare *k)
 				 stays);
 		else if (!d->connections_key && k->compile->env->prune &&
 			 !is_in_a_sync(k->new, k->new->connections[i]->id))
-			line_add(k->plan, LINE_KEPT, of_connection(name),
-				 "stays because the file has no `connections` "
-				 "(`connections: {}` removes it)");
+			line_add(
+				k->plan, LINE_KEPT, of_connection(name),
+				"stays because the file has no `connections` (`connections: {}` removes it)");
 	}
 }
 
@@ -319,21 +321,20 @@ static void add_gone(struct compare *k)
 	for (size_t i = 0; i < k->old->n_syncs; i++) {
 		const char *name = k->old->syncs[i]->name;
 		if (!lookup_sync_named(k->new, name))
-			line_add(k->plan, LINE_GONE, of_sync(name),
-				 "its positions, open conflicts and dead "
-				 "letters are deleted; rows in the databases "
-				 "are not touched");
+			line_add(
+				k->plan, LINE_GONE, of_sync(name),
+				"its positions, open conflicts and dead letters are deleted; "
+				"rows in the databases are not touched");
 	}
 	for (size_t i = 0; i < k->old->n_connections; i++) {
 		const char *name = k->old->connections[i]->name;
 		if (!lookup_connection_named(k->new, name))
-			line_add(k->plan, LINE_GONE, of_connection(name),
-				 k->old->connections[i]->has_book
-					 ? "its id map (which API record "
-					   "belongs to which row) is deleted; "
-					   "the records are not touched"
-					 : "changes that it retains for Synod "
-					   "are no longer read");
+			line_add(
+				k->plan, LINE_GONE, of_connection(name),
+				k->old->connections[i]->has_book
+					? "its id map (which API record belongs to which row) is deleted; "
+					  "the records are not touched"
+					: "changes that it retains for Synod are no longer read");
 	}
 }
 
@@ -342,17 +343,18 @@ static void add_purge(struct compare *k)
 	const struct line_subject what = {"data", "of removed syncs"};
 
 	if (k->compile->env->level < LEVEL_COMPLETE_LOG) {
-		line_add(k->plan, LINE_FAILED, what,
-			 "--purge needs cluster feature version %d; upgrade "
-			 "all nodes",
-			 LEVEL_COMPLETE_LOG);
+		line_add(
+			k->plan, LINE_FAILED, what,
+			"--purge needs cluster feature version %d; upgrade all nodes",
+			LEVEL_COMPLETE_LOG);
 		return;
 	}
-	line_add(k->plan, LINE_GONE, what,
-		 "purged from all nodes, also for earlier removals: journals, "
-		 "events, and the id maps and row inventories of all removed "
-		 "tables; the change log is deleted up to this revision, so "
-		 "every sync loses its earlier history");
+	line_add(
+		k->plan, LINE_GONE, what,
+		"purged from all nodes, also for earlier removals: journals, events, "
+		"and the id maps and row inventories of all removed tables; "
+		"the change log is deleted up to this revision, "
+		"so every sync loses its earlier history");
 }
 
 static uint64_t digest_definition(const Synod__Definition__Definition *d,

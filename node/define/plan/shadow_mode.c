@@ -18,9 +18,10 @@ static void put_resynchronization(struct line *l,
 		n_keeping += s->tables[i]->keeps_deleted != 0;
 		n_keyless += keyless_is(s->tables[i]);
 	}
-	line_put(l, ", and each table is resynchronized with its source: rows "
-		    "that differ are overwritten, and rows that only the "
-		    "target has are ");
+	line_put(
+		l,
+		", and each table is resynchronized with its source: rows that differ are overwritten, "
+		"and rows that only the target has are ");
 	line_put(l, n_keeping == 0 ? "DELETED"
 		    : n_keeping < s->n_tables
 			    ? "DELETED, except with `deletes: "
@@ -36,23 +37,24 @@ static void add_cut_over(struct compare *k, const Synod__Definition__Sync *s)
 {
 	struct line l = {0};
 
-	line_put(&l, "mode  shadow  ->  live: changes after this revision are "
-		     "written");
+	line_put(
+		&l,
+		"mode  shadow  ->  live: changes after this revision are written");
 	if (!catalog_is_load_off(s) && s->is_two_way)
 		line_put(
 			&l,
-			", and the sides are merged as in a new sync, so a row "
-			"whose delete the old job has not copied comes back");
+			", and the sides are merged as in a new sync, "
+			"so a row whose delete the old job has not copied comes back");
 	else if (!catalog_is_load_off(s))
 		put_resynchronization(&l, s);
 	line_put(&l, "; stop the job that writes these tables first");
 	line_add(k->plan, LINE_LOAD, of_sync(s->name), "%s", l.text);
 	if (catalog_is_load_off(s))
-		line_add(k->plan, LINE_WARNING, of_sync(s->name),
-			 "with `load: none` the cut-over resynchronizes "
-			 "nothing, so changes that the old job has not copied "
-			 "remain missing; remove `load: none` to make the "
-			 "target equal");
+		line_add(
+			k->plan, LINE_WARNING, of_sync(s->name),
+			"with `load: none` the cut-over resynchronizes nothing, "
+			"so changes that the old job has not copied remain missing; "
+			"remove `load: none` to make the target equal");
 }
 
 /* A live sync would refuse such a target table unless it is empty. */
@@ -63,10 +65,10 @@ static void warn_keyless(struct compare *k, const Synod__Definition__Sync *was,
 		const Synod__Definition__Table *t = s->tables[i];
 
 		if (keyless_is(t) && !(was && lookup_table(was, t->id)))
-			line_warn(k->plan, of_sync(s->name), t->name,
-				  "it has no key, so it cannot be compared, "
-				  "and the cut-over replaces all its rows in "
-				  "the target");
+			line_warn(
+				k->plan, of_sync(s->name), t->name,
+				"it has no key, so it cannot be compared, "
+				"and the cut-over replaces all its rows in the target");
 	}
 }
 
@@ -80,13 +82,13 @@ void compare_shadow_mode(struct compare *k, const Synod__Definition__Sync *was,
 	if (!sync_is_shadow(s))
 		add_cut_over(k, s);
 	else if (!was)
-		line_add(k->plan, LINE_NOTE, of_sync(s->name),
-			 "mode: shadow: changes are captured and checked, and "
-			 "nothing is written to the target");
+		line_add(
+			k->plan, LINE_NOTE, of_sync(s->name),
+			"mode: shadow: changes are captured and checked, and nothing is written to the target");
 	else
-		line_add(k->plan, LINE_RESTART, of_sync(s->name),
-			 "mode  live  ->  shadow: changes up to this revision "
-			 "are written, and none after it; keep the write "
-			 "privileges, and do not start the old job, until "
-			 "synodctl sync show says that writing has stopped");
+		line_add(
+			k->plan, LINE_RESTART, of_sync(s->name),
+			"mode  live  ->  shadow: changes up to this revision are written, and none after it; "
+			"keep the write privileges, "
+			"and do not start the old job, until synodctl sync show says that writing has stopped");
 }

@@ -135,11 +135,11 @@ static void put_stated(struct line *l, const Synod__Definition__Side *was,
 						      a->fallback.len},
 				       (struct bytes){b->fallback.data,
 						      b->fallback.len}) != 0)
-			line_put_item(l,
-				      "%s follows the type and default of its "
-				      "column%s",
-				      s->columns[i],
-				      b->is_lossy ? ", with rounding" : "");
+			line_put_item(
+				l,
+				"%s follows the type and default of its column%s",
+				s->columns[i],
+				b->is_lossy ? ", with rounding" : "");
 	}
 }
 
@@ -189,22 +189,25 @@ static bool has_api_replica(const struct compare *k,
 static void put_compared(const struct compare *k, struct line *l,
 			 const Synod__Definition__Table *t)
 {
-	line_put(l,
-		 "; its replicas are resynchronized%s: rows that differ are "
-		 "overwritten, ",
-		 flag_has_any(t) ? " within what is on" : "");
+	line_put(
+		l,
+		"; its replicas are resynchronized%s: rows that differ are overwritten, ",
+		flag_has_any(t) ? " within what is on" : "");
 	if (t->keeps_deleted)
 		line_put(l, "all other rows are kept (deletes: keep)");
 	else if (t->sides[0]->keeps_left)
-		line_put(l, "rows that no longer match the filter are kept "
-			    "(on_leave: keep), and rows that the source lacks "
-			    "are deleted");
+		line_put(
+			l,
+			"rows that no longer match the filter are kept (on_leave: keep), "
+			"and rows that the source lacks are deleted");
 	else
-		line_put(l, "and rows that the source lacks or the filter "
-			    "excludes are deleted");
+		line_put(
+			l,
+			"and rows that the source lacks or the filter excludes are deleted");
 	if (!t->keeps_deleted && has_api_replica(k, t))
-		line_put(l, ", except API records that Synod has never written "
-			    "or matched");
+		line_put(
+			l,
+			", except API records that Synod has never written or matched");
 }
 
 static bool has_where(const Synod__Definition__Table *t)
@@ -242,13 +245,15 @@ static void put_fate(const struct compare *k, struct line *l,
 	if (s->initial && s->initial->is_off)
 		line_put(l, "; existing rows are left unchanged");
 	else
-		line_put(l, "; its rows are reloaded%s",
-			 has_where(t) ? ", and rows that the filter excludes "
-					"are left in place"
-				      : "");
+		line_put(
+			l, "; its rows are reloaded%s",
+			has_where(t)
+				? ", and rows that the filter excludes are left in place"
+				: "");
 	if (s->is_two_way && !(s->initial && s->initial->is_off))
-		line_put(l, "; rows that differ are resolved as in an initial "
-			    "load");
+		line_put(
+			l,
+			"; rows that differ are resolved as in an initial load");
 }
 
 /* A per-side setting, and what a change of it does to that side's rows. */
@@ -261,12 +266,11 @@ struct side_setting {
 
 static const struct side_setting side_settings[] = {
 	{"holds", definition_holds_otherwise,
-	 "rows that now match are sent there, and the others are deleted on "
-	 "that side only"},
+	 "rows that now match are sent there, and the others are deleted on that side only"},
 	{"where", definition_tells_otherwise,
 	 "rows that now match are written where they are missing or differ; "
-	 "nothing is deleted, so rows that it now filters out, or deleted "
-	 "while they were filtered out, remain on the other sides"},
+	 "nothing is deleted, so rows that it now filters out, "
+	 "or deleted while they were filtered out, remain on the other sides"},
 };
 
 /*
@@ -325,10 +329,10 @@ static void compare_kept_table(struct compare *k, struct line_subject what,
 	     i++) {
 		if (!put_others(k, &l, &side_settings[i], was, t))
 			continue;
-		line_put(&l, "%s",
-			 is_off ? "existing rows are left in place until they "
-				  "change"
-				: side_settings[i].fate);
+		line_put(
+			&l, "%s",
+			is_off ? "existing rows are left in place until they change"
+			       : side_settings[i].fate);
 		is_moved = !is_off;
 	}
 	if (l.len == 0 && !sync_is_shadow(s) && is_loaded(was, t, true) &&
@@ -416,12 +420,12 @@ static void warn_kept(struct compare *k, struct line_subject what,
 
 		if (f->is_retired || !has_other_form(was, t, f->name))
 			continue;
-		line_add(k->plan, LINE_WARNING, what,
-			 "rows that only the replica has (deletes: keep) keep "
-			 "the old value of %s, possibly in clear text; UPDATE "
-			 "them there, or apply once with deletes: follow to "
-			 "delete them",
-			 f->name);
+		line_add(
+			k->plan, LINE_WARNING, what,
+			"rows that only the replica has (deletes: "
+			"keep) keep the old value of %s, possibly in clear text; "
+			"UPDATE them there, or apply once with deletes: follow to delete them",
+			f->name);
 	}
 }
 
@@ -451,8 +455,9 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 					 ? "discarded"
 					 : "closed and stay in the journal");
 		if (s->is_two_way && lacks_field(former, t))
-			line_put(&l, "; removed columns keep their values on "
-				     "each side");
+			line_put(
+				&l,
+				"; removed columns keep their values on each side");
 	} else {
 		put_fields(&l, t);
 	}

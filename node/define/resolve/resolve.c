@@ -23,13 +23,11 @@ static void check_retained(struct compile *c)
 			config_problem_add(
 				c->problems, (struct config_place){0},
 				PROBLEM_CONFLICT,
-				"sync '%.64s' is not in this file, but one of "
-				"its connections would be replaced",
+				"sync '%.64s' is not in this file, but one of its connections would be replaced",
 				s->name);
 			config_problem_note(
 				c->problems,
-				"include the sync in this file, or give the "
-				"new connection another name");
+				"include the sync in this file, or give the new connection another name");
 			break;
 		}
 	}

@@ -564,9 +564,8 @@ int reshaping_migrate(struct reshaping *r, struct err *e)
 			return r->refusal.code
 				       ? err_copy(e, &r->refusal)
 				       : err_set(e, ERR_BUSY,
-						 "a side cannot be altered "
-						 "now; try again when all "
-						 "sides are reachable");
+						 "a side cannot be altered now; "
+						 "try again when all sides are reachable");
 		if (drops[i].is_required)
 			continue;
 		if (drops[i].is_set_aside)

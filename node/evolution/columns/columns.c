@@ -306,8 +306,8 @@ int reshaping_run(struct evolve *v, struct err *e)
 		return rc;
 	if (r.refusal.code && r.refusal.code != ERR_BUSY)
 		log_event(LOG_WARN, "schema_not_evolved",
-			  "table=%u name=%s why=%s next=\"Synod retries; to "
-			  "see the statement: synodctl schema show %u\"",
+			  "table=%u name=%s why=%s next=\"Synod retries; "
+			  "to see the statement: synodctl schema show %u\"",
 			  v->was->id, LOG_Q(v->was->name),
 			  LOG_Q(SCRUB(NULL, &r.refusal)), v->was->id);
 	reshaping_write_message(&r);

@@ -33,8 +33,8 @@ static char describe_pending(const Synod__Definition__Side *s,
 		what = "could not be widened";
 	} else if (c->pending == COLUMN_PENDING(ADD) &&
 		   reshaping_former_owner(s, c)) {
-		what = "is not replicated; in the definition, its name still "
-		       "means column ";
+		what = "is not replicated; "
+		       "in the definition, its name still means column ";
 		detail = reshaping_former_owner(s, c);
 	} else if (c->pending == COLUMN_PENDING(ADD)) {
 		(void)snprintf(text, RESHAPING_TEXT_MAX,
@@ -227,11 +227,11 @@ void reshaping_write_message(struct reshaping *r)
 	if (l.len == 0)
 		line_put(&l, "updated to its current schema");
 	if (rowless && has_initial_values(r))
-		line_put(&l,
-			 "; values that the ALTER TABLE set in existing rows "
-			 "are not sent to %.63s",
-			 lookup_connection_name(r->v->env->current,
-						rowless->connection_id));
+		line_put(
+			&l,
+			"; values that the ALTER TABLE set in existing rows are not sent to %.63s",
+			lookup_connection_name(r->v->env->current,
+					       rowless->connection_id));
 	(void)snprintf(r->v->out->message, sizeof r->v->out->message,
 		       "%.300s: %.700s", was->name, l.text);
 }

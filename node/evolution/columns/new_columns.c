@@ -179,8 +179,8 @@ static bool join_field(struct reshaping *r, size_t side,
 			return true;
 		}
 		err_set(&r->obstacle, ERR_SCHEMA,
-			"column %.64s has another type on %.63s: %.200s; give "
-			"it the same type on all sides",
+			"column %.64s has another type on %.63s: %.200s; "
+			"give it the same type on all sides",
 			c->name, s->connection->name, why);
 	}
 	return false;

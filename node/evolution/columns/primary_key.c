@@ -340,9 +340,10 @@ static int make_successor(struct reshaping *r, struct err *e)
 	bool is_new = false;
 
 	if (needs_reload(r))
-		return err_set(e, ERR_SCHEMA,
-			       "the table has 'holds' and has to be reloaded "
-			       "under a new key; approve or revert the change");
+		return err_set(
+			e, ERR_SCHEMA,
+			"the table has 'holds' and has to be reloaded under a new key; "
+			"approve or revert the change");
 	for (size_t i = 0; i < schema->n; i++)
 		if (schema->columns[i].is_key &&
 		    take_key_column(r, &schema->columns[i], &is_new, e))
@@ -412,8 +413,8 @@ int rekey_finish(struct reshaping *r, struct err *e)
 	if (r->v->out->is_another && r->v->was->excluded_key[0])
 		return err_set(
 			e, ERR_SCHEMA,
-			"an earlier change is still pending, so the table has "
-			"to be reloaded; approve it, or update the definition");
+			"an earlier change is still pending, so the table has to be reloaded; "
+			"approve it, or update the definition");
 	if (is_unfiltered && !r->rekeyed)
 		give_next_id(r);
 	if (r->rekeyed && make_successor(r, e))

@@ -54,8 +54,8 @@ int reshaping_drop_filters(struct reshaping *r, size_t side,
 	if (relabeled && !reshaping_may_withhold(r))
 		return err_set_about(
 			e, ERR_SCHEMA, t->sides[side]->table, NULL,
-			"column %.64s lost an enum label that a row filter "
-			"names; update the definition, or revert the change",
+			"column %.64s lost an enum label that a row filter names; "
+			"update the definition, or revert the change",
 			relabeled);
 	if (!reshaping_may_withhold(r))
 		return 0;

@@ -68,9 +68,8 @@ static int retype_field(struct reshaping *r, size_t side, size_t field,
 	if (r->t->fields[field]->is_key || reshaping_is_translated(r->t, field))
 		return err_set_about(
 			e, ERR_SCHEMA, s->table, c->name,
-			"a key or a reference uses column %.64s, so "
-			"the table would have to be reloaded; approve or "
-			"revert the change",
+			"a key or a reference uses column %.64s, so the table would have to be reloaded; "
+			"approve or revert the change",
 			c->name);
 	const size_t next = replace_field(r, side, field, c);
 	Synod__Definition__Column *record = reshape_record(s, next, r->arena);

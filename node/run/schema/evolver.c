@@ -155,13 +155,14 @@ static void settle_case(struct running *run, uint32_t table_id,
 static const char *next_for_schema_change(const struct catalog_table *t,
 					  char out[LOG_QUOTE_MAX])
 {
-	(void)snprintf(out, LOG_QUOTE_MAX,
-		       "the table is paused; review the change with synodctl "
-		       "schema show %u, then accept it with synodctl schema "
-		       "approve %u, or correct the table in the database and "
-		       "run: synodctl sync resume %.200s --table %.400s",
-		       t->table->id, t->table->id, SHELL_Q(t->sync->name),
-		       SHELL_Q(t->table->name));
+	(void)snprintf(
+		out, LOG_QUOTE_MAX,
+		"the table is paused; "
+		"review the change with synodctl schema show %u, "
+		"then accept it with synodctl schema approve %u, "
+		"or correct the table in the database and run: synodctl sync resume %.200s --table %.400s",
+		t->table->id, t->table->id, SHELL_Q(t->sync->name),
+		SHELL_Q(t->table->name));
 	return out;
 }
 

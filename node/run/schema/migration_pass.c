@@ -401,11 +401,12 @@ static void record_step(struct migration_pass *p, const struct diff_step *s)
 	const struct migration_attempt a = find_attempt(p, s, &key);
 
 	if (a.n_succeeded >= SUCCESSES_MAX) {
-		add_note(p, false,
-			 schema_text(&p->arena,
-				     "%s still differs from the source's after "
-				     "it was changed",
-				     s->object));
+		add_note(
+			p, false,
+			schema_text(
+				&p->arena,
+				"%s still differs from the source's after it was changed",
+				s->object));
 		return;
 	}
 	if (a.n_failed >= FAILURES_REPORTED)
@@ -509,11 +510,12 @@ void migration_pass_inspect(struct migration_pass *p)
 		rc = compare_schemas(p);
 	p->record.baseline = codec_lend(p->request.baseline);
 	if (rc < 0 && rc != ERR_BUSY)
-		add_note(p, false,
-			 schema_text(&p->arena,
-				     "the schemas cannot be compared from the "
-				     "node that writes it: %s",
-				     p->e.text));
+		add_note(
+			p, false,
+			schema_text(
+				&p->arena,
+				"the schemas cannot be compared from the node that writes it: %s",
+				p->e.text));
 	p->is_record_new =
 		!p->is_unchanged && rc != ERR_BUSY &&
 		(!stored || !definition_same(&stored->base, &p->record.base));

@@ -165,11 +165,11 @@ static void note_try(struct regainer *r, uint32_t table_id, int64_t now_us)
 static void on_resumed(void *room, void *ctx, int code, uint64_t index)
 {
 	if (code)
-		log_event(LOG_WARN, "table_not_resumed",
-			  "why=%s next=\"a paused table could not be resumed "
-			  "automatically; if synodctl status still lists it, "
-			  "run synodctl sync resume\"",
-			  LOG_Q(err_sentence(code)));
+		log_event(
+			LOG_WARN, "table_not_resumed",
+			"why=%s next=\"a paused table could not be resumed automatically; "
+			"if synodctl status still lists it, run synodctl sync resume\"",
+			LOG_Q(err_sentence(code)));
 }
 
 static void resume_table(struct running *run, uint32_t sync_id,

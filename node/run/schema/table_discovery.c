@@ -109,11 +109,11 @@ static void on_joined(struct evolve_work *w, const struct err *e)
 	}
 	j->n_repeats = 0;
 	if (e)
-		log_event(LOG_WARN, "tables_not_joined",
-			  "why=%s next=\"new tables were not added to their "
-			  "sync; Synod retries, so fix the cause if this "
-			  "recurs\"",
-			  LOG_Q(e->text));
+		log_event(
+			LOG_WARN, "tables_not_joined",
+			"why=%s next=\"new tables were not added to their sync; "
+			"Synod retries, so fix the cause if this recurs\"",
+			LOG_Q(e->text));
 	j->n_failed = e ? j->n_failed + 1 : 0;
 	j->due_us = ground_now_us(run->ground) +
 		    rest_us(run) *

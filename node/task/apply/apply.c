@@ -61,9 +61,8 @@ static struct apply_turn follow_write(struct apply *a, struct write_result r,
 static int64_t fail_to_read(struct apply *a, const struct err *e)
 {
 	static const char hint[] =
-		"if the target was emptied or restored, "
-		"restore its latest data, or rename the sync and "
-		"apply the definition with --prune to reload all rows";
+		"if the target was emptied or restored, restore its latest data, "
+		"or rename the sync and apply the definition with --prune to reload all rows";
 	struct err why = {0};
 
 	if (e->code != ERR_NOTFOUND)
@@ -75,8 +74,7 @@ static int64_t fail_to_read(struct apply *a, const struct err *e)
 	if (!apply_wants_events(a))
 		return apply_fail(a, e);
 	err_set(&why, ERR_NOTFOUND,
-		"%s needs changes that are older than "
-		"this node's change log retains",
+		"%s needs changes that are older than this node's change log retains",
 		catalog_name(a->spec->catalog, apply_connection(a), ""));
 	return apply_fail_with(a, &why, hint);
 }

@@ -22,8 +22,8 @@ static void tell_altered(const struct capture *c, uint32_t table_id)
 
 	task_event(
 		c->ports, "table_altered", &about,
-		"%.80s: an ALTER TABLE may have changed, added or removed rows "
-		"without emitting changes; they are not re-sent to %.40s%s",
+		"%.80s: an ALTER TABLE may have changed, added or removed rows without emitting changes; "
+		"they are not re-sent to %.40s%s",
 		t->table->name, catalog_name(catalog, target_id, ""),
 		!snapshot_refusal(t, target_id) &&
 				c->spec->level >= LEVEL_SNAPSHOT

@@ -225,10 +225,10 @@ bool capture_halt_waits(struct capture *c)
 		snprintf(e.text, sizeof e.text,
 			 "the other sides are not missing any column");
 	else if (rc >= 0)
-		snprintf(e.text, sizeof e.text,
-			 "the other sides did not get the schema change within "
-			 "%d s",
-			 LIMIT_EVOLVE_MS / 1000);
+		snprintf(
+			e.text, sizeof e.text,
+			"the other sides did not get the schema change within %d s",
+			LIMIT_EVOLVE_MS / 1000);
 	pause_halted(c, table, &h->why, e.text);
 	capture_halt_forget(c);
 	return false;

@@ -46,13 +46,12 @@ void capture_check_writer(struct capture *c, uint32_t task_id)
 			continue;
 		const char *name = catalog_connection(catalog, there)->name;
 
-		(void)err_set(&e, ERR_INVALID,
-			      "the rows that sync %s writes to %s also appear "
-			      "in %s here, and sync %s skips them; read the "
-			      "table through connection %s",
-			      writer->name, name, t->side->table,
-			      catalog_sync(catalog, t->echoes.sync_id)->name,
-			      name);
+		(void)err_set(
+			&e, ERR_INVALID,
+			"the rows that sync %s writes to %s also appear in %s here, and sync %s skips them; "
+			"read the table through connection %s",
+			writer->name, name, t->side->table,
+			catalog_sync(catalog, t->echoes.sync_id)->name, name);
 		capture_warn(c, &e);
 		return;
 	}

@@ -11,9 +11,9 @@ enum {
 };
 
 const char capture_refused_hint[] =
-	"nothing is lost while the source retains its changes; if a batch is "
-	"too large, spread the tables over several connections, otherwise "
-	"check with synodctl doctor that all nodes run the same version";
+	"nothing is lost while the source retains its changes; "
+	"if a batch is too large, spread the tables over several connections, "
+	"otherwise check with synodctl doctor that all nodes run the same version";
 
 static bool is_permanent(int code)
 {
@@ -29,8 +29,7 @@ bool capture_refused_find(struct capture *c, struct err *e)
 		return false;
 	if (f->code == ERR_LIMIT)
 		err_set(e, ERR_LIMIT,
-			"a batch of %zu bytes with a source position of %zu "
-			"bytes exceeds the log's limit of %zu bytes per entry",
+			"a batch of %zu bytes with a source position of %zu bytes exceeds the log's limit of %zu bytes per entry",
 			f->bytes, f->to.len, LIMIT_ENTRY_BYTES);
 	else if (is_permanent(f->code))
 		err_set(e, f->code, "the change log rejected a batch: %s",

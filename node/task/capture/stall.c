@@ -18,13 +18,15 @@ enum {
 static const struct {
 	const char *name, *doing; /* as `sync show` prints them */
 } phases[STALL__N] = {
-	[STALL_OPEN] = {"open", "it is connecting to the source and looking up "
-				"its replication position"},
+	[STALL_OPEN] =
+		{"open",
+		 "it is connecting to the source and looking up its replication position"},
 	[STALL_READ] = {"read", "it is waiting for the source to respond"},
 	[STALL_SILENT] =
 		{"read", "the source is sending nothing, not even a heartbeat"},
-	[STALL_BACKLOG] = {"read", "the source has messages after the current "
-				   "position but is not delivering them"},
+	[STALL_BACKLOG] =
+		{"read",
+		 "the source has messages after the current position but is not delivering them"},
 	[STALL_LOAD] = {"load", "the initial load is waiting for a locked row"},
 	[STALL_SCHEMA] =
 		{"schema",
@@ -136,9 +138,9 @@ void capture_stall_step(struct capture *c)
 	s->is_load_held = t != NULL;
 	if (t)
 		err_set(&e, ERR_LOCKED,
-			"table %s: the initial load is waiting for a row that "
-			"is locked by an uncommitted transaction; it continues "
-			"when that ends",
+			"table %s: "
+			"the initial load is waiting for a row that is locked by an uncommitted transaction; "
+			"it continues when that ends",
 			t->side->table);
 	capture_report(c, t ? &e : NULL, t ? figures.load_held_hint : NULL);
 }

@@ -131,10 +131,10 @@ int content_fetch(struct content *c, struct value *v, struct arena *arena,
 	if (!cargo_open(v, &f.name))
 		return 0;
 	if (f.name.len > LIMIT_ROW_BYTES)
-		return err_set(e, ERR_LIMIT,
-			       "a value is larger than the %zu MiB that a row "
-			       "may have",
-			       LIMIT_ROW_BYTES >> 20);
+		return err_set(
+			e, ERR_LIMIT,
+			"a value is larger than the %zu MiB that a row may have",
+			LIMIT_ROW_BYTES >> 20);
 	f.data = arena_alloc(arena, f.name.len);
 	c->log->state(c->log->ctx, read_from_depot, &f);
 	const int rc = f.len < f.name.len ? read_from_log(c, &f, e) : 0;

@@ -387,8 +387,8 @@ static int check_newer(const struct history_query *q, const struct revision *r,
 
 	if (rc == 0 && f.catalog && !catalog_table(f.catalog, q->table_id))
 		rc = err_set(e, ERR_CHANGED,
-			     "revision %u has just replaced the table; run the "
-			     "command again",
+			     "revision %u has just replaced the table; "
+			     "run the command again",
 			     r->number);
 	free_form(&f);
 	return rc;

@@ -123,10 +123,10 @@ const char *history_gap_text(const struct history *h,
 		snprintf(buf, cap, "it was paused, and %.63s was not captured",
 			 name);
 	else
-		snprintf(buf, cap,
-			 "changes of %.63s may have been missed until it was "
-			 "resynchronized",
-			 name);
+		snprintf(
+			buf, cap,
+			"changes of %.63s may have been missed until it was resynchronized",
+			name);
 	return buf;
 }
 
@@ -138,16 +138,12 @@ static const char *why_incomplete(const struct history *h)
 		return "the log has no earlier version: the sync has `load: "
 		       "none`";
 	if (begins_with_key_change(h))
-		return "the log has no earlier version: history begins with "
-		       "the change of the primary key";
+		return "the log has no earlier version: history begins with the change of the primary key";
 	if (h->summary.has_spans)
-		return "the log has no earlier version: the initial load "
-		       "bypassed it (`history: true` prevents this)";
+		return "the log has no earlier version: the initial load bypassed it (`history: true` prevents this)";
 	if (h->summary.is_cut_off)
-		return "the log has no earlier version: retention has removed "
-		       "the initial load";
-	return "the log has no earlier version: no complete load preceded "
-	       "that time";
+		return "the log has no earlier version: retention has removed the initial load";
+	return "the log has no earlier version: no complete load preceded that time";
 }
 
 const char *history_unknown_text(const struct history *h,
@@ -155,22 +151,19 @@ const char *history_unknown_text(const struct history *h,
 {
 	static const char *const texts[HISTORY__UNKNOWN_REASONS] = {
 		[HISTORY_NO_VALUE] =
-			"the log lacks the old value of a column that has "
-			"changed since",
+			"the log lacks the old value of a column that has changed since",
 		[HISTORY_NO_CONTENT] =
 			"the log no longer has a large value of the row",
-		[HISTORY_UNREADABLE] = "its source had a row that could not be "
-				       "captured",
-		[HISTORY_DIFFERING] = "the sides had different rows, and no "
-				      "version had won yet",
+		[HISTORY_UNREADABLE] =
+			"its source had a row that could not be captured",
+		[HISTORY_DIFFERING] =
+			"the sides had different rows, and no version had won yet",
 		[HISTORY_CONCURRENT] =
-			"sides changed it concurrently, before and after that "
-			"time",
-		[HISTORY_UNCAPTURED] = "it was changed at an unknown time "
-				       "without being captured",
+			"sides changed it concurrently, before and after that time",
+		[HISTORY_UNCAPTURED] =
+			"it was changed at an unknown time without being captured",
 		[HISTORY_GROUPED] =
-			"its source does not tell whether the change was "
-			"committed just before or just after that time",
+			"its source does not tell whether the change was committed just before or just after that time",
 	};
 
 	return why == HISTORY_NO_VERSION ? why_incomplete(h) : texts[why];
@@ -197,24 +190,25 @@ static int refuse_in_gap(const struct history *h, const struct history_gap *gap,
 
 	history_gap_text(h, gap, why, sizeof why);
 	if (!gap->end_index)
-		return err_set(e, ERR_GAP,
-			       "table %.100s: the change log is not complete "
-			       "yet, because it is paused, loading or being "
-			       "resynchronized on %.63s; try again when "
-			       "synodctl sync show reports it as followed",
-			       table_name(h),
-			       catalog_name(h->q.catalog, gap->connection_id,
-					    "a source"));
+		return err_set(
+			e, ERR_GAP,
+			"table %.100s: the change log is not complete yet, "
+			"because it is paused, loading or being resynchronized on %.63s; "
+			"try again when synodctl sync show reports it as followed",
+			table_name(h),
+			catalog_name(h->q.catalog, gap->connection_id,
+				     "a source"));
 	clock_format(gap->begin_us, begin);
 	clock_format(gap->end_us, end);
 	const bool has_before =
 		gap->begin_us && gap->cause != HISTORY_GAP_START;
 
-	return err_set(e, ERR_GAP,
-		       "table %.100s: the change log cannot tell its rows at "
-		       "that time, because %s; use a time %s%s%sfrom %s on",
-		       table_name(h), why, has_before ? "before " : "",
-		       has_before ? begin : "", has_before ? " or " : "", end);
+	return err_set(
+		e, ERR_GAP,
+		"table %.100s: the change log cannot tell its rows at that time, because %s; "
+		"use a time %s%s%sfrom %s on",
+		table_name(h), why, has_before ? "before " : "",
+		has_before ? begin : "", has_before ? " or " : "", end);
 }
 
 static int check_retention(const struct history *h, struct err *e)
@@ -228,11 +222,11 @@ static int check_retention(const struct history *h, struct err *e)
 	clock_format(h->summary.earliest_us ? h->summary.earliest_us
 					    : h->first_us,
 		     first);
-	return err_set(e, ERR_GAP,
-		       "table %.100s: the change log on this node does not "
-		       "reach back that far, but begins with entry %" PRIu64
-		       "; use a time from %s on",
-		       table_name(h), h->summary.first_index, first);
+	return err_set(
+		e, ERR_GAP,
+		"table %.100s: the change log on this node does not reach back that far, "
+		"but begins with entry %" PRIu64 "; use a time from %s on",
+		table_name(h), h->summary.first_index, first);
 }
 
 int history_check(const struct history *h, struct err *e)
@@ -245,9 +239,8 @@ int history_check(const struct history *h, struct err *e)
 	if (h->coverage.unfinished_id)
 		return err_set(
 			e, ERR_GAP,
-			"table %.100s: a large transaction of %.63s from "
-			"before that time is still being captured; try "
-			"again when synodctl sync lag shows no lag",
+			"table %.100s: a large transaction of %.63s from before that time is still being captured; "
+			"try again when synodctl sync lag shows no lag",
 			table_name(h),
 			catalog_name(h->q.catalog, h->coverage.unfinished_id,
 				     "a source"));
@@ -265,14 +258,15 @@ int history_check(const struct history *h, struct err *e)
 	const bool is_complete = is_complete_at_point(h, &is_emptied);
 
 	if (is_emptied)
-		return err_set(e, ERR_GAP,
-			       "table %.100s was truncated since, and of some "
-			       "rows %s; use a backup of the database",
-			       table_name(h), why_incomplete(h));
+		return err_set(
+			e, ERR_GAP,
+			"table %.100s was truncated since, and of some rows %s; "
+			"use a backup of the database",
+			table_name(h), why_incomplete(h));
 	if (h->q.wants_all && !is_complete)
-		return err_set(e, ERR_GAP,
-			       "table %.100s: all its rows are needed, but of "
-			       "some %s",
-			       table_name(h), why_incomplete(h));
+		return err_set(
+			e, ERR_GAP,
+			"table %.100s: all its rows are needed, but of some %s",
+			table_name(h), why_incomplete(h));
 	return 0;
 }

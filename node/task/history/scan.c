@@ -62,14 +62,14 @@ int history_open(const struct history_query *q, struct history **out,
 		catalog_current(q->catalog, q->table_id);
 
 	if (!t)
-		return err_set(e, ERR_NOTFOUND,
-			       "the table is no longer replicated; see "
-			       "synodctl sync list");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the table is no longer replicated; see synodctl sync list");
 	if (keyless_is(t->table))
-		return err_set(e, ERR_INVALID,
-			       "table %.200s has no key, so its rows cannot be "
-			       "followed through the change log",
-			       t->table->name);
+		return err_set(
+			e, ERR_INVALID,
+			"table %.200s has no key, so its rows cannot be followed through the change log",
+			t->table->name);
 	struct history *h = mem_zero(1, sizeof *h);
 
 	h->q = *q;

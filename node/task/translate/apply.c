@@ -276,10 +276,10 @@ static void withhold_existing(struct apply_reject *r,
 
 	if (r->verdict == APPLY_DIFFERS) {
 		parents_explain(x, missing, sizeof missing);
-		snprintf(r->text, sizeof r->text,
-			 "the existing row in the target has an invalid "
-			 "reference: %s",
-			 missing);
+		snprintf(
+			r->text, sizeof r->text,
+			"the existing row in the target has an invalid reference: %s",
+			missing);
 		r->verdict = APPLY_REFUSED;
 		r->code = ERR_NOTFOUND;
 	}

@@ -259,8 +259,8 @@ static int add_orphan(struct rewrite *r, const struct parents_row *x,
 	parents_explain(x, missing, sizeof missing);
 	snprintf(why, sizeof why, "%s; %s", missing,
 		 row->key.len ? "the row is replicated when it next changes"
-			      : "the change cannot be replicated; verify the "
-				"table with synodctl reconcile run");
+			      : "the change cannot be replicated; "
+				"verify the table with synodctl reconcile run");
 	change_add_unread(
 		&r->out, row,
 		&(struct change_unread){.code = ERR_DATA,
@@ -456,11 +456,10 @@ static int await_visible(struct translate_capture *t, struct capture_handle *h,
 		if (rc < 0 && rc != ERR_CLOSED)
 			return rc;
 		if (wait_now_ms() > end_ms)
-			return err_set(e, ERR_BUSY,
-				       "could not look up references, because "
-				       "a captured transaction is not visible "
-				       "yet; check whether its commit waits "
-				       "for a synchronous standby");
+			return err_set(
+				e, ERR_BUSY,
+				"could not look up references, because a captured transaction is not visible yet; "
+				"check whether its commit waits for a synchronous standby");
 		(void)wait_for_socket(&(struct pollfd){.fd = -1}, NULL,
 				      VISIBLE_WAIT_MS, NULL);
 	}

@@ -345,8 +345,7 @@ static int blame_child(const struct parents *p, const struct parent *parent,
 				continue;
 			return err_set_about(
 				e, why.code, c->raw->side->table, NULL,
-				"table %.80s: could not look up the rows that "
-				"column %.60s references: %.300s",
+				"table %.80s: could not look up the rows that column %.60s references: %.300s",
 				c->raw->side->table,
 				c->links[j].reference->own->name, why.text);
 		}

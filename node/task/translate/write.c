@@ -93,8 +93,7 @@ static void reject_skipped(struct waves *w, struct apply_rejects *rejects)
 		if (w->items[i].is_skipped)
 			reject_waiting(
 				w, i,
-				"the parent of the row is deleted, or "
-				"both are in a cycle of NOT NULL columns",
+				"the parent of the row is deleted, or both are in a cycle of NOT NULL columns",
 				rejects);
 }
 
@@ -382,18 +381,17 @@ static int attempt_group(struct waves *w, struct apply_rejects *rejects,
 		return rc;
 	reject_orphans(w, rejects);
 	if (rejects->n == 0 && rc > 0 && g->has_begun)
-		return err_set(e, ERR_BUSY,
-			       "the transaction on the target was rolled back "
-			       "to look up referenced rows" ADVICE_WAIT);
+		return err_set(
+			e, ERR_BUSY,
+			"the transaction on the target was rolled back to look up referenced rows" ADVICE_WAIT);
 	rc = rejects->n ? 0 : send_waves(w, rejects, e);
 	if (rc || rejects->n == 0)
 		return rc;
 	rc = t->k->apply.rollback(*t->handle, e);
 	return rc ? rc
 		  : err_set(e, ERR_DATA,
-			    "%zu rows wait as dead letters for the rows that "
-			    "they reference; they are written when those rows "
-			    "arrive",
+			    "%zu rows wait as dead letters for the rows that they reference; "
+			    "they are written when those rows arrive",
 			    rejects->n);
 }
 

@@ -28,9 +28,8 @@ static void record_finding(const struct cells *x,
 		return;
 	(void)snprintf(
 		text, sizeof text,
-		"a bulk update of the new column %.40s on %.40s replaced "
-		"values that had not arrived there yet; see synodctl "
-		"conflict list --all",
+		"a bulk update of the new column %.40s on %.40s replaced values that had not arrived there yet; "
+		"see synodctl conflict list --all",
 		table->fields[q->field]->name,
 		catalog_name(t->w->catalog, q->connection_id, ""));
 	(void)loss_raise(

@@ -57,10 +57,10 @@ bool amend_rival(struct ledger_turn *t, const struct ledger_claim *c)
 	CHECK(journal_read(t->w->kv, id, &j));
 	journal_own(&j, &t->m->arena);
 	if (image_is_delete(c->image)) {
-		snprintf(j.c.reason, sizeof j.c.reason,
-			 "a side inserted a row with a key already in use and "
-			 "later deleted it; the existing row stays until "
-			 "manually resolved" AMEND_ADVICE);
+		snprintf(
+			j.c.reason, sizeof j.c.reason,
+			"a side inserted a row with a key already in use and later deleted it; "
+			"the existing row stays until manually resolved" AMEND_ADVICE);
 	} else {
 		struct ledger_version *own = loser_of(&j.c);
 

@@ -437,11 +437,12 @@ static bool is_dismissed(struct ledger_turn *t, const struct row *r,
 	if (!credit || turn_seen(t, c->maker) >= (uint64_t)credit->stamp_us)
 		return false;
 	*out = (struct merge_outcome){
-		.verdict = {.is_a_winner = true,
-			    .a_stamp_us = r->stamp_us,
-			    .rule = "delete-wins",
-			    .reason = "an operator gave its unique value to "
-				      "another row"},
+		.verdict =
+			{.is_a_winner = true,
+			 .a_stamp_us = r->stamp_us,
+			 .rule = "delete-wins",
+			 .reason =
+				 "an operator gave its unique value to another row"},
 		.is_contested = true,
 		.result = r->image};
 	return true;
@@ -503,13 +504,14 @@ static void stay_handed_over(struct ledger_turn *t, const struct row *r,
 			      out->is_of_both ? out->result : c->image))
 		return;
 	*out = (struct merge_outcome){
-		.verdict = {.is_a_winner = true,
-			    .is_open = true,
-			    .a_stamp_us = r->stamp_us,
-			    .rule = "queue",
-			    .reason = "a side changed a row that is no longer "
-				      "in its `holds` filter; the row stays "
-				      "where it is until manually resolved"},
+		.verdict =
+			{.is_a_winner = true,
+			 .is_open = true,
+			 .a_stamp_us = r->stamp_us,
+			 .rule = "queue",
+			 .reason =
+				 "a side changed a row that is no longer in its `holds` filter; "
+				 "the row stays where it is until manually resolved"},
 		.is_contested = true,
 		.result = r->image};
 }

@@ -15,9 +15,8 @@
  * initial one: only its column's authority overrules it. */
 enum rule_scope { SCOPE_AUTHORITY, SCOPE_AUTOMATIC, SCOPE_ALL };
 
-#define CHANGE_WINS                                                       \
-	"a row that existed before the sync was concurrently changed on " \
-	"another side"
+#define CHANGE_WINS \
+	"a row that existed before the sync was concurrently changed on another side"
 
 struct initial {
 	struct ledger_turn *t;
@@ -302,12 +301,10 @@ static void record_conflict(struct initial *m, struct bytes result)
 		snprintf(
 			m->verdict.reason, sizeof m->verdict.reason,
 			m->own.len
-				? "the row existed before the sync: empty "
-				  "columns and those with a rule are merged, "
-				  "the others are from %.50s"
-				: "the row existed before the sync: columns "
-				  "with a rule "
-				  "follow that rule, the others are from %.63s",
+				? "the row existed before the sync: "
+				  "empty columns and those with a rule are merged, the others are from %.50s"
+				: "the row existed before the sync: "
+				  "columns with a rule follow that rule, the others are from %.63s",
 			catalog_name(m->t->w->catalog,
 				     m->verdict.is_a_winner ? m->r->maker
 							    : m->c->maker,

@@ -318,10 +318,11 @@ static void close_by_revision(struct ledger *l, const struct ledger_world *w,
 	CHECK(journal_read(w->kv, id, &j));
 	(void)revision_read(w->kv, r.number, &r);
 	snprintf(author, sizeof author, "revision %" PRIu32, r.number);
-	snprintf(j.c.reason, sizeof j.c.reason,
-		 "the table was reloaded or removed while the conflict was "
-		 "open, so nobody chose a version; check the row in the "
-		 "databases");
+	snprintf(
+		j.c.reason, sizeof j.c.reason,
+		"the table was reloaded or removed while the conflict was open, "
+		"so nobody chose a version; "
+		"check the row in the databases");
 	journal_close(l, w->kv, &j,
 		      &(struct journal_end){.state = CONFLICT_RESOLVED,
 					    .time_us = r.time_us,
@@ -408,20 +409,22 @@ static void tell_reason(const struct ledger_turn *t, const struct row *r,
 	if (c->is_read)
 		snprintf(out, LEDGER_TEXT_MAX, "%s", v->reason);
 	else if (c->is_uncaptured || r->is_uncaptured)
-		snprintf(out, LEDGER_TEXT_MAX,
-			 "a write on %.63s was not captured and is treated as "
-			 "the earlier one; resolved by %.31s",
-			 catalog_name(t->w->catalog,
-				      c->is_uncaptured ? c->maker : r->maker,
-				      "a removed connection"),
-			 v->rule);
+		snprintf(
+			out, LEDGER_TEXT_MAX,
+			"a write on %.63s was not captured and is treated as the earlier one; "
+			"resolved by %.31s",
+			catalog_name(t->w->catalog,
+				     c->is_uncaptured ? c->maker : r->maker,
+				     "a removed connection"),
+			v->rule);
 	else if (r->index > seen)
 		tell_crossed(t, c->maker, r->index, v, out);
 	else
-		snprintf(out, LEDGER_TEXT_MAX,
-			 "written after an older version had replaced "
-			 "entry %" PRIu64 "; %s",
-			 r->index, v->reason);
+		snprintf(
+			out, LEDGER_TEXT_MAX,
+			"written after an older version had replaced entry %" PRIu64
+			"; %s",
+			r->index, v->reason);
 }
 
 /* Adds the merged row and the choice for each field to the conflict. */

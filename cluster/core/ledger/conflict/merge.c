@@ -351,8 +351,8 @@ static void tell_outcome(struct merge *m, struct merge_outcome *out)
 		v->rule = "merge";
 		snprintf(v->reason, sizeof(v->reason), "%s",
 			 m->is_contested
-				 ? "merged field by field; both sides changed "
-				   "some of the same fields"
+				 ? "merged field by field; "
+				   "both sides changed some of the same fields"
 				 : "the sides changed different fields");
 	}
 	v->is_open = m->is_open;
@@ -433,8 +433,8 @@ static void decide_unmet(struct merge *m, struct merge_outcome *out)
 			.is_a_winner = for_a,
 			.a_stamp_us = in->a.stamp_us,
 			.rule = "authority",
-			.reason = "both sides inserted the row; the version "
-				  "from a field's authority wins"};
+			.reason = "both sides inserted the row; "
+				  "the version from a field's authority wins"};
 	else if (is_asked)
 		policy_queue(&out->verdict, "both sides inserted the row");
 	out->is_contested = true;

@@ -158,8 +158,8 @@ void policy_queue(struct policy_verdict *out, const char *why)
 	out->is_a_winner = true;
 	out->is_open = true;
 	snprintf(out->reason, sizeof(out->reason),
-		 "%s%sneeds manual resolution; until then, the version that "
-		 "reached the log first is used",
+		 "%s%sneeds manual resolution; "
+		 "until then, the version that reached the log first is used",
 		 why, why[0] ? ": " : "");
 }
 
@@ -169,8 +169,8 @@ static void by_script(const struct policy_case *k, struct policy_verdict *out)
 	out->is_a_winner = true;
 	out->is_open = out->is_script = true;
 	snprintf(out->reason, sizeof(out->reason),
-		 "waiting for script %.63s; until then, the version that "
-		 "reached the log first is used",
+		 "waiting for script %.63s; "
+		 "until then, the version that reached the log first is used",
 		 k->policy->script);
 }
 
@@ -282,10 +282,10 @@ static bool by_gap(const struct catalog *catalog, const struct policy_read *a,
 		return false;
 	}
 	winner = out->is_a_winner ? a : b;
-	snprintf(out->reason, sizeof(out->reason),
-		 "the rows differed after a replication position was lost: %s "
-		 "wins by rule %s",
-		 name_of_maker(catalog, winner->connection_id), out->rule);
+	snprintf(
+		out->reason, sizeof(out->reason),
+		"the rows differed after a replication position was lost: %s wins by rule %s",
+		name_of_maker(catalog, winner->connection_id), out->rule);
 	return true;
 }
 
@@ -320,10 +320,11 @@ void policy_initial(const struct catalog *catalog,
 		out->is_a_winner =
 			place_in_sync(sync, a_id) <= place_in_sync(sync, b_id);
 	}
-	snprintf(out->reason, sizeof(out->reason), "%s: %s wins by rule %s",
-		 a->origin == ORIGIN_LOAD ? "both rows existed before the sync"
-					  : "both rows were re-read after lost "
-					    "replication positions",
-		 name_of_maker(catalog, out->is_a_winner ? a_id : b_id),
-		 out->rule);
+	snprintf(
+		out->reason, sizeof(out->reason), "%s: %s wins by rule %s",
+		a->origin == ORIGIN_LOAD
+			? "both rows existed before the sync"
+			: "both rows were re-read after lost replication positions",
+		name_of_maker(catalog, out->is_a_winner ? a_id : b_id),
+		out->rule);
 }

@@ -22,12 +22,12 @@
 /* Why an answer is refused. */
 #define QUESTION_NO_VERSION "that connection has no version in this conflict"
 #define QUESTION_OTHER_ROW "the values belong to a different row"
-#define QUESTION_CHANGED                                                    \
-	"the row has changed since the conflict; use --keep to keep it or " \
-	"--force to overwrite it"
-#define QUESTION_DELETED                                                       \
-	"the row has been deleted since the conflict; use --keep to leave it " \
-	"deleted or --force to restore it"
+#define QUESTION_CHANGED                           \
+	"the row has changed since the conflict; " \
+	"use --keep to keep it or --force to overwrite it"
+#define QUESTION_DELETED                                \
+	"the row has been deleted since the conflict; " \
+	"use --keep to leave it deleted or --force to restore it"
 #define QUESTION_UNDO_CHANGED \
 	"the row has changed since the conflict; use --force to overwrite it"
 #define QUESTION_STALE \

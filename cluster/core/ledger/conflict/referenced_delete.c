@@ -62,9 +62,9 @@ void refuge_take(struct ledger *l, const struct ledger_world *w,
 	if (!r->is_known ||
 	    (image_is_delete(r->image) && !is_removal_head(r))) {
 		if (r->is_known)
-			refuge_write_down(&t, r, &claim,
-					  "other rows on that side reference "
-					  "the row, so it is kept");
+			refuge_write_down(
+				&t, r, &claim,
+				"other rows on that side reference the row, so it is kept");
 		verdict_crown(&t, r, &claim, t.others);
 		turn_save(&t, r);
 		t.ordinal++;

@@ -375,8 +375,9 @@ static bool write_choice(struct resolution *r, struct row *row)
 		complete_choice(r);
 	if (!is_possible(r, row))
 		return refuse(
-			r, "some values of that version are unknown; resolve "
-			   "with --keep, then update the row in the database");
+			r,
+			"some values of that version are unknown; "
+			"resolve with --keep, then update the row in the database");
 	crown_choice(r, row);
 	return true;
 }
@@ -421,9 +422,9 @@ static bool refuse_closed(struct resolution *r)
 	const char *by = r->j.c.resolved_by;
 
 	err_set(r->e, ERR_CHANGED,
-		"the conflict was already %s%s%s; this request changed "
-		"nothing, so check the outcome (synodctl conflict show) and "
-		"correct the row in the database if it is wrong",
+		"the conflict was already %s%s%s; "
+		"this request changed nothing, "
+		"so check the outcome (synodctl conflict show) and correct the row in the database if it is wrong",
 		r->j.c.state == CONFLICT_UNDONE ? "undone" : "resolved",
 		by[0] ? " by " : "", by);
 	return false;
@@ -436,8 +437,8 @@ static bool resolve_conflict(struct resolution *r)
 
 	if (c->is_given_up)
 		return leave_to_person(r) ||
-		       refuse(r, "the conflict is not waiting for a script; no "
-				 "action is needed");
+		       refuse(r, "the conflict is not waiting for a script; "
+				 "no action is needed");
 	if (c->is_kept && (c->is_undo || c->change.len || c->connection_id))
 		return refuse(
 			r,
@@ -447,8 +448,8 @@ static bool resolve_conflict(struct resolution *r)
 	if (c->is_undo && r->j.c.state == CONFLICT_UNDONE)
 		return refuse_closed(r);
 	if (c->is_undo && (is_open || c->change.len == 0 || clash_is(&r->j.c)))
-		return refuse(r, "the conflict has no resolution to undo; see "
-				 "synodctl conflict show");
+		return refuse(r, "the conflict has no resolution to undo; "
+				 "see synodctl conflict show");
 	if (clash_is(&r->j.c))
 		return clash_resolve(&r->turn, &r->j, c, r->e);
 	if (c->change.len == 0 && !c->is_kept && !take_version(r))

@@ -59,8 +59,8 @@ static void prune_rejected_row(struct ledger_turn *t,
 	if (is_needed && (!is_kept || c.replay_at))
 		(void)loss_raise(
 			t->w, &notice,
-			"a restore or recovery dropped dead letters; unless "
-			"they had been replayed, send their changes again");
+			"a restore or recovery dropped dead letters; "
+			"unless they had been replayed, send their changes again");
 }
 
 /* These are never written, so even those of a backup can do no harm. */

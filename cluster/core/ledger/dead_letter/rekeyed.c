@@ -57,6 +57,6 @@ void rekeyed_replace_letter(const struct ledger_world *w, uint64_t id)
 	else
 		(void)loss_raise(
 			w, &loss,
-			"dead letters from before a key change were "
-			"dropped; repair the table, or send its rows again");
+			"dead letters from before a key change were dropped; "
+			"repair the table, or send its rows again");
 }

@@ -408,10 +408,10 @@ static void end_clash(struct ledger_turn *t, const Synod__Command__Letters *c,
 
 	if (c->is_replay && letter->code == ERR_EXISTS &&
 	    (is_task || t->w->level >= LEVEL_WAITS))
-		clash_end(t, letter,
-			  is_task ? "one of the two rows now has a different "
-				    "value"
-				  : "the rejected row was replayed");
+		clash_end(
+			t, letter,
+			is_task ? "one of the two rows now has a different value"
+				: "the rejected row was replayed");
 }
 
 static bool is_named(const Synod__Command__Letters *c, uint64_t id)

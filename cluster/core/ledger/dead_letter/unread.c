@@ -99,12 +99,13 @@ static void count_beyond(struct ledger_turn *t, uint32_t source_id)
 	key_u32(&key, t->table->table->id);
 	write_number(t->w->kv, key_bytes(&key),
 		     read_number(t->w->kv, key_bytes(&key)) + 1);
-	(void)loss_raise(t->w,
-			 &(struct loss){.table_id = t->table->table->id,
-					.time_us = t->time_us},
-			 "unreadable rows or messages were skipped without a "
-			 "dead letter, because there are too many; correct "
-			 "them and send them again");
+	(void)loss_raise(
+		t->w,
+		&(struct loss){.table_id = t->table->table->id,
+			       .time_us = t->time_us},
+		"unreadable rows or messages were skipped without a dead letter, "
+		"because there are too many; "
+		"correct them and send them again");
 }
 
 /* If a restarted load or another change reports the row again, its dead letter

@@ -91,11 +91,10 @@ static void report_blind_writes(struct ledger_turn *t,
 	while (blind_write_next(&rows, &write)) {
 		loss.table_id = write.table_id;
 		if (write.index > memory_seen(t->m, echo->task_id))
-			(void)loss_raise(t->w, &loss,
-					 "writes may be missing after a gap in "
-					 "capture, because "
-					 "Synod overwrote rows there before "
-					 "capture had caught up");
+			(void)loss_raise(
+				t->w, &loss,
+				"writes may be missing after a gap in capture, "
+				"because Synod overwrote rows there before capture had caught up");
 	}
 }
 

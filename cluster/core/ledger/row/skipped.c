@@ -509,9 +509,8 @@ static void report_reused_key(struct ledger_turn *t, struct row *r,
 	if (lacks_any)
 		(void)loss_raise(
 			t->w, &loss,
-			"a key may have been reused while the side was "
-			"skipped; columns that other sides lacked may "
-			"still have the deleted row's values");
+			"a key may have been reused while the side was skipped; "
+			"columns that other sides lacked may still have the deleted row's values");
 }
 
 /*

@@ -235,7 +235,6 @@ void successor_report(const struct ledger_world *w, uint32_t table_id,
 			w,
 			&(struct loss){.table_id = t->table->id,
 				       .time_us = time_us},
-			"rows that were in flight when the key changed "
-			"may differ; check them with synodctl sync "
-			"compare");
+			"rows that were in flight when the key changed may differ; "
+			"check them with synodctl sync compare");
 }

@@ -46,10 +46,11 @@ static void write_down(struct ledger_turn *t, struct row *r,
 	struct vvec vector = {.n = 0};
 
 	v->rule = v->is_open ? "queue" : "holds";
-	snprintf(v->reason, sizeof v->reason,
-		 "a side inserted a row with the key of a row outside its "
-		 "`holds` filter; the existing row stays%s",
-		 v->is_open ? " until manually resolved" AMEND_ADVICE : "");
+	snprintf(
+		v->reason, sizeof v->reason,
+		"a side inserted a row with the key of a row outside its `holds` filter; "
+		"the existing row stays%s",
+		v->is_open ? " until manually resolved" AMEND_ADVICE : "");
 	vvec_raise(&vector, c->maker, t->w->index);
 	r->n_open += v->is_open;
 	journal_add(t, r, c,

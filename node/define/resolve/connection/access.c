@@ -86,8 +86,8 @@ void resolve_reachability(struct compile *c)
 			continue;
 		if (!k->connector) {
 			err_set(&e, ERR_INVALID,
-				"this node has no connector of type %s; use a "
-				"node that has it (--endpoint URL)",
+				"this node has no connector of type %s; "
+				"use a node that has it (--endpoint URL)",
 				k->definition->type);
 			compile_mark_down(c, k, &e);
 		} else if (reach_connection(c, k, &e) == 0) {

@@ -16,11 +16,11 @@ void resolve_unreported_changes(struct compile *c,
 	out->has_book = t->uses_adapter;
 	if ((out->untold && c->env->level < LEVEL_UNTOLD) ||
 	    (out->has_book && c->env->level < LEVEL_CONNECTOR_STATE))
-		config_problem_add(c->problems, k->key->place, PROBLEM_CONFLICT,
-				   "connection '%.64s': type %s requires all "
-				   "nodes to be upgraded; finish the upgrade "
-				   "first (synodctl node list -o wide)",
-				   k->name, k->type);
+		config_problem_add(
+			c->problems, k->key->place, PROBLEM_CONFLICT,
+			"connection '%.64s': type %s requires all nodes to be upgraded; "
+			"finish the upgrade first (synodctl node list -o wide)",
+			k->name, k->type);
 }
 
 /* Returns why the connector cannot fill its role in the sync, or NULL. */
@@ -34,8 +34,8 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	    !feature_is_supported(k, FEATURE_SOURCE))
 		return "cannot be a source; it can only be listed in 'to'";
 	if (t->gives_what_fits && !is_target && define_has_pattern(s))
-		return "cannot list its tables for 'all' or a pattern; list "
-		       "each table by name";
+		return "cannot list its tables for 'all' or a pattern; "
+		       "list each table by name";
 	if (!is_target)
 		return NULL;
 	if (!feature_is_supported(k, FEATURE_TARGET))
@@ -63,9 +63,8 @@ static const char *find_resync_obstacle(const struct define_sync *s,
 	if (s->is_two_way || member == 0)
 		return k->read.open && k->capture.leave_gap
 			       ? NULL
-			       : "cannot be resynchronized: rows missed after "
-				 "a lost replication position or while a table "
-				 "was paused may remain missing";
+			       : "cannot be resynchronized: "
+				 "rows missed after a lost replication position or while a table was paused may remain missing";
 	return NULL; /* backlog.c judges the targets, table by table */
 }
 
@@ -102,8 +101,8 @@ static const char *find_export_lack(struct compile *c,
 		if (!k || !k->connector || k->connector->read.open)
 			return NULL;
 	}
-	return "needs a target that can be read back to find the rows that "
-	       "full exports lack; add a database to 'to', or remove 'export'";
+	return "needs a target that can be read back to find the rows that full exports lack; "
+	       "add a database to 'to', or remove 'export'";
 }
 
 void resolve_capabilities(struct compile *c, const struct define_sync *s,

@@ -44,12 +44,11 @@ static void take_options(struct compile *c, const struct define_connection *k,
 		if (!value)
 			continue;
 		if (o->level > c->env->level)
-			config_problem_add(c->problems, k->key->place,
-					   PROBLEM_CONFLICT,
-					   "connection '%.64s': '%s' requires "
-					   "all nodes to be upgraded; finish "
-					   "the upgrade, or remove that option",
-					   k->name, o->name);
+			config_problem_add(
+				c->problems, k->key->place, PROBLEM_CONFLICT,
+				"connection '%.64s': '%s' requires all nodes to be upgraded; "
+				"finish the upgrade, or remove that option",
+				k->name, o->name);
 		Synod__Definition__Option *option =
 			arena_alloc(c->arena, sizeof *option);
 		synod__definition__option__init(option);
@@ -66,11 +65,11 @@ static void take_zone(struct compile *c, const struct define_connection *k,
 		return;
 	out->zone = lend(k->zone);
 	if (c->env->level < LEVEL_ZONES)
-		config_problem_add(c->problems, k->key->place, PROBLEM_CONFLICT,
-				   "connection '%.64s': 'zone' requires all "
-				   "nodes to be upgraded; finish the upgrade, "
-				   "or remove that option",
-				   k->name);
+		config_problem_add(
+			c->problems, k->key->place, PROBLEM_CONFLICT,
+			"connection '%.64s': 'zone' requires all nodes to be upgraded; "
+			"finish the upgrade, or remove that option",
+			k->name);
 }
 
 /* Every node must be able to read the text of the definition. */
@@ -82,11 +81,11 @@ static void check_url_level(struct compile *c,
 	for (size_t i = 0; i < k->options.n; i++)
 		has_url |= define_is_from_url(k->options.keys[i]);
 	if (has_url && c->env->level < LEVEL_COMPLETE_LOG)
-		config_problem_add(c->problems, k->key->place, PROBLEM_CONFLICT,
-				   "connection '%.64s': 'url' requires all "
-				   "nodes to be upgraded; finish the upgrade, "
-				   "or use separate options",
-				   k->name);
+		config_problem_add(
+			c->problems, k->key->place, PROBLEM_CONFLICT,
+			"connection '%.64s': 'url' requires all nodes to be upgraded; "
+			"finish the upgrade, or use separate options",
+			k->name);
 }
 
 static void room_for_connections(struct compile *c, size_t n)
@@ -135,9 +134,8 @@ static void take_connection(struct compile *c,
 	if (out->id == 0) {
 		config_problem_add(
 			c->problems, k->key->place, PROBLEM_LIMIT,
-			"cannot add connection '%.64s': the limit is %d, "
-			"including those that this revision removes; remove "
-			"unused ones in a revision of their own first",
+			"cannot add connection '%.64s': the limit is %d, including those that this revision removes; "
+			"remove unused ones in a revision of their own first",
 			k->name, LIMIT_CONNECTIONS);
 		return;
 	}
@@ -217,8 +215,8 @@ static void add_alias(struct compile *c, const struct define_sync *s,
 		why = "is an API and cannot be compared with itself";
 	else if (alias ? alias->definition->options != of->definition->options
 		       : free_id(c) == 0)
-		why = "is compared with itself under the names 'from' and "
-		      "'to', which are already in use; specify a single sync";
+		why = "is compared with itself under the names 'from' and 'to', which are already in use; "
+		      "specify a single sync";
 	if (why)
 		config_problem_add(c->problems, member->node->place,
 				   PROBLEM_REFERENCE, "connection '%.64s' %s",

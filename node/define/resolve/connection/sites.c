@@ -170,25 +170,26 @@ void sites_choose_stand_ins(struct compile *c)
 		if (!k->stand_in)
 			continue;
 		k->node = k->stand_in->node;
-		line_add(c->plan, LINE_WARNING,
-			 of_connection(k->definition->name),
-			 "the site is unreachable and is assumed to have the "
-			 "same schema as the other sites; it catches up when "
-			 "it is back (%s)",
-			 k->away->text);
+		line_add(
+			c->plan, LINE_WARNING,
+			of_connection(k->definition->name),
+			"the site is unreachable and is assumed to have the same schema as the other sites; "
+			"it catches up when it is back (%s)",
+			k->away->text);
 	}
 }
 
 /* -- tables ---------------------------------------------------------------- */
 
 static const char few_numbers[] =
-	"its sites generate keys for new rows, and a 32-bit key leaves few "
-	"values for each site; change it to bigint on all sides, or make the "
-	"site part of the key";
+	"its sites generate keys for new rows, "
+	"and a 32-bit key leaves few values for each site; "
+	"change it to bigint on all sides, or make the site part of the key";
 static const char used_numbers[] =
-	"a new site may be assigned the key values of a removed site; if rows "
-	"of that site remain, advance the new site's sequence past them before "
-	"writing to it, or make the site part of the key";
+	"a new site may be assigned the key values of a removed site; "
+	"if rows of that site remain, "
+	"advance the new site's sequence past them before writing to it, "
+	"or make the site part of the key";
 
 void sites_resolve_table(struct compile *c, const struct sync_work *w,
 			 Synod__Definition__Table *t)

@@ -32,11 +32,11 @@ static void refuse_key(struct compile *c, const struct define_connection *k,
 {
 	const struct yaml_node *written = key->origin;
 
-	config_problem_add(c->problems, written->place, PROBLEM_CONFLICT,
-			   "connection '%.64s': '%.64s' requires all nodes to "
-			   "be upgraded; finish the upgrade first (synodctl "
-			   "node list -o wide)",
-			   k->name, key->name);
+	config_problem_add(
+		c->problems, written->place, PROBLEM_CONFLICT,
+		"connection '%.64s': '%.64s' requires all nodes to be upgraded; "
+		"finish the upgrade first (synodctl node list -o wide)",
+		k->name, key->name);
 }
 
 /*

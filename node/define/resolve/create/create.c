@@ -192,10 +192,11 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	const struct connector_schema here = take_columns(w, from, into, there);
 
 	if (!into->connection->connector->alter.run)
-		return err_set(e, ERR_INVALID,
-			       "Synod cannot create tables on a connection of "
-			       "type %s; create them yourself",
-			       into->connection->connector->type);
+		return err_set(
+			e, ERR_INVALID,
+			"Synod cannot create tables on a connection of type %s; "
+			"create them yourself",
+			into->connection->connector->type);
 	const struct connector_schema wide =
 		widen_mapped(w, here, from->name, into->name);
 	const struct connector_schema *schema = create_schema(
@@ -230,10 +231,10 @@ bool table_assume(struct table_work *w, struct table_side *into)
 	struct err e = {0};
 
 	if (take_schema(w, w->sides, into, &lack, &e)) {
-		table_report(w, into->node->place, PROBLEM_BAD_VALUE,
-			     "table '%.64s' was not found on '%.64s', and its "
-			     "columns there cannot be derived: %s",
-			     into->lacks, into->name, e.text);
+		table_report(
+			w, into->node->place, PROBLEM_BAD_VALUE,
+			"table '%.64s' was not found on '%.64s', and its columns there cannot be derived: %s",
+			into->lacks, into->name, e.text);
 		return false;
 	}
 	into->schema = lack.schema;
@@ -654,8 +655,7 @@ static void add_late_foreign_keys(struct compile *c,
 		if (!is_there)
 			create_add_once(
 				c, l,
-				"add its foreign key to a table that is "
-				"created later",
+				"add its foreign key to a table that is created later",
 				create_write_reference(c, l, &key));
 	}
 }

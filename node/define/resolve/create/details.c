@@ -142,10 +142,11 @@ static void add_others(struct compile *c, const struct missing_table *l,
 		    l->sync->schema == DEFINE_SCHEMA_MIRROR)
 			continue;
 		if (o->obstacle || o->kind == OBJECT_VIEW)
-			report_omission(c, l, o,
-					o->obstacle ? o->obstacle
-						    : "only 'schema: mirror' "
-						      "creates views");
+			report_omission(
+				c, l, o,
+				o->obstacle
+					? o->obstacle
+					: "only 'schema: mirror' creates views");
 		else
 			create_add_once(c, l,
 					line_format(c->plan, "create %s",
@@ -210,13 +211,13 @@ static void prepare_route(struct compile *c, struct missing_table *first,
 		add_others(c, first, target);
 	} else if (first->from->connector->alter.read &&
 		   !first->from->is_down) {
-		line_add(c->plan, LINE_WARNING,
-			 of_connection(first->into->definition->name),
-			 "its new tables get no identity columns, checks, "
-			 "secondary indexes or computed defaults, because "
-			 "this node cannot reach %s; connect synodctl to a "
-			 "node that can",
-			 first->from->definition->name);
+		line_add(
+			c->plan, LINE_WARNING,
+			of_connection(first->into->definition->name),
+			"its new tables get no identity columns, checks, secondary indexes or computed defaults, "
+			"because this node cannot reach %s; "
+			"connect synodctl to a node that can",
+			first->from->definition->name);
 	}
 	for (const struct missing_table *l = first; l < end; l++)
 		if (is_same_route(first, l))

@@ -77,11 +77,9 @@ static const char *flaw_of(const struct create_warnings *u,
 	if (!r->parent_name || u->why_unkept)
 		return u->why_unkept;
 	if (r->is_violated)
-		return "the source has not validated it, or has rows that "
-		       "violate it";
+		return "the source has not validated it, or has rows that violate it";
 	if (is_collated(u, r))
-		return "in the source it also matches texts that differ in "
-		       "case, accents or trailing blanks";
+		return "in the source it also matches texts that differ in case, accents or trailing blanks";
 	return refers_to_many(u, r) ? "the referenced columns are not unique"
 				    : NULL;
 }
@@ -109,8 +107,8 @@ void create_warn_of_reference(struct compile *c,
 			      const struct foreign_key *r)
 {
 	static const char unenforced[] =
-		"SQLite enforces foreign keys only on request; here a row that "
-		"violates one is a dead letter until its parent arrives";
+		"SQLite enforces foreign keys only on request; "
+		"here a row that violates one is a dead letter until its parent arrives";
 	const struct line_subject what =
 		of_connection(u->into->definition->name);
 	const char *flaw = flaw_of(u, r);
@@ -129,9 +127,8 @@ void create_warn_of_reference(struct compile *c,
 	} else if (is_needed(u, r)) {
 		change = line_add(
 			c->plan, LINE_WARNING, what,
-			"%s: rows may violate foreign key (%s) to %s here and "
-			"become dead letters: %s. It is created anyway, "
-			"because the source does not report cascaded changes; "
+			"%s: rows may violate foreign key (%s) to %s here and become dead letters: %s. "
+			"It is created anyway, because the source does not report cascaded changes; "
 			"correct these rows in the source",
 			u->table, columns.text, r->parent_name, flaw);
 	} else {
@@ -168,11 +165,12 @@ static const struct {
 	bool (*applies)(const struct create_warnings *u, enum value_type type);
 	const char *text;
 } strays[] = {
-	{takes_zero_dates, "a row with a zero date (0000-00-00) becomes a dead "
-			   "letter, unless an expression replaces it"},
+	{takes_zero_dates,
+	 "a row with a zero date (0000-00-00) becomes a dead letter, "
+	 "unless an expression replaces it"},
 	{takes_any_type,
-	 "SQLite stores any value in any column; a row with one that is not of "
-	 "the declared type becomes a dead letter"},
+	 "SQLite stores any value in any column; "
+	 "a row with one that is not of the declared type becomes a dead letter"},
 	{takes_nul,
 	 "a row with a NUL character in a string becomes a dead letter"},
 };
@@ -216,8 +214,8 @@ static void warn_of_narrower(struct compile *c, const struct create_warnings *u,
 		return;
 	struct define_change *change = line_add(
 		c->plan, LINE_WARNING, of_connection(u->into->definition->name),
-		"%s: column %s becomes %s, which cannot store all values of "
-		"%s: %s; other rows become dead letters",
+		"%s: column %s becomes %s, which cannot store all values of %s: %s; "
+		"other rows become dead letters",
 		u->table, u->made[i].name, u->made[i].native, meant.native,
 		answer.reason);
 	change->table = u->table;

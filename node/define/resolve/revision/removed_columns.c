@@ -191,26 +191,26 @@ static void warn_remaining(const struct heir *h, struct line_subject what,
 		compile_connection_of(c, h->side->connection_id);
 
 	if (k->connector->kind == NATIVE_NONE) {
-		line_add(c->plan, LINE_WARNING, what,
-			 "the values of column %s remain in %s: %s. To remove "
-			 "them, "
-			 "first set the column to NULL with an expression",
-			 column->name, k->definition->name, why);
+		line_add(
+			c->plan, LINE_WARNING, what,
+			"the values of column %s remain in %s: %s. "
+			"To remove them, first set the column to NULL with an expression",
+			column->name, k->definition->name, why);
 		return;
 	}
 	const char *sql =
 		(column->is_nullable ? create_emptying : create_dropping)(
 			k->connector, h->side->table, column->name, c->arena);
 
-	line_add(c->plan, LINE_WARNING, what,
-		 "the values of column %s remain in %s: %s. To remove "
-		 "them, run this there%s: %s",
-		 column->name, k->definition->name, why,
-		 column->is_nullable
-			 ? " (it locks all rows, so run it in batches "
-			   "if the table is in use)"
-			 : "",
-		 online_repair(k->connector->kind, sql, c->arena));
+	line_add(
+		c->plan, LINE_WARNING, what,
+		"the values of column %s remain in %s: %s. "
+		"To remove them, run this there%s: %s",
+		column->name, k->definition->name, why,
+		column->is_nullable
+			? " (it locks all rows, so run it in batches if the table is in use)"
+			: "",
+		online_repair(k->connector->kind, sql, c->arena));
 }
 
 static bool is_new_table(const struct heir *h)
@@ -250,23 +250,23 @@ static void clear_column(const struct heir *h, size_t field)
 		h->side->cleared[h->side->n_cleared++] = h->old->columns[field];
 	if (why)
 		return;
-	line_add(c->plan, LINE_GONE, what,
-		 "column %s is no longer synced; its values in %s will "
-		 "be set to NULL, including those that Synod did not "
-		 "write. They may be confidential, so this is not "
-		 "journaled and cannot be undone; back them up if you "
-		 "need them",
-		 name, k->definition->name);
+	line_add(
+		c->plan, LINE_GONE, what,
+		"column %s is no longer synced; "
+		"its values in %s will be set to NULL, including those that Synod did not write. "
+		"They may be confidential, so this is not journaled and cannot be undone; "
+		"back them up if you need them",
+		name, k->definition->name);
 	if (k->connector->traits.uses_adapter)
-		line_add(c->plan, LINE_WARNING, what,
-			 "if %s requires a value in field %s, clearing it "
-			 "makes a dead letter for each record",
-			 k->definition->name, name);
+		line_add(
+			c->plan, LINE_WARNING, what,
+			"if %s requires a value in field %s, clearing it makes a dead letter for each record",
+			k->definition->name, name);
 	if (!has_sql && h->table->sides[0]->keeps_left)
-		line_add(c->plan, LINE_WARNING, what,
-			 "rows that have left `where` keep column %s in %s "
-			 "until you verify and repair the table",
-			 name, k->definition->name);
+		line_add(
+			c->plan, LINE_WARNING, what,
+			"rows that have left `where` keep column %s in %s until you verify and repair the table",
+			name, k->definition->name);
 	h->side->cleared[h->side->n_cleared++] =
 		arena_strdup(c->arena, column->name);
 }

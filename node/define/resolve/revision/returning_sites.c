@@ -10,27 +10,27 @@
 #include "proto/resend.h"
 
 #define BEFORE "this site was synced with the table before "
-static const char copy_back[] =
-	BEFORE "and becomes a replica again: rows that the source does not "
-	       "have will be deleted from it";
-static const char copy_back_keeping[] =
-	BEFORE "and becomes a replica again: rows that the source does not "
-	       "have are kept (deletes: keep)";
-#define OLDER                                                                  \
-	BEFORE "and is out of date: rows that the other sides have deleted "   \
-	       "since are deleted from it, unless it changed them; rows "      \
-	       "inserted on it are replicated to the others; rows deleted on " \
-	       "it are restored; where a row differs from the "
-static const char older[] = OLDER "other sides, their version wins, and "
-				  "`synodctl conflict list` shows both";
+static const char copy_back[] = BEFORE
+	"and becomes a replica again: rows that the source does not have will be deleted from it";
+static const char copy_back_keeping[] = BEFORE
+	"and becomes a replica again: rows that the source does not have are kept (deletes: keep)";
+#define OLDER                                                                                           \
+	BEFORE "and is out of date: rows that the other sides have deleted since are deleted from it, " \
+	       "unless it changed them; "                                                               \
+	       "rows inserted on it are replicated to the others; "                                     \
+	       "rows deleted on it are restored; "                                                      \
+	       "where a row differs from the "
+static const char older[] = OLDER
+	"other sides, their version wins, and `synodctl conflict list` shows both";
 static const char older_by_authority[] =
 	OLDER "authority, it is overwritten and no conflict is recorded";
-static const char untold[] = BEFORE "and its old rows cannot be distinguished "
-				    "from rows written there since";
+static const char untold[] = BEFORE
+	"and its old rows cannot be distinguished from rows written there since";
 static const char way_out[] =
-	"all of its rows will be replicated to the other sides, including rows "
-	"deleted in the meantime. To avoid this, empty the table there before "
-	"you apply, and afterward re-enter the rows that were written there";
+	"all of its rows will be replicated to the other sides, "
+	"including rows deleted in the meantime. "
+	"To avoid this, empty the table there before you apply, "
+	"and afterward re-enter the rows that were written there";
 
 /* Digests the table's properties that affect the digest of a row. */
 static uint64_t form_of(const Synod__Definition__Table *t)
@@ -76,8 +76,7 @@ static const char *why_inventory_unusable(const struct returning *r)
 	const uint32_t id = r->side->connection_id;
 
 	if (first->is_site || first->n_where || first->condition[0])
-		return "the first connection of the sync is not a hub with all "
-		       "rows";
+		return "the first connection of the sync is not a hub with all rows";
 	if (r->sync->initial->authority_id == id ||
 	    (policy && policy->prefer_id == id))
 		return "the definition makes it the authority";
@@ -86,9 +85,9 @@ static const char *why_inventory_unusable(const struct returning *r)
 	for (size_t i = 0; i < r->table->n_sides; i++)
 		if (r->table->sides[i]->n_mappings)
 			return "a side transforms the values";
-	return d->inventory_id ? NULL
-			       : "no row inventory of the hub was recorded "
-				 "when the site was removed";
+	return d->inventory_id
+		       ? NULL
+		       : "no row inventory of the hub was recorded when the site was removed";
 }
 
 static void take_site_back(const struct returning *r)

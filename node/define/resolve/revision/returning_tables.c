@@ -16,20 +16,19 @@
 #include "proto/resend.h"
 
 static const char put_back[] =
-	"the table was synced before and becomes a replica again: rows that "
-	"the source does not have will be deleted from it";
+	"the table was synced before and becomes a replica again: "
+	"rows that the source does not have will be deleted from it";
 static const char put_back_keeping[] =
-	"the table was synced before and becomes a replica again: rows that "
-	"differ will be overwritten, and rows that the source does not have "
-	"are kept";
+	"the table was synced before and becomes a replica again: "
+	"rows that differ will be overwritten, "
+	"and rows that the source does not have are kept";
 /* These two messages are for bidirectional tables. */
 static const char made_up[] =
-	"the table was synced before: inserts, updates and deletes made on any "
-	"side since then will be replicated to the others";
+	"the table was synced before: "
+	"inserts, updates and deletes made on any side since then will be replicated to the others";
 static const char come_back[] =
-	"the table was synced before: a row deleted on only one side since "
-	"then will reappear, and where rows differ, the authority or else the "
-	"first side wins";
+	"the table was synced before: a row deleted on only one side since then will reappear, "
+	"and where rows differ, the authority or else the first side wins";
 
 struct copies {
 	Synod__Definition__Copy **list;

@@ -81,10 +81,9 @@ static void refuse_column(struct table_work *w, const struct table_side *s,
 {
 	const char *text = line_format(
 		w->c->plan,
-		"column %.64s of %.100s may be the excluded or masked column "
-		"%.64s under a new name, and capture has not reached that "
-		"change; try again after the event schema_evolved, or list it "
-		"in 'except' or 'fields'",
+		"column %.64s of %.100s may be the excluded or masked column %.64s under a new name, "
+		"and capture has not reached that change; "
+		"try again after the event schema_evolved, or list it in 'except' or 'fields'",
 		column, s->schema.table, hidden);
 
 	table_refuse(w, s, text);

@@ -307,8 +307,8 @@ const char *excluded_why(struct compile *c, const struct sync_work *w,
 
 	line_put(
 		&l,
-		"it %s the %s table %s under a new name; list it in 'except' "
-		"or in 'tables'",
+		"it %s the %s table %s under a new name; "
+		"list it in 'except' or in 'tables'",
 		t && t->is_id_stable ? "is" : "may be",
 		excluded_is_listed(w->text, names_plain(c->arena, x->listed_as))
 			? "excluded"

@@ -15,18 +15,21 @@ struct local_table {
 };
 
 static const char migrations[] =
-	"it records which migrations have run on this database, so syncing it "
-	"would keep the other side from being migrated; exclude it";
+	"it records which migrations have run on this database, "
+	"so syncing it would keep the other side from being migrated; "
+	"exclude it";
 static const char schedules[] =
-	"it coordinates the jobs of one application instance, so syncing it "
-	"would run jobs twice or not at all; exclude it";
-static const char numbers[] =
-	"it generates ids for one application instance, so both sides would "
-	"generate the same ids; exclude it";
+	"it coordinates the jobs of one application instance, "
+	"so syncing it would run jobs twice or not at all; "
+	"exclude it";
+static const char numbers[] = "it generates ids for one application instance, "
+			      "so both sides would generate the same ids; "
+			      "exclude it";
 
 static const char outboxes[] =
-	"it is an outbox that another program forwards, so its rows would be "
-	"forwarded again on the other side; exclude it";
+	"it is an outbox that another program forwards, "
+	"so its rows would be forwarded again on the other side; "
+	"exclude it";
 
 static const struct local_table local_tables[] = {
 	{"django_migrations", migrations, NULL},

@@ -35,14 +35,12 @@ void missing_begin(struct compile *c, struct sync_work *w)
 	if (s->is_two_way || define_is_source_schemaless(c->text, s))
 		define_report_conflict(
 			c->problems, s->missing_tables_key,
-			"'missing_tables: wait' requires a one-way "
-			"sync from a source that can list its tables",
+			"'missing_tables: wait' requires a one-way sync from a source that can list its tables",
 			"remove the key");
 	else if (c->env->level < LEVEL_COMPLETE_LOG)
 		define_report_conflict(
 			c->problems, s->missing_tables_key,
-			"'missing_tables: wait' requires all nodes to "
-			"be upgraded",
+			"'missing_tables: wait' requires all nodes to be upgraded",
 			"finish the upgrade, or remove the key");
 	w->out->takes_tables = true;
 	resolve_note_patterns(c, w);
@@ -56,10 +54,10 @@ bool missing_skip(struct compile *c, const struct define_sync *s,
 	if (!s->waits_for_tables ||
 	    describe_source(c, s, entry, &schema) != ERR_NOTFOUND)
 		return false;
-	line_warn(c->plan, of_sync(s->name), source_name(s, entry),
-		  "it does not exist on the source, or the user cannot see it; "
-		  "it is added within 30 s of its creation, starting with a "
-		  "snapshot of its rows");
+	line_warn(
+		c->plan, of_sync(s->name), source_name(s, entry),
+		"it does not exist on the source, or the user cannot see it; "
+		"it is added within 30 s of its creation, starting with a snapshot of its rows");
 	return true;
 }
 
@@ -73,8 +71,8 @@ void missing_end(struct compile *c, const struct sync_work *w)
 		define_report_conflict(
 			c->problems, s->tables[0].node,
 			"none of the listed tables exists on the source",
-			"a sync needs one table to start; create it, or "
-			"correct the names");
+			"a sync needs one table to start; "
+			"create it, or correct the names");
 }
 
 static bool is_among(const char *name, const char *const *names, size_t n)
@@ -138,7 +136,7 @@ const char *missing_why_reserved(struct compile *c, const struct define_sync *s,
 		    strcasecmp(names_plain(c->arena,
 					   source_name(s, &s->tables[i])),
 			       plain) == 0)
-			return "its own entry in 'tables' could not be "
-			       "applied; run synodctl config plan";
+			return "its own entry in 'tables' could not be applied; "
+			       "run synodctl config plan";
 	return NULL;
 }

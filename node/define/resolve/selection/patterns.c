@@ -72,16 +72,15 @@ static const char *candidate_key(struct search *q, size_t side,
 static void report_used_table(struct search *q, size_t side,
 			      const struct table_use *use)
 {
-	const char *way = "; it can still be replicated one-way from there to "
-			  "other replicas";
+	const char *way =
+		"; it can still be replicated one-way from there to other replicas";
 
 	if (!q->c->env->tells_pairs)
 		return;
 	if (use->is_target)
-		way = use->is_source ? "; to add a side, list it in that "
-				       "sync's 'between'"
-				     : "; to add a replica, list it in that "
-				       "sync's 'to'";
+		way = use->is_source
+			      ? "; to add a side, list it in that sync's 'between'"
+			      : "; to add a replica, list it in that sync's 'to'";
 	else if (!q->sync->is_two_way && side == 0)
 		way = "";
 	pairing_add_unpaired(q->c, q->sync, q->sync->members[side].text,
@@ -546,8 +545,8 @@ static void report_unpaired_tables(struct compile *c, struct sync_work *w,
 			lone.text);
 	if (put_lone(&doubtful, w->text, f, true))
 		line_add(c->plan, LINE_LEFT_OUT, what,
-			 "these tables cannot be matched unambiguously; list "
-			 "them in 'tables': %s",
+			 "these tables cannot be matched unambiguously; "
+			 "list them in 'tables': %s",
 			 doubtful.text);
 }
 
@@ -697,11 +696,10 @@ const struct define_table *resolve_table_names(struct compile *c,
 			return t;
 		const char *name = find_alike(c, k, written, &is_ambiguous);
 		if (is_ambiguous) {
-			config_problem_add(c->problems, t->node->place,
-					   PROBLEM_CONFLICT,
-					   "several tables of '%.64s' match "
-					   "the name '%.64s'",
-					   member, written);
+			config_problem_add(
+				c->problems, t->node->place, PROBLEM_CONFLICT,
+				"several tables of '%.64s' match the name '%.64s'",
+				member, written);
 			config_problem_note(
 				c->problems,
 				"specify which one: { %.64s: NAME, ... }",

@@ -271,10 +271,11 @@ const char *rename_why_reserved(struct compile *c, const struct sync_work *w,
 
 		if (!entry || entry->is_pattern)
 			continue;
-		line_put(&l,
-			 "its entry in 'tables' belongs to the table that was "
-			 "renamed to %s; update the definition",
-			 t->name);
+		line_put(
+			&l,
+			"its entry in 'tables' belongs to the table that was renamed to %s; "
+			"update the definition",
+			t->name);
 		return arena_strdup(c->arena, l.text);
 	}
 	return NULL;

@@ -33,8 +33,7 @@ static const char *find_obstacle(const struct recovery_case *c,
 	if (c->target->traits.uses_adapter)
 		return "the writes to an HTTP API cannot be skipped";
 	if (catalog_is_load_off(c->sync) && c->target->read.open)
-		return "with `load: none` a resynchronization cannot tell "
-		       "deleted rows from a target's own";
+		return "with `load: none` a resynchronization cannot tell deleted rows from a target's own";
 	return NULL;
 }
 
@@ -45,14 +44,16 @@ static void warn_of_loss(struct compile *c, const struct recovery_case *one,
 		r.why = "the key index requires all nodes to be upgraded";
 	if (!r.why || one->target->read.open || !one->source->capture.leave_gap)
 		return;
-	line_warn(c->plan, of_sync(one->sync->name), one->table->name,
-		  line_format(c->plan,
-			      "after a lost replication position, %s receives "
-			      "all rows again but may miss %s from that "
-			      "period, because %s",
-			      one->place.connection->name,
-			      r.kind == RECOVERY_NONE ? "changes" : "deletes",
-			      r.why));
+	line_warn(
+		c->plan, of_sync(one->sync->name), one->table->name,
+		line_format(
+			c->plan,
+			"after a lost replication position, "
+			"%s receives all rows again but may miss %s from that period, "
+			"because %s",
+			one->place.connection->name,
+			r.kind == RECOVERY_NONE ? "changes" : "deletes",
+			r.why));
 }
 
 static void survey_table(struct compile *c, const struct sync_work *w,
@@ -95,19 +96,20 @@ static void survey_sides(struct compile *c, const struct sync_work *w,
 			compile_connection_of(c, w->out->connection_ids[i]);
 
 		if (k && k->connector && !k->connector->traits.has_transactions)
-			s->obstacle = "a side has no transactions, so its "
-				      "checkpoint does not tell what it has";
+			s->obstacle =
+				"a side has no transactions, so its checkpoint does not tell what it has";
 	}
 }
 
 static void describe_obstacle(struct compile *c, const char *sync,
 			      bool is_unexpected, const char *obstacle)
 {
-	line_add(c->plan, is_unexpected ? LINE_WARNING : LINE_NOTE,
-		 of_sync(sync),
-		 "a target that is down or paused holds the change log "
-		 "even beyond the backlog limit, because %s",
-		 obstacle);
+	line_add(
+		c->plan, is_unexpected ? LINE_WARNING : LINE_NOTE,
+		of_sync(sync),
+		"a target that is down or paused holds the change log even beyond the backlog limit, "
+		"because %s",
+		obstacle);
 }
 
 static void describe_backlog(struct compile *c, const struct sync_work *w,
@@ -120,11 +122,10 @@ static void describe_backlog(struct compile *c, const struct sync_work *w,
 				  w->old || w->text->backlog.at_limit_key,
 				  s->obstacle);
 	else if (s->has_events && !(w->old && w->old->skips_backlog))
-		line_add(c->plan, LINE_NOTE, what,
-			 "a target that is down or paused beyond the backlog "
-			 "limit gets the current rows instead of each change; "
-			 "to keep every change, set `backlog: { at_limit: hold "
-			 "}`");
+		line_add(
+			c->plan, LINE_NOTE, what,
+			"a target that is down or paused beyond the backlog limit gets the current rows instead of each change; "
+			"to keep every change, set `backlog: { at_limit: hold }`");
 }
 
 static void refuse_early(struct compile *c, const struct define_sync *s)
@@ -160,16 +161,16 @@ void resolve_backlog(struct compile *c, const struct sync_work *w)
 	if (wants_skip)
 		describe_backlog(c, w, &s);
 	if (s.n_indexed)
-		line_add(c->plan, LINE_NOTE, of_sync(w->out->name),
-			 "the keys of %zu table%s are indexed so that deletes "
-			 "survive a lost position, which takes 2 MB (serial "
-			 "keys) to 100 MB (UUIDs) per million rows in each "
-			 "node's state%s; `key_index: false` turns this off",
-			 s.n_indexed, phrase_s(s.n_indexed),
-			 catalog_is_load_off(w->out) ||
-					 (w->old && w->old->has_no_key_index)
-				 ? " and one scan of the source's keys"
-				 : "");
+		line_add(
+			c->plan, LINE_NOTE, of_sync(w->out->name),
+			"the keys of %zu table%s are indexed so that deletes survive a lost position, "
+			"which takes 2 MB (serial keys) to 100 MB (UUIDs) per million rows in each node's state%s; "
+			"`key_index: false` turns this off",
+			s.n_indexed, phrase_s(s.n_indexed),
+			catalog_is_load_off(w->out) ||
+					(w->old && w->old->has_no_key_index)
+				? " and one scan of the source's keys"
+				: "");
 }
 
 static bool is_resync_written(const struct compile *c, const char *sync)
@@ -202,9 +203,7 @@ void resolve_backlog_cascade(struct compile *c, uint32_t table_id,
 		describe_obstacle(
 			c, s->name, old != NULL,
 			is_reported
-				? "a re-sent delete could cascade to rows that "
-				  "cannot be restored"
-				: "a side does not report the changes that its "
-				  "foreign keys cascade to");
+				? "a re-sent delete could cascade to rows that cannot be restored"
+				: "a side does not report the changes that its foreign keys cascade to");
 	}
 }

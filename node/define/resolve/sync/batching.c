@@ -9,11 +9,12 @@ enum { WINDOW_EVERY_MS = 60 * 1000 };
 static void refuse_two_way(struct compile *c, const struct yaml_node *key,
 			   const char *name)
 {
-	config_problem_add(c->problems, key->place, PROBLEM_CONFLICT,
-			   "'%s' is only for one-way syncs, because conflict "
-			   "detection needs each version of a row applied in "
-			   "order; remove it",
-			   name);
+	config_problem_add(
+		c->problems, key->place, PROBLEM_CONFLICT,
+		"'%s' is only for one-way syncs, "
+		"because conflict detection needs each version of a row applied in order; "
+		"remove it",
+		name);
 }
 
 Synod__Definition__Batching *resolve_batching(struct compile *c,
@@ -40,17 +41,17 @@ Synod__Definition__Batching *resolve_batching(struct compile *c,
 		return NULL;
 	}
 	if (s->batch_window && !batching_parse_window(s->batch_window, &b)) {
-		config_problem_add(c->problems, s->batch_window_key->place,
-				   PROBLEM_CONFLICT,
-				   "'batch_window' must be two different times "
-				   "of day in UTC, such as 22:00-06:00");
+		config_problem_add(
+			c->problems, s->batch_window_key->place,
+			PROBLEM_CONFLICT,
+			"'batch_window' must be two different times of day in UTC, such as 22:00-06:00");
 		return NULL;
 	}
 	if (s->breaker.fallback.key)
-		line_add(c->plan, LINE_WARNING, of_sync(s->name),
-			 "`fallback` has no effect, because `%s` already "
-			 "writes every change in a batch",
-			 name);
+		line_add(
+			c->plan, LINE_WARNING, of_sync(s->name),
+			"`fallback` has no effect, because `%s` already writes every change in a batch",
+			name);
 	b.every_ms = s->batch_every_key ? (uint32_t)s->batch_every_ms
 					: WINDOW_EVERY_MS;
 	return arena_copy(c->arena, &b, sizeof b);

@@ -67,9 +67,10 @@ void resolve_before_images_for_edits(struct compile *c,
 		return;
 	t->wants_before = !has_history && can_log_old_values(c, t->side);
 	if (!t->wants_before)
-		line_warn(c->plan, of_sync(s->name), table->name,
-			  has_history ? "the sync keeps history or emits "
-					"change events, so " BEFORE_EDITS_LOST
-				      : "the source sends no old values, "
-					"so " BEFORE_EDITS_LOST);
+		line_warn(
+			c->plan, of_sync(s->name), table->name,
+			has_history
+				? "the sync keeps history or emits change events, so " BEFORE_EDITS_LOST
+				: "the source sends no old values, "
+				  "so " BEFORE_EDITS_LOST);
 }

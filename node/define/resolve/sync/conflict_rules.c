@@ -126,9 +126,9 @@ void resolve_report_field(struct compile *c, struct config_place place,
 		config_nearest_try(&near, t->fields[i]->name);
 	config_problem_add(c->problems, place, PROBLEM_REFERENCE,
 			   "'%.64s' is not a field of '%.100s'", name, t->name);
-	config_problem_guess(c->problems, near.best,
-			     "a field is named after its column on the first "
-			     "side and must be synced");
+	config_problem_guess(
+		c->problems, near.best,
+		"a field is named after its column on the first side and must be synced");
 }
 
 static void report_field(struct work *w, struct config_place place,
@@ -194,13 +194,13 @@ static void take_field_rule(struct work *w, const struct define_rule *r,
 		f->authority_id = id_of(w->c, r->authority);
 		if (!f->is_key)
 			return;
-		config_problem_add(w->c->problems, r->key->place, PROBLEM_KEY,
-				   "'%.64s' is part of the key and cannot have "
-				   "an authority",
-				   f->name);
-		config_problem_note(w->c->problems,
-				    "a different key identifies a different "
-				    "row; remove this rule");
+		config_problem_add(
+			w->c->problems, r->key->place, PROBLEM_KEY,
+			"'%.64s' is part of the key and cannot have an authority",
+			f->name);
+		config_problem_note(
+			w->c->problems,
+			"a different key identifies a different row; remove this rule");
 		w->is_bad = true;
 		return;
 	}
@@ -396,20 +396,19 @@ void resolve_report_unused_rules(struct compile *c, const struct define_sync *s,
 			for (size_t k = 0; k < out->tables[j]->n_fields; k++)
 				config_nearest_try(
 					&near, out->tables[j]->fields[k]->name);
-		config_problem_add(c->problems, r->key->place,
-				   PROBLEM_REFERENCE,
-				   "no table of sync '%.64s' has a field "
-				   "'%.64s'",
-				   s->name, r->name);
+		config_problem_add(
+			c->problems, r->key->place, PROBLEM_REFERENCE,
+			"no table of sync '%.64s' has a field '%.64s'", s->name,
+			r->name);
 		if (out->n_left_out > 0)
 			config_problem_guess(c->problems, near.best,
 					     "%.64s is excluded: %.200s",
 					     out->left_out[0]->table,
 					     out->left_out[0]->why);
 		else
-			config_problem_guess(c->problems, near.best,
-					     "a field is named after its "
-					     "column on the first side");
+			config_problem_guess(
+				c->problems, near.best,
+				"a field is named after its column on the first side");
 	}
 }
 

@@ -123,9 +123,9 @@ static void report_unknown(struct compile *c, const struct define_named *flag,
 	config_problem_add(c->problems, flag->key->place, PROBLEM_REFERENCE,
 			   "flag '%.100s' names no table of sync '%.64s'",
 			   flag->name, out->name);
-	config_problem_guess(c->problems, near.best,
-			     "write TABLE or TABLE.FIELD, named as in the "
-			     "source");
+	config_problem_guess(
+		c->problems, near.best,
+		"write TABLE or TABLE.FIELD, named as in the source");
 }
 
 /* Returns how many parts have this name; *found is the last. */
@@ -166,13 +166,13 @@ static void check_share(struct compile *c, const struct define_named *flag,
 	else if (key->collation[0])
 		why = "has a collation under which different texts are one key";
 	if (why)
-		refuse_flag(c, flag,
-			    line_format(c->plan,
-					"cannot be a share: key column '%.64s' "
-					"%s",
-					key->name, why),
-			    "the old job could not compute which keys are its "
-			    "own; use on or off");
+		refuse_flag(
+			c, flag,
+			line_format(c->plan,
+				    "cannot be a share: key column '%.64s' %s",
+				    key->name, why),
+			"the old job could not compute which keys are its own; "
+			"use on or off");
 }
 
 /*
@@ -201,13 +201,14 @@ static void check_default(struct compile *c, const struct define_named *flag,
 		if (!column || column->is_nullable || column->preset ||
 		    column->is_counted)
 			continue;
-		refuse_flag(c, flag,
-			    line_format(c->plan,
-					"cannot be off: column '%.64s' is NOT "
-					"NULL without a default in '%.64s'",
-					column->name, k->definition->name),
-			    "Synod could not insert rows without it; give the "
-			    "column a default, or allow NULL");
+		refuse_flag(
+			c, flag,
+			line_format(
+				c->plan,
+				"cannot be off: column '%.64s' is NOT NULL without a default in '%.64s'",
+				column->name, k->definition->name),
+			"Synod could not insert rows without it; "
+			"give the column a default, or allow NULL");
 	}
 }
 
@@ -221,12 +222,13 @@ static void check_field(struct compile *c, const struct define_named *flag,
 			feature_obstacle(k->connector, FEATURE_FIELD_FLAGS);
 
 		if (why)
-			refuse_flag(c, flag,
-				    line_format(c->plan,
-						"names a field, which '%.64s' "
-						"does not support because %s",
-						k->definition->name, why),
-				    "put the flag on the table instead");
+			refuse_flag(
+				c, flag,
+				line_format(
+					c->plan,
+					"names a field, which '%.64s' does not support because %s",
+					k->definition->name, why),
+				"put the flag on the table instead");
 	}
 	check_default(c, flag, part);
 }
@@ -240,9 +242,9 @@ static void check_part(struct compile *c, const struct define_named *flag,
 		return;
 	if (keyless_is(part.table)) {
 		if (part.field || flag_is_share(off_percent))
-			refuse_flag(c, flag, "needs a table with a primary key",
-				    "a table without one can only be on or off "
-				    "as a whole");
+			refuse_flag(
+				c, flag, "needs a table with a primary key",
+				"a table without one can only be on or off as a whole");
 		return;
 	}
 	if (part.field && part.field->is_key) {
@@ -278,12 +280,13 @@ static void check_names(struct compile *c, const struct define_sync *s,
 		for (size_t j = 0; n == 1 && j < i; j++)
 			if (parts[j].table == parts[i].table &&
 			    parts[j].field == parts[i].field)
-				refuse_flag(c, flag,
-					    line_format(c->plan,
-							"names the same as "
-							"'%.100s'",
-							s->flags[j].name),
-					    "remove one of them");
+				refuse_flag(
+					c, flag,
+					line_format(
+						c->plan,
+						"names the same as '%.100s'",
+						s->flags[j].name),
+					"remove one of them");
 	}
 }
 
@@ -331,18 +334,18 @@ static void warn_of_reference(struct compile *c,
 		if (strcmp(parent->sides[side]->table, r->parent_name) != 0 ||
 		    is_switched_together(child, parent, side, r))
 			continue;
-		line_add(c->plan, LINE_WARNING,
-			 of_table(c->plan, out->name, child->name),
-			 "its foreign key to %s in %s connects rows that Synod "
-			 "writes with rows that the old job writes: a row "
-			 "whose parent is missing waits in the dead-letter "
-			 "queue, and a delete by one flow %s the other's rows. "
-			 "To avoid this, switch both tables together",
-			 r->parent_name,
-			 lookup_connection_name(
-				 c->out, child->sides[side]->connection_id),
-			 r->on_delete == FOREIGN_KEY_NO_ACTION ? "is blocked by"
-							       : "cascades to");
+		line_add(
+			c->plan, LINE_WARNING,
+			of_table(c->plan, out->name, child->name),
+			"its foreign key to %s in %s connects rows that Synod writes with rows that the old job writes: "
+			"a row whose parent is missing waits in the dead-letter queue, "
+			"and a delete by one flow %s the other's rows. "
+			"To avoid this, switch both tables together",
+			r->parent_name,
+			lookup_connection_name(
+				c->out, child->sides[side]->connection_id),
+			r->on_delete == FOREIGN_KEY_NO_ACTION ? "is blocked by"
+							      : "cascades to");
 	}
 }
 

@@ -87,8 +87,8 @@ static bool check_keys(struct compile *c, const struct define_quality *q,
 				   name, t->name);
 		config_problem_note(
 			c->problems,
-			"a key field cannot be set to NULL; remove it from the "
-			"rule's fields, or choose another on_fail");
+			"a key field cannot be set to NULL; "
+			"remove it from the rule's fields, or choose another on_fail");
 		is_good = false;
 	}
 	return is_good;
@@ -174,10 +174,10 @@ void resolve_report_unused_quality(struct compile *c,
 			resolve_report_field(c, place, name, out->tables[0]);
 			continue;
 		}
-		config_problem_add(c->problems, place, PROBLEM_REFERENCE,
-				   "no table of sync '%.64s' has all the "
-				   "fields that '%.64s' uses",
-				   s->name, q->name);
+		config_problem_add(
+			c->problems, place, PROBLEM_REFERENCE,
+			"no table of sync '%.64s' has all the fields that '%.64s' uses",
+			s->name, q->name);
 		config_problem_note(c->problems,
 				    "'%.64s' is not a field of '%.100s'", name,
 				    out->tables[0]->name);

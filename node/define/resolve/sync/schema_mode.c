@@ -40,8 +40,7 @@ void resolve_schema_mode(struct compile *c, const struct define_sync *s,
 		 k->definition->list[0])
 		define_report_conflict(
 			c->problems, s->schema_key,
-			"'schema: mirror' requires one SQL database as "
-			"its source",
+			"'schema: mirror' requires one SQL database as its source",
 			"use 'schema: evolve' or 'schema: follow'");
 	out->mirrored_id = k->definition->id;
 	out->allows_drops = s->schema_drops;

@@ -27,8 +27,7 @@ bool mode_check_targets(struct compile *c, const struct define_sync *s,
 			config_problem_add(
 				c->problems, s->members[i].node->place,
 				PROBLEM_CONFLICT,
-				"'%.64s' is of type %s, which does not support "
-				"'%s' because %s",
+				"'%.64s' is of type %s, which does not support '%s' because %s",
 				k->definition->name, k->connector->type,
 				setting_of(f), why);
 			config_problem_note(c->problems,
@@ -36,15 +35,15 @@ bool mode_check_targets(struct compile *c, const struct define_sync *s,
 			return false;
 		}
 		if (c->env->level < feature_cut_over_level(k->connector, f)) {
-			config_problem_add(c->problems,
-					   (f == FEATURE_FLAGS ? s->flags_key
-							       : s->mode_key)
-						   ->place,
-					   PROBLEM_CONFLICT,
-					   "'%s' requires all nodes to be "
-					   "upgraded; finish the upgrade first "
-					   "(synodctl node list -o wide)",
-					   setting_of(f));
+			config_problem_add(
+				c->problems,
+				(f == FEATURE_FLAGS ? s->flags_key
+						    : s->mode_key)
+					->place,
+				PROBLEM_CONFLICT,
+				"'%s' requires all nodes to be upgraded; "
+				"finish the upgrade first (synodctl node list -o wide)",
+				setting_of(f));
 			return false;
 		}
 	}
@@ -76,9 +75,9 @@ void resolve_shadow_mode(struct compile *c, const struct define_sync *s,
 		define_report_conflict(
 			c->problems, s->mode_key,
 			"a bidirectional sync can only start in shadow mode",
-			"to go back, stop the applications' writes, wait until "
-			"the sync has no lag, and remove it; then apply this "
-			"file");
+			"to go back, stop the applications' writes, wait until the sync has no lag, "
+			"and remove it; "
+			"then apply this file");
 	if (!out->gate) {
 		out->gate = arena_alloc(c->arena, sizeof *out->gate);
 		synod__definition__write_gate__init(out->gate);
@@ -102,8 +101,7 @@ static void check_target_tables(struct compile *c, const struct sync_work *w,
 			config_problem_add(
 				c->problems, w->text->members[i].node->place,
 				PROBLEM_CONFLICT,
-				"table '%.64s' of '%.64s' does not support "
-				"'%s' because %s",
+				"table '%.64s' of '%.64s' does not support '%s' because %s",
 				t->sides[i]->table, k->definition->name,
 				setting_of(f), why);
 	}
@@ -144,8 +142,9 @@ void mode_catch_up(struct compile *c, const struct sync_work *w,
 	if (x && x->is_on(k->definition))
 		resend_request_reload(t->sides[0], c->env->level);
 	else
-		line_warn(c->plan, of_sync(w->text->name), t->name,
-			  "its source cannot be compared, so rows that were "
-			  "not written until now are not caught up; send them "
-			  "again if the old job has not copied them");
+		line_warn(
+			c->plan, of_sync(w->text->name), t->name,
+			"its source cannot be compared, "
+			"so rows that were not written until now are not caught up; "
+			"send them again if the old job has not copied them");
 }

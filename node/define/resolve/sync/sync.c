@@ -49,8 +49,8 @@ static Synod__Definition__Reconcile *make_reconcile(struct compile *c,
 	if (s->reconcile_key && c->env->level < LEVEL_RECONCILE) {
 		config_problem_add(
 			c->problems, s->reconcile_key->place, PROBLEM_CONFLICT,
-			"'reconcile' requires all nodes to be upgraded; finish "
-			"the upgrade, or remove it");
+			"'reconcile' requires all nodes to be upgraded; "
+			"finish the upgrade, or remove it");
 		return NULL;
 	}
 	if (r->repair == SYNOD__DEFINITION__RECONCILE__REPAIR__AUTO &&

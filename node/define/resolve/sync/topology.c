@@ -194,12 +194,12 @@ static const char *find_rival_authorities(struct compile *c,
 			   *y = x ? find_undoing_sync(b, column) : NULL;
 
 		if (y)
-			return schema_text(c->arena,
-					   "syncs '%s' and '%s' give column "
-					   "'%s' different authorities, and "
-					   "would undo each other's writes "
-					   "without end; name one authority",
-					   x, y, column);
+			return schema_text(
+				c->arena,
+				"syncs '%s' and '%s' give column '%s' different authorities, "
+				"and would undo each other's writes without end; "
+				"name one authority",
+				x, y, column);
 	}
 	return NULL;
 }
@@ -220,14 +220,14 @@ static void warn_counters(struct compile *c, const struct end *a,
 		const Synod__Definition__Field *f = find_field(b, column, &at);
 
 		if (f && is_counter(f) != is_counter(a->table->fields[i]))
-			line_warn(c->plan, of_sync(b->sync->name),
-				  b->table->name,
-				  schema_text(c->arena,
-					      "column '%s' has `add-deltas` in "
-					      "only one of this sync and '%s', "
-					      "so concurrent increments are "
-					      "lost; set it in both",
-					      column, a->sync->name));
+			line_warn(
+				c->plan, of_sync(b->sync->name), b->table->name,
+				schema_text(
+					c->arena,
+					"column '%s' has `add-deltas` in only one of this sync and '%s', "
+					"so concurrent increments are lost; "
+					"set it in both",
+					column, a->sync->name));
 	}
 }
 
@@ -244,34 +244,35 @@ static const char *find_obstacle(struct compile *c, const struct end *a,
 		return NULL;
 	if (!use_may_share(&x, &y))
 		return schema_text(c->arena,
-				   "it would have two writers, %s and %s; give "
-				   "each a destination of its own",
+				   "it would have two writers, %s and %s; "
+				   "give each a destination of its own",
 				   describe_write(c, a), describe_write(c, b));
 	if (!(x.is_target && y.is_source) && !(x.is_source && y.is_target))
 		return NULL;
 	/* The ledger relates their changes within one capture. */
 	if (x.is_target && y.is_target && a->k != b->k)
-		return schema_text(c->arena,
-				   "sync '%s' has it through '%s'; use that "
-				   "connection in both bidirectional syncs",
-				   a->sync->name, a->k->definition->name);
+		return schema_text(
+			c->arena,
+			"sync '%s' has it through '%s'; "
+			"use that connection in both bidirectional syncs",
+			a->sync->name, a->k->definition->name);
 	/* A broker's consumer gets every message, whoever has produced it. */
 	if (a->k->connector->destination)
 		return NULL;
 	if (!a->k->connector->capture.forwards_echoes)
 		return schema_text(
 			c->arena,
-			"sync '%s' has it too, and Synod does not capture its "
-			"own writes in a connection of type %s; read the table "
-			"from a database that has it",
+			"sync '%s' has it too, "
+			"and Synod does not capture its own writes in a connection of type %s; "
+			"read the table from a database that has it",
 			a->sync->name, a->k->connector->type);
 	return c->env->level >= LEVEL_COMPLETE_LOG
 		       ? NULL
-		       : schema_text(c->arena,
-				     "sync '%s' has it too, and chained syncs "
-				     "require all nodes to be upgraded; finish "
-				     "the upgrade first",
-				     a->sync->name);
+		       : schema_text(
+				 c->arena,
+				 "sync '%s' has it too, and chained syncs require all nodes to be upgraded; "
+				 "finish the upgrade first",
+				 a->sync->name);
 }
 
 /*
@@ -371,9 +372,10 @@ static void report_cycle(struct compile *c, const struct end *last,
 	config_problem_add(c->problems, place, PROBLEM_CONFLICT,
 			   "changes would travel in a cycle: %s%s",
 			   describe_end(c, last), path);
-	config_problem_note(c->problems,
-			    "list the sides that write the table in one "
-			    "'between', or remove it from one of these syncs");
+	config_problem_note(
+		c->problems,
+		"list the sides that write the table in one 'between', "
+		"or remove it from one of these syncs");
 }
 
 void graph_add_active(struct compile *c, const Synod__Definition__Sync *s)

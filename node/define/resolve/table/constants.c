@@ -60,14 +60,14 @@ static void report_missing(struct table_work *w, const struct table_side *s,
 	if (near.best)
 		snprintf(guess, sizeof guess, "did you mean '%.64s'? If not, ",
 			 near.best);
-	table_report(w, text->node->place, PROBLEM_REFERENCE,
-		     "column '%.64s' for the constant does not exist in table "
-		     "'%.64s' on '%.64s'",
-		     text->column, s->schema.table, s->name);
+	table_report(
+		w, text->node->place, PROBLEM_REFERENCE,
+		"column '%.64s' for the constant does not exist in table '%.64s' on '%.64s'",
+		text->column, s->schema.table, s->name);
 	config_problem_note(
 		w->c->problems,
-		"%sadd it to the table and to its primary key; config apply "
-		"--create does this when it creates a missing table",
+		"%sadd it to the table and to its primary key; "
+		"config apply --create does this when it creates a missing table",
 		guess);
 }
 
@@ -90,22 +90,22 @@ make_constant(struct table_work *w, const struct table_side *s,
 		return NULL;
 	}
 	if (!may_be_constant(column.connector->kind, c->type)) {
-		table_report(w, text->value->place, PROBLEM_BAD_VALUE,
-			     "column '%.64s' on '%.64s' has a type that does "
-			     "not support constants",
-			     c->name, s->name);
+		table_report(
+			w, text->value->place, PROBLEM_BAD_VALUE,
+			"column '%.64s' on '%.64s' has a type that does not support constants",
+			c->name, s->name);
 		config_problem_note(
 			w->c->problems,
-			"change the column to an integer or text type in "
-			"'%.64s' itself (ALTER TABLE), or use another column",
+			"change the column to an integer or text type in '%.64s' itself (ALTER TABLE), "
+			"or use another column",
 			s->name);
 		return NULL;
 	}
 	if (read_constant(&column, text->value->text, arena, &v, &e)) {
-		table_report(w, text->value->place, PROBLEM_BAD_VALUE,
-			     "column '%.64s' on '%.64s' cannot store the "
-			     "constant '%.64s'",
-			     c->name, s->name, text->value->text);
+		table_report(
+			w, text->value->place, PROBLEM_BAD_VALUE,
+			"column '%.64s' on '%.64s' cannot store the constant '%.64s'",
+			c->name, s->name, text->value->text);
 		config_problem_note(w->c->problems, "%.200s", e.text);
 		return NULL;
 	}

@@ -378,11 +378,11 @@ static void list_unmapped(struct table_work *w, size_t at,
 		line_warn(
 			w->c->plan, of_connection(w->sides[at].name),
 			side->table,
-			line_format(w->c->plan,
-				    "sampled fields without a column are not "
-				    "replicated: %s%s",
-				    list,
-				    n > LISTED_FIELDS_MAX ? ", and more" : ""));
+			line_format(
+				w->c->plan,
+				"sampled fields without a column are not replicated: %s%s",
+				list,
+				n > LISTED_FIELDS_MAX ? ", and more" : ""));
 }
 
 static void declare_side(struct table_work *w, size_t at,
@@ -409,14 +409,14 @@ static void declare_side(struct table_work *w, size_t at,
 			 side->table);
 	else if (!is_id(side->columns[0]) &&
 		 (w->text->n_keys || sample.n_notes))
-		line_warn(w->c->plan, of_connection(s->name), side->table,
-			  line_format(w->c->plan,
-				      "the key is the _id of the documents: %s",
-				      sample.n_notes
-					      ? sample.notes[0]
-					      : "to use fields of the same "
-						"names instead, create a "
-						"unique index on them first"));
+		line_warn(
+			w->c->plan, of_connection(s->name), side->table,
+			line_format(
+				w->c->plan,
+				"the key is the _id of the documents: %s",
+				sample.n_notes
+					? sample.notes[0]
+					: "to use fields of the same names instead, create a unique index on them first"));
 	if (side->is_source)
 		list_unmapped(w, at, side, &sample);
 }

@@ -152,9 +152,9 @@ static void check_key(struct table_work *w, const struct table_side *s,
 		table_report(w, d->node->place, PROBLEM_KEY,
 			     "the key of a collection is _id, not '%.64s'",
 			     name);
-		config_problem_note(w->c->problems,
-				    "write _id, or _id.NAME for each field of "
-				    "an embedded _id");
+		config_problem_note(
+			w->c->problems,
+			"write _id, or _id.NAME for each field of an embedded _id");
 	}
 }
 
@@ -193,9 +193,9 @@ void table_fit_documents(struct table_work *w, struct table_side *s,
 	s->is_described =
 		!w->is_bad && table_take_constants(w, (size_t)(s - w->sides));
 	if (s->slice.n_constants)
-		table_report(w, s->node->place, PROBLEM_CONFLICT,
-			     "a collection cannot have a column with a "
-			     "constant; remove it");
+		table_report(
+			w, s->node->place, PROBLEM_CONFLICT,
+			"a collection cannot have a column with a constant; remove it");
 }
 
 /* -- the definition -------------------------------------------------------- */
@@ -236,27 +236,26 @@ static void check_loss(struct table_work *w, size_t side, size_t field,
 	if (out->is_lossy || !is_date || !has_microseconds(w, f))
 		return;
 	if (f->is_lossy) {
-		line_add(w->c->plan, LINE_WARNING, of_connection(s->name),
-			 "column %s of %s: a BSON date has only milliseconds "
-			 "and a key is never truncated, so rows with "
-			 "microseconds become dead letters; add types: "
-			 "{ %s: string } to store them",
-			 c->name, s->schema.table, c->name)
+		line_add(
+			w->c->plan, LINE_WARNING, of_connection(s->name),
+			"column %s of %s: a BSON date has only milliseconds and a key is never truncated, "
+			"so rows with microseconds become dead letters; "
+			"add types: { %s: string } to store them",
+			c->name, s->schema.table, c->name)
 			->table = s->schema.table;
 		return;
 	}
 	/* Fail the plan. A mere problem would make a pattern skip the table. */
 	struct define_change *change = line_add(
 		w->c->plan, LINE_FAILED, of_connection(s->name),
-		"%s: column %s has microseconds, and a BSON date only "
-		"milliseconds; set lossy: allow to truncate them, or add "
-		"types: { %s: string }",
+		"%s: column %s has microseconds, and a BSON date only milliseconds; "
+		"set lossy: allow to truncate them, or add types: { %s: string }",
 		s->schema.table, c->name, c->name);
 
 	change->table = s->schema.table;
-	change->shape = "columns have microseconds, and a BSON date only "
-			"milliseconds; set lossy: allow to truncate them, or "
-			"declare the columns as string in 'types'";
+	change->shape =
+		"columns have microseconds, and a BSON date only milliseconds; "
+		"set lossy: allow to truncate them, or declare the columns as string in 'types'";
 }
 
 /* Older syncs keep their flat fields. */

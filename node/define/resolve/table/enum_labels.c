@@ -103,8 +103,7 @@ bool labels_check(struct table_work *w, const Synod__Definition__Table *t)
 				continue;
 			(void)snprintf(
 				text, sizeof text,
-				"the row filter of %.100s names an enum "
-				"label that column %.64s no longer has; "
+				"the row filter of %.100s names an enum label that column %.64s no longer has; "
 				"update the filter, or restore the label",
 				t->name, c->name);
 			table_refuse(w, &w->sides[j], text);

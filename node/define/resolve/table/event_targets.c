@@ -169,15 +169,13 @@ static void warn_of_partial_events(struct table_work *w,
 	if (keyless_is(t))
 		return;
 	if (kind == NATIVE_SQLITE)
-		text = "its events contain only the key of a deleted row and "
-		       "no log position; INSERT OR REPLACE appears as an "
-		       "insert, even if the row existed";
+		text = "its events contain only the key of a deleted row and no log position; "
+		       "INSERT OR REPLACE appears as an insert, even if the row existed";
 	else if (kind == NATIVE_POSTGRES &&
 		 (!s->schema.tells_before || s->schema.needs_identity))
-		text = "its update events have no old row (`before` is null) "
-		       "and omit unchanged large values, and its delete events "
-		       "contain only the key; set REPLICA IDENTITY FULL to "
-		       "include them";
+		text = "its update events have no old row (`before` is null) and omit unchanged large values, "
+		       "and its delete events contain only the key; "
+		       "set REPLICA IDENTITY FULL to include them";
 	if (text)
 		line_warn(w->c->plan, of_sync(w->sync->name), t->name, text);
 }
@@ -192,13 +190,12 @@ static void warn_of_generated(struct table_work *w, const char *table)
 			   !define_excludes_column(w->text,
 						   s->schema.columns[i].name);
 	if (has_any && define_takes_unlisted(w->text))
-		line_warn(w->c->plan, of_sync(w->sync->name), table,
-			  s->connection->connector->traits.tells_generated
-				  ? "its events omit generated columns because "
-				    "another target of the sync cannot accept "
-				    "them; move that target to its own sync"
-				  : "its events omit generated columns because "
-				    "the source does not report their changes");
+		line_warn(
+			w->c->plan, of_sync(w->sync->name), table,
+			s->connection->connector->traits.tells_generated
+				? "its events omit generated columns because another target of the sync cannot accept them; "
+				  "move that target to its own sync"
+				: "its events omit generated columns because the source does not report their changes");
 }
 
 void table_take_events(struct table_work *w, Synod__Definition__Table *t)
@@ -222,8 +219,8 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 	if (w->c->env->level < LEVEL_EVENTS) {
 		table_report(
 			w, target->node->place, PROBLEM_CONFLICT,
-			"'%.64s' receives change events, which requires all "
-			"nodes to be upgraded; finish the upgrade first",
+			"'%.64s' receives change events, which requires all nodes to be upgraded; "
+			"finish the upgrade first",
 			target->name);
 		return;
 	}

@@ -44,9 +44,10 @@ static void report_column(struct table_work *w, const struct table_side *s,
 {
 	struct config_nearest near = config_nearest_init(name);
 	if (slice_constant(&s->slice, name)) {
-		table_report(w, place, PROBLEM_CONFLICT,
-			     "the column has a constant and cannot also be a "
-			     "field; remove one of the two");
+		table_report(
+			w, place, PROBLEM_CONFLICT,
+			"the column has a constant and cannot also be a field; "
+			"remove one of the two");
 		return;
 	}
 	for (size_t i = 0; i < s->schema.n; i++)
@@ -64,8 +65,7 @@ static void report_column(struct table_work *w, const struct table_side *s,
 		 !s->connection->connector->traits.has_documents)
 		config_problem_note(
 			w->c->problems,
-			"%s%s%sto get the YAML that declares a field of the "
-			"API: synodctl connection schema %s %s",
+			"%s%s%sto get the YAML that declares a field of the API: synodctl connection schema %s %s",
 			near.best ? "did you mean '" : "",
 			near.best ? near.best : "", near.best ? "'? " : "",
 			s->name, SHELL_Q(s->schema.table));
@@ -96,10 +96,10 @@ static const struct connector_column *find_column(struct table_work *w,
 		if (strcmp(names_fold(arena, c->name, true), key) != 0)
 			continue;
 		if (found) {
-			table_report(w, w->text->node->place, PROBLEM_CONFLICT,
-				     "'%.64s' is ambiguous: it matches both "
-				     "'%.64s' and '%.64s' in '%.64s'",
-				     name, found->name, c->name, schema->table);
+			table_report(
+				w, w->text->node->place, PROBLEM_CONFLICT,
+				"'%.64s' is ambiguous: it matches both '%.64s' and '%.64s' in '%.64s'",
+				name, found->name, c->name, schema->table);
 			config_problem_note(w->c->problems,
 					    "pair it in 'fields', as { %.64s: "
 					    "NAME, ... }",
@@ -159,8 +159,8 @@ static void add_field(struct table_work *w, const struct table_field *f)
 			     f->columns[side]->name, w->sides[side].name);
 		config_problem_note(
 			w->c->problems,
-			"pair it only once; if it is a key column with "
-			"different names, put the pair in 'key'");
+			"pair it only once; "
+			"if it is a key column with different names, put the pair in 'key'");
 		return;
 	}
 	if (w->n_fields == LIMIT_FIELDS) {
@@ -213,8 +213,8 @@ static void take_written_field(struct table_work *w,
 		} else if (f->columns[i]->is_generated) {
 			table_report(
 				w, node->place, PROBLEM_TYPES,
-				"column '%.64s' of '%.64s' is generated and "
-				"cannot be synced; exclude it with 'except'",
+				"column '%.64s' of '%.64s' is generated and cannot be synced; "
+				"exclude it with 'except'",
 				name, s->name);
 			is_whole = false;
 		}
@@ -290,8 +290,8 @@ void table_check_column(struct table_work *w, const struct define_name *name,
 		report_column(w, nearest, name->text, name->node->place);
 	else if (near.best && !define_excludes_column(w->text, near.best))
 		line_add(w->c->plan, LINE_WARNING, of_connection(nearest->name),
-			 "'%s' names column '%.64s', which %s does not "
-			 "have; did you mean '%s'?",
+			 "'%s' names column '%.64s', which %s does not have; "
+			 "did you mean '%s'?",
 			 setting, name->text, nearest->schema.table, near.best);
 }
 
@@ -364,22 +364,21 @@ static void report_key(struct table_work *w, const struct table_side *s)
 		if (n > 0 && (size_t)n < sizeof text - used)
 			used += (size_t)n;
 	}
-	table_report(w,
-		     w->text->keys_key ? w->text->keys_key->place
-				       : s->node->place,
-		     PROBLEM_KEY,
-		     "the primary keys do not match: (%s) on '%.64s' differs "
-		     "from the other sides",
-		     text, s->name);
+	table_report(
+		w,
+		w->text->keys_key ? w->text->keys_key->place : s->node->place,
+		PROBLEM_KEY,
+		"the primary keys do not match: (%s) on '%.64s' differs from the other sides",
+		text, s->name);
 	config_problem_note(
 		w->c->problems,
 		"if the key column has a different name on each connection, "
 		"name both: key: { %s: %s, %s: %s }%s",
 		w->sides[0].name, key_example(&w->sides[0], "id"), second->name,
 		key_example(second, "other_id"),
-		has_made_uuids(w) ? "; for integer keys, the API's table needs "
-				    "key: { new: number }"
-				  : "");
+		has_made_uuids(w)
+			? "; for integer keys, the API's table needs key: { new: number }"
+			: "");
 }
 
 bool table_has_key(struct table_work *w, const struct table_side *s)
@@ -451,8 +450,8 @@ static void warn_null(struct table_work *w, const struct table_field *f)
 		struct define_change *change = line_add(
 			w->c->plan, LINE_WARNING,
 			of_connection(w->sides[i].name),
-			"column %s of %s is NOT NULL but is nullable on "
-			"another side; rows with NULL become dead letters",
+			"column %s of %s is NOT NULL but is nullable on another side; "
+			"rows with NULL become dead letters",
 			f->columns[i]->name, w->sides[i].schema.table);
 		change->table = w->sides[i].schema.table;
 		change->shape =
@@ -478,11 +477,11 @@ static void warn_types(struct table_work *w, const struct table_field *f,
 		const char *fate = f->is_lossy ? "are altered to fit (lossy: "
 						 "allow) or become dead letters"
 					       : "become dead letters";
-		const char *shape =
-			line_format(w->c->plan,
-				    "columns cannot store all values of "
-				    "another side: %s; other values %s",
-				    note->reason, fate);
+		const char *shape = line_format(
+			w->c->plan,
+			"columns cannot store all values of another side: %s; "
+			"other values %s",
+			note->reason, fate);
 		struct define_change *change = line_add(
 			w->c->plan, LINE_WARNING, of_connection(s->name),
 			"column %s of %s: %s; other values %s",

@@ -55,10 +55,10 @@ static void check_own_number(struct table_work *w, const struct table_field *f,
 	if (f->text || is_of_source_key(f) ||
 	    !is_own_number(&s->schema, f->columns[side]))
 		return;
-	table_report(w, s->node->place, PROBLEM_KEY,
-		     "column '%.64s' is the auto-generated key on '%.64s' but "
-		     "is not the key on '%.64s'",
-		     name, s->name, w->sides[0].name);
+	table_report(
+		w, s->node->place, PROBLEM_KEY,
+		"column '%.64s' is the auto-generated key on '%.64s' but is not the key on '%.64s'",
+		name, s->name, w->sides[0].name);
 	config_problem_note(w->c->problems,
 			    "let the replica generate it with except: [%.64s], "
 			    "or replicate it with fields: [all, %.64s]",
@@ -98,9 +98,8 @@ static void check_written(struct table_work *w, const struct table_field *f)
 		     f->columns[0]->name, w->sides[0].name);
 	config_problem_note(
 		w->c->problems,
-		"the source identifies changed rows by its primary key or a "
-		"unique index; list that in 'key', paired with the replica's "
-		"column for it");
+		"the source identifies changed rows by its primary key or a unique index; "
+		"list that in 'key', paired with the replica's column for it");
 }
 
 /* -- a source's key that is not its primary key ---------------------------- */
@@ -169,8 +168,8 @@ static bool may_choose_key(struct table_work *w, const struct table_side *s)
 		     other->name, s->schema.table, s->name);
 	config_problem_note(
 		w->c->problems,
-		"a row without a key cannot be replicated; make the "
-		"column NOT NULL, with a default for new rows");
+		"a row without a key cannot be replicated; "
+		"make the column NOT NULL, with a default for new rows");
 	return false;
 }
 
@@ -269,8 +268,9 @@ static void put_way_out(struct line *l, const struct table_work *w)
 	if (user)
 		return;
 	if (w->c->env->level < LEVEL_KEYLESS) {
-		line_put(l, "; a one-way sync needs no key once all nodes are "
-			    "upgraded");
+		line_put(
+			l,
+			"; a one-way sync needs no key once all nodes are upgraded");
 	} else if (w->sync->is_two_way) {
 		line_put(l, "; or replicate it one-way in a separate sync: '");
 		put_one_way(l, w);
@@ -295,8 +295,9 @@ bool table_may_lack_key(struct table_work *w, const struct table_side *s)
 				    "such as key: [account, day]");
 		return false;
 	}
-	line_put(&l, "a key is needed to identify rows; add a primary key, or "
-		     "a unique index on NOT NULL columns");
+	line_put(&l,
+		 "a key is needed to identify rows; "
+		 "add a primary key, or a unique index on NOT NULL columns");
 	put_way_out(&l, w);
 	config_problem_note(w->c->problems, "%s", l.text);
 	return false;
@@ -330,10 +331,11 @@ void table_check_keyless(struct table_work *w,
 	table_report(w, s->node->place, PROBLEM_KEY,
 		     "table '%.64s' of '%.64s' has no primary key",
 		     s->schema.table, s->name);
-	config_problem_note(w->c->problems,
-			    "%s requires a key; add a primary key, or a unique "
-			    "index on NOT NULL columns",
-			    need);
+	config_problem_note(
+		w->c->problems,
+		"%s requires a key; "
+		"add a primary key, or a unique index on NOT NULL columns",
+		need);
 }
 
 void table_adopt_key(struct table_work *w)

@@ -25,24 +25,23 @@ static void check_two_way(struct table_work *w, size_t side,
 	enum script_loss to = script_loses(m->to), from = script_loses(m->from);
 
 	if (to == SCRIPT_HIDES || from == SCRIPT_HIDES) {
-		table_report(w, f->place, PROBLEM_CONFLICT,
-			     "column '%.64s' is hashed or masked in a "
-			     "bidirectional sync; the result would be "
-			     "replicated back and overwrite the original value",
-			     f->columns[side]->name);
-		config_problem_note(w->c->problems,
-				    "sync the table one-way with 'from' and "
-				    "'to', or exclude the column");
+		table_report(
+			w, f->place, PROBLEM_CONFLICT,
+			"column '%.64s' is hashed or masked in a bidirectional sync; "
+			"the result would be replicated back and overwrite the original value",
+			f->columns[side]->name);
+		config_problem_note(
+			w->c->problems,
+			"sync the table one-way with 'from' and 'to', or exclude the column");
 	} else if (!m->to[0] != !m->from[0]) {
 		warn_of_loss(
 			w, side, m->field,
-			line_format(w->c->plan,
-				    "it is transformed in one direction only, "
-				    "so the transformed value overwrites the "
-				    "original when the other side changes the "
-				    "row; give the field both `to_%s` and "
-				    "`from_%s`, each the inverse of the other",
-				    w->sides[side].name, w->sides[side].name));
+			line_format(
+				w->c->plan,
+				"it is transformed in one direction only, "
+				"so the transformed value overwrites the original when the other side changes the row; "
+				"give the field both `to_%s` and `from_%s`, each the inverse of the other",
+				w->sides[side].name, w->sides[side].name));
 	}
 }
 
@@ -74,11 +73,9 @@ void table_check_loss(struct table_work *w, const Synod__Definition__Table *t)
 			if (w->sync->is_two_way)
 				check_two_way(w, i, m);
 			else if (!m->from[0] && has_other_form(t, m))
-				warn_of_loss(w, i, m->field,
-					     "another replica transforms it "
-					     "differently, so comparisons skip "
-					     "it; use the same transform for "
-					     "all replicas, or give each a "
-					     "from_ expression");
+				warn_of_loss(
+					w, i, m->field,
+					"another replica transforms it differently, so comparisons skip it; "
+					"use the same transform for all replicas, or give each a from_ expression");
 		}
 }

@@ -9,11 +9,11 @@
 static void report_other_type(struct compile *c,
 			      const struct compile_mapping *m, const char *way)
 {
-	config_problem_add(c->problems, m->text->node->place, PROBLEM_TYPES,
-			   "column '%.64s' has type %.64s on '%.64s' and a "
-			   "different type on '%.64s'",
-			   m->column->column->name, m->column->column->native,
-			   m->column->connection, m->sync->members[0].text);
+	config_problem_add(
+		c->problems, m->text->node->place, PROBLEM_TYPES,
+		"column '%.64s' has type %.64s on '%.64s' and a different type on '%.64s'",
+		m->column->column->name, m->column->column->native,
+		m->column->connection, m->sync->members[0].text);
 	config_problem_note(c->problems,
 			    "add an expression that converts the value: %s_%s",
 			    way, m->column->connection);

@@ -59,14 +59,14 @@ static const char *find_obstacle(const struct table_work *w,
 		return "not all nodes support it; finish the upgrade first";
 	if (k->kind == NATIVE_NONE || k->traits.has_documents ||
 	    k->traits.gives_what_fits)
-		return "the source is not an SQL database, so nodes may store "
-		       "its raw records; use a to_ expression";
+		return "the source is not an SQL database, so nodes may store its raw records; "
+		       "use a to_ expression";
 	if (t->fields[field]->is_key)
-		return "it is part of the key, which nodes must store; choose "
-		       "another key";
+		return "it is part of the key, which nodes must store; "
+		       "choose another key";
 	if (keyless_is(t))
-		return "the table has no key, so all its values identify a "
-		       "row; add a key";
+		return "the table has no key, so all its values identify a row; "
+		       "add a key";
 	if (is_filtered_by(t->sides[0], field))
 		return "the row filter uses it; filter by another column";
 	return NULL;
@@ -92,18 +92,18 @@ void masks_check(struct table_work *w, const Synod__Definition__Table *t)
 		const char *obstacle = find_obstacle(w, t, i);
 
 		if (obstacle)
-			table_report(w, w->fields[i].place, PROBLEM_CONFLICT,
-				     "column '%.64s' cannot be masked at "
-				     "capture: %s",
-				     s->columns[i], obstacle);
+			table_report(
+				w, w->fields[i].place, PROBLEM_CONFLICT,
+				"column '%.64s' cannot be masked at capture: %s",
+				s->columns[i], obstacle);
 		else if (masks_captures_in_clear(
 				 lookup_side(w->was, s->connection_id),
 				 s->columns[i]))
-			line_add(w->c->plan, LINE_WARNING,
-				 of_connection(w->sides[0].name),
-				 "column %s of %s was captured in clear until "
-				 "now; those values stay in the change log, "
-				 "journals and dead letters until they expire",
-				 s->columns[i], s->table);
+			line_add(
+				w->c->plan, LINE_WARNING,
+				of_connection(w->sides[0].name),
+				"column %s of %s was captured in clear until now; "
+				"those values stay in the change log, journals and dead letters until they expire",
+				s->columns[i], s->table);
 	}
 }

@@ -33,20 +33,20 @@ void table_drop_read_only(struct table_work *w)
 static void report_rival(struct table_work *w, const struct table_field *f,
 			 size_t side, bool is_rule)
 {
-	table_report(w, f->place, PROBLEM_CONFLICT,
-		     "'%.64s' is read-only on '%.64s', which makes that side "
-		     "its authority, but %s",
-		     f->columns[side]->name, w->sides[side].name,
-		     is_rule ? "a rule in 'conflicts' specifies otherwise"
-			     : "it is also read-only on another side");
+	table_report(
+		w, f->place, PROBLEM_CONFLICT,
+		"'%.64s' is read-only on '%.64s', which makes that side its authority, but %s",
+		f->columns[side]->name, w->sides[side].name,
+		is_rule ? "a rule in 'conflicts' specifies otherwise"
+			: "it is also read-only on another side");
 	if (is_rule)
 		config_problem_note(w->c->problems, "remove that rule");
 	else
-		config_problem_note(w->c->problems,
-				    "a field can have only one authority; "
-				    "exclude it with except: [%.64s], or pair "
-				    "each column with a writable one",
-				    f->columns[0]->name);
+		config_problem_note(
+			w->c->problems,
+			"a field can have only one authority; "
+			"exclude it with except: [%.64s], or pair each column with a writable one",
+			f->columns[0]->name);
 }
 
 void table_take_authorities(struct table_work *w, Synod__Definition__Table *t)

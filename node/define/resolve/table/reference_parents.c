@@ -252,17 +252,18 @@ static bool check_own_ids(const struct view *v)
 	line_put(&l, " }");
 	return refuse_link(
 		v,
-		line_format(v->c->plan,
-			    "column %s of %s %s IDs of table %s that other "
-			    "sides do not share, and would be copied raw",
-			    first->side->column.name, first->name,
-			    first->side->parent ? "holds" : "may hold",
-			    first_parent),
-		line_format(v->c->plan, "%s%s", advise_line(v, l.text),
-			    first->side->parent
-				    ? ""
-				    : "; if it holds the sync key, write the "
-				      "table as TABLE(KEY_COLUMN)"));
+		line_format(
+			v->c->plan,
+			"column %s of %s %s IDs of table %s that other sides do not share, "
+			"and would be copied raw",
+			first->side->column.name, first->name,
+			first->side->parent ? "holds" : "may hold",
+			first_parent),
+		line_format(
+			v->c->plan, "%s%s", advise_line(v, l.text),
+			first->side->parent
+				? ""
+				: "; if it holds the sync key, write the table as TABLE(KEY_COLUMN)"));
 }
 
 /* `references` without `by` promises the sync key. */
@@ -336,8 +337,8 @@ static bool check_pair(const struct view *v, const struct side_view *a,
 		       const struct side_view *b)
 {
 	const bool are_paired = a->parent && is_on(a->parent, b->side);
-	const char *advice = "let both refer to the same pair of tables, or "
-			     "give both a natural key with `by`";
+	const char *advice =
+		"let both refer to the same pair of tables, or give both a natural key with `by`";
 
 	if (!a->meaning || !b->meaning || lacks_api_parent(a) ||
 	    lacks_api_parent(b) ||
@@ -360,13 +361,13 @@ static bool check_pair(const struct view *v, const struct side_view *a,
 	}
 	return refuse_link(
 		v,
-		line_format(v->c->plan, "column %s mixes %s with %s%s",
-			    v->link->sides[0].column.name,
-			    describe_meaning(v, a), describe_meaning(v, b),
-			    are_paired || is_natural(a) || is_natural(b)
-				    ? ""
-				    : ", and these tables are not paired with "
-				      "each other"),
+		line_format(
+			v->c->plan, "column %s mixes %s with %s%s",
+			v->link->sides[0].column.name, describe_meaning(v, a),
+			describe_meaning(v, b),
+			are_paired || is_natural(a) || is_natural(b)
+				? ""
+				: ", and these tables are not paired with each other"),
 		advice);
 }
 
@@ -389,17 +390,17 @@ static bool check_cascade(const struct view *v, const struct side_view *s)
 			continue;
 		return refuse_link(
 			v,
-			line_format(v->c->plan,
-				    "key column %s of %s needs a foreign key "
-				    "with ON DELETE CASCADE",
-				    o->column.name, v->sides[i].name),
-			line_format(v->c->plan,
-				    "when a row of %s is deleted on %s, its "
-				    "ID can no longer be translated, so each "
-				    "other side must delete the dependent rows "
-				    "itself; alter table %s on %s",
-				    side->parent, s->name, o->table,
-				    v->sides[i].name));
+			line_format(
+				v->c->plan,
+				"key column %s of %s needs a foreign key with ON DELETE CASCADE",
+				o->column.name, v->sides[i].name),
+			line_format(
+				v->c->plan,
+				"when a row of %s is deleted on %s, its ID can no longer be translated, "
+				"so each other side must delete the dependent rows itself; "
+				"alter table %s on %s",
+				side->parent, s->name, o->table,
+				v->sides[i].name));
 	}
 	return false;
 }
@@ -417,10 +418,10 @@ static void warn_of_reuse(const struct view *v, const struct side_view *s)
 
 	if (id && is_integer(id) && !id->is_counted &&
 	    strcmp(id->name, side->reference->id->name) == 0)
-		line_warn(v->c->plan, of_connection(s->name), side->parent,
-			  "without AUTOINCREMENT, SQLite reuses the ID of a "
-			  "deleted row, so a translated reference to it can "
-			  "briefly lead to the new row");
+		line_warn(
+			v->c->plan, of_connection(s->name), side->parent,
+			"without AUTOINCREMENT, SQLite reuses the ID of a deleted row, "
+			"so a translated reference to it can briefly lead to the new row");
 }
 
 /* Capture looks a natural key up after the fact. It cannot tell that the key
@@ -434,8 +435,8 @@ static void note_natural_key(const struct view *v, const struct side_view *s)
 		return;
 	struct define_change *note = line_add(
 		v->c->plan, LINE_NOTE, of_connection(s->name),
-		"%s: if %s.%s changes, column %s can lead to another row "
-		"on the other sides, or a delete can be missed; "
+		"%s: if %s.%s changes, column %s can lead to another row on the other sides, "
+		"or a delete can be missed; "
 		"verify and repair after such a change",
 		side->table, side->parent, side->gives, side->column.name);
 

@@ -158,8 +158,8 @@ static const struct connector_column *find_unique(struct declared *d,
 		     name, d->parent->table,
 		     c ? "is not unique" : "does not exist", name_of(d));
 	config_problem_note(d->w->c->problems,
-			    "a reference must identify one row; name a column "
-			    "that has a unique index of its own");
+			    "a reference must identify one row; "
+			    "name a column that has a unique index of its own");
 	return NULL;
 }
 
@@ -191,10 +191,10 @@ static bool find_id(struct declared *d, const char *written)
 		d->id = find_unique(d, column ? column : id);
 		return d->id;
 	}
-	table_report(d->w, d->f->place, PROBLEM_KEY,
-		     "referenced table '%.64s' has no single-column primary "
-		     "key on '%.64s'",
-		     d->parent->table, name_of(d));
+	table_report(
+		d->w, d->f->place, PROBLEM_KEY,
+		"referenced table '%.64s' has no single-column primary key on '%.64s'",
+		d->parent->table, name_of(d));
 	config_problem_note(d->w->c->problems,
 			    "name the referenced column: TABLE(COLUMN)");
 	return false;
@@ -324,11 +324,11 @@ static Synod__Definition__Field *make_id_field(const struct declared *d)
 	synod__definition__field__init(out);
 	if (resolve_field_type(&field, out, &types))
 		return out;
-	table_report(d->w, d->f->place, PROBLEM_TYPES,
-		     "column '%.64s' cannot hold the values of '%.64s' of "
-		     "referenced table '%.64s' on '%.64s'",
-		     d->side->column.name, d->id->name, d->parent->table,
-		     name_of(d));
+	table_report(
+		d->w, d->f->place, PROBLEM_TYPES,
+		"column '%.64s' cannot hold the values of '%.64s' of referenced table '%.64s' on '%.64s'",
+		d->side->column.name, d->id->name, d->parent->table,
+		name_of(d));
 	config_problem_note(c->problems,
 			    "name the column whose values it holds: "
 			    "TABLE(COLUMN)");
@@ -402,14 +402,12 @@ static bool may_declare(const struct declared *d, const char *table)
 
 	if (!feature_is_supported(d->side->connection->connector,
 				  FEATURE_REFERENCES))
-		why = "these keys are for PostgreSQL, MySQL, MariaDB and "
-		      "SQLite; declare the references of an API in the "
-		      "`tables` of its connection";
+		why = "these keys are for PostgreSQL, MySQL, MariaDB and SQLite; "
+		      "declare the references of an API in the `tables` of its connection";
 	else if (w->c->env->level < LEVEL_REFERENCES)
 		why = "it requires all nodes to be upgraded";
 	else if (!table && !d->side->foreign_key)
-		why = "the column has no foreign key, so `by` needs "
-		      "`references`";
+		why = "the column has no foreign key, so `by` needs `references`";
 	if (!why)
 		return true;
 	table_report(

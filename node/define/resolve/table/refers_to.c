@@ -27,9 +27,9 @@ const char *table_column_name(struct table_work *w, const struct table_field *f,
 	for (size_t i = 1; by && i < w->n_sides; i++)
 		is_taken |= can_refer(f->columns[i]);
 	if (by && !is_taken && side == 0)
-		table_report(w, f->place, PROBLEM_TYPES,
-			     "refers_to is only allowed for an LDAP attribute "
-			     "that contains a DN, such as manager");
+		table_report(
+			w, f->place, PROBLEM_TYPES,
+			"refers_to is only allowed for an LDAP attribute that contains a DN, such as manager");
 	if (!by || side == 0 || !can_refer(f->columns[side]))
 		return f->columns[side]->name;
 	return arena_strdup(w->c->arena,

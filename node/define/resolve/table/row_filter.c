@@ -71,9 +71,9 @@ static void encode_literal(struct work *w, const struct where *from,
 				   "column '%.64s' is %s, not %s", from->column,
 				   value_type_name(type),
 				   literal_kind(from->kind));
-		config_problem_note(c->problems,
-				    "put strings, dates and times in single "
-				    "quotes, and write numbers without quotes");
+		config_problem_note(
+			c->problems,
+			"put strings, dates and times in single quotes, and write numbers without quotes");
 		w->is_bad = true;
 		return;
 	}
@@ -111,8 +111,8 @@ static void report_column(struct work *w, const char *column, size_t at)
 			   column, side ? " on '" : "", side ? side : "",
 			   side ? "'" : "");
 	config_problem_guess(w->c->problems, near.best,
-			     "a condition can only use synced columns; correct "
-			     "the name, or sync that column");
+			     "a condition can only use synced columns; "
+			     "correct the name, or sync that column");
 	w->is_bad = true;
 }
 
@@ -234,9 +234,9 @@ static void check_unmapped(struct work *w)
 				   PROBLEM_CONFLICT,
 				   "'%.64s' is transformed by an expression",
 				   from->column);
-		config_problem_note(w->c->problems,
-				    "`holds` can only use columns that have "
-				    "the same value on all sides");
+		config_problem_note(
+			w->c->problems,
+			"`holds` can only use columns that have the same value on all sides");
 		w->is_bad = true;
 	}
 }
@@ -274,14 +274,13 @@ static void warn_of_where(struct compile *c, const struct define_sync *s,
 	if (!s->is_two_way || s->n_members < 3 ||
 	    text->where.n_conditions < 2 || text->holds.n_conditions)
 		return;
-	line_add(c->plan, LINE_WARNING, of_table(c->plan, s->name, t->name),
-		 "`where` filters the rows that a side sends, so each side "
-		 "still receives all rows%s; to give each side only its own "
-		 "rows, use `holds` instead",
-		 text->where.on_leave == LEAVE_KEEP
-			 ? ""
-			 : ", and a row that stops matching is deleted on all "
-			   "other sides");
+	line_add(
+		c->plan, LINE_WARNING, of_table(c->plan, s->name, t->name),
+		"`where` filters the rows that a side sends, so each side still receives all rows%s; "
+		"to give each side only its own rows, use `holds` instead",
+		text->where.on_leave == LEAVE_KEEP
+			? ""
+			: ", and a row that stops matching is deleted on all other sides");
 }
 
 bool resolve_row_filters(struct compile *c, const struct define_sync *s,
@@ -315,9 +314,8 @@ static int compile_filter(struct work *w, struct define_condition *from,
 	} else if (where_parse(from->node->text, w->c->arena, &parsed, &why)) {
 		return err_set(
 			e, ERR_INVALID,
-			"could not parse the condition: %.200s; write "
-			"comparisons such as country = 'DE' and total >= "
-			"100",
+			"could not parse the condition: %.200s; "
+			"write comparisons such as country = 'DE' and total >= 100",
 			why.text);
 	} else {
 		from->list = parsed.list;

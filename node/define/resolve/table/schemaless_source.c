@@ -147,10 +147,11 @@ static void add_others(struct fit *f)
 		if (!f->target && define_takes_unlisted(t))
 			add_column(f, d->name, NULL, false);
 		if (!resolve_find_column(&f->source->schema, d->name))
-			table_report(f->w, d->key->place, PROBLEM_REFERENCE,
-				     "'%.64s' is not a field of the table on "
-				     "'%.64s'; correct or remove it in 'types'",
-				     d->name, f->source->name);
+			table_report(
+				f->w, d->key->place, PROBLEM_REFERENCE,
+				"'%.64s' is not a field of the table on '%.64s'; "
+				"correct or remove it in 'types'",
+				d->name, f->source->name);
 	}
 }
 
@@ -193,8 +194,7 @@ static void report_unknown(struct fit *f, const char *table)
 		!f->target ? "no target has columns to infer it from; add key: "
 			     "id and types: { id: integer, ... } to the table"
 		: f->source == f->w->sides
-			? "its target has no primary key; list the key "
-			  "fields in 'key'"
+			? "its target has no primary key; list the key fields in 'key'"
 			: "it has no primary key, and a document needs an _id; "
 			  "list the key fields in 'key'");
 }
@@ -238,11 +238,11 @@ void table_declare_schemaless(struct table_work *w, Synod__Definition__Table *t)
 			w->sides[i].connection->connector->traits.has_documents;
 	if (!w->sides[0].connection->connector->traits.gives_what_fits) {
 		if (w->text->n_types && !has_documents)
-			table_report(w, w->text->types[0].key->place,
-				     PROBLEM_CONFLICT,
-				     "'%.64s' has its own column types; remove "
-				     "'types'",
-				     w->sides[0].name);
+			table_report(
+				w, w->text->types[0].key->place,
+				PROBLEM_CONFLICT,
+				"'%.64s' has its own column types; remove 'types'",
+				w->sides[0].name);
 		return;
 	}
 	parse_declared_types(w->text, has_documents, w->c->problems);

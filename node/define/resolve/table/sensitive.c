@@ -39,8 +39,8 @@ void table_take_sensitive(struct table_work *w, Synod__Definition__Table *t)
 		if (w->c->env->level < LEVEL_COMPLETE_LOG) {
 			table_refuse(
 				w, w->sides,
-				"'sensitive' requires all nodes to be "
-				"upgraded; finish the upgrade, or remove it");
+				"'sensitive' requires all nodes to be upgraded; "
+				"finish the upgrade, or remove it");
 			return;
 		}
 		/* A pattern may be meant for columns that are added later. */

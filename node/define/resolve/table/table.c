@@ -56,14 +56,12 @@ static void report_table(struct table_work *w, const struct table_side *s,
 		     "table '%.64s' does not exist on '%.64s'", table, s->name);
 	if (s->connection->connector->discover &&
 	    !s->connection->connector->traits.has_documents) {
-		config_problem_note(c->problems,
-				    "%s%s%sto get the YAML that declares an "
-				    "object of the API: synodctl connection "
-				    "schema %s %s",
-				    near.best ? "did you mean '" : "",
-				    near.best ? near.best : "",
-				    near.best ? "'? " : "", s->name,
-				    SHELL_Q(table));
+		config_problem_note(
+			c->problems,
+			"%s%s%sto get the YAML that declares an object of the API: synodctl connection schema %s %s",
+			near.best ? "did you mean '" : "",
+			near.best ? near.best : "", near.best ? "'? " : "",
+			s->name, SHELL_Q(table));
 		return;
 	}
 	config_problem_guess(
@@ -265,21 +263,22 @@ static void describe_side(struct table_work *w, struct table_side *s,
 		describe_like(w, s, s->schema.table);
 	} else if (is_to_be_altered(w, s) &&
 		   !s->connection->connector->alter.column) {
-		table_report(w, s->node->place, PROBLEM_CONFLICT,
-			     "Synod cannot add columns to table '%.64s' of "
-			     "'%.64s'; remove 'schema: evolve'",
-			     table, s->name);
+		table_report(
+			w, s->node->place, PROBLEM_CONFLICT,
+			"Synod cannot add columns to table '%.64s' of '%.64s'; "
+			"remove 'schema: evolve'",
+			table, s->name);
 	} else if (s->schema.is_unlogged && w->text->called &&
 		   !c->text->is_diff) {
 		/*
 		 * A table that is listed by name gets the fix from the check
 		 * stage instead.
 		 */
-		table_report(w, s->node->place, PROBLEM_BAD_VALUE,
-			     "table '%.64s' of '%.64s' has no changes in the "
-			     "WAL because it is UNLOGGED; run ALTER TABLE ... "
-			     "SET LOGGED, or exclude it",
-			     s->schema.table, s->name);
+		table_report(
+			w, s->node->place, PROBLEM_BAD_VALUE,
+			"table '%.64s' of '%.64s' has no changes in the WAL because it is UNLOGGED; "
+			"run ALTER TABLE ... SET LOGGED, or exclude it",
+			s->schema.table, s->name);
 	} else {
 		s->is_described =
 			table_take_constants(w, (size_t)(s - w->sides));
@@ -302,10 +301,11 @@ static void warn_uncounted(struct table_work *w, const struct table_side *from,
 		return;
 	line_add_counts(
 		w->c->plan, LINE_OVERWRITE, &counts,
-		line_format(w->c->plan,
-			    "rows in %s may be replaced; they cannot be "
-			    "counted until all sides have the table",
-			    into->name));
+		line_format(
+			w->c->plan,
+			"rows in %s may be replaced; "
+			"they cannot be counted until all sides have the table",
+			into->name));
 }
 
 /*
@@ -330,13 +330,12 @@ static bool is_everywhere(struct table_work *w)
 		if (!w->sides[i].lacks)
 			continue;
 		if (may_create && from && define_is_shadow(w->sync))
-			table_report(w, w->sides[i].node->place,
-				     PROBLEM_CONFLICT,
-				     "table '%.64s' does not exist on '%.64s', "
-				     "and --create creates nothing in shadow "
-				     "mode; create the table yourself, or "
-				     "remove 'mode: shadow'",
-				     w->sides[i].lacks, w->sides[i].name);
+			table_report(
+				w, w->sides[i].node->place, PROBLEM_CONFLICT,
+				"table '%.64s' does not exist on '%.64s', "
+				"and --create creates nothing in shadow mode; "
+				"create the table yourself, or remove 'mode: shadow'",
+				w->sides[i].lacks, w->sides[i].name);
 		else if (may_create && from)
 			table_create(w, from, &w->sides[i]);
 		else

@@ -166,11 +166,11 @@ static const char *say_type(const struct compile_field *f, size_t into,
 			try_side(f, i, &other);
 	shorten_type(other.native);
 	if (other.native[0])
-		snprintf(text, sizeof text,
-			 "; change it to %s there, or declare it as %s on "
-			 "'%.60s'",
-			 best->native, other.native,
-			 f->columns[other.side].connection);
+		snprintf(
+			text, sizeof text,
+			"; change it to %s there, or declare it as %s on '%.60s'",
+			best->native, other.native,
+			f->columns[other.side].connection);
 	else
 		snprintf(text, sizeof text, "; declare it as %s", best->native);
 	return arena_strdup(f->arena, text);
@@ -214,10 +214,11 @@ static const char *advise_reference(const struct compile_field *f)
 	}
 	if (!api || !has_numbers)
 		return NULL;
-	snprintf(text, sizeof text,
-		 "; add key: { new: number } to table %.60s of '%.60s', or add "
-		 "references to the field if the integers are not sync keys",
-		 api->column->references, api->connection);
+	snprintf(
+		text, sizeof text,
+		"; add key: { new: number } to table %.60s of '%.60s', "
+		"or add references to the field if the integers are not sync keys",
+		api->column->references, api->connection);
 	return arena_strdup(f->arena, text);
 }
 
@@ -260,10 +261,10 @@ const char *resolve_type_advice(const struct compile_field *f, size_t into,
 			       "; declare the column on '%.60s' as %s",
 			       f->columns[best.side].connection, best.native);
 	else if (types->n_fatal && !f->is_key)
-		len = snprintf(text, sizeof text,
-			       "; exclude the column, or convert its values "
-			       "with an expression (to_%.60s)",
-			       f->columns[into].connection);
+		len = snprintf(
+			text, sizeof text,
+			"; exclude the column, or convert its values with an expression (to_%.60s)",
+			f->columns[into].connection);
 	if (may_lose && len >= 0 && (size_t)len < sizeof text)
 		snprintf(text + len, sizeof text - (size_t)len,
 			 ", or allow the loss with lossy: allow");

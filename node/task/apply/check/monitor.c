@@ -307,8 +307,9 @@ bool monitor_open(struct apply *a, uint64_t applied)
 		write_gate_at(a->spec->catalog, sync->id, a->applied).from;
 
 	if (switched && applied <= switched && !x->skip_to)
-		compare_instead(a, "the database was restored to a state "
-				   "before the cut-over");
+		compare_instead(
+			a,
+			"the database was restored to a state before the cut-over");
 	return x->skip_to != 0;
 }
 
@@ -506,9 +507,9 @@ static void judge_observation(struct inspection *l, size_t at,
 		are_ends_known = false;
 	} else if (has_only_stamps(l->a) || s->has_expiry) {
 		if (was && was != s->stamp)
-			note_loss(l->a, t,
-				  "the table was replaced, or a write may have "
-				  "arrived too late");
+			note_loss(
+				l->a, t,
+				"the table was replaced, or a write may have arrived too late");
 		l->is_replaced |= t->loss && !l->is_first;
 	} else if (was && was != s->stamp && !t->is_emptied) {
 		judge_new_stamp(l, at, s);
@@ -591,8 +592,7 @@ static int inspect_checkpoint(struct apply *a, struct err *e)
 }
 
 static const char problem_hint[] =
-	"once the table exists again, it is resynchronized from its source "
-	"automatically";
+	"once the table exists again, it is resynchronized from its source automatically";
 
 static void end_round(struct apply *a)
 {
@@ -665,10 +665,11 @@ static int inspect_replica(struct apply *a, struct err *e)
 	if (x->next == x->n)
 		end_round(a);
 	monitor_report(a);
-	return l.is_replaced ? err_set(e, ERR_CLOSED,
-				       "reconnecting because a table was "
-				       "replaced; no action is needed")
-			     : 0;
+	return l.is_replaced
+		       ? err_set(e, ERR_CLOSED,
+				 "reconnecting because a table was replaced; "
+				 "no action is needed")
+		       : 0;
 }
 
 int monitor_step(struct apply *a, struct err *e)
@@ -695,9 +696,10 @@ int monitor_step(struct apply *a, struct err *e)
 		a->applied = x->applied;
 		a->upto = x->skip_to;
 		x->skip_to = 0;
-		return err_set(e, ERR_CLOSED,
-			       "reconnecting to resume from the current end of "
-			       "the change log; no action is needed");
+		return err_set(
+			e, ERR_CLOSED,
+			"reconnecting to resume from the current end of the change log; "
+			"no action is needed");
 	}
 	return 0;
 }

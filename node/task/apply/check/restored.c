@@ -33,12 +33,13 @@ static void report_restore(struct apply *a, uint64_t applied)
 	    !a->ports->event || (applied == 0 && a->check->monitor.is_compared))
 		return;
 	a->check->restored.reported = had;
-	task_event(a->ports, "target_older", NULL,
-		   "%s has reverted to an older state: it had applied the log "
-		   "up to entry %" PRIu64 " and is now at entry %" PRIu64
-		   "; the missing changes are being applied again",
-		   catalog_name(a->spec->catalog, apply_connection(a), ""), had,
-		   applied);
+	task_event(
+		a->ports, "target_older", NULL,
+		"%s has reverted to an older state: it had applied the log up to entry %" PRIu64
+		" and is now at entry %" PRIu64
+		"; the missing changes are being applied again",
+		catalog_name(a->spec->catalog, apply_connection(a), ""), had,
+		applied);
 }
 
 struct apply_setup restored_setup(const struct apply *a)
@@ -72,9 +73,10 @@ static int reopen_after_gap(struct apply *a, uint64_t gap_index, struct err *e)
 {
 	a->check->restored.gap_index = gap_index;
 	a->check->restored.gap_us = apply_now(a);
-	return err_set(e, ERR_CLOSED,
-		       "reconnecting because the target's replication position "
-		       "was lost; no action is needed");
+	return err_set(
+		e, ERR_CLOSED,
+		"reconnecting because the target's replication position was lost; "
+		"no action is needed");
 }
 
 static void take_gap(void *arg, const Synod__Command__Batch *b)

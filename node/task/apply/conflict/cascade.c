@@ -165,9 +165,9 @@ static void take_child(void *ctx, const struct reader_row *row)
 		return;
 	if (++x->n_found > CASCADE_ROWS_MAX) {
 		err_set(&x->why, ERR_LIMIT,
-			"a foreign key would delete more than %d rows along "
-			"with this one, which is the limit; delete the "
-			"referencing rows of table %.100s in the target first",
+			"a foreign key would delete more than %d rows along with this one, "
+			"which is the limit; "
+			"delete the referencing rows of table %.100s in the target first",
 			CASCADE_ROWS_MAX,
 			catalog_table(x->a->spec->catalog, child_id)
 				->table->name);

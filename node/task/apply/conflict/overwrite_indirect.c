@@ -31,13 +31,14 @@ static bool is_passing(int rc)
 
 static void warn_of_truncate(struct apply *a, const struct apply_row *row)
 {
-	task_event(a->ports, "truncate_unverified", NULL,
-		   "%.64s: applying a TRUNCATE to table %.64s while its "
-		   "capture may have missed writes; the table is too large for "
-		   "the conflict journal, so only a backup has rows from such "
-		   "writes; keep your latest backup of that table",
-		   catalog_name(a->spec->catalog, apply_connection(a), ""),
-		   row->table->side->table);
+	task_event(
+		a->ports, "truncate_unverified", NULL,
+		"%.64s: applying a TRUNCATE to table %.64s while its capture may have missed writes; "
+		"the table is too large for the conflict journal, "
+		"so only a backup has rows from such writes; "
+		"keep your latest backup of that table",
+		catalog_name(a->spec->catalog, apply_connection(a), ""),
+		row->table->side->table);
 }
 
 /*
@@ -203,10 +204,9 @@ int overwrite_report_cascades(struct overwrite_check *c, struct err *e)
 	if (rc)
 		task_event(
 			a->ports, "cascade_unverified", NULL,
-			"%.64s: deleting rows during a resynchronization; rows "
-			"that a foreign key deletes with them are not all in "
-			"the conflict journal, so keep your latest backup: "
-			"%.80s",
+			"%.64s: deleting rows during a resynchronization; "
+			"rows that a foreign key deletes with them are not all in the conflict journal, "
+			"so keep your latest backup: %.80s",
 			catalog_name(a->spec->catalog, apply_connection(a), ""),
 			SCRUB(a->spec->catalog, &why));
 	return 0;

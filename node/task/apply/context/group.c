@@ -147,7 +147,7 @@ int group_deliveries(const struct apply *a, const struct task_entry *entry,
 int group_fail_entry(const struct task_entry *entry, int code, struct err *e)
 {
 	return err_set(e, code,
-		       "could not read log entry %llu; run synodctl doctor if "
-		       "this persists",
+		       "could not read log entry %llu; "
+		       "run synodctl doctor if this persists",
 		       (unsigned long long)entry->index);
 }

@@ -47,9 +47,8 @@ int apply_row_check_size(const struct apply *a, const struct apply_row *row,
 			return err_set(
 				e, ERR_DATA,
 				"column %.64s has %" PRIu64
-				" bytes, and more than %zu MiB can be written "
-				"only to a `file` field without expressions or "
-				"quality rules; discard this dead letter",
+				" bytes, and more than %zu MiB can be written only to a `file` field without expressions or quality rules; "
+				"discard this dead letter",
 				row->table->side->columns[i], cargo_len(v),
 				LIMIT_ROW_BYTES >> 20);
 	}

@@ -138,8 +138,9 @@ static bool *letter_rows(const struct apply *a)
 }
 
 static const char linked_text[] =
-	"the row's key was changed while the sides have different columns, and "
-	"its other key has a dead letter; they are replayed together";
+	"the row's key was changed while the sides have different columns, "
+	"and its other key has a dead letter; "
+	"they are replayed together";
 
 /* A one-way table is resynchronized when it is resumed. In a bidirectional one,
  * the ledger has to know that the target lacks the row. */
@@ -151,19 +152,20 @@ static void skip_paused(struct apply *a, size_t i)
 	a->group.is_excluded[i] = !row->table->is_two_way ||
 				  !row->change.key.len || is_lost(a, row);
 	if (!a->group.is_excluded[i])
-		refuse_row(&a->dlq->letters, i, ERR_SCHEMA,
-			   "the table is paused, and the target cannot accept "
-			   "the change; fix what paused it (synodctl status), "
-			   "resume it, then replay");
+		refuse_row(
+			&a->dlq->letters, i, ERR_SCHEMA,
+			"the table is paused, and the target cannot accept the change; "
+			"fix what paused it (synodctl status), resume it, then replay");
 	if (!row->table->is_two_way || row->change.op != CHANGE_TRUNCATE)
 		return;
 	(void)snprintf(about.table, sizeof about.table, "%s",
 		       row->table->side->table);
-	task_event(a->ports, "truncate_missed", &about,
-		   "table %.100s was truncated on another side but could not "
-		   "be truncated here, so its rows will reappear; repeat the "
-		   "TRUNCATE after the table is resumed",
-		   about.table);
+	task_event(
+		a->ports, "truncate_missed", &about,
+		"table %.100s was truncated on another side but could not be truncated here, "
+		"so its rows will reappear; "
+		"repeat the TRUNCATE after the table is resumed",
+		about.table);
 }
 
 static void check_key(struct apply *a, size_t i, bool is_replayed)
@@ -190,18 +192,18 @@ static void check_key(struct apply *a, size_t i, bool is_replayed)
 	else if (where == PARKING_WAITS)
 		follow_parked(a, i);
 	else if (dlq_has_old_key(a, row))
-		refuse_row(&a->dlq->letters, i, ERR_DATA,
-			   "the row's previous key has a dead letter; replay "
-			   "or discard that one first (synodctl dlq list)");
+		refuse_row(
+			&a->dlq->letters, i, ERR_DATA,
+			"the row's previous key has a dead letter; "
+			"replay or discard that one first (synodctl dlq list)");
 	else if (where == PARKING_REPLAY && !is_replayed)
 		dlq_note_replay(&a->dlq->letters, i);
 	else if (row->change.op == CHANGE_MOVE &&
 		 ledger_is_placeholder(row->change.whole))
 		refuse_row(
 			&a->dlq->letters, i, ERR_DATA,
-			"the key change omits unchanged values, so the row is "
-			"being read from its source; it is then replayed "
-			"automatically");
+			"the key change omits unchanged values, so the row is being read from its source; "
+			"it is then replayed automatically");
 	else if (dlq_has_key(a, row, row->change.heir) && !is_lost(a, row) &&
 		 move_is_linked(a, row))
 		refuse_row(&a->dlq->letters, i, ERR_DATA, linked_text);
@@ -350,14 +352,14 @@ static void name_conflicting_row(const struct apply *a, struct dlq_entry *l,
 	if (r->verdict != APPLY_REFUSED || r->code != ERR_EXISTS ||
 	    change_decode(value_buf_view(&r->existing), &there))
 		return;
-	snprintf(l->text, sizeof l->text,
-		 "row %.48s already has this unique value: %s; %.256s",
-		 apply_key_text(row, there.key, key),
-		 row->table->is_two_way
-			 ? "synodctl conflict list --open, then conflict "
-			   "resolve"
-			 : "change the value in one of the two rows",
-		 r->text);
+	snprintf(
+		l->text, sizeof l->text,
+		"row %.48s already has this unique value: %s; %.256s",
+		apply_key_text(row, there.key, key),
+		row->table->is_two_way
+			? "synodctl conflict list --open, then conflict resolve"
+			: "change the value in one of the two rows",
+		r->text);
 }
 
 /* A delete was rejected because other rows refer to the row. Their changes may
@@ -420,8 +422,8 @@ static void refuse_key(struct apply *a, size_t row,
 
 	snprintf(
 		text, sizeof text,
-		"if a row retained by `deletes: keep` has this key, change its "
-		"key, or a replay or the next change overwrites it; %.256s",
+		"if a row retained by `deletes: keep` has this key, change its key, "
+		"or a replay or the next change overwrites it; %.256s",
 		r->text);
 	refuse_row(&a->dlq->letters, row, ERR_DATA, text);
 }
@@ -437,10 +439,11 @@ static void skip_truncate(struct apply *a, size_t row, const char *why)
 	struct err_subject about = {0};
 
 	snprintf(about.table, sizeof about.table, "%s", table);
-	task_event(a->ports, "truncate_missed", &about,
-		   "table %.100s was truncated, but its consumers keep the "
-		   "rows, because the target rejected the event: %s",
-		   table, SCRUB_TEXT(a->spec->catalog, ERR_DATA, why));
+	task_event(
+		a->ports, "truncate_missed", &about,
+		"table %.100s was truncated, but its consumers keep the rows, "
+		"because the target rejected the event: %s",
+		table, SCRUB_TEXT(a->spec->catalog, ERR_DATA, why));
 	a->group.is_excluded[row] = true;
 }
 

@@ -52,10 +52,10 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 		if (rc == ERR_NOTFOUND || rc == ERR_BUSY)
 			return rc;
 		if (rc)
-			return err_set(e, ERR_CORRUPT,
-				       "could not read the dead letters "
-				       "replayed at log entry %llu" ADVICE_BUG,
-				       (unsigned long long)stand_in.index);
+			return err_set(
+				e, ERR_CORRUPT,
+				"could not read the dead letters replayed at log entry %llu" ADVICE_BUG,
+				(unsigned long long)stand_in.index);
 		row.index = stand_in.index;
 		row.held_index = stand_in.held_index;
 		row.held_ordinal = stand_in.held_ordinal + (uint32_t)*n;

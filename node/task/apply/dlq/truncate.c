@@ -61,8 +61,8 @@ static int read_target_keys(struct reading *x,
 	return err_about(
 		e,
 		err_set(e, ERR_LIMIT,
-			"table %s was truncated on another side, but here it "
-			"has more than %d rows and some are still referenced; "
+			"table %s was truncated on another side, "
+			"but here it has more than %d rows and some are still referenced; "
 			"delete the referencing rows",
 			table->side->table, LIMIT_EMPTIED_ROWS),
 		table->side->table, NULL);

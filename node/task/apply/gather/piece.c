@@ -113,14 +113,12 @@ static int record_exclusions(struct apply *a, struct err *e)
 		    (n && bsearch(&at, l->exclusions, n, sizeof at, by_place)))
 			continue;
 		if (!add_exclusion(l, &at))
-			return err_set(e, ERR_LIMIT,
-				       "more than %d rows of one transaction "
-				       "were rejected, including rows of table "
-				       "%.60s; fix the cause (see the target's "
-				       "error log and the quality rules), and "
-				       "the transaction is retried",
-				       LIMIT_LETTERS,
-				       g->rows[i].table->side->table);
+			return err_set(
+				e, ERR_LIMIT,
+				"more than %d rows of one transaction were rejected, including rows of table %.60s; "
+				"fix the cause (see the target's error log and the quality rules), "
+				"and the transaction is retried",
+				LIMIT_LETTERS, g->rows[i].table->side->table);
 	}
 	return 0;
 }
@@ -148,10 +146,10 @@ int piece_read(struct apply *a, struct err *e)
 			continue;
 		}
 		if (rc == 0 || (rc > 0 && entry.index > a->large.end))
-			return err_set(e, ERR_CORRUPT,
-				       "log entry %llu is no longer "
-				       "available" ADVICE_BUG,
-				       (unsigned long long)a->large.end);
+			return err_set(
+				e, ERR_CORRUPT,
+				"log entry %llu is no longer available" ADVICE_BUG,
+				(unsigned long long)a->large.end);
 		if (rc < 0 || (rc = gather_add_entry(a, &entry, e)) < 0)
 			return rc;
 	}

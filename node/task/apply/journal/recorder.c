@@ -216,16 +216,15 @@ static int fail_held(const struct apply *a, struct err *e)
 	const char *table =
 		r->collector.rows[r->n_sent].table->layout.side->table;
 
-	return err_set(e, ERR_LIMIT,
-		       "table %.100s: the repair journal cannot hold the rows "
-		       "that a %s would replace; back up the "
-		       "table, then run synodctl sync resume %s  # evicts "
-		       "older journal entries",
-		       table,
-		       r->action.cause == REPAIR_CAUSE_LOAD
-			       ? "load"
-			       : "resynchronization",
-		       SHELL_Q(apply_sync(a)->name));
+	return err_set(
+		e, ERR_LIMIT,
+		"table %.100s: the repair journal cannot hold the rows that a %s would replace; "
+		"back up the table, then run synodctl sync resume %s  "
+		"# evicts older journal entries",
+		table,
+		r->action.cause == REPAIR_CAUSE_LOAD ? "load"
+						     : "resynchronization",
+		SHELL_Q(apply_sync(a)->name));
 }
 
 static bool is_still_held(struct apply *a)
@@ -395,8 +394,7 @@ static int prepare_survey(struct apply *a, struct err *e)
 	if (r->needs_survey)
 		return err_set(
 			e, ERR_CLOSED,
-			"reconnecting to read the foreign keys; no action "
-			"is needed");
+			"reconnecting to read the foreign keys; no action is needed");
 	return survey_read(a, e);
 }
 

@@ -21,8 +21,8 @@ void survey_warn(struct apply *a, const char *table, const char *why)
 	r->warned_us = apply_now(a);
 	(void)snprintf(about.table, sizeof about.table, "%s", table);
 	task_event(a->ports, "rows_not_journaled", &about,
-		   "%.63s: could not read table %.100s, so rows that are "
-		   "replaced there are not journaled: %.150s",
+		   "%.63s: could not read table %.100s, "
+		   "so rows that are replaced there are not journaled: %.150s",
 		   catalog_name(a->spec->catalog, apply_connection(a), ""),
 		   table, why);
 }

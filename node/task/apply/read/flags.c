@@ -299,9 +299,10 @@ static bool filter_new_key(struct filter *f, struct flags_table *t,
 		is_partial && (!was_on || is_catching_up(f, t));
 
 	if (may_lack_row || lacks_gained_value(t, row, to, from))
-		resynchronize(f, row,
-			      "a row changed its key during a cut-over, and "
-			      "the source did not report all of its values");
+		resynchronize(
+			f, row,
+			"a row changed its key during a cut-over, "
+			"and the source did not report all of its values");
 	if (!was_on && is_partial)
 		return false;
 	if (!was_on) {
@@ -331,9 +332,9 @@ static bool filter_row(struct filter *f, struct apply_row *row)
 	if (t->off_percent >= FLAG_BUCKETS)
 		return false;
 	if (c->op == CHANGE_TRUNCATE && (t->off_percent || t->fields)) {
-		resynchronize(f, row,
-			      "the source table was truncated while a part of "
-			      "it is switched off");
+		resynchronize(
+			f, row,
+			"the source table was truncated while a part of it is switched off");
 		return false;
 	}
 	if (c->op == CHANGE_MOVE)

@@ -111,10 +111,10 @@ static bool is_worth_holding(const struct apply *a,
 static void report_discard(struct apply *a, const struct catalog_table *t,
 			   const struct err *e)
 {
-	task_event(a->ports, "changes_discarded", NULL,
-		   "the held changes of table %s from before its reload are "
-		   "discarded: %s",
-		   t->table->name, SCRUB(a->spec->catalog, e));
+	task_event(
+		a->ports, "changes_discarded", NULL,
+		"the held changes of table %s from before its reload are discarded: %s",
+		t->table->name, SCRUB(a->spec->catalog, e));
 	holding_table(a, t->table->id)->needs_notice = apply_wants_events(a);
 }
 
@@ -255,9 +255,9 @@ int holding_retry(struct apply *a, struct err *e)
 	}
 	h->retry_us = 0;
 	h->closed_us = apply_now(a);
-	return err_set(e, ERR_CLOSED,
-		       "reconnecting to retry a held table; no action is "
-		       "needed");
+	return err_set(
+		e, ERR_CLOSED,
+		"reconnecting to retry a held table; no action is needed");
 }
 
 bool holding_has_reopened(const struct apply *a)

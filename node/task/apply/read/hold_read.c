@@ -51,10 +51,11 @@ int holding_next_entry(struct apply *a, uint64_t after, struct task_entry *out,
 	if (after >= a->read->holding.end)
 		return rc;
 	if (after < a->read->holding.horizon)
-		return err_set(e, ERR_NOTFOUND,
-			       "the held changes that were written after log "
-			       "entry %" PRIu64 " are no longer known",
-			       after);
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the held changes that were written after log entry %" PRIu64
+			" are no longer known",
+			after);
 	const uint64_t release = holding_next_release(a, after);
 
 	if (release > reached)

@@ -252,9 +252,10 @@ static void split_stuck_transaction(struct apply *a)
 	    holding_next_release(a, a->upto) > a->group.at ||
 	    !p->is_log_pinned || !p->is_log_pinned(p->ctx))
 		return;
-	task_event(p, "transaction_split", NULL,
-		   "a large transaction is written in parts, because held "
-		   "changes have filled the change log before its end");
+	task_event(
+		p, "transaction_split", NULL,
+		"a large transaction is written in parts, "
+		"because held changes have filled the change log before its end");
 	a->cut_upto = a->group.at;
 	large_clear(a);
 }

@@ -215,9 +215,9 @@ void refill_wait(struct apply *a, struct refill_table *t)
 
 /* -- what status says ------------------------------------------------------ */
 static const char held_hint[] =
-	"no action is needed; other tables keep replicating, and rows that are "
-	"not inserted again are deleted when the reload ends or times out "
-	"(refill.wait in the sync)";
+	"no action is needed; "
+	"other tables keep replicating, "
+	"and rows that are not inserted again are deleted when the reload ends or times out (refill.wait in the sync)";
 
 static bool is_only_compared(const struct refill_table *t)
 {
@@ -247,9 +247,9 @@ void refill_report(struct apply *a, bool was_status_cleared)
 		snprintf(more, sizeof more, " (and %zu more)", r->n_open - 1);
 	if (is_only_compared(&r->tables[i]))
 		err_set(&e, ERR_BUSY,
-			"table %.100s%s is being resynchronized; rows that the "
-			"source lacks are kept until that ends, for at most "
-			"%" PRId64 " s",
+			"table %.100s%s is being resynchronized; "
+			"rows that the source lacks are kept until that ends, for at most %" PRId64
+			" s",
 			name, more, wait_us(a) / 1000000);
 	else
 		err_set(&e, ERR_BUSY,
@@ -271,15 +271,15 @@ void refill_report_timeout(const struct apply *a, size_t place)
 
 	snprintf(about.table, sizeof about.table, "%s",
 		 a->tables.list[place].side->table);
-	task_event(a->ports, "refill_missed", &about,
-		   "table %.100s %s at the source, and %" PRIu64
-		   " %s not inserted again within %" PRId64
-		   " s; deleting %s (raise refill.wait in the sync to allow "
-		   "more time)",
-		   about.table,
-		   is_only_compared(t) ? "lacks rows" : "was truncated",
-		   about.n_rows, about.n_rows == 1 ? "row was" : "rows were",
-		   wait_us(a) / 1000000, about.n_rows == 1 ? "it" : "them");
+	task_event(
+		a->ports, "refill_missed", &about,
+		"table %.100s %s at the source, and %" PRIu64
+		" %s not inserted again within %" PRId64
+		" s; deleting %s (raise refill.wait in the sync to allow more time)",
+		about.table,
+		is_only_compared(t) ? "lacks rows" : "was truncated",
+		about.n_rows, about.n_rows == 1 ? "row was" : "rows were",
+		wait_us(a) / 1000000, about.n_rows == 1 ? "it" : "them");
 }
 
 /* The rest of the refill is not written, so a sweep would delete rows that the
@@ -293,11 +293,11 @@ void refill_abandon(struct apply *a)
 			continue;
 		(void)snprintf(about.table, sizeof about.table, "%s",
 			       a->tables.list[i].side->table);
-		task_event(a->ports, "refill_missed", &about,
-			   "table %.100s was truncated at the source and not "
-			   "reloaded before the switch to shadow mode; its old "
-			   "rows were not deleted",
-			   about.table);
+		task_event(
+			a->ports, "refill_missed", &about,
+			"table %.100s was truncated at the source and not reloaded before the switch to shadow mode; "
+			"its old rows were not deleted",
+			about.table);
 	}
 	a->refill->has_floor = false;
 }

@@ -28,8 +28,9 @@ void target_stage_free(struct apply *a)
 
 /* -- status ---------------------------------------------------------------- */
 static const char slow_hint[] =
-	"no action is needed; deletes are slow if a referencing foreign key "
-	"column has no index, and synodctl config plan lists such columns";
+	"no action is needed; "
+	"deletes are slow if a referencing foreign key column has no index, "
+	"and synodctl config plan lists such columns";
 
 static const char locked_hint[] =
 	"all tables of the sync wait on this target; "
@@ -43,9 +44,8 @@ const char *target_hint(const struct err *e)
 		return TASK_HINT_PLAN
 			"config apply accepts the table's current schema";
 	if (e->code == ERR_GAP || e->code == ERR_NOTFOUND)
-		return "if this persists, restore the target's latest data, or "
-		       "rename the sync and apply the definition with --prune "
-		       "to reload all rows";
+		return "if this persists, restore the target's latest data, "
+		       "or rename the sync and apply the definition with --prune to reload all rows";
 	return task_hint(e);
 }
 
@@ -92,8 +92,7 @@ static void report_slow(void *ctx, const char *table)
 	struct err e = {0};
 
 	err_set(&e, ERR_BUSY,
-		"%s%.200s: a statement on the target has been running for more "
-		"than %d s",
+		"%s%.200s: a statement on the target has been running for more than %d s",
 		table ? "table " : "", table ? table : "end of the transaction",
 		CONNECTOR_CALL_MS / 1000);
 	err_about(&e, ERR_BUSY, table, NULL);
@@ -197,12 +196,12 @@ static int refuse_foreign(struct apply *a, uint64_t applied, struct err *e)
 	if (!p->is_foreign || apply_uses_adapter(a) ||
 	    !p->is_foreign(p->ctx, applied))
 		return 0;
-	return err_set(
-		e, ERR_FENCED,
-		"the target's checkpoint %" PRIu64
-		" is ahead of the change log; put back newer data directories "
-		"if any exist, or stop this cluster if it was replaced",
-		applied);
+	return err_set(e, ERR_FENCED,
+		       "the target's checkpoint %" PRIu64
+		       " is ahead of the change log; "
+		       "put back newer data directories if any exist, "
+		       "or stop this cluster if it was replaced",
+		       applied);
 }
 
 static void set_handle(struct apply *a, struct apply_handle *h)

@@ -58,8 +58,7 @@ static void reject_by_rule(struct apply_rejects *rejects, size_t row,
 
 	if (!advice_has_step(why->text)) {
 		err_set(&full, why->code,
-			"%.400s; correct the row in the source, or change the "
-			"rule and replay",
+			"%.400s; correct the row in the source, or change the rule and replay",
 			why->text);
 		advice_copy(e.text, TASK_TEXT_MAX, full.text);
 	}

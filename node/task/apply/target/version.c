@@ -312,9 +312,10 @@ static int find_version(struct apply *a, const struct apply_row *row,
 	if (s.n == 0 && p->history) /* this port waits for the state */
 		p->history->state(p->history->ctx, read_succession, &s);
 	if (s.n == 0)
-		rc = err_set(e, ERR_BUSY,
-			     "this node has not yet stored the newest "
-			     "revision; no action is needed");
+		rc = err_set(
+			e, ERR_BUSY,
+			"this node has not yet stored the newest revision; "
+			"no action is needed");
 	else if (s.n > 1 && !recall(a->target->versions, &s.range))
 		rc = make_version(&s, row->table, e);
 	if (rc == 0)

@@ -18,8 +18,8 @@ enum {
 };
 
 static const char span_hint[] =
-	"no action is needed; the rows are loaded through the change log "
-	"instead, which takes longer";
+	"no action is needed; "
+	"the rows are loaded through the change log instead, which takes longer";
 
 /* Reads the span's state from the replication position of its source. */
 static enum span_state state_of_span(const struct apply *a, uint32_t source_id,
@@ -83,8 +83,8 @@ static int refuse_span(struct apply *a, const struct apply_row *row,
 
 	/* Any code makes the capture use the log. This one keeps health OK. */
 	err_set(&e, ERR_BUSY,
-		"could not copy table %s directly from its source: %.*s; using "
-		"the change log instead",
+		"could not copy table %s directly from its source: %.*s; "
+		"using the change log instead",
 		row->table->side->table, TASK_TEXT_MAX / 2,
 		SCRUB(a->spec->catalog, why));
 	end_spans(a);
@@ -118,8 +118,7 @@ static bool describe_span(struct apply *a, uint32_t source_id,
 	out->source.connection = catalog_connection(catalog, source_id);
 	if (!out->source_side || !out->source.connection)
 		err_set(e, ERR_SCHEMA,
-			"the source connection was removed from the table's "
-			"sync");
+			"the source connection was removed from the table's sync");
 	else if (is_held(a, row))
 		err_set(e, ERR_SCHEMA, "its delivery is held");
 	else if (flags_restrict(a, row))
@@ -228,8 +227,7 @@ static int try_span(struct apply *a, uint64_t *n, int64_t *wait_us,
 		/* Another node could not copy it either. */
 		return err_set(
 			e, ERR_GAP,
-			"the rows of table %s were copied directly from the "
-			"source before the target reverted to an older state",
+			"the rows of table %s were copied directly from the source before the target reverted to an older state",
 			row->table->side->table);
 	case SPAN_VOID:
 		end_spans(a);

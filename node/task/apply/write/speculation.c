@@ -52,8 +52,8 @@ static void end_without_commit(struct apply *a, enum task_speculation result)
 static int reconnect(struct err *e)
 {
 	return err_set(e, ERR_CLOSED,
-		       "reconnecting after a speculative transaction; no "
-		       "action is needed");
+		       "reconnecting after a speculative transaction; "
+		       "no action is needed");
 }
 
 /* Sends the entry's rows. The result is as for apply.speculate. */

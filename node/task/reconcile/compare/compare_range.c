@@ -207,11 +207,11 @@ static int read_window(struct compare *c, size_t side, struct err *e)
 	read->seek(r->handle, value_buf_view(&r->position));
 	for (int i = 0; rc > 0 && r->n_window == 0; i++) {
 		if (i == EMPTY_PAGES_MAX)
-			return err_set(e, ERR_DATA,
-				       "table %s: too many consecutive rows "
-				       "have a key that cannot be read; "
-				       "correct those keys, then compare again",
-				       c->spec.sides[side].table->side->table);
+			return err_set(
+				e, ERR_DATA,
+				"table %s: too many consecutive rows have a key that cannot be read; "
+				"correct those keys, then compare again",
+				c->spec.sides[side].table->side->table);
 		rc = read->next(r->handle, c->ranges.window_rows, &sink, e);
 	}
 	r->is_at_end = rc == 0;

@@ -185,11 +185,12 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 	if (s->n == 1 && a->may_be_alone)
 		return 0;
 	if (s->n == 1)
-		return err_set(e, ERR_INVALID,
-			       "table %s: no side to compare with%s", t->name,
-			       s->owns_first ? ", because brokers and files "
-					       "cannot be read back"
-					     : "");
+		return err_set(
+			e, ERR_INVALID, "table %s: no side to compare with%s",
+			t->name,
+			s->owns_first
+				? ", because brokers and files cannot be read back"
+				: "");
 	return canonical_new(a->spec, s->list, s->n, &s->alike, e) ? ERR_INVALID
 								   : 0;
 }

@@ -57,9 +57,8 @@ int describe_open(struct describe *d, const struct task_spec *spec,
 		    k->trees.is_unreadable(c, side->table))
 			return err_set(
 				e, ERR_INVALID,
-				"%s: the table cannot be read back for "
-				"comparison because it has neither `get` nor "
-				"`changes`; add one of them to the table",
+				"%s: the table cannot be read back for comparison because it has neither `get` nor `changes`; "
+				"add one of them to the table",
 				c->name);
 	}
 	const int rc =

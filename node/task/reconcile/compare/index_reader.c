@@ -94,11 +94,11 @@ static int next_keys(struct reader_handle *h, size_t max,
 {
 	h->n = max;
 	give_keys(h, read_page, sink);
-	return h->is_reordered ? err_set(e, ERR_BUSY,
-					 "the key index cannot be read while "
-					 "the state is being encrypted; no "
-					 "action is needed")
-			       : h->has_more;
+	return h->is_reordered
+		       ? err_set(e, ERR_BUSY,
+				 "the key index cannot be read while the state is being encrypted; "
+				 "no action is needed")
+		       : h->has_more;
 }
 
 static int find_keys(struct reader_handle *h, const struct bytes *keys,

@@ -339,11 +339,11 @@ static void end_review(struct reconcile_job *j, enum reconcile_outcome outcome)
 	if (j->n_repaired == 0)
 		return;
 	snprintf(about.table, sizeof about.table, "%s", table);
-	task_event(j->context->ports, "rows_regained", &about,
-		   "%.63s: a foreign key deleted or changed rows of %.63s on "
-		   "this side only; they are restored from the other sides; no "
-		   "action is needed",
-		   context_name(j->context), table);
+	task_event(
+		j->context->ports, "rows_regained", &about,
+		"%.63s: a foreign key deleted or changed rows of %.63s on this side only; "
+		"they are restored from the other sides; no action is needed",
+		context_name(j->context), table);
 }
 
 /* -- the end --------------------------------------------------------------- */
@@ -387,8 +387,8 @@ static void end_review_round(struct reconcile_job *j)
 	if (j->error.code && !x->is_failure_reported)
 		task_event(
 			j->context->ports, "review_put_off", NULL,
-			"%.40s could not be checked for rows lost to foreign "
-			"keys; run synodctl sync compare %.40s: %.80s",
+			"%.40s could not be checked for rows lost to foreign keys; "
+			"run synodctl sync compare %.40s: %.80s",
 			context_name(j->context), r->sync->name,
 			SCRUB(j->context->spec->catalog, &j->error));
 	x->is_failure_reported = j->error.code != 0;

@@ -209,8 +209,8 @@ static void report_replica(const struct reconcile_job *j, const struct err *why)
 		why ? why->text : "");
 	context_report(c, &e,
 		       why ? task_hint(why)
-			   : "no action is needed; rows that differ from the "
-			     "source are rewritten");
+			   : "no action is needed; "
+			     "rows that differ from the source are rewritten");
 	c->is_replica_reported = true;
 }
 

@@ -435,15 +435,15 @@ static bool describe_export(const struct export_table *t, struct err *e,
 			t->export.n_cleared ? "clearings and deletes"
 					    : "deletes",
 			t->record.id, t->record.reason);
-		snprintf(hint, TASK_TEXT_MAX,
-			 "synodctl export accept %" PRIu64
-			 "  # %s; to keep them, run synodctl "
-			 "export reject %" PRIu64
-			 ", or deliver a complete export",
-			 t->record.id,
-			 t->export.n_cleared ? "removes the values"
-					     : "deletes the rows",
-			 t->record.id);
+		snprintf(
+			hint, TASK_TEXT_MAX,
+			"synodctl export accept %" PRIu64
+			"  # %s; to keep them, run synodctl export reject %" PRIu64
+			", or deliver a complete export",
+			t->record.id,
+			t->export.n_cleared ? "removes the values"
+					    : "deletes the rows",
+			t->record.id);
 		return true;
 	}
 	/* The source itself reports a file that is gone. */

@@ -78,12 +78,11 @@ static void report_gap_wait(struct reconcile_job *j,
 		return;
 	x->is_wait_reported = true;
 	err_set(&e, ERR_GAP,
-		"the cluster was restored: table %s is waiting until all of "
-		"its sources have been re-read",
+		"the cluster was restored: table %s is waiting until all of its sources have been re-read",
 		t->side->table);
-	context_report(j->context, &e,
-		       "it continues when every source is reachable and no "
-		       "bidirectional sync that writes to it is paused");
+	context_report(
+		j->context, &e,
+		"it continues when every source is reachable and no bidirectional sync that writes to it is paused");
 }
 
 /* -- tables without an initial load ---------------------------------------- */
@@ -116,10 +115,11 @@ static bool keep_extra_rows(struct reconcile_job *j,
 		if (found[i].present & j->sides.indexed)
 			batch->keys[n++] = found[i].key;
 	if (n < batch->n &&
-	    !raise_notice(j, j->request.item.table,
-			  "deletes may have been missed, but with `load: none` "
-			  "rows that only a target has are kept; list them "
-			  "with synodctl sync compare"))
+	    !raise_notice(
+		    j, j->request.item.table,
+		    "deletes may have been missed, "
+		    "but with `load: none` rows that only a target has are kept; "
+		    "list them with synodctl sync compare"))
 		return false;
 	batch->n = n;
 	return true;
@@ -151,11 +151,11 @@ static bool defer_targets(struct reconcile_job *j,
 
 	for (connection_set rest = targets; rest; rest &= rest - 1)
 		if (resync_replica_keeps_own_rows(t, connection_first(rest)) &&
-		    !raise_notice(j, table,
-				  "changes may be missing on a target that was "
-				  "unavailable, because with `load: none` its "
-				  "own rows are kept; list them with synodctl "
-				  "sync compare"))
+		    !raise_notice(
+			    j, table,
+			    "changes may be missing on a target that was unavailable, "
+			    "because with `load: none` its own rows are kept; "
+			    "list them with synodctl sync compare"))
 			return false;
 	return deferral_commit(&x->deferral, j->context, t, targets);
 }
@@ -209,10 +209,11 @@ static bool is_gap_ready(struct reconcile_job *j,
 	    (item->table->side->origin && !is_state_current(j)))
 		return false;
 	if (is_left_alone(c, item->table) &&
-	    !raise_notice(j, item->table,
-			  "changes were missed, and with `load: none` a table "
-			  "without a key is not resynchronized; check it with "
-			  "synodctl sync compare"))
+	    !raise_notice(
+		    j, item->table,
+		    "changes were missed, "
+		    "and with `load: none` a table without a key is not resynchronized; "
+		    "check it with synodctl sync compare"))
 		return false;
 	const bool is_ready = gap_turn_take(c, &c->gap->list[item->tag],
 					    c->gap->begun_index, &turn);
@@ -288,14 +289,14 @@ static void report_gap(const struct reconcile_job *j, const struct err *e)
 	const char *hint = "synodctl gap list";
 
 	if (x->unread)
-		hint = "synodctl gap list  # a target that cannot be compared "
-		       "receives all rows again and may miss deletes";
+		hint = "synodctl gap list  "
+		       "# a target that cannot be compared receives all rows again and may miss deletes";
 	else if (j->request.winner == RECONCILE_OTHERS)
-		hint = "synodctl gap list  # the database was restored or "
-		       "replaced; where rows differ, the other sides win";
+		hint = "synodctl gap list  # the database was restored or replaced; "
+		       "where rows differ, the other sides win";
 	else if (healing_of(j)->lacks_tail)
-		hint = "synodctl gap list  # a standby took over; its missing "
-		       "changes are restored from the other sides";
+		hint = "synodctl gap list  # a standby took over; "
+		       "its missing changes are restored from the other sides";
 	context_report(j->context, e, hint);
 }
 
@@ -311,21 +312,20 @@ static void gap_started(struct reconcile_job *j)
 		const uint32_t id = t->table->sides[i]->connection_id;
 
 		if (missed & ~x->unread & catalog_bit(id))
-			task_event(j->context->ports, "deletes_missed",
-				   &(struct err_subject){0},
-				   "%s: connection '%s' cannot be compared, so "
-				   "it receives all rows of the resynchronized "
-				   "tables again and may miss deletes; remove "
-				   "such rows there yourself",
-				   context_name(j->context),
-				   catalog_name(catalog, id, ""));
+			task_event(
+				j->context->ports, "deletes_missed",
+				&(struct err_subject){0},
+				"%s: connection '%s' cannot be compared, "
+				"so it receives all rows of the resynchronized tables again and may miss deletes; "
+				"remove such rows there yourself",
+				context_name(j->context),
+				catalog_name(catalog, id, ""));
 	}
 	x->unread |= missed;
 	/* The code stays ERR_GAP after a failure, because only then do idle
 	 * apply tasks report the progress that the comparison waits for. */
 	err_set(&e, ERR_GAP,
-		"changes were missed: resynchronizing table %s with the other "
-		"sides%s%.*s",
+		"changes were missed: resynchronizing table %s with the other sides%s%.*s",
 		t->side->table, x->failure[0] ? "; retrying after: " : "",
 		TASK_TEXT_MAX / 2, x->failure);
 	report_gap(j, &e);
@@ -337,10 +337,10 @@ static bool report_untracked(struct reconcile_job *j)
 	const struct connector_table *t = j->request.item.table;
 
 	return !swap_has_untracked(j->context->gap->swaps, t->table->id) ||
-	       raise_notice(j, t,
-			    "writes that reached the table while its "
-			    "replacement was filled may have been undone; see "
-			    "synodctl conflict list");
+	       raise_notice(
+		       j, t,
+		       "writes that reached the table while its replacement was filled may have been undone; "
+		       "see synodctl conflict list");
 }
 
 /* If another side has a gap too, nothing shows which of them has changed a row.
@@ -356,8 +356,8 @@ static bool report_double_gap(struct reconcile_job *j)
 	       !gap_turn_is_shared(c, t->table) ||
 	       raise_notice(
 		       j, t,
-		       "several sides had uncaptured writes at the same "
-		       "time, so updates and deletes may have been undone; "
+		       "several sides had uncaptured writes at the same time, "
+		       "so updates and deletes may have been undone; "
 		       "see synodctl conflict list --all");
 }
 
@@ -412,8 +412,7 @@ static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
 			 : "");
 	if (outcome == RECONCILE_FAILED) {
 		err_set(&e, j->error.code,
-			"changes were missed: table %s is not resynchronized "
-			"yet: %s",
+			"changes were missed: table %s is not resynchronized yet: %s",
 			j->request.item.table->side->table, j->error.text);
 		report_gap(j, &e);
 		return;

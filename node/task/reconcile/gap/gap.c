@@ -14,9 +14,9 @@
 /* The last rows of a resynchronization are in flight for about this long. */
 enum { GAP_IN_FLIGHT_US = 5 * 1000 * 1000 };
 
-#define GAP_GOES_ON                                                   \
-	"capture resumes at the current position and the tables are " \
-	"resynchronized; where rows differ, "
+#define GAP_GOES_ON                                                                   \
+	"capture resumes at the current position and the tables are resynchronized; " \
+	"where rows differ, "
 
 static const struct err_subject nothing_more;
 
@@ -63,8 +63,8 @@ static int leave_tail(struct reconcile_context *c, struct value_buf *to,
 		snprintf(
 			how, sizeof how,
 			"a standby took over without the last %" PRIu64
-			" captured changes; bidirectional tables get them back "
-			"from the other sides and keep the writes made since",
+			" captured changes; "
+			"bidirectional tables get them back from the other sides and keep the writes made since",
 			n);
 		announce_gap_left(c, how);
 	}
@@ -94,13 +94,13 @@ static bool has_two_way_table(const struct reconcile_context *c)
 static const char *who_wins(const struct reconcile_context *c, bool is_rewound)
 {
 	if (!is_rewound)
-		return GAP_GOES_ON "this side wins unless another side has "
-				   "changed the row since";
+		return GAP_GOES_ON
+			"this side wins unless another side has changed the row since";
 	if (has_two_way_table(c))
-		return GAP_GOES_ON "the other sides win, because this "
-				   "database was restored or replaced";
-	return GAP_GOES_ON "this side wins, although its database was restored "
-			   "or replaced";
+		return GAP_GOES_ON
+			"the other sides win, because this database was restored or replaced";
+	return GAP_GOES_ON
+		"this side wins, although its database was restored or replaced";
 }
 
 /* These echoes settle the rows that apply tasks reported during the gap, so
@@ -176,12 +176,13 @@ static void announce_promotion(const struct reconcile_context *c)
 		c->spec->connector->capture.figures(c->handle, &figures);
 	if (!figures.is_promoted)
 		return;
-	task_event(c->ports, "source_promoted", &nothing_more,
-		   "%s: another server took over; unless it was a synchronous "
-		   "standby or the switchover was planned, the last "
-		   "transactions of the former primary may be missing on all "
-		   "sides; compare with it if it comes back",
-		   context_name(c));
+	task_event(
+		c->ports, "source_promoted", &nothing_more,
+		"%s: another server took over; "
+		"unless it was a synchronous standby or the switchover was planned, "
+		"the last transactions of the former primary may be missing on all sides; "
+		"compare with it if it comes back",
+		context_name(c));
 }
 
 /* -- tables, one after the other ------------------------------------------- */

@@ -68,16 +68,14 @@ int reconcile_take_over(struct reconcile_context *c, bool wants_past,
 	if (rc < 0)
 		return rc;
 	err_set(&why, ERR_GAP,
-		"the cluster was restored or recovered, and the old cluster "
-		"may have read further");
+		"the cluster was restored or recovered, and the old cluster may have read further");
 	reconcile_note_gap(c, &why);
-	task_event(c->ports, "gap_left", &(struct err_subject){0},
-		   "%s: %s; its tables are being resynchronized with the other "
-		   "sides",
-		   catalog_name(c->spec->catalog, context_connection(c), ""),
-		   rc > 0 ? "its remaining changes are used to determine which "
-			    "side changed each row"
-			  : "capture resumes at the current position");
+	task_event(
+		c->ports, "gap_left", &(struct err_subject){0},
+		"%s: %s; its tables are being resynchronized with the other sides",
+		catalog_name(c->spec->catalog, context_connection(c), ""),
+		rc > 0 ? "its remaining changes are used to determine which side changed each row"
+		       : "capture resumes at the current position");
 	return 0;
 }
 

@@ -108,12 +108,11 @@ static void report_hold(struct reconcile_job *j, size_t place,
 
 	snprintf(about.table, sizeof about.table, "%s", table->side->table);
 	if (hold && !x->is_hold_reported[place])
-		task_event(j->context->ports, "repair_held", &about,
-			   "table %.100s is not repaired automatically: %s; "
-			   "review the plan with `synodctl reconcile repair "
-			   "%.63s`",
-			   t->table->name, repair_hold_text(hold),
-			   t->sync->name);
+		task_event(
+			j->context->ports, "repair_held", &about,
+			"table %.100s is not repaired automatically: %s; "
+			"review the plan with `synodctl reconcile repair %.63s`",
+			t->table->name, repair_hold_text(hold), t->sync->name);
 	x->is_hold_reported[place] = hold != REPAIR_NOT_HELD;
 }
 
@@ -264,13 +263,14 @@ static int check_repairable(const struct reconcile_job *j, struct err *e)
 		~catalog_bit(context_connection(j->context));
 
 	if (p->is_paused(p->ctx, t->sync->id, t->table->id))
-		return err_set(e, ERR_BUSY,
-			       "the table is paused; resume it (synodctl sync "
-			       "resume), then repair again");
+		return err_set(
+			e, ERR_BUSY,
+			"the table is paused; "
+			"resume it (synodctl sync resume), then repair again");
 	if (w->sides & peers_holding(p, t->table->id))
 		return err_set(e, ERR_BUSY,
-			       "changes of the table are held; repair again "
-			       "when synodctl status is healthy");
+			       "changes of the table are held; "
+			       "repair again when synodctl status is healthy");
 	if (unheard)
 		return err_set(
 			e, ERR_BUSY,
@@ -507,8 +507,8 @@ static bool is_repair_valid(struct reconcile_job *j)
 	read_repair_state(j, read_is_running);
 	if (barrier_step(&x->barrier, j->context) > REPAIR_BARRIER_US) {
 		err_set(&w->error, ERR_TIMEOUT,
-			"replication lags too far behind; repair again when it "
-			"has caught up (synodctl sync lag)");
+			"replication lags too far behind; "
+			"repair again when it has caught up (synodctl sync lag)");
 		x->stalled_us = x->barrier.begun_us;
 	}
 	if (w->is_running && !w->error.code && !check_repairable(j, &w->error))

@@ -128,9 +128,10 @@ static int await_page_command(struct repair_page *p, struct err *e)
 	}
 	if (context_now(p->context) < p->deadline_us)
 		return 0;
-	return err_set(e, ERR_TIMEOUT,
-		       "the change log did not accept the repaired rows in "
-		       "time; check synodctl status, then repair again");
+	return err_set(
+		e, ERR_TIMEOUT,
+		"the change log did not accept the repaired rows in time; "
+		"check synodctl status, then repair again");
 }
 
 /* A source is written before the log hears of it, so the log first has to know

@@ -54,8 +54,8 @@ int repair_rows_open(const struct repair_spec *spec, struct repair_rows **out,
 	if (rc == 0 && r->sides.unread)
 		rc = err_set(
 			e, ERR_INVALID,
-			"connection '%s' cannot be read back, so the table was "
-			"not repaired; correct its rows there yourself",
+			"connection '%s' cannot be read back, so the table was not repaired; "
+			"correct its rows there yourself",
 			catalog_name(spec->spec->catalog,
 				     connection_first(r->sides.unread), "?"));
 	for (size_t i = 0; i < r->sides.n && rc == 0; i++) {

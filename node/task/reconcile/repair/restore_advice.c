@@ -78,11 +78,11 @@ char *restore_advice_key_change(const struct compare_side *side,
 		phrase_add(sql, sizeof sql, " WHERE ") &&
 		add_advice_key(sql, side, now, " AND ");
 
-	phrase_add(text, sizeof text,
-		   "the row to delete is still referenced, and has a unique "
-		   "value that the row to insert needs; if its key was "
-		   "changed, change it back in the source before a new "
-		   "restore%s",
-		   has_sql ? sql : "");
+	phrase_add(
+		text, sizeof text,
+		"the row to delete is still referenced, "
+		"and has a unique value that the row to insert needs; "
+		"if its key was changed, change it back in the source before a new restore%s",
+		has_sql ? sql : "");
 	return mem_strdup(text);
 }

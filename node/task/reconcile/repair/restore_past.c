@@ -31,12 +31,10 @@ static int check_kept_rows(const struct catalog_table *t, struct err *e)
 
 		if (s->is_source && s->keeps_left &&
 		    (s->n_where || s->condition[0]))
-			return err_set(e, ERR_REFUSED,
-				       "with `on_leave: keep`, the change log "
-				       "does not "
-				       "show when a row left the sync's "
-				       "filter; restore "
-				       "the table from a database backup");
+			return err_set(
+				e, ERR_REFUSED,
+				"with `on_leave: keep`, the change log does not show when a row left the sync's filter; "
+				"restore the table from a database backup");
 	}
 	return 0;
 }
@@ -142,9 +140,9 @@ static int scan_past(struct restore_past *p, struct err *e)
 	if (p->cascades.n && !history_summary(p->history)->is_complete)
 		return err_set(
 			e, ERR_REFUSED,
-			"a source does not log what foreign keys cascade "
-			"into this table, and the change log lacks some "
-			"of its rows; restore it from a database backup");
+			"a source does not log what foreign keys cascade into this table, "
+			"and the change log lacks some of its rows; "
+			"restore it from a database backup");
 	return history_check(p->history, &why)
 		       ? err_set(e, ERR_REFUSED, "%s", why.text)
 		       : 1;
@@ -191,9 +189,9 @@ static void add_past_key(struct restore_past *p, struct bytes key,
 	if (version == RESTORE_VERSION_STALE)
 		*out = (struct repair_key){
 			.key = out->key,
-			.why_unknown = "a foreign key cascade may have changed "
-				       "it before that time, and its source "
-				       "does not log cascades"};
+			.why_unknown =
+				"a foreign key cascade may have changed it before that time, "
+				"and its source does not log cascades"};
 }
 
 int restore_past_next(struct restore_past *p, const struct repair_key **keys,

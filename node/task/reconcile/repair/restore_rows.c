@@ -97,8 +97,7 @@ static const char *complete_past(const struct repair_rows *r,
 
 	if (!past->list)
 		return current.list && has_source_filter(t)
-			       ? "the sync's filter may have hidden the row "
-				 "then"
+			       ? "the sync's filter may have hidden the row then"
 			       : NULL;
 	for (uint32_t i = 0; i < past->n; i++) {
 		struct value *v = &past->list[i];

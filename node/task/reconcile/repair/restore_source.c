@@ -86,16 +86,15 @@ int restore_source_open(const struct repair_spec *spec,
 	if (!spec->spec->connector->apply.open_reader)
 		return err_set(
 			e, ERR_REFUSED,
-			"its source %s is of type %s, and a one-way sync "
-			"can be restored only if the source is an SQL "
-			"database; correct the rows in %s yourself",
+			"its source %s is of type %s, "
+			"and a one-way sync can be restored only if the source is an SQL database; "
+			"correct the rows in %s yourself",
 			name, side->connector->type, name);
 	if (side->table->side->n_references || side->table->side->n_mappings)
 		return err_set(
 			e, ERR_REFUSED,
-			"the change log has translated values instead of "
-			"those of its source %s; correct the rows in %s "
-			"yourself",
+			"the change log has translated values instead of those of its source %s; "
+			"correct the rows in %s yourself",
 			name, name);
 	struct restore_source *s = mem_zero(1, sizeof *s);
 
@@ -341,9 +340,9 @@ static int check_stored_rows(struct restore_source *s, struct err *e)
 		return e->code;
 	for (size_t i = 0; i < s->n; i++)
 		if (!s->items[i].is_expected && !s->items[i].write->after.len)
-			leave_row_out(s->items[i].write, REPAIR_REJECTED,
-				      "a trigger or a policy of the source "
-				      "suppressed the write");
+			leave_row_out(
+				s->items[i].write, REPAIR_REJECTED,
+				"a trigger or a policy of the source suppressed the write");
 	return 0;
 }
 
@@ -366,12 +365,11 @@ static void take_source_reject(struct restore_source *s,
 			arena_copy(&s->arena, rival.key.data, rival.key.len),
 			rival.key.len};
 	s->rejected[s->n_rejected++] = item;
-	leave_row_out(
-		item.write, REPAIR_REJECTED,
-		item.is_referenced
-			? "other rows still reference it; they have to be "
-			  "restored or changed first"
-			: why->text);
+	leave_row_out(item.write, REPAIR_REJECTED,
+		      item.is_referenced
+			      ? "other rows still reference it; "
+				"they have to be restored or changed first"
+			      : why->text);
 }
 
 /* An insert and a delete that block each other look like a key change. They are

@@ -405,11 +405,11 @@ static void end_page(struct reconcile_job *j, enum reconcile_outcome outcome)
 	if (outcome == RECONCILE_FAILED)
 		w->error = j->error;
 	if (w->error.code && !x->is_failure_reported)
-		task_event(j->context->ports, "backfill_delayed", NULL,
-			   "%.40s: table %.63s could not be read for a "
-			   "backfill, which is retried: %.120s",
-			   context_name(j->context), w->table->side->table,
-			   SCRUB(j->context->spec->catalog, &w->error));
+		task_event(
+			j->context->ports, "backfill_delayed", NULL,
+			"%.40s: table %.63s could not be read for a backfill, which is retried: %.120s",
+			context_name(j->context), w->table->side->table,
+			SCRUB(j->context->spec->catalog, &w->error));
 	x->is_failure_reported = w->error.code != 0;
 	if (w->error.code) {
 		j->error = w->error;

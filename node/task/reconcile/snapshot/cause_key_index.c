@@ -187,12 +187,11 @@ static void continue_build(struct indexes *x, struct reconcile_context *c)
 			.table_id = b->of->stored.table_id};
 
 		if (!b->of->retry_us)
-			task_event(c->ports, "key_scan_failed", &about,
-				   "%s: the key index of table %s stays "
-				   "incomplete until its keys can be read: %s",
-				   context_name(c),
-				   x->barrier.table->table->name,
-				   SCRUB(c->spec->catalog, &e));
+			task_event(
+				c->ports, "key_scan_failed", &about,
+				"%s: the key index of table %s stays incomplete until its keys can be read: %s",
+				context_name(c), x->barrier.table->table->name,
+				SCRUB(c->spec->catalog, &e));
 		b->of->retry_us = context_now(c) + INDEX_RETRY_US;
 		b->is_over = true;
 	}

@@ -358,9 +358,8 @@ static bool watch_source(struct reconcile_job *j)
 	if (reconcile_owns_answers(j))
 		propose_report(
 			j, &w->s, SYNOD__COMMAND__SNAPSHOT__STEP__PROGRESS,
-			"the rows cannot be read until capture has "
-			"caught up, and older transactions in the source "
-			"have ended");
+			"the rows cannot be read until capture has caught up, "
+			"and older transactions in the source have ended");
 	return true;
 }
 

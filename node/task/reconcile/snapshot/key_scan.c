@@ -181,10 +181,10 @@ static int apply_filter(struct key_scan *s, struct bytes packed, struct err *e)
 	for (size_t i = 0; i < f->n_where; i++)
 		if (f->where[i]->field >= t->n_fields ||
 		    t->fields[f->where[i]->field]->is_retired)
-			return err_set(e, ERR_INVALID,
-				       "a column of the condition was dropped "
-				       "or changed its type; start a new "
-				       "snapshot");
+			return err_set(
+				e, ERR_INVALID,
+				"a column of the condition was dropped or changed its type; "
+				"start a new snapshot");
 	return 0;
 }
 

@@ -165,9 +165,9 @@ static bool continue_run(struct reconcile_job *j)
 	const int64_t waited_us = barrier_step(&run->barrier, j->context);
 
 	if (waited_us > wait_max_us(j))
-		give_up_sides(j, run->barrier.behind, VERIFICATION_BEHIND,
-			      "replication lags too far behind to distinguish "
-			      "differences from changes in flight");
+		give_up_sides(
+			j, run->barrier.behind, VERIFICATION_BEHIND,
+			"replication lags too far behind to distinguish differences from changes in flight");
 	follow_cursor(j);
 	if (!run->is_cancelled && is_progress_due(j))
 		report_progress(j);

@@ -140,8 +140,7 @@ static const char *find_source_delay(struct verify_sides *s,
 	if (task_owes(c->spec, p, t->table->id, side))
 		return "the table is being resynchronized";
 	if (is_own && c->gap)
-		return "verification waits for a resynchronization of this "
-		       "source";
+		return "verification waits for a resynchronization of this source";
 	if (is_own ? *c->host.state != TASK_RUNNING || !c->engine
 		   : !(p->heard(p->ctx, t->sync->id) & catalog_bit(id)))
 		return "its capture task is not running normally";

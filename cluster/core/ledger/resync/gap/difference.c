@@ -98,14 +98,14 @@ static void journal_replaced(struct ledger_turn *t, const struct row *r,
 		.kind = CONFLICT_GAP,
 		.rule = "replaced",
 		.time_us = t->time_us};
-	snprintf(j.c.reason, sizeof j.c.reason,
-		 image_is_delete(d->existing)
-			 ? "the row was written to %.63s during a "
-			   "resynchronization; it may have been deleted there"
-			 : "%.63s's row was overwritten during a "
-			   "resynchronization; this entry keeps its previous "
-			   "values",
-		 catalog_name(t->w->catalog, target_id, "a connection"));
+	snprintf(
+		j.c.reason, sizeof j.c.reason,
+		image_is_delete(d->existing)
+			? "the row was written to %.63s during a resynchronization; "
+			  "it may have been deleted there"
+			: "%.63s's row was overwritten during a resynchronization; "
+			  "this entry keeps its previous values",
+		catalog_name(t->w->catalog, target_id, "a connection"));
 	if (!image_is_same(j.c.a.change, d->existing) &&
 	    !rewound_is_alike(t, j.c.a.change, d->existing))
 		journal_insert(t, &j);
@@ -134,10 +134,10 @@ static void journal_cascaded(struct ledger_turn *t, uint32_t target_id,
 		.kind = CONFLICT_GAP,
 		.rule = "cascade",
 		.time_us = t->time_us};
-	snprintf(j.c.reason, sizeof j.c.reason,
-		 "a foreign key of %.63s deleted the row along with its parent "
-		 "during a resynchronization",
-		 catalog_name(t->w->catalog, target_id, "a connection"));
+	snprintf(
+		j.c.reason, sizeof j.c.reason,
+		"a foreign key of %.63s deleted the row along with its parent during a resynchronization",
+		catalog_name(t->w->catalog, target_id, "a connection"));
 	journal_insert(t, &j);
 	value_buf_free(&buf);
 }
@@ -165,8 +165,8 @@ static void journal_overtaken(struct ledger_turn *t, const struct row *r,
 				       .rule = "replaced",
 				       .time_us = t->time_us};
 	snprintf(j.c.reason, sizeof j.c.reason,
-		 "%.63s changed the row while a restored side, which had "
-		 "another version, was resynchronized",
+		 "%.63s changed the row while a restored side, "
+		 "which had another version, was resynchronized",
 		 catalog_name(t->w->catalog, r->maker, "a connection"));
 	journal_insert(t, &j);
 	value_buf_free(&buf);

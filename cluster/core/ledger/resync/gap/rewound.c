@@ -202,10 +202,11 @@ static void lose_key(struct ledger_turn *t, struct row *r,
 				   .is_open = is_asked,
 				   .rule = is_asked ? "queue" : "restore"};
 
-	snprintf(v.reason, sizeof v.reason,
-		 "a restored side inserted a row with the key of a row that it "
-		 "had lost; the existing row stays%s",
-		 is_asked ? " until manually resolved" AMEND_ADVICE : "");
+	snprintf(
+		v.reason, sizeof v.reason,
+		"a restored side inserted a row with the key of a row that it had lost; "
+		"the existing row stays%s",
+		is_asked ? " until manually resolved" AMEND_ADVICE : "");
 	if (!image_is_delete(c->image))
 		journal_rewound(
 			t, r, c,
@@ -235,8 +236,9 @@ static void prevail(struct ledger_turn *t, struct row *r,
 {
 	const struct policy_verdict v = {
 		.rule = "edit",
-		.reason = "the change was written after a restore, and it is "
-			  "unknown whether that side had the other version"};
+		.reason =
+			"the change was written after a restore, "
+			"and it is unknown whether that side had the other version"};
 
 	journal_rewound(
 		t, r, c,

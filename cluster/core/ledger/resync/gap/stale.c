@@ -25,8 +25,9 @@ static void journal_outdated(struct ledger_turn *t, struct row *r,
 	const struct policy_verdict verdict = {
 		.is_a_winner = true,
 		.rule = "captured",
-		.reason = "a copy replaced the table and lacked a write of "
-			  "another side; the write was kept"};
+		.reason =
+			"a copy replaced the table and lacked a write of another side; "
+			"the write was kept"};
 	struct vvec vector = {.n = 0};
 
 	vvec_raise(&vector, c->maker, t->w->index);

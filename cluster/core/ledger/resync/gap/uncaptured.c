@@ -277,8 +277,9 @@ static void record_overwritten(struct ledger_turn *t, struct row *r,
 	const struct policy_verdict verdict = {
 		.is_a_winner = true,
 		.rule = "captured",
-		.reason = "a change overwrote a row that may have had "
-			  "uncaptured writes; the change was kept"};
+		.reason =
+			"a change overwrote a row that may have had uncaptured writes; "
+			"the change was kept"};
 	struct vvec vector = {.n = 0};
 
 	vvec_raise(&vector, c->maker, t->w->index);
@@ -300,8 +301,8 @@ void uncaptured_journal(struct ledger_turn *t, const struct row *r,
 	    (is_head_winner && is_known_version(t, r, c->image)))
 		return;
 	snprintf(verdict.reason, sizeof verdict.reason,
-		 "%.63s did not have the expected row; a cascade, a restore or "
-		 "an uncaptured write changed it",
+		 "%.63s did not have the expected row; "
+		 "a cascade, a restore or an uncaptured write changed it",
 		 catalog_name(t->w->catalog, c->maker, "a connection"));
 	vvec_raise(&vector, c->maker, t->w->index);
 	journal_add(t, r, c,

@@ -67,10 +67,11 @@ static void journal_write(struct ledger_turn *t, uint32_t source_id,
 	/* The large-value store keeps nothing for provenance. */
 	if (!ledger_cargo_is_there(t->w->kv, x->image))
 		j.c.b.change = reduce_image(t, x->image, true);
-	snprintf(j.c.reason, sizeof j.c.reason,
-		 "%.63s reverted to an older state before another side "
-		 "confirmed this write; it may be lost",
-		 catalog_name(t->w->catalog, source_id, "a connection"));
+	snprintf(
+		j.c.reason, sizeof j.c.reason,
+		"%.63s reverted to an older state before another side confirmed this write; "
+		"it may be lost",
+		catalog_name(t->w->catalog, source_id, "a connection"));
 	journal_insert(t, &j);
 }
 

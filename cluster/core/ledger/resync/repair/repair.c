@@ -76,8 +76,8 @@ const char *repair_hold_text(enum repair_hold hold)
 			"it would delete a large part of the table",
 		[REPAIR_HELD_UNDONE] =
 			"it would redo a repair that an operator has undone",
-		[REPAIR_HELD_KEYLESS] = ("the table has no key, so the repair "
-					 "could not be undone")};
+		[REPAIR_HELD_KEYLESS] =
+			("the table has no key, so the repair could not be undone")};
 
 	return texts[hold];
 }
@@ -215,26 +215,27 @@ static int check_started_table(const struct ledger_world *w,
 	    (i && c->table_ids[i] <= c->table_ids[i - 1]))
 		return err_set(
 			e, ERR_CHANGED,
-			"a table is no longer part of the sync; get a new plan "
-			"with synodctl reconcile repair --dry-run");
+			"a table is no longer part of the sync; "
+			"get a new plan with synodctl reconcile repair --dry-run");
 	if (flag_is_table_off(t->table))
 		return err_set(
 			e, ERR_REFUSED,
-			"table %s is switched off; switch it on with "
-			"synodctl flag set, which also resynchronizes it",
+			"table %s is switched off; "
+			"switch it on with synodctl flag set, which also resynchronizes it",
 			t->table->name);
 	if (write_gate_is_closed(t))
-		return err_set(e, ERR_REFUSED,
-			       "table %s is not written while sync %s is in "
-			       "shadow mode; apply `mode: live`, which also "
-			       "resynchronizes it",
-			       t->table->name, t->sync->name);
+		return err_set(
+			e, ERR_REFUSED,
+			"table %s is not written while sync %s is in shadow mode; "
+			"apply `mode: live`, which also resynchronizes it",
+			t->table->name, t->sync->name);
 	if (tasks_is_paused(w->tasks, c->sync_id, t->table->id))
-		return err_set(e, ERR_BUSY,
-			       "table %s is paused; resume it before you "
-			       "repair it: synodctl sync resume %s --table %s",
-			       t->table->name, SHELL_Q(t->sync->name),
-			       SHELL_Q(t->table->name));
+		return err_set(
+			e, ERR_BUSY,
+			"table %s is paused; "
+			"resume it before you repair it: synodctl sync resume %s --table %s",
+			t->table->name, SHELL_Q(t->sync->name),
+			SHELL_Q(t->table->name));
 	if (c->winner_id && (c->winner_id > CATALOG_CONNECTIONS ||
 			     !(t->sources & catalog_bit(c->winner_id))))
 		return err_set(e, ERR_INVALID,
@@ -242,10 +243,11 @@ static int check_started_table(const struct ledger_world *w,
 			       "choose a side that is",
 			       t->table->name);
 	if (!c->author[0] && (c->undo_id || !is_due_automatically(w, t)))
-		return err_set(e, ERR_CHANGED,
-			       "no automatic repair of table %s is due any "
-			       "longer; no action is needed",
-			       t->table->name);
+		return err_set(
+			e, ERR_CHANGED,
+			"no automatic repair of table %s is due any longer; "
+			"no action is needed",
+			t->table->name);
 	return 0;
 }
 
@@ -258,11 +260,11 @@ static int check_start(const struct ledger_world *w,
 	int rc = 0;
 
 	if (!sync || c->n_table_ids == 0)
-		return err_set(e, ERR_NOTFOUND,
-			       "there is no table to repair: %s; see synodctl "
-			       "sync list",
-			       sync ? "the request names no table"
-				    : "the sync no longer exists");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"there is no table to repair: %s; see synodctl sync list",
+			sync ? "the request names no table"
+			     : "the sync no longer exists");
 	if (!c->undo_id && verification_settings_of(sync).is_repair_refused)
 		return err_set(e, ERR_REFUSED,
 			       "sync %s is declared with `repair: never`; "
@@ -273,9 +275,8 @@ static int check_start(const struct ledger_world *w,
 			   undone.is_direct || undone.sync_id != c->sync_id))
 		return err_set(
 			e, ERR_NOTFOUND,
-			"repair %" PRIu64
-			" is not in the repair journal; newer repairs "
-			"may have evicted it (see synodctl reconcile journal)",
+			"repair %" PRIu64 " is not in the repair journal; "
+			"newer repairs may have evicted it (see synodctl reconcile journal)",
 			c->undo_id);
 	for (size_t i = 0; i < c->n_table_ids && rc == 0; i++)
 		rc = check_started_table(w, c, i, e);
@@ -355,9 +356,9 @@ static int confirm_restore(const struct ledger_world *w,
 	int rc = restore_check_confirm(w->kv, c->id, &r, e);
 
 	if (rc == 0 && (c->undo_id || c->at_us || c->sync_id != r.sync_id))
-		rc = err_set(e, ERR_INVALID,
-			     "the confirmation of a restore is "
-			     "malformed" ADVICE_BUG);
+		rc = err_set(
+			e, ERR_INVALID,
+			"the confirmation of a restore is malformed" ADVICE_BUG);
 	if (rc || (rc = check_start(w, c, e)))
 		return rc;
 	repair_journal_confirm(w->kv, &r);
@@ -386,9 +387,8 @@ static int write_repair(struct ledger_turn *t, const Synod__Command__Repair *c,
 	    !repair_watch_enter(w, c))
 		return err_set(
 			e, ERR_CHANGED,
-			"the table is paused, or its rows were not "
-			"tracked for concurrent changes; resume it if it is "
-			"paused (synodctl sync resume), then repair again");
+			"the table is paused, or its rows were not tracked for concurrent changes; "
+			"resume it if it is paused (synodctl sync resume), then repair again");
 	const uint32_t n_before = r.n_rows;
 	const bool is_whole =
 		(r.at_us ? restore_write : repair_write)(t, &r, c);
@@ -403,12 +403,11 @@ static int write_repair(struct ledger_turn *t, const Synod__Command__Repair *c,
 			w, c->table_id,
 			(struct repair_end){
 				c->time_us,
-				r.is_plan ? "the rows to restore do not fit "
-					    "into the repair journal; restore "
-					    "them in parts with --where"
-					  : "the repair journal is full; "
-					    "another repair "
-					    "would overwrite it"});
+				r.is_plan
+					? "the rows to restore do not fit into the repair journal; "
+					  "restore them in parts with --where"
+					: "the repair journal is full; "
+					  "another repair would overwrite it"});
 	return 0;
 }
 
@@ -462,9 +461,10 @@ static int continue_repair(struct ledger_turn *t,
 	    r.round != c->round ||
 	    c->task_id != task_capture_id(verification_owner(t->table)) ||
 	    !tasks_is_owner(w->tasks, c->task_id, c->epoch))
-		return err_set(e, ERR_CHANGED,
-			       "the repair has ended, or its task has moved to "
-			       "another node; see synodctl reconcile status");
+		return err_set(
+			e, ERR_CHANGED,
+			"the repair has ended, or its task has moved to another node; "
+			"see synodctl reconcile status");
 	switch (c->step) {
 	case SYNOD__COMMAND__REPAIR__STEP__WATCH:
 		return watch_repair(t, c, &r, e);

@@ -346,8 +346,8 @@ static void take_record(const struct ledger_world *w,
 	} else if (c->is_confirmed || r.author[0]) {
 		out->result = RECEIPT_OVERFLOW;
 		r.is_truncated = true;
-		problem = "the journal was full, so further rows were replaced "
-			  "without being journaled";
+		problem =
+			"the journal was full, so further rows were replaced without being journaled";
 	} else {
 		out->result = RECEIPT_HELD;
 		problem = "the journal is full; see synodctl status";
@@ -460,13 +460,13 @@ int replaced_take(const struct ledger_world *w, const Synod__Command__Repair *c,
 		return take_put_back(w, c, e);
 	if (task_kind(c->task_id) != TASK_APPLY ||
 	    !tasks_is_owner(w->tasks, c->task_id, c->epoch))
-		return err_set(e, ERR_FENCED,
-			       "the task has moved to another node; no action "
-			       "is needed");
+		return err_set(
+			e, ERR_FENCED,
+			"the task has moved to another node; no action is needed");
 	if (is_record && !is_valid_record(w->kv, c))
-		return err_set(e, ERR_INVALID,
-			       "rows for the repair journal are "
-			       "incomplete" ADVICE_RECURS);
+		return err_set(
+			e, ERR_INVALID,
+			"rows for the repair journal are incomplete" ADVICE_RECURS);
 	for (size_t i = 0; i < c->n_baselines; i++)
 		put_baseline(w, task_connection(c->task_id), c->baselines[i]);
 	if (is_record)

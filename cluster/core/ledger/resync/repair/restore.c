@@ -83,24 +83,23 @@ static int check_restored_table(const struct kv *kv,
 	if (keyless_is(t->table))
 		return err_set(
 			e, ERR_REFUSED,
-			"table %s has no key, so the change log cannot "
-			"tell its rows apart; restore it from a database "
-			"backup",
+			"table %s has no key, so the change log cannot tell its rows apart; "
+			"restore it from a database backup",
 			t->table->name);
 	if (t->is_two_way && (t->sources & ~t->targets))
 		return err_set(
 			e, ERR_REFUSED,
-			"table %s has several sources that Synod does not "
-			"write; restore it from database backups",
+			"table %s has several sources that Synod does not write; "
+			"restore it from database backups",
 			t->table->name);
 	if (repair_table_is_running(&state) &&
 	    repair_journal_get(kv, state.repair_id, &running) &&
 	    !running.is_plan)
-		return err_set(e, ERR_BUSY,
-			       "%s %" PRIu64 " is still writing table %s; wait "
-			       "until synodctl reconcile journal shows its end",
-			       repair_kind_name(&running), running.id,
-			       t->table->name);
+		return err_set(
+			e, ERR_BUSY,
+			"%s %" PRIu64 " is still writing table %s; "
+			"wait until synodctl reconcile journal shows its end",
+			repair_kind_name(&running), running.id, t->table->name);
 	return 0;
 }
 
@@ -142,16 +141,15 @@ int restore_check_confirm(const struct kv *kv, uint64_t id,
 		return err_set(
 			e, ERR_NOTFOUND,
 			"restore plan %" PRIu64
-			" does not exist, or a newer plan "
-			"of its sync has replaced it; get a new plan with "
-			"synodctl restore --dry-run",
+			" does not exist, or a newer plan of its sync has replaced it; "
+			"get a new plan with synodctl restore --dry-run",
 			id);
 	if (out->n_pending)
-		return err_set(e, ERR_BUSY,
-			       "restore %" PRIu64
-			       " is still running; follow it "
-			       "with synodctl reconcile journal",
-			       id);
+		return err_set(
+			e, ERR_BUSY,
+			"restore %" PRIu64
+			" is still running; follow it with synodctl reconcile journal",
+			id);
 	if (out->is_plan && out->problem[0])
 		why = "was not planned completely";
 	else if (out->undone_by)
@@ -159,8 +157,8 @@ int restore_check_confirm(const struct kv *kv, uint64_t id,
 	else if (out->is_truncated)
 		why = "was evicted from the repair journal";
 	return why ? err_set(e, ERR_CHANGED,
-			     "restore %" PRIu64 " %s; get a new plan with "
-			     "synodctl restore --dry-run",
+			     "restore %" PRIu64
+			     " %s; get a new plan with synodctl restore --dry-run",
 			     id, why)
 		   : 0;
 }

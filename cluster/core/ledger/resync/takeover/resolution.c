@@ -48,20 +48,20 @@ static void set_head(struct ledger_turn *t, struct row *r,
 /* -- one version wins unchanged -------------------------------------------- */
 static const struct policy_verdict kept = {
 	.rule = "kept",
-	.reason = "after a cluster recovery, this row was unknown to the "
-		  "cluster and existed on only one side"};
+	.reason =
+		"after a cluster recovery, this row was unknown to the cluster and existed on only one side"};
 static const struct policy_verdict deleted = {
 	.rule = "deleted",
-	.reason = "after a cluster recovery, one side was found to have "
-		  "deleted this row"};
+	.reason =
+		"after a cluster recovery, one side was found to have deleted this row"};
 static const struct policy_verdict changed = {
 	.rule = "changed",
-	.reason = "after a cluster recovery, only one side was known to have "
-		  "changed this row"};
+	.reason =
+		"after a cluster recovery, only one side was known to have changed this row"};
 static const struct policy_verdict ordered = {
 	.rule = "order",
-	.reason = "after a cluster recovery, the last writer is unknown; the "
-		  "first side whose row differs from the backup wins"};
+	.reason = "after a cluster recovery, the last writer is unknown; "
+		  "the first side whose row differs from the backup wins"};
 
 /* Delivers the winner and journals the loser. `why` is NULL, and nothing is
  * journaled, if the winner descends from the loser. */
@@ -291,8 +291,8 @@ static void note_overtaken(struct ledger_turn *t, struct row *r,
 	static const struct policy_verdict overtaken = {
 		.is_a_winner = true,
 		.rule = "changed",
-		.reason = "after a cluster recovery, the row was changed again "
-			  "before this side's version was captured"};
+		.reason =
+			"after a cluster recovery, the row was changed again before this side's version was captured"};
 	struct vvec vector = {.n = 0};
 
 	vvec_raise(&vector, late->claim.maker, t->w->index);

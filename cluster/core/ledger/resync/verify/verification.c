@@ -183,9 +183,10 @@ int verification_take_request(const struct ledger_world *w,
 		catalog_current(w->catalog, in->table_id);
 
 	if (!sync || (in->table_id && (!t || t->sync->id != sync->id)))
-		return err_set(e, ERR_NOTFOUND,
-			       "the sync or table no longer exists, so it was "
-			       "not verified; see synodctl sync list");
+		return err_set(
+			e, ERR_NOTFOUND,
+			"the sync or table no longer exists, so it was not verified; "
+			"see synodctl sync list");
 	for (size_t i = 0; i < sync->n_tables; i++) {
 		struct record r;
 
@@ -355,13 +356,13 @@ int verification_take_verified(const struct ledger_world *w,
 	if (!is_capture(w, in->task_id, in->epoch))
 		return err_set(
 			e, ERR_CHANGED,
-			"the verification result came from a former owner of "
-			"the task; it was ignored, and no action is needed");
+			"the verification result came from a former owner of the task; "
+			"it was ignored, and no action is needed");
 	for (size_t i = 0; i < in->n_tables; i++)
 		if (!is_well_formed(in->tables[i]))
-			return err_set(e, ERR_INVALID,
-				       "a verification report is "
-				       "malformed" ADVICE_BUG);
+			return err_set(
+				e, ERR_INVALID,
+				"a verification report is malformed" ADVICE_BUG);
 	*news = (struct verification_news){0};
 	for (size_t i = 0; i < in->n_tables; i++) {
 		const struct catalog_table *t =
