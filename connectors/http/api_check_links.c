@@ -2,6 +2,7 @@
  * records of a sync. */
 #include <string.h>
 
+#include "base/phrase.h"
 #include "connectors/http/api_draft.h"
 
 struct check {
@@ -117,11 +118,12 @@ static void note_unguarded(const struct check *c, size_t field)
 	const struct service_table *of = &c->api->services[f->reference->table];
 
 	if (!parent && has_natural_key && c->side->is_source)
-		connector_find(
-			c->out, false, c->s->name, NULL,
-			"field '%.64s' is not captured again if '%.64s' changes in table '%.64s'; "
-			"verify and repair after such a change",
-			f->name, r->by, r->table);
+		connector_find(c->out, false, c->s->name, NULL,
+			       "field '%.64s' is not captured again if '%.64s' "
+			       "changes in table '%.64s', and the old value "
+			       "stays cached for a minute or more; verify and "
+			       "repair after that",
+			       f->name, r->by, r->table);
 	else if (parent && parent->is_target && of->can_delete &&
 		 !of->active_field && !r->is_many &&
 		 (has_natural_key || !is_mapped(c, field)))
@@ -132,6 +134,46 @@ static void note_unguarded(const struct check *c, size_t field)
 			f->name, r->table);
 	else
 		return;
+	connector_find_label(c->out, FINDING_NOTE);
+}
+
+/* Untranslated references count too: the API cascades regardless. */
+static bool may_cascade_to(const struct check *c, size_t table)
+{
+	const struct service_table *s = &c->api->services[table];
+
+	for (size_t i = 1; i < s->n_fields; i++) {
+		const struct api_reference *r =
+			&c->api->tables[table].fields[i].reference;
+
+		if (r->table && strcmp(r->table, c->s->name) == 0 &&
+		    !r->is_many && !s->fields[i].is_byline)
+			return true;
+	}
+	return false;
+}
+
+/* Synod does not know the records of a table that is in no sync. */
+static void note_unsynced_children(const struct check *c)
+{
+	char names[CONNECTOR_TEXT_MAX / 2] = "";
+
+	if (!c->side->is_target || !c->s->can_delete || c->s->active_field)
+		return;
+	for (size_t i = 0; i < c->api->n_tables; i++) {
+		const char *name = c->api->services[i].name;
+
+		if (!find_side(c, name) && may_cascade_to(c, i))
+			phrase_add(names, sizeof names, "%s%.64s",
+				   names[0] ? ", " : "", name);
+	}
+	if (!names[0])
+		return;
+	connector_find(c->out, false, c->s->name, NULL,
+		       "the API may cascade a delete to tables that are in no "
+		       "sync (%s); to prevent deletes, give this table "
+		       "`delete: ~` in the connection's `tables`",
+		       names);
 	connector_find_label(c->out, FINDING_NOTE);
 }
 
@@ -183,4 +225,6 @@ void api_check_links(const struct api *api, const struct connector_table *all,
 	}
 	if (c.t->parent_field && c.t->fields[c.t->parent_field].reference.table)
 		check_parent(&c);
+	if (!all[at].table->keeps_deleted)
+		note_unsynced_children(&c);
 }

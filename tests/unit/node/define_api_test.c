@@ -463,6 +463,40 @@ static void test_plan_says_what_holds_and_what_is_in_the_way(void **state)
 	}
 }
 
+#define REFERRED(items, field)                                         \
+	DESK "\n    tables: { items: { " items " }, notes: { fields: " \
+	     "{ item: { references: items" field " } } } }"
+
+static void test_plan_notes_children_outside_the_sync(void **state)
+{
+	static const struct {
+		const char *options, *sync;
+		bool is_noted;
+	} cases[] = {
+		{REFERRED("", ""), TO, true},
+		{REFERRED("", ", by: name"), BOTH, true},
+		{REFERRED("", ", translate: false"), TO, true},
+		{REFERRED("", ", many: true"), TO, false},
+		{REFERRED("delete: ~", ""), TO, false},
+		{REFERRED("", ""), TO ", deletes: keep", false},
+		{REFERRED("", ""), "from: a, to: db, " PAIRED, false},
+	};
+
+	fake_world.level = LEVEL_COMPLETE_LOG;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct fake_plan p;
+
+		fake_first(&p, text_of(cases[i].options, cases[i].sync));
+
+		assert_string_equal(p.shown, "");
+		if (cases[i].is_noted)
+			assert_has(p.lines, "that are in no sync (notes)");
+		else
+			assert_null(strstr(p.lines, "cascade"));
+		fake_plan_clear(&p);
+	}
+}
+
 static void test_api_is_the_authority_of_what_is_never_written(void **state)
 {
 	struct fake_plan p;
@@ -709,6 +743,7 @@ int main(void)
 		TEST(test_all_problems_are_told_at_once),
 		TEST(test_secret_deep_in_a_tree_has_to_be_there),
 		TEST(test_plan_says_what_holds_and_what_is_in_the_way),
+		TEST(test_plan_notes_children_outside_the_sync),
 		TEST(test_api_is_the_authority_of_what_is_never_written),
 		TEST(test_transitions_wait_for_the_upgrade),
 		TEST(test_two_apis_cannot_both_be_the_authority),
