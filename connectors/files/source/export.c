@@ -2,6 +2,7 @@
  * reader of an export's keys. */
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/digest.h"
 #include "base/endian.h"
@@ -12,6 +13,8 @@
 /* A later year is taken for some other number, unless the date is written as
  * 9999-12-31 or 31.12.9999. */
 enum { YEAR_MIN = 1990, LIKELY_YEAR_MAX = 2099, COMPACT_DIGITS = 8 };
+/* An export may be named for the next business day, in any time zone. */
+enum { AHEAD_DAYS_MAX = 7, DAY_S = 24 * 3600 };
 
 /* -- order ----------------------------------------------------------------- */
 static bool take_digits(struct text_scan *s, size_t n, int64_t *out)
@@ -118,6 +121,63 @@ bool drop_export_is_present(const struct drop_place *p)
 
 	return at != DROP_NONE && p->known[at].is_present &&
 	       p->known[at].digest == p->export.digest;
+}
+
+/* An export from the future would make all later ones look out of date. */
+int drop_export_check_age(const struct drop_entry *a, struct err *e)
+{
+	const time_t limit =
+		connector_wall_us() / 1000000 + (time_t)AHEAD_DAYS_MAX * DAY_S;
+	struct tm day = {0};
+
+	(void)gmtime_r(&limit, &day);
+	const int last_date = (day.tm_year + 1900) * 10000 +
+			      (day.tm_mon + 1) * 100 + day.tm_mday;
+
+	if (drop_export_age(a).date > (uint64_t)last_date)
+		return err_set(e, ERR_DATA,
+			       "the date in the export's name is more than %d "
+			       "days in the future; correct the name",
+			       AHEAD_DAYS_MAX);
+	if (a->written_ns / 1000000000 > limit)
+		return err_set(e, ERR_DATA,
+			       "the export's modification time is more than %d "
+			       "days in the future; touch the file",
+			       AHEAD_DAYS_MAX);
+	return 0;
+}
+
+/* A job that rotates names may export the same bytes again. It either creates
+ * a file, or writes into the old one, which unlike touch leaves the atime. */
+static bool is_only_touched(const struct drop_known *was,
+			    const struct drop_file *f)
+{
+	const struct timespec read = f->stat.st_atim, written = f->stat.st_mtim;
+
+	if (!was->entry.created_ns ||
+	    was->entry.created_ns != f->known.entry.created_ns)
+		return false;
+	return read.tv_sec != written.tv_sec ? read.tv_sec > written.tv_sec
+					     : read.tv_nsec >= written.tv_nsec;
+}
+
+int drop_export_check_touch(const struct drop_place *p,
+			    const struct drop_file *f, struct err *e)
+{
+	const struct drop_export *x = &p->export;
+	struct drop_age by_name = drop_export_age(&f->known.entry);
+
+	by_name.written_ns = x->age.written_ns;
+	if (!x->id || x->digest == f->known.digest ||
+	    strcmp(x->name, f->known.entry.name) == 0 ||
+	    drop_age_compare(by_name, x->age) > 0 ||
+	    !is_only_touched(&p->known[f->same], f))
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "the export was superseded by %.100s, and only its "
+		       "modification time is new; to apply it anyway, copy it "
+		       "to a new name",
+		       x->name);
 }
 
 /* Some programs never end the last line, so only a change of that habit counts.

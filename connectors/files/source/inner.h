@@ -488,6 +488,12 @@ struct drop_age drop_export_age(const struct drop_entry *a);
 int drop_age_compare(struct drop_age a, struct drop_age b);
 uint64_t drop_export_id(const struct drop_known *k);
 void drop_export_begin(struct drop_export *x, const struct drop_known *k);
+/* ERR_DATA: its date or mtime is too far in the future. */
+int drop_export_check_age(const struct drop_entry *a, struct err *e);
+/* ERR_DATA: only a touch makes the file newer than the export that superseded
+ * it. The file must have a record, f->same. */
+int drop_export_check_touch(const struct drop_place *p,
+			    const struct drop_file *f, struct err *e);
 /* ERR_DATA: the export seems to be truncated. Call it before the first row. */
 int drop_export_check_end(const struct drop_place *p, const struct drop_file *f,
 			  struct err *e);

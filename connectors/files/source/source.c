@@ -6,7 +6,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/advice.h"
 #include "base/check.h"
@@ -21,8 +20,6 @@
  * looked at every LOOK_US, and large ones for no more than a LOOK_SHARE-th of
  * the time. */
 enum { WORK_US = 100000, LOOK_US = 250000, LOOK_SHARE = 10, NAP_MS = 50 };
-/* An export may be named for the next business day, in any time zone. */
-enum { AHEAD_DAYS_MAX = 7, DAY_S = 24 * 3600 };
 
 struct drop_table {
 	struct drop_folder folder;
@@ -446,32 +443,6 @@ static void skip_export(struct capture_handle *h, struct change_writer *w)
 	finish(h, k, h->file->same);
 }
 
-/* An export from the future would make all later ones look out of date. */
-static int check_export_age(const struct drop_entry *a, struct err *e)
-{
-	const time_t limit =
-		connector_wall_us() / 1000000 + (time_t)AHEAD_DAYS_MAX * DAY_S;
-	struct tm day = {0};
-
-	(void)gmtime_r(&limit, &day);
-	const int last_date = (day.tm_year + 1900) * 10000 +
-			      (day.tm_mon + 1) * 100 + day.tm_mday;
-
-	if (drop_export_age(a).date > (uint64_t)last_date)
-		return err_set(
-			e, ERR_DATA,
-			"the date in the export's name is more than %d days in the future; "
-			"correct the name",
-			AHEAD_DAYS_MAX);
-	if (a->written_ns / 1000000000 > limit)
-		return err_set(
-			e, ERR_DATA,
-			"the export's modification time is more than %d days in the future; "
-			"touch the file",
-			AHEAD_DAYS_MAX);
-	return 0;
-}
-
 /* Content that was read before counts again if it is delivered as a newer
  * export, because other exports may have come in between. */
 static bool is_export_repeated(struct drop_place *p, const struct drop_file *f)
@@ -489,6 +460,22 @@ static bool is_export_repeated(struct drop_place *p, const struct drop_file *f)
 	return x->stage == DROP_READING;
 }
 
+/* A touched export keeps the record of a file that was read. That of a refused
+ * one would have it applied after another touch, or a change of the options. */
+static bool is_read_again(struct capture_handle *h, struct change_writer *w)
+{
+	struct drop_place *p = &h->tables[h->at].place;
+	struct err e;
+
+	if (!h->manner.is_full || !is_export_repeated(p, h->file))
+		return false;
+	if (h->version < DROP_V3 || !drop_export_check_touch(p, h->file, &e))
+		return true;
+	add_letter(h, h->file->known.entry.name, e.text, w);
+	meter_add(h->setup.target.meters, METER_FILES_REFUSED, 1);
+	return false;
+}
+
 /* With its digest: it may have been read before, in whole or in part. */
 static void recognize(struct capture_handle *h, struct change_writer *w)
 {
@@ -500,12 +487,12 @@ static void recognize(struct capture_handle *h, struct change_writer *w)
 
 	f->same = drop_place_match(p, &f->known, f->v1_digest);
 	if (f->same != DROP_NONE && !p->known[f->same].refused_under &&
-	    !(is_full && is_export_repeated(p, f))) {
+	    !is_read_again(h, w)) {
 		f->known.n_rows = p->known[f->same].n_rows;
 		finish(h, f->known, f->same);
 		return;
 	}
-	if (is_full && check_export_age(&f->known.entry, &e)) {
+	if (is_full && drop_export_check_age(&f->known.entry, &e)) {
 		refuse(h, f->known, &e, w);
 		return;
 	}

@@ -310,6 +310,81 @@ static void test_an_older_export_is_not_read(void **state)
 	end();
 }
 
+#define OLD_EXPORT "id,v\n1,old\n"
+
+/* Also finishes the export's deletes, for which the next one would wait. */
+static const char *take_export(void)
+{
+	const char *told = take(SIZE_MAX);
+	struct rig *r = &the.rig;
+
+	assert_int_equal(drop_open(&r->setup, &the.h, NULL), 0);
+	assert_int_equal(drop_start(the.h, value_buf_view(&the.position), NULL),
+			 0);
+	drop_full_exports.finish(the.h, r->setup.tables->table->id);
+	the.position.len = 0;
+	assert_int_equal(drop_poll(the.h, 0, 0, &r->w, &the.position, NULL), 0);
+	drop_close(the.h);
+	return told;
+}
+
+/* b.csv has superseded a.csv before the cluster reached the level. */
+static void begin_superseded(uint32_t level)
+{
+	begin_table(FIELDS "text", "export=full");
+	put_aged("a.csv", OLD_EXPORT, 1000);
+	assert_string_equal(take_export(), "read 1,old;");
+	put_aged("b.csv", "id,v\n1,new\n", 2000);
+	assert_string_equal(take_export(), "read 1,new;");
+	the.rig.setup.level = level;
+	pass_time();
+}
+
+static const char *take_touched(const char *name)
+{
+	assert_int_equal(utimensat(AT_FDCWD, path_of(name), NULL, 0), 0);
+	return take_export();
+}
+
+static void test_a_touched_old_export_is_refused(void **state)
+{
+	struct statx s;
+
+	assert_int_equal(statx(AT_FDCWD, "/tmp", 0, STATX_BTIME, &s), 0);
+	if (!(s.stx_mask & STATX_BTIME))
+		skip();
+	begin_superseded(LEVEL_COMPLETE_LOG);
+	for (int i = 0; i < 2; i++) {
+		const char *told = take_touched("a.csv");
+
+		assert_contains(told, "a.csv: the export was superseded by b");
+		assert_null(strstr(told, "read "));
+		assert_string_equal(take_export(), "");
+	}
+	assert_string_equal(take_touched("b.csv"), "read 1,new;");
+	put_file("copy.csv", OLD_EXPORT);
+	assert_string_equal(take_export(), "read 1,old;");
+	/* It now equals the newest export, and so undoes nothing. */
+	assert_string_equal(take_touched("a.csv"), "read 1,old;");
+	end();
+
+	begin_superseded(LEVEL_FILES);
+	assert_string_equal(take_touched("a.csv"), "read 1,old;");
+	end();
+}
+
+static void test_rotating_names_may_repeat_an_export(void **state)
+{
+	for (int is_replaced = 0; is_replaced < 2; is_replaced++) {
+		begin_superseded(LEVEL_COMPLETE_LOG);
+		if (is_replaced)
+			assert_int_equal(unlink(path_of("a.csv")), 0);
+		put_file("a.csv", OLD_EXPORT);
+		assert_string_equal(take_export(), "read 1,old;");
+		end();
+	}
+}
+
 static void test_dates_in_names_order_exports(void **state)
 {
 	static const char *const pairs[][2] = {
@@ -358,6 +433,8 @@ int main(void)
 		cmocka_unit_test(test_number_formats),
 		cmocka_unit_test(test_files_without_a_header),
 		cmocka_unit_test(test_an_older_export_is_not_read),
+		cmocka_unit_test(test_a_touched_old_export_is_refused),
+		cmocka_unit_test(test_rotating_names_may_repeat_an_export),
 		cmocka_unit_test(test_dates_in_names_order_exports),
 	};
 
