@@ -247,6 +247,7 @@ static void test_alter_mends_a_copy_and_sends_no_row_again(void **state)
 	assert_int_equal(lines_find(&r.stage, "mix", " read ").n, 1);
 	assert_int_equal(lines_find(&r.stage, "pg", " read ").n, 4);
 	assert_int_equal(lines_find(&r.stage, "my", " read ").n, 3);
+	stage_wait_logged(&r.stage, "event=table_altered ");
 	stage_wait_logged(&r.stage, "they are not re-sent to mix");
 	stage_wait_logged(&r.stage, "they are not re-sent to my");
 	stage_wait_logged(&r.stage, "in existing rows are not sent to pg");

@@ -1,8 +1,8 @@
 /* An ALTER that may have changed rows of a table of which a target keeps none.
  * To heal the table would tell that one all rows again. So the batch that
  * passes the ALTER names the table, and the ledger has each other copy compared
- * by itself (drift/cause_replica.c). A table whose references are in doubt
- * is named in the same way. */
+ * by itself (cluster/core/ledger/resync/drift/replica.c). A table whose
+ * references are in doubt is named in the same way. */
 #include <stdlib.h>
 
 #include "cluster/core/snapshot.h"
