@@ -118,12 +118,12 @@ static void note_unguarded(const struct check *c, size_t field)
 	const struct service_table *of = &c->api->services[f->reference->table];
 
 	if (!parent && has_natural_key && c->side->is_source)
-		connector_find(c->out, false, c->s->name, NULL,
-			       "field '%.64s' is not captured again if '%.64s' "
-			       "changes in table '%.64s', and the old value "
-			       "stays cached for a minute or more; verify and "
-			       "repair after that",
-			       f->name, r->by, r->table);
+		connector_find(
+			c->out, false, c->s->name, NULL,
+			"field '%.64s' is not captured again if '%.64s' changes in table '%.64s', "
+			"and the old value stays cached for a minute or more; "
+			"verify and repair after that",
+			f->name, r->by, r->table);
 	else if (parent && parent->is_target && of->can_delete &&
 		 !of->active_field && !r->is_many &&
 		 (has_natural_key || !is_mapped(c, field)))
@@ -169,11 +169,11 @@ static void note_unsynced_children(const struct check *c)
 	}
 	if (!names[0])
 		return;
-	connector_find(c->out, false, c->s->name, NULL,
-		       "the API may cascade a delete to tables that are in no "
-		       "sync (%s); to prevent deletes, give this table "
-		       "`delete: ~` in the connection's `tables`",
-		       names);
+	connector_find(
+		c->out, false, c->s->name, NULL,
+		"the API may cascade a delete to tables that are in no sync (%s); "
+		"to prevent deletes, give this table `delete: ~` in the connection's `tables`",
+		names);
 	connector_find_label(c->out, FINDING_NOTE);
 }
 

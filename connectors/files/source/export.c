@@ -135,15 +135,17 @@ int drop_export_check_age(const struct drop_entry *a, struct err *e)
 			      (day.tm_mon + 1) * 100 + day.tm_mday;
 
 	if (drop_export_age(a).date > (uint64_t)last_date)
-		return err_set(e, ERR_DATA,
-			       "the date in the export's name is more than %d "
-			       "days in the future; correct the name",
-			       AHEAD_DAYS_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the date in the export's name is more than %d days in the future; "
+			"correct the name",
+			AHEAD_DAYS_MAX);
 	if (a->written_ns / 1000000000 > limit)
-		return err_set(e, ERR_DATA,
-			       "the export's modification time is more than %d "
-			       "days in the future; touch the file",
-			       AHEAD_DAYS_MAX);
+		return err_set(
+			e, ERR_DATA,
+			"the export's modification time is more than %d days in the future; "
+			"touch the file",
+			AHEAD_DAYS_MAX);
 	return 0;
 }
 
@@ -173,11 +175,11 @@ int drop_export_check_touch(const struct drop_place *p,
 	    drop_age_compare(by_name, x->age) > 0 ||
 	    !is_only_touched(&p->known[f->same], f))
 		return 0;
-	return err_set(e, ERR_DATA,
-		       "the export was superseded by %.100s, and only its "
-		       "modification time is new; to apply it anyway, copy it "
-		       "to a new name",
-		       x->name);
+	return err_set(
+		e, ERR_DATA,
+		"the export was superseded by %.100s, and only its modification time is new; "
+		"to apply it anyway, copy it to a new name",
+		x->name);
 }
 
 /* Some programs never end the last line, so only a change of that habit counts.
