@@ -6,6 +6,7 @@ real programs. kubelet.py plays the hosts, the volumes and the cluster's DNS.
 
 import http.client
 import json
+import select
 import ssl
 import subprocess
 import threading
@@ -91,6 +92,8 @@ class Kubernetes:
                 GATEWAY, self.port, timeout=DEADLINE_S,
                 context=ssl.create_default_context(cafile=self.home / "crt"))
         connection = self._local.connection
+        if connection.sock and select.select([connection.sock], [], [], 0)[0]:
+            connection.close()  # The server has ended it while it was idle.
         kind = "merge-patch+json" if method == "PATCH" else "json"
         try:
             connection.request(method, path, body and json.dumps(body), {
