@@ -74,18 +74,18 @@ int pair_open(struct pair *p, uint64_t n_rows, struct err *e)
 				      .port = pg_server_port(p->servers[i]),
 				      .user = PG_SERVER_USER});
 	}
+	/* clang-format off */
 	(void)snprintf(sql, sizeof sql,
-		       "CREATE TABLE item AS SELECT 2 * n AS id, (n * 7919 %% "
-		       "100003)::int AS account, "
-		       "(n %% 999983 / 100.0)::numeric(12,2) AS amount, "
-		       "('order number ' || n)::varchar(40) AS title, "
-		       "NULL::varchar(40) AS note, "
-		       "timestamptz '2024-01-01 00:00+00' + n * interval "
-		       "'1.000001 s' AS created "
-		       "FROM (SELECT generate_series(1::bigint, %" PRIu64
-		       ") AS n) AS numbers; "
-		       "ALTER TABLE item ADD PRIMARY KEY (id)",
-		       n_rows);
+		"CREATE TABLE item AS "
+		"SELECT 2 * n AS id, (n * 7919 %% 100003)::int AS account, "
+			"(n %% 999983 / 100.0)::numeric(12,2) AS amount, "
+			"('order number ' || n)::varchar(40) AS title, "
+			"NULL::varchar(40) AS note, "
+			"timestamptz '2024-01-01 00:00+00' + n * interval '1.000001 s' AS created "
+		"FROM (SELECT generate_series(1::bigint, %" PRIu64 ") AS n) AS numbers; "
+		"ALTER TABLE item ADD PRIMARY KEY (id)",
+		n_rows);
+	/* clang-format on */
 	int rc = run_on_both(p, sql, e);
 
 	/* Neither tool should pay for hint bits, or meet an autovacuum. */
@@ -121,10 +121,10 @@ static void plan_difference(struct pair *p, size_t i, struct rng *rng,
 			       kind == 1 ? ") AS n" : "");
 	} else if (i / KINDS % 2 == 0) {
 		(void)snprintf(sql, SQL_MAX,
-			       "UPDATE item SET account = other.account FROM "
-			       "item AS other "
-			       "WHERE item.id IN (%" PRId64 ", %" PRId64
-			       ") AND other.id = %" PRId64 " - item.id",
+			       "UPDATE item SET account = other.account "
+			       "FROM item AS other "
+			       "WHERE item.id IN (%" PRId64 ", %" PRId64 ") "
+			       "AND other.id = %" PRId64 " - item.id",
 			       id, id + 2, 2 * id + 2);
 	} else {
 		/* The second row of the last swap. */

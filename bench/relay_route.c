@@ -79,9 +79,9 @@ static int count_mariadb_statements(struct side_link *link, uint64_t *out,
 	static const char sql[] =
 		"SELECT sum(g.variable_value - s.variable_value) "
 		"FROM information_schema.global_status g "
-		"JOIN information_schema.session_status s "
-		"USING (variable_name) WHERE variable_name RLIKE '^COM_' AND "
-		"variable_name NOT RLIKE '^COM_(STMT_|EXECUTE_|COMPOUND_)'";
+		"JOIN information_schema.session_status s USING (variable_name) "
+		"WHERE variable_name RLIKE '^COM_' "
+		"AND variable_name NOT RLIKE '^COM_(STMT_|EXECUTE_|COMPOUND_)'";
 	int64_t n;
 	const int rc = side_number(link, sql, &n, e);
 

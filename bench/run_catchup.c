@@ -34,41 +34,61 @@ static const char schema[] =
 
 static const char fill[] =
 	"CREATE PROCEDURE fill(c int, n int) LANGUAGE sql AS $$ "
-	"INSERT INTO customer SELECT i, i || '@example.com', 'customer ' || i, "
-	"0, now() FROM generate_series(1, c) AS i; "
-	"INSERT INTO invoice SELECT i, 1 + i % c, i, 0, md5(i::text), now() "
+	"INSERT INTO customer "
+	"SELECT i, i || '@example.com', 'customer ' || i, 0, now() "
+	"FROM generate_series(1, c) AS i; "
+	"INSERT INTO invoice "
+	"SELECT i, 1 + i % c, i, 0, md5(i::text), now() "
 	"FROM generate_series(1, n) AS i $$";
 
 /* Ten changes a transaction. Of every 200 changes, three swap the numbers of
  * two invoices, two replace an invoice by one with the same number, one changes
  * an email address, and eight move an invoice to another customer. */
+/* clang-format off */
 static const char churn[] =
-	"CREATE PROCEDURE churn(total bigint, c int, n int) LANGUAGE plpgsql "
-	"AS $$ DECLARE ids bigint[] := array(SELECT generate_series(1, n)); "
-	"i bigint := 0; a int; b int; x bigint; y bigint; BEGIN "
-	"PERFORM setseed(0.46); WHILE i < total LOOP "
-	"a := 1 + floor(random() * n); b := 1 + floor(random() * c); "
-	"IF i % 200 = 0 THEN "
-	"UPDATE invoice SET number = -number WHERE id = ids[a] "
-	"RETURNING -number INTO x; "
-	"SELECT number INTO y FROM invoice WHERE id = ids[1 + a % n]; "
-	"UPDATE invoice SET number = x WHERE id = ids[1 + a % n]; "
-	"UPDATE invoice SET number = y WHERE id = ids[a]; i := i + 2; "
-	"ELSIF i % 200 = 50 THEN "
-	"DELETE FROM invoice WHERE id = ids[a] RETURNING number INTO x; "
-	"ids[a] := n + i; "
-	"INSERT INTO invoice VALUES (ids[a], b, x, 0, 'new', now()); "
-	"i := i + 1; "
-	"ELSIF i % 200 = 100 THEN "
-	"UPDATE customer SET email = i || '@example.org' WHERE id = b; "
-	"ELSIF i % 25 = 7 THEN "
-	"UPDATE invoice SET customer_id = b WHERE id = ids[a]; "
-	"ELSIF i % 10 = 9 THEN "
-	"UPDATE customer SET balance = balance + 1, updated = now() "
-	"WHERE id = b; "
-	"ELSE UPDATE invoice SET amount = amount + 1, note = md5(i::text), "
-	"updated = now() WHERE id = ids[a]; END IF; "
-	"i := i + 1; IF i % 10 = 0 THEN COMMIT; END IF; END LOOP; END $$";
+	"CREATE PROCEDURE churn(total bigint, c int, n int) LANGUAGE plpgsql AS $$ "
+	"DECLARE ids bigint[] := array(SELECT generate_series(1, n)); "
+	"i bigint := 0; "
+	"a int; "
+	"b int; "
+	"x bigint; "
+	"y bigint; "
+	"BEGIN "
+		"PERFORM setseed(0.46); "
+		"WHILE i < total LOOP "
+			"a := 1 + floor(random() * n); "
+			"b := 1 + floor(random() * c); "
+			"IF i % 200 = 0 THEN "
+				"UPDATE invoice SET number = -number WHERE id = ids[a] "
+					"RETURNING -number INTO x; "
+				"SELECT number INTO y FROM invoice WHERE id = ids[1 + a % n]; "
+				"UPDATE invoice SET number = x WHERE id = ids[1 + a % n]; "
+				"UPDATE invoice SET number = y WHERE id = ids[a]; "
+				"i := i + 2; "
+			"ELSIF i % 200 = 50 THEN "
+				"DELETE FROM invoice WHERE id = ids[a] RETURNING number INTO x; "
+				"ids[a] := n + i; "
+				"INSERT INTO invoice VALUES (ids[a], b, x, 0, 'new', now()); "
+				"i := i + 1; "
+			"ELSIF i % 200 = 100 THEN "
+				"UPDATE customer SET email = i || '@example.org' WHERE id = b; "
+			"ELSIF i % 25 = 7 THEN "
+				"UPDATE invoice SET customer_id = b WHERE id = ids[a]; "
+			"ELSIF i % 10 = 9 THEN "
+				"UPDATE customer SET balance = balance + 1, updated = now() "
+					"WHERE id = b; "
+			"ELSE "
+				"UPDATE invoice SET amount = amount + 1, note = md5(i::text), "
+					"updated = now() "
+					"WHERE id = ids[a]; "
+			"END IF; "
+			"i := i + 1; "
+			"IF i % 10 = 0 THEN "
+				"COMMIT; "
+			"END IF; "
+		"END LOOP; "
+	"END $$";
+/* clang-format on */
 
 static const char checksum[] =
 	"SELECT (SELECT count(*) || ' ' || sum(('x' || left(md5(t::text), "
@@ -201,8 +221,8 @@ static int write_backlog(struct catchup *c, struct err *e)
 			&lsn, e))
 		return e->code;
 	(void)snprintf(uncaptured, sizeof uncaptured,
-		       "SELECT count(*) FROM pg_replication_slots WHERE "
-		       "confirmed_flush_lsn - '0/0' <= %" PRId64,
+		       "SELECT count(*) FROM pg_replication_slots "
+		       "WHERE confirmed_flush_lsn - '0/0' <= %" PRId64,
 		       lsn);
 	if (relay_wait_zero(c->link, uncaptured, e) ||
 	    side_run(c->link, "VACUUM", e) ||

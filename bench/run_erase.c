@@ -127,12 +127,13 @@ static int fill_change_log(struct erase_bench *b, struct err *e)
 	char sql[256];
 
 	for (uint64_t at = 0; at < b->n_rows; at += ERASE_FILL_ROWS) {
+		/* clang-format off */
 		(void)snprintf(sql, sizeof sql,
-			       "INSERT INTO person SELECT n, "
-			       "repeat(md5(n::text), 32) FROM "
-			       "generate_series(%" PRIu64 ", least(%" PRIu64
-			       ", %" PRIu64 ") - 1) AS n",
-			       at, at + ERASE_FILL_ROWS, b->n_rows);
+			"INSERT INTO person "
+			"SELECT n, repeat(md5(n::text), 32) "
+			"FROM generate_series(%" PRIu64 ", least(%" PRIu64 ", %" PRIu64 ") - 1) AS n",
+			at, at + ERASE_FILL_ROWS, b->n_rows);
+		/* clang-format on */
 		if (side_run(b->source, sql, e))
 			return e->code;
 	}

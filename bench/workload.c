@@ -11,8 +11,8 @@ enum { SCRIPT_MAX = 1024 };
 
 static const char pick_script[] =
 	"CREATE FUNCTION pick(n bigint, side integer, n_sides integer) "
-	"RETURNS bigint LANGUAGE sql AS $$ SELECT side * (n / n_sides) + 1 + "
-	"floor(random() * (n / n_sides))::bigint $$";
+	"RETURNS bigint LANGUAGE sql AS $$ "
+	"SELECT side * (n / n_sides) + 1 + floor(random() * (n / n_sides))::bigint $$";
 
 const struct workload *workload_find(const char *name)
 {
@@ -130,16 +130,21 @@ static int write_mariadb(const struct workload_site *s, uint64_t n_changes,
 {
 	char sql[SCRIPT_MAX];
 
+	/* clang-format off */
 	snprintf(sql, sizeof sql,
-		 "SET GLOBAL sync_binlog = %d, "
-		 "innodb_flush_log_at_trx_commit = %d; "
-		 "BEGIN NOT ATOMIC SET @n = 0; WHILE @n < %" PRIu64
-		 " DO START TRANSACTION; CALL transact(%" PRIu64 ", %u, %u); "
-		 "COMMIT; SET @n = @n + @n_changes; END WHILE; END; "
-		 "SET GLOBAL sync_binlog = 1, "
-		 "innodb_flush_log_at_trx_commit = 1; SELECT @n",
-		 s->n_sides > 1, s->n_sides > 1, n_changes, s->n_rows, s->side,
-		 s->n_sides);
+		"SET GLOBAL sync_binlog = %d, innodb_flush_log_at_trx_commit = %d; "
+		"BEGIN NOT ATOMIC "
+			"SET @n = 0; "
+			"WHILE @n < %" PRIu64 " DO "
+				"START TRANSACTION; CALL transact(%" PRIu64 ", %u, %u); COMMIT; "
+				"SET @n = @n + @n_changes; "
+			"END WHILE; "
+		"END; "
+		"SET GLOBAL sync_binlog = 1, innodb_flush_log_at_trx_commit = 1; "
+		"SELECT @n",
+		s->n_sides > 1, s->n_sides > 1, n_changes, s->n_rows, s->side,
+		s->n_sides);
+	/* clang-format on */
 	return side_number(s->link, sql, n_written, e);
 }
 

@@ -12,10 +12,13 @@ static const char tables[] =
 	"CREATE TABLE sbtest4 LIKE sbtest1";
 
 static const char fill[] =
-	"CREATE PROCEDURE fill(n_rows bigint) FOR t IN 1 .. 4 DO "
-	"EXECUTE IMMEDIATE concat('INSERT INTO sbtest', t, ' SELECT seq, "
-	"1 + floor(rand() * ', n_rows DIV 4, '), left(sha2(rand(), 512), 119), "
-	"left(sha2(rand(), 256), 59) FROM seq_1_to_', n_rows DIV 4); END FOR";
+	"CREATE PROCEDURE fill(n_rows bigint) "
+	"FOR t IN 1 .. 4 DO "
+	"EXECUTE IMMEDIATE concat('INSERT INTO sbtest', t, "
+	"' SELECT seq, 1 + floor(rand() * ', n_rows DIV 4, '), "
+	"left(sha2(rand(), 512), 119), left(sha2(rand(), 256), 59) "
+	"FROM seq_1_to_', n_rows DIV 4); "
+	"END FOR";
 
 /* A statement in a routine cannot take its table from a variable. */
 #define STEPS(table)                                                          \
@@ -29,15 +32,27 @@ static const char fill[] =
 #define STEPS_3 STEPS("sbtest3")
 #define STEPS_4 STEPS("sbtest4")
 
+/* clang-format off */
 static const char transact[] =
-	"CREATE PROCEDURE transact(n_rows bigint, side integer, "
-	"n_sides integer) BEGIN DECLARE n integer DEFAULT n_rows DIV 4 DIV n_sides; "
-	"DECLARE i integer; DECLARE text char(119); FOR step IN 1 .. "
-	"3 DO SET i = side * n + 1 + floor(n * IF(rand() < 0.75, "
-	"0.495 + rand() / 100, rand())), text = left(sha2(rand(), 512), 119); "
-	"CASE floor(rand() * 4) WHEN 0 THEN " STEPS_1 "WHEN 1 THEN " STEPS_2
-	"WHEN 2 THEN " STEPS_3 "ELSE " STEPS_4
-	"END CASE; END FOR; SET @n_changes = 4; END";
+	"CREATE PROCEDURE transact(n_rows bigint, side integer, n_sides integer) "
+	"BEGIN "
+		"DECLARE n integer DEFAULT n_rows DIV 4 DIV n_sides; "
+		"DECLARE i integer; "
+		"DECLARE text char(119); "
+		"FOR step IN 1 .. 3 DO "
+			"SET i = side * n + 1 + floor(n * IF(rand() < 0.75, "
+					"0.495 + rand() / 100, rand())), "
+				"text = left(sha2(rand(), 512), 119); "
+			"CASE floor(rand() * 4) "
+			"WHEN 0 THEN " STEPS_1
+			"WHEN 1 THEN " STEPS_2
+			"WHEN 2 THEN " STEPS_3
+			"ELSE " STEPS_4
+			"END CASE; "
+		"END FOR; "
+		"SET @n_changes = 4; "
+	"END";
+/* clang-format on */
 
 static const char *const scripts[] = {tables, fill, transact, NULL};
 

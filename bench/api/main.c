@@ -10,18 +10,15 @@
 static const char usage[] =
 	"synod-mock-api serve PORT [TOKEN]\n"
 	"    Serves an HTTP API with in-memory records on 127.0.0.1 until it is\n"
-	"    stopped. Port 0 picks a free port. "
-	"With TOKEN, /api requires it as\n"
+	"    stopped. Port 0 picks a free port. With TOKEN, /api requires it as\n"
 	"    a bearer token.\n"
 	"synod-mock-api ask PORT METHOD PATH [JSON]\n"
-	"    Sends one request and prints the response; "
-	"fails unless it is 2xx.\n\n"
+	"    Sends one request and prints the response; fails unless it is 2xx.\n\n"
 	"/api/TABLE[/ID]     for Synod: GET, POST, PATCH, PUT, DELETE\n"
 	"/people/TABLE[/ID]  the same for you: not counted, and without faults\n"
 	"/mock/switches      GET shows the injected faults, PATCH sets them\n"
 	"/mock/truth         the record of what Synod has done\n"
-	"All paths: bench/api/routes.h. "
-	"All switches: bench/api/faults.h.\n";
+	"All paths: bench/api/routes.h. All switches: bench/api/faults.h.\n";
 
 static int serve(uint16_t port, const char *token)
 {

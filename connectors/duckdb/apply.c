@@ -72,10 +72,11 @@ static void add_begin(struct duck *d)
 {
 	duck_add(
 		d,
-		"BEGIN; CREATE SCHEMA IF NOT EXISTS {%s}._synod;CREATE TABLE IF NOT EXISTS {%s}._synod.checkpoints (cluster VARCHAR, "
-		"task UINTEGER, epoch UBIGINT, "
-		"applied UBIGINT);CREATE TABLE IF NOT EXISTS {%s}._synod.tables (cluster VARCHAR, "
-		"task UINTEGER, id UINTEGER);",
+		"BEGIN; CREATE SCHEMA IF NOT EXISTS {%s}._synod;"
+		"CREATE TABLE IF NOT EXISTS {%s}._synod.checkpoints ("
+		"cluster VARCHAR, task UINTEGER, epoch UBIGINT, applied UBIGINT);"
+		"CREATE TABLE IF NOT EXISTS {%s}._synod.tables ("
+		"cluster VARCHAR, task UINTEGER, id UINTEGER);",
 		d->catalog, d->catalog, d->catalog);
 }
 

@@ -85,9 +85,11 @@ static void add_clean_slates(const struct mirror *m)
 	for (size_t i = 0; i < m->table.n_keys; i++)
 		duck_add(d, "c%zu, ", i);
 	duck_add(d,
-		 "max(nth) AS nth FROM temp.main.{%s} WHERE told IS NOT NULL "
-		 "AND NOT gone GROUP BY ALL) AS part WHERE s.gone AND "
-		 "s.nth < part.nth",
+		 "max(nth) AS nth "
+		 "FROM temp.main.{%s} "
+		 "WHERE told IS NOT NULL AND NOT gone "
+		 "GROUP BY ALL) AS part "
+		 "WHERE s.gone AND s.nth < part.nth",
 		 m->stage);
 	for (size_t i = 0; i < m->table.n_keys; i++)
 		duck_add(d, " AND s.c%zu = part.c%zu", i, i);
@@ -109,12 +111,12 @@ static void add_last_words(const struct mirror *m)
 		add_is_told(m, i);
 		duck_add(d, " AS is%zu, ", i);
 	}
-	duck_add(
-		d,
-		"max(entry) AS entry, arg_max(gone, "
-		"CASE WHEN fill THEN 0 ELSE nth END) AS gone, bool_and(fill) AS fill, "
-		"bool_and(gone OR fill) AS never FROM temp.main.{%s} GROUP BY ",
-		m->stage);
+	duck_add(d,
+		 "max(entry) AS entry, "
+		 "arg_max(gone, CASE WHEN fill THEN 0 ELSE nth END) AS gone, "
+		 "bool_and(fill) AS fill, bool_and(gone OR fill) AS never "
+		 "FROM temp.main.{%s} GROUP BY ",
+		 m->stage);
 	for (size_t i = 0; i < m->table.n_keys; i++)
 		duck_add(d, "%sc%zu", i ? ", " : "", i);
 	duck_add(d, ") AS s");

@@ -68,23 +68,27 @@ enum { COLUMN_NAME, COLUMN_TYPE, COLUMN_COMMENT, COLUMN_PINNED, COLUMN__N };
 
 /* DuckDB cannot change the type of a column that has a constraint, or of any
  * column of a table that is indexed or referenced. */
+/* clang-format off */
 static const char pinned_sql[] =
-	"c.table_oid IN (SELECT table_oid FROM duckdb_indexes()) OR EXISTS "
-	"(FROM duckdb_constraints() k WHERE k.schema_oid = c.schema_oid AND "
-	"(lower(k.referenced_table) = lower(c.table_name) OR "
-	"k.table_oid = c.table_oid AND k.constraint_type <> 'NOT NULL' AND "
-	"list_contains(k.constraint_column_names, c.column_name)))";
+	"c.table_oid IN (SELECT table_oid FROM duckdb_indexes()) "
+	"OR EXISTS (FROM duckdb_constraints() k "
+		"WHERE k.schema_oid = c.schema_oid "
+		"AND (lower(k.referenced_table) = lower(c.table_name) "
+			"OR k.table_oid = c.table_oid AND k.constraint_type <> 'NOT NULL' "
+			"AND list_contains(k.constraint_column_names, c.column_name)))";
+/* clang-format on */
 
 /* None: there is no such table. */
 static int read_columns(const struct mirror *m, const char *name,
 			struct duck_rows *out, struct err *e)
 {
-	duck_add(m->duck,
-		 "SELECT column_name, data_type, comment, %s FROM "
-		 "duckdb_columns() c WHERE "
-		 "database_name = current_database() AND lower(schema_name) = "
-		 "lower({'%s'}) AND lower(table_name) = lower({'%s'})",
-		 pinned_sql, schema_of(m), name);
+	duck_add(
+		m->duck,
+		"SELECT column_name, data_type, comment, %s FROM duckdb_columns() c "
+		"WHERE database_name = current_database() "
+		"AND lower(schema_name) = lower({'%s'}) "
+		"AND lower(table_name) = lower({'%s'})",
+		pinned_sql, schema_of(m), name);
 	return duck_run(m->duck, out, e);
 }
 
@@ -500,10 +504,10 @@ int mirror_clear_excluded(const struct mirror *m, struct err *e)
 		return 0;
 	arena_init(&arena, 1024);
 	duck_add(m->duck,
-		 "SELECT column_name FROM duckdb_columns() WHERE is_nullable "
-		 "AND "
-		 "database_name = current_database() AND lower(schema_name) = "
-		 "lower({'%s'}) AND lower(table_name) = lower({'%s'})",
+		 "SELECT column_name FROM duckdb_columns() "
+		 "WHERE is_nullable AND database_name = current_database() "
+		 "AND lower(schema_name) = lower({'%s'}) "
+		 "AND lower(table_name) = lower({'%s'})",
 		 schema_of(m), m->table.name);
 	int rc = duck_run(m->duck, &nullable, e);
 
@@ -548,9 +552,10 @@ static int report_missing_table(const struct mirror *m, struct arena *arena,
 	struct duck_rows other = {.arena = arena};
 
 	duck_add(m->duck,
-		 "SELECT schema_name FROM duckdb_tables() WHERE "
-		 "database_name = current_database() AND "
-		 "lower(table_name) = lower({'%s'}) ORDER BY 1 LIMIT 1",
+		 "SELECT schema_name FROM duckdb_tables() "
+		 "WHERE database_name = current_database() "
+		 "AND lower(table_name) = lower({'%s'}) "
+		 "ORDER BY 1 LIMIT 1",
 		 m->table.name);
 	const int rc = duck_run(m->duck, &other, e);
 
@@ -589,13 +594,14 @@ int mirror_check_foreign_keys(const struct mirror *m, struct arena *arena,
 {
 	struct duck_rows key = {.arena = arena};
 
-	duck_add(m->duck,
-		 "SELECT table_name, referenced_table FROM "
-		 "duckdb_constraints() WHERE constraint_type = 'FOREIGN KEY' "
-		 "AND lower(schema_name) = lower({'%s'}) AND lower({'%s'}) IN "
-		 "(lower(table_name), lower(referenced_table)) "
-		 "ORDER BY ALL LIMIT 1",
-		 schema_of(m), m->table.name);
+	duck_add(
+		m->duck,
+		"SELECT table_name, referenced_table FROM duckdb_constraints() "
+		"WHERE constraint_type = 'FOREIGN KEY' "
+		"AND lower(schema_name) = lower({'%s'}) "
+		"AND lower({'%s'}) IN (lower(table_name), lower(referenced_table)) "
+		"ORDER BY ALL LIMIT 1",
+		schema_of(m), m->table.name);
 	const int rc = duck_run(m->duck, &key, e);
 
 	if (rc || key.n == 0)

@@ -56,8 +56,7 @@ static void put_key_hint(const struct connector_tree *tables, FILE *out)
 		if (!key || key->kind != CONNECTOR_TREE_MAPPING)
 			continue;
 		fprintf(out,
-			"    # Keys are UUIDs. "
-			"If your table has an integer key, use:\n"
+			"    # Keys are UUIDs. If your table has an integer key, use:\n"
 			"    # tables: { %s: { key: { new: number } } }\n",
 			m->name);
 		return;

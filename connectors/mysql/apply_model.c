@@ -32,10 +32,9 @@ static int read_declaration(struct apply_handle *h,
 	return error ? error
 		     : my_session_numberf(
 			       &h->session, &out->n_triggers, e,
-			       "SELECT COUNT(*) FROM "
-			       "information_schema.triggers "
-			       "WHERE event_object_schema = {'%s'} AND "
-			       "event_object_table = {'%s'}",
+			       "SELECT COUNT(*) FROM information_schema.triggers "
+			       "WHERE event_object_schema = {'%s'} "
+			       "AND event_object_table = {'%s'}",
 			       t->schema.database, t->schema.name);
 }
 
@@ -138,11 +137,10 @@ static int find_trigger_privilege(struct reading *x, struct err *e)
 		x->h->session.flavour.is_mariadb
 			? my_session_numberf(
 				  &x->h->session, &n, e,
-				  "SELECT COUNT(*) FROM "
-				  "information_schema.columns WHERE "
-				  "table_schema = 'information_schema' AND "
-				  "table_name = 'TRIGGERS' AND column_name = "
-				  "'ACTION_STATEMENT' AND is_nullable = 'YES'")
+				  "SELECT COUNT(*) FROM information_schema.columns "
+				  "WHERE table_schema = 'information_schema' "
+				  "AND table_name = 'TRIGGERS' "
+				  "AND column_name = 'ACTION_STATEMENT' AND is_nullable = 'YES'")
 			: 0;
 
 	x->trigger_privilege = n ? "INSERT" : "TRIGGER";

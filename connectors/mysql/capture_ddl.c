@@ -215,13 +215,13 @@ static int report_database(struct ddl_report *r, const char *name,
 	char settings[CONNECTOR_TEXT_MAX];
 	const int rc = my_session_text(
 		&r->h->side,
-		my_sql_print(arena,
-			     "SELECT COALESCE(MAX(CONCAT(' CHARSET ', "
-			     "default_character_set_name, ' COLLATE ', "
-			     "default_collation_name)), '') FROM "
-			     "information_schema.schemata WHERE schema_name = "
-			     "{'%s'}",
-			     name),
+		my_sql_print(
+			arena,
+			"SELECT COALESCE(MAX(CONCAT(' CHARSET ', default_character_set_name, "
+			"' COLLATE ', default_collation_name)), '') "
+			"FROM information_schema.schemata "
+			"WHERE schema_name = {'%s'}",
+			name),
 		settings, sizeof settings, e);
 
 	if (rc)

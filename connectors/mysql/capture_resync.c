@@ -387,8 +387,8 @@ static int read_echoes(struct capture_handle *h, struct err *e)
 	if (!is_there)
 		return 0;
 	my_sql_add(&sql,
-		   "SELECT task, applied_index FROM {%s.%s} WHERE cluster = "
-		   "{'%s'}",
+		   "SELECT task, applied_index FROM {%s.%s} "
+		   "WHERE cluster = {'%s'}",
 		   my_options_schema(&h->options), MY_CHECKPOINT_TABLE,
 		   h->setup.target.cluster);
 	error = my_fetch_at(&h->side, sql.text, &rows, e);

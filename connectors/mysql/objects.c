@@ -411,15 +411,14 @@ static void read_view(struct object_reader *r, const char *name,
 static const char *const listings[] = {
 	"SELECT table_type, table_name, '', '' FROM information_schema.tables "
 	"WHERE table_schema = DATABASE() AND table_type <> 'VIEW' ORDER BY 2",
-	"SELECT 'VIEW', table_name, COALESCE(view_definition, ''), "
-	"check_option "
-	"FROM information_schema.views WHERE table_schema = DATABASE() ORDER "
-	"BY 2",
-	"SELECT 'trigger', trigger_name, event_object_table, '' FROM "
-	"information_schema.triggers "
+	"SELECT 'VIEW', table_name, COALESCE(view_definition, ''), check_option "
+	"FROM information_schema.views "
+	"WHERE table_schema = DATABASE() ORDER BY 2",
+	"SELECT 'trigger', trigger_name, event_object_table, '' "
+	"FROM information_schema.triggers "
 	"WHERE event_object_schema = DATABASE() ORDER BY 2",
-	"SELECT LOWER(routine_type), routine_name, '', '' FROM "
-	"information_schema.routines "
+	"SELECT LOWER(routine_type), routine_name, '', '' "
+	"FROM information_schema.routines "
 	"WHERE routine_schema = DATABASE() ORDER BY 2",
 };
 

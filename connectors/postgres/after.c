@@ -67,13 +67,13 @@ static int check_published(struct session *s, const struct options *o,
 			   const struct schema_table *t, struct err *e)
 {
 	const struct session_call call = {
-		"select from pg_publication p cross join lateral "
-		"pg_get_publication_tables(p.pubname) t left join "
-		"pg_publication_rel r on r.prpubid = p.oid and r.prrelid = "
-		"t.relid where p.pubname = $1 and t.relid = format('%I.%I', "
-		"$2::text, $3::text)::regclass and pubinsert and pubupdate and "
-		"pubdelete and coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) "
-		"->> 'prattrs') is null",
+		"select from pg_publication p "
+		"cross join lateral pg_get_publication_tables(p.pubname) t "
+		"left join pg_publication_rel r on r.prpubid = p.oid and r.prrelid = t.relid "
+		"where p.pubname = $1 "
+		"and t.relid = format('%I.%I', $2::text, $3::text)::regclass "
+		"and pubinsert and pubupdate and pubdelete "
+		"and coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') is null",
 		3,
 		{o->after_publication, t->schema, t->name}};
 	PGresult *r;

@@ -23,15 +23,18 @@ static const char extra_settings[] =
 	"set idle_in_transaction_session_timeout = 1000";
 
 /* The last quarter of each connection limit is left to applications. */
+/* clang-format off */
 static const char spare_sql[] =
 	"select greatest(0, least("
-	"current_setting('max_connections')::int * 3 / 4 - count(datid), "
-	"(select nullif(rolconnlimit, -1)::int8 * 3 / 4 from pg_roles where "
-	"rolname = session_user) - count(*) filter (where usename = "
-	"session_user), "
-	"(select nullif(datconnlimit, -1)::int8 * 3 / 4 from pg_database where "
-	"datname = current_database()) - count(*) filter (where datname = "
-	"current_database()))) from pg_stat_activity";
+		"current_setting('max_connections')::int * 3 / 4 - count(datid), "
+		"(select nullif(rolconnlimit, -1)::int8 * 3 / 4 from pg_roles "
+			"where rolname = session_user) - count(*) "
+			"filter (where usename = session_user), "
+		"(select nullif(datconnlimit, -1)::int8 * 3 / 4 from pg_database "
+			"where datname = current_database()) - count(*) "
+			"filter (where datname = current_database()))) "
+	"from pg_stat_activity";
+/* clang-format on */
 
 int pg_parallel_count_spare(struct session *s, uint64_t *out, struct err *e)
 {

@@ -13,9 +13,9 @@ enum {
 
 /* The condition under which a row with the columns $2 violates a constraint. */
 static const char violation_sql[] =
-	"select string_agg('not (' || pg_get_expr(conbin, conrelid) || ')', "
-	"' or ') from pg_catalog.pg_constraint where conrelid = $1::oid and "
-	"contype = 'c' and conkey <@ $2::int2[]";
+	"select string_agg('not (' || pg_get_expr(conbin, conrelid) || ')', ' or ') "
+	"from pg_catalog.pg_constraint "
+	"where conrelid = $1::oid and contype = 'c' and conkey <@ $2::int2[]";
 
 struct screening {
 	struct apply_handle *h;

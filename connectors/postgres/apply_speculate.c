@@ -22,10 +22,10 @@ static const char idle_sql[] =
 enum { GUARD_US = 1000 * 1000 };
 
 /* Does the stored expression call a volatile function, such as nextval()? */
-#define IS_VOLATILE(tree)                                         \
-	"exists (select from regexp_matches(" tree "::text, "     \
-	"'funcid (\\d+)', 'g') f where (select provolatile from " \
-	"pg_catalog.pg_proc where oid = f[1]::oid) = 'v')"
+#define IS_VOLATILE(tree)                                     \
+	"exists (select from regexp_matches(" tree "::text, " \
+	"'funcid (\\d+)', 'g') f "                            \
+	"where (select provolatile from pg_catalog.pg_proc where oid = f[1]::oid) = 'v')"
 
 /* Fails, as a division by zero, if a write to the table $1 may have an effect
  * that a rollback does not undo. $2: the columns that we write. $3: we know

@@ -237,13 +237,15 @@ static bool has_older_row(struct capture_handle *h, size_t i, uint64_t xid)
 
 	if (!t->can_select || pg_capture_side(h, NULL))
 		return false;
+	/* clang-format off */
 	return !pg_session_numberf(
-		       &h->side, &n, NULL,
-		       "select count(*) from (select xmin from {%s.%s} limit "
-		       "1000) r where age('%" PRIu64
-		       "'::xid) between 0 and age(r.xmin) - 1::bigint",
-		       t->schema, t->name, xid) &&
-	       n > 0;
+		&h->side, &n, NULL,
+		"select count(*) "
+		"from (select xmin from {%s.%s} limit 1000) r "
+		"where age('%" PRIu64 "'::xid) between 0 and age(r.xmin) - 1::bigint",
+		t->schema, t->name, xid) &&
+		n > 0;
+	/* clang-format on */
 }
 
 static void apply_catalog(struct capture_handle *h, size_t i)

@@ -21,10 +21,10 @@ static int look_clock(struct capture_handle *h, struct err *e)
 	int64_t asked_us = connector_wall_us();
 	uint64_t us;
 
-	int error = pg_session_number(&h->side,
-				      "SELECT (extract(epoch FROM "
-				      "clock_timestamp()) * 1000000)::bigint",
-				      &us, e);
+	int error = pg_session_number(
+		&h->side,
+		"SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint",
+		&us, e);
 	if (!error)
 		capture_figures_clock(&h->figures, asked_us, (int64_t)us,
 				      connector_wall_us());

@@ -116,16 +116,17 @@ void pg_keyless_delete_set_sql(const struct apply_target *t,
 	put_text(t, fields, true, out);
 	sql_add(out, " from ");
 	pg_schema_rows(&t->schema, out);
-	sql_add(out, " as r) x where (k in (select k from synod_gone)) is "
-		     "true) y where ((k, n) in (select k, n from synod_gone)) "
-		     "is true), d as (delete from ");
+	sql_add(out,
+		" as r) x where (k in (select k from synod_gone)) is true) y "
+		"where ((k, n) in (select k, n from synod_gone)) is true), "
+		"d as (delete from ");
 	pg_schema_rows(&t->schema, out);
 	sql_add(out,
-		" where ctid = any(array(select c from synod_met)) and "
-		"((tableoid, ctid) in (select o, c from synod_met)) is true "
-		"returning 1) select set_config('synod.missed_%" PRIu32
-		"', '1', false) where (select count(*) from d) < (select "
-		"count(*) from synod_gone)",
+		" where ctid = any(array(select c from synod_met)) "
+		"and ((tableoid, ctid) in (select o, c from synod_met)) is true "
+		"returning 1) "
+		"select set_config('synod.missed_%" PRIu32 "', '1', false) "
+		"where (select count(*) from d) < (select count(*) from synod_gone)",
 		t->table->table->id);
 }
 

@@ -442,8 +442,7 @@ static int read_objects(struct session *s, const struct schema_query *q,
 		 * unused. */
 		sql_clear(&sql);
 		sql_add(&sql,
-			"with typed as (select $1::oid[], $2::bool, $3::bool) "
-			"%s",
+			"with typed as (select $1::oid[], $2::bool, $3::bool) %s",
 			queries[i].sql);
 		error = pg_session_call(
 			s,

@@ -67,14 +67,18 @@ static int write_publish(const struct preflight *p, const char **out,
 }
 
 /* Moves the unused sequence s of a primary key into this side's key range. */
+/* clang-format off */
 static const char set_range[] =
-	"IF pg_sequence_last_value(s) IS NULL AND EXISTS (SELECT FROM "
-	"pg_sequence JOIN pg_depend ON objid = seqrelid JOIN pg_index ON "
-	"indrelid = refobjid AND indkey[0] = refobjsubid WHERE seqrelid = s "
-	"AND indisprimary AND indnkeyatts = 1 AND seqincrement > 0 AND "
-	"t.first_key BETWEEN seqstart + 1 AND seqmax) THEN EXECUTE "
-	"format('ALTER SEQUENCE %s START %s RESTART', s, t.first_key); END "
-	"IF; ";
+	"IF pg_sequence_last_value(s) IS NULL AND EXISTS ("
+		"SELECT FROM pg_sequence "
+		"JOIN pg_depend ON objid = seqrelid "
+		"JOIN pg_index ON indrelid = refobjid AND indkey[0] = refobjsubid "
+		"WHERE seqrelid = s AND indisprimary AND indnkeyatts = 1 AND seqincrement > 0 "
+		"AND t.first_key BETWEEN seqstart + 1 AND seqmax) "
+	"THEN "
+		"EXECUTE format('ALTER SEQUENCE %s START %s RESTART', s, t.first_key); "
+	"END IF; ";
+/* clang-format on */
 
 /* The block skips tables that do not exist. */
 static int add_note(const struct preflight *p, bool is_source, struct err *e)
@@ -87,21 +91,30 @@ static int add_note(const struct preflight *p, bool is_source, struct err *e)
 
 	if (error || !tables)
 		return error;
+	/* clang-format off */
 	const char *repair = pg_sql_print(
 		p->findings->arena,
-		"DO $synod$ DECLARE t record; s regclass; grantee name := "
-		"{'%s'}; BEGIN SET LOCAL client_min_messages = warning; "
-		"FOR t IN SELECT c.oid::regclass AS name, nspname, first_key "
-		"FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
-		"NATURAL JOIN (VALUES %s) v (nspname, relname, first_key) LOOP "
-		"EXECUTE format('GRANT USAGE ON SCHEMA %%I TO %%I; GRANT "
-		"SELECT, INSERT, UPDATE, DELETE ON %%s TO %%I', t.nspname, "
-		"grantee, t.name, grantee); "
-		"FOR s IN SELECT seqrelid FROM pg_depend JOIN pg_sequence ON "
-		"seqrelid = objid WHERE refobjid = t.name LOOP EXECUTE "
-		"format('GRANT SELECT, UPDATE ON %%s TO %%I', s, grantee); "
-		"%sEND LOOP; %sEND LOOP; END $synod$;",
+		"DO $synod$ DECLARE t record; s regclass; grantee name := {'%s'}; "
+		"BEGIN "
+			"SET LOCAL client_min_messages = warning; "
+			"FOR t IN SELECT c.oid::regclass AS name, nspname, first_key "
+				"FROM pg_class c "
+				"JOIN pg_namespace n ON n.oid = relnamespace "
+				"NATURAL JOIN (VALUES %s) v (nspname, relname, first_key) "
+			"LOOP "
+				"EXECUTE format('GRANT USAGE ON SCHEMA %%I TO %%I; "
+					"GRANT SELECT, INSERT, UPDATE, DELETE ON %%s TO %%I', "
+					"t.nspname, grantee, t.name, grantee); "
+				"FOR s IN SELECT seqrelid FROM pg_depend "
+					"JOIN pg_sequence ON seqrelid = objid "
+					"WHERE refobjid = t.name "
+				"LOOP "
+					"EXECUTE format('GRANT SELECT, UPDATE ON %%s TO %%I', s, grantee); "
+				"%sEND LOOP; "
+			"%sEND LOOP; "
+		"END $synod$;",
 		p->options->user, tables, is_source ? set_range : "", publish);
+	/* clang-format on */
 
 	connector_find(
 		p->findings, false, NULL, repair,

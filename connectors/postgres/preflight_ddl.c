@@ -6,39 +6,52 @@
 #include "connectors/postgres/sql.h"
 
 /* Each returns a name and a repair. They read t (nsp, name, is_target). */
+/* clang-format off */
 static const char schemas_sql[] =
-	"select distinct nsp, case when n.oid is null then format('CREATE "
-	"SCHEMA IF NOT EXISTS %I; ', nsp) else '' end || "
-	"format('GRANT USAGE, CREATE ON SCHEMA %I TO %I;', nsp, current_user) "
-	"from t left join pg_namespace n on nspname = nsp where is_target and "
-	"not coalesce(has_schema_privilege(n.oid, 'CREATE'), "
-	"has_database_privilege(current_database(), 'CREATE')) order by 1";
+	"select distinct nsp, "
+		"case when n.oid is null then format('CREATE SCHEMA IF NOT EXISTS %I; ', nsp) "
+		"else '' end || format('GRANT USAGE, CREATE ON SCHEMA %I TO %I;', nsp, current_user) "
+	"from t left join pg_namespace n on nspname = nsp "
+	"where is_target "
+	"and not coalesce(has_schema_privilege(n.oid, 'CREATE'), "
+		"has_database_privilege(current_database(), 'CREATE')) "
+	"order by 1";
+/* clang-format on */
 /* From PostgreSQL 16, a role cannot be granted to a role that it created, nor
  * by itself. An administrator's role would also give Synod too much. */
 static const char owners_sql[] =
-	"select rolname, case when not (rolsuper or rolcreaterole) "
-	"then format('GRANT %I TO %I;', "
-	"rolname, current_user) end, bool_or(is_target) "
-	"from t join pg_namespace n on nspname = nsp join pg_class on "
-	"relnamespace = n.oid and relname = name "
-	"join pg_roles r on r.oid = relowner where not pg_has_role(r.oid, "
-	"'USAGE') group by 1, 2 order by 1";
+	"select rolname, "
+	"case when not (rolsuper or rolcreaterole) "
+	"then format('GRANT %I TO %I;', rolname, current_user) end, "
+	"bool_or(is_target) "
+	"from t join pg_namespace n on nspname = nsp "
+	"join pg_class on relnamespace = n.oid and relname = name "
+	"join pg_roles r on r.oid = relowner "
+	"where not pg_has_role(r.oid, 'USAGE') "
+	"group by 1, 2 order by 1";
 
 /* The owners whose roles Synod's role can grant to itself. On RDS, rds_iam and
  * rds_ad would disable its password. */
+/* clang-format off */
 static const char joinable_sql[] =
-	"select format('GRANT %s TO %I;', string_agg(quote_ident(r.rolname), "
-	"', ' order by r.rolname), current_user) from pg_roles r, pg_roles me "
-	"where me.rolname = current_user and me.rolcreaterole and r.oid in "
-	"(select unnest(array[nspowner, relowner]) from t join pg_namespace n "
-	"on nspname = nsp left join pg_class on relnamespace = n.oid and "
-	"relname = name union select datdba from pg_database where datname = "
-	"current_database()) and not r.rolsuper and r.rolname !~ '^pg_' and "
-	"not pg_has_role(r.oid, 'USAGE') and not pg_has_role(r.oid, me.oid, "
-	"'MEMBER') and (current_setting('server_version_num')::int < 160000 or "
-	"pg_has_role(r.oid, 'MEMBER WITH ADMIN OPTION')) and not exists "
-	"(select from pg_roles i where i.rolname in ('rds_iam', 'rds_ad') and "
-	"pg_has_role(r.oid, i.oid, 'USAGE')) having count(*) > 0";
+	"select format('GRANT %s TO %I;', "
+		"string_agg(quote_ident(r.rolname), ', ' order by r.rolname), current_user) "
+	"from pg_roles r, pg_roles me "
+	"where me.rolname = current_user and me.rolcreaterole "
+	"and r.oid in ("
+		"select unnest(array[nspowner, relowner]) from t "
+		"join pg_namespace n on nspname = nsp "
+		"left join pg_class on relnamespace = n.oid and relname = name "
+		"union select datdba from pg_database where datname = current_database()) "
+	"and not r.rolsuper and r.rolname !~ '^pg_' "
+	"and not pg_has_role(r.oid, 'USAGE') "
+	"and not pg_has_role(r.oid, me.oid, 'MEMBER') "
+	"and (current_setting('server_version_num')::int < 160000 "
+		"or pg_has_role(r.oid, 'MEMBER WITH ADMIN OPTION')) "
+	"and not exists (select from pg_roles i "
+		"where i.rolname in ('rds_iam', 'rds_ad') and pg_has_role(r.oid, i.oid, 'USAGE')) "
+	"having count(*) > 0";
+/* clang-format on */
 
 /* Reads the tables that need DDL, or all. Without any, *out stays NULL. */
 static int query_tables(const struct preflight *p, const char *query,

@@ -16,13 +16,14 @@ static const char *write_body(const struct preflight *p,
 {
 	struct sql s = {0};
 
-	sql_add(&s, "DECLARE s regclass; BEGIN FOR s IN SELECT seqrelid FROM "
-		    "pg_event_trigger_ddl_commands() "
-		    "JOIN pg_sequence ON seqrelid = objid WHERE command_tag = "
-		    "'CREATE SEQUENCE' AND seqstart = 1 "
-		    "AND seqincrement > 0 AND seqmax >= 2147483647 AND "
-		    "pg_sequence_last_value(seqrelid) IS NULL "
-		    "AND schema_name IN (");
+	sql_add(&s,
+		"DECLARE s regclass; BEGIN "
+		"FOR s IN SELECT seqrelid FROM pg_event_trigger_ddl_commands() "
+		"JOIN pg_sequence ON seqrelid = objid "
+		"WHERE command_tag = 'CREATE SEQUENCE' AND seqstart = 1 "
+		"AND seqincrement > 0 AND seqmax >= 2147483647 "
+		"AND pg_sequence_last_value(seqrelid) IS NULL "
+		"AND schema_name IN (");
 	for (size_t i = 0; i < schemas.n; i++)
 		pg_sql_add(&s, "%s{'%s'}", i ? ", " : "", schemas.names[i]);
 	sql_add(&s,
@@ -77,11 +78,12 @@ int pg_preflight_ranges(const struct preflight *p, struct err *e)
 	if (!start)
 		return 0;
 	const char *body = write_body(p, schemas, start);
-	const int error = pg_session_numberf(
-		p->session, &n_found, e,
-		"select count(*) from pg_event_trigger join pg_proc p on p.oid "
-		"= evtfoid where prosrc = {'%s'}",
-		body);
+	const int error =
+		pg_session_numberf(p->session, &n_found, e,
+				   "select count(*) from pg_event_trigger "
+				   "join pg_proc p on p.oid = evtfoid "
+				   "where prosrc = {'%s'}",
+				   body);
 
 	if (error || n_found)
 		return error;

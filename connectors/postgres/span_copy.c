@@ -83,12 +83,12 @@ static int query_source(struct span_copy *x, PGresult **out, struct err *e)
 		pg_sql_print(arena, "{%s.%s}", path.schema, path.name);
 
 	pg_sql_add(&sql,
-		   "begin isolation level repeatable read read only; set "
-		   "transaction snapshot {'%s'}; set local "
-		   "max_parallel_workers_per_gather = 0; select "
-		   "pg_current_snapshot(), (select relfilenode = "
-		   "pg_relation_filenode(oid) from pg_class where oid = "
-		   "{'%s'}::regclass)",
+		   "begin isolation level repeatable read read only; "
+		   "set transaction snapshot {'%s'}; "
+		   "set local max_parallel_workers_per_gather = 0; "
+		   "select pg_current_snapshot(), "
+		   "(select relfilenode = pg_relation_filenode(oid) "
+		   "from pg_class where oid = {'%s'}::regclass)",
 		   pg_sql_print(arena, "%.*s", (int)x->span.token.len,
 				(const char *)x->span.token.data),
 		   name);

@@ -47,8 +47,8 @@ static int query_plan(const struct fetch *f, struct session *s, PGresult **out)
 		f->schema->oid);
 	pg_schema_rows(f->schema, &sql);
 	sql_add(&sql,
-		" limit %d) as r), (select greatest(reltuples, 0)::bigint from "
-		"pg_class where oid = %u), ",
+		" limit %d) as r), "
+		"(select greatest(reltuples, 0)::bigint from pg_class where oid = %u), ",
 		SAMPLE_ROWS, f->schema->oid);
 	if (key) {
 		pg_sql_add(&sql, "(select max({%s})::numeric - min({%s}) from ",
@@ -140,10 +140,13 @@ uint64_t pg_span_plan_total(struct session *s, const uint32_t *oids, size_t n,
 	for (size_t i = 0; i < n; i++)
 		sql_add(&sql, "%s%u", i ? "," : "", oids[i]);
 	sql_add(&sql,
-		"}'::oid[]) except select relation from pg_locks where mode = "
-		"'AccessExclusiveLock' and database = (select oid from "
-		"pg_database where datname = current_database())) t(id), "
-		"pg_table_size(id) bytes where bytes >= %" PRIu64,
+		"}'::oid[]) "
+		"except select relation from pg_locks "
+		"where mode = 'AccessExclusiveLock' "
+		"and database = (select oid from pg_database "
+		"where datname = current_database())) t(id), "
+		"pg_table_size(id) bytes "
+		"where bytes >= %" PRIu64,
 		bytes_min);
 	if (pg_session_settle(s, NULL) == 0 && PQsendQuery(s->conn, sql.text) &&
 	    pg_session_finish(s, "could not measure the tables", &r, NULL) == 0)

@@ -29,40 +29,51 @@ enum {
 /* So long a flush waits for a replica. */
 #define REPLICA_MS "200"
 
-#define READ_HASH                                            \
-	"local was = redis.call('HMGET', KEYS[1], 'epoch', " \
-	"'at') if tonumber(was[1] or 0) > tonumber(ARGV[1]) then return redis.error_reply('FENCED the task has a newer owner') end "
+#define READ_HASH                                                   \
+	"local was = redis.call('HMGET', KEYS[1], 'epoch', 'at') "  \
+	"if tonumber(was[1] or 0) > tonumber(ARGV[1]) then return " \
+	"redis.error_reply('FENCED the task has a newer owner') end "
 
 /* Of the hash; the epoch. */
 static const char open_script[] = READ_HASH
-	"local at = was[2] or '0 0 0 0' redis.call('HSET', KEYS[1], 'epoch', "
-	"ARGV[1], 'at', at) return at";
+	"local at = was[2] or '0 0 0 0' "
+	"redis.call('HSET', KEYS[1], 'epoch', ARGV[1], 'at', at) return at";
 
 /* Of the hash and a stream. Gives its last id and its base. Only Redis 7 can be
  * asked for a right. */
 static const char look_script[] =
-	"if redis.acl_check_cmd and  not redis.acl_check_cmd('XADD', KEYS[2], '*', 'k', "
-	"'v') then return  redis.error_reply('NOPERM this user may not run xadd there') end local last = '0-0' if redis.call('EXISTS', "
-	"KEYS[2]) == 1 then  local info = redis.pcall('XINFO', 'STREAM', "
-	"KEYS[2])  if info.err then return info end  for i = 1, #info, "
-	"2 do   if info[i] == 'last-generated-id' then last = info[i + 1] end  end end return {last, "
-	"redis.call('HGET', KEYS[1], 'base:' .. "
-	"KEYS[2]) or '0'}";
+	"if redis.acl_check_cmd and "
+	" not redis.acl_check_cmd('XADD', KEYS[2], '*', 'k', 'v') then return "
+	" redis.error_reply('NOPERM this user may not run xadd there') end "
+	"local last = '0-0' "
+	"if redis.call('EXISTS', KEYS[2]) == 1 then "
+	" local info = redis.pcall('XINFO', 'STREAM', KEYS[2]) "
+	" if info.err then return info end "
+	" for i = 1, #info, 2 do "
+	"  if info[i] == 'last-generated-id' then last = info[i + 1] end "
+	" end "
+	"end "
+	"return {last, redis.call('HGET', KEYS[1], 'base:' .. KEYS[2]) or '0'}";
 
 /* Of the hash and the streams; the epoch, `at` before and behind, and for each
  * entry the place of its key, `at` behind it, and the words of its XADD with
  * their number. Nothing is undone where a script fails: so the hash is written
  * first, which shows that it can be, and says how far it came. */
 static const char add_script[] = READ_HASH
-	"if was[1] ~= ARGV[1] or was[2] ~= ARGV[2] then return  redis.error_reply('CHANGED the checkpoint is another one') end local at, "
-	"i = ARGV[2], "
-	"4 if #ARGV == 3 and at == ARGV[3] then return 1 end redis.call('HSET', "
-	"KEYS[1], 'at', "
-	"at) while i <= #ARGV do  local last = i + 2 + ARGV[i + 2]  local said = redis.pcall('XADD', "
-	"KEYS[ARGV[i] + 2],   unpack(ARGV, i + 3, "
-	"last))  if type(said) == 'table' then   redis.call('HSET', KEYS[1], 'at', "
-	"at) return said end  at, i = ARGV[i + 1], last + 1 end redis.call('HSET', "
-	"KEYS[1], 'at', ARGV[3]) return 1";
+	"if was[1] ~= ARGV[1] or was[2] ~= ARGV[2] then return "
+	" redis.error_reply('CHANGED the checkpoint is another one') end "
+	"local at, i = ARGV[2], 4 "
+	"if #ARGV == 3 and at == ARGV[3] then return 1 end "
+	"redis.call('HSET', KEYS[1], 'at', at) "
+	"while i <= #ARGV do "
+	" local last = i + 2 + ARGV[i + 2] "
+	" local said = redis.pcall('XADD', KEYS[ARGV[i] + 2], "
+	"  unpack(ARGV, i + 3, last)) "
+	" if type(said) == 'table' then "
+	"  redis.call('HSET', KEYS[1], 'at', at) return said end "
+	" at, i = ARGV[i + 1], last + 1 "
+	"end "
+	"redis.call('HSET', KEYS[1], 'at', ARGV[3]) return 1";
 
 struct stream {
 	char *key;

@@ -95,8 +95,8 @@ static int read_triggers(struct apply_handle *h, struct model_facts *facts,
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare(
 		h->db,
-		"SELECT DISTINCT tbl_name FROM sqlite_schema WHERE type = "
-		"'trigger' AND name NOT LIKE '\\_synod\\_%' ESCAPE '\\'",
+		"SELECT DISTINCT tbl_name FROM sqlite_schema "
+		"WHERE type = 'trigger' AND name NOT LIKE '\\_synod\\_%' ESCAPE '\\'",
 		&stmt, e);
 
 	if (rc)

@@ -50,10 +50,11 @@ int sqlite_bookkeeping_find(struct db *db, const struct connector_target *t,
 	char name[BOOKKEEPING_NAME_MAX];
 
 	sqlite_bookkeeping_name(t, name);
-	int rc = sqlite_db_prepare_with(db,
-					"SELECT id, incarnation, epoch FROM"
-					" \"_synod_capture\" WHERE side = ?1",
-					name, &stmt, e);
+	int rc = sqlite_db_prepare_with(
+		db,
+		"SELECT id, incarnation, epoch FROM \"_synod_capture\" "
+		"WHERE side = ?1",
+		name, &stmt, e);
 	if (rc)
 		return rc;
 	rc = sqlite_db_step(db, stmt, e);
@@ -84,9 +85,9 @@ int sqlite_bookkeeping_take(struct db *db, const struct connector_target *t,
 	rng_entropy(&incarnation, sizeof(incarnation));
 	int rc = sqlite_db_prepare_with(
 		db,
-		"INSERT INTO \"_synod_capture\"(side, incarnation, epoch)"
-		" VALUES (?1, ?2, ?3) ON CONFLICT(side)"
-		" DO UPDATE SET epoch = ?3 WHERE epoch <= ?3",
+		"INSERT INTO \"_synod_capture\"(side, incarnation, epoch) "
+		"VALUES (?1, ?2, ?3) "
+		"ON CONFLICT(side) DO UPDATE SET epoch = ?3 WHERE epoch <= ?3",
 		name, &stmt, e);
 	if (rc)
 		return rc;

@@ -193,33 +193,31 @@ static int read_table(struct catalog_reader *r, const char *statement,
 		const char *sql;
 		catalog_row *take;
 	} queries[] = {
-		{"SELECT group_concat(quote(name)), (SELECT "
-		 "group_concat(quote(name)) FROM "
-		 "(SELECT name FROM pragma_table_info(?1) WHERE pk ORDER BY "
-		 "pk)) FROM pragma_table_xinfo(?1)",
+		{"SELECT group_concat(quote(name)), "
+		 "(SELECT group_concat(quote(name)) "
+		 "FROM (SELECT name FROM pragma_table_info(?1) WHERE pk ORDER BY pk)) "
+		 "FROM pragma_table_xinfo(?1)",
 		 take_names},
 		{"SELECT name, type, \"notnull\" OR pk, dflt_value, hidden, pk "
 		 "AND NOT EXISTS "
 		 "(SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk') "
 		 "FROM pragma_table_xinfo(?1)",
 		 take_column},
-		{"SELECT l.name, l.\"unique\", NOT l.partial AND (SELECT "
-		 "min(cid) >= 0 FROM pragma_index_info(l.name)), "
-		 "(SELECT group_concat(quote(name)) FROM "
-		 "pragma_index_info(l.name)), "
-		 "(SELECT sql FROM sqlite_schema WHERE name = l.name) FROM "
-		 "pragma_index_list(?1) l "
-		 "WHERE origin <> 'pk' AND l.name NOT GLOB '_synod_*' ORDER BY "
-		 "l.name",
+		{"SELECT l.name, l.\"unique\", "
+		 "NOT l.partial AND (SELECT min(cid) >= 0 FROM pragma_index_info(l.name)), "
+		 "(SELECT group_concat(quote(name)) FROM pragma_index_info(l.name)), "
+		 "(SELECT sql FROM sqlite_schema WHERE name = l.name) "
+		 "FROM pragma_index_list(?1) l "
+		 "WHERE origin <> 'pk' AND l.name NOT GLOB '_synod_*' "
+		 "ORDER BY l.name",
 		 take_index},
-		{"SELECT (SELECT name FROM sqlite_schema WHERE name = "
-		 "k.\"table\" COLLATE NOCASE), "
-		 "group_concat(quote(\"from\")), group_concat(quote((SELECT "
-		 "name FROM pragma_table_info(k.\"table\") "
-		 "WHERE coalesce(name = k.\"to\" COLLATE NOCASE, pk = k.seq + "
-		 "1)))), on_delete, on_update "
-		 "FROM pragma_foreign_key_list(?1) k GROUP BY id ORDER BY id "
-		 "DESC",
+		{"SELECT (SELECT name FROM sqlite_schema WHERE name = k.\"table\" COLLATE NOCASE), "
+		 "group_concat(quote(\"from\")), "
+		 "group_concat(quote((SELECT name FROM pragma_table_info(k.\"table\") "
+		 "WHERE coalesce(name = k.\"to\" COLLATE NOCASE, pk = k.seq + 1)))), "
+		 "on_delete, on_update "
+		 "FROM pragma_foreign_key_list(?1) k "
+		 "GROUP BY id ORDER BY id DESC",
 		 take_foreign_key},
 	};
 	const char *rest = syntax_find(statement, "(");
@@ -289,8 +287,8 @@ static int read_catalog(struct catalog_reader *r, struct err *e)
 	if (rc == 0 && r->query->wants_counters &&
 	    name_list_has(r->out->tables, "sqlite_sequence"))
 		rc = read_rows(r,
-			       "SELECT name, CAST(seq + 1 AS INTEGER) FROM "
-			       "sqlite_sequence WHERE name <> ''",
+			       "SELECT name, CAST(seq + 1 AS INTEGER) "
+			       "FROM sqlite_sequence WHERE name <> ''",
 			       take_counter, e);
 	return rc;
 }

@@ -52,9 +52,8 @@ static int explain_unmoved(struct apply_handle *h, const struct apply_group *g,
 	bool is_older = true;
 	int rc = sqlite_db_prepare_with(
 		h->db,
-		"SELECT epoch, applied_index FROM"
-		" \"_synod_checkpoint\" WHERE cluster = ?1"
-		" AND task = ?2",
+		"SELECT epoch, applied_index FROM \"_synod_checkpoint\" "
+		"WHERE cluster = ?1 AND task = ?2",
 		h->target.cluster, &stmt, e);
 
 	if (rc)

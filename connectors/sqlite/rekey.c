@@ -12,12 +12,13 @@ struct conversion {
 static int find_former_field(const struct conversion *c, size_t field,
 			     int64_t *out, struct err *e)
 {
-	return sqlite_db_numberf(&c->h->db, out, e,
-				 "SELECT coalesce(max(dflt_value), -1) FROM"
-				 " pragma_table_info('_synod_%lld_t%u_spare') "
-				 "WHERE name = {'%s'}",
-				 (long long)c->h->triggers.id, c->former_id,
-				 c->table->side->columns[field]);
+	return sqlite_db_numberf(
+		&c->h->db, out, e,
+		"SELECT coalesce(max(dflt_value), -1) "
+		"FROM pragma_table_info('_synod_%lld_t%u_spare') "
+		"WHERE name = {'%s'}",
+		(long long)c->h->triggers.id, c->former_id,
+		c->table->side->columns[field]);
 }
 
 static void assign_field(struct sql *s, size_t field, long long former)
@@ -42,8 +43,7 @@ static int convert_records(struct conversion *c, struct err *e)
 	const long long id = (long long)c->h->triggers.id;
 
 	sql_add(&c->update,
-		"UPDATE \"_synod_%lld_change\" SET tab = %u, op = op %% %d + "
-		"%zu",
+		"UPDATE \"_synod_%lld_change\" SET tab = %u, op = op %% %d + %zu",
 		id, t->id, TRIGGERS_OPS, TRIGGERS_OPS * t->n_fields);
 	for (size_t i = 0; i < t->n_fields; i++) {
 		int64_t former = -1;
@@ -56,10 +56,9 @@ static int convert_records(struct conversion *c, struct err *e)
 		assign_field(&c->update, i, former);
 	}
 	sql_add(&c->update,
-		" WHERE tab = %u AND op / %d > %lld AND c0 NOT IN (SELECT c0 "
-		"FROM"
-		" \"_synod_%lld_change\" WHERE tab = %u AND op %% %d IN (%d, "
-		"%d))",
+		" WHERE tab = %u AND op / %d > %lld "
+		"AND c0 NOT IN (SELECT c0 FROM \"_synod_%lld_change\" "
+		"WHERE tab = %u AND op %% %d IN (%d, %d))",
 		c->former_id, TRIGGERS_OPS, (long long)c->last_key_field, id,
 		c->former_id, TRIGGERS_OPS, TRIGGERS_DELETE, TRIGGERS_BEFORE);
 	return sqlite_db_exec(&c->h->db, c->update.text, e);

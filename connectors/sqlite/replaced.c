@@ -137,10 +137,9 @@ int sqlite_replaced_classify(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = sqlite_db_numberf(
 			&h->db, &n_others, e,
-			"SELECT (SELECT schema_version FROM "
-			"pragma_schema_version) - %lld - count(sql) FROM "
-			"sqlite_schema WHERE rowid > %lld AND name NOT GLOB "
-			"'sqlite_*'",
+			"SELECT (SELECT schema_version FROM pragma_schema_version) - %lld - count(sql) "
+			"FROM sqlite_schema "
+			"WHERE rowid > %lld AND name NOT GLOB 'sqlite_*'",
 			(long long)h->at.schema_version,
 			(long long)h->at.schema_rows);
 	for (size_t i = 0; i < h->n_tables; i++)

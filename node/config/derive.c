@@ -300,8 +300,8 @@ static void check_plain(const struct node_config *cfg,
 			   "'%s' is not a loopback address, and tls is not set",
 			   address->host);
 	config_problem_note(problems,
-			    "set tls: { ca: ..., cert: ..., key: ... "
-			    "}, or 'insecure: true' on a network you trust");
+			    "set tls: { ca: ..., cert: ..., key: ... }, "
+			    "or 'insecure: true' on a network you trust");
 }
 
 static void check_reach(const struct node_config *cfg,

@@ -227,10 +227,10 @@ static void add_object(struct ddl_draft *d)
 	case OBJECT_VIEW:
 		/* As the definer, Synod would lend its privileges to
 		 * the query. */
-		writer_put(d, STATEMENT_BRIEF,
-			   "CREATE OR REPLACE SQL SECURITY INVOKER VIEW %s AS "
-			   "%s %s",
-			   writer_path(w, o->name), o->definition, o->options);
+		writer_put(
+			d, STATEMENT_BRIEF,
+			"CREATE OR REPLACE SQL SECURITY INVOKER VIEW %s AS %s %s",
+			writer_path(w, o->name), o->definition, o->options);
 		break;
 	default:
 		add_element(d);

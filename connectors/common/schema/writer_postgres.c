@@ -135,10 +135,10 @@ static const char *create_partition(const struct ddl_writer *w,
 	/* A partition does not inherit this, and capture may need it. */
 	const char *identity = writer_if(
 		w,
-		writer_text(w,
-			    "(SELECT relreplident = 'f' FROM pg_class WHERE "
-			    "oid = {'%s'}::regclass)",
-			    parent),
+		writer_text(
+			w,
+			"(SELECT relreplident = 'f' FROM pg_class WHERE oid = {'%s'}::regclass)",
+			parent),
 		writer_text(w, "ALTER TABLE %s REPLICA IDENTITY FULL", name));
 
 	return in_schema(
@@ -229,14 +229,15 @@ static void build_index(struct ddl_draft *d, const struct schema_object *o)
 
 	writer_put(d, STATEMENT_ONLINE, "%s",
 		   writer_index(d->w, o, "CONCURRENTLY "));
-	d->change.cleanup.sql = writer_if(
-		d->w,
-		writer_text(d->w,
-			    "EXISTS (SELECT FROM pg_index WHERE indexrelid = "
-			    "to_regclass({'%s'}) AND indrelid = "
-			    "to_regclass({'%s'}) AND NOT indisvalid)",
-			    path, d->table),
-		writer_text(d->w, "DROP INDEX %s", path));
+	d->change.cleanup.sql =
+		writer_if(d->w,
+			  writer_text(d->w,
+				      "EXISTS (SELECT FROM pg_index "
+				      "WHERE indexrelid = to_regclass({'%s'}) "
+				      "AND indrelid = to_regclass({'%s'}) "
+				      "AND NOT indisvalid)",
+				      path, d->table),
+			  writer_text(d->w, "DROP INDEX %s", path));
 }
 
 static void add_index(struct ddl_draft *d)
@@ -262,9 +263,9 @@ static void validate_constraint(struct ddl_draft *d, const char *name)
 	d->change.cleanup.sql = writer_if(
 		d->w,
 		writer_text(d->w,
-			    "EXISTS (SELECT FROM pg_constraint WHERE conrelid "
-			    "= to_regclass({'%s'}) AND conname = {'%s'} AND "
-			    "NOT convalidated)",
+			    "EXISTS (SELECT FROM pg_constraint "
+			    "WHERE conrelid = to_regclass({'%s'}) "
+			    "AND conname = {'%s'} AND NOT convalidated)",
 			    d->table, name),
 		writer_text(d->w, "ALTER TABLE %s DROP CONSTRAINT {%s}",
 			    d->table, name));
@@ -289,13 +290,13 @@ static void add_not_null(struct ddl_draft *d)
 	static const char check[] = WRITER_TEMPORARY_NAME;
 
 	writer_put(d, STATEMENT_BRIEF,
-		   "ALTER TABLE %s DROP CONSTRAINT IF EXISTS %s, ADD "
-		   "CONSTRAINT %s CHECK ({%s} IS NOT NULL) NOT VALID",
+		   "ALTER TABLE %s DROP CONSTRAINT IF EXISTS %s, "
+		   "ADD CONSTRAINT %s CHECK ({%s} IS NOT NULL) NOT VALID",
 		   d->table, check, check, d->o->name);
 	validate_constraint(d, check);
 	writer_put(d, STATEMENT_BRIEF,
-		   "ALTER TABLE %s ALTER {%s} SET NOT NULL; ALTER TABLE %s "
-		   "DROP CONSTRAINT %s",
+		   "ALTER TABLE %s ALTER {%s} SET NOT NULL; "
+		   "ALTER TABLE %s DROP CONSTRAINT %s",
 		   d->table, d->o->name, d->table, check);
 }
 
@@ -566,23 +567,28 @@ static void advance_counter(struct ddl_draft *d, const char *next_value)
 						     ? o->parent
 						     : o->uses.names[0]);
 	const char *rows =
-		has_column ? writer_text(d->w,
-					 ", ((SELECT max({%s}) FROM %s) + "
-					 "seqincrement), ((SELECT min({%s}) "
-					 "FROM %s) + seqincrement)",
-					 o->name, d->table, o->name, d->table)
-			   : "";
+		has_column
+			? writer_text(
+				  d->w,
+				  ", ((SELECT max({%s}) FROM %s) + seqincrement), "
+				  "((SELECT min({%s}) FROM %s) + seqincrement)",
+				  o->name, d->table, o->name, d->table)
+			: "";
 
 	/* The order by the increment's sign also serves a
 	 * descending sequence. */
+	/* clang-format off */
 	writer_put(
 		d, STATEMENT_ONLINE,
-		"SELECT setval(seqrelid, (SELECT v::bigint FROM (VALUES "
-		"(last_value + is_called::int * seqincrement), (%s)%s) c (v) "
-		"ORDER BY v * sign(seqincrement::numeric) DESC NULLS LAST "
-		"LIMIT 1), false) FROM pg_sequence, %s WHERE seqrelid = "
-		"{'%s'}::regclass",
+		"SELECT setval(seqrelid, ("
+			"SELECT v::bigint "
+			"FROM (VALUES (last_value + is_called::int * seqincrement), (%s)%s) c (v) "
+			"ORDER BY v * sign(seqincrement::numeric) DESC NULLS LAST "
+			"LIMIT 1), false) "
+		"FROM pg_sequence, %s "
+		"WHERE seqrelid = {'%s'}::regclass",
 		next_value[0] ? next_value : "NULL", rows, name, name);
+	/* clang-format on */
 }
 
 const struct writer_dialect writer_postgres = {.column = write_column,

@@ -85,10 +85,10 @@ static void advance_counter(struct ddl_draft *d, const char *next_value)
 	if (!next_value[0] || !d->o->options[0])
 		return;
 	writer_put(d, STATEMENT_BRIEF,
-		   "INSERT INTO sqlite_sequence SELECT {'%s'}, 0 WHERE {'%s'} "
-		   "NOT IN (SELECT name FROM sqlite_sequence); "
-		   "UPDATE sqlite_sequence SET seq = max(seq, %s - 1) WHERE "
-		   "name = {'%s'}",
+		   "INSERT INTO sqlite_sequence SELECT {'%s'}, 0 "
+		   "WHERE {'%s'} NOT IN (SELECT name FROM sqlite_sequence); "
+		   "UPDATE sqlite_sequence SET seq = max(seq, %s - 1) "
+		   "WHERE name = {'%s'}",
 		   d->o->table, d->o->table, next_value, d->o->table);
 }
 

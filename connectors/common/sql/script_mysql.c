@@ -9,8 +9,7 @@
 
 static const char about[] =
 	"-- synod_run waits only a second for a metadata lock, because the application\n"
-	"-- queues up behind it, and retries for about ten minutes. "
-	"A change that\n"
+	"-- queues up behind it, and retries for about ten minutes. A change that\n"
 	"-- cannot run online is made only to a table of at most 50,000 rows.\n" ONLINE_MYSQL
 	" /*!80003 , information_schema_stats_expiry = 0 */;\n";
 
@@ -26,8 +25,8 @@ static const char body[] =
 	"  IF step LIKE 'ALTER TABLE % AUTO_INCREMENT = %' AND EXISTS (SELECT 1\n"
 	"      FROM information_schema.tables WHERE table_schema = DATABASE()\n"
 	"      AND BINARY tbl = CONCAT('`', DATABASE(), '`.`', REPLACE(table_name, '`', '``'), '`')\n"
-	"      AND auto_increment >= CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(step, ' = ', -2), ',', "
-	"1) AS UNSIGNED)) THEN\n"
+	"      AND auto_increment >= CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(step, ' = ', -2), ',', 1) "
+	"AS UNSIGNED)) THEN\n"
 	"    LEAVE attempts;\n"
 	"  END IF;\n"
 	"  LOOP BEGIN\n"
@@ -43,8 +42,7 @@ static const char body[] =
 	"    DECLARE EXIT HANDLER FOR 1005, 1823 BEGIN\n"
 	"      IF NOT EXISTS (SELECT 1 FROM information_schema.referential_constraints\n"
 	"          WHERE constraint_schema = DATABASE() AND step NOT LIKE '%DROP FOREIGN%'\n"
-	"          AND LOCATE(BINARY CONCAT(' CONSTRAINT ', constraint_name, ' '), "
-	"BINARY step)) THEN\n"
+	"          AND LOCATE(BINARY CONCAT(' CONSTRAINT ', constraint_name, ' '), BINARY step)) THEN\n"
 	"        RESIGNAL;\n"
 	"      END IF;\n"
 	"      SET step = NULL;\n"

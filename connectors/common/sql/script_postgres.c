@@ -13,20 +13,16 @@
 static const char run[] =
 	"-- Run this with psql, directly on the server and not in one transaction.\n" SCRIPT_POSTGRES_STOP
 	"SET lock_timeout = 0;\n"
-	"SET statement_timeout = 0;\n"
-	"\n"
-	"-- Runs statements together. It waits only a moment for their locks, "
-	"because\n"
-	"-- the application queues up behind it, and retries for about ten "
-	"minutes.\n"
+	"SET statement_timeout = 0;\n\n"
+	"-- Runs statements together. It waits only a moment for their locks, because\n"
+	"-- the application queues up behind it, and retries for about ten minutes.\n"
 	"CREATE OR REPLACE PROCEDURE pg_temp.synod_run(VARIADIC steps text[])\n"
 	"LANGUAGE plpgsql AS $$\n"
 	"DECLARE step text;\n"
 	"BEGIN\n"
 	"  FOR attempt IN 0..359 LOOP\n"
 	"    BEGIN\n"
-	"      PERFORM set_config('lock_timeout', (100 + attempt % 30 * "
-	"35)::text, true);\n"
+	"      PERFORM set_config('lock_timeout', (100 + attempt % 30 * 35)::text, true);\n"
 	"      FOREACH step IN ARRAY steps LOOP\n"
 	"        BEGIN\n"
 	"          EXECUTE step;\n"
@@ -37,8 +33,7 @@ static const char run[] =
 	"      RETURN;\n"
 	"    EXCEPTION WHEN lock_not_available OR deadlock_detected THEN\n"
 	"      IF attempt = 0 THEN\n"
-	"        RAISE NOTICE 'waiting for other transactions to end: %', "
-	"step;\n"
+	"        RAISE NOTICE 'waiting for other transactions to end: %', step;\n"
 	"      END IF;\n"
 	"    END;\n"
 	"    IF steps[cardinality(steps)] NOT LIKE 'LOCK TABLE %' THEN\n"
@@ -47,8 +42,7 @@ static const char run[] =
 	"    PERFORM pg_sleep(1);\n"
 	"  END LOOP;\n"
 	"  RAISE 'could not get the lock for: %', step USING HINT =\n"
-	"    'End the transaction that holds it (see pg_stat_activity), and "
-	"run this script again.';\n"
+	"    'End the transaction that holds it (see pg_stat_activity), and run this script again.';\n"
 	"END $$;\n";
 
 static const char limited[] =
@@ -65,8 +59,7 @@ static const char limited[] =
 
 /* An index of a partitioned table adopts those that its partitions have. */
 static const char index_of[] =
-	"-- Builds an index without blocking writes, partition by partition. "
-	"It drops\n"
+	"-- Builds an index without blocking writes, partition by partition. It drops\n"
 	"-- the invalid index that an interrupted run has left.\n"
 	"CREATE OR REPLACE FUNCTION pg_temp.synod_name(tbl regclass, what text)\n"
 	"RETURNS text LANGUAGE sql AS $$\n"
@@ -120,8 +113,8 @@ static const char key_of[] =
 	"  END IF;\n"
 	"  SELECT relname, relkind INTO t FROM pg_class WHERE oid = tbl;\n"
 	"  swap := head || coalesce(' DROP CONSTRAINT ' || quote_ident(old.conname) || ',', '') ||\n"
-	"    format(' ADD CONSTRAINT %I PRIMARY KEY ', coalesce(old.conname::text, "
-	"left(t.relname, 58) || '_pkey'));\n"
+	"    format(' ADD CONSTRAINT %I PRIMARY KEY ', "
+	"coalesce(old.conname::text, left(t.relname, 58) || '_pkey'));\n"
 	"  IF t.relkind = 'p' THEN\n"
 	"    RETURN QUERY SELECT pg_temp.synod_limited(tbl, swap || '(' || cols || ')');\n"
 	"    RETURN;\n"
@@ -143,22 +136,18 @@ static const char key_of[] =
 
 /* Before version 18 a partitioned table takes no NOT VALID foreign key. */
 static const char reference_of[] =
-	"-- Adds or replaces a foreign key, and validates it without blocking "
-	"writes.\n"
-	"CREATE OR REPLACE FUNCTION pg_temp.synod_reference(tbl regclass, name "
-	"text, definition text)\n"
+	"-- Adds or replaces a foreign key, and validates it without blocking writes.\n"
+	"CREATE OR REPLACE FUNCTION pg_temp.synod_reference(tbl regclass, name text, definition text)\n"
 	"RETURNS SETOF text LANGUAGE plpgsql AS $$\n"
 	"DECLARE step text := format(\n"
-	"  'ALTER TABLE %s DROP CONSTRAINT IF EXISTS %s, ADD CONSTRAINT %2$s "
-	"%s', tbl, name, definition);\n"
+	"  'ALTER TABLE %s DROP CONSTRAINT IF EXISTS %s, ADD CONSTRAINT %2$s %s', "
+	"tbl, name, definition);\n"
 	"BEGIN\n"
 	"  IF (SELECT relkind = 'p' FROM pg_class WHERE oid = tbl) THEN\n"
 	"    RETURN QUERY SELECT pg_temp.synod_limited(tbl, step);\n"
 	"  ELSE\n"
-	"    RETURN NEXT format('CALL pg_temp.synod_run(%L)', step || ' NOT "
-	"VALID');\n"
-	"    RETURN NEXT format('ALTER TABLE %s VALIDATE CONSTRAINT %s', tbl, "
-	"name);\n"
+	"    RETURN NEXT format('CALL pg_temp.synod_run(%L)', step || ' NOT VALID');\n"
+	"    RETURN NEXT format('ALTER TABLE %s VALIDATE CONSTRAINT %s', tbl, name);\n"
 	"  END IF;\n"
 	"END $$;\n";
 

@@ -245,8 +245,8 @@ static json_t *confirmation_problem(const struct operation *op)
 	char *text = json_dumps(value, JSON_ENCODE_ANY);
 
 	(void)snprintf(hint, sizeof hint,
-		       "nothing was changed; to proceed, repeat the request "
-		       "with \"%s\": %.300s%s",
+		       "nothing was changed; "
+		       "to proceed, repeat the request with \"%s\": %.300s%s",
 		       name, text ? text : "",
 		       op->command == &command_restore
 			       ? " in place of table, at, where and sync"

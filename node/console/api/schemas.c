@@ -230,9 +230,9 @@ json_t *schemas_of_response(const struct ctl_command *c, json_t *named)
 	if (paging_applies(c)) {
 		json_object_set_new(
 			properties, "next_cursor",
-			schemas_literal("{'type':'string','nullable':true,"
-					"'description':'The cursor of the next "
-					"page, or null on the last one.'}"));
+			schemas_literal(
+				"{'type':'string','nullable':true,"
+				"'description':'The cursor of the next page, or null on the last one.'}"));
 		json_array_append_new(required, json_string("next_cursor"));
 	}
 	/* Not "Response": oapi-codegen gives that name to a type of its own. */

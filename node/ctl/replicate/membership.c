@@ -59,11 +59,11 @@ static const char *require_no_membership(const struct replicate_side *side,
 {
 	return writer_text(
 		&side->writer,
-		"IF EXISTS (SELECT FROM pg_auth_members m WHERE roleid = "
-		"to_regrole({'%s'}) AND pg_get_userbyid(member) = current_user "
-		"AND (grantor = member OR to_jsonb(m) ->> 'inherit_option' "
-		"IS DISTINCT FROM 'false')) THEN "
-		"RAISE 'another role granted it'; END IF;",
+		"IF EXISTS (SELECT FROM pg_auth_members m "
+		"WHERE roleid = to_regrole({'%s'}) AND pg_get_userbyid(member) = current_user "
+		"AND (grantor = member "
+		"OR to_jsonb(m) ->> 'inherit_option' IS DISTINCT FROM 'false')) "
+		"THEN RAISE 'another role granted it'; END IF;",
 		role);
 }
 
@@ -101,12 +101,12 @@ static const char *require_no_replica(const struct replicate *r,
 
 	return writer_text(
 		&side->writer,
-		"IF to_regnamespace('synod') IS NOT NULL OR EXISTS (SELECT "
-		"FROM pg_replication_slots WHERE slot_name ~ '^synod_') OR "
-		"EXISTS (SELECT FROM pg_stat_activity WHERE application_name ~ "
-		"'^synod' AND usename = current_user AND datname NOT IN "
-		"(current_database(), {'%s'})) THEN "
-		"RAISE 'another replica may need it'; END IF;",
+		"IF to_regnamespace('synod') IS NOT NULL "
+		"OR EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '^synod_') "
+		"OR EXISTS (SELECT FROM pg_stat_activity "
+		"WHERE application_name ~ '^synod' AND usename = current_user "
+		"AND datname NOT IN (current_database(), {'%s'})) "
+		"THEN RAISE 'another replica may need it'; END IF;",
 		other ? other : "");
 }
 

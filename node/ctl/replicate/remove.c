@@ -11,18 +11,23 @@ enum { RELEASE_ATTEMPTS = 10, RELEASE_PAUSE_MS = 300 };
 
 /* Other clusters may share the schema. The advisory lock is the one under which
  * it is created, and RESTRICT protects a user's objects in it. */
+/* clang-format off */
 static const char drop_postgres_schema[] =
-	"DO $$ BEGIN PERFORM pg_advisory_xact_lock(1937337967); "
-	"IF to_regclass('synod.checkpoint') IS NOT NULL THEN "
-	"IF EXISTS (SELECT FROM pg_publication_rel "
-	"WHERE prrelid = 'synod.checkpoint'::regclass) "
-	"OR EXISTS (SELECT FROM pg_replication_slots "
-	"WHERE database = current_database() AND slot_name ~ '^synod_') "
-	"OR EXISTS (SELECT FROM synod.checkpoint) THEN RETURN; END IF; "
-	"DROP TABLE synod.checkpoint; END IF; "
-	"DROP FUNCTION IF EXISTS synod.partitions(), synod.key_ranges() "
-	"CASCADE; "
-	"DROP SCHEMA IF EXISTS synod RESTRICT; END $$";
+	"DO $$ BEGIN "
+		"PERFORM pg_advisory_xact_lock(1937337967); "
+		"IF to_regclass('synod.checkpoint') IS NOT NULL THEN "
+			"IF EXISTS (SELECT FROM pg_publication_rel "
+				"WHERE prrelid = 'synod.checkpoint'::regclass) "
+			"OR EXISTS (SELECT FROM pg_replication_slots "
+				"WHERE database = current_database() AND slot_name ~ '^synod_') "
+			"OR EXISTS (SELECT FROM synod.checkpoint) "
+			"THEN RETURN; END IF; "
+			"DROP TABLE synod.checkpoint; "
+		"END IF; "
+		"DROP FUNCTION IF EXISTS synod.partitions(), synod.key_ranges() CASCADE; "
+		"DROP SCHEMA IF EXISTS synod RESTRICT; "
+	"END $$";
+/* clang-format on */
 
 /* -- replica identities ---------------------------------------------------- */
 static json_t *changed_identities(const struct replicate *r,
@@ -44,8 +49,8 @@ static const char *for_each_partition(const struct replicate_side *side,
 			w,
 			"DECLARE t regclass := to_regclass({'%s'}); c record; "
 			"BEGIN FOR c IN SELECT oid, relreplident FROM pg_class "
-			"WHERE oid = t OR oid IN (SELECT relid FROM "
-			"pg_partition_tree(t)) LOOP %s END LOOP; END",
+			"WHERE oid = t OR oid IN (SELECT relid FROM pg_partition_tree(t)) "
+			"LOOP %s END LOOP; END",
 			writer_path(w, table), body));
 }
 
@@ -97,9 +102,9 @@ static bool is_slot_dropped(struct replicate *r,
 	struct connector_statement probe = {
 		.sql = writer_text(
 			&side->writer,
-			"DO $$ BEGIN IF EXISTS (SELECT FROM "
-			"pg_replication_slots WHERE slot_name = {'%s'}) THEN "
-			"RAISE 'it exists'; END IF; END $$",
+			"DO $$ BEGIN "
+			"IF EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = {'%s'}) "
+			"THEN RAISE 'it exists'; END IF; END $$",
 			slot_name(r, side))};
 
 	replicate_run_sql(r, side, &probe, 1);
@@ -111,11 +116,11 @@ static void clean_postgres(struct replicate *r,
 {
 	/* In another publication, a table without a key needs the setting. */
 	static const char reset_identity[] =
-		"IF c.relreplident = 'f' AND NOT EXISTS (SELECT FROM "
-		"pg_publication_tables WHERE format('%I.%I', schemaname, "
-		"tablename) IN (t::text, c.oid::regclass::text)) THEN EXECUTE "
-		"format('ALTER TABLE %s REPLICA IDENTITY DEFAULT', "
-		"c.oid::regclass); END IF;";
+		"IF c.relreplident = 'f' AND NOT EXISTS ("
+		"SELECT FROM pg_publication_tables "
+		"WHERE format('%I.%I', schemaname, tablename) IN (t::text, c.oid::regclass::text)) "
+		"THEN EXECUTE format('ALTER TABLE %s REPLICA IDENTITY DEFAULT', c.oid::regclass); "
+		"END IF;";
 	const char *publication = slot_name(r, side);
 	json_t *tables = changed_identities(r, side);
 

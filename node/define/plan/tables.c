@@ -422,8 +422,8 @@ static void warn_kept(struct compare *k, struct line_subject what,
 			continue;
 		line_add(
 			k->plan, LINE_WARNING, what,
-			"rows that only the replica has (deletes: "
-			"keep) keep the old value of %s, possibly in clear text; "
+			"rows that only the replica has (deletes: keep) keep the old value of %s, "
+			"possibly in clear text; "
 			"UPDATE them there, or apply once with deletes: follow to delete them",
 			f->name);
 	}
