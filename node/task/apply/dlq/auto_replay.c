@@ -91,6 +91,7 @@ void auto_replay_schedule(struct apply *a)
 	w->is_on = true;
 	w->interval_us = WAIT_US_MIN;
 	w->due_us = apply_now(a) + WAIT_US_MIN;
+	w->busy_due_us = 0;
 }
 
 static int64_t referred_due_us(const struct auto_replay *w)
@@ -113,10 +114,16 @@ static void mind_referred(struct auto_replay *w)
 
 void auto_replay_note_write(struct apply *a)
 {
-	if (a->dlq->auto_replay.has_written)
+	struct auto_replay *w = &a->dlq->auto_replay;
+
+	if (w->replay.state == PROPOSAL_WANTED && w->busy_due_us &&
+	    w->busy_due_us < w->due_us)
+		w->due_us = w->busy_due_us;
+	w->busy_due_us = 0;
+	if (w->has_written)
 		return;
-	a->dlq->auto_replay.has_written = true;
-	mind_referred(&a->dlq->auto_replay);
+	w->has_written = true;
+	mind_referred(w);
 }
 
 /* -- which ones ------------------------------------------------------------ */
@@ -286,6 +293,7 @@ static void postpone_scan(struct apply *a, int64_t took_us)
 	w->interval_us = backoff_next(WAIT_US_MIN, WAIT_US_MAX, w->interval_us);
 	w->applied = a->applied;
 	w->due_us = apply_now(a) + pause_us;
+	w->busy_due_us = apply_now(a) + WAIT_US_BUSY + WAIT_SHARE * took_us;
 	if (w->backoff.due_us && w->backoff.due_us < w->due_us)
 		w->due_us = w->backoff.due_us;
 }

@@ -43,7 +43,8 @@ struct dlq_entries {
 struct auto_replay {
 	bool is_on; /* there may be dead letters to replay */
 	int64_t due_us, interval_us;
-	uint64_t applied;       /* the checkpoint at the last scan */
+	int64_t busy_due_us; /* the latest due_us after a write; 0: no limit */
+	uint64_t applied;    /* the checkpoint at the last scan */
 	struct proposal replay; /* the replay in flight */
 	/* For ERR_UNFIT and ERR_REFERRED: the number of dead letters at their
 	 * last replay, and the delay until the next one. */
