@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cluster/core/ledger/resync/resync.h"
 #include "node/task/apply/rules.h"
 #include "proto/held.h"
 #include "proto/keyless.h"
@@ -218,14 +219,16 @@ static bool is_stranded(const struct waiting_scan *r, const struct kv *kv,
 	const struct catalog_table *table =
 		catalog_table(r->spec->catalog, l->table_id);
 	uint32_t id = task_connection(r->spec->id);
+	struct repair_row undone;
 
-	/* Whether it lacks a parent or a value: it may be gone by now. */
+	/* Whether it lacks a parent or a value: it may be gone by now. The row
+	 * of an undo is meant to differ from the source's. */
 	return table &&
 	       (l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
 		is_short(l, table)) &&
 	       l->behind_id == 0 && l->time_us < r->wall_us - STRANDED_US &&
 	       l->connection_id != id && (table->sources & catalog_bit(id)) &&
-	       is_parked(kv, l);
+	       is_parked(kv, l) && !repair_undone_find_parked(kv, l, &undone);
 }
 
 void waiting_read_stranded(const struct kv *kv, void *ctx)

@@ -311,14 +311,15 @@ static void begin_replay(struct ledger_turn *t, const struct chain_key *key,
 }
 
 /* Releases a bidirectional row. A replay sends its winning version instead of
- * the chain's contents. */
+ * the chain's contents, unless they are the undo of a repair. */
 static void release_head(struct ledger_turn *t, struct row *r,
-			 const struct chain_key *key, bool is_replay)
+			 const struct chain_key *key,
+			 const struct ledger_letter *letter, bool is_replay)
 {
 	uint32_t target_id = chain_connection(key);
 
 	withdraw_chain(t, r, target_id, key);
-	if (is_replay)
+	if (is_replay && !repair_write_replay(t, r, letter))
 		verdict_resend(t, r, catalog_bit(target_id));
 	t->ordinal += is_replay;
 	turn_save(t, r);
@@ -347,10 +348,13 @@ static bool release_chain(struct ledger_turn *t,
 	t->table = catalog_table(t->w->catalog, letter->table_id);
 	bool is_current = t->table && t->table->is_current;
 	struct verification_difference d;
-	const bool ends_difference =
+	struct repair_row undone;
+	/* A replay ends a known difference, or creates that of an undo. */
+	const bool changes_result =
 		is_replay && is_current &&
-		verification_difference_find(t->w->kv, letter->table_id,
-					     letter->key, &d);
+		(verification_difference_find(t->w->kv, letter->table_id,
+					      letter->key, &d) ||
+		 repair_undone_find_parked(t->w->kv, letter, &undone));
 
 	if (is_replay && !is_current)
 		rekeyed_replace_letter(t->w, letter->id);
@@ -359,7 +363,7 @@ static bool release_chain(struct ledger_turn *t,
 	bool is_sent = is_replay && is_current;
 
 	if (r->is_known)
-		release_head(t, r, &key, is_replay);
+		release_head(t, r, &key, letter, is_replay);
 	else if (is_sent)
 		is_sent = emit_chain(t, &key);
 	if (is_sent && t->table->is_two_way) {
@@ -372,7 +376,7 @@ static bool release_chain(struct ledger_turn *t,
 		end_chain(t, &key, &c);
 	if (is_replay && is_current)
 		verification_note_replay(t->w, t->table->table->id,
-					 ends_difference, t->time_us);
+					 changes_result, t->time_us);
 	return true;
 }
 

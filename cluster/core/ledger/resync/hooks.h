@@ -63,6 +63,13 @@ void failover_take_lost(struct ledger_turn *t, uint32_t source_id,
 void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,
 			  uint32_t connection_id);
 
+/* -- repair/write.c -------------------------------------------------------- */
+/* Sends an undo's write again, if that is what the letter's row r waits with.
+ * Its winning version is the other sides' row, which would cancel the undo.
+ * Returns false for any other row, or if it has changed since. */
+bool repair_write_replay(struct ledger_turn *t, struct row *r,
+			 const struct ledger_letter *letter);
+
 /* -- takeover/takeover.c --------------------------------------------------- */
 /* Stores what a batch has changed in x, and ends the takeover if it is done. */
 void takeover_save(const struct ledger_world *w, struct takeover_state *x);

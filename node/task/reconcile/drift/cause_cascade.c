@@ -300,8 +300,51 @@ static bool begin_review(struct reconcile_job *j)
 	return true;
 }
 
+/* True if an undo wrote the row, and it is still present or absent as the undo
+ * left it, both on the side that was written and on this one. */
+static bool is_undone(const struct kv *kv, const struct reconcile_job *j,
+		      const struct compare_difference *d)
+{
+	const uint32_t own_id = context_connection(j->context);
+	const bool is_absent_here = !(d->present & catalog_bit(own_id));
+	struct ledger_place p = {.table_id = j->request.item.table->table->id,
+				 .key = d->key};
+	struct repair_row row;
+
+	for (connection_set s = review_of(j)->sides; s; s &= s - 1) {
+		p.connection_id = connection_first(s);
+		const bool is_absent =
+			!(d->present & catalog_bit(p.connection_id));
+
+		if (repair_undone_find(kv, &p, &row) &&
+		    image_is_delete(row.after) == is_absent &&
+		    (p.connection_id == own_id ||
+		     image_is_delete(row.before) == is_absent_here))
+			return true;
+	}
+	return false;
+}
+
+struct review_batch {
+	const struct reconcile_job *job;
+	struct reconcile_batch *batch;
+};
+
+static void skip_undone(const struct kv *kv, void *arg)
+{
+	const struct review_batch *b = arg;
+	const struct compare_difference *found =
+		compare_differences(b->job->compare);
+	size_t n = 0;
+
+	for (size_t i = 0; i < b->batch->n; i++)
+		if (!is_undone(kv, b->job, &found[i]))
+			b->batch->keys[n++] = b->batch->keys[i];
+	b->batch->n = n;
+}
+
 /* A row that waits as a dead letter differs for that reason. */
-static bool skip_dead_letters(struct reconcile_job *j,
+static void skip_dead_letters(struct reconcile_job *j,
 			      struct reconcile_batch *batch)
 {
 	const struct task_ports *p = j->context->ports;
@@ -323,6 +366,16 @@ static bool skip_dead_letters(struct reconcile_job *j,
 			batch->keys[n++] = batch->keys[i];
 	}
 	batch->n = n;
+}
+
+static bool decide_review(struct reconcile_job *j,
+			  struct reconcile_batch *batch)
+{
+	const struct task_ports *p = j->context->ports;
+
+	if (j->compare)
+		p->state(p->ctx, skip_undone, &(struct review_batch){j, batch});
+	skip_dead_letters(j, batch);
 	return true;
 }
 
@@ -416,7 +469,7 @@ const struct reconcile_cause cause_cascade = {
 	.begin = begin_review,
 	.is_valid = is_sync_running,
 	.has_arrived = have_all_arrived,
-	.decide = skip_dead_letters,
+	.decide = decide_review,
 	.end = end_review,
 	.end_round = end_review_round,
 	.clear = clear_reviews,

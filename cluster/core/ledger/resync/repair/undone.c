@@ -1,7 +1,11 @@
 #include "cluster/core/ledger/resync/repair/undone.h"
 
+#include <stdlib.h>
+
 #include "cluster/core/key.h"
-#include "cluster/core/ledger/resync/repair/journal.h"
+#include "cluster/core/ledger/dead_letter/last.h"
+#include "cluster/core/ledger/resync/repair/replaced.h"
+#include "cluster/core/ledger/row/row.h"
 
 enum { UNDONE_DIGEST_BYTES = 16 };
 
@@ -61,4 +65,71 @@ bool repair_undone_has(const struct repair_undone *u, struct bytes key,
 	return map_get(u->rows, (struct bytes){digest, sizeof digest},
 		       &is_deleted) &&
 	       (is_deleted.data[0] == 0) == is_on_replica;
+}
+
+/* -- single rows ----------------------------------------------------------- */
+bool repair_undone_find(const struct kv *kv, const struct ledger_place *p,
+			struct repair_row *out)
+{
+	const struct repair_table t = repair_journal_table(kv, p->table_id);
+	bool is_found = false;
+
+	if (!t.suspended_by)
+		return false;
+	struct repair_record r = {.id = t.suspended_by - 1};
+	struct repair_row row = {.table_id = p->table_id};
+
+	while (r.id < t.repair_id && repair_journal_next(kv, r.id, &r)) {
+		row.repair_id = r.id;
+		row.name = replaced_row_name(p->table_id, p->key,
+					     p->connection_id);
+		if (!r.undo_id || r.cause ||
+		    !repair_journal_find_row(kv, &row) ||
+		    row.connection_id != p->connection_id ||
+		    bytes_compare(image_decode(row.after).key, p->key) != 0)
+			continue;
+		*out = row;
+		is_found = true;
+	}
+	return is_found;
+}
+
+bool repair_undone_find_parked(const struct kv *kv,
+			       const struct ledger_letter *l,
+			       struct repair_row *out)
+{
+	const struct ledger_place end = {.connection_id = l->connection_id,
+					 .table_id = l->table_id,
+					 .key = l->key,
+					 .index = UINT64_MAX};
+	struct ledger_letter last;
+	struct repair_row write;
+
+	if (!repair_undone_find(kv, &end, &write))
+		return false;
+	const uint64_t id = ledger_last_letter(kv, &end);
+
+	if (!id || !ledger_next_letter(kv, id, &last) ||
+	    !image_is_same(last.change, write.after))
+		return false;
+	*out = write;
+	return true;
+}
+
+bool repair_undone_is_replaying(const struct kv *kv,
+				const struct repair_row *write)
+{
+	struct row *r = mem_alloc(sizeof *r);
+	struct row_key name;
+
+	row_init(r);
+	row_key_of(&name, write->table_id, image_decode(write->after).key);
+	row_load(r, kv, &name);
+	const bool is_replaying =
+		r->is_known && r->index <= write->index &&
+		row_last(r, write->connection_id) > write->index;
+
+	row_free(r);
+	free(r);
+	return is_replaying;
 }

@@ -1,9 +1,11 @@
 #include "cluster/core/ledger/resync/repair/write.h"
 
 #include "cluster/core/ledger/cargo.h"
+#include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/resync/repair/watch.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 
 /* -- checks ---------------------------------------------------------------- */
 bool repair_write_is_image(const struct ledger_turn *t, struct bytes image,
@@ -128,6 +130,19 @@ void repair_write_crown(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, r->maker, t->w->index);
 }
 
+static void expect_repaired(const struct ledger_turn *t, struct row *r,
+			    const struct repair_row *row)
+{
+	const connection_set side = catalog_bit(row->connection_id);
+
+	row_note(r, ROW_LACKS, side);
+	row_deliver_all(r, side & t->table->sources,
+			&(struct row_delivery){
+				.index = t->w->index,
+				.ordinal = t->ordinal,
+				.is_delete = image_is_delete(row->after)});
+}
+
 /* Tracks a repaired row as in flight. `common` is the other sides' row. */
 static void track_repaired(struct ledger_turn *t, const struct repair_row *row,
 			   struct bytes common, uint64_t watch_index)
@@ -139,12 +154,7 @@ static void track_repaired(struct ledger_turn *t, const struct repair_row *row,
 		repair_write_crown(t, r, t->table->sources & ~side, common);
 		row_note(r, ROW_AGREES, t->table->members);
 	}
-	row_note(r, ROW_LACKS, side);
-	row_deliver_all(r, side & t->table->sources,
-			&(struct row_delivery){
-				.index = t->w->index,
-				.ordinal = t->ordinal,
-				.is_delete = image_is_delete(row->after)});
+	expect_repaired(t, r, row);
 	turn_save(t, r);
 }
 
@@ -155,6 +165,10 @@ static bool send_repaired(struct ledger_turn *t, struct repair_record *r,
 
 	arena_clear(&t->m->arena);
 	row->index = t->w->index;
+	if (r->undo_id && t->w->level >= LEVEL_JOURNAL)
+		row->name = replaced_row_name(row->table_id,
+					      image_decode(row->after).key,
+					      row->connection_id);
 	if (!repair_journal_add_row(t->w->kv, r, row))
 		return false;
 	repair_write_emit(t, side, row->after);
@@ -207,6 +221,20 @@ static void undo_row(struct ledger_turn *t, struct repair_record *r,
 			watch_index);
 	value_buf_free(&before);
 	value_buf_free(&after);
+}
+
+bool repair_write_replay(struct ledger_turn *t, struct row *r,
+			 const struct ledger_letter *letter)
+{
+	struct repair_row row;
+
+	if (!r->is_read || !repair_undone_find_parked(t->w->kv, letter, &row) ||
+	    r->index > row.index)
+		return false;
+	repair_write_emit(t, catalog_bit(row.connection_id), row.after);
+	expect_repaired(t, r, &row);
+	t->l->figures.n_resent++;
+	return true;
 }
 
 bool repair_write(struct ledger_turn *t, struct repair_record *r,
