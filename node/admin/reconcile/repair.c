@@ -133,7 +133,22 @@ struct listed_row {
 	uint64_t letter_id; /* that its last write has become; 0: none */
 	struct ledger_letter letter;
 	bool is_in_flight;
+	bool is_replayable; /* a replay of the letter would repeat the write */
 };
+
+/* A bidirectional dead letter is gone as soon as it is replayed. Below
+ * LEVEL_JOURNAL, that sends the other sides' row instead of the undo's. */
+static void follow_two_way_undo(const struct kv *kv, struct listed_row *l)
+{
+	const struct ledger_place p = {.connection_id = l->row.connection_id,
+				       .table_id = l->row.table_id,
+				       .key = image_decode(l->row.before).key};
+	struct repair_row write;
+
+	l->is_replayable = repair_undone_find(kv, &p, &write);
+	l->is_in_flight = !l->letter_id && l->is_replayable &&
+			  repair_undone_is_replaying(kv, &write);
+}
 
 /* The journal only knows that the write was sent. A letter that was replayed
  * has a later index than the repair's end. */
@@ -166,12 +181,15 @@ static void follow_last_write(const struct kv *kv, struct listed_row *l)
 	}
 	l->is_in_flight = !l->letter_id && is_restore && l->table->is_two_way &&
 			  restore_is_in_flight(kv, image);
+	l->is_replayable = !l->repair->is_direct;
+	if (l->is_replayable && !is_restore && l->table && l->table->is_two_way)
+		follow_two_way_undo(kv, l);
 }
 
 /* Synod replays such a dead letter by itself. */
 static bool is_letter_waiting(const struct listed_row *l)
 {
-	return l->letter_id &&
+	return l->letter_id && l->is_replayable &&
 	       (l->letter.code == ERR_NOTFOUND ||
 		l->letter.code == ERR_EXISTS || l->letter.code == ERR_BUSY ||
 		l->letter.code == ERR_REFERRED);
@@ -197,7 +215,7 @@ static char *describe_outcome(struct repair_answer *a,
 	if (is_last && l->letter_id)
 		phrase_add(text, sizeof text,
 			   "rejected: dead letter %" PRIu64 "%s", l->letter_id,
-			   l->repair->at_us && is_letter_waiting(l)
+			   is_letter_waiting(l)
 				   ? ", which is written as soon as possible"
 				   : "");
 	else if (is_last && l->is_in_flight)

@@ -428,6 +428,8 @@ static int carry_out_repair(struct repair *r, struct reconcile_scope *s)
 		rc = reconcile_verify(
 			c, &r->stop, s,
 			r->progress.response->repair->applied_index);
+	if (rc == 0 && count_differing(&s->tables))
+		rc = repair_settle(r, s);
 	return rc ? rc : judge_repair(r, s);
 }
 
@@ -655,8 +657,9 @@ static int undo_repair(struct repair *r)
 	rc = carry_out_undo(r);
 	r->body.only_skipped = true;
 	if (rc == 0)
-		rc = r->is_restore ? restore_conclude(r)
-				   : repair_report_outcome(r);
+		rc = r->plan->repair->repairs[0]->is_direct
+			     ? repair_report_outcome(r)
+			     : restore_conclude(r);
 	if (rc == 0)
 		rc = name_skipped(r, is_truncated);
 	return rc || !r->is_restore ? rc : restore_judge(r);

@@ -5,6 +5,13 @@
 
 #include "node/ctl/reconcile/reconcile.h"
 
+enum {
+	LETTERS_POLL_MS = 250,
+	/* How long dead letters that wait for other rows may make no progress.
+	 */
+	LETTERS_PATIENCE_MS = 10 * 1000
+};
+
 /* -- journal.c --------------------------------------------------- */
 /* 0: c->response->repair is the answer; otherwise the exit code. */
 int repair_ask(struct ctl *c, const Synod__Admin__RepairRequest *body);
@@ -63,10 +70,15 @@ bool repair_is_unverified(const Synod__Admin__TableVerification *v);
 int repair_fail_unverified(struct ctl *c,
 			   const Synod__Admin__TableVerification *v);
 
-/* -- restore.c: the end of a restore or of its undo, likewise -------------- */
-/* Waits for the verification that follows it, and for dead letters that are
- * about to be replayed, and reports the outcome. r->body selects the rows that
- * were not written. */
+/* -- settle.c -------------------------------------------------------------- */
+/* Waits for the automatic replay of dead letters in the tables that differ in
+ * s, and verifies again. 0, or the exit code. */
+int repair_settle(struct repair *r, struct reconcile_scope *s);
+
+/* -- restore.c: the end of a restore or of an undo, likewise --------------- */
+/* Waits for the verification that follows a restore, and for dead letters that
+ * are about to be replayed, and reports the outcome. r->body selects the rows
+ * that were not written. */
 int restore_conclude(struct repair *r);
 /* By that verification, of the tables of r->plan. */
 int restore_judge(struct repair *r);

@@ -17,12 +17,18 @@ enum {
 	RESTORE_SAMPLE_ROWS = 10,
 	RESTORE_LISTED_ROWS = 100, /* that were not restored */
 	RESTORE_COMMAND_MAX = 800, /* a longer one would be cut off */
-	LETTERS_POLL_MS = 250,
-	/* For the first dead letter that waits for another row. */
-	LETTERS_PATIENCE_MS = 10 * 1000
 };
 
 /* -- the end --------------------------------------------------------------- */
+/* An older node also flags the dead letter of an undo that its replay would
+ * cancel, but does not promise to write it. */
+static bool is_row_coming(const Synod__Admin__RepairRowInfo *row)
+{
+	return row->is_waiting &&
+	       (!strstr(row->undo, "rejected: dead letter") ||
+		strstr(row->undo, "as soon as possible"));
+}
+
 /* Rows arrive in another order than they were written, so some wait for others
  * as dead letters for a moment. */
 static int await_restored_letters(struct repair *r)
@@ -42,7 +48,7 @@ static int await_restored_letters(struct repair *r)
 		const Synod__Admin__RepairResponse *a = r->c->response->repair;
 
 		for (size_t i = 0; i < a->n_rows && !waiting[0]; i++)
-			if (a->rows[i]->is_waiting)
+			if (is_row_coming(a->rows[i]))
 				phrase_add(waiting, sizeof waiting, "%s %s",
 					   a->rows[i]->table, a->rows[i]->key);
 		if (!waiting[0])
@@ -112,6 +118,30 @@ static int settle_restore(struct repair *r)
 	return rc == 0 && count_unequal(r) ? await_verification(r, 0) : rc;
 }
 
+/* The tables may have been verified while rows waited, and the next repair
+ * would plan without those. If a request fails, the cluster verifies later. */
+static int settle_undo(struct repair *r)
+{
+	const Synod__Admin__RepairResponse *plan = r->plan->repair;
+	const int rc = await_restored_letters(r);
+	Synod__Admin__ReconcileRequest body;
+	bool has_failed = rc != 0;
+
+	synod__admin__reconcile_request__init(&body);
+	body.action = SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__RUN;
+	body.sync = plan->repairs[0]->sync;
+	for (size_t i = 0; i < plan->n_lines && !has_failed; i++) {
+		struct link_answer answer = {0};
+
+		if (strcmp(body.table, plan->lines[i]->table) == 0)
+			continue;
+		body.table = plan->lines[i]->table;
+		has_failed = reconcile_ask(r->c, &r->stop, &body, &answer) != 0;
+		link_answer_clear(&answer);
+	}
+	return rc;
+}
+
 /* The cluster counts a row when it sends it, even if a side then rejects it. */
 static void uncount_row(Synod__Admin__RepairInfo *info,
 			const Synod__Admin__RepairRowInfo *row)
@@ -145,7 +175,7 @@ static int uncount_unwritten(struct repair *r, uint64_t *n_waiting)
 		for (size_t i = 0; i < a->n_rows; i++) {
 			uncount_row(r->progress.response->repair->repairs[0],
 				    a->rows[i]);
-			*n_waiting += a->rows[i]->is_waiting != 0;
+			*n_waiting += is_row_coming(a->rows[i]);
 		}
 		body.cursor = a->cursor;
 	} while (body.cursor);
@@ -155,8 +185,10 @@ static int uncount_unwritten(struct repair *r, uint64_t *n_waiting)
 int restore_conclude(struct repair *r)
 {
 	uint64_t n = 0;
-	int rc = repair_progress(r)->problem[0] ? 0 : settle_restore(r);
+	int rc = 0;
 
+	if (!repair_progress(r)->problem[0])
+		rc = r->is_restore ? settle_restore(r) : settle_undo(r);
 	if (rc == 0)
 		rc = uncount_unwritten(r, &n);
 	if (rc) {
