@@ -90,8 +90,11 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 
 	t->is_dropped = rc == ERR_NOTFOUND;
 	if (t->is_dropped)
-		return err_about_away(e, connector_table_gone(&t->ct, e),
-				      t->ct.side->table);
+		return err_about_away(
+			e,
+			sqlite_captured_changed(
+				t, e, "the table no longer exists", ""),
+			t->ct.side->table);
 	if (rc == 0)
 		rc = read_fields(t, table, arena, e);
 	return rc || t->ct.side->has_old_key
