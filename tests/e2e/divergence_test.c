@@ -111,9 +111,10 @@ static void test_statements_on_a_table_without_a_load(void **state)
 	rig_run_both(&r, STOCK "; " FILL);
 	sync_and_verify(&r, ONE_WAY "    initial: { load: none }\n");
 	rig_run_as_admin(&r, 0, STATEMENTS "DELETE FROM stock WHERE id = 8");
-	divergence_wait_line(&r.stage, "status", "stock", "paused");
+	divergence_wait_line(&r.stage, "status", "stock",
+			     "deletes may have been missed");
 	link_once(&r.a, "INSERT INTO stock VALUES (200, 1)");
-	acts_pause(&r.stage, "pair", "stock", false);
+	acts_wait_number(&r.stage, &r.b, "SELECT max(id) FROM stock", 200);
 	expect_named_and_repaired(&r);
 }
 

@@ -334,9 +334,11 @@ static void try_forms(enum side_kind source)
 	link_once(a, "ALTER TABLE sale DROP COLUMN who");
 	link_once(a, "UPDATE sale SET n = 99 WHERE id = 1");
 	acts_wait_number(&w.r.stage, b, "SELECT max(n) FROM few", 99);
-	acts_wait_pending(&w.r.stage, "sale");
 	link_once(a, "UPDATE sale SET n = 100 WHERE id = 2");
-	acts_wait_number(&w.r.stage, b, "SELECT max(n) FROM few", 100);
+	wait_others(&w);
+	acts_wait_number(&w.r.stage, &w.c, "SELECT count(who) FROM sale",
+			 ROWS - 2);
+	assert_int_equal(acts_pending(&w.r.stage, NULL), 0);
 	rig_finish(&w.r);
 }
 
