@@ -21,7 +21,8 @@ synod_module(synod_connectors
     common/constraint/slice.c common/constraint/trigger.c
     common/constraint/unique.c
     common/planner/dependencies.c common/planner/effects.c common/planner/graph.c common/planner/isolate.c
-    common/planner/isolate_ahead.c common/planner/lookups.c
+    common/planner/isolate_ahead.c common/planner/isolate_cycles.c
+    common/planner/lookups.c
     common/planner/isolate_deferred.c common/planner/isolate_scan.c common/planner/model.c common/planner/order.c
     common/planner/parts.c common/planner/plan.c common/planner/ready.c common/planner/rules.c common/planner/rules_certain.c
     common/planner/transition.c common/planner/waiting.c

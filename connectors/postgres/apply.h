@@ -269,8 +269,8 @@ size_t pg_apply_steps(const struct apply_target *t,
  * member, in order. PATCH has one more, how many rows they are. */
 void pg_apply_set_sql(const struct apply_target *t, enum apply_op op,
 		      const uint8_t *fields, struct sql *out);
-/* One that inserts, as part of a statement with other sets: so many parameters
- * are theirs. */
+/* One that inserts or deletes, as part of a statement with other sets: so many
+ * parameters are theirs. */
 struct apply_statement;
 void pg_apply_joined_sql(const struct apply_statement *set, size_t first,
 			 struct sql *out);

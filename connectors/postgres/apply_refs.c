@@ -215,6 +215,29 @@ static struct joined *set_of(struct joining *x, struct apply_target *t,
 	return &x->sets[x->n++];
 }
 
+static int join_key(struct joining *x, struct joined *set, struct bytes key,
+		    struct err *e)
+{
+	const struct apply_target *t = set->set.target;
+	const size_t n = t->table->table->n_fields;
+	struct value *values = arena_alloc(&x->h->arena, n * sizeof *values);
+	const int n_values = change_key_values(key, values, (uint32_t)n);
+	int at = 0, error = 0;
+
+	for (size_t i = 0; i < n && !error; i++) {
+		const struct apply_array out = {x->h, t, i, &set->arrays[i]};
+
+		if (!set->set.fields[i])
+			continue;
+		if (at >= n_values)
+			return err_set(
+				e, ERR_CORRUPT,
+				"a change has an invalid key" ADVICE_BUG);
+		error = pg_apply_array_put(&out, &values[at++], e);
+	}
+	return error;
+}
+
 static int join_row(struct joining *x, const struct apply_row *row,
 		    struct err *e)
 {
@@ -227,8 +250,12 @@ static int join_row(struct joining *x, const struct apply_row *row,
 	size_t n = t->table->table->n_fields;
 	uint8_t *fields = arena_alloc(&x->h->arena, n + 1);
 	for (size_t i = 0; i < n; i++)
-		fields[i] = pg_apply_writes(row, op, t, i);
+		fields[i] = op == APPLY_DELETE
+				    ? t->table->table->fields[i]->is_key != 0
+				    : pg_apply_writes(row, op, t, i);
 	struct joined *set = set_of(x, t, op, fields);
+	if (op == APPLY_DELETE)
+		return join_key(x, set, row->change.key, e);
 	for (size_t i = 0; i < n && !error; i++) {
 		const struct apply_array out = {x->h, t, i, &set->arrays[i]};
 		if (fields[i])

@@ -155,6 +155,15 @@ static int write_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
 	return pg_apply_compare_rows(h, g, is_read, &batch->differing, e);
 }
 
+static int delete_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
+{
+	const int rc = pg_apply_join(ctx, &batch->group, e);
+
+	if (rc < 0)
+		return rc;
+	return rc ? 0 : ISOLATE_FAILED;
+}
+
 static int release_values(void *ctx, const struct apply_row *row, struct err *e)
 {
 	return pg_apply_yield(ctx, row, e);
@@ -179,6 +188,34 @@ static int read_row(void *ctx, const struct apply_row *row,
 		    struct value_buf *out, struct err *e)
 {
 	return pg_apply_compare(ctx, row, out, e);
+}
+
+/* Suspends pg_apply_ask_by_row for one batch. A rollback also restores which
+ * constraints are immediate. */
+static int write_deferred(void *ctx, struct isolate_batch *batch, struct err *e)
+{
+	struct apply_handle *h = ctx;
+	struct err why = {0};
+
+	if (!h->row_rules || !h->row_rules[0])
+		return ISOLATE_FAILED;
+	int rc = execute(
+		h, "savepoint synod_deferred; set constraints all deferred", e);
+
+	batch->is_suspect = true; /* keeps log order */
+	if (rc == 0)
+		rc = write_batch(h, batch, e);
+	if (rc < 0)
+		return rc;
+	if (rc == 0)
+		rc = execute(h, h->row_rules, &why);
+	if (rc == 0)
+		return execute(h, "release synod_deferred", e);
+	if (rc != ISOLATE_FAILED && rc != ERR_DATA)
+		return err_set(e, rc, "%s", why.text);
+	rc = execute(h, "rollback to synod_deferred; release synod_deferred",
+		     e);
+	return rc ? rc : ISOLATE_FAILED;
 }
 
 static int check_deferred(struct writing *w, struct err *e)
@@ -286,14 +323,17 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 			  bool may_lack_parents, struct apply_rejects *rejects,
 			  struct err *e)
 {
-	struct isolate_target target = {.write = write_batch,
-					.write_cycle = write_cycle,
-					.write_checked = write_checked,
-					.release = release_values,
-					.release_all = release_all,
-					.execute = execute,
-					.read = read_row,
-					.now_us = connector_now_us};
+	struct isolate_target target = {
+		.write = write_batch,
+		.write_cycle = write_cycle,
+		.delete_cycle = delete_cycle,
+		.write_deferred = apply_is_one_call(g) ? write_deferred : NULL,
+		.write_checked = write_checked,
+		.release = release_values,
+		.release_all = release_all,
+		.execute = execute,
+		.read = read_row,
+		.now_us = connector_now_us};
 	const struct isolate_request request = {&target, h->model, g,
 						may_lack_parents};
 	int rc = pg_apply_lookups(h, &target.lookups, e);

@@ -756,6 +756,11 @@ void pg_apply_joined_sql(const struct apply_statement *set, size_t first,
 			    .out = out,
 			    .first = first};
 
+	if (set->op == APPLY_DELETE) {
+		s.op = APPLY_DELETE;
+		delete_set(&s);
+		return;
+	}
 	if (pg_apply_is_apart(set->target, s.op)) {
 		set_apart(&s, set->op, true);
 		return;

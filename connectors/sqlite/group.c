@@ -117,6 +117,7 @@ static int isolate(struct apply_handle *h, const struct apply_group *g,
 {
 	struct isolate_target target = {
 		.write = checks_foreign_keys ? write_checked : write_deferred,
+		.delete_cycle = checks_foreign_keys ? write_checked : NULL,
 		.release = release_values,
 		.execute = execute,
 		.read = read_row};

@@ -15,6 +15,7 @@ enum {
 	 * the number of failures from becoming quadratic. */
 	FAILURES_PER_ROW = 8,
 	FAILURES_MIN = 256,
+	LEFT_OUT_MAX = 8, /* rows; each repeats the batch of its transaction */
 };
 
 /* Which dependencies hold, and whether rows may pass only up to the end of the
@@ -59,6 +60,7 @@ static void choose_transaction(struct isolation *x, size_t from, size_t end,
 		const enum row_state state = x->rows[i].state;
 		const bool is_ready = ready_visit(x->ready, i);
 		const bool is_chosen = has_waiting && state != ROW_DONE &&
+				       !x->rows[i].is_left_out &&
 				       (is_ready || state == ROW_WAITING);
 
 		if (is_chosen)
@@ -68,8 +70,29 @@ static void choose_transaction(struct isolation *x, size_t from, size_t end,
 	}
 }
 
+/* A row that fails even with deferred constraints must not keep the others. */
+static int write_transaction(struct isolation *x, isolate_write_fn *write,
+			     size_t from, size_t end, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t n = 0; n <= LEFT_OUT_MAX; n++) {
+		choose_transaction(x, from, end, true);
+		if (x->n_places < 2)
+			break;
+		rc = scan_write_chosen(x, write, e);
+		if (!x->failed_row || write != x->target->write_deferred)
+			break;
+		x->failed_row->is_left_out = true;
+	}
+	for (size_t i = from; i < end; i++)
+		x->rows[i].is_left_out = false;
+	return rc;
+}
+
 /* The source's constraints held at the end of each of its transactions. */
-static int write_transactions(struct isolation *x, struct err *e)
+static int write_transactions(struct isolation *x, isolate_write_fn *write,
+			      struct err *e)
 {
 	const struct apply_row *rows = x->g->rows;
 	int rc = 0;
@@ -80,9 +103,8 @@ static int write_transactions(struct isolation *x, struct err *e)
 
 		for (; end < x->g->n && rows[end].txn == rows[from].txn; end++)
 			has_waiting |= x->rows[end].state == ROW_WAITING;
-		choose_transaction(x, from, end, has_waiting);
-		if (x->n_places > 1)
-			rc = scan_write_chosen(x, e);
+		if (has_waiting)
+			rc = write_transaction(x, write, from, end, e);
 		choose_transaction(x, from, end, false);
 	}
 	return rc;
@@ -148,21 +170,13 @@ static int release_values(struct isolation *x, struct err *e)
 }
 
 /* -- deleted cycles -------------------------------------------------------- */
-static bool is_waiting_delete(const struct isolation *x, size_t place)
-{
-	const struct change *c = &x->g->rows[place].change;
-
-	return x->rows[place].state == ROW_WAITING && c->op == CHANGE_DELETE &&
-	       !change_is_removal(c) && !c->heir.len;
-}
-
 static bool has_waiting_delete(const struct isolation *x,
 			       const struct model_table *t)
 {
 	for (size_t i = 0; i < x->horizon; i++)
 		if (x->g->rows[i].change.table_id ==
 			    t->facts.table->table->id &&
-		    is_waiting_delete(x, i))
+		    scan_is_waiting_delete(x, i))
 			return true;
 	return false;
 }
@@ -211,7 +225,7 @@ static int clear_references(struct isolation *x, struct err *e)
 	int rc = 0;
 
 	for (size_t i = 0; i < x->horizon && rc == 0; i++) {
-		if (!is_waiting_delete(x, i) || x->rows[i].is_cleared)
+		if (!scan_is_waiting_delete(x, i) || x->rows[i].is_cleared)
 			continue;
 		const struct model_table *t = model_find(
 			x->request->model, x->g->rows[i].change.table_id);
@@ -293,6 +307,19 @@ static bool may_continue(const struct isolation *x)
 	       x->n_failures <= FAILURES_PER_ROW * x->g->n + FAILURES_MIN;
 }
 
+/* Steps 5 to 7, up to the first one that changes the target. */
+static int take_last_steps(struct isolation *x, struct err *e)
+{
+	const size_t n_changes = x->n_changes;
+	int rc = clear_references(x, e);
+
+	if (rc == 0 && x->n_changes == n_changes)
+		rc = scan_delete_cycles(x, e);
+	if (rc == 0 && x->n_changes == n_changes && x->target->write_deferred)
+		rc = write_transactions(x, x->target->write_deferred, e);
+	return rc;
+}
+
 /* 1: no step is left. */
 static int take_next_step(struct isolation *x, struct err *e)
 {
@@ -300,14 +327,15 @@ static int take_next_step(struct isolation *x, struct err *e)
 
 	if (x->stage == 0)
 		return enter_stage(x, 1, e);
-	int rc = x->target->write_cycle ? scan_write_cycle(x, e)
-					: write_transactions(x, e);
+	int rc = x->target->write_cycle
+			 ? scan_write_cycle(x, e)
+			 : write_transactions(x, x->target->write, e);
 
 	if (rc == 0 && x->n_changes == n_changes)
 		rc = release_values(x, e);
 	if (rc == 0 && x->n_changes == n_changes &&
 	    stages[x->stage].graph == GRAPH_CERTAIN)
-		rc = clear_references(x, e);
+		rc = take_last_steps(x, e);
 	if (rc || x->n_changes != n_changes)
 		return rc;
 	return x->stage + 1 == STAGES ? 1 : enter_stage(x, x->stage + 1, e);
@@ -359,7 +387,7 @@ static int look_up_parents(struct isolation *x, struct err *e)
 
 	if (rc == 0 && x->rejects->n == 0 && has_only_writes(x->g)) {
 		x->n_places = x->g->n;
-		rc = scan_write_chosen(x, e);
+		rc = scan_write_chosen(x, x->target->write, e);
 	}
 	return rc;
 }

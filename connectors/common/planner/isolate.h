@@ -22,6 +22,8 @@
  *   3. Rows release the unique values that waiting rows need.
  *   4. As 1, also past possible cascades.
  *   5. Rows whose deletes wait for each other get NULL in their foreign keys.
+ *   6. If that is refused, each cycle of such rows is deleted at once.
+ *   7. The rest of a transaction is written with deferred constraints.
  *
  * The source's constraints held at the end of each transaction, so these steps
  * are first confined to that of the oldest waiting row. If that is not enough,
@@ -61,6 +63,9 @@ struct isolate_batch {
 	bool may_succeed_later;
 };
 
+typedef int isolate_write_fn(void *ctx, struct isolate_batch *batch,
+			     struct err *e);
+
 struct isolate_target {
 	/* The context of all calls is lookups.ctx. */
 	struct row_deps_target lookups;
@@ -72,6 +77,12 @@ struct isolate_target {
 	 * foreign keys only after its last row. */
 	int (*write_cycle)(void *ctx, struct isolate_batch *batch,
 			   struct err *e);
+	/* Optional. As write, for deletes in any order. It checks foreign keys
+	 * only after the last one, and need not explain a failure. */
+	isolate_write_fn *delete_cycle;
+	/* As write, but checks deferrable constraints only after the last row.
+	 * Their failure names no row. NULL: it would not differ. */
+	isolate_write_fn *write_deferred;
 	/* As write, and then checks the deferred constraints. Only for
 	 * isolate_deferred, which needs only the text of a failure. */
 	int (*write_checked)(void *ctx, struct isolate_batch *batch,

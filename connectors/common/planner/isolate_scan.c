@@ -40,6 +40,14 @@ bool scan_is_change_of(const struct change *c, uint32_t table_id,
 	       bytes_compare(key_before(c), key) == 0;
 }
 
+bool scan_is_waiting_delete(const struct isolation *x, size_t place)
+{
+	const struct change *c = &x->g->rows[place].change;
+
+	return x->rows[place].state == ROW_WAITING && c->op == CHANGE_DELETE &&
+	       !change_is_removal(c) && !c->heir.len;
+}
+
 static void set_state(struct isolation *x, size_t place, enum row_state state)
 {
 	struct isolated_row *row = &x->rows[place];
@@ -128,11 +136,16 @@ static int write_batch(struct isolation *x, struct isolate_batch *b,
 			    x->target->write(x->target->lookups.ctx, b, e));
 }
 
-int scan_write_chosen(struct isolation *x, struct err *e)
+int scan_write_chosen(struct isolation *x, isolate_write_fn *write,
+		      struct err *e)
 {
 	struct isolate_batch b = make_batch(x);
-	const int rc = write_batch(x, &b, e);
+	const int rc =
+		finish_batch(x, &b, write(x->target->lookups.ctx, &b, e));
 
+	x->failed_row = rc == ISOLATE_FAILED && b.failure.row < x->n_places
+				? &x->rows[x->places[b.failure.row]]
+				: NULL;
 	return rc < 0 ? rc : 0;
 }
 

@@ -13,6 +13,7 @@ struct isolated_row {
 	bool was_retried;
 	bool has_released; /* its temporary values are still in the target */
 	bool is_cleared;   /* a delete whose row has lost its references */
+	bool is_left_out;  /* of the batch of its transaction */
 	size_t failed_at;  /* isolation.n_changes at its last failure */
 	struct apply_reject *failure; /* owned; NULL: it has never waited */
 };
@@ -48,13 +49,18 @@ struct isolation {
 	/* The next batch, as places in the group and as rows. */
 	size_t *places, n_places;
 	struct apply_row *batch_rows;
+	/* The row that failed scan_write_chosen; NULL: none, or unknown. */
+	struct isolated_row *failed_row;
 };
 
 int scan_run(struct isolation *x, enum scan scan, struct err *e);
 /* Tries the rows in x->places as one batch. If that fails, nothing changes. */
-int scan_write_chosen(struct isolation *x, struct err *e);
+int scan_write_chosen(struct isolation *x, isolate_write_fn *write,
+		      struct err *e);
 /* Likewise the waiting inserts, with target.write_cycle. */
 int scan_write_cycle(struct isolation *x, struct err *e);
+/* Likewise each cycle of waiting deletes, with target.delete_cycle. */
+int scan_delete_cycles(struct isolation *x, struct err *e);
 
 /* Looks up the row that has the unique value which this one needs, and appends
  * it to `out`. 1: `holder` is that row; 0: it may be any row of the table. */
@@ -73,6 +79,8 @@ int scan_begin_release(struct isolation *x, struct err *e);
 int scan_release_ahead(struct isolation *x, size_t waiting, struct err *e);
 
 bool scan_is_out_of_time(const struct isolation *x);
+/* A removal or the old key of a key change does not count. */
+bool scan_is_waiting_delete(const struct isolation *x, size_t place);
 /* Is it a change of the row that the target has under this key? */
 bool scan_is_change_of(const struct change *c, uint32_t table_id,
 		       struct bytes key);

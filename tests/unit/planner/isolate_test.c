@@ -25,6 +25,7 @@ static struct {
 	struct row_deps_key keys[4];
 	size_t n_keys;
 	bool defers_keys; /* to the end of each batch */
+	bool requires_owner;
 	bool releases_ahead, refuses_releases;
 	size_t n_batches, n_failures, n_releases;
 	int64_t false_holder; /* what every lookup of a code finds */
@@ -105,6 +106,8 @@ static int write_row(const struct apply_row *row, bool checks_keys)
 		return checks_keys && has_orphan() ? ERR_BUSY : 0;
 	}
 	if (row->change.op == CHANGE_PATCH) {
+		if (db.requires_owner && !number_of(row, OWNER))
+			return ERR_DATA;
 		record_of(row)->owner = number_of(row, OWNER);
 		return 0;
 	}
@@ -150,6 +153,11 @@ static int write_batch(void *ctx, struct isolate_batch *batch, struct err *e)
 static int write_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
 {
 	memset(batch->group.is_written, true, batch->group.n);
+	return write_rows(batch, false);
+}
+
+static int delete_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
+{
 	return write_rows(batch, false);
 }
 
@@ -243,6 +251,7 @@ static void isolate_rows(const struct model *model, bool may_lack_parents)
 			    .rival = read_holder},
 		.write = write_batch,
 		.write_cycle = db.defers_keys ? NULL : write_cycle,
+		.delete_cycle = delete_cycle,
 		.release = release_code,
 		.release_all = db.releases_ahead ? release_codes : NULL,
 		.execute = run_savepoint,
@@ -475,6 +484,15 @@ static void test_a_cycle_is_deleted(void **state)
 	fill("+c1>2 +c2>1 +c3");
 	isolate("-c1 -c2");
 	expect_written("c3");
+}
+
+static void test_only_a_referenced_cycle_is_kept(void **state)
+{
+	add_foreign_key(CHILD, FOREIGN_KEY_NO_ACTION);
+	fill("+c1>2 +c2>3 +c3>1 +c4>5 +c5>4 +c6>4 +c7>8 +c8>7");
+	db.requires_owner = true;
+	isolate("-c1 -c4 -c7 -c3 -c5 -c8 -c2");
+	expect_rejects("1 4");
 }
 
 static void test_a_transaction_is_valid_beside_a_rejected_row(void **state)
@@ -749,6 +767,7 @@ int main(void)
 		TEST(test_a_blocked_delete_reports_the_row),
 		TEST(test_a_cycle_is_written_together),
 		TEST(test_a_cycle_is_deleted),
+		TEST(test_only_a_referenced_cycle_is_kept),
 		TEST(test_a_transaction_is_valid_beside_a_rejected_row),
 		TEST(test_a_value_that_is_released_later_needs_no_help),
 		TEST(test_rows_swap_their_values_twice),
