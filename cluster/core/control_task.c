@@ -12,6 +12,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/expiry/removal.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key_index.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/ledger/resync/resync.h"
@@ -368,6 +369,9 @@ static void follow_table_pause(struct control_turn *t,
 		precedence_pause(&world, in->table_id, in->connection_id);
 }
 
+/* PAUSE_MISSING, while an operator's pause still holds the table's backlog. */
+enum { PAUSE_MISSING_HELD = ERR_LOCKED };
+
 /* A drop must not release changes that wait for an operator, so an earlier
  * pause keeps its cause. */
 static bool store_pause(struct control_turn *t, const Synod__Command__Pause *in,
@@ -377,8 +381,20 @@ static bool store_pause(struct control_turn *t, const Synod__Command__Pause *in,
 		catalog_current(t->c->catalog, in->table_id);
 	Synod__Command__Pause pause = *in;
 
-	if (old && table && t->c->level >= LEVEL_COMPLETE_LOG &&
-	    holds_drain_in_pause(table, in->code)) {
+	if (!old || !table || t->c->level < LEVEL_COMPLETE_LOG)
+		return tasks_take_pause(&t->c->tasks, t->kv, in);
+	const bool is_drop = holds_drain_in_pause(table, in->code);
+
+	if (is_drop && in->code == PAUSE_MISSING && !old->code) {
+		pause.code = PAUSE_MISSING_HELD;
+	} else if (!in->is_paused && old->code == PAUSE_MISSING_HELD) {
+		/* Only delivery resumes. Capture would try to resynchronize the
+		 * table, and report a loss although it has read everything. */
+		pause.is_paused = true;
+		pause.code = PAUSE_MISSING;
+		pause.connection_id = old->connection_id;
+		pause.reason = command_text(old->reason);
+	} else if (is_drop) {
 		pause.code = old->code;
 		pause.reason = command_text(old->reason);
 		pause.column = command_text(old->column);

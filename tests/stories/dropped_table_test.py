@@ -165,6 +165,17 @@ class DroppedTable(Story):
     def test_sqlite_during_a_load(self):
         self.drop_during_the_load_of_a_second_sync(Sqlite(self, "a"))
 
+    def test_paused_table_comes_back(self):
+        self.start(Postgres(self).database("a"), "follow")
+        self.cluster.ctl("sync", "pause", "s", "--table", "public.first", "--yes")
+        self.change_and_drop("first")
+        wait_until(lambda: self.is_reported("first"), "the drop to be noticed")
+        self.expect_replication("after")
+        self.a.sql("""CREATE TABLE first (id bigint PRIMARY KEY, note text);
+                      INSERT INTO first VALUES (1, 'back')""")
+        self.cluster.ctl("sync", "resume", "s", "--table", "public.first", "--yes")
+        self.expect("first", [("1", "back")])
+
     def test_paused_partition_keeps_its_backlog(self):
         a, cluster, out = Postgres(self).database("a"), Cluster(self), self.dir / "out"
         out.mkdir()
@@ -191,6 +202,7 @@ syncs:
         wait_until(lambda: is_written("held"), "the backlog")
         wait_until(lambda: "public.t1" not in cluster.run("sync", "show", "s").stdout,
                    "t1 to leave the sync")
+        self.assertEqual(cluster.ctl("sync", "show", "s")["summary"].get("notices", []), [])
 
 
 if __name__ == "__main__":
