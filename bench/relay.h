@@ -75,6 +75,15 @@ struct relay_spec {
 	bool will_hold;  /* relay_hold will be called */
 };
 
+enum { RELAY_WORKERS_MAX = 16 };
+
+/* The WAL senders and apply workers of native replication or pglogical. */
+struct relay_workers {
+	pid_t pids[RELAY_WORKERS_MAX];
+	unsigned n;
+	double cpu_s; /* of all of them, since each started */
+};
+
 struct relay {
 	struct relay_spec spec;
 	struct side sides[2];
@@ -86,8 +95,8 @@ struct relay {
 	struct fleet *fleet; /* RELAY_SYNOD */
 	struct watch watch;  /* of its nodes */
 	bool has_watch;
-	double begin_cpu_s; /* the others: of their processes */
-	pid_t held;         /* the sender; 0: none */
+	struct relay_workers workers; /* at the start of the measurement */
+	pid_t held;                   /* the sender; 0: none */
 };
 
 /* Ready, and nothing flows yet. */

@@ -1,4 +1,5 @@
 /* PostgreSQL's own logical replication, and pglogical, as relays. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,16 +18,20 @@ static void dsn_of(const struct relay *r, int side, bool is_local,
 }
 
 static int add_use(struct side_link *link, const char *workers,
-		   struct relay_use *out, struct err *e)
+		   struct relay_workers *out, struct err *e)
 {
 	struct side_rows rows;
 	int rc = side_query(link, workers, &rows, e);
 
 	for (size_t i = 0; rc == 0 && i < rows.n; i++) {
+		const pid_t pid = (pid_t)strtol(rows.rows[i], NULL, 10);
 		struct process_use use;
-		if (process_use((pid_t)strtol(rows.rows[i], NULL, 10), &use,
-				NULL) == 0)
-			out->cpu_s += (double)use.cpu_us / 1e6;
+
+		if (process_use(pid, &use, NULL))
+			continue;
+		out->cpu_s += (double)use.cpu_us / 1e6;
+		if (out->n < RELAY_WORKERS_MAX)
+			out->pids[out->n++] = pid;
 	}
 	if (rc == 0)
 		side_rows_free(&rows);
@@ -34,10 +39,12 @@ static int add_use(struct side_link *link, const char *workers,
 }
 
 /* The other way round, too, where changes go both ways. */
-static int workers_use(struct relay *r, struct relay_use *out, struct err *e)
+static int workers_use(struct relay *r, struct relay_workers *out,
+		       struct err *e)
 {
 	int rc = 0;
 
+	*out = (struct relay_workers){0};
 	for (int i = 0; i <= (int)r->spec.is_two_way && rc == 0; i++) {
 		rc = add_use(r->links[i],
 			     "SELECT active_pid FROM pg_replication_slots "
@@ -57,18 +64,27 @@ static int workers_use(struct relay *r, struct relay_use *out, struct err *e)
 
 static int measure_native(struct relay *r, struct err *e)
 {
-	struct relay_use now = {0};
-	int rc = workers_use(r, &now, e);
-
-	r->begin_cpu_s = now.cpu_s;
-	return rc;
+	return workers_use(r, &r->workers, e);
 }
 
+static bool has_worker(const struct relay_workers *workers, pid_t pid)
+{
+	for (unsigned i = 0; i < workers->n; i++)
+		if (workers->pids[i] == pid)
+			return true;
+	return false;
+}
+
+/* The CPU time is unknown if a worker has exited, as it does after an error. */
 static int use_of_native(struct relay *r, struct relay_use *out, struct err *e)
 {
-	int rc = workers_use(r, out, e);
+	struct relay_workers now;
+	const int rc = workers_use(r, &now, e);
 
-	out->cpu_s -= r->begin_cpu_s;
+	out->cpu_s = now.cpu_s - r->workers.cpu_s;
+	for (unsigned i = 0; i < r->workers.n; i++)
+		if (!has_worker(&now, r->workers.pids[i]))
+			out->cpu_s = NAN;
 	return rc;
 }
 

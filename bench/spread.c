@@ -1,5 +1,7 @@
 #include "bench/spread.h"
 
+#include <math.h>
+
 #include "base/check.h"
 #include "bench/figures.h"
 
@@ -8,8 +10,11 @@ struct spread spread_of(const double *values, unsigned n)
 	double sorted[FIGURES_RUNS_MAX];
 
 	CHECK(n > 0 && n <= FIGURES_RUNS_MAX);
-	for (unsigned i = 0; i < n; i++)
+	for (unsigned i = 0; i < n; i++) {
+		if (isnan(values[i]))
+			return (struct spread){NAN, NAN, NAN};
 		sorted[i] = values[i];
+	}
 	double middle = median(sorted, n);
 	return (struct spread){middle, sorted[0], sorted[n - 1]};
 }

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "bench/spread.h"
 #include "tests/unit/unit.h"
 
 static void test_figures_are_rates_of_the_measured_time(void **state)
@@ -96,6 +97,16 @@ static void test_sizes_are_shown_as_they_are_typed(void **state)
 	}
 }
 
+static void test_a_figure_that_one_run_lacks_is_unknown(void **state)
+{
+	for (unsigned i = 0; i < 3; i++) {
+		double values[] = {1, 2, 3};
+
+		values[i] = NAN;
+		assert_true(isnan(spread_of(values, 3).median));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -104,6 +115,7 @@ int main(void)
 			test_figures_of_runs_are_medians_and_largest_memory),
 		cmocka_unit_test(test_json_of_runs_has_median_least_and_most),
 		cmocka_unit_test(test_sizes_are_shown_as_they_are_typed),
+		cmocka_unit_test(test_a_figure_that_one_run_lacks_is_unknown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
