@@ -56,6 +56,8 @@ foreach(test depot ledger_backfill ledger_backfill_random ledger_takeover ledger
   set_tests_properties(core.${test}_veiled PROPERTIES LABELS unit TIMEOUT 720
     ENVIRONMENT SYNOD_VEIL=1)
 endforeach()
+synod_spare(core.ledger_backfill_random)
+synod_spare(core.ledger_backfill_random_veiled)
 add_test(NAME core.ledger_model_veiled COMMAND test_core_ledger_model)
 set_tests_properties(core.ledger_model_veiled PROPERTIES LABELS "prop;nightly"
   TIMEOUT 1200 ENVIRONMENT SYNOD_VEIL=1)
