@@ -11,6 +11,13 @@ COUNTERS = ", conflicts: { fields: { visits: { merge: add-deltas } } }"
 N_ROWS = 60
 
 
+def wait_captured(side):
+    lsn = side.value("SELECT pg_current_wal_lsn()")
+    wait_until(lambda: side.sql("SELECT 1 FROM pg_replication_slots WHERE database = "
+                                f"current_database() AND confirmed_flush_lsn >= '{lsn}'"),
+               "the capture")
+
+
 class Backfill(Story):
     def setUp(self):
         super().setUp()
@@ -284,15 +291,36 @@ class Backfill(Story):
         self.hold_backfill(a, b)
         # These changes are then written in one group with the backfilled values.
         b.sql("UPDATE item SET visits = 3 WHERE id IN (3, 4)")
-        lsn = b.value("SELECT pg_current_wal_lsn()")
-        wait_until(lambda: b.sql("SELECT 1 FROM pg_replication_slots WHERE database = "
-                                 f"current_database() AND confirmed_flush_lsn >= '{lsn}'"),
-                   "the capture")
+        wait_captured(b)
         self.hide_write(a, b, "UPDATE item SET visits = 987654 WHERE id = 3")
         self.expect("score", {key: key for key in self.visits})
         self.expect("visits", self.visits | {2: 2, 3: 3, 4: 3})
         [conflict] = self.cluster.run("conflict", "export").stdout.splitlines()
         self.assertIn("987654", conflict)
+
+    def apply_migration_in_one_group(self, options):
+        """After a gap, a gets b's updates from before and after the migration at once."""
+        a, b = (self.add_postgres(name, ", qty bigint DEFAULT 0") for name in "ab")
+        self.start("between: [a, b]" + options)
+        a.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = 9")
+        wait_captured(a)
+        a.sql("BEGIN; LOCK TABLE item IN EXCLUSIVE MODE")
+        b.sql("UPDATE item SET qty = 1, visits = visits + 1")
+        wait_captured(b)
+        b.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = 8")
+        wait_captured(b)
+        self.hide_write(a, b, "UPDATE item SET score = 987654 WHERE id = 1")
+        self.wait_equal(lambda: self.table()["state"], "followed")
+        self.cluster.ctl("reconcile", "run", "s")
+        for column in "qty", "visits":
+            self.expect(column, dict.fromkeys(self.visits, 1))
+        self.assertIn("987654", self.cluster.run("conflict", "export").stdout)
+
+    def test_short_a_gap_does_not_undo_updates_from_before_the_migration(self):
+        self.apply_migration_in_one_group(COUNTERS)
+
+    def test_a_preferred_side_keeps_updates_from_before_the_migration(self):
+        self.apply_migration_in_one_group(", conflicts: { default: { prefer: a } }")
 
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")

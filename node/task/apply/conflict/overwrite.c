@@ -372,21 +372,50 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
 
-/* A row is read again for a change that has values in other columns. */
-static bool is_chosen_for_backfill(struct apply *a, size_t i)
+static uint64_t column_digest(const struct apply_row *row, uint32_t field)
 {
+	return digest64_seed(&field, sizeof field, apply_row_digest(row));
+}
+
+/*
+ * Returns true if the change is the transaction's first to write a backfilled
+ * column of its row. *is_hidden gets a flag for each field that a report must
+ * leave out, unless no backfill is involved.
+ *
+ * Rows are read before the transaction writes anything. A value that an earlier
+ * change replaces would look like an uncaptured write, and be restored on all
+ * sides. So each column is reported only with its first change.
+ */
+static bool choose_columns(struct overwrite_check *c, size_t i, bool is_risky,
+			   bool **is_hidden)
+{
+	struct apply *a = c->a;
+	struct map **written = &a->conflict->overwrite.written;
 	const struct apply_row *row = &a->group.rows[i];
+	const size_t n_fields = row->table->table->n_fields;
+	const bool is_written = !a->group.is_excluded[i];
+	const bool is_fill = is_written && overwrite_is_backfill(row);
+	const bool meets_backfill =
+		is_written && (overwrites(row) || is_fill) &&
+		overwrite_meets_backfill(a, row, (struct bytes){0});
+	bool has_first = false;
 
-	if (a->group.is_excluded[i] ||
-	    !(overwrites(row) || row->change.op == CHANGE_PATCH) ||
-	    !overwrite_meets_backfill(a, row, (struct bytes){0}))
+	if (!meets_backfill && !is_fill && !(is_risky && c->has_backfill))
 		return false;
-	uint64_t digest = apply_row_digest(row);
+	*is_hidden = arena_zero(&a->group.arena, n_fields, sizeof **is_hidden);
+	for (uint32_t field = 0; field < n_fields; field++) {
+		const uint64_t digest = column_digest(row, field);
 
-	for (uint32_t field = 0; field < row->change.n_values; field++)
-		if (value_is_told(&row->values[field]))
-			digest = digest64_seed(&field, sizeof field, digest);
-	return add_digest(&a->conflict->overwrite.written, digest);
+		if (row->table->table->fields[field]->is_key)
+			continue;
+		if (is_written && overwrite_writes_new_column(a, row, field) &&
+		    add_digest(written, digest))
+			has_first = true;
+		else
+			(*is_hidden)[field] =
+				!is_risky || has_digest(*written, digest);
+	}
+	return meets_backfill && has_first;
 }
 
 static void choose_rows(struct overwrite_check *c)
@@ -399,8 +428,9 @@ static void choose_rows(struct overwrite_check *c)
 
 		track_replay(c->a, row);
 		const bool is_risky = is_chosen(c, i);
+		bool *is_hidden = NULL;
 
-		if (!is_chosen_for_backfill(c->a, i) && !is_risky)
+		if (!choose_columns(c, i, is_risky, &is_hidden) && !is_risky)
 			continue;
 		if (!c->probes) {
 			c->probes = mem_zero(g->n_complete, sizeof *c->probes);
@@ -409,7 +439,9 @@ static void choose_rows(struct overwrite_check *c)
 						   sizeof *c->is_truncated);
 			c->is_for_backfill =
 				mem_zero(g->n_complete, sizeof(bool));
+			c->is_hidden = mem_zero(g->n_complete, sizeof(bool *));
 		}
+		c->is_hidden[c->n] = is_hidden;
 		c->is_for_backfill[c->n] = !is_risky;
 		c->is_truncated[c->n] =
 			was_truncated(&c->a->conflict->overwrite, id);
@@ -596,12 +628,12 @@ static void report_rows(struct overwrite_check *c,
 		    !(found[i] &&
 		      overwrite_meets_backfill(a, row, report.existing)))
 			continue;
-		if (found[i] && c->has_backfill && !c->is_for_backfill[i])
-			report.existing = overwrite_hide_backfilled(
-				a, c->rows[i], report.existing);
 		if (!may_be_deleted && (c->is_truncated[i] ||
 					is_expected(a, row, report.existing)))
 			continue;
+		if (found[i] && c->is_hidden[i])
+			report.existing = overwrite_hide_columns(
+				a, row, report.existing, c->is_hidden[i]);
 		if (!is_read || !overwrite_note_report(a, row, &report))
 			continue;
 		distrust_old_values(a, row);
@@ -678,6 +710,7 @@ static int check_group(struct apply *a, struct err *e)
 	free(c.rows);
 	free(c.is_truncated);
 	free(c.is_for_backfill);
+	free(c.is_hidden);
 	return rc;
 }
 

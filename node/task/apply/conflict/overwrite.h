@@ -33,6 +33,8 @@ struct overwrite_check {
 	bool *is_truncated;
 	/* This is set for a probe if only a backfill puts its row at risk. */
 	bool *is_for_backfill;
+	/* For each probe, the fields that its report leaves out, or NULL. */
+	bool **is_hidden;
 	/* The last answer of ledger_do_gaps_overlap(), and its table. */
 	uint32_t overlap_table_id;
 	bool do_gaps_overlap;
@@ -74,10 +76,14 @@ bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 			      struct bytes existing);
 /* Returns true if that applies to any row of the group. */
 bool overwrite_has_backfill(struct apply *a);
-/* The target's row without the columns that a backfill writes earlier in the
- * group than row `at`. The result lives in the group's arena. */
-struct bytes overwrite_hide_backfilled(struct apply *a, size_t at,
-				       struct bytes existing);
+/* Does the row backfill the field, or write it while a backfill runs? */
+bool overwrite_writes_new_column(struct apply *a, const struct apply_row *row,
+				 uint32_t field);
+/* The target's row without the flagged fields, in the group's arena. */
+struct bytes overwrite_hide_columns(struct apply *a,
+				    const struct apply_row *row,
+				    struct bytes existing,
+				    const bool *is_hidden);
 
 /* -- overwrite_initial.c --------------------------------------------------- */
 /* May the row empty a column that the target's initial load has yet to read? */

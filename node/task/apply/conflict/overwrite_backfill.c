@@ -98,10 +98,30 @@ bool overwrite_has_backfill(struct apply *a)
 	return false;
 }
 
-/* The row is read before the group is written. Its old value in such a column
- * would look like an uncaptured write, and replace the backfilled one. */
-struct bytes overwrite_hide_backfilled(struct apply *a, size_t at,
-				       struct bytes existing)
+bool overwrite_writes_new_column(struct apply *a, const struct apply_row *row,
+				 uint32_t field)
+{
+	const Synod__Definition__Table *t = row->table->table;
+
+	if (overwrite_is_backfill(row))
+		return field < row->change.n_values &&
+		       value_is_told(&row->values[field]);
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_altered; j++) {
+			const Synod__Definition__Column *gained =
+				t->sides[i]->altered[j];
+
+			if (gained->field == field + 1 &&
+			    writes_backfilled(a, row, gained, NULL))
+				return true;
+		}
+	return false;
+}
+
+struct bytes overwrite_hide_columns(struct apply *a,
+				    const struct apply_row *row,
+				    struct bytes existing,
+				    const bool *is_hidden)
 {
 	struct group *g = &a->group;
 	struct value_buf out = {0};
@@ -113,19 +133,10 @@ struct bytes overwrite_hide_backfilled(struct apply *a, size_t at,
 		arena_zero(&g->arena, found.n_values + 1, sizeof *there);
 
 	(void)change_values(&found, there);
-	for (size_t i = 0; i < at; i++) {
-		const struct apply_row *row = &g->rows[i];
-
-		if (g->is_excluded[i] || !overwrite_is_backfill(row) ||
-		    !apply_is_same_row(row, &g->rows[at]))
-			continue;
-		for (uint32_t k = 0;
-		     k < found.n_values && k < row->change.n_values; k++)
-			if (value_is_told(&row->values[k]) &&
-			    !row->table->table->fields[k]->is_key)
-				there[k] =
-					(struct value){.state = VALUE_ABSENT};
-	}
+	for (uint32_t i = 0;
+	     i < found.n_values && i < row->table->table->n_fields; i++)
+		if (is_hidden[i])
+			there[i] = (struct value){.state = VALUE_ABSENT};
 	change_encode(&out, &(struct change_row){.op = found.op,
 						 .table_id = found.table_id,
 						 .key = found.key,
