@@ -298,7 +298,7 @@ class Backfill(Story):
         [conflict] = self.cluster.run("conflict", "export").stdout.splitlines()
         self.assertIn("987654", conflict)
 
-    def apply_migration_in_one_group(self, options):
+    def apply_migration_in_one_group(self, options, then="SELECT 1"):
         """After a gap, a gets b's updates from before and after the migration at once."""
         a, b = (self.add_postgres(name, ", qty bigint DEFAULT 0") for name in "ab")
         self.start("between: [a, b]" + options)
@@ -309,8 +309,9 @@ class Backfill(Story):
         wait_captured(b)
         b.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = 8")
         wait_captured(b)
+        b.sql(then)
+        wait_captured(b)
         self.hide_write(a, b, "UPDATE item SET score = 987654 WHERE id = 1")
-        self.wait_equal(lambda: self.table()["state"], "followed")
         self.cluster.ctl("reconcile", "run", "s")
         for column in "qty", "visits":
             self.expect(column, dict.fromkeys(self.visits, 1))
@@ -321,6 +322,10 @@ class Backfill(Story):
 
     def test_a_preferred_side_keeps_updates_from_before_the_migration(self):
         self.apply_migration_in_one_group(", conflicts: { default: { prefer: a } }")
+
+    def test_a_restored_row_keeps_updates_from_before_the_migration(self):
+        self.apply_migration_in_one_group(", conflicts: { delete_vs_update: update-wins }",
+                                          then="DELETE FROM item WHERE id = 1")
 
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")

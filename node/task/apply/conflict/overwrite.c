@@ -356,7 +356,6 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	const struct apply_row *row = &a->group.rows[i];
 
 	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
-	c->has_backfill |= overwrite_is_backfill(row);
 	if (!is_at_risk(c, i) &&
 	    (a->group.is_excluded[i] || a->spec->level < LEVEL_RECONCILE ||
 	     !(omit_is_resent(a, row) || is_unasked(c, row))))
@@ -372,52 +371,6 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
 
-static uint64_t column_digest(const struct apply_row *row, uint32_t field)
-{
-	return digest64_seed(&field, sizeof field, apply_row_digest(row));
-}
-
-/*
- * Returns true if the change is the transaction's first to write a backfilled
- * column of its row. *is_hidden gets a flag for each field that a report must
- * leave out, unless no backfill is involved.
- *
- * Rows are read before the transaction writes anything. A value that an earlier
- * change replaces would look like an uncaptured write, and be restored on all
- * sides. So each column is reported only with its first change.
- */
-static bool choose_columns(struct overwrite_check *c, size_t i, bool is_risky,
-			   bool **is_hidden)
-{
-	struct apply *a = c->a;
-	struct map **written = &a->conflict->overwrite.written;
-	const struct apply_row *row = &a->group.rows[i];
-	const size_t n_fields = row->table->table->n_fields;
-	const bool is_written = !a->group.is_excluded[i];
-	const bool is_fill = is_written && overwrite_is_backfill(row);
-	const bool meets_backfill =
-		is_written && (overwrites(row) || is_fill) &&
-		overwrite_meets_backfill(a, row, (struct bytes){0});
-	bool has_first = false;
-
-	if (!meets_backfill && !is_fill && !(is_risky && c->has_backfill))
-		return false;
-	*is_hidden = arena_zero(&a->group.arena, n_fields, sizeof **is_hidden);
-	for (uint32_t field = 0; field < n_fields; field++) {
-		const uint64_t digest = column_digest(row, field);
-
-		if (row->table->table->fields[field]->is_key)
-			continue;
-		if (is_written && overwrite_writes_new_column(a, row, field) &&
-		    add_digest(written, digest))
-			has_first = true;
-		else
-			(*is_hidden)[field] =
-				!is_risky || has_digest(*written, digest);
-	}
-	return meets_backfill && has_first;
-}
-
 static void choose_rows(struct overwrite_check *c)
 {
 	const struct group *g = &c->a->group;
@@ -430,7 +383,7 @@ static void choose_rows(struct overwrite_check *c)
 		const bool is_risky = is_chosen(c, i);
 		bool *is_hidden = NULL;
 
-		if (!choose_columns(c, i, is_risky, &is_hidden) && !is_risky)
+		if (!overwrite_choose_columns(c, i, &is_hidden) && !is_risky)
 			continue;
 		if (!c->probes) {
 			c->probes = mem_zero(g->n_complete, sizeof *c->probes);

@@ -76,9 +76,11 @@ bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 			      struct bytes existing);
 /* Returns true if that applies to any row of the group. */
 bool overwrite_has_backfill(struct apply *a);
-/* Does the row backfill the field, or write it while a backfill runs? */
-bool overwrite_writes_new_column(struct apply *a, const struct apply_row *row,
-				 uint32_t field);
+/* Call this for each row of the group, in order. Returns true if row i must be
+ * read for a backfill. It may point *is_hidden at a flag for each field that a
+ * report of the row must leave out. */
+bool overwrite_choose_columns(struct overwrite_check *c, size_t i,
+			      bool **is_hidden);
 /* The target's row without the flagged fields, in the group's arena. */
 struct bytes overwrite_hide_columns(struct apply *a,
 				    const struct apply_row *row,

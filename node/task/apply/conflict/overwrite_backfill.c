@@ -2,6 +2,8 @@
  * value in it that the log does not know. So may a side whose capture has a
  * gap, even one that nobody has noticed yet. The ledger journals such a value
  * if the task reports the row before a change or the backfill overwrites it. */
+#include "base/digest.h"
+#include "base/map.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "node/task/apply/conflict/overwrite.h"
 
@@ -98,24 +100,89 @@ bool overwrite_has_backfill(struct apply *a)
 	return false;
 }
 
-bool overwrite_writes_new_column(struct apply *a, const struct apply_row *row,
-				 uint32_t field)
+/* -- which columns --------------------------------------------------------- */
+/* These stand in place of a field's position. */
+enum { ANY_FIELD = -1, ROW_CHANGED = -2, ROW_DELETED = -3 };
+
+static bool is_backfilling(struct apply *a, const struct apply_row *row,
+			   int field)
 {
 	const Synod__Definition__Table *t = row->table->table;
 
-	if (overwrite_is_backfill(row))
-		return field < row->change.n_values &&
-		       value_is_told(&row->values[field]);
 	for (size_t i = 0; i < t->n_sides; i++)
 		for (size_t j = 0; j < t->sides[i]->n_altered; j++) {
 			const Synod__Definition__Column *gained =
 				t->sides[i]->altered[j];
+			const uint32_t at = gained->field - 1;
 
-			if (gained->field == field + 1 &&
-			    writes_backfilled(a, row, gained, NULL))
+			if (gained->backfill &&
+			    (field == ANY_FIELD || field == (int)at) &&
+			    !is_backfill_over(
+				    a, column_bit(row->change.table_id, at)))
 				return true;
 		}
 	return false;
+}
+
+/* Has an earlier change written the field? Also notes whether this one does. */
+static bool was_written(struct apply *a, const struct apply_row *row, int field,
+			bool is_written)
+{
+	struct overwrite *o = &a->conflict->overwrite;
+	const uint64_t digest =
+		digest64_seed(&field, sizeof field, apply_row_digest(row));
+	const struct bytes key = {(const uint8_t *)&digest, sizeof digest};
+	struct bytes unused;
+
+	if (!o->written)
+		o->written = map_new();
+	if (map_get(o->written, key, &unused))
+		return true;
+	if (is_written)
+		map_put(o->written, key, (struct bytes){0});
+	return false;
+}
+
+/* Rows are read before the transaction writes anything. A value that an earlier
+ * change replaces would look like an uncaptured write, and be restored on all
+ * sides. So each column is reported only with its first change. */
+bool overwrite_choose_columns(struct overwrite_check *c, size_t i,
+			      bool **is_hidden)
+{
+	struct apply *a = c->a;
+	const struct apply_row *row = &a->group.rows[i];
+	const Synod__Definition__Table *t = row->table->table;
+	const enum change_op op = row->change.op;
+	const bool is_fill = overwrite_is_backfill(row);
+	const bool has_values = op == CHANGE_PUT || op == CHANGE_PATCH;
+	bool has_first = false;
+
+	c->has_backfill |= is_fill;
+	if (!(c->has_backfill || is_backfilling(a, row, ANY_FIELD)) ||
+	    !row->change.key.len)
+		return false;
+	const bool is_sent = !a->group.is_excluded[i];
+
+	if (was_written(a, row, ROW_DELETED, is_sent && op == CHANGE_DELETE))
+		return false;
+	const bool was_changed = was_written(a, row, ROW_CHANGED,
+					     is_sent && has_values && !is_fill);
+
+	*is_hidden =
+		arena_zero(&a->group.arena, t->n_fields, sizeof **is_hidden);
+	for (int field = 0; field < (int)t->n_fields; field++) {
+		if (t->fields[field]->is_key)
+			continue;
+		const bool is_new = is_sent && has_values &&
+				    field < (int)row->change.n_values &&
+				    value_is_told(&row->values[field]) &&
+				    (is_fill || is_backfilling(a, row, field));
+		const bool is_stale = was_written(a, row, field, is_new);
+
+		has_first |= is_new && !is_stale;
+		(*is_hidden)[field] = is_stale || (was_changed && !is_new);
+	}
+	return has_first && overwrite_meets_backfill(a, row, (struct bytes){0});
 }
 
 struct bytes overwrite_hide_columns(struct apply *a,

@@ -224,15 +224,21 @@ static bool do_counters_differ(struct ledger_turn *t, struct bytes a,
 	return false;
 }
 
-/* The row with the reported counters; the report itself if that is whole. */
-static struct bytes complete_row(struct ledger_turn *t, struct bytes row,
-				 struct bytes report)
+/* The row with the reported values. A PATCH has only counters. Any other report
+ * may lack columns during a backfill, which a deleted winner cannot supply. */
+static struct bytes complete_row(struct ledger_turn *t, const struct row *r,
+				 struct bytes row, struct bytes report)
 {
+	const bool may_restore = t->w->level >= LEVEL_COMPLETE_LOG &&
+				 image_is_delete(r->image) &&
+				 image_is_row(row) && image_is_row(report);
 	struct value_buf buf = {0};
 
-	if (image_op(report) != CHANGE_PATCH)
+	if (image_op(report) != CHANGE_PATCH && !may_restore)
 		return report;
-	const struct bytes whole = image_overlay(&buf, row, report);
+	const struct bytes whole = may_restore
+					   ? image_complete(&buf, row, report)
+					   : image_overlay(&buf, row, report);
 	const struct bytes kept = {
 		arena_copy(&t->m->arena, whole.data, whole.len), whole.len};
 
@@ -389,7 +395,7 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 	if (image_op(found->image) == CHANGE_PATCH && expected.len &&
 	    image_is_delete(expected))
 		return false;
-	claim.image = complete_row(t, expected.len ? expected : r->image,
+	claim.image = complete_row(t, r, expected.len ? expected : r->image,
 				   found->image);
 	if (expected.len && are_equal(t, expected, claim.image))
 		return false;
