@@ -24,6 +24,11 @@ int sqlite_keyless_copy(const struct keyless_copy *c, int64_t *seq,
 	return rc;
 }
 
+int sqlite_keyless_drop_copy(struct db *db, struct err *e)
+{
+	return sqlite_db_exec(db, "DROP TABLE IF EXISTS temp._synod_rows", e);
+}
+
 void sqlite_keyless_clear(struct sqlite_keyless *l)
 {
 	if (!l->table)

@@ -33,6 +33,8 @@ struct keyless_copy {
 };
 int sqlite_keyless_copy(const struct keyless_copy *c, int64_t *seq,
 			sqlite3_stmt **out, struct err *e);
+/* Drops that copy, if there is one. Its statement must be finalized. */
+int sqlite_keyless_drop_copy(struct db *db, struct err *e);
 
 /* One step of the load of this table, after the records of a poll. */
 int sqlite_keyless_step(struct capture_handle *h, const struct captured *t,

@@ -60,6 +60,17 @@ static int check_null_keys(struct reader_handle *h, struct err *e)
 	return rc;
 }
 
+static void set_table(struct reader_handle *h,
+		      const struct connector_table *table)
+{
+	arena_clear(&h->arena);
+	h->t = (struct captured){.ct = *table};
+	h->values = arena_zero(&h->arena, table->table->n_fields + 1,
+			       sizeof *h->values);
+	h->last.len = 0;
+	h->reads_by_rowid = false;
+}
+
 static struct reader_handle *new_reader(struct db *db,
 					const struct connector_table *table)
 {
@@ -69,8 +80,7 @@ static struct reader_handle *new_reader(struct db *db,
 	h->own.wake_fd = -1;
 	arena_init(&h->arena, 4096);
 	arena_init(&h->row, 4096);
-	h->t.ct = *table;
-	h->values = mem_zero(table->table->n_fields + 1, sizeof(*h->values));
+	set_table(h, table);
 	return h;
 }
 
@@ -117,49 +127,76 @@ int sqlite_reader_open_beside(struct reader_handle *h,
 	return sqlite_reader_open_on(h->db, h->seat, table, out, e);
 }
 
+static int prepare_scan(struct reader_handle *h, struct err *e)
+{
+	struct table found = {0};
+	int rc = sqlite_captured_read(&h->t, h->db, &h->arena, &found, e);
+
+	if (rc)
+		return rc;
+	h->has_rowid =
+		found.has_rowid && !sqlite_table_column(&found, "_rowid_");
+	if (h->t.n_key == 0)
+		return 0;
+	rc = sqlite_captured_prepare(&h->t, h->db, CAPTURED_FIRST, &h->first,
+				     e);
+	if (rc == 0)
+		rc = sqlite_captured_prepare(&h->t, h->db, CAPTURED_BEHIND,
+					     &h->behind, e);
+	return rc == 0 && h->t.ct.refuses_null_keys ? check_null_keys(h, e)
+						    : rc;
+}
+
 int sqlite_reader_open(const struct connector_target *t,
 		       const struct connector_table *table,
 		       struct reader_handle **out, struct err *e)
 {
 	struct reader_handle *h = new_reader(NULL, table);
-	struct table found = {0};
 	int rc = sqlite_db_open(h->db, t, DB_LOOK, e);
+
 	if (rc == 0)
-		rc = sqlite_captured_read(&h->t, h->db, &h->arena, &found, e);
-	if (rc == 0 && h->t.n_key)
-		rc = sqlite_captured_prepare(&h->t, h->db, CAPTURED_FIRST,
-					     &h->first, e);
-	if (rc == 0 && h->t.n_key)
-		rc = sqlite_captured_prepare(&h->t, h->db, CAPTURED_BEHIND,
-					     &h->behind, e);
-	if (rc == 0 && h->t.n_key && table->refuses_null_keys)
-		rc = check_null_keys(h, e);
-	if (rc) {
+		rc = prepare_scan(h, e);
+	if (rc)
 		sqlite_reader_close(h);
-		return rc;
-	}
-	h->has_rowid =
-		found.has_rowid && !sqlite_table_column(&found, "_rowid_");
-	*out = h;
-	return 0;
+	else
+		*out = h;
+	return rc;
 }
 
-void sqlite_reader_close(struct reader_handle *h)
+static void finalize_statements(struct reader_handle *h)
 {
-	if (!h)
-		return;
 	sqlite3_finalize(h->first);
 	sqlite3_finalize(h->behind);
 	if (h->seat)
 		sqlite_writer_discard(h->seat, h->t.find);
 	else
 		sqlite3_finalize(h->t.find);
+	h->first = h->behind = h->t.find = NULL;
+}
+
+/* A new connection parses the whole schema, so one for each table would take
+ * quadratic time. */
+int sqlite_reader_turn(struct reader_handle *h,
+		       const struct connector_table *table, struct err *e)
+{
+	finalize_statements(h);
+	set_table(h, table);
+	sqlite_db_call(h->db, 0);
+	const int rc = sqlite_keyless_drop_copy(h->db, e);
+
+	return rc ? rc : prepare_scan(h, e);
+}
+
+void sqlite_reader_close(struct reader_handle *h)
+{
+	if (!h)
+		return;
+	finalize_statements(h);
 	sqlite_db_close(&h->own);
 	arena_free(&h->arena);
 	arena_free(&h->row);
 	value_buf_free(&h->last);
 	value_buf_free(&h->key);
-	free(h->values);
 	free(h);
 }
 

@@ -8,6 +8,8 @@
 int sqlite_reader_open(const struct connector_target *t,
 		       const struct connector_table *table,
 		       struct reader_handle **out, struct err *e);
+int sqlite_reader_turn(struct reader_handle *h,
+		       const struct connector_table *table, struct err *e);
 /* On a borrowed connection: that of the seat, unless this is NULL. */
 struct db;
 struct writer_seat;

@@ -316,6 +316,7 @@ const struct connector connector_sqlite = {
 	.apply.interrupt = sqlite_apply_interrupt,
 	.apply.close = sqlite_apply_close,
 	.read.open = sqlite_reader_open,
+	.read.turn = sqlite_reader_turn,
 	.read.open_beside = sqlite_reader_open_beside,
 	.read.next = sqlite_reader_next,
 	.read.find = sqlite_reader_find,

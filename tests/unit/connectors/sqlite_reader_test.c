@@ -191,12 +191,41 @@ static void test_keyless_scan_lets_writers_in(void **state)
 		1021);
 }
 
+/* A key position, a copy of a keyless table and an old schema are forgotten. */
+static void test_one_session_reads_several_tables(void **state)
+{
+	const struct connector_read *read = &connector_sqlite.read;
+	struct fixture f;
+	struct err e = {0};
+	int64_t sum = 0;
+	const struct reader_sink sink = {&sum, add_first_value};
+
+	fixture_open(&f, "CREATE TABLE p(n INTEGER PRIMARY KEY); "
+			 "INSERT INTO p VALUES (1), (2)");
+	fixture_table(&f, 1, "p");
+	struct reader_handle *h = open_reader(&f);
+
+	fixture_exec(&f, "CREATE TABLE q(n INTEGER); "
+			 "INSERT INTO q VALUES (10), (20)");
+	fixture_table(&f, 2, "q");
+	for (size_t i = 1; i <= 4; i++) {
+		assert_int_equal(read->turn(h, &f.tables[i % 2], &e), 0);
+		assert_int_equal(read->next(h, 1, &sink, &e), 1);
+	}
+	assert_int_equal(sum, 22);
+	fixture_exec(&f, "DROP TABLE q");
+	assert_int_equal(read->turn(h, &f.tables[1], &e), ERR_SCHEMA);
+	read->close(h);
+	fixture_close(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reader_reads_in_the_order_of_the_key),
 		cmocka_unit_test(test_reader_finds_keys),
 		cmocka_unit_test(test_keyless_scan_lets_writers_in),
+		cmocka_unit_test(test_one_session_reads_several_tables),
 		cmocka_unit_test(test_reader_can_be_interrupted),
 	};
 
