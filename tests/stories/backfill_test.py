@@ -316,6 +316,10 @@ class Backfill(Story):
         for column in "qty", "visits":
             self.expect(column, dict.fromkeys(self.visits, 1))
         self.assertIn("987654", self.cluster.run("conflict", "export").stdout)
+        scores = self.read(a, "score")
+        self.expect("score", scores, b)
+        self.assertIn(scores.pop(1), {"8", "987654"})
+        self.assertLessEqual(set(scores.values()), {"8", "9"})
 
     def test_short_a_gap_does_not_undo_updates_from_before_the_migration(self):
         self.apply_migration_in_one_group(COUNTERS)
@@ -326,6 +330,11 @@ class Backfill(Story):
     def test_a_restored_row_keeps_updates_from_before_the_migration(self):
         self.apply_migration_in_one_group(", conflicts: { delete_vs_update: update-wins }",
                                           then="DELETE FROM item WHERE id = 1")
+
+    def test_a_reinserted_row_keeps_updates_from_before_the_migration(self):
+        self.apply_migration_in_one_group("", then=(
+            "DELETE FROM item WHERE id = 1; "
+            "INSERT INTO item (id, visits, qty, score) VALUES (1, 1, 1, 8)"))
 
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")

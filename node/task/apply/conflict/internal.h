@@ -33,9 +33,9 @@ struct overwrite {
 	uint64_t read_index; /* it was decided before the last check */
 	int64_t looked_us, echoed_us, repeated_us;
 	/* These sets cover the current transaction, and may be NULL. `written`
-	 * has its rows so far, and `suspects` those among them that the target
-	 * has called newer. `reported` has the row versions that were already
-	 * reported. */
+	 * has its rows so far, and their columns under backfill. `suspects` has
+	 * the rows that the target has called newer. `reported` has the row
+	 * versions that were already reported. */
 	struct map *written;
 	struct map *suspects;
 	struct map *reported;

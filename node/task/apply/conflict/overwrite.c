@@ -119,17 +119,16 @@ static struct bytes key_of_digest(const uint64_t *digest)
 	return (struct bytes){(const uint8_t *)digest, sizeof *digest};
 }
 
-static bool has_digest(const struct map *set, uint64_t digest)
+bool overwrite_has_digest(const struct map *set, uint64_t digest)
 {
 	struct bytes unused;
 
 	return set && map_get(set, key_of_digest(&digest), &unused);
 }
 
-/* Returns false if the set already has the digest. */
-static bool add_digest(struct map **set, uint64_t digest)
+bool overwrite_add_digest(struct map **set, uint64_t digest)
 {
-	if (has_digest(*set, digest))
+	if (overwrite_has_digest(*set, digest))
 		return false;
 	if (!*set)
 		*set = map_new();
@@ -144,13 +143,14 @@ static bool add_digest(struct map **set, uint64_t digest)
 static bool note_written(struct overwrite *o, uint32_t table_id,
 			 struct bytes key)
 {
-	return add_digest(&o->written, task_row_digest(table_id, key));
+	return overwrite_add_digest(&o->written,
+				    task_row_digest(table_id, key));
 }
 
 static bool was_truncated(const struct overwrite *o, uint32_t table_id)
 {
-	return has_digest(o->written,
-			  task_row_digest(table_id, (struct bytes){0}));
+	return overwrite_has_digest(
+		o->written, task_row_digest(table_id, (struct bytes){0}));
 }
 
 static bool overwrites(const struct apply_row *row)
@@ -186,7 +186,7 @@ void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects)
 	for (size_t i = 0; i < rejects->n; i++) {
 		if (rejects->list[i].verdict != APPLY_NEWER)
 			continue;
-		(void)add_digest(
+		(void)overwrite_add_digest(
 			&a->conflict->overwrite.suspects,
 			apply_row_digest(&a->sent[rejects->list[i].row]));
 	}
@@ -203,8 +203,8 @@ static bool is_suspect(const struct apply *a, size_t i)
 
 	return a->conflict->overwrite.suspects &&
 	       (!a->group.is_excluded[i] || row->change.op == CHANGE_DELETE) &&
-	       has_digest(a->conflict->overwrite.suspects,
-			  apply_row_digest(row));
+	       overwrite_has_digest(a->conflict->overwrite.suspects,
+				    apply_row_digest(row));
 }
 
 static void read_overlap(const struct kv *kv, void *arg)
@@ -488,10 +488,11 @@ bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 			   const struct overwritten *report)
 {
 	return a->large.is_on ||
-	       add_digest(&a->conflict->overwrite.reported,
-			  digest64_seed(
-				  report->existing.data, report->existing.len,
-				  apply_row_digest(row) + report->origin));
+	       overwrite_add_digest(
+		       &a->conflict->overwrite.reported,
+		       digest64_seed(report->existing.data,
+				     report->existing.len,
+				     apply_row_digest(row) + report->origin));
 }
 
 /*

@@ -45,6 +45,10 @@ struct overwrite_check {
 };
 
 /* -- overwrite.c ----------------------------------------------------------- */
+/* A set of digests is NULL while it is empty. */
+bool overwrite_has_digest(const struct map *set, uint64_t digest);
+/* Returns false if the set already has the digest. */
+bool overwrite_add_digest(struct map **set, uint64_t digest);
 bool overwrite_is_supported(const struct apply *a);
 enum overwrite_risk overwrite_risk_of(struct overwrite_check *c,
 				      uint32_t table_id);

@@ -3,7 +3,6 @@
  * gap, even one that nobody has noticed yet. The ledger journals such a value
  * if the task reports the row before a change or the backfill overwrites it. */
 #include "base/digest.h"
-#include "base/map.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "node/task/apply/conflict/overwrite.h"
 
@@ -131,16 +130,9 @@ static bool was_written(struct apply *a, const struct apply_row *row, int field,
 	struct overwrite *o = &a->conflict->overwrite;
 	const uint64_t digest =
 		digest64_seed(&field, sizeof field, apply_row_digest(row));
-	const struct bytes key = {(const uint8_t *)&digest, sizeof digest};
-	struct bytes unused;
 
-	if (!o->written)
-		o->written = map_new();
-	if (map_get(o->written, key, &unused))
-		return true;
-	if (is_written)
-		map_put(o->written, key, (struct bytes){0});
-	return false;
+	return is_written ? !overwrite_add_digest(&o->written, digest)
+			  : overwrite_has_digest(o->written, digest);
 }
 
 /* Rows are read before the transaction writes anything. A value that an earlier
