@@ -445,6 +445,7 @@ static void propose_hint(struct runner *r)
 	/* A load may wait for that: again until it is known. */
 	bool is_past = t && t->applied < r->revision_at &&
 		       t->upto < r->revision_at && cp.upto >= r->revision_at;
+	is_past |= t && t->upto < apply_awaited(r->apply);
 	is_past |= skipped_is_resending(&r->m->kv, r->spec.id);
 	/* What the state does not know by now was lost. */
 	bool is_known = !t || t->applied >= cp.applied;
