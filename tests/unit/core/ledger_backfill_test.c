@@ -468,6 +468,22 @@ static void test_equal_initial_values_need_no_backfill(void **state)
 	end_model();
 }
 
+static void test_a_reused_name_needs_a_backfill(void **state)
+{
+	begin_model(true);
+	for (uint32_t id = 1; id <= N_SIDES; id++)
+		declare_columns(id);
+	revise();
+	/* All sides add it again, and one gets a late change of the old one. */
+	m.sides[NORTH].rows[1].values[LABEL] = 7;
+	for (size_t i = 0; i < N_SIDES; i++)
+		table()->sides[i]->altered[0]->backfill++;
+	revise();
+	settle();
+	expect(1, LABEL, 0);
+	end_model();
+}
+
 static void test_a_row_created_without_the_column_ends_equal(void **state)
 {
 	begin_model(true);
@@ -736,6 +752,7 @@ int main(void)
 		cmocka_unit_test(test_a_resynchronized_copy_is_not_added),
 		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
+		cmocka_unit_test(test_a_reused_name_needs_a_backfill),
 		cmocka_unit_test(
 			test_a_row_created_without_the_column_ends_equal),
 		cmocka_unit_test(

@@ -125,16 +125,19 @@ static void add_requests(struct planner *p, uint32_t field)
 {
 	const connection_set sides = find_sides(p->t, field);
 	connection_set gainers = 0, pristine = 0;
+	bool has_reused = false;
 
 	for (connection_set rest = sides; rest; rest &= rest - 1) {
 		const uint32_t id = connection_first(rest);
 
 		gainers |= has_gained(p, id, field) ? catalog_bit(id) : 0;
 		pristine |= is_pristine(p, id, field) ? catalog_bit(id) : 0;
+		has_reused |= is_reused(p, id, field);
 	}
 	if (!gainers)
 		return;
-	if (pristine == sides && have_one_initial(p, sides, field)) {
+	if (pristine == sides && !has_reused &&
+	    have_one_initial(p, sides, field)) {
 		if (p->t->is_two_way)
 			backfill_request_moved_rows(p->w, p->t, field);
 		return;
@@ -176,7 +179,7 @@ static void drop_requests(struct planner *p)
 /* -- readers --------------------------------------------------------------- */
 /* The sides whose requests for one field have yet to be read. */
 struct waiters {
-	connection_set all, pristine, earliest;
+	connection_set all, pristine, reused, earliest;
 };
 
 static struct waiters find_waiters(const struct backfill *b, uint32_t field)
@@ -192,6 +195,7 @@ static struct waiters find_waiters(const struct backfill *b, uint32_t field)
 			continue;
 		w.all |= bit;
 		w.pristine |= q->is_pristine ? bit : 0;
+		w.reused |= q->is_reused ? bit : 0;
 		if (q->index < earliest) {
 			earliest = q->index;
 			w.earliest = 0;
@@ -229,11 +233,12 @@ static struct backfill_reader *open_reader(struct planner *p, uint32_t id)
 }
 
 /* May a row go unreported if it has the initial value? Not if a change of the
- * column may be on its way to the reader, or if increments wait for it. */
+ * column may be on its way to the reader, if increments wait for it, or if
+ * another side may have a value of a dropped column with that name. */
 static bool may_skip_initial(const struct planner *p, uint32_t field,
 			     const struct waiters *w, connection_set readers)
 {
-	if ((w->all & ~w->pristine & ~readers) ||
+	if ((w->all & (~w->pristine | w->reused) & ~readers) ||
 	    !have_one_initial(p, w->all, field))
 		return false;
 	return !p->t->is_two_way || (w->earliest == find_sides(p->t, field) &&
