@@ -112,6 +112,20 @@ static connection_set find_lagging(const struct cells *x, uint64_t index,
 	return sides;
 }
 
+connection_set cell_find_unrestored(const struct cells *x, const struct cell *c)
+{
+	connection_set sides = 0;
+
+	for (size_t i = 0; i < c->n_values; i++) {
+		const struct cell_value *v = &c->values[i];
+		const connection_set bit = maker_bit(v->connection_id);
+
+		if ((c->overwritten & bit) && row_last(x->r, v->connection_id))
+			sides |= find_lagging(x, v->index, bit);
+	}
+	return sides;
+}
+
 /* A version from before the request has the column. The log does not show
  * whether a side applied it before or after it gained that column. */
 static void note_copies(const struct cells *x, struct cell *c)
@@ -291,14 +305,21 @@ void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
 	x.replayed |= bit;
 	x.replay_indexes[target_id] = t->w->index;
 	cells_save(&x);
-	if (!r->is_known || image_is_delete(r->image))
+	if (r->is_known && image_is_delete(r->image))
 		return;
-	/* The winning version has replaced the dead letters, but it may lack
-	 * the column, or be skipped. An uncertain cell goes to all sides later.
-	 */
+	/* A row at rest may have had later writes of an earlier cell. */
+	const uint64_t since =
+		r->is_known ? 0
+			    : letter_parked_at(t->w->kv, target_id,
+					       t->table->table->id, key);
+
+	/* The winning version may lack the column, or be skipped. The dead
+	 * letters may lack it too, because they keep only the first delivery of
+	 * a change. An uncertain cell goes to all sides later. */
 	for (struct cell *c = x.list; c < x.list + x.n; c++) {
 		c->value = cell_current(&x, c);
-		if (!c->is_uncertain && value_is_told(&c->value))
+		if (!c->is_uncertain && c->index >= since &&
+		    value_is_told(&c->value))
 			c->receivers = c->pending & bit & part_holders(t, key);
 	}
 	cells_send(&x);

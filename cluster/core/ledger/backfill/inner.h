@@ -101,6 +101,9 @@ struct bytes cells_values(struct bytes record);
 struct cell_value *cell_find(const struct cell *c, uint32_t connection_id);
 /* The same, but adds one whose values are absent. */
 struct cell_value *cell_open(struct cell *c, uint32_t connection_id);
+/* The sides that still await the row which restores their own write. */
+connection_set cell_find_unrestored(const struct cells *x,
+				    const struct cell *c);
 
 /* -- decide.c -------------------------------------------------------------- */
 /* Adds now - was to a counter, treating NULL as 0. Returns false on failure. */

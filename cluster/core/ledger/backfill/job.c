@@ -228,7 +228,8 @@ struct change_row backfill_patch(const Synod__Definition__Table *t,
 /* -- the end --------------------------------------------------------------- */
 /*
  * Decides the cells that still wait because a reader lacks the row. Returns
- * false if they must be kept until their values have arrived.
+ * false if they must be kept until their values have arrived, and the writes
+ * that these have overwritten are restored.
  */
 static bool sweep_row(struct ledger_turn *t, struct bytes key)
 {
@@ -241,7 +242,8 @@ static bool sweep_row(struct ledger_turn *t, struct bytes key)
 		waiting |= x.list[i].waiting;
 		if (x.list[i].waiting)
 			cell_decide(&x, &x.list[i]);
-		pending |= x.list[i].pending;
+		pending |= x.list[i].pending |
+			   cell_find_unrestored(&x, &x.list[i]);
 	}
 	cells_send(&x);
 	cells_note_sent(&x);
