@@ -48,6 +48,13 @@ int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
 	const struct evolve_side *s = &v->sides[side];
 	struct evolution *out = v->out;
 
+	/* A later revision may have given the name to another column. */
+	if (!v->ask->is_look && !change.obstacle && v->ask->is_current &&
+	    !v->ask->is_current(v->ask->ctx))
+		return err_set(
+			e, ERR_BUSY,
+			"this node's definition of the table may be outdated; "
+			"check synodctl status, then try again");
 	if ((!v->ask->is_look || change.obstacle) &&
 	    writer_run(s->connector, &s->target, &change, e))
 		return err_wrap(e, s->connection->name);

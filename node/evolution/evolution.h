@@ -59,6 +59,11 @@ struct evolve_request {
 	bool is_offline;      /* no database may be contacted */
 	bool is_halted;       /* a capture waits, and has reported no shape */
 	connection_set blind; /* sources that do not capture the table */
+	/* Called before anything is dropped, renamed or retyped, unless it is
+	 * NULL. Returns false if a later revision may have changed the table.
+	 */
+	bool (*is_current)(const void *ctx);
+	const void *ctx;
 };
 
 /* A difference between a side and the definition. */

@@ -560,7 +560,8 @@ int reshaping_migrate(struct reshaping *r, struct err *e)
 	for (size_t i = 0; origin_at != SIZE_MAX && i < r->t->n_fields; i++) {
 		if (!is_dropped_on(r->t->sides[origin_at], i))
 			continue;
-		if (drops[i].is_required && is_approval && sync->mirrored_id)
+		if (drops[i].is_required && is_approval &&
+		    (sync->mirrored_id || r->refusal.code == ERR_BUSY))
 			return r->refusal.code
 				       ? err_copy(e, &r->refusal)
 				       : err_set(e, ERR_BUSY,

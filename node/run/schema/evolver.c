@@ -11,9 +11,11 @@
 #include "node/run/log_next.h"
 #include "node/run/running.h"
 #include "node/run/schema/reshaper.h"
+#include "proto/codec.h"
 
 enum {
 	RETRY_US = 200 * 1000,
+	COMMIT_TIMEOUT_US = 2 * 1000 * 1000,
 	/* Nothing had to be done: not asked again before. */
 	REST_US = 1000 * 1000
 };
@@ -39,6 +41,7 @@ int evolver_open(struct running *run, struct err *e)
 	struct evolver *v = &run->evolver;
 
 	CHECK(pthread_mutex_init(&v->lock, NULL) == 0);
+	thread_cond_init(&v->committed);
 	v->is_open = true;
 	const int rc =
 		worker_open(&v->worker, "evolver", &run->ground->mailbox, e);
@@ -54,6 +57,7 @@ void evolver_close(struct running *run)
 		return;
 	worker_close(&v->worker);
 	reshaper_close(run);
+	pthread_cond_destroy(&v->committed);
 	pthread_mutex_destroy(&v->lock);
 	free(v->cases);
 	*v = (struct evolver){0};
@@ -130,6 +134,63 @@ int evolver_ask(struct running *run, const struct evolver_question *q,
 	if (rc == 0)
 		ground_wake(run->ground);
 	return rc;
+}
+
+/* -- asked by workers ------------------------------------------------------ */
+bool evolver_is_current(struct running *run, const Synod__Definition__Table *t)
+{
+	struct evolver *v = &run->evolver;
+	const int64_t deadline_us = thread_now_us() + COMMIT_TIMEOUT_US;
+
+	/* The event loop has stopped, so nothing can commit. */
+	if (worker_is_closing(&run->ground->definer))
+		return false;
+	pthread_mutex_lock(&v->lock);
+	const uint64_t check = ++v->n_checks;
+
+	ground_wake(run->ground);
+	while (v->n_committed < check && thread_now_us() < deadline_us)
+		(void)thread_wait_until(&v->committed, &v->lock, deadline_us);
+	pthread_mutex_unlock(&v->lock);
+	/* A late commit proves nothing: the node may have been frozen since. */
+	return thread_now_us() < deadline_us && !is_stale(run, t);
+}
+
+static void on_check_decided(void *room, void *ctx, int code, uint64_t index)
+{
+	struct evolver *v = room;
+
+	if (!v->is_open)
+		return;
+	pthread_mutex_lock(&v->lock);
+	v->is_proposing = false;
+	if (code == 0)
+		v->n_committed = v->n_proposed;
+	pthread_cond_broadcast(&v->committed);
+	pthread_mutex_unlock(&v->lock);
+}
+
+/* Any entry would do. An empty Tidy is harmless at every feature version. */
+static void propose_check(struct running *run)
+{
+	struct evolver *v = &run->evolver;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__Tidy tidy = SYNOD__COMMAND__TIDY__INIT;
+	struct err e = {0};
+
+	pthread_mutex_lock(&v->lock);
+	const uint64_t n_checks = v->n_checks;
+
+	pthread_mutex_unlock(&v->lock);
+	if (v->is_proposing || v->n_proposed == n_checks)
+		return;
+	v->n_proposed = n_checks;
+	v->is_proposing = true;
+	codec_wrap(&command.base, &tidy.base);
+	if (submissions_propose(run->ground, &command,
+				(struct submission){on_check_decided, v, NULL},
+				&e))
+		v->is_proposing = false;
 }
 
 /* -- what came of it ------------------------------------------------------- */
@@ -228,6 +289,7 @@ void evolver_turn(struct running *run)
 	int64_t now_us = ground_now_us(run->ground);
 	char column[ERR_COLUMN_MAX];
 
+	propose_check(run);
 	reshaper_turn(run);
 	for (size_t i = 0;; i++) {
 		uint32_t table_id = 0;

@@ -24,6 +24,13 @@ struct evolver {
 	struct evolver_case *cases; /* at most one a table */
 	size_t n;
 	struct reshaper *reshaper; /* takes reported shapes */
+	/* Under the lock: the calls of evolver_is_current(), and how many of
+	 * them precede a committed proposal. */
+	uint64_t n_checks, n_committed;
+	pthread_cond_t committed;
+	/* Event loop only: how many precede the last proposal. */
+	uint64_t n_proposed;
+	bool is_proposing;
 	bool is_open;
 };
 
@@ -41,6 +48,10 @@ struct evolver_question {
 };
 int evolver_ask(struct running *run, const struct evolver_question *q,
 		struct err *e);
+/* Is the table unchanged in the cluster's active definition? This node may be
+ * behind, so it first waits for an entry of its own to commit. Returns false if
+ * that takes too long. Workers only. */
+bool evolver_is_current(struct running *run, const Synod__Definition__Table *t);
 
 /* -- evolver_job.c: one request -------------------------------------------- */
 struct evolve_work {

@@ -90,6 +90,14 @@ static struct define_text *find_text(struct evolve_work *w)
 	return NULL;
 }
 
+static bool is_table_current(const void *ctx)
+{
+	const struct evolve_work *w = ctx;
+
+	return evolver_is_current(
+		w->run, lookup_any_table(w->current, w->ask.table_id));
+}
+
 static void run_evolution(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
@@ -182,6 +190,8 @@ struct evolve_work *evolve_work_new(struct running *run,
 	snprintf(w->column, sizeof(w->column), "%s",
 		 ask->column ? ask->column : "");
 	w->ask.column = w->column;
+	w->ask.is_current = is_table_current;
+	w->ask.ctx = w;
 	w->ask.revision = w->base_revision = catalog_revision(c);
 	w->level = run->ground->members.level;
 	w->current = copy_definition(catalog_definition(c));

@@ -115,6 +115,9 @@ sim_test(sim.product_migrate LABEL sim
   COMMAND synod-sim-product --migrate all --seeds 1000 --covered)
 sim_test(sim.product_mirror_smoke LABEL unit
   COMMAND synod-sim-product --migrate all,mirror --seeds 40)
+sim_test(sim.product_mirror_seeds LABEL unit
+  COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+    ${here}/migration/mirror_seeds.txt --migrate=all,mirror)
 sim_test(sim.product_mirror LABEL sim
   COMMAND synod-sim-product --migrate all,mirror --seeds 2000)
 sim_test(sim.product_migrate_night LABEL nightly

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "cluster/core/definition.h"
 #include "node/define/parse/parse.h"
 #include "node/evolution/evolution.h"
 #include "proto/level.h"
@@ -113,6 +114,28 @@ void revisions_declare(struct world *w)
 }
 
 /* -- following the sites --------------------------------------------------- */
+struct table_check {
+	const struct member *node;
+	uint32_t table_id;
+};
+
+/* Stands for evolver_is_current(), which needs a round trip to the leader. */
+static bool is_table_current(const void *ctx)
+{
+	const struct table_check *c = ctx;
+	struct world *w = c->node->w;
+	const struct catalog_table *active =
+		w->leader ? catalog_current(world_leader(w)->control.catalog,
+					    c->table_id)
+			  : NULL;
+
+	return active &&
+	       definition_same(
+		       &active->table->base,
+		       &catalog_table(c->node->control.catalog, c->table_id)
+				->table->base);
+}
+
 static int evolve_recompile(const struct member *node,
 			    struct evolve_request ask, struct err *e)
 {
@@ -120,6 +143,8 @@ static int evolve_recompile(const struct member *node,
 	const struct define_env env = make_env(w, node->control.catalog);
 	struct evolution out;
 
+	ask.is_current = is_table_current;
+	ask.ctx = &(struct table_check){node, ask.table_id};
 	ask.revision = catalog_revision(node->control.catalog);
 	const int rc =
 		evolution_update_table(w->migration->text, &env, &ask, &out, e);
@@ -147,7 +172,7 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 	if (w->now_us < *due_us || r->revision_at != r->m->revision_at ||
 	    r->m->cut_until_us > w->now_us)
 		return 0;
-	/* DDL is not fenced, so the daemon relies on its lease. */
+	/* ADD COLUMN is not fenced, so the daemon relies on its lease. */
 	if (migration_has(w->migration, WITH_MIRROR) && w->leader &&
 	    !tasks_is_owner(&world_leader(w)->control.tasks, r->spec.id,
 			    r->spec.epoch))
