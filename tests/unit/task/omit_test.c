@@ -60,6 +60,33 @@ static void test_row_that_the_log_knows_more_of_stays(void **state)
 	assert_omitted(r, 3, 2);
 }
 
+static void ignore_writers(struct apply_handle *h, struct bytes writers)
+{
+}
+
+/* The lag is short, but the new session does not report the row as newer. */
+static void test_row_changed_before_a_reconnect_stays(void **state)
+{
+	struct rig *r = *state;
+
+	r->connector.apply.learn = ignore_writers;
+	rig_steps(r, 5);
+	r->write_code = ERR_CLOSED;
+	r->overtaken_key = 2;
+	RIG_TXN(r, 3, 1, 2);
+	r->decided = 9;
+	rig_steps(r, 10);
+	assert_int_equal(r->n_opened, 2);
+	ASSERT_KEYS(r, 1);
+	assert_omitted(r, 3, 2);
+
+	/* After the announcement, the target alone is asked again. */
+	RIG_TXN(r, 10, 2);
+	r->decided = 12;
+	rig_steps(r, 5);
+	ASSERT_KEYS(r, 1, 2);
+}
+
 /* The target made another one of it, and may have lost that with its parent. */
 static void test_row_that_was_read_before_does_not_come_back(void **state)
 {
@@ -289,6 +316,7 @@ int main(void)
 		TEST(test_row_that_was_read_before_does_not_come_back),
 		TEST(test_row_that_the_target_changed_stays),
 		TEST(test_row_that_the_log_knows_more_of_stays),
+		TEST(test_row_changed_before_a_reconnect_stays),
 		TEST(test_all_is_written_before_a_row_is_refused),
 		TEST(test_row_changed_beside_a_refused_one_is_written),
 		TEST(test_row_that_the_group_deletes_is_not_expected),

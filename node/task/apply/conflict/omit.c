@@ -178,10 +178,13 @@ static bool omit_row(struct apply *a, const struct apply_row *row,
 }
 
 /* -- what the log knows ---------------------------------------------------- */
+/* A new session takes every earlier writer as known, so it does not report the
+ * local changes that lie between the group and the session's announcement. */
 static bool is_behind_log(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
 	bool is_late = !a->spec->connector->apply.learn ||
+		       a->group.complete_index < a->announcement.index ||
 		       p->now_us(p->ctx) - a->caught_up_us > OMIT_LATE_US;
 
 	return p->overtaken &&
