@@ -121,6 +121,8 @@ static void open_rows(struct rig *r, enum side_kind kind, unsigned n,
 		 "    conflicts: { default: last-write-wins, %s }\n",
 		 conflicts);
 	rig_sync(r, sql);
+	/* A group with rows of the initial load omits no newer row. */
+	rig_settle(r);
 }
 
 static void flips(enum side_kind kind)
@@ -189,8 +191,6 @@ static void deleted(enum side_kind kind)
 
 	rng_init(&rng, rig_seed());
 	open_rows(&r, kind, DELETED, "delete_vs_update: delete-wins");
-	/* Rows of the initial load that are under way do come back. */
-	rig_settle(&r);
 	struct side_link *at_a = link_dial(&r.a), *at_b = link_dial(&r.b);
 	watch_births(at_b, kind);
 	for (int i = 1; i <= DELETED; i++) {
