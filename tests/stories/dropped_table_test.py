@@ -196,7 +196,10 @@ syncs:
 
         wait_until(lambda: is_written("loaded"), "the load")
         cluster.ctl("sync", "pause", "s", "--table", "public.t1", "--yes")
-        a.sql("UPDATE t SET note = 'held'; DROP TABLE t1")
+        # The pause restarts capture. A drop during that start is reported as a gap.
+        a.sql("INSERT INTO t VALUES (2, 'restarted')")
+        wait_until(lambda: is_written("restarted"), "capture to restart")
+        a.sql("UPDATE t1 SET note = 'held'; DROP TABLE t1")
         wait_until(lambda: "tables_left_out" in cluster.logs(), "the drop to be noticed")
         cluster.ctl("sync", "resume", "s", "--table", "public.t1", "--yes")
         wait_until(lambda: is_written("held"), "the backlog")

@@ -45,6 +45,8 @@ class Excluded(Story):
                        "1 row differs" in self.output("status"), "a difference")
             self.cluster.ctl("reconcile", "repair", "s", "--yes")
         self.wait_cleared()
+        wait_until(lambda: "is being resynchronized" not in self.output("status"),
+                   "the end of the resynchronization, which would clear the next values too")
 
         if kind == "http":
             for record in target.api.records.values():
