@@ -266,6 +266,8 @@ class Mirror(SchemaStory):
                         [("a",), ("b",), (None,)])
         self.wait_equal(lambda: len(self.pending()), 2)
         self.assertEqual(self.b.value("SELECT count(*) FROM book"), "3")
+        # An approval is refused if it overlaps this revision.
+        wait_until(lambda: "tables_left_out" in self.cluster.logs(), "book to be excluded")
         for change in self.pending():
             self.cluster.ctl("schema", "approve", change["id"], "--yes")
         self.expect_equal("the drops")
