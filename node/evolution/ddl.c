@@ -42,6 +42,11 @@ void evolve_add_ddl(struct evolve *v, size_t side,
 	};
 }
 
+bool evolve_is_outdated(const struct evolve *v)
+{
+	return v->ask->is_current && !v->ask->is_current(v->ask->ctx);
+}
+
 int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
 		      struct err *e)
 {
@@ -49,8 +54,7 @@ int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
 	struct evolution *out = v->out;
 
 	/* A later revision may have given the name to another column. */
-	if (!v->ask->is_look && !change.obstacle && v->ask->is_current &&
-	    !v->ask->is_current(v->ask->ctx))
+	if (!v->ask->is_look && !change.obstacle && evolve_is_outdated(v))
 		return err_set(
 			e, ERR_BUSY,
 			"this node's definition of the table may be outdated; "

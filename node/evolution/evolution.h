@@ -59,9 +59,8 @@ struct evolve_request {
 	bool is_offline;      /* no database may be contacted */
 	bool is_halted;       /* a capture waits, and has reported no shape */
 	connection_set blind; /* sources that do not capture the table */
-	/* Called before anything is dropped, renamed or retyped, unless it is
-	 * NULL. Returns false if a later revision may have changed the table.
-	 */
+	/* Returns false if a later revision may have changed the table. It is
+	 * called before DDL that would then do harm, and may be NULL. */
 	bool (*is_current)(const void *ctx);
 	const void *ctx;
 };

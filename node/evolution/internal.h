@@ -104,6 +104,8 @@ int evolve_type_for(struct evolve *v, const struct evolve_new_column *news,
 /* Lists the change if it succeeds. A preview only lists it. */
 int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
 		      struct err *e);
+/* May a later revision have changed the table? This waits for the cluster. */
+bool evolve_is_outdated(const struct evolve *v);
 /* Adds statements for the sides whose column is narrower than that of `from`.
  */
 int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e);

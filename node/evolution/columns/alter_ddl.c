@@ -291,20 +291,25 @@ static bool follow_drop(struct side_migration *m, size_t field,
 	if (!c || c->is_key || reshape_is_needed(m->r->t, m->side, field))
 		return !c;
 	/* It was added, but the answer was lost. */
-	if (is_expected(m->side, field))
+	const bool was_expected = is_expected(m->side, field);
+
+	if (was_expected)
 		lookup_altered(m->side, field)->state = COLUMN_STATE(PRESENT);
 	const struct schema_object column = column_object(m, c->name);
 
 	/*
 	 * Wait until the origin's drop is in the active definition. A
 	 * bidirectional side could otherwise report its drop first, and would
-	 * get the column back.
+	 * get the column back. Another node would add an expected column again.
 	 */
 	const bool is_committed =
 		m->may_drop &&
 		is_dropped_on(m->r->v->was->sides[m->origin_at], field);
+	const bool must_wait =
+		m->side->is_source ||
+		(was_expected && m->r->v->ask->goal != EVOLVE_APPROVE);
 
-	if (m->may_drop && (is_committed || !m->side->is_source) &&
+	if (m->may_drop && (is_committed || !must_wait) &&
 	    run_change(m, writer_drop(&m->writer, &column)) == 0) {
 		m->names.names[c - m->seen->schema.columns] = "";
 		if (edits_definition(m))

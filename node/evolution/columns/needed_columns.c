@@ -260,6 +260,10 @@ static void add_expected(struct reshaping *r, size_t side,
 		record->has_uncaptured = true;
 		if (preset_is(found) != (alter.preset != NULL))
 			record->initial.len = 0;
+	} else if (r->v->sync->mirrored_id && !r->v->ask->is_look &&
+		   evolve_is_outdated(r->v)) {
+		/* Another node may have added and dropped it by now. */
+		return;
 	} else {
 		evolve_add_ddl(r->v, side, &alter);
 		rc = run_statements(r, r->v->out->n_ddl - 1);
