@@ -172,7 +172,7 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 	if (w->now_us < *due_us || r->revision_at != r->m->revision_at ||
 	    r->m->cut_until_us > w->now_us)
 		return 0;
-	/* ADD COLUMN is not fenced, so the daemon relies on its lease. */
+	/* The daemon stops a capture that has lost its lease. */
 	if (migration_has(w->migration, WITH_MIRROR) && w->leader &&
 	    !tasks_is_owner(&world_leader(w)->control.tasks, r->spec.id,
 			    r->spec.epoch))
