@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/common/table/origin.h"
+#include "connectors/common/table/reshape.h"
 #include "connectors/common/value/text.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -450,6 +451,44 @@ static void report_column(const struct layout *l, const struct layout *catalog,
 	add_to_shape(shape, &c->column, link);
 }
 
+/* Does the catalog have a name that is new to the stream and the definition? */
+static bool has_unknown_name(const struct layout *l,
+			     const struct layout *catalog)
+{
+	for (size_t i = 0; i < catalog->n; i++) {
+		const char *name = catalog->columns[i].column.name;
+
+		if (!layout_find(l, name) && !layout_is_defined(l, name))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Reports a column whose addition the stream has not reached, so that it is not
+ * taken for a dropped one. Synod may have renamed it since adding it. If the
+ * catalog allows for that, a later report decides.
+ */
+static void report_awaited(const struct layout *l, const struct layout *catalog,
+			   size_t field, struct capture_shape *shape)
+{
+	const struct shape_link link = {.known_as = defined_name(l, field)};
+	const struct layout_column *c = layout_find(catalog, link.known_as);
+	const Synod__Definition__Column *record =
+		lookup_altered(l->table->side, field);
+
+	if (layout_find(l, link.known_as))
+		return;
+	if (c) {
+		add_to_shape(shape, &c->column, link);
+	} else if (record && record->type && has_unknown_name(l, catalog)) {
+		const struct connector_column added =
+			reshape_recorded_column(record);
+
+		add_to_shape(shape, &added, link);
+	}
+}
+
 int layout_report(const struct layout *l, const struct layout *catalog,
 		  const struct capture_setup *setup, struct err *e)
 {
@@ -467,16 +506,9 @@ int layout_report(const struct layout *l, const struct layout *catalog,
 	shape.links = arena_zero(&arena, n_max, sizeof *shape.links);
 	for (size_t i = 0; i < l->n; i++)
 		report_column(l, catalog, &l->columns[i], &shape);
-	/* A column that is still to come must not pass for a dropped one. */
-	for (size_t i = 0; i < t->table->n_fields; i++) {
-		const char *name = is_awaited(l, i) ? defined_name(l, i) : NULL;
-		const struct layout_column *c =
-			name ? layout_find(catalog, name) : NULL;
-
-		if (c && !layout_find(l, name) && !layout_is_expected(l, i))
-			add_to_shape(&shape, &c->column,
-				     (struct shape_link){.known_as = name});
-	}
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		if (is_awaited(l, i) && !layout_is_expected(l, i))
+			report_awaited(l, catalog, i, &shape);
 	setup->callbacks.reshaped(setup->callbacks.ctx, &shape);
 	arena_free(&arena);
 	if (l->is_key_changed || layout_check(l, e) == 0)

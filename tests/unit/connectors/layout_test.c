@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/common/table/reshape.h"
 #include "tests/unit/unit.h"
 
 enum { NAMES_MAX = 8, REPORT_BYTES = 200 };
@@ -118,15 +119,40 @@ static void print_shape(void *ctx, const struct capture_shape *shape)
 	}
 }
 
-static void expect_report(struct layout *l, const char *columns)
+static void expect_lagging_report(struct layout *l,
+				  const struct layout *catalog,
+				  const char *columns)
 {
 	char text[REPORT_BYTES] = "";
 	const struct capture_setup setup = {
 		.callbacks = {.ctx = text, .reshaped = print_shape}};
 
 	assert_true(layout_review(l));
-	assert_int_equal(layout_report(l, l, &setup, NULL), ERR_SCHEMA);
+	assert_int_equal(layout_report(l, catalog, &setup, NULL), ERR_SCHEMA);
 	assert_string_equal(text, columns);
+}
+
+static void expect_report(struct layout *l, const char *columns)
+{
+	expect_lagging_report(l, l, columns);
+}
+
+/* Synod has added the column d, but the stream is at an earlier change. */
+static void test_added_column_is_kept_until_the_stream_has_it(void **state)
+{
+	static const char *const cases[][2] = {
+		{"a=a b=b d", "a=a b=b d=d"},
+		{"a=a b=b renamed", "a=a b=b d=d"},
+		{"a=a b=b", "a=a b=b"}};
+	struct defined *d = define_table("a b c d", NULL);
+	struct layout l = make_pending(d, "a=a b=b");
+
+	reshape_record(&d->side, 3, &arena)->type = VALUE_INT64;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		const struct layout catalog = alter_layout(&l, cases[i][0]);
+
+		expect_lagging_report(&l, &catalog, cases[i][1]);
+	}
 }
 
 static void test_pending_change_survives_a_new_key(void **state)
@@ -181,6 +207,8 @@ static void test_exclusion_stays_with_a_renamed_column(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			test_added_column_is_kept_until_the_stream_has_it),
 		cmocka_unit_test(test_pending_change_survives_a_new_key),
 		cmocka_unit_test(test_new_key_column_is_not_taken_for_dropped),
 		cmocka_unit_test(test_followed_change_is_not_reported_again),

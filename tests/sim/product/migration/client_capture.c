@@ -166,23 +166,36 @@ static const struct connector_table *find_outdated(const struct stream *h)
 	return NULL;
 }
 
+/* Returns a live column under the definition's name for it, or NULL. */
+static const struct site_column *find_defined(const struct connector_table *t,
+					      const struct site_layout *live,
+					      uint32_t column)
+{
+	for (; live && live->columns[column].id; live = live->previous)
+		if (lookup_is_synced(t->side, live->columns[column].name))
+			return &live->columns[column];
+	return NULL;
+}
+
 /* The definition has a column that Synod adds before the stream does. Like the
- * real captures, this one reports it as known. */
+ * real captures, this one reports it as known, even if it was renamed since. */
 static const struct site_layout *add_evolved(const struct site *s,
 					     const struct connector_table *t,
 					     const struct site_layout *layout)
 {
-	const struct site_column *live =
-		s->tables[site_table_of(t->table->id)].layout->columns;
+	const struct site_layout *live =
+		s->tables[site_table_of(t->table->id)].layout;
 	struct site_layout *out = arena_copy(&s->w->arena, layout, sizeof *out);
 
-	if (migration_has(s->w->migration, WITH_MIRROR) && s->id == 1)
+	if (!migration_has(s->w->migration, WITH_EVOLVE) ||
+	    (migration_has(s->w->migration, WITH_MIRROR) && s->id == 1))
 		return layout;
-	for (uint32_t c = 0; c < SITE_COLUMNS; c++)
-		if (migration_has(s->w->migration, WITH_EVOLVE) &&
-		    !out->columns[c].id && live[c].id &&
-		    lookup_is_synced(t->side, live[c].name))
-			out->columns[c] = live[c];
+	for (uint32_t c = 0; c < SITE_COLUMNS; c++) {
+		const struct site_column *defined = find_defined(t, live, c);
+
+		if (defined && !out->columns[c].id)
+			out->columns[c] = *defined;
+	}
 	return out;
 }
 
