@@ -11,6 +11,8 @@
 #include "connectors/common/value/text.h"
 #include "connectors/sqlite/key.h"
 
+enum { TRIGGER_NAME_BYTES = 80 };
+
 static const char list_words[] = " AFTER UPDATE OF ";
 
 static bool carries(const struct connector_column *c,
@@ -60,8 +62,8 @@ static void put_listed_name(struct sql *s, const char *before, const char *name)
 	sql_add(s, "`");
 }
 
-void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
-			    const struct table *table)
+static void put_trigger(struct sql *s, const struct connector_table *ct,
+			const struct table *table, int n_altered)
 {
 	struct value_buf buf = {0};
 	struct arena arena;
@@ -70,6 +72,7 @@ void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
 	struct layout l = layout_of(ct, table, &arena);
 
 	layout_accept(&l);
+	l.version = (uint64_t)n_altered;
 	layout_write(&l, &buf);
 	for (size_t i = 0; i < table->n; i++)
 		put_listed_name(s, i ? ", " : list_words,
@@ -83,6 +86,12 @@ void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
 	arena_free(&arena);
 }
 
+void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
+			    const struct table *table)
+{
+	put_trigger(s, ct, table, 0);
+}
+
 /* The comparison of one table with its trigger. */
 struct alteration {
 	struct capture_handle *h;
@@ -92,7 +101,9 @@ struct alteration {
 	struct layout was, now;
 	const char **names; /* that the columns of `was` have in the list */
 	size_t n_renamed_back;
-	bool has_own_trigger; /* and not that of a former table ID */
+	uint32_t table_id; /* in the triggers' names; 0: the table has none */
+	int n_altered; /* the least number of ALTERs since their installation */
+	bool has_reused_name;
 };
 
 /* The next quoted name; NULL if there is none. */
@@ -117,6 +128,7 @@ static bool parse_trigger(struct alteration *x, const char *sql)
 	struct bytes stored;
 
 	x->was = x->now;
+	x->n_renamed_back = 0;
 	if (!at || !hex ||
 	    text_read_bytes(
 		    (struct bytes){(const uint8_t *)hex, strcspn(hex, "'")},
@@ -144,10 +156,13 @@ static bool read_trigger_of(struct alteration *x, uint32_t table_id)
 
 	(void)snprintf(prefix, sizeof prefix, "_synod_%lld_t%u_",
 		       (long long)x->h->triggers.id, table_id);
+	/* The names of shape triggers sort last. */
 	while (sqlite_listing_next(&x->h->triggers.listing, prefix, &trigger))
 		if (strcasecmp(trigger.table, x->table.name) == 0 &&
-		    parse_trigger(x, trigger.sql))
+		    parse_trigger(x, trigger.sql)) {
+			x->table_id = table_id;
 			return true;
+		}
 	return false;
 }
 
@@ -157,10 +172,33 @@ static bool read_trigger(struct alteration *x)
 	const Synod__Definition__Table *t = x->now.table->table;
 	bool is_read = read_trigger_of(x, t->id);
 
-	x->has_own_trigger = is_read;
 	for (size_t i = t->n_predecessor_ids; !is_read && i-- > 0;)
 		is_read = read_trigger_of(x, t->predecessor_ids[i]);
 	return is_read;
+}
+
+static const char *name_shape_trigger(const struct alteration *x,
+				      uint64_t digest)
+{
+	char *name = arena_alloc(x->arena, TRIGGER_NAME_BYTES);
+
+	(void)snprintf(name, TRIGGER_NAME_BYTES,
+		       "_synod_%lld_t%u_shape_%016llx",
+		       (long long)x->h->triggers.id, x->table_id,
+		       (unsigned long long)digest);
+	return name;
+}
+
+/* Returns the text of the trigger for a reported shape, or NULL. */
+static const char *find_shape_trigger(const struct alteration *x,
+				      uint64_t digest)
+{
+	struct listed trigger;
+
+	return sqlite_listing_find(&x->h->triggers.listing,
+				   name_shape_trigger(x, digest), &trigger)
+		       ? trigger.sql
+		       : NULL;
 }
 
 /* -- identity -------------------------------------------------------------- */
@@ -244,31 +282,34 @@ static int link_columns(struct alteration *x)
 			n--;
 		} else if (c->previous->field &&
 			   layout_find(&x->now, c->previous->column.name)) {
-			/* The other triggers read a row by the old names. */
-			x->captured->has_wrong_records = true;
+			x->has_reused_name = true;
 		}
 	}
 	/* Two of them may have had each other's name meanwhile. */
-	x->captured->has_wrong_records |= x->n_renamed_back > 1;
+	x->has_reused_name |= x->n_renamed_back > 1;
 	layout_succeed(&x->was, &x->now, x->arena);
 	return (int)n;
 }
 
-/* Has the definition followed a rename that was undone before the triggers were
- * renewed? The table then looks unchanged. */
-static bool is_rename_undone(const struct alteration *x)
+/*
+ * If the definition has followed a shape since the triggers were installed,
+ * links the columns to that shape instead.
+ */
+static void link_to_followed_shape(struct alteration *x)
 {
 	const struct connector_table *ct = x->now.table;
+	const char *sql = find_shape_trigger(x, ct->side->shape_digest);
 
-	for (size_t i = 0; x->has_own_trigger && i < x->now.n; i++) {
-		const uint32_t field = x->now.columns[i].field;
+	if (!sql)
+		return;
+	x->now = layout_of(ct, &x->table, x->arena);
+	if (!parse_trigger(x, sql))
+		return;
+	layout_accept(&x->was);
+	const int n = (int)x->was.version + link_columns(x);
 
-		if (field && field <= ct->table->n_fields &&
-		    !ct->table->fields[field - 1]->is_retired &&
-		    !layout_find(&x->now, ct->side->columns[field - 1]))
-			return true;
-	}
-	return false;
+	if (n > x->n_altered)
+		x->n_altered = n;
 }
 
 /* Only rebuilding a table changes its key or a type. */
@@ -312,41 +353,98 @@ static void hide_expected(const struct alteration *x)
 	}
 }
 
+/* -- the check ------------------------------------------------------------- */
+/* Afterwards, now.is_changed says whether the shape has to be reported. */
+static int compare_table(struct alteration *x, const struct connector_table *ct,
+			 struct err *e)
+{
+	struct capture_handle *h = x->h;
+	int rc =
+		sqlite_listing_read(&h->triggers.listing, &h->db, "trigger", e);
+
+	*x = (struct alteration){
+		.h = h, .captured = x->captured, .arena = x->arena};
+	if (rc == 0)
+		rc = sqlite_table_read(&h->db, ct->side->table, x->arena,
+				       &x->table, e);
+	if (rc)
+		return rc;
+	x->now = layout_of(ct, &x->table, x->arena);
+	if (read_trigger(x)) {
+		x->n_altered = link_columns(x);
+		/* The other triggers read a row by the old names. */
+		x->captured->has_wrong_records |= x->has_reused_name;
+		link_to_followed_shape(x);
+	}
+	if (!x->now.is_changed)
+		link_names(x);
+	(void)layout_review(&x->now);
+	return 0;
+}
+
+static bool needs_shape_trigger(const struct alteration *x)
+{
+	return x->now.is_changed && x->table_id &&
+	       !find_shape_trigger(x, layout_digest(&x->now));
+}
+
+/*
+ * Ends the caller's transaction and commits a trigger for the current shape.
+ * The table may be altered in between, so it is compared again under the lock.
+ */
+static int create_shape_trigger(struct alteration *x, struct err *e)
+{
+	struct db *db = &x->h->db;
+	struct sql s = {0};
+
+	sqlite_db_rollback(db);
+	sqlite_listing_clear(&x->h->triggers.listing);
+	int rc = sqlite_db_begin(db, e);
+
+	if (rc == 0)
+		rc = compare_table(x, x->now.table, e);
+	if (rc == ERR_NOTFOUND || (rc == 0 && !x->now.is_changed))
+		rc = err_set(e, ERR_BUSY,
+			     "the schema is changing; Synod will retry");
+	if (rc == 0 && needs_shape_trigger(x)) {
+		sqlite_sql_add(&s, "CREATE TRIGGER {%s}",
+			       name_shape_trigger(x, layout_digest(&x->now)));
+		put_trigger(&s, x->now.table, &x->table, x->n_altered);
+		rc = sqlite_db_exec(db, s.text, e);
+	}
+	if (rc == 0)
+		rc = sqlite_db_commit(db, e);
+	sqlite_db_rollback(db);
+	sql_free(&s);
+	return rc;
+}
+
 /* Returns as sqlite_columns_check does. */
 static int check_table(struct capture_handle *h, size_t i, struct arena *arena,
 		       struct err *e)
 {
-	const struct connector_table *ct = &h->setup.tables[i];
 	struct alteration x = {
 		.h = h, .captured = &h->tables[i], .arena = arena};
-	const int rc =
-		sqlite_table_read(&h->db, ct->side->table, arena, &x.table, e);
+	int rc = compare_table(&x, &h->setup.tables[i], e);
 
+	if (rc == 0 && needs_shape_trigger(&x))
+		rc = create_shape_trigger(&x, e);
 	if (rc)
 		return rc == ERR_NOTFOUND ? 0 : rc;
-	x.now = layout_of(ct, &x.table, arena);
-	const int n = read_trigger(&x) ? link_columns(&x) : 0;
-
-	x.now.is_changed |= is_rename_undone(&x);
-	if (!x.now.is_changed)
-		link_names(&x);
-	if (layout_review(&x.now))
+	if (x.now.is_changed)
 		return layout_report(&x.now, &x.now, &h->setup, e);
 	hide_expected(&x);
-	x.captured->n_altered = n;
-	return n;
+	x.captured->n_altered = x.n_altered;
+	return x.n_altered;
 }
 
 int sqlite_columns_check(struct capture_handle *h, struct err *e)
 {
 	struct arena arena;
-	int n = 0;
+	int n = 0, rc = 0;
 
 	if (!h->triggers.tracks_columns)
 		return 0;
-	int rc =
-		sqlite_listing_read(&h->triggers.listing, &h->db, "trigger", e);
-
 	arena_init(&arena, 4096);
 	for (size_t i = 0; rc >= 0 && i < h->n_tables; i++) {
 		arena_clear(&arena);

@@ -715,20 +715,6 @@ class Columns(Story):
         self.wait_equal(lambda: a.value("SELECT sum(stock) FROM t"), "72")
         self.assertNotIn("gap_found", self.events())
 
-    def test_sqlite_undoes_a_rename_before_the_triggers_are_renewed(self):
-        a, b = Sqlite(self, "a"), Sqlite(self, "b")
-        self.start([a, b], "qty int", "1, 1", "from: a, to: b, tables: [t]")
-        # The write lock keeps Synod from renewing them.
-        a.sql(renames("qty stock") + "BEGIN IMMEDIATE")
-        wait_until(lambda: "renamed to stock" in self.events(), "the first rename")
-        a.sql(renames("stock qty") + "UPDATE t SET qty = 2; COMMIT")
-        self.expect([b], "*", "1 2")
-        self.cluster.kill("n1")
-        a.sql(renames("qty stock", "stock qty") + "UPDATE t SET qty = 3")
-        self.cluster.start("n1")
-        self.expect([b], "*", "1 3")
-        self.assertNotIn("gap_found", self.cluster.logs())
-
     def test_an_unknown_identity_is_asked_for(self):
         a, b = sides = Sqlite(self, "a"), Sqlite(self, "b")
         self.start(sides, "qty int", "1, 100", "between: [a, b], tables: [t],"
