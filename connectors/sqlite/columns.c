@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/stream/layout.h"
+#include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
 #include "connectors/common/value/text.h"
 #include "connectors/sqlite/key.h"
@@ -354,9 +355,9 @@ static void hide_expected(const struct alteration *x)
 }
 
 /* -- the check ------------------------------------------------------------- */
-/* Afterwards, now.is_changed says whether the shape has to be reported. */
-static int compare_table(struct alteration *x, const struct connector_table *ct,
-			 struct err *e)
+/* Starts a comparison, with the table's current columns. */
+static int read_table(struct alteration *x, const struct connector_table *ct,
+		      struct err *e)
 {
 	struct capture_handle *h = x->h;
 	int rc =
@@ -367,9 +368,19 @@ static int compare_table(struct alteration *x, const struct connector_table *ct,
 	if (rc == 0)
 		rc = sqlite_table_read(&h->db, ct->side->table, x->arena,
 				       &x->table, e);
+	if (rc == 0)
+		x->now = layout_of(ct, &x->table, x->arena);
+	return rc;
+}
+
+/* Afterwards, now.is_changed says whether the shape has to be reported. */
+static int compare_table(struct alteration *x, const struct connector_table *ct,
+			 struct err *e)
+{
+	const int rc = read_table(x, ct, e);
+
 	if (rc)
 		return rc;
-	x->now = layout_of(ct, &x->table, x->arena);
 	if (read_trigger(x)) {
 		x->n_altered = link_columns(x);
 		/* The other triggers read a row by the old names. */
@@ -453,4 +464,56 @@ int sqlite_columns_check(struct capture_handle *h, struct err *e)
 	}
 	arena_free(&arena);
 	return rc < 0 ? rc : n;
+}
+
+/* -- records of the wrong column ------------------------------------------- */
+/* Has an excluded or masked column taken the name of this replicated one? */
+static bool is_name_taken(const struct alteration *x,
+			  const struct layout_column *c)
+{
+	const struct layout_column *holder =
+		layout_find(&x->now, c->column.name);
+
+	return c->field && holder && holder->previous &&
+	       holder->previous != c &&
+	       (!holder->field ||
+		reshape_mapping(x->now.table->side, holder->field - 1));
+}
+
+static int erase_field(const struct alteration *x, uint32_t field,
+		       struct err *e)
+{
+	const struct connector_table *ct = x->now.table;
+	struct sql s = {0};
+
+	if (field >= ct->table->n_fields || ct->table->fields[field]->is_key)
+		return 0;
+	sql_add(&s,
+		"UPDATE \"_synod_%lld_change\" SET c%u = '" TRIGGERS_UNTOLD "'",
+		(long long)x->h->triggers.id, field);
+	if (sqlite_triggers_tell(ct))
+		sql_add(&s, ", b%u = '" TRIGGERS_UNTOLD "'", field);
+	sql_add(&s, " WHERE tab = %u", ct->table->id);
+	const int rc = sqlite_db_exec(&x->h->db, s.text, e);
+
+	sql_free(&s);
+	return rc;
+}
+
+int sqlite_columns_erase_hidden(struct capture_handle *h,
+				const struct connector_table *ct,
+				struct arena *arena, struct err *e)
+{
+	struct alteration x = {.h = h, .arena = arena};
+	int rc = read_table(&x, ct, e);
+
+	if (rc == 0 && read_trigger_of(&x, ct->table->id)) {
+		(void)link_columns(&x);
+		for (size_t i = 0; rc == 0 && i < x.was.n; i++)
+			if (is_name_taken(&x, &x.was.columns[i]))
+				rc = erase_field(&x, x.was.columns[i].field - 1,
+						 e);
+	}
+	sqlite_listing_clear(&h->triggers.listing);
+	return rc;
 }

@@ -29,4 +29,14 @@ void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
  * caller's transaction may have been rolled back. */
 int sqlite_columns_check(struct capture_handle *h, struct err *e);
 
+/*
+ * The triggers read a row by its former names, so they record an excluded or
+ * masked column that has taken a replicated one's name. This erases that field
+ * from the waiting records, which then take it from the current row. Call it in
+ * the transaction that replaces the triggers.
+ */
+int sqlite_columns_erase_hidden(struct capture_handle *h,
+				const struct connector_table *ct,
+				struct arena *arena, struct err *e);
+
 #endif

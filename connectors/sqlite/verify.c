@@ -121,6 +121,8 @@ static int install_triggers(struct capture_handle *h, const struct captured *t,
 		rc = sqlite_remade_count(h, &before, e);
 	if (rc == 0)
 		rc = read_checked(h, &now, arena, &table, e);
+	if (rc == 0 && t->has_wrong_records)
+		rc = sqlite_columns_erase_hidden(h, &t->ct, arena, e);
 	if (rc == 0)
 		rc = sqlite_triggers_install(&h->triggers, &t->ct, &table,
 					     is_gap, e);

@@ -40,15 +40,22 @@ class AlteredAgain(Story):
 
     def check_exclusion(self, first, second):
         self.migrate_first(EXCLUDING, first)
+        # A resynchronization could remove a leaked value again.
+        self.b.sql("CREATE TABLE seen (qty); CREATE TRIGGER audit AFTER UPDATE ON t"
+                   " BEGIN INSERT INTO seen VALUES (NEW.qty); END")
         self.migrate_again(second + "UPDATE t SET note = 'done';")
         self.expect([self.b], "note", "done", "-")
         self.assertNotIn("42", self.b.sql("SELECT * FROM t WHERE id = 1")[0])
+        self.assertEqual(self.b.value("SELECT max(qty) FROM seen"), "1")
 
     def test_short_excluded_column_is_renamed_twice(self):
         self.check_exclusion(renames("secret draft"), renames("draft final"))
 
     def test_excluded_name_is_reused(self):
         self.check_exclusion(renames("secret draft"), renames("draft final") + add("draft"))
+
+    def test_excluded_column_takes_a_replicated_name(self):
+        self.check_exclusion(renames("secret draft"), renames("qty stock", "draft qty"))
 
     def test_new_excluded_column_is_renamed(self):
         self.check_exclusion(renames("secret draft") + add("secret"),
