@@ -78,10 +78,20 @@ static void recover_offline(struct shop *s)
 	shop_finish(s);
 }
 
-/* As status prints it. The other nodes are stopped afterwards. */
+/* As status prints it. The other nodes are stopped afterwards. The command is
+ * refused while the task that detected the rollback moves to another node. */
 static void run_remedy(struct shop *s)
 {
-	shop_expect_of_cli(s, "cluster recover --yes", "only member");
+	char line[TEXT_MAX];
+
+	(void)snprintf(line, sizeof line,
+		       "for try in $(seq 100); do " SYNODCTL_PATH
+		       " cluster recover --yes --timeout 100s --endpoint %s "
+		       ">answer 2>&1; code=$?; "
+		       "grep -q 'nothing to recover' answer || break; "
+		       "sleep 0.1; done; cat answer; exit $code",
+		       fleet_url(s->stage->fleet, 0));
+	shop_expect(s, line, 0, "only member");
 	stage_wait_logged(s->stage, "is now the only member of a new cluster");
 	for (unsigned i = 1; i < STAGE_NODES; i++)
 		fleet_kill(s->stage->fleet, i);
