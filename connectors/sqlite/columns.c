@@ -11,6 +11,9 @@
 #include "connectors/common/types/column_default.h"
 #include "connectors/common/value/text.h"
 #include "connectors/sqlite/key.h"
+#include "proto/counter.h"
+#include "proto/keyless.h"
+#include "proto/lookup.h"
 
 enum { TRIGGER_NAME_BYTES = 80 };
 
@@ -101,6 +104,7 @@ struct alteration {
 	struct table table;
 	struct layout was, now;
 	const char **names; /* that the columns of `was` have in the list */
+	bool *was_renamed;  /* for each of them, even if that was undone */
 	size_t n_renamed_back;
 	uint32_t table_id; /* in the triggers' names; 0: the table has none */
 	int n_altered; /* the least number of ALTERs since their installation */
@@ -138,12 +142,14 @@ static bool parse_trigger(struct alteration *x, const char *sql)
 		return false;
 	at += strlen(list_words);
 	x->names = arena_zero(x->arena, x->was.n, sizeof *x->names);
+	x->was_renamed = arena_zero(x->arena, x->was.n, sizeof(bool));
 	for (size_t i = 0; i < x->was.n; i++) {
 		x->names[i] = take_name(&at, x->arena);
 		if (!x->names[i])
 			return false;
+		x->was_renamed[i] = at[-1] == '"';
 		x->n_renamed_back +=
-			at[-1] == '"' &&
+			x->was_renamed[i] &&
 			strcmp(x->names[i], x->was.columns[i].column.name) == 0;
 	}
 	x->now.version = digest64(stored.data, stored.len);
@@ -467,53 +473,74 @@ int sqlite_columns_check(struct capture_handle *h, struct err *e)
 }
 
 /* -- records of the wrong column ------------------------------------------- */
-/* Has an excluded or masked column taken the name of this replicated one? */
-static bool is_name_taken(const struct alteration *x,
-			  const struct layout_column *c)
+/*
+ * Appends a condition for the records that may have been written while another
+ * column had the former name of this one. A replicated column has no value in
+ * the records from that time. An excluded one leaves no such trace, and neither
+ * does a masked one that has taken part in a swap.
+ */
+static void put_suspects(struct sql *s, const struct alteration *x,
+			 size_t column)
 {
-	const struct layout_column *holder =
-		layout_find(&x->now, c->column.name);
+	const Synod__Definition__Side *side = x->now.table->side;
+	const char *name = x->was.columns[column].column.name;
+	bool is_all = lookup_is_ignored(side, name);
 
-	return c->field && holder && holder->previous &&
-	       holder->previous != c &&
-	       (!holder->field ||
-		reshape_mapping(x->now.table->side, holder->field - 1));
+	sql_add(s, "'" TRIGGERS_UNTOLD "' IN (NULL");
+	for (size_t i = 0; i < x->was.n; i++) {
+		const uint32_t field = x->was.columns[i].field;
+
+		if (i == column || !x->was_renamed[i])
+			continue;
+		if (!field || reshape_mapping(side, field - 1))
+			is_all = true;
+		else
+			sql_add(s, ", c%u", field - 1);
+	}
+	sql_add(s, ") OR %d", is_all);
 }
 
-static int erase_field(const struct alteration *x, uint32_t field,
-		       struct err *e)
+static int erase_column(const struct alteration *x, size_t column,
+			struct err *e)
 {
 	const struct connector_table *ct = x->now.table;
+	const uint32_t field = x->was.columns[column].field - 1;
 	struct sql s = {0};
 
-	if (field >= ct->table->n_fields || ct->table->fields[field]->is_key)
+	/* The current row cannot supply a row's identity or an increment. */
+	if (field >= ct->table->n_fields || keyless_is(ct->table) ||
+	    ct->table->fields[field]->is_key ||
+	    counter_is(ct->table->fields[field]))
 		return 0;
 	sql_add(&s,
 		"UPDATE \"_synod_%lld_change\" SET c%u = '" TRIGGERS_UNTOLD "'",
 		(long long)x->h->triggers.id, field);
 	if (sqlite_triggers_tell(ct))
 		sql_add(&s, ", b%u = '" TRIGGERS_UNTOLD "'", field);
-	sql_add(&s, " WHERE tab = %u", ct->table->id);
+	sql_add(&s, " WHERE tab = %u AND (", ct->table->id);
+	put_suspects(&s, x, column);
+	sql_add(&s, ")");
 	const int rc = sqlite_db_exec(&x->h->db, s.text, e);
 
 	sql_free(&s);
 	return rc;
 }
 
-int sqlite_columns_erase_hidden(struct capture_handle *h,
-				const struct connector_table *ct,
-				struct arena *arena, struct err *e)
+int sqlite_columns_erase_suspects(struct capture_handle *h,
+				  const struct captured *t, struct arena *arena,
+				  struct err *e)
 {
 	struct alteration x = {.h = h, .arena = arena};
-	int rc = read_table(&x, ct, e);
 
-	if (rc == 0 && read_trigger_of(&x, ct->table->id)) {
-		(void)link_columns(&x);
-		for (size_t i = 0; rc == 0 && i < x.was.n; i++)
-			if (is_name_taken(&x, &x.was.columns[i]))
-				rc = erase_field(&x, x.was.columns[i].field - 1,
-						 e);
-	}
-	sqlite_listing_clear(&h->triggers.listing);
+	/* It takes one statement to free a name and another to reuse it. */
+	if (t->n_altered < 2)
+		return 0;
+	int rc = read_table(&x, &t->ct, e);
+
+	if (rc || !read_trigger_of(&x, t->ct.table->id))
+		return rc;
+	for (size_t i = 0; rc == 0 && i < x.was.n; i++)
+		if (x.was.columns[i].field && x.was_renamed[i])
+			rc = erase_column(&x, i, e);
 	return rc;
 }

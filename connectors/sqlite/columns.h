@@ -30,13 +30,13 @@ void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
 int sqlite_columns_check(struct capture_handle *h, struct err *e);
 
 /*
- * The triggers read a row by its former names, so they record an excluded or
- * masked column that has taken a replicated one's name. This erases that field
- * from the waiting records, which then take it from the current row. Call it in
- * the transaction that replaces the triggers.
+ * The triggers read a row by its former names, so they record the wrong column
+ * while a name is reused. This erases the values of which that may be true, and
+ * capture then takes them from the current row. Call it in the transaction that
+ * replaces the triggers. It leaves the listing of triggers loaded.
  */
-int sqlite_columns_erase_hidden(struct capture_handle *h,
-				const struct connector_table *ct,
-				struct arena *arena, struct err *e);
+int sqlite_columns_erase_suspects(struct capture_handle *h,
+				  const struct captured *t, struct arena *arena,
+				  struct err *e);
 
 #endif

@@ -82,6 +82,8 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 	/* Of another version: that one has altered so much. */
 	if (rc == 0 && state == TRIGGERS_WHOLE)
 		rc = sqlite_remade_look(h, t, &table, &t->is_remade, e);
+	if (rc == 0 && state == TRIGGERS_OLDER)
+		rc = sqlite_columns_erase_suspects(h, t, &h->arena, e);
 	if (rc == 0 && (state == TRIGGERS_ABSENT || state == TRIGGERS_OLDER)) {
 		rc = sqlite_triggers_install(&h->triggers, &t->ct, &table,
 					     state == TRIGGERS_ABSENT, e);
@@ -121,8 +123,9 @@ static int install_triggers(struct capture_handle *h, const struct captured *t,
 		rc = sqlite_remade_count(h, &before, e);
 	if (rc == 0)
 		rc = read_checked(h, &now, arena, &table, e);
-	if (rc == 0 && t->has_wrong_records)
-		rc = sqlite_columns_erase_hidden(h, &t->ct, arena, e);
+	if (rc == 0)
+		rc = sqlite_columns_erase_suspects(h, t, arena, e);
+	sqlite_listing_clear(&h->triggers.listing);
 	if (rc == 0)
 		rc = sqlite_triggers_install(&h->triggers, &t->ct, &table,
 					     is_gap, e);

@@ -6,6 +6,7 @@ from harness import Sqlite, Story, main, wait_until
 
 EXCLUDING = "from: a, to: b, schema: evolve, tables: [{ table: t, except: secret }]"
 MIRROR = "between: [a, b], tables: [t], schema: mirror, schema_from: a, schema_drops: allow"
+WRITE = "UPDATE t SET note = 'written';"
 
 
 def add(name):
@@ -56,6 +57,23 @@ class AlteredAgain(Story):
 
     def test_excluded_column_takes_a_replicated_name(self):
         self.check_exclusion(renames("secret draft"), renames("qty stock", "draft qty"))
+
+    def test_excluded_column_has_a_replicated_name_briefly(self):
+        self.check_exclusion(add("other"), renames("qty stock", "secret qty") + WRITE
+                             + renames("qty hidden"))
+
+    def test_swap_with_an_excluded_column_is_undone(self):
+        self.check_exclusion(add("other"), renames("qty stock", "secret qty") + WRITE
+                             + renames("qty secret", "stock qty"))
+
+    def test_new_excluded_column_takes_a_replicated_name(self):
+        self.check_exclusion(drop("secret") + add("secret") + "UPDATE t SET secret = 42;",
+                             renames("qty stock", "secret qty"))
+
+    def test_replicated_name_is_reused_briefly(self):
+        self.migrate_first("from: a, to: b, tables: [t]", add("other"))
+        self.migrate_again(renames("qty stock", "secret qty") + WRITE + renames("qty code"))
+        self.expect([self.b], "*", "1 1 42 written", "2 - - -")
 
     def test_new_excluded_column_is_renamed(self):
         self.check_exclusion(renames("secret draft") + add("secret"),
