@@ -94,6 +94,9 @@ static void follow_shape(void)
 			arena_strdup(arena, new_name_of(side->columns[i]));
 		t->fields[i]->is_retired = !side->columns[i][0];
 	}
+	for (size_t i = 0; i < side->n_ignored; i++)
+		side->ignored[i] =
+			arena_strdup(arena, new_name_of(side->ignored[i]));
 	for (size_t i = 0; i < reported->schema.n; i++) {
 		const struct connector_column *c = &reported->schema.columns[i];
 
@@ -246,15 +249,17 @@ static void test_shape_tells_a_replacement_from_a_rename(void **state)
 
 static void test_shape_follows_an_excluded_column(void **state)
 {
-	static char name[] = "secret", *ignored = name;
+	static char *ignored;
 
 	begin();
+	ignored = arena_strdup(&rig->arena, "secret");
 	rig_side(&rig->tables[0])->ignored = &ignored;
 	rig_side(&rig->tables[0])->n_ignored = 1;
 	RUN("alter table t add column secret text");
 	expect("shape id a z secret\n");
 	RUN("alter table t rename column secret to hidden");
 	expect("shape id a z hidden<secret\n");
+	expect_end();
 }
 
 /* -- servers --------------------------------------------------------------- */
