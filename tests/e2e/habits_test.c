@@ -130,6 +130,15 @@ static const char by_a_copy[] =
 	"INSERT INTO fresh SELECT * FROM t; DROP TABLE t; ALTER TABLE fresh "
 	"RENAME TO t";
 
+/* A write to a fresh copy is not captured. If the other side were rebuilt
+ * before that write arrived, either row could win (see story.swaps). */
+static void await_uncaptured_write(struct rig *r, const char *migration)
+{
+	if (migration == by_a_copy)
+		acts_wait_number(&r->stage, &r->b,
+				 "SELECT n FROM t WHERE id = 1", 1);
+}
+
 /* Users go on writing on the side that migrates later. */
 static void retype(const char *migration)
 {
@@ -143,6 +152,7 @@ static void retype(const char *migration)
 	link_once(&r.a, migration);
 	link_once(&r.a, "UPDATE t SET n = 1 WHERE id = 1");
 	acts_wait_pending(&r.stage, "public.t");
+	await_uncaptured_write(&r, migration);
 	link_once(
 		&r.b,
 		"UPDATE t SET n = 2 WHERE id = 2; INSERT INTO t VALUES (3, 4)");
@@ -165,6 +175,7 @@ static void retype_unread(enum side_kind kind, const char *migration)
 	link_once(&r.a, migration);
 	link_once(&r.a, "UPDATE t SET n = 1 WHERE id = 1");
 	acts_wait_pending(&r.stage, kind == SIDE_POSTGRES ? "public.t" : "t");
+	await_uncaptured_write(&r, migration);
 
 	stage_kill_all(&r.stage);
 	link_once(
