@@ -433,7 +433,8 @@ static int create_shape_trigger(struct alteration *x, struct err *e)
 		rc = sqlite_db_commit(db, e);
 	sqlite_db_rollback(db);
 	sql_free(&s);
-	return rc;
+	/* A power failure must not undo a shape that has been reported. */
+	return rc ? rc : sqlite_db_sync(db, e);
 }
 
 /* Returns as sqlite_columns_check does. */
