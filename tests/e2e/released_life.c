@@ -546,6 +546,26 @@ static void open_encrypted(struct life *l)
 	begin_to_write(l);
 }
 
+/* The release resynchronizes a replica by itself when it notices an edit, which
+ * can remove the difference before it is verified. An edit that is still there
+ * must have been recorded. */
+static void record_difference(struct life *l)
+{
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+	struct side_link *replica = link_dial(&l->rig.b);
+
+	for (;;) {
+		link_must(replica, "UPDATE price SET n = 501 WHERE id = 12");
+		expect(l, 0, "", "$old reconcile run copy %s || [ $? = 6 ]",
+		       at(l, N1));
+		if (link_number(replica, PRICES) != 20)
+			break;
+		stage_nap_until(l->stage, until, "the edit is always reverted");
+	}
+	side_hang_up(replica);
+	expect(l, 0, "501", "$old reconcile report copy %s", at(l, N1));
+}
+
 /* A table without a key, a row's history, a journaled repair, a recorded
  * difference, a token, a secret and a pinned task. */
 static void leave_state(struct life *l)
@@ -567,8 +587,7 @@ static void leave_state(struct life *l)
 	link_once(&r->b, "UPDATE price SET n = 7001 WHERE id = 10");
 	expect(l, 0, "", "$old reconcile repair copy --yes %s", at(l, N1));
 	acts_wait_number(l->stage, &r->b, PRICES, 20);
-	link_once(&r->b, "UPDATE price SET n = 501 WHERE id = 12");
-	expect(l, 6, "", "$old reconcile run copy %s", at(l, N1));
+	record_difference(l);
 	expect(l, 0, "", "$old reconcile journal -o name %s >repair",
 	       at(l, N1));
 	expect(l, 0, "", "$old token create deploy --role admin %s", at(l, N1));
