@@ -281,8 +281,74 @@ static bool has_names(const struct table *t, const struct layout *l)
 	return l->n == t->map.n;
 }
 
-/* A column that neither the layout nor the catalog has is hidden, such as the
- * hash of a long unique index, or has gone again. */
+/* The server's own column for a long unique index or a functional index. */
+static bool is_hidden(const char *name)
+{
+	return strstr(name, "DB_ROW_HASH_") == name ||
+	       strstr(name, "!hidden!") == name;
+}
+
+/* Could column j of the map be `was` under another name? */
+static bool may_be_renamed(const struct capture_handle *h,
+			   const struct table *t, size_t j,
+			   const struct connector_column *was)
+{
+	const struct binlog_column *c = &t->map.columns[j];
+	const struct charset_number *number =
+		my_charset_number(h->spec.charsets, c->collation);
+	const struct cell_spec cell = {
+		.column = c,
+		.charset = number ? number->charset : NULL,
+		.charset_name = number ? number->name : NULL,
+		.type = was->type,
+		.native = was->native};
+
+	for (size_t i = 0; i < t->map.n; i++)
+		if (!my_layout_dialect.compare_names(t->names[i], was->name))
+			return false;
+	return layout_is_reported(&h->setup) && !is_hidden(t->names[j]) &&
+	       c->is_nullable == was->is_nullable && !my_cell_refuses(&cell);
+}
+
+/*
+ * A name that neither the layout nor the catalog has is hidden, or has gone
+ * again. It is left out, unless it is in the place of a missing column. That
+ * one may have been renamed twice, so it must not count as certainly dropped.
+ */
+static struct layout read_map_layout(struct capture_handle *h,
+				     const struct table *t,
+				     const struct tracked_table *tracked,
+				     bool prefers_catalog)
+{
+	const struct layout *was = &tracked->layout;
+	struct layout next = layout_begin(was, t->map.n, &h->arena);
+	size_t place = 0; /* in `was`, after the last column that was found */
+
+	for (size_t j = 0; j < t->map.n; j++) {
+		const struct layout_column *old = layout_find(was, t->names[j]);
+		const struct layout_column *now =
+			layout_find(&tracked->catalog, t->names[j]);
+
+		if (old)
+			place = (size_t)(old - was->columns) + 1;
+		if (now && (prefers_catalog || !old)) {
+			next.columns[next.n++] = *now;
+		} else if (old) {
+			next.columns[next.n++] = *old;
+		} else if (place < was->n &&
+			   may_be_renamed(h, t, j,
+					  &was->columns[place].column)) {
+			struct connector_column c =
+				was->columns[place++].column;
+
+			c.name = t->names[j];
+			c.id = 0;
+			next.columns[next.n++].column = c;
+		}
+	}
+	return next;
+}
+
 static int follow_map(struct capture_handle *h, const struct table *t, size_t i,
 		      bool is_unfit, struct err *e)
 {
@@ -297,20 +363,8 @@ static int follow_map(struct capture_handle *h, const struct table *t, size_t i,
 
 	if (rc)
 		return rc;
-	struct layout next =
-		layout_begin(&tracked->layout, t->map.n, &h->arena);
+	struct layout next = read_map_layout(h, t, tracked, prefers_catalog);
 
-	for (size_t j = 0; j < t->map.n; j++) {
-		const struct layout_column *old =
-			layout_find(&tracked->layout, t->names[j]);
-		const struct layout_column *now =
-			layout_find(&tracked->catalog, t->names[j]);
-
-		if (now && (prefers_catalog || !old))
-			next.columns[next.n++] = *now;
-		else if (old)
-			next.columns[next.n++] = *old;
-	}
 	layout_link_names(&tracked->layout, &next);
 	next.is_uncertain = false;
 	if (next.n &&

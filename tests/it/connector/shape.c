@@ -593,6 +593,31 @@ static void test_shape_without_a_statement_goes_by_names(void **state)
 	expect("shape id a ?y\nlocal put 1 1,\"x\",null,2\n");
 }
 
+static void test_shape_has_a_name_that_only_rows_show(void **state)
+{
+	needs_kind(NATIVE_MARIADB);
+	begin();
+	RUN("set sql_log_bin = 0; alter table t rename column a to b; set "
+	    "sql_log_bin = 1",
+	    "update t set b = 'y'", "alter table t rename column b to c");
+	expect("shape id ?b z\nlocal put 1 1,null,1,\"y\"\nshape id c<b z\n");
+	expect_end();
+}
+
+static void test_shape_omits_the_column_of_an_index(void **state)
+{
+	needs_kind(NATIVE_MARIADB);
+	begin();
+	if (strstr(rig_text(rig, "select version()"), "MariaDB"))
+		RUN("alter table t add unique (a)");
+	else
+		RUN("alter table t add index ((length(a)))");
+	RUN("set sql_log_bin = 0; alter table t drop z; set sql_log_bin = 1",
+	    "update t set a = 'y'");
+	expect("shape id a\nlocal put 1 1,\"y\",null\n");
+	expect_end();
+}
+
 static void test_shape_of_a_two_phase_alter_counts_once(void **state)
 {
 	needs_kind(NATIVE_MARIADB);
@@ -646,6 +671,8 @@ const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_has_a_new_label),
 	cmocka_unit_test(test_shape_is_read_from_the_statement),
 	cmocka_unit_test(test_shape_without_a_statement_goes_by_names),
+	cmocka_unit_test(test_shape_has_a_name_that_only_rows_show),
+	cmocka_unit_test(test_shape_omits_the_column_of_an_index),
 	cmocka_unit_test(test_shape_of_a_two_phase_alter_counts_once),
 	cmocka_unit_test(test_shape_never_mixes_two_columns),
 	cmocka_unit_test(test_shape_changes_before_lost_triggers_are_back),

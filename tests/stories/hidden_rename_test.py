@@ -1,0 +1,90 @@
+"""A lost position hides a counter's rename, and it is renamed again while capture lags."""
+
+import contextlib
+import socket
+
+from harness import Cluster, Mariadb, Postgres, Story, main, wait_until
+from lost_position_test import BinlogLink, purge_binlog
+from soak.lab.link import Link
+
+
+class LaggingLink(Link):
+    """While `write` is set, no stream starts, and the binlog grows whenever its end is read."""
+
+    write = None
+
+    def _forward(self, source, target):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                write = self.write
+                if write and b"MASTER STATUS" in data:
+                    write()
+                if not (write and data[3:5] == BinlogLink.COM_BINLOG_DUMP):
+                    target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+
+class HiddenRename(Story):
+    def check(self, last_name):
+        a, b = Mariadb(self).database("a"), Postgres(self).database("b")
+        for side in a, b:
+            side.sql("CREATE TABLE t (id int PRIMARY KEY, n bigint NOT NULL DEFAULT 0)")
+        b.sql("ALTER TABLE t REPLICA IDENTITY FULL")
+        a.sql("CREATE TABLE other (n int); INSERT INTO t VALUES (1, 5000), (2, 5000)")
+        link = LaggingLink(self.sandbox, a.server.port)
+        cluster = Cluster(self)
+        cluster.apply(f"""synod: 1
+connections: {{ a: {a.connection(port=link.port)}, b: {b.connection()} }}
+syncs:
+  s: {{ between: [a, b], tables: [t], conflicts: {{ fields: {{ n: {{ merge: add-deltas }} }} }} }}
+""")
+
+        def read(side):
+            return tuple(int(row[1]) for row in side.sql("SELECT * FROM t ORDER BY id"))
+
+        def expect(*totals):
+            for side in a, b:
+                self.wait_equal(lambda side=side: read(side), totals, side.name)
+
+        def wait_for(event):
+            wait_until(lambda: event in cluster.run("events").stdout, event)
+
+        expect(5000, 5000)
+        b.sql("UPDATE t SET n = n + 1000")
+        expect(6000, 6000)
+        a.sql("UPDATE t SET n = n + 1000")
+        expect(7000, 7000)
+
+        cluster.kill("n1")
+        a.sql("UPDATE t SET n = n + 1; ALTER TABLE t RENAME COLUMN n TO m")
+        b.sql("UPDATE t SET n = n + 100")
+        purge_binlog(a)
+        link.write = lambda: a.sql("INSERT INTO other VALUES (1)")
+        cluster.start("n1")
+        wait_for("gap_left")
+        self.assertNotIn("schema_evolved", cluster.run("events").stdout)
+
+        cluster.kill("n1")
+        link.write = None
+        a.sql(f"""UPDATE t SET m = m + 10 WHERE id = 1;
+                  ALTER TABLE t RENAME COLUMN m TO {last_name};
+                  UPDATE t SET {last_name} = {last_name} + 20 WHERE id = 1""")
+        b.sql("UPDATE t SET n = n + 200")
+        if last_name != "n":
+            b.sql(f"ALTER TABLE t RENAME COLUMN n TO {last_name}")
+        cluster.start("n1")
+        wait_for("gap_healed")
+        expect(7331, 7301)
+        wait_until(lambda: cluster.run("status", "--exit-code").returncode == 0, "health")
+        expect(7331, 7301)
+
+    def test_the_counter_is_renamed_back(self):
+        self.check("n")
+
+    def test_the_counter_gets_a_third_name(self):
+        self.check("k")
+
+
+if __name__ == "__main__":
+    main()
