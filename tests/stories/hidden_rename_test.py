@@ -1,4 +1,4 @@
-"""A lost position hides a counter's rename, and it is renamed again while capture lags."""
+"""A counter is renamed or replaced while capture lags after a lost position."""
 
 import contextlib
 import socket
@@ -26,7 +26,7 @@ class LaggingLink(Link):
 
 
 class HiddenRename(Story):
-    def check(self, last_name):
+    def check(self, hidden, logged, totals, name_on_b="n"):
         a, b = Mariadb(self).database("a"), Postgres(self).database("b")
         for side in a, b:
             side.sql("CREATE TABLE t (id int PRIMARY KEY, n bigint NOT NULL DEFAULT 0)")
@@ -57,7 +57,7 @@ syncs:
         expect(7000, 7000)
 
         cluster.kill("n1")
-        a.sql("UPDATE t SET n = n + 1; ALTER TABLE t RENAME COLUMN n TO m")
+        a.sql(hidden)
         b.sql("UPDATE t SET n = n + 100")
         purge_binlog(a)
         link.write = lambda: a.sql("INSERT INTO other VALUES (1)")
@@ -67,23 +67,34 @@ syncs:
 
         cluster.kill("n1")
         link.write = None
-        a.sql(f"""UPDATE t SET m = m + 10 WHERE id = 1;
-                  ALTER TABLE t RENAME COLUMN m TO {last_name};
-                  UPDATE t SET {last_name} = {last_name} + 20 WHERE id = 1""")
+        a.sql(logged)
         b.sql("UPDATE t SET n = n + 200")
-        if last_name != "n":
-            b.sql(f"ALTER TABLE t RENAME COLUMN n TO {last_name}")
+        if name_on_b != "n":
+            b.sql(f"ALTER TABLE t RENAME COLUMN n TO {name_on_b}")
         cluster.start("n1")
         wait_for("gap_healed")
-        expect(7331, 7301)
+        expect(*totals)
         wait_until(lambda: cluster.run("status", "--exit-code").returncode == 0, "health")
-        expect(7331, 7301)
+        expect(*totals)
+
+    def check_rename(self, name):
+        self.check(hidden="UPDATE t SET n = n + 1; ALTER TABLE t RENAME COLUMN n TO m",
+                   logged=f"""UPDATE t SET m = m + 10 WHERE id = 1;
+                              ALTER TABLE t RENAME COLUMN m TO {name};
+                              UPDATE t SET {name} = {name} + 20 WHERE id = 1""",
+                   totals=(7331, 7301), name_on_b=name)
 
     def test_the_counter_is_renamed_back(self):
-        self.check("n")
+        self.check_rename("n")
 
     def test_the_counter_gets_a_third_name(self):
-        self.check("k")
+        self.check_rename("k")
+
+    def test_the_counter_is_dropped_and_added_again(self):
+        self.check(hidden="INSERT INTO other VALUES (1)",
+                   logged="""ALTER TABLE t DROP n; ALTER TABLE t ADD n bigint NOT NULL DEFAULT 0;
+                             UPDATE t SET n = n + 20 WHERE id = 1""",
+                   totals=(7320, 7300))
 
 
 if __name__ == "__main__":

@@ -514,6 +514,31 @@ struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
 	return with_values(t, image, values);
 }
 
+struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
+				    uint32_t side_id, struct bytes image)
+{
+	struct cells x;
+
+	if (!t->has_backfills || image_is_delete(image) ||
+	    !cells_load(&x, t, r, image_decode(image).key))
+		return image;
+	struct value *values = absent_values(t, image);
+
+	for (struct cell *c = x.list; c < x.list + x.n; c++) {
+		const struct cell_value *own = cell_find(c, side_id);
+		struct value *found = &values[c->field];
+		const struct value known =
+			own && value_is_told(&own->now)
+				? own->now
+				: cell_initial(&x, c->field, side_id, found);
+
+		if (((c->waiting | c->pending) & catalog_bit(side_id)) &&
+		    value_equal(found, &known))
+			*found = (struct value){.state = VALUE_ABSENT};
+	}
+	return with_values(t, image, values);
+}
+
 /* -- rows of a reader ------------------------------------------------------ */
 static connection_set find_requesters(struct ledger_turn *t)
 {

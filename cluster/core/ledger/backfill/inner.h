@@ -175,6 +175,10 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
 /* An image of the row without the columns whose cells are undecided. */
 struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
 				     struct bytes image);
+/* A side's row without the columns that await their backfill there, unless an
+ * uncaptured write has changed them. */
+struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
+				    uint32_t side_id, struct bytes image);
 
 /* -- identity.c: key changes and reused keys, before resolution ------------ */
 void identity_leave_key(struct ledger_turn *t, const struct row *r,

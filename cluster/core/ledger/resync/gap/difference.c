@@ -311,11 +311,11 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       const struct difference *d)
 {
 	const struct change came = image_decode(d->came);
-	const struct uncaptured_row found = {.connection_id = target_id,
-					     .image = d->existing,
-					     .change = &came,
-					     .read_index = d->read_index,
-					     .index = d->index};
+	struct uncaptured_row found = {.connection_id = target_id,
+				       .image = d->existing,
+				       .change = &came,
+				       .read_index = d->read_index,
+				       .index = d->index};
 	const struct ledger_claim initial = {.maker = target_id,
 					     .ordinal = t->ordinal,
 					     .is_read = true,
@@ -344,6 +344,9 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 
 	if (!is_possible && !is_offer && is_explained(t, r, target_id, d))
 		return;
+	if (is_possible)
+		found.image =
+			backfill_hide_unfilled(t, r, target_id, found.image);
 	if (came.op == CHANGE_ABSENT)
 		journal_cascaded(t, target_id, d);
 	else if (is_possible && is_change && !is_superseded)
