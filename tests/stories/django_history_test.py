@@ -128,6 +128,11 @@ class DjangoHistory(SchemaStory):
             if waits:
                 self.expect_rows(changed.union(named) - {"heartbeat"}, previous)
             if waits and is_two_way:
+                # A data migration names no tables, so b may still lack the parent rows that it
+                # added. insert() would then write NULL, which a later migration can forbid.
+                parents = {parent for table in changed
+                           for _, parent, _ in list_references(self.a, table)}
+                self.expect_rows(parents - changed, previous)
                 self.insert(self.b, changed)
                 self.expect_rows(changed - {"heartbeat"}, f"{previous}, written on b")
             previous, named = json.loads(line)
