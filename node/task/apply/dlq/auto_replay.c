@@ -66,7 +66,7 @@ struct replay_scan {
 	size_t n_broken, cap_broken;
 	size_t n_unfit, n_referred;
 	bool has_early, do_unfit_rest, do_referred_rest;
-	bool is_asked, is_source_resyncing;
+	struct resync_check resync;
 	bool is_settled; /* the target has just passed the last replay */
 };
 
@@ -169,9 +169,20 @@ static void note_broken(struct replay_scan *l, const struct task_waiting *w)
 
 static void read_resending(const struct kv *kv, void *arg)
 {
-	struct replay_scan *l = arg;
+	struct resync_check *c = arg;
 
-	l->is_source_resyncing |= skipped_is_resending(kv, l->a->spec->id);
+	c->is_pending |= skipped_is_resending(kv, c->a->spec->id);
+}
+
+bool auto_replay_awaits_resync(struct resync_check *c)
+{
+	if (c->is_known)
+		return c->is_pending;
+	c->is_known = true;
+	c->is_pending = apply_is_source_resyncing(c->a);
+	if (c->a->ports->state)
+		c->a->ports->state(c->a->ports->ctx, read_resending, c);
+	return c->is_pending;
 }
 
 /* A delete that is rejected twice is undone. So its retry waits while the
@@ -180,15 +191,11 @@ static void read_resending(const struct kv *kv, void *arg)
 static bool is_premature(struct replay_scan *l, const struct connector_table *t,
 			 const struct change *c)
 {
-	if (c->op != CHANGE_DELETE || !t->is_two_way)
+	if (c->op != CHANGE_DELETE || !t->is_two_way ||
+	    !auto_replay_awaits_resync(&l->resync))
 		return false;
-	if (!l->is_asked)
-		l->is_source_resyncing = apply_is_source_resyncing(l->a);
-	if (!l->is_asked && l->a->ports->state)
-		l->a->ports->state(l->a->ports->ctx, read_resending, l);
-	l->is_asked = true;
-	l->has_early |= l->is_source_resyncing;
-	return l->is_source_resyncing;
+	l->has_early = true;
+	return true;
 }
 
 static void take_waiting(void *arg, const struct task_waiting *w)
@@ -455,6 +462,7 @@ int auto_replay_step(struct apply *a, struct err *e)
 		return 0;
 	struct replay_scan l = {.a = a,
 				.refs = row_deps_new(),
+				.resync = {.a = a},
 				.is_settled = is_settled,
 				.do_unfit_rest = from_us < w->unfit_due_us,
 				.do_referred_rest =

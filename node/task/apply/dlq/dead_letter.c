@@ -365,14 +365,20 @@ static void name_conflicting_row(const struct apply *a, struct dlq_entry *l,
 /* A delete was rejected because other rows refer to the row. Their changes may
  * be on the way, so it is retried once. Only then does the ledger get the
  * existing row, and keep it. In a replica, or if the row has left this side's
- * filter, auto_replay.c continues to retry. */
-static void note_referred(const struct apply *a, struct dlq_entry *l)
+ * filter, auto_replay.c continues to retry.
+ *
+ * No attempt is final while the referring rows may be stale. auto_replay.c
+ * cannot prevent all such attempts: an operator may replay, and the replay of
+ * an update sends the winning version, which may be a delete by then. */
+static void note_referred(const struct apply *a, struct dlq_entry *l,
+			  struct resync_check *resync)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 
 	if (l->code != ERR_BUSY)
 		return;
-	if (!row->is_replay || !row->table->is_two_way)
+	if (!row->is_replay || !row->table->is_two_way ||
+	    auto_replay_awaits_resync(resync))
 		l->existing.len = 0;
 	if (row->is_replay)
 		l->code = ERR_REFERRED;
@@ -449,6 +455,7 @@ static void skip_truncate(struct apply *a, size_t row, const char *why)
 
 void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects)
 {
+	struct resync_check resync = {.a = a};
 	bool *has = letter_rows(a);
 
 	for (size_t i = 0; i < rejects->n; i++) {
@@ -486,7 +493,7 @@ void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects)
 		value_buf_put(&l->existing, r->existing.data, r->existing.len);
 		if (r->is_link)
 			l->origin = SYNOD__COMMAND__DIFFERENCE__ORIGIN__LINK;
-		note_referred(a, l);
+		note_referred(a, l, &resync);
 		change_take_cargo(&l->existing, task_apart_min(a->spec),
 				  &l->cargo);
 		if (r->existing.len)

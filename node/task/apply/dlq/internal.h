@@ -83,6 +83,14 @@ void auto_replay_begin(struct auto_replay *w);
 void auto_replay_schedule(struct apply *a);
 /* Records a write, which may have removed a reference that blocked a delete. */
 void auto_replay_note_write(struct apply *a);
+/* Caches the answer for one pass over many rows. Set only `a`. */
+struct resync_check {
+	const struct apply *a;
+	bool is_known, is_pending;
+};
+/* Returns true if the target may have stale rows that a resynchronization, or
+ * the re-sending of a skipped backlog, has yet to replace. */
+bool auto_replay_awaits_resync(struct resync_check *c);
 
 /* -- move.c: one-way tables ------------------------------------------------ */
 /* Returns true for a MOVE whose source can read the row again. Its dead letter
