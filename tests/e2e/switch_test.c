@@ -283,12 +283,27 @@ static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
 }
 
 /* -- row by row ------------------------------------------------------------ */
+/* MariaDB logs whole seconds, so last-write-wins cannot order a write that is
+ * captured late against another one of the same second. */
+static void await_next_second(struct campaign *c)
+{
+	struct side_link *link = link_dial(&c->rig.a);
+	char sql[64];
+
+	(void)snprintf(sql, sizeof sql, "SELECT UNIX_TIMESTAMP() > %" PRId64,
+		       link_number(link, "SELECT UNIX_TIMESTAMP()"));
+	side_hang_up(link);
+	acts_wait_number(&c->rig.stage, &c->rig.a, sql, 1);
+}
+
 /* The application is on the new server before we are. */
 static void fail_over(struct campaign *c, const char *sql)
 {
 	twins_kill(&c->twins);
 	stage_kill_all(&c->rig.stage);
 	twins_promote(&c->twins);
+	if (c->twins.my)
+		await_next_second(c);
 	link_once(&c->rig.a, sql);
 	stage_start_all(&c->rig.stage);
 }
