@@ -349,31 +349,37 @@ bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out)
 	return !runner_ceiling(t) && runner_decided(t) >= decided;
 }
 
+/* Rows that were held or waited for a batch window are written at the index of
+ * the command that releases them. */
+static bool may_release_rows(const struct runner_task *t,
+			     const struct command_view *v)
+{
+	return is_batch_request(t, v) ||
+	       (v->tree &&
+		v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_HOLD);
+}
+
 bool runner_has_no_rows(struct runner_task *t, uint64_t index)
 {
 	struct runner_entry found = {.index = index};
 	struct log_reader reader;
 	struct log_entry entry;
 	struct command_view v;
-	bool is_read = false, is_hold = false;
+	bool is_read = false, is_release = false;
 
 	pthread_rwlock_rdlock(&t->run->runner.stores);
 	if (log_read_begin(t->run->ground->log, &reader, NULL) == 0) {
 		is_read = log_read(&reader, index, &entry, NULL) == 0;
 		if (is_read && machine_open_command(&v, &entry)) {
 			found.is_batch = v.kind == COMMAND_BATCH;
-			/* Held rows are written at the index of their release.
-			 */
-			is_hold = v.tree &&
-				  v.tree->body_case ==
-					  SYNOD__COMMAND__COMMAND__BODY_HOLD;
+			is_release = may_release_rows(t, &v);
 			command_view_clear(&v);
 			find_outcome(t, &found);
 		}
 		log_read_end(&reader);
 	}
 	pthread_rwlock_unlock(&t->run->runner.stores);
-	return is_read && !found.is_batch && !is_hold && !found.outcome_len;
+	return is_read && !found.is_batch && !is_release && !found.outcome_len;
 }
 
 /* -- single batches -------------------------------------------------------- */

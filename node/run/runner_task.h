@@ -235,7 +235,7 @@ bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out);
 int runner_batch(void *ctx, uint64_t index,
 		 void (*take)(void *arg, const Synod__Command__Batch *b),
 		 void *arg);
-/* Is the decided entry known to be no batch or hold, and to have no outcome? */
+/* Is the decided entry known to neither have nor release any rows? */
 bool runner_has_no_rows(struct runner_task *t, uint64_t index);
 void runner_window_free(struct runner_window *w);
 
