@@ -99,5 +99,53 @@ class FalseAlarms(Story):
         self.assertEqual(self.events("copy_lost"), [])
 
 
+class Restarts(Story):
+    """A restart is not taken for a rollback of the data directory."""
+
+    def replicate(self, settings):
+        self.source, self.replica = Postgres(self).database("a"), Sqlite(self, "b")
+        for table in "held", "item":
+            for db in self.source, self.replica:
+                db.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, n integer)")
+            self.source.sql(f"INSERT INTO {table} VALUES {ROWS}")
+            self.replica.sql(f"CREATE TABLE {table}_note (id integer REFERENCES {table})")
+        self.cluster = Cluster(self)
+        self.cluster.apply(
+            f"synod: 1\nconnections:\n  a: {self.source.connection()}\n"
+            f"  b: {self.replica.connection()}\n"
+            f"syncs:\n  s: {{ from: a, to: b, tables: [held, item], {settings} }}\n")
+        self.wait_equal(lambda: self.replica.value("SELECT count(*) FROM held, item"), "400")
+
+    def wait_items(self, count, *command):
+        """Repeats the command while it waits."""
+        def read():
+            if command:
+                self.cluster.ctl(*command)
+            return self.replica.value("SELECT count(*) FROM item")
+        self.wait_equal(read, str(count))
+
+    def test_short_after_deferred_deletes(self):
+        """While `held` waits for its refill, the task reports no progress, so
+        only the replica's checkpoint records it."""
+        self.replicate("refill: { pause: 1s }")
+        self.source.sql("TRUNCATE held")
+        self.source.sql("TRUNCATE item")
+        self.source.sql("INSERT INTO item SELECT generate_series(1, 15), 0")
+        self.wait_items(15, "log", "append", "an entry without rows")
+
+        self.cluster.restart("n1")
+
+        self.source.sql("INSERT INTO item VALUES (16, 0)")
+        self.wait_items(16)
+
+    def test_short_after_a_requested_batch(self):
+        self.replicate("batch_every: 1h")
+        for count in range(21, 25):
+            self.source.sql(f"INSERT INTO item VALUES ({count}, 0)")
+            self.wait_items(count, "sync", "batch", "s")
+            self.cluster.restart("n1")
+            self.cluster.wait_running()
+
+
 if __name__ == "__main__":
     main()

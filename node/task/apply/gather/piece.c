@@ -157,7 +157,10 @@ int piece_read(struct apply *a, struct err *e)
 	    deletes_add_trailing(a, e))
 		return e->code;
 	g->n_complete = g->n;
-	g->complete_index = a->large.end;
+	/* A sweep without new entries leaves the checkpoint where it is. Entry
+	 * `upto` may have no rows, and a checkpoint at such an entry is
+	 * evidence of a rollback (docs/internals/design/rollback.md). */
+	g->complete_index = a->large.end > a->upto ? a->large.end : a->applied;
 	exclude_dead_letters(a);
 	return 1;
 }
@@ -196,7 +199,7 @@ int piece_written(struct apply *a, size_t n, struct err *e)
 		return rc;
 	l->has_begun = !deletes_are_separate(a);
 	if (!l->has_begun) {
-		a->applied = l->end;
+		a->applied = g->complete_index;
 		deletes_committed(a);
 	}
 	l->n_rows += n;

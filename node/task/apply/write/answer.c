@@ -90,7 +90,9 @@ void write_end_group(struct apply *a, size_t n, int64_t from_us)
 
 	/* This comes last, because the stages above need the old position and
 	 * the group's rows. */
-	a->applied = a->upto = a->group.complete_index;
+	a->applied = a->group.complete_index;
+	if (a->upto < a->applied)
+		a->upto = a->applied;
 	apply_note_progress(a);
 	large_clear(a);
 }
