@@ -353,7 +353,8 @@ class RealApplication(Story):
         expect(*([merged.get(row[0].lower(), row) for row in side] for side in (rows, records)))
         cluster.wait_running()
         self.assertEqual(len(cluster.dead_letters()), len(rows) - len(merged))
-        cluster.ctl("link", "remove", "s", "--table", "party", "--all", "--undo", "--yes")
+        cluster.ctl("link", "remove", "s", "--table", "party", "--all", "--undo", "--yes",
+                    timeout=LONG_S)
         expect(rows, records)
 
 

@@ -92,20 +92,20 @@ class Cluster:
                 "node", "list", "-o", "tsv", node=name).stdout,
                 f"{name} to know a leader")
 
-    def run(self, *args, stdin="", node=None):
+    def run(self, *args, stdin="", node=None, timeout=DEADLINE_S):
         """Runs synodctl and returns the CompletedProcess, even if it fails."""
         names = [node] if node else list(self.processes)
         endpoints = ",".join(f"ipc://{self.story.dir}/{n}.sock" for n in names)
         return subprocess.run(
             [SYNODCTL, *map(str, args)], input=stdin, text=True,
-            capture_output=True, timeout=DEADLINE_S, check=False,
+            capture_output=True, timeout=timeout, check=False,
             env={**os.environ, "SYNODCTL_ENDPOINT": endpoints,
                  "SYNODCTL_CONTEXT": "", "XDG_CONFIG_HOME": self.story.dir})
 
-    def ctl(self, *args, stdin=""):
+    def ctl(self, *args, **options):
         """Runs synodctl, which must succeed, and returns its JSON
         document, which has a "summary" and the rows in "result"."""
-        done = self.run(*args, "-o", "json", stdin=stdin)
+        done = self.run(*args, "-o", "json", **options)
         assert done.returncode == 0, f"{args}: {done.stdout}{done.stderr}"
         return json.loads(done.stdout)
 
