@@ -297,6 +297,12 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 {
 	connection_set mask;
 
+	/* Picking this side's version later would undo its delete. */
+	if (r->n_open && !c->is_read && image_is_delete(c->image) &&
+	    t->w->level >= LEVEL_COMPLETE_LOG)
+		credits_add(t, r,
+			    &(struct credit){CREDIT_DELETED_AGAIN, c->maker,
+					     (int64_t)t->w->index});
 	row_note(r, ROW_LACKS, maker_bit(c->maker));
 	if (t->is_emptied ||
 	    (!may_be_absent(t, r->image) && complete_head(t, r, c))) {

@@ -151,18 +151,20 @@ static bool is_gone(const struct row *row)
 	return row->is_known && image_is_delete(row->image);
 }
 
-/* A delete won, and a side has deleted the row since the chosen version was
- * made. That left the head as it was. */
+/* Returns true if the chosen version was deleted after the conflict, by a
+ * delete that left the winner unchanged: it lost, or a delete had already won.
+ */
 static bool is_deleted_again(struct resolution *r, const struct row *row)
 {
 	struct journal_record from;
 	struct credits credits;
 
-	if (!is_gone(row))
+	if (!row->is_known || image_is_delete(r->image))
 		return false;
 	credits_read(&r->turn, row, 0, &credits);
 	const struct credit *again =
-		credits_find(&credits, CREDIT_DELETED_AGAIN, 0);
+		credits_find(&credits, CREDIT_DELETED_AGAIN,
+			     is_gone(row) ? 0 : r->command->connection_id);
 
 	return again && journal_read(r->turn.w->kv, r->from_id, &from) &&
 	       (uint64_t)again->stamp_us >= from.c.index;

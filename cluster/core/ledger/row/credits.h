@@ -28,8 +28,8 @@
 #define CREDIT_DISMISSED (UINT32_MAX - 3)
 /*
  * This has a log index in place of the timestamp: the last entry in which a
- * side deleted the row while the winner was already a delete and a conflict was
- * open. Its connection is 0.
+ * side deleted the row during an open conflict without changing the winner. Its
+ * connection is that side, or 0 if the winner was already a delete.
  */
 #define CREDIT_DELETED_AGAIN (UINT32_MAX - 4)
 
