@@ -7,29 +7,6 @@
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
-static struct value_buf key_of_row(void)
-{
-	const struct value v = int_value(row(0).key);
-	struct value_buf key = {0};
-
-	change_key(&key, &v, 1);
-	return key;
-}
-
-/* East has applied all up to there, and left the row. */
-static void echo_omitted(struct rig *r, uint64_t index)
-{
-	struct value_buf mark = {0}, key = key_of_row();
-
-	mark_begin(&mark, index);
-	mark_add(&mark, 1, (struct bytes){key.data, key.len});
-	omitted_list_add(&r->omitted, task_apply_id(RIG_PAIR, EAST), index,
-			 (struct bytes){mark.data, mark.len});
-	value_buf_free(&mark);
-	value_buf_free(&key);
-	echo(r, EAST, index);
-}
-
 static void test_omitted_row_that_wins_is_still_the_head(void **state)
 {
 	struct rig *r = *state;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "commands.h"
+#include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -113,6 +114,28 @@ bool release(struct rig *r, uint64_t id, bool is_replay)
 	c.n_ids = 1;
 	c.is_replay = is_replay;
 	return rig_take(r, COMMAND(LETTERS, letters, &c));
+}
+
+struct value_buf key_of_row(void)
+{
+	const struct value v = int_value(row(0).key);
+	struct value_buf key = {0};
+
+	change_key(&key, &v, 1);
+	return key;
+}
+
+void echo_omitted(struct rig *r, uint64_t index)
+{
+	struct value_buf mark = {0}, key = key_of_row();
+
+	mark_begin(&mark, index);
+	mark_add(&mark, 1, (struct bytes){key.data, key.len});
+	omitted_list_add(&r->omitted, task_apply_id(RIG_PAIR, EAST), index,
+			 (struct bytes){mark.data, mark.len});
+	value_buf_free(&mark);
+	value_buf_free(&key);
+	echo(r, EAST, index);
 }
 
 void echo_all(struct rig *r)

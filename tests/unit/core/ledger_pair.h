@@ -34,6 +34,10 @@ struct ledger_conflict first_conflict(struct rig *r);
 bool release(struct rig *r, uint64_t id, bool is_replay);
 /* Every connection is seen at the last entry. */
 void echo_all(struct rig *r);
+/* East echoes the entry, and reports that it skipped the row. */
+void echo_omitted(struct rig *r, uint64_t index);
+/* The caller frees the key. */
+struct value_buf key_of_row(void);
 
 /* The two values of row 1. */
 struct two {
