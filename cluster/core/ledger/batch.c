@@ -570,6 +570,7 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 				   .time_us = c->time_us,
 				   .is_clock_off = c->is_clock_off,
 				   .is_unchecked = c->is_unchecked,
+				   .is_leaving_gap = c->is_behind_gap,
 				   .resyncing_ids = c->resyncing_ids,
 				   .n_resyncing = c->n_resyncing_ids,
 				   .omitted = codec_bytes(c->kept)};

@@ -107,6 +107,7 @@ struct ledger_turn {
 	bool is_unchecked;      /* its deletes did not cascade at the source */
 	bool is_source_rewound; /* its source may lack rows that the table had
 				 */
+	bool is_leaving_gap;    /* its echoes were hidden by a gap */
 	bool has_backfills;     /* of any table */
 	bool has_lost;          /* TXN_LOST came in this entry */
 	struct bytes omitted;   /* of the batch: proto/omitted.h */
@@ -133,6 +134,7 @@ struct ledger_claim {
 	const struct change *told; /* the captured change, or NULL */
 	bool is_judged;            /* field authorities have been checked */
 	bool is_uncaptured;        /* found, not captured: gap/uncaptured.h */
+	bool is_reported;          /* that write was found by an apply task */
 };
 
 /* -- ledger.c -------------------------------------------------------------- */
@@ -293,6 +295,9 @@ uint64_t paused_release(struct ledger_turn *t, uint64_t n_max);
 void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index);
 /* Before the changes of a batch: the deliveries that its row echoes confirm. */
 void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id);
+/* Raises the notice that Synod may have overwritten uncaptured writes. */
+void omitted_raise_loss(struct ledger_turn *t, uint32_t table_id,
+			uint32_t connection_id);
 /* Before the echoes of a batch that leaves a gap: raises a notice for each
  * table with a blind write in the gap (proto/echo_history.h). */
 void omitted_report_blind_writes(struct ledger_turn *t, struct bytes changes);

@@ -1,5 +1,6 @@
 /* West is a MariaDB that may hold uncaptured writes; east changes the same row.
  * Both start with uid 7 and note 7. */
+#include "cluster/core/loss.h"
 #include "commands.h"
 #include "ledger_pair.h"
 #include "proto/codec.h"
@@ -278,6 +279,101 @@ static void test_a_change_before_the_gap_outdates_no_report(void **state)
 	assert_both_get(r, TWO(7, 109));
 }
 
+/* East leaves a gap that has hidden its echo of this entry. */
+static void east_replays_echo(struct rig *r, uint64_t index)
+{
+	r->is_behind_gap = true;
+	r->resyncing_id = 1;
+	echo(r, EAST, index);
+}
+
+static bool has_notice(struct rig *r)
+{
+	return loss_next(&r->kv, RIG_PAIR, &(struct loss){0});
+}
+
+/* East adds 1, 2 and 4 before the read. The gap hides the last increment. */
+static void test_a_change_that_is_captured_late_outdates_no_report(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t first = put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 1);
+
+	east_reports(r, first, TWO(7, 14));
+	put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 2);
+	put_update(r, EAST, &TWO(7, 8), TWO(7, 10), 3);
+	east_replays_echo(r, first);
+	assert_both_get(r, TWO(7, 114));
+	assert_false(has_notice(r));
+}
+
+/* East adds 1 before the first write, and 4 before the second. */
+static void test_an_echo_that_is_captured_late_outdates_no_report(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t first = put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 1);
+	const uint64_t next = put_update(r, WEST, &TWO(7, 107), TWO(7, 207), 2);
+
+	east_reports(r, next, TWO(7, 111));
+	put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 3);
+	echo(r, EAST, first);
+	east_replays_echo(r, next);
+	assert_both_get(r, TWO(7, 212));
+}
+
+/* East adds 1 before the read, and then 2 and 4. All three are captured. */
+static void test_a_report_undoes_no_later_increment(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t first = put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 1);
+
+	east_reports(r, first, TWO(7, 8));
+	put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 2);
+	put_update(r, EAST, &TWO(7, 8), TWO(7, 10), 3);
+	put_update(r, EAST, &TWO(7, 10), TWO(7, 14), 4);
+	assert_both_get(r, TWO(7, 114));
+	east_replays_echo(r, first);
+	assert_int_equal(sent(r, r->index, WEST), -1);
+}
+
+/* East adds 1 and 4 before a write that is skipped, and 3 before the next. */
+static void test_a_report_outdates_no_later_report(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t first = put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 1);
+
+	east_reports(r, first, TWO(7, 12));
+	const uint64_t merged = put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 2);
+
+	east_reports(r, merged, TWO(7, 15));
+	r->resyncing_id = 1;
+	echo_omitted(r, first);
+	east_replays_echo(r, merged);
+	assert_both_get(r, TWO(7, 115));
+}
+
+/* The gap hides two writes, and an increment before each of them. */
+static void test_an_increment_that_is_not_recovered_is_reported(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t first = put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 1);
+	const uint64_t next = put_update(r, WEST, &TWO(7, 107), TWO(7, 207), 2);
+
+	east_reports(r, first, TWO(7, 8));
+	east_reports(r, next, TWO(7, 111));
+	east_replays_echo(r, next);
+	assert_true(has_notice(r));
+}
+
 static void test_a_resynchronized_row_is_merged_with_a_change(void **state)
 {
 	struct rig *r = *state;
@@ -446,6 +542,11 @@ int main(void)
 		TEST(test_a_row_that_the_authority_loaded_is_no_write),
 		TEST(test_any_database_keeps_an_uncaptured_increment),
 		TEST(test_a_change_before_the_gap_outdates_no_report),
+		TEST(test_a_change_that_is_captured_late_outdates_no_report),
+		TEST(test_an_echo_that_is_captured_late_outdates_no_report),
+		TEST(test_a_report_outdates_no_later_report),
+		TEST(test_a_report_undoes_no_later_increment),
+		TEST(test_an_increment_that_is_not_recovered_is_reported),
 		TEST(test_an_overwritten_column_comes_back),
 		TEST(test_the_same_column_is_a_recorded_conflict),
 		TEST(test_an_uncaptured_delete_is_recorded),

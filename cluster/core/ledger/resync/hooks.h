@@ -50,6 +50,11 @@ void difference_settle_overwritten(struct ledger_turn *t, uint32_t task_id,
 /* Marks the connection's waiting reports of overwritten rows after it has lost
  * its position, so that they are journaled when they are resolved. */
 void difference_note_gap(struct ledger_turn *t, uint32_t connection_id);
+/* A capture that lags delivers changes from before a waiting report's read.
+ * Advances the report's read index past such a change, so that the report can
+ * still reveal uncaptured increments. Call it before the change is resolved. */
+void difference_note_change(struct ledger_turn *t, const struct row *r,
+			    const struct ledger_claim *c);
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id);
 void difference_images(struct bytes record, image_visit visit, void *ctx);
 

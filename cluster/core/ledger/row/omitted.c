@@ -79,23 +79,30 @@ void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 	}
 }
 
+void omitted_raise_loss(struct ledger_turn *t, uint32_t table_id,
+			uint32_t connection_id)
+{
+	const struct loss loss = {.table_id = table_id,
+				  .connection_id = connection_id,
+				  .time_us = t->time_us};
+
+	(void)loss_raise(
+		t->w, &loss,
+		"writes may be missing after a gap in capture, "
+		"because Synod overwrote rows there before capture had caught up");
+}
+
 static void report_blind_writes(struct ledger_turn *t,
 				const struct change_txn *echo)
 {
 	struct bytes rows = omitted_list_rows(t->omitted, echo->task_id,
 					      echo->applied_index);
-	struct loss loss = {.connection_id = task_connection(echo->task_id),
-			    .time_us = t->time_us};
 	struct blind_write write;
 
-	while (blind_write_next(&rows, &write)) {
-		loss.table_id = write.table_id;
+	while (blind_write_next(&rows, &write))
 		if (write.index > memory_seen(t->m, echo->task_id))
-			(void)loss_raise(
-				t->w, &loss,
-				"writes may be missing after a gap in capture, "
-				"because Synod overwrote rows there before capture had caught up");
-	}
+			omitted_raise_loss(t, write.table_id,
+					   task_connection(echo->task_id));
 }
 
 void omitted_report_blind_writes(struct ledger_turn *t, struct bytes changes)

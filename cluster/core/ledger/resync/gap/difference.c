@@ -29,6 +29,7 @@
 #include "cluster/core/ledger/row/successor.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/codec.h"
+#include "proto/counter.h"
 #include "proto/level.h"
 
 static struct key waiting_key(uint32_t task_id, uint64_t index,
@@ -46,6 +47,8 @@ static struct key waiting_key(uint32_t task_id, uint64_t index,
 /* The ordinals at which choose_key begins to search. */
 #define SPARE_ORDINAL (OVERWRITTEN_BIT | UINT32_C(1) << 30)
 #define SPARE_ORDINALS (UINT32_C(1) << 29)
+/* Replaces the ordinal in the digest of a row with counters. */
+#define COUNTER_SEED UINT32_MAX
 
 static uint32_t ordinal_of(const Synod__Command__Difference *c)
 {
@@ -375,6 +378,20 @@ static void write_record(struct value_buf *buf,
 	value_buf_varint(buf, (uint64_t)c->origin);
 }
 
+/* Decodes those fields. The rows are borrowed from the record. */
+static void read_record(struct bytes record, Synod__Command__Difference *out)
+{
+	struct value_reader in = value_reader(record);
+
+	out->time_us = value_read_zigzag(&in);
+	out->change = codec_lend(value_read_bytes(&in));
+	out->existing = codec_lend(value_read_bytes(&in));
+	out->read_index = in.end - in.at > 1 ? value_read_varint(&in) : 0;
+	out->origin =
+		(Synod__Command__Difference__Origin)value_read_varint(&in);
+	CHECK(!in.is_bad);
+}
+
 void difference_images(struct bytes record, image_visit visit, void *ctx)
 {
 	struct value_reader in = value_reader(record);
@@ -408,15 +425,18 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 			      bool is_overwritten)
 {
 	struct value_buf came = {0}, existing = {0};
-	struct value_reader in = value_reader(value);
+	Synod__Command__Difference report;
 	struct change c;
 
-	t->time_us = value_read_zigzag(&in);
-	struct difference d = {.index = index};
-	const struct bytes delivered = value_read_bytes(&in);
+	read_record(value, &report);
+	t->time_us = report.time_us;
+	struct difference d = {.index = index,
+			       .read_index = report.read_index,
+			       .origin = (enum policy_origin)report.origin};
+	const struct bytes delivered = codec_bytes(report.change);
 
 	/* The old values of a change say what the target should have had. */
-	d.existing = copy_image(&existing, value_read_bytes(&in));
+	d.existing = copy_image(&existing, codec_bytes(report.existing));
 	c = image_decode(d.existing);
 	if (image_op(delivered) == CHANGE_TRUNCATE)
 		image_delete(&came, c.table_id, c.key);
@@ -424,10 +444,7 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 		value_buf_set(&came, delivered);
 	d.came = is_overwritten ? value_buf_view(&came)
 				: copy_image(&came, delivered);
-	if (in.end - in.at > 1)
-		d.read_index = value_read_varint(&in);
-	d.origin = (enum policy_origin)value_read_varint(&in);
-	CHECK(!in.is_bad && !change_decode(d.came, &c));
+	CHECK(!change_decode(d.came, &c));
 	t->table = catalog_table(t->w->catalog, c.table_id);
 	/* Ignore a replaced table, whose successor has been loaded since. */
 	if (t->table && t->table->is_current &&
@@ -603,33 +620,50 @@ static enum slot find_slot(const struct kv *kv, struct key key,
 							       : SLOT_OTHER_ROW;
 }
 
-/* A task numbers the overwritten rows of an entry within one transaction. The
- * rows of a held table come in another one, and get the same numbers. A report
- * must only replace one of its own row, so the later one gets a spare key. */
-static struct key choose_key(const struct ledger_world *w,
-			     const Synod__Command__Difference *c)
+/* Finds the spare key that has a report of the row, or else a free one. */
+static enum slot find_spare_key(const struct kv *kv,
+				const Synod__Command__Difference *c,
+				uint32_t seed, struct key *out)
 {
-	const struct key key = waiting_key(c->task_id, c->index, ordinal_of(c));
 	const struct bytes existing = codec_bytes(c->existing);
-
-	if (!c->is_overwritten || w->level < LEVEL_COMPLETE_LOG)
-		return key;
 	const struct change row = image_decode(existing);
-	const uint64_t digest =
-		digest64_seed(row.key.data, row.key.len,
-			      (uint64_t)row.table_id << 32 | c->ordinal);
+	const uint64_t digest = digest64_seed(
+		row.key.data, row.key.len, (uint64_t)row.table_id << 32 | seed);
 	uint32_t ordinal = SPARE_ORDINAL + digest % SPARE_ORDINALS;
-	struct key spare;
 	enum slot slot;
 
 	do {
-		spare = waiting_key(c->task_id, c->index, ordinal++);
-		slot = find_slot(w->kv, spare, existing);
+		*out = waiting_key(c->task_id, c->index, ordinal++);
+		slot = find_slot(kv, *out, existing);
 	} while (slot == SLOT_OTHER_ROW);
-	return slot == SLOT_SAME_ROW ||
-			       find_slot(w->kv, key, existing) == SLOT_OTHER_ROW
-		       ? spare
-		       : key;
+	return slot;
+}
+
+/* A task numbers the overwritten rows of an entry within one transaction. The
+ * rows of a held table come in another one, and get the same numbers. A report
+ * must only replace one of its own row, so the later one gets a spare key.
+ * So does every write to a row with counters, because difference_note_change()
+ * must find its report without knowing the number. */
+static struct key choose_key(const struct ledger_world *w,
+			     const struct catalog_table *table,
+			     const Synod__Command__Difference *c)
+{
+	const struct key key = waiting_key(c->task_id, c->index, ordinal_of(c));
+	const struct change came = image_decode(codec_bytes(c->change));
+	const bool is_write = came.op == CHANGE_PUT ||
+			      (came.op == CHANGE_PATCH && !came.is_early);
+	struct key spare;
+
+	if (!c->is_overwritten || w->level < LEVEL_COMPLETE_LOG)
+		return key;
+	if (is_write && counter_is_in(table->table)) {
+		(void)find_spare_key(w->kv, c, COUNTER_SEED, &spare);
+		return spare;
+	}
+	if (find_spare_key(w->kv, c, c->ordinal, &spare) == SLOT_SAME_ROW ||
+	    find_slot(w->kv, key, codec_bytes(c->existing)) == SLOT_OTHER_ROW)
+		return spare;
+	return key;
 }
 
 static bool take_difference(struct ledger *l, const struct ledger_world *w,
@@ -658,7 +692,7 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	    table->sync->id != task_sync(c->task_id) ||
 	    !(table->targets & catalog_bit(target_id)))
 		return false;
-	const struct key key = choose_key(w, c);
+	const struct key key = choose_key(w, table, c);
 	/* A row that is read again before it is overwritten may have changed.
 	 */
 	const bool is_again = key_get(w->kv, key, &old);
@@ -698,4 +732,47 @@ bool ledger_difference(struct ledger *l, const struct ledger_world *w,
 	bool is_taken = take_difference(l, w, c);
 	turn_end(l, w);
 	return is_taken;
+}
+
+/* -- changes that are captured after a report ------------------------------ */
+static void update_read_index(struct ledger_turn *t, const struct row *r,
+			      const struct ledger_claim *c, uint64_t index)
+{
+	Synod__Command__Difference report = {
+		.task_id = task_apply_id(t->table->sync->id, c->maker),
+		.index = index,
+		.existing = codec_lend(c->image)};
+	struct value_buf buf = {0};
+	struct bytes record;
+	struct key key;
+
+	if (find_spare_key(t->w->kv, &report, COUNTER_SEED, &key) == SLOT_FREE)
+		return;
+	CHECK(key_get(t->w->kv, key, &record));
+	read_record(record, &report);
+	/* An earlier change may already have followed the read. */
+	if (!report.read_index ||
+	    vvec_get(&r->vector, c->maker) > report.read_index)
+		return;
+	const bool is_before_read = uncaptured_precedes_read(
+		t, r, c, copy_image(&buf, codec_bytes(report.existing)));
+
+	report.read_index = is_before_read ? t->w->index : 0;
+	write_record(&buf, &report);
+	key_put(t->w->kv, key, value_buf_view(&buf));
+	value_buf_free(&buf);
+}
+
+void difference_note_change(struct ledger_turn *t, const struct row *r,
+			    const struct ledger_claim *c)
+{
+	if (t->m->counts.n_waiting == 0 || t->w->level < LEVEL_COMPLETE_LOG ||
+	    c->is_read || !counter_is_in(t->table->table))
+		return;
+	const struct row_side *s = uncaptured_deliveries(r, c->maker);
+	/* Bound the cost of an ordinary change to a busy row. */
+	const uint32_t limit = c->is_reported ? LIMIT_ROW_DELIVERIES : ROW_OLDS;
+
+	for (uint32_t i = 0; s && i < s->n && i < limit; i++)
+		update_read_index(t, r, c, s->list[i].index);
 }

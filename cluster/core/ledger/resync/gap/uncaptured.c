@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/resync/drift/replica.h"
 #include "cluster/core/ledger/resync/gap/inventory.h"
 #include "cluster/core/ledger/resync/gap/rewound.h"
@@ -90,8 +91,7 @@ void uncaptured_track(struct ledger_turn *t, struct row *r,
 						  before});
 }
 
-/* Returns the pending deliveries to the side, or NULL if there are none. */
-static const struct row_side *deliveries_to(const struct row *r, uint32_t id)
+const struct row_side *uncaptured_deliveries(const struct row *r, uint32_t id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == id)
@@ -103,7 +103,7 @@ struct bytes uncaptured_recorded(const struct ledger_turn *t,
 				 const struct row *r, uint32_t id)
 {
 	const connection_set bit = catalog_bit(id);
-	const struct row_side *s = deliveries_to(r, id);
+	const struct row_side *s = uncaptured_deliveries(r, id);
 
 	/*
 	 * An untracked side may have skipped the winner, and the report of that
@@ -154,7 +154,8 @@ static struct bytes row_told_by(struct ledger_turn *t, const struct row *r,
 static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
 				 const struct uncaptured_row *found)
 {
-	const struct row_side *s = deliveries_to(r, found->connection_id);
+	const struct row_side *s =
+		uncaptured_deliveries(r, found->connection_id);
 	struct bytes row = {0};
 
 	if (is_superseded(r, found))
@@ -222,6 +223,27 @@ static bool do_counters_differ(struct ledger_turn *t, struct bytes a,
 		    !value_equal(&left[i], &right[i]))
 			return true;
 	return false;
+}
+
+bool uncaptured_precedes_read(struct ledger_turn *t, const struct row *r,
+			      const struct ledger_claim *c, struct bytes read)
+{
+	/* Reports are resolved in the order of their reads. */
+	if (c->is_reported)
+		return true;
+	/* An uncaptured write could lie between the read and the change. */
+	if (c->is_uncaptured || is_listed(t) || t->is_source_rewound ||
+	    backfill_is_running(t->w->kv, t->table->table->id))
+		return false;
+	if (!c->told || c->told->is_insert || image_is_delete(c->image) ||
+	    !image_is_row(read))
+		return false;
+	const struct bytes base = c->told->has_before
+					  ? rewound_base(t, c)
+					  : uncaptured_recorded(t, r, c->maker);
+
+	return base.len && image_is_row(base) && !are_equal(t, base, read) &&
+	       do_counters_differ(t, base, read);
 }
 
 /* The row with the reported values. A PATCH has only counters. Any other report
@@ -359,12 +381,15 @@ static void keep_in_journal(struct ledger_turn *t, struct row *r,
 			    const struct ledger_claim *c,
 			    const struct uncaptured_row *found)
 {
+	const bool has_counters = counter_is_in(t->table->table) &&
+				  image_is_row(r->image) &&
+				  image_is_row(c->image);
 	/* Increments can make a counter equal to any version in flight. */
-	const bool is_ambiguous =
-		(found->is_logged && counter_is_in(t->table->table) &&
-		 image_is_row(r->image) && image_is_row(c->image)) ||
-		may_be_deleted_since(t, r, found);
+	const bool is_ambiguous = (found->is_logged && has_counters) ||
+				  may_be_deleted_since(t, r, found);
 
+	if (t->is_leaving_gap && has_counters)
+		omitted_raise_loss(t, t->table->table->id, c->maker);
 	if (r->is_read || (!is_ambiguous && is_known_version(t, r, c->image)))
 		return;
 	record_overwritten(t, r, c);
@@ -383,6 +408,7 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 				     .ordinal = t->ordinal,
 				     .stamp_us = UNCAPTURED_STAMP_US,
 				     .is_uncaptured = true,
+				     .is_reported = found->change != NULL,
 				     .image = found->image};
 
 	if (!r->is_known || row_is_edit(r) || is_outdated(t, id))

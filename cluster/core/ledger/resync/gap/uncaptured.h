@@ -38,6 +38,8 @@ bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id);
 
 /* The sides for which a row in flight records the version that they have. */
 connection_set uncaptured_tracked(const struct ledger_turn *t);
+/* Returns the pending deliveries to the side, or NULL if there are none. */
+const struct row_side *uncaptured_deliveries(const struct row *r, uint32_t id);
 /* Returns the side's row as far as the ledger knows it, or else nothing. */
 struct bytes uncaptured_recorded(const struct ledger_turn *t,
 				 const struct row *r, uint32_t id);
@@ -47,6 +49,12 @@ struct bytes uncaptured_recorded(const struct ledger_turn *t,
  */
 void uncaptured_track(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c, struct bytes base);
+
+/* Returns true if a change was certainly made before its side's row was read,
+ * given that all earlier changes were. The first change after the read starts
+ * from the counters that were read. */
+bool uncaptured_precedes_read(struct ledger_turn *t, const struct row *r,
+			      const struct ledger_claim *c, struct bytes read);
 
 /* Returns true if the row became a candidate, and was resolved and saved. */
 bool uncaptured_take(struct ledger_turn *t, struct row *r,
