@@ -1,6 +1,7 @@
 """Changes to the columns of replicated tables, made on one side at a time."""
 
 import dataclasses
+import re
 from collections.abc import Iterator
 from random import Random
 
@@ -117,11 +118,17 @@ def include_column(bed: Testbed, rng: Random) -> None:
         _expect_column(bed, "customer", column, kind)
 
 
+def _resynchronizing_tables(bed: Testbed) -> tuple[str, ...]:
+    status = bed.cluster.attempt("status", "-o", "table").stdout
+    return tuple(re.findall(r"resynchronizing table ([\w.]+)", status))
+
+
 def _await_mirror(bed: Testbed, side: Side, column: str, dropped: str) -> None:
     def check() -> None:
         side.db.sql(f"SELECT max({column}) FROM stock")
         if not side.db.sql(side.FIND_INDEX.format(f"stock_{column}")):
-            raise NotYet("the index is missing")
+            # It can wait for a resynchronization, so each table is progress.
+            raise NotYet("the index is missing", _resynchronizing_tables(bed))
         if _is_valid(side, f"SELECT max({dropped}) FROM stock"):
             raise NotYet("a dropped column is still there")
     bed.run.retry(f"the mirrored migration on {side.name}", check)
