@@ -416,6 +416,20 @@ static void test_clash_a_row_that_went_with_its_file_comes_back(void **state)
 	assert_int_equal(got(r, WEST, 2), -1);
 }
 
+/* West deletes row 2 during a gap, and then gives its value to row 1. */
+static void test_clash_does_not_revive_a_replicated_row(void **state)
+{
+	struct rig *r = *state;
+
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &twos, 100));
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &ones, 200));
+	refuse(r, EAST, r->index, &ones, &twos);
+	echo_all(r);
+	assert_true(rig_read(r, WEST, TXN_HEAL, &(struct rig_row){.key = 2}));
+	assert_int_equal(got(r, EAST, 2), 0);
+	assert_int_equal(got(r, WEST, 2), -1);
+}
+
 static void test_clash_goes_with_its_sync(void **state)
 {
 	struct rig *r = *state;
@@ -457,6 +471,7 @@ int main(void)
 		CLASH_TEST(test_clash_of_an_old_version_deletes_no_newer_one),
 		CLASH_TEST(test_clash_a_row_that_went_with_its_file_comes_back),
 		CLASH_TEST(test_clash_pick_journals_every_deleted_version),
+		CLASH_TEST(test_clash_does_not_revive_a_replicated_row),
 		CLASH_TEST(test_clash_goes_with_its_sync),
 	};
 

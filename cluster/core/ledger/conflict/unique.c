@@ -76,6 +76,19 @@ static bool is_known_clash(struct ledger_turn *t, struct bytes x,
 	return false;
 }
 
+/* Returns true if another side has the row, and no side rejects it. */
+static bool is_replicated(const struct ledger_turn *t, const struct row *r,
+			  const struct ledger_claim *c)
+{
+	const struct change row = image_decode(c->image);
+
+	for (connection_set rest = t->table->targets; rest; rest &= rest - 1)
+		if (ledger_parked(t->w->kv, connection_first(rest),
+				  row.table_id, row.key))
+			return false;
+	return (r->has & ~maker_bit(c->maker)) != 0;
+}
+
 bool clash_spares(const struct ledger_turn *t, const struct row *r,
 		  const struct ledger_claim *c)
 {
@@ -83,6 +96,9 @@ bool clash_spares(const struct ledger_turn *t, const struct row *r,
 
 	if (t->w->level < LEVEL_SITES || !r->n_open ||
 	    !image_is_delete(c->image))
+		return false;
+	if (t->w->level >= LEVEL_COMPLETE_LOG && !t->is_source_rewound &&
+	    is_replicated(t, r, c))
 		return false;
 	const struct change absent = image_decode(c->image);
 	struct open_walk walk = {.table_id = absent.table_id,
