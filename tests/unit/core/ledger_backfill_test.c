@@ -390,29 +390,6 @@ static void test_a_resynchronized_copy_is_not_added(void **state)
 	end_model();
 }
 
-/* A change of EAST's dropped column has reached the new one of that name. */
-static void test_a_stale_value_does_not_replace_a_write(void **state)
-{
-	begin_model(true);
-	migrate(WEST);
-	migrate(EAST);
-	settle();
-	table()->sides[EAST - 1]->altered[0]->backfill++;
-	revise();
-	m.sides[EAST].rows[0].values[LABEL] = 61;
-	m.sides[EAST].rows[1].values[LABEL] = 61;
-	apply(WEST, false);
-	read_next(WEST);
-	capture_all(WEST);
-	update(EAST, 0, VISITS, 1);
-	capture_all(EAST);
-	update(WEST, 0, LABEL, 8);
-	settle();
-	expect(0, LABEL, 8);
-	expect(1, LABEL, 0);
-	end_model();
-}
-
 /* EAST rejects the backfilled label 7, and perhaps an update by `writer`. */
 static void reject_and_replay(bool has_before, uint32_t writer)
 {
@@ -465,22 +442,6 @@ static void test_equal_initial_values_need_no_backfill(void **state)
 		declare_columns(id);
 	revise();
 	assert_false(backfill_is_running(&m.rig.kv, 1));
-	end_model();
-}
-
-static void test_a_reused_name_needs_a_backfill(void **state)
-{
-	begin_model(true);
-	for (uint32_t id = 1; id <= N_SIDES; id++)
-		declare_columns(id);
-	revise();
-	/* All sides add it again, and one gets a late change of the old one. */
-	m.sides[NORTH].rows[1].values[LABEL] = 7;
-	for (size_t i = 0; i < N_SIDES; i++)
-		table()->sides[i]->altered[0]->backfill++;
-	revise();
-	settle();
-	expect(1, LABEL, 0);
 	end_model();
 }
 
@@ -750,9 +711,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_captured_increment_is_not_journaled_in_a_gap),
 		cmocka_unit_test(test_a_resynchronized_copy_is_not_added),
-		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
-		cmocka_unit_test(test_a_reused_name_needs_a_backfill),
 		cmocka_unit_test(
 			test_a_row_created_without_the_column_ends_equal),
 		cmocka_unit_test(

@@ -539,6 +539,27 @@ struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
 	return with_values(t, image, values);
 }
 
+struct bytes backfill_keep_restated(struct ledger_turn *t, struct row *r,
+				    uint32_t side_id, struct bytes base,
+				    struct bytes recorded)
+{
+	bool is_restated = false;
+	struct cells x;
+
+	if (!t->has_backfills || !cells_load(&x, t, r, image_decode(base).key))
+		return recorded;
+	const struct value *restated = absent_values(t, base);
+	struct value *values = absent_values(t, recorded);
+
+	for (const struct cell *c = x.list; c < x.list + x.n; c++) {
+		if (!is_counter(&x, c) || !(c->pending & catalog_bit(side_id)))
+			continue;
+		values[c->field] = restated[c->field];
+		is_restated = true;
+	}
+	return is_restated ? with_values(t, base, values) : recorded;
+}
+
 /* -- rows of a reader ------------------------------------------------------ */
 static connection_set find_requesters(struct ledger_turn *t)
 {

@@ -179,6 +179,11 @@ struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
  * uncaptured write has changed them. */
 struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
 				    uint32_t side_id, struct bytes image);
+/* A side's recorded row, with the counters that backfill_prepare() has restated
+ * in the base of its change. The recorded ones may be of a dropped column. */
+struct bytes backfill_keep_restated(struct ledger_turn *t, struct row *r,
+				    uint32_t side_id, struct bytes base,
+				    struct bytes recorded);
 
 /* -- identity.c: key changes and reused keys, before resolution ------------ */
 void identity_leave_key(struct ledger_turn *t, const struct row *r,

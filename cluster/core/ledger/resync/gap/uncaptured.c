@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "cluster/core/ledger/backfill/backfill.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/resync/drift/replica.h"
 #include "cluster/core/ledger/resync/gap/inventory.h"
 #include "cluster/core/ledger/resync/gap/rewound.h"
@@ -447,19 +447,21 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
+bool uncaptured_widen(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c, struct change *out)
 {
 	if (!r->is_known ||
 	    !(uncaptured_tracked(t) & ~r->has & catalog_bit(c->maker)) ||
 	    !c->told->has_before || !image_is_row(c->image))
 		return false;
-	const struct bytes expected = uncaptured_recorded(t, r, c->maker);
+	struct bytes expected = uncaptured_recorded(t, r, c->maker);
 	const struct bytes base = rewound_base(t, c);
 
-	if (!expected.len || !image_is_row(expected) ||
-	    (is_known_version(t, r, base) &&
-	     !do_counters_differ(t, expected, base)))
+	if (!expected.len || !image_is_row(expected))
+		return false;
+	expected = backfill_keep_restated(t, r, c->maker, base, expected);
+	if (is_known_version(t, r, base) &&
+	    !do_counters_differ(t, expected, base))
 		return false;
 	*out = change_between(t, expected, c->image);
 	return true;

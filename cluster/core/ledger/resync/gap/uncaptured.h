@@ -62,7 +62,7 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 /* A captured update may be made on top of an uncaptured one. Then *out is the
  * same update with both of them as its changed columns, and the result is true.
  * It lives in the arena of the row. */
-bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
+bool uncaptured_widen(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c, struct change *out);
 /* Journals the candidate and the winner when neither descends from the other,
  * yet one is about to replace the other without a conflict rule. */
