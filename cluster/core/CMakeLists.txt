@@ -112,6 +112,7 @@ synod_module(synod_core
     ledger/resync/resync.c
     ledger/resync/drift/replica.c
     ledger/resync/gap/difference.c
+    ledger/resync/gap/difference_queue.c
     ledger/resync/drift/cascade.c
     ledger/resync/gap/precedence.c
     ledger/resync/takeover/takeover.c

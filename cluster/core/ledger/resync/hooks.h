@@ -40,7 +40,7 @@ void cascade_forget(const struct ledger_world *w);
 void resync_replica_take_altered(const struct ledger_world *w,
 				 const Synod__Command__Batch *in);
 
-/* -- gap/difference.c ------------------------------------------------------ */
+/* -- gap/difference_queue.c ------------------------------------------------ */
 /* Resolves the differences that waited for this echo of the task. */
 void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen);
 /* Resolves the rows that the echoed transaction overwrote. Call it before the
