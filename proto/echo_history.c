@@ -47,19 +47,21 @@ void echo_history_add(struct value_buf *history, uint64_t from,
 }
 
 void echo_history_trim(struct value_buf *history, uint64_t seen,
-		       uint64_t applied, size_t bytes_max)
+		       uint64_t applied, size_t bytes_max,
+		       struct value_buf *lost)
 {
 	struct bytes rest = value_buf_view(history);
 	size_t start = 0, end = 0;
 	struct record record;
 
-	while (next_record(&rest, &record) && record.to <= applied) {
-		const bool is_dropped =
-			record.to <= seen || history->len - end > bytes_max;
-
+	while (next_record(&rest, &record) && record.to <= applied)
 		end = history->len - rest.len;
-		if (is_dropped)
-			start = end;
+	rest = (struct bytes){history->data, end};
+	while (next_record(&rest, &record) &&
+	       (record.to <= seen || end - start > bytes_max)) {
+		if (record.to > seen)
+			blind_write_add_skipped(lost, record.mark);
+		start = end - rest.len;
 	}
 	if (start)
 		memmove(history->data, history->data + start, end - start);
@@ -82,6 +84,16 @@ void blind_write_add(struct value_buf *mark, struct blind_write write)
 	value_buf_varint(&key, write.index);
 	mark_add(mark, BLIND_TABLE_ID, value_buf_view(&key));
 	value_buf_free(&key);
+}
+
+void blind_write_add_skipped(struct value_buf *out, struct bytes mark)
+{
+	struct value_reader in = value_reader(mark);
+	struct blind_write write = {.index = value_read_varint(&in)};
+	struct bytes rows = rest_of(&in), key;
+
+	while (omitted_next(&rows, &write.table_id, &key))
+		blind_write_add(out, write);
 }
 
 bool blind_write_next(struct bytes *rows, struct blind_write *out)

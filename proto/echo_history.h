@@ -10,6 +10,7 @@
  * changed it. If a gap hides its echo, it may also hide that change. The newest
  * blind write to each table is repeated in the same way, as a skipped row of
  * table UINT32_MAX whose key is two varints: the table and the checkpoint.
+ * A skipped row can be noted in this form too, if its record has no room.
  *
  * Pure; any thread. */
 #ifndef PROTO_ECHO_HISTORY_H
@@ -21,9 +22,11 @@
 void echo_history_add(struct value_buf *history, uint64_t from,
 		      struct bytes mark);
 /* Keeps the newest records that fit in `bytes_max`, of the transactions that
- * ended in the range (seen, applied]. */
+ * ended in the range (seen, applied]. The rows of those that do not fit are
+ * appended to `lost` as blind writes. */
 void echo_history_trim(struct value_buf *history, uint64_t seen,
-		       uint64_t applied, size_t bytes_max);
+		       uint64_t applied, size_t bytes_max,
+		       struct value_buf *lost);
 
 /* Appends the records among the rows of a mark. */
 void echo_history_load(struct value_buf *history, struct bytes rows);
@@ -33,6 +36,8 @@ struct blind_write {
 	uint64_t index;
 };
 void blind_write_add(struct value_buf *mark, struct blind_write write);
+/* Appends one for each row that a mark names as skipped. */
+void blind_write_add_skipped(struct value_buf *out, struct bytes mark);
 /* Advances the rows of a mark past the next one. False: there is none. */
 bool blind_write_next(struct bytes *rows, struct blind_write *out);
 

@@ -8,19 +8,19 @@ from soak.lab.link import Link
 from soak.lab.redis import Redis
 
 
-class BinlogLink(Link):
-    """Can swallow the binlog stream, while other sessions keep working."""
+class StreamLink(Link):
+    """Can swallow the replication stream, while other sessions keep working."""
 
     COM_BINLOG_DUMP = b"\x00\x12"  # After its sequence number.
-    swallows_binlog = False
+    swallows_stream = False
     _stream = None
 
     def _forward(self, source, target):
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
-                if data[3:5] == self.COM_BINLOG_DUMP:
+                if data[3:5] == self.COM_BINLOG_DUMP or b"START_REPLICATION" in data:
                     self._stream = target
-                if not (self.swallows_binlog and source is self._stream):
+                if not (self.swallows_stream and source is self._stream):
                     target.sendall(data)
         with contextlib.suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
@@ -34,6 +34,17 @@ def purge_binlog(side):
 
     side.sql("FLUSH BINARY LOGS")
     wait_until(is_purged, "the purge")
+
+
+def drop_slot(side):
+    wait_until(lambda: side.sql("SELECT pg_drop_replication_slot(slot_name), 1"
+                                " FROM pg_replication_slots WHERE NOT active"), "the slot")
+
+
+def notices_after_gap(cluster):
+    wait_until(lambda: "gap_healed" in cluster.run("events", "-n", "500").stdout, "the end")
+    return [line for line in cluster.run("status", "-o", "table").stdout.splitlines()
+            if "writes may be missing" in line]
 
 
 class LostPosition(Story):
@@ -88,11 +99,10 @@ syncs:
     def test_short_dropped_slot(self):
         a = Postgres(self).database("a")
 
-        def drop_slot(write):
+        def drop(write):
             write()
-            wait_until(lambda: a.sql("SELECT pg_drop_replication_slot(slot_name), 1"
-                                     " FROM pg_replication_slots WHERE NOT active"), "the slot")
-        self.check(a, drop_slot)
+            drop_slot(a)
+        self.check(a, drop)
 
     def test_purged_binlog(self):
         a = Mariadb(self).database("a")
@@ -182,7 +192,7 @@ syncs:
 
     def test_a_write_that_was_overwritten_unseen_is_reported(self):
         a, b = Mariadb(self).database("a"), Sqlite(self, "b")
-        link = BinlogLink(self.sandbox, a.server.port)
+        link = StreamLink(self.sandbox, a.server.port)
         for side in a, b:
             side.sql("CREATE TABLE busy (id int PRIMARY KEY, v int)")
             side.sql("CREATE TABLE quiet (id int PRIMARY KEY, v int)")
@@ -201,19 +211,65 @@ syncs:
         for value in range(4):
             replicate(b, a, "quiet", value)
             replicate(a, b, "busy", value)
-        link.swallows_binlog = True
+        link.swallows_stream = True
         a.sql("UPDATE busy SET v = 10")
         replicate(b, a, "busy", 20)
         cluster.kill("n1")
         purge_binlog(a)
-        link.swallows_binlog = False
+        link.swallows_stream = False
         b.sql("INSERT INTO quiet VALUES (2, 0)")  # The next owner moves the checkpoint.
         cluster.start("n1")
-        wait_until(lambda: "gap_healed" in cluster.run("events", "-n", "500").stdout, "the end")
-        notices = [line for line in cluster.run("status", "-o", "table").stdout.splitlines()
-                   if "writes may be missing" in line]
+        notices = notices_after_gap(cluster)
         self.assertEqual(len(notices), 1)
         self.assertIn("busy on a", notices[0])
+
+    def hide_skipped_counters(self, n_rows):
+        """Both sides increment each row, and a gap hides that Synod has skipped it on one."""
+        a, b = Postgres(self).database("a"), Sqlite(self, "b")
+        link = StreamLink(self.sandbox, a.server.port)
+        for side in a, b:
+            side.sql("CREATE TABLE t (id text PRIMARY KEY, n int)")
+        a.sql("ALTER TABLE t REPLICA IDENTITY FULL")
+        a.sql("INSERT INTO t SELECT lpad(i::text, 200, 'k'), 0"
+              f" FROM generate_series(1, {n_rows}) i")
+        cluster = Cluster(self)
+        cluster.apply(f"""synod: 1
+connections: {{ a: {a.connection(port=link.port)}, b: {b.connection()} }}
+syncs:
+  s: {{ between: [a, b], tables: [t], conflicts: {{ fields: {{ n: {{ merge: add-deltas }} }} }} }}
+""")
+
+        def replicate(source, target, key):
+            source.sql(f"INSERT INTO t VALUES ('{key}', 0)")
+            wait_until(lambda: target.sql(f"SELECT 1 FROM t WHERE id = '{key}'"), key)
+
+        self.wait_equal(lambda: b.value("SELECT count(*) FROM t"), str(n_rows), "the load")
+        for turn in range(4):
+            replicate(b, a, f"b{turn}")
+            replicate(a, b, f"a{turn}")
+        link.swallows_stream = True
+        a.sql("UPDATE t SET n = n + 1 WHERE id LIKE 'k%'")
+        b.sql("UPDATE t SET n = n + 100 WHERE id LIKE 'k%'")
+        replicate(b, a, "later")
+        replicate(b, a, "last")
+        self.assertEqual(a.value("SELECT max(n) FROM t"), "1")
+        cluster.kill("n1")
+        drop_slot(a)
+        link.swallows_stream = False
+        cluster.start("n1")
+        return (a, b), notices_after_gap(cluster)
+
+    def test_skipped_counters_are_merged_after_a_gap(self):
+        sides, notices = self.hide_skipped_counters(10)
+        self.assertEqual(notices, [])
+        for side in sides:
+            self.wait_equal(lambda side=side: side.value("SELECT count(*) FROM t WHERE n = 101"),
+                            "10", side.name)
+
+    def test_more_skipped_counters_than_a_checkpoint_holds_are_reported(self):
+        _, notices = self.hide_skipped_counters(100)
+        self.assertEqual(len(notices), 1)
+        self.assertIn("t on a", notices[0])
 
     def test_short_dropped_triggers(self):
         a = Sqlite(self, "a")

@@ -66,18 +66,27 @@ static void test_each_mark_covers_only_its_transaction(void **state)
 
 static void test_seen_and_uncommitted_marks_are_dropped(void **state)
 {
-	struct value_buf history = make_history();
+	struct value_buf history = make_history(), lost = {0};
 
-	echo_history_trim(&history, 11, 30, SIZE_MAX);
+	echo_history_trim(&history, 11, 30, history.len / 3, &lost);
+	assert_int_equal(lost.len, 0);
 	assert_replay(&history, (uint64_t[]){20, 21, 40, 0});
 }
 
 static void test_the_oldest_mark_gives_way(void **state)
 {
-	struct value_buf history = make_history();
+	struct value_buf history = make_history(), lost = {0};
+	struct blind_write write;
 
-	echo_history_trim(&history, 0, 40, history.len - 1);
+	echo_history_trim(&history, 0, 40, history.len - 1, &lost);
 	assert_replay(&history, (uint64_t[]){20, 21, 30, 31, 40, 0});
+	struct bytes rows = value_buf_view(&lost);
+
+	assert_true(blind_write_next(&rows, &write));
+	assert_int_equal(write.table_id, TABLE);
+	assert_int_equal(write.index, 11);
+	assert_false(blind_write_next(&rows, &write));
+	value_buf_free(&lost);
 }
 
 static void test_a_new_owner_continues_the_history(void **state)

@@ -89,7 +89,7 @@ void omitted_raise_loss(struct ledger_turn *t, uint32_t table_id,
 	(void)loss_raise(
 		t->w, &loss,
 		"writes may be missing after a gap in capture, "
-		"because Synod overwrote rows there before capture had caught up");
+		"because Synod applied changes there before capture had caught up");
 }
 
 static void report_blind_writes(struct ledger_turn *t,

@@ -112,6 +112,39 @@ int echo_open(struct apply *a, uint64_t applied, struct err *e)
 	return rc;
 }
 
+/* After a gap, the ledger takes a skipped row that the history lacks for
+ * written, and computes the side's increments from the wrong version. Such a
+ * row counts as a blind write, so that the ledger raises a notice. */
+static void note_lost_counters(struct apply *a, struct bytes lost)
+{
+	const uint64_t *indexes = a->conflict->echo.blind_indexes;
+	struct blind_write write;
+
+	while (blind_write_next(&lost, &write)) {
+		const struct connector_table *t =
+			task_tables_find(&a->tables, write.table_id);
+
+		if (t && indexes[t - a->tables.list] < write.index &&
+		    counter_is_in(t->table))
+			note_blind_write(a, write);
+	}
+}
+
+static void update_history(struct apply *a, struct bytes mark, uint64_t seen)
+{
+	struct value_buf *history = &a->conflict->echo.history;
+	struct value_buf lost = {0};
+
+	/* This also drops the record of an attempt that was not committed. */
+	echo_history_trim(history, seen, a->applied, HISTORY_BYTES, &lost);
+	if (mark.len > HISTORY_BYTES)
+		blind_write_add_skipped(&lost, mark);
+	else if (mark.len)
+		echo_history_add(history, a->applied, mark);
+	note_lost_counters(a, value_buf_view(&lost));
+	value_buf_free(&lost);
+}
+
 struct bytes echo_mark(struct apply *a)
 {
 	const struct bytes own = value_buf_view(&a->group.mark);
@@ -126,10 +159,7 @@ struct bytes echo_mark(struct apply *a)
 
 	if (echo->blind_index <= seen)
 		echo->blind_index = 0;
-	/* This also drops the record of an attempt that was not committed. */
-	echo_history_trim(&echo->history, seen, a->applied, HISTORY_BYTES);
-	if (own.len && own.len <= HISTORY_BYTES)
-		echo_history_add(&echo->history, a->applied, own);
+	update_history(a, own, seen);
 	if (own.len)
 		value_buf_set(&echo->mark, own);
 	else
