@@ -151,8 +151,9 @@ rt_make() (
 	done
 	cd "$home" && rm -rf apt &&
 		mkdir -p data/var/cache/request-tracker5/session_data || exit
-	sed -i -e "s|'/usr/share/|'$home/root/usr/share/|" \
-		-e "s#'/\(var\|etc\|usr/local\)/#\$ENV{RT_HOME} . '/\1/#" \
+	# $home is inserted last, because it may itself begin with /var.
+	sed -i -e "s#'/\(var\|etc\|usr/local\)/#\$ENV{RT_HOME} . '/\1/#" \
+		-e "s|'/usr/share/|'$home/root/usr/share/|" \
 		"$rt/lib/RT/Generated.pm" &&
 		sed -i "s|\"/usr/share/|\"$home/root/usr/share/|" \
 			root/usr/sbin/rt-setup-database-5 || exit
