@@ -1,10 +1,7 @@
 """A counter is renamed or replaced while capture lags after a lost position."""
 
-import contextlib
-import socket
-
 from harness import Cluster, Mariadb, Postgres, Story, main, wait_until
-from lost_position_test import BinlogLink, purge_binlog
+from lost_position_test import StreamLink, purge_binlog
 from soak.lab.link import Link
 
 
@@ -13,16 +10,11 @@ class LaggingLink(Link):
 
     write = None
 
-    def _forward(self, source, target):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                write = self.write
-                if write and b"MASTER STATUS" in data:
-                    write()
-                if not (write and data[3:5] == BinlogLink.COM_BINLOG_DUMP):
-                    target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
+    def intercept(self, data, source, target):
+        write = self.write
+        if write and b"MASTER STATUS" in data:
+            write()
+        return b"" if write and data[3:5] == StreamLink.COM_BINLOG_DUMP else data
 
 
 class HiddenRename(Story):

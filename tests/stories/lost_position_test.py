@@ -1,8 +1,5 @@
 """Writes before, during and after a lost position all count."""
 
-import contextlib
-import socket
-
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from soak.lab.link import Link
 from soak.lab.redis import Redis
@@ -15,15 +12,10 @@ class StreamLink(Link):
     swallows_stream = False
     _stream = None
 
-    def _forward(self, source, target):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                if data[3:5] == self.COM_BINLOG_DUMP or b"START_REPLICATION" in data:
-                    self._stream = target
-                if not (self.swallows_stream and source is self._stream):
-                    target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
+    def intercept(self, data, source, target):
+        if data[3:5] == self.COM_BINLOG_DUMP or b"START_REPLICATION" in data:
+            self._stream = target
+        return b"" if self.swallows_stream and source is self._stream else data
 
 
 def purge_binlog(side):

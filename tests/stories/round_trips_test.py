@@ -1,8 +1,5 @@
 """Rejected rows, existing rows, cascades and swaps cost no round trip each."""
 
-import contextlib
-import socket
-
 from harness import Cluster, Mariadb, Postgres, Story, main
 from soak.lab.link import Link
 
@@ -23,19 +20,13 @@ class CountingLink(Link):
         self.round_trips, self._port, self._has_request = 0, port, set()
         super().__init__(story.sandbox, port)
 
-    def _forward(self, source, target):
-        with contextlib.suppress(OSError):
-            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            is_reply = source.getpeername()[1] == self._port
-            while data := source.recv(1 << 16):
-                if not is_reply:
-                    self._has_request.add(source)
-                elif target in self._has_request:
-                    self._has_request.remove(target)
-                    self.round_trips += 1
-                target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
+    def intercept(self, data, source, target):
+        if source.getpeername()[1] != self._port:
+            self._has_request.add(source)
+        elif target in self._has_request:
+            self._has_request.remove(target)
+            self.round_trips += 1
+        return data
 
 
 class RoundTrips(Story):

@@ -36,6 +36,10 @@ class Link:
         finally:
             self._is_up.set()
 
+    def intercept(self, data: bytes, source: socket.socket, target: socket.socket) -> bytes:
+        """Returns what to forward. A subclass can observe or drop data here."""
+        return data
+
     def _close(self) -> None:
         for listener in self._listeners:
             listener.shutdown(socket.SHUT_RDWR)  # This ends _accept().
@@ -58,7 +62,7 @@ class Link:
             target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
                 self._is_up.wait()
-                target.sendall(data)
+                target.sendall(self.intercept(data, source, target))
         self._is_up.wait()
         with contextlib.suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
