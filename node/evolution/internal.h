@@ -70,7 +70,8 @@ bool join_announce(struct compile *c, Synod__Definition__Sync *s);
 struct created_table {
 	const char *source, *failure; /* NULL: it was created */
 	uint32_t source_id;
-	uint64_t columns; /* a digest of the source's */
+	uint64_t columns;  /* a digest of the source's */
+	bool is_rechecked; /* after a check has excluded it */
 };
 struct creations {
 	struct created_table *tables;

@@ -430,6 +430,28 @@ static int create_tables(struct join *j, struct err *e)
 				 "Synod retries automatically");
 }
 
+/*
+ * The checks read the catalogs again, so one can fail because a migration has
+ * just altered the source's table. Excluding it would leave an outdated copy
+ * for good. Another compilation must first show that its columns are unchanged.
+ * Returns true if one is needed, which is at most once for each table.
+ */
+static bool mark_for_recheck(struct join *j)
+{
+	bool is_any = false;
+
+	for (size_t i = 0; i < j->created->n; i++) {
+		struct created_table *t = &j->created->tables[i];
+
+		if (t->failure || t->is_rechecked ||
+		    lookup_table_named(j->w.out, t->source))
+			continue;
+		t->is_rechecked = true;
+		is_any = true;
+	}
+	return is_any;
+}
+
 static int join_tables(struct join *j, struct err *e)
 {
 	const Synod__Definition__Definition *d = j->env->current;
@@ -478,6 +500,8 @@ static int join_tables(struct join *j, struct err *e)
 	if (j->was->is_two_way && j->env->level >= LEVEL_COMPLETE_LOG)
 		define_assign_ranges(j->env, j->c->out, false, j->c->plan);
 	drop_failed(j);
+	if (mark_for_recheck(j))
+		return JOIN_AGAIN;
 	report_missing_tables(j);
 	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
 	if (is_unchanged(j))

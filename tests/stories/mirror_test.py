@@ -5,6 +5,7 @@ import re
 import subprocess
 
 from harness import Cluster, Mariadb, Postgres, SqlError, Story, main, wait_until
+from soak.lab.link import Link
 
 POSTGRES_SCHEMA = """
 CREATE TYPE mood AS ENUM ('low', 'high');
@@ -109,6 +110,19 @@ def dump_schema(db):
 
 def dump_rows(db):
     return {table: sorted(db.sql(f"SELECT * FROM {table}"), key=str) for table in list_tables(db)}
+
+
+class PreflightLink(Link):
+    """Calls on_preflight() before a MariaDB server is checked."""
+
+    def __init__(self, sandbox, port, on_preflight):
+        self.on_preflight = on_preflight
+        super().__init__(sandbox, port)
+
+    def intercept(self, data, source, target):
+        if b"SHOW GRANTS" in data:
+            self.on_preflight()
+        return data
 
 
 class SchemaStory(Story):
@@ -247,6 +261,24 @@ class Mirror(SchemaStory):
         self.start(ONE_WAY)
         self.replay(["CREATE TABLE cache (name text NOT NULL); INSERT INTO cache VALUES ('a')",
                      "ALTER TABLE cache ADD PRIMARY KEY (name); INSERT INTO cache VALUES ('b')"])
+
+    def test_new_table_is_altered_while_it_is_checked(self):
+        def alter():
+            if "late" in list_tables(self.b):
+                self.a.sql("ALTER TABLE late ADD IF NOT EXISTS n int NOT NULL")
+
+        self.open(Mariadb(self), Mariadb(self))
+        link = PreflightLink(self.sandbox, self.a.server.port, alter)
+        self.cluster = Cluster(self)
+        self.set_up(self.a, self.define(TWO_WAY))
+        self.cluster.apply(self.define(TWO_WAY).replace(
+            self.a.connection(), self.a.connection(port=link.port)))
+        self.expect_equal()
+        self.a.sql("CREATE TABLE late (id int PRIMARY KEY)")
+        wait_until(lambda: self.a.sql("SHOW COLUMNS FROM late LIKE 'n'"), "the migration")
+        self.a.sql("INSERT INTO late VALUES (1, 2)")
+        self.expect_equal("the new table")
+        self.expect_no_person()
 
     def test_many_tables(self):
         """With so many, restarted tasks take the unchanged ones from the catalog cache."""
