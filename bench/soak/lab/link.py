@@ -36,7 +36,8 @@ class Link:
         finally:
             self._is_up.set()
 
-    def intercept(self, data: bytes, source: socket.socket, target: socket.socket) -> bytes:
+    def intercept(self, data: bytes, source: socket.socket,
+                  target: socket.socket) -> bytes:
         """Returns what to forward. A subclass can observe or drop data here."""
         return data
 
