@@ -1,7 +1,7 @@
 /* A running sync creates the tables that its source has gained. A migration may
  * alter such a table again before it has joined, and the leader may fail at any
  * point. A revision therefore first records that the table is Synod's. Until it
- * has joined, each attempt drops it and creates it again. */
+ * has joined or is excluded, each attempt drops it and creates it again. */
 #include <string.h>
 
 #include "base/digest.h"
