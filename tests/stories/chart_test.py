@@ -124,6 +124,13 @@ class Rendering(Story):
                            "egress": [{"ports": [{"port": 5432}]}]}),
             (["Ingress", "Egress"], [7440, 8080]))
 
+    def check_bootstrap_warning(self, kube):
+        for bootstrap in True, False:
+            done = kube.helm("install", "--dry-run", "synod", CHART,
+                             values={"bootstrap": bootstrap})
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual("--set bootstrap=false" in done.stdout, bootstrap)
+
     def check_upgrades(self, kube):
         def upgrade():
             done = kube.helm("upgrade", "--install", "--no-hooks", "synod", CHART)
@@ -152,6 +159,7 @@ class Rendering(Story):
         self.assertIn('"synod:20260131"', text)
         self.assertNotIn("10001", text.split("kind: StatefulSet")[1])
         self.check_policy(kube)
+        self.check_bootstrap_warning(kube)
         self.check_upgrades(kube)
 
 
