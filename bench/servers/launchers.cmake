@@ -1,6 +1,7 @@
 # Embeds the launcher scripts for C programs, and installs those of synod-soak.
 set(launcher_texts "")
-foreach(name kafka mongodb mosquitto mysql nats postgres redis seaweedfs slapd)
+foreach(name kafka mongodb mosquitto moto mysql nats postgres redis seaweedfs
+    slapd)
   set(path ${CMAKE_CURRENT_LIST_DIR}/${name}.sh)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})
   file(READ ${path} hex HEX)

@@ -7,7 +7,7 @@
 enum { LAUNCHER_NOT_INSTALLED = 77 }; /* An exit status. */
 
 extern const char launcher_kafka[], launcher_mongodb[], launcher_mosquitto[],
-	launcher_mysql[], launcher_nats[], launcher_postgres[],
+	launcher_moto[], launcher_mysql[], launcher_nats[], launcher_postgres[],
 	launcher_redis[], launcher_seaweedfs[], launcher_slapd[];
 
 /* The first elements of an argv: {LAUNCHER(postgres), "init", dir, NULL}. */

@@ -50,7 +50,7 @@ static void start_servers(void)
 {
 	peer_open(&moto, MOTO_HOME "/bin/moto_server");
 	peer_open(&proxy, MOTO_HOME "/bin/python");
-	peer_start(&moto, "-H 127.0.0.1 -p %u", moto.port);
+	peer_start(&moto, "%u", moto.port);
 	peer_start(&proxy, "'%s' %u %u %llu", PROXY_PATH, proxy.port, moto.port,
 		   (unsigned long long)rig_seed());
 }

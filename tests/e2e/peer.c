@@ -15,9 +15,10 @@
 static const struct {
 	const char *program, *script;
 } launchers[] = {
-	{"mongod", launcher_mongodb},   {"mosquitto", launcher_mosquitto},
-	{"nats-server", launcher_nats}, {"redis-server", launcher_redis},
-	{"slapd", launcher_slapd},      {"weed", launcher_seaweedfs},
+	{"mongod", launcher_mongodb},     {"mosquitto", launcher_mosquitto},
+	{"moto_server", launcher_moto},   {"nats-server", launcher_nats},
+	{"redis-server", launcher_redis}, {"slapd", launcher_slapd},
+	{"weed", launcher_seaweedfs},
 };
 
 static void write_launcher(struct peer *p)

@@ -14,7 +14,7 @@ static void prepare_servers(struct suite *s)
 
 static void open_servers(struct suite *s)
 {
-	peer_start(&moto, "-H 127.0.0.1 -p %u", moto.port);
+	peer_start(&moto, "%u", moto.port);
 	peer_start(&s->peer, "'%s' %u %u %llu", PROXY_PATH, s->peer.port,
 		   moto.port, (unsigned long long)rig_seed());
 	api_rig_give_secret(&s->rig.stage, "aws", "key");

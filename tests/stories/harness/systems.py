@@ -414,7 +414,7 @@ class Kinesis(Stream):
     def start(self):
         self.port = self.story.port()
         self.url = f"http://127.0.0.1:{self.port}"
-        self.serve(BUILD.parent / "moto/bin/moto_server", "-H", "127.0.0.1", "-p", self.port)
+        self.serve(BUILD.parent / "moto/bin/moto_server", self.port, through=launcher("moto"))
 
     def call(self, action, **body):
         request = urllib.request.Request(self.url, json.dumps(body).encode(), {
