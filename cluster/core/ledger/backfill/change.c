@@ -341,7 +341,8 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 	for (uint32_t i = 0; c->told->has_before && i < c->told->n_values; i++)
 		if (!value_is_told(&before[i]))
 			before[i] = values[i];
-	for (struct cell *cell = x.list; cell < x.list + x.n; cell++) {
+	for (size_t i = 0; i < x.n; i++) {
+		struct cell *cell = &x.list[i];
 		struct column_change u = {
 			c->maker, values[cell->field], before[cell->field],
 			arbitration_is_insert(t, c) || c->told->is_key_changed};
