@@ -423,8 +423,8 @@ struct open_walk;
 bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
 		struct ledger_conflict *c);
 /* Returns true if the candidate reports a row of an open unique conflict as
- * missing. The other sides reject that row, so it may have been lost with the
- * only database that had it. */
+ * missing, and the row may have been lost with the only database that had it.
+ * Otherwise it was deleted there. */
 bool clash_spares(const struct ledger_turn *t, const struct row *r,
 		  const struct ledger_claim *c);
 /* Returns true if either row has changed since the conflict. */

@@ -411,9 +411,38 @@ static void test_clash_a_row_that_went_with_its_file_comes_back(void **state)
 	struct rig *r = *state;
 
 	clash(r);
+	rig_gap(r, EAST, true);
+	/* The second lookup precedes the row's return. */
+	for (int i = 0; i < 2; i++) {
+		assert_true(rig_read(r, EAST, TXN_HEAL,
+				     &(struct rig_row){.key = 2}));
+		assert_int_equal(got(r, EAST, 2), 7);
+		assert_int_equal(got(r, WEST, 2), -1);
+	}
+}
+
+static void test_clash_a_loaded_row_survives_a_restore(void **state)
+{
+	struct rig *r = *state;
+
+	assert_true(rig_read(r, EAST, TXN_LOAD, &twos));
+	refuse(r, WEST, r->index, &twos, &ones);
+	rig_gap(r, EAST, true);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &(struct rig_row){.key = 2}));
 	assert_int_equal(got(r, EAST, 2), 7);
 	assert_int_equal(got(r, WEST, 2), -1);
+}
+
+/* East keeps its data, but a gap hides its delete of row 2. */
+static void test_clash_does_not_revive_a_rejected_row(void **state)
+{
+	struct rig *r = *state;
+
+	clash(r);
+	rig_gap(r, EAST, false);
+	assert_true(rig_read(r, EAST, TXN_HEAL, &(struct rig_row){.key = 2}));
+	assert_int_equal(got(r, EAST, 2), -1);
+	assert_int_equal(got(r, WEST, 2), 0);
 }
 
 /* West deletes row 2 during a gap, and then gives its value to row 1. */
@@ -472,6 +501,8 @@ int main(void)
 		CLASH_TEST(test_clash_a_row_that_went_with_its_file_comes_back),
 		CLASH_TEST(test_clash_pick_journals_every_deleted_version),
 		CLASH_TEST(test_clash_does_not_revive_a_replicated_row),
+		CLASH_TEST(test_clash_does_not_revive_a_rejected_row),
+		CLASH_TEST(test_clash_a_loaded_row_survives_a_restore),
 		CLASH_TEST(test_clash_goes_with_its_sync),
 	};
 

@@ -76,17 +76,13 @@ static bool is_known_clash(struct ledger_turn *t, struct bytes x,
 	return false;
 }
 
-/* Returns true if another side has the row, and no side rejects it. */
-static bool is_replicated(const struct ledger_turn *t, const struct row *r,
-			  const struct ledger_claim *c)
+/* Returns true if only this side had the winner, and has yet to get it back
+ * after reverting to an older state (resync/gap/undelivered.h). */
+static bool may_have_lost(const struct row *r, uint32_t side_id)
 {
-	const struct change row = image_decode(c->image);
+	const connection_set bit = maker_bit(side_id);
 
-	for (connection_set rest = t->table->targets; rest; rest &= rest - 1)
-		if (ledger_parked(t->w->kv, connection_first(rest),
-				  row.table_id, row.key))
-			return false;
-	return (r->has & ~maker_bit(c->maker)) != 0;
+	return r->has == bit && (!(r->sent & bit) || row_last(r, side_id));
 }
 
 bool clash_spares(const struct ledger_turn *t, const struct row *r,
@@ -98,7 +94,7 @@ bool clash_spares(const struct ledger_turn *t, const struct row *r,
 	    !image_is_delete(c->image))
 		return false;
 	if (t->w->level >= LEVEL_COMPLETE_LOG && !t->is_source_rewound &&
-	    is_replicated(t, r, c))
+	    !may_have_lost(r, c->maker))
 		return false;
 	const struct change absent = image_decode(c->image);
 	struct open_walk walk = {.table_id = absent.table_id,

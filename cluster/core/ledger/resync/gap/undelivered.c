@@ -89,13 +89,17 @@ static void journal_offer(struct ledger_turn *t, const struct row *r)
 
 /* The restore may have undone a version that no other side has. A comparison
  * can then find the sides equal, so if that version later wins a conflict, it
- * must be sent to the rewound side too. */
+ * must be sent to the rewound side too. clash_spares() needs this for every row
+ * of an open conflict, even a loaded one or after a failover. */
 static void mark_unsent(struct ledger_turn *t, struct row *r,
-			uint32_t source_id)
+			uint32_t source_id, bool is_rewound)
 {
 	const connection_set bit = catalog_bit(source_id);
+	const bool is_affected =
+		(is_rewound && !r->is_read) ||
+		(r->n_open && t->w->level >= LEVEL_COMPLETE_LOG);
 
-	if (t->w->level < LEVEL_JOURNAL || r->is_read || r->has != bit ||
+	if (t->w->level < LEVEL_JOURNAL || !is_affected || r->has != bit ||
 	    image_decode(r->image).key.len == 0)
 		return;
 	row_note(r, ROW_OWED, bit);
@@ -122,8 +126,7 @@ static void visit_rows(struct ledger_turn *t, uint32_t source_id,
 		if (row_is_edit(r) && r->maker == source_id &&
 		    !(r->has & ~catalog_bit(source_id)))
 			journal_offer(t, r);
-		if (is_rewound)
-			mark_unsent(t, r, source_id);
+		mark_unsent(t, r, source_id, is_rewound);
 	}
 }
 
