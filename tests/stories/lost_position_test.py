@@ -1,5 +1,7 @@
 """Writes before, during and after a lost position all count."""
 
+import json
+
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from soak.lab.link import Link
 from soak.lab.redis import Redis
@@ -37,6 +39,11 @@ def notices_after_gap(cluster):
     wait_until(lambda: "gap_healed" in cluster.run("events", "-n", "500").stdout, "the end")
     return [line for line in cluster.run("status", "-o", "table").stdout.splitlines()
             if "writes may be missing" in line]
+
+
+def drop_triggers(side):
+    for name, in side.sql("SELECT name FROM sqlite_master WHERE type = 'trigger'"):
+        side.sql(f'DROP TRIGGER "{name}"')
 
 
 class LostPosition(Story):
@@ -266,11 +273,69 @@ syncs:
     def test_short_dropped_triggers(self):
         a = Sqlite(self, "a")
 
-        def drop_triggers(write):
-            for name, in a.sql("SELECT name FROM sqlite_master WHERE type = 'trigger'"):
-                a.sql(f'DROP TRIGGER "{name}"')
+        def drop(write):
+            drop_triggers(a)
             write()
-        self.check(a, drop_triggers)
+        self.check(a, drop)
+
+
+class UniqueConflict(Story):
+    """A row of an open unique conflict is missing after a lost position."""
+
+    TABLE = "CREATE TABLE t (id int PRIMARY KEY, email text UNIQUE)"
+
+    def stop_in_conflict(self, write):
+        self.a, self.b = Sqlite(self, "a"), Postgres(self).database("b")
+        for side in self.a, self.b:
+            side.sql(self.TABLE)
+        self.a.sql("INSERT INTO t VALUES (1, 'ann')")
+        self.b.sql("INSERT INTO t VALUES (2, 'bob')")
+        self.cluster = Cluster(self)
+        self.cluster.apply(f"""synod: 1
+connections: {{ a: {self.a.connection()}, b: {self.b.connection()} }}
+syncs: {{ s: {{ between: [a, b], tables: [t] }} }}
+""")
+        self.expect("1 ann, 2 bob", self.a, self.b)
+        self.cluster.kill("n1")
+        self.a.sql(write)
+        self.b.sql("UPDATE t SET email = 'eve' WHERE id = 2")
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 2)
+        self.cluster.kill("n1")
+
+    def expect(self, rows, *sides):
+        for side in sides:
+            self.wait_equal(lambda side=side: ", ".join(
+                map(" ".join, side.sql("SELECT * FROM t ORDER BY id"))), rows, side.name)
+
+    def test_short_a_row_whose_value_was_reused_stays_deleted(self):
+        self.stop_in_conflict("UPDATE t SET email = 'eve' WHERE id = 1")
+        drop_triggers(self.a)
+        self.a.sql("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 'eve')")
+        self.cluster.start("n1")
+        self.expect("2 eve", self.b)
+        wait_until(lambda: "id=3" in self.cluster.run("dlq", "list").stdout, "the rejection")
+        self.b.sql("UPDATE t SET email = 'bob' WHERE id = 2")
+        self.expect("2 bob, 3 eve", self.a, self.b)
+        self.wait_equal(self.cluster.dead_letters, [])
+        self.wait_equal(lambda: self.cluster.ctl("conflict", "list", "--open")["result"], [])
+        # If row 1 had been sent back to its side, it would have collided with row 3 there.
+        journal = map(json.loads, self.cluster.run("conflict", "export").stdout.splitlines())
+        self.assertEqual({frozenset(conflict[version]["row"]["id"] for version in "ab")
+                          for conflict in journal if conflict["kind"] == "unique"},
+                         {frozenset("12"), frozenset("23")})
+
+    def test_a_row_that_was_lost_with_its_database_is_kept(self):
+        self.stop_in_conflict("INSERT INTO t VALUES (3, 'eve')")
+        for path in self.dir.glob("a.db*"):
+            path.unlink()
+        self.a = Sqlite(self, "a")
+        self.a.sql(self.TABLE.replace(" UNIQUE", ""))  # It must accept both rows.
+        self.cluster.start("n1")
+        self.expect("1 ann, 2 eve, 3 eve", self.a)
+        self.b.sql("UPDATE t SET email = 'bob' WHERE id = 2")
+        self.expect("1 ann, 2 bob, 3 eve", self.a, self.b)
 
 
 if __name__ == "__main__":
