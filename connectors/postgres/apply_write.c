@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/advice.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
@@ -146,13 +147,15 @@ static int explain_failure(struct writing *w, struct apply_rejects *rejects,
  * is written in several calls would have too much to do again. */
 static int run_patiently(struct writing *w, struct err *e)
 {
-	enum { PAUSE_MS_MIN = 25, PAUSE_MS_MAX = 800 };
+	enum { PAUSE_MS_MIN = 25, PAUSE_MS_MAX = 800, RETRIES = 6 };
 
 	int error = pg_pipe_run(w, e);
-	for (int ms = PAUSE_MS_MIN;
-	     !error && w->code == ERR_BUSY && apply_is_one_call(w->g) &&
-	     ms <= PAUSE_MS_MAX;
-	     ms *= 2) {
+	for (unsigned n = 0; !error && w->code == ERR_BUSY &&
+			     apply_is_one_call(w->g) && n < RETRIES;
+	     n++) {
+		const int ms =
+			(int)backoff_delay(PAUSE_MS_MIN, PAUSE_MS_MAX, n);
+
 		error = pg_pipe_undo(w, e);
 		if (!error)
 			error = pg_session_runf(&w->h->session, e,
