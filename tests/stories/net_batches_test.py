@@ -130,6 +130,9 @@ syncs:
                    closed_window(), size=3)
         before = self.rows(self.dst)
         self.churn(500)
+        # Random cascades and key changes can prevent most merges. These updates always merge.
+        for quantity in range(1, 103):
+            self.src.sql(f"UPDATE line SET quantity = {quantity} WHERE id = 99")
         photo = "%030x" % self.random.getrandbits(120)
         self.src.sql(f"INSERT INTO customer VALUES (99, 'big', 0, repeat('{photo}', 70000));"
                      "UPDATE customer SET points = 1 WHERE id = 99")
