@@ -2,6 +2,7 @@
 
 import contextlib
 import copy
+import json
 import sqlite3
 import time
 
@@ -242,11 +243,44 @@ class Tickets(Story):
         self.wait_fields(issue, status="Done")
         zendesk.comment(number, EVE, "It still fails.", True)
         self.wait_fields(issue, status="To Do")
+        self.wait_quiet()  # Before the read-back, "Done" would look like an ignored write.
         jira.edit(issue["id"], status="Done", assignee=None)
         self.wait_fields(ticket, status="solved", assignee_id=None)
         zendesk.edit(number, status="closed")
         self.wait_quiet()
         self.assertEqual(self.cluster.dead_letters(), [])
+
+    def revert_before_read_back(self, **other_fields):
+        """Reopens a ticket. A user closes its issue again before Synod has read it back."""
+        number = self.escalate("Reverted", status="solved", assignee_id=self.agent(ANN))
+        self.start()
+        issue = self.issue("Reverted")
+        self.wait_fields(issue, status="Done")
+        self.wait_quiet()
+        edit = self.jira.edit
+
+        def edit_and_revert(issue_id, **fields):
+            self.jira.edit = edit
+            edit(issue_id, **fields)
+            edit(issue_id, status="Done", **other_fields)
+        self.jira.edit = edit_and_revert
+        self.zendesk.edit(number, status="open")
+        return self.zendesk.tickets[number], issue
+
+    def test_reverted_write_becomes_a_dead_letter(self):
+        ticket, issue = self.revert_before_read_back()
+        (letter,) = wait_until(self.cluster.dead_letters, "the dead letter")
+        self.assertIn("did not store the value of field status", letter["text"])
+        self.assertEqual((ticket["status"], issue["status"]), ("open", "Done"))
+
+    def test_reverted_write_with_another_edit_is_journaled(self):
+        ticket, issue = self.revert_before_read_back(assignee=None)
+        self.wait_fields(ticket, status="open", assignee_id=None)
+        self.wait_fields(issue, status="To Do", assignee=None)
+        self.wait_equal(self.cluster.dead_letters, [])
+        conflict = json.loads(self.cluster.run("conflict", "export").stdout)
+        self.assertEqual({conflict[version]["connection"]: conflict[version]["row"]["status"]
+                          for version in "ab"}, {"zendesk": "open", "jira": "done"})
 
     def test_ticket_without_a_priority_takes_that_of_its_issue(self):
         jira, zendesk = self.jira, self.zendesk
