@@ -4,7 +4,7 @@
 synod_module(synod_connectors
   SOURCES
     interface/connector.c interface/features.c interface/meter.c
-    interface/option_tree.c interface/shape.c
+    interface/option_tree.c interface/shape.c interface/sql_client.c
     common/value/canonical.c common/value/fold_key.c common/value/json.c
     common/value/json_walk.c common/value/match.c common/value/native_type.c
     common/value/raw_value.c common/value/sql_token.c common/value/text.c

@@ -40,6 +40,7 @@
 enum { CONNECTOR_ROUND_TRIPS = 5 };
 
 struct connector_links; /* interface/link.h */
+struct connector_sql;   /* interface/sql_client.h */
 struct contract_row;
 struct discovery;
 
@@ -232,6 +233,7 @@ struct connector {
 	struct connector_hook hook;
 	struct connector_login login;
 	const struct connector_links *links; /* NULL: rows meet only by key */
+	const struct connector_sql *sql;     /* NULL: not an SQL database */
 
 	struct connector_traits traits;
 	bool meters[METER__N]; /* which it counts into */

@@ -10,6 +10,7 @@
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/checkpoint.h"
+#include "connectors/mysql/client.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/objects.h"
 #include "connectors/mysql/preflight.h"
@@ -401,6 +402,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.alter.read = mysql_read_schema,                               \
 		.alter.column_type = my_alter_type,                            \
 		.alter.column = mysql_alter, .alter.run = mysql_run,           \
+		.sql = &my_client,                                             \
 	}
 
 const struct connector connector_mariadb = CONNECTOR("mariadb");

@@ -9,6 +9,7 @@
 #include "connectors/postgres/apply_speculate.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/client.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/identity.h"
 #include "connectors/postgres/numbers.h"
@@ -439,4 +440,5 @@ const struct connector connector_postgres = {
 	.alter.read = postgres_read_schema,
 	.alter.run = postgres_run,
 	.alter.check = postgres_check_new,
+	.sql = &pg_client,
 };

@@ -9,6 +9,7 @@
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/catalog.h"
 #include "connectors/sqlite/check.h"
+#include "connectors/sqlite/client.h"
 #include "connectors/sqlite/columns.h"
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/listing.h"
@@ -332,4 +333,5 @@ const struct connector connector_sqlite = {
 	.alter.column = sqlite_alter,
 	.alter.read = sqlite_catalog_read,
 	.alter.run = sqlite_alter_run,
+	.sql = &sqlite_client,
 };
