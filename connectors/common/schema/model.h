@@ -76,6 +76,8 @@ struct schema_object {
 	const char *obstacle;   /* why it cannot be copied; or NULL */
 	const char *next_value; /* of a counter; "": unknown */
 	const char *extension;  /* of PostgreSQL, that it needs; or NULL */
+	/* After translation: the source's object, or NULL if there is none. */
+	const struct schema_object *origin;
 	size_t order;
 };
 
@@ -98,7 +100,9 @@ struct schema_query {
 	struct name_list tables; /* canonical; missing ones are skipped */
 	bool wants_others;       /* also the objects that belong to no table */
 	bool wants_counters;     /* schema_object.next_value */
-	uint64_t version;        /* of an earlier result; or 0 */
+	/* With wants_others: all that the catalog has, as OBJECT_OTHER. */
+	bool wants_everything;
+	uint64_t version; /* of an earlier result; or 0 */
 };
 
 /* Consecutive objects of a finished model. */

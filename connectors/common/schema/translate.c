@@ -480,6 +480,7 @@ static void translate_table(const struct translation *x,
 		struct schema_object o = *of;
 
 		o.table = pair->target;
+		o.origin = of;
 		if (!translate_object(&r, of, &o))
 			continue;
 		if (o.extension && r.is_same_product &&
@@ -627,6 +628,7 @@ static void translate_others(const struct translation *x,
 	for (size_t i = 0; i < n; i++) {
 		struct schema_object o = s.others.begin[i];
 
+		o.origin = &s.others.begin[i];
 		/* Another product has the labels in its columns. */
 		if (s.scopes[i] == SCOPE_OUTSIDE ||
 		    (!is_same_product && o.kind == OBJECT_ENUM))

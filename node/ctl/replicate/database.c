@@ -255,3 +255,14 @@ void replicate_run_sql(struct replicate *r, const struct replicate_side *side,
 		for (size_t i = 0; i < n; i++)
 			(void)connector_ran(&list[i], &r->arena, &e);
 }
+
+int replicate_connect(struct replicate *r, const struct replicate_side *side,
+		      struct sql_client *out)
+{
+	struct err e = {0};
+
+	if (sql_client_open(out, side->url.kind, &side->target, &e) == 0)
+		return 0;
+	return ctl_error(r->c, e.code, "run the command again",
+			 "cannot connect to the %s: %s", side->name, e.text);
+}

@@ -8,7 +8,9 @@
 #ifndef NODE_CTL_REPLICATE_REPLICATE_H
 #define NODE_CTL_REPLICATE_REPLICATE_H
 
+#include "connectors/common/schema/translate.h"
 #include "connectors/common/schema/writer.h"
+#include "connectors/interface/sql_client.h"
 #include "node/ctl/config_plan.h"
 #include "node/define/common/db_url.h"
 
@@ -19,6 +21,9 @@
 #define REPLICATE_STOPPED                                                    \
 	"Stopped. The same command resumes. To end for good, add --remove: " \
 	"until then, the source may retain changes."
+
+/* The places of the command's flags in ctl_options.own. */
+enum { REPLICATE_CAST, REPLICATE_NO_CODE };
 
 enum { REPLICATE_SOURCE, REPLICATE_TARGET, REPLICATE_SIDES };
 
@@ -69,6 +74,15 @@ int replicate_check_logins(struct replicate *r);
 /* Runs statements in one session. Each gets its own result. */
 void replicate_run_sql(struct replicate *r, const struct replicate_side *side,
 		       struct connector_statement *list, size_t n);
+/* The caller closes the session. */
+int replicate_connect(struct replicate *r, const struct replicate_side *side,
+		      struct sql_client *out);
+
+/* -- schemas.c: the two catalogs ------------------------------------------- */
+/* Reads both, and pairs the selected tables and their columns by name. A table
+ * that the target lacks is paired with the name that it will get. */
+int replicate_read_schemas(struct replicate *r, struct schema_query query,
+			   struct translation *out);
 
 /* -- definition.c: the selected tables as a definition --------------------- */
 int replicate_select_tables(struct replicate *r);
