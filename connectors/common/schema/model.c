@@ -126,9 +126,12 @@ bool schema_is_used(const struct schema_model *m, const char *name)
 
 static uint64_t digest_names(struct name_list l, uint64_t digest)
 {
-	for (size_t i = 0; i < l.n; i++)
-		digest = digest64_seed(l.names[i], strlen(l.names[i]) + 1,
-				       digest);
+	for (size_t i = 0; i < l.n; i++) {
+		/* A definition that could not be translated is NULL. */
+		const char *name = l.names[i] ? l.names[i] : "";
+
+		digest = digest64_seed(name, strlen(name) + 1, digest);
+	}
 	return digest;
 }
 
