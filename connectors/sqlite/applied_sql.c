@@ -50,8 +50,9 @@ static void put_sql(struct sql *s, const struct applied *t,
 	for (uint32_t i = t->n_key; i < t->n; i++) {
 		if (!sqlite_applied_has(row, i))
 			continue;
-		sqlite_sql_add(s, "%s{%s} = excluded.{%s}", between,
-			       column_name(t, i), column_name(t, i));
+		/* A table named "excluded" would hide the new row. */
+		sqlite_sql_add(s, "%s{%s} = ?%u", between, column_name(t, i),
+			       i + 1);
 		between = ", ";
 	}
 	if (between[0] == ')')

@@ -187,7 +187,8 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 	int64_t n = 0;
 
 	sqlite_sql_add(&s, "SELECT %s FROM {%s}",
-		       is_exact ? "count(*)" : "max(rowid)", t->ct.side->table);
+		       is_exact ? "count(*)" : "max(_rowid_)",
+		       t->ct.side->table);
 	sqlite_sql_slice(&s, " WHERE ", t->ct.side);
 	/* Without a rowid, nothing cheap tells. */
 	if (sqlite_db_number(db, s.text, 0, &n, NULL) || n < 0)

@@ -199,11 +199,12 @@ static int check_keyless(struct checking *x, const struct connector_table *ct,
 				       TRIGGERS_BEFORE_MAX);
 		return 0;
 	}
-	if (!t->has_rowid)
+	if (!t->has_rowid || sqlite_table_column(t, "_rowid_"))
 		connector_find(
 			x->out, true, t->name, NULL,
 			"the source table has no key, so the target needs a "
-			"rowid; re-create it without the WITHOUT ROWID option");
+			"rowid; re-create it without the WITHOUT ROWID option "
+			"and without a column named _rowid_");
 	int rc = sqlite_db_numberf(x->db, &is_referred, e,
 				   "SELECT 1 FROM sqlite_schema m, "
 				   "pragma_foreign_key_list(m.name) "
