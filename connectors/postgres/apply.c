@@ -167,12 +167,11 @@ static int set_planner(struct apply_handle *h, struct err *e)
 			      e);
 }
 
-/* Triggers of the application name their tables as it does, mostly without a
- * schema; so do the functions behind its indexes, defaults and checks. What our
- * own statements name has one, but for the operators of a key whose type an
- * extension made. So the session gets the path that is set for the role or the
- * database, or else the schemas of the tables and public, and those of the
- * extensions; behind all that reads the catalog, whose texts depend on it. */
+/* The application's triggers, and the functions of its indexes, defaults and
+ * checks, mostly use unqualified names. So the session gets the path of the
+ * role or the database, or otherwise the schemas of the tables and public.
+ * pg_catalog is removed from it, which puts it first (sql.h). The catalog must
+ * be read before this, because the names that it prints depend on the path. */
 static int set_path(struct apply_handle *h, struct err *e)
 {
 	const char *last = "";
@@ -187,14 +186,23 @@ static int set_path(struct apply_handle *h, struct err *e)
 		pg_sql_add(&path, "{%s}, ", s->schema);
 	}
 	sql_add(&path, "public");
+	/* clang-format off */
 	static const char query[] =
-		"select set_config('search_path', coalesce((select substr("
-		"line, length('search_path=') + 1) from pg_db_role_setting, "
-		"unnest(setconfig) as line where line like 'search_path=%' "
-		"and setrole in (0, current_user::regrole) and setdatabase in "
-		"(0, (select oid from pg_database where datname = "
-		"current_database())) order by setrole = 0, setdatabase = 0 "
-		"limit 1), $1) || ', ' || " PG_SQL_EXTENSIONS ", false)";
+		"select set_config('search_path', concat_ws(', ', "
+			"string_agg(name, ',' order by place), "
+			PG_SQL_EXTENSIONS "), false) "
+		"from unnest(string_to_array(coalesce(("
+			"select substr(line, length('search_path=') + 1) "
+			"from pg_db_role_setting, unnest(setconfig) as line "
+			"where line like 'search_path=%' "
+			"and setrole in (0, (select oid from pg_roles "
+				"where rolname = current_user)) "
+			"and setdatabase in (0, (select oid from pg_database "
+				"where datname = current_database())) "
+			"order by setrole = 0, setdatabase = 0 limit 1), $1), ',')) "
+		"with ordinality p (name, place) "
+		"where btrim(name, ' \"') not in ('pg_catalog', 'pg_temp')";
+	/* clang-format on */
 	int error =
 		pg_session_query_with(&h->session, query, path.text, NULL, e);
 	sql_free(&path);

@@ -50,8 +50,14 @@ static size_t list_fields(const struct apply_apart *a, const struct form *f,
 
 static void where_key(const struct apply_apart *a, struct sql *out)
 {
-	sql_add(out, " where ");
-	list_fields(a, &(struct form){KEY, "t.", " = ", "", " and "}, out);
+	const struct apply_target *t = a->target;
+
+	for (size_t i = 0, n = 0; i < t->table->table->n_fields; i++)
+		if (is_among(a, KEY, i))
+			pg_sql_add(out, " %s t.{%s} %s u.c%zu::%s",
+				   n++ ? "and" : "where", t->columns[i]->name,
+				   t->columns[i]->equals, i,
+				   t->columns[i]->type_name);
 }
 
 bool pg_apply_is_apart(const struct apply_target *t, enum apply_op op)

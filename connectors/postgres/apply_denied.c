@@ -10,19 +10,19 @@
  */
 static const char grant_sql[] =
 	"with thing(name, what) as (select relname::text, case relkind when "
-	"'S' then format('USAGE ON SEQUENCE %I.%I', nspname, relname) else "
-	"format('SELECT, INSERT, UPDATE, DELETE ON %I.%I', nspname, relname) "
+	"'S' then pg_catalog.format('USAGE ON SEQUENCE %I.%I', nspname, relname) else "
+	"pg_catalog.format('SELECT, INSERT, UPDATE, DELETE ON %I.%I', nspname, relname) "
 	"end from pg_class c join pg_namespace n on n.oid = relnamespace where "
 	"strpos($1, relname) > 0 and case when relkind = 'S' then not "
 	"has_sequence_privilege(c.oid, 'USAGE') when relkind in ('r', 'p', "
 	"'v', 'm', 'f') then not (has_table_privilege(c.oid, 'SELECT') and "
 	"has_table_privilege(c.oid, 'INSERT') and has_table_privilege(c.oid, "
 	"'UPDATE') and has_table_privilege(c.oid, 'DELETE')) end union all "
-	"select nspname, format('USAGE ON SCHEMA %I', nspname) from "
+	"select nspname, pg_catalog.format('USAGE ON SCHEMA %I', nspname) from "
 	"pg_namespace where not has_schema_privilege(oid, 'USAGE') union all "
-	"select proname, format('EXECUTE ON FUNCTION %s', oid::regprocedure) "
+	"select proname, pg_catalog.format('EXECUTE ON FUNCTION %s', oid::regprocedure) "
 	"from pg_proc where strpos($1, proname) > 0 and not "
-	"has_function_privilege(oid, 'EXECUTE')) select format('GRANT %s TO "
+	"has_function_privilege(oid, 'EXECUTE')) select pg_catalog.format('GRANT %s TO "
 	"%I', what, current_user) from thing where strpos($1, name) > 0 order "
 	"by right($1, length(name)) = name desc, length(name) desc limit 1";
 

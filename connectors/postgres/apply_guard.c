@@ -24,7 +24,7 @@ const char pg_guard_sql[] =
 		"t.oids", "t.id = any((select $2::oid[])::oid[])");
 
 static const char key_triggers_sql[] =
-	"select " KEY_TRIGGERS " from unnest($1::oid[]) "
+	"select " KEY_TRIGGERS " from pg_catalog.unnest($1::oid[]) "
 	"with ordinality t (id, place) order by place";
 /* clang-format on */
 

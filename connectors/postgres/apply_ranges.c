@@ -106,8 +106,8 @@ void pg_ranges_sql(const struct apply_ranges *r, const struct apply_target *t,
 	sql_add(out, "select from (select ");
 	for (size_t i = 0; i <= r->key.n; i++) {
 		sql_comma(out, i);
-		sql_add(out, "unnest($%zu::int8[]) as b%zu", n_before + i + 1,
-			i);
+		sql_add(out, "pg_catalog.unnest($%zu::int8[]) as b%zu",
+			n_before + i + 1, i);
 	}
 	sql_add(out, ") as r, lateral (select from ");
 	pg_schema_rows(&t->schema, out);

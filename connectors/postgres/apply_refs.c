@@ -44,17 +44,18 @@ static void find_sql(struct apply_handle *h, const struct apply_target *child,
 	sql_add(sql, "select u.o from (select ");
 	for (size_t i = 0; i < key->n; i++) {
 		const struct schema_column *c = child->columns[key->fields[i]];
-		sql_add(sql, "unnest($%zu::%s[]) as c%zu, ", i + 1,
+		sql_add(sql, "pg_catalog.unnest($%zu::%s[]) as c%zu, ", i + 1,
 			c->has_array ? c->type_name : "text", i);
 	}
-	pg_sql_add(sql,
-		   "generate_subscripts($1, 1) as o) u where exists (select "
-		   "from {%s.%s} t",
-		   parent.schema, parent.name);
+	pg_sql_add(
+		sql,
+		"pg_catalog.generate_subscripts($1, 1) as o) u where exists (select "
+		"from {%s.%s} t",
+		parent.schema, parent.name);
 	for (size_t i = 0; i < key->n; i++) {
 		const struct schema_column *c = child->columns[key->fields[i]];
-		pg_sql_add(sql, "%s{%s} = u.c%zu", i ? " and t." : " where t.",
-			   key->columns[i], i);
+		pg_sql_add(sql, "%s{%s} %s u.c%zu", i ? " and t." : " where t.",
+			   key->columns[i], c->equals, i);
 		if (!c->has_array)
 			sql_add(sql, "::%s", c->type_name);
 	}

@@ -28,8 +28,8 @@ static int ask_for_rival(const struct wanted *w, PGresult **out, struct err *e)
 		error = pg_apply_text(t, f, &w->row->values[f], &texts[i], e);
 		value_buf_put(&texts[i], "", 1);
 		call.params[i] = (const char *)texts[i].data;
-		pg_sql_add(&sql, "%s{%s} = $%zu", i ? " and " : " where ",
-			   t->columns[f]->name, i + 1);
+		pg_sql_add(&sql, "%s{%s} %s $%zu", i ? " and " : " where ",
+			   t->columns[f]->name, t->columns[f]->equals, i + 1);
 	}
 	sql_add(&sql, " limit 1");
 	call.sql = sql.text;

@@ -4,7 +4,7 @@
 /* Foreign keys, and what is unique. */
 static const char row_rules_sql[] =
 	"select coalesce('set constraints ' || string_agg(distinct "
-	"format('%I.%I', n.nspname, k.conname), ', ') || ' immediate', '') "
+	"pg_catalog.format('%I.%I', n.nspname, k.conname), ', ') || ' immediate', '') "
 	"from pg_constraint k join pg_namespace n on n.oid = k.connamespace "
 	"where k.condeferrable and k.contype <> 't' and k.conparentid = 0 and "
 	"(k.conrelid = any($1::oid[]) or k.confrelid = any($1::oid[]))";

@@ -15,7 +15,7 @@ enum {
 static const char violation_sql[] =
 	"select string_agg('not (' || pg_get_expr(conbin, conrelid) || ')', ' or ') "
 	"from pg_catalog.pg_constraint "
-	"where conrelid = $1::oid and contype = 'c' and conkey <@ $2::int2[]";
+	"where conrelid = $1::oid and contype = 'c' and conkey operator(pg_catalog.<@) $2::int2[]";
 
 struct screening {
 	struct apply_handle *h;
@@ -115,7 +115,7 @@ static void add_column(struct screening *x, const struct apply_target *t,
 				&array, &x->g->rows[i].values[field], NULL);
 	value_buf_put(array.out, "}", 2);
 	p->texts[p->n++] = (const char *)array.out->data;
-	sql_add(sql, "unnest($%d::%s[])::%s as ", p->n,
+	sql_add(sql, "pg_catalog.unnest($%d::%s[])::%s as ", p->n,
 		c->has_array ? c->type_name : "text", c->type_name);
 	pg_sql_add(sql, "{%s}, ", c->name);
 }
@@ -154,7 +154,7 @@ static int evaluate_checks(struct screening *x, const struct apply_target *t,
 			if (t->columns[i])
 				add_column(x, t, i, &sql, &p);
 		sql_add(&sql,
-			"generate_subscripts($1, 1) as synod_place) u where %s order by 1",
+			"pg_catalog.generate_subscripts($1, 1) as synod_place) u where %s order by 1",
 			PQgetvalue(violation, 0, 0));
 		error = pg_apply_run_text(x->h, sql.text, &p, &found, &why);
 		if (!error)

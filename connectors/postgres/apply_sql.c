@@ -67,7 +67,7 @@ static void where_key(const struct apply_target *t, size_t n, struct sql *out)
 			continue;
 		pg_sql_add(out, "%s{%s}", is_first ? " where " : " and ",
 			   column_name(t, i));
-		sql_add(out, " = $%zu", ++n);
+		sql_add(out, " %s $%zu", t->columns[i]->equals, ++n);
 		is_first = false;
 	}
 }
@@ -469,8 +469,10 @@ void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
 	sql_add(out, "select 1 / (true");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i])
-			pg_sql_add(out, " and pg_typeof((s.x).{%s})::oid = %u",
-				   column_name(t, i), t->columns[i]->oid);
+			pg_sql_add(
+				out,
+				" and pg_catalog.pg_typeof((s.x).{%s})::oid = %u",
+				column_name(t, i), t->columns[i]->oid);
 	pg_sql_add(out, ")::int from (select null::{%s.%s} as x) s",
 		   t->schema.schema, t->schema.name);
 }
@@ -504,14 +506,16 @@ static void put_unnest(struct set_sql *s)
 		const struct schema_column *c = s->t->columns[i];
 		if (!pg_apply_is_member(s->t, s->op, s->fields, i))
 			continue;
-		sql_add(s->out, "%s unnest($%zu::%s[]) as c%zu",
+		sql_add(s->out, "%s pg_catalog.unnest($%zu::%s[]) as c%zu",
 			s->n_params ? "," : "(select",
 			s->first + s->n_params + 1,
 			c->has_array ? c->type_name : "text", i);
 		s->n_params++;
 	}
 	sql_add(s->out, "%s) as u",
-		s->op == APPLY_READ ? ", generate_subscripts($1, 1) as o" : "");
+		s->op == APPLY_READ
+			? ", pg_catalog.generate_subscripts($1, 1) as o"
+			: "");
 }
 
 /* "where t.k1 = u.c0 and ..." */
@@ -521,8 +525,8 @@ static void match_key(const struct set_sql *s, const char *of,
 	for (size_t i = 0; i < s->t->table->table->n_fields; i++) {
 		if (!is_key_field(s->t, i))
 			continue;
-		pg_sql_add(s->out, "%s %s.{%s} = ", begin, of,
-			   column_name(s->t, i));
+		pg_sql_add(s->out, "%s %s.{%s} %s ", begin, of,
+			   column_name(s->t, i), s->t->columns[i]->equals);
 		put_member(s, i);
 		begin = " and";
 	}

@@ -15,7 +15,7 @@ static const char values_sql[] =
 	"when not a.attnotnull and not exists (select from pg_constraint k "
 	"where k.confrelid = a.attrelid and a.attnum = any (k.confkey) "
 	"and k.confupdtype = 'c') then 'null' "
-	"when t.typcategory = 'S' then format("
+	"when t.typcategory = 'S' then pg_catalog.format("
 	"'left(md5(random()::text), %s)', "
 	"case when a.atttypmod > 4 then a.atttypmod - 4 else 32 end) "
 	"when a.atttypid = 'uuid'::regtype then 'gen_random_uuid()' "
@@ -28,9 +28,9 @@ static const char values_sql[] =
 	"from pg_attribute a join pg_type t on t.oid = a.atttypid "
 	"where a.attrelid = $1::oid and a.attgenerated = '' "
 	"and a.attidentity <> 'a' "
-	"and a.attnum in (select unnest(i.indkey) from pg_index i "
+	"and a.attnum in (select pg_catalog.unnest(i.indkey) from pg_index i "
 	"where i.indrelid = $1::oid and i.indisunique) "
-	"and a.attnum not in (select unnest(i.indkey) from pg_index i "
+	"and a.attnum not in (select pg_catalog.unnest(i.indkey) from pg_index i "
 	"where i.indrelid = $1::oid and i.indisprimary)";
 
 /* By the key the row is found: that one it keeps. */

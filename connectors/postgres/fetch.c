@@ -153,9 +153,10 @@ static int these_sql(const struct fetch *f, bool wants_writer, struct sql *sql)
 			is_narrow_integer(c) ? "bigint" : type);
 		n++;
 	}
-	sql_add(sql, " from unnest(");
+	sql_add(sql, " from rows from (");
 	for (int i = 0; i < n; i++)
-		sql_add(sql, "%s$%d::text[]", i ? ", " : "", i + 1);
+		sql_add(sql, "%spg_catalog.unnest($%d::text[])", i ? ", " : "",
+			i + 1);
 	sql_add(sql, ") as k(");
 	for (int i = 0; i < n; i++)
 		sql_add(sql, "%sk%d", i ? ", " : "", i);
@@ -406,12 +407,15 @@ int pg_fetch_matching(const struct fetch *f, struct session *s,
 		text.len = 0;
 		error = value_to_text(&match->values[i], &text, e);
 		value_buf_put(&text, "", 1);
-		pg_sql_add(
-			&sql, " %s r.{%s} = ",
-			i == 0         ? "where"
-			: i % match->n ? "and"
-				       : "or",
-			f->table->side->columns[match->fields[i % match->n]]);
+		const char *name =
+			f->table->side->columns[match->fields[i % match->n]];
+		const struct schema_column *c = pg_schema_find(f->schema, name);
+
+		pg_sql_add(&sql, " %s r.{%s} %s ",
+			   i == 0         ? "where"
+			   : i % match->n ? "and"
+					  : "or",
+			   name, c ? c->equals : "=");
 		pg_sql_text(&sql, (const char *)text.data);
 	}
 	sql_add(&sql, " limit %zu) t on true", match->max_rows);
@@ -613,10 +617,10 @@ static void add_checksum(const struct fetch *f,
 	sql_add(sql, "select ");
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (t->fields[i]->is_key)
-			sql_add(sql, "(array_agg(t.c%zu))[%zu], ", i,
+			sql_add(sql, "(pg_catalog.array_agg(t.c%zu))[%zu], ", i,
 				range->max_rows);
-	sql_add(sql,
-		"count(*), sum(hash_array_extended(array[record_send(row(");
+	sql_add(sql, "count(*), sum(pg_catalog.hash_array_extended("
+		     "array[pg_catalog.record_send(row(");
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (!t->fields[i]->is_retired) {
 			sql_comma(sql, n++);

@@ -21,15 +21,15 @@ static const char references_sql[] =
 
 /* heir_table.bound. A row that refers to itself binds nothing. */
 static const char bound_sql[] =
-	"select string_agg(format('exists (select from %s%I.%I c where (%s) = "
+	"select string_agg(pg_catalog.format('exists (select from %s%I.%I c where (%s) = "
 	"(%s)%s)', case when r.relkind <> 'p' then 'only ' end, n.nspname, "
 	"r.relname, theirs, mine, case when c.conrelid = c.confrelid then "
 	"' and (c.tableoid, c.ctid) <> (p.tableoid, p.ctid)' end), ' or ') "
 	"from "
 	"pg_constraint c join pg_class r on r.oid = c.conrelid join "
 	"pg_namespace n on n.oid = r.relnamespace, lateral (select "
-	"string_agg(format('c.%I', a.attname), ', ') as mine, "
-	"string_agg(format('p.%I', f.attname), ', ') as theirs, "
+	"string_agg(pg_catalog.format('c.%I', a.attname), ', ') as mine, "
+	"string_agg(pg_catalog.format('p.%I', f.attname), ', ') as theirs, "
 	"bool_and(has_column_privilege(c.conrelid, a.attnum, 'SELECT')) as "
 	"can_see from unnest(c.conkey, c.confkey) as k(x, y) join pg_attribute "
 	"a on a.attrelid = c.conrelid and a.attnum = x join pg_attribute f on "
@@ -112,12 +112,14 @@ static void name_key(const struct heir_place *p, struct heir_table *out)
 	size_t n = p->planned->table->n_fields;
 
 	out->key = arena_alloc(p->arena, (n + 1) * sizeof *out->key);
+	out->equals = arena_alloc(p->arena, (n + 1) * sizeof *out->equals);
 	for (size_t i = 0; i < n; i++) {
 		const char *name = p->planned->side->columns[i];
 		if (!p->planned->table->fields[i]->is_key)
 			continue;
 		const struct schema_column *c = pg_schema_find(p->schema, name);
 		out->is_always |= c && c->is_always;
+		out->equals[out->n_key] = c ? c->equals : "=";
 		out->key[out->n_key++] = pg_sql_print(p->arena, "{%s}", name);
 	}
 }
@@ -172,16 +174,16 @@ static void match_key(const struct heir_table *t, size_t behind,
 		      struct sql *out)
 {
 	for (size_t i = 0; i < t->n_key; i++)
-		sql_add(out, "%s%s = $%zu", i ? " and " : "", t->key[i],
-			behind + i + 1);
+		sql_add(out, "%s%s %s $%zu", i ? " and " : "", t->key[i],
+			t->equals[i], behind + i + 1);
 }
 
 static void match_reference(const struct heir_table *t,
 			    const struct heir_reference *r, struct sql *out)
 {
 	for (size_t i = 0; i < r->n; i++)
-		sql_add(out, "%s%s = $%zu", i ? " and " : "", r->columns[i],
-			t->n_key + r->places[i]);
+		sql_add(out, "%s%s %s $%zu", i ? " and " : "", r->columns[i],
+			t->equals[r->places[i] - 1], t->n_key + r->places[i]);
 }
 
 static bool is_in_key(const struct heir_table *t, const char *column)

@@ -24,6 +24,7 @@ struct heir_table {
 	const char *table; /* as SQL has it */
 	size_t n_key;
 	const char **key;
+	const char **equals; /* the equality operator of each key column */
 	const struct heir_reference *list;
 	size_t n;
 	/* A condition: deleting the row p would delete or change others, as far

@@ -40,7 +40,7 @@ static bool has_exact_equality(const struct schema_column *c)
 static void put_match(const struct schema_column *c, size_t n, struct sql *out)
 {
 	if (has_exact_equality(c)) {
-		pg_sql_add(out, "(r.{%s} = ", c->name);
+		pg_sql_add(out, "(r.{%s} %s ", c->name, c->equals);
 		put_parameter(c, n, out);
 		pg_sql_add(out, " or (r.{%s} is null and ", c->name);
 		put_parameter(c, n, out);

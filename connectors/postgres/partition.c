@@ -43,7 +43,7 @@ int pg_partition_lacks(struct session *s, const struct schema_table *t,
  * so fires it again. */
 static const char body[] =
 	"() returns event_trigger language plpgsql set search_path = "
-	"pg_catalog set lock_timeout = '100ms' as $$ declare t regclass; begin "
+	"pg_catalog, pg_temp set lock_timeout = '100ms' as $$ declare t regclass; begin "
 	"for t in select c.oid from pg_event_trigger_ddl_commands() d join "
 	"pg_inherits i on d.objid in (i.inhrelid, i.inhparent) join pg_class c "
 	"on c.oid = i.inhrelid join pg_class p on p.oid = i.inhparent where "

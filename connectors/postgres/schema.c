@@ -259,6 +259,19 @@ static const char *declared_at(struct arena *arena, const PGresult *r, int row)
 	return (const char *)value_buf_end(&text, arena).data;
 }
 
+/* An extension's base type has its own operator, which the search path finds.
+ * For other types, such as varchar, a domain or an enum, an operator of the
+ * user would match better than the built-in one that the indexes use. */
+static const char *equals_at(const PGresult *r, int row)
+{
+	enum { FIRST_USER_OID = 16384 };
+
+	return oid_at(r, row, 1) >= FIRST_USER_OID &&
+			       PQgetvalue(r, row, 2)[0] == 'b'
+		       ? "="
+		       : "operator(pg_catalog.=)";
+}
+
 static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
 		       struct schema_table *t)
 {
@@ -281,6 +294,7 @@ static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
 				has_toast && (storage == 'x' || storage == 'e'),
 			.is_key = is_true(r, i, 9),
 			.type_name = text_at(arena, r, i, 10),
+			.equals = equals_at(r, i),
 			.has_array = is_true(r, i, 11),
 			.is_exact = is_true(r, i, 12),
 			.number = (uint16_t)oid_at(r, i, 13),

@@ -38,6 +38,7 @@ struct schema_column {
 	bool is_large;         /* may be kept outside of the row */
 	bool is_extended;      /* and usually is: storage e or x */
 	const char *type_name; /* of its type, as SQL has it; no length */
+	const char *equals;    /* its equality operator, as SQL has it */
 	bool has_array;        /* unnest gives back what an array of it has */
 	/* Equal values have one text: not with character(n), nor where the
 	 * collation says that others are equal, too. */

@@ -99,11 +99,11 @@ void pg_span_filter_sql(const struct span_query *q, const char *const *arrays,
 {
 	const size_t n_columns = count_keys(q->table);
 
-	sql_add(out, " and %sexists (select from unnest(",
+	sql_add(out, " and %sexists (select from rows from (",
 		is_included ? "" : "not ");
 	for (size_t i = 0; i < n_columns; i++) {
 		sql_comma(out, i);
-		pg_sql_add(out, "{'%s'}::text[]", arrays[i]);
+		pg_sql_add(out, "pg_catalog.unnest({'%s'}::text[])", arrays[i]);
 	}
 	sql_add(out, ") as k(");
 	for (size_t i = 0; i < n_columns; i++)
@@ -174,7 +174,7 @@ int pg_span_keys_sql(const struct span_query *q, const struct span *s,
 	sql_add(out, "select count(*)");
 	for (size_t i = 0; i < q->table->n_fields; i++)
 		if (q->table->fields[i]->is_key)
-			pg_sql_add(out, ", array_agg(r.{%s}::text)",
+			pg_sql_add(out, ", pg_catalog.array_agg(r.{%s}::text)",
 				   q->side->columns[i]);
 	sql_add(out, " from (select ");
 	add_keys(q, out);

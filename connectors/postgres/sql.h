@@ -24,12 +24,20 @@ void pg_sql_table(struct sql *s, const char *schema, const char *name);
 void pg_sql_slice(struct sql *s, const char *begin,
 		  const Synod__Definition__Side *side);
 
-/* The schemas in which extensions have made their types and operators, as a
- * search path. */
-#define PG_SQL_EXTENSIONS                                                    \
-	"(select concat_ws(', ', string_agg(distinct quote_ident(nspname), " \
-	"', '), 'public') from pg_namespace n join pg_extension x on "       \
-	"x.extnamespace = n.oid)"
+/* Most sessions have an empty search path. Where one is needed, it never lists
+ * pg_catalog, which is therefore searched first. A user's function or operator
+ * still wins if its argument types match better, so statements that run under a
+ * path qualify polymorphic functions and use schema_column.equals.
+ *
+ * This is the end of every path: the schemas in which extensions have their
+ * types and operators, public, and the temporary schema, which would otherwise
+ * come before pg_catalog. */
+#define PG_SQL_EXTENSIONS                                           \
+	"(select pg_catalog.concat_ws(', ', pg_catalog.string_agg(" \
+	"distinct quote_ident(nspname), ', '), "                    \
+	"'public, pg_temp') from pg_catalog.pg_namespace n "        \
+	"join pg_catalog.pg_extension x on x.extnamespace = n.oid " \
+	"where nspname <> 'pg_catalog')"
 
 /* -- names as people write them -------------------------------------------- */
 /* "public.customer", "customer", "\"Sales\".\"Order\"". */

@@ -124,8 +124,9 @@ static void test_span_asks_for_keys_of_any_text(void **state)
 		"select r.\"k\", r.\"s\"\"n\", r.\"a\" from \"app\".\"t\" as r "
 		"where true and (r.\"k\", r.\"s\"\"n\") > ('it''s \\', '5') "
 		"and "
-		"not exists (select from unnest('{\"a\\\"''\\\\\"}'::text[], "
-		"'{\"-1\"}'::text[]) as k(k0, k1) where (r.\"k\", "
+		"not exists (select from rows from ("
+		"pg_catalog.unnest('{\"a\\\"''\\\\\"}'::text[]), "
+		"pg_catalog.unnest('{\"-1\"}'::text[])) as k(k0, k1) where (r.\"k\", "
 		"r.\"s\"\"n\") "
 		"= (k.k0::text, k.k1::bigint))");
 	sql_free(&sql);
