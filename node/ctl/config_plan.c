@@ -55,6 +55,9 @@ int config_plan_ask(struct ctl *c, const struct config_wanted *w,
 	body.prune = c->options.is_prune;
 	body.purge = c->options.is_purge;
 	body.create = w->creates;
+	body.created_on = ctl_text(w->created_on);
+	body.created_tables = w->created_tables;
+	body.n_created_tables = w->n_created_tables;
 	body.with_pairs = w->with_pairs;
 	body.with_row_counts = w->with_row_counts;
 	body.rollback_to = w->rollback_to;

@@ -24,7 +24,11 @@ struct config_wanted {
 	uint32_t edited_revision;
 	const char *hash; /* of the plan; NULL: any */
 	bool creates;     /* tables that a side lacks are made */
-	bool with_pairs;  /* of tables that patterns have met */
+	/* As the fields of DefineRequest. */
+	const char *created_on;
+	char **created_tables;
+	size_t n_created_tables;
+	bool with_pairs; /* of tables that patterns have met */
 	bool with_row_counts;
 	enum plan_view view;
 };

@@ -124,6 +124,11 @@ struct define_env {
 	 * more. */
 	Synod__Definition__Creation *const *created;
 	size_t n_created;
+	/* Likewise, the tables that the client has created on the connection of
+	 * this name, as quoted paths. */
+	const char *prepared_on;
+	char *const *prepared;
+	size_t n_prepared;
 	uint32_t level; /* the cluster's feature version */
 	/* Other nodes check the databases that this one cannot reach. It may be
 	 * NULL. */

@@ -254,6 +254,9 @@ static void run_plan(struct job *job)
 				 .prune = j->wanted->prune,
 				 .purges = j->wanted->purge,
 				 .creates = j->wanted->create,
+				 .prepared_on = j->wanted->created_on,
+				 .prepared = j->wanted->created_tables,
+				 .n_prepared = j->wanted->n_created_tables,
 				 .tells_pairs = j->wanted->with_pairs,
 				 .others = &others};
 

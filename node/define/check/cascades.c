@@ -159,7 +159,7 @@ static bool is_added_later(const struct compile *c,
 	const Synod__Definition__Sync *s =
 		lookup_sync_of(c->out, key->child_id);
 
-	return s && s->mirrored_id && !s->is_two_way && !key->on_delete &&
+	return s && s->mirrored_id && !s->is_two_way &&
 	       child->side->is_created && k->connector->alter.read &&
 	       k->connector->kind != NATIVE_SQLITE &&
 	       compile_table_of(k, key->parent_id);

@@ -718,7 +718,7 @@ bool create_was_made(const struct define_env *env,
 	const struct connector *connector =
 		connector_in(env->connector, k->type);
 
-	if (!env->n_created || !connector)
+	if ((!env->n_created && !env->n_prepared) || !connector)
 		return false;
 	const char *path =
 		writer_path(&(struct ddl_writer){.dialect = connector->kind,
@@ -729,5 +729,8 @@ bool create_was_made(const struct define_env *env,
 		if (env->created[i]->connection_id == k->id &&
 		    strcmp(env->created[i]->table, path) == 0)
 			return true;
+	for (size_t i = 0; i < env->n_prepared; i++)
+		if (strcmp(env->prepared[i], path) == 0)
+			return strcmp(env->prepared_on, k->name) == 0;
 	return false;
 }
