@@ -23,6 +23,12 @@ struct ddl_step {
 	const char *sql;
 	/* The source's object, or NULL. A foreign key's decides its phase. */
 	const struct schema_object *origin;
+	const char *name; /* of the object, without its schema; or NULL */
+	/* Runs if `sql` fails; or NULL. */
+	const char *fallback;
+	/* Replaces an earlier version that this command has created; or NULL.
+	 */
+	const char *replacement;
 	const char *error; /* why it has failed; or NULL */
 };
 
