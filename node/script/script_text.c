@@ -1,5 +1,7 @@
 /* Texts, beyond case and blanks. Places and lengths count characters of UTF-8.
  * A number stands for its text, and a nil among the arguments gives nil. */
+#include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/script/script_inner.h"
@@ -250,16 +252,34 @@ static int text_mask(lua_State *L)
 	return 1;
 }
 
+static int text_unhex(lua_State *L)
+{
+	luaL_Buffer buf;
+
+	if (script_has_nil(L, 1))
+		return 1;
+	const struct bytes text = script_text_at(L, 1);
+
+	luaL_buffinit(L, &buf);
+	for (size_t i = 0; i < text.len; i += 2) {
+		luaL_argcheck(L,
+			      i + 1 < text.len && isxdigit(text.data[i]) &&
+				      isxdigit(text.data[i + 1]),
+			      1, "must be pairs of hex digits");
+		const char pair[] = {(char)text.data[i], (char)text.data[i + 1],
+				     '\0'};
+
+		luaL_addchar(&buf, (char)strtol(pair, NULL, 16));
+	}
+	luaL_pushresult(&buf);
+	return 1;
+}
+
 const luaL_Reg script_text_functions[] = {
-	{"left", text_left},
-	{"right", text_right},
-	{"find", text_find},
-	{"starts_with", text_starts_with},
-	{"ends_with", text_ends_with},
-	{"split", text_split},
-	{"replace", text_replace},
-	{"lpad", text_lpad},
-	{"rpad", text_rpad},
-	{"mask", text_mask},
-	{NULL, NULL},
+	{"left", text_left},           {"right", text_right},
+	{"find", text_find},           {"starts_with", text_starts_with},
+	{"ends_with", text_ends_with}, {"split", text_split},
+	{"replace", text_replace},     {"lpad", text_lpad},
+	{"rpad", text_rpad},           {"mask", text_mask},
+	{"unhex", text_unhex},         {NULL, NULL},
 };

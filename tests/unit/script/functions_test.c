@@ -91,6 +91,7 @@ static void test_texts_count_characters(void **state)
 	      {"split('a,,b', ',', 2)", ""}, {"#split('a,,b,', ',')", "4"},
 	      {"replace(v, '.', '..')", "Zoë@例え..jp"},
 	      {"replace('aaa', 'aa', '')", "a"}, {"replace('a', '', 'x')", "a"},
+	      {"unhex('5a6fC3AB')", "Zoë"}, {"unhex('')", ""},
 	      {"lpad(42, 5, 0)", "00042"}, {"rpad('ë', 4, 'äö')", "ëäöä"},
 	      {"lpad('long', 2)", "long"}, {"mask(v, 1, 3)", "Z*****.jp"},
 	      {"mask(v, 0, 2, '•')", "•••••••jp"}, {"mask('ab', 1, 1)", "**"},
@@ -101,6 +102,8 @@ static void test_texts_count_characters(void **state)
 		     "negative");
 	assert_fails(f, "lpad('a', 3, '')", NULL, VALUE_TEXT, ERR_DATA,
 		     "empty");
+	assert_fails(f, "unhex('abc')", NULL, VALUE_TEXT, ERR_DATA, "pairs");
+	assert_fails(f, "unhex('0x')", NULL, VALUE_TEXT, ERR_DATA, "pairs");
 	assert_fails(f, "split('a', '')", NULL, VALUE_TEXT, ERR_DATA, "empty");
 }
 
