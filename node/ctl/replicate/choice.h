@@ -1,0 +1,145 @@
+/* The choice of the target's column types (docs/guides/change-product.md):
+ *
+ *   cast.c          applies --cast
+ *   survey.c        counts the kinds of values in the source
+ *   choice.c        picks a type that holds them
+ *   key_sizes.c     fits keys and rows into the limits of MariaDB and MySQL
+ *   conversion.c    writes the expressions that convert the values
+ *   choice_state.c  stores the result, and shows it in the plan
+ *
+ * One thread. Everything lives in the arena of the command. */
+#ifndef NODE_CTL_REPLICATE_CHOICE_H
+#define NODE_CTL_REPLICATE_CHOICE_H
+
+#include "node/ctl/replicate/replicate.h"
+
+/* Each value of SQLite has one kind. A server enforces its types, so there only
+ * zero dates, NUL characters and unfit values are counted. */
+enum cell_kind {
+	CELL_FLAG,    /* the integers 0 and 1 */
+	CELL_SECONDS, /* integers that can be a Unix time */
+	CELL_MILLIS,
+	CELL_INTEGER,
+	CELL_REAL,
+	CELL_BLOB,
+	CELL_BAD_TEXT, /* not UTF-8; this and the following ones are text */
+	CELL_NUL,
+	CELL_DIGITS,
+	CELL_TRUTH, /* t, f, true or false */
+	CELL_ZERO_DATE,
+	CELL_DATE,
+	CELL_TIME,
+	CELL_DATETIME,
+	CELL_ZONED,
+	CELL_NANOS,
+	CELL_UUID,
+	CELL_HEX_UUID,
+	CELL_TEXT,
+	CELL_UNFIT, /* column_choice.unfit holds, or a real is infinite */
+	CELL__N
+};
+
+#define CELLS(kind) (1U << CELL_##kind)
+#define CELLS_INTEGERS \
+	(CELLS(FLAG) | CELLS(SECONDS) | CELLS(MILLIS) | CELLS(INTEGER))
+#define CELLS_TEXTS (CELLS(UNFIT) - CELLS(NUL))
+
+struct survey {
+	uint64_t counts[CELL__N];
+	unsigned kinds; /* a bit for each count that is not 0 */
+	uint64_t chars_max, bytes_max;
+	/* The rest is only known for SQLite. */
+	int whole_max, scale_max; /* digits before and after the point */
+	bool has_offset, has_non_json;
+	bool has_odd_key; /* a date or UUID is not in the form of Synod's keys
+			   */
+	bool has_case_twins; /* texts differ only in the case of non-ASCII */
+};
+
+/* What is stored for a column. Texts other than `type` may be NULL. */
+struct column_rule {
+	const char *type;
+	const char *final_type; /* from the cut-over on */
+	const char *to, *from;  /* expressions of the definition */
+	const char *read;       /* SQL that has the effect of `to` */
+	const char *why_unstreamed;
+	const char *note; /* for the plan, with `count` values */
+	json_int_t count;
+	const char *default_value; /* replaces the source's; "": none */
+	int is_nullable;           /* although the source's is not */
+	int is_retyped;            /* its values are of another kind now */
+};
+
+struct column_choice {
+	struct table_choice *table;
+	const struct connector_column *source;
+	const char *name;             /* quoted for the source */
+	struct column_choice *parent; /* that a foreign key references */
+	bool is_indexed;
+	bool is_unique; /* it is in a unique index or a foreign key */
+	bool is_linked; /* it is in the primary key or a foreign key */
+	bool ignores_case, has_zero_default, is_cast;
+	enum value_type meant; /* by its declaration; 0: that says nothing */
+	/* A server's column gets `preferred` unless a row meets this condition.
+	 * Both may be NULL. */
+	const char *preferred, *unfit;
+	struct survey values;
+	struct column_rule rule;
+};
+
+struct table_choice {
+	const char *name; /* canonical, in the source */
+	struct object_span objects;
+	struct column_choice *columns;
+	size_t n;
+};
+
+struct chooser {
+	struct replicate *r;
+	const struct connector *from, *into;
+	const struct ddl_writer *reader; /* quotes for the source */
+	struct sql_client source, target;
+	struct table_choice *tables;
+	size_t n;
+	const char *citext; /* its qualified name; NULL: it is unavailable */
+	bool is_django;
+};
+
+/* -- choice.c -------------------------------------------------------------- */
+/* Chooses and stores the rules of the tables that the target lacks. */
+int choice_run(struct replicate *r, const struct translation *x);
+/* NULL: the table has no such column. */
+struct column_choice *choice_find(const struct table_choice *t,
+				  const char *column);
+/* "table.column" */
+const char *choice_label(struct replicate *r, const char *table,
+			 const char *column);
+
+/* -- cast.c ---------------------------------------------------------------- */
+int cast_apply(struct chooser *k);
+/* Fails if the source has values that their casts would reject. */
+int cast_check_values(struct chooser *k);
+
+/* -- survey.c -------------------------------------------------------------- */
+int survey_run(struct chooser *k);
+
+/* -- key_sizes.c ----------------------------------------------------------- */
+/* Gives a text or binary column of a key a type that can be indexed. */
+void key_sizes_choose(struct chooser *k, struct column_choice *c);
+/* Shortens the table's keys and rows to the server's limits. */
+void key_sizes_fit(struct chooser *k, struct table_choice *t);
+
+/* -- conversion.c ---------------------------------------------------------- */
+/* The logical type that a connector reports for a column of this type. */
+enum value_type conversion_type_of(enum native_kind dialect, const char *type);
+/* Completes a rule whose type is final. */
+int conversion_choose(struct chooser *k, struct column_choice *c);
+
+/* -- choice_state.c -------------------------------------------------------- */
+void choice_store(struct replicate *r, const struct table_choice *t);
+bool choice_is_stored(const struct replicate *r, const char *table);
+/* All zero if there is none. It borrows from r->state. */
+struct column_rule choice_load(const struct replicate *r, const char *table,
+			       const char *column);
+
+#endif
