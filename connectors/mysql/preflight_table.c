@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/common/constraint/unfit.h"
 #include "connectors/common/types/limit.h"
 #include "connectors/mysql/charset.h"
 #include "connectors/mysql/foreign.h"
@@ -89,13 +90,13 @@ static void check_primary_key(const struct my_preflight *p,
 	}
 }
 
-static int check_keyless_target(const struct my_preflight *p,
-				const struct my_schema_table *t,
-				const struct connector_table *planned,
-				struct err *e)
+static int check_referenced(const struct my_preflight *p,
+			    const struct my_schema_table *t,
+			    const struct connector_table *planned,
+			    struct err *e)
 {
 	uint64_t n = 0;
-	int error = my_session_numberf(
+	const int error = my_session_numberf(
 		p->session, &n, e,
 		"SELECT count(*) FROM information_schema.key_column_usage "
 		"WHERE "
@@ -103,11 +104,23 @@ static int check_keyless_target(const struct my_preflight *p,
 		"{'%s'}",
 		t->database, t->name);
 
-	if (!error && n)
+	if (n && planned->side->is_source)
+		unique_tell_mirrored(p->findings, t->path, planned);
+	else if (n)
 		unique_tell_referred(p->findings, t->path);
+	return error;
+}
+
+static int check_keyless_target(const struct my_preflight *p,
+				const struct my_schema_table *t,
+				const struct connector_table *planned,
+				struct err *e)
+{
+	uint64_t n = 0;
+	int error = check_referenced(p, t, planned, e);
+
 	if (error || !planned->wants_load)
 		return error;
-	n = 0;
 	error = my_session_numberf(p->session, &n, e,
 				   "SELECT EXISTS (SELECT 1 FROM {%s.%s})",
 				   t->database, t->name);
@@ -128,9 +141,12 @@ static int check_keyless_source(const struct my_preflight *p,
 	bool may_lock = false;
 	struct sql sql = {0};
 
-	if (!planned->wants_load || my_flavour_has_places(&p->session->flavour))
-		return 0;
-	const int error = my_preflight_may(p, "LOCK TABLES", t, &may_lock, e);
+	int error = planned->needs_ddl ? check_referenced(p, t, planned, e) : 0;
+
+	if (error || !planned->wants_load ||
+	    my_flavour_has_places(&p->session->flavour))
+		return error;
+	error = my_preflight_may(p, "LOCK TABLES", t, &may_lock, e);
 	if (error || may_lock)
 		return error;
 	my_sql_add(&sql, "GRANT LOCK TABLES ON {%s}.* TO ", t->database);
@@ -297,6 +313,8 @@ int my_preflight_table(const struct my_preflight *p,
 	}
 	if (error)
 		return err_set(e, error, "%s", why.text);
+	const size_t from = p->findings->n;
+
 	if (my_schema_match(&t, planned, &why))
 		connector_find(p->findings, true, t.path, NULL, "%s", why.text);
 	check_kind(p, &t, planned);
@@ -314,6 +332,7 @@ int my_preflight_table(const struct my_preflight *p,
 		error = my_preflight_triggers(p, planned, &t, e);
 	if (!error && planned->side->is_target)
 		check_unsynced(p, &t, planned);
+	unfit_label(p->findings, from);
 	if (!error && planned->is_two_way && planned->side->is_target)
 		error = check_numbers(p, &t, planned, e);
 	return error ? error : check_foreign_keys(p, &t, e);

@@ -11,6 +11,6 @@ synod_module(synod_postgres
           apply_send.c apply_reject.c apply_screen.c apply_ahead.c apply_rule.c apply_newer.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_denied.c writers.c watch.c watchdog.c heir.c
           apply_parallel.c apply_parts.c pace.c
           apply_speculate.c apply_guard.c
-          keyless.c capture_keyless.c
+          keyless.c capture_keyless.c preflight_publication.c writable.c
           objects.c preflight_created.c preflight_ddl.c preflight_ranges.c catalog_cache.c look.c after.c attnum.c capture_catalog.c capture_relation.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::PQ)

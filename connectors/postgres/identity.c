@@ -4,6 +4,27 @@
 
 #include "connectors/postgres/sql.h"
 
+int pg_identity_has_column_list(struct session *s, const struct schema_table *t,
+				struct err *e)
+{
+	PGresult *r = NULL;
+	const int error = pg_session_look(
+		s,
+		"select from pg_publication_rel r "
+		"where prrelid in (select $1::oid "
+		"union select relid from pg_partition_tree($1::oid) "
+		"union select relid from pg_partition_ancestors($1::oid)) "
+		"and to_jsonb(r) ->> 'prattrs' is not null",
+		t->oid, &r, e);
+
+	if (error)
+		return error;
+	const bool is_listed = PQntuples(r) > 0;
+
+	PQclear(r);
+	return is_listed;
+}
+
 /* The server refuses each UPDATE of a table whose identity has a column that
  * some publication lacks: one with a list of columns (15), a generated one
  * (18).
@@ -11,23 +32,14 @@
 int pg_identity_is_harmless(struct session *s, const struct schema_table *t,
 			    struct err *e)
 {
-	PGresult *r = NULL;
-
 	for (size_t i = 0; i < t->n; i++)
 		if (t->columns[i].is_generated)
 			return 0;
 	if (t->kind != 'r')
 		return 0;
-	int error = pg_session_look(
-		s,
-		"select from pg_publication_rel r where prrelid = $1::oid and "
-		"to_jsonb(r) ->> 'prattrs' is not null",
-		t->oid, &r, e);
-	if (error)
-		return error;
-	bool is_listed = PQntuples(r) > 0;
-	PQclear(r);
-	return !is_listed;
+	const int is_listed = pg_identity_has_column_list(s, t, e);
+
+	return is_listed < 0 ? is_listed : !is_listed;
 }
 
 int pg_identity_is_ours(struct session *s, const struct schema_table *t,

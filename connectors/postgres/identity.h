@@ -8,6 +8,10 @@
 
 #include "connectors/postgres/schema.h"
 
+/* 1: a publication has a column list for the table, for one of its partitions
+ * or for a table of which it is a partition; 0: none has. */
+int pg_identity_has_column_list(struct session *s, const struct schema_table *t,
+				struct err *e);
 /* 1: FULL cannot make the application's writes fail; 0: it might. */
 int pg_identity_is_harmless(struct session *s, const struct schema_table *t,
 			    struct err *e);

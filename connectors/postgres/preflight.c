@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/common/constraint/unfit.h"
 #include "connectors/common/constraint/unique.h"
 #include "connectors/common/table/before_image.h"
 #include "connectors/common/types/contract.h"
@@ -96,11 +97,20 @@ static bool store_columns(const struct schema_table *t, struct sql *s)
 	return n > 0;
 }
 
+/* NULL if the server would then reject the application's UPDATE and DELETE. */
 static const char *alter_identity(const struct preflight *p,
 				  const struct schema_table *t)
 {
 	struct sql s;
 
+	if (pg_identity_has_column_list(p->session, t, NULL) == 1) {
+		connector_find(
+			p->findings, false, t->path, NULL,
+			"REPLICA IDENTITY FULL would make UPDATE and "
+			"DELETE fail, because a publication has a column "
+			"list for the table; remove that list first");
+		return NULL;
+	}
 	sql_init(&s);
 	if (store_columns(t, &s))
 		sql_add(&s, " ");
@@ -315,6 +325,49 @@ static void check_readable(const struct preflight *p,
 			       p->options->user);
 }
 
+/* The stream has one statement's changes in an order in which two rows can
+ * have the same key, as in SET id = id + 1. The server does not take such a key
+ * as a replica identity either. Returns true if the table cannot be published.
+ */
+static bool check_deferrable_key(const struct preflight *p,
+				 const struct schema_table *t,
+				 const struct connector_table *planned)
+{
+	if (t->has_key || t->key != SCHEMA_KEY_OWN ||
+	    keyless_is(planned->table) || pg_schema_has_key(t, NULL))
+		return false;
+	connector_find(p->findings, !t->identity_has_key, t->path,
+		       make_key(p, t, planned, pg_preflight_key_name(p, t)),
+		       "the primary key is DEFERRABLE, so it is not a replica "
+		       "identity, and changes cannot be matched to rows while "
+		       "a key is duplicated; re-create it as NOT DEFERRABLE");
+	connector_find_label(p->findings, FINDING_UNFIT | FINDING_CHOICE);
+	return !t->identity_has_key;
+}
+
+static void check_replica_identity(const struct preflight *p,
+				   const struct schema_table *t,
+				   const struct connector_table *planned)
+{
+	struct connector_findings *f = p->findings;
+
+	if (t->identity != 'f' && pg_schema_has_key(t, NULL) &&
+	    !t->identity_has_key)
+		connector_find(f, true, t->path, add_key_sql(p, t, planned),
+			       "the table has no primary key, so every UPDATE "
+			       "and DELETE would fail once it is published");
+	else if (t->identity == 'n' || !t->identity_has_key)
+		connector_find(f, true, t->path, alter_identity(p, t),
+			       "the table's replica identity does not include "
+			       "the key, so UPDATE and DELETE would fail once "
+			       "it is published");
+	else if (t->key == SCHEMA_KEY_UNIQUE && t->identity != 'f')
+		connector_find(f, true, t->path, alter_identity(p, t),
+			       "the sync's key is not the primary key, so "
+			       "updates and deletes include it only with "
+			       "REPLICA IDENTITY FULL");
+}
+
 static void check_source(const struct preflight *p,
 			 const struct schema_table *t,
 			 const struct connector_table *planned)
@@ -329,20 +382,8 @@ static void check_source(const struct preflight *p,
 			       "an unlogged or temporary table cannot be "
 			       "captured because its changes are not in the "
 			       "WAL; make it a logged table");
-	if (t->identity != 'f' && !t->identity_has_key && !t->has_key)
-		connector_find(f, true, t->path, add_key_sql(p, t, planned),
-			       "the table has no primary key, so every UPDATE "
-			       "and DELETE would fail once it is published");
-	else if (t->identity == 'n' || !t->identity_has_key)
-		connector_find(f, true, t->path, alter_identity(p, t),
-			       "the table's replica identity does not include "
-			       "the key, so UPDATE and DELETE would fail once "
-			       "it is published");
-	else if (t->key == SCHEMA_KEY_UNIQUE && t->identity != 'f')
-		connector_find(f, true, t->path, alter_identity(p, t),
-			       "the sync's key is not the primary key, so "
-			       "updates and deletes include it only with "
-			       "REPLICA IDENTITY FULL");
+	if (!check_deferrable_key(p, t, planned))
+		check_replica_identity(p, t, planned);
 	/* Who writes it, too, is asked for both at once. */
 	if (!planned->side->is_target)
 		check_readable(p, t);
@@ -363,7 +404,7 @@ static void check_primary_key(const struct preflight *p,
 		connector_find(f, true, t->path, add_key_sql(p, t, planned),
 			       "the table has no primary key, so its rows "
 			       "cannot be identified; add one");
-	else if (has_any && !t->has_key)
+	else if (has_any && !t->has_key && !was_said)
 		connector_find(
 			f, true, t->path,
 			make_key(p, t, planned, pg_preflight_key_name(p, t)),
@@ -506,6 +547,8 @@ static int check_keyless_source(const struct preflight *p,
 	for (size_t i = from; i < f->n; i++)
 		if (f->list[i].is_fatal)
 			f->list[i].labels |= FINDING_UNFIT;
+	if (t->is_referenced)
+		unique_tell_mirrored(f, t->path, planned);
 	return error;
 }
 
@@ -573,6 +616,8 @@ static int check_planned_table(const struct preflight *p, size_t i,
 	}
 	if (keyless_is(planned->table))
 		return check_keyless(p, t, planned, e);
+	const size_t from = p->findings->n;
+
 	error = promise_identity(p, t, planned, e);
 	if (!error)
 		error = pg_key_adopt(p->session, planned, t, e);
@@ -592,70 +637,9 @@ static int check_planned_table(const struct preflight *p, size_t i,
 		check_collation(p, t, planned);
 	if (!error)
 		error = check_objects(p, t, planned, e);
-	return error ? error : pg_preflight_catalog(p, t, planned, e);
-}
-
-/* -- the publication ------------------------------------------------------- */
-/* We can bring what is missing if the tables are ours, and the publication. */
-static int may_publish(const struct preflight *p,
-		       const struct preflight_server *s,
-		       const struct publication_spec *spec, bool *out,
-		       struct err *e)
-{
-	PGresult *r;
-
-	/* A new publication includes the checkpoint table. */
-	const struct session_call call = {
-		"select coalesce((select pg_has_role(pubowner, 'USAGE') from "
-		"pg_publication where pubname = $1), $2 and not exists (select "
-		"from pg_tables where schemaname = $3 and tablename = "
-		"'" CHECKPOINT_TABLE
-		"' and not pg_has_role(tableowner, 'USAGE')))",
-		3,
-		{p->options->publication, s->can_create ? "t" : "f",
-		 p->options->schema}};
-	int error = pg_session_call(p->session, &call, &r, e);
-	if (error)
-		return error;
-	*out = PQgetvalue(r, 0, 0)[0] == 't';
-	PQclear(r);
-	*out &= p->options->is_own_publication;
-	for (size_t i = 0; i < spec->n; i++)
-		*out &= spec->tables[i].is_owned;
-	return 0;
-}
-
-static int check_publication(const struct preflight *p,
-			     const struct preflight_server *s,
-			     const struct publication_spec *spec, struct err *e)
-{
-	const char *sql = NULL;
-	bool may = false;
-	struct sql repair;
-
-	int error = pg_publication_missing(p->session, spec, p->findings->arena,
-					   &sql, e);
-	if (error || !sql)
-		return error;
-	error = may_publish(p, s, spec, &may, e);
-	if (error || may)
-		return error;
-	/* Our own table has to be there before it can be published. */
-	sql_init(&repair);
-	bool is_there = true;
-	error = pg_checkpoint_exists(p->session, p->options, &is_there, e);
-	if (!is_there)
-		sql_add(&repair, "%s ",
-			pg_checkpoint_repair(p->options, p->findings->arena));
-	sql_add(&repair, "%s%s", sql, pg_preflight_transfer_publication(p));
-	connector_find(
-		p->findings, true, NULL,
-		sql_finish(&repair, p->findings->arena),
-		"publication %s is missing or does not publish everything that "
-		"is replicated, and role %s lacks the privilege to create or "
-		"alter it; an administrator must do that after all other fixes",
-		p->options->publication, p->options->user);
-	connector_find_label(p->findings, FINDING_LAST);
+	if (!error)
+		error = pg_preflight_catalog(p, t, planned, e);
+	unfit_label(p->findings, from);
 	return error;
 }
 
@@ -708,7 +692,7 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 	if (!error && spec.n && !server.is_too_old)
 		error = pg_partition_check(p->session, &spec, p->findings, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)
-		error = check_publication(p, &server, &spec, e);
+		error = pg_preflight_publication(p, &server, &spec, e);
 	if (!error && has_source(p) && !server.is_too_old && !server.is_standby)
 		error = pg_after_check(p, &spec, e);
 	free(sources);

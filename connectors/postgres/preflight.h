@@ -36,6 +36,13 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 int pg_preflight_zone(const struct preflight *p, const char **out,
 		      struct err *e);
 
+/* -- preflight_publication.c ----------------------------------------------- */
+struct publication_spec;
+int pg_preflight_publication(const struct preflight *p,
+			     const struct preflight_server *s,
+			     const struct publication_spec *spec,
+			     struct err *e);
+
 /* -- preflight_ranges.c ---------------------------------------------------- */
 int pg_preflight_ranges(const struct preflight *p, struct err *e);
 

@@ -8,6 +8,7 @@
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/postgres/writable.h"
 
 /* 1 if the table gets no key range. */
 static uint64_t first_key(const struct connector_table *t)
@@ -47,6 +48,7 @@ static int write_publish(const struct preflight *p, const char **out,
 	struct arena *arena = p->findings->arena;
 	const struct publication_spec spec = {.options = p->options};
 	const char *missing = NULL;
+	struct sql proof = {0};
 	bool has_checkpoint = false;
 	int error = pg_checkpoint_exists(p->session, p->options,
 					 &has_checkpoint, e);
@@ -54,15 +56,17 @@ static int write_publish(const struct preflight *p, const char **out,
 	if (!error)
 		error = pg_publication_missing(p->session, &spec, arena,
 					       &missing, e);
+	pg_writable_block(p->options, "ARRAY[t.name]", &proof);
 	*out = pg_sql_print(
 		arena,
 		"%s BEGIN %s EXCEPTION WHEN duplicate_object THEN NULL; END; "
-		"BEGIN EXECUTE {'%s'} || t.name; "
+		"BEGIN EXECUTE {'%s'} || t.name; %s; "
 		"EXCEPTION WHEN duplicate_object THEN NULL; END; ",
 		has_checkpoint ? "" : pg_checkpoint_repair(p->options, arena),
 		missing ? missing : "",
 		pg_sql_print(arena, "ALTER PUBLICATION {%s} ADD TABLE ",
-			     p->options->publication));
+			     p->options->publication),
+		sql_finish(&proof, arena));
 	return error;
 }
 

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/postgres/writable.h"
 
 /* It tells all that is done, as rows of their table. */
 #define IS_WHOLE                                                     \
@@ -178,6 +179,16 @@ static const char *settings_of(const struct found *f)
 			 "publish_via_partition_root = true";
 }
 
+static bool is_cut(const struct publication_spec *p, const struct found *f,
+		   size_t i)
+{
+	const struct schema_table *t = &p->tables[i];
+	const int row = find_name(f->names, t->schema, t->name);
+
+	return row >= 0 && PQgetvalue(f->tables, row, 3)[0] == 't' &&
+	       !is_repeated(p, i);
+}
+
 /* Tables of which it leaves rows or columns out: they begin anew. */
 static size_t list_cut(const struct publication_spec *p, const struct found *f,
 		       struct sql *sql)
@@ -185,14 +196,10 @@ static size_t list_cut(const struct publication_spec *p, const struct found *f,
 	size_t n = 0;
 
 	for (size_t i = 0; i < p->n; i++) {
-		const struct schema_table *t = &p->tables[i];
-		const int row = find_name(f->names, t->schema, t->name);
-
-		if (row < 0 || PQgetvalue(f->tables, row, 3)[0] != 't' ||
-		    is_repeated(p, i))
+		if (!is_cut(p, f, i))
 			continue;
 		sql_comma(sql, n++);
-		pg_schema_rows(t, sql);
+		pg_schema_rows(&p->tables[i], sql);
 	}
 	return n;
 }
@@ -237,6 +244,50 @@ static void begin_alter(const struct publication_spec *p, struct sql *sql)
 		   p->options->publication);
 }
 
+/* Appends the table to an ARRAY[...] of names, or begins one. */
+static void list_regclass(const struct schema_table *t, struct sql *list)
+{
+	struct sql name = {0};
+
+	pg_sql_table(&name, t->schema, t->name);
+	if (list->len)
+		sql_cut(list, list->len - 1);
+	pg_sql_add(list, "%s{'%s'}]", list->len ? ", " : "ARRAY[", name.text);
+	sql_free(&name);
+}
+
+/* Appends the proof for the tables in the list, if any, and frees the list. */
+static void prove_writable(const struct publication_spec *p, struct sql *list,
+			   struct sql *sql)
+{
+	if (!list->len)
+		return;
+	sql_add(list, "::regclass[]");
+	sql_add(sql, "; ");
+	pg_writable_statement(p->options, list->text, sql);
+	sql_free(list);
+}
+
+/* New settings affect every member, and otherwise only the added tables need
+ * the proof. */
+static void prove_changed(const struct publication_spec *p,
+			  const struct found *f, bool has_added,
+			  struct sql *sql)
+{
+	struct sql list = {0};
+
+	if (f->is_there && !f->is_whole)
+		pg_sql_add(&list,
+			   "ARRAY(SELECT relid FROM "
+			   "pg_catalog.pg_get_publication_tables({'%s'}))",
+			   p->options->publication);
+	else
+		for (size_t i = 0; i < p->n; i++)
+			if (is_cut(p, f, i) || (has_added && must_add(p, f, i)))
+				list_regclass(&p->tables[i], &list);
+	prove_writable(p, &list, sql);
+}
+
 /* Such a server goes on taking a table for not published when a transaction
  * that wrote to it before the ALTER commits behind that. So none may be open:
  * one table at a time, and writers wait for a moment at most. */
@@ -245,6 +296,8 @@ static void add_locked(const struct publication_spec *p, const struct found *f,
 {
 	for (size_t i = 0; i < p->n; i++) {
 		const struct schema_table *t = &p->tables[i];
+		struct sql list = {0};
+
 		if (!must_add(p, f, i))
 			continue;
 		sql_add(sql,
@@ -255,6 +308,8 @@ static void add_locked(const struct publication_spec *p, const struct found *f,
 		begin_alter(p, sql);
 		sql_add(sql, " add table ");
 		pg_schema_rows(t, sql);
+		list_regclass(t, &list);
+		prove_writable(p, &list, sql);
 		sql_add(sql, "; commit");
 	}
 }
@@ -275,6 +330,7 @@ static bool repair_publication(const struct publication_spec *p,
 	} else if (f->misses_added &&
 		   is_published(f, p->options->schema, CHECKPOINT_TABLE)) {
 		add_locked(p, f, sql);
+		n = 0;
 	} else if (n) {
 		begin_alter(p, sql);
 		sql_add(sql, " add table %s", list.text);
@@ -289,6 +345,7 @@ static bool repair_publication(const struct publication_spec *p,
 		begin_alter(p, sql);
 		sql_add(sql, " set (%s)", settings_of(f));
 	}
+	prove_changed(p, f, n > 0, sql);
 	sql_free(&cut);
 	sql_free(&list);
 	return sql->len > 0;
@@ -436,6 +493,26 @@ static int drop_surplus(struct session *s, const struct publication_spec *p,
 	return error == ERR_PERMISSION ? 0 : error;
 }
 
+/* The proof has dropped the tables that are still missing. */
+static int check_published(struct session *s, const struct publication_spec *p,
+			   struct err *e)
+{
+	struct found f;
+	int error = read_publication(s, p->options, &f, e);
+	const char *table = error ? NULL : first_missing(p, &f);
+
+	if (table)
+		error = err_set_about(
+			e, ERR_SCHEMA, table, NULL,
+			"table %s was not published, because the server would "
+			"then reject the application's UPDATE or DELETE; check "
+			"its replica identity, and its row filters and column "
+			"lists in other publications",
+			table);
+	found_clear(&f);
+	return error;
+}
+
 int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 			  struct err *e)
 {
@@ -453,9 +530,9 @@ int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 				e, ERR_PERMISSION, first_missing(p, &f), NULL,
 				"publication %s does not publish everything "
 				"that is replicated, and role %s lacks the "
-				"privilege to alter it; run this once: %s",
-				p->options->publication, p->options->user,
-				sql.text);
+				"privilege to alter it; synodctl connection "
+				"setup prints the fix",
+				p->options->publication, p->options->user);
 		else if (error == ERR_BUSY && f.misses_added)
 			error = err_set(
 				e, ERR_BUSY,
@@ -465,6 +542,8 @@ int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 				"the latest PostgreSQL minor releases do not "
 				"need this wait",
 				p->options->publication);
+		else if (!error)
+			error = check_published(s, p, e);
 	}
 	if (!error && f.is_there && !f.is_all && p->options->is_own_publication)
 		error = drop_surplus(s, p, &f, e);

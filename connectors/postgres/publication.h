@@ -30,8 +30,8 @@ void pg_publication_members(const PGresult *r, const struct publication_spec *p,
 			    struct arena *arena,
 			    struct publication_members *out);
 
-/* Everything is in it when this returns 0. ERR_PERMISSION says what has to be
- * run. */
+/* Everything is in it when this returns 0. ERR_SCHEMA names a table that was
+ * not added because it would not have stayed writable (writable.h). */
 int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 			  struct err *e);
 /* Was this membership ended by us? 1: yes, lately; 0: nobody knows of it. */

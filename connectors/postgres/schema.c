@@ -69,6 +69,7 @@ static const char table_sql[] =
 	"not exists (select from leaf, key where relreplident <> 'f' and "
 	"(key.names = '{}' or not key.names operator(pg_catalog.<@) "
 	"coalesce((select i.names from idx i where i.indrelid = leaf.oid and "
+	"i.indimmediate and "
 	"case leaf.relreplident when 'd' then i.indisprimary when 'i' then "
 	"i.indisreplident else false end), '{}'))), "
 	"exists (select from idx, key where indrelid = c.oid and indimmediate "

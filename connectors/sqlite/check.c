@@ -8,6 +8,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "connectors/common/constraint/unfit.h"
 #include "connectors/common/constraint/unique.h"
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/key.h"
@@ -189,15 +190,23 @@ static int check_keyless(struct checking *x, const struct connector_table *ct,
 {
 	struct sql empty = {0};
 	int64_t is_referred = 0, has_rows = 0;
+	int rc = sqlite_db_numberf(x->db, &is_referred, e,
+				   "SELECT 1 FROM sqlite_schema m, "
+				   "pragma_foreign_key_list(m.name) "
+				   "f WHERE m.type = 'table' AND f.\"table\" = "
+				   "{'%s'} COLLATE NOCASE",
+				   t->name);
 
 	if (ct->side->is_source) {
+		if (is_referred)
+			unique_tell_mirrored(x->out, t->name, ct);
 		if (ct->table->n_fields > TRIGGERS_BEFORE_MAX)
 			connector_find(x->out, true, t->name, NULL,
 				       "the table has no key and more than %d "
 				       "columns; add a key, or replicate fewer "
 				       "columns",
 				       TRIGGERS_BEFORE_MAX);
-		return 0;
+		return rc;
 	}
 	if (!t->has_rowid || sqlite_table_column(t, "_rowid_"))
 		connector_find(
@@ -205,12 +214,6 @@ static int check_keyless(struct checking *x, const struct connector_table *ct,
 			"the source table has no key, so the target needs a "
 			"rowid; re-create it without the WITHOUT ROWID option "
 			"and without a column named _rowid_");
-	int rc = sqlite_db_numberf(x->db, &is_referred, e,
-				   "SELECT 1 FROM sqlite_schema m, "
-				   "pragma_foreign_key_list(m.name) "
-				   "f WHERE m.type = 'table' AND f.\"table\" = "
-				   "{'%s'} COLLATE NOCASE",
-				   t->name);
 	if (is_referred)
 		unique_tell_referred(x->out, t->name);
 	if (rc == 0 && ct->wants_load)
@@ -414,14 +417,6 @@ static int check_foreign_keys(struct checking *x,
 	return rc;
 }
 
-/* What no statement repairs takes a table that is made anew. */
-static void label_unfit(struct connector_findings *out, size_t from)
-{
-	for (size_t i = from; i < out->n; i++)
-		if (out->list[i].is_fatal && !out->list[i].repair)
-			out->list[i].labels |= FINDING_UNFIT;
-}
-
 /* INSERT ... ON CONFLICT of another program fires triggers, and needs no
  * warning. A switched off trigger cannot be seen. */
 static int check_planned_table(struct checking *x,
@@ -452,7 +447,7 @@ static int check_planned_table(struct checking *x,
 	check_rest(x, ct, &t);
 	if (ct->side->is_target)
 		check_writes(x, &t);
-	label_unfit(x->out, from);
+	unfit_label(x->out, from);
 	rc = check_foreign_keys(x, ct, e);
 	if (rc || !ct->side->is_target)
 		return rc;

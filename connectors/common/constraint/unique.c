@@ -177,3 +177,13 @@ void unique_tell_referred(struct connector_findings *f, const char *table)
 		"add a primary key to the source table");
 	connector_find_label(f, FINDING_UNFIT);
 }
+
+/* It is not fatal, because a table that is already in a sync must stay. */
+void unique_tell_mirrored(struct connector_findings *f, const char *table,
+			  const struct connector_table *planned)
+{
+	if (!planned->needs_ddl)
+		return;
+	unique_tell_referred(f, table);
+	f->list[f->n - 1].is_fatal = false;
+}

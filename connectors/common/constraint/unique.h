@@ -54,5 +54,9 @@ void unique_tell_filled(struct connector_findings *f, const char *table,
 			const char *empty_sql);
 /* A foreign key of the target refers to the table. */
 void unique_tell_referred(struct connector_findings *f, const char *table);
+/* A foreign key of the source does. That only matters if the schema is
+ * mirrored, because the target then gets the same foreign key. */
+void unique_tell_mirrored(struct connector_findings *f, const char *table,
+			  const struct connector_table *planned);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/common/sql/online.h"
 #include "node/define/check/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
@@ -85,14 +86,13 @@ static bool is_written_already(const struct compile *c,
 }
 
 /*
- * Excludes a matched table without a key after a fatal finding. Earlier
+ * Excludes a matched table without a key after any fatal finding. Earlier
  * releases excluded all such tables, so one of them must not fail the plan now.
  */
 static bool follow_keyless(struct orphans *o, const struct connector_table *t,
 			   const struct connector_finding *f)
 {
-	if (!f->is_fatal ||
-	    ((f->labels & FINDING_FIRST) && is_written_already(o->c, t)))
+	if ((f->labels & FINDING_FIRST) && is_written_already(o->c, t))
 		return false;
 	return mark_for_exclusion(o, t->table->id, f->text);
 }
@@ -167,7 +167,7 @@ static bool leave_orphans_out(struct orphans *o, Synod__Definition__Sync *s)
 }
 
 /*
- * Keeps the findings of excluded tables without a key as warnings, so that the
+ * Keeps the findings of excluded tables as warnings, so that the
  * connection's setup script has the SQL that lets them join.
  */
 static void keep_repairs(struct compile *c, const struct compile_connection *k,
@@ -178,7 +178,8 @@ static void keep_repairs(struct compile *c, const struct compile_connection *k,
 		const struct connector_table *t =
 			f->table ? table_called(k, f->table) : NULL;
 
-		if (!t || !f->is_fatal || !f->repair || !keyless_is(t->table) ||
+		if (!t || !f->is_fatal || !f->repair ||
+		    !(keyless_is(t->table) || (f->labels & FINDING_UNFIT)) ||
 		    t->table->id >= c->out->next_table_id ||
 		    lookup_any_table(c->out, t->table->id))
 			continue;
@@ -186,7 +187,8 @@ static void keep_repairs(struct compile *c, const struct compile_connection *k,
 			line_add(c->plan, LINE_WARNING,
 				 of_connection(k->definition->name), "%s: %s",
 				 f->table, f->text);
-		change->repair = f->repair;
+		change->repair =
+			online_repair(k->connector->kind, f->repair, c->arena);
 		change->table = f->table;
 		change->shape = f->shape;
 		change->labels = f->labels;
