@@ -118,7 +118,8 @@ static void clean_postgres(struct replicate *r,
 	static const char reset_identity[] =
 		"IF c.relreplident = 'f' AND NOT EXISTS ("
 		"SELECT FROM pg_publication_tables "
-		"WHERE format('%I.%I', schemaname, tablename) IN (t::text, c.oid::regclass::text)) "
+		"WHERE format('%I.%I', schemaname, tablename) IN (SELECT c.oid::regclass::text "
+		"UNION SELECT relid::text FROM pg_partition_ancestors(c.oid))) "
 		"THEN EXECUTE format('ALTER TABLE %s REPLICA IDENTITY DEFAULT', c.oid::regclass); "
 		"END IF;";
 	const char *publication = slot_name(r, side);
