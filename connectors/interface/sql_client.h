@@ -8,6 +8,7 @@
 #define CONNECTORS_INTERFACE_SQL_CLIENT_H
 
 #include "connectors/interface/connector.h"
+#include "connectors/interface/sql_codec.h"
 
 /* Values are in the server's text form and end with a NUL, which `lengths` does
  * not count. An SQL NULL is a null pointer. */
@@ -32,6 +33,7 @@ struct connector_sql {
 	int (*run)(void *session, const char *sql,
 		   const struct sql_visitor *visitor, struct err *e);
 	void (*close)(void *session);
+	const struct sql_codec *codec;
 };
 
 struct sql_client {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/mysql/codec.h"
 #include "connectors/mysql/primary.h"
 
 enum {
@@ -111,4 +112,5 @@ static int run_client(void *session, const char *sql,
 	return rc ? err_set(e, rc, "%s", why.text) : 0;
 }
 
-const struct connector_sql my_client = {open_client, run_client, close_client};
+const struct connector_sql my_client = {open_client, run_client, close_client,
+					&my_codec};

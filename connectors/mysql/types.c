@@ -71,7 +71,7 @@ static bool is_of(const char *native, const char *name)
 		       native[len] ? native[len] : '(');
 }
 
-static bool is_geometry(const char *native)
+bool my_types_is_geometry(const char *native)
 {
 	for (size_t i = 0; i < sizeof geometries / sizeof *geometries; i++)
 		if (is_of(native, geometries[i]))
@@ -167,7 +167,7 @@ int my_types_from_text(struct my_types_field f, struct bytes text,
 				      .boolean = text.len && text.data[0]};
 		return 0;
 	}
-	if (type == VALUE_NATIVE && is_geometry(native)) {
+	if (type == VALUE_NATIVE && my_types_is_geometry(native)) {
 		read_geometry(text, arena, out);
 		return 0;
 	}
@@ -383,7 +383,7 @@ int my_types_literal(struct sql *sql, const char *native, const struct value *v,
 	case VALUE_BIT:
 		return write_bits(sql, v->bytes, e);
 	case VALUE_NATIVE:
-		if (is_geometry(native))
+		if (my_types_is_geometry(native))
 			return write_geometry(sql, v->bytes, e);
 		return write_other(sql, v, e);
 	default:

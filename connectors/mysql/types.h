@@ -10,6 +10,7 @@
 /* Of its own: data_type and column_type as in information_schema. */
 enum value_type my_types_of(const char *data_type, const char *column_type,
 			    bool is_json);
+bool my_types_is_geometry(const char *native);
 /* A column in a list of SELECT, so that its text is exact: `f` + 0e0 for a
  * float, which the server would print with six digits. */
 void my_types_select(struct sql *sql, const char *column, const char *native);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/postgres/codec.h"
 #include "connectors/postgres/session.h"
 
 enum { STATEMENT_DAYS_MAX = 7 };
@@ -109,4 +110,5 @@ static int run_client(void *session, const char *sql,
 	}
 }
 
-const struct connector_sql pg_client = {open_client, run_client, close_client};
+const struct connector_sql pg_client = {open_client, run_client, close_client,
+					&pg_codec};

@@ -4,14 +4,17 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/sqlite/codec.h"
 #include "connectors/sqlite/db.h"
 
 static int open_client(const struct connector_target *t, void **session,
 		       struct err *e)
 {
 	struct db *db = mem_zero(1, sizeof *db);
-	const int rc = sqlite_db_open(db, t, DB_LOOK, e);
+	int rc = sqlite_db_open(db, t, DB_LOOK, e);
 
+	if (rc == 0 && (rc = sqlite_codec_install(db, e)))
+		sqlite_db_close(db);
 	if (rc)
 		free(db);
 	else
@@ -71,4 +74,4 @@ static int run_client(void *session, const char *sql,
 }
 
 const struct connector_sql sqlite_client = {open_client, run_client,
-					    close_client};
+					    close_client, &sqlite_codec};

@@ -93,6 +93,14 @@ static const char *name_in_target(struct replicate *r, const char *table)
 	return REPLICATE_TEXT(r, "%s_%s", path.schema, path.name);
 }
 
+bool replicate_is_selected(struct replicate *r, const char *table)
+{
+	const struct name_list wanted = read_patterns(r, false);
+
+	return (!wanted.n || matches_any(r, wanted, table)) &&
+	       !matches_any(r, read_patterns(r, true), table);
+}
+
 int replicate_select_tables(struct replicate *r)
 {
 	const struct name_list wanted = read_patterns(r, false);

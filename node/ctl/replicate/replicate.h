@@ -86,6 +86,8 @@ int replicate_read_schemas(struct replicate *r, struct schema_query query,
 
 /* -- definition.c: the selected tables as a definition --------------------- */
 int replicate_select_tables(struct replicate *r);
+/* Does --tables select this table, which the connector need not list? */
+bool replicate_is_selected(struct replicate *r, const char *table);
 int replicate_check_target_empty(struct replicate *r);
 char *replicate_definition(struct replicate *r, bool is_mirror);
 
