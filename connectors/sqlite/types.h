@@ -9,7 +9,7 @@
  *   BOOL       0 or 1           INTEGER, NUMERIC, none
  *   INT64      integer          INTEGER, NUMERIC, none
  *   F64, F32   real             REAL (no NaN, no -0.0: SQLite changes them)
- *   BYTES      blob             none
+ *   BYTES      blob             NUMERIC, none
  *   DECIMAL    real or integer  NUMERIC, REAL (what 15 digits say)
  *   JSON       text or number   NUMERIC (likewise)
  *   DATE, TIME, DATETIME, TIMESTAMP, UUID   text   TEXT, NUMERIC, none

@@ -100,7 +100,7 @@ static const struct contract_row rows[] = {
 	 "binary|varbinary|tinyblob|blob|mediumblob|longblob|vector", FULL,
 	 SOME, "must fit the column's length; binary: exactly that length",
 	 NULL},
-	{LITE, VALUE_BYTES, "none", SOME, FULL, "as a source: only blobs",
+	{LITE, VALUE_BYTES, "numeric|none", SOME, FULL, "as a source: only blobs",
 	 NULL},
 
 	{PG, VALUE_DATE, "date", FULL, SOME,
