@@ -48,6 +48,13 @@ static const char *usual_type(struct chooser *k, struct connector_column column)
 	return made ? made->columns[0].native : NULL;
 }
 
+/* A key cannot be NULL, and only PostgreSQL has -infinity. */
+static bool takes_zero_dates(const struct chooser *k,
+			     const struct column_choice *c)
+{
+	return !c->source->is_key || k->into->kind == NATIVE_POSTGRES;
+}
+
 /* -- what the catalog says ------------------------------------------------- */
 static bool ignores_case(const struct chooser *k, const struct column_choice *c)
 {
@@ -227,7 +234,7 @@ static void choose_from_server(struct chooser *k, struct column_choice *c)
 	if (s->counts[CELL_NUL]) {
 		u->type = home_type(k, VALUE_BYTES);
 	} else if (s->counts[CELL_UNFIT] ||
-		   (s->counts[CELL_ZERO_DATE] && c->source->is_key)) {
+		   (s->counts[CELL_ZERO_DATE] && !takes_zero_dates(k, c))) {
 		u->type = is_general ? u->type : home_type(k, VALUE_TEXT);
 		u->count = (json_int_t)(s->counts[CELL_UNFIT] +
 					s->counts[CELL_ZERO_DATE]);
@@ -255,7 +262,7 @@ static bool holds_values(const struct chooser *k, const struct column_choice *c,
 	const unsigned numbers = CELLS_INTEGERS | CELLS(REAL);
 	/* A rule must not make two unique values equal. */
 	const unsigned lossy = (c->is_unique ? CELLS(NANOS) : 0) |
-			       (c->source->is_key ? CELLS(ZERO_DATE) : 0);
+			       (takes_zero_dates(k, c) ? 0 : CELLS(ZERO_DATE));
 	const bool is_postgres = k->into->kind == NATIVE_POSTGRES;
 	const unsigned held[VALUE__N] = {
 		[VALUE_BOOL] = CELLS(FLAG) | CELLS(TRUTH),
@@ -374,33 +381,41 @@ static int find_citext(struct chooser *k)
 	return 0;
 }
 
+/* NULL: it can. */
+static const char *why_case_matters(const struct chooser *k,
+				    const struct column_choice *c)
+{
+	if (c->values.has_case_twins)
+		return "some unique values differ only in the case of non-ASCII letters";
+	if (k->into->kind == NATIVE_POSTGRES && !k->citext)
+		return "the extension citext cannot be created in the target";
+	return c->source->is_key && k->into->kind == NATIVE_SQLITE
+		       ? "a replicated key of SQLite cannot have a collation"
+		       : NULL;
+}
+
 /* A sync needs keys that are equal on both sides or on neither, so a key only
  * ignores case once the sync has ended. MariaDB and MySQL check each key. */
-static void keep_ignoring_case(struct chooser *k, struct column_choice *c)
+static void choose_collation(struct chooser *k, struct column_choice *c)
 {
 	const enum native_kind dialect = k->into->kind;
+	const char *why = why_case_matters(k, c);
 	struct column_rule *u = &c->rule;
-	const char *why = NULL;
 
-	if (!c->ignores_case ||
+	if (!c->ignores_case || c->is_cast ||
 	    conversion_type_of(dialect, u->type) != VALUE_TEXT)
 		return;
-	if (c->values.has_case_twins)
-		why = "some unique values differ only in the case of non-ASCII letters";
-	else if (dialect == NATIVE_POSTGRES && !k->citext)
-		why = "the extension citext cannot be created in the target";
-	else if (c->source->is_key && dialect == NATIVE_SQLITE)
-		why = "a replicated key of SQLite cannot have a collation";
-	else if (c->source->is_key && dialect == NATIVE_POSTGRES &&
-		 !k->r->c->options.is_once)
-		why = "a key can become citext only at the cut-over of --once";
 	if (why) {
 		c->ignores_case = false;
 		u->note = REPLICATE_TEXT(
 			k->r, "comparisons become case-sensitive, because %s",
 			why);
+	} else if (dialect == NATIVE_POSTGRES && c->source->is_key) {
+		u->final_type = k->citext;
+		u->note =
+			"citext after the cut-over of --once; until then, these keys are case-sensitive";
 	} else if (dialect == NATIVE_POSTGRES) {
-		*(c->source->is_key ? &u->final_type : &u->type) = k->citext;
+		u->type = k->citext;
 		u->note = "citext, so that comparisons still ignore case";
 	} else if (dialect == NATIVE_SQLITE) {
 		u->type = REPLICATE_TEXT(k->r, "%s COLLATE NOCASE", u->type);
@@ -409,7 +424,8 @@ static void keep_ignoring_case(struct chooser *k, struct column_choice *c)
 	}
 }
 
-/* The rows that satisfy the foreign key fit the type of its parent. */
+/* The rows that satisfy the foreign key fit the type of its parent. MariaDB and
+ * MySQL need equal types, except for the lengths of texts. */
 static void follow_parent(struct chooser *k, struct column_choice *c)
 {
 	const enum native_kind dialect = k->into->kind;
@@ -421,20 +437,21 @@ static void follow_parent(struct chooser *k, struct column_choice *c)
 	const enum value_type own = conversion_type_of(dialect, c->rule.type),
 			      theirs = conversion_type_of(dialect, type);
 
-	if (c->is_cast || dialect == NATIVE_SQLITE ||
-	    strcmp(type, c->rule.type) == 0 ||
-	    (dialect == NATIVE_POSTGRES && own == theirs) ||
-	    c->values.chars_max > (uint64_t)native_parse(dialect, type).first ||
+	if (top == c || c->is_cast || dialect == NATIVE_SQLITE)
+		return;
+	c->ignores_case = top->ignores_case;
+	c->values.has_case_twins = top->values.has_case_twins;
+	if (c->values.chars_max < top->values.chars_max)
+		c->values.chars_max = top->values.chars_max;
+	if ((own == theirs &&
+	     (dialect == NATIVE_POSTGRES || own == VALUE_TEXT)) ||
 	    (k->from->kind == NATIVE_SQLITE ? !holds_values(k, c, theirs)
 					    : c->values.kinds != 0))
 		return;
 	c->rule.type = type;
-	c->ignores_case = top->ignores_case;
-	if (own == theirs)
-		return;
-	c->rule.is_retyped = true;
-	c->rule.note =
-		REPLICATE_TEXT(k->r, "%s, as the referenced column", type);
+	if (own != theirs)
+		c->rule.note = REPLICATE_TEXT(
+			k->r, "%s, as the referenced column", type);
 }
 
 /* Before the survey, which depends on it. */
@@ -466,9 +483,6 @@ static void choose_by_values(struct chooser *k, struct column_choice *c)
 		choose_from_sqlite(k, c);
 	else
 		choose_from_server(k, c);
-	keep_ignoring_case(k, c);
-	if (k->into->kind == NATIVE_MARIADB)
-		key_sizes_choose(k, c);
 }
 
 static void for_each_column(struct chooser *k,
@@ -496,6 +510,7 @@ static int choose_across_products(struct chooser *k)
 		return rc;
 	for_each_column(k, choose_by_values);
 	for_each_column(k, follow_parent);
+	for_each_column(k, choose_collation);
 	for (struct table_choice *t = k->tables; t < k->tables + k->n; t++) {
 		if (k->into->kind == NATIVE_MARIADB)
 			key_sizes_fit(k, t);

@@ -124,9 +124,8 @@ int cast_check_values(struct chooser *k);
 int survey_run(struct chooser *k);
 
 /* -- key_sizes.c ----------------------------------------------------------- */
-/* Gives a text or binary column of a key a type that can be indexed. */
-void key_sizes_choose(struct chooser *k, struct column_choice *c);
-/* Shortens the table's keys and rows to the server's limits. */
+/* Gives text and binary columns of keys types that can be indexed, and shortens
+ * the table's keys and rows to the server's limits. */
 void key_sizes_fit(struct chooser *k, struct table_choice *t);
 
 /* -- conversion.c ---------------------------------------------------------- */

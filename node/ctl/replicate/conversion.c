@@ -133,14 +133,14 @@ static bool needs_conversion(const struct chooser *k,
 }
 
 /* -- expressions ----------------------------------------------------------- */
-/* One conversion in both languages. */
+/* One conversion in both languages. The table copier changes types itself, so
+ * the SQL only replaces values. */
 struct conversion {
 	const char *lua, *sql;
 };
 
 /* The value as a string, or nil. */
-static struct conversion read_as_text(struct chooser *k,
-				      const struct column_choice *c)
+static struct conversion read_as_text(const struct column_choice *c)
 {
 	const enum value_type type = c->source->type;
 	struct conversion v = {"v", c->name};
@@ -151,9 +151,15 @@ static struct conversion read_as_text(struct chooser *k,
 		v.lua = "(v == true and '1' or v == false and '0' or v)";
 	else if (type <= VALUE_F64)
 		v.lua = "(v and tostring(v))";
-	if (type == VALUE_BOOL && k->from->kind == NATIVE_POSTGRES)
-		v.sql = REPLICATE_TEXT(k->r, "%s::int", c->name);
 	return v;
+}
+
+/* A key cannot be NULL, and a NULL could not return to the source. */
+static bool has_infinite_zeros(const struct chooser *k,
+			       const struct column_choice *c)
+{
+	return k->into->kind == NATIVE_POSTGRES &&
+	       (c->source->is_key || k->r->c->options.is_two_way);
 }
 
 static struct conversion replace_zero_dates(struct chooser *k,
@@ -162,36 +168,38 @@ static struct conversion replace_zero_dates(struct chooser *k,
 {
 	const char *zero = c->meant == VALUE_DATE ? "'0000-00-00'"
 						  : "'0000-00-00 00:00:00'";
+	const bool is_infinite = has_infinite_zeros(k, c);
 	const bool is_sqlite = k->from->kind == NATIVE_SQLITE;
 	struct column_rule *u = &c->rule;
 	struct replicate *r = k->r;
 
 	u->count = (json_int_t)c->values.counts[CELL_ZERO_DATE];
-	/* A NULL could not return to the source. */
-	if (r->c->options.is_two_way && k->into->kind == NATIVE_POSTGRES) {
-		u->note = "zero dates are stored as -infinity";
-		u->default_value = c->has_zero_default ? "'-infinity'" : NULL;
+	u->is_nullable = !is_infinite;
+	if (c->has_zero_default && !is_infinite)
+		u->default_value = "";
+	u->note = is_infinite
+			  ? "zero dates become -infinity"
+			  : "zero dates become NULL, and the column nullable";
+	v.sql = REPLICATE_TEXT(
+		r,
+		"CASE WHEN CAST(%s AS CHAR) LIKE '0000-00-00%%' THEN %s ELSE %s END",
+		v.sql, is_infinite ? "'-infinity'" : "NULL", v.sql);
+	if (is_infinite) {
 		u->from =
 			REPLICATE_TEXT(r, "v == '-infinity' and %s or v", zero);
-		v.lua = REPLICATE_TEXT(r, "%s == %s and '-infinity' or %s",
-				       v.lua, zero, v.lua);
-		return v;
+		v.lua = REPLICATE_TEXT(
+			r,
+			"starts_with(%s, '0000-00-00') and '-infinity' or %s",
+			v.lua, v.lua);
+	} else if (is_sqlite) {
+		v.lua = REPLICATE_TEXT(
+			r,
+			"nullif(nullif(%s, '0000-00-00'), '0000-00-00 00:00:00')",
+			v.lua);
+	} else {
+		v.lua = REPLICATE_TEXT(r, "nullif(%s, %s)", v.lua, zero);
 	}
-	u->note = "zero dates become NULL, and the column nullable";
-	u->default_value = c->has_zero_default ? "" : NULL;
-	u->is_nullable = true;
-	if (!is_sqlite)
-		return (struct conversion){
-			REPLICATE_TEXT(r, "nullif(%s, %s)", v.lua, zero),
-			REPLICATE_TEXT(
-				r,
-				"CASE WHEN CAST(%s AS CHAR) NOT LIKE '0000-00-00%%' THEN %s END",
-				v.sql, v.sql)};
-	static const char both[] =
-		"nullif(nullif(%s, '0000-00-00'), '0000-00-00 00:00:00')";
-
-	return (struct conversion){REPLICATE_TEXT(r, both, v.lua),
-				   REPLICATE_TEXT(r, both, v.sql)};
+	return v;
 }
 
 /* SQLite's date functions keep only milliseconds. */
@@ -240,7 +248,7 @@ static const char *parse_sqlite_moment(struct chooser *k,
 				      note)
 			    : "nanoseconds are cut to microseconds";
 	if (note) {
-		c->rule.note = c->rule.is_nullable
+		c->rule.note = counts[CELL_ZERO_DATE] || c->has_zero_default
 				       ? REPLICATE_TEXT(r, "%s; %s",
 							c->rule.note, note)
 				       : note;
@@ -277,16 +285,8 @@ static struct conversion convert_to_bytes(struct chooser *k,
 					  struct column_choice *c,
 					  struct conversion v)
 {
-	static const char *const casts[NATIVE__N] = {
-		[NATIVE_POSTGRES] = "convert_to(%s::text, 'UTF8')",
-		[NATIVE_MARIADB] = "CAST(CONVERT(%s USING utf8mb4) AS BINARY)",
-		[NATIVE_SQLITE] = "CAST(%s AS BLOB)"};
-	const char *cast = casts[k->from->kind], *slot = strstr(cast, "%s");
-
 	if (is_dynamic_column(c))
 		v.lua = "starts_with(v, 'b') and unhex(sub(v, 4)) or sub(v, 2)";
-	v.sql = REPLICATE_TEXT(k->r, "%.*s%s%s", (int)(slot - cast), cast,
-			       v.sql, slot + 2);
 	if (c->values.counts[CELL_NUL] && !c->is_cast &&
 	    k->into->kind == NATIVE_POSTGRES) {
 		c->rule.note =
@@ -321,7 +321,7 @@ static struct conversion remove_nul(struct chooser *k, struct column_choice *c,
 static struct conversion
 convert_values(struct chooser *k, struct column_choice *c, enum value_type into)
 {
-	struct conversion v = read_as_text(k, c);
+	struct conversion v = read_as_text(c);
 	struct replicate *r = k->r;
 
 	/* SQLite stores dates as text. */
@@ -339,11 +339,6 @@ convert_values(struct chooser *k, struct column_choice *c, enum value_type into)
 			r,
 			"coalesce(({['1'] = true, t = true, ['true'] = true, ['0'] = false, f = false, ['false'] = false})[lower(%s or '')], %s)",
 			v.lua, v.lua);
-		if (k->from->kind == NATIVE_SQLITE)
-			v.sql = REPLICATE_TEXT(
-				r,
-				"CASE lower(%s) WHEN 't' THEN 1 WHEN 'true' THEN 1 WHEN 'f' THEN 0 WHEN 'false' THEN 0 ELSE %s END",
-				v.sql, v.sql);
 	} else if (into == VALUE_F32 || into == VALUE_F64) {
 		v.lua = REPLICATE_TEXT(
 			r, "v ~= nil and (tonumber(%s) or %s) or nil", v.lua,
@@ -408,8 +403,11 @@ int conversion_choose(struct chooser *k, struct column_choice *c)
 	struct column_rule *u = &c->rule;
 	struct replicate *r = k->r;
 
-	if (c->has_zero_default && is_moment_type(into))
-		u->default_value = "";
+	if (c->has_zero_default && is_moment_type(into) &&
+	    has_infinite_zeros(k, c)) {
+		u->default_value = "'-infinity'";
+		u->note = "zero dates become -infinity";
+	}
 	u->is_retyped |= into != c->source->type && !is_moment_type(into) &&
 			 !is_dynamic_column(c);
 	if (!needs_conversion(k, c, into)) {

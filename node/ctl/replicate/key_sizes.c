@@ -67,13 +67,13 @@ static void set_key_length(struct chooser *k, struct column_choice *c,
 		length);
 }
 
-void key_sizes_choose(struct chooser *k, struct column_choice *c)
+static void make_indexable(struct chooser *k, struct column_choice *c)
 {
 	const struct native n = chosen_type(c);
 	const bool is_binary = native_is(&n, "longblob");
 	const int most = is_binary ? KEY_BYTES : KEY_BYTES / CHAR_BYTES;
 
-	if (!is_binary && !native_is(&n, "varchar|longtext"))
+	if (c->is_cast || (!is_binary && !native_is(&n, "varchar|longtext")))
 		return;
 	/* create_type names the collation that the server has. */
 	if (!is_binary && (c->is_unique || c->ignores_case))
@@ -164,6 +164,8 @@ static bool shorten_row(struct chooser *k, struct table_choice *t,
 
 void key_sizes_fit(struct chooser *k, struct table_choice *t)
 {
+	for (size_t i = 0; i < t->n; i++)
+		make_indexable(k, &t->columns[i]);
 	for (const struct schema_object *o = t->objects.begin;
 	     o != t->objects.end; o++)
 		if (o->is_unique || o->kind == OBJECT_FOREIGN_KEY)

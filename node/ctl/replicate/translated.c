@@ -201,6 +201,7 @@ static void apply_default(struct builder *b, struct schema_object *o)
 
 	if (u.default_value) {
 		o->definition = u.default_value;
+		o->is_rewritten = false;
 		o->obstacle = NULL;
 	} else if (u.is_retyped && !o->obstacle &&
 		   is_unfit_default(b, o->definition,
@@ -227,8 +228,14 @@ static bool apply_rules(struct builder *b, struct schema_object *o)
 		if (syntax_find(o->options, "deferrable"))
 			o->options = "";
 		return true;
+	case OBJECT_FOREIGN_KEY:
+		return !(translated_is_late_key(b->r, o) &&
+			 b->r->c->options.is_once);
 	case OBJECT_OTHER:
 		/* ON UPDATE is in the column, or follows at the cut-over. */
+		if (o->is_in_column)
+			o->obstacle =
+				"it is only added at the cut-over of --once";
 		return !(o->is_in_column && (b->w.dialect == NATIVE_MARIADB ||
 					     b->r->c->options.is_once));
 	default:
@@ -375,7 +382,7 @@ int translated_steps(struct replicate *r, const struct translation *x,
 			     writer_create_schema(&b.w, x->tables[i].target));
 	prepare_own_types(&b, true, looks, &target);
 	own.target = &target;
-	own.is_evolving = !o->is_once && !o->is_two_way;
+
 	translation_run(&own, &b.wanted);
 	add_others(&b, false);
 	prepare_own_types(&b, false, looks, &target);

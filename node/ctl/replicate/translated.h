@@ -20,6 +20,10 @@ int translated_steps(struct replicate *r, const struct translation *x,
 int translated_cutover_steps(struct replicate *r, const struct translation *x,
 			     struct ddl_steps *out);
 
+/* Is this translated object a foreign key that only those steps add? */
+bool translated_is_late_key(const struct replicate *r,
+			    const struct schema_object *o);
+
 /* -- choice_state.c -------------------------------------------------------- */
 /* Prints the plan's lines about the chosen types and value rules. */
 void translated_show_choices(struct replicate *r);

@@ -241,6 +241,42 @@ static int count_hops(const struct finisher *f)
 	return n;
 }
 
+/* Texts that only match without regard to case need citext on both sides. */
+bool translated_is_late_key(const struct replicate *r,
+			    const struct schema_object *o)
+{
+	return o->kind == OBJECT_FOREIGN_KEY && o->obstacle && o->definition &&
+	       r->sides[REPLICATE_SOURCE].writer.dialect == NATIVE_MARIADB &&
+	       r->sides[REPLICATE_TARGET].writer.dialect == NATIVE_POSTGRES;
+}
+
+static void add_late_keys(struct replicate *r, const struct translation *x,
+			  struct ddl_steps *out)
+{
+	struct schema_model wanted = {.arena = &r->arena};
+
+	translation_run(x, &wanted);
+	for (const struct schema_object *o = wanted.objects;
+	     o < wanted.objects + wanted.n; o++)
+		if (translated_is_late_key(r, o) &&
+		    choice_is_stored(r, o->origin->table))
+			ddl_steps_add(
+				out,
+				(struct ddl_step){
+					.phase = PHASE_AT_CUTOVER,
+					.kind = o->kind,
+					.object = schema_label(o->origin,
+							       &r->arena),
+					.table = o->origin->table,
+					.sql = writer_add_constraint(
+						&r->sides[REPLICATE_TARGET]
+							 .writer,
+						o),
+					.origin = o->origin,
+					.name = o->origin->name},
+				&r->arena);
+}
+
 /* -- all columns ----------------------------------------------------------- */
 static struct finisher *list_columns(struct finisher all, size_t *n)
 {
@@ -296,5 +332,6 @@ int translated_cutover_steps(struct replicate *r, const struct translation *x,
 		add_enum_check(&list[i]);
 		add_on_update(&list[i]);
 	}
+	add_late_keys(r, x, out);
 	return 0;
 }
