@@ -6,6 +6,8 @@
 
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/value/sql_token.h"
+#include "connectors/mysql/checkpoint.h"
+#include "connectors/mysql/inventory.h"
 #include "connectors/mysql/sql.h"
 
 struct object_reader {
@@ -426,6 +428,8 @@ static int take_listed(struct object_reader *r, const struct schema_query *q,
 		       MYSQL_ROW row, struct err *e)
 {
 	r->table = "";
+	if (q->wants_everything && strcmp(row[1], MY_CHECKPOINT_TABLE) == 0)
+		return 0;
 	if (strcmp(row[0], "SEQUENCE") == 0)
 		return q->wants_others ? read_sequence(r, row[1], e) : 0;
 	if (strcmp(row[0], "VIEW") == 0) {
@@ -444,8 +448,10 @@ static int take_listed(struct object_reader *r, const struct schema_query *q,
 static int read_listings(struct object_reader *r, const struct schema_query *q,
 			 struct err *e)
 {
-	const size_t n =
-		q->wants_others ? sizeof listings / sizeof *listings : 1;
+	/* The inventory has more to say about triggers and routines. */
+	const size_t n = q->wants_everything ? 2
+			 : q->wants_others ? sizeof listings / sizeof *listings
+					   : 1;
 	int error = 0;
 
 	for (size_t i = 0; i < n && !error; i++) {
@@ -480,6 +486,8 @@ int my_objects_read(struct my_session *s, const struct schema_query *q,
 	out->series = s->flavour.version / PATCH_LEVELS;
 	if (!error)
 		error = read_listings(&r, q, e);
+	if (!error && q->wants_everything)
+		error = my_inventory_read(s, out, e);
 	for (size_t i = 0; i < q->tables.n && !error; i++) {
 		const char *text = "";
 

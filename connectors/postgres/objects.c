@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "base/map.h"
 #include "connectors/common/schema/model.h"
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/value/sql_token.h"
+#include "connectors/postgres/inventory.h"
 #include "connectors/postgres/sql.h"
 
 /* Every query returns these columns. $1 has the OIDs of the tables, $2 says
@@ -121,7 +123,10 @@ static const char version_sql[] =
 
 static const char tables_sql[] =
 	"select oid, extname::text, 'e' from pg_extension union all select "
-	"oid, oid::regclass::text, relispartition::text from pg_class where "
+	"oid, oid::regclass::text, case when $1 and (relnamespace in (select "
+	"oid from pg_namespace where nspname = $2) or oid in (select objid "
+	"from pg_depend where classid = 'pg_class'::regclass and deptype = "
+	"'e')) then 'hidden' else relispartition::text end from pg_class where "
 	"relkind in ('r', 'p') and " IN_USER_SCHEMA("relnamespace") " order by "
 	"1";
 
@@ -153,7 +158,7 @@ static const struct {
 	 "format_type(seqtypid, null) || ' ' || " SEQUENCE_OPTIONS ", 'START "
 	 "WITH ' || seqstart, null, attname, null, null, null, null, "
 	 SEQUENCE_NEXT " " SEQUENCES
-	 "where coalesce(attrelid = any ($1), $2) and "
+	 "where ($3 or coalesce(attrelid = any ($1), $2)) and "
 	 IN_USER_SCHEMA("relnamespace") " and " NOT_IN_EXTENSION("pg_class",
 	 "seqrelid") " order by seqrelid"},
 	{OBJECT_TABLE,
@@ -281,15 +286,6 @@ static const char *text_at(const struct object_row *r, int column)
 		       : "";
 }
 
-static const char *canonical_path(const char *text, struct arena *arena)
-{
-	struct sql_path path;
-
-	return text[0] && pg_sql_parse_path(text, arena, &path) && path.schema
-		       ? pg_sql_path(arena, path.schema, path.name)
-		       : text;
-}
-
 static struct name_list list_at(const struct object_row *r, int column)
 {
 	struct name_list list = {0};
@@ -300,8 +296,9 @@ static struct name_list list_at(const struct object_row *r, int column)
 		const char *name = strsep(&rest, "\x01");
 
 		name_list_add(&list,
-			      column == AT_USES ? canonical_path(name, r->arena)
-						: name,
+			      column == AT_USES
+				      ? pg_sql_canonical_path(name, r->arena)
+				      : name,
 			      r->arena);
 	}
 	return list;
@@ -368,22 +365,22 @@ static void take_object(const struct object_row *r, enum object_kind kind,
 {
 	const char *flags = text_at(r, AT_FLAGS);
 	const char *obstacle = text_at(r, AT_OBSTACLE);
-	struct schema_object *o =
-		schema_add(out,
-			   strchr(flags, 'g')   ? OBJECT_GENERATED
-			   : strchr(flags, 'k') ? OBJECT_PRIMARY_KEY
-			   : strchr(flags, 'f') ? OBJECT_FOREIGN_KEY
-						: kind,
-			   canonical_path(text_at(r, AT_TABLE), r->arena),
-			   text_at(r, AT_NAME));
+	struct schema_object *o = schema_add(
+		out,
+		strchr(flags, 'g')   ? OBJECT_GENERATED
+		: strchr(flags, 'k') ? OBJECT_PRIMARY_KEY
+		: strchr(flags, 'f') ? OBJECT_FOREIGN_KEY
+				     : kind,
+		pg_sql_canonical_path(text_at(r, AT_TABLE), r->arena),
+		text_at(r, AT_NAME));
 
 	if (kind <= OBJECT_PARTITION || !o->table[0])
-		o->name = canonical_path(o->name, r->arena);
+		o->name = pg_sql_canonical_path(o->name, r->arena);
 	o->definition = remove_array_casts(text_at(r, AT_DEFINITION), r->arena);
 	o->options = text_at(r, AT_OPTIONS);
 	o->parent = text_at(r, AT_PARENT);
 	if (kind != OBJECT_VIEW)
-		o->parent = canonical_path(o->parent, r->arena);
+		o->parent = pg_sql_canonical_path(o->parent, r->arena);
 	o->columns = list_at(r, AT_COLUMNS);
 	o->details = list_at(r, AT_DETAILS);
 	o->uses = list_at(r, AT_USES);
@@ -398,20 +395,36 @@ static void take_object(const struct object_row *r, enum object_kind kind,
 	trim_definition(o, r->arena);
 }
 
+struct object_request {
+	struct session *session;
+	const struct schema_query *query;
+	const char *own_schema;
+};
+
 /* Lists all extensions and tables, and appends the OIDs of the wanted tables as
  * an array. */
-static int list_tables(struct session *s, const struct schema_query *q,
+static int list_tables(const struct object_request *request,
 		       struct schema_model *out, struct sql *oids,
 		       struct err *e)
 {
+	const struct schema_query *q = request->query;
+	const struct session_call call = {
+		tables_sql,
+		2,
+		{q->wants_everything ? "t" : "f", request->own_schema}};
 	PGresult *r = NULL;
-	const int error = pg_session_query(s, tables_sql, &r, e);
+	const int error = pg_session_call(request->session, &call, &r, e);
 
 	if (error)
 		return error;
+	struct map *wanted = map_new();
+	struct bytes none = bytes_of_text("");
+
+	for (size_t i = 0; i < q->tables.n; i++)
+		map_put(wanted, bytes_of_text(q->tables.names[i]), none);
 	sql_add(oids, "{0");
 	for (int i = 0; i < PQntuples(r); i++) {
-		const char *path = canonical_path(
+		const char *path = pg_sql_canonical_path(
 			arena_strdup(out->arena, PQgetvalue(r, i, 1)),
 			out->arena);
 
@@ -419,25 +432,33 @@ static int list_tables(struct session *s, const struct schema_query *q,
 			name_list_add(&out->extensions, path, out->arena);
 		if (PQgetvalue(r, i, 2)[0] == 'f')
 			name_list_add(&out->tables, path, out->arena);
-		if (name_list_has(q->tables, path))
+		if (map_get(wanted, bytes_of_text(path), &none))
 			sql_add(oids, ",%s", PQgetvalue(r, i, 0));
 	}
 	sql_add(oids, "}");
+	map_free(wanted);
 	PQclear(r);
 	return 0;
 }
 
-static int read_objects(struct session *s, const struct schema_query *q,
+static int read_objects(const struct object_request *request,
 			struct schema_model *out, struct err *e)
 {
+	struct session *s = request->session;
+	const struct schema_query *q = request->query;
 	struct sql oids = {0}, sql = {0};
-	int error = list_tables(s, q, out, &oids, e);
+	int error = list_tables(request, out, &oids, e);
 
 	for (size_t i = 0; !error && (q->tables.n || q->wants_others) &&
 			   i < sizeof queries / sizeof *queries;
 	     i++) {
 		PGresult *r = NULL;
 
+		if (q->wants_everything && queries[i].kind == OBJECT_OTHER) {
+			error = pg_inventory_read(s, oids.text,
+						  request->own_schema, out, e);
+			continue;
+		}
 		/* This gives the parameters their types, also those that are
 		 * unused. */
 		sql_clear(&sql);
@@ -478,10 +499,13 @@ static int read_version(struct session *s, uint64_t *out, struct err *e)
 /* The functions that print definitions see the newest catalog, whatever the
  * snapshot. A result therefore counts if the catalog has not changed meanwhile,
  * or if it is the same twice in a row. */
-int pg_objects_read(struct session *s, const struct schema_query *q,
-		    struct schema_model *out, struct err *e)
+int pg_objects_read(struct session *s, const struct options *o,
+		    const struct schema_query *q, struct schema_model *out,
+		    struct err *e)
 {
-	enum { ATTEMPTS = 5 };
+	enum { ATTEMPTS = 5, MINOR_VERSIONS = 10000 };
+	const struct object_request request = {s, q, o->schema};
+	const int major = PQserverVersion(s->conn) / MINOR_VERSIONS;
 	uint64_t version = 0, digest = 0;
 	/* Less than deadlock_timeout, so that a migration is never
 	 * the victim. */
@@ -497,8 +521,9 @@ int pg_objects_read(struct session *s, const struct schema_query *q,
 
 		*out = (struct schema_model){.arena = out->arena,
 					     .dialect = NATIVE_POSTGRES,
+					     .major = (unsigned)major,
 					     .version = version};
-		error = read_objects(s, q, out, &why);
+		error = read_objects(&request, out, &why);
 		if (error == ERR_BUSY || error == ERR_TIMEOUT ||
 		    error == ERR_NETWORK)
 			return err_copy(e, &why);

@@ -5,7 +5,8 @@
 
 #include "connectors/postgres/session.h"
 
-int pg_objects_read(struct session *s, const struct schema_query *q,
-		    struct schema_model *out, struct err *e);
+int pg_objects_read(struct session *s, const struct options *o,
+		    const struct schema_query *q, struct schema_model *out,
+		    struct err *e);
 
 #endif

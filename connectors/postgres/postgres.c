@@ -339,7 +339,8 @@ static int postgres_read_schema(const struct connector_target *t,
 	const int error = begin_visit(&v, t, e);
 
 	return error ? error
-		     : end_visit(&v, pg_objects_read(&v.session, q, out, e));
+		     : end_visit(&v, pg_objects_read(&v.session, &v.options, q,
+						     out, e));
 }
 
 const struct connector connector_postgres = {

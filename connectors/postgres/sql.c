@@ -71,3 +71,12 @@ void pg_sql_slice(struct sql *s, const char *begin,
 {
 	sql_slice(s, &pg_sql_dialect, begin, side);
 }
+
+const char *pg_sql_canonical_path(const char *text, struct arena *arena)
+{
+	struct sql_path path;
+
+	return text[0] && pg_sql_parse_path(text, arena, &path) && path.schema
+		       ? pg_sql_path(arena, path.schema, path.name)
+		       : text;
+}

@@ -46,5 +46,7 @@ bool pg_sql_parse_path(const char *text, struct arena *arena,
 /* The canonical form: quoted only where PostgreSQL would need it. */
 const char *pg_sql_path(struct arena *arena, const char *schema,
 			const char *name);
+/* The same of a path as the server prints it. Any other text is returned. */
+const char *pg_sql_canonical_path(const char *text, struct arena *arena);
 
 #endif

@@ -16,7 +16,8 @@ struct catalog_reader {
 	const struct schema_query *query;
 	struct schema_model *out;
 	struct arena *arena;
-	struct name_list statements; /* one for each of out->tables */
+	struct name_list names, statements; /* of the tables that can be read */
+	struct name_list virtuals, shadows; /* tables; with wants_everything */
 	const char *table;
 	/* of its CREATE TABLE; the columns come first */
 	struct name_list items;
@@ -105,6 +106,8 @@ static void take_column(struct catalog_reader *r, const char *const *cells)
 	/* Any other collation is the application's own. */
 	if (strcasecmp(name, "nocase") == 0 || strcasecmp(name, "rtrim") == 0)
 		type = schema_text(r->arena, "%s COLLATE %s", type, name);
+	if (cells[HIDDEN][0] == '1') /* of a virtual table */
+		return;
 	if (cells[HIDDEN][0] != '0') {
 		struct schema_object *o = add_object(
 			r, OBJECT_GENERATED, cells[NAME],
@@ -243,14 +246,112 @@ static int read_table(struct catalog_reader *r, const char *statement,
 static void take_listed(struct catalog_reader *r, const char *const *cells)
 {
 	enum { TYPE, NAME, TABLE, STATEMENT };
+	const bool is_table = strcmp(cells[TYPE], "table") == 0;
+	const bool is_virtual = strcmp(cells[TYPE], "virtual table") == 0;
 
-	if (strcmp(cells[TYPE], "table") == 0) {
-		name_list_add(&r->out->tables, cells[NAME], r->arena);
+	if (is_table || is_virtual) {
+		name_list_add(&r->names, cells[NAME], r->arena);
 		name_list_add(&r->statements, cells[STATEMENT], r->arena);
-	} else if (r->query->wants_others) {
-		r->table = strcmp(cells[TYPE], "view") == 0 ? "" : cells[TABLE];
-		add_object(r, OBJECT_OTHER, cells[NAME], cells[TYPE]);
 	}
+	if (is_table) {
+		name_list_add(&r->out->tables, cells[NAME], r->arena);
+		return;
+	}
+	if (is_virtual)
+		name_list_add(&r->virtuals, cells[NAME], r->arena);
+	if (!r->query->wants_others)
+		return;
+	r->table = strcmp(cells[TYPE], "trigger") == 0 ? cells[TABLE] : "";
+	struct schema_object *o =
+		add_object(r, OBJECT_OTHER, cells[NAME], cells[TYPE]);
+
+	if (!r->query->wants_everything)
+		return;
+	o->options = cells[STATEMENT];
+	/* The statement may end with a comment. */
+	o->statement = schema_text(r->arena, "%s%s;", cells[STATEMENT],
+				   strstr(cells[STATEMENT], "--") ? "\n" : "");
+}
+
+static void take_setting(struct catalog_reader *r, const char *const *cells)
+{
+	struct schema_object *o =
+		add_object(r, OBJECT_OTHER, cells[0], "database setting");
+
+	o->options = cells[1];
+	o->statement =
+		schema_text(r->arena, "PRAGMA %s = %s;", cells[0], cells[1]);
+}
+
+/* The modules FTS and R*Tree keep the rows in a shadow table, unless they only
+ * index those of another table. */
+static int count_virtual_rows(struct catalog_reader *r, const char *name,
+			      struct err *e)
+{
+	static const char *const suffixes[] = {"content", "rowid"};
+	const struct ddl_writer w = {.dialect = NATIVE_SQLITE,
+				     .arena = r->arena};
+	int64_t n = 0;
+	int rc = 0;
+
+	for (size_t i = 0;
+	     rc == 0 && n == 0 && i < sizeof suffixes / sizeof *suffixes; i++) {
+		const char *shadow =
+			writer_text(&w, "%s_%s", name, suffixes[i]);
+
+		if (name_list_has(r->shadows, shadow))
+			rc = sqlite_db_number(
+				&r->db,
+				writer_text(&w, "SELECT count(*) FROM {%s}",
+					    shadow),
+				0, &n, e);
+	}
+	if (n == 0)
+		return rc;
+	struct schema_object *o =
+		add_object(r, OBJECT_OTHER, name, "the rows of virtual table");
+
+	o->other_class = OTHER_ROWS;
+	o->options = schema_text(r->arena, "%lld", (long long)n);
+	return rc;
+}
+
+static void take_shadow(struct catalog_reader *r, const char *const *cells)
+{
+	name_list_add(&r->shadows, cells[0], r->arena);
+}
+
+/* With wants_everything, only the user's ordinary tables count as tables. A
+ * trigger of a view belongs to none. */
+static int list_everything(struct catalog_reader *r, struct err *e)
+{
+	int rc = read_rows(
+		r,
+		"SELECT iif(sql LIKE 'CREATE VIRTUAL %', 'virtual table', type), name, "
+		"(SELECT l.name FROM pragma_table_list(s.tbl_name) l "
+		"WHERE s.type = 'trigger' AND l.type = 'table'), sql "
+		"FROM sqlite_schema s "
+		"WHERE type <> 'index' AND name NOT GLOB '_synod_*' "
+		"AND name NOT GLOB 'sqlite_*' AND (type <> 'table' OR name NOT IN "
+		"(SELECT name FROM pragma_table_list WHERE type = 'shadow')) "
+		"ORDER BY rowid",
+		take_listed, e);
+
+	r->table = "";
+	rc = rc ? rc
+		: read_rows(
+			  r,
+			  "SELECT name FROM pragma_table_list WHERE type = 'shadow'",
+			  take_shadow, e);
+	for (size_t i = 0; rc == 0 && i < r->virtuals.n; i++)
+		rc = count_virtual_rows(r, r->virtuals.names[i], e);
+	return rc ? rc
+		  : read_rows(
+			    r,
+			    "SELECT 'user_version', * FROM pragma_user_version WHERE user_version "
+			    "UNION ALL SELECT 'application_id', * FROM pragma_application_id "
+			    "WHERE application_id",
+			    take_setting, e);
 }
 
 static void take_counter(struct catalog_reader *r, const char *const *cells)
@@ -264,7 +365,7 @@ static void take_counter(struct catalog_reader *r, const char *const *cells)
 
 static int read_catalog(struct catalog_reader *r, struct err *e)
 {
-	int64_t version = 0;
+	int64_t version = 0, has_counters = 0;
 	int rc = sqlite_db_exec(&r->db, "BEGIN", e);
 
 	if (rc == 0)
@@ -273,19 +374,26 @@ static int read_catalog(struct catalog_reader *r, struct err *e)
 	r->out->version = (uint64_t)version + 1;
 	if (rc || r->out->version == r->query->version)
 		return rc ? rc : 1;
-	rc = read_rows(r,
-		       "SELECT type, name, tbl_name, sql FROM sqlite_schema "
-		       "WHERE type <> 'index' AND name NOT GLOB '_synod_*' "
-		       "ORDER BY name",
-		       take_listed, e);
+	rc = r->query->wants_everything
+		     ? list_everything(r, e)
+		     : read_rows(
+			       r,
+			       "SELECT type, name, tbl_name, sql FROM sqlite_schema "
+			       "WHERE type <> 'index' AND name NOT GLOB '_synod_*' "
+			       "ORDER BY name",
+			       take_listed, e);
 	for (size_t i = 0; rc == 0 && i < r->statements.n; i++) {
-		r->table = r->out->tables.names[i];
+		r->table = r->names.names[i];
 		if (name_list_has(r->query->tables, r->table))
 			rc = read_table(r, r->statements.names[i], e);
 	}
 	schema_finish(r->out);
-	if (rc == 0 && r->query->wants_counters &&
-	    name_list_has(r->out->tables, "sqlite_sequence"))
+	if (rc == 0 && r->query->wants_counters)
+		rc = sqlite_db_number(
+			&r->db,
+			"SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'",
+			0, &has_counters, e);
+	if (rc == 0 && has_counters)
 		rc = read_rows(r,
 			       "SELECT name, CAST(seq + 1 AS INTEGER) "
 			       "FROM sqlite_sequence WHERE name <> ''",

@@ -46,8 +46,25 @@ enum object_kind {
 	 * columns and types; columns, details: the columns that it reads, and
 	 * their types */
 	OBJECT_VIEW,
-	OBJECT_OTHER, /* never copied; definition: what it is, as "trigger" */
+	/* Never copied. definition: what it is, as "trigger". With
+	 * wants_everything, options: its state, to compare; parent: what
+	 * identifies it, if its name does not; uses: a view without which it
+	 * means nothing. */
+	OBJECT_OTHER,
 	OBJECT__N
+};
+
+/* What the loss of an OBJECT_OTHER means (missing.h). */
+enum other_class {
+	OTHER_PLAIN,
+	OTHER_LOCAL, /* nothing to another product */
+	OTHER_SECURITY,
+	OTHER_ROWS, /* options: how many */
+	/* These three are too numerous to be listed one by one. */
+	OTHER_COMMENT,
+	OTHER_OWNER,
+	OTHER_GRANT,
+	OTHER__N
 };
 
 struct name_list {
@@ -76,6 +93,9 @@ struct schema_object {
 	const char *obstacle;   /* why it cannot be copied; or NULL */
 	const char *next_value; /* of a counter; "": unknown */
 	const char *extension;  /* of PostgreSQL, that it needs; or NULL */
+	enum other_class other_class;
+	/* With wants_everything: the SQL that creates it; or NULL. */
+	const char *statement;
 	/* After translation: the source's object, or NULL if there is none. */
 	const struct schema_object *origin;
 	size_t order;
@@ -88,6 +108,8 @@ struct schema_model {
 	 * the same or a later release series. */
 	bool is_mysql;
 	unsigned series;
+	/* Of PostgreSQL, whose major versions print queries differently. */
+	unsigned major;
 	uint64_t version; /* changes with the catalog */
 	/* All tables, also those that were not read. */
 	struct name_list tables;
@@ -100,7 +122,8 @@ struct schema_query {
 	struct name_list tables; /* canonical; missing ones are skipped */
 	bool wants_others;       /* also the objects that belong to no table */
 	bool wants_counters;     /* schema_object.next_value */
-	/* With wants_others: all that the catalog has, as OBJECT_OTHER. */
+	/* With wants_others: all that the catalog has, as OBJECT_OTHER. The
+	 * model then lacks Synod's own objects and tables. */
 	bool wants_everything;
 	uint64_t version; /* of an earlier result; or 0 */
 };
