@@ -29,6 +29,7 @@ synod_module(synod_connectors
     common/schema/baseline.c common/schema/diff.c common/schema/diff_table.c common/schema/kept.c common/schema/match.c
     common/schema/model.c common/schema/syntax.c common/schema/translate.c common/schema/writer.c common/schema/writer_mysql.c
     common/schema/writer_postgres.c common/schema/writer_sqlite.c
+    common/schema/counters.c common/schema/missing.c common/schema/missing_sql.c common/schema/missing_table.c
     common/fence/fence.c common/session/heartbeat.c common/session/login.c
     common/session/managed.c common/session/option.c common/session/reach.c common/session/wait.c
     common/sql/create.c common/sql/ddl.c common/sql/online.c common/sql/script.c common/sql/script_mysql.c
