@@ -13,6 +13,7 @@
 #include "node/config/splice.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
+#include "node/ctl/finish_file.h"
 #include "node/ctl/reconcile/compare_view.h"
 
 #define ACTION(name) SYNOD__ADMIN__CUTOVER_REQUEST__ACTION__##name
@@ -23,12 +24,15 @@ enum {
 	WAIT_DEFAULT_MS = 10 * 60 * 1000,
 	NOTE_AFTER_POLLS = 10,
 	TEXT_BYTES = 400,
+	RESULT_ARENA_BYTES = 4096,
 };
 
 static const struct column columns[] = {
 	{"status", "STATUS", COLUMN_TEXT, COLUMN_IS_STATE},
 	{"object", "OBJECT", COLUMN_TEXT, 0},
 	{"text", "DETAIL", COLUMN_TEXT, COLUMN_IS_LONG},
+	{"is_essential", NULL, COLUMN_BOOL, COLUMN_IS_HIDDEN},
+	{"sql", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 };
 SHAPE(cutover_item, columns);
 
@@ -255,30 +259,103 @@ static int confirm(struct cutover *x)
 	return rc ? rc : ctl_confirm(x->c, effect);
 }
 
-static void show_result(struct ctl *c, const Synod__Admin__CutoverResponse *r)
+static void show_items(struct ctl *c, const Synod__Admin__CutoverResponse *r)
 {
-	size_t n_missing = 0;
-
 	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < r->n_items; i++) {
 		const Synod__Admin__CutoverItem *item = r->items[i];
 
-		n_missing += strcmp(item->status, "missing") == 0;
-		output_row(&c->output,
-			   (struct cell[N_OF(columns)]){cell_text(item->status),
-							cell_text(item->object),
-							cell_text(item->text)});
+		output_row(&c->output, (struct cell[N_OF(columns)]){
+					       cell_text(item->status),
+					       cell_text(item->object),
+					       cell_text(item->text),
+					       cell_bool(item->is_essential),
+					       cell_filled(item->sql)});
 	}
 	output_flush(&c->output);
+}
+
+static struct missing_list
+collect_missing(const Synod__Admin__CutoverResponse *r, struct arena *arena)
+{
+	struct missing_list missing = {
+		arena_zero(arena, r->n_items + 1, sizeof *missing.list), 0};
+
+	for (size_t i = 0; i < r->n_items; i++) {
+		const Synod__Admin__CutoverItem *item = r->items[i];
+
+		if (strcmp(item->status, "missing") == 0)
+			missing.list[missing.n++] = (struct missing_object){
+				item->object, item->text, item->sql, "",
+				item->is_essential};
+	}
+	return missing;
+}
+
+/* A node that runs the command for a client has the SQL only in the result. */
+static void save_sql(struct cutover *x, struct missing_list missing,
+		     struct arena *arena)
+{
+	struct err e = {0};
+
+	if (!missing.n || x->c->world->host)
+		return;
+	const char *path =
+		finish_file_write(x->body.sync, missing, NULL, arena, &e);
+
+	if (path)
+		ctl_note(x->c, "the SQL for the missing objects is in %s",
+			 path);
+	else
+		ctl_note(x->c,
+			 "%s; -o json shows the SQL for the missing objects",
+			 e.text);
+}
+
+static int refuse_essential(struct cutover *x, struct missing_list missing)
+{
+	const size_t n = missing_count_essential(missing);
+	const struct missing_object *first = missing.list;
+	char others[TEXT_BYTES] = "";
+
+	while (!first->is_essential)
+		first++;
+	if (n > 1)
+		phrase_add(others, sizeof others,
+			   " and %zu more essential object%s", n - 1,
+			   phrase_s(n - 1));
+	return ctl_error(
+		x->c, ERR_REFUSED,
+		"add what is essential to the target, and run the command again",
+		"%s is not ready, because it lacks %s%s",
+		x->result->cutover->target, first->object, others);
+}
+
+/* Nothing is reversed unless the target is ready. */
+static int conclude(struct cutover *x, struct arena *arena)
+{
+	const Synod__Admin__CutoverResponse *r = x->result->cutover;
+	const struct missing_list missing = collect_missing(r, arena);
+	const bool is_ready = missing_count_essential(missing) == 0;
+	const int rc = is_ready && x->body.is_reversed ? reverse(x) : 0;
+
+	if (rc)
+		return rc;
+	show_items(x->c, r);
+	save_sql(x, missing, arena);
+	if (!is_ready)
+		return refuse_essential(x, missing);
 	ctl_note(
-		c, "%s%s; users and grants are not replicated",
-		n_missing
+		x->c, "%s%s; users and grants are not replicated",
+		missing.n
 			? "review the missing objects, and then start the applications on "
 			: "the applications can start on ",
 		r->target);
+	return 0;
 }
 
-static int run_steps(struct cutover *x)
+/* With an arena, it also concludes. */
+static int run_steps(struct cutover *x, struct arena *arena)
 {
 	static int (*const steps[])(struct cutover *) = {
 		catch_up, check_quiet, verify, advance_sequences, catch_up};
@@ -289,8 +366,8 @@ static int run_steps(struct cutover *x)
 		return ctl_fail(x->c, &e, NULL);
 	for (size_t i = 0; rc == 0 && i < N_OF(steps); i++)
 		rc = steps[i](x);
-	if (rc == 0 && x->body.is_reversed)
-		rc = reverse(x);
+	if (rc == 0 && arena)
+		rc = conclude(x, arena);
 	stop_end(&x->stop);
 	return rc;
 }
@@ -302,7 +379,7 @@ int sync_cutover_run(struct ctl *c, const char *sync,
 
 	synod__admin__cutover_request__init(&x.body);
 	x.body.sync = ctl_text(sync);
-	const int rc = run_steps(&x);
+	const int rc = run_steps(&x, NULL);
 
 	*out = (struct cutover_result){x.comparison, x.result};
 	return rc;
@@ -318,15 +395,16 @@ void sync_cutover_clear(struct cutover_result *result)
 static int run_cutover(struct ctl *c)
 {
 	struct cutover x = {.c = c};
+	struct arena arena;
 
 	synod__admin__cutover_request__init(&x.body);
 	x.body.sync = c->args[0];
 	x.body.is_reversed = c->options.is_reverse;
 	int rc = confirm(&x);
 
-	rc = rc ? rc : run_steps(&x);
-	if (rc == 0)
-		show_result(c, x.result->cutover);
+	arena_init(&arena, RESULT_ARENA_BYTES);
+	rc = rc ? rc : run_steps(&x, &arena);
+	arena_free(&arena);
 	sync_cutover_clear(&(struct cutover_result){x.comparison, x.result});
 	return rc;
 }
@@ -349,9 +427,12 @@ const struct ctl_command command_sync_cutover = {
 		"Stop the applications first. "
 		"The command waits for the backlog and for index builds, compares all rows, "
 		"advances the target's sequences, "
-		"and lists the objects that the target lacks. "
-		"It fails if the source is written meanwhile or if rows differ, "
-		"and can then be run again. "
+		"lists the objects that the target lacks, "
+		"and writes their SQL to NAME-finish.sql in the current directory. "
+		"It fails if the source is written meanwhile, if rows differ, "
+		"or if the target lacks something essential: data, a security setting, "
+		"or the default of a NOT NULL column. "
+		"It can then be run again. "
 		"With --reverse it asks for confirmation, "
 		"and applies a revision that swaps `from` and `to`.",
 	.flags = flags,

@@ -11,7 +11,8 @@ struct cutover_result {
 };
 
 /* Returns the exit code, which is EXIT_CHANGED if the source was written
- * meanwhile. The caller clears the result in any case. */
+ * meanwhile. Missing objects are only listed: an essential one is no failure,
+ * and no file is written. The caller clears the result in any case. */
 int sync_cutover_run(struct ctl *c, const char *sync,
 		     struct cutover_result *out);
 void sync_cutover_clear(struct cutover_result *result);

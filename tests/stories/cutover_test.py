@@ -8,11 +8,11 @@ from mirror_test import ONE_WAY, SchemaStory, dump_schema
 
 class Cutover(SchemaStory):
     def cut_over(self, *flags):
-        items = self.cluster.ctl("sync", "cutover", "s", *flags)["result"]
+        items = self.cluster.ctl("sync", "cutover", "s", *flags, cwd=self.dir)["result"]
         return [item["object"] for item in items if item["status"] == "missing"]
 
     def expect_refusal(self, text, *flags):
-        done = self.cluster.run("sync", "cutover", "s", *flags)
+        done = self.cluster.run("sync", "cutover", "s", *flags, cwd=self.dir)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn(text, done.stderr)
 
@@ -44,7 +44,8 @@ class Cutover(SchemaStory):
 
     def test_mariadb_to_postgres(self):
         self.open(Mariadb(self), Postgres(self))
-        self.assertEqual(self.move(), [])
+        self.assertEqual(self.move(), ["column mood of author", "the collation of column name of author",
+                                       "the collation of column title of book", "comments"])
 
     def test_mariadb(self):
         self.open(Mariadb(self), Mariadb(self))

@@ -170,7 +170,7 @@ class DjangoHistory(SchemaStory):
             self.expect_equal("the whole history")
         self.expect_no_person()
         if shape == ONE_WAY:
-            self.cluster.ctl("sync", "cutover", "s")
+            self.cluster.ctl("sync", "cutover", "s", cwd=self.dir)
             subprocess.run([*self.command, self.b.connection(), "use"], check=True)
 
     def test_wagtail_evolve(self):

@@ -92,13 +92,13 @@ class Cluster:
                 "node", "list", "-o", "tsv", node=name).stdout,
                 f"{name} to know a leader")
 
-    def run(self, *args, stdin="", node=None, timeout=DEADLINE_S):
+    def run(self, *args, stdin="", node=None, timeout=DEADLINE_S, cwd=None):
         """Runs synodctl and returns the CompletedProcess, even if it fails."""
         names = [node] if node else list(self.processes)
         endpoints = ",".join(f"ipc://{self.story.dir}/{n}.sock" for n in names)
         return subprocess.run(
             [SYNODCTL, *map(str, args)], input=stdin, text=True,
-            capture_output=True, timeout=timeout, check=False,
+            capture_output=True, timeout=timeout, check=False, cwd=cwd,
             env={**os.environ, "SYNODCTL_ENDPOINT": endpoints,
                  "SYNODCTL_CONTEXT": "", "XDG_CONFIG_HOME": self.story.dir})
 
