@@ -7,25 +7,33 @@
 #include "connectors/sqlite/codec.h"
 #include "connectors/sqlite/db.h"
 
+struct sqlite_session {
+	struct db db;
+	sqlite3_stmt *echo; /* of the codec */
+};
+
 static int open_client(const struct connector_target *t, void **session,
 		       struct err *e)
 {
-	struct db *db = mem_zero(1, sizeof *db);
-	int rc = sqlite_db_open(db, t, DB_LOOK, e);
+	struct sqlite_session *s = mem_zero(1, sizeof *s);
+	int rc = sqlite_db_open(&s->db, t, DB_LOOK, e);
 
-	if (rc == 0 && (rc = sqlite_codec_install(db, e)))
-		sqlite_db_close(db);
+	if (rc == 0 && (rc = sqlite_codec_install(&s->db, &s->echo, e)))
+		sqlite_db_close(&s->db);
 	if (rc)
-		free(db);
+		free(s);
 	else
-		*session = db;
+		*session = s;
 	return rc;
 }
 
 static void close_client(void *session)
 {
-	sqlite_db_close(session);
-	free(session);
+	struct sqlite_session *s = session;
+
+	sqlite3_finalize(s->echo);
+	sqlite_db_close(&s->db);
+	free(s);
 }
 
 static int visit_rows(struct db *db, sqlite3_stmt *statement,
@@ -53,7 +61,7 @@ static int visit_rows(struct db *db, sqlite3_stmt *statement,
 static int run_client(void *session, const char *sql,
 		      const struct sql_visitor *visitor, struct err *e)
 {
-	struct db *db = session;
+	struct db *db = &((struct sqlite_session *)session)->db;
 	struct err why = {0};
 	int rc = 0;
 

@@ -35,21 +35,22 @@ static struct types_field field_of_arguments(sqlite3_value **args)
 	return f;
 }
 
-/* Returns a statement that yields its parameter, or NULL. */
-static sqlite3_stmt *prepare_echo(sqlite3_context *ctx)
+/* Returns the session's statement that yields its parameter, or NULL. */
+static sqlite3_stmt *find_echo(sqlite3_context *ctx)
 {
-	sqlite3_stmt *echo = NULL;
+	sqlite3_stmt **echo = sqlite3_user_data(ctx);
 
-	(void)sqlite3_prepare_v2(sqlite3_context_db_handle(ctx), "SELECT ?1",
-				 -1, &echo, NULL);
-	return echo;
+	if (!*echo)
+		(void)sqlite3_prepare_v2(sqlite3_context_db_handle(ctx),
+					 "SELECT ?1", -1, echo, NULL);
+	return *echo;
 }
 
 /* The result is text, because the client would convert a blob from UTF-16. */
 static void call_encode(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const struct types_field f = field_of_arguments(args);
-	const struct types_cell cell = {.row = prepare_echo(ctx), .field = &f};
+	const struct types_cell cell = {.row = find_echo(ctx), .field = &f};
 	struct value_buf encoding = {0}, text = {0};
 	struct arena arena;
 	struct value v;
@@ -65,7 +66,7 @@ static void call_encode(sqlite3_context *ctx, int n, sqlite3_value **args)
 		sqlite3_result_text64(ctx, (const char *)text.data, text.len,
 				      free, SQLITE_UTF8);
 	}
-	sqlite3_finalize(cell.row);
+	(void)sqlite3_reset(cell.row);
 	value_buf_free(&encoding);
 	arena_free(&arena);
 }
@@ -77,7 +78,7 @@ static void call_decode(sqlite3_context *ctx, int n, sqlite3_value **args)
 	const size_t len = (size_t)sqlite3_value_bytes(args[ARG_VALUE]);
 	struct value_reader reader = value_reader(
 		data ? (struct bytes){data, len} : bytes_of_text(""));
-	sqlite3_stmt *echo = prepare_echo(ctx);
+	sqlite3_stmt *echo = find_echo(ctx);
 	struct err e = {.text = "cannot write a value"};
 	struct value v;
 
@@ -87,19 +88,19 @@ static void call_decode(sqlite3_context *ctx, int n, sqlite3_value **args)
 		sqlite3_result_value(ctx, sqlite3_column_value(echo, 0));
 	else
 		sqlite3_result_error(ctx, e.text, -1);
-	sqlite3_finalize(echo);
+	(void)sqlite3_reset(echo);
 }
 
-int sqlite_codec_install(struct db *db, struct err *e)
+int sqlite_codec_install(struct db *db, sqlite3_stmt **echo, struct err *e)
 {
 	/* A database's own views and triggers cannot call them. */
 	const int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY;
 	int rc = sqlite3_create_function(db->conn, "synod_encode", ARG__N,
-					 flags, NULL, call_encode, NULL, NULL);
+					 flags, echo, call_encode, NULL, NULL);
 
 	rc = rc ? rc
 		: sqlite3_create_function(db->conn, "synod_decode", ARG__N,
-					  flags, NULL, call_decode, NULL, NULL);
+					  flags, echo, call_decode, NULL, NULL);
 	return rc ? sqlite_db_error(db, rc, e) : 0;
 }
 

@@ -7,7 +7,9 @@
 
 extern const struct sql_codec sqlite_codec;
 
-/* Defines the SQL functions that the codec's expressions call. */
-int sqlite_codec_install(struct db *db, struct err *e);
+/* Defines the SQL functions that the codec's expressions call. They keep a
+ * statement in *echo, which must be NULL at first. The caller finalizes it
+ * before it closes the database. */
+int sqlite_codec_install(struct db *db, sqlite3_stmt **echo, struct err *e);
 
 #endif
