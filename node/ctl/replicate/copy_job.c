@@ -371,16 +371,24 @@ static int compare_passes(const struct copy_pass *source,
 	return 0;
 }
 
-static int clear_target(struct copier *c, const struct copy_job *job,
-			struct err *e)
+static int begin_job(struct copier *c, const struct copy_job *job,
+		     struct err *e)
 {
+	struct sql_client *session = &c->sessions[REPLICATE_TARGET];
 	const char *rows = job->rows[REPLICATE_TARGET];
+	/* The ARCHIVE engine rejects every DELETE, even in an empty table. */
+	const bool must_clear = !job->read_only_reason && has_rows(c, rows);
+	const int rc =
+		sql_client_run(session,
+			       c->dialects[REPLICATE_TARGET] == NATIVE_SQLITE
+				       ? "BEGIN IMMEDIATE"
+				       : "BEGIN",
+			       e);
 
-	/* The ARCHIVE engine rejects every DELETE. */
-	if (!has_rows(c, rows))
-		return 0;
+	if (rc || !must_clear)
+		return rc;
 	return sql_client_run(
-		&c->sessions[REPLICATE_TARGET],
+		session,
 		job->clear_sql ? job->clear_sql
 			       : REPLICATE_TEXT(c->r, "DELETE FROM %s", rows),
 		e);
@@ -401,14 +409,8 @@ int copy_job_run(struct copier *c, struct copy_job *job, struct err *e)
 			.column_sums = arena_zero(&c->r->arena, job->n_columns,
 						  sizeof(uint64_t))};
 	source->is_writing = !job->read_only_reason;
-	int rc = sql_client_run(session,
-				c->dialects[REPLICATE_TARGET] == NATIVE_SQLITE
-					? "BEGIN IMMEDIATE"
-					: "BEGIN",
-				e);
+	int rc = begin_job(c, job, e);
 
-	if (rc == 0 && source->is_writing)
-		rc = clear_target(c, job, e);
 	rc = rc ? rc : run_pass(source, e);
 	rc = rc ? rc : run_pass(target, e);
 	if (rc == 0 && compare_passes(source, target, e))

@@ -80,24 +80,39 @@ static int plan_table(struct copier *c, const struct table_looks *t,
 	return rc ? rc : table_kinds_adapt(c, t->pair, *out, e);
 }
 
-/* `condition` is NULL for a user's table. For one of an extension, it selects
- * the rows that the extension's script has not inserted. */
-static int copy_table(struct copier *c, const struct table_looks *t,
-		      const char *condition)
+/* Restricts the job of an extension's table to the rows that the extension's
+ * script has not inserted. */
+static void restrict_rows(struct copier *c, struct copy_job *job,
+			  const char *condition)
 {
-	struct copy_job *job = NULL;
-	struct err e = {0};
-
-	if (plan_table(c, t, &job, &e))
-		return copier_report(c, t->pair->source, 0, &e);
-	for (size_t i = 0; condition && i < REPLICATE_SIDES; i++)
+	for (size_t i = 0; i < REPLICATE_SIDES; i++)
 		job->rows[i] = REPLICATE_TEXT(c->r, "%s %s\n", job->rows[i],
 					      condition);
-	if (condition &&
-	    !copier_claim(c, job->name, job->rows[REPLICATE_TARGET]))
+	if (!copier_claim(c, job->name, job->rows[REPLICATE_TARGET]))
 		job->read_only_reason = COPY_UNCLAIMED;
-	(void)copy_job_run(c, job, &e);
-	return copier_report(c, job->name, job->digest.n_rows, &e);
+}
+
+/* A table that is only compared may show the rows of others, so it is last. */
+static int run_jobs(struct copier *c, struct copy_job **jobs, size_t n)
+{
+	size_t n_started = 0;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < 2 * n; i++) {
+		struct copy_job *job = jobs[i % n];
+		struct err e = {0};
+
+		if ((job->read_only_reason != NULL) != (i >= n))
+			continue;
+		replicate_show_progress(
+			c->r,
+			REPLICATE_TEXT(c->r, "Copying %s (table %zu of %zu)",
+				       job->name, ++n_started, n),
+			COPY_PROGRESS_MS);
+		(void)copy_job_run(c, job, &e);
+		rc = copier_report(c, job->name, job->digest.n_rows, &e);
+	}
+	return rc;
 }
 
 /* `conditions` is empty, or has one for each pair. */
@@ -106,6 +121,8 @@ static int copy_tables(struct copier *c, const struct table_pair *pairs,
 {
 	struct name_list names[REPLICATE_SIDES] = {0};
 	struct connector_look *looks[REPLICATE_SIDES] = {0};
+	struct copy_job **jobs = arena_zero(&c->r->arena, n, sizeof(void *));
+	size_t n_jobs = 0;
 	int rc = 0;
 
 	for (size_t i = 0; i < n; i++) {
@@ -120,15 +137,52 @@ static int copy_tables(struct copier *c, const struct table_pair *pairs,
 		const struct table_looks t = {&pairs[i],
 					      {&looks[REPLICATE_SOURCE][i],
 					       &looks[REPLICATE_TARGET][i]}};
+		struct err e = {0};
 
-		replicate_show_progress(
-			c->r,
-			REPLICATE_TEXT(c->r, "Copying %s (table %zu of %zu)",
-				       pairs[i].source, i + 1, n),
-			COPY_PROGRESS_MS);
-		rc = copy_table(c, &t,
-				conditions.n ? conditions.names[i] : NULL);
+		if (plan_table(c, &t, &jobs[n_jobs], &e)) {
+			rc = copier_report(c, pairs[i].source, 0, &e);
+			continue;
+		}
+		if (conditions.n)
+			restrict_rows(c, jobs[n_jobs], conditions.names[i]);
+		n_jobs++;
 	}
+	return rc ? rc : run_jobs(c, jobs, n_jobs);
+}
+
+/* A virtual table may refer to rows by a rowid that is not a column, which a
+ * sync does not preserve. So the streamed tables that have one are copied
+ * again. They have been counted already, and get an entry only if that fails.
+ */
+static int restore_rowids(struct copier *c, const struct translation *x,
+			  struct name_list copied)
+{
+	struct table_pair *pairs =
+		arena_zero(&c->r->arena, x->n_tables, sizeof *pairs);
+	const size_t n_results = c->results.n;
+	struct name_list virtual = {0};
+	struct err e = {0};
+	size_t n = 0;
+
+	if (c->dialects[REPLICATE_TARGET] == NATIVE_SQLITE &&
+	    virtual_tables_list(c, &virtual, &e))
+		return fail_catalog(c->r, REPLICATE_SOURCE, &e);
+	for (size_t i = 0; virtual.n && i < x->n_tables; i++) {
+		const char *table = x->tables[i].source, *rowid = NULL;
+
+		if (table_kinds_find_rowid(c, REPLICATE_SOURCE, table, &rowid,
+					   &e))
+			return fail_catalog(c->r, REPLICATE_SOURCE, &e);
+		if (rowid && !name_list_has(copied, table))
+			pairs[n++] = x->tables[i];
+	}
+	const int rc = copy_tables(c, pairs, n, (struct name_list){0});
+	const size_t end = c->results.n;
+
+	c->results.n = n_results;
+	for (size_t i = n_results; i < end; i++)
+		if (c->results.list[i].problem)
+			c->results.list[c->results.n++] = c->results.list[i];
 	return rc;
 }
 
@@ -175,6 +229,34 @@ static int list_config_tables(struct copier *c, struct config_tables *out,
 	return rc;
 }
 
+/* The statements never move a sequence back, and skip one that is missing. */
+static int advance_config_sequences(struct copier *c)
+{
+	static const char sql[] =
+		"SELECT s.oid::regclass, format('SELECT setval(s, %s) "
+		"FROM to_regclass(%L) s "
+		"WHERE coalesce(pg_sequence_last_value(s) < %1$s, true)', "
+		"pg_sequence_last_value(s.oid), s.oid::regclass) "
+		"FROM pg_extension e JOIN pg_class s ON s.oid = ANY (extconfig) "
+		"WHERE CASE WHEN s.relkind = 'S' "
+		"AND has_table_privilege(s.oid, 'SELECT') "
+		"THEN pg_sequence_last_value(s.oid) IS NOT NULL END";
+	struct sql_result all;
+	struct err failure = {0};
+	int rc = 0;
+
+	if (copier_query(c, REPLICATE_SOURCE, sql, &all, &failure))
+		return fail_catalog(c->r, REPLICATE_SOURCE, &failure);
+	for (size_t i = 0; rc == 0 && i < all.n; i++) {
+		struct err e = {0};
+
+		if (sql_client_run(&c->sessions[REPLICATE_TARGET],
+				   all.rows[i][1], &e))
+			rc = copier_report(c, all.rows[i][0], 0, &e);
+	}
+	return rc;
+}
+
 static int copy_config_tables(struct copier *c)
 {
 	struct config_tables all;
@@ -187,7 +269,9 @@ static int copy_config_tables(struct copier *c)
 
 	for (size_t i = 0; i < all.names.n; i++)
 		pairs[i].source = pairs[i].target = all.names.names[i];
-	return copy_tables(c, pairs, all.names.n, all.conditions);
+	const int rc = copy_tables(c, pairs, all.names.n, all.conditions);
+
+	return rc || !all.names.n ? rc : advance_config_sequences(c);
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -238,6 +322,7 @@ int table_copy_run(struct replicate *r, const struct translation *x,
 
 	rc = rc ? rc : copy_tables(&c, pairs, tables.n, (struct name_list){0});
 	rc = rc ? rc : copy_config_tables(&c);
+	rc = rc ? rc : restore_rowids(&c, x, tables);
 	rc = rc ? rc : virtual_tables_copy(&c);
 	rc = rc ? rc : large_objects_copy(&c, &objects);
 	rc = rc ? rc : recheck_source(&c, &objects);

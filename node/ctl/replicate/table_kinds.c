@@ -196,10 +196,9 @@ static int adapt_versioned(struct copier *c, const struct storage *sides,
 }
 
 /* -- SQLite ---------------------------------------------------------------- */
-/* Finds a name for the rowid, unless the table has none or a column is its
- * alias. Such a primary key has no index. */
-static int find_rowid(struct copier *c, size_t side, const char *table,
-		      const char **out, struct err *e)
+/* A primary key that is an alias of the rowid has no index. */
+int table_kinds_find_rowid(struct copier *c, size_t side, const char *table,
+			   const char **out, struct err *e)
 {
 	struct sql_result names;
 	const int rc = copier_query(
@@ -230,8 +229,8 @@ static int add_rowid(struct copier *c, const struct table_pair *pair,
 	for (size_t i = 0; i < REPLICATE_SIDES; i++) {
 		rowids[i].type = VALUE_INT64;
 		rowids[i].native = "INTEGER";
-		const int rc =
-			find_rowid(c, i, name_on(pair, i), &rowids[i].name, e);
+		const int rc = table_kinds_find_rowid(c, i, name_on(pair, i),
+						      &rowids[i].name, e);
 
 		if (rc || !rowids[i].name)
 			return rc;
