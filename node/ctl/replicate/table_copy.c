@@ -4,6 +4,7 @@
 #include "node/ctl/replicate/copy_job.h"
 #include "node/ctl/replicate/large_objects.h"
 #include "node/ctl/replicate/table_kinds.h"
+#include "node/ctl/replicate/translated.h"
 #include "node/ctl/replicate/virtual_tables.h"
 
 /* A table to copy, as the connectors describe it on each side. */
@@ -54,8 +55,14 @@ static int plan_columns(struct copier *c, const struct table_looks *t,
 			return err_set(e, ERR_SCHEMA,
 				       "column %s is generated in the target",
 				       from->name);
-		if (into && !into->is_generated)
-			copy_job_add(c, job, from, into);
+		if (!into || into->is_generated)
+			continue;
+		struct copy_column *column = copy_job_add(c, job, from, into);
+		const char *rule =
+			translated_read_expression(c->r, job->name, from->name);
+
+		if (rule)
+			column->source_sql = rule;
 	}
 	return 0;
 }
