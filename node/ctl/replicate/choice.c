@@ -30,6 +30,14 @@ const char *choice_label(struct replicate *r, const char *table,
 			      column);
 }
 
+void choice_add_note(struct chooser *k, struct column_choice *c,
+		     const char *note)
+{
+	c->rule.note = c->rule.note ? REPLICATE_TEXT(k->r, "%s; %s",
+						     c->rule.note, note)
+				    : note;
+}
+
 static const char *home_type(const struct chooser *k, enum value_type type)
 {
 	return contract_home(k->into->kind, type);

@@ -83,6 +83,7 @@ struct column_choice {
 	/* A server's column gets `preferred` unless a row meets this condition.
 	 * Both may be NULL. */
 	const char *preferred, *unfit;
+	int key_length; /* to which it was limited; or 0 */
 	struct survey values;
 	struct column_rule rule;
 };
@@ -111,6 +112,9 @@ int choice_run(struct replicate *r, const struct translation *x);
 /* NULL: the table has no such column. */
 struct column_choice *choice_find(const struct table_choice *t,
 				  const char *column);
+/* Appends to the column's note. */
+void choice_add_note(struct chooser *k, struct column_choice *c,
+		     const char *note);
 /* "table.column" */
 const char *choice_label(struct replicate *r, const char *table,
 			 const char *column);

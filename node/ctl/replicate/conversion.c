@@ -226,14 +226,13 @@ static const char *parse_sqlite_moment(struct chooser *k,
 	struct replicate *r = k->r;
 	const char *lua = REPLICATE_TEXT(
 		r, "re.replace(%s, '([.][0-9]{6})[0-9]+', '$1')", s);
-	const char *note = NULL;
 
 	if (n_seconds) {
 		lua = REPLICATE_TEXT(
 			r,
 			"re.match(%s, '^-?[0-9]{1,11}$') and date.from_epoch(tonumber(%s)) or %s",
 			s, s, lua);
-		note = "integers are read as Unix times";
+		choice_add_note(k, c, "integers are read as Unix times");
 	}
 	if (counts[CELL_MILLIS])
 		lua = REPLICATE_TEXT(
@@ -242,18 +241,8 @@ static const char *parse_sqlite_moment(struct chooser *k,
 			"') .. right(%s, 3) or %s",
 			s, s, s, lua);
 	if (counts[CELL_NANOS])
-		note = note ? REPLICATE_TEXT(
-				      r,
-				      "%s, and nanoseconds are cut to microseconds",
-				      note)
-			    : "nanoseconds are cut to microseconds";
-	if (note) {
-		c->rule.note = counts[CELL_ZERO_DATE] || c->has_zero_default
-				       ? REPLICATE_TEXT(r, "%s; %s",
-							c->rule.note, note)
-				       : note;
-		c->rule.count += (json_int_t)(n_seconds + counts[CELL_NANOS]);
-	}
+		choice_add_note(k, c, "nanoseconds are cut to microseconds");
+	c->rule.count += (json_int_t)(n_seconds + counts[CELL_NANOS]);
 	return lua;
 }
 

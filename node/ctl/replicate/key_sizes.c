@@ -62,9 +62,7 @@ static void set_key_length(struct chooser *k, struct column_choice *c,
 					    ? "varbinary"
 					    : "varchar",
 				    length));
-	c->rule.note = REPLICATE_TEXT(
-		k->r, "limited to a length of %d, so that it can be in a key",
-		length);
+	c->key_length = length;
 }
 
 static void make_indexable(struct chooser *k, struct column_choice *c)
@@ -157,8 +155,9 @@ static bool shorten_row(struct chooser *k, struct table_choice *t,
 	if (!widest || bytes <= (is_in_page ? PAGE_ROW_BYTES : ROW_BYTES))
 		return false;
 	replace_base(k, widest, "text");
-	widest->rule.note =
-		"text without a length limit, so that the row is not too long";
+	choice_add_note(
+		k, widest,
+		"text without a length limit, so that the row is not too long");
 	return true;
 }
 
@@ -170,6 +169,14 @@ void key_sizes_fit(struct chooser *k, struct table_choice *t)
 	     o != t->objects.end; o++)
 		if (o->is_unique || o->kind == OBJECT_FOREIGN_KEY)
 			fit_key(k, t, o->columns);
+	for (struct column_choice *c = t->columns; c < t->columns + t->n; c++)
+		if (c->key_length)
+			choice_add_note(
+				k, c,
+				REPLICATE_TEXT(
+					k->r,
+					"limited to a length of %d, so that it can be in a key",
+					c->key_length));
 	while (shorten_row(k, t, false) || shorten_row(k, t, true))
 		;
 }

@@ -351,11 +351,40 @@ static void add_tables(struct builder *b)
 	}
 }
 
+/* A copy of the target's model, with the types of the columns to be created. */
+static struct schema_model plan_target(struct replicate *r,
+				       const struct translation *x)
+{
+	struct schema_model m = *x->target;
+
+	m.objects = NULL;
+	m.n = 0;
+	for (size_t i = 0; i < x->target->n; i++)
+		*schema_add(&m, OBJECT_OTHER, "", "") = x->target->objects[i];
+	for (const struct table_pair *t = x->tables;
+	     t < x->tables + x->n_tables; t++) {
+		if (name_list_has(m.tables, t->target))
+			continue;
+		for (size_t i = 0; i < t->n_columns; i++) {
+			const char *type =
+				choice_load(r, t->source, t->columns[i].source)
+					.type;
+
+			if (type)
+				schema_add(&m, OBJECT_COLUMN, t->target,
+					   t->columns[i].target)
+					->definition = type;
+		}
+	}
+	schema_finish(&m);
+	return m;
+}
+
 int translated_steps(struct replicate *r, const struct translation *x,
 		     struct ddl_steps *out)
 {
 	const struct ctl_options *o = &r->c->options;
-	struct schema_model target = *x->target;
+
 	struct translation own = *x;
 	struct builder b = {.r = r,
 			    .x = &own,
@@ -375,6 +404,8 @@ int translated_steps(struct replicate *r, const struct translation *x,
 	rc = rc ? rc : describe_own_types(&b, &looks);
 	if (rc)
 		return rc;
+	struct schema_model target = plan_target(r, x);
+
 	for (size_t i = 0; i < x->n_tables; i++)
 		prepare_once(&b,
 			     REPLICATE_TEXT(r, "the schema of table %s",
