@@ -100,8 +100,8 @@ static const struct contract_row rows[] = {
 	 "binary|varbinary|tinyblob|blob|mediumblob|longblob|vector", FULL,
 	 SOME, "must fit the column's length; binary: exactly that length",
 	 NULL},
-	{LITE, VALUE_BYTES, "numeric|none", SOME, FULL, "as a source: only blobs",
-	 NULL},
+	{LITE, VALUE_BYTES, "numeric|none", SOME, FULL,
+	 "as a source: only blobs", NULL},
 
 	{PG, VALUE_DATE, "date", FULL, SOME,
 	 "4713-11-24 BC to 5874897-12-31, or infinity", NULL},

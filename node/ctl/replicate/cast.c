@@ -183,11 +183,17 @@ static int apply_one_cast(struct chooser *k, const char *given)
 			r->c, "correct the type, or create it first",
 			"the target has no type %s for --cast '%s'", type,
 			given);
-	if (cast_columns(k, subject, resolved) == 0)
+	/* A resumed command repeats the casts of tables that exist by now. */
+	if (cast_columns(k, subject, resolved) == 0 &&
+	    !json_object_get(json_object_get(r->state, "casts"), given))
 		return ctl_usage_hint(
 			r->c, cast_hint,
 			"--cast '%s' matches no column of the tables that will be created",
 			given);
+	if (!json_is_object(json_object_get(r->state, "casts")))
+		json_object_set_new(r->state, "casts", json_object());
+	json_object_set_new(json_object_get(r->state, "casts"), given,
+			    json_true());
 	return 0;
 }
 

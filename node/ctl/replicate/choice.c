@@ -244,8 +244,8 @@ static void choose_from_server(struct chooser *k, struct column_choice *c)
 	} else if (s->counts[CELL_UNFIT] ||
 		   (s->counts[CELL_ZERO_DATE] && !takes_zero_dates(k, c))) {
 		u->type = is_general ? u->type : home_type(k, VALUE_TEXT);
-		u->count = (json_int_t)(s->counts[CELL_UNFIT] +
-					s->counts[CELL_ZERO_DATE]);
+		u->count = (json_int_t)s->counts[CELL_UNFIT] +
+			   (json_int_t)s->counts[CELL_ZERO_DATE];
 		u->note = REPLICATE_TEXT(
 			k->r, "%s, because %s cannot hold some values", u->type,
 			c->preferred ? c->preferred
@@ -588,7 +588,8 @@ int choice_run(struct replicate *r, const struct translation *x)
 
 	if (rc == 0)
 		for_each_column(&k, read_declaration);
-	if (rc == 0 && k.n && k.from->kind != k.into->kind)
+	if (rc == 0 && k.from->kind != k.into->kind &&
+	    (k.n || r->c->options.own[REPLICATE_CAST].texts.n))
 		rc = choose_across_products(&k);
 	for (size_t i = 0; rc == 0 && i < k.n; i++)
 		choice_store(r, &k.tables[i]);
