@@ -97,6 +97,29 @@ static bool is_enum_column(const struct subtraction *s,
 			    column->uses.names[0]));
 }
 
+static bool has_column_trigger(const struct table_check *t, const char *column,
+			       const char *ending)
+{
+	enum { NAME_BYTES = 63 };
+	const struct subtraction *s = t->s;
+	const char *suffix = schema_text(s->arena, "_%s%s", column, ending);
+	/* A long name has a digest in place of the column. */
+	const bool may_be_short =
+		strlen(s->pair->target) + strlen(suffix) > NAME_BYTES;
+
+	for (const struct schema_object *o = s->target.begin;
+	     o != s->target.end; o++)
+		if (o->kind == OBJECT_OTHER && !*taken_flag(t, o) &&
+		    (o->is_in_column
+			     ? strcmp(o->name, column) == 0
+			     : strcmp(o->definition, "trigger") == 0 &&
+				       has_suffix(o->name, may_be_short
+								   ? ending
+								   : suffix)))
+			return *taken_flag(t, o) = true;
+	return false;
+}
+
 /* An enum type, or a check with a list of values. SQLite's have no name. */
 static bool restricts_values(const struct table_check *t,
 			     const struct schema_object *column)
@@ -114,7 +137,10 @@ static bool restricts_values(const struct table_check *t,
 		     strcasestr(o->definition, " in (") ||
 		     strstr(o->definition, " = ANY ")))
 			return *taken_flag(t, o) = true;
-	return false;
+	/* SQLite cannot add a check to a table, so there a trigger stands in.
+	 */
+	return t->s->x->target->dialect == NATIVE_SQLITE &&
+	       has_column_trigger(t, column->name, "_enum");
 }
 
 /* What a column of another product does not do. */
@@ -204,8 +230,8 @@ static bool may_hold_zero_dates(const struct subtraction *s, const char *name)
 	const enum type_class class =
 		syntax_class_of(schema_find_column(s->source, name));
 
-	return s->x->source->dialect == NATIVE_MARIADB &&
-	       s->x->target->dialect != NATIVE_MARIADB &&
+	return s->x->source->dialect != NATIVE_POSTGRES &&
+	       s->x->source->dialect != s->x->target->dialect &&
 	       (class == CLASS_DATE || class == CLASS_TIMESTAMP);
 }
 
@@ -263,28 +289,6 @@ static void check_value(struct subtraction *s, const struct schema_object *o,
 		item->why = "it is a zero date, which NULL replaces";
 }
 
-static bool has_update_trigger(const struct table_check *t, const char *column)
-{
-	enum { NAME_BYTES = 63 };
-	const struct subtraction *s = t->s;
-	const char *suffix = schema_text(s->arena, "_%s_on_update", column);
-	/* A long name has a digest in place of the column. */
-	const bool may_be_short =
-		strlen(s->pair->target) + strlen(suffix) > NAME_BYTES;
-
-	for (const struct schema_object *o = s->target.begin;
-	     o != s->target.end; o++)
-		if (o->kind == OBJECT_OTHER && !*taken_flag(t, o) &&
-		    (o->is_in_column
-			     ? strcmp(o->name, column) == 0
-			     : strcmp(o->definition, "trigger") == 0 &&
-				       has_suffix(o->name,
-						  may_be_short ? "_on_update"
-							       : suffix)))
-			return *taken_flag(t, o) = true;
-	return false;
-}
-
 /* A column that is missing is listed without its properties. */
 static void check_property(struct table_check *t, const struct schema_object *o)
 {
@@ -296,7 +300,7 @@ static void check_property(struct table_check *t, const struct schema_object *o)
 		check_not_null(t->s, o, column);
 	else if (o->kind != OBJECT_OTHER)
 		check_value(t->s, o, column);
-	else if (!has_update_trigger(t, column->name))
+	else if (!has_column_trigger(t, column->name, "_on_update"))
 		missing_report(t->s, o, NULL);
 }
 
