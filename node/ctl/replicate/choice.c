@@ -78,8 +78,7 @@ static bool ignores_case(const struct chooser *k, const struct column_choice *c)
 		return collation[0];
 	/* In Turkish, I and i are different letters. */
 	return c->source->type == VALUE_TEXT && strstr(collation, "_ci") &&
-	       !strstr(collation, "turkish") && !strstr(collation, "_tr_") &&
-	       (c->is_indexed || native_is(&n, "char|varchar"));
+	       !strstr(collation, "turkish") && !strstr(collation, "_tr_");
 }
 
 static bool has_json_check(const struct column_choice *c)
@@ -138,7 +137,6 @@ static void read_keys(struct chooser *k, struct table_choice *t)
 
 			if (!c)
 				continue;
-			c->is_indexed = true;
 			c->is_unique |= o->is_unique || is_foreign;
 			c->is_linked |= o->kind != OBJECT_INDEX;
 			if (is_foreign && !c->parent && i < o->details.n)
@@ -397,6 +395,9 @@ static const char *why_case_matters(const struct chooser *k,
 		return "some unique values differ only in the case of non-ASCII letters";
 	if (k->into->kind == NATIVE_POSTGRES && !k->citext)
 		return "the extension citext cannot be created in the target";
+	if (k->into->kind == NATIVE_POSTGRES && k->r->c->options.is_two_way &&
+	    !c->is_unique)
+		return "citext would accept values that are too long for the source";
 	return c->source->is_key && k->into->kind == NATIVE_SQLITE
 		       ? "a replicated key of SQLite cannot have a collation"
 		       : NULL;

@@ -75,7 +75,6 @@ struct column_choice {
 	const struct connector_column *source;
 	const char *name;             /* quoted for the source */
 	struct column_choice *parent; /* that a foreign key references */
-	bool is_indexed;
 	bool is_unique; /* it is in a unique index or a foreign key */
 	bool is_linked; /* it is in the primary key or a foreign key */
 	bool ignores_case, has_zero_default, is_cast;
