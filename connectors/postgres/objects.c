@@ -5,9 +5,9 @@
 
 #include "base/digest.h"
 #include "base/map.h"
+#include "connectors/common/schema/array_casts.h"
 #include "connectors/common/schema/model.h"
 #include "connectors/common/schema/syntax.h"
-#include "connectors/common/value/sql_token.h"
 #include "connectors/postgres/inventory.h"
 #include "connectors/postgres/sql.h"
 
@@ -304,34 +304,6 @@ static struct name_list list_at(const struct object_row *r, int column)
 	return list;
 }
 
-/* The server prints `v IN ('a')` of a varchar with a cast of the array, and
- * moves that cast to the elements when it reads it. Without it, both dumps
- * agree. */
-static const char *remove_array_casts(const char *text, struct arena *arena)
-{
-	const char *copied = text;
-	struct sql s = {0};
-
-	if (!strstr(text, "::character varying])::text[]"))
-		return text;
-	for (struct token t = token_read(text); t.kind != TOKEN_END;
-	     t = token_read(t.at + t.len)) {
-		const char *at = token_is_one(&t, "any all")
-					 ? syntax_skip(t.at + t.len, "(")
-					 : NULL;
-
-		if (!at || at < copied ||
-		    !strstr(syntax_take_group(&at, arena),
-			    "::character varying])") ||
-		    !syntax_skip(at, ": : text [ ] )"))
-			continue;
-		sql_put(&s, copied, (size_t)(at - copied));
-		copied = syntax_skip(at, ": : text [ ]");
-	}
-	sql_add(&s, "%s", copied);
-	return sql_finish(&s, arena);
-}
-
 /* Removes what the object's other fields say. */
 static void trim_definition(struct schema_object *o, struct arena *arena)
 {
@@ -376,7 +348,7 @@ static void take_object(const struct object_row *r, enum object_kind kind,
 
 	if (kind <= OBJECT_PARTITION || !o->table[0])
 		o->name = pg_sql_canonical_path(o->name, r->arena);
-	o->definition = remove_array_casts(text_at(r, AT_DEFINITION), r->arena);
+	o->definition = array_casts_remove(text_at(r, AT_DEFINITION), r->arena);
 	o->options = text_at(r, AT_OPTIONS);
 	o->parent = text_at(r, AT_PARENT);
 	if (kind != OBJECT_VIEW)
