@@ -43,6 +43,7 @@ struct cutover {
 	Synod__Admin__Response
 		*result; /* of the first request, then of FINISH */
 	Synod__Admin__Response *comparison;
+	struct cutover_hook hook;
 };
 
 static int ask(struct cutover *x, Synod__Admin__CutoverRequest__Action action)
@@ -125,6 +126,8 @@ static int verify(struct cutover *x)
 			answer.response->compare->tables[i];
 		const uint64_t n = t->n_differing + t->n_moving;
 
+		if (t->is_left_out && x->hook.run)
+			continue;
 		if (t->problem[0])
 			rc = ctl_error(x->c, ERR_SCHEMA, hint,
 				       "table %s could not be verified: %s",
@@ -137,6 +140,12 @@ static int verify(struct cutover *x)
 	if (rc == 0)
 		ctl_note(x->c, "all replicated tables are equal");
 	return rc;
+}
+
+static int run_hook(struct cutover *x)
+{
+	return x->hook.run ? x->hook.run(x->hook.ctx, x->comparison->compare)
+			   : 0;
 }
 
 static int advance_sequences(struct cutover *x)
@@ -358,7 +367,8 @@ static int conclude(struct cutover *x, struct arena *arena)
 static int run_steps(struct cutover *x, struct arena *arena)
 {
 	static int (*const steps[])(struct cutover *) = {
-		catch_up, check_quiet, verify, advance_sequences, catch_up};
+		catch_up, check_quiet,       verify,
+		run_hook, advance_sequences, catch_up};
 	struct err e = {0};
 	int rc = 0;
 
@@ -372,10 +382,10 @@ static int run_steps(struct cutover *x, struct arena *arena)
 	return rc;
 }
 
-int sync_cutover_run(struct ctl *c, const char *sync,
+int sync_cutover_run(struct ctl *c, const char *sync, struct cutover_hook hook,
 		     struct cutover_result *out)
 {
-	struct cutover x = {.c = c};
+	struct cutover x = {.c = c, .hook = hook};
 
 	synod__admin__cutover_request__init(&x.body);
 	x.body.sync = ctl_text(sync);

@@ -93,7 +93,8 @@ class Replicate(ReplicateStory):
         result = self.copy_once(fill(Postgres(self).database("a")), Sqlite(self, "b"))
         self.assertIn({"table": "public.visit", "state": "equal", "rows": 3, "differing": 0,
                        "reason": None}, result["result"])
-        self.assertEqual(result["summary"], {"missing": ["view public.adult"]})
+        self.assertEqual(result["summary"], {
+            "missing": ["view public.adult"], "sql_file": "b.db-finish.sql"})
 
     def test_every_pairing(self):
         makers = Postgres(self).database, Mariadb(self).database, lambda n: Sqlite(self, n)

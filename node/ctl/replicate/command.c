@@ -49,9 +49,10 @@ static int resume_removal(struct replicate *r)
 		return ctl_error(r->c, ERR_REFUSED,
 				 "run the same command with --remove",
 				 "the removal of this replica was interrupted");
-	const int rc =
-		r->phase < REPLICATE_CLEANING ? replicate_start_node(r) : 0;
+	int rc = replicate_check_logins(r);
 
+	if (rc == 0 && r->phase < REPLICATE_CLEANING)
+		rc = replicate_start_node(r);
 	return rc ? rc : replicate_remove(r);
 }
 
@@ -83,13 +84,17 @@ static int run_replica(struct replicate *r)
 		replicate_say(r, "Resuming from %s", r->dir);
 	if (rc || o->is_sql)
 		return rc;
-	replicate_say(r, "For other commands: export SYNODCTL_ENDPOINT=%s",
-		      SHELL_Q(r->endpoint));
-	rc = replicate_catch_up(r);
+	if (r->has_sync) {
+		replicate_say(r,
+			      "For other commands: export SYNODCTL_ENDPOINT=%s",
+			      SHELL_Q(r->endpoint));
+		rc = replicate_catch_up(r);
+	}
 	if (o->is_once) {
 		rc = rc ? rc : replicate_cut_over(r);
 		return rc ? rc : replicate_remove(r);
 	}
+	rc = rc ? rc : replicate_complete_schema(r);
 	rc = rc ? rc : replicate_verify(r);
 	return rc ? rc : replicate_stream(r);
 }
@@ -155,6 +160,12 @@ static const struct ctl_flag flags[] = {
 	OPTION_SWITCH(
 		"once", 0, is_once,
 		"clean up and exit when the source is quiet and the target is equal and ready for applications"),
+	OPTION_TEXTS(
+		"cast", 0, "RULE", own[REPLICATE_CAST].texts,
+		"type of columns in the target, as TABLE.COLUMN=TYPE or SOURCE_TYPE=TYPE"),
+	OPTION_SWITCH(
+		"no-code", 0, own[REPLICATE_NO_CODE].is_on,
+		"do not install the source's functions, triggers and policies in the target"),
 	OPTION_SWITCH("sql", 0, is_sql,
 		      "print the setup SQL for an administrator, and exit"),
 	OPTION_SWITCH(
@@ -175,8 +186,10 @@ const struct ctl_command command_replicate = {
 		"and streams changes until Ctrl-C. "
 		"The same command resumes. "
 		"The target's tables must be missing or empty. "
+		"Within one product, the target gets the source's own DDL, with its functions and triggers. "
 		"Passwords come from the URLs, PGPASSWORD, ~/.pgpass or MYSQL_PWD. "
-		"With --once, it exits with 6 if rows differ.",
+		"With --once, it exits with 6 if rows differ, "
+		"and with 1 if the target lacks something essential.",
 	.flags = flags,
 	.examples =
 		{"synodctl replicate postgres://app@db1/shop sqlite:shop.db",

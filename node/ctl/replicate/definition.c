@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "node/config/scalar.h"
 #include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/translated.h"
 #include "node/define/common/names.h"
 
 enum { TABLES_LISTED_MAX = 65536 };
@@ -107,10 +108,14 @@ int replicate_select_tables(struct replicate *r)
 	const struct name_list excluded = read_patterns(r, true);
 	struct name_list all;
 	int rc = list_tables(r, &r->sides[REPLICATE_SOURCE], &all);
+	/* A table that was named may have been dropped since the start. */
+	const bool is_checked =
+		all.n && !r->has_sync && r->phase < REPLICATE_REMOVING;
 
-	if (rc == 0 && all.n)
+	r->tables = r->target_tables = (struct name_list){0};
+	if (rc == 0 && is_checked)
 		rc = check_patterns(r, wanted, all);
-	if (rc == 0 && all.n)
+	if (rc == 0 && is_checked)
 		rc = check_patterns(r, excluded, all);
 	for (size_t i = 0; rc == 0 && i < all.n; i++) {
 		if ((wanted.n && !matches_any(r, wanted, all.names[i])) ||
@@ -135,17 +140,20 @@ int replicate_select_tables(struct replicate *r)
 }
 
 /* -- existing rows --------------------------------------------------------- */
-static bool is_written(struct replicate *r, const char *table)
+static bool is_written(struct replicate *r, struct name_list tables,
+		       const char *table)
 {
+	const json_t *copied = json_object_get(r->state, "copied_tables");
 	const char *plain = names_plain(&r->arena, table);
 
 	for (size_t i = 0; i < r->target_tables.n; i++)
-		if (strcasecmp(r->target_tables.names[i], plain) == 0)
-			return true;
+		if (strcasecmp(r->target_tables.names[i], plain) == 0 &&
+		    name_list_has(tables, r->tables.names[i]))
+			return !json_object_get(copied, r->tables.names[i]);
 	return false;
 }
 
-int replicate_check_target_empty(struct replicate *r)
+int replicate_check_target_empty(struct replicate *r, struct name_list tables)
 {
 	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
 	struct name_list all, filled = {0};
@@ -155,7 +163,7 @@ int replicate_check_target_empty(struct replicate *r)
 	size_t n = 0;
 
 	for (size_t i = 0; i < all.n; i++)
-		if (is_written(r, all.names[i]))
+		if (is_written(r, tables, all.names[i]))
 			probes[n++] = (struct connector_statement){
 				.sql = writer_require_empty(&side->writer,
 							    all.names[i]),
@@ -181,8 +189,9 @@ int replicate_check_target_empty(struct replicate *r)
 		"check the order of the URLs; "
 		"then empty these tables or exclude them with --tables '!NAME'. "
 		"To merge existing rows, use `synodctl config new`",
-		"the target already has rows in %s; nothing was changed",
-		replicate_list(r, filled));
+		"the target already has rows in %s%s",
+		replicate_list(r, filled),
+		r->phase == REPLICATE_PLANNING ? "; nothing was changed" : "");
 }
 
 /* -- the text -------------------------------------------------------------- */
@@ -207,44 +216,109 @@ static void put_connection(FILE *out, const Synod__Definition__Connection *k)
 	}
 }
 
-/* Patterns stay patterns, so that later tables join the sync. */
-static void put_tables(struct replicate *r, FILE *out)
+static bool is_renamed(struct replicate *r, size_t i)
+{
+	return strcmp(names_plain(&r->arena, r->tables.names[i]),
+		      r->target_tables.names[i]) != 0;
+}
+
+static struct name_list list_wildcards(struct replicate *r)
 {
 	const struct name_list wanted = read_patterns(r, false);
-	const struct name_list excluded = read_patterns(r, true);
 	struct name_list patterns = {0};
 
-	(void)fprintf(out, "    tables:\n%s", wanted.n ? "" : "      - all\n");
 	for (size_t i = 0; i < wanted.n; i++)
-		if (names_is_pattern(wanted.names[i])) {
+		if (names_is_pattern(wanted.names[i]))
 			name_list_add(&patterns, wanted.names[i], &r->arena);
-			put_value(out, "      - ", wanted.names[i]);
-		}
-	for (size_t i = 0; i < r->tables.n; i++) {
-		const char *table = r->tables.names[i];
-		const char *plain = names_plain(&r->arena, table);
+	return patterns;
+}
 
-		if (strcmp(plain, r->target_tables.names[i]) != 0) {
-			put_value(out, "      - source: ", table);
-			put_value(out, "        target: ",
-				  r->target_tables.names[i]);
-		} else if (wanted.n && !matches_any(r, patterns, table)) {
-			put_value(out, "      - table: ", plain);
-		}
+bool replicate_has_entry(struct replicate *r, const char *table)
+{
+	return is_renamed(r, name_list_find(r->tables, table)) ||
+	       translated_has_fields(r, table) ||
+	       (read_patterns(r, false).n &&
+		!matches_any(r, list_wildcards(r), table));
+}
+
+const char *replicate_table_at(const struct replicate *r, size_t line)
+{
+	const struct name_list lines = r->definition_lines;
+
+	return line && line <= lines.n && lines.names[line - 1][0]
+		       ? lines.names[line - 1]
+		       : NULL;
+}
+
+struct definition_text {
+	FILE *out;
+	char *text;
+	size_t len, n_counted;
+};
+
+/* Assigns the lines since the last call to this table. */
+static void count_lines(struct replicate *r, struct definition_text *d,
+			const char *table)
+{
+	CHECK(fflush(d->out) == 0);
+	for (; d->n_counted < d->len; d->n_counted++)
+		if (d->text[d->n_counted] == '\n')
+			name_list_add(&r->definition_lines, table, &r->arena);
+}
+
+static void put_entry(struct replicate *r, struct definition_text *d, size_t i)
+{
+	const char *table = r->tables.names[i];
+
+	count_lines(r, d, "");
+	if (is_renamed(r, i)) {
+		put_value(d->out, "      - source: ", table);
+		put_value(d->out,
+			  "        target: ", r->target_tables.names[i]);
+	} else {
+		put_value(d->out,
+			  "      - table: ", names_plain(&r->arena, table));
 	}
-	for (size_t i = 0; (patterns.n || !wanted.n) && i < excluded.n; i++)
-		put_value(out, i ? "      - " : "    except:\n      - ",
+	if (translated_has_fields(r, table))
+		translated_put_fields(r, table, d->out);
+	count_lines(r, d, table);
+}
+
+/* Patterns stay patterns, so that later tables join the sync. */
+static void put_tables(struct replicate *r, struct definition_text *d)
+{
+	const bool takes_all = read_patterns(r, false).n == 0;
+	const struct name_list patterns = list_wildcards(r);
+	struct name_list excluded = read_patterns(r, true);
+	bool needs_pattern = r->excluded.n == 0;
+
+	for (size_t i = 0; !needs_pattern && i < r->tables.n; i++)
+		needs_pattern =
+			!name_list_has(r->excluded, r->tables.names[i]) &&
+			!replicate_has_entry(r, r->tables.names[i]);
+	(void)fprintf(d->out, "    tables:\n%s",
+		      takes_all && needs_pattern ? "      - all\n" : "");
+	for (size_t i = 0; needs_pattern && i < patterns.n; i++)
+		put_value(d->out, "      - ", patterns.names[i]);
+	for (size_t i = 0; i < r->tables.n; i++)
+		if (name_list_has(r->excluded, r->tables.names[i]))
+			name_list_add(&excluded, r->tables.names[i], &r->arena);
+		else if (replicate_has_entry(r, r->tables.names[i]))
+			put_entry(r, d, i);
+	for (size_t i = 0;
+	     needs_pattern && (patterns.n || takes_all) && i < excluded.n; i++)
+		put_value(d->out, i ? "      - " : "    except:\n      - ",
 			  names_plain(&r->arena, excluded.names[i]));
 }
 
-char *replicate_definition(struct replicate *r, bool is_mirror)
+char *replicate_definition(struct replicate *r)
 {
 	const bool is_two_way = r->c->options.is_two_way;
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	struct definition_text d = {0};
+	FILE *out = d.out = open_memstream(&d.text, &d.len);
 
 	CHECK(out);
+	r->definition_lines = (struct name_list){0};
 	(void)fputs("synod: 1\nconnections:\n", out);
 	for (size_t i = 0; i < REPLICATE_SIDES; i++)
 		put_connection(out, r->sides[i].target.connection);
@@ -254,16 +328,15 @@ char *replicate_definition(struct replicate *r, bool is_mirror)
 	    !is_two_way &&
 	    !db_url_get(&r->sides[REPLICATE_TARGET].url, "foreign_keys"))
 		(void)fputs("    foreign_keys: \"off\"\n", out);
-	(void)fprintf(out, "syncs:\n  " REPLICATE_SYNC ":\n%s%s%s",
+	(void)fprintf(out,
+		      "syncs:\n  " REPLICATE_SYNC ":\n%s    schema: mirror\n%s",
 		      is_two_way ? "    between: [source, target]\n"
 				 : "    from: source\n    to: target\n",
-		      is_mirror ? "    schema: mirror\n" : "",
-		      is_mirror && is_two_way ? "    schema_from: source\n"
-					      : "");
-	put_tables(r, out);
+		      is_two_way ? "    schema_from: source\n" : "");
+	put_tables(r, &d);
 	CHECK(fclose(out) == 0);
-	char *copy = arena_strdup(&r->arena, text);
+	char *copy = arena_strdup(&r->arena, d.text);
 
-	free(text);
+	free(d.text);
 	return copy;
 }

@@ -70,11 +70,8 @@ static const char *require_no_membership(const struct replicate_side *side,
 static json_t *recorded_roles(struct replicate *r,
 			      const struct replicate_side *side)
 {
-	const char *key = REPLICATE_TEXT(r, "%s_roles", side->name);
-
-	if (!json_object_get(r->state, key))
-		json_object_set_new(r->state, key, json_object());
-	return json_object_get(r->state, key);
+	return replicate_state_object(
+		r, REPLICATE_TEXT(r, "%s_roles", side->name));
 }
 
 void replicate_record_memberships(struct replicate *r,

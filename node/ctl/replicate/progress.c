@@ -12,7 +12,6 @@
 
 enum {
 	LOAD_POLL_MS = 200,
-	LOAD_LINE_MS = 2000,
 	STREAM_POLL_MS = 1000,
 	STREAM_LINE_MS = 60000,
 	/* Most problems at the start go away within this time. */
@@ -88,9 +87,6 @@ static const char *find_blocker(const Synod__Admin__SyncInfo *sync)
 	for (size_t i = 0; i < sync->n_tables; i++)
 		if (sync->tables[i]->is_paused)
 			return sync->tables[i]->reason;
-	for (size_t i = 0; i < sync->n_schema_notes; i++)
-		if (sync->schema_notes[i]->is_failure)
-			return sync->schema_notes[i]->text;
 	return NULL;
 }
 
@@ -245,7 +241,7 @@ int replicate_catch_up(struct replicate *r)
 				phrase_add(text, sizeof text, "Waiting for %s",
 					   wait);
 		}
-		replicate_show_progress(r, text, LOAD_LINE_MS);
+		replicate_show_progress(r, text, REPLICATE_LINE_MS);
 		(void)replicate_sleep(LOAD_POLL_MS);
 	}
 	replicate_end_progress(r);

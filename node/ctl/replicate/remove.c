@@ -4,6 +4,7 @@
  * at all if it stops first. So the tasks are recorded, and released here. */
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/replicate/replicate.h"
 
@@ -35,6 +36,13 @@ static json_t *changed_identities(const struct replicate *r,
 {
 	return json_object_get(json_object_get(r->state, "replica_identities"),
 			       side->name);
+}
+
+bool replicate_has_changed_identity(const struct replicate *r,
+				    const char *table)
+{
+	return json_object_get(
+		changed_identities(r, &r->sides[REPLICATE_SOURCE]), table);
 }
 
 /* A block that runs `body` for a table and each partition, as the row c. */
@@ -260,8 +268,31 @@ static int remove_sync(struct replicate *r)
 		       : replicate_save_state(r, REPLICATE_CLEANING);
 }
 
+static int report_end(struct replicate *r, bool is_finished, size_t n_unready)
+{
+	if (n_unready)
+		return ctl_error(
+			r->c, ERR_REFUSED,
+			"add what is marked as essential before you start the applications",
+			"the target has all rows, but is not ready: it lacks %zu essential object%s",
+			n_unready, phrase_s(n_unready));
+	if (!is_finished && json_object_get(r->state, "is_cut_over"))
+		replicate_say(
+			r,
+			"warning: the cutover was interrupted, so the target "
+			"may lack triggers, and its sequences may be behind");
+	replicate_say(
+		r,
+		is_finished
+			? "Done. The target is ready, and the replication is removed."
+			: "The replication is removed.");
+	return 0;
+}
+
 int replicate_remove(struct replicate *r)
 {
+	const bool finishes = !r->c->options.is_remove;
+	size_t n_unready = 0;
 	int rc = r->phase < REPLICATE_CLEANING ? remove_sync(r) : 0;
 
 	if (rc)
@@ -272,6 +303,10 @@ int replicate_remove(struct replicate *r)
 
 		rc = rc ? rc : side_rc;
 	}
+	/* No row can reach a trigger any more, and the source's schema is as it
+	 * was. */
+	if (rc == 0 && finishes)
+		rc = replicate_finish(r, &n_unready);
 	/* Last, because both databases may be on one server. */
 	for (size_t i = 0; rc == 0 && i < REPLICATE_SIDES; i++)
 		replicate_revoke_memberships(r, &r->sides[i]);
@@ -280,11 +315,5 @@ int replicate_remove(struct replicate *r)
 			      r->dir);
 	else if (rc == 0)
 		rc = replicate_delete_state(r);
-	if (rc == 0)
-		replicate_say(
-			r,
-			json_object_get(r->state, "is_cut_over")
-				? "Done. The target is ready, and the replication is removed."
-				: "The replication is removed.");
-	return rc;
+	return rc ? rc : report_end(r, finishes, n_unready);
 }

@@ -1,6 +1,7 @@
 /* synodctl replicate: from two URLs to a running sync. It runs an ordinary node
  * as a child process, and sends it the requests of the other commands. It calls
- * connectors itself only to check, set up and clean up the two databases.
+ * connectors itself to check, set up and clean up the two databases, to create
+ * the target's schema, and to copy the tables that cannot be streamed.
  *
  * The process may die at any point, so every step is safe to repeat. Functions
  * that return an int return 0, or the exit code with the failure set. Strings
@@ -24,6 +25,9 @@
 
 /* The places of the command's flags in ctl_options.own. */
 enum { REPLICATE_CAST, REPLICATE_NO_CODE };
+
+/* How often progress is printed if the output is not a terminal. */
+enum { REPLICATE_LINE_MS = 2000 };
 
 enum { REPLICATE_SOURCE, REPLICATE_TARGET, REPLICATE_SIDES };
 
@@ -52,6 +56,15 @@ struct replicate {
 	/* The selected tables: canonical names in the source, and the same
 	 * tables' plain names in the target. */
 	struct name_list tables, target_tables;
+	/* Those of them that the sync cannot stream, with the reasons, and
+	 * those of these that the definition has to exclude by name. */
+	struct name_list unstreamed, unstreamed_reasons, excluded;
+	/* For each line of the definition: the table of its entry, or "". */
+	struct name_list definition_lines;
+	/* Tables that only show other tables' rows, and are never copied. */
+	struct name_list proxy_tables;
+	/* The labels of objects whose definer the target lacks. */
+	struct name_list redefined;
 	const char *created_file; /* a new SQLite target, or NULL */
 	const char *dir;          /* absolute */
 	int dir_fd;               /* locked; -1: the directory is not ours */
@@ -88,14 +101,32 @@ int replicate_read_schemas(struct replicate *r, struct schema_query query,
 int replicate_select_tables(struct replicate *r);
 /* Does --tables select this table, which the connector need not list? */
 bool replicate_is_selected(struct replicate *r, const char *table);
-int replicate_check_target_empty(struct replicate *r);
-char *replicate_definition(struct replicate *r, bool is_mirror);
+/* Of these selected tables, except those that the command has begun to copy. */
+int replicate_check_target_empty(struct replicate *r, struct name_list tables);
+char *replicate_definition(struct replicate *r);
+/* Does the definition name the table, instead of leaving it to a pattern? */
+bool replicate_has_entry(struct replicate *r, const char *table);
+/* The table whose entry has this line of the definition; or NULL. */
+const char *replicate_table_at(const struct replicate *r, size_t line);
+
+/* -- unstreamed.c: tables that are copied at the cutover ------------------- */
+void replicate_leave_out(struct replicate *r, const char *table,
+			 const char *why);
+/* Leaves out the tables that the plan has left out or refused. True: the
+ * definition has changed. */
+bool replicate_leave_out_unfit(struct replicate *r,
+			       const Synod__Admin__DefineResponse *plan);
+/* The selected table with this name in either database; or NULL. */
+const char *replicate_find_table(struct replicate *r, const char *name);
+void replicate_show_unstreamed(struct replicate *r);
 
 /* -- state.c: the data directory ------------------------------------------- */
 int replicate_open_state(struct replicate *r);
 /* Once the sync exists, --tables and --bidirectional must not change. */
 int replicate_check_flags(struct replicate *r);
 int replicate_save_state(struct replicate *r, enum replicate_phase phase);
+/* A member of the state that is a JSON object. It is added if it is missing. */
+json_t *replicate_state_object(struct replicate *r, const char *key);
 int replicate_delete_state(struct replicate *r);
 /* Replaces a file in the directory atomically and durably. */
 int replicate_write_file(struct replicate *r, const char *name,
@@ -116,6 +147,9 @@ void replicate_stop_node(void);
 
 /* -- setup.c: plan, setup SQL, apply --------------------------------------- */
 int replicate_set_up(struct replicate *r);
+/* May the command run the repair of this finding? Otherwise a person must. */
+bool replicate_can_repair(const struct replicate *r,
+			  const Synod__Admin__DefineChange *d);
 /* Does the command run the repair of this finding? */
 bool replicate_is_setup_step(const struct replicate *r,
 			     const Synod__Admin__DefineChange *d);
@@ -127,8 +161,9 @@ __attribute__((format(printf, 2, 3))) void replicate_say(struct replicate *r,
 void replicate_show_progress(struct replicate *r, const char *text,
 			     int64_t interval_ms);
 void replicate_end_progress(struct replicate *r);
-void replicate_show_plan(struct replicate *r,
-			 const Synod__Admin__DefineResponse *plan);
+void replicate_show_plan(struct replicate *r, size_t n_created);
+void replicate_show_findings(struct replicate *r,
+			     const Synod__Admin__DefineResponse *plan);
 /* Lists the repairs of these findings. */
 void replicate_show_setup(struct replicate *r,
 			  const Synod__Admin__DefineResponse *steps);
@@ -144,8 +179,17 @@ int replicate_stream(struct replicate *r);
 /* -- verify.c -------------------------------------------------------------- */
 /* Differences are reported, but are no failure. */
 int replicate_verify(struct replicate *r);
-/* Waits until the source is quiet, and prepares the target for applications. */
+/* Waits until the source is quiet, copies the unstreamed tables, and checks
+ * that all rows are equal. */
 int replicate_cut_over(struct replicate *r);
+
+/* -- finish.c: the rest of the target's schema ----------------------------- */
+/* Adds what had to wait for the load, and the mirror does not add. */
+int replicate_complete_schema(struct replicate *r);
+/* Once no more rows arrive: adds the remaining objects, advances the counters,
+ * and reports what the target lacks. *unready is the number of missing objects
+ * that are essential. */
+int replicate_finish(struct replicate *r, size_t *unready);
 
 /* -- membership.c: PostgreSQL roles ---------------------------------------- */
 /* Does a setup step grant the role that this finding asks for? */
@@ -165,7 +209,11 @@ void replicate_revoke_memberships(struct replicate *r,
 void replicate_record_undo(struct replicate *r,
 			   const struct replicate_side *side,
 			   const Synod__Admin__DefineChange *step);
-/* Removes the sync, its objects in both databases, and the data directory. */
+/* Has the setup given this table of the source REPLICA IDENTITY FULL? */
+bool replicate_has_changed_identity(const struct replicate *r,
+				    const char *table);
+/* Removes the sync, its objects in both databases, and the data directory.
+ * After a cutover, it also finishes the target. */
 int replicate_remove(struct replicate *r);
 
 #endif

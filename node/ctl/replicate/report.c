@@ -6,7 +6,7 @@
 #include "base/phrase.h"
 #include "connectors/common/sql/ddl.h"
 #include "node/ctl/draft/draft.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/target_schema.h"
 
 enum {
 	LINE_BYTES = 4096,
@@ -102,66 +102,63 @@ static const char *count_similar(struct replicate *r,
 	return n ? REPLICATE_TEXT(r, " (and %zu similar)", n) : "";
 }
 
-static void show_findings(struct replicate *r,
-			  const Synod__Admin__DefineResponse *plan)
+/* The node describes the target's new tables as it would create them itself. */
+static bool is_superseded(struct replicate *r,
+			  const Synod__Admin__DefineChange *d)
+{
+	const char *table = replicate_find_table(r, d->table);
+
+	return d->mark[0] == '+' || strstr(d->text, " is not created: ") ||
+	       strcmp(d->class_name, "overwrite") == 0 ||
+	       (table && name_list_has(r->unstreamed, table)) ||
+	       (table && strcmp(d->what, "connection target") == 0 &&
+		target_schema_creates(r, table));
+}
+
+void replicate_show_findings(struct replicate *r,
+			     const Synod__Admin__DefineResponse *plan)
 {
 	const bool is_verbose = r->c->options.is_verbose;
-	struct name_list skipped = {0};
 	size_t n_shown = 0, n_hidden = 0;
 
+	for (size_t i = 0; i <= r->c->options.is_two_way; i++)
+		if (r->sides[i].url.kind->kind != NATIVE_MARIADB)
+			replicate_say(
+				r, "  capture     adds %s to the %s",
+				r->sides[i].url.kind->kind == NATIVE_SQLITE
+					? "triggers and tables named _synod_*"
+					: "a replication slot, a publication and the schema synod",
+				r->sides[i].name);
 	for (size_t i = 0; i < plan->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = plan->changes[i];
-		const char *end = strstr(d->text, " is not created: ");
 		const bool is_warning = d->mark[0] == '!';
-		const bool is_left_out = strcmp(d->class_name, "left out") == 0;
 
-		if (d->mark[0] == '+' || replicate_is_setup_step(r, d) ||
-		    replicate_grants_membership(r, plan, d) ||
-		    strcmp(d->class_name, "overwrite") == 0)
+		if (is_superseded(r, d) || replicate_is_setup_step(r, d) ||
+		    replicate_grants_membership(r, plan, d))
 			continue;
-		if (end && !is_verbose) {
-			name_list_add(&skipped,
-				      arena_text(&r->arena, d->text,
-						 (size_t)(end - d->text)),
-				      &r->arena);
-			continue;
-		}
 		const char *similar = count_similar(r, plan, i);
 
 		if (!similar)
 			continue;
-		if (is_verbose ||
-		    (is_warning && (is_left_out || n_shown++ < WARNINGS_SHOWN)))
+		if (is_verbose || (is_warning && n_shown++ < WARNINGS_SHOWN))
 			replicate_say(r, "  %-11s %s%s",
-				      is_left_out  ? "left out"
-				      : is_warning ? "warning"
-						   : "note",
-				      d->text, similar);
+				      is_warning ? "warning" : "note", d->text,
+				      similar);
 		else
 			n_hidden++;
 	}
-	if (skipped.n)
-		replicate_say(r, "  not copied  %s",
-			      replicate_list(r, skipped));
 	if (n_hidden)
 		replicate_say(
 			r, "  notes       %zu more; --verbose shows everything",
 			n_hidden);
 }
 
-void replicate_show_plan(struct replicate *r,
-			 const Synod__Admin__DefineResponse *plan)
+void replicate_show_plan(struct replicate *r, size_t n_created)
 {
 	const struct ctl_options *o = &r->c->options;
-	struct name_list created = {0};
 
-	for (size_t i = 0; i < plan->n_changes; i++)
-		if (strcmp(plan->changes[i]->class_name, "create") == 0 &&
-		    !name_list_has(created, plan->changes[i]->table))
-			name_list_add(&created, plan->changes[i]->table,
-				      &r->arena);
 	replicate_say(r, "Plan: create %zu table%s, load, verify, and %s",
-		      created.n, phrase_s(created.n),
+		      n_created, phrase_s(n_created),
 		      o->is_once      ? "finish when the source is quiet"
 		      : o->is_two_way ? "stream changes in both directions"
 				      : "stream changes");
@@ -171,15 +168,6 @@ void replicate_show_plan(struct replicate *r,
 	replicate_say(r, "  tables      %s",
 		      replicate_list(r, r->target_tables));
 	replicate_say(r, "  data        %s", r->dir);
-	for (size_t i = 0; i <= o->is_two_way; i++)
-		if (r->sides[i].url.kind->kind != NATIVE_MARIADB)
-			replicate_say(
-				r, "  capture     adds %s to the %s",
-				r->sides[i].url.kind->kind == NATIVE_SQLITE
-					? "triggers and tables named _synod_*"
-					: "a replication slot, a publication and the schema synod",
-				r->sides[i].name);
-	show_findings(r, plan);
 }
 
 /* Without the transaction and the lock timeout around it. */

@@ -1,23 +1,26 @@
 /* synodctl replicate: plans the sync, runs the SQL that the plan's findings
- * ask for, and applies the definition. */
+ * ask for, creates the target's tables, and applies the definition. */
 #include <string.h>
 
 #include "connectors/common/sql/ddl.h"
 #include "node/ctl/connection_setup.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/source_sql.h"
+#include "node/ctl/replicate/target_schema.h"
+#include "node/ctl/replicate/translated.h"
 
 #define ACTION(name) SYNOD__ADMIN__DEFINE_REQUEST__ACTION__##name
 
 /* Some findings appear only once others are fixed, or the tables exist. */
-enum { ROUNDS_MAX = 6, LOCK_ATTEMPTS = 200, LOCK_PAUSE_MS = 1000 };
+enum { ROUNDS_MAX = 8, LOCK_ATTEMPTS = 200, LOCK_PAUSE_MS = 1000 };
 
 struct setup {
 	struct replicate *r;
+	struct target_schema schema;
 	struct config_wanted wanted;
 	Synod__Admin__Response *response; /* the latest plan */
 	struct name_list attempted;       /* "CONNECTION SQL" */
 	const char *error; /* of the first required statement that failed */
-	bool is_confirmed;
+	bool is_confirmed, has_tables;
 };
 
 static bool has_class(const Synod__Admin__DefineChange *d, const char *name)
@@ -29,6 +32,11 @@ static const struct replicate_side *side_of(const struct replicate *r,
 					    const Synod__Admin__DefineChange *d)
 {
 	return &r->sides[strcmp(d->what, "connection target") == 0];
+}
+
+static bool needs_sync(const struct replicate *r)
+{
+	return r->unstreamed.n < r->tables.n;
 }
 
 /* -- which findings are repaired ------------------------------------------- */
@@ -48,19 +56,23 @@ static bool redesigns_table(const Synod__Admin__DefineChange *d)
 	       !strstr(d->repair, "REPLICA IDENTITY ");
 }
 
-static bool is_failed_create(const Synod__Admin__DefineChange *d)
+static bool is_written(const struct replicate *r,
+		       const Synod__Admin__DefineChange *d)
 {
-	return strcmp(d->shape, "could not create the table") == 0;
+	return r->c->options.is_two_way ||
+	       side_of(r, d) == &r->sides[REPLICATE_TARGET];
 }
 
-/* Otherwise the repair, if there is one, is left to a person. */
-static bool is_runnable(const Synod__Admin__DefineChange *d)
+bool replicate_can_repair(const struct replicate *r,
+			  const Synod__Admin__DefineChange *d)
 {
-	return d->repair[0] && strncmp(d->what, "connection ", 11) == 0 &&
-	       !d->is_login_refused &&
-	       !(d->marks & (FINDING_BY_HAND | FINDING_CHOICE)) &&
-	       !changes_server(d->repair) && !redesigns_table(d) &&
-	       !is_failed_create(d);
+	if (!d->repair[0] || strncmp(d->what, "connection ", 11) != 0 ||
+	    d->is_login_refused ||
+	    (d->marks & (FINDING_BY_HAND | FINDING_CHOICE)))
+		return false;
+	return is_written(r, d)
+		       ? !changes_server(d->repair) && !redesigns_table(d)
+		       : source_sql_is_allowed(d->repair);
 }
 
 static bool is_required(const Synod__Admin__DefineChange *d)
@@ -85,12 +97,9 @@ static bool is_tuning(const char *sql)
 bool replicate_is_setup_step(const struct replicate *r,
 			     const Synod__Admin__DefineChange *d)
 {
-	const bool is_written = r->c->options.is_two_way ||
-				side_of(r, d) == &r->sides[REPLICATE_TARGET];
-
-	return is_runnable(d) && !has_class(d, "create") &&
+	return !has_class(d, "create") && replicate_can_repair(r, d) &&
 	       (is_required(d) || strstr(d->repair, "synod_partitions") ||
-		(is_written && !is_tuning(d->repair)));
+		(is_written(r, d) && !is_tuning(d->repair)));
 }
 
 /* The steps of the plan that no earlier call has returned. */
@@ -102,7 +111,7 @@ static Synod__Admin__DefineResponse take_steps(struct setup *s)
 	synod__admin__define_response__init(&steps);
 	steps.changes =
 		arena_zero(&s->r->arena, plan->n_changes, sizeof(void *));
-	for (size_t i = 0; i < plan->n_changes; i++) {
+	for (size_t i = 0; needs_sync(s->r) && i < plan->n_changes; i++) {
 		Synod__Admin__DefineChange *d = plan->changes[i];
 
 		if (!replicate_is_setup_step(s->r, d))
@@ -131,49 +140,92 @@ static int fail_finding(struct setup *s, const Synod__Admin__DefineChange *d,
 
 static int check_plan(struct setup *s)
 {
-	static const char exclude[] =
-		"fix the table, or exclude it with --tables '!NAME'";
 	const Synod__Admin__DefineResponse *plan = s->response->define;
 
 	if (plan->n_problem_list)
-		return ctl_error(s->r->c, ERR_INVALID, exclude, "%s%s%s",
-				 plan->problem_list[0]->text,
-				 plan->problem_list[0]->note[0] ? ": " : "",
-				 plan->problem_list[0]->note);
+		return ctl_error(
+			s->r->c, ERR_INVALID,
+			"fix the table, or exclude it with --tables '!NAME'",
+			"%s%s%s", plan->problem_list[0]->text,
+			plan->problem_list[0]->note[0] ? ": " : "",
+			plan->problem_list[0]->note);
 	for (size_t i = 0; i < plan->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = plan->changes[i];
 
-		if (has_class(d, "check failed") && !is_runnable(d))
-			return fail_finding(
-				s, d,
-				is_failed_create(d)
-					? "create the table yourself, or exclude it with --tables '!NAME'; "
-					  "then run the command again"
-					: d->repair);
+		if (has_class(d, "check failed") &&
+		    !replicate_can_repair(s->r, d))
+			return fail_finding(s, d, d->repair);
 	}
-	for (size_t i = 0; s->r->c->options.is_once && i < plan->n_changes; i++)
-		if (has_class(plan->changes[i], "left out") &&
-		    plan->changes[i]->mark[0] == '!')
-			return fail_finding(s, plan->changes[i], exclude);
 	return 0;
 }
 
+/* Leaves out the tables that the plan refuses, until it accepts the rest. */
 static int request(struct setup *s, Synod__Admin__DefineRequest__Action action)
 {
-	replicate_show_progress(s->r,
-				action == ACTION(APPLY)
-					? "Creating the sync"
-					: "Checking both databases",
-				0);
-	const int rc = config_plan_ask(s->r->c, &s->wanted, action);
+	struct replicate *r = s->r;
 
-	replicate_end_progress(s->r);
-	if (rc)
-		return rc;
-	synod__admin__response__free_unpacked(s->response, NULL);
-	s->response = ctl_take_response(s->r->c);
-	s->r->has_sync = s->response->define->index != 0;
-	return check_plan(s);
+	do {
+		replicate_show_progress(r,
+					action == ACTION(APPLY)
+						? "Creating the sync"
+						: "Checking both databases",
+					0);
+		s->wanted.file.text = replicate_definition(r);
+		const int rc = config_plan_ask(r->c, &s->wanted, action);
+
+		replicate_end_progress(r);
+		if (rc)
+			return rc;
+		synod__admin__response__free_unpacked(s->response, NULL);
+		s->response = ctl_take_response(r->c);
+		r->has_sync = s->response->define->index != 0;
+	} while (replicate_leave_out_unfit(r, s->response->define) &&
+		 needs_sync(r));
+	if (needs_sync(r))
+		return check_plan(s);
+	/* Without a sync, neither database needs any setup. */
+	return r->c->options.is_once
+		       ? 0
+		       : ctl_error(r->c, ERR_REFUSED,
+				   "to copy the tables once, add --once",
+				   "no table can be streamed; %s: %s",
+				   r->unstreamed.names[0],
+				   r->unstreamed_reasons.names[0]);
+}
+
+/* Leaves out the tables that a node would accept, but could not keep equal. */
+static void exclude_unconvertible(struct setup *s)
+{
+	struct replicate *r = s->r;
+
+	for (size_t i = 0; i < r->tables.n; i++) {
+		const char *why =
+			translated_why_unstreamed(r, r->tables.names[i]);
+
+		if (why) {
+			replicate_leave_out(r, r->tables.names[i], why);
+			name_list_add(&r->excluded, r->tables.names[i],
+				      &r->arena);
+		}
+	}
+}
+
+/* The foreign keys' phases depend on which tables are streamed, and the
+ * reverse. */
+static int plan_with_keys(struct setup *s)
+{
+	struct replicate *r = s->r;
+
+	r->unstreamed = r->unstreamed_reasons = r->excluded =
+		(struct name_list){0};
+	exclude_unconvertible(s);
+	const int rc = request(s, ACTION(PLAN));
+	const size_t n = r->unstreamed.n;
+
+	target_schema_place_keys(&s->schema);
+	for (size_t i = n; i < r->unstreamed.n; i++)
+		name_list_add(&r->excluded, r->unstreamed.names[i], &r->arena);
+	return rc || n == r->unstreamed.n ? rc : request(s, ACTION(PLAN));
 }
 
 /* -- the SQL --------------------------------------------------------------- */
@@ -185,19 +237,6 @@ static int record_steps(struct replicate *r,
 		replicate_record_undo(r, side_of(r, steps->changes[i]),
 				      steps->changes[i]);
 	return replicate_save_state(r, REPLICATE_STARTED);
-}
-
-/* The node runs these statements when it applies the definition. */
-static int record_creates(struct setup *s)
-{
-	const Synod__Admin__DefineResponse *plan = s->response->define;
-
-	for (size_t i = 0; i < plan->n_changes; i++)
-		if (has_class(plan->changes[i], "create"))
-			replicate_record_undo(s->r,
-					      side_of(s->r, plan->changes[i]),
-					      plan->changes[i]);
-	return replicate_save_state(s->r, REPLICATE_STARTED);
 }
 
 static int print_scripts(struct setup *s)
@@ -241,7 +280,7 @@ static void run_step(struct setup *s, const Synod__Admin__DefineChange *d)
 				      side->name, statement.why);
 		(void)replicate_sleep(LOCK_PAUSE_MS);
 	}
-	if (statement.code && !is_required(d) && !has_class(d, "create"))
+	if (statement.code && !is_required(d))
 		replicate_say(s->r, "warning: %s: %s (not fixed: %s)",
 			      side->name, d->text, statement.why);
 	else if (statement.code && !s->error)
@@ -249,17 +288,37 @@ static void run_step(struct setup *s, const Synod__Admin__DefineChange *d)
 					  statement.why);
 }
 
+/* The user has agreed to the tables that the command creates, and so to what
+ * they need. */
+static bool needs_confirmation(const struct setup *s,
+			       const Synod__Admin__DefineResponse *steps)
+{
+	for (size_t i = 0; s->is_confirmed && i < steps->n_changes; i++) {
+		const Synod__Admin__DefineChange *d = steps->changes[i];
+		const char *table = replicate_find_table(s->r, d->table);
+
+		if (side_of(s->r, d) != &s->r->sides[REPLICATE_TARGET] ||
+		    !table || !target_schema_creates(s->r, table))
+			return true;
+	}
+	return !s->is_confirmed;
+}
+
 static int run_steps(struct setup *s, const Synod__Admin__DefineResponse *steps)
 {
-	replicate_show_setup(s->r, steps);
-	replicate_defer_signals(true);
-	int rc = ctl_confirm(s->r->c,
-			     s->is_confirmed ? "More setup SQL is needed."
-					     : "Nothing has been changed yet.");
+	int rc = 0;
 
-	if (rc)
-		return rc;
-	replicate_defer_signals(false);
+	if (needs_confirmation(s, steps)) {
+		replicate_show_setup(s->r, steps);
+		replicate_defer_signals(true);
+		rc = ctl_confirm(s->r->c,
+				 s->is_confirmed
+					 ? "More setup SQL is needed."
+					 : "Nothing has been changed yet.");
+		if (rc)
+			return rc;
+		replicate_defer_signals(false);
+	}
 	rc = record_steps(s->r, steps);
 	s->is_confirmed = true;
 	for (size_t i = 0; rc == 0 && i < steps->n_changes; i++)
@@ -272,10 +331,10 @@ static int check_repaired(struct setup *s)
 {
 	const Synod__Admin__DefineResponse *plan = s->response->define;
 
-	for (size_t i = 0; i < plan->n_changes; i++) {
+	for (size_t i = 0; needs_sync(s->r) && i < plan->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = plan->changes[i];
 
-		if (!is_required(d) || !is_runnable(d))
+		if (!is_required(d) || !replicate_can_repair(s->r, d))
 			continue;
 		if (s->error)
 			replicate_say(s->r, "The setup SQL failed in the %s",
@@ -290,74 +349,105 @@ static int check_repaired(struct setup *s)
 	return 0;
 }
 
-/* `schema: mirror` omits constraints in SQLite, which can neither add nor drop
- * them later. An application needs them, so `--create` plans these tables. */
-static int create_sqlite_tables(struct setup *s)
+/* The node is to treat these tables like those that it creates itself. */
+static void list_created(struct setup *s)
 {
-	const Synod__Admin__DefineResponse *plan = s->response->define;
+	const struct replicate_side *target = &s->r->sides[REPLICATE_TARGET];
+	const struct translation *x = &s->schema.x;
+	struct config_wanted *w = &s->wanted;
 
-	s->error = NULL;
-	for (size_t i = 0; !s->error && i < plan->n_changes; i++)
-		if (has_class(plan->changes[i], "create") &&
-		    side_of(s->r, plan->changes[i]) ==
-			    &s->r->sides[REPLICATE_TARGET])
-			run_step(s, plan->changes[i]);
-	s->wanted.creates = false;
-	s->wanted.file.text = replicate_definition(s->r, true);
-	return s->error ? ctl_error(s->r->c, ERR_REFUSED, NULL,
-				    "cannot create a table in the %s", s->error)
-			: 0;
+	w->created_on = target->name;
+	w->created_tables =
+		arena_zero(&s->r->arena, x->n_tables + 1, sizeof(void *));
+	for (size_t i = 0; i < x->n_tables; i++)
+		if (target_schema_creates(s->r, x->tables[i].source))
+			w->created_tables[w->n_created_tables++] =
+				ctl_text(writer_path(&target->writer,
+						     x->tables[i].target));
+}
+
+/* The first plan has seen the tables as the node would create them. Now that
+ * they exist, it may leave out fewer or more. */
+static int create_tables(struct setup *s)
+{
+	struct replicate *r = s->r;
+	const struct name_list announced = r->unstreamed;
+	/* Again: the table may not have been readable before. */
+	int rc = replicate_check_target_empty(r, r->tables);
+
+	rc = rc ? rc : target_schema_install(&s->schema, PHASE_BEFORE_LOAD);
+	rc = rc ? rc : plan_with_keys(s);
+	s->has_tables = true;
+	for (size_t i = 0; rc == 0 && i < r->unstreamed.n; i++)
+		if (!name_list_has(announced, r->unstreamed.names[i]))
+			replicate_say(
+				r, "warning: table %s cannot be streamed%s: %s",
+				r->unstreamed.names[i],
+				r->c->options.is_two_way
+					? ""
+					: ", and is copied at the cutover",
+				r->unstreamed_reasons.names[i]);
+	return rc;
 }
 
 /* Acts on the latest plan, and gets the next one. */
 static int run_round(struct setup *s)
 {
 	const Synod__Admin__DefineResponse steps = take_steps(s);
-	const bool is_last = steps.n_changes == 0 && !s->wanted.creates;
 	int rc = steps.n_changes || !s->is_confirmed ? run_steps(s, &steps) : 0;
 
-	if (rc == 0 && steps.n_changes == 0) {
+	if (rc == 0 && steps.n_changes == 0)
 		rc = check_repaired(s);
-		/* Again: the table may not have been readable before. */
-		rc = rc ? rc : replicate_check_target_empty(s->r);
-		rc = rc ? rc : record_creates(s);
-		if (rc == 0 && s->wanted.creates)
-			rc = create_sqlite_tables(s);
-	}
-	return rc ? rc : request(s, is_last ? ACTION(APPLY) : ACTION(PLAN));
+	if (rc)
+		return rc;
+	if (!s->has_tables && (!s->error || steps.n_changes == 0))
+		return create_tables(s);
+	return request(s, steps.n_changes ? ACTION(PLAN) : ACTION(APPLY));
+}
+
+static bool is_set_up(const struct setup *s)
+{
+	return s->r->has_sync || (s->has_tables && !needs_sync(s->r));
 }
 
 static int confirm_and_apply(struct setup *s)
 {
-	int rc = 0;
+	struct replicate *r = s->r;
+	int rc = target_schema_check_tables(&s->schema, true);
 
-	replicate_show_plan(s->r, s->response->define);
-	for (int i = 0; rc == 0 && !s->r->has_sync && i < ROUNDS_MAX; i++)
+	if (rc)
+		return rc;
+	replicate_show_plan(r, s->wanted.n_created_tables);
+	rc = target_schema_show(&s->schema);
+	replicate_show_unstreamed(r);
+	if (needs_sync(r))
+		replicate_show_findings(r, s->response->define);
+	for (int i = 0; rc == 0 && !is_set_up(s) && i < ROUNDS_MAX; i++)
 		rc = run_round(s);
-	if (rc || s->r->has_sync)
+	if (rc || is_set_up(s))
 		return rc;
 	rc = check_repaired(s);
 	return rc ? rc
-		  : ctl_error(s->r->c, ERR_CHANGED, "run the command again",
+		  : ctl_error(r->c, ERR_CHANGED, "run the command again",
 			      "the databases kept changing during the setup");
 }
 
 int replicate_set_up(struct replicate *r)
 {
 	struct setup s = {.r = r, .wanted.file.name = "the definition"};
+	const bool is_sql = r->c->options.is_sql;
 	int rc = replicate_select_tables(r);
 
-	rc = rc ? rc : replicate_check_target_empty(r);
+	rc = rc ? rc : replicate_check_target_empty(r, r->tables);
+	rc = rc ? rc : target_schema_plan(r, &s.schema);
+	rc = rc || is_sql ? rc : target_schema_rehearse(&s.schema);
 	if (rc)
 		return rc;
 	r->c->options.message = "synodctl replicate";
-	s.wanted.creates =
-		r->sides[REPLICATE_TARGET].url.kind->kind == NATIVE_SQLITE;
-	s.wanted.file.text = replicate_definition(r, !s.wanted.creates);
-	rc = request(&s, ACTION(PLAN));
+	list_created(&s);
+	rc = plan_with_keys(&s);
 	if (rc == 0)
-		rc = r->c->options.is_sql ? print_scripts(&s)
-					  : confirm_and_apply(&s);
+		rc = is_sql ? print_scripts(&s) : confirm_and_apply(&s);
 	synod__admin__response__free_unpacked(s.response, NULL);
 	return rc;
 }

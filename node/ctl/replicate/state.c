@@ -67,6 +67,13 @@ int replicate_save_state(struct replicate *r, enum replicate_phase phase)
 	return rc;
 }
 
+json_t *replicate_state_object(struct replicate *r, const char *key)
+{
+	if (!json_is_object(json_object_get(r->state, key)))
+		json_object_set_new(r->state, key, json_object());
+	return json_object_get(r->state, key);
+}
+
 static int delete_entry(const char *path, const struct stat *info, int type,
 			struct FTW *walk)
 {

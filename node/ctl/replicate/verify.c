@@ -4,10 +4,11 @@
 
 #include "base/phrase.h"
 #include "node/ctl/reconcile/compare_view.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/table_copy.h"
+#include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/sync_cutover.h"
 
-enum { DEAD_LETTERS_SHOWN = 5 };
+enum { DEAD_LETTERS_SHOWN = 5, COPY_PAUSE_MS = 5000 };
 
 static const struct column columns[] = {
 	{"table", "TABLE", COLUMN_TEXT, 0},
@@ -40,17 +41,43 @@ static void show_dead_letters(struct replicate *r)
 	link_answer_clear(&a);
 }
 
+static void show_copied(struct replicate *r, struct copied_tables copied,
+			uint64_t *n_rows, struct name_list *unequal)
+{
+	for (size_t i = 0; i < copied.n; i++) {
+		const struct copied_table *t = &copied.list[i];
+
+		output_row(
+			&r->c->output,
+			(struct cell[N_OF(columns)]){
+				cell_text(t->name),
+				cell_text(t->problem ? "unverified" : "equal"),
+				cell_number(t->n_rows), cell_number(0),
+				cell_filled(t->problem ? t->problem : "")});
+		*n_rows += t->n_rows;
+		if (t->problem)
+			name_list_add(unequal, t->name, &r->arena);
+	}
+}
+
 /* Returns the number of rows that differ. */
 static uint64_t show_comparison(struct replicate *r,
-				const Synod__Admin__CompareResponse *result)
+				const Synod__Admin__CompareResponse *result,
+				struct copied_tables copied)
 {
 	struct output *out = &r->c->output;
 	struct name_list unequal = {0};
 	uint64_t n_rows = 0, n_differing = 0, n_moving = 0;
+	size_t n_tables = copied.n;
 
 	output_begin(out, columns, N_OF(columns));
 	for (size_t i = 0; i < result->n_tables; i++) {
 		const Synod__Admin__CompareTable *t = result->tables[i];
+
+		/* It has been announced, and is copied at the cutover. */
+		if (t->is_left_out)
+			continue;
+		n_tables++;
 		const uint64_t n = t->n_sides ? t->sides[0]->n_rows : 0;
 		const char *state = t->problem[0]    ? "unverified"
 				    : t->n_differing ? "different"
@@ -68,6 +95,7 @@ static uint64_t show_comparison(struct replicate *r,
 		if (t->problem[0] || t->n_differing)
 			name_list_add(&unequal, t->name, &r->arena);
 	}
+	show_copied(r, copied, &n_rows, &unequal);
 	output_flush(out);
 	(void)fflush(out->file);
 	if (unequal.n) {
@@ -78,8 +106,7 @@ static uint64_t show_comparison(struct replicate *r,
 		replicate_say(
 			r,
 			"Verified %" PRIu64 " row%s in %zu table%s: equal%s.",
-			n_rows, phrase_s(n_rows), result->n_tables,
-			phrase_s(result->n_tables),
+			n_rows, phrase_s(n_rows), n_tables, phrase_s(n_tables),
 			n_moving ? ", except for rows that kept changing" : "");
 	}
 	return n_differing;
@@ -94,7 +121,8 @@ int replicate_verify(struct replicate *r)
 		return ctl_fail(r->c, &answer.e, NULL);
 	replicate_say(r, "Comparing all rows.");
 	if (compare_view_fetch(r->c, REPLICATE_SYNC, &stop, &answer) == 0)
-		(void)show_comparison(r, answer.response->compare);
+		(void)show_comparison(r, answer.response->compare,
+				      (struct copied_tables){0});
 	else
 		replicate_say(r, "warning: not verified: %s",
 			      r->c->failure.text);
@@ -105,41 +133,79 @@ int replicate_verify(struct replicate *r)
 }
 
 /* -- the cutover ----------------------------------------------------------- */
-static void show_missing(struct replicate *r,
-			 const Synod__Admin__CutoverResponse *result)
+struct final_copy {
+	struct replicate *r;
+	bool is_quiet; /* as the user has asked */
+	struct copied_tables copied;
+};
+
+static struct name_list
+list_unstreamed(struct replicate *r,
+		const Synod__Admin__CompareResponse *verified)
 {
-	json_t *missing = json_array();
+	struct name_list streamed = {0}, others = {0};
 
-	for (size_t i = 0; i < result->n_items; i++) {
-		const Synod__Admin__CutoverItem *item = result->items[i];
+	for (size_t i = 0; i < verified->n_tables; i++) {
+		const char *table =
+			replicate_find_table(r, verified->tables[i]->name);
 
-		if (strcmp(item->status, "missing") != 0)
-			continue;
-		if (json_array_size(missing) == 0)
-			replicate_say(
-				r,
-				"Not copied; create what the application needs:");
-		if (r->c->options.is_verbose)
-			replicate_say(r, "  %s: %s", item->object, item->text);
-		else
-			replicate_say(r, "  %s", item->object);
-		json_array_append_new(missing, output_string(item->object));
+		if (table && !verified->tables[i]->is_left_out)
+			name_list_add(&streamed, table, &r->arena);
 	}
-	output_summary(&r->c->output, "missing", missing);
+	for (size_t i = 0; i < r->tables.n; i++)
+		if (!name_list_has(streamed, r->tables.names[i]))
+			name_list_add(&others, r->tables.names[i], &r->arena);
+	return others;
 }
 
-/* Otherwise the application's first queries are planned without statistics. */
-static void analyze_target(struct replicate *r)
+/* Creates those that the source has gained since the start, and records that
+ * the rows in all of them are the command's own from now on. */
+static int prepare_tables(struct replicate *r, struct name_list *tables)
 {
-	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
-	struct connector_statement analyze = {.sql = "ANALYZE (SKIP_LOCKED)",
-					      .mode = STATEMENT_ONLINE};
+	json_t *copied = replicate_state_object(r, "copied_tables");
+	struct name_list stored = {0};
+	struct target_schema schema;
 
-	if (side->url.kind->kind == NATIVE_POSTGRES)
-		replicate_run_sql(r, side, &analyze, 1);
-	if (analyze.code)
-		replicate_say(r, "warning: ANALYZE failed in the target: %s",
-			      analyze.why);
+	r->unstreamed = *tables;
+	int rc = target_schema_refresh(r, &schema);
+
+	rc = rc ? rc : target_schema_install(&schema, PHASE_BEFORE_LOAD);
+	for (size_t i = 0; i < tables->n; i++)
+		if (!name_list_has(r->proxy_tables, tables->names[i]))
+			name_list_add(&stored, tables->names[i], &r->arena);
+	*tables = stored;
+	rc = rc ? rc : replicate_check_target_empty(r, stored);
+	for (size_t i = 0; rc == 0 && i < stored.n; i++)
+		json_object_set_new(copied, stored.names[i], json_true());
+	return rc ? rc : replicate_save_state(r, r->phase);
+}
+
+/* Copies whatever is selected and has not been verified. The cutover then
+ * checks that the streamed tables have stayed quiet meanwhile. */
+static int copy_unstreamed(void *ctx,
+			   const Synod__Admin__CompareResponse *verified)
+{
+	struct final_copy *f = ctx;
+	struct replicate *r = f->r;
+	const bool was_quiet = r->c->options.is_quiet;
+	struct translation x;
+
+	r->c->options.is_quiet = f->is_quiet;
+	int rc = replicate_select_tables(r);
+	struct name_list tables = list_unstreamed(r, verified);
+
+	rc = rc || !tables.n ? rc : prepare_tables(r, &tables);
+	rc = rc ? rc : replicate_read_schemas(r, (struct schema_query){0}, &x);
+	rc = rc ? rc : table_copy_run(r, &x, tables, &f->copied);
+	replicate_end_progress(r);
+	r->c->options.is_quiet = was_quiet;
+	for (size_t i = 0; rc == 0 && i < f->copied.n; i++)
+		if (f->copied.list[i].problem)
+			rc = ctl_error(r->c, ERR_REFUSED, NULL,
+				       "%s could not be copied: %s",
+				       f->copied.list[i].name,
+				       f->copied.list[i].problem);
+	return rc;
 }
 
 static bool has_moving_rows(const Synod__Admin__Response *comparison)
@@ -150,27 +216,37 @@ static bool has_moving_rows(const Synod__Admin__Response *comparison)
 	return false;
 }
 
-static int cut_over_when_quiet(struct replicate *r,
+static const Synod__Admin__CompareResponse no_comparison =
+	SYNOD__ADMIN__COMPARE_RESPONSE__INIT;
+
+static int cut_over_when_quiet(struct final_copy *f,
 			       struct cutover_result *result)
 {
+	const struct cutover_hook hook = {copy_unstreamed, f};
+	struct replicate *r = f->r;
 	struct ctl *c = r->c;
-	const bool is_quiet = c->options.is_quiet;
 
 	for (bool is_first = true;; is_first = false) {
+		f->copied = (struct copied_tables){0};
 		c->options.is_quiet = true;
-		int rc = sync_cutover_run(c, REPLICATE_SYNC, result);
+		int rc = r->has_sync ? sync_cutover_run(c, REPLICATE_SYNC, hook,
+							result)
+				     : copy_unstreamed(f, &no_comparison);
 
-		c->options.is_quiet = is_quiet;
+		c->options.is_quiet = f->is_quiet;
 		if (rc != EXIT_CHANGED && rc != EXIT_PENDING &&
 		    !has_moving_rows(result->comparison))
 			return rc;
 		if (is_first)
-			replicate_say(
-				r,
-				"The source is still being written. "
-				"Streaming changes until you stop its applications.");
+			replicate_say(r,
+				      "The source is still being written. "
+				      "%s until you stop its applications.",
+				      r->has_sync ? "Streaming changes"
+						  : "Copying again");
 		c->failure = (struct ctl_failure){0};
 		sync_cutover_clear(result);
+		if (!r->has_sync)
+			(void)replicate_sleep(COPY_PAUSE_MS);
 		rc = rc == EXIT_PENDING ? replicate_catch_up(r) : 0;
 		if (rc)
 			return rc;
@@ -179,23 +255,25 @@ static int cut_over_when_quiet(struct replicate *r,
 
 int replicate_cut_over(struct replicate *r)
 {
+	struct final_copy f = {.r = r, .is_quiet = r->c->options.is_quiet};
 	struct cutover_result result = {0};
 
 	replicate_say(
 		r,
 		"Checking that the source is quiet, and comparing all rows.");
-	int rc = cut_over_when_quiet(r, &result);
+	int rc = cut_over_when_quiet(&f, &result);
 
-	if (result.comparison && show_comparison(r, result.comparison->compare))
+	if ((result.comparison || f.copied.n) &&
+	    show_comparison(r,
+			    result.comparison ? result.comparison->compare
+					      : &no_comparison,
+			    f.copied))
 		rc = EXIT_DIFFERENT;
-	if (rc) {
+	if (rc)
 		(void)snprintf(r->c->failure.hint, sizeof r->c->failure.hint,
 			       "%s", REPLICATE_RETRY_HINT);
-	} else {
-		show_missing(r, result.objects->cutover);
-		analyze_target(r);
+	else
 		json_object_set_new(r->state, "is_cut_over", json_true());
-	}
 	sync_cutover_clear(&result);
 	return rc;
 }

@@ -1,0 +1,385 @@
+/* synodctl replicate: turns the output of SHOW CREATE into steps. */
+#include <string.h>
+#include <strings.h>
+
+#include "connectors/common/schema/syntax.h"
+#include "node/ctl/replicate/dump.h"
+
+struct show_reader {
+	struct dump *d;
+	struct replicate *r;
+	const struct ddl_writer *w;
+	const char *source_name, *target_name; /* of the databases, quoted */
+	struct name_list accounts;             /* of the target: user@host */
+};
+
+/* The columns of SHOW CREATE for one kind of stored object. 0: it has none. */
+struct stored_kind {
+	const char *type;
+	size_t statement, sql_mode, time_zone, charset;
+	enum ddl_phase phase;
+};
+
+/* The object's kind, its name, and its table or engine. */
+/* clang-format off */
+static const char objects_query[] =
+	"SELECT kind, name, detail FROM ("
+	"SELECT IF(table_type = 'SEQUENCE', 0, IF(table_type = 'VIEW', 3, 1)) AS place, 0 AS n, "
+		"IF(table_type IN ('SEQUENCE', 'VIEW'), LOWER(table_type), 'table') AS kind, "
+		"CAST(table_name AS BINARY) AS name, CAST(COALESCE(engine, '') AS BINARY) AS detail "
+		"FROM information_schema.tables WHERE table_schema = DATABASE() "
+	"UNION ALL SELECT 2, LENGTH(routine_type), LOWER(routine_type), routine_name, '' "
+		"FROM information_schema.routines WHERE routine_schema = DATABASE() "
+	"UNION ALL SELECT 4, action_order, 'trigger', trigger_name, event_object_table "
+		"FROM information_schema.triggers WHERE trigger_schema = DATABASE() "
+	"UNION ALL SELECT 5, 0, 'event', event_name, '' "
+		"FROM information_schema.events WHERE event_schema = DATABASE()"
+	") o ORDER BY place, n, name";
+
+/* The account as GRANT writes it, the privilege, its table and column, and
+ * whether the account may grant it. */
+static const char grants_query[] =
+	"SELECT grantee, privilege_type, NULL, NULL, is_grantable "
+		"FROM information_schema.schema_privileges "
+		"WHERE DATABASE() IN (table_schema, REPLACE(table_schema, '\\\\_', '_')) "
+	"UNION ALL SELECT grantee, privilege_type, table_name, NULL, is_grantable "
+		"FROM information_schema.table_privileges WHERE table_schema = DATABASE() "
+	"UNION ALL SELECT grantee, privilege_type, table_name, column_name, is_grantable "
+		"FROM information_schema.column_privileges WHERE table_schema = DATABASE()";
+/* clang-format on */
+
+static void add_step(struct show_reader *p, struct ddl_step step)
+{
+	step.table = step.table ? step.table : "";
+	ddl_steps_add(&p->d->steps, step, &p->r->arena);
+}
+
+/* The canonical name of a selected table; or NULL. */
+static const char *find_selected(const struct show_reader *p, const char *name)
+{
+	const char *path =
+		strpbrk(name, ".`") ? writer_text(p->w, "{%s}", name) : name;
+
+	return name_list_has(p->r->tables, path) ? path : NULL;
+}
+
+/* A definition names the database of a sequence, and sometimes of a table. */
+static const char *rename_database(const struct show_reader *p, const char *at)
+{
+	const char *qualifier = REPLICATE_TEXT(p->r, "%s.`", p->source_name);
+	const size_t len = strlen(p->source_name);
+	struct sql s = {0};
+	char quote = '\0';
+
+	for (const char *begin = at; *at; at++) {
+		if (!quote && strncmp(at, qualifier, len + 2) == 0 &&
+		    at > begin && at[-1] == '(' &&
+		    strncasecmp(at - strlen("val("), "val(", 4) == 0) {
+			sql_add(&s, "%s", p->target_name);
+			at += len;
+		}
+		if (quote == '\'' && *at == '\\' && at[1])
+			sql_put(&s, at++, 1);
+		else if (quote ? *at == quote : *at == '\'' || *at == '`')
+			quote = (char)(quote ? '\0' : *at);
+		sql_put(&s, at, 1);
+	}
+	return sql_finish(&s, &p->r->arena);
+}
+
+/* -- tables ---------------------------------------------------------------- */
+/* Such a table shows the rows of other tables, which may be on other servers.
+ * Copying it would write to those. */
+static bool is_proxy_engine(const char *engine)
+{
+	static const char *const engines[] = {"MRG_MyISAM", "FEDERATED",
+					      "SPIDER", "CONNECT", "SPHINX"};
+
+	for (size_t i = 0; i < N_OF(engines); i++)
+		if (strcasecmp(engine, engines[i]) == 0)
+			return true;
+	return false;
+}
+
+/* False: the line of CREATE TABLE is something else. */
+static bool add_foreign_key(struct show_reader *p, const char *table,
+			    const char *line)
+{
+	const char *rest = syntax_skip(line, "constraint");
+	const char *name = rest ? syntax_take_name(&rest, &p->r->arena) : NULL;
+	const struct schema_object *key =
+		name && syntax_skip(rest, "foreign key")
+			? schema_find(schema_span(p->d->x->source, table),
+				      OBJECT_FOREIGN_KEY, name)
+			: NULL;
+
+	if (!key)
+		return false;
+	const size_t len = strlen(line);
+
+	add_step(p, (struct ddl_step){
+			    .kind = OBJECT_FOREIGN_KEY,
+			    .phase = PHASE_AFTER_LOAD,
+			    .object = schema_label(key, &p->r->arena),
+			    .table = table,
+			    .name = name,
+			    .origin = key,
+			    .sql = writer_text(
+				    p->w, "ALTER TABLE %s ADD%.*s",
+				    writer_path(p->w, table),
+				    (int)(len - 1 - (line[len - 1] == ',')),
+				    line + 1)});
+	return true;
+}
+
+/* Foreign keys become steps of their own. Each has a line, which is never the
+ * first of the list. */
+static void add_table(struct show_reader *p, const char *table,
+		      const char *engine, const char *statement)
+{
+	const size_t place = p->d->steps.n;
+	const bool is_proxy = is_proxy_engine(engine);
+	struct sql s = {0};
+
+	add_step(p, (struct ddl_step){
+			    .kind = is_proxy ? OBJECT_OTHER : OBJECT_TABLE,
+			    .phase = is_proxy ? PHASE_AT_CUTOVER
+					      : PHASE_BEFORE_LOAD,
+			    .object = REPLICATE_TEXT(p->r, "table %s", table),
+			    .table = table});
+	if (is_proxy)
+		name_list_add(&p->r->proxy_tables, table, &p->r->arena);
+	for (char *rest = arena_strdup(&p->r->arena, statement); rest;) {
+		const char *line = strsep(&rest, "\n");
+
+		if (!add_foreign_key(p, table, line))
+			sql_add(&s, "%s%s", s.len ? "\n" : "", line);
+		else if (line[strlen(line) - 1] != ',')
+			sql_cut(&s, s.len - 1);
+	}
+	p->d->steps.list[place].sql =
+		rename_database(p, sql_finish(&s, &p->r->arena));
+}
+
+/* -- views, routines, triggers and events ---------------------------------- */
+/* The statement without its definer. *is_known: the target has that account. */
+static const char *remove_definer(const struct show_reader *p, const char *sql,
+				  bool *is_known)
+{
+	const char *at = syntax_find(sql, "definer =");
+	const char *rest = at ? syntax_skip(at, "definer =") : NULL;
+
+	if (!rest)
+		return sql;
+	const char *user = syntax_take_name(&rest, &p->r->arena), *host = "";
+
+	if (*rest == '@') {
+		rest++;
+		host = syntax_take_name(&rest, &p->r->arena);
+	}
+	*is_known = name_list_has(p->accounts,
+				  REPLICATE_TEXT(p->r, "%s@%s", user, host));
+	return REPLICATE_TEXT(p->r, "%.*s%s", (int)(at - sql), sql, rest);
+}
+
+static bool is_ascii(const char *text)
+{
+	while (*text && !((unsigned char)*text & 0x80))
+		text++;
+	return !*text;
+}
+
+/* An object keeps the settings of the session that creates it. Its text has
+ * been converted to UTF-8, whatever the client's character set was. */
+static const char *list_settings(const struct show_reader *p,
+				 const struct stored_kind *kind,
+				 const char **row)
+{
+	const char *charset = row[kind->charset];
+	struct sql s = {0};
+
+	if (strncmp(charset, "utf8", 4) != 0 && !is_ascii(row[kind->statement]))
+		charset = "utf8mb4";
+	sql_add(&s, "%s",
+		writer_text(
+			p->w,
+			"SET character_set_client = {%s}, collation_connection = {%s}",
+			charset, row[kind->charset + 1]));
+	if (kind->sql_mode)
+		sql_add(&s, ", sql_mode = '%s'", row[kind->sql_mode]);
+	if (kind->time_zone)
+		sql_add(&s, ", time_zone = '%s'", row[kind->time_zone]);
+	return sql_finish(&s, &p->r->arena);
+}
+
+static void add_stored(struct show_reader *p, const char **row,
+		       struct ddl_step step, const char *type)
+{
+	static const struct stored_kind kinds[] = {
+		{"view", 1, 0, 0, 2, PHASE_BEFORE_LOAD},
+		{"trigger", 2, 1, 0, 3, PHASE_AT_CUTOVER},
+		{"event", 3, 1, 2, 4, PHASE_AT_CUTOVER},
+		{NULL, 2, 1, 0, 3, PHASE_BEFORE_LOAD}, /* a routine */
+	};
+	const struct stored_kind *kind = kinds;
+	bool is_known = true;
+
+	while (kind->type && strcmp(kind->type, type) != 0)
+		kind++;
+	step.phase = kind->phase;
+	if (!row[kind->statement]) {
+		step.error = "the source's user may not read its definition";
+		add_step(p, step);
+		return;
+	}
+	const char *settings = list_settings(p, kind, row);
+	const char *bare = remove_definer(p, row[kind->statement], &is_known);
+	const char *statement = is_known ? row[kind->statement] : bare;
+
+	step.sql = REPLICATE_TEXT(p->r, "%s; %s", settings, statement);
+	/* Naming another definer requires a privilege. */
+	if (is_known)
+		step.fallback = REPLICATE_TEXT(p->r, "%s; %s", settings, bare);
+	else
+		name_list_add(&p->r->redefined, step.object, &p->r->arena);
+	if (step.phase == PHASE_BEFORE_LOAD)
+		step.replacement = writer_text(p->w, "DROP %s {%s}; %s", type,
+					       step.name, step.sql);
+	add_step(p, step);
+}
+
+static int add_object(struct show_reader *p, const char *type, const char *name,
+		      const char *detail)
+{
+	const bool is_table = strcmp(type, "table") == 0;
+	const bool is_trigger = strcmp(type, "trigger") == 0;
+	struct ddl_step step = {
+		.kind = OBJECT_OTHER,
+		.object = REPLICATE_TEXT(p->r, "%s %s", type, name),
+		.table = is_table     ? find_selected(p, name)
+			 : is_trigger ? find_selected(p, detail)
+				      : "",
+		.name = name};
+	struct sql_result shown = {0};
+	struct err e = {0};
+
+	if (!step.table)
+		return 0;
+	if (sql_client_query(
+		    &p->d->source,
+		    writer_text(p->w, "SHOW CREATE %s {%s}", type, name),
+		    &p->r->arena, &shown, &e) ||
+	    shown.n == 0) {
+		if (is_table || e.code == ERR_NETWORK)
+			return err_set(&p->d->e, ERR_REFUSED, "%s: %s",
+				       step.object, e.text);
+		step.error = arena_strdup(&p->r->arena, e.text);
+		add_step(p, step);
+	} else if (is_table) {
+		add_table(p, step.table, detail, shown.rows[0][1]);
+	} else if (strcmp(type, "sequence") == 0) {
+		step.sql = shown.rows[0][1];
+		add_step(p, step);
+	} else {
+		add_stored(p, shown.rows[0], step, type);
+	}
+	return 0;
+}
+
+/* -- the database ---------------------------------------------------------- */
+/* Later tables and the parameters of routines get the database's collation. */
+static int add_collation(struct show_reader *p)
+{
+	static const char query[] = "SELECT @@collation_database";
+	struct sql_result source, target;
+
+	if (dump_query(p->d, &p->d->source, query, &source) ||
+	    dump_query(p->d, &p->d->target, query, &target))
+		return p->d->e.code;
+	if (strcmp(source.rows[0][0], target.rows[0][0]) != 0 &&
+	    p->d->x->target->tables.n == 0)
+		add_step(
+			p,
+			(struct ddl_step){
+				.kind = OBJECT_OTHER,
+				.object = "the collation of the database",
+				.sql = writer_text(
+					p->w,
+					"ALTER DATABASE %s COLLATE {%s}; USE %s",
+					p->target_name, source.rows[0][0],
+					p->target_name)});
+	return 0;
+}
+
+static void add_grant(struct show_reader *p, const char **row)
+{
+	const char *account = row[0];
+	const char *user = syntax_take_name(&account, &p->r->arena);
+
+	account += *account == '@';
+	const char *host = syntax_take_name(&account, &p->r->arena);
+
+	if (!name_list_has(p->accounts,
+			   REPLICATE_TEXT(p->r, "%s@%s", user, host)))
+		return;
+	add_step(
+		p,
+		(struct ddl_step){
+			.kind = OBJECT_OTHER,
+			.object = REPLICATE_TEXT(p->r, "a grant to %s", row[0]),
+			.sql = writer_text(
+				p->w, "GRANT %s%s ON %s.%s TO {%s}%s%s", row[1],
+				row[3] ? writer_text(p->w, " ({%s})", row[3])
+				       : "",
+				p->target_name,
+				row[2] ? writer_text(p->w, "{%s}", row[2])
+				       : "*",
+				user,
+				host[0] ? writer_text(p->w, "@{%s}", host) : "",
+				row[4][0] == 'Y' ? " WITH GRANT OPTION" : "")});
+}
+
+/* A user who may not read the list of accounts knows only their own. */
+static int list_accounts(struct show_reader *p)
+{
+	struct sql_result all = {0};
+
+	if (sql_client_query(&p->d->target,
+			     "SELECT CONCAT(user, '@', host) FROM mysql.user",
+			     &p->r->arena, &all, &(struct err){0}) &&
+	    dump_query(p->d, &p->d->target, "SELECT CURRENT_USER()", &all))
+		return p->d->e.code;
+	for (size_t i = 0; i < all.n; i++)
+		name_list_add(&p->accounts, all.rows[i][0], &p->r->arena);
+	return 0;
+}
+
+static const char *quote_database(const struct replicate_side *side)
+{
+	return writer_text(&side->writer, "{%s}",
+			   db_url_get(&side->url, "database"));
+}
+
+int dump_mysql(struct dump *d)
+{
+	const struct replicate_side *sides = d->r->sides;
+	struct show_reader p = {
+		.d = d,
+		.r = d->r,
+		.w = &sides[REPLICATE_SOURCE].writer,
+		.source_name = quote_database(&sides[REPLICATE_SOURCE]),
+		.target_name = quote_database(&sides[REPLICATE_TARGET])};
+	struct sql_result objects = {0}, grants = {0};
+	int rc = list_accounts(&p);
+
+	d->method = "SHOW CREATE";
+	rc = rc ? rc : add_collation(&p);
+	rc = rc ? rc : dump_query(d, &d->source, objects_query, &objects);
+	for (size_t i = 0; rc == 0 && i < objects.n; i++)
+		rc = add_object(&p, objects.rows[i][0], objects.rows[i][1],
+				objects.rows[i][2]);
+	rc = rc ? rc : dump_query(d, &d->source, grants_query, &grants);
+	for (size_t i = 0; i < grants.n; i++)
+		add_grant(&p, grants.rows[i]);
+	return rc;
+}

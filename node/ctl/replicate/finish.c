@@ -1,0 +1,164 @@
+/* synodctl replicate: completes the target's schema, and reports what it lacks
+ * in the end. */
+#include <libgen.h>
+#include <string.h>
+
+#include "connectors/common/schema/counters.h"
+#include "connectors/common/schema/missing.h"
+#include "node/ctl/finish_file.h"
+#include "node/ctl/replicate/target_schema.h"
+
+int replicate_complete_schema(struct replicate *r)
+{
+	struct target_schema s;
+
+	/* The mirror adds all that a translation has. */
+	if (!target_schema_has_code(r) ||
+	    json_object_get(r->state, "is_complete"))
+		return 0;
+	int rc = replicate_select_tables(r);
+
+	rc = rc ? rc : target_schema_refresh(r, &s);
+	/* Foreign keys are left to the mirror, which knows the streamed tables.
+	 */
+	for (size_t i = 0; rc == 0 && i < s.steps.n; i++)
+		if (s.steps.list[i].kind == OBJECT_FOREIGN_KEY)
+			s.steps.list[i].phase = PHASE_AT_CUTOVER;
+	rc = rc ? rc : target_schema_install(&s, PHASE_AFTER_LOAD);
+	json_object_set_new(r->state, "is_complete", json_true());
+	return rc ? rc : replicate_save_state(r, r->phase);
+}
+
+/* -- counters and statistics ----------------------------------------------- */
+static void note_counter(void *ctx, const char *status, const char *object,
+			 const char *text)
+{
+	struct err *failure = ctx;
+
+	if (strcmp(status, "failed") == 0 && !failure->code)
+		(void)err_set(failure, ERR_REFUSED, "%s: %s", object, text);
+}
+
+static int advance_counters(struct replicate *r, const struct translation *x)
+{
+	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
+	struct err e = {0};
+
+	(void)counters_advance(x, side->url.kind, &side->target,
+			       (struct counters_reporter){note_counter, &e},
+			       &e);
+	return e.code ? ctl_error(r->c, e.code,
+				  "fix that, and run the command again",
+				  "cannot advance the target's counters: %s",
+				  e.text)
+		      : 0;
+}
+
+/* Otherwise the application's first queries are planned without statistics. */
+static void analyze_target(struct replicate *r)
+{
+	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
+	struct connector_statement analyze = {.sql = "ANALYZE (SKIP_LOCKED)",
+					      .mode = STATEMENT_ONLINE};
+
+	if (side->url.kind->kind == NATIVE_POSTGRES)
+		replicate_run_sql(r, side, &analyze, 1);
+	if (analyze.code)
+		replicate_say(r, "warning: ANALYZE failed in the target: %s",
+			      analyze.why);
+}
+
+/* -- what is missing ------------------------------------------------------- */
+/* Does the label have this name, up to its arguments, as a word? */
+static bool mentions(const char *label, const char *name)
+{
+	const size_t len = strcspn(name, "(");
+
+	for (const char *at = label; len && *at; at++)
+		if (strncmp(at, name, len) == 0 &&
+		    (at == label || strchr(" .\"", at[-1])) &&
+		    strchr(" (\"", at[len]))
+			return true;
+	return false;
+}
+
+/* The server's error is a better reason than the comparison can give. */
+static void explain(const struct target_schema *s, struct missing_object *o)
+{
+	for (size_t i = 0; i < s->steps.n; i++) {
+		const struct ddl_step *step = &s->steps.list[i];
+
+		if (step->error && step->sql &&
+		    (strcmp(step->object, o->object) == 0 ||
+		     (step->name && strcmp(step->table, o->table) == 0 &&
+		      mentions(o->object, step->name)))) {
+			o->why = step->error;
+			return;
+		}
+	}
+}
+
+static void write_sql(struct replicate *r, struct missing_list missing)
+{
+	const struct db_url *url = &r->sides[REPLICATE_TARGET].url;
+	const char *path = db_url_get(url, "path");
+	const char *name =
+		path ? strrchr(path, '/') + 1 : db_url_get(url, "database");
+	struct err e = {0};
+	const char *file = finish_file_write(
+		name, missing, dirname(arena_strdup(&r->arena, r->dir)),
+		&r->arena, &e);
+
+	if (!file) {
+		replicate_say(r, "warning: %s", e.text);
+		return;
+	}
+	replicate_say(r, "The SQL to finish by hand is in %s", file);
+	output_summary(&r->c->output, "sql_file", output_string(file));
+}
+
+static void show_missing(const struct target_schema *s,
+			 struct missing_list missing)
+{
+	struct replicate *r = s->r;
+	json_t *names = json_array();
+
+	if (missing.n)
+		replicate_say(r,
+			      "Not copied; create what the application needs:");
+	for (size_t i = 0; i < missing.n; i++) {
+		struct missing_object *o = &missing.list[i];
+
+		explain(s, o);
+		replicate_say(r, "%s%s: %s",
+			      o->is_essential ? "warning: essential: " : "  ",
+			      o->object, o->why);
+		json_array_append_new(names, output_string(o->object));
+	}
+	output_summary(&r->c->output, "missing", names);
+	if (missing.n)
+		write_sql(r, missing);
+	target_schema_show_orphans(r, "warning: ");
+}
+
+int replicate_finish(struct replicate *r, size_t *unready)
+{
+	const struct schema_query everything = {.wants_counters = true,
+						.wants_everything = true};
+	struct target_schema s;
+	struct translation x;
+	int rc = replicate_select_tables(r);
+
+	rc = rc ? rc : target_schema_refresh(r, &s);
+	rc = rc ? rc : target_schema_install(&s, PHASE_AT_CUTOVER);
+	rc = rc ? rc : replicate_read_schemas(r, everything, &x);
+	rc = rc ? rc : advance_counters(r, &x);
+	if (rc)
+		return rc;
+	const struct missing_list missing = missing_find(&x, &r->arena);
+
+	analyze_target(r);
+	show_missing(&s, missing);
+	*unready = missing_count_essential(missing);
+	return 0;
+}

@@ -1,0 +1,234 @@
+/* synodctl replicate: when the target gets each foreign key.
+ *
+ * Rows load fastest without foreign keys, and rows that violate one only load
+ * without it. So a key is added after the load, unless the target has to repeat
+ * its cascades, or the target's own applications rely on it. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/map.h"
+#include "base/phrase.h"
+#include "node/ctl/replicate/target_schema.h"
+
+/* In the state: the label of each violated key, with its number of rows. */
+#define ORPHANS "orphans"
+
+static bool is_key(const struct schema_object *o)
+{
+	return o->kind == OBJECT_FOREIGN_KEY && o->columns.n == o->details.n;
+}
+
+/* -- rows without a parent ------------------------------------------------- */
+static const char *count_orphans(const struct ddl_writer *w,
+				 const struct schema_object *key)
+{
+	const char *is_set = "", *is_equal = "";
+
+	for (size_t i = 0; i < key->columns.n; i++) {
+		const char *column = key->columns.names[i];
+
+		is_set = writer_text(w, "%sc.{%s} IS NOT NULL AND ", is_set,
+				     column);
+		is_equal = writer_text(w, "%s%sp.{%s} = c.{%s}", is_equal,
+				       i ? " AND " : "", key->details.names[i],
+				       column);
+	}
+	return writer_text(
+		w,
+		"SELECT count(*) FROM %s c WHERE %sNOT EXISTS (SELECT 1 FROM %s p WHERE %s)",
+		writer_path(w, key->table), is_set, writer_path(w, key->parent),
+		is_equal);
+}
+
+int target_schema_find_orphans(struct target_schema *s)
+{
+	struct replicate *r = s->r;
+	const struct replicate_side *source = &r->sides[REPLICATE_SOURCE];
+	const struct schema_model *m = s->x.source;
+	json_t *orphans = replicate_state_object(r, ORPHANS);
+	struct sql_client client = {0};
+
+	json_object_clear(orphans);
+	/* PostgreSQL reports a violation when the target validates the key. */
+	if (m->dialect == NATIVE_POSTGRES)
+		return 0;
+	const int rc = replicate_connect(r, source, &client);
+
+	for (size_t i = 0; rc == 0 && i < m->n; i++) {
+		const struct schema_object *key = &m->objects[i];
+		struct sql_result count = {0};
+
+		if (!is_key(key))
+			continue;
+		replicate_show_progress(
+			r,
+			REPLICATE_TEXT(r, "Checking the foreign keys of %s",
+				       key->table),
+			REPLICATE_LINE_MS);
+		/* The plan reports a table that cannot be read. */
+		(void)sql_client_query(&client,
+				       count_orphans(&source->writer, key),
+				       &r->arena, &count, &(struct err){0});
+		if (count.n && strcmp(count.rows[0][0], "0") != 0)
+			json_object_set_new(orphans,
+					    schema_label(key, &r->arena),
+					    json_string(count.rows[0][0]));
+	}
+	sql_client_close(&client);
+	return rc;
+}
+
+void target_schema_show_orphans(struct replicate *r, const char *prefix)
+{
+	json_t *orphans = replicate_state_object(r, ORPHANS);
+
+	for (void *at = json_object_iter(orphans); at;
+	     at = json_object_iter_next(orphans, at)) {
+		const char *n = json_string_value(json_object_iter_value(at));
+
+		replicate_say(r,
+			      "%sthe source has rows that violate %s (%s); "
+			      "they are copied, and the key is not validated",
+			      prefix, json_object_iter_key(at), n ? n : "?");
+	}
+}
+
+static bool is_violated(struct replicate *r, const struct schema_object *key)
+{
+	return key->is_invalid ||
+	       json_object_get(json_object_get(r->state, ORPHANS),
+			       schema_label(key, &r->arena));
+}
+
+/* -- tables that cannot be streamed without a key -------------------------- */
+static bool has_unlogged_cascade(const struct replicate *r,
+				 const struct schema_object *key)
+{
+	return (key->on_delete || key->on_update) &&
+	       !r->sides[REPLICATE_SOURCE].url.kind->traits.tells_cascades;
+}
+
+/* SQLite gets the keys with its tables, and enforces all of them or none. */
+static bool leave_out_child(struct target_schema *s,
+			    const struct schema_object *key)
+{
+	struct replicate *r = s->r;
+	const bool has_no_parent = name_list_has(r->unstreamed, key->parent) ||
+				   !name_list_has(r->tables, key->parent);
+
+	if (!is_key(key) || !target_schema_creates(r, key->table) ||
+	    name_list_has(r->unstreamed, key->table) ||
+	    (!has_no_parent && !is_violated(r, key)))
+		return false;
+	replicate_leave_out(r, key->table,
+			    REPLICATE_TEXT(r,
+					   "SQLite would reject the rows that "
+					   "have no parent in %s yet",
+					   key->parent));
+	return true;
+}
+
+static void leave_out_children(struct target_schema *s)
+{
+	struct replicate *r = s->r;
+	const struct schema_model *m = s->x.source;
+	bool is_changed = s->x.target->dialect == NATIVE_SQLITE &&
+			  m->dialect == NATIVE_MARIADB &&
+			  !r->c->options.is_two_way;
+
+	for (size_t i = 0; i < s->steps.n; i++) {
+		const struct ddl_step *step = &s->steps.list[i];
+
+		if (step->kind == OBJECT_FOREIGN_KEY && step->origin &&
+		    step->error && has_unlogged_cascade(r, step->origin))
+			replicate_leave_out(
+				r, step->table,
+				REPLICATE_TEXT(
+					r,
+					"the source does not log the cascades of %s, "
+					"and the target cannot have that key",
+					step->object));
+	}
+	while (is_changed) {
+		is_changed = false;
+		for (size_t i = 0; i < m->n; i++)
+			is_changed |= leave_out_child(s, &m->objects[i]);
+	}
+}
+
+/* -- the phases ------------------------------------------------------------ */
+/* Do the keys that exist during the load lead from one table to the other? The
+ * recursion is at most as deep as there are tables. */
+static bool has_path(const struct ddl_steps *keys, const char *from,
+		     const char *to, struct map *visited)
+{
+	struct bytes none = bytes_of_text("");
+	bool is_found = strcmp(from, to) == 0;
+
+	if (map_get(visited, bytes_of_text(from), &none))
+		return false;
+	map_put(visited, bytes_of_text(from), none);
+	for (size_t i = 0; !is_found && i < keys->n; i++)
+		is_found = strcmp(keys->list[i].table, from) == 0 &&
+			   has_path(keys, keys->list[i].origin->parent, to,
+				    visited);
+	return is_found;
+}
+
+/* No order of the tables could satisfy a cycle during the load. */
+static bool closes_cycle(const struct ddl_steps *keys,
+			 const struct schema_object *key)
+{
+	struct map *visited = map_new();
+	const bool is_found = strcmp(key->parent, key->table) != 0 &&
+			      has_path(keys, key->parent, key->table, visited);
+
+	map_free(visited);
+	return is_found;
+}
+
+static enum ddl_phase choose_phase(struct replicate *r,
+				   const struct ddl_steps *early,
+				   const struct ddl_step *step)
+{
+	const struct schema_object *key = step->origin;
+
+	if (name_list_has(r->unstreamed, step->table) ||
+	    (key && name_list_has(r->unstreamed, key->parent)))
+		return PHASE_AT_CUTOVER;
+	if (!key)
+		return PHASE_AFTER_LOAD;
+	if (r->c->options.is_two_way)
+		return is_violated(r, key) && !has_unlogged_cascade(r, key)
+			       ? PHASE_AT_CUTOVER
+			       : PHASE_BEFORE_LOAD;
+	return has_unlogged_cascade(r, key) && !is_violated(r, key) &&
+			       !closes_cycle(early, key)
+		       ? PHASE_BEFORE_LOAD
+		       : PHASE_AFTER_LOAD;
+}
+
+void target_schema_place_keys(struct target_schema *s)
+{
+	struct replicate *r = s->r;
+	struct ddl_steps early = {0};
+
+	if (!r->has_sync)
+		leave_out_children(s);
+	for (size_t i = 0; i < s->steps.n; i++) {
+		struct ddl_step *step = &s->steps.list[i];
+
+		if (step->kind != OBJECT_FOREIGN_KEY || !step->sql)
+			continue;
+		step->phase = choose_phase(r, &early, step);
+		if (step->phase == PHASE_BEFORE_LOAD)
+			ddl_steps_add(&early, *step, &r->arena);
+		if (s->x.target->dialect == NATIVE_POSTGRES)
+			step->fallback = REPLICATE_TEXT(
+				r, "%.*s NOT VALID",
+				(int)(strlen(step->sql) -
+				      (step->sql[strlen(step->sql) - 1] ==
+				       ';')),
+				step->sql);
+	}
+}

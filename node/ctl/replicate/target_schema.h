@@ -1,0 +1,56 @@
+/* The schema that synodctl replicate gives the target. The command creates it
+ * in phases (ddl_step.h), and the state file records which steps are done:
+ *
+ *   target_schema.c   makes the steps
+ *   foreign_keys.c    decides when each foreign key is added
+ *   install.c         rehearses and runs them
+ *   schema_report.c   shows them in the plan */
+#ifndef NODE_CTL_REPLICATE_TARGET_SCHEMA_H
+#define NODE_CTL_REPLICATE_TARGET_SCHEMA_H
+
+#include "node/ctl/replicate/ddl_step.h"
+#include "node/ctl/replicate/replicate.h"
+
+struct target_schema {
+	struct replicate *r;
+	struct translation x;
+	struct ddl_steps steps;
+	const char
+		*method; /* of reading the source's own DDL; NULL: translated */
+	const char
+		*why_translated; /* although the product is the same; or NULL */
+	bool lacks_privileges;   /* to create a table in the rehearsal */
+};
+
+/* -- target_schema.c ------------------------------------------------------- */
+/* Before the load: chooses the method, and makes the steps. */
+int target_schema_plan(struct replicate *r, struct target_schema *out);
+/* After the load: makes the steps again, from the catalogs as they are now. */
+int target_schema_refresh(struct replicate *r, struct target_schema *out);
+/* Has the plan chosen the source's own DDL? */
+bool target_schema_has_code(const struct replicate *r);
+/* Does the command create this table, or did the target have it before? */
+bool target_schema_creates(const struct replicate *r, const char *table);
+
+/* -- foreign_keys.c -------------------------------------------------------- */
+/* Counts the rows that violate keys which the source does not enforce. */
+int target_schema_find_orphans(struct target_schema *s);
+/* Sets the phases of the foreign keys. A table whose rows could not be kept
+ * equal without one of them is added to the unstreamed tables. */
+void target_schema_place_keys(struct target_schema *s);
+
+/* -- install.c ------------------------------------------------------------- */
+/* Tries the steps without changing the target, and sets their errors. */
+int target_schema_rehearse(struct target_schema *s);
+/* Runs the steps up to this phase that are not done yet. The failure of a step
+ * is its `error`, and only that of a table fails the call. */
+int target_schema_install(struct target_schema *s, enum ddl_phase phase);
+
+/* -- schema_report.c ------------------------------------------------------- */
+int target_schema_show(struct target_schema *s);
+/* Fails, and lists them all, if tables could not be created. */
+int target_schema_check_tables(const struct target_schema *s,
+			       bool is_rehearsal);
+void target_schema_show_orphans(struct replicate *r, const char *prefix);
+
+#endif
