@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/common/schema/defaults.h"
+#include "connectors/common/schema/expression.h"
 #include "connectors/common/schema/syntax.h"
 
 static bool is_same_text(const char *a, const char *b)
@@ -42,6 +44,20 @@ bool match_has_changed(const struct matching *m,
 	return baseline_get(m->baseline, &entry) && entry.digest != digest;
 }
 
+/* The target's check or index, as translation would have written it. */
+static const char *reformat_found(const struct matching *m,
+				  const struct schema_object *found)
+{
+	const struct expression_scope scope =
+		expression_own_scope(m->target.dialect, m->target.table,
+				     found->columns, m->target.arena);
+
+	return found->kind == OBJECT_INDEX
+		       ? expression_port_index(found->definition, false, &scope)
+		       : expression_port(found->definition, EXPRESSION_CHECK,
+					 &scope);
+}
+
 /* Texts that are only alike may differ in meaning, as (a + b) * c and
  * a + (b * c) do. That counts if the source's text has changed. */
 static bool is_same_expression(const struct matching *m,
@@ -50,12 +66,10 @@ static bool is_same_expression(const struct matching *m,
 {
 	if (wanted->is_rewritten && is_same_text(wanted->name, found->name))
 		return !match_has_changed(m, wanted, found);
-	const struct syntax_port port = {found->columns, found->columns,
-					 writer_quote(m->target.dialect), true};
 	const char *text =
-		wanted->is_rewritten
-			? syntax_port_expression(found->definition, &port,
-						 m->target.arena)
+		wanted->is_rewritten && !is_same_text(wanted->definition,
+						      found->definition)
+			? reformat_found(m, found)
 			: found->definition;
 
 	return text && (is_same_text(wanted->definition, text) ||
@@ -67,16 +81,13 @@ static bool is_same_default(const struct matching *m,
 			    const struct schema_object *wanted,
 			    const struct schema_object *found)
 {
-	const char *value =
-		!wanted->is_rewritten
-			? found->definition
-			: syntax_port_default(
-				  found->definition,
-				  schema_find_column(m->target.table,
-						     found->name),
-				  m->target.arena);
+	if (!wanted->is_rewritten)
+		return syntax_is_alike(wanted->definition, found->definition);
+	const struct column_type type =
+		column_type_of(m->target.dialect, m->target.table, found->name);
 
-	return value && syntax_is_alike(wanted->definition, value);
+	return defaults_match(wanted->definition, found->definition, &type,
+			      m->target.arena);
 }
 
 static bool is_same_index(const struct matching *m,

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "connectors/common/sql/sql.h"
 #include "connectors/common/value/sql_token.h"
 
 static struct token next_token(struct token t)
@@ -190,6 +189,29 @@ static struct token skip_decoration(struct token t)
 	return t;
 }
 
+const char *syntax_skip_cast(const char *text)
+{
+	return skip_cast(token_read(text)).at;
+}
+
+const char *syntax_skip_decoration(const char *text)
+{
+	return skip_decoration(token_read(text)).at;
+}
+
+bool syntax_has_hash(const char *text)
+{
+	for (char quote = 0; *text; text++) {
+		if (quote)
+			quote = (char)(*text == quote ? 0 : quote);
+		else if (strchr("'\"`", *text))
+			quote = *text;
+		else if (*text == '#')
+			return true;
+	}
+	return false;
+}
+
 bool syntax_is_alike(const char *a, const char *b)
 {
 	struct token x = skip_decoration(token_read(a));
@@ -224,106 +246,4 @@ enum type_class syntax_class_of(const struct schema_object *column)
 		if (token_is_one(&t, types[i]))
 			return (enum type_class)i;
 	return CLASS_OTHER;
-}
-
-static const char digits[] = "0123456789.";
-
-/* Without the zeros that a server adds to a fraction. */
-static const char *port_number(struct token t, struct arena *arena)
-{
-	const bool is_quoted = t.at[0] == '\'';
-	const char *begin = t.at + is_quoted;
-	const size_t sign = *begin == '-';
-	size_t len = sign + strspn(begin + sign, digits);
-
-	if (token_is_one(&t, "true false") &&
-	    !skip_decoration(next_token(t)).len)
-		return token_is(&t, "true") ? "1" : "0";
-	if (len == sign || (is_quoted && len + 2 != t.len) ||
-	    skip_decoration(token_read(begin + len + is_quoted)).len)
-		return NULL;
-	while (len > sign + 1 && memchr(begin, '.', len) &&
-	       strchr("0.", begin[len - 1]))
-		len--;
-	return arena_text(arena, begin, len);
-}
-
-const char *syntax_port_default(const char *expression,
-				const struct schema_object *column,
-				struct arena *arena)
-{
-	const enum type_class class = syntax_class_of(column);
-	struct token t = skip_decoration(token_read(expression));
-
-	if (class == CLASS_EXACT || class == CLASS_FLOAT ||
-	    class == CLASS_BOOLEAN)
-		return port_number(t, arena);
-	if (token_is(&t, "_utf8mb4"))
-		t = next_token(t);
-	struct token rest = next_token(t);
-
-	if (token_is(&rest, "("))
-		rest = token_read(skip_term(rest));
-	if (skip_decoration(rest).len)
-		return NULL;
-	if (token_is_one(
-		    &t,
-		    "now current_timestamp localtimestamp current_date curdate"))
-		return class == CLASS_DATE ||
-				       token_is_one(&t, "current_date curdate")
-			       ? "CURRENT_DATE"
-			       : "CURRENT_TIMESTAMP";
-	/* A user-defined type is usually an enum. */
-	const bool is_text =
-		class == CLASS_TEXT ||
-		(column && column->uses.n && !strchr(column->definition, '['));
-
-	return is_text && t.at[0] == '\'' && !memchr(t.at, '\\', t.len)
-		       ? arena_text(arena, t.at, t.len)
-		       : NULL;
-}
-
-/* Appends what begins with the token, and returns its end; NULL:
- * not portable. */
-static const char *port_token(struct token t, const struct syntax_port *to,
-			      struct sql *out, struct arena *arena)
-{
-	const size_t place = find_named(t, to->columns, arena);
-	const char *widened = syntax_skip(t.at, ": : numeric");
-	size_t len = strspn(t.at, digits);
-
-	if (widened)
-		return *widened == '(' ? NULL : widened;
-	if (out->len && out->text[out->len - 1] != '(' && !strchr("),", *t.at))
-		sql_add(out, " ");
-	if (place != SIZE_MAX && !syntax_skip(t.at + t.len, "(")) {
-		sql_quote(out, to->names.names[place], to->quote);
-		return t.at + t.len;
-	}
-	if (token_is_one(&t, "and or not is null in between") ||
-	    strchr(to->has_arithmetic ? "(),+-*" : "(),", *t.at))
-		len = t.len;
-	else if (strchr("<>=", *t.at))
-		len = t.at[1] == '=' || strncmp(t.at, "<>", 2) == 0 ? 2 : 1;
-	if (len < t.len || (strchr("<>=", *t.at) && strspn(t.at + len, "<>=")))
-		return NULL;
-	for (size_t i = 0; i < len; i++)
-		sql_add(out, "%c", toupper((unsigned char)t.at[i]));
-	return t.at + len;
-}
-
-const char *syntax_port_expression(const char *expression,
-				   const struct syntax_port *to,
-				   struct arena *arena)
-{
-	/* PostgreSQL's operator # would pass for a comment. */
-	const char *at = strchr(expression, '#') ? NULL : expression;
-	struct sql out;
-
-	sql_init(&out);
-	while (at && token_read(at).kind != TOKEN_END)
-		at = port_token(token_read(at), to, &out, arena);
-	const char *text = sql_finish(&out, arena);
-
-	return at ? text : NULL;
 }

@@ -1,6 +1,5 @@
 /* The parts of SQL definitions that the schema model has to understand: names,
- * lists, and the expressions that mean the same in every dialect. String
- * literals must not have backslash escapes. Pure; any thread. */
+ * lists and casts. A backslash does not escape a quote. Pure; any thread. */
 #ifndef CONNECTORS_COMMON_SCHEMA_SYNTAX_H
 #define CONNECTORS_COMMON_SCHEMA_SYNTAX_H
 
@@ -32,6 +31,14 @@ void syntax_read_actions(struct schema_object *key);
  * print an expression as it was given, even if it had printed that itself. */
 bool syntax_is_alike(const char *a, const char *b);
 
+/* What follows PostgreSQL's "::type" at the beginning of the text, if any. */
+const char *syntax_skip_cast(const char *text);
+/* What follows all casts and parentheses there. */
+const char *syntax_skip_decoration(const char *text);
+/* Is there a # outside of quotes? It is an operator of PostgreSQL, but the
+ * functions here take it for the beginning of a comment. */
+bool syntax_has_hash(const char *text);
+
 enum type_class {
 	CLASS_OTHER,
 	CLASS_EXACT,
@@ -43,22 +50,5 @@ enum type_class {
 };
 /* Of a column, which may be NULL. */
 enum type_class syntax_class_of(const struct schema_object *column);
-
-/* A column's default as a number, a string, CURRENT_DATE or CURRENT_TIMESTAMP.
- * NULL: it is something else. */
-const char *syntax_port_default(const char *expression,
-				const struct schema_object *column,
-				struct arena *arena);
-
-struct syntax_port {
-	struct name_list columns,
-		names; /* those that it uses; their new names */
-	char quote;
-	bool has_arithmetic; /* both dialects calculate exactly */
-};
-/* An expression of columns, numbers and comparisons. NULL: it has more. */
-const char *syntax_port_expression(const char *expression,
-				   const struct syntax_port *to,
-				   struct arena *arena);
 
 #endif

@@ -1,25 +1,16 @@
 #include "connectors/common/schema/translate.h"
 
-#include <inttypes.h>
+#include <float.h>
 #include <string.h>
 
-#include "base/digest.h"
+#include "connectors/common/schema/defaults.h"
 #include "connectors/common/schema/syntax.h"
+#include "connectors/common/schema/translate_inner.h"
 #include "connectors/common/schema/writer.h"
 
 static const char not_portable[] =
 	"it cannot be translated to the target's dialect";
 static const char never_copied[] = "Synod does not copy objects of this kind";
-
-/* The translation of one table. */
-struct translator {
-	const struct translation *x;
-	struct schema_model *out;
-	const struct table_pair *pair;
-	struct object_span source;
-	bool is_same_product, is_same_name;
-	struct name_list generated; /* columns that the target can have */
-};
 
 const struct table_pair *translation_find(const struct translation *x,
 					  const char *table)
@@ -40,8 +31,8 @@ static const struct column_pair *find_column_pair(const struct table_pair *t,
 	return NULL;
 }
 
-static const char *why_transformed(const struct table_pair *t,
-				   struct name_list columns)
+const char *translate_why_transformed(const struct table_pair *t,
+				      struct name_list columns)
 {
 	for (size_t i = 0; i < columns.n; i++) {
 		const struct column_pair *c =
@@ -61,29 +52,26 @@ const char *translation_why_unkept(const struct table_pair *t,
 		return "the table keeps rows that the source deletes";
 	if (parent && parent->is_filtered)
 		return "the referenced table is filtered";
-	return why_transformed(t, columns);
+	return translate_why_transformed(t, columns);
 }
 
-/* The first obstacle counts. */
-static void obstruct(struct schema_object *o, const char *why)
+void translate_obstruct(struct schema_object *o, const char *why)
 {
 	if (!o->obstacle)
 		o->obstacle = why;
 }
 
-static void rewrite_as(struct schema_object *o, const char *definition)
+void translate_rewrite(struct schema_object *o, const char *definition)
 {
 	o->definition = definition;
 	o->is_rewritten = true;
 	o->uses.n = 0;
 	if (!definition)
-		obstruct(o, not_portable);
+		translate_obstruct(o, not_portable);
 }
 
-/* -- names ----------------------------------------------------------------- */
-/* False: the target lacks one of them, and the list is unchanged. */
-static bool map_columns(const struct translator *r, const struct table_pair *t,
-			struct name_list *columns)
+bool translate_columns(const struct translator *r, const struct table_pair *t,
+		       struct name_list *columns)
 {
 	struct name_list mapped = {0};
 
@@ -99,44 +87,52 @@ static bool map_columns(const struct translator *r, const struct table_pair *t,
 	return true;
 }
 
-/* Names are unique within a table in some products, and within a schema in
- * others. A copy of a table may also be in the same schema as another. */
-static const char *map_name(const struct translator *r,
-			    const struct schema_object *o)
+/* The part of a type that its translation keeps. */
+static struct column_type expect_type(struct column_type source,
+				      enum native_kind dialect)
 {
-	enum {
-		NAME_BYTES = 63,
-		DIGEST_BYTES = 9,
-		UTF8_MASK = 0xc0,
-		UTF8_TAIL = 0x80
-	};
-	struct arena *arena = r->out->arena;
-	const char *table =
-		writer_split(r->out->dialect, r->pair->target, arena).name;
-	const char *name = o->name;
+	struct column_type type = {.dialect = dialect,
+				   .family = source.family,
+				   .definition = "",
+				   .size = -1,
+				   .scale = -1};
 
-	if (r->is_same_product && r->is_same_name && !o->is_rewritten)
-		return name;
-	if (o->kind == OBJECT_PRIMARY_KEY)
-		return "";
-	if (!name[0])
-		name = schema_text(
-			arena, "%s_%08" PRIx32,
-			o->columns.n ? o->columns.names[0] : "check",
-			(uint32_t)schema_digest(&(struct schema_model){
-				.objects = arena_copy(arena, o, sizeof *o),
-				.n = 1}));
-	if (strncmp(name, table, strlen(table)) != 0 ||
-	    name[strlen(table)] != '_')
-		name = schema_text(arena, "%s_%s", table, name);
-	if (strlen(name) <= NAME_BYTES)
-		return name;
-	int len = NAME_BYTES - DIGEST_BYTES;
+	/* A tinyint(1) may become a Boolean or an integer. */
+	if (source.family == FAMILY_BOOLEAN && source.dialect == NATIVE_MARIADB)
+		type.family = FAMILY_INTEGER;
+	/* SQLite stores long decimals as text. */
+	if (source.family == FAMILY_DECIMAL && dialect == NATIVE_SQLITE &&
+	    (source.size < 0 || source.size > DBL_DIG))
+		type.family = FAMILY_TEXT;
+	type.is_loose = source.is_loose && source.dialect == dialect;
+	return type;
+}
 
-	while (len > 0 && ((unsigned char)name[len] & UTF8_MASK) == UTF8_TAIL)
-		len--;
-	return schema_text(arena, "%.*s_%08" PRIx32, len, name,
-			   (uint32_t)digest64(name, strlen(name)));
+struct expression_column translate_types(const struct translator *r,
+					 const struct table_pair *t,
+					 const char *column)
+{
+	const struct column_pair *pair = find_column_pair(t, column);
+	struct expression_column c = {
+		.name = pair ? pair->target : column,
+		.source = column_type_in(r->x->source, t->source, column)};
+
+	c.target = column_type_in(r->x->target, t->target, c.name);
+	if (!c.target.definition[0])
+		c.target = expect_type(c.source, r->out->dialect);
+	return c;
+}
+
+struct expression_scope translate_scope(const struct translator *r,
+					struct name_list columns)
+{
+	struct expression_column *list =
+		arena_zero(r->out->arena, columns.n + 1, sizeof *list);
+
+	for (size_t i = 0; i < columns.n; i++)
+		list[i] = translate_types(r, r->pair, columns.names[i]);
+	return (struct expression_scope){r->x->source->dialect, r->out->dialect,
+					 columns, list, r->out->arena};
 }
 
 /* -- columns --------------------------------------------------------------- */
@@ -159,7 +155,10 @@ static void translate_identity(const struct translator *r,
 	const struct schema_object *key =
 		schema_find(r->source, OBJECT_PRIMARY_KEY, NULL);
 	const enum native_kind dialect = r->out->dialect;
-	const char *type = schema_find_column(r->source, o->name)->definition;
+	const struct expression_column c = translate_types(r, r->pair, o->name);
+	/* In SQLite, the identity determines the column's type. */
+	const enum type_family family =
+		dialect == NATIVE_SQLITE ? c.source.family : c.target.family;
 
 	if (o->kind == OBJECT_IDENTITY && r->is_same_product) {
 		o->parent = r->is_same_name ? o->parent : "";
@@ -167,14 +166,49 @@ static void translate_identity(const struct translator *r,
 	}
 	o->kind = OBJECT_IDENTITY;
 	o->options = o->parent = "";
-	rewrite_as(o, "BY DEFAULT");
-	if (syntax_skip(type, "numeric") || syntax_skip(type, "decimal"))
-		obstruct(o, not_portable);
+	translate_rewrite(o, "BY DEFAULT");
+	if (family != FAMILY_INTEGER &&
+	    (family != FAMILY_DECIMAL || dialect != NATIVE_POSTGRES))
+		translate_obstruct(o, not_portable);
 	if (dialect != NATIVE_POSTGRES &&
 	    (!key || strcmp(key->columns.names[0], o->name) != 0 ||
 	     (dialect == NATIVE_SQLITE && key->columns.n > 1)))
-		obstruct(o,
-			 "the target only generates values for a primary key");
+		translate_obstruct(
+			o,
+			"the target only generates values for a primary key");
+}
+
+static bool is_integer_key(const struct translator *r, const char *column)
+{
+	const struct schema_object *key =
+		schema_find(r->source, OBJECT_PRIMARY_KEY, NULL);
+
+	return key && key->columns.n == 1 &&
+	       strcmp(key->columns.names[0], column) == 0 &&
+	       translate_types(r, r->pair, column).source.family ==
+		       FAMILY_INTEGER;
+}
+
+/* The result has nothing of the source's text, so the reasons not to run that
+ * text do not apply to it. */
+static void port_default(const struct translator *r, struct schema_object *o)
+{
+	struct arena *arena = r->out->arena;
+	const struct expression_column c = translate_types(r, r->pair, o->name);
+	const char *value = defaults_read(o->definition, &c.source, arena);
+
+	if (value) {
+		o->obstacle = defaults_write(value, &c.target, arena)
+				      ? NULL
+				      : defaults_why_unfit(value, arena);
+		translate_rewrite(o, value);
+	} else if (!r->is_same_product && is_integer_key(r, o->name)) {
+		/* The application relies on getting some new key. */
+		o->obstacle = NULL;
+		translate_identity(r, o);
+	} else if (!r->is_same_product) {
+		translate_rewrite(o, NULL);
+	}
 }
 
 static void translate_default(const struct translator *r,
@@ -183,16 +217,13 @@ static void translate_default(const struct translator *r,
 	if (is_serial(o) && (!r->is_same_product ||
 			     (!r->is_same_name && owns_sequence(r, o)))) {
 		translate_identity(r, o);
-	} else if (!r->is_same_product) {
-		const char *value = syntax_port_default(
-			o->definition, schema_find_column(r->source, o->name),
-			r->out->arena);
-
-		rewrite_as(o, value);
+	} else if (!r->is_same_product ||
+		   (o->obstacle && r->out->dialect != NATIVE_POSTGRES)) {
+		port_default(r, o);
 	} else if (o->uses.n && !owns_sequence(r, o) &&
 		   !schema_find(schema_span(r->x->source, ""), OBJECT_SEQUENCE,
 				o->uses.names[0])) {
-		obstruct(o, "its sequence belongs to another table");
+		translate_obstruct(o, "its sequence belongs to another table");
 	}
 }
 
@@ -205,6 +236,10 @@ static bool translate_column(const struct translator *r,
 	if (!c)
 		return name_list_has(r->generated, o->name) &&
 		       r->is_same_product;
+	/* PostgreSQL keeps DEFAULT NULL if the type has a length. */
+	if (o->kind == OBJECT_DEFAULT && !r->is_same_product &&
+	    syntax_is_alike(o->definition, "NULL"))
+		return false;
 	if (o->kind == OBJECT_COLUMN &&
 	    (!r->is_same_product || c->is_transformed ||
 	     (strcmp(c->source, c->target) != 0 &&
@@ -212,7 +247,8 @@ static bool translate_column(const struct translator *r,
 		o->definition = o->obstacle = NULL;
 		o->uses.n = 0;
 	} else if (c->is_transformed) {
-		obstruct(o, "the sync masks or transforms its column");
+		translate_obstruct(o,
+				   "the sync masks or transforms its column");
 	} else if (o->kind == OBJECT_DEFAULT) {
 		translate_default(r, o);
 	} else if (o->kind == OBJECT_IDENTITY) {
@@ -223,129 +259,82 @@ static bool translate_column(const struct translator *r,
 }
 
 /* -- constraints and indexes ----------------------------------------------- */
-static const char *port_expression(const struct translator *r,
-				   const char *expression,
-				   struct name_list columns,
-				   struct name_list names)
+/* MariaDB and MySQL evaluate an expression neither after generating a value nor
+ * after a cascade. */
+static const char *why_unchecked(const struct translator *r,
+				 const struct schema_object *o)
 {
-	const enum native_kind from = r->x->source->dialect,
-			       to = r->out->dialect;
-	struct syntax_port port = {columns, names, writer_quote(to),
-				   from != NATIVE_SQLITE &&
-					   to != NATIVE_SQLITE};
+	const struct schema_model *out = r->out;
 
-	for (size_t i = 0; i < columns.n; i++) {
-		const struct schema_object *c =
-			schema_find_column(r->source, columns.names[i]);
-		const enum type_class class = syntax_class_of(c);
+	for (size_t i = out->n; out->dialect == NATIVE_MARIADB && i > 0 &&
+				out->objects[i - 1].table == o->table;
+	     i--)
+		if (out->objects[i - 1].kind == OBJECT_IDENTITY &&
+		    !out->objects[i - 1].obstacle &&
+		    name_list_has(o->columns, out->objects[i - 1].name))
+			return "the target does not allow it on an AUTO_INCREMENT column";
+	for (const struct schema_object *key = r->source.begin;
+	     out->dialect == NATIVE_MARIADB && key != r->source.end; key++)
+		for (size_t i = 0; i < key->columns.n; i++)
+			if ((key->on_update ||
+			     key->on_delete == FOREIGN_KEY_SET_NULL) &&
+			    name_list_has(o->origin->columns,
+					  key->columns.names[i]))
+				return "the target does not allow it on a column that a foreign key changes";
+	return NULL;
+}
 
-		/* SQLite stores long decimals as text. */
-		if (class == CLASS_EXACT &&
-		    (to != NATIVE_SQLITE || strstr(c->definition, "int")))
-			continue;
-		if ((class != CLASS_DATE && class != CLASS_TIMESTAMP) ||
-		    from == NATIVE_SQLITE || to == NATIVE_SQLITE)
-			return NULL;
-		port.has_arithmetic = false;
-	}
-	return syntax_port_expression(expression, &port, r->out->arena);
+/* NULL: there is none that holds the same values for certain. */
+static const char *generated_type(const struct translator *r,
+				  const struct schema_object *of)
+{
+	static const char *const types[FAMILY__N][NATIVE__N] = {
+		[FAMILY_BOOLEAN] = {NULL, "boolean", "tinyint(1)", "BOOLEAN"},
+		[FAMILY_INTEGER] = {NULL, "bigint", "bigint", "bigint"},
+		[FAMILY_TEXT] = {NULL, "text", "longtext", "TEXT"},
+		[FAMILY_DATE] = {NULL, "date", "date", "TEXT"},
+		[FAMILY_TIMESTAMP] = {NULL, NULL, "datetime(6)", "TEXT"}};
+	const struct column_type type =
+		column_type_in(r->x->source, of->table, of->name);
+	const char *rest = type.definition;
+
+	if (type.family != FAMILY_DECIMAL)
+		return types[type.family][r->out->dialect];
+	(void)syntax_take_name(&rest, r->out->arena);
+	return type.size < 0
+		       ? NULL
+		       : schema_text(r->out->arena, "decimal%s",
+				     syntax_take_group(&rest, r->out->arena));
 }
 
 static void port_generated(const struct translator *r,
 			   const struct schema_object *of,
 			   struct schema_object *o)
 {
-	struct arena *arena = r->out->arena;
-	const char *value =
-		port_expression(r, of->options, of->columns, o->columns);
-	const char *rest = of->definition;
-	const bool is_integer =
-		strcasestr(syntax_take_name(&rest, arena), "int") != NULL;
-	const char *scale = syntax_take_group(&rest, arena);
+	const struct expression_scope scope = translate_scope(r, of->columns);
+	const char *type = generated_type(r, of);
+	const char *value = expression_port_value(
+		of->options,
+		column_type_in(r->x->source, of->table, of->name).family,
+		&scope);
 
-	rewrite_as(o,
-		   value && syntax_class_of(of) == CLASS_EXACT &&
-				   (is_integer || scale[0])
-			   ? schema_text(arena,
-					 "%s%s GENERATED ALWAYS AS (%s) STORED",
-					 is_integer ? "bigint" : "decimal",
-					 is_integer ? "" : scale, value)
+	translate_rewrite(
+		o, value && type
+			   ? schema_text(r->out->arena,
+					 "%s GENERATED ALWAYS AS (%s) STORED",
+					 type, value)
 			   : NULL);
 	o->options = value ? value : "";
 }
 
-static void port_index(const struct translator *r, struct schema_object *o)
+static void port_check(const struct translator *r,
+		       const struct schema_object *of, struct schema_object *o)
 {
-	const enum native_kind dialect = r->out->dialect;
+	const struct expression_scope scope = translate_scope(r, of->columns);
 
-	rewrite_as(o, o->is_plain ? "" : NULL);
-	o->options = "";
-	o->is_constraint = o->kind == OBJECT_PRIMARY_KEY ||
-			   (o->is_unique && dialect == NATIVE_POSTGRES);
-}
-
-/* The source may match texts that differ in case, and the target would not. */
-static bool has_loose_text(const struct translator *r, struct name_list columns)
-{
-	for (size_t i = 0; i < columns.n; i++) {
-		const struct schema_object *c =
-			schema_find_column(r->source, columns.names[i]);
-
-		if (r->x->source->dialect == NATIVE_MARIADB &&
-		    r->out->dialect != NATIVE_MARIADB &&
-		    syntax_class_of(c) == CLASS_TEXT &&
-		    !strstr(c->definition, "_bin"))
-			return true;
-	}
-	return false;
-}
-
-/* SET NULL on a NOT NULL column rejects the change, as NO ACTION does. MariaDB
- * and MySQL refuse to create such a key. */
-static enum foreign_key_action effective_action(const struct translator *r,
-						const struct schema_object *key,
-						enum foreign_key_action action)
-{
-	for (size_t i = 0; action == FOREIGN_KEY_SET_NULL && i < key->columns.n;
-	     i++)
-		if (schema_find(schema_span(r->x->source, key->table),
-				OBJECT_NOT_NULL, key->columns.names[i]))
-			return FOREIGN_KEY_NO_ACTION;
-	return action;
-}
-
-static void translate_foreign_key(const struct translator *r,
-				  const struct schema_object *of,
-				  struct schema_object *o)
-{
-	const struct table_pair *parent = translation_find(r->x, o->parent);
-
-	if (!parent || !map_columns(r, parent, &o->details)) {
-		obstruct(
-			o,
-			"it references a table or column that is not replicated");
-		o->definition = NULL;
-		return;
-	}
-	o->parent = parent->target;
-	obstruct(o, translation_why_unkept(r->pair, of->columns, parent));
-	obstruct(o, why_transformed(parent, of->details));
-	if (r->is_same_product)
-		return;
-	if (has_loose_text(r, of->columns))
-		obstruct(
-			o,
-			"in the source it also matches texts that differ in case, accents or trailing blanks");
-	o->on_delete = effective_action(r, of, of->on_delete);
-	o->on_update = effective_action(r, of, of->on_update);
-	const struct foreign_key key = {
-		.on_delete = o->on_delete,
-		.on_update = o->on_update,
-		.is_deferrable =
-			syntax_find(o->definition, "deferrable") != NULL,
-		.is_deferred = syntax_find(o->definition, "deferred") != NULL};
-
-	rewrite_as(o, writer_key_actions(r->out->dialect, &key, r->out->arena));
+	translate_rewrite(
+		o, expression_port(of->definition, EXPRESSION_CHECK, &scope));
+	translate_obstruct(o, why_unchecked(r, o));
 }
 
 /* An object that depends on the columns in its list. */
@@ -353,8 +342,9 @@ static void translate_dependent(const struct translator *r,
 				const struct schema_object *of,
 				struct schema_object *o)
 {
-	if (!map_columns(r, r->pair, &o->columns)) {
-		obstruct(o, "it uses a column that is not replicated");
+	if (!translate_columns(r, r->pair, &o->columns)) {
+		translate_obstruct(o,
+				   "it uses a column that is not replicated");
 		o->definition = NULL;
 		return;
 	}
@@ -365,21 +355,22 @@ static void translate_dependent(const struct translator *r,
 		translate_foreign_key(r, of, o);
 	} else if (o->kind == OBJECT_INDEX || o->kind == OBJECT_PRIMARY_KEY) {
 		if (schema_is_restriction(o))
-			obstruct(o, translation_why_unkept(r->pair, of->columns,
-							   NULL));
+			translate_obstruct(
+				o, translation_why_unkept(r->pair, of->columns,
+							  NULL));
 		/* SQLite can drop an index, but no constraint. */
 		if (!is_verbatim || (r->out->dialect == NATIVE_SQLITE &&
 				     o->is_constraint && r->x->is_evolving))
-			port_index(r, o);
+			translate_index(r, of, o);
 		else if (!r->is_same_name)
 			o->uses.n = 0;
 	} else {
-		obstruct(o, why_transformed(r->pair, of->columns));
+		translate_obstruct(
+			o, translate_why_transformed(r->pair, of->columns));
 		if (!is_verbatim && o->kind == OBJECT_GENERATED)
 			port_generated(r, of, o);
 		else if (!is_verbatim)
-			rewrite_as(o, port_expression(r, of->definition,
-						      of->columns, o->columns));
+			port_check(r, of, o);
 	}
 }
 
@@ -392,9 +383,10 @@ static bool copies_partitions(const struct translator *r)
 	struct name_list columns = table->columns;
 
 	return r->is_same_product && r->is_same_name && !table->obstacle &&
-	       !r->pair->keeps_deleted && map_columns(r, r->pair, &columns) &&
+	       !r->pair->keeps_deleted &&
+	       translate_columns(r, r->pair, &columns) &&
 	       name_list_equals(columns, table->columns) &&
-	       !why_transformed(r->pair, columns);
+	       !translate_why_transformed(r->pair, columns);
 }
 
 static void translate_options(const struct translator *r,
@@ -411,7 +403,7 @@ static void translate_options(const struct translator *r,
 		o->is_rewritten = true;
 	}
 	if (!r->is_same_product)
-		rewrite_as(o, "");
+		translate_rewrite(o, "");
 	o->obstacle = NULL;
 }
 
@@ -426,7 +418,7 @@ static bool translate_object(const struct translator *r,
 		return true;
 	case OBJECT_SEQUENCE:
 		return r->is_same_product && r->is_same_name &&
-		       map_columns(r, r->pair, &o->columns);
+		       translate_columns(r, r->pair, &o->columns);
 	case OBJECT_PARTITION:
 		return copies_partitions(r);
 	case OBJECT_COLUMN:
@@ -435,12 +427,11 @@ static bool translate_object(const struct translator *r,
 	case OBJECT_IDENTITY:
 		return translate_column(r, o);
 	case OBJECT_OTHER:
-		obstruct(o, o->is_in_column ? not_portable : never_copied);
+		translate_obstruct(o, o->is_in_column ? not_portable
+						      : never_copied);
 		return !(o->is_in_column && r->is_same_product);
 	default:
 		translate_dependent(r, of, o);
-		if (o->kind != OBJECT_GENERATED)
-			o->name = map_name(r, o);
 		o->is_in_column &= r->is_same_product;
 		return !(o->kind == OBJECT_INDEX && o->is_invalid);
 	}
@@ -455,12 +446,14 @@ static void check_restriction(const struct translator *r,
 			       (o->on_delete || o->on_update);
 
 	if (r->pair->is_shared)
-		obstruct(o, "the table also has the rows of other sources");
+		translate_obstruct(
+			o, "the table also has the rows of other sources");
 	if (o->is_invalid && !r->is_same_product)
-		obstruct(o, "the source has not validated it");
+		translate_obstruct(o, "the source has not validated it");
 	if (r->x->is_evolving && r->out->dialect == NATIVE_SQLITE &&
 	    o->kind != OBJECT_INDEX && !is_needed)
-		obstruct(o, "SQLite could not drop it when the source does");
+		translate_obstruct(
+			o, "SQLite could not drop it when the source does");
 }
 
 static void translate_table(const struct translation *x,
@@ -485,7 +478,7 @@ static void translate_table(const struct translation *x,
 			continue;
 		if (o.extension && r.is_same_product &&
 		    !name_list_has(x->target->extensions, o.extension))
-			obstruct(
+			translate_obstruct(
 				&o,
 				schema_text(out->arena,
 					    "the target lacks the extension %s",
@@ -623,7 +616,7 @@ static void translate_others(const struct translation *x,
 	for (size_t i = 0; i < out->n; i++)
 		if (!out->objects[i].obstacle &&
 		    !include_used(&s, &out->objects[i]))
-			obstruct(&out->objects[i], uses_more);
+			translate_obstruct(&out->objects[i], uses_more);
 	scope_others(&s);
 	for (size_t i = 0; i < n; i++) {
 		struct schema_object o = s.others.begin[i];
@@ -634,11 +627,11 @@ static void translate_others(const struct translation *x,
 		    (!is_same_product && o.kind == OBJECT_ENUM))
 			continue;
 		if (o.kind == OBJECT_OTHER)
-			obstruct(&o, never_copied);
+			translate_obstruct(&o, never_copied);
 		else if (!is_same_product)
-			rewrite_as(&o, NULL);
+			translate_rewrite(&o, NULL);
 		else if (s.scopes[i] == SCOPE_OBSTRUCTED)
-			obstruct(&o, uses_more);
+			translate_obstruct(&o, uses_more);
 		*schema_add(out, o.kind, "", "") = o;
 	}
 }
@@ -650,5 +643,6 @@ void translation_run(const struct translation *x, struct schema_model *out)
 	for (size_t i = 0; i < x->n_tables; i++)
 		translate_table(x, &x->tables[i], out);
 	translate_others(x, out);
+	translate_names(x, out);
 	schema_finish(out);
 }

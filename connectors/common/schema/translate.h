@@ -56,8 +56,10 @@ const struct table_pair *translation_find(const struct translation *x,
 const char *translation_why_unkept(const struct table_pair *t,
 				   struct name_list columns,
 				   const struct table_pair *parent);
-/* Fills an empty model, and finishes it. Only the product and the extensions of
- * x->target are used. */
+/* Fills an empty model, and finishes it. Of x->target, it uses the product, the
+ * extensions, the names that are taken, and the types of the columns. Only the
+ * types are needed of a column that is yet to be created; without them, the
+ * usual type is assumed. */
 void translation_run(const struct translation *x, struct schema_model *out);
 
 #endif

@@ -1,8 +1,11 @@
 #include "connectors/common/schema/writer.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/digest.h"
+#include "connectors/common/schema/defaults.h"
 #include "connectors/common/schema/writer_dialect.h"
 
 static const struct writer_dialect *dialect_of(const struct ddl_writer *w)
@@ -87,6 +90,24 @@ const char *writer_path(const struct ddl_writer *w, const char *path)
 	const struct sql_path parts = writer_split(w->dialect, path, w->arena);
 
 	return writer_text(w, "{%s.%s}", parts.schema, parts.name);
+}
+
+const char *writer_shorten(const char *name, struct arena *arena)
+{
+	enum {
+		NAME_BYTES = 63,
+		DIGEST_BYTES = 9,
+		UTF8_MASK = 0xc0,
+		UTF8_TAIL = 0x80
+	};
+	int len = NAME_BYTES - DIGEST_BYTES;
+
+	if (strlen(name) <= NAME_BYTES)
+		return name;
+	while (len > 0 && ((unsigned char)name[len] & UTF8_MASK) == UTF8_TAIL)
+		len--;
+	return schema_text(arena, "%.*s_%08" PRIx32, len, name,
+			   (uint32_t)digest64(name, strlen(name)));
 }
 
 const char *writer_names(const struct ddl_writer *w, struct name_list names)
@@ -184,6 +205,28 @@ const struct schema_object *writer_property(const struct ddl_writer *w,
 		schema_find(w->table, kind, column->name);
 
 	return o && !o->obstacle ? o : NULL;
+}
+
+const char *writer_default(const struct ddl_writer *w,
+			   const struct schema_object *o)
+{
+	if (!o || !o->is_rewritten)
+		return o ? o->definition : NULL;
+	const struct column_type type =
+		column_type_of(w->dialect, w->table, o->name);
+
+	return defaults_write(o->definition, &type, w->arena);
+}
+
+void writer_set_default(struct ddl_draft *d, const char *value)
+{
+	if (value)
+		writer_put(d, STATEMENT_BRIEF,
+			   "ALTER TABLE %s ALTER {%s} SET DEFAULT %s", d->table,
+			   d->o->name, value);
+	else
+		d->change.obstacle =
+			defaults_why_unfit(d->o->definition, d->w->arena);
 }
 
 const char *writer_create_table(const struct ddl_writer *w)

@@ -82,6 +82,8 @@ writer_text(const struct ddl_writer *w, const char *fmt, ...);
 const char *writer_path(const struct ddl_writer *w, const char *path);
 struct sql_path writer_split(enum native_kind dialect, const char *path,
 			     struct arena *arena);
+/* A name that every product accepts: a long one ends with a digest. */
+const char *writer_shorten(const char *name, struct arena *arena);
 char writer_quote(enum native_kind dialect);
 /* The definition of an OBJECT_FOREIGN_KEY. */
 const char *writer_key_actions(enum native_kind dialect,

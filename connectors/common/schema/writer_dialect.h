@@ -47,6 +47,11 @@ const char *writer_index(const struct ddl_writer *w,
 const struct schema_object *writer_property(const struct ddl_writer *w,
 					    const struct schema_object *column,
 					    enum object_kind kind);
+/* What follows DEFAULT. NULL: o is NULL, or its column cannot have it. */
+const char *writer_default(const struct ddl_writer *w,
+			   const struct schema_object *o);
+/* Appends the statement for that text, or with NULL sets the obstacle. */
+void writer_set_default(struct ddl_draft *d, const char *value);
 /* PostgreSQL: runs the statement only if the condition holds. */
 const char *writer_if(const struct ddl_writer *w, const char *condition,
 		      const char *statement);

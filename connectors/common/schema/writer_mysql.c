@@ -29,6 +29,8 @@ static bool is_large_type(const struct native *type)
 static const char *default_value(const struct ddl_writer *w,
 				 const struct schema_object *o)
 {
+	if (!o || o->is_rewritten)
+		return writer_default(w, o);
 	const struct native type = type_of_column(w, o->name);
 
 	if (strcmp(o->definition, "CURRENT_TIMESTAMP") == 0 &&
@@ -44,15 +46,15 @@ static const char *default_value(const struct ddl_writer *w,
 static const char *write_column(const struct ddl_writer *w,
 				const struct schema_object *o)
 {
-	const struct schema_object *value =
-		writer_property(w, o, OBJECT_DEFAULT);
+	const char *value =
+		default_value(w, writer_property(w, o, OBJECT_DEFAULT));
 
 	if (!o->is_rewritten || o->kind == OBJECT_GENERATED)
 		return o->definition;
 	return writer_text(
 		w, "%s %s%s%s%s", o->definition,
 		writer_property(w, o, OBJECT_NOT_NULL) ? "NOT NULL" : "NULL",
-		value ? " DEFAULT " : "", value ? default_value(w, value) : "",
+		value ? " DEFAULT " : "", value ? value : "",
 		writer_property(w, o, OBJECT_IDENTITY) ? " AUTO_INCREMENT"
 						       : "");
 }
@@ -111,7 +113,8 @@ static const char *index_columns(const struct ddl_writer *w,
 			writer_text(w, "%s{%s}", i ? ", " : "(",
 				    o->columns.names[i]));
 		if (is_large_type(&type) ||
-		    (native_is(&type, "varchar") && type.first > share))
+		    (native_is(&type, "varchar|char|varbinary") &&
+		     type.first > share))
 			sql_add(&s, "(%d)",
 				share < PREFIX_CHARS ? share : PREFIX_CHARS);
 	}
@@ -158,31 +161,10 @@ static const char *column_position(const struct ddl_draft *d)
 		       : "";
 }
 
-/* Another product's unique texts may differ only in case. */
-static bool is_stricter_here(const struct ddl_draft *d)
-{
-	for (size_t i = 0;
-	     d->o->is_rewritten && d->o->is_unique && i < d->o->columns.n;
-	     i++) {
-		const struct schema_object *c =
-			schema_find_column(d->w->table, d->o->columns.names[i]);
-
-		if (syntax_class_of(c) == CLASS_TEXT &&
-		    !strstr(c->definition, "_bin"))
-			return true;
-	}
-	return false;
-}
-
 static void add_element(struct ddl_draft *d)
 {
 	const bool is_foreign_key = d->o->kind == OBJECT_FOREIGN_KEY;
 
-	if (is_stricter_here(d)) {
-		d->change.obstacle = "the target's collation ignores case; "
-				     "give the column a binary one";
-		return;
-	}
 	/* Otherwise the server copies the table. The source has checked the
 	 * rows. */
 	if (is_foreign_key)
@@ -217,9 +199,7 @@ static void add_object(struct ddl_draft *d)
 		modify_column(d, o->name, "null", "NOT NULL");
 		break;
 	case OBJECT_DEFAULT:
-		writer_put(d, STATEMENT_BRIEF,
-			   "ALTER TABLE %s ALTER {%s} SET DEFAULT %s", d->table,
-			   o->name, default_value(w, o));
+		writer_set_default(d, default_value(w, o));
 		break;
 	case OBJECT_IDENTITY:
 		modify_column(d, o->name, "auto_increment", "AUTO_INCREMENT");

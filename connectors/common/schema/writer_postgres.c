@@ -8,15 +8,6 @@
 #include "connectors/common/schema/writer_dialect.h"
 
 /* -- columns --------------------------------------------------------------- */
-static const char *default_value(const struct ddl_writer *w,
-				 const struct schema_object *o)
-{
-	if (o->is_rewritten && syntax_class_of(schema_find_column(
-				       w->table, o->name)) == CLASS_BOOLEAN)
-		return strcmp(o->definition, "0") == 0 ? "false" : "true";
-	return o->definition;
-}
-
 /* Does a sequence with these options start at w->first_key? */
 static bool takes_first_key(const struct ddl_writer *w, const char *options)
 {
@@ -59,14 +50,30 @@ static const char *serial_name(const struct ddl_writer *w,
 		return NULL;
 	return writer_text(
 		w, "{%s.%s}", table.schema,
-		writer_text(w, "%s_%s_seq", table.name, identity->name));
+		writer_shorten(
+			writer_text(w, "%s_%s_seq", table.name, identity->name),
+			w->arena));
+}
+
+static struct schema_object
+serial_sequence(const struct ddl_writer *w,
+		const struct schema_object *identity)
+{
+	struct schema_object o = {.kind = OBJECT_SEQUENCE,
+				  .table = identity->table,
+				  .name = serial_name(w, identity),
+				  .definition = "AS bigint",
+				  .options = ""};
+
+	name_list_add(&o.columns, identity->name, w->arena);
+	return o;
 }
 
 static const char *write_column(const struct ddl_writer *w,
 				const struct schema_object *o)
 {
-	const struct schema_object *value =
-		writer_property(w, o, OBJECT_DEFAULT);
+	const char *value =
+		writer_default(w, writer_property(w, o, OBJECT_DEFAULT));
 	const struct schema_object *identity =
 		writer_property(w, o, OBJECT_IDENTITY);
 	const char *tail = "";
@@ -77,7 +84,7 @@ static const char *write_column(const struct ddl_writer *w,
 	else if (identity)
 		tail = writer_text(w, " %s", identity_clause(w, identity));
 	else if (value)
-		tail = writer_text(w, " DEFAULT %s", default_value(w, value));
+		tail = writer_text(w, " DEFAULT %s", value);
 	return writer_text(w, "%s%s%s", o->definition,
 			   writer_property(w, o, OBJECT_NOT_NULL) ? " NOT NULL"
 								  : "",
@@ -156,17 +163,11 @@ static void finish_table(const struct ddl_writer *w,
 	for (const struct schema_object *at = w->table.begin;
 	     at != w->table.end; at++) {
 		struct schema_object o = *at;
-		const char *column = o.name;
 
 		if (o.obstacle)
 			continue;
 		if (o.kind == OBJECT_IDENTITY && serial_name(w, at))
-			o = (struct schema_object){.kind = OBJECT_SEQUENCE,
-						   .table = at->table,
-						   .name = serial_name(w, at),
-						   .definition = "AS bigint",
-						   .options = "",
-						   .columns = {&column, 1}};
+			o = serial_sequence(w, at);
 		if (o.kind == OBJECT_SEQUENCE) {
 			sql_insert(
 				out, 0,
@@ -256,10 +257,20 @@ static void add_index(struct ddl_draft *d)
 	}
 }
 
+/* The source may have rows that violate its own foreign key. The key is then
+ * still needed, for new rows and for the cascades that MySQL does not log. A
+ * bidirectional side drops it instead, and tries again later. */
+static bool stays_unvalidated(const struct ddl_draft *d)
+{
+	return d->o->kind == OBJECT_FOREIGN_KEY && !d->w->first_key;
+}
+
 static void validate_constraint(struct ddl_draft *d, const char *name)
 {
 	writer_put(d, STATEMENT_ONLINE,
 		   "ALTER TABLE %s VALIDATE CONSTRAINT {%s}", d->table, name);
+	if (stays_unvalidated(d))
+		return;
 	d->change.cleanup.sql = writer_if(
 		d->w,
 		writer_text(d->w,
@@ -271,9 +282,50 @@ static void validate_constraint(struct ddl_draft *d, const char *name)
 			    d->table, name));
 }
 
+static bool is_leaf(const struct schema_object *o)
+{
+	return o->kind == OBJECT_PARTITION && !o->options[0];
+}
+
+/* Before version 18, only a partition can have a key that is NOT VALID. Their
+ * table adopts those keys once all are valid. */
+static void add_partition_keys(struct ddl_draft *d)
+{
+	const struct ddl_writer *w = d->w;
+
+	for (const struct schema_object *o = w->table.begin; o != w->table.end;
+	     o++) {
+		if (!is_leaf(o))
+			continue;
+		const char *path = writer_path(w, o->name);
+
+		writer_put(
+			d, STATEMENT_BRIEF, "%s",
+			writer_if(
+				w,
+				writer_text(
+					w,
+					"NOT EXISTS (SELECT FROM pg_constraint "
+					"WHERE conrelid = to_regclass({'%s'}) "
+					"AND conname = {'%s'})",
+					path, d->o->name),
+				writer_text(w,
+					    "ALTER TABLE %s ADD %s NOT VALID",
+					    path, writer_constraint(w, d->o))));
+	}
+	for (const struct schema_object *o = w->table.begin; o != w->table.end;
+	     o++)
+		if (is_leaf(o))
+			writer_put(d, STATEMENT_ONLINE,
+				   "ALTER TABLE %s VALIDATE CONSTRAINT {%s}",
+				   writer_path(w, o->name), d->o->name);
+}
+
 static void add_constraint(struct ddl_draft *d)
 {
 	if (d->o->kind == OBJECT_FOREIGN_KEY && is_partitioned(d)) {
+		if (stays_unvalidated(d))
+			add_partition_keys(d);
 		writer_put(d, STATEMENT_BRIEF, "%s",
 			   writer_add_constraint(d->w, d->o));
 		return;
@@ -394,6 +446,23 @@ static void alter_enum(struct ddl_draft *d, const struct schema_object *from)
 }
 
 /* -- changes --------------------------------------------------------------- */
+static void add_identity(struct ddl_draft *d)
+{
+	const struct schema_object sequence = serial_sequence(d->w, d->o);
+
+	if (sequence.name)
+		writer_put(
+			d, STATEMENT_BRIEF,
+			"%s%s ALTER TABLE %s ALTER {%s} SET DEFAULT nextval({'%s'})",
+			create_sequence(d->w, &sequence),
+			own_sequence(d->w, &sequence), d->table, d->o->name,
+			sequence.name);
+	else
+		writer_put(d, STATEMENT_BRIEF,
+			   "ALTER TABLE %s ALTER {%s} ADD %s", d->table,
+			   d->o->name, identity_clause(d->w, d->o));
+}
+
 static void add_object(struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
@@ -421,14 +490,10 @@ static void add_object(struct ddl_draft *d)
 		add_not_null(d);
 		break;
 	case OBJECT_DEFAULT:
-		writer_put(d, STATEMENT_BRIEF,
-			   "ALTER TABLE %s ALTER {%s} SET DEFAULT %s", d->table,
-			   o->name, default_value(w, o));
+		writer_set_default(d, writer_default(w, o));
 		break;
 	case OBJECT_IDENTITY:
-		writer_put(d, STATEMENT_BRIEF,
-			   "ALTER TABLE %s ALTER {%s} ADD %s", d->table,
-			   o->name, identity_clause(w, o));
+		add_identity(d);
 		break;
 	case OBJECT_INDEX:
 		add_index(d);
@@ -511,8 +576,8 @@ static void alter_constraint(struct ddl_draft *d,
 static void alter_default(struct ddl_draft *d, const struct schema_object *from)
 {
 	add_object(d);
-	if (!d->w->first_key || !from->uses.n || !d->o->uses.n ||
-	    name_list_equals(from->uses, d->o->uses))
+	if (!d->change.n || !d->w->first_key || !from->uses.n ||
+	    !d->o->uses.n || name_list_equals(from->uses, d->o->uses))
 		return;
 	const char *sequence = writer_path(d->w, d->o->uses.names[0]);
 	const char **sql = &d->change.statements[0].sql;

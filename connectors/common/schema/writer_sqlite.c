@@ -9,8 +9,8 @@ static const char needs_rebuild[] =
 static const char *write_column(const struct ddl_writer *w,
 				const struct schema_object *o)
 {
-	const struct schema_object *value =
-		writer_property(w, o, OBJECT_DEFAULT);
+	const char *value =
+		writer_default(w, writer_property(w, o, OBJECT_DEFAULT));
 	const struct schema_object *identity =
 		writer_property(w, o, OBJECT_IDENTITY);
 
@@ -18,10 +18,10 @@ static const char *write_column(const struct ddl_writer *w,
 		return identity->options[0] || identity->is_rewritten
 			       ? "INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL"
 			       : "INTEGER PRIMARY KEY NOT NULL";
-	return writer_text(
-		w, "%s%s%s%s", o->definition,
-		writer_property(w, o, OBJECT_NOT_NULL) ? " NOT NULL" : "",
-		value ? " DEFAULT " : "", value ? value->definition : "");
+	return writer_text(w, "%s%s%s%s", o->definition,
+			   writer_property(w, o, OBJECT_NOT_NULL) ? " NOT NULL"
+								  : "",
+			   value ? " DEFAULT " : "", value ? value : "");
 }
 
 static const char *write_element(const struct ddl_writer *w,

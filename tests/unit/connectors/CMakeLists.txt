@@ -91,6 +91,8 @@ synod_test(connectors.create LABELS unit
 
 synod_test(connectors.schema_diff LABELS unit
   SOURCES schema_diff_test.c NEEDS synod_connectors)
+synod_test(connectors.schema_translate LABELS unit
+  SOURCES schema_translate_test.c NEEDS synod_connectors)
 
 # What each kind of system carries, and the page about it.
 synod_test(connectors.contract LABELS unit

@@ -1,6 +1,5 @@
 /* The steps that follow from two schema models and a baseline. */
 #include "connectors/common/schema/diff.h"
-#include "connectors/common/schema/syntax.h"
 #include "tests/unit/unit.h"
 
 struct fixture {
@@ -129,26 +128,6 @@ static void test_a_catalog_ahead_of_the_stream_is_skipped(void **state)
 	assert_string_equal(plan(f, NULL, "(n > 0)"), "drop early");
 }
 
-static void test_only_plain_expressions_are_translated(void **state)
-{
-	static const char *const refused[] = {
-		"f(n)",   "n(1)",    "n / 2",           "n # 2",
-		"n << 2", "n > 'a'", "n; DROP TABLE t", "other > 0",
-		"n > 1e3"};
-	struct fixture *f = *state;
-	const struct syntax_port to = {{(const char *[]){"n"}, 1},
-				       {(const char *[]){"a`b"}, 1},
-				       '`',
-				       true};
-
-	assert_string_equal(
-		syntax_port_expression("(n >= (0)::numeric or n is null)", &to,
-				       &f->arena),
-		"(`a``b` >= (0) OR `a``b` IS NULL)");
-	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
-		assert_null(syntax_port_expression(refused[i], &to, &f->arena));
-}
-
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -160,7 +139,6 @@ int main(void)
 		CASE(test_evolve_only_drops_constraints),
 		CASE(test_a_constraint_needs_the_sources_values),
 		CASE(test_a_catalog_ahead_of_the_stream_is_skipped),
-		CASE(test_only_plain_expressions_are_translated),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

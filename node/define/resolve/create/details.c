@@ -185,6 +185,16 @@ static void add_column_types(struct compile *c, const struct missing_table *l,
 	}
 }
 
+/* Translation needs the types that the columns will have. */
+static void add_planned_columns(const struct missing_table *l,
+				struct schema_model *target)
+{
+	for (size_t i = 0; i < l->schema.n; i++)
+		schema_add(target, OBJECT_COLUMN, l->pair.target,
+			   l->schema.columns[i].name)
+			->definition = l->schema.columns[i].native;
+}
+
 static void prepare_route(struct compile *c, struct missing_table *first,
 			  const struct schema_model *source)
 {
@@ -201,9 +211,11 @@ static void prepare_route(struct compile *c, struct missing_table *first,
 				create_home(l->into->connector, l->schema.table,
 					    c->arena));
 		add_column_types(c, l, true, target);
+		add_planned_columns(l, target);
 		l->details = wanted;
 		l->is_prepared = true;
 	}
+	schema_finish(target);
 	if (wanted) {
 		wanted->arena = c->arena;
 		list_pairs(c, first, &x);
