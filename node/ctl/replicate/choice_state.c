@@ -67,29 +67,29 @@ const char *translated_read_expression(struct replicate *r, const char *table,
 	return choice_load(r, table, column).read;
 }
 
+/* The first value of this key among the table's columns; or NULL. */
+static const char *find_in_rules(const struct replicate *r, const char *table,
+				 const char *key)
+{
+	json_t *rules = find_rules(r, table);
+	const json_t *found = NULL;
+
+	for (void *at = json_object_iter(rules); at && !found;
+	     at = json_object_iter_next(rules, at))
+		found = json_object_get(json_object_iter_value(at), key);
+	return json_string_value(found);
+}
+
 const char *translated_why_unstreamed(const struct replicate *r,
 				      const char *table)
 {
-	json_t *rules = find_rules(r, table), *stored;
-	const char *column;
-
-	json_object_foreach(
-		rules, column,
-		stored) if (parse_rule(stored)
-				    .why_unstreamed) return parse_rule(stored)
-		.why_unstreamed;
-	return NULL;
+	return find_in_rules(r, table, "why_unstreamed");
 }
 
 /* -- the definition -------------------------------------------------------- */
 bool translated_has_fields(const struct replicate *r, const char *table)
 {
-	json_t *rules = find_rules(r, table), *stored;
-	const char *column;
-
-	json_object_foreach(rules, column,
-			    stored) if (parse_rule(stored).to) return true;
-	return false;
+	return find_in_rules(r, table, "to") != NULL;
 }
 
 static void put_field_key(FILE *out, const char *before, const char *value)
@@ -187,6 +187,9 @@ void translated_show_choices(struct replicate *r)
 
 	for (size_t i = 0; i < r->tables.n; i++)
 		group_by_note(r, r->tables.names[i], notes);
-	json_object_foreach(notes, note, columns) show_note(r, note, columns);
+	json_object_foreach(notes, note, columns)
+	{
+		show_note(r, note, columns);
+	}
 	json_decref(notes);
 }

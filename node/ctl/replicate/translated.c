@@ -16,6 +16,7 @@ struct builder {
 	struct schema_model wanted;
 	struct ddl_writer w; /* with the wanted objects of the current table */
 	const struct table_pair *pair;
+	bool has_new_column; /* the source has added one since the choice */
 	struct name_list prepared; /* the SQL of steps that tables share */
 	struct ddl_steps *out;
 };
@@ -151,9 +152,14 @@ static void apply_type(struct builder *b, struct schema_object *o)
 	const struct column_rule u = find_rule(b, o->name);
 	const char *on_update = syntax_find(o->origin->definition, "on update");
 
-	if (!u.type || (o->definition && !o->obstacle &&
-			schema_is_same_product(b->x->source, b->x->target)))
+	if (o->definition && !o->obstacle &&
+	    schema_is_same_product(b->x->source, b->x->target))
 		return;
+	if (!u.type) {
+		o->definition = "";
+		b->has_new_column = true;
+		return;
+	}
 	o->definition = create_type(
 		b->into, &(struct connector_column){.native = u.type},
 		b->w.arena);
@@ -211,6 +217,13 @@ static void apply_default(struct builder *b, struct schema_object *o)
 	}
 }
 
+/* True: no cut-over is planned, so the plan has to name the object. */
+static bool defer_to_cutover(const struct builder *b, struct schema_object *o)
+{
+	o->obstacle = "it is only added at the cut-over of --once";
+	return !b->r->c->options.is_once;
+}
+
 /* False: the table does not get the object, and nothing is lost by that. */
 static bool apply_rules(struct builder *b, struct schema_object *o)
 {
@@ -229,15 +242,12 @@ static bool apply_rules(struct builder *b, struct schema_object *o)
 			o->options = "";
 		return true;
 	case OBJECT_FOREIGN_KEY:
-		return !(translated_is_late_key(b->r, o) &&
-			 b->r->c->options.is_once);
+		return !translated_is_late_key(b->r, o) ||
+		       defer_to_cutover(b, o);
 	case OBJECT_OTHER:
 		/* ON UPDATE is in the column, or follows at the cut-over. */
-		if (o->is_in_column)
-			o->obstacle =
-				"it is only added at the cut-over of --once";
-		return !(o->is_in_column && (b->w.dialect == NATIVE_MARIADB ||
-					     b->r->c->options.is_once));
+		return !o->is_in_column || (b->w.dialect != NATIVE_MARIADB &&
+					    defer_to_cutover(b, o));
 	default:
 		return true;
 	}
@@ -311,6 +321,7 @@ static void add_table(struct builder *b, struct schema_model *separate)
 		schema_find(all, OBJECT_TABLE, NULL);
 	struct schema_model m = {.arena = b->w.arena, .dialect = b->w.dialect};
 
+	b->has_new_column = false;
 	for (struct schema_object *o = all.begin; table && o != all.end; o++) {
 		if (is_needed_key(b, o))
 			o->obstacle = NULL;
@@ -319,7 +330,7 @@ static void add_table(struct builder *b, struct schema_model *separate)
 				    "", "") = *o;
 	}
 	schema_finish(&m);
-	if (!table)
+	if (!table || b->has_new_column)
 		return;
 	b->w.table = schema_span(&m, b->pair->target);
 	const char *sql = writer_create_table(&b->w);
