@@ -8,6 +8,7 @@
 #include "connectors/common/schema/match.h"
 #include "connectors/common/schema/missing_inner.h"
 #include "connectors/common/schema/syntax.h"
+#include "connectors/common/value/sql_token.h"
 
 /* -- the list -------------------------------------------------------------- */
 void missing_add(struct subtraction *s, struct missing_object item)
@@ -216,16 +217,43 @@ bool missing_is_equal(const struct subtraction *s,
 }
 
 /* -- objects with names of their own --------------------------------------- */
+/* A restored query has aliases in places where the original had none. */
+static const char *remove_aliases(const char *query, struct arena *arena)
+{
+	struct sql out;
+
+	sql_init(&out);
+	for (struct token t = token_read(query); t.kind != TOKEN_END;
+	     t = token_read(t.at + t.len)) {
+		const struct token next = token_read(t.at + t.len);
+
+		if (token_is(&t, "as") && token_is_name(&next))
+			t = next;
+		else
+			sql_add(&out, "%.*s ", (int)t.len, t.at);
+	}
+	return sql_finish(&out, arena);
+}
+
+/* Another major version prints the same query differently. */
+static bool is_same_query(const struct subtraction *s, const char *a,
+			  const char *b)
+{
+	return s->x->source->major != s->x->target->major ||
+	       syntax_is_alike(a, b) ||
+	       syntax_is_alike(remove_aliases(a, s->arena),
+			       remove_aliases(b, s->arena));
+}
+
 /* Within one product. */
 static bool is_named_equal(const struct subtraction *s,
 			   const struct schema_object *o,
 			   const struct schema_object *found)
 {
-	const bool prints_alike = s->x->source->major == s->x->target->major;
-
-	if (o->kind == OBJECT_VIEW && !prints_alike)
+	if (o->kind == OBJECT_VIEW)
 		return strcmp(o->parent, found->parent) == 0 &&
-		       strcmp(o->options, found->options) == 0;
+		       strcmp(o->options, found->options) == 0 &&
+		       is_same_query(s, o->definition, found->definition);
 	if (o->kind != OBJECT_OTHER)
 		return missing_is_equal(s, o, found);
 	if (o->other_class >= OTHER_COMMENT)
@@ -233,9 +261,11 @@ static bool is_named_equal(const struct subtraction *s,
 	/* The state mentions the name of the table. */
 	if (s->pair && strcmp(s->pair->source, s->pair->target) != 0)
 		return true;
-	return syntax_is_alike(o->options, found->options) ||
-	       (!prints_alike && strcmp(o->definition, "policy") != 0 &&
-		(strstr(o->options, "SELECT ") || strstr(o->options, " DO ")));
+	if (strcmp(o->definition, "materialized view") == 0 ||
+	    strcmp(o->definition, "rule") == 0 ||
+	    strstr(o->options, "\nBEGIN ATOMIC\n"))
+		return is_same_query(s, o->options, found->options);
+	return syntax_is_alike(o->options, found->options);
 }
 
 static void summarize(struct subtraction *s, const struct schema_object *o,

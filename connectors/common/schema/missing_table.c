@@ -97,30 +97,27 @@ static bool is_enum_column(const struct subtraction *s,
 			    column->uses.names[0]));
 }
 
-static bool has_column_trigger(const struct table_check *t, const char *column,
-			       const char *ending)
+/* `synodctl replicate` names a trigger TABLE_COLUMN_SUFFIX. A name that would
+ * be too long ends with a digest and the suffix. */
+static bool has_trigger(const struct table_check *t, const char *column,
+			const char *suffix)
 {
-	enum { NAME_BYTES = 63 };
-	const struct subtraction *s = t->s;
-	const char *suffix = schema_text(s->arena, "_%s%s", column, ending);
-	/* A long name has a digest in place of the column. */
-	const bool may_be_short =
-		strlen(s->pair->target) + strlen(suffix) > NAME_BYTES;
+	enum { SHORTENED_BYTES_MIN = 60 };
+	const struct object_span all = t->s->target;
+	const char *ending = schema_text(t->s->arena, "_%s%s", column, suffix);
 
-	for (const struct schema_object *o = s->target.begin;
-	     o != s->target.end; o++)
-		if (o->kind == OBJECT_OTHER && !*taken_flag(t, o) &&
-		    (o->is_in_column
-			     ? strcmp(o->name, column) == 0
-			     : strcmp(o->definition, "trigger") == 0 &&
-				       has_suffix(o->name, may_be_short
-								   ? ending
-								   : suffix)))
-			return *taken_flag(t, o) = true;
+	for (const struct schema_object *o = all.begin; o != all.end; o++)
+		if (o->kind == OBJECT_OTHER && o->statement &&
+		    strcmp(o->definition, "trigger") == 0 &&
+		    (has_suffix(o->name, ending) ||
+		     (strlen(o->name) >= SHORTENED_BYTES_MIN &&
+		      has_suffix(o->name, suffix) &&
+		      strstr(o->statement, column))))
+			return true;
 	return false;
 }
 
-/* An enum type, or a check with a list of values. SQLite's have no name. */
+/* An enum type, a check with a list of values, or in SQLite a trigger. */
 static bool restricts_values(const struct table_check *t,
 			     const struct schema_object *column)
 {
@@ -137,10 +134,7 @@ static bool restricts_values(const struct table_check *t,
 		     strcasestr(o->definition, " in (") ||
 		     strstr(o->definition, " = ANY ")))
 			return *taken_flag(t, o) = true;
-	/* SQLite cannot add a check to a table, so there a trigger stands in.
-	 */
-	return t->s->x->target->dialect == NATIVE_SQLITE &&
-	       has_column_trigger(t, column->name, "_enum");
+	return has_trigger(t, column->name, "_enum");
 }
 
 /* What a column of another product does not do. */
@@ -156,7 +150,8 @@ static void compare_behavior(struct table_check *t,
 				"it is an enum, but the target accepts any value";
 		return;
 	}
-	if (syntax_class_of(o) == CLASS_EXACT &&
+	if (s->x->source->dialect != NATIVE_SQLITE &&
+	    syntax_class_of(o) == CLASS_EXACT &&
 	    syntax_class_of(found) == CLASS_TEXT)
 		missing_report(s, o, found)->why =
 			"the target stores its numbers as text, and compares and sorts them as text";
@@ -289,6 +284,14 @@ static void check_value(struct subtraction *s, const struct schema_object *o,
 		item->why = "it is a zero date, which NULL replaces";
 }
 
+static bool updates_itself(const struct table_check *t, const char *column)
+{
+	const struct schema_object *o =
+		schema_find(t->s->target, OBJECT_OTHER, column);
+
+	return (o && o->is_in_column) || has_trigger(t, column, "_on_update");
+}
+
 /* A column that is missing is listed without its properties. */
 static void check_property(struct table_check *t, const struct schema_object *o)
 {
@@ -300,7 +303,7 @@ static void check_property(struct table_check *t, const struct schema_object *o)
 		check_not_null(t->s, o, column);
 	else if (o->kind != OBJECT_OTHER)
 		check_value(t->s, o, column);
-	else if (!has_column_trigger(t, column->name, "_on_update"))
+	else if (!updates_itself(t, column->name))
 		missing_report(t->s, o, NULL);
 }
 
@@ -370,9 +373,11 @@ static bool is_equivalent(const struct subtraction *s,
 	if (is_index_kind(o) &&
 	    (o->is_plain || o->is_unique != found->is_unique))
 		return covers_index(s, o, found);
-	/* Each server prints an expression in its own way. */
+	/* Each server prints an expression in its own way. The length limit of
+	 * a citext stands for no check of the source. */
 	return has_same_name(s, o, found) ||
 	       (missing_wanted(s, o) && o->is_plain == found->is_plain &&
+		!has_suffix(found->name, "_length") &&
 		are_same_columns(s->pair, o->columns, found->columns));
 }
 
