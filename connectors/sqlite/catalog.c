@@ -2,9 +2,11 @@
  * the table's statement, which SQLite keeps as the user wrote it. */
 #include "connectors/sqlite/catalog.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/map.h"
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/sqlite/db.h"
@@ -18,6 +20,10 @@ struct catalog_reader {
 	struct arena *arena;
 	struct name_list names, statements; /* of the tables that can be read */
 	struct name_list virtuals, shadows; /* tables; with wants_everything */
+	/* sqlite_schema has no index, so these are looked up here, by their
+	 * names in lowercase: the statements of indexes, and the exact names of
+	 * tables and views. */
+	struct map *entries;
 	const char *table;
 	/* of its CREATE TABLE; the columns come first */
 	struct name_list items;
@@ -67,6 +73,31 @@ static struct schema_object *add_object(struct catalog_reader *r,
 	    strstr(definition, "/*"))
 		o->obstacle = "it contains a semicolon or a comment";
 	return o;
+}
+
+static struct bytes fold_name(struct catalog_reader *r, const char *name)
+{
+	char *folded = arena_strdup(r->arena, name);
+
+	for (char *at = folded; *at; at++)
+		*at = (char)tolower((unsigned char)*at);
+	return bytes_of_text(folded);
+}
+
+static void take_entry(struct catalog_reader *r, const char *const *cells)
+{
+	map_put(r->entries, fold_name(r, cells[0]), bytes_of_text(cells[1]));
+}
+
+/* "": there is none. */
+static const char *find_entry(struct catalog_reader *r, const char *name)
+{
+	struct bytes value;
+
+	return map_get(r->entries, fold_name(r, name), &value) && value.len
+		       ? arena_text(r->arena, (const char *)value.data,
+				    value.len)
+		       : "";
 }
 
 /* Of group_concat(quote(name)). */
@@ -139,8 +170,8 @@ static void take_column(struct catalog_reader *r, const char *const *cells)
 
 static void take_index(struct catalog_reader *r, const char *const *cells)
 {
-	enum { NAME, UNIQUE, PLAIN, COLUMNS, STATEMENT };
-	const char *definition = syntax_find(cells[STATEMENT], "(");
+	enum { NAME, UNIQUE, PLAIN, COLUMNS };
+	const char *definition = syntax_find(find_entry(r, cells[NAME]), "(");
 	struct schema_object *o =
 		add_object(r, OBJECT_INDEX, definition ? cells[NAME] : "",
 			   definition ? definition : "");
@@ -161,7 +192,7 @@ static void take_foreign_key(struct catalog_reader *r, const char *const *cells)
 		.on_delete = foreign_key_action_of(cells[ON_DELETE]),
 		.on_update = foreign_key_action_of(cells[ON_UPDATE])};
 
-	o->parent = cells[PARENT];
+	o->parent = find_entry(r, cells[PARENT]);
 	o->columns = split_names(r, cells[COLUMNS]);
 	o->details = split_names(r, cells[PARENT_COLUMNS]);
 	for (size_t i = 0; i < r->items.n; i++)
@@ -208,13 +239,12 @@ static int read_table(struct catalog_reader *r, const char *statement,
 		 take_column},
 		{"SELECT l.name, l.\"unique\", "
 		 "NOT l.partial AND (SELECT min(cid) >= 0 FROM pragma_index_info(l.name)), "
-		 "(SELECT group_concat(quote(name)) FROM pragma_index_info(l.name)), "
-		 "(SELECT sql FROM sqlite_schema WHERE name = l.name) "
+		 "(SELECT group_concat(quote(name)) FROM pragma_index_info(l.name)) "
 		 "FROM pragma_index_list(?1) l "
 		 "WHERE origin <> 'pk' AND l.name NOT GLOB '_synod_*' "
 		 "ORDER BY l.name",
 		 take_index},
-		{"SELECT (SELECT name FROM sqlite_schema WHERE name = k.\"table\" COLLATE NOCASE), "
+		{"SELECT k.\"table\", "
 		 "group_concat(quote(\"from\")), "
 		 "group_concat(quote((SELECT name FROM pragma_table_info(k.\"table\") "
 		 "WHERE coalesce(name = k.\"to\" COLLATE NOCASE, pk = k.seq + 1)))), "
@@ -382,6 +412,11 @@ static int read_catalog(struct catalog_reader *r, struct err *e)
 			       "WHERE type <> 'index' AND name NOT GLOB '_synod_*' "
 			       "ORDER BY name",
 			       take_listed, e);
+	if (rc == 0 && r->query->tables.n)
+		rc = read_rows(r,
+			       "SELECT name, iif(type = 'index', sql, name) "
+			       "FROM sqlite_schema WHERE type <> 'trigger'",
+			       take_entry, e);
 	for (size_t i = 0; rc == 0 && i < r->statements.n; i++) {
 		r->table = r->names.names[i];
 		if (name_list_has(r->query->tables, r->table))
@@ -411,7 +446,9 @@ int sqlite_catalog_read(const struct connector_target *t,
 	if (rc)
 		return rc;
 	out->dialect = NATIVE_SQLITE;
+	r.entries = map_new();
 	rc = read_catalog(&r, e);
+	map_free(r.entries);
 	sqlite_db_rollback(&r.db);
 	sqlite_db_close(&r.db);
 	return rc;
