@@ -91,6 +91,8 @@ synod_test(connectors.create LABELS unit
 
 synod_test(connectors.schema_diff LABELS unit
   SOURCES schema_diff_test.c NEEDS synod_connectors)
+synod_test(connectors.schema_missing LABELS unit
+  SOURCES schema_missing_test.c NEEDS synod_connectors)
 synod_test(connectors.schema_translate LABELS unit
   SOURCES schema_translate_test.c NEEDS synod_connectors)
 

@@ -28,6 +28,7 @@ foreach(test copy_column ctl_output ctl_lines man replicate_sql)
 endforeach()
 
 synod_test(node.ctl_moment LABELS unit SOURCES ctl_moment_test.c NEEDS synod_ctl)
+synod_test(node.finish_file LABELS unit SOURCES finish_file_test.c NEEDS synod_ctl)
 # Whole runs of synodctl. It asks several endpoints by threads, and follows.
 foreach(test ctl_context ctl_line ctl_status ctl_node ctl_config ctl_plan)
   synod_test(node.${test} LABELS unit threads
