@@ -264,12 +264,16 @@ static bool is_node_running(const struct replicate *r)
  * sync. */
 static bool is_node_ready(struct replicate *r, uint64_t *last_index)
 {
+	const bool is_verbose = r->c->options.is_verbose;
 	struct overview o = {0};
 	struct ask a;
 
 	link_forgive(&r->c->link);
+	/* Each attempt before the socket exists would print a line. */
+	r->c->options.is_verbose = false;
 	bool is_ready = ask_status(r->c, &a) == 0;
 
+	r->c->options.is_verbose = is_verbose;
 	if (is_ready) {
 		const Synod__Admin__StatusResponse *s =
 			a.answers[0].response->status;
