@@ -200,7 +200,10 @@ static void exclude_unconvertible(struct setup *s)
 
 	for (size_t i = 0; i < r->tables.n; i++) {
 		const char *why =
-			translated_why_unstreamed(r, r->tables.names[i]);
+			name_list_has(r->proxy_tables, r->tables.names[i])
+				? "it only shows the rows of other tables, so only its definition is copied"
+				: translated_why_unstreamed(r,
+							    r->tables.names[i]);
 
 		if (why) {
 			replicate_leave_out(r, r->tables.names[i], why);
