@@ -296,6 +296,7 @@ class Replicate(ReplicateStory):
 
     def test_a_rejected_row_is_no_success(self):
         source, target = fill(Sqlite(self, "a")), Postgres(self).database("b")
+        self.stop(self.start(url(source), url(target)))  # This chooses the types.
         source.sql("UPDATE person SET age = 'old' WHERE id = 3")
         command = url(source), url(target), "--once"
         self.assertIn("rejected row", self.replicate(*command, code=6).stderr)

@@ -157,7 +157,7 @@ static void leave_out_children(struct target_schema *s)
 }
 
 /* -- the phases ------------------------------------------------------------ */
-/* Do the keys that exist during the load lead from one table to the other? The
+/* Do these keys lead from one table to the other? The
  * recursion is at most as deep as there are tables. */
 static bool has_path(const struct ddl_steps *keys, const char *from,
 		     const char *to, struct map *visited)
@@ -188,7 +188,7 @@ static bool closes_cycle(const struct ddl_steps *keys,
 }
 
 static enum ddl_phase choose_phase(struct replicate *r,
-				   const struct ddl_steps *early,
+				   const struct ddl_steps *cascades,
 				   const struct ddl_step *step)
 {
 	const struct schema_object *key = step->origin;
@@ -203,7 +203,7 @@ static enum ddl_phase choose_phase(struct replicate *r,
 			       ? PHASE_AT_CUTOVER
 			       : PHASE_BEFORE_LOAD;
 	return has_unlogged_cascade(r, key) && !is_violated(r, key) &&
-			       !closes_cycle(early, key)
+			       !closes_cycle(cascades, key)
 		       ? PHASE_BEFORE_LOAD
 		       : PHASE_AFTER_LOAD;
 }
@@ -211,24 +211,29 @@ static enum ddl_phase choose_phase(struct replicate *r,
 void target_schema_place_keys(struct target_schema *s)
 {
 	struct replicate *r = s->r;
-	struct ddl_steps early = {0};
+	struct ddl_steps cascades = {0};
 
 	if (!r->has_sync)
 		leave_out_children(s);
+	for (size_t i = 0; i < s->steps.n; i++) {
+		const struct ddl_step *step = &s->steps.list[i];
+
+		if (step->kind == OBJECT_FOREIGN_KEY && step->origin &&
+		    has_unlogged_cascade(r, step->origin))
+			ddl_steps_add(&cascades, *step, &r->arena);
+	}
 	for (size_t i = 0; i < s->steps.n; i++) {
 		struct ddl_step *step = &s->steps.list[i];
 
 		if (step->kind != OBJECT_FOREIGN_KEY || !step->sql)
 			continue;
-		step->phase = choose_phase(r, &early, step);
-		if (step->phase == PHASE_BEFORE_LOAD)
-			ddl_steps_add(&early, *step, &r->arena);
+		const size_t len = strlen(step->sql);
+
+		step->phase = choose_phase(r, &cascades, step);
 		if (s->x.target->dialect == NATIVE_POSTGRES)
 			step->fallback = REPLICATE_TEXT(
 				r, "%.*s NOT VALID",
-				(int)(strlen(step->sql) -
-				      (step->sql[strlen(step->sql) - 1] ==
-				       ';')),
+				(int)(len - (step->sql[len - 1] == ';')),
 				step->sql);
 	}
 }
