@@ -47,6 +47,12 @@ enum { COPY_BATCH_BYTES = 512 * 1024, COPY_PROGRESS_MS = 10000 };
 
 /* A copier without sessions. */
 struct copier copier_of(struct replicate *r);
+static inline bool copier_is_within(const struct copier *c,
+				    enum native_kind dialect)
+{
+	return c->dialects[REPLICATE_SOURCE] == dialect &&
+	       c->dialects[REPLICATE_TARGET] == dialect;
+}
 /* Opens both sessions. The caller closes the copier, also after a failure. */
 int copier_open(struct copier *c);
 void copier_close(struct copier *c);

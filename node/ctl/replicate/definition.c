@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "node/config/scalar.h"
 #include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/table_copy.h"
 #include "node/ctl/replicate/translated.h"
 #include "node/define/common/names.h"
 
@@ -102,12 +103,41 @@ bool replicate_is_selected(struct replicate *r, const char *table)
 	       !matches_any(r, read_patterns(r, true), table);
 }
 
+/* The names of special tables may be quoted differently. */
+static bool is_special(struct replicate *r, const char *table)
+{
+	const char *plain = names_plain(&r->arena, table);
+
+	for (size_t i = 0; i < r->special_tables.n; i++)
+		if (strcmp(names_plain(&r->arena, r->special_tables.names[i]),
+			   plain) == 0)
+			return true;
+	return false;
+}
+
+/* Lists the source's tables, including those that its connector does not. */
+static int list_source_tables(struct replicate *r, struct name_list *out)
+{
+	struct name_list listed;
+	int rc = list_tables(r, &r->sides[REPLICATE_SOURCE], &listed);
+
+	rc = rc ? rc : table_copy_list_special(r, &r->special_tables);
+	*out = (struct name_list){0};
+	for (size_t i = 0; i < listed.n; i++)
+		if (!is_special(r, listed.names[i]))
+			name_list_add(out, listed.names[i], &r->arena);
+	for (size_t i = 0; i < r->special_tables.n; i++)
+		name_list_add(out, r->special_tables.names[i], &r->arena);
+	return rc;
+}
+
 int replicate_select_tables(struct replicate *r)
 {
 	const struct name_list wanted = read_patterns(r, false);
 	const struct name_list excluded = read_patterns(r, true);
 	struct name_list all;
-	int rc = list_tables(r, &r->sides[REPLICATE_SOURCE], &all);
+	bool has_selection = false;
+	int rc = list_source_tables(r, &all);
 	/* A table that was named may have been dropped since the start. */
 	const bool is_checked =
 		all.n && !r->has_sync && r->phase < REPLICATE_REMOVING;
@@ -121,6 +151,9 @@ int replicate_select_tables(struct replicate *r)
 		if ((wanted.n && !matches_any(r, wanted, all.names[i])) ||
 		    matches_any(r, excluded, all.names[i]))
 			continue;
+		has_selection = true;
+		if (name_list_has(r->special_tables, all.names[i]))
+			continue;
 		const char *name = name_in_target(r, all.names[i]);
 
 		if (name_list_has(r->target_tables, name))
@@ -131,7 +164,7 @@ int replicate_select_tables(struct replicate *r)
 		name_list_add(&r->tables, all.names[i], &r->arena);
 		name_list_add(&r->target_tables, name, &r->arena);
 	}
-	if (rc == 0 && r->tables.n == 0)
+	if (rc == 0 && !has_selection)
 		return ctl_error(
 			r->c, ERR_NOTFOUND,
 			"check the order of the URLs, the user's privileges and --tables",
@@ -305,6 +338,8 @@ static void put_tables(struct replicate *r, struct definition_text *d)
 			name_list_add(&excluded, r->tables.names[i], &r->arena);
 		else if (replicate_has_entry(r, r->tables.names[i]))
 			put_entry(r, d, i);
+	for (size_t i = 0; i < r->special_tables.n; i++)
+		name_list_add(&excluded, r->special_tables.names[i], &r->arena);
 	for (size_t i = 0;
 	     needs_pattern && (patterns.n || takes_all) && i < excluded.n; i++)
 		put_value(d->out, i ? "      - " : "    except:\n      - ",

@@ -49,18 +49,12 @@ struct object_pass {
 	uint64_t unverified; /* the sum of their digests */
 };
 
-static bool is_between_postgres(const struct copier *c)
-{
-	return c->dialects[REPLICATE_SOURCE] == NATIVE_POSTGRES &&
-	       c->dialects[REPLICATE_TARGET] == NATIVE_POSTGRES;
-}
-
 static int count_objects(struct copier *c, uint64_t *n, struct err *e)
 {
 	struct sql_result count;
 
 	*n = 0;
-	if (!is_between_postgres(c))
+	if (!copier_is_within(c, NATIVE_POSTGRES))
 		return 0;
 	const int rc = copier_query(
 		c, REPLICATE_SOURCE,

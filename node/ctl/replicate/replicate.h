@@ -65,9 +65,10 @@ struct replicate {
 	struct name_list proxy_tables;
 	/* The labels of objects whose definer the target lacks. */
 	struct name_list redefined;
-	const char *created_file; /* a new SQLite target, or NULL */
-	const char *dir;          /* absolute */
-	int dir_fd;               /* locked; -1: the directory is not ours */
+	struct name_list special_tables; /* see table_copy_list_special */
+	const char *created_file;        /* a new SQLite target, or NULL */
+	const char *dir;                 /* absolute */
+	int dir_fd; /* locked; -1: the directory is not ours */
 	const char *endpoint;
 	char cluster_id[33];
 	enum replicate_phase phase;

@@ -198,8 +198,7 @@ struct config_tables {
 	struct name_list names, conditions;
 };
 
-/* Lists those that have rows of the user and are not among the sync's tables.
- */
+/* Lists the selected ones that have rows of the user. */
 static int list_config_tables(struct copier *c, struct config_tables *out,
 			      struct err *e)
 {
@@ -214,14 +213,12 @@ static int list_config_tables(struct copier *c, struct config_tables *out,
 	int rc = 0;
 
 	*out = (struct config_tables){0};
-	if (c->dialects[REPLICATE_SOURCE] == NATIVE_POSTGRES &&
-	    c->dialects[REPLICATE_TARGET] == NATIVE_POSTGRES)
+	if (copier_is_within(c, NATIVE_POSTGRES))
 		rc = copier_query(c, REPLICATE_SOURCE, sql, &all, e);
 	for (size_t i = 0; rc == 0 && i < all.n; i++) {
 		const char *name = all.rows[i][0], *condition = all.rows[i][1];
 
-		if (name_list_has(c->r->tables, name) ||
-		    !replicate_is_selected(c->r, name))
+		if (!replicate_is_selected(c->r, name))
 			continue;
 		rc = copier_query(c, REPLICATE_SOURCE,
 				  REPLICATE_TEXT(c->r,
@@ -362,5 +359,34 @@ int table_copy_list_extras(struct replicate *r, struct name_list *out)
 	copier_close(&c);
 	if (rc == 0)
 		*out = extras;
+	return rc;
+}
+
+int table_copy_list_special(struct replicate *r, struct name_list *out)
+{
+	static const char members_sql[] =
+		"SELECT t.oid::regclass FROM pg_class t JOIN pg_depend d "
+		"ON d.classid = t.tableoid AND d.objid = t.oid "
+		"WHERE d.deptype = 'e' AND t.relkind IN ('r', 'p')";
+	struct copier c = copier_of(r);
+	const bool is_sqlite = c.dialects[REPLICATE_SOURCE] == NATIVE_SQLITE;
+	struct sql_result names = {0};
+	struct err e = {0};
+
+	*out = (struct name_list){0};
+	if (!is_sqlite && !copier_is_within(&c, NATIVE_POSTGRES))
+		return 0;
+	int rc = replicate_connect(r, &r->sides[REPLICATE_SOURCE],
+				   &c.sessions[REPLICATE_SOURCE]);
+
+	if (rc == 0 &&
+	    copier_query(&c, REPLICATE_SOURCE,
+			 is_sqlite ? "SELECT t.name " VIRTUAL_TABLES_FROM
+				   : members_sql,
+			 &names, &e))
+		rc = fail_catalog(r, REPLICATE_SOURCE, &e);
+	for (size_t i = 0; i < names.n; i++)
+		name_list_add(out, names.rows[i][0], &r->arena);
+	copier_close(&c);
 	return rc;
 }

@@ -29,5 +29,9 @@ int table_copy_run(struct replicate *r, const struct translation *x,
 /* What table_copy_run will copy besides tables, such as "virtual table diary"
  * or "12 large objects". It does not connect to the target. */
 int table_copy_list_extras(struct replicate *r, struct name_list *out);
+/* The source's tables that never belong to r->tables, because table_copy_run
+ * finds them itself: virtual tables, and those that an extension creates in the
+ * target. This does not depend on --tables. */
+int table_copy_list_special(struct replicate *r, struct name_list *out);
 
 #endif

@@ -259,8 +259,7 @@ int table_kinds_adapt(struct copier *c, const struct table_pair *pair,
 			job->into, job->into);
 	if (rc == 0 && sides[REPLICATE_SOURCE].is_versioned)
 		rc = adapt_versioned(c, sides, job, e);
-	if (rc == 0 && c->dialects[REPLICATE_SOURCE] == NATIVE_SQLITE &&
-	    c->dialects[REPLICATE_TARGET] == NATIVE_SQLITE)
+	if (rc == 0 && copier_is_within(c, NATIVE_SQLITE))
 		rc = add_rowid(c, pair, job, e);
 	return rc;
 }

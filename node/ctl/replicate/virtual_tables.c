@@ -8,12 +8,6 @@
 /* The columns of the queries below. */
 enum { LISTED_NAME, LISTED_SQL, LISTED_HAS_ROWS };
 
-/* SQLite attributes a shadow table by its name up to the last underscore. */
-#define SHADOWS_OF(name)                                                 \
-	"FROM pragma_table_list s WHERE s.type = 'shadow' "              \
-	"AND substr(s.name, 1, length(" name ") + 1) = " name " || '_' " \
-	"AND NOT instr(substr(s.name, length(" name ") + 2), '_')"
-
 static int query_source(struct copier *c, const char *sql,
 			struct sql_result *out, struct err *e)
 {
@@ -42,11 +36,10 @@ static int open_virtual(struct copier *c, const char *name, struct err *e)
  * in the list, and fails later. */
 static int list_virtual(struct copier *c, struct sql_result *out, struct err *e)
 {
-	static const char sql[] = "SELECT t.name, t.sql, EXISTS (SELECT 1 " SHADOWS_OF(
-		"t.name") " "
-			  "AND s.name IN (t.name || '_content', t.name || '_node')) "
-			  "FROM sqlite_schema t WHERE t.type = 'table' "
-			  "AND t.sql LIKE 'CREATE VIRTUAL TABLE%' ORDER BY t.rowid";
+	static const char sql[] =
+		"SELECT t.name, t.sql, EXISTS (SELECT 1 "
+		"FROM pragma_table_list s WHERE s.type = 'shadow' "
+		"AND s.name IN (t.name || '_content', t.name || '_node')) " VIRTUAL_TABLES_FROM;
 	struct sql_result all = {0};
 	const int rc = c->dialects[REPLICATE_SOURCE] == NATIVE_SQLITE
 			       ? query_source(c, sql, &all, e)
@@ -101,6 +94,23 @@ static int create_unless_exists(struct copier *c, const char *sql,
 	return rc && rc != ERR_EXISTS ? err_copy(e, &why) : 0;
 }
 
+/* SQLite attributes a shadow table by its name up to the last underscore. */
+static int list_shadows(struct copier *c, const char *name,
+			struct sql_result *out, struct err *e)
+{
+	return query_source(
+		c,
+		COPY_SQL(c, REPLICATE_SOURCE,
+			 "SELECT name, t.sql FROM pragma_table_list s "
+			 "JOIN sqlite_schema t USING (name), "
+			 "(SELECT {'%s'} || '_' AS prefix) "
+			 "WHERE s.type = 'shadow' AND t.type = 'table' "
+			 "AND substr(name, 1, length(prefix)) = prefix "
+			 "AND NOT instr(substr(name, length(prefix) + 1), '_')",
+			 name),
+		out, e);
+}
+
 /* FTS3 creates one of its shadow tables only when it needs it. */
 static int copy_shadow(struct copier *c, const char **shadow,
 		       const char *read_only_reason, struct err *e)
@@ -136,17 +146,7 @@ static int copy_as_virtual(struct copier *c, const char **table,
 	struct sql_result shadows = {0}, count;
 	int rc = create_unless_exists(c, table[LISTED_SQL], e);
 
-	rc = rc ? rc
-		: query_source(
-			  c,
-			  COPY_SQL(
-				  c, REPLICATE_SOURCE,
-				  "SELECT t.name, t.sql "
-				  "FROM sqlite_schema t, (SELECT {'%s'} AS name) v "
-				  "WHERE t.type = 'table' AND t.name IN "
-				  "(SELECT s.name " SHADOWS_OF("v.name") ")",
-				  name),
-			  &shadows, e);
+	rc = rc ? rc : list_shadows(c, name, &shadows, e);
 	if (rc || !shadows.n)
 		return rc;
 	/* An index shows the rows of its content table, which are there by now.

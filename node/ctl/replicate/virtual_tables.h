@@ -9,6 +9,11 @@
 
 #include "node/ctl/replicate/copy_job.h"
 
+/* The end of a query for all of them, as t. */
+#define VIRTUAL_TABLES_FROM                            \
+	"FROM sqlite_schema t WHERE t.type = 'table' " \
+	"AND t.sql LIKE 'CREATE VIRTUAL TABLE%' ORDER BY t.rowid"
+
 /* Adds "virtual table NAME" for each one that will be copied. */
 int virtual_tables_list(struct copier *c, struct name_list *labels,
 			struct err *e);
