@@ -6,7 +6,6 @@
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/schema/writer_dialect.h"
 #include "connectors/common/sql/create.h"
-#include "connectors/common/value/text.h"
 #include "node/ctl/replicate/choice.h"
 
 struct builder {
@@ -179,42 +178,17 @@ static void apply_type(struct builder *b, struct schema_object *o)
 			"CREATE EXTENSION IF NOT EXISTS citext SCHEMA public");
 }
 
-/* Is the default a constant or the current time that the new type lacks? */
-static bool is_unfit_default(struct builder *b, const char *sql,
-			     enum value_type type)
+/* False: the column has no default any longer. */
+static bool apply_default(const struct builder *b, struct schema_object *o)
 {
-	struct bytes text = bytes_of_text(sql);
-	struct value v;
+	const char *value = find_rule(b, o->name).default_value;
 
-	if (type == VALUE_TEXT || type == VALUE_NATIVE ||
-	    b->w.dialect == NATIVE_SQLITE)
-		return false;
-	if (strncmp(sql, "CURRENT_", strlen("CURRENT_")) == 0)
-		return type < VALUE_DATE || type > VALUE_TIMESTAMP;
-	if (text.len > 1 && sql[0] == '\'' && sql[text.len - 1] == '\'')
-		text = (struct bytes){text.data + 1, text.len - 2};
-	else if (sql[strspn(sql, "-.0123456789")])
-		return false;
-	else if (type > VALUE_F64)
-		return true;
-	return type != VALUE_BYTES &&
-	       text_to_value(type, text, b->w.arena, &v, NULL);
-}
-
-static void apply_default(struct builder *b, struct schema_object *o)
-{
-	const struct column_rule u = find_rule(b, o->name);
-
-	if (u.default_value) {
-		o->definition = u.default_value;
+	if (value) {
+		o->definition = value;
 		o->is_rewritten = false;
 		o->obstacle = NULL;
-	} else if (u.is_retyped && !o->obstacle &&
-		   is_unfit_default(b, o->definition,
-				    conversion_type_of(b->w.dialect, u.type))) {
-		o->obstacle = REPLICATE_TEXT(
-			b->r, "it is not a value of type %s", u.type);
 	}
+	return !value || value[0];
 }
 
 /* True: no cut-over is planned, so the plan has to name the object. */
@@ -234,8 +208,7 @@ static bool apply_rules(struct builder *b, struct schema_object *o)
 	case OBJECT_NOT_NULL:
 		return !find_rule(b, o->name).is_nullable;
 	case OBJECT_DEFAULT:
-		apply_default(b, o);
-		return o->obstacle || o->definition[0];
+		return apply_default(b, o);
 	case OBJECT_PRIMARY_KEY:
 		/* An upsert cannot use a deferrable key. */
 		if (syntax_find(o->options, "deferrable"))
