@@ -196,7 +196,7 @@ static void test_table_without_identity_is_not_published(void **state)
 	rig_sync(&r, ONE_WAY);
 	link_once(&r.a, "UPDATE hit SET n = 2");
 	expect(&r, "connection setup a --sql", 0,
-	       "\"hit\" REPLICA IDENTITY FULL;");
+	       "\"hit\" REPLICA IDENTITY FULL");
 	link_want_whole_rows(&r.a, "hit");
 	rig_sync(&r, ONE_WAY);
 	rig_wait_equal(&r, HITS);

@@ -48,6 +48,13 @@ def definition(source, target, sync, **options):
             f"  dst: {target.connection()}\nsyncs:\n  s: {{ from: src, to: dst, {sync} }}\n")
 
 
+def psql(db, user, script):
+    o = db.options()
+    return subprocess.run(
+        ["psql", "-h", "127.0.0.1", "-p", str(o["port"]), "-U", user, o["database"]],
+        input=script, text=True, capture_output=True, check=False)
+
+
 class SourceSafety(Story):
     def check_left_out(self, source, target, tables):
         cluster = Cluster(self)
@@ -114,19 +121,29 @@ class SourceSafety(Story):
                    "CREATE TABLE revoked (id int PRIMARY KEY)")
         file = self.dir / "synod.yaml"
         file.write_text(definition(source, target, "tables: all", user="reader"))
-        script = Cluster(self).run("connection", "setup", "src", "-f", str(file), "-o", "table")
+        script = Cluster(self).run("connection", "setup", "src", "-f", file, "-o", "table")
         source.sql("""ALTER TABLE ruled REPLICA IDENTITY NOTHING;
             ALTER TABLE leaf REPLICA IDENTITY NOTHING;
             ALTER TABLE revoked REPLICA IDENTITY NOTHING;
             REVOKE UPDATE, DELETE ON plain, revoked FROM admin;
             CREATE PUBLICATION theirs FOR TABLE filtered WHERE (n > 0) WITH (publish = 'update')""")
-        done = subprocess.run(
-            ["psql", "-h", "127.0.0.1", "-p", str(source.options()["port"]), "-U", "admin", "a"],
-            input=script.stdout, text=True, capture_output=True, check=False)
+        done = psql(source, "admin", script.stdout)
         self.assertEqual(done.returncode, 0, done.stderr + script.stderr)
         self.assertEqual(done.stderr.count("is not published"), 4, done.stderr + script.stdout)
         self.assertEqual(source.sql(PUBLISHED.replace("WHERE", "WHERE pubname <> 'theirs' AND")),
                          [("plain",)])
+
+    def test_new_settings_spare_a_publications_other_tables(self):
+        source, target = self.watched_pair()
+        source.sql("""CREATE TABLE log (n int);
+            CREATE PUBLICATION theirs FOR TABLE plain, log WITH (publish = 'insert')""")
+        file = self.dir / "synod.yaml"
+        file.write_text(definition(source, target, "tables: [plain]", publication="theirs"))
+        script = Cluster(self).run("connection", "setup", "src", "-f", file, "-o", "table")
+        done = psql(source, "postgres", script.stdout)
+        self.assertIn("log has no replica identity", done.stderr)
+        source.sql("UPDATE log SET n = 1; DELETE FROM log")
+        self.assertEqual(source.sql(PUBLISHED), [("log",), ("plain",)])
 
 
 if __name__ == "__main__":
