@@ -51,7 +51,7 @@ static const char *normalize_text(const struct object_reader *r, const char *at,
 
 	sql_init(&s);
 	while (*at) {
-		if (strncmp(at, r->qualifier, len) == 0 &&
+		if (strncmp(at, r->qualifier, len) == 0 && at[len] == '`' &&
 		    !(s.len && strchr(".`", s.text[s.len - 1]))) {
 			const char *rest = at + len;
 			const char *name =
@@ -316,6 +316,17 @@ static void parse_table(struct object_reader *r, const char *text)
 		else if (syntax_after(item, "key"))
 			read_index(r, item, syntax_after(item, "key"));
 	}
+}
+
+void my_objects_parse(const char *table, const char *text,
+		      struct schema_model *out)
+{
+	struct object_reader r = {.out = out,
+				  .arena = out->arena,
+				  .qualifier = "`db`.",
+				  .table = table};
+
+	parse_table(&r, normalize_text(&r, text, NULL));
 }
 
 /* *out is "" if the object is missing, or hidden from the account. */

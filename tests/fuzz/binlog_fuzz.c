@@ -185,7 +185,13 @@ static void read_statement(struct bytes text)
 		      name.name.data + name.name.len <= text.data + text.len);
 		CHECK(n++ < text.len);
 	}
+	at = s.names;
+	n = 0;
+	for (struct statement_renamed r;
+	     my_statement_next_renamed(&s, &at, &r);)
+		CHECK(n++ < text.len);
 	my_statement_mentions(text, "t");
+	my_statement_is_of_server(text, (struct bytes){0});
 	alter_layout(text);
 }
 
