@@ -77,7 +77,7 @@ static int open_field(const struct apply_handle *h, struct applied *t,
 	const int rc = sqlite_db_numberf(
 		h->db, &is_followed, e,
 		"SELECT 1 FROM sqlite_master m, "
-		"pragma_foreign_key_list(m.name) k WHERE m.type = 'table' "
+		"temp.pragma_foreign_key_list(m.name) k WHERE m.type = 'table' "
 		"AND m.sql LIKE '%%UPDATE%%CASCADE%%' "
 		"AND k.[table] = {'%s'} COLLATE NOCASE "
 		"AND k.[to] = {'%s'} COLLATE NOCASE LIMIT 1",

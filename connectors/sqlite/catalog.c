@@ -229,27 +229,27 @@ static int read_table(struct catalog_reader *r, const char *statement,
 	} queries[] = {
 		{"SELECT group_concat(quote(name)), "
 		 "(SELECT group_concat(quote(name)) "
-		 "FROM (SELECT name FROM pragma_table_info(?1) WHERE pk ORDER BY pk)) "
-		 "FROM pragma_table_xinfo(?1)",
+		 "FROM (SELECT name FROM temp.pragma_table_info(?1) WHERE pk ORDER BY pk)) "
+		 "FROM temp.pragma_table_xinfo(?1)",
 		 take_names},
 		{"SELECT name, type, \"notnull\" OR pk, dflt_value, hidden, pk "
 		 "AND NOT EXISTS "
-		 "(SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk') "
-		 "FROM pragma_table_xinfo(?1)",
+		 "(SELECT 1 FROM temp.pragma_index_list(?1) WHERE origin = 'pk') "
+		 "FROM temp.pragma_table_xinfo(?1)",
 		 take_column},
 		{"SELECT l.name, l.\"unique\", "
-		 "NOT l.partial AND (SELECT min(cid) >= 0 FROM pragma_index_info(l.name)), "
-		 "(SELECT group_concat(quote(name)) FROM pragma_index_info(l.name)) "
-		 "FROM pragma_index_list(?1) l "
+		 "NOT l.partial AND (SELECT min(cid) >= 0 FROM temp.pragma_index_info(l.name)), "
+		 "(SELECT group_concat(quote(name)) FROM temp.pragma_index_info(l.name)) "
+		 "FROM temp.pragma_index_list(?1) l "
 		 "WHERE origin <> 'pk' AND l.name NOT GLOB '_synod_*' "
 		 "ORDER BY l.name",
 		 take_index},
 		{"SELECT k.\"table\", "
 		 "group_concat(quote(\"from\")), "
-		 "group_concat(quote((SELECT name FROM pragma_table_info(k.\"table\") "
+		 "group_concat(quote((SELECT name FROM temp.pragma_table_info(k.\"table\") "
 		 "WHERE coalesce(name = k.\"to\" COLLATE NOCASE, pk = k.seq + 1)))), "
 		 "on_delete, on_update "
-		 "FROM pragma_foreign_key_list(?1) k "
+		 "FROM temp.pragma_foreign_key_list(?1) k "
 		 "GROUP BY id ORDER BY id DESC",
 		 take_foreign_key},
 	};
@@ -358,12 +358,12 @@ static int list_everything(struct catalog_reader *r, struct err *e)
 	int rc = read_rows(
 		r,
 		"SELECT iif(sql LIKE 'CREATE VIRTUAL %', 'virtual table', type), name, "
-		"(SELECT l.name FROM pragma_table_list(s.tbl_name) l "
+		"(SELECT l.name FROM temp.pragma_table_list(s.tbl_name) l "
 		"WHERE s.type = 'trigger' AND l.type = 'table'), sql "
 		"FROM sqlite_schema s "
 		"WHERE type <> 'index' AND name NOT GLOB '_synod_*' "
 		"AND name NOT GLOB 'sqlite_*' AND (type <> 'table' OR name NOT IN "
-		"(SELECT name FROM pragma_table_list WHERE type = 'shadow')) "
+		"(SELECT name FROM temp.pragma_table_list WHERE type = 'shadow')) "
 		"ORDER BY rowid",
 		take_listed, e);
 
@@ -371,15 +371,15 @@ static int list_everything(struct catalog_reader *r, struct err *e)
 	rc = rc ? rc
 		: read_rows(
 			  r,
-			  "SELECT name FROM pragma_table_list WHERE type = 'shadow'",
+			  "SELECT name FROM temp.pragma_table_list WHERE type = 'shadow'",
 			  take_shadow, e);
 	for (size_t i = 0; rc == 0 && i < r->virtuals.n; i++)
 		rc = count_virtual_rows(r, r->virtuals.names[i], e);
 	return rc ? rc
 		  : read_rows(
 			    r,
-			    "SELECT 'user_version', * FROM pragma_user_version WHERE user_version "
-			    "UNION ALL SELECT 'application_id', * FROM pragma_application_id "
+			    "SELECT 'user_version', * FROM temp.pragma_user_version WHERE user_version "
+			    "UNION ALL SELECT 'application_id', * FROM temp.pragma_application_id "
 			    "WHERE application_id",
 			    take_setting, e);
 }

@@ -192,7 +192,7 @@ static int check_keyless(struct checking *x, const struct connector_table *ct,
 	int64_t is_referred = 0, has_rows = 0;
 	int rc = sqlite_db_numberf(x->db, &is_referred, e,
 				   "SELECT 1 FROM sqlite_schema m, "
-				   "pragma_foreign_key_list(m.name) "
+				   "temp.pragma_foreign_key_list(m.name) "
 				   "f WHERE m.type = 'table' AND f.\"table\" = "
 				   "{'%s'} COLLATE NOCASE",
 				   t->name);

@@ -6,6 +6,9 @@
  * ERR_CLOSED that it causes. Short work is finished all the same: a task that
  * is woken often still gets on.
  *
+ * Queries call pragma functions as temp.pragma_NAME. SQLite finds them in any
+ * schema, and a user's table of that name would hide them in main.
+ *
  * Owned by one thread; only sqlite_db_interrupt may be called by others. */
 #ifndef CONNECTORS_SQLITE_DB_H
 #define CONNECTORS_SQLITE_DB_H

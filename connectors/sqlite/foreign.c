@@ -10,21 +10,21 @@
  * the column begins an index. SET NULL of a column that takes none refuses the
  * change, and no other system takes it. */
 static const char keys_sql[] =
-	"SELECT f.id, coalesce((SELECT name FROM pragma_table_list WHERE name ="
+	"SELECT f.id, coalesce((SELECT name FROM temp.pragma_table_list WHERE name ="
 	" f.\"table\" COLLATE NOCASE AND schema = 'main'), f.\"table\"),"
 	" f.\"from\", coalesce(f.\"to\", (SELECT name FROM"
-	" pragma_table_info(f.\"table\") WHERE pk = f.seq + 1)),"
+	" temp.pragma_table_info(f.\"table\") WHERE pk = f.seq + 1)),"
 	" replace(f.on_delete, s.refused, 'NO ACTION'),"
 	" replace(f.on_update, s.refused, 'NO ACTION'), (SELECT count(*) = 1 "
 	"AND"
-	" max(upper(type)) = 'INTEGER' FROM pragma_table_info(f.\"table\")"
-	" WHERE pk), EXISTS (SELECT 1 FROM pragma_index_list(?1) i,"
-	" pragma_index_info(i.name) c WHERE c.seqno = 0 AND c.name ="
+	" max(upper(type)) = 'INTEGER' FROM temp.pragma_table_info(f.\"table\")"
+	" WHERE pk), EXISTS (SELECT 1 FROM temp.pragma_index_list(?1) i,"
+	" temp.pragma_index_info(i.name) c WHERE c.seqno = 0 AND c.name ="
 	" f.\"from\" COLLATE NOCASE) OR EXISTS (SELECT 1 FROM"
-	" pragma_table_info(?1) k WHERE k.pk = 1 AND k.name = f.\"from\""
-	" COLLATE NOCASE) FROM pragma_foreign_key_list(?1) f JOIN (SELECT g.id,"
+	" temp.pragma_table_info(?1) k WHERE k.pk = 1 AND k.name = f.\"from\""
+	" COLLATE NOCASE) FROM temp.pragma_foreign_key_list(?1) f JOIN (SELECT g.id,"
 	" iif(max(z.\"notnull\"), 'SET NULL', '') AS refused FROM"
-	" pragma_foreign_key_list(?1) g JOIN pragma_table_info(?1) z ON z.name"
+	" temp.pragma_foreign_key_list(?1) g JOIN temp.pragma_table_info(?1) z ON z.name"
 	" = g.\"from\" COLLATE NOCASE GROUP BY g.id) s ON s.id = f.id"
 	" ORDER BY f.id, f.seq";
 
@@ -190,7 +190,7 @@ int sqlite_foreign_referrers(struct db *db, const struct apply_referrers *to,
 		db,
 		"SELECT m.name, p.name, f.on_delete NOT IN ('NO ACTION', "
 		"'RESTRICT') FROM sqlite_master m, "
-		"pragma_foreign_key_list(m.name) f JOIN sqlite_master p ON "
+		"temp.pragma_foreign_key_list(m.name) f JOIN sqlite_master p ON "
 		"p.name = f.\"table\" COLLATE NOCASE WHERE m.type = 'table' "
 		"AND p.type = 'table'",
 		&stmt, e);

@@ -150,10 +150,11 @@ static int write_with_deferred_keys(struct apply_handle *h,
 static int name_orphan(struct apply_handle *h, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(h->db,
-				   "SELECT \"table\", rowid, parent"
-				   " FROM pragma_foreign_key_check LIMIT 1",
-				   &stmt, e);
+	int rc =
+		sqlite_db_prepare(h->db,
+				  "SELECT \"table\", rowid, parent"
+				  " FROM temp.pragma_foreign_key_check LIMIT 1",
+				  &stmt, e);
 
 	if (rc)
 		return rc;

@@ -68,9 +68,9 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 	rc = sqlite_db_prepare_with(
 		h->db,
 		"SELECT m.name, f.seq, f.\"from\", coalesce(f.\"to\", (SELECT "
-		"name FROM pragma_table_info(?1) WHERE pk = f.seq + 1)), "
+		"name FROM temp.pragma_table_info(?1) WHERE pk = f.seq + 1)), "
 		"count(*) OVER () FROM sqlite_schema m, "
-		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
+		"temp.pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
 		"f.\"table\" = ?1 COLLATE NOCASE ORDER BY m.name, f.id, f.seq",
 		t->ct->side->table, &stmt, e);
 	if (rc)
@@ -150,8 +150,8 @@ static const char bound_sql[] =
 	" (%s) IS NOT (%s)', group_concat('p.' || b), group_concat('c.' || b)),"
 	" '')) AS one FROM (SELECT m.name, f.id, printf('\"%w\"', f.\"from\")"
 	" AS a, printf('\"%w\"', coalesce(f.\"to\", (SELECT name FROM"
-	" pragma_table_info(?1) WHERE pk = f.seq + 1))) AS b FROM sqlite_schema"
-	" m, pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND"
+	" temp.pragma_table_info(?1) WHERE pk = f.seq + 1))) AS b FROM sqlite_schema"
+	" m, temp.pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND"
 	" f.\"table\" = ?1 COLLATE NOCASE AND f.on_delete NOT IN ('NO ACTION',"
 	" 'RESTRICT')) GROUP BY name, id)";
 

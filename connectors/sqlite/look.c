@@ -102,7 +102,7 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 		t->name);
 	put_outer_key(&sql, t, "");
 	put_outer_key(&sql, t, " DESC");
-	sql_add(&sql, ", (SELECT * FROM pragma_data_version)");
+	sql_add(&sql, ", (SELECT * FROM temp.pragma_data_version)");
 	int rc = ask_in_turn(h, &sql, &answer, e);
 	if (rc == 0)
 		*out = (struct apply_sight){

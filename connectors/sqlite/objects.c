@@ -39,9 +39,9 @@ static const char objects_sql[] =
 	" FROM sqlite_schema WHERE name NOT LIKE 'sqlite^_%' ESCAPE '^')"
 	" SELECT o.id, o.type || o.name, o.type = 'table', p.rowid,"
 	" o.name GLOB ?1, CASE WHEN is_other THEN"
-	" (SELECT count(*) FROM pragma_table_xinfo(o.name)) END,"
+	" (SELECT count(*) FROM temp.pragma_table_xinfo(o.name)) END,"
 	" CASE WHEN is_other THEN"
-	" (SELECT group_concat(name) FROM pragma_table_xinfo(o.name)) END"
+	" (SELECT group_concat(name) FROM temp.pragma_table_xinfo(o.name)) END"
 	" FROM o LEFT JOIN sqlite_schema AS p ON p.type IN ('table', 'view')"
 	" AND p.name = o.tbl_name COLLATE NOCASE AND p.rowid <> o.id"
 	" ORDER BY o.id";

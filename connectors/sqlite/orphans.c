@@ -174,7 +174,7 @@ static int is_referred(struct apply_handle *h, const struct connector_table *t,
 	int rc = sqlite_db_prepare_with(
 		h->db,
 		"SELECT 1 FROM sqlite_master m, "
-		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
+		"temp.pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
 		"f.\"table\" = ?1 COLLATE NOCASE LIMIT 1",
 		t->side->table, &stmt, e);
 

@@ -15,7 +15,7 @@ static int find_former_field(const struct conversion *c, size_t field,
 	return sqlite_db_numberf(
 		&c->h->db, out, e,
 		"SELECT coalesce(max(dflt_value), -1) "
-		"FROM pragma_table_info('_synod_%lld_t%u_spare') "
+		"FROM temp.pragma_table_info('_synod_%lld_t%u_spare') "
 		"WHERE name = {'%s'}",
 		(long long)c->h->triggers.id, c->former_id,
 		c->table->side->columns[field]);

@@ -16,7 +16,7 @@ int sqlite_remade_count(struct capture_handle *h, int64_t *out, struct err *e)
 {
 	return sqlite_db_number(
 		&h->db,
-		"SELECT (SELECT schema_version FROM pragma_schema_version)"
+		"SELECT (SELECT schema_version FROM temp.pragma_schema_version)"
 		" - count(*) FROM sqlite_schema"
 		" WHERE name NOT LIKE 'sqlite^_%' ESCAPE '^'",
 		0, out, e);
@@ -189,8 +189,8 @@ static int check_addable(struct capture_handle *h, const struct table *table,
 		" AND (c GLOB '*[\"''`]*' OR EXISTS (SELECT 1 FROM"
 		" (VALUES (''), ('\"'), (''''), ('`'), ('['))"
 		" WHERE instr(t.sql, ', ' || column1 || c)))"
-		" AND NOT EXISTS (SELECT 1 FROM pragma_index_list(t.name) AS i,"
-		" pragma_index_info(i.name) AS k"
+		" AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_list(t.name) AS i,"
+		" temp.pragma_index_info(i.name) AS k"
 		" WHERE i.origin = 'u' AND k.name = c)",
 		column, table->name);
 }

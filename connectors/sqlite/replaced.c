@@ -137,7 +137,7 @@ int sqlite_replaced_classify(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = sqlite_db_numberf(
 			&h->db, &n_others, e,
-			"SELECT (SELECT schema_version FROM pragma_schema_version) - %lld - count(sql) "
+			"SELECT (SELECT schema_version FROM temp.pragma_schema_version) - %lld - count(sql) "
 			"FROM sqlite_schema "
 			"WHERE rowid > %lld AND name NOT GLOB 'sqlite_*'",
 			(long long)h->at.schema_version,

@@ -159,7 +159,7 @@ static int list_tables(const struct connector_target *t, struct arena *arena,
 	if (rc)
 		return rc;
 	rc = sqlite_db_prepare(&db,
-			       "SELECT name FROM pragma_table_list"
+			       "SELECT name FROM temp.pragma_table_list"
 			       " WHERE schema = 'main' AND type = 'table'"
 			       " AND name NOT GLOB 'sqlite_*'"
 			       " AND name NOT GLOB '_synod_*' ORDER BY name",

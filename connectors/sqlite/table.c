@@ -56,7 +56,7 @@ static int read_table_head(struct db *db, const char *name, struct arena *arena,
 	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, wr, strict, (SELECT count(*) FROM"
-		" pragma_table_xinfo(?1)) FROM pragma_table_list(?1)"
+		" temp.pragma_table_xinfo(?1)) FROM temp.pragma_table_list(?1)"
 		" WHERE schema = 'main' AND type = 'table'"
 		" AND name = ?1 COLLATE NOCASE",
 		name, &stmt, e);
@@ -88,7 +88,7 @@ static int read_table_columns(struct db *db, struct arena *arena,
 	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, type, \"notnull\", pk, hidden, dflt_value"
-		" FROM pragma_table_xinfo(?1) WHERE hidden <> 1 ORDER BY cid",
+		" FROM temp.pragma_table_xinfo(?1) WHERE hidden <> 1 ORDER BY cid",
 		t->name, &stmt, e);
 
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {
@@ -119,7 +119,7 @@ static int read_index_columns(struct db *db, struct arena *arena,
 	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, coll, cid, (SELECT count(*) FROM"
-		" pragma_index_xinfo(?1) WHERE key) FROM pragma_index_xinfo(?1)"
+		" temp.pragma_index_xinfo(?1) WHERE key) FROM temp.pragma_index_xinfo(?1)"
 		" WHERE key ORDER BY seqno",
 		index->name, &stmt, e);
 
@@ -151,7 +151,7 @@ static int count_indexes(struct db *db, const struct table *t, size_t *n,
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare_with(
 		db,
-		"SELECT count(*) FROM pragma_index_list(?1) WHERE \"unique\"",
+		"SELECT count(*) FROM temp.pragma_index_list(?1) WHERE \"unique\"",
 		t->name, &stmt, e);
 
 	if (rc == 0)
@@ -174,7 +174,7 @@ static int read_indexes(struct db *db, struct arena *arena, struct table *t,
 	sqlite3_stmt *stmt = NULL;
 	rc = sqlite_db_prepare_with(
 		db,
-		"SELECT name, origin, partial FROM pragma_index_list(?1)"
+		"SELECT name, origin, partial FROM temp.pragma_index_list(?1)"
 		" WHERE \"unique\" ORDER BY name",
 		t->name, &stmt, e);
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {

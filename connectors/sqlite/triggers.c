@@ -106,7 +106,7 @@ static int widen_change_table(const struct triggers *g, char letter, size_t n,
 
 	sql_add(&s,
 		"SELECT count(*) FROM"
-		" pragma_table_info('_synod_%lld_change')"
+		" temp.pragma_table_info('_synod_%lld_change')"
 		" WHERE name GLOB '%c[0-9]*'",
 		(long long)g->id, letter);
 	int rc = ask_built(g, &s, &n_there, e);

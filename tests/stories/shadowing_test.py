@@ -68,7 +68,8 @@ class Shadowing(ReplicateStory):
         self.replicate(url(source), url(target), "--remove")
 
     def test_names_that_statements_use(self):
-        names = "excluded", "new", "old", "t", "s", "u", "w", "text"
+        names = ("excluded", "new", "old", "t", "s", "u", "w", "text", "pragma_table_info",
+                 "pragma_table_list", "pragma_foreign_key_list")
         pairs = [(make("a"), make("b")) for make in (
             lambda name: Sqlite(self, name), Mariadb(self).database, Postgres(self).database)]
         for source, target in pairs:

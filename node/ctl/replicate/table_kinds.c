@@ -205,13 +205,13 @@ int table_kinds_find_rowid(struct copier *c, size_t side, const char *table,
 		c, side,
 		COPY_SQL(
 			c, side,
-			"SELECT column1 FROM pragma_table_list({'%s'}) t, "
+			"SELECT column1 FROM temp.pragma_table_list({'%s'}) t, "
 			"(VALUES ('rowid'), ('_rowid_'), ('oid')) "
 			"WHERE NOT t.wr AND NOT EXISTS (SELECT 1 "
-			"FROM pragma_table_xinfo(t.name) c "
+			"FROM temp.pragma_table_xinfo(t.name) c "
 			"WHERE lower(c.name) = column1 OR (c.pk "
 			"AND NOT EXISTS (SELECT 1 "
-			"FROM pragma_index_list(t.name) WHERE origin = 'pk')))",
+			"FROM temp.pragma_index_list(t.name) WHERE origin = 'pk')))",
 			table),
 		&names, e);
 

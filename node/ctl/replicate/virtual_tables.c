@@ -24,11 +24,11 @@ static int open_virtual(struct copier *c, const char *name, struct err *e)
 {
 	struct sql_result columns;
 
-	return query_source(c,
-			    COPY_SQL(c, REPLICATE_SOURCE,
-				     "SELECT 1 FROM pragma_table_info({'%s'})",
-				     name),
-			    &columns, e);
+	return query_source(
+		c,
+		COPY_SQL(c, REPLICATE_SOURCE,
+			 "SELECT 1 FROM temp.pragma_table_info({'%s'})", name),
+		&columns, e);
 }
 
 /* Full-text tables keep their own rows in NAME_content, and R-trees in
@@ -38,7 +38,7 @@ static int list_virtual(struct copier *c, struct sql_result *out, struct err *e)
 {
 	static const char sql[] =
 		"SELECT t.name, t.sql, EXISTS (SELECT 1 "
-		"FROM pragma_table_list s WHERE s.type = 'shadow' "
+		"FROM temp.pragma_table_list s WHERE s.type = 'shadow' "
 		"AND s.name IN (t.name || '_content', t.name || '_node')) " VIRTUAL_TABLES_FROM;
 	struct sql_result all = {0};
 	const int rc = c->dialects[REPLICATE_SOURCE] == NATIVE_SQLITE
@@ -101,7 +101,7 @@ static int list_shadows(struct copier *c, const char *name,
 	return query_source(
 		c,
 		COPY_SQL(c, REPLICATE_SOURCE,
-			 "SELECT name, t.sql FROM pragma_table_list s "
+			 "SELECT name, t.sql FROM temp.pragma_table_list s "
 			 "JOIN sqlite_schema t USING (name), "
 			 "(SELECT {'%s'} || '_' AS prefix) "
 			 "WHERE s.type = 'shadow' AND t.type = 'table' "
@@ -123,7 +123,8 @@ static int copy_shadow(struct copier *c, const char **shadow,
 	int rc = query_source(
 		c,
 		COPY_SQL(c, REPLICATE_SOURCE,
-			 "SELECT name FROM pragma_table_info({'%s'})", name),
+			 "SELECT name FROM temp.pragma_table_info({'%s'})",
+			 name),
 		&columns, e);
 
 	for (size_t i = 0; i < columns.n; i++) {
@@ -176,7 +177,7 @@ static int list_plain_columns(struct copier *c, const char *name,
 		c,
 		COPY_SQL(
 			c, REPLICATE_SOURCE,
-			"WITH c AS (SELECT * FROM pragma_table_xinfo({'%s'})) "
+			"WITH c AS (SELECT * FROM temp.pragma_table_xinfo({'%s'})) "
 			"SELECT 'rowid', 'INT' "
 			"WHERE (SELECT type FROM c WHERE cid = 0) <> 'INT' "
 			"AND 'rowid' NOT IN (SELECT lower(name) FROM c) "
