@@ -190,14 +190,20 @@ static void read_index(struct object_reader *r, const char *item,
 {
 	const bool is_primary = syntax_skip(item, "primary") != NULL;
 	const char *name = is_primary ? "" : syntax_take_name(&text, r->arena);
-	struct schema_object *o = add_object(
-		r, is_primary ? OBJECT_PRIMARY_KEY : OBJECT_INDEX, name, text);
+	const char *definition = text;
+	const struct name_list columns = take_names(r, &text);
+
+	if (columns.n == 0)
+		return;
+	struct schema_object *o =
+		add_object(r, is_primary ? OBJECT_PRIMARY_KEY : OBJECT_INDEX,
+			   name, definition);
 
 	o->is_constraint = is_primary;
 	o->is_unique = is_primary || syntax_skip(item, "unique");
 	if (!o->is_unique && !syntax_skip(item, "key"))
 		o->options = syntax_take_name(&item, r->arena);
-	o->columns = take_names(r, &text);
+	o->columns = columns;
 	o->is_plain = !o->options[0] && !name_list_has(o->columns, "(");
 	if (!o->is_plain)
 		o->columns = syntax_find_columns(o->definition, r->columns,
