@@ -51,6 +51,8 @@ endif()
 synod_fuzz(db_url SOURCES db_url_fuzz.c NEEDS synod_define synod_kinds)
 synod_fuzz(define SOURCES define_fuzz.c NEEDS synod_define)
 synod_fuzz(discover SOURCES discover_fuzz.c NEEDS synod_http synod_config)
+synod_fuzz(expression ROUNDS 2000 SOURCES expression_fuzz.c
+  NEEDS synod_connectors)
 synod_fuzz(hello SOURCES hello_fuzz.c NEEDS synod_wire)
 synod_fuzz(import ROUNDS 2000 SOURCES import_fuzz.c NEEDS synod_import)
 synod_fuzz(jwt ROUNDS 2000 SOURCES jwt_fuzz.c NEEDS synod_oidc)
@@ -70,11 +72,15 @@ synod_fuzz(search ROUNDS 20000 SOURCES search_fuzz.c NEEDS synod_search)
 synod_fuzz(outbox SOURCES outbox_fuzz.c NEEDS synod_event)
 synod_fuzz(page SOURCES page_fuzz.c NEEDS synod_console)
 synod_fuzz(path ROUNDS 20000 SOURCES path_fuzz.c NEEDS synod_http)
+synod_fuzz(pg_script SOURCES pg_script_fuzz.c
+  ${PROJECT_SOURCE_DIR}/node/ctl/replicate/pg_script.c
+  ${PROJECT_SOURCE_DIR}/node/ctl/replicate/source_sql.c NEEDS synod_connectors)
 synod_fuzz(pgoutput ROUNDS 50000 SOURCES pgoutput_fuzz.c NEEDS synod_postgres)
 synod_fuzz(richtext ROUNDS 1000 SOURCES richtext_fuzz.c NEEDS synod_richtext)
-synod_fuzz(schema SOURCES schema_fuzz.c NEEDS synod_mysql synod_sqlite)
+synod_fuzz(schema ROUNDS 1000 SOURCES schema_fuzz.c
+  NEEDS synod_mysql synod_sqlite)
 synod_fuzz(script SOURCES script_fuzz.c NEEDS synod_script)
-synod_fuzz(sql_text SOURCES sql_text_fuzz.c NEEDS synod_connectors)
+synod_fuzz(sql_text ROUNDS 2000 SOURCES sql_text_fuzz.c NEEDS synod_connectors)
 
 add_executable(fuzz_seed seed.c draw.c message_types.c)
 target_link_libraries(fuzz_seed PRIVATE synod_proto synod_strict)
