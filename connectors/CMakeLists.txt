@@ -19,7 +19,7 @@ synod_module(synod_connectors
     common/constraint/check_constraint.c common/constraint/foreign_key.c
     common/constraint/key_cache.c common/constraint/key_ranges.c
     common/constraint/slice.c common/constraint/trigger.c
-    common/constraint/unfit.c common/constraint/unique.c
+    common/constraint/unique.c
     common/planner/dependencies.c common/planner/effects.c common/planner/graph.c common/planner/isolate.c
     common/planner/isolate_ahead.c common/planner/isolate_cycles.c
     common/planner/lookups.c
@@ -35,7 +35,7 @@ synod_module(synod_connectors
     common/schema/counters.c common/schema/missing.c common/schema/missing_sql.c common/schema/missing_table.c
     common/fence/fence.c common/session/heartbeat.c common/session/login.c
     common/session/managed.c common/session/option.c common/session/reach.c common/session/wait.c
-    common/sql/create.c common/sql/ddl.c common/sql/online.c common/sql/script.c common/sql/script_mysql.c
+    common/sql/create.c common/sql/ddl.c common/sql/unfit.c common/sql/online.c common/sql/script.c common/sql/script_mysql.c
     common/sql/script_owners.c common/sql/script_postgres.c common/sql/sql.c common/sql/filter.c
     common/stream/after.c common/stream/align.c common/stream/describe.c common/stream/resync.c common/stream/history.c common/stream/keyless.c common/stream/load.c
     common/stream/key_lookup.c common/stream/load_read.c common/stream/loader.c common/stream/loader_lookup.c

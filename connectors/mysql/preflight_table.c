@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "connectors/common/constraint/unfit.h"
+#include "connectors/common/sql/unfit.h"
 #include "connectors/common/types/limit.h"
 #include "connectors/mysql/charset.h"
 #include "connectors/mysql/foreign.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "connectors/common/constraint/unfit.h"
 #include "connectors/common/constraint/unique.h"
+#include "connectors/common/sql/unfit.h"
 #include "connectors/common/table/before_image.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/postgres/after.h"

@@ -59,9 +59,9 @@ int pg_preflight_publication(const struct preflight *p,
 	connector_find(
 		p->findings, true, NULL,
 		sql_finish(&repair, p->findings->arena),
-		"publication %s is missing or does not publish everything that "
-		"is replicated, and role %s lacks the privilege to create or "
-		"alter it; an administrator must do that after all other fixes",
+		"publication %s is missing or does not publish everything that is replicated, "
+		"and role %s lacks the privilege to create or alter it; "
+		"an administrator must do that after all other fixes",
 		p->options->publication, p->options->user);
 	connector_find_label(p->findings, FINDING_LAST);
 	return error;

@@ -43,8 +43,8 @@ void pg_writable_block(const struct options *o, const char *tables,
 	sql_add(out,
 		"DECLARE root regclass; leaf record; probe text; "
 		"BEGIN FOREACH root IN ARRAY %s %s"
-		"RAISE %s 'table %% is not published, because the application "
-		"could no longer change it: %%', root, SQLERRM; ",
+		"RAISE %s 'table %% is not published, "
+		"because the application could no longer change it: %%', root, SQLERRM; ",
 		tables, proof, o->is_own_publication ? "WARNING" : "EXCEPTION");
 	if (o->is_own_publication)
 		pg_sql_add(out,

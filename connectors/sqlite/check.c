@@ -8,8 +8,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "connectors/common/constraint/unfit.h"
 #include "connectors/common/constraint/unique.h"
+#include "connectors/common/sql/unfit.h"
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"

@@ -2,8 +2,8 @@
  * designed. A pattern leaves such a table out, and only a person repairs it.
  *
  * Pure; any thread. */
-#ifndef CONNECTORS_COMMON_CONSTRAINT_UNFIT_H
-#define CONNECTORS_COMMON_CONSTRAINT_UNFIT_H
+#ifndef CONNECTORS_COMMON_SQL_UNFIT_H
+#define CONNECTORS_COMMON_SQL_UNFIT_H
 
 #include "connectors/interface/describe.h"
 

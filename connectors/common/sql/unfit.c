@@ -1,4 +1,4 @@
-#include "connectors/common/constraint/unfit.h"
+#include "connectors/common/sql/unfit.h"
 
 #include "connectors/common/sql/ddl.h"
 
