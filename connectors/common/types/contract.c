@@ -163,6 +163,11 @@ static const char *refuse_native(const struct native *column,
 	bool is_sqlite = native && strncmp(native, own, sizeof own - 1) == 0;
 	bool is_same = native && strcmp(column->text, native) == 0;
 
+	/* MariaDB and MySQL have other collations for the same labels. */
+	if (native && column->kind == NATIVE_MARIADB && column->labels)
+		is_same |= strncmp(column->text, native,
+				   (size_t)(column->labels - column->text) +
+					   column->labels_len + 1) == 0;
 	if (is_same)
 		return NULL;
 	if (is_sqlite)
