@@ -13,7 +13,7 @@ CREATE TYPE mood AS ENUM ('low', 'high');
 CREATE DOMAIN positive AS int CHECK (VALUE > 0);
 CREATE TABLE constant (id int PRIMARY KEY, a int DEFAULT -3, b numeric(8, 2) DEFAULT 1.5,
     c numeric DEFAULT '-0.25', d float8 DEFAULT 1e-3, e bool DEFAULT 't', f text DEFAULT 'a\b''c#',
-    g varchar(9) DEFAULT 'ü;--', h bytea DEFAULT '\x005c27', i date DEFAULT '2001-02-03',
+    g varchar(9) DEFAULT '😀;--', h bytea DEFAULT '\x005c27', i date DEFAULT '2001-02-03',
     j time DEFAULT '08:00', k timestamp DEFAULT '2001-02-03', l mood DEFAULT 'high',
     m timestamptz DEFAULT '2001-02-03 04:05:06.5+02', n interval DEFAULT '1 day 2 hours',
     o uuid DEFAULT '6ba7b810-9dad-11d1-80b4-00c04fd430c8', p jsonb DEFAULT '{"b":1,"a":"\\"}',

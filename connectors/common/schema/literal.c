@@ -321,7 +321,9 @@ const char *literal_quote(enum native_kind dialect, const char *text,
 {
 	struct sql s = {0};
 
-	if (dialect == NATIVE_MARIADB && strchr(text, '\\'))
+	/* The catalog would show a character of four bytes as "?". */
+	if (dialect == NATIVE_MARIADB &&
+	    strpbrk(text, "\\\xf0\xf1\xf2\xf3\xf4"))
 		return schema_text(arena, "(CONVERT(X'%s' USING utf8mb4))",
 				   print_hex(make_literal(LITERAL_TEXT, text),
 					     strlen(text), arena));

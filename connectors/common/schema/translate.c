@@ -289,7 +289,7 @@ static const char *generated_type(const struct translator *r,
 				  const struct schema_object *of)
 {
 	static const char *const types[FAMILY__N][NATIVE__N] = {
-		[FAMILY_BOOLEAN] = {NULL, "boolean", "tinyint(1)", "BOOLEAN"},
+		[FAMILY_BOOLEAN] = {NULL, "boolean", "bigint", "bigint"},
 		[FAMILY_INTEGER] = {NULL, "bigint", "bigint", "bigint"},
 		[FAMILY_TEXT] = {NULL, "text", "longtext", "TEXT"},
 		[FAMILY_DATE] = {NULL, "date", "date", "TEXT"},

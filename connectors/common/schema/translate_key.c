@@ -97,6 +97,11 @@ static void shorten_keys(const struct translator *r,
 	sql_add(&s, ")");
 	o->definition = sql_finish(&s, w.arena);
 	o->is_plain = o->is_constraint = false;
+	/* Queries would have to be changed in order to use it. */
+	if (!o->is_unique)
+		translate_obstruct(
+			o,
+			"its values can be too long for an index of PostgreSQL");
 }
 
 /* CREATE TABLE of PostgreSQL merges a unique constraint into an earlier one on
@@ -131,7 +136,7 @@ static const char *why_unindexable(const struct translator *r,
 				  !column_type_is(&c.target, "jsonb"))))
 			return "the target cannot index a JSON column";
 		if (of->is_unique && c.target.is_loose && !c.source.is_loose &&
-		    c.target.definition[0])
+		    c.source.family == FAMILY_TEXT)
 			return "the target's collation ignores case; "
 			       "give the column a binary one";
 		n_bytes += c.target.definition[0] ? entry_bytes(&c.target) : 0;
