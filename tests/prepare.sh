@@ -30,6 +30,8 @@ install_servers() {
 	kinesis_install
 	elasticsearch_install
 	s3_install
+	applications_install calibre davical libawl-php pdns-backend-pgsql \
+		roundcube-core wordpress zoneminder
 	[ "$tier" != ci ] || return 0
 	postgres_install 14 15 16 17
 	pgvector_install
@@ -40,6 +42,10 @@ install_servers() {
 	vault_install
 	mongosh_install
 	debezium_mongodb_install
+	applications_install cacti icinga2-ido-pgsql mediawiki request-tracker5 \
+		zabbix-server-pgsql
+	synapse_install
+	wagtail_install
 	[ "$tier" != full ] || return 0
 	postgres_install 17.4
 }

@@ -240,6 +240,45 @@ redmine_make() (
 			File.write("#{Redmine.root}/token", admin.api_key)'
 )
 
+# applications_install PACKAGE...: unpacks each package of Debian 12, without its
+# dependencies, into build/applications/PACKAGE, for tests/stories/moves. The
+# release is fixed, so the tests see the same schemas on Debian 13.
+applications_install() {
+	mkdir -p build/applications/apt
+	for package in "$@"; do
+		server_install "package $package" "applications/$package" \
+			apt-get application_make "$package"
+	done
+	rm -rf build/applications/apt
+}
+
+# The packages of one call share the package lists.
+application_make() (
+	mkdir "$home" && ln -s ../apt "$home/apt" && cd "$home/apt" || exit
+	[ -e sources.list ] || own_apt_open bookworm || exit
+	own_apt download "$1" && dpkg-deb -x "$1"_*.deb "$home" && rm "$home/apt"
+)
+
+synapse_install() {
+	server_install "Synapse 1.98" applications/matrix-synapse python3 \
+		synapse_make
+}
+
+# Only its SQL files are read, so the wheel of any platform will do.
+synapse_make() {
+	python3 -m pip install --quiet --no-deps --no-compile --only-binary :all: \
+		--platform manylinux2014_x86_64 --target "$home" matrix-synapse==1.98.0
+}
+
+wagtail_install() {
+	server_install "Wagtail 7.0" applications/wagtail python3 wagtail_make
+}
+
+wagtail_make() {
+	python3 -m pip install --quiet --only-binary :all: --target "$home" \
+		'django==5.2.*' 'wagtail==7.0.*' 'psycopg[binary]'
+}
+
 # The jars of Kafka, Connect and Debezium.
 kafka_install() {
 	server_install "Kafka and Debezium" kafka mvn kafka_make

@@ -19,4 +19,22 @@ endforeach()
 # These replay hundreds of migrations or cases, so they start first.
 set_tests_properties(story.django_history story.features PROPERTIES
   TIMEOUT 7200 COST 1000)
+
+# The real schemas and applications on other versions of the servers.
+function(synod_moves_on server)
+  foreach(name real_schemas real_applications)
+    add_test(NAME story.${name}_${server}
+      COMMAND sh ${ARGN} python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+    set_tests_properties(story.${name}_${server} PROPERTIES
+      LABELS "it;nightly" TIMEOUT 3600 SKIP_RETURN_CODE 77
+      ENVIRONMENT "SYNOD_BUILD=${PROJECT_BINARY_DIR}")
+  endforeach()
+endfunction()
+foreach(version 16 17 18)
+  synod_moves_on(postgres${version}
+    ${PROJECT_SOURCE_DIR}/tests/it/sync/with_postgres.sh SYNOD_POSTGRES
+    ${PROJECT_SOURCE_DIR}/build/postgres${version}/bin)
+endforeach()
+synod_moves_on(mysql8 ${PROJECT_SOURCE_DIR}/tests/it/sync/with_mysql.sh
+  ${PROJECT_SOURCE_DIR}/build/mysql/bin/mysqld)
 synod_runs(it synodd synodctl)

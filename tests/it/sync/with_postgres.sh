@@ -1,5 +1,5 @@
 #!/bin/sh
-# sh with_postgres.sh VARIABLE FOLDER PROGRAM: tests with the PostgreSQL whose
+# sh with_postgres.sh VARIABLE FOLDER PROGRAM...: tests with the PostgreSQL whose
 # programs are in the folder, which the variable names to them. Ends with 77,
 # which ctest calls skipped, where there is none that a server could run from.
 set -eu
@@ -11,4 +11,6 @@ if ! $as env "$programs/postgres" --version; then
 	echo "skipped: no $2/postgres that is not root's alone; sh tests/run.sh gets one where it can be had"
 	exit 77
 fi
-exec env "$1=$programs" "$3"
+variable=$1
+shift 2
+exec env "$variable=$programs" "$@"
