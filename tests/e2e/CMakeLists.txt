@@ -340,6 +340,10 @@ e2e_released(released_level4 62e0a1d0 "test_the_directories_*"
   "test_a_backup_of_the_*" "test_upgrade_during_two_*" "test_encrypted_state_*")
 e2e_released(released_level4_rolling 62e0a1d0
   "test_the_release_*" "test_encrypted_nodes_*")
+e2e_released(released_level5 05c462a3 "test_the_directories_*"
+  "test_a_backup_of_the_*" "test_upgrade_during_two_*" "test_encrypted_state_*")
+e2e_released(released_level5_rolling 05c462a3
+  "test_the_release_*" "test_encrypted_nodes_*")
 
 # The programs once more, with the kinds that are for tests.
 synod_program(synodd_testing SOURCES ${PROJECT_SOURCE_DIR}/node/main.c

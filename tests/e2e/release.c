@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/level.h"
+#include "tests/e2e/acts.h"
+
 enum { FILLER_BYTES = 64 << 10 };
 
 void release_find(struct release *r)
@@ -17,6 +20,20 @@ void release_find(struct release *r)
 		       dir);
 	(void)snprintf(r->synodctl, sizeof r->synodctl,
 		       "%s/build/demo/node/ctl/synodctl", dir);
+}
+
+bool release_has_current_level(const struct release *r)
+{
+	char path[sizeof r->dir + 32], current[32];
+
+	(void)snprintf(path, sizeof path, "%s/proto/level.h", r->dir);
+	(void)snprintf(current, sizeof current, "LEVEL_NOW = %d ",
+		       (int)LEVEL_NOW);
+	char *header = acts_read_file(path);
+	const bool has = strstr(header, current) != NULL;
+
+	free(header);
+	return has;
 }
 
 void release_end(struct stage *s, unsigned i, enum release_end end)

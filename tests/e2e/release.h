@@ -17,6 +17,8 @@ enum release_end {
 };
 
 void release_find(struct release *r);
+/* If so, a node can always go back to the release. */
+bool release_has_current_level(const struct release *r);
 
 void release_end(struct stage *s, unsigned i, enum release_end end);
 /* Returns when the node has the whole log and may have tasks. The program is

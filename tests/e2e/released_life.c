@@ -463,7 +463,8 @@ static void restore(struct life *l)
 	release_end(l->stage, N1, RELEASE_LOST);
 	expect(l, 0, "only member",
 	       "$newd --config n1.yaml --restore fleet.backup");
-	expect_no_way_back(l, N1, level);
+	if (!release_has_current_level(&l->old))
+		expect_no_way_back(l, N1, level);
 	release_start(l->stage, N1, NULL);
 }
 

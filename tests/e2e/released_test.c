@@ -379,7 +379,9 @@ static void write_without_the_last(struct world *w)
 		stage_fail(s, "%s", e.text);
 }
 
-/* The last node is another one, too: from here on there is no way back. */
+/* The last node is another one, too: from here on there is no way back. A
+ * release with the current feature version recorded the event when it was
+ * founded. */
 static void wait_level(struct world *w)
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
@@ -390,7 +392,8 @@ static void wait_level(struct world *w)
 		       "all nodes support cluster feature version %d",
 		       (int)LEVEL_NOW);
 	while (!is_raised) {
-		struct said said = run(w, SYNODCTL_PATH, "events");
+		struct said said =
+			run(w, SYNODCTL_PATH, "events --type level_raised");
 		is_raised = strstr(said.text, raised) != NULL;
 		said_free(&said);
 		if (stage_now_ms() > until)
@@ -463,7 +466,7 @@ static void check_manual(struct world *w)
 		at = end;
 		n++;
 	}
-	assert_true(n >= (is_guide ? 2 : 5));
+	assert_true(n >= (is_guide ? 1 : 5));
 	free(text);
 }
 

@@ -37,4 +37,12 @@ foreach(version 16 17 18)
 endforeach()
 synod_moves_on(mysql8 ${PROJECT_SOURCE_DIR}/tests/it/sync/with_mysql.sh
   ${PROJECT_SOURCE_DIR}/build/mysql/bin/mysqld)
+
+# It starts last, because the release is built while the other tests run.
+add_test(NAME story.released_replicate
+  COMMAND sh ${PROJECT_SOURCE_DIR}/tests/e2e/released.sh ${PROJECT_SOURCE_DIR}
+    05c462a3 python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/released_replicate.py)
+set_tests_properties(story.released_replicate PROPERTIES
+  LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77 COST -1
+  ENVIRONMENT "SYNOD_BUILD=${PROJECT_BINARY_DIR}")
 synod_runs(it synodd synodctl)

@@ -52,9 +52,9 @@ class ReplicateStory(Story):
     def replicate(self, *args, **options):
         return self.ctl("replicate", *args, "--yes", **options)
 
-    def start(self, *args, until="Streaming changes"):
+    def start(self, *args, until="Streaming changes", program=SYNODCTL):
         name = f"replicate{len(self.logs)}"
-        process = self.spawn(name, [SYNODCTL, "replicate", *args, "--yes"], env=self.env,
+        process = self.spawn(name, [program, "replicate", *args, "--yes"], env=self.env,
                              cwd=self.dir)
         self.logs[process] = self.dir / f"{name}.log"
         self.expect(process, until)
