@@ -134,6 +134,24 @@ static void index_target(struct subtraction *s)
 		put_pointer(s->pairs, s->x->tables[i].source, &s->x->tables[i]);
 }
 
+static void index_sequence_users(struct subtraction *s)
+{
+	for (size_t i = 0; i < s->x->source->n; i++) {
+		const struct schema_object *o = &s->x->source->objects[i];
+		struct bytes earlier;
+
+		if (o->kind != OBJECT_DEFAULT || !o->uses.n)
+			continue;
+		const char *name = o->uses.names[0];
+
+		put_pointer(s->sequence_users, name,
+			    map_get(s->sequence_users, bytes_of_text(name),
+				    &earlier)
+				    ? NULL
+				    : o);
+	}
+}
+
 static const struct schema_object *
 find_named_twin(const struct subtraction *s, const struct schema_object *o)
 {
@@ -344,6 +362,11 @@ static bool is_meaningless(const struct subtraction *s,
 	if (o->kind == OBJECT_SEQUENCE && s->pair)
 		return !s->is_same_product ||
 		       strcmp(s->pair->source, s->pair->target) != 0;
+	/* A serial column of an old dump does not own its sequence. */
+	if (o->kind == OBJECT_SEQUENCE &&
+	    s->x->source->dialect == NATIVE_POSTGRES)
+		return !s->is_same_product &&
+		       get_pointer(s->sequence_users, o->name);
 	return o->kind == OBJECT_ENUM && !s->is_same_product;
 }
 
@@ -429,10 +452,12 @@ struct missing_list missing_find(const struct translation *x,
 		.is_same_product = schema_is_same_product(x->source, x->target),
 		.named = map_new(),
 		.pairs = map_new(),
+		.sequence_users = map_new(),
 		.target_tables = map_new(),
 		.no_baseline = map_new()};
 
 	index_target(&s);
+	index_sequence_users(&s);
 	translate_source(&s);
 	list_left_out(&s);
 	s.is_whole = x->takes_schemas || s.out.n == 0;
@@ -448,6 +473,7 @@ struct missing_list missing_find(const struct translation *x,
 	report_summaries(&s);
 	map_free(s.named);
 	map_free(s.pairs);
+	map_free(s.sequence_users);
 	map_free(s.target_tables);
 	map_free(s.no_baseline);
 	return s.out;

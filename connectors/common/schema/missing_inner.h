@@ -23,6 +23,9 @@ struct subtraction {
 	/* Pointers to the target's objects that have names of their own, and to
 	 * x->tables by the source's name. */
 	struct map *named, *pairs;
+	/* For each sequence, the only default that uses it; NULL: several do.
+	 */
+	struct map *sequence_users;
 	struct map *target_tables; /* only keys */
 	struct map *no_baseline;   /* stays empty */
 	/* The table in question, or NULL; and the objects of its two sides. */

@@ -230,11 +230,20 @@ static bool may_hold_zero_dates(const struct subtraction *s, const char *name)
 	       (class == CLASS_DATE || class == CLASS_TIMESTAMP);
 }
 
+static bool has_zero_default(const struct subtraction *s, const char *name)
+{
+	const struct schema_object *o =
+		schema_find(s->source, OBJECT_DEFAULT, name);
+
+	return o && may_hold_zero_dates(s, name) &&
+	       strstr(o->definition, "0000-00-00");
+}
+
 static void check_not_null(struct subtraction *s, const struct schema_object *o,
 			   const struct schema_object *column)
 {
 	if (schema_find(s->target, OBJECT_NOT_NULL, column->name) ||
-	    column->kind == OBJECT_GENERATED)
+	    column->kind == OBJECT_GENERATED || has_zero_default(s, o->name))
 		return;
 	struct missing_object *item = missing_report(s, o, NULL);
 
@@ -271,8 +280,7 @@ static void check_value(struct subtraction *s, const struct schema_object *o,
 			    column->kind == OBJECT_GENERATED)
 		return;
 	struct missing_object *item = missing_report(s, o, found);
-	const bool is_zero_date = may_hold_zero_dates(s, o->name) &&
-				  strstr(o->definition, "0000-00-00");
+	const bool is_zero_date = has_zero_default(s, o->name);
 
 	if (found)
 		return;
@@ -281,7 +289,8 @@ static void check_value(struct subtraction *s, const struct schema_object *o,
 		(schema_find(s->source, OBJECT_NOT_NULL, o->name) &&
 		 !is_zero_date);
 	if (is_zero_date && !item->is_essential)
-		item->why = "it is a zero date, which NULL replaces";
+		item->why =
+			"it is a zero date, so the target allows NULL instead";
 }
 
 static bool updates_itself(const struct table_check *t, const char *column)

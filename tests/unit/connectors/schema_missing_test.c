@@ -148,9 +148,7 @@ static void test_a_zero_date_is_no_essential_default(void **state)
 	open_side(f, &f->target, NATIVE_POSTGRES, "date");
 	add(&f->source, OBJECT_NOT_NULL, "n", "");
 	add(&f->source, OBJECT_DEFAULT, "n", "'0000-00-00'");
-	assert_string_equal(
-		subtract(f),
-		"NOT NULL on column n of t;the default of column n of t;");
+	assert_string_equal(subtract(f), "the default of column n of t;");
 }
 
 static void test_a_constraint_must_have_the_same_effect(void **state)
@@ -188,6 +186,28 @@ static void test_another_product_may_have_an_equivalent(void **state)
 	assert_string_equal(subtract(f), "");
 }
 
+static void test_an_identity_replaces_an_unshared_sequence(void **state)
+{
+	struct fixture *f = *state;
+
+	open_side(f, &f->source, NATIVE_POSTGRES, "integer");
+	open_side(f, &f->target, NATIVE_SQLITE, "INTEGER");
+	schema_add(&f->source, OBJECT_SEQUENCE, "", "s");
+	add(&f->target, OBJECT_IDENTITY, "n", "BY DEFAULT");
+	assert_string_equal(subtract(f), "sequence s;");
+	name_list_add(
+		&add(&f->source, OBJECT_DEFAULT, "n", "nextval('s')")->uses,
+		"s", &f->arena);
+	assert_string_equal(subtract(f), "");
+	add(&f->source, OBJECT_COLUMN, "m", "integer");
+	add(&f->target, OBJECT_COLUMN, "m", "INTEGER");
+	name_list_add(
+		&add(&f->source, OBJECT_DEFAULT, "m", "nextval('s')")->uses,
+		"s", &f->arena);
+	assert_string_equal(subtract(f),
+			    "sequence s;the default of column m of t;");
+}
+
 static void test_a_foreign_definition_cannot_leave_its_comment(void **state)
 {
 	struct fixture *f = *state;
@@ -211,6 +231,7 @@ int main(void)
 		CASE(test_a_zero_date_is_no_essential_default),
 		CASE(test_a_constraint_must_have_the_same_effect),
 		CASE(test_another_product_may_have_an_equivalent),
+		CASE(test_an_identity_replaces_an_unshared_sequence),
 		CASE(test_a_foreign_definition_cannot_leave_its_comment),
 	};
 
