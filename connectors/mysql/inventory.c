@@ -48,7 +48,10 @@ static const struct {
 	 "FROM information_schema.tables "
 	 "WHERE table_schema = DATABASE() AND table_type <> 'SEQUENCE' AND engine <> 'InnoDB'"},
 	{OTHER_SECURITY, false,
-	 "SELECT 'SQL SECURITY INVOKER of view', '', table_name, '', NULL "
+	 "SELECT 'SQL SECURITY INVOKER of view', '', table_name, '', "
+	 "CONCAT('ALTER SQL SECURITY INVOKER VIEW ', " QUOTED("table_name") ", ' AS ', "
+		"REPLACE(NULLIF(view_definition, ''), CONCAT(" QUOTED("table_schema") ", '.'), ''), "
+		"IF(check_option = 'NONE', '', CONCAT(' WITH ', check_option, ' CHECK OPTION')), ';') "
 	 "FROM information_schema.views "
 	 "WHERE table_schema = DATABASE() AND security_type = 'INVOKER'"},
 	{OTHER_GRANT, false,

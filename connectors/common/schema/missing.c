@@ -300,9 +300,13 @@ static void summarize(struct subtraction *s, const struct schema_object *o,
 		summary->first = o;
 	const char *sql = missing_write(s, o);
 
-	if (sql[0])
-		sql_add(&summary->statements, "%s%s",
-			summary->statements.len ? "\n" : "", sql);
+	if (!sql[0])
+		sql = missing_comment(schema_text(s->arena, "%s: %s",
+						  schema_label(o, s->arena),
+						  o->options),
+				      s->arena);
+	sql_add(&summary->statements, "%s%s",
+		summary->statements.len ? "\n" : "", sql);
 }
 
 static void report_summaries(struct subtraction *s)
@@ -324,13 +328,9 @@ static void report_summaries(struct subtraction *s)
 				s->arena,
 				"%zu missing or different on the target, such as %s",
 				summary->n, first),
-			.sql = summary->statements.len
-				       ? arena_strdup(s->arena,
-						      summary->statements.text)
-				       : "",
+			.sql = sql_finish(&summary->statements, s->arena),
 			.table = ""};
 
-		sql_free(&summary->statements);
 		missing_add(s, item);
 	}
 }
