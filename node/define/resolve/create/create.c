@@ -124,6 +124,34 @@ static struct connector_schema widen_mapped(struct table_work *w,
 	return s;
 }
 
+/*
+ * A client that creates the table chooses its types from the values. Until the
+ * table exists, text stands in for a type that cannot be derived.
+ */
+static void assume_text(struct table_work *w, const struct table_side *from,
+			const struct table_side *into,
+			struct connector_schema *s)
+{
+	const struct compile_connection *k = into->connection;
+
+	if (!w->c->env->n_prepared ||
+	    !create_was_made(w->c->env, k->definition, into->lacks,
+			     w->c->arena))
+		return;
+	for (struct connector_column *c = s->columns; c < s->columns + s->n;
+	     c++) {
+		const struct connector_schema one = {.columns = c, .n = 1};
+
+		if (create_schema(k->connector,
+				  from->connection->connector->kind, &one,
+				  w->c->arena, &(struct err){0}))
+			continue;
+		c->type = VALUE_TEXT;
+		c->native = "text";
+		c->declared = NULL;
+	}
+}
+
 static bool has_condition(const struct define_where *w, const char *connection)
 {
 	for (size_t i = 0; i < w->n_conditions; i++)
@@ -197,8 +225,10 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 			"Synod cannot create tables on a connection of type %s; "
 			"create them yourself",
 			into->connection->connector->type);
-	const struct connector_schema wide =
+	struct connector_schema wide =
 		widen_mapped(w, here, from->name, into->name);
+
+	assume_text(w, from, into, &wide);
 	const struct connector_schema *schema = create_schema(
 		into->connection->connector, from->connection->connector->kind,
 		&wide, arena, e);
