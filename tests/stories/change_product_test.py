@@ -116,6 +116,7 @@ class ChangeProduct(ReplicateStory):
         plan = self.stream_and_finish(source, target, "t", insert)
 
         self.check_sqlite_values(target, 2)
+        self.assertNotIn("cannot be streamed", plan)
         self.assertRegex(plan, r"nanoseconds are cut to microseconds\s+t.c17 \(2 values\)")
 
     def test_sqlite_values_without_a_node(self):
@@ -124,12 +125,15 @@ class ChangeProduct(ReplicateStory):
         source = fill(Sqlite(self, "a"), f"""
             CREATE TABLE other (id integer PRIMARY KEY);
             CREATE TABLE t (id STRING PRIMARY KEY, {columns});
-            INSERT INTO t SELECT 'k' || row_number() OVER (), * FROM ({SQLITE_VALUES})""")
+            INSERT INTO t SELECT 'k' || row_number() OVER (), * FROM ({SQLITE_VALUES});
+            CREATE TABLE tag (name text PRIMARY KEY); INSERT INTO tag VALUES (NULL), ('a')""")
         target = Postgres(self).database("b")
 
         self.once(source, target)
 
         self.check_sqlite_values(target, 1)
+        self.assertEqual(target.sql("SELECT * FROM tag ORDER BY 1"), [("a",), (None,)])
+        self.refuses(target, "INSERT INTO tag VALUES ('a')")
         self.once(source, Mariadb(self).database("c"))
 
     def test_django_and_foreign_keys(self):

@@ -3,6 +3,7 @@
 #include "node/ctl/replicate/choice.h"
 
 #include <float.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -41,6 +42,18 @@ void choice_add_note(struct chooser *k, struct column_choice *c,
 static const char *home_type(const struct chooser *k, enum value_type type)
 {
 	return contract_home(k->into->kind, type);
+}
+
+/* For the plan. A key may yet get a shorter type. */
+static const char *describe_type(const struct chooser *k, const char *type)
+{
+	const enum value_type kind = conversion_type_of(k->into->kind, type);
+
+	if (k->into->kind != NATIVE_MARIADB)
+		return type;
+	return kind == VALUE_TEXT    ? "text"
+	       : kind == VALUE_BYTES ? "binary"
+				     : type;
 }
 
 /* What a node would create for the column; NULL: it has no type for it. */
@@ -201,7 +214,8 @@ static void prefer_from_mysql(struct chooser *k, struct column_choice *c,
 	const int digits = n->first < 0 ? 0 : n->first;
 	struct replicate *r = k->r;
 
-	if (c->meant == VALUE_UINT64) {
+	if (c->meant == VALUE_UINT64 &&
+	    (!preset || strtoull(preset, NULL, 10) <= INT64_MAX)) {
 		c->preferred = home_type(k, VALUE_INT64);
 		c->unfit = REPLICATE_TEXT(r, "%s > 9223372036854775807", name);
 	} else if (is_to_postgres && c->meant == VALUE_BOOL &&
@@ -242,10 +256,12 @@ static void choose_from_server(struct chooser *k, struct column_choice *c)
 	} else if (s->counts[CELL_UNFIT] ||
 		   (s->counts[CELL_ZERO_DATE] && !takes_zero_dates(k, c))) {
 		u->type = is_general ? u->type : home_type(k, VALUE_TEXT);
-		u->count = (json_int_t)s->counts[CELL_UNFIT] +
-			   (json_int_t)s->counts[CELL_ZERO_DATE];
+		u->count = (json_int_t)s->counts[s->counts[CELL_UNFIT]
+							 ? CELL_UNFIT
+							 : CELL_ZERO_DATE];
 		u->note = REPLICATE_TEXT(
-			k->r, "%s, because %s cannot hold some values", u->type,
+			k->r, "%s, because %s cannot hold some values",
+			describe_type(k, u->type),
 			c->preferred ? c->preferred
 				     : value_type_name(c->meant));
 	} else if (c->preferred) {
@@ -351,16 +367,21 @@ static void choose_from_sqlite(struct chooser *k, struct column_choice *c)
 			  ? "char(36) character set ascii"
 			  : home_type(k, type);
 	u->is_retyped = type != c->meant && c->meant;
-	if (type != c->meant && c->values.kinds)
+	if (type == VALUE_TIMESTAMP && c->values.has_offset) {
+		u->note = "offsets are converted to UTC";
+		u->count = (json_int_t)c->values.counts[CELL_ZONED];
+	} else if (type != c->meant && c->values.kinds) {
 		u->note = REPLICATE_TEXT(
-			k->r, "%s, because of the values in %s%s", u->type,
+			k->r, "%s, because of the values in %s%s",
+			describe_type(k, u->type),
 			declared[0] ? "a column declared as "
 				    : "a column without a type",
 			declared);
-	else if (k->is_django && c->source->type == VALUE_TEXT &&
-		 type != VALUE_TEXT)
+	} else if (k->is_django && c->source->type == VALUE_TEXT &&
+		   type != VALUE_TEXT) {
 		u->note =
 			REPLICATE_TEXT(k->r, "%s, as Django expects", u->type);
+	}
 }
 
 /* -- all products ---------------------------------------------------------- */
@@ -459,8 +480,9 @@ static void follow_parent(struct chooser *k, struct column_choice *c)
 		return;
 	c->rule.type = type;
 	if (own != theirs)
-		c->rule.note = REPLICATE_TEXT(
-			k->r, "%s, as the referenced column", type);
+		c->rule.note =
+			REPLICATE_TEXT(k->r, "%s, as the referenced column",
+				       describe_type(k, type));
 }
 
 /* Before the survey, which depends on it. */
@@ -492,6 +514,34 @@ static void choose_by_values(struct chooser *k, struct column_choice *c)
 		choose_from_sqlite(k, c);
 	else
 		choose_from_server(k, c);
+}
+
+/* Only SQLite allows that. */
+static void allow_null_keys(struct chooser *k, struct column_choice *c)
+{
+	if (!c->source->is_key || !c->values.n_nulls)
+		return;
+	c->rule.is_nullable = true;
+	c->rule.count += (json_int_t)c->values.n_nulls;
+	c->rule.why_unstreamed = REPLICATE_TEXT(
+		k->r, "its key column %s has NULL", c->source->name);
+	choice_add_note(
+		k, c,
+		"the primary key becomes a unique constraint, because it has NULL");
+}
+
+static void note_final_steps(struct chooser *k, struct column_choice *c)
+{
+	if (k->into->kind == NATIVE_MARIADB)
+		return;
+	if (c->source->type == VALUE_ENUM && !c->is_cast)
+		choice_add_note(
+			k, c,
+			"text; the enum's labels are enforced from the cut-over of --once on");
+	if (c->source->is_auto_updated)
+		choice_add_note(
+			k, c,
+			"ON UPDATE CURRENT_TIMESTAMP becomes a trigger at the cut-over of --once");
 }
 
 static void for_each_column(struct chooser *k,
@@ -526,6 +576,8 @@ static int choose_across_products(struct chooser *k)
 		for (size_t i = 0; rc == 0 && i < t->n; i++)
 			rc = conversion_choose(k, &t->columns[i]);
 	}
+	for_each_column(k, allow_null_keys);
+	for_each_column(k, note_final_steps);
 	return rc ? rc : cast_check_values(k);
 }
 

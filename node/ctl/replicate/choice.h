@@ -50,6 +50,7 @@ struct survey {
 	uint64_t chars_max, bytes_max;
 	/* The rest is only known for SQLite. */
 	int whole_max, scale_max; /* digits before and after the point */
+	uint64_t n_nulls;
 	bool has_offset, has_non_json;
 	bool has_odd_key; /* a date or UUID is not in the form of Synod's keys
 			   */

@@ -310,6 +310,8 @@ static int scan_row(void *ctx, const struct sql_row *row, struct err *e)
 	for (size_t i = 1; i < row->n; i++)
 		if (row->values[i])
 			scan_cell(x, i - 1, row->values[i], row->lengths[i]);
+		else
+			x->table->columns[i - 1].values.n_nulls++;
 	return 0;
 }
 

@@ -191,11 +191,14 @@ static bool apply_default(const struct builder *b, struct schema_object *o)
 	return !value || value[0];
 }
 
-/* True: no cut-over is planned, so the plan has to name the object. */
-static bool defer_to_cutover(const struct builder *b, struct schema_object *o)
+static void adapt_primary_key(const struct builder *b, struct schema_object *o)
 {
-	o->obstacle = "it is only added at the cut-over of --once";
-	return !b->r->c->options.is_once;
+	/* An upsert cannot use a deferrable key. */
+	if (syntax_find(o->options, "deferrable"))
+		o->options = "";
+	for (size_t i = 0; i < o->columns.n; i++)
+		if (find_rule(b, o->columns.names[i]).is_nullable)
+			o->kind = OBJECT_INDEX;
 }
 
 /* False: the table does not get the object, and nothing is lost by that. */
@@ -210,17 +213,16 @@ static bool apply_rules(struct builder *b, struct schema_object *o)
 	case OBJECT_DEFAULT:
 		return apply_default(b, o);
 	case OBJECT_PRIMARY_KEY:
-		/* An upsert cannot use a deferrable key. */
-		if (syntax_find(o->options, "deferrable"))
-			o->options = "";
+		adapt_primary_key(b, o);
 		return true;
 	case OBJECT_FOREIGN_KEY:
-		return !translated_is_late_key(b->r, o) ||
-		       defer_to_cutover(b, o);
+		if (!translated_is_late_key(b->r, o))
+			return true;
+		o->obstacle = "it is only added at the cut-over of --once";
+		return !b->r->c->options.is_once;
 	case OBJECT_OTHER:
 		/* ON UPDATE is in the column, or follows at the cut-over. */
-		return !o->is_in_column || (b->w.dialect != NATIVE_MARIADB &&
-					    defer_to_cutover(b, o));
+		return !o->is_in_column;
 	default:
 		return true;
 	}
