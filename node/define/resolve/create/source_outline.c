@@ -69,6 +69,23 @@ static bool is_looked_at(const struct table_side *s)
 	return false;
 }
 
+/* In a definition, a table has a key if its first field belongs to it. */
+static const struct connector_schema *
+put_key_first(struct arena *arena, const struct connector_schema *schema)
+{
+	struct connector_schema *out = arena_copy(arena, schema, sizeof *out);
+
+	out->columns = arena_zero(arena, schema->n + 1, sizeof *out->columns);
+	out->n = 0;
+	for (size_t i = 0; i < schema->n; i++)
+		if (schema->columns[i].is_key)
+			out->columns[out->n++] = schema->columns[i];
+	for (size_t i = 0; i < schema->n; i++)
+		if (!schema->columns[i].is_key)
+			out->columns[out->n++] = schema->columns[i];
+	return out;
+}
+
 void table_outline_source(struct table_work *w, const struct table_side *s,
 			  const struct connector_schema *synced)
 {
@@ -78,6 +95,7 @@ void table_outline_source(struct table_work *w, const struct table_side *s,
 
 	if (is_looked_at(s))
 		return;
+	synced = put_key_first(arena, synced);
 	synod__definition__sync__init(&sync);
 	synod__definition__table__init(t);
 	/* Use an ID that no table of a definition has. */
