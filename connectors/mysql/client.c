@@ -80,7 +80,6 @@ static bool is_duplicate(MYSQL *conn)
 {
 	switch (mysql_errno(conn)) {
 	case ER_TABLE_EXISTS_ERROR:
-	case ER_DUP_FIELDNAME:
 	case ER_DUP_KEYNAME:
 	case ER_SP_ALREADY_EXISTS:
 	case ER_TRG_ALREADY_EXISTS:

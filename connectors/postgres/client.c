@@ -68,8 +68,8 @@ static int visit_row(const PGresult *r, const struct sql_visitor *visitor,
 static int fail_statement(const struct pg_client *c, const PGresult *r,
 			  struct err *e)
 {
-	/* A column, object, function, schema or table of that name exists. */
-	static const char duplicates[] = "42701 42710 42723 42P06 42P07";
+	/* An object, function, schema or table of that name exists. */
+	static const char duplicates[] = "42710 42723 42P06 42P07";
 	const char *state = PQresultErrorField(r, PG_DIAG_SQLSTATE);
 	struct err why = {0};
 	int code = pg_session_fail_row(r, "", &why);
