@@ -83,8 +83,8 @@ static int run_when_unlocked(struct installer *x, const char *sql,
 }
 
 /* -- the rehearsal in MariaDB and MySQL ------------------------------------ */
-/* Their DDL cannot be rolled back, so only tables and indexes are tried, as
- * temporary tables. NULL: the step cannot be tried. */
+/* Their DDL cannot be rolled back, so only tables are tried, as temporary
+ * ones. NULL: the step cannot be tried. */
 static const char *make_temporary(const struct installer *x,
 				  const struct ddl_step *step)
 {
@@ -174,9 +174,10 @@ static bool run_round(struct installer *x, enum ddl_phase last)
 			continue;
 		replicate_show_progress(
 			x->r,
-			x->is_rehearsal ? "Rehearsing the schema in the target"
-					: REPLICATE_TEXT(x->r, "Creating %s",
-							 step->object),
+			REPLICATE_TEXT(
+				x->r, "%s the schema: step %zu of %zu, %s",
+				x->is_rehearsal ? "Rehearsing" : "Applying",
+				i + 1, steps->n, step->object),
 			REPLICATE_LINE_MS);
 		step->error = NULL;
 		x->is_done[i] = x->is_rehearsal ? rehearse_step(x, step)
