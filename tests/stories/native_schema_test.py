@@ -183,6 +183,10 @@ class NativeSchema(ReplicateStory):
         self.assertEqual((dump(source), dump(target)), before)
         self.assertEqual(self.data_directories(), [])
 
+    def test_a_key_need_not_be_the_first_column(self):
+        source, target = self.postgres_pair("CREATE TABLE item (n int, id int PRIMARY KEY)")
+        self.assertEqual(self.replicate(url(source), url(target), "--sql").stdout, "")
+
     def test_rows_that_violate_a_foreign_key(self):
         mariadb, postgres = Mariadb(self), Postgres(self)
         for i, (source, unchecked) in enumerate((
@@ -198,7 +202,7 @@ class NativeSchema(ReplicateStory):
                            Sqlite(self, f"b{i}")):
                 with self.subTest(source=kind(source), target=kind(target)):
                     output = self.replicate(url(source), url(target), "--once").stderr
-                    self.assertRegex(output, "violate foreign key .*invoice")
+                    self.assertRegex(output, "foreign key .*invoice.* violate")
                     self.assertEqual(target.value("SELECT count(*) FROM invoice"), "2")
                     enforce = "PRAGMA foreign_keys = ON;" if kind(target) == "sqlite" else ""
                     with self.assertRaises(SqlError):

@@ -439,7 +439,7 @@ static void check_constraint(struct table_check *t,
 		missing_report(s, o, found);
 	else if (found->is_invalid && !o->is_invalid)
 		missing_report(s, o, found)->why =
-			"the target has it, but has not validated it";
+			"the target has not validated it, as happens if rows violate it";
 	if (found)
 		*taken_flag(t, found) = true;
 }

@@ -3,11 +3,9 @@
  * Rows load fastest without foreign keys, and rows that violate one only load
  * without it. So a key is added after the load, unless the target has to repeat
  * its cascades, or the target's own applications rely on it. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/map.h"
-#include "base/phrase.h"
 #include "node/ctl/replicate/target_schema.h"
 
 /* In the state: the label of each violated key, with its number of rows. */
@@ -46,19 +44,19 @@ int target_schema_find_orphans(struct target_schema *s)
 	const struct replicate_side *source = &r->sides[REPLICATE_SOURCE];
 	const struct schema_model *m = s->x.source;
 	json_t *orphans = replicate_state_object(r, ORPHANS);
+	/* The source has checked such a key, and the target will. */
+	const bool is_validated_twice = m->dialect == NATIVE_POSTGRES &&
+					s->x.target->dialect == NATIVE_POSTGRES;
 	struct sql_client client = {0};
 
 	json_object_clear(orphans);
-	/* PostgreSQL reports a violation when the target validates the key. */
-	if (m->dialect == NATIVE_POSTGRES)
-		return 0;
 	const int rc = replicate_connect(r, source, &client);
 
 	for (size_t i = 0; rc == 0 && i < m->n; i++) {
 		const struct schema_object *key = &m->objects[i];
 		struct sql_result count = {0};
 
-		if (!is_key(key))
+		if (!is_key(key) || (is_validated_twice && !key->is_invalid))
 			continue;
 		replicate_show_progress(
 			r,

@@ -33,7 +33,7 @@ bool target_schema_has_code(const struct replicate *r);
 bool target_schema_creates(const struct replicate *r, const char *table);
 
 /* -- foreign_keys.c -------------------------------------------------------- */
-/* Counts the rows that violate keys which the source does not enforce. */
+/* Counts the source's rows that violate each key. */
 int target_schema_find_orphans(struct target_schema *s);
 /* Sets the phases of the foreign keys. A table whose rows could not be kept
  * equal without one of them is added to the unstreamed tables. */
