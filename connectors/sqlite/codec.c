@@ -25,7 +25,8 @@ static struct types_field field_of_arguments(sqlite3_value **args)
 	const struct table_column column = {
 		.declared = text ? text : "",
 		.affinity = sqlite_affinity_of(text, false)};
-	const int type = sqlite3_value_int(args[ARG_TYPE]);
+	const enum value_type type =
+		(enum value_type)sqlite3_value_int(args[ARG_TYPE]);
 	struct types_field f = sqlite_types_field(
 		&column, value_type_name(type) ? type : VALUE_NATIVE, NULL,
 		sqlite3_value_int(args[ARG_IS_KEY]));
