@@ -155,10 +155,12 @@ static void take_column(struct catalog_reader *r, const char *const *cells)
 	add_object(r, OBJECT_COLUMN, cells[NAME], type);
 	if (cells[NOT_NULL][0] == '1')
 		add_object(r, OBJECT_NOT_NULL, cells[NAME], "");
+	/* In parentheses, a string in double quotes would name a column. */
 	if (cells[DEFAULT][0] && strcasecmp(cells[DEFAULT], "null") != 0)
 		add_object(
 			r, OBJECT_DEFAULT, cells[NAME],
-			strpbrk(cells[DEFAULT], "( +*/|")
+			strpbrk(cells[DEFAULT], "( +*/|") &&
+					cells[DEFAULT][0] != '"'
 				? schema_text(r->arena, "(%s)", cells[DEFAULT])
 				: cells[DEFAULT]);
 	if (cells[ROWID][0] == '1')
