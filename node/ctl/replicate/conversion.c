@@ -371,17 +371,17 @@ static const char *why_unconvertible(struct chooser *k,
 	const bool is_dynamic = is_dynamic_column(c);
 	const uint64_t bytes =
 		s->bytes_max * (is_dynamic && s->counts[CELL_BLOB] ? 4 : 2);
-	const char *why =
-		c->source->is_key ? "is in the key"
-		: bytes > 2 * LIMIT_SCRIPT_RESULT_BYTES
-			? "has values that are too long for an expression"
-		: is_dynamic && s->counts[CELL_BAD_TEXT]
-			? "has text that is not UTF-8"
-			: NULL;
+	const char *why = c->source->is_key ? "it is in the key"
+			  : bytes > 2 * LIMIT_SCRIPT_RESULT_BYTES
+				  ? "some are too long for an expression"
+			  : is_dynamic && s->counts[CELL_BAD_TEXT]
+				  ? "some are not valid UTF-8"
+				  : NULL;
 
-	return why ? REPLICATE_TEXT(k->r,
-				    "column %s must be converted to %s, but %s",
-				    c->source->name, c->rule.type, why)
+	return why ? REPLICATE_TEXT(
+			     k->r,
+			     "the values of column %s need a conversion, but %s",
+			     c->source->name, why)
 		   : NULL;
 }
 
