@@ -62,7 +62,7 @@ CREATE TABLE computed (id INTEGER PRIMARY KEY, a DATETIME DEFAULT CURRENT_TIMEST
     d DATE DEFAULT (date('now')), e TEXT DEFAULT (strftime('%Y-%m-%dT%H:%M:%fZ', 'now')),
     f DATETIME DEFAULT (datetime('now', '+3 minutes')), g TEXT DEFAULT (lower(hex(randomblob(16)))),
     h INTEGER DEFAULT (strftime('%s', 'now')), i INTEGER DEFAULT (unixepoch()));
-CREATE TABLE checked (id INTEGER PRIMARY KEY, state TEXT CHECK (state IN ('open', "done")),
+CREATE TABLE checked (id INTEGER PRIMARY KEY, state TEXT CHECK (state IN ('open', "done", ';')),
     name TEXT CHECK (length(trim(name)) > 0), n INT CHECK (abs(ifnull(n, 0)) < 10),
     mail TEXT CHECK (mail LIKE '%@%'), active BOOLEAN, CHECK (active == 0 OR n IS NOT NULL));
 CREATE UNIQUE INDEX one_active ON checked (lower(name)) WHERE active = 1 AND state != 'done';

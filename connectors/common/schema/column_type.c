@@ -11,13 +11,13 @@ static const char *const family_names[FAMILY__N] = {
 	[FAMILY_INTEGER] = "tinyint smallint mediumint int integer bigint year",
 	[FAMILY_DECIMAL] = "numeric decimal",
 	[FAMILY_FLOAT] = "real float double",
-	[FAMILY_TEXT] = "char character varchar citext string "
-			"tinytext text mediumtext longtext",
+	[FAMILY_TEXT] =
+		"char character varchar citext string tinytext text mediumtext longtext",
 	[FAMILY_ENUM] = "enum",
 	[FAMILY_JSON] = "json jsonb",
 	[FAMILY_UUID] = "uuid guid",
-	[FAMILY_BINARY] = "bytea binary varbinary "
-			  "tinyblob blob mediumblob longblob",
+	[FAMILY_BINARY] =
+		"bytea binary varbinary tinyblob blob mediumblob longblob",
 	[FAMILY_BIT] = "bit",
 	[FAMILY_DATE] = "date",
 	[FAMILY_TIME] = "time",

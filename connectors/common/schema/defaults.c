@@ -90,9 +90,11 @@ static struct name_list list_words(const char *at, struct arena *arena)
 
 		if (*at == '.' && token_is_name(&t))
 			at++;
-		else if (!is_precision && !token_is(&t, ",") &&
-			 !token_is_one(&t, "cast as int integer floor round "
-					   "with without time zone _utf8mb4"))
+		else if (
+			!is_precision && !token_is(&t, ",") &&
+			!token_is_one(
+				&t,
+				"cast as int integer floor round with without time zone _utf8mb4"))
 			name_list_add(&words, arena_text(arena, t.at, t.len),
 				      arena);
 	}

@@ -296,15 +296,12 @@ static const char *generated_type(const struct translator *r,
 		[FAMILY_TIMESTAMP] = {NULL, NULL, "datetime(6)", "TEXT"}};
 	const struct column_type type =
 		column_type_in(r->x->source, of->table, of->name);
-	const char *rest = type.definition;
 
 	if (type.family != FAMILY_DECIMAL)
 		return types[type.family][r->out->dialect];
-	(void)syntax_take_name(&rest, r->out->arena);
-	return type.size < 0
-		       ? NULL
-		       : schema_text(r->out->arena, "decimal%s",
-				     syntax_take_group(&rest, r->out->arena));
+	return type.size < 0 ? NULL
+			     : schema_text(r->out->arena, "decimal(%d,%d)",
+					   type.size, type.scale);
 }
 
 static void port_generated(const struct translator *r,
@@ -351,6 +348,11 @@ static void translate_dependent(const struct translator *r,
 	const bool is_verbatim =
 		r->is_same_product && name_list_equals(of->columns, o->columns);
 
+	/* These catalogs only object to characters in a text that is now parsed
+	 * instead of copied. */
+	if (!is_verbatim && o->kind != OBJECT_FOREIGN_KEY &&
+	    r->x->source->dialect != NATIVE_POSTGRES)
+		o->obstacle = NULL;
 	if (o->kind == OBJECT_FOREIGN_KEY) {
 		translate_foreign_key(r, of, o);
 	} else if (o->kind == OBJECT_INDEX || o->kind == OBJECT_PRIMARY_KEY) {
