@@ -36,12 +36,19 @@ PARSERS = {
     "address": lambda text: text.removesuffix("/32")}
 
 
-def meaning(value, column):
-    """Returns the same result for each product's spelling of a value of the source's column."""
-    if value is None or column.family not in PARSERS:
+def family(column, copy):
+    """A product without a type for UUIDs or JSON keeps them as text."""
+    if column.family == "text" and copy.family in ("uuid", "json"):
+        return copy.family
+    return column.family
+
+
+def meaning(value, family_name):
+    """Returns the same result for each product's spelling of a value."""
+    if value is None or family_name not in PARSERS:
         return value
     try:
-        return PARSERS[column.family](value.decode())
+        return PARSERS[family_name](value.decode())
     except (ValueError, ArithmeticError):
         return value
 
@@ -81,7 +88,7 @@ class Judge:
             return faults
         for table, columns in self.tables.items():
             faults += differing_rows(f"the copy of {table}",
-                                     self._comparable(self.rows[table], columns),
+                                     self._comparable(self.rows[table], table, columns),
                                      self._read(self.target, table, columns))
         if self.is_one_product:
             faults += differing_lines("the schemas differ", self.dump, self.target.dump())
@@ -138,16 +145,20 @@ class Judge:
                 faults.append(f"the copy of {table} lacks the columns {missing}")
         return faults
 
-    def _comparable(self, rows, columns):
+    def _copies(self, table, columns):
+        copies = {column.name: column for column in self.target_tables[table]}
+        return [copies[column.name] for column in columns]
+
+    def _comparable(self, rows, table, columns):
         if self.is_one_product:
             return rows
-        return Counter(tuple(map(meaning, row, columns)) for row in rows.elements())
+        families = list(map(family, columns, self._copies(table, columns)))
+        return Counter(tuple(map(meaning, row, families)) for row in rows.elements())
 
     def _read(self, side, table, columns):
         """Reads the source's columns on either side, where their types may differ."""
-        tables = self.tables if side is self.source else self.target_tables
-        own = {column.name: column for column in tables[table]}
-        return self._comparable(side.rows(table, [own[column.name] for column in columns]), columns)
+        own = columns if side is self.source else self._copies(table, columns)
+        return self._comparable(side.rows(table, own), table, columns)
 
     def _unreported_objects(self, report):
         """Another product cannot run the source's code, but the user must be told."""
