@@ -226,7 +226,8 @@ static void prefer_from_mysql(struct chooser *k, struct column_choice *c,
 	} else if (is_to_postgres && c->meant == VALUE_TIME) {
 		c->preferred = REPLICATE_TEXT(r, "time(%d)", digits);
 		c->unfit = REPLICATE_TEXT(
-			r, "time_to_sec(%s) < 0 OR hour(%s) > 23", name, name);
+			r, "CAST(%s AS CHAR) LIKE '-%%' OR hour(%s) > 23", name,
+			name);
 	} else if (c->meant == VALUE_UUID && c->source->type == VALUE_TEXT) {
 		c->preferred = "uuid";
 		c->unfit = REPLICATE_TEXT(r, "%s NOT REGEXP '^[0-9a-f]{32}$'",
