@@ -103,6 +103,11 @@ bool replicate_is_selected(struct replicate *r, const char *table)
 	       !matches_any(r, read_patterns(r, true), table);
 }
 
+bool replicate_names_tables(struct replicate *r)
+{
+	return read_patterns(r, false).n > 0;
+}
+
 /* The names of special tables may be quoted differently. */
 static bool is_special(struct replicate *r, const char *table)
 {
@@ -270,7 +275,7 @@ bool replicate_has_entry(struct replicate *r, const char *table)
 {
 	return is_renamed(r, name_list_find(r->tables, table)) ||
 	       translated_has_fields(r, table) ||
-	       (read_patterns(r, false).n &&
+	       (replicate_names_tables(r) &&
 		!matches_any(r, list_wildcards(r), table));
 }
 
@@ -320,7 +325,7 @@ static void put_entry(struct replicate *r, struct definition_text *d, size_t i)
 /* Patterns stay patterns, so that later tables join the sync. */
 static void put_tables(struct replicate *r, struct definition_text *d)
 {
-	const bool takes_all = read_patterns(r, false).n == 0;
+	const bool takes_all = !replicate_names_tables(r);
 	const struct name_list patterns = list_wildcards(r);
 	struct name_list excluded = read_patterns(r, true);
 	bool needs_pattern = r->excluded.n == 0;

@@ -141,6 +141,19 @@ static void show_missing(const struct target_schema *s,
 	target_schema_show_orphans(r, "warning: ");
 }
 
+/* The rows of a virtual table that --tables excludes are not missed. */
+static void ignore_excluded_rows(struct replicate *r,
+				 const struct schema_model *source)
+{
+	for (size_t i = 0; i < source->n; i++) {
+		struct schema_object *o = &source->objects[i];
+
+		if (o->other_class == OTHER_ROWS && o->name[0] &&
+		    !replicate_is_selected(r, o->name))
+			o->options = "0";
+	}
+}
+
 int replicate_finish(struct replicate *r, size_t *unready)
 {
 	const struct schema_query everything = {.wants_counters = true,
@@ -155,6 +168,7 @@ int replicate_finish(struct replicate *r, size_t *unready)
 	rc = rc ? rc : advance_counters(r, &x);
 	if (rc)
 		return rc;
+	ignore_excluded_rows(r, x.source);
 	const struct missing_list missing = missing_find(&x, &r->arena);
 
 	analyze_target(r);

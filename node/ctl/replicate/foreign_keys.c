@@ -118,11 +118,12 @@ static bool leave_out_child(struct target_schema *s,
 	    name_list_has(r->unstreamed, key->table) ||
 	    (!has_no_parent && !is_violated(r, key)))
 		return false;
-	replicate_leave_out(r, key->table,
-			    REPLICATE_TEXT(r,
-					   "SQLite would reject the rows that "
-					   "have no parent in %s yet",
-					   key->parent));
+	replicate_leave_out(
+		r, key->table,
+		REPLICATE_TEXT(
+			r,
+			"SQLite would reject the rows that have no parent in %s yet",
+			key->parent));
 	return true;
 }
 

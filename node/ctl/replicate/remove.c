@@ -279,8 +279,7 @@ static int report_end(struct replicate *r, bool is_finished, size_t n_unready)
 	if (!is_finished && json_object_get(r->state, "is_cut_over"))
 		replicate_say(
 			r,
-			"warning: the cutover was interrupted, so the target "
-			"may lack triggers, and its sequences may be behind");
+			"warning: the cutover was interrupted, so the target may lack triggers, and its sequences may be behind");
 	replicate_say(
 		r,
 		is_finished

@@ -100,6 +100,8 @@ int replicate_read_schemas(struct replicate *r, struct schema_query query,
 
 /* -- definition.c: the selected tables as a definition --------------------- */
 int replicate_select_tables(struct replicate *r);
+/* Does --tables name the tables to take, and not only those to exclude? */
+bool replicate_names_tables(struct replicate *r);
 /* Does --tables select this table, which the connector need not list? */
 bool replicate_is_selected(struct replicate *r, const char *table);
 /* Of these selected tables, except those that the command has begun to copy. */

@@ -98,7 +98,7 @@ int replicate_read_schemas(struct replicate *r, struct schema_query query,
 	const struct replicate_side *target = &r->sides[REPLICATE_TARGET];
 	struct translation x = {.tables = pairs,
 				.n_tables = r->tables.n,
-				.takes_schemas = true};
+				.takes_schemas = !replicate_names_tables(r)};
 	int rc = read_model(r, target, &(struct schema_query){0}, &x.target);
 
 	query.wants_others = true;

@@ -36,8 +36,7 @@ static const char *const allowed[] = {
 
 /* In a DO block, the other statements belong to PL/pgSQL. */
 static const char sql_commands[] =
-	"alter call cluster comment copy create delete drop insert merge "
-	"reassign refresh reindex truncate update vacuum";
+	"alter call cluster comment copy create delete drop insert merge reassign refresh reindex truncate update vacuum";
 
 static struct token next_token(struct token t)
 {
