@@ -535,10 +535,12 @@ static const char *normalize_constant(struct literal l,
 		return arena_text(arena, json.data, json.len);
 	if (type->family == FAMILY_TIMESTAMP && literal_is_zero_date(l))
 		return arena_text(arena, l.text, strlen("0000-00-00"));
-	return literal_write(
-		literal_store(l, type, arena),
-		is_number || type->family == FAMILY_DECIMAL ? &number : type,
-		arena);
+	l = literal_store(l, type, arena);
+	const char *digits = is_number || type->family == FAMILY_DECIMAL
+				     ? literal_write(l, &number, arena)
+				     : NULL;
+
+	return digits ? digits : literal_write(l, type, arena);
 }
 
 bool defaults_match(const char *portable, const char *found,

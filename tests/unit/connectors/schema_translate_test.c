@@ -63,6 +63,8 @@ static void test_a_default_is_written_for_the_targets_type(void **state)
 		 "(UUID())"},
 		{PG, MY, "date", "date", "('now'::text)::date",
 		 "(CURRENT_DATE)"},
+		{PG, LITE, "numeric(8,2)", "NUMERIC(8,2)", "'NaN'::numeric",
+		 "'NaN'"},
 		{PG, LITE, "numeric(30,2)", "TEXT", "1", "'1.00'"},
 		{PG, LITE, "integer", "INTEGER", "(1 + 2)", ""},
 		{PG, LITE, "integer", "INTEGER", "(1 # 2)", ""},
