@@ -182,6 +182,17 @@ class Translation(Story):
         self.assertEqual(sorted(re.findall("FULLTEXT|zero date|could not", self.notes(target))),
                          ["FULLTEXT", "zero date"])
 
+    def test_counter_at_the_end_of_a_key(self):
+        source, target = Postgres(self).database("a"), Mariadb(self).database("b")
+        source.sql("""CREATE TABLE sale (day date, n serial, id int, PRIMARY KEY (day, n));
+                      INSERT INTO sale VALUES ('2001-02-03', 7)""")
+
+        self.mirror(source, [target])
+
+        wait_until(lambda: target.sql("SELECT 1 FROM sale"), "the load")
+        self.assertEqual(self.compare_again([target], "sale"), [])
+        self.assertEqual(target.value("INSERT INTO sale (day) VALUES (now()) RETURNING n"), "8")
+
     def test_foreign_key_with_orphans_stays_unvalidated(self):
         source, target = Mariadb(self).database("a"), Postgres(self).database("b")
         source.sql("""CREATE TABLE client (id int PRIMARY KEY);

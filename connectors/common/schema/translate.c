@@ -149,11 +149,45 @@ static bool owns_sequence(const struct translator *r,
 	       schema_find(r->source, OBJECT_SEQUENCE, o->uses.names[0]);
 }
 
-static void translate_identity(const struct translator *r,
-			       struct schema_object *o)
+/* SQLite counts only a key of one column. MariaDB and MySQL count one column
+ * of a table, which need not be the first of its key. */
+static bool can_count(const struct translator *r, const char *column)
 {
 	const struct schema_object *key =
 		schema_find(r->source, OBJECT_PRIMARY_KEY, NULL);
+	const size_t place =
+		key ? name_list_find(key->columns, column) : SIZE_MAX;
+	size_t n_counters = 0;
+
+	if (r->out->dialect == NATIVE_SQLITE)
+		return place == 0 && key->columns.n == 1;
+	for (const struct schema_object *o = r->source.begin;
+	     o != r->source.end; o++)
+		n_counters += o->kind == OBJECT_IDENTITY || is_serial(o);
+	return place == 0 || (place != SIZE_MAX && n_counters == 1);
+}
+
+/* AUTO_INCREMENT needs an index that begins with its column. */
+static void index_counter(const struct translator *r,
+			  const struct schema_object *identity)
+{
+	for (const struct schema_object *o = r->source.begin;
+	     o != r->source.end; o++)
+		if ((o->kind == OBJECT_PRIMARY_KEY ||
+		     o->kind == OBJECT_INDEX) &&
+		    o->is_plain && o->columns.n &&
+		    strcmp(o->columns.names[0], identity->origin->name) == 0)
+			return;
+	struct schema_object *index = schema_add(
+		r->out, OBJECT_INDEX, identity->table, identity->name);
+
+	name_list_add(&index->columns, identity->name, r->out->arena);
+	index->is_plain = index->is_rewritten = true;
+}
+
+static void translate_identity(const struct translator *r,
+			       struct schema_object *o)
+{
 	const enum native_kind dialect = r->out->dialect;
 	const struct expression_column c = translate_types(r, r->pair, o->name);
 	/* In SQLite, the identity determines the column's type. */
@@ -170,9 +204,7 @@ static void translate_identity(const struct translator *r,
 	if (family != FAMILY_INTEGER &&
 	    (family != FAMILY_DECIMAL || dialect != NATIVE_POSTGRES))
 		translate_obstruct(o, not_portable);
-	if (dialect != NATIVE_POSTGRES &&
-	    (!key || strcmp(key->columns.names[0], o->name) != 0 ||
-	     (dialect == NATIVE_SQLITE && key->columns.n > 1)))
+	if (dialect != NATIVE_POSTGRES && !can_count(r, o->name))
 		translate_obstruct(
 			o,
 			"the target only generates values for a primary key");
@@ -490,6 +522,9 @@ static void translate_table(const struct translation *x,
 		if (o.kind == OBJECT_GENERATED && !o.obstacle)
 			name_list_add(&r.generated, o.name, out->arena);
 		*schema_add(out, o.kind, "", "") = o;
+		if (o.kind == OBJECT_IDENTITY && !o.obstacle &&
+		    o.is_rewritten && out->dialect == NATIVE_MARIADB)
+			index_counter(&r, &o);
 	}
 }
 
