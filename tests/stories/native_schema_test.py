@@ -183,6 +183,16 @@ class NativeSchema(ReplicateStory):
         self.assertEqual((dump(source), dump(target)), before)
         self.assertEqual(self.data_directories(), [])
 
+    def test_a_counter_outside_the_primary_key(self):
+        source = Postgres(self).database("a")
+        source.sql("""CREATE TABLE pay (year int, id serial, PRIMARY KEY (year, id));
+            INSERT INTO pay VALUES (1, 0), (1, DEFAULT)""")
+        for target in Mariadb(self).database("b"), Sqlite(self, "b"):
+            self.replicate(url(source), url(target), "--once")
+            target.sql("INSERT INTO pay (year) VALUES (2)")
+            self.assertEqual(target.sql("SELECT * FROM pay ORDER BY id"),
+                             [("1", "0"), ("1", "1"), ("2", "2")])
+
     def test_a_key_need_not_be_the_first_column(self):
         source, target = self.postgres_pair("CREATE TABLE item (n int, id int PRIMARY KEY)")
         self.assertEqual(self.replicate(url(source), url(target), "--sql").stdout, "")

@@ -285,6 +285,10 @@ class Copy(ReplicateStory):
             self.assertEqual(target.sql("""SELECT 1 FROM information_schema.tables
                 WHERE table_name IN ('note_index', 'blind')"""), [])
 
+    def test_an_excluded_virtual_table_is_not_essential(self):
+        source = self.fill_virtual()
+        self.replicate(url(source), url(Sqlite(self, "b")), "--once", "--tables", "!My diary")
+
     def test_an_unknown_module_is_reported(self):
         source, target = Sqlite(self, "a"), Sqlite(self, "b")
         source.sql("""CREATE TABLE t (id integer PRIMARY KEY); PRAGMA writable_schema = ON;

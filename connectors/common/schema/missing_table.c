@@ -267,9 +267,10 @@ static bool is_same_value(const struct subtraction *s,
 }
 
 /* A default or an identity. */
-static void check_value(struct subtraction *s, const struct schema_object *o,
+static void check_value(struct table_check *t, const struct schema_object *o,
 			const struct schema_object *column)
 {
+	struct subtraction *s = t->s;
 	const struct schema_object *found =
 		schema_find(s->target, OBJECT_DEFAULT, column->name);
 
@@ -284,6 +285,12 @@ static void check_value(struct subtraction *s, const struct schema_object *o,
 
 	if (found)
 		return;
+	if (is_counter(o) && has_trigger(t, column->name, "_counter")) {
+		item->why =
+			"a trigger generates its values, "
+			"so such an INSERT returns no row and counts no change";
+		return;
+	}
 	item->is_essential =
 		schema_find(s->target, OBJECT_NOT_NULL, column->name) ||
 		(schema_find(s->source, OBJECT_NOT_NULL, o->name) &&
@@ -311,7 +318,7 @@ static void check_property(struct table_check *t, const struct schema_object *o)
 	if (o->kind == OBJECT_NOT_NULL)
 		check_not_null(t->s, o, column);
 	else if (o->kind != OBJECT_OTHER)
-		check_value(t->s, o, column);
+		check_value(t, o, column);
 	else if (!updates_itself(t, column->name))
 		missing_report(t->s, o, NULL);
 }

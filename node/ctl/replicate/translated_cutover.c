@@ -183,6 +183,57 @@ static void add_on_update(const struct finisher *f)
 			       : write_sqlite_trigger(f, name));
 }
 
+/* -- counters outside the primary key -------------------------------------- */
+/* It inserts the row itself, since it cannot assign to the new one. */
+static const char *write_counter_trigger(const struct finisher *f)
+{
+	const char *column = f->target->name, *name = name_object(f, "counter");
+	struct sql names = {0}, values = {0};
+
+	for (size_t i = 0; i < f->pair->n_columns; i++) {
+		const char *other = f->pair->columns[i].target;
+
+		if (strcmp(other, column) == 0)
+			continue;
+		sql_add(&names, "%s", writer_text(f->w, "{%s}, ", other));
+		sql_add(&values, "%s", writer_text(f->w, "new.{%s}, ", other));
+	}
+	sql_add(&names, "%s", writer_text(f->w, "{%s}", column));
+	sql_add(&values, "%s",
+		writer_text(f->w, "(SELECT coalesce(max({%s}), 0) + 1 FROM %s)",
+			    column, f->table));
+	return writer_text(
+		f->w,
+		"CREATE INDEX IF NOT EXISTS {%s} ON %s ({%s}); "
+		"CREATE TRIGGER {%s} BEFORE INSERT ON %s WHEN new.{%s} IS NULL "
+		"BEGIN INSERT INTO %s (%s) VALUES (%s); SELECT RAISE(IGNORE); END",
+		name_object(f, "counter_index"), f->table, column, name,
+		f->table, column, f->table, sql_finish(&names, f->w->arena),
+		sql_finish(&values, f->w->arena));
+}
+
+/* SQLite itself only counts a key of one column, which a partitioned table
+ * rarely has. */
+static void add_counter(const struct finisher *f)
+{
+	const struct object_span source =
+		schema_span(f->x->source, f->pair->source);
+	const struct object_span target =
+		schema_span(f->x->target, f->pair->target);
+	const struct schema_object *value =
+		schema_find(source, OBJECT_DEFAULT, f->source->name);
+	const char *column = f->target->name;
+
+	if (f->w->dialect != NATIVE_SQLITE ||
+	    schema_find(target, OBJECT_IDENTITY, column) ||
+	    !schema_find(target, OBJECT_NOT_NULL, column) ||
+	    !(schema_find(source, OBJECT_IDENTITY, f->source->name) ||
+	      (value && syntax_skip(value->definition, "nextval ("))))
+		return;
+	add_final_step(f, OBJECT_OTHER, "the default",
+		       write_counter_trigger(f));
+}
+
 /* -- citext ---------------------------------------------------------------- */
 /* The source has checked the lengths, so the table need not be read. */
 static void add_length_check(const struct finisher *f)
@@ -331,6 +382,7 @@ int translated_cutover_steps(struct replicate *r, const struct translation *x,
 		add_length_check(&list[i]);
 		add_enum_check(&list[i]);
 		add_on_update(&list[i]);
+		add_counter(&list[i]);
 	}
 	add_late_keys(r, x, out);
 	return 0;
