@@ -304,6 +304,14 @@ class Replicate(ReplicateStory):
         self.replicate(*command)
         self.check_ready(source, target)
 
+    def test_an_unreadable_row_is_no_success(self):
+        source, target = Sqlite(self, "a"), Postgres(self).database("b")
+        source.sql("CREATE TABLE tag (name text PRIMARY KEY); INSERT INTO tag VALUES ('a')")
+        self.stop(self.start(url(source), url(target)))
+        source.sql("INSERT INTO tag VALUES (NULL)")
+        self.assertIn("could not be read",
+                      self.replicate(url(source), url(target), "--once", code=1).stderr)
+
     def test_passwords_export_and_more_nodes(self):
         server = Mariadb(self, binlog_row_metadata="MINIMAL")
         source, target = fill(server.database("a")), server.database("b")

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "node/ctl/overview.h"
 #include "node/ctl/reconcile/compare_view.h"
 #include "node/ctl/replicate/table_copy.h"
 #include "node/ctl/replicate/target_schema.h"
@@ -180,6 +181,27 @@ static int prepare_tables(struct replicate *r, struct name_list *tables)
 	return rc ? rc : replicate_save_state(r, r->phase);
 }
 
+/* A row that capture cannot read is also hidden from the comparison. */
+static int check_all_read(struct replicate *r)
+{
+	struct overview o = {0};
+	int rc = r->has_sync ? overview_ask(r->c, OVERVIEW_ANYONE, &o) : 0;
+	const Synod__Admin__SyncInfo *sync =
+		rc == 0 && r->has_sync ? overview_sync(&o, REPLICATE_SYNC)
+				       : NULL;
+
+	if (sync && sync->unread) {
+		show_dead_letters(r);
+		rc = ctl_error(r->c, ERR_REFUSED, NULL,
+			       "%" PRIu64
+			       " row%s of the source could not be read; "
+			       "see `synodctl dlq list`",
+			       sync->unread, phrase_s(sync->unread));
+	}
+	overview_clear(&o);
+	return rc;
+}
+
 /* Copies whatever is selected and has not been verified. The cutover then
  * checks that the streamed tables have stayed quiet meanwhile. */
 static int copy_unstreamed(void *ctx,
@@ -191,7 +213,9 @@ static int copy_unstreamed(void *ctx,
 	struct translation x;
 
 	r->c->options.is_quiet = f->is_quiet;
-	int rc = replicate_select_tables(r);
+	int rc = check_all_read(r);
+
+	rc = rc ? rc : replicate_select_tables(r);
 	struct name_list tables = list_unstreamed(r, verified);
 
 	rc = rc || !tables.n ? rc : prepare_tables(r, &tables);
