@@ -23,8 +23,6 @@ from harness.systems import Mysql
 ROUNDS = int(os.environ.get("SYNOD_ROUNDS", 3))
 NAMES = ["a", "a_b", "b", "order", "text", "Mixed", "two words", "it's", 'q"q', "q`q", "ü", "x-y",
          "1st", "50%", "check", "default", "key", "$1", "a#b", "semi;", "(p)", "n" * 58]
-# A definition ignores the quotes in the name of a table.
-TABLE_NAMES = [name for name in NAMES if name not in ('q"q', "q`q")]
 TEXTS = ["'a'", "'B'", "''", "'it''s'", "'x; -- y'", "'Zoë 😀'", r"'a\\b'", "'a@b'", "'12'", "'#?'"]
 NUMBERS = ["0", "1", "7", "42", "100"]
 MOMENTS = ["'2001-02-03 04:05:06'", "'1999-12-31 23:59:59'", "'2030-01-01 00:00:00'"]
@@ -233,7 +231,7 @@ class Generator:
         if dialect(self.db) == "sqlite":
             self.db.session_setup = "PRAGMA foreign_keys = ON"
             self.db.disconnect()
-        for name in self.random.sample(TABLE_NAMES, 4):
+        for name in self.random.sample(NAMES, 4):
             table = None
             while not table:
                 table = self.create_table(name)

@@ -88,6 +88,11 @@ static const char *name_in_target(struct replicate *r, const char *table)
 		r->sides[REPLICATE_SOURCE].url.kind->kind;
 	const struct sql_path path = writer_split(dialect, table, &r->arena);
 
+	/* A plain name would lose a quotation mark that is part of the name. */
+	if (dialect != r->sides[REPLICATE_TARGET].url.kind->kind &&
+	    strpbrk(path.name, "\"`") &&
+	    (!path.schema || strcmp(path.schema, "public") == 0))
+		return path.name;
 	if (dialect != NATIVE_POSTGRES || !path.schema ||
 	    strcmp(path.schema, "public") == 0 ||
 	    r->sides[REPLICATE_TARGET].url.kind->kind == NATIVE_POSTGRES)
@@ -185,7 +190,9 @@ static bool is_written(struct replicate *r, struct name_list tables,
 	const char *plain = names_plain(&r->arena, table);
 
 	for (size_t i = 0; i < r->target_tables.n; i++)
-		if (strcasecmp(r->target_tables.names[i], plain) == 0 &&
+		if (strcasecmp(
+			    names_plain(&r->arena, r->target_tables.names[i]),
+			    plain) == 0 &&
 		    name_list_has(tables, r->tables.names[i]))
 			return !json_object_get(copied, r->tables.names[i]);
 	return false;
