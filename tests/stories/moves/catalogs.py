@@ -25,6 +25,10 @@ class Column(NamedTuple):
     is_automatic: bool  # The database numbers or computes it.
 
     @property
+    def size(self):
+        return int((re.findall(r"\((\d+)\)", self.type) or [255])[0])
+
+    @property
     def family(self):
         return next(name for name, pattern in FAMILIES.items() if re.match(pattern, self.type))
 
@@ -34,6 +38,8 @@ class ForeignKey(NamedTuple):
     columns: tuple[str, ...]
     parent: str
     parent_columns: tuple[str, ...]
+    name: str
+    sets_default: bool  # One of its actions is SET DEFAULT.
 
 
 def run(*command, text=None):
@@ -46,7 +52,8 @@ class Catalog:
     """A subclass has three queries, whose rows must be in the order of the columns.
 
     COLUMNS: a table and the fields of Column, with 1 for true.
-    FOREIGN_KEYS: a table, the key's name, the parent, a column and the parent's column.
+    FOREIGN_KEYS: a table, the key's name, the parent, 1 if it sets a default, a column and the
+    parent's column.
     CODE: the name of each view, trigger and routine.
     """
 
@@ -68,10 +75,10 @@ class Catalog:
 
     def foreign_keys(self):
         keys = []
-        for (table, _, parent), rows in itertools.groupby(self.db.sql(self.FOREIGN_KEYS),
-                                                          lambda row: row[:3]):
-            columns, parent_columns = zip(*(row[3:] for row in rows))
-            keys.append(ForeignKey(table, columns, parent, parent_columns))
+        groups = itertools.groupby(self.db.sql(self.FOREIGN_KEYS), lambda row: row[:4])
+        for (table, name, parent, sets_default), rows in groups:
+            own, theirs = zip(*(row[4:] for row in rows))
+            keys.append(ForeignKey(table, own, parent, theirs, name, sets_default == "1"))
         return keys
 
     def code(self):
@@ -114,7 +121,8 @@ class PostgresCatalog(Catalog):
         WHERE relkind IN ('r', 'p') AND relnamespace = 'public'::regnamespace
         ORDER BY relname, attnum"""
     FOREIGN_KEYS = """
-        SELECT c.relname, conname, p.relname, a.attname, b.attname
+        SELECT c.relname, conname, p.relname, ('d' IN (confupdtype, confdeltype))::int,
+            a.attname, b.attname
         FROM pg_constraint CROSS JOIN unnest(conkey, confkey) WITH ORDINALITY k (own, other, n)
         JOIN pg_class c ON c.oid = conrelid JOIN pg_class p ON p.oid = confrelid
         JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = own
@@ -153,7 +161,7 @@ class MysqlCatalog(Catalog):
             (SELECT table_name FROM information_schema.views WHERE table_schema = database())
         ORDER BY table_name, ordinal_position"""
     FOREIGN_KEYS = """
-        SELECT table_name, constraint_name, referenced_table_name, column_name,
+        SELECT table_name, constraint_name, referenced_table_name, 0, column_name,
             referenced_column_name
         FROM information_schema.key_column_usage
         WHERE table_schema = database() AND referenced_table_name IS NOT NULL
@@ -168,6 +176,8 @@ class MysqlCatalog(Catalog):
         run(*self.db.client, "--default-character-set=utf8mb4", text=sql)
 
     def hex(self, name, column):
+        if column.family == "bits":
+            return f"hex(lpad(bin({name}), {column.size}, '0'))"
         return f"hex({name if column.family == 'binary' else f'convert({name} USING utf8mb4)'})"
 
     def literal(self, value):
@@ -191,7 +201,7 @@ class SqliteCatalog(Catalog):
         FROM pragma_table_list t, pragma_table_xinfo(t.name) c
         WHERE t.type = 'table' AND t.name NOT GLOB 'sqlite_*' ORDER BY t.name, cid"""
     FOREIGN_KEYS = """
-        SELECT t.name, id, "table", "from",
+        SELECT t.name, id, "table", 'SET DEFAULT' IN (on_update, on_delete), "from",
             coalesce("to", (SELECT name FROM pragma_table_info("table") WHERE pk = seq + 1))
         FROM pragma_table_list t, pragma_foreign_key_list(t.name) ORDER BY 1, 2, seq"""
     CODE = """

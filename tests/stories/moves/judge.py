@@ -10,7 +10,7 @@ from collections import Counter
 
 from harness import SqlError
 
-from .catalogs import SqliteCatalog
+from .catalogs import MysqlCatalog, SqliteCatalog
 from .samples import Sampler
 
 NEW_ROW = 55  # No other sample row has this number.
@@ -78,11 +78,12 @@ class Judge:
         self.dump = source.dump()
         self.state = self._source_state()
         self.target_tables = {}
+        self.report = ""
         self.n_inserts = 0
 
     def faults(self, report):
         """Lists what is wrong. `report` is what the command told its user."""
-        self.target_tables = self.target.tables()
+        self.target_tables, self.report = self.target.tables(), report
         faults = [*self._source_changes(), *self._missing_columns()]
         if faults:
             return faults
@@ -93,7 +94,7 @@ class Judge:
         if self.is_one_product:
             faults += differing_lines("the schemas differ", self.dump, self.target.dump())
         else:
-            faults += self._unreported_objects(report)
+            faults += self._unreported_objects()
         return faults
 
     def failed_inserts(self):
@@ -123,8 +124,13 @@ class Judge:
     def _highest_numbers(self, table):
         quote = self.target.quote
         return [self.target.db.value(f"SELECT max({quote(column.name)}) FROM {quote(table)}")
-                for column in self.tables[table]
-                if column.is_automatic and column.family == "integer"]
+                for column in self.tables[table] if column.is_automatic
+                and column.family == "integer" and not self._may_lack_numbers(table, column)]
+
+    def _may_lack_numbers(self, table, column):
+        """Only PostgreSQL can number an optional column. Its loss must be reported."""
+        return (not self.is_one_product and not column.is_required
+                and re.search(rf"default of column {column.name} of \S*\b{table}:", self.report))
 
     def _source_state(self):
         is_sqlite = isinstance(self.source, SqliteCatalog)
@@ -160,13 +166,20 @@ class Judge:
         own = columns if side is self.source else self._copies(table, columns)
         return self._comparable(side.rows(table, own), table, columns)
 
-    def _unreported_objects(self, report):
+    def _unreported_objects(self):
         """Another product cannot run the source's code, but the user must be told."""
         faults = [f"{name} is missing, and the command did not say so"
-                  for name in sorted(self.source.code() - self.target.code()) if name not in report]
+                  for name in sorted(self.source.code() - self.target.code())
+                  if name not in self.report]
         copied = {(key.table, key.columns) for key in self.target.foreign_keys()}
         return faults + [f"the copy lacks {key}" for key in self.source.foreign_keys()
-                         if (key.table, key.columns) not in copied]
+                         if (key.table, key.columns) not in copied
+                         and not self._is_excused(key)]
+
+    def _is_excused(self, key):
+        """InnoDB has no SET DEFAULT."""
+        return (key.sets_default and isinstance(self.target, MysqlCatalog)
+                and key.name in self.report)
 
     def _insert(self, side, table, row):
         """Returns what the new row has in the columns that have a constant default."""

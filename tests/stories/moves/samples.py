@@ -10,7 +10,7 @@ TEXTS = ("{n}", "{n} zoë", "{n} it's", "{n}\\n", "{n}a")
 
 def sample(column, n):
     """Returns a value that is different for each n, as far as the type allows."""
-    size = int((re.findall(r"\((\d+)\)", column.type) or [255])[0])
+    size = column.size
     if column.family == "enum":
         labels = re.findall(r"'([^']*)'", column.type)
         return labels[n % len(labels)]
