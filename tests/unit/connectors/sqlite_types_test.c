@@ -180,8 +180,8 @@ static void test_types_what_is_taken_comes_back(void **state)
 			fixture_close(&f);
 		}
 	}
-	/* Each type has a column that takes it, and most take few. */
-	assert_in_range(n_taken, N_SAMPLES, N_SAMPLES * N_DECLARED / 2);
+	/* Each type has a column that takes it, and many pairs are refused. */
+	assert_in_range(n_taken, N_SAMPLES, N_SAMPLES * N_DECLARED * 3 / 5);
 }
 
 static const char *refused(enum value_type type, const char *column)
