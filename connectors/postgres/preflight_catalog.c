@@ -93,7 +93,8 @@ static int check_shadow(const struct preflight *p, const struct schema_table *t,
 		"c.relkind in ('r', 'p', 'v', 'm', 'f') and n.nspname = "
 		"current_user and not exists (select from pg_db_role_setting, "
 		"unnest(setconfig) as line where line like 'search_path=%' and "
-		"setrole in (0, current_user::regrole) and setdatabase in (0, "
+		"setrole in (0, quote_ident(current_user)::regrole) and "
+		"setdatabase in (0, "
 		"(select oid from pg_database where datname = "
 		"current_database())))",
 		t->oid, &r, e);
