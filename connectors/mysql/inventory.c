@@ -1,7 +1,9 @@
 #include "connectors/mysql/inventory.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
+#include "connectors/common/schema/syntax.h"
 #include "connectors/mysql/sql.h"
 
 /* The columns of every listing. */
@@ -125,6 +127,64 @@ static int read_program(struct my_session *s, struct schema_object *o,
 	return 0;
 }
 
+/* -- what the account may not see ------------------------------------------ */
+/* Does this line of SHOW GRANTS cover the whole database? In a name, _ and %
+ * are wildcards unless they follow a backslash. */
+static bool covers_database(const char *grant, const char *database,
+			    struct arena *arena)
+{
+	const char *rest = syntax_after(grant, "on");
+
+	if (!rest)
+		return false;
+	char *pattern = arena_strdup(arena, syntax_take_name(&rest, arena));
+
+	for (char *at = pattern; *at; at++)
+		if (*at == '\\' && at[1])
+			at++;
+		else if (*at == '%' || *at == '_')
+			*at = *at == '%' ? '*' : '?';
+	return syntax_skip(rest, ". *") && fnmatch(pattern, database, 0) == 0;
+}
+
+/* Without the privilege, information_schema simply has no rows for them. */
+static int list_hidden(struct my_session *s, struct schema_model *out,
+		       struct err *e)
+{
+	enum { NAME_BYTES = 260 };
+	static const char *const kinds[][2] = {{"triggers", "TRIGGER"},
+					       {"events", "EVENT"},
+					       {"routines", "EXECUTE"}};
+	enum { N_KINDS = sizeof kinds / sizeof *kinds };
+	bool is_visible[N_KINDS] = {0};
+	char database[NAME_BYTES] = "";
+	MYSQL_RES *rows = NULL;
+	int error = my_session_text(s, "SELECT DATABASE()", database,
+				    sizeof database, e);
+
+	error = error ? error : my_session_query(s, "SHOW GRANTS", &rows, e);
+	for (MYSQL_ROW row; !error && (row = mysql_fetch_row(rows));)
+		for (size_t i = 0; i < N_KINDS; i++)
+			is_visible[i] |=
+				(syntax_skip(row[0], "grant all") ||
+				 syntax_find(row[0], kinds[i][1])) &&
+				covers_database(row[0], database, out->arena);
+	mysql_free_result(rows);
+	for (size_t i = 0; !error && i < N_KINDS; i++) {
+		if (is_visible[i])
+			continue;
+		struct schema_object *o = schema_add(out, OBJECT_OTHER, "", "");
+
+		o->other_class = OTHER_HIDDEN;
+		o->definition = schema_text(out->arena, "any %s", kinds[i][0]);
+		o->options = schema_text(
+			out->arena,
+			"the source's account cannot see them without the %s privilege on the database",
+			kinds[i][1]);
+	}
+	return error;
+}
+
 int my_inventory_read(struct my_session *s, struct schema_model *out,
 		      struct err *e)
 {
@@ -146,5 +206,5 @@ int my_inventory_read(struct my_session *s, struct schema_model *out,
 			error = read_program(s, &out->objects[place++],
 					     out->arena, e);
 	}
-	return error;
+	return error ? error : list_hidden(s, out, e);
 }

@@ -19,7 +19,7 @@ enum {
 };
 
 /* The letters of FACT_CLASS, in the order of enum other_class. */
-static const char class_letters[OTHER__N + 1] = "plsrcog";
+static const char class_letters[OTHER__N + 1] = "plsrhcog";
 
 /* clang-format off */
 /* Writes the query for the catalog, OID, owner and privileges of all objects

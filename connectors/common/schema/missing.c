@@ -378,6 +378,8 @@ void missing_check_named(struct subtraction *s, const struct schema_object *o)
 
 	if (o->other_class >= OTHER_COMMENT) {
 		summarize(s, o, found);
+	} else if (o->other_class == OTHER_HIDDEN) {
+		missing_report(s, o, NULL)->why = o->options;
 	} else if (o->other_class == OTHER_ROWS) {
 		check_rows(s, o, found);
 	} else if (!found ||

@@ -27,7 +27,8 @@ static const char *write_addition(const struct ddl_writer *w,
 	struct sql out = {0};
 
 	if (o->kind == OBJECT_TABLE || o->kind == OBJECT_COLUMN ||
-	    o->kind == OBJECT_OTHER)
+	    o->kind == OBJECT_OTHER ||
+	    (o->kind == OBJECT_VIEW && !o->definition[0]))
 		return NULL;
 	const struct ddl_change change = writer_add(w, o);
 

@@ -60,6 +60,8 @@ enum other_class {
 	OTHER_LOCAL, /* nothing to another product */
 	OTHER_SECURITY,
 	OTHER_ROWS, /* options: how many */
+	/* Objects that the account may not list. options: why, for people. */
+	OTHER_HIDDEN,
 	/* These three are too numerous to be listed one by one. */
 	OTHER_COMMENT,
 	OTHER_OWNER,

@@ -125,6 +125,25 @@ static void show_obstacles(const struct target_schema *s, size_t max)
 			      reasons.n - max);
 }
 
+/* MariaDB and MySQL hide objects from an account that lacks a privilege. */
+static void show_hidden(struct replicate *r)
+{
+	const struct replicate_side *source = &r->sides[REPLICATE_SOURCE];
+	const struct schema_query query = {.wants_others = true,
+					   .wants_everything = true};
+	struct schema_model m = {.arena = &r->arena};
+
+	if (source->writer.dialect != NATIVE_MARIADB ||
+	    source->url.kind->alter.read(&source->target, &query, &m,
+					 &(struct err){0}))
+		return;
+	for (size_t i = 0; i < m.n; i++)
+		if (m.objects[i].other_class == OTHER_HIDDEN)
+			replicate_say(r, "  not copied  %s: %s",
+				      m.objects[i].definition,
+				      m.objects[i].options);
+}
+
 int target_schema_show(struct target_schema *s)
 {
 	struct replicate *r = s->r;
@@ -132,6 +151,7 @@ int target_schema_show(struct target_schema *s)
 	const int rc = table_copy_list_extras(r, &extras);
 
 	show_method(s);
+	show_hidden(r);
 	if (!s->method)
 		translated_show_choices(r);
 	if (extras.n)
