@@ -86,7 +86,6 @@ static const struct statement_kind {
 	{"create event trigger", NULL, OBJECT_OTHER, PHASE_AT_CUTOVER},
 	{"create publication", NULL, OBJECT_OTHER, PHASE_AT_CUTOVER},
 	{"alter publication", NULL, OBJECT_OTHER, PHASE_AT_CUTOVER},
-	{"refresh", NULL, OBJECT_OTHER, PHASE_AFTER_LOAD},
 	{"", NULL, OBJECT_OTHER, PHASE_BEFORE_LOAD},
 };
 
@@ -219,6 +218,15 @@ static void add_alternatives(const struct dump_reader *p, struct ddl_step *step)
 	     syntax_skip(created, "procedure") || syntax_skip(created, "view")))
 		step->replacement =
 			writer_text(p->w, "CREATE OR REPLACE %s", created);
+	if (created && syntax_skip(created, "policy") && step->table[0]) {
+		const char *at = syntax_after(created, "on");
+		const struct sql_path on =
+			pg_script_take_path(&at, &p->r->arena);
+
+		step->replacement =
+			writer_text(p->w, "DROP POLICY {%s} ON {%s.%s}; %s",
+				    step->name, on.schema, on.name, step->sql);
+	}
 }
 
 static const char *make_label(const struct dump_reader *p,
@@ -292,6 +300,47 @@ static void read_statement(struct dump_reader *p,
 	ddl_steps_add(&p->d->steps, step, &p->r->arena);
 }
 
+/* -- materialized views ---------------------------------------------------- */
+/* Adds a refresh for each one that is populated in the source. The steps that
+ * create them are in the order of their dependencies. */
+static int add_refreshes(struct dump_reader *p)
+{
+	static const char query[] =
+		"SELECT schemaname, matviewname FROM pg_matviews WHERE ispopulated";
+	struct ddl_steps *steps = &p->d->steps;
+	struct name_list populated = {0};
+	struct sql_result all = {0};
+	const int rc = dump_query(p->d, &p->d->source, query, &all);
+
+	for (size_t i = 0; i < all.n; i++)
+		name_list_add(&populated,
+			      writer_text(p->w, "{%s.%s}", all.rows[i][0],
+					  all.rows[i][1]),
+			      &p->r->arena);
+	for (size_t i = 0, n = all.n ? steps->n : 0; i < n; i++) {
+		struct ddl_step step = steps->list[i];
+		const char *at =
+			syntax_after(step.sql, "create materialized view");
+
+		if (!at)
+			continue;
+		const struct sql_path path =
+			pg_script_take_path(&at, &p->r->arena);
+		const char *view =
+			writer_text(p->w, "{%s.%s}", path.schema, path.name);
+
+		step.phase = PHASE_AFTER_LOAD;
+		step.object =
+			REPLICATE_TEXT(p->r, "the rows of %s", step.object);
+		step.sql =
+			writer_text(p->w, "REFRESH MATERIALIZED VIEW %s", view);
+		add_alternatives(p, &step);
+		if (name_list_has(populated, view))
+			ddl_steps_add(steps, step, &p->r->arena);
+	}
+	return rc;
+}
+
 int dump_postgres(struct dump *d)
 {
 	struct dump_reader p = {.d = d,
@@ -313,5 +362,5 @@ int dump_postgres(struct dump *d)
 		entry = statement.tag;
 	}
 	map_free(p.tables);
-	return rc;
+	return rc ? rc : add_refreshes(&p);
 }

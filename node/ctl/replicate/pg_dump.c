@@ -198,11 +198,9 @@ static const char *make_conninfo(struct replicate *r)
 int dump_run_pg_dump(struct dump *d, struct name_list excluded,
 		     const char **script)
 {
-	/* --create adds the database's settings. With the two sections, unlike
-	 * with --schema-only, materialized views are refreshed. */
+	/* --create adds the database's settings. */
 	static const char *const options[] = {
-		"--section=pre-data", "--section=post-data",
-		"--create",           "--no-blobs",
+		"--schema-only",      "--create",
 		"--no-subscriptions", "--exclude-schema=synod",
 		"--encoding=UTF8",    "--lock-wait-timeout=60s",
 		"--no-password"};
