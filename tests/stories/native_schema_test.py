@@ -1,5 +1,6 @@
 """`synodctl replicate` within one product. The servers' own dumps are the judges."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -131,9 +132,11 @@ class NativeSchema(ReplicateStory):
 
     def test_code_that_changes_while_rows_stream(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
+            CREATE POLICY own ON item USING (true);
             CREATE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 1'""")
         self.stop(self.start(url(source), url(target)))
         source.sql("""CREATE OR REPLACE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 2';
+            ALTER POLICY own ON item USING (id > 0);
             CREATE UNLOGGED TABLE late (id serial PRIMARY KEY); INSERT INTO late DEFAULT VALUES""")
         self.replicate(url(source), url(target), "--once")
         self.assertEqual(dump(target), dump(source))
@@ -163,6 +166,25 @@ class NativeSchema(ReplicateStory):
                         program=shutil.which("bwrap")).stderr
         self.assertRegex(plan, r"install the package postgresql-client-\d+")
         self.assertRegex(plan, "not copied .*function public.rate")
+
+    def test_limited_owner_with_forced_row_security(self):
+        source, target = self.postgres_pair("""CREATE TABLE item (id serial PRIMARY KEY);
+            INSERT INTO item DEFAULT VALUES; CREATE ROLE "Zed" LOGIN; ALTER TABLE item OWNER TO "Zed";
+            ALTER TABLE item ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")
+        target.sql('ALTER DATABASE b OWNER TO "Zed"')
+        self.replicate(url(source), url(target, "Zed"), "--once")
+        self.assertEqual(dump(target), dump(source))
+        self.assertEqual(target.value("INSERT INTO item DEFAULT VALUES RETURNING id"), "2")
+
+    def test_limited_account_cannot_see_triggers(self):
+        source, target = Mariadb(self).database("a_1"), Sqlite(self, "b")
+        source.sql(r"""CREATE TABLE item (id int PRIMARY KEY); CREATE USER reader;
+            GRANT SELECT, EVENT ON `a\_1`.* TO reader; GRANT TRIGGER ON other.* TO reader;
+            GRANT REPLICATION SLAVE, BINLOG MONITOR ON *.* TO reader""")
+        done = self.replicate(url(source, "reader"), url(target), "--once", "-o", "json")
+        self.assertIn("not copied  any triggers", done.stderr)
+        self.assertEqual(json.loads(done.stdout)["summary"]["missing"],
+                         ["any triggers", "any routines"])
 
     def test_roles_that_the_target_lacks(self):
         source, target = Postgres(self).database("a"), Postgres(self).database("b")

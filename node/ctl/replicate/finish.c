@@ -1,6 +1,5 @@
 /* synodctl replicate: completes the target's schema, and reports what it lacks
  * in the end. */
-#include <libgen.h>
 #include <string.h>
 
 #include "connectors/common/schema/counters.h"
@@ -39,19 +38,29 @@ static void note_counter(void *ctx, const char *status, const char *object,
 		(void)err_set(failure, ERR_REFUSED, "%s: %s", object, text);
 }
 
-static int advance_counters(struct replicate *r, const struct translation *x)
+/* Only once, because forced row-level security will hide the rows. */
+static int advance_counters(struct replicate *r)
 {
 	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
+	struct translation x;
 	struct err e = {0};
 
-	(void)counters_advance(x, side->url.kind, &side->target,
+	if (json_object_get(r->state, "has_counters"))
+		return 0;
+	const int rc = replicate_read_schemas(
+		r, (struct schema_query){.wants_counters = true}, &x);
+
+	if (rc)
+		return rc;
+	(void)counters_advance(&x, side->url.kind, &side->target,
 			       (struct counters_reporter){note_counter, &e},
 			       &e);
-	return e.code ? ctl_error(r->c, e.code,
-				  "fix that, and run the command again",
-				  "cannot advance the target's counters: %s",
-				  e.text)
-		      : 0;
+	if (e.code)
+		return ctl_error(
+			r->c, e.code, "fix that, and run the command again",
+			"cannot advance the target's counters: %s", e.text);
+	json_object_set_new(r->state, "has_counters", json_true());
+	return 0;
 }
 
 /* Otherwise the application's first queries are planned without statistics. */
@@ -104,10 +113,11 @@ static void write_sql(struct replicate *r, struct missing_list missing)
 	const char *path = db_url_get(url, "path");
 	const char *name =
 		path ? strrchr(path, '/') + 1 : db_url_get(url, "database");
+	const char *parent = REPLICATE_TEXT(
+		r, "%.*s", (int)(strrchr(r->dir, '/') - r->dir), r->dir);
 	struct err e = {0};
-	const char *file = finish_file_write(
-		name, missing, dirname(arena_strdup(&r->arena, r->dir)),
-		&r->arena, &e);
+	const char *file =
+		finish_file_write(name, missing, parent, &r->arena, &e);
 
 	if (!file) {
 		replicate_say(r, "warning: %s", e.text);
@@ -156,16 +166,16 @@ static void ignore_excluded_rows(struct replicate *r,
 
 int replicate_finish(struct replicate *r, size_t *unready)
 {
-	const struct schema_query everything = {.wants_counters = true,
-						.wants_everything = true};
+	const struct schema_query everything = {.wants_everything = true};
 	struct target_schema s;
 	struct translation x;
 	int rc = replicate_select_tables(r);
 
 	rc = rc ? rc : target_schema_refresh(r, &s);
+	rc = rc ? rc : target_schema_install(&s, PHASE_AFTER_LOAD);
+	rc = rc ? rc : advance_counters(r);
 	rc = rc ? rc : target_schema_install(&s, PHASE_AT_CUTOVER);
 	rc = rc ? rc : replicate_read_schemas(r, everything, &x);
-	rc = rc ? rc : advance_counters(r, &x);
 	if (rc)
 		return rc;
 	ignore_excluded_rows(r, x.source);

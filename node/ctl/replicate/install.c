@@ -153,7 +153,9 @@ static bool install_step(struct installer *x, struct ddl_step *step)
 	if (rc != ERR_EXISTS && step->replacement)
 		json_object_set_new(x->installed, step->object, json_true());
 	/* A materialized view is refreshed again at the cutover. */
-	if (!syntax_skip(step->sql, "refresh"))
+	if (syntax_skip(step->sql, "refresh"))
+		step->sql = NULL;
+	else
 		json_object_set_new(x->installed, digest_step(x, step),
 				    json_true());
 	return true;

@@ -240,8 +240,8 @@ static bool has_moving_rows(const Synod__Admin__Response *comparison)
 	return false;
 }
 
-static const Synod__Admin__CompareResponse no_comparison =
-	SYNOD__ADMIN__COMPARE_RESPONSE__INIT;
+/* Without a sync. Only its number of tables is read. */
+static const Synod__Admin__CompareResponse no_comparison = {0};
 
 static int cut_over_when_quiet(struct final_copy *f,
 			       struct cutover_result *result)
