@@ -308,13 +308,7 @@ static void add_table(struct builder *b, struct schema_model *separate)
 	if (!table || b->has_new_column)
 		return;
 	b->w.table = schema_span(&m, b->pair->target);
-	const char *sql = writer_create_table(&b->w);
-	const char *whole_rows =
-		create_whole_rows(b->into, b->pair->target, b->w.arena);
-
-	if (whole_rows && b->r->c->options.is_two_way)
-		sql = REPLICATE_TEXT(b->r, "%s %s", sql, whole_rows);
-	add_step(b, table, PHASE_BEFORE_LOAD, sql);
+	add_step(b, table, PHASE_BEFORE_LOAD, writer_create_table(&b->w));
 }
 
 static void add_tables(struct builder *b)
