@@ -21,6 +21,7 @@ from harness.story import DEADLINE_S, SEED
 from harness.systems import Mysql
 
 ROUNDS = int(os.environ.get("SYNOD_ROUNDS", 3))
+MAX_ATTEMPTS = 50
 NAMES = ["a", "a_b", "b", "order", "text", "Mixed", "two words", "it's", 'q"q', "q`q", "ü", "x-y",
          "1st", "50%", "check", "default", "key", "$1", "a#b", "semi;", "(p)", "n" * 58]
 TEXTS = ["'a'", "'B'", "''", "'it''s'", "'x; -- y'", "'Zoë 😀'", r"'a\\b'", "'a@b'", "'12'", "'#?'"]
@@ -232,10 +233,11 @@ class Generator:
             self.db.session_setup = "PRAGMA foreign_keys = ON"
             self.db.disconnect()
         for name in self.random.sample(NAMES, 4):
-            table = None
-            while not table:
-                table = self.create_table(name)
-            self.tables.append(table)
+            # No attempt succeeds if a constraint of an earlier table has taken the name.
+            attempts = (self.create_table(name) for _ in range(MAX_ATTEMPTS))
+            table = next(filter(None, attempts), None)
+            if table:
+                self.tables.append(table)
         for table in self.tables:
             for name in self.random.sample(NAMES, self.random.randrange(4)):
                 self.create_index(table, name)
