@@ -43,15 +43,22 @@ const char *names_starred(struct arena *arena, const char *pattern,
 const char *names_plain(struct arena *arena, const char *path)
 {
 	char *out = arena_strdup(arena, path);
+	char quote = '\0';
 	size_t n = 0;
 
 	for (const char *at = path; *at; at++) {
-		bool is_quote = *at == '"' || *at == '`';
-		if (is_quote && at[1] == *at)
-			at++; /* A doubled quote is part of the name. */
-		else if (is_quote)
-			continue;
-		out[n++] = *at;
+		const bool begins_part = at == path || at[-1] == '.';
+
+		if (quote && *at == quote && at[1] == quote) {
+			out[n++] = *at++;
+		} else if (quote && *at == quote) {
+			quote = '\0';
+		} else if (!quote && begins_part && strchr("\"`", *at)) {
+			quote = *at;
+		} else {
+			/* Any other quotation mark is part of the name. */
+			out[n++] = *at;
+		}
 	}
 	out[n] = '\0';
 	return strncmp(out, "public.", 7) == 0 ? out + 7 : out;

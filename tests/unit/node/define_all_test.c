@@ -461,6 +461,8 @@ static void test_names(void **state)
 	assert_string_equal(names_plain(&a, "public.\"Order \"\"x\"\"\""),
 			    "Order \"x\"");
 	assert_string_equal(names_plain(&a, "sales.`item`"), "sales.item");
+	assert_string_equal(names_plain(&a, "q\"q"), "q\"q");
+	assert_string_equal(names_plain(&a, "\"q`q\""), "q`q");
 	assert_string_equal(names_fold(&a, "Invoice_Line-Id", true),
 			    "invoicelineid");
 	assert_string_equal(names_fold(&a, "__", true), "__");
