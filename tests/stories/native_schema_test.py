@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import signal
 import subprocess
 
 from harness import Mariadb, Postgres, SqlError, Sqlite, main
@@ -154,6 +155,22 @@ class NativeSchema(ReplicateStory):
         subprocess.run(target.client, input=(self.dir / "b-finish.sql").read_text(), text=True,
                        check=True)
         self.assertEqual(dump(target), dump(source))
+
+    def test_a_killed_cutover_is_finished_with_a_warning(self):
+        source, target = self.postgres_pair("""CREATE TABLE item (id serial PRIMARY KEY);
+            CREATE TRIGGER same BEFORE UPDATE ON item FOR EACH ROW
+                EXECUTE FUNCTION suppress_redundant_updates_trigger();
+            INSERT INTO item DEFAULT VALUES""")
+        self.stop(self.start(url(source), url(target)))
+        # The lock holds up the trigger, which is created after the replication is removed.
+        target.sql("BEGIN; LOCK TABLE item IN ROW EXCLUSIVE MODE")
+        cutover = self.start(url(source), url(target), "--once", until="Waiting for a lock")
+        self.stop(cutover, signal.SIGKILL)
+        target.sql("ROLLBACK")
+        output = self.replicate(url(source), url(target), "--once").stderr
+        self.assertIn("without comparing the rows again", output)
+        self.assertEqual(dump(target), dump(source))
+        self.assertEqual(target.value("INSERT INTO item DEFAULT VALUES RETURNING id"), "2")
 
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);

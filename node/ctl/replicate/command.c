@@ -49,6 +49,10 @@ static int resume_removal(struct replicate *r)
 		return ctl_error(r->c, ERR_REFUSED,
 				 "run the same command with --remove",
 				 "the removal of this replica was interrupted");
+	replicate_say(
+		r,
+		"warning: finishing an interrupted cutover without comparing the rows again; "
+		"if the source has been written since, start over with an empty target");
 	int rc = replicate_check_logins(r);
 
 	if (rc == 0 && r->phase < REPLICATE_CLEANING)
