@@ -73,7 +73,7 @@ static int create_with_text(const char *path, const char *text)
 
 	if (fd < 0)
 		return errno;
-	int error = dprintf(fd, "%s", text) < 0 ? errno : 0;
+	int error = dprintf(fd, "%s", text) < 0 || fsync(fd) ? errno : 0;
 
 	if (close(fd) && !error)
 		error = errno;
