@@ -156,8 +156,8 @@ class NativeSchema(ReplicateStory):
                        check=True)
         self.assertEqual(dump(target), dump(source))
 
-    def test_a_killed_cutover_is_finished_with_a_warning(self):
-        source, target = self.postgres_pair("""CREATE TABLE item (id serial PRIMARY KEY);
+    def kill_cutover(self):
+        source, target = self.postgres_pair("""CREATE TABLE item (id serial PRIMARY KEY, n int);
             CREATE TRIGGER same BEFORE UPDATE ON item FOR EACH ROW
                 EXECUTE FUNCTION suppress_redundant_updates_trigger();
             INSERT INTO item DEFAULT VALUES""")
@@ -167,10 +167,23 @@ class NativeSchema(ReplicateStory):
         cutover = self.start(url(source), url(target), "--once", until="Waiting for a lock")
         self.stop(cutover, signal.SIGKILL)
         target.sql("ROLLBACK")
-        output = self.replicate(url(source), url(target), "--once").stderr
-        self.assertIn("without comparing the rows again", output)
+        return source, target
+
+    def test_a_killed_cutover_is_finished(self):
+        source, target = self.kill_cutover()
+        source.sql("SELECT lo_from_bytea(7000, 'a')")
+        self.assertIn("is ready", self.replicate(url(source), url(target), "--once").stderr)
         self.assertEqual(dump(target), dump(source))
-        self.assertEqual(target.value("INSERT INTO item DEFAULT VALUES RETURNING id"), "2")
+        self.assertEqual(target.sql("INSERT INTO item DEFAULT VALUES RETURNING id, lo_get(7000)"),
+                         [("2", r"\x61")])
+
+    def test_a_write_after_a_killed_cutover_is_an_error(self):
+        source, target = self.kill_cutover()
+        source.sql("UPDATE item SET n = 1")
+        output = self.replicate(url(source), url(target), "--once", code=6).stderr
+        self.assertIn("no longer verified as equal: public.item", output)
+        self.assertNotIn("is ready", output)
+        self.assertEqual(dump(target), dump(source))
 
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);

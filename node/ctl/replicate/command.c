@@ -49,12 +49,9 @@ static int resume_removal(struct replicate *r)
 		return ctl_error(r->c, ERR_REFUSED,
 				 "run the same command with --remove",
 				 "the removal of this replica was interrupted");
-	replicate_say(
-		r,
-		"warning: finishing an interrupted cutover without comparing the rows again; "
-		"if the source has been written since, start over with an empty target");
 	int rc = replicate_check_logins(r);
 
+	rc = rc ? rc : replicate_compare_again(r);
 	if (rc == 0 && r->phase < REPLICATE_CLEANING)
 		rc = replicate_start_node(r);
 	return rc ? rc : replicate_remove(r);

@@ -270,6 +270,15 @@ static int remove_sync(struct replicate *r)
 
 static int report_end(struct replicate *r, bool is_finished, size_t n_unready)
 {
+	if (r->unequal.n) {
+		(void)ctl_error(
+			r->c, ERR_DATA,
+			"if the source has been written since, repeat the move with an empty target; "
+			"if only the target has, its schema is complete",
+			"the cutover was interrupted, and these tables are no longer verified as equal: %s",
+			replicate_list(r, r->unequal));
+		return EXIT_DIFFERENT;
+	}
 	if (n_unready)
 		return ctl_error(
 			r->c, ERR_REFUSED,

@@ -65,6 +65,7 @@ struct replicate {
 	struct name_list proxy_tables;
 	/* The labels of objects whose definer the target lacks. */
 	struct name_list redefined;
+	struct name_list unequal;        /* see replicate_compare_again */
 	struct name_list special_tables; /* see table_copy_list_special */
 	const char *created_file;        /* a new SQLite target, or NULL */
 	const char *dir;                 /* absolute */
@@ -185,6 +186,9 @@ int replicate_verify(struct replicate *r);
 /* Waits until the source is quiet, copies the unstreamed tables, and checks
  * that all rows are equal. */
 int replicate_cut_over(struct replicate *r);
+/* After an interrupted cutover, which no longer captures changes: compares all
+ * rows without the node. Differences are no failure, and go to r->unequal. */
+int replicate_compare_again(struct replicate *r);
 
 /* -- finish.c: the rest of the target's schema ----------------------------- */
 /* Adds what had to wait for the load, and the mirror does not add. */

@@ -259,7 +259,8 @@ int table_kinds_adapt(struct copier *c, const struct table_pair *pair,
 			job->into, job->into);
 	if (rc == 0 && sides[REPLICATE_SOURCE].is_versioned)
 		rc = adapt_versioned(c, sides, job, e);
-	if (rc == 0 && copier_is_within(c, NATIVE_SQLITE))
+	/* A streamed table has other rowids. */
+	if (rc == 0 && copier_is_within(c, NATIVE_SQLITE) && !c->is_comparing)
 		rc = add_rowid(c, pair, job, e);
 	return rc;
 }

@@ -102,7 +102,8 @@ static uint64_t show_comparison(struct replicate *r,
 	if (unequal.n) {
 		replicate_say(r, "warning: not verified as equal: %s",
 			      replicate_list(r, unequal));
-		show_dead_letters(r);
+		if (r->has_sync)
+			show_dead_letters(r);
 	} else {
 		replicate_say(
 			r,
@@ -159,25 +160,32 @@ list_unstreamed(struct replicate *r,
 	return others;
 }
 
+static struct name_list omit_proxies(struct replicate *r,
+				     struct name_list tables)
+{
+	struct name_list stored = {0};
+
+	for (size_t i = 0; i < tables.n; i++)
+		if (!name_list_has(r->proxy_tables, tables.names[i]))
+			name_list_add(&stored, tables.names[i], &r->arena);
+	return stored;
+}
+
 /* Creates those that the source has gained since the start, and records that
  * the rows in all of them are the command's own from now on. */
 static int prepare_tables(struct replicate *r, struct name_list *tables)
 {
 	json_t *copied = replicate_state_object(r, "copied_tables");
-	struct name_list stored = {0};
 	struct target_schema schema;
 
 	r->unstreamed = *tables;
 	int rc = target_schema_refresh(r, &schema);
 
 	rc = rc ? rc : target_schema_install(&schema, PHASE_BEFORE_LOAD);
-	for (size_t i = 0; i < tables->n; i++)
-		if (!name_list_has(r->proxy_tables, tables->names[i]))
-			name_list_add(&stored, tables->names[i], &r->arena);
-	*tables = stored;
-	rc = rc ? rc : replicate_check_target_empty(r, stored);
-	for (size_t i = 0; rc == 0 && i < stored.n; i++)
-		json_object_set_new(copied, stored.names[i], json_true());
+	*tables = omit_proxies(r, *tables);
+	rc = rc ? rc : replicate_check_target_empty(r, *tables);
+	for (size_t i = 0; rc == 0 && i < tables->n; i++)
+		json_object_set_new(copied, tables->names[i], json_true());
 	return rc ? rc : replicate_save_state(r, r->phase);
 }
 
@@ -300,4 +308,27 @@ int replicate_cut_over(struct replicate *r)
 		json_object_set_new(r->state, "is_cut_over", json_true());
 	sync_cutover_clear(&result);
 	return rc;
+}
+
+int replicate_compare_again(struct replicate *r)
+{
+	struct copied_tables compared = {0};
+	struct translation x;
+
+	replicate_say(r,
+		      "The cutover was interrupted. Comparing all rows again.");
+	int rc = replicate_select_tables(r);
+
+	rc = rc ? rc : replicate_read_schemas(r, (struct schema_query){0}, &x);
+	rc = rc ? rc
+		: table_copy_compare(r, &x, omit_proxies(r, r->tables),
+				     &compared);
+	if (rc)
+		return rc;
+	(void)show_comparison(r, &no_comparison, compared);
+	for (size_t i = 0; i < compared.n; i++)
+		if (compared.list[i].problem)
+			name_list_add(&r->unequal, compared.list[i].name,
+				      &r->arena);
+	return 0;
 }
