@@ -143,6 +143,45 @@ class NativeSchema(ReplicateStory):
         self.assertEqual(dump(target), dump(source))
         self.assertEqual(target.sql("SELECT rate(), * FROM late"), [("2", "1")])
 
+    def finish_after(self, source, target, migration):
+        self.stop(self.start(url(source), url(target)))
+        source.sql(migration)
+        output = self.replicate(url(source), url(target), "--once").stderr
+        self.assertNotIn("no longer has", output)
+        self.assertEqual(dump(target), dump(source))
+
+    def test_what_postgres_drops_or_revokes_while_rows_stream(self):
+        source, target = self.postgres_pair("""CREATE ROLE "to ""b"; CREATE TYPE "A t" AS (n int);
+            CREATE TABLE item (id int PRIMARY KEY, n int); CREATE TABLE "to" (id int PRIMARY KEY);
+            ALTER TABLE item ENABLE ROW LEVEL SECURITY; ALTER TABLE "to" ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY everyone ON item USING (true); CREATE POLICY own ON item USING (id > 0);
+            CREATE FUNCTION "a (rate"("A t", b int = 1) RETURNS int LANGUAGE sql AS 'SELECT 1';
+            CREATE FUNCTION "a (rate"() RETURNS int LANGUAGE sql AS 'SELECT 1';
+            CREATE PROCEDURE tidy(a int, OUT b int) LANGUAGE sql AS 'SELECT 1';
+            CREATE VIEW kept AS SELECT "a (rate"(NULL) AS n; CREATE VIEW old AS SELECT 1 AS n;
+            CREATE MATERIALIZED VIEW total AS SELECT * FROM old; GRANT SELECT ON old TO PUBLIC;
+            GRANT SELECT, DELETE ON item TO reader; GRANT UPDATE (n) ON item TO reader;
+            GRANT SELECT ON "to" TO app WITH GRANT OPTION; GRANT INSERT ON "to" TO "to ""b";
+            SET ROLE app; GRANT SELECT ON "to" TO reader; RESET ROLE;
+            ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reader""")
+        self.finish_after(source, target, """DROP POLICY everyone ON item;
+            ALTER TABLE "to" DISABLE ROW LEVEL SECURITY; DROP VIEW old CASCADE;
+            CREATE OR REPLACE VIEW kept AS SELECT 2 AS n; DROP FUNCTION "a (rate"("A t", int);
+            DROP PROCEDURE tidy; REVOKE DELETE ON item FROM reader;
+            REVOKE GRANT OPTION FOR SELECT ON "to" FROM app CASCADE;
+            REVOKE ALL ON "to" FROM "to ""b";
+            ALTER DEFAULT PRIVILEGES REVOKE SELECT ON TABLES FROM reader""")
+
+    def test_what_mariadb_and_sqlite_drop_while_rows_stream(self):
+        server = Mariadb(self)
+        source, target = server.database("a"), server.database("b")
+        schema = "CREATE TABLE item (id int PRIMARY KEY); CREATE VIEW old AS SELECT 1 AS n"
+        source.sql(f"{schema}; CREATE FUNCTION rate() RETURNS int DETERMINISTIC RETURN 1")
+        self.finish_after(source, target, "DROP VIEW old; DROP FUNCTION rate")
+        source, target = Sqlite(self, "c"), Sqlite(self, "d")
+        source.sql(schema)
+        self.finish_after(source, target, "DROP VIEW old")
+
     def test_without_code_the_target_is_not_ready(self):
         source, target = self.postgres_pair("""
             CREATE FUNCTION new_code() RETURNS text LANGUAGE sql AS 'SELECT ''x''';

@@ -29,6 +29,9 @@ struct ddl_step {
 	/* Replaces an earlier version that this command has created; or NULL.
 	 */
 	const char *replacement;
+	/* Runs if the source no longer has what this step has created; or NULL.
+	 * It is the same for all versions of an object. */
+	const char *undo;
 	const char *error; /* why it has failed; or NULL */
 };
 

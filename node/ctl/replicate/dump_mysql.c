@@ -242,9 +242,12 @@ static void add_stored(struct show_reader *p, const char **row,
 		step.fallback = REPLICATE_TEXT(p->r, "%s; %s", settings, bare);
 	else
 		name_list_add(&p->r->redefined, step.object, &p->r->arena);
-	if (step.phase == PHASE_BEFORE_LOAD)
-		step.replacement = writer_text(p->w, "DROP %s {%s}; %s", type,
-					       step.name, step.sql);
+	if (step.phase == PHASE_BEFORE_LOAD) {
+		step.undo = writer_text(p->w, "DROP %s IF EXISTS {%s}", type,
+					step.name);
+		step.replacement =
+			REPLICATE_TEXT(p->r, "%s; %s", step.undo, step.sql);
+	}
 	add_step(p, step);
 }
 

@@ -178,6 +178,14 @@ static bool read_setting(struct dump_reader *p, const char *sql)
 	       syntax_skip(sql, "select");
 }
 
+static const char *as_grantor(const struct dump_reader *p, const char *sql)
+{
+	if (!sql || !p->grantor)
+		return sql;
+	return REPLICATE_TEXT(p->r, "%s; %s; RESET SESSION AUTHORIZATION",
+			      p->grantor, sql);
+}
+
 /* Steps do not run in the script's order, so each carries its settings. A
  * tablespace is used only if the target has it. */
 static const char *add_settings(const struct dump_reader *p,
@@ -186,8 +194,7 @@ static const char *add_settings(const struct dump_reader *p,
 	const char *sql = step->sql;
 
 	if (p->grantor)
-		return writer_text(p->w, "%s; %s; RESET SESSION AUTHORIZATION",
-				   p->grantor, sql);
+		return as_grantor(p, sql);
 	if (step->kind == OBJECT_TABLE && p->access_method &&
 	    strcmp(p->access_method, "default_table_access_method = heap") != 0)
 		sql = writer_text(p->w, "SET LOCAL %s; %s", p->access_method,
@@ -199,6 +206,65 @@ static const char *add_settings(const struct dump_reader *p,
 		"SELECT set_config('default_tablespace', spcname, true) "
 		"FROM pg_tablespace WHERE spcname = {'%s'}; %s",
 		p->tablespace, sql);
+}
+
+/* The statement may also be an ALTER DEFAULT PRIVILEGES. */
+static const char *undo_grant(const struct dump_reader *p, const char *sql)
+{
+	const char *grant = syntax_find(sql, "grant");
+	const char *to = grant ? syntax_find(grant, "to") : NULL;
+
+	if (!to)
+		return NULL;
+	const char *what = syntax_skip(grant, "grant");
+	const char *role = syntax_skip(to, "to"), *end = role;
+
+	(void)syntax_take_name(&end, &p->r->arena);
+	return REPLICATE_TEXT(p->r, "%.*sREVOKE %.*sFROM %.*s CASCADE",
+			      (int)(grant - sql), sql, (int)(to - what), what,
+			      (int)(end - role), role);
+}
+
+/* For what decides who may do what, and for code. The mirror takes care of
+ * tables and their indexes and constraints. */
+static const char *make_undo(const struct dump_reader *p,
+			     const struct pg_statement *statement,
+			     const struct ddl_step *step)
+{
+	static const char *const kinds[] = {"function", "procedure", "view",
+					    "materialized view"};
+	const char *sql = step->sql, *created = syntax_skip(sql, "create");
+	const char *enable = syntax_find(sql, "enable row level security");
+
+	if (strstr(statement->type, "ACL"))
+		return undo_grant(p, sql);
+	if (enable && syntax_skip(sql, "alter table"))
+		return REPLICATE_TEXT(p->r, "%.*sDISABLE ROW LEVEL SECURITY",
+				      (int)(enable - sql), sql);
+	if (created && syntax_skip(created, "policy") && step->table[0]) {
+		const char *at = syntax_after(created, "on");
+		const struct sql_path on =
+			pg_script_take_path(&at, &p->r->arena);
+
+		return writer_text(p->w,
+				   "DROP POLICY IF EXISTS {%s} ON {%s.%s}",
+				   step->name, on.schema, on.name);
+	}
+	for (size_t i = 0; created && i < N_OF(kinds); i++) {
+		const char *at = syntax_skip(created, kinds[i]);
+
+		if (!at)
+			continue;
+		const struct sql_path path =
+			pg_script_take_path(&at, &p->r->arena);
+
+		/* The tag of a routine ends with the types of its arguments. */
+		return writer_text(p->w, "DROP %s IF EXISTS {%s.%s}%s",
+				   kinds[i], path.schema, path.name,
+				   statement->tag + strnlen(statement->tag,
+							    strlen(path.name)));
+	}
+	return NULL;
 }
 
 static void add_alternatives(const struct dump_reader *p, struct ddl_step *step)
@@ -218,15 +284,9 @@ static void add_alternatives(const struct dump_reader *p, struct ddl_step *step)
 	     syntax_skip(created, "procedure") || syntax_skip(created, "view")))
 		step->replacement =
 			writer_text(p->w, "CREATE OR REPLACE %s", created);
-	if (created && syntax_skip(created, "policy") && step->table[0]) {
-		const char *at = syntax_after(created, "on");
-		const struct sql_path on =
-			pg_script_take_path(&at, &p->r->arena);
-
+	if (step->undo && syntax_skip(step->sql, "create policy"))
 		step->replacement =
-			writer_text(p->w, "DROP POLICY {%s} ON {%s.%s}; %s",
-				    step->name, on.schema, on.name, step->sql);
-	}
+			REPLICATE_TEXT(p->r, "%s; %s", step->undo, step->sql);
 }
 
 static const char *make_label(const struct dump_reader *p,
@@ -295,6 +355,7 @@ static void read_statement(struct dump_reader *p,
 	if (!is_continued)
 		p->previous.phase = step.phase;
 	step.object = make_label(p, statement, &step);
+	step.undo = as_grantor(p, make_undo(p, statement, &step));
 	add_alternatives(p, &step);
 	step.sql = add_settings(p, &step);
 	ddl_steps_add(&p->d->steps, step, &p->r->arena);
@@ -330,6 +391,7 @@ static int add_refreshes(struct dump_reader *p)
 			writer_text(p->w, "{%s.%s}", path.schema, path.name);
 
 		step.phase = PHASE_AFTER_LOAD;
+		step.undo = NULL;
 		step.object =
 			REPLICATE_TEXT(p->r, "the rows of %s", step.object);
 		step.sql =

@@ -24,9 +24,11 @@ static void add_object(struct dump *d, const char **row)
 	else if (strcmp(row[AT_TYPE], "trigger") == 0)
 		step.phase = PHASE_AT_CUTOVER;
 	else if (strcmp(row[AT_TYPE], "view") == 0)
+		step.undo = writer_text(&r->sides[REPLICATE_TARGET].writer,
+					"DROP VIEW IF EXISTS {%s}", step.name);
+	if (step.undo)
 		step.replacement =
-			writer_text(&r->sides[REPLICATE_TARGET].writer,
-				    "DROP VIEW {%s}; %s", step.name, step.sql);
+			REPLICATE_TEXT(r, "%s; %s", step.undo, step.sql);
 	ddl_steps_add(&d->steps, step, &r->arena);
 }
 

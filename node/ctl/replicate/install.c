@@ -17,6 +17,9 @@ struct installer {
 	/* The digests of the statements that have run, and the labels of the
 	 * objects that a later version may replace. */
 	json_t *installed;
+	/* For the `undo` of each step that has run: its object, table and
+	 * digest. */
+	json_t *undoable;
 	bool *is_done;   /* for each step */
 	struct err lost; /* why the session cannot go on */
 };
@@ -136,6 +139,25 @@ static bool rehearse_step(struct installer *x, struct ddl_step *step)
 	return false;
 }
 
+/* The statement runs again if the source returns to that version. */
+static void forget_version(struct installer *x, const char *undo)
+{
+	const char *digest = json_string_value(
+		json_object_get(json_object_get(x->undoable, undo), "digest"));
+
+	if (digest)
+		json_object_del(x->installed, digest);
+}
+
+static void record_undo(struct installer *x, const struct ddl_step *step)
+{
+	forget_version(x, step->undo);
+	json_object_set_new(x->undoable, step->undo,
+			    json_pack("{ss ss ss}", "object", step->object,
+				      "table", step->table, "digest",
+				      digest_step(x, step)));
+}
+
 static bool install_step(struct installer *x, struct ddl_step *step)
 {
 	struct err e, ignored;
@@ -152,6 +174,8 @@ static bool install_step(struct installer *x, struct ddl_step *step)
 	}
 	if (rc != ERR_EXISTS && step->replacement)
 		json_object_set_new(x->installed, step->object, json_true());
+	if (rc != ERR_EXISTS && step->undo)
+		record_undo(x, step);
 	/* A materialized view is refreshed again at the cutover. */
 	if (syntax_skip(step->sql, "refresh"))
 		step->sql = NULL;
@@ -159,6 +183,76 @@ static bool install_step(struct installer *x, struct ddl_step *step)
 		json_object_set_new(x->installed, digest_step(x, step),
 				    json_true());
 	return true;
+}
+
+/* -- what the source has dropped or revoked -------------------------------- */
+/* Only a REVOKE has no IF EXISTS. */
+static bool is_about_missing_object(const struct err *e)
+{
+	return strstr(e->text, "(42P01)") || strstr(e->text, "(42883)") ||
+	       strstr(e->text, "(42704)") || strstr(e->text, "(42703)") ||
+	       strstr(e->text, "(3F000)");
+}
+
+/* In the order in which they were installed. A table that is no longer selected
+ * may still have rows in the target, so it keeps its policies. */
+static struct name_list list_obsolete(const struct installer *x)
+{
+	json_t *gone = json_copy(x->undoable);
+	struct name_list all = {0};
+
+	for (size_t i = 0; i < x->s->steps.n; i++)
+		if (x->s->steps.list[i].undo)
+			json_object_del(gone, x->s->steps.list[i].undo);
+	for (void *at = json_object_iter(gone); at;
+	     at = json_object_iter_next(gone, at)) {
+		const char *table = json_string_value(
+			json_object_get(json_object_iter_value(at), "table"));
+
+		if (table && (!table[0] || name_list_has(x->r->tables, table)))
+			name_list_add(&all,
+				      arena_strdup(&x->r->arena,
+						   json_object_iter_key(at)),
+				      &x->r->arena);
+	}
+	json_decref(gone);
+	return all;
+}
+
+/* A REVOKE also affects columns and dependent grants, so all grants run again.
+ */
+static void forget_grants(struct installer *x)
+{
+	for (void *at = json_object_iter(x->undoable); at;
+	     at = json_object_iter_next(x->undoable, at))
+		if (strstr(json_object_iter_key(at), "REVOKE "))
+			forget_version(x, json_object_iter_key(at));
+}
+
+static void undo_obsolete(struct installer *x, bool is_last_attempt)
+{
+	const struct name_list obsolete = list_obsolete(x);
+
+	if (obsolete.n)
+		forget_grants(x);
+	for (size_t i = obsolete.n; i-- > 0 && !x->lost.code;) {
+		const char *undo = obsolete.names[i];
+		struct err e;
+
+		if (run_when_unlocked(x, undo, &e) == 0 ||
+		    is_about_missing_object(&e)) {
+			forget_version(x, undo);
+			json_object_del(x->undoable, undo);
+		} else if (is_last_attempt) {
+			replicate_say(
+				x->r,
+				"warning: the source no longer has %s, but `%s` failed in the target: %s",
+				json_string_value(json_object_get(
+					json_object_get(x->undoable, undo),
+					"object")),
+				undo, e.text);
+		}
+	}
 }
 
 /* -- all steps ------------------------------------------------------------- */
@@ -203,14 +297,21 @@ static int run_steps(struct installer *x, enum ddl_phase last)
 		return rc;
 	x->dialect = x->s->x.target->dialect;
 	x->installed = replicate_state_object(r, "installed");
+	x->undoable = replicate_state_object(r, "undoable");
 	x->is_done = arena_zero(&r->arena, x->s->steps.n + 1, sizeof(bool));
 	if (x->dialect == NATIVE_POSTGRES)
 		(void)sql_client_run(&x->client, postgres_settings, &x->lost);
 	if (x->is_rehearsal && x->dialect != NATIVE_MARIADB)
 		(void)sql_client_run(&x->client, "BEGIN", &x->lost);
+	/* A changed grant is revoked first. An object that a view has used can
+	 * only be dropped once the view is replaced. */
+	if (!x->is_rehearsal)
+		undo_obsolete(x, false);
 	/* Not every catalog says in which order objects must be created. */
 	while (run_round(x, last))
 		;
+	if (!x->is_rehearsal && last == PHASE_AT_CUTOVER)
+		undo_obsolete(x, true);
 	/* This rolls a rehearsal back. */
 	sql_client_close(&x->client);
 	replicate_end_progress(r);
