@@ -179,7 +179,10 @@ static const char *make_conninfo(struct replicate *r)
 	const struct db_url *url = &r->sides[REPLICATE_SOURCE].url;
 	struct sql s = {0};
 
-	sql_add(&s, "--dbname=connect_timeout=30");
+	/* Without keepalives, a cut network would block it for hours. */
+	sql_add(&s, "--dbname=connect_timeout=30 keepalives_idle=10 "
+		    "keepalives_interval=5 keepalives_count=4 "
+		    "tcp_user_timeout=30000");
 	for (size_t i = 0; i < N_OF(keywords); i++) {
 		const char *value = db_url_get(url, keywords[i][0]);
 
