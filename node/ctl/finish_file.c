@@ -82,16 +82,33 @@ static int create_with_text(const char *path, const char *text)
 	return error;
 }
 
+/* Returns 0 or an errno. */
+static int sync_parent(const char *path, struct arena *arena)
+{
+	const char *slash = strrchr(path, '/');
+	const int fd =
+		open(slash ? arena_text(arena, path, (size_t)(slash - path) + 1)
+			   : ".",
+		     O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const int error = fd < 0 || fsync(fd) ? errno : 0;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return error;
+}
+
 static const char *store_text(const char *stem, const char *text,
 			      struct arena *arena, struct err *e)
 {
 	const char *path = schema_text(arena, "%s-finish.sql", stem);
 
 	for (int i = 2;; i++) {
-		const int error = holds_text(path, text)
-					  ? 0
-					  : create_with_text(path, text);
+		int error = holds_text(path, text)
+				    ? 0
+				    : create_with_text(path, text);
 
+		if (!error)
+			error = sync_parent(path, arena);
 		if (!error)
 			return path;
 		if (error != EEXIST || i > FINISH_FILES_MAX) {
