@@ -2,8 +2,6 @@
  * holds the source's values, and otherwise a more general one. */
 #include "node/ctl/replicate/choice.h"
 
-#include <float.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -13,7 +11,7 @@
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/names.h"
 
-enum { CHAIN_MAX = 16, MYSQL_DIGITS = 65, MYSQL_SCALE = 30 };
+enum { CHAIN_MAX = 16 };
 
 struct column_choice *choice_find(const struct table_choice *t,
 				  const char *column)
@@ -39,13 +37,12 @@ void choice_add_note(struct chooser *k, struct column_choice *c,
 				    : note;
 }
 
-static const char *home_type(const struct chooser *k, enum value_type type)
+const char *choice_home_type(const struct chooser *k, enum value_type type)
 {
 	return contract_home(k->into->kind, type);
 }
 
-/* For the plan. A key may yet get a shorter type. */
-static const char *describe_type(const struct chooser *k, const char *type)
+const char *choice_describe_type(const struct chooser *k, const char *type)
 {
 	const enum value_type kind = conversion_type_of(k->into->kind, type);
 
@@ -69,8 +66,7 @@ static const char *usual_type(struct chooser *k, struct connector_column column)
 	return made ? made->columns[0].native : NULL;
 }
 
-/* A key cannot be NULL, and only PostgreSQL has -infinity. */
-static bool takes_zero_dates(const struct chooser *k,
+bool choice_takes_zero_dates(const struct chooser *k,
 			     const struct column_choice *c)
 {
 	return !c->source->is_key || k->into->kind == NATIVE_POSTGRES;
@@ -159,229 +155,6 @@ static void read_keys(struct chooser *k, struct table_choice *t)
 			if (c->parent)
 				c->parent->is_linked = true;
 		}
-	}
-}
-
-/* -- servers --------------------------------------------------------------- */
-/* SQLite compares numbers as such only if they have at most 15 digits. */
-static void prefer_sqlite_number(struct chooser *k, struct column_choice *c,
-				 const struct native *n)
-{
-	const bool is_postgres = n->kind == NATIVE_POSTGRES;
-
-	if (c->source->is_key ||
-	    (!is_postgres && n->first > 0 && n->first <= DBL_DIG))
-		return;
-	c->preferred =
-		n->first > 0 ? REPLICATE_TEXT(k->r, "NUMERIC(%d,%d)", n->first,
-					      n->second < 0 ? 0 : n->second)
-			     : "NUMERIC";
-	c->unfit = REPLICATE_TEXT(
-		k->r,
-		"abs(%s) >= 1e15 OR length(trim(BOTH '0' FROM replace(concat(abs(%s)), '.', ''))) > %d",
-		c->name, c->name, DBL_DIG);
-}
-
-static void prefer_from_postgres(struct chooser *k, struct column_choice *c)
-{
-	const bool is_to_mysql = k->into->kind == NATIVE_MARIADB;
-	const char *condition = NULL;
-
-	if (c->meant == VALUE_F32 || c->meant == VALUE_F64)
-		condition =
-			is_to_mysql
-				? "::text IN ('NaN', 'Infinity', '-Infinity', '-0')"
-				: "::text IN ('NaN', '-0')";
-	else if (is_to_mysql && c->meant == VALUE_DECIMAL)
-		condition =
-			strstr(c->rule.type, "(65,30)")
-				? "::text !~ '^-?[0-9]{1,35}([.][0-9]{1,30}0*)?$'"
-				: " = 'NaN'";
-	else if (is_to_mysql &&
-		 (c->meant == VALUE_DATE || c->meant == VALUE_DATETIME ||
-		  c->meant == VALUE_TIMESTAMP))
-		condition =
-			" NOT BETWEEN '0001-01-01' AND '9999-12-31 23:59:59.999999'";
-	if (condition)
-		c->unfit = REPLICATE_TEXT(k->r, "%s%s", c->name, condition);
-}
-
-static void prefer_from_mysql(struct chooser *k, struct column_choice *c,
-			      const struct native *n)
-{
-	const bool is_to_postgres = k->into->kind == NATIVE_POSTGRES;
-	const char *name = c->name, *preset = c->source->preset;
-	const int digits = n->first < 0 ? 0 : n->first;
-	struct replicate *r = k->r;
-
-	if (c->meant == VALUE_UINT64 &&
-	    (!preset || strtoull(preset, NULL, 10) <= INT64_MAX)) {
-		c->preferred = home_type(k, VALUE_INT64);
-		c->unfit = REPLICATE_TEXT(r, "%s > 9223372036854775807", name);
-	} else if (is_to_postgres && c->meant == VALUE_BOOL &&
-		   !c->source->is_counted &&
-		   (!preset || !strpbrk(preset, "-23456789"))) {
-		c->preferred = "boolean";
-		c->unfit = REPLICATE_TEXT(r, "%s NOT IN (0, 1)", name);
-	} else if (is_to_postgres && c->meant == VALUE_TIME) {
-		c->preferred = REPLICATE_TEXT(r, "time(%d)", digits);
-		c->unfit = REPLICATE_TEXT(
-			r, "CAST(%s AS CHAR) LIKE '-%%' OR hour(%s) > 23", name,
-			name);
-	} else if (c->meant == VALUE_UUID && c->source->type == VALUE_TEXT) {
-		c->preferred = "uuid";
-		c->unfit = REPLICATE_TEXT(r, "%s NOT REGEXP '^[0-9a-f]{32}$'",
-					  name);
-	} else if (native_is(n, "date|datetime")) {
-		if (c->meant == VALUE_TIMESTAMP)
-			c->rule.type =
-				REPLICATE_TEXT(r, "timestamptz(%d)", digits);
-		c->unfit = REPLICATE_TEXT(
-			r,
-			"(year(%s) = 0 OR day(%s) NOT BETWEEN 1 AND coalesce(day(last_day(%s)), 0)) "
-			"AND CAST(%s AS CHAR) REGEXP '[1-9]'",
-			name, name, name, name);
-	}
-}
-
-static void choose_from_server(struct chooser *k, struct column_choice *c)
-{
-	const struct survey *s = &c->values;
-	struct column_rule *u = &c->rule;
-	const bool is_general =
-		c->meant == VALUE_UINT64 || c->meant == VALUE_BOOL ||
-		c->meant == VALUE_TIME || c->meant == VALUE_UUID;
-
-	if (s->counts[CELL_NUL]) {
-		u->type = home_type(k, VALUE_BYTES);
-	} else if (s->counts[CELL_UNFIT] ||
-		   (s->counts[CELL_ZERO_DATE] && !takes_zero_dates(k, c))) {
-		u->type = is_general ? u->type : home_type(k, VALUE_TEXT);
-		u->count = (json_int_t)s->counts[s->counts[CELL_UNFIT]
-							 ? CELL_UNFIT
-							 : CELL_ZERO_DATE];
-		u->note = REPLICATE_TEXT(
-			k->r, "%s, because %s cannot hold some values",
-			describe_type(k, u->type),
-			c->preferred ? c->preferred
-				     : value_type_name(c->meant));
-	} else if (c->preferred) {
-		u->type = c->preferred;
-		u->note = REPLICATE_TEXT(k->r,
-					 "%.*s, which holds all current values",
-					 (int)strcspn(u->type, "("), u->type);
-	}
-}
-
-/* -- SQLite ---------------------------------------------------------------- */
-#define CELLS_MOMENTS                                                      \
-	(CELLS(ZERO_DATE) | CELLS(DATE) | CELLS(DATETIME) | CELLS(ZONED) | \
-	 CELLS(NANOS) | CELLS(MILLIS))
-
-static bool holds_values(const struct chooser *k, const struct column_choice *c,
-			 enum value_type type)
-{
-	const struct survey *s = &c->values;
-	const unsigned numbers = CELLS_INTEGERS | CELLS(REAL);
-	/* A rule must not make two unique values equal. */
-	const unsigned lossy = (c->is_unique ? CELLS(NANOS) : 0) |
-			       (takes_zero_dates(k, c) ? 0 : CELLS(ZERO_DATE));
-	const bool is_postgres = k->into->kind == NATIVE_POSTGRES;
-	const unsigned held[VALUE__N] = {
-		[VALUE_BOOL] = CELLS(FLAG) | CELLS(TRUTH),
-		[VALUE_INT64] =
-			CELLS_INTEGERS | (c->parent ? CELLS(DIGITS) : 0),
-		[VALUE_DECIMAL] = numbers,
-		[VALUE_F64] = CELLS(REAL) | (is_postgres ? CELLS(UNFIT) : 0),
-		[VALUE_DATE] = CELLS(DATE) | CELLS(ZERO_DATE),
-		[VALUE_TIME] = CELLS(TIME),
-		[VALUE_DATETIME] = CELLS_MOMENTS,
-		[VALUE_TIMESTAMP] = CELLS_MOMENTS,
-		[VALUE_UUID] = CELLS(UUID) | CELLS(HEX_UUID),
-		[VALUE_JSON] = s->has_non_json ? 0 : numbers | CELLS_TEXTS,
-		[VALUE_TEXT] = numbers | CELLS(UNFIT) |
-			       (CELLS_TEXTS & ~(is_postgres ? CELLS(NUL) : 0)),
-		[VALUE_BYTES] = ~0U};
-	unsigned kinds = s->kinds;
-
-	/* Among timestamps, an integer is a Unix time. */
-	if ((type == VALUE_DATETIME || type == VALUE_TIMESTAMP) &&
-	    (kinds & CELLS_MOMENTS))
-		kinds &= ~(CELLS(FLAG) | CELLS(SECONDS));
-	if (type == VALUE_DECIMAL && !is_postgres &&
-	    (s->scale_max > MYSQL_SCALE ||
-	     s->whole_max > MYSQL_DIGITS - MYSQL_SCALE))
-		return false;
-	return !(kinds & ~held[type]) &&
-	       (type == VALUE_TEXT || type == VALUE_BYTES || !(kinds & lossy));
-}
-
-static enum value_type pick_sqlite_type(const struct chooser *k,
-					const struct column_choice *c)
-{
-	static const enum value_type general[] = {VALUE_INT64, VALUE_F64,
-						  VALUE_DECIMAL, VALUE_TEXT};
-	const enum value_type meant = c->meant;
-	/* A decimal of SQLite cannot be a key. */
-	const bool is_whole_key = meant == VALUE_DECIMAL && c->source->is_key &&
-				  holds_values(k, c, VALUE_INT64);
-
-	if (!meant && !c->values.kinds)
-		return VALUE_TEXT;
-	if (meant && !is_whole_key && holds_values(k, c, meant))
-		return meant;
-	if (meant == VALUE_DATE && holds_values(k, c, VALUE_DATETIME))
-		return VALUE_DATETIME;
-	for (size_t i = 0; i < N_OF(general); i++)
-		if (holds_values(k, c, general[i]))
-			return general[i];
-	return VALUE_BYTES;
-}
-
-/* SQLite does not enforce the declared digits. */
-static const char *size_decimal(struct chooser *k,
-				const struct column_choice *c)
-{
-	const struct native n =
-		native_parse(NATIVE_SQLITE, declared_type(c->source));
-	const int scale = n.second < 0 ? 0 : n.second;
-
-	if (k->into->kind == NATIVE_MARIADB && c->meant == VALUE_DECIMAL &&
-	    n.first > 0 && n.first <= MYSQL_DIGITS && scale <= MYSQL_SCALE &&
-	    c->values.scale_max <= scale &&
-	    c->values.whole_max <= n.first - scale + (n.first == scale))
-		return REPLICATE_TEXT(k->r, "decimal(%d,%d)", n.first, scale);
-	return home_type(k, VALUE_DECIMAL);
-}
-
-static void choose_from_sqlite(struct chooser *k, struct column_choice *c)
-{
-	enum value_type type = pick_sqlite_type(k, c);
-	const char *declared = declared_type(c->source);
-	struct column_rule *u = &c->rule;
-
-	if (type == VALUE_DATETIME && c->values.has_offset)
-		type = VALUE_TIMESTAMP;
-	u->type = type == VALUE_DECIMAL                ? size_decimal(k, c)
-		  : type == VALUE_JSON && k->is_django ? "jsonb"
-		  : type == VALUE_UUID && k->into->kind == NATIVE_MARIADB
-			  ? "char(36) character set ascii"
-			  : home_type(k, type);
-	u->is_retyped = type != c->meant && c->meant;
-	if (type == VALUE_TIMESTAMP && c->values.has_offset) {
-		u->note = "offsets are converted to UTC";
-		u->count = (json_int_t)c->values.counts[CELL_ZONED];
-	} else if (type != c->meant && c->values.kinds) {
-		u->note = REPLICATE_TEXT(
-			k->r, "%s, because of the values in %s%s",
-			describe_type(k, u->type),
-			declared[0] ? "a column declared as "
-				    : "a column without a type",
-			declared);
-	} else if (k->is_django && c->source->type == VALUE_TEXT &&
-		   type != VALUE_TEXT) {
-		u->note =
-			REPLICATE_TEXT(k->r, "%s, as Django expects", u->type);
 	}
 }
 
@@ -476,35 +249,29 @@ static void follow_parent(struct chooser *k, struct column_choice *c)
 		c->values.chars_max = top->values.chars_max;
 	if ((own == theirs &&
 	     (dialect == NATIVE_POSTGRES || own == VALUE_TEXT)) ||
-	    (k->from->kind == NATIVE_SQLITE ? !holds_values(k, c, theirs)
+	    (k->from->kind == NATIVE_SQLITE ? !choice_sqlite_holds(k, c, theirs)
 					    : c->values.kinds != 0))
 		return;
 	c->rule.type = type;
 	if (own != theirs)
 		c->rule.note =
 			REPLICATE_TEXT(k->r, "%s, as the referenced column",
-				       describe_type(k, type));
+				       choice_describe_type(k, type));
 }
 
 /* Before the survey, which depends on it. */
 static void read_declaration(struct chooser *k, struct column_choice *c)
 {
-	const struct native n = native_parse(k->from->kind, c->source->native);
 	const char *type = usual_type(k, *c->source);
 
-	c->rule.type = type ? type : home_type(k, VALUE_TEXT);
+	c->rule.type = type ? type : choice_home_type(k, VALUE_TEXT);
 	if (k->from->kind == k->into->kind)
 		return;
 	c->meant = find_meaning(k, c);
 	c->ignores_case = ignores_case(k, c);
 	c->has_zero_default =
 		c->source->preset && strstr(c->source->preset, "'0000-00-00");
-	if (c->meant == VALUE_DECIMAL && k->into->kind == NATIVE_SQLITE)
-		prefer_sqlite_number(k, c, &n);
-	else if (n.kind == NATIVE_POSTGRES)
-		prefer_from_postgres(k, c);
-	else if (n.kind == NATIVE_MARIADB)
-		prefer_from_mysql(k, c, &n);
+	choice_server_prefer(k, c);
 }
 
 static void choose_by_values(struct chooser *k, struct column_choice *c)
@@ -512,9 +279,9 @@ static void choose_by_values(struct chooser *k, struct column_choice *c)
 	if (c->is_cast)
 		return;
 	if (k->from->kind == NATIVE_SQLITE)
-		choose_from_sqlite(k, c);
+		choice_sqlite_pick(k, c);
 	else
-		choose_from_server(k, c);
+		choice_server_pick(k, c);
 }
 
 /* Only SQLite allows that. */

@@ -2,7 +2,8 @@
  *
  *   cast.c          applies --cast
  *   survey.c        counts the kinds of values in the source
- *   choice.c        picks a type that holds them
+ *   choice.c        picks a type that holds them, with choice_server.c or
+ *                   choice_sqlite.c, and then the collation
  *   key_sizes.c     fits keys and rows into the limits of MariaDB and MySQL
  *   conversion.c    writes the expressions that convert the values
  *   choice_state.c  stores the result, and shows it in the plan
@@ -118,6 +119,24 @@ void choice_add_note(struct chooser *k, struct column_choice *c,
 /* "table.column" */
 const char *choice_label(struct replicate *r, const char *table,
 			 const char *column);
+/* The target's usual type for such values. */
+const char *choice_home_type(const struct chooser *k, enum value_type type);
+/* For the plan. A key may yet get a shorter type. */
+const char *choice_describe_type(const struct chooser *k, const char *type);
+/* A key cannot be NULL, and only PostgreSQL has -infinity. */
+bool choice_takes_zero_dates(const struct chooser *k,
+			     const struct column_choice *c);
+
+/* -- choice_server.c ------------------------------------------------------- */
+/* Before the survey: sets `preferred` and `unfit`. */
+void choice_server_prefer(struct chooser *k, struct column_choice *c);
+void choice_server_pick(struct chooser *k, struct column_choice *c);
+
+/* -- choice_sqlite.c ------------------------------------------------------- */
+/* Can a column of this type hold all values that the survey has found? */
+bool choice_sqlite_holds(const struct chooser *k, const struct column_choice *c,
+			 enum value_type type);
+void choice_sqlite_pick(struct chooser *k, struct column_choice *c);
 
 /* -- cast.c ---------------------------------------------------------------- */
 int cast_apply(struct chooser *k);
