@@ -7,6 +7,19 @@ def letters(cluster, table):
     return [letter for letter in cluster.dead_letters() if letter["table"] == f"public.{table}"]
 
 
+def pause_between_replays(cluster, target):
+    """A replay that is already in the log would succeed later, with the row as it is now."""
+    cluster.ctl("sync", "pause", "s", "--yes")
+    wait_until(lambda: not target.sql(
+        "SELECT 1 FROM pg_stat_activity WHERE datname = current_database()"
+        " AND application_name ~ '^synod:[^:]+:[0-9]+:[0-9]+$'"), "the end of the apply task")
+    if letters(cluster, "customer"):
+        return True
+    cluster.ctl("sync", "resume", "s")
+    wait_until(lambda: letters(cluster, "customer"), "the rejected update")
+    return False
+
+
 class StaleChildren(Story):
     def check(self, replay_delete):
         server = Postgres(self)
@@ -44,9 +57,10 @@ syncs:
         a.sql("UPDATE orders SET n = 1")
         wait_until(lambda: letters(cluster, "orders"), "the rejected update")
         replay_delete(cluster, a, b)
+        # The replay is rejected, or waits if the delete itself was rejected just before.
         wait_until(lambda: is_restored() or any(
-            letter["code"] == "referred" for letter in letters(cluster, "customer")),
-            "the rejected replay")
+            letter["code"] == "referred" or letter["behind_id"]
+            for letter in letters(cluster, "customer")), "the replay")
         self.assertFalse(is_restored())
 
         cluster.ctl("sync", "resume", "s", "--table", "public.other")
@@ -69,9 +83,7 @@ syncs:
                   "ALTER TABLE customer ADD FOREIGN KEY (region) REFERENCES region (id)")
             a.sql("UPDATE customer SET region = 1")
             wait_until(lambda: letters(cluster, "customer"), "the rejected update")
-            cluster.ctl("sync", "pause", "s", "--yes")
-            wait_until(lambda: all(task["state"] != "running" for task in cluster.tasks()
-                                   if task["name"].endswith("/apply")), "the pause")
+            wait_until(lambda: pause_between_replays(cluster, b), "a pause between two replays")
             b.sql("INSERT INTO region VALUES (1)")
             a.sql("DELETE FROM orders; DELETE FROM customer")
             wait_until(lambda: "customer\tdelete" in cluster.run(
