@@ -457,6 +457,17 @@ Synod__Definition__Table *resolve_table_entry(struct compile *c,
 					      const struct define_sync *s,
 					      const struct define_table *t);
 
+/* -- table/fields.c -------------------------------------------------------- */
+struct side_type {
+	uint32_t connection_id;
+	enum native_kind kind;
+	const char *native; /* NULL: it is unknown */
+};
+/* Records which sides pad a text field with blanks. That is unnecessary if all
+ * have the same type, because they then pad alike. */
+void resolve_padding(const struct side_type *sides, size_t n,
+		     Synod__Definition__Field *field);
+
 /* -- table/type.c ---------------------------------------------------------- */
 /* A column on one side. */
 struct compile_column {

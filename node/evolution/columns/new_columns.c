@@ -273,25 +273,25 @@ static bool has_receiver(struct reshaping *r, const struct pairing *p)
 	       is_added_again(r, reshape_find_ignored(first, name));
 }
 
+/* A side that lacks the column counts with the type that Synod would add. */
 static void note_padding(const struct reshaping *r, const struct pairing *p,
 			 Synod__Definition__Field *f)
 {
-	const struct compile_column *first = &p->columns[0];
-	connection_set padded = 0;
-	bool is_alike = p->n == r->t->n_sides;
+	const struct evolve_new_column news = {.column = p->columns[0].column,
+					       .from = p->sides[0]};
+	struct side_type *sides =
+		arena_zero(r->arena, r->t->n_sides, sizeof *sides);
 
-	for (size_t i = 0; i < p->n; i++) {
-		const struct compile_column *c = &p->columns[i];
-
-		is_alike &= c->connector->kind == first->connector->kind &&
-			    strcmp(lend(c->column->native),
-				   lend(first->column->native)) == 0;
-		if (contract_pads(c->connector->kind, c->column->native))
-			padded |= catalog_bit(
-				r->t->sides[p->sides[i]]->connection_id);
+	for (size_t i = 0; i < p->n; i++)
+		sides[p->sides[i]].native = p->columns[i].column->native;
+	for (size_t i = 0; i < r->t->n_sides; i++) {
+		sides[i].connection_id = r->t->sides[i]->connection_id;
+		sides[i].kind = r->v->sides[i].connector->kind;
+		if (!sides[i].native && !r->is_derived[i])
+			(void)evolve_type_for(r->v, &news, i, &sides[i].native,
+					      &(struct err){0});
 	}
-	if (!is_alike && f->type == VALUE_TEXT)
-		connection_set_pad(f, padded);
+	resolve_padding(sides, r->t->n_sides, f);
 }
 
 /* A tinyint(1) is a boolean only if the column that Synod adds is one too. */

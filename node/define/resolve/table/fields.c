@@ -509,32 +509,37 @@ static void report_types(struct table_work *w, const struct table_field *f,
 	w->is_bad = true;
 }
 
-/*
- * Records which sides pad the text with blanks. That is unnecessary if all have
- * the same type, because they then pad alike.
- */
+void resolve_padding(const struct side_type *sides, size_t n,
+		     Synod__Definition__Field *field)
+{
+	connection_set padded = 0;
+	bool is_alike = true;
+
+	for (size_t i = 0; i < n; i++) {
+		is_alike &= sides[i].kind == sides[0].kind && sides[i].native &&
+			    sides[0].native &&
+			    strcmp(sides[i].native, sides[0].native) == 0;
+		if (field->type == VALUE_TEXT &&
+		    contract_pads(sides[i].kind, sides[i].native))
+			padded |= catalog_bit(sides[i].connection_id);
+	}
+	connection_set_pad(field, is_alike ? 0 : padded);
+}
+
 static void find_padded(const struct table_work *w, const struct table_field *f,
 			Synod__Definition__Field *out)
 {
-	const struct connector_column *first = f->columns[0];
-	bool is_alike = true;
+	struct side_type *sides =
+		arena_zero(w->c->arena, w->n_sides, sizeof *sides);
 
 	for (size_t i = 0; i < w->n_sides; i++) {
 		const struct compile_connection *k = w->sides[i].connection;
-		const char *native = f->columns[i]->native;
 
-		is_alike &= k->connector->kind ==
-				    w->sides[0].connection->connector->kind &&
-			    native && first->native &&
-			    strcmp(native, first->native) == 0;
-		if (out->type == VALUE_TEXT &&
-		    contract_pads(k->connector->kind, native))
-			connection_set_pad(
-				out, connection_set_padded(out) |
-					     catalog_bit(k->definition->id));
+		sides[i] = (struct side_type){k->definition->id,
+					      k->connector->kind,
+					      f->columns[i]->native};
 	}
-	if (is_alike)
-		connection_set_pad(out, 0);
+	resolve_padding(sides, w->n_sides, out);
 }
 
 /* If all sides compare keys by the same collation, the log uses it too. */
