@@ -13,7 +13,9 @@
 
 enum shape_identity {
 	SHAPE_KNOWN, /* it is the column `known_as` */
-	SHAPE_NEW,   /* it was added, even if an earlier column had its name */
+	/* It was added, even if an earlier column had its name, or it is no
+	 * longer generated. */
+	SHAPE_NEW,
 	/* The source cannot tell whether it is new or one of the known columns
 	 * that are missing from the shape. */
 	SHAPE_UNKNOWN

@@ -2,7 +2,7 @@
 another. The judges are the servers' own dumps."""
 
 from harness import Mariadb, Postgres, main
-from mirror_test import ONE_WAY, SchemaStory
+from mirror_test import ONE_WAY, TWO_WAY, SchemaStory
 
 
 class Deploys(SchemaStory):
@@ -27,6 +27,38 @@ class Deploys(SchemaStory):
         self.a.sql("ALTER TABLE author ADD code char(5); UPDATE author SET code = 'abc'")
         self.wait_equal(lambda: self.b.sql("SELECT to_jsonb(a) ->> 'code' ~ '^abc' FROM author a"),
                         [("t",), ("t",)])
+        self.expect_no_person()
+
+    def test_short_drop_expression(self):
+        self.begin("CREATE VIEW total AS SELECT sum(gross) FROM book")
+        self.deploy("ALTER TABLE book ALTER gross DROP EXPRESSION;"
+                    "UPDATE book SET gross = 0 WHERE id = 1; UPDATE book SET price = 7")
+
+    def test_drop_expression_in_an_idle_table(self):
+        self.begin("SELECT 1")
+        self.deploy("ALTER TABLE book ALTER gross DROP EXPRESSION")
+        self.deploy("UPDATE book SET gross = 0")
+
+    def test_drop_expression_two_way(self):
+        self.begin("SELECT 1", TWO_WAY)
+        self.deploy("ALTER TABLE book ALTER gross DROP EXPRESSION; UPDATE book SET gross = id")
+        self.b.sql("UPDATE book SET gross = 9")
+        self.wait_equal(lambda: self.a.value("SELECT sum(gross) FROM book"), "27")
+
+    def test_drop_expression_in_mariadb(self):
+        self.begin("SELECT 1", server=Mariadb)
+        self.deploy("ALTER TABLE book MODIFY gross decimal(9, 2); UPDATE book SET gross = id")
+
+    def test_generated_column_is_replaced(self):
+        self.begin("SELECT 1")
+        self.deploy("ALTER TABLE book DROP gross, ADD gross text; UPDATE book SET gross = 'x'")
+
+    def test_drop_expression_with_evolve(self):
+        self.open(Postgres(self))
+        self.start("from: a, to: b, schema: evolve", "--create")
+        self.wait_equal(lambda: self.b.value("SELECT count(gross) FROM book"), "3")
+        self.a.sql("ALTER TABLE book ALTER gross DROP EXPRESSION; UPDATE book SET gross = id")
+        self.wait_equal(lambda: self.b.value("SELECT sum(gross) FROM book"), "6")
         self.expect_no_person()
 
 

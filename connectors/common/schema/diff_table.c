@@ -270,6 +270,34 @@ static void drop_object(struct table_differ *x, const struct schema_object *o)
 	diff_add_step(x->d, "drop", o, change, is_early ? STEP_EARLY : x->late);
 }
 
+/* If the source's column is no longer generated, the target's becomes an
+ * ordinary one too, which the sync then fills. False: that is not so, or the
+ * column has to be dropped and added again. */
+static bool drop_expression(struct table_differ *x,
+			    const struct schema_object *o)
+{
+	const struct schema_model *source = x->d->q->x.source;
+	const struct schema_object *plain = schema_find(
+		schema_span(source, x->t->source), OBJECT_COLUMN, o->name);
+	const char *generated = syntax_find(o->definition, "generated always");
+	struct schema_object to = *o;
+
+	if (o->kind != OBJECT_GENERATED || !plain || !generated ||
+	    x->mode < DIFF_EVOLVE || x->m.target.dialect == NATIVE_SQLITE ||
+	    !syntax_find(generated, "stored"))
+		return false;
+	to.kind = OBJECT_COLUMN;
+	to.definition = arena_text(x->d->arena, o->definition,
+				   (size_t)(generated - o->definition) - 1);
+	if (source->dialect == x->m.target.dialect &&
+	    strncmp(plain->definition, to.definition, strlen(to.definition)) !=
+		    0)
+		return false;
+	diff_add_step(x->d, "alter", o, writer_alter(&x->m.target, o, &to),
+		      STEP_EARLY);
+	return true;
+}
+
 static void plan_drops(struct table_differ *x)
 {
 	for (const struct schema_object *o = x->m.target.table.end;
@@ -288,7 +316,7 @@ static void plan_drops(struct table_differ *x)
 					"the target has its own under that name");
 		} else if (may_drop(x, o) && o->kind == OBJECT_PARTITION) {
 			drop_partition(x, o, wanted != NULL);
-		} else if (may_drop(x, o)) {
+		} else if (!drop_expression(x, o) && may_drop(x, o)) {
 			drop_object(x, o);
 		}
 	}

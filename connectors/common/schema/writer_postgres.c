@@ -605,6 +605,10 @@ static void alter_object(struct ddl_draft *d, const struct schema_object *from)
 	else if (o->kind == OBJECT_SEQUENCE)
 		writer_put(d, STATEMENT_BRIEF, "ALTER SEQUENCE %s %s",
 			   writer_path(d->w, o->name), o->definition);
+	else if (o->kind == OBJECT_COLUMN && from->kind == OBJECT_GENERATED)
+		writer_put(d, STATEMENT_BRIEF,
+			   "ALTER TABLE %s ALTER {%s} DROP EXPRESSION",
+			   d->table, o->name);
 	else if (o->kind == OBJECT_COLUMN)
 		d->change.retype =
 			(struct connector_alter){.table = o->table,

@@ -183,6 +183,22 @@ static void inherit_column(struct layout_column *c)
 		c->column.id = was->column.id;
 }
 
+/* The definition lists a generated column among those that are not replicated.
+ * An ordinary one in its place counts as added, with unknown values. */
+static void succeed_generated(const struct layout *was, struct layout_column *c)
+{
+	const struct layout_column *old =
+		c->previous ? c->previous : layout_find(was, c->column.name);
+
+	if (!old || !old->column.is_generated || old->field ||
+	    c->column.is_generated)
+		return;
+	if (c->previous)
+		c->link.identity = SHAPE_NEW;
+	c->link.known_as = old->link.known_as;
+	c->column.initial = (struct bytes){0};
+}
+
 void layout_succeed(const struct layout *was, struct layout *next,
 		    struct arena *arena)
 {
@@ -198,6 +214,7 @@ void layout_succeed(const struct layout *was, struct layout *next,
 			c->link = (struct shape_link){.identity =
 							      c->link.identity};
 		}
+		succeed_generated(was, c);
 		if (!c->column.id)
 			c->column.id = next->last_id + 1;
 		if (c->column.id > next->last_id)
@@ -440,6 +457,9 @@ static void report_column(const struct layout *l, const struct layout *catalog,
 	/* An operator may have excluded it while the stream was behind. */
 	if (!link.known_as && !is_former_name(l, c->column.name))
 		link.known_as = find_ignored(l, c->column.name);
+	/* It was generated when the definition listed it. */
+	if (!c->field && c->link.known_as && c->link.identity != SHAPE_KNOWN)
+		link.known_as = NULL;
 	if (link.known_as) {
 		link.identity = SHAPE_KNOWN;
 	} else if (link.identity == SHAPE_KNOWN) {
