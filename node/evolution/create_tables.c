@@ -221,19 +221,37 @@ struct creations join_create(struct compile *c, struct define_env *next)
 		done.tables[done.n++] = (struct created_table){
 			.source = l->was,
 			.failure = find_failure(c, l),
+			.target = l->schema.table,
+			.target_id = l->into->definition->id,
 			.source_id = l->from->definition->id,
 			.columns = digest_columns(l->from, l->was)};
 	return done;
+}
+
+/* CREATE TABLE IF NOT EXISTS also succeeds if a type, a view or an index has
+ * the name. */
+static const char *find_absence(struct compile *c,
+				const struct created_table *t)
+{
+	struct compile_connection *k = compile_connection_of(c, t->target_id);
+
+	if (k->is_down || !compile_fetch_names(c, k) ||
+	    has_table(c, k, t->target))
+		return NULL;
+	return schema_text(c->arena, "%s%s: another object there has its name",
+			   failure_prefix, k->definition->name);
 }
 
 int join_check_created(struct compile *c, struct creations done,
 		       Synod__Definition__Sync *s, struct err *e)
 {
 	for (size_t i = 0; i < done.n; i++) {
-		const struct created_table *t = &done.tables[i];
+		struct created_table *t = &done.tables[i];
 
 		if (lookup_table_named(c->only_sync, t->source))
 			continue;
+		if (!t->failure && !lookup_table_named(s, t->source))
+			t->failure = find_absence(c, t);
 		if (t->failure && !lookup_table_named(s, t->source))
 			set_left_out(c, s, t->source, t->failure);
 		else if (t->columns !=

@@ -69,7 +69,8 @@ bool join_announce(struct compile *c, Synod__Definition__Sync *s);
 /* What one round of creation has done, for the compilation that follows. */
 struct created_table {
 	const char *source, *failure; /* NULL: it was created */
-	uint32_t source_id;
+	const char *target;
+	uint32_t source_id, target_id;
 	uint64_t columns;  /* a digest of the source's */
 	bool is_rechecked; /* after a check has excluded it */
 };

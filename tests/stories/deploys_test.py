@@ -1,8 +1,8 @@
 """`schema: mirror` follows migrations in which an object changes its role, or one step depends on
 another. The judges are the servers' own dumps."""
 
-from harness import Mariadb, Postgres, main
-from mirror_test import ONE_WAY, TWO_WAY, SchemaStory
+from harness import Mariadb, Postgres, main, wait_until
+from mirror_test import ONE_WAY, TWO_WAY, SchemaStory, dump_rows
 
 
 class Deploys(SchemaStory):
@@ -60,6 +60,23 @@ class Deploys(SchemaStory):
         self.a.sql("ALTER TABLE book ALTER gross DROP EXPRESSION; UPDATE book SET gross = id")
         self.wait_equal(lambda: self.b.value("SELECT sum(gross) FROM book"), "6")
         self.expect_no_person()
+
+    def test_short_table_that_cannot_be_created(self):
+        self.begin("SELECT 1")
+        self.b.sql("CREATE TYPE price AS (amount int)")
+        self.a.sql("""CREATE TABLE price (id int PRIMARY KEY);
+            CREATE TABLE refund (id int PRIMARY KEY); INSERT INTO refund VALUES (1)""")
+        self.wait_equal(lambda: dump_rows(self.b).get("refund"), [("1",)])
+        wait_until(lambda: "another object there has its name" in
+                   self.cluster.run("status", "-o", "table").stdout, "the reason in status")
+        self.b.sql("DROP TYPE price")
+        self.deploy("INSERT INTO price VALUES (1)")
+
+    def test_column_with_the_row_type_of_a_new_table(self):
+        self.begin("SELECT 1")
+        self.deploy("""CREATE TABLE price (id int PRIMARY KEY); INSERT INTO price VALUES (1);
+            CREATE TABLE history (id int PRIMARY KEY, was price, earlier price[]);
+            INSERT INTO history SELECT 1, p, ARRAY[p] FROM price p""")
 
 
 if __name__ == "__main__":

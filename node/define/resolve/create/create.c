@@ -412,6 +412,30 @@ static const struct missing_table *find_lack(const struct compile *c,
 	return found;
 }
 
+const struct missing_table *create_find_row_type(const struct compile *c,
+						 const struct missing_table *l,
+						 size_t column)
+{
+	const struct connector_column *of = &l->schema.columns[column];
+	const struct ddl_writer w = {.dialect = NATIVE_POSTGRES,
+				     .arena = c->arena};
+
+	if (!of->make_type || of->type != VALUE_NATIVE)
+		return NULL;
+	const size_t len = strlen(of->native);
+	const bool is_array =
+		len > 2 && strcmp(of->native + len - 2, "[]") == 0;
+	const char *type = writer_path(
+		&w, arena_text(c->arena, of->native, is_array ? len - 2 : len));
+
+	for (size_t i = 0; i < c->n_missing; i++)
+		if (c->missing[i].into == l->into &&
+		    strcmp(writer_path(&w, c->missing[i].schema.table), type) ==
+			    0)
+			return &c->missing[i];
+	return NULL;
+}
+
 static const char *why_unkept(const struct compile *c,
 			      const struct missing_table *l,
 			      struct foreign_key key)
@@ -645,6 +669,11 @@ static bool is_ready(const struct compile *c, const struct missing_table *l)
 		if (key_there(c, l, &l->keys[i], &key, &parent) && parent &&
 		    parent != l && !parent->is_made)
 			return false;
+	for (size_t i = 0; i < l->schema.n; i++) {
+		parent = create_find_row_type(c, l, i);
+		if (parent && !parent->is_made)
+			return false;
+	}
 	return true;
 }
 

@@ -15,6 +15,11 @@ struct create_statement {
 /* Adds a statement that several tables may need, only once. sql may be NULL. */
 void create_add_once(struct compile *c, const struct missing_table *l,
 		     const char *text, const char *sql);
+/* The table that is created too and has the row type of this column of
+ * l->schema; or NULL. */
+const struct missing_table *create_find_row_type(const struct compile *c,
+						 const struct missing_table *l,
+						 size_t column);
 
 /* -- create/details.c ------------------------------------------------------ */
 /* Sets `details` where the source's catalog can be read, and adds the

@@ -170,7 +170,7 @@ static void add_column_types(struct compile *c, const struct missing_table *l,
 			    : NULL;
 
 		if (!sql || is_extension != (name != NULL) ||
-		    (name && c->is_partial))
+		    (name && c->is_partial) || create_find_row_type(c, l, i))
 			continue;
 		if (name)
 			name_list_add(&target->extensions,
