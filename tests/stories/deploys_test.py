@@ -78,6 +78,13 @@ class Deploys(SchemaStory):
             CREATE TABLE history (id int PRIMARY KEY, was price, earlier price[]);
             INSERT INTO history SELECT 1, p, ARRAY[p] FROM price p""")
 
+    def test_short_wider_columns_under_a_view(self):
+        view = "CREATE VIEW names AS SELECT * FROM person"
+        self.begin(f"CREATE TABLE person (id int PRIMARY KEY, name varchar(5), n int); {view}")
+        self.deploy(f"""DROP VIEW names;
+            ALTER TABLE person ALTER name TYPE varchar(255), ALTER n TYPE bigint; {view};
+            INSERT INTO person VALUES (1, repeat('x', 30), 5000000000)""")
+
 
 if __name__ == "__main__":
     main()

@@ -271,6 +271,29 @@ static void add_expected(struct reshaping *r, size_t side,
 	note_result(record, rc, COLUMN_PENDING(ADD));
 }
 
+/*
+ * Prepares another attempt of a widening that has failed. A view prevents it
+ * in PostgreSQL until the mirror has dropped that view. Otherwise it waits for
+ * an approval, since it may have been canceled for locking the table too long.
+ */
+static bool prepare_retry(const struct reshaping *r, size_t side, size_t field,
+			  struct connector_alter *alter)
+{
+	const struct evolve_side *s = &r->v->sides[side];
+	const struct connector_column *c = evolve_column(s, field);
+
+	if (!c || !r->v->sync->mirrored_id ||
+	    s->connector->kind != NATIVE_POSTGRES)
+		return false;
+	const struct native from = native_parse(NATIVE_POSTGRES, c->native);
+
+	/* Anything else may rewrite the table. A cast is refused at once if
+	 * that is large. */
+	if (!native_is(&from, "character varying"))
+		alter->values = ALTER_CAST;
+	return true;
+}
+
 static void widen_narrow(struct reshaping *r, size_t side,
 			 Synod__Definition__Column *record)
 {
@@ -296,12 +319,9 @@ static void widen_narrow(struct reshaping *r, size_t side,
 				out->ddl[n++] = out->ddl[j];
 		out->n_ddl = n;
 	}
-	/*
-	 * Retry a failed ALTER only on approval. It may have been canceled for
-	 * locking the table too long.
-	 */
 	if (out->n_ddl > first && record->pending == COLUMN_PENDING(RETYPE) &&
-	    !is_approval(r)) {
+	    !is_approval(r) &&
+	    !prepare_retry(r, side, field, &out->ddl[first].alter)) {
 		out->n_ddl = first;
 		return;
 	}
