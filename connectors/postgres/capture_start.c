@@ -10,6 +10,7 @@
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/gap.h"
 #include "connectors/postgres/identity.h"
+#include "connectors/postgres/partition.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
@@ -112,7 +113,11 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 					 .schemas = h->schemas,
 					 .n = n,
 					 .own_schema = h->options.schema};
-	return 0;
+	return pg_partition_check_attached(
+		&h->side,
+		&(struct publication_spec){
+			.options = &h->options, .tables = h->schemas, .n = n},
+		e);
 }
 
 static struct publication_spec publication_of(struct capture_handle *h)

@@ -113,16 +113,34 @@ static const char hidden_sql[] =
 	"a.relid in (select prrelid from pg_publication_rel where prpubid = "
 	"p.oid)))) group by 1 order by 1";
 
+/* Returns the place and the ancestor of each such table. */
+static int find_hidden(struct session *s, const struct publication_spec *p,
+		       PGresult **out, struct err *e)
+{
+	const struct options *o = p->options;
+	struct sql oids = {0};
+
+	sql_add(&oids, "{");
+	for (size_t i = 0; i < p->n; i++)
+		sql_add(&oids, "%s%u", i ? "," : "", p->tables[i].oid);
+	sql_add(&oids, "}");
+	const struct session_call call = {
+		hidden_sql,
+		3,
+		{oids.text, o->publication, o->is_own_publication ? "t" : "f"}};
+	const int error = pg_session_call(s, &call, out, e);
+
+	sql_free(&oids);
+	return error;
+}
+
 int pg_partition_check(struct session *s, const struct publication_spec *p,
 		       struct connector_findings *out, struct err *e)
 {
 	const struct options *o = p->options;
-	struct sql oids = {0};
 	PGresult *r = NULL;
 
-	sql_add(&oids, "{");
-	for (size_t i = 0; i < p->n; i++) {
-		sql_add(&oids, "%s%u", i ? "," : "", p->tables[i].oid);
+	for (size_t i = 0; i < p->n; i++)
 		if (o->lists_partitions && p->tables[i].kind == 'p')
 			connector_find(
 				out, false, p->tables[i].path, NULL,
@@ -130,13 +148,7 @@ int pg_partition_check(struct session *s, const struct publication_spec *p,
 				"it is captured as one table despite "
 				"partitions: tables; list a pattern for its "
 				"partitions, or remove that option");
-	}
-	sql_add(&oids, "}");
-	const struct session_call call = {
-		hidden_sql,
-		3,
-		{oids.text, o->publication, o->is_own_publication ? "t" : "f"}};
-	const int error = pg_session_call(s, &call, &r, e);
+	const int error = find_hidden(s, p, &r, e);
 
 	for (int i = 0; !error && i < PQntuples(r); i++) {
 		const size_t table = strtoul(PQgetvalue(r, i, 0), NULL, 10);
@@ -150,7 +162,30 @@ int pg_partition_check(struct session *s, const struct publication_spec *p,
 				PQgetvalue(r, i, 1), o->publication);
 	}
 	PQclear(r);
-	sql_free(&oids);
+	return error;
+}
+
+int pg_partition_check_attached(struct session *s,
+				const struct publication_spec *p, struct err *e)
+{
+	PGresult *r = NULL;
+	bool has_parent = false;
+
+	for (size_t i = 0; i < p->n; i++)
+		has_parent |= p->tables[i].kind == 'p';
+	int error = has_parent ? find_hidden(s, p, &r, e) : 0;
+	const size_t table = PQntuples(r) > 0
+				     ? strtoul(PQgetvalue(r, 0, 0), NULL, 10)
+				     : p->n;
+
+	if (table < p->n)
+		error = err_set_about(
+			e, ERR_SCHEMA, p->tables[table].path, NULL,
+			"table %s is now a partition of %s, which has its "
+			"changes; once the targets have attached it too, it "
+			"must leave the sync",
+			p->tables[table].path, PQgetvalue(r, 0, 1));
+	PQclear(r);
 	return error;
 }
 

@@ -15,6 +15,10 @@ int pg_partition_lacks(struct session *s, const struct schema_table *t,
 /* Reports the source tables whose changes would arrive under another name. */
 int pg_partition_check(struct session *s, const struct publication_spec *p,
 		       struct connector_findings *out, struct err *e);
+/* ERR_SCHEMA names a captured table that has become such a partition. */
+int pg_partition_check_attached(struct session *s,
+				const struct publication_spec *p,
+				struct err *e);
 /* As connector.partitions. */
 int pg_partition_paths(struct session *s, struct arena *arena,
 		       const char ***paths, struct err *e);

@@ -122,7 +122,8 @@ static int read_publication(struct session *s, const struct options *o,
 		f->comment = mem_strdup(PQgetvalue(r, 0, 2));
 	}
 	PQclear(r);
-	/* As it will have them once it tells partitions by their root. */
+	/* As it will have them once it tells partitions by their root. A member
+	 * that has been attached to another one is still a member. */
 	call.sql =
 		"select n.nspname, c.relname, r.oid, " IS_CUT
 		" from pg_publication p cross join lateral (select case when "
@@ -130,8 +131,7 @@ static int read_publication(struct session *s, const struct options *o,
 		"p.puballtables then pg_partition_root(relid)::oid end as "
 		"relid from pg_get_publication_tables(p.pubname) join pg_class "
 		"l on l.oid = relid union select prrelid from "
-		"pg_publication_rel where prpubid = p.oid and not "
-		"p.pubviaroot) t join "
+		"pg_publication_rel where prpubid = p.oid) t join "
 		"pg_class c on c.oid = t.relid join pg_namespace n on n.oid "
 		"= c.relnamespace left join pg_publication_rel r on "
 		"r.prpubid = p.oid and r.prrelid = t.relid where p.pubname = "

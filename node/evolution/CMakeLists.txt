@@ -20,6 +20,7 @@ synod_module(synod_evolution
     evolution.c
     inspect.c
     new_tables.c
+    partitions.c
     pending.c
     recompile.c
     recompile_follow.c

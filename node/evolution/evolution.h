@@ -52,6 +52,9 @@ struct evolve_request {
 	struct capture_tables captured;
 	/* EVOLVE_JOIN: dropped tables that no target needs any more. */
 	struct capture_tables dropped;
+	/* Likewise, those whose capture has stopped for another reason. They
+	 * wait for an operator, unless they have become partitions. */
+	struct capture_tables stopped;
 	bool needs_ranges; /* a mirror has a counter outside its key range */
 	/* What the capture of connection `shape_at` has reported, or NULL. */
 	const struct capture_shape *shape;

@@ -85,6 +85,11 @@ struct creations join_create(struct compile *c, struct define_env *next);
 int join_check_created(struct compile *c, struct creations done,
 		       Synod__Definition__Sync *s, struct err *e);
 
+/* -- partitions.c ---------------------------------------------------------- */
+/* The partitions that the tables of c->only_sync have on this connection. */
+struct name_list join_list_partitions(struct compile *c,
+				      uint32_t connection_id);
+
 /* -- ddl.c ----------------------------------------------------------------- */
 /* Plans the statements for the other sides. ERR_SCHEMA: an operator has to
  * decide. */

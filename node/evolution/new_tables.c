@@ -25,6 +25,8 @@ struct join {
 	struct define_env *next; /* for that compilation */
 	struct creations *created;
 	unsigned n_repairs; /* of the source; one is enough */
+	/* For each connection of the sync; see read_partitions. */
+	struct name_list *partitions;
 };
 
 /* -- starting from the active definition ----------------------------------- */
@@ -80,6 +82,37 @@ static int open_join(struct join *j, const struct define_sync *text,
 	return err_set(e, ERR_NETWORK, "%s", c->plan->changes[0].text);
 }
 
+/* They only matter to new tables and to those whose capture has stopped. */
+static void read_partitions(struct join *j)
+{
+	const Synod__Definition__Sync *s = j->was;
+	bool is_needed = j->w.out->n_tables > s->n_tables;
+
+	for (size_t i = 0; i < s->n_tables; i++)
+		is_needed |=
+			capture_tables_has(&j->ask->stopped, s->tables[i]->id);
+	j->partitions = arena_zero(j->c->arena, s->n_connection_ids,
+				   sizeof *j->partitions);
+	for (size_t i = 0; is_needed && i < s->n_connection_ids; i++)
+		j->partitions[i] =
+			join_list_partitions(j->c, s->connection_ids[i]);
+}
+
+/* The first connection on which the table is a partition of another table of
+ * the sync; 0: none. */
+static uint32_t find_partition(const struct join *j,
+			       const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; j->partitions && i < j->was->n_connection_ids; i++) {
+		const Synod__Definition__Side *side =
+			lookup_side(t, j->was->connection_ids[i]);
+
+		if (side && name_list_has(j->partitions[i], side->table))
+			return side->connection_id;
+	}
+	return 0;
+}
+
 /* -- excluded tables ------------------------------------------------------- */
 
 static void leave_table_out(struct join *j, const char *table, const char *why)
@@ -121,7 +154,17 @@ static void drop_failed(struct join *j)
 	for (size_t i = n; i < s->n_tables; i++) {
 		const struct define_change *k = find_failed(j, s->tables[i]);
 		size_t len = k && k->table ? strlen(k->table) + 2 : 0;
-		if (k) /* the text begins with "TABLE: " */
+		const uint32_t partition_at = find_partition(j, s->tables[i]);
+
+		if (partition_at)
+			leave_table_out(
+				j, s->tables[i]->name,
+				schema_text(
+					j->c->arena,
+					"it is still a partition on %s",
+					lookup_connection_name(j->env->current,
+							       partition_at)));
+		else if (k) /* the text begins with "TABLE: " */
 			leave_table_out(j, s->tables[i]->name, k->text + len);
 		else
 			s->tables[n++] = s->tables[i];
@@ -260,13 +303,16 @@ static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
 }
 
 /*
- * Has the source dropped the table, and have the targets finished with it? A
- * table that the file lists is removed only with `missing_tables: wait`,
- * because it could not join again otherwise.
+ * Has the source dropped or attached the table, and have the targets finished
+ * with it? A table that the file lists is removed only with
+ * `missing_tables: wait`, because it could not join again otherwise.
  */
-static bool is_finished(const struct join *j, const Synod__Definition__Table *t)
+static bool is_finished(const struct join *j, const Synod__Definition__Table *t,
+			bool is_gone)
 {
-	if (!capture_tables_has(&j->ask->dropped, t->id))
+	if (is_gone ? !capture_tables_has(&j->ask->dropped, t->id)
+		    : !capture_tables_has(&j->ask->stopped, t->id) ||
+			      !find_partition(j, t))
 		return false;
 	const struct define_table *entry =
 		resolve_find_entry(j->w.text, t, j->c->arena);
@@ -288,7 +334,7 @@ static void report_missing_tables(struct join *j)
 		size_t n_gone = i < j->was->n_tables ? count_gone(j, t) : 0;
 		/* A sync must keep at least one table. */
 		if (((n_gone == t->n_sides && was_gone(j, t)) ||
-		     (n_gone && is_finished(j, t))) &&
+		     is_finished(j, t, n_gone > 0)) &&
 		    j->was->takes_tables && s->n_tables - j->n_dropped > 1) {
 			j->n_dropped++;
 			continue;
@@ -344,7 +390,10 @@ static void describe_old(const struct join *j, struct line *l)
 		const Synod__Definition__Table *was = j->was->tables[i];
 		const Synod__Definition__Table *t =
 			lookup_table(j->w.out, was->id);
-		if (!t)
+		if (!t && find_partition(j, was))
+			line_put_item(l, "%s has become a partition",
+				      was->name);
+		else if (!t)
 			line_put_item(l, "%s no longer exists on %s", was->name,
 				      mirror_origin_id(j->was) ? "its source"
 							       : "any side");
@@ -484,6 +533,7 @@ static int join_tables(struct join *j, struct err *e)
 	     i < j->was->n_tables;
 	     i++)
 		compile_add_active_table(j->c, j->was->tables[i]);
+	read_partitions(j);
 	if (!j->c->is_broken)
 		check_databases(j->c);
 	if (j->c->is_broken)

@@ -2,7 +2,18 @@
 another. The judges are the servers' own dumps."""
 
 from harness import Mariadb, Postgres, main, wait_until
-from mirror_test import ONE_WAY, TWO_WAY, SchemaStory, dump_rows
+from mirror_test import DROPS, ONE_WAY, TWO_WAY, SchemaStory, dump_rows
+
+EVENTS = """
+CREATE TABLE event (id int GENERATED ALWAYS AS IDENTITY, day int,
+    twice int GENERATED ALWAYS AS (2 * day) STORED, PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
+CREATE TABLE event_0 PARTITION OF event FOR VALUES FROM (0) TO (10);
+CREATE TABLE event_1 PARTITION OF event FOR VALUES FROM (10) TO (20);
+INSERT INTO event (day) SELECT generate_series(0, 19);
+"""
+FILL = """CREATE TABLE event_2 (LIKE event INCLUDING ALL EXCLUDING IDENTITY);
+    INSERT INTO event_2 (id, day) VALUES (100, 21), (101, 22)"""
+ATTACH = "ALTER TABLE event ATTACH PARTITION event_2 FOR VALUES FROM (20) TO (30)"
 
 
 class Deploys(SchemaStory):
@@ -84,6 +95,62 @@ class Deploys(SchemaStory):
         self.deploy(f"""DROP VIEW names;
             ALTER TABLE person ALTER name TYPE varchar(255), ALTER n TYPE bigint; {view};
             INSERT INTO person VALUES (1, repeat('x', 30), 5000000000)""")
+
+    def tables(self):
+        return [table["name"] for table in self.cluster.ctl("sync", "show", "s")["summary"]["tables"]]
+
+    def test_short_attach_and_detach(self):
+        self.begin(EVENTS + FILL)
+        self.deploy(f"""DELETE FROM event_2 WHERE day = 21; {ATTACH};
+            INSERT INTO event (day) VALUES (23); UPDATE book SET price = 2""")
+        self.assertNotIn("public.event_2", self.tables())
+        self.deploy("ALTER TABLE event DETACH PARTITION event_2; DELETE FROM event_2 WHERE day = 22")
+        self.deploy("UPDATE event_2 SET day = 99")
+
+    def test_attach_while_the_node_is_down(self):
+        self.begin(EVENTS + FILL, ONE_WAY + DROPS)
+        self.cluster.kill("n1")
+        self.a.sql(f"UPDATE event_2 SET id = id + 9; {ATTACH}; ALTER TABLE event DETACH PARTITION event_0")
+        self.cluster.start("n1")
+        self.deploy("INSERT INTO event (day) VALUES (23); INSERT INTO event_0 (id, day) VALUES (7, 77)")
+
+    def test_attach_two_way(self):
+        """The operator attaches it on the other side. The other tables are not delayed."""
+        self.begin(EVENTS.replace("ALWAYS AS IDENTITY", "BY DEFAULT AS IDENTITY") + FILL, TWO_WAY)
+        self.a.sql(f"{ATTACH}; UPDATE book SET price = 2")
+        self.wait_equal(lambda: self.b.value("SELECT min(price) FROM book"), "2.00")
+        wait_until(lambda: "attach it here too" in self.notes(), "the note")
+        self.b.sql(ATTACH)
+        self.deploy("INSERT INTO event (day) VALUES (23)")
+
+    def test_detach_with_evolve(self):
+        self.open(Postgres(self))
+        self.a.sql(EVENTS)
+        self.start("from: a, to: b, schema: evolve", "--create")
+        self.wait_equal(lambda: self.b.value("SELECT count(*) FROM event"), "20")
+        self.a.sql("ALTER TABLE event DETACH PARTITION event_0")
+        wait_until(lambda: "public.event_0" in self.tables(), "the detached table")
+        self.wait_equal(lambda: dump_rows(self.b), dump_rows(self.a))
+        self.expect_no_person()
+
+    def test_short_rows_arrive_before_their_partition(self):
+        self.begin(EVENTS + """CREATE TABLE rest PARTITION OF event DEFAULT;
+            INSERT INTO event (day) VALUES (99)""")
+        self.deploy("""CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
+            INSERT INTO event (day) VALUES (21)""")
+
+    def test_partition_maintenance(self):
+        """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
+        self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)
+        for n in range(2, 32):
+            bounds = f"FOR VALUES FROM ({n}0) TO ({n + 1}0)"
+            add = self.random.choice([
+                f"CREATE TABLE event_{n} PARTITION OF event {bounds}",
+                f"""CREATE TABLE event_{n} (LIKE event INCLUDING ALL EXCLUDING IDENTITY);
+                    INSERT INTO event_{n} (id, day) VALUES (0, {n}1);
+                    ALTER TABLE event ATTACH PARTITION event_{n} {bounds}"""])
+            remove = self.random.choice(["DROP TABLE", "ALTER TABLE event DETACH PARTITION"])
+            self.deploy(f"{add}; INSERT INTO event (day) VALUES ({n}2); {remove} event_{n - 2}")
 
 
 if __name__ == "__main__":

@@ -65,8 +65,9 @@ struct diff {
 	/* Tables whose cascades may have differed from the source's for a
 	 * while. */
 	struct diff_ids resync;
-	struct diff_ids dropped; /* tables that need nothing more */
-	size_t n_deferred;       /* late steps of tables that are not ready */
+	/* Dropped or attached tables that need nothing more. */
+	struct diff_ids dropped;
+	size_t n_deferred; /* late steps of tables that are not ready */
 	/* Tables that were skipped, because a catalog is ahead of the
 	 * definition. */
 	size_t n_unsettled;

@@ -184,6 +184,10 @@ static bool may_drop(const struct table_differ *x,
 		return false;
 	if (schema_is_restriction(o))
 		return x->mode >= DIFF_RELAX;
+	/* It has been detached, and is created again as a table. */
+	if (o->kind == OBJECT_PARTITION && x->mode == DIFF_EVOLVE)
+		return !x->t->keeps_deleted &&
+		       name_list_has(x->d->q->x.source->tables, o->name);
 	/* A serial column stands for an identity, and the reverse. */
 	const struct schema_object *identity =
 		schema_find(x->m.wanted, OBJECT_IDENTITY, o->name);
@@ -357,6 +361,28 @@ static bool is_wanted(const struct table_differ *x,
 	       x->d->q->x.source->dialect == NATIVE_MARIADB;
 }
 
+/* True: the partition is one of the sync's tables, so it exists already. The
+ * resynchronization of its parent corrects its rows. On a bidirectional side,
+ * that could revive the rows that the source has just deleted. */
+static bool attach_partition(struct table_differ *x,
+			     const struct schema_object *o)
+{
+	if (o->kind != OBJECT_PARTITION ||
+	    x->m.target.dialect != NATIVE_POSTGRES ||
+	    diff_find_table(x->d, o->name) == SIZE_MAX ||
+	    !name_list_has(x->d->q->x.target->tables, o->name))
+		return false;
+	if (x->d->q->first_key) {
+		diff_add_note(x->d, o,
+			      "it is a table on this side; attach it here too");
+		return true;
+	}
+	record_shared(x, o, o);
+	diff_add_step(x->d, "attach", o, writer_attach(&x->m.target, o),
+		      STEP_EARLY);
+	return true;
+}
+
 static void add_object(struct table_differ *x, const struct schema_object *o)
 {
 	enum step_time time =
@@ -378,6 +404,8 @@ static void add_object(struct table_differ *x, const struct schema_object *o)
 	    diff_late_time(x->d, o->parent) == STEP_LATE)
 		time = STEP_EARLY;
 	x->lacks_index |= o->kind == OBJECT_INDEX;
+	if (attach_partition(x, o))
+		return;
 	record_shared(x, o, o);
 	diff_add_step(x->d, "add", o, writer_add(&x->m.target, o), time);
 }
@@ -484,6 +512,32 @@ static void finish_dropped(struct table_differ *x, bool has_steps)
 		diff_add_id(x->d, &x->d->out->dropped, x->t->id);
 }
 
+/* A table that the source has attached to this one is no longer needed by
+ * itself, unless the target has yet to attach it. */
+static void finish_attached(struct table_differ *x)
+{
+	const struct translation *all = &x->d->q->x;
+	const struct object_span source =
+		schema_span(all->source, x->t->source);
+
+	if (all->source->dialect != NATIVE_POSTGRES)
+		return;
+	for (const struct schema_object *o = source.begin; o != source.end;
+	     o++) {
+		const struct table_pair *table =
+			o->kind == OBJECT_PARTITION
+				? translation_find(all, o->name)
+				: NULL;
+		const struct schema_object *wanted =
+			table ? schema_find(x->m.wanted, o->kind, o->name)
+			      : NULL;
+
+		if (table && (!wanted || !is_wanted(x, wanted) ||
+			      x->m.found[wanted - x->m.wanted.begin]))
+			diff_add_id(x->d, &x->d->out->dropped, table->id);
+	}
+}
+
 void diff_table(struct differ *d, const struct table_pair *t)
 {
 	struct baseline_entry mark = {.table = t->first_id,
@@ -520,6 +574,7 @@ void diff_table(struct differ *d, const struct table_pair *t)
 	}
 	if (x.m.wanted.begin == x.m.wanted.end && t->is_ready)
 		finish_dropped(&x, d->out->n_steps > n_steps);
+	finish_attached(&x);
 	watch_cascades(&x);
 	mark.digest |= !x.lacks_index;
 	baseline_put(d->after, mark);

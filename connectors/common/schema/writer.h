@@ -43,6 +43,10 @@ struct ddl_change writer_drop(const struct ddl_writer *w,
 struct ddl_change writer_alter(const struct ddl_writer *w,
 			       const struct schema_object *from,
 			       const struct schema_object *to);
+/* Makes the table that has this partition's name that partition. Only for
+ * PostgreSQL. */
+struct ddl_change writer_attach(const struct ddl_writer *w,
+				const struct schema_object *partition);
 /* Do two enum types differ only in labels that have taken the place
  * of others? */
 bool writer_renames_labels(const struct schema_object *from,

@@ -423,6 +423,16 @@ static void record_step(struct migration_pass *p, const struct diff_step *s)
 				       : connector_now_us() + RETRY_FIRST_US;
 }
 
+/* A detached table can join once its partition is gone. */
+static size_t count_partitions(const struct schema_model *m)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < m->n; i++)
+		n += m->objects[i].kind == OBJECT_PARTITION;
+	return n;
+}
+
 static void make_record(struct migration_pass *p)
 {
 	const struct diff *d = &p->diff;
@@ -437,7 +447,7 @@ static void make_record(struct migration_pass *p)
 				   3 +
 			   schema_digest(&(struct schema_model){
 				   .tables = p->target.model.tables}) +
-			   d->dropped.n;
+			   d->dropped.n + count_partitions(&p->target.model);
 	for (size_t i = 0; i < d->n_steps; i++)
 		record_step(p, &d->steps[i]);
 	for (size_t i = 0; i < d->n_notes; i++)

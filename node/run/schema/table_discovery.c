@@ -250,9 +250,9 @@ static void read_dropped(const struct kv *kv, void *ctx)
 		const uint32_t id = s->tables[i]->id;
 		const struct tasks_pause *p =
 			tasks_pause_of(&r->run->runner.view->tasks, s->id, id);
-		/* A pause with another cause waits for an operator. */
-		bool is_finished = p && evolve_is_away(p) && p->blind &&
-				   migration_is_drop_final(r->run, p);
+		bool is_finished = p && p->blind &&
+				   (!evolve_is_away(p) ||
+				    migration_is_drop_final(r->run, p));
 
 		for (size_t j = !s->is_two_way;
 		     is_finished && j < s->n_connection_ids; j++)
@@ -260,7 +260,9 @@ static void read_dropped(const struct kv *kv, void *ctx)
 				s->connection_ids[j] == mirror_origin_id(s) ||
 				has_finished(kv, r, s->connection_ids[j], id);
 		if (is_finished)
-			capture_tables_add(&r->ask->dropped, id);
+			capture_tables_add(evolve_is_away(p) ? &r->ask->dropped
+							     : &r->ask->stopped,
+					   id);
 	}
 }
 

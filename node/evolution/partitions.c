@@ -1,0 +1,61 @@
+/* A table and its partition are never in a sync together. A table that has been
+ * attached leaves the sync. One that has been detached joins it only when the
+ * targets no longer have it as a partition, because the resynchronization of
+ * its former parent would delete its rows there. */
+#include <string.h>
+
+#include "node/evolution/internal.h"
+#include "proto/lookup.h"
+
+static bool has_side_named(const Synod__Definition__Sync *s,
+			   uint32_t connection_id, const char *table)
+{
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const Synod__Definition__Side *side =
+			lookup_side(s->tables[i], connection_id);
+
+		if (side && strcmp(side->table, table) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* `path` is as from connector.partitions. Returns its last name if an earlier
+ * one is a table of the sync, and otherwise NULL. */
+static const char *find_covered(struct compile *c, uint32_t connection_id,
+				const char *path)
+{
+	char *rest = arena_strdup(c->arena, path);
+	const char *name = strsep(&rest, "\n");
+	bool is_covered = false;
+
+	while (rest && rest[0]) {
+		is_covered = is_covered ||
+			     has_side_named(c->only_sync, connection_id, name);
+		name = strsep(&rest, "\n");
+	}
+	return is_covered ? name : NULL;
+}
+
+struct name_list join_list_partitions(struct compile *c, uint32_t connection_id)
+{
+	struct compile_connection *k = compile_connection_of(c, connection_id);
+	const struct connector_target target = compile_target(c, k);
+	struct name_list partitions = {0};
+	const char **paths = NULL;
+	struct err e = {0};
+
+	if (k->is_down || k->node || !k->connector || !k->connector->partitions)
+		return partitions;
+	const int n = k->connector->partitions(&target, c->arena, &paths, &e);
+
+	if (n < 0)
+		compile_mark_down(c, k, &e);
+	for (int i = 0; i < n; i++) {
+		const char *name = find_covered(c, connection_id, paths[i]);
+
+		if (name)
+			name_list_add(&partitions, name, c->arena);
+	}
+	return partitions;
+}
