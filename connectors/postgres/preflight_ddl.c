@@ -102,6 +102,27 @@ static int check_owners(const struct preflight *p, struct err *e)
 	return error;
 }
 
+static bool is_migrated_source(const struct preflight *p)
+{
+	for (size_t i = 0; i < p->n; i++)
+		if (p->tables[i].needs_ddl && p->tables[i].side->is_source)
+			return true;
+	return false;
+}
+
+/* The server rejects these statements for any published table. */
+static void note_failing_migrations(const struct preflight *p)
+{
+	if (!is_migrated_source(p))
+		return;
+	connector_find(
+		p->findings, false, NULL, NULL,
+		"while a table is replicated, a migration fails if it runs SET UNLOGGED, "
+		"or UPDATE or DELETE between dropping and adding the primary key; "
+		"for the latter, first give the table REPLICA IDENTITY FULL");
+	connector_find_label(p->findings, FINDING_NOTE);
+}
+
 int pg_preflight_ddl(const struct preflight *p, bool is_new, struct err *e)
 {
 	PGresult *r = NULL;
@@ -113,6 +134,8 @@ int pg_preflight_ddl(const struct preflight *p, bool is_new, struct err *e)
 			"role %s may not create tables, indexes or views in schema %s",
 			p->options->user, PQgetvalue(r, i, 0));
 	PQclear(r);
+	if (!is_new)
+		note_failing_migrations(p);
 	return error || is_new ? error : check_owners(p, e);
 }
 
@@ -129,12 +152,8 @@ const char *pg_preflight_schema_sql(const char *schema, const char *role,
 const char *pg_preflight_transfer_publication(const struct preflight *p)
 {
 	const struct options *o = p->options;
-	bool is_needed = false;
 
-	for (size_t i = 0; i < p->n; i++)
-		is_needed |=
-			p->tables[i].needs_ddl && p->tables[i].side->is_source;
-	if (!is_needed || !o->is_own_publication)
+	if (!is_migrated_source(p) || !o->is_own_publication)
 		return "";
 	return pg_sql_print(
 		p->findings->arena,

@@ -1,7 +1,7 @@
 """`schema: mirror` follows migrations in which an object changes its role, or one step depends on
 another. The judges are the servers' own dumps."""
 
-from harness import Mariadb, Postgres, main, wait_until
+from harness import Mariadb, Postgres, SqlError, main, wait_until
 from mirror_test import DROPS, ONE_WAY, TWO_WAY, SchemaStory, dump_rows
 
 EVENTS = """
@@ -151,6 +151,16 @@ class Deploys(SchemaStory):
                     ALTER TABLE event ATTACH PARTITION event_{n} {bounds}"""])
             remove = self.random.choice(["DROP TABLE", "ALTER TABLE event DETACH PARTITION"])
             self.deploy(f"{add}; INSERT INTO event (day) VALUES ({n}2); {remove} event_{n - 2}")
+
+    def test_short_plan_names_the_statements_that_fail(self):
+        self.begin("CREATE TABLE vote (id int PRIMARY KEY, n int); INSERT INTO vote VALUES (1, 1)")
+        plan = self.cluster.run("config", "plan", "-f", "-", "-o", "table", stdin=self.define(ONE_WAY))
+        self.assertRegex(plan.stdout, r"(?s)SET UNLOGGED.*primary key.*REPLICA IDENTITY FULL")
+        migration = """ALTER TABLE vote DROP CONSTRAINT vote_pkey; UPDATE vote SET n = 2;
+            ALTER TABLE vote ADD PRIMARY KEY (id, n)"""
+        for statement in "ALTER TABLE vote SET UNLOGGED", migration:
+            self.assertRaises(SqlError, self.a.sql, f"DO $$ BEGIN {statement}; END $$")
+        self.deploy(f"ALTER TABLE vote REPLICA IDENTITY FULL; {migration}")
 
 
 if __name__ == "__main__":
