@@ -193,6 +193,7 @@ static int start_one(struct comparison *c, const struct comparison_wish *wish,
 		return start_shadow(c, wish, e);
 	d->sync_id = wish->sync->id;
 	d->table_id = wish->table ? wish->table->id : 0;
+	d->wants_structure = wish->wants_structure;
 	d->keys = wish->keys;
 	d->n_keys = wish->n_keys;
 	differ_init(d, wish->keys ? wish->n_keys : wish->n_rows);

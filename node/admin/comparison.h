@@ -29,7 +29,8 @@ struct comparison_wish {
 	const Synod__Definition__Table *table; /* NULL: all of them */
 	/* Not NULL: a shadow report of these, instead of all that follows. */
 	const Synod__Admin__ShadowReportRequest *shadow;
-	size_t n_rows; /* to show */
+	size_t n_rows;        /* to show */
+	bool wants_structure; /* as in struct differ */
 	/* Not NULL: nothing is scanned; these rows of `table` are read again
 	 * and reported in this order, if they still differ. Copied. */
 	const struct bytes *keys;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "node/diff/structure.h"
 #include "node/task/viewer/reason.h"
 
 enum {
@@ -104,6 +105,17 @@ void differ_interrupt(void *differ)
 	thread_unlock(&d->lock);
 }
 
+static void compare_structure(struct differ *d, struct differ_table *t)
+{
+	const struct catalog_table *table = t->result->table;
+
+	if (!d->structure)
+		d->structure = structure_read(table->sync, &t->describe.sides,
+					      &d->arena);
+	t->result->out.lacking = arena_strdup(
+		&d->arena, structure_find_lacking(d->structure, table->table));
+}
+
 static void open_table(struct differ *d, const struct catalog_table *table,
 		       struct differ_table *t)
 {
@@ -126,6 +138,8 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		close_table(t);
 		return;
 	}
+	if (d->wants_structure && table->sync->mirrored_id)
+		compare_structure(d, t);
 	const struct compare_spec spec = {
 		.sides = sides->list,
 		.n_sides = sides->n,

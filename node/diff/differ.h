@@ -69,6 +69,8 @@ struct differ {
 	 * it.
 	 */
 	uint64_t paged_rows_max;
+	/* Also finds what the mirrors of sync_id lack (structure.h). */
+	bool wants_structure;
 	/* May be NULL. Changes how a table is read; an error is its problem. */
 	int (*adapt)(struct differ *d, struct describe *table, struct err *e);
 	/* Not NULL: nothing is scanned, only these rows of it are described. */
@@ -84,7 +86,8 @@ struct differ {
 	size_t n_results;
 	uint32_t failed_id; /* the connection that an error is about, or 0 */
 
-	struct arena arena; /* of the results and the keys */
+	struct arena arena;          /* of the results and the keys */
+	struct structure *structure; /* NULL: it has not been read */
 	uint64_t n_shown;
 	bool is_page_out;
 	size_t next;          /* place in the catalog */

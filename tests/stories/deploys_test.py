@@ -162,6 +162,36 @@ class Deploys(SchemaStory):
             self.assertRaises(SqlError, self.a.sql, f"DO $$ BEGIN {statement}; END $$")
         self.deploy(f"ALTER TABLE vote REPLICA IDENTITY FULL; {migration}")
 
+    def compare(self):
+        done = self.cluster.run("sync", "compare", "s", "-o", "table")
+        return done.returncode, done.stderr
+
+    def test_short_comparison_includes_the_structure(self):
+        self.begin("SELECT 1")
+        self.assertEqual(self.compare()[0], 0)
+        self.a.sql("""CREATE FUNCTION fold(text) RETURNS text IMMUTABLE RETURN lower($1);
+            CREATE UNIQUE INDEX folded ON author (fold(name))""")
+        code, error = self.compare()
+        self.assertEqual(code, 1, error)
+        self.assertIn("b lacks unique index folded of public.author", error)
+        self.a.sql("DROP FUNCTION fold CASCADE")
+        self.assertEqual(self.compare()[0], 0)
+        # The lock keeps the mirror from adding the column.
+        self.b.sql("BEGIN; LOCK TABLE book IN ACCESS SHARE MODE")
+        self.a.sql("ALTER TABLE book ADD isbn text")
+        wait_until(lambda: "isbn" in self.compare()[1], "the missing column")
+
+    def expect_equal_products(self, source, target):
+        self.open(source(self), target(self))
+        self.start(ONE_WAY)
+        self.wait_equal(lambda: self.compare()[0], 0)
+
+    def test_comparison_of_mariadb_with_postgres(self):
+        self.expect_equal_products(Mariadb, Postgres)
+
+    def test_comparison_of_postgres_with_mariadb(self):
+        self.expect_equal_products(Postgres, Mariadb)
+
 
 if __name__ == "__main__":
     main()

@@ -203,6 +203,7 @@ static void admin_compare(struct admin *admin, struct door_request *request,
 			comparison_end(admin, id);
 		return;
 	}
+	wish.wants_structure = in->wants_structure;
 	wish.sync = admin_find_sync(admin, request, in->sync);
 	if (!wish.sync)
 		return;

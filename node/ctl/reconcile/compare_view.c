@@ -61,7 +61,7 @@ static const char *state_shown(const struct output *o,
 	if (!output_is_table(o) || strcmp(info->state, "followed") != 0 ||
 	    t->problem[0])
 		return info->state;
-	if (t->n_differing)
+	if (t->n_differing || t->lacking[0])
 		return "differs";
 	return t->n_moving ? "changing" : "equal";
 }
@@ -85,7 +85,7 @@ static void put_compared_table(struct output *o,
 		cell_filled((const char *)rows.data),
 		cell_number(t->n_differing),
 		cell_some(t->n_moving),
-		cell_filled(t->problem),
+		cell_filled(t->problem[0] ? t->problem : t->lacking),
 	};
 	output_row(o, cells);
 	value_buf_free(&rows);
@@ -229,11 +229,14 @@ static int conclude_comparison(struct ctl *c,
 {
 	uint64_t n_differing = 0, n_moving = 0;
 	const Synod__Admin__CompareTable *bad = NULL;
+	const char *lacking = "";
 	for (size_t i = 0; i < r->n_tables; i++) {
 		n_differing += r->tables[i]->n_differing;
 		n_moving += r->tables[i]->n_moving;
 		if (!bad && r->tables[i]->problem[0])
 			bad = r->tables[i];
+		if (!lacking[0])
+			lacking = r->tables[i]->lacking;
 	}
 	if (n_differing) {
 		if (bad)
@@ -253,6 +256,11 @@ static int conclude_comparison(struct ctl *c,
 				: "synodctl doctor  # tests every connection",
 			"table %s was not compared: %s", bad->name,
 			bad->problem);
+	if (lacking[0])
+		return ctl_error(
+			c, ERR_SCHEMA,
+			"synodctl status  # shows the schema changes in progress and those that failed",
+			"the tables are not equal: %s", lacking);
 	if (n_moving)
 		return ctl_pending(
 			c, "synodctl sync lag",
@@ -263,18 +271,15 @@ static int conclude_comparison(struct ctl *c,
 	return EXIT_DONE;
 }
 
-int compare_view_fetch(struct ctl *c, const char *sync, struct stop *stop,
-		       struct link_answer *answer)
+static int fetch_comparison(struct ctl *c, Synod__Admin__CompareRequest request,
+			    struct stop *stop, struct link_answer *answer)
 {
-	Synod__Admin__CompareRequest request;
 	struct diff_poller poller = {.c = c,
 				     .request = &request.base,
 				     .id = &request.id,
 				     .is_over = &request.is_over,
 				     .is_unpaged = true};
 
-	synod__admin__compare_request__init(&request);
-	request.sync = ctl_text(sync);
 	request.table = ctl_text(c->options.table);
 	request.limit = c->options.limit ? (uint32_t)c->options.limit
 					 : COMPARE_ROWS_DEFAULT;
@@ -285,8 +290,19 @@ int compare_view_fetch(struct ctl *c, const char *sync, struct stop *stop,
 	return rc;
 }
 
+int compare_view_fetch(struct ctl *c, const char *sync, struct stop *stop,
+		       struct link_answer *answer)
+{
+	Synod__Admin__CompareRequest request;
+
+	synod__admin__compare_request__init(&request);
+	request.sync = ctl_text(sync);
+	return fetch_comparison(c, request, stop, answer);
+}
+
 static int run_sync_compare(struct ctl *c)
 {
+	Synod__Admin__CompareRequest request;
 	struct link_answer answer = {0};
 	struct stop stop;
 	struct err e = {0};
@@ -295,7 +311,10 @@ static int run_sync_compare(struct ctl *c)
 				 LIMIT_COMPARE_ROWS);
 	if (stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
-	int rc = compare_view_fetch(c, c->args[0], &stop, &answer);
+	synod__admin__compare_request__init(&request);
+	request.sync = ctl_text(c->args[0]);
+	request.wants_structure = true;
+	int rc = fetch_comparison(c, request, &stop, &answer);
 	stop_end(&stop);
 	if (rc == 0) {
 		const Synod__Admin__CompareResponse *r =
@@ -330,7 +349,8 @@ const struct ctl_command command_sync_compare = {
 		"WHY names the row's dead letter, or says that its table is paused or loading. "
 		"The tsv output has one line per difference. "
 		"Exits with 0 if the sides are equal, "
-		"1 if a table is not replicated or cannot be read, 6 if rows differ, "
+		"1 if a table is not replicated or cannot be read, "
+		"or if a mirror lacks a column or a unique constraint, 6 if rows differ, "
 		"and 7 if rows changed too often to compare.",
 	.flags = flags,
 	.examples = {"synodctl sync compare stock",

@@ -1,0 +1,180 @@
+#include "node/diff/structure.h"
+
+#include "connectors/common/schema/match.h"
+#include "connectors/common/table/reshape.h"
+#include "node/define/common/table_pair.h"
+#include "node/task/reconcile/compare/compare.h"
+#include "proto/lookup.h"
+
+struct mirror {
+	const Synod__Definition__Connection *connection;
+	struct translation x;
+	struct schema_model found, wanted;
+};
+
+struct structure {
+	const Synod__Definition__Sync *sync;
+	struct arena *arena;
+	struct schema_model source;
+	struct mirror *mirrors;
+	size_t n;
+	const char *failure; /* or NULL */
+};
+
+static bool read_model(struct structure *s, const struct compare_side *side,
+		       struct schema_model *out)
+{
+	const Synod__Definition__Connection *k = side->target.connection;
+	struct schema_query query = {.wants_others = true};
+	struct err e = {0};
+
+	for (size_t i = 0; i < s->sync->n_tables; i++) {
+		const Synod__Definition__Side *of =
+			lookup_side(s->sync->tables[i], k->id);
+
+		if (of)
+			name_list_add(&query.tables, of->table, s->arena);
+	}
+	out->arena = s->arena;
+	if (side->connector->alter.read(&side->target, &query, out, &e) == 0)
+		return true;
+	s->failure =
+		schema_text(s->arena, "the schema of %s could not be read: %s",
+			    k->name, e.text);
+	return false;
+}
+
+static void add_mirror(struct structure *s, const struct compare_side *side)
+{
+	struct mirror *m = &s->mirrors[s->n];
+	struct table_pair *pairs =
+		arena_zero(s->arena, s->sync->n_tables, sizeof *pairs);
+
+	if (!read_model(s, side, &m->found))
+		return;
+	m->connection = side->target.connection;
+	m->x = (struct translation){
+		.source = &s->source, .target = &m->found, .tables = pairs};
+	for (size_t i = 0; i < s->sync->n_tables; i++) {
+		const Synod__Definition__Table *t = s->sync->tables[i];
+		const Synod__Definition__Side *source =
+			lookup_side(t, s->sync->mirrored_id);
+		const Synod__Definition__Side *target =
+			lookup_side(t, m->connection->id);
+
+		if (source && target)
+			pairs[m->x.n_tables++] =
+				table_pair_of(t, source, target, s->arena);
+	}
+	m->wanted.arena = s->arena;
+	translation_run(&m->x, &m->wanted);
+	s->n++;
+}
+
+struct structure *structure_read(const Synod__Definition__Sync *sync,
+				 const struct compare_sides *sides,
+				 struct arena *arena)
+{
+	struct structure *s = arena_zero(arena, 1, sizeof *s);
+	const struct compare_side *source = NULL;
+
+	*s = (struct structure){
+		.sync = sync,
+		.arena = arena,
+		.mirrors = arena_zero(arena, sides->n, sizeof *s->mirrors)};
+	for (size_t i = 0; i < sides->n; i++)
+		if (sides->list[i].target.connection->id == sync->mirrored_id)
+			source = &sides->list[i];
+	if (!source || !source->connector->alter.read ||
+	    !read_model(s, source, &s->source))
+		return s;
+	for (size_t i = 0; i < sides->n; i++)
+		if (&sides->list[i] != source &&
+		    sides->list[i].connector->alter.read)
+			add_mirror(s, &sides->list[i]);
+	return s;
+}
+
+/* The columns that the definition excludes are not missed. */
+static const char *find_column(const struct mirror *m,
+			       const struct table_pair *pair,
+			       const Synod__Definition__Side *source)
+{
+	const struct object_span found = schema_span(&m->found, pair->target);
+
+	for (size_t i = 0; i < pair->n_columns; i++)
+		if (pair->columns[i].source[0] &&
+		    !schema_find_column(found, pair->columns[i].target))
+			return pair->columns[i].source;
+	for (size_t i = 0; i < source->n_altered; i++)
+		if (!source->altered[i]->field &&
+		    source->altered[i]->pending == COLUMN_PENDING(ADD))
+			return source->altered[i]->name;
+	return NULL;
+}
+
+/* A unique constraint counts unless the sync's filters or expressions would
+ * violate it, and a generated column if the target can compute it. */
+static bool is_required(const struct table_pair *pair,
+			const struct schema_object *o)
+{
+	if (o->kind == OBJECT_GENERATED)
+		return !o->obstacle;
+	return o->kind == OBJECT_INDEX && o->is_unique && !o->is_invalid &&
+	       o->origin &&
+	       !translation_why_unkept(pair, o->origin->columns, NULL);
+}
+
+static const struct schema_object *find_object(const struct structure *s,
+					       const struct mirror *m,
+					       const struct table_pair *pair)
+{
+	struct map *no_baseline = map_new();
+	struct matching matching = {
+		.target = {m->found.dialect, s->arena,
+			   schema_span(&m->found, pair->target), 0},
+		.wanted = schema_span(&m->wanted, pair->target),
+		.baseline = no_baseline};
+	const struct schema_object *lacking = NULL;
+
+	match_run(&matching);
+	for (const struct schema_object *o = matching.wanted.begin;
+	     !lacking && o != matching.wanted.end; o++) {
+		const struct schema_object *found =
+			matching.found[o - matching.wanted.begin];
+
+		if (is_required(pair, o) &&
+		    (!found || found->is_invalid ||
+		     (o->kind == OBJECT_INDEX &&
+		      !match_is_equal(&matching, o, found))))
+			lacking = o;
+	}
+	map_free(no_baseline);
+	return lacking;
+}
+
+const char *structure_find_lacking(const struct structure *s,
+				   const Synod__Definition__Table *table)
+{
+	const Synod__Definition__Side *source =
+		lookup_side(table, s->sync->mirrored_id);
+
+	for (const struct mirror *m = s->mirrors;
+	     source && m < s->mirrors + s->n; m++) {
+		const struct table_pair *pair =
+			translation_find(&m->x, source->table);
+		const char *column = pair ? find_column(m, pair, source) : NULL;
+		const struct schema_object *o =
+			pair ? find_object(s, m, pair) : NULL;
+
+		if (column)
+			return schema_text(s->arena, "%s lacks column %s of %s",
+					   m->connection->name, column,
+					   table->name);
+		if (o)
+			return schema_text(s->arena, "%s lacks %s",
+					   m->connection->name,
+					   schema_label(o, s->arena));
+	}
+	return s->failure ? s->failure : "";
+}
