@@ -199,7 +199,7 @@ class NativeSchema(ReplicateStory):
         source, target = self.postgres_pair("""CREATE TABLE item (id serial PRIMARY KEY, n int);
             CREATE TRIGGER same BEFORE UPDATE ON item FOR EACH ROW
                 EXECUTE FUNCTION suppress_redundant_updates_trigger();
-            INSERT INTO item DEFAULT VALUES""")
+            INSERT INTO item DEFAULT VALUES; SELECT lo_from_bytea(7000, 'a')""")
         self.stop(self.start(url(source), url(target)))
         # The lock holds up the trigger, which is created after the replication is removed.
         target.sql("BEGIN; LOCK TABLE item IN ROW EXCLUSIVE MODE")
@@ -210,7 +210,6 @@ class NativeSchema(ReplicateStory):
 
     def test_a_killed_cutover_is_finished(self):
         source, target = self.kill_cutover()
-        source.sql("SELECT lo_from_bytea(7000, 'a')")
         self.assertIn("is ready", self.replicate(url(source), url(target), "--once").stderr)
         self.assertEqual(dump(target), dump(source))
         self.assertEqual(target.sql("INSERT INTO item DEFAULT VALUES RETURNING id, lo_get(7000)"),
@@ -219,8 +218,10 @@ class NativeSchema(ReplicateStory):
     def test_a_write_after_a_killed_cutover_is_an_error(self):
         source, target = self.kill_cutover()
         source.sql("UPDATE item SET n = 1")
+        target.sql("SELECT lo_put(7000, 0, 'b')")
         output = self.replicate(url(source), url(target), "--once", code=6).stderr
-        self.assertIn("no longer verified as equal: public.item", output)
+        self.assertIn("no longer verified as equal: public.item, large objects", output)
+        self.assertEqual(target.value("SELECT lo_get(7000)"), r"\x62")
         self.assertNotIn("is ready", output)
         self.assertEqual(dump(target), dump(source))
 

@@ -51,7 +51,7 @@ static int resume_removal(struct replicate *r)
 				 "the removal of this replica was interrupted");
 	int rc = replicate_check_logins(r);
 
-	rc = rc ? rc : replicate_compare_again(r);
+	r->is_interrupted = true;
 	if (rc == 0 && r->phase < REPLICATE_CLEANING)
 		rc = replicate_start_node(r);
 	return rc ? rc : replicate_remove(r);

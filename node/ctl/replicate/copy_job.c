@@ -371,13 +371,18 @@ static int compare_passes(const struct copy_pass *source,
 	return 0;
 }
 
+static bool is_written(const struct copier *c, const struct copy_job *job)
+{
+	return !job->read_only_reason && !c->is_comparing;
+}
+
 static int begin_job(struct copier *c, const struct copy_job *job,
 		     struct err *e)
 {
 	struct sql_client *session = &c->sessions[REPLICATE_TARGET];
 	const char *rows = job->rows[REPLICATE_TARGET];
 	/* The ARCHIVE engine rejects every DELETE, even in an empty table. */
-	const bool must_clear = !job->read_only_reason && has_rows(c, rows);
+	const bool must_clear = is_written(c, job) && has_rows(c, rows);
 	const int rc =
 		sql_client_run(session,
 			       c->dialects[REPLICATE_TARGET] == NATIVE_SQLITE
@@ -408,14 +413,15 @@ int copy_job_run(struct copier *c, struct copy_job *job, struct err *e)
 			.side = i,
 			.column_sums = arena_zero(&c->r->arena, job->n_columns,
 						  sizeof(uint64_t))};
-	source->is_writing = !job->read_only_reason;
+	source->is_writing = is_written(c, job);
 	int rc = begin_job(c, job, e);
 
 	rc = rc ? rc : run_pass(source, e);
 	rc = rc ? rc : run_pass(target, e);
 	if (rc == 0 && compare_passes(source, target, e))
-		return source->is_writing ? e->code
-					  : err_wrap(e, job->read_only_reason);
+		return job->read_only_reason
+			       ? err_wrap(e, job->read_only_reason)
+			       : e->code;
 	rc = rc ? rc : sql_client_run(session, "COMMIT", e);
 	if (rc == 0) {
 		job->digest = source->digest;

@@ -36,7 +36,7 @@ struct copier {
 	size_t statement_bytes_max; /* in the target */
 	struct copy_job *verified;  /* the jobs that have succeeded */
 	struct copied_tables results;
-	bool is_comparing; /* the selected tables are not written */
+	bool is_comparing; /* no row is written */
 };
 
 /* An INSERT has about this size, unless one row is larger. */

@@ -41,6 +41,7 @@ enum {
 
 struct object_pass {
 	struct copier *c;
+	size_t side; /* that is read */
 	bool is_writing;
 	struct copy_digest digest; /* counts objects */
 	/* The chunks that are yet to be written, and their places. */
@@ -156,7 +157,7 @@ static int visit_chunks(struct object_pass *p, const char *settings,
 			const char *skipped, struct err *e)
 {
 	int rc = sql_client_visit(
-		&p->c->sessions[REPLICATE_SOURCE],
+		&p->c->sessions[p->side],
 		COPY_SQL(p->c, REPLICATE_SOURCE, CHUNKS_SQL, settings, skipped),
 		(struct sql_visitor){take_chunk, p}, e);
 
@@ -232,15 +233,30 @@ static int copy_objects(struct object_pass *p, struct err *e)
 	return check_collisions(c, earlier, e);
 }
 
+static int compare_objects(struct object_pass *source, struct err *e)
+{
+	struct object_pass target = {.c = source->c, .side = REPLICATE_TARGET};
+	const char *earlier = NULL;
+
+	if (read_earlier_objects(source->c, &earlier, e) ||
+	    visit_chunks(source, "NULL", "{}", e) ||
+	    visit_chunks(&target, "NULL", earlier, e))
+		return e->code;
+	if (source->digest.sum != target.digest.sum)
+		return err_set(e, ERR_DATA, "the target's differ");
+	return 0;
+}
+
 int large_objects_copy(struct copier *c, struct copy_digest *digest)
 {
-	struct object_pass p = {.c = c, .is_writing = true};
+	struct object_pass p = {.c = c, .is_writing = !c->is_comparing};
 	struct err e = {0};
 	uint64_t n;
 
 	if (count_objects(c, &n, &e) == 0 && n == 0)
 		return 0;
-	if (n && copy_objects(&p, &e) == 0)
+	if (n && (p.is_writing ? copy_objects(&p, &e)
+			       : compare_objects(&p, &e)) == 0)
 		*digest = p.digest;
 	return copier_report(c, "large objects", p.digest.n_rows, &e);
 }

@@ -82,8 +82,6 @@ static int plan_table(struct copier *c, const struct table_looks *t,
 	}
 	*out = copy_job_new(c, t->pair->source, quoted[REPLICATE_SOURCE],
 			    quoted[REPLICATE_TARGET]);
-	if (c->is_comparing)
-		(*out)->read_only_reason = "changed since the cutover";
 	const int rc = plan_columns(c, t, *out, e);
 
 	return rc ? rc : table_kinds_adapt(c, t->pair, *out, e);
@@ -116,8 +114,8 @@ static int run_jobs(struct copier *c, struct copy_job **jobs, size_t n)
 		replicate_show_progress(
 			c->r,
 			REPLICATE_TEXT(c->r, "%s %s (table %zu of %zu)",
-				       job->read_only_reason ? "Comparing"
-							     : "Copying",
+				       c->is_comparing ? "Comparing"
+						       : "Copying",
 				       job->name, ++n_started, n),
 			COPY_PROGRESS_MS);
 		(void)copy_job_run(c, job, &e);
@@ -311,34 +309,12 @@ static int recheck_source(struct copier *c, const struct copy_digest *objects)
 	return 0;
 }
 
-static bool has_problems(struct copied_tables results)
-{
-	for (size_t i = 0; i < results.n; i++)
-		if (results.list[i].problem)
-			return true;
-	return false;
-}
-
-static int copy_extras(struct copier *c, const struct translation *x,
-		       struct name_list tables)
-{
-	struct copy_digest objects = {0};
-	const bool was_comparing = c->is_comparing;
-
-	c->is_comparing = false;
-	int rc = copy_config_tables(c);
-
-	rc = rc || was_comparing ? rc : restore_rowids(c, x, tables);
-	rc = rc ? rc : virtual_tables_copy(c);
-	rc = rc ? rc : large_objects_copy(c, &objects);
-	return rc ? rc : recheck_source(c, &objects);
-}
-
 static int run_copier(struct copier c, const struct translation *x,
 		      struct name_list tables, struct copied_tables *out)
 {
 	struct table_pair *pairs =
 		arena_zero(&c.r->arena, tables.n, sizeof *pairs);
+	struct copy_digest objects = {0};
 
 	for (size_t i = 0; i < tables.n; i++) {
 		const struct table_pair *pair =
@@ -350,8 +326,11 @@ static int run_copier(struct copier c, const struct translation *x,
 	int rc = copier_open(&c);
 
 	rc = rc ? rc : copy_tables(&c, pairs, tables.n, (struct name_list){0});
-	if (rc == 0 && !(c.is_comparing && has_problems(c.results)))
-		rc = copy_extras(&c, x, tables);
+	rc = rc ? rc : copy_config_tables(&c);
+	rc = rc || c.is_comparing ? rc : restore_rowids(&c, x, tables);
+	rc = rc ? rc : virtual_tables_copy(&c);
+	rc = rc ? rc : large_objects_copy(&c, &objects);
+	rc = rc || c.is_comparing ? rc : recheck_source(&c, &objects);
 	replicate_end_progress(c.r);
 	copier_close(&c);
 	if (rc == 0)

@@ -26,8 +26,8 @@ struct copied_tables {
  * Returns EXIT_CHANGED if the source's rows have changed meanwhile. */
 int table_copy_run(struct replicate *r, const struct translation *x,
 		   struct name_list tables, struct copied_tables *out);
-/* As table_copy_run, but these tables are only compared, since the target may
- * have their triggers. The rest is copied again if they are all equal. */
+/* As table_copy_run, but it only compares. The target may have its triggers by
+ * now, and the application may be using it. */
 int table_copy_compare(struct replicate *r, const struct translation *x,
 		       struct name_list tables, struct copied_tables *out);
 /* What table_copy_run will copy besides tables, such as "virtual table diary"

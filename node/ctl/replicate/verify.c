@@ -102,7 +102,7 @@ static uint64_t show_comparison(struct replicate *r,
 	if (unequal.n) {
 		replicate_say(r, "warning: not verified as equal: %s",
 			      replicate_list(r, unequal));
-		if (r->has_sync)
+		if (r->has_sync && !r->is_interrupted)
 			show_dead_letters(r);
 	} else {
 		replicate_say(
