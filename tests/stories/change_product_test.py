@@ -182,6 +182,23 @@ class ChangeProduct(ReplicateStory):
             ("18446744073709551615", None, None, "2020-02-00"),
             ("1", "2024-01-02 03:04:05", "1970-01-02 00:00:00", "2020-02-31")])
 
+    def test_copied_tables_take_what_streamed_ones_take(self):
+        source, target = Mariadb(self).database("a"), Sqlite(self, "b")
+        source.sql("""SET sql_mode = '';
+            CREATE TABLE streamed (id int PRIMARY KEY, d date, n decimal(30, 18));
+            INSERT INTO streamed VALUES (1, '2020-02-00', 1e-18), (2, '2020-02-01', 1.5);
+            CREATE TABLE copied ENGINE = MyISAM SELECT * FROM streamed""")
+        self.replicate(url(source), url(target), "--once")
+        self.assertEqual(target.sql("SELECT * FROM copied"), target.sql("SELECT * FROM streamed"))
+        self.assertEqual(target.sql("SELECT d, n > 0 FROM copied WHERE id = 1"), [("2020-02-00", "1")])
+
+    def test_the_remaining_sql_runs_although_zero_dates_became_null(self):
+        source, target = Mariadb(self).database("a"), Postgres(self).database("b")
+        source.sql("""SET sql_mode = ''; CREATE TABLE item (id int PRIMARY KEY, d date NOT NULL);
+            INSERT INTO item VALUES (1, 0)""")
+        self.assertIn("NOT NULL on column d", self.replicate(url(source), url(target), "--once").stderr)
+        target.sql((self.dir / "b-finish.sql").read_text() + "SELECT 1")
+
     def test_zero_dates_in_a_key(self):
         source = fill(Mariadb(self).database("a"), """
             SET sql_mode = ''; CREATE TABLE other (id int PRIMARY KEY);

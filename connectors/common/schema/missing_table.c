@@ -247,8 +247,11 @@ static void check_not_null(struct subtraction *s, const struct schema_object *o,
 		return;
 	struct missing_object *item = missing_report(s, o, NULL);
 
-	if (may_hold_zero_dates(s, o->name))
-		item->why = "the target allows NULL, which replaces zero dates";
+	if (!may_hold_zero_dates(s, o->name))
+		return;
+	item->why = "the target allows NULL, which replaces zero dates";
+	/* It fails until someone has chosen dates for those rows. */
+	item->sql = missing_comment(item->sql, s->arena);
 }
 
 static bool is_same_value(const struct subtraction *s,

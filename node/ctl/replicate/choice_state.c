@@ -61,12 +61,6 @@ struct column_rule choice_load(const struct replicate *r, const char *table,
 	return parse_rule(json_object_get(find_rules(r, table), column));
 }
 
-const char *translated_read_expression(struct replicate *r, const char *table,
-				       const char *column)
-{
-	return choice_load(r, table, column).read;
-}
-
 /* The first value of this key among the table's columns; or NULL. */
 static const char *find_in_rules(const struct replicate *r, const char *table,
 				 const char *key)

@@ -64,8 +64,18 @@ struct copy_column copy_column_pair(struct contract_side source,
 	if (source.kind != NATIVE_SQLITE &&
 	    (type == VALUE_NATIVE || !carries(source, type)))
 		c.source.type = source.column->type;
-	c.has_limit = limit_of(&native, type, false, &c.limit, &why);
+	/* SQLite's codec checks by itself whether a number is preserved. */
+	c.has_limit =
+		!(target.kind == NATIVE_SQLITE && type == VALUE_DECIMAL) &&
+		limit_of(&native, type, false, &c.limit, &why);
 	return c;
+}
+
+void copy_column_use_text(struct copy_column *c)
+{
+	if (c->target.column->type == VALUE_TEXT &&
+	    c->target_dialect == NATIVE_SQLITE)
+		c->target.type = VALUE_TEXT;
 }
 
 /* -- conversion ------------------------------------------------------------ */

@@ -27,5 +27,8 @@ struct copy_column copy_column_pair(struct contract_side source,
  * cannot store it unchanged. The result may borrow from the arena. */
 int copy_column_convert(const struct copy_column *c, struct value *v,
 			struct arena *arena, struct err *e);
+/* A text column of SQLite also carries dates, but only valid ones. After this,
+ * it gets each value as the source spells it. */
+void copy_column_use_text(struct copy_column *c);
 
 #endif

@@ -1,10 +1,12 @@
 #include "node/ctl/replicate/table_copy.h"
 
+#include <string.h>
+
 #include "base/check.h"
+#include "node/ctl/replicate/choice.h"
 #include "node/ctl/replicate/copy_job.h"
 #include "node/ctl/replicate/large_objects.h"
 #include "node/ctl/replicate/table_kinds.h"
-#include "node/ctl/replicate/translated.h"
 #include "node/ctl/replicate/virtual_tables.h"
 
 /* A table to copy, as the connectors describe it on each side. */
@@ -58,11 +60,13 @@ static int plan_columns(struct copier *c, const struct table_looks *t,
 		if (!into || into->is_generated)
 			continue;
 		struct copy_column *column = copy_job_add(c, job, from, into);
-		const char *rule =
-			translated_read_expression(c->r, job->name, from->name);
+		const struct column_rule rule =
+			choice_load(c->r, job->name, from->name);
 
-		if (rule)
-			column->source_sql = rule;
+		if (rule.read)
+			column->source_sql = rule.read;
+		if (rule.to && strcmp(rule.to, "v") == 0)
+			copy_column_use_text(column);
 	}
 	return 0;
 }

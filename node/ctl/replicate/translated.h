@@ -35,9 +35,5 @@ void translated_put_fields(struct replicate *r, const char *table, FILE *out);
  * the cut-over; NULL: it can. */
 const char *translated_why_unstreamed(const struct replicate *r,
 				      const char *table);
-/* The SQL expression with which the source must read this column so that the
- * value rules hold without a node; NULL: the column itself. */
-const char *translated_read_expression(struct replicate *r, const char *table,
-				       const char *column);
 
 #endif
