@@ -225,6 +225,11 @@ class NativeSchema(ReplicateStory):
         self.assertNotIn("is ready", output)
         self.assertEqual(dump(target), dump(source))
 
+    def test_without_code_a_deferrable_key_is_listed(self):
+        source, target = self.postgres_pair("CREATE TABLE item (id int PRIMARY KEY DEFERRABLE)")
+        output = self.replicate(url(source), url(target), "--once", "--no-code").stderr
+        self.assertIn("primary key item_pkey of public.item: it is not deferrable", output)
+
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
             CREATE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 1'""")

@@ -447,6 +447,10 @@ static void check_constraint(struct table_check *t,
 
 	if (!found || !is_equivalent(s, o, found))
 		missing_report(s, o, found);
+	else if (is_index_kind(o) && syntax_find(o->options, "deferrable") &&
+		 !syntax_find(found->options, "deferrable"))
+		missing_report(s, o, found)->why =
+			"it is not deferrable on the target";
 	else if (found->is_invalid && !o->is_invalid)
 		missing_report(s, o, found)->why =
 			"the target has not validated it, as happens if rows violate it";
