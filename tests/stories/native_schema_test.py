@@ -230,6 +230,15 @@ class NativeSchema(ReplicateStory):
         output = self.replicate(url(source), url(target), "--once", "--no-code").stderr
         self.assertIn("primary key item_pkey of public.item: it is not deferrable", output)
 
+    def test_grants_on_routines(self):
+        source, target = Mariadb(self).database("a"), Mariadb(self).database("b")
+        for side in source, target:
+            side.sql("CREATE USER caller")
+        source.sql("""CREATE TABLE item (id int PRIMARY KEY); CREATE PROCEDURE tidy() SELECT 1;
+            GRANT EXECUTE ON PROCEDURE tidy TO caller""")
+        self.replicate(url(source), url(target), "--once")
+        self.assertIn("GRANT EXECUTE ON PROCEDURE `b`.`tidy`", str(target.sql("SHOW GRANTS FOR caller")))
+
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
             CREATE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 1'""")

@@ -46,6 +46,15 @@ static const char grants_query[] =
 		"FROM information_schema.table_privileges WHERE table_schema = DATABASE() "
 	"UNION ALL SELECT grantee, privilege_type, table_name, column_name, is_grantable "
 		"FROM information_schema.column_privileges WHERE table_schema = DATABASE()";
+
+/* Likewise, and the kind of routine. Only an administrator may read them. */
+static const char routine_grants_query[] =
+	"SELECT CONCAT(QUOTE(user), '@', QUOTE(host)), privilege, routine_name, NULL, "
+		"IF(FIND_IN_SET('Grant', proc_priv), 'Y', 'N'), routine_type "
+	"FROM mysql.procs_priv "
+	"JOIN (SELECT 'Execute' AS privilege UNION SELECT 'Alter Routine') p "
+		"ON FIND_IN_SET(privilege, CONVERT(proc_priv USING utf8mb4)) "
+	"WHERE db = DATABASE()";
 /* clang-format on */
 
 static void add_step(struct show_reader *p, struct ddl_step step)
@@ -314,7 +323,8 @@ static int add_collation(struct show_reader *p)
 	return 0;
 }
 
-static void add_grant(struct show_reader *p, const char **row)
+/* `kind` is that of a routine, or "". */
+static void add_grant(struct show_reader *p, const char **row, const char *kind)
 {
 	const char *account = row[0];
 	const char *user = syntax_take_name(&account, &p->r->arena);
@@ -331,10 +341,11 @@ static void add_grant(struct show_reader *p, const char **row)
 			.kind = OBJECT_OTHER,
 			.object = REPLICATE_TEXT(p->r, "a grant to %s", row[0]),
 			.sql = writer_text(
-				p->w, "GRANT %s%s ON %s.%s TO {%s}%s%s", row[1],
+				p->w, "GRANT %s%s ON %s %s.%s TO {%s}%s%s",
+				row[1],
 				row[3] ? writer_text(p->w, " ({%s})", row[3])
 				       : "",
-				p->target_name,
+				kind, p->target_name,
 				row[2] ? writer_text(p->w, "{%s}", row[2])
 				       : "*",
 				user,
@@ -383,6 +394,11 @@ int dump_mysql(struct dump *d)
 				objects.rows[i][2]);
 	rc = rc ? rc : dump_query(d, &d->source, grants_query, &grants);
 	for (size_t i = 0; i < grants.n; i++)
-		add_grant(&p, grants.rows[i]);
+		add_grant(&p, grants.rows[i], "");
+	if (rc == 0 &&
+	    sql_client_query(&d->source, routine_grants_query, &d->r->arena,
+			     &grants, &(struct err){0}) == 0)
+		for (size_t i = 0; i < grants.n; i++)
+			add_grant(&p, grants.rows[i], grants.rows[i][5]);
 	return rc;
 }
