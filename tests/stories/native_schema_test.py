@@ -239,6 +239,16 @@ class NativeSchema(ReplicateStory):
         self.replicate(url(source), url(target), "--once")
         self.assertIn("GRANT EXECUTE ON PROCEDURE `b`.`tidy`", str(target.sql("SHOW GRANTS FOR caller")))
 
+    def test_the_privilege_to_bypass_row_security_is_named(self):
+        source, target = self.postgres_pair("""ALTER ROLE app LOGIN REPLICATION;
+            ALTER DATABASE a OWNER TO app; CREATE TABLE item (id int PRIMARY KEY);
+            ALTER TABLE item OWNER TO app, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")
+        script = self.replicate(url(source, "app"), url(target), "--sql").stdout
+        source.sql(re.search("ALTER ROLE .* BYPASSRLS;", script)[0])
+        output = self.replicate(url(source, "app"), url(target), "--once").stderr
+        source.sql(re.search("run as a superuser: (.*)", output)[1])
+        self.assertEqual(source.value("SELECT rolbypassrls FROM pg_roles WHERE rolname = 'app'"), "f")
+
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
             CREATE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 1'""")

@@ -69,6 +69,10 @@ void replicate_record_undo(struct replicate *r,
 	if (side->url.kind->kind != NATIVE_POSTGRES)
 		return;
 	replicate_record_memberships(r, side, step->repair);
+	if (strstr(step->repair, " BYPASSRLS"))
+		json_object_set_new(
+			replicate_state_object(r, "bypassers"), side->name,
+			output_string(db_url_get(&side->url, "user")));
 	if (!step->table[0] || !strstr(step->repair, "REPLICA IDENTITY FULL"))
 		return;
 	struct connector_statement is_default = {
@@ -149,6 +153,23 @@ static void clean_postgres(struct replicate *r,
 	}
 }
 
+/* Only a superuser can undo it, and another replica may need it. */
+static void warn_of_bypass(struct replicate *r,
+			   const struct replicate_side *side)
+{
+	const char *role = json_string_value(json_object_get(
+		json_object_get(r->state, "bypassers"), side->name));
+
+	if (role)
+		replicate_say(
+			r,
+			"warning: since the setup, role %s bypasses row-level security in the %s; "
+			"to undo that, run as a superuser: %s",
+			role, side->name,
+			writer_text(&side->writer,
+				    "ALTER ROLE {%s} NOBYPASSRLS;", role));
+}
+
 static void clean_mysql(struct replicate *r, const struct replicate_side *side)
 {
 	struct connector_statement is_unused = {
@@ -213,6 +234,8 @@ static int clean_database(struct replicate *r,
 	}
 	if (rc == 0 && side->url.kind->kind == NATIVE_POSTGRES)
 		clean_postgres(r, side);
+	if (rc == 0)
+		warn_of_bypass(r, side);
 	if (rc == 0 && side->url.kind->kind == NATIVE_MARIADB)
 		clean_mysql(r, side);
 	return rc;
