@@ -249,6 +249,27 @@ class NativeSchema(ReplicateStory):
         source.sql(re.search("run as a superuser: (.*)", output)[1])
         self.assertEqual(source.value("SELECT rolbypassrls FROM pg_roles WHERE rolname = 'app'"), "f")
 
+    def test_grants_that_only_the_target_has(self):
+        source, target = self.postgres_pair("""CREATE TABLE old (id int PRIMARY KEY, note text);
+            GRANT SELECT, UPDATE (note) ON old TO reader;
+            ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reader""")
+        process = self.start(url(source), url(target))
+        source.sql("""CREATE TABLE secret (id int PRIMARY KEY, n int);
+            REVOKE ALL ON secret FROM reader; GRANT SELECT (id) ON secret TO reader;
+            ALTER TABLE old RENAME note TO memo; REVOKE UPDATE (memo) ON old FROM reader""")
+        self.wait_equal(lambda: target.sql("SELECT memo FROM old, secret"), [])
+        self.stop(process)
+        self.replicate(url(source), url(target), "--once")
+        self.assertEqual(dump(target), dump(source))
+
+    def test_dropped_tables_and_columns(self):
+        source, target = self.postgres_pair("""CREATE TABLE gone (id int PRIMARY KEY);
+            CREATE TABLE item (id int PRIMARY KEY, ssn text); INSERT INTO item VALUES (1, '1');
+            CREATE MATERIALIZED VIEW total AS SELECT 1 AS n""")
+        self.finish_after(source, target, """DROP TABLE gone; ALTER TABLE item DROP ssn;
+            DROP MATERIALIZED VIEW total; CREATE MATERIALIZED VIEW total AS SELECT 2 AS n""")
+        self.assertEqual(target.value("TABLE total"), "2")
+
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
             CREATE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 1'""")

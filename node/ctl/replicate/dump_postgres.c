@@ -284,7 +284,8 @@ static void add_alternatives(const struct dump_reader *p, struct ddl_step *step)
 	     syntax_skip(created, "procedure") || syntax_skip(created, "view")))
 		step->replacement =
 			writer_text(p->w, "CREATE OR REPLACE %s", created);
-	if (step->undo && syntax_skip(step->sql, "create policy"))
+	if (step->undo && (syntax_skip(step->sql, "create policy") ||
+			   syntax_skip(step->sql, "create materialized view")))
 		step->replacement =
 			REPLICATE_TEXT(p->r, "%s; %s", step->undo, step->sql);
 }

@@ -175,6 +175,7 @@ int replicate_finish(struct replicate *r, size_t *unready)
 	rc = rc ? rc : target_schema_install(&s, PHASE_AFTER_LOAD);
 	rc = rc ? rc : advance_counters(r);
 	rc = rc ? rc : target_schema_install(&s, PHASE_AT_CUTOVER);
+	rc = rc ? rc : surplus_revoke_grants(r, &s.x);
 	rc = rc ? rc : replicate_read_schemas(r, everything, &x);
 	if (rc)
 		return rc;
@@ -182,6 +183,7 @@ int replicate_finish(struct replicate *r, size_t *unready)
 	const struct missing_list missing = missing_find(&x, &r->arena);
 
 	analyze_target(r);
+	surplus_show_columns(r, &x);
 	show_missing(&s, missing);
 	*unready = missing_count_essential(missing);
 	return 0;

@@ -8,7 +8,7 @@
 #include "base/phrase.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/target_schema.h"
 
 enum {
 	LOAD_POLL_MS = 200,
@@ -26,7 +26,7 @@ struct monitor {
 	const Synod__Admin__SyncInfo *sync;
 	uint64_t token; /* of the source's position at the start */
 	uint64_t problems_seen, problems_shown; /* digests; 0: none */
-	int64_t problems_due_us, blocked_since_us;
+	int64_t problems_due_us, drops_due_us, blocked_since_us;
 	uint64_t peak_backlog; /* in log entries */
 	int64_t peak_us;
 	uint64_t n_orphans; /* rows that wait for their parents */
@@ -224,6 +224,18 @@ static const char *find_wait(struct monitor *m)
 		       : wait;
 }
 
+/* A move ends with the source's schema, so it does not wait for a person. */
+static bool follow_drop(struct monitor *m, bool is_last_chance)
+{
+	if (!m->r->c->options.is_once ||
+	    (!is_last_chance && connector_now_us() < m->drops_due_us))
+		return false;
+	const bool is_followed = surplus_approve_drop(m->r);
+
+	m->drops_due_us = connector_now_us() + PROBLEM_CHECK_US;
+	return is_followed;
+}
+
 int replicate_catch_up(struct replicate *r)
 {
 	struct monitor m = {.r = r};
@@ -235,6 +247,8 @@ int replicate_catch_up(struct replicate *r)
 		if (!describe_load(&m, text)) {
 			const char *wait = find_wait(&m);
 
+			if (follow_drop(&m, !wait[0]))
+				continue;
 			if (!wait[0])
 				break;
 			if (!describe_backlog(&m, text))

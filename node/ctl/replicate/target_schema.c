@@ -20,6 +20,11 @@ bool target_schema_creates(const struct replicate *r, const char *table)
 	return json_object_get(json_object_get(r->state, CREATED), table);
 }
 
+bool target_schema_is_own(const struct replicate *r, const char *table)
+{
+	return json_object_get(json_object_get(r->state, OWN), table);
+}
+
 static void record_created(const struct target_schema *s)
 {
 	json_t *created = replicate_state_object(s->r, CREATED);
@@ -58,11 +63,10 @@ static int read_dump(struct target_schema *s, struct err *e)
 /* The target's own tables stay as their owner has made them. */
 static void remove_foreign_steps(struct target_schema *s)
 {
-	const json_t *own = json_object_get(s->r->state, OWN);
 	size_t n = 0;
 
 	for (size_t i = 0; i < s->steps.n; i++)
-		if (!json_object_get(own, s->steps.list[i].table))
+		if (!target_schema_is_own(s->r, s->steps.list[i].table))
 			s->steps.list[n++] = s->steps.list[i];
 	s->steps.n = n;
 }

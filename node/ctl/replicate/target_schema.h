@@ -4,6 +4,7 @@
  *   target_schema.c   makes the steps
  *   foreign_keys.c    decides when each foreign key is added
  *   install.c         rehearses and runs them
+ *   surplus.c         removes what the source has lost meanwhile
  *   schema_report.c   shows them in the plan */
 #ifndef NODE_CTL_REPLICATE_TARGET_SCHEMA_H
 #define NODE_CTL_REPLICATE_TARGET_SCHEMA_H
@@ -29,8 +30,9 @@ int target_schema_plan(struct replicate *r, struct target_schema *out);
 int target_schema_refresh(struct replicate *r, struct target_schema *out);
 /* Has the plan chosen the source's own DDL? */
 bool target_schema_has_code(const struct replicate *r);
-/* Does the command create this table, or did the target have it before? */
+/* Does the command create this table? Or did the target have it before? */
 bool target_schema_creates(const struct replicate *r, const char *table);
+bool target_schema_is_own(const struct replicate *r, const char *table);
 
 /* -- foreign_keys.c -------------------------------------------------------- */
 /* Counts the source's rows that violate each key. */
@@ -45,6 +47,15 @@ int target_schema_rehearse(struct target_schema *s);
 /* Runs the steps up to this phase that are not done yet. The failure of a step
  * is its `error`, and only that of a table fails the call. */
 int target_schema_install(struct target_schema *s, enum ddl_phase phase);
+
+/* -- surplus.c ------------------------------------------------------------- */
+/* Approves the drop of one table or column that the command has created. False:
+ * none is pending, or it cannot be approved now. */
+bool surplus_approve_drop(struct replicate *r);
+/* Warns of the columns that such tables still have beyond the source's. */
+void surplus_show_columns(struct replicate *r, const struct translation *x);
+/* Revokes the privileges on copied relations that the source does not grant. */
+int surplus_revoke_grants(struct replicate *r, const struct translation *x);
 
 /* -- schema_report.c ------------------------------------------------------- */
 int target_schema_show(struct target_schema *s);
