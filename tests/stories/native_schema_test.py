@@ -270,6 +270,18 @@ class NativeSchema(ReplicateStory):
             DROP MATERIALIZED VIEW total; CREATE MATERIALIZED VIEW total AS SELECT 2 AS n""")
         self.assertEqual(target.value("TABLE total"), "2")
 
+    def test_copied_tables_that_are_altered_while_rows_stream(self):
+        server = Mariadb(self)
+        source, target = server.database("a"), server.database("b")
+        source.sql("""CREATE TABLE item (id int PRIMARY KEY);
+            CREATE TABLE log (id int, KEY (id)) ENGINE = MyISAM; INSERT INTO log VALUES (1)""")
+        self.finish_after(source, target, "ALTER TABLE log ADD n int DEFAULT 5")
+        self.assertEqual(target.sql("SELECT * FROM log"), [("1", "5")])
+        source, target = self.postgres_pair("""CREATE TABLE item (id serial PRIMARY KEY);
+            CREATE UNLOGGED TABLE cache (id serial PRIMARY KEY, old text, item int REFERENCES item);
+            CREATE INDEX ON cache (item); GRANT SELECT ON cache TO reader""")
+        self.finish_after(source, target, "ALTER TABLE cache DROP old")
+
     def test_a_missing_pg_dump_is_named(self):
         source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
             CREATE FUNCTION rate() RETURNS int LANGUAGE sql AS 'SELECT 1'""")

@@ -334,6 +334,20 @@ int target_schema_rehearse(struct target_schema *s)
 	return rc;
 }
 
+void target_schema_forget_steps(struct replicate *r)
+{
+	json_t *installed = replicate_state_object(r, "installed");
+
+	for (void *at = json_object_iter(installed); at;) {
+		const char *key = json_object_iter_key(at);
+
+		at = json_object_iter_next(installed, at);
+		/* The labels stay. Unlike a digest, each has a blank. */
+		if (!strchr(key, ' '))
+			json_object_del(installed, key);
+	}
+}
+
 int target_schema_install(struct target_schema *s, enum ddl_phase phase)
 {
 	struct installer x = {.s = s, .r = s->r};

@@ -66,6 +66,69 @@ bool surplus_approve_drop(struct replicate *r)
 	return false;
 }
 
+static size_t count_columns(struct object_span table)
+{
+	size_t n = 0;
+
+	for (const struct schema_object *o = table.begin; o != table.end; o++)
+		n += o->kind == OBJECT_COLUMN;
+	return n;
+}
+
+/* Only the source's own DDL gives a column the same definition. */
+static bool is_outdated(struct replicate *r, const struct translation *x,
+			const struct table_pair *t)
+{
+	const struct object_span source = schema_span(x->source, t->source);
+	const struct object_span target = schema_span(x->target, t->target);
+
+	if (target.begin == target.end)
+		return false;
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const struct schema_object *own =
+			schema_find_column(source, t->columns[i].source);
+		const struct schema_object *twin =
+			schema_find_column(target, t->columns[i].target);
+
+		if (!twin || (target_schema_has_code(r) &&
+			      strcmp(own->definition, twin->definition) != 0))
+			return true;
+	}
+	return target_schema_has_code(r) &&
+	       count_columns(target) > count_columns(source);
+}
+
+bool surplus_drop_outdated(struct replicate *r, const struct translation *x)
+{
+	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
+	const json_t *copied = json_object_get(r->state, "copied_tables");
+	bool is_any = false;
+
+	for (size_t i = 0; i < r->unstreamed.n; i++) {
+		const struct table_pair *t =
+			translation_find(x, r->unstreamed.names[i]);
+
+		if (!t || !target_schema_creates(r, t->source) ||
+		    !is_outdated(r, x, t))
+			continue;
+		/* If it fails, the copy names the column. */
+		struct connector_statement drop = {
+			.sql = REPLICATE_TEXT(
+				r, "%s DROP TABLE %s",
+				json_object_get(copied, t->source)
+					? ""
+					: writer_require_empty(&side->writer,
+							       t->target),
+				writer_path(&side->writer, t->target))};
+
+		target_schema_forget_steps(r);
+		if (replicate_save_state(r, r->phase) == 0)
+			replicate_run_sql(r, side, &drop, 1);
+		is_any = true;
+	}
+	return is_any;
+}
+
 void surplus_show_columns(struct replicate *r, const struct translation *x)
 {
 	for (size_t i = 0; i < x->n_tables; i++) {

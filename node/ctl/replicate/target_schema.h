@@ -47,11 +47,16 @@ int target_schema_rehearse(struct target_schema *s);
 /* Runs the steps up to this phase that are not done yet. The failure of a step
  * is its `error`, and only that of a table fails the call. */
 int target_schema_install(struct target_schema *s, enum ddl_phase phase);
+/* Lets all steps run again. */
+void target_schema_forget_steps(struct replicate *r);
 
 /* -- surplus.c ------------------------------------------------------------- */
 /* Approves the drop of one table or column that the command has created. False:
  * none is pending, or it cannot be approved now. */
 bool surplus_approve_drop(struct replicate *r);
+/* Drops those of the unstreamed tables that no longer have the source's
+ * columns, so that they are created again. False: there was none. */
+bool surplus_drop_outdated(struct replicate *r, const struct translation *x);
 /* Warns of the columns that such tables still have beyond the source's. */
 void surplus_show_columns(struct replicate *r, const struct translation *x);
 /* Revokes the privileges on copied relations that the source does not grant. */

@@ -181,6 +181,8 @@ static int prepare_tables(struct replicate *r, struct name_list *tables)
 	r->unstreamed = *tables;
 	int rc = target_schema_refresh(r, &schema);
 
+	if (rc == 0 && surplus_drop_outdated(r, &schema.x))
+		rc = target_schema_refresh(r, &schema);
 	rc = rc ? rc : target_schema_install(&schema, PHASE_BEFORE_LOAD);
 	*tables = omit_proxies(r, *tables);
 	rc = rc ? rc : replicate_check_target_empty(r, *tables);
