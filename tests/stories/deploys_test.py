@@ -28,7 +28,7 @@ class Deploys(SchemaStory):
         self.expect_equal(migration)
         self.expect_no_person()
 
-    def test_short_padded_column(self):
+    def test_padded_column(self):
         self.begin("CREATE TABLE item (id int PRIMARY KEY)")
         self.deploy("ALTER TABLE item ADD code char(5); INSERT INTO item VALUES (1, 'abc')")
 
@@ -72,7 +72,7 @@ class Deploys(SchemaStory):
         self.wait_equal(lambda: self.b.value("SELECT sum(gross) FROM book"), "6")
         self.expect_no_person()
 
-    def test_short_table_that_cannot_be_created(self):
+    def test_table_that_cannot_be_created(self):
         self.begin("SELECT 1")
         self.b.sql("CREATE TYPE price AS (amount int)")
         self.a.sql("""CREATE TABLE price (id int PRIMARY KEY);
@@ -89,7 +89,7 @@ class Deploys(SchemaStory):
             CREATE TABLE history (id int PRIMARY KEY, was price, earlier price[]);
             INSERT INTO history SELECT 1, p, ARRAY[p] FROM price p""")
 
-    def test_short_wider_columns_under_a_view(self):
+    def test_wider_columns_under_a_view(self):
         view = "CREATE VIEW names AS SELECT * FROM person"
         self.begin(f"CREATE TABLE person (id int PRIMARY KEY, name varchar(5), n int); {view}")
         self.deploy(f"""DROP VIEW names;
@@ -110,7 +110,8 @@ class Deploys(SchemaStory):
     def test_attach_while_the_node_is_down(self):
         self.begin(EVENTS + FILL, ONE_WAY + DROPS)
         self.cluster.kill("n1")
-        self.a.sql(f"UPDATE event_2 SET id = id + 9; {ATTACH}; ALTER TABLE event DETACH PARTITION event_0")
+        self.a.sql(f"""UPDATE event_2 SET id = id + 9; {ATTACH};
+            ALTER TABLE event DETACH PARTITION event_0""")
         self.cluster.start("n1")
         self.deploy("INSERT INTO event (day) VALUES (23); INSERT INTO event_0 (id, day) VALUES (7, 77)")
 
@@ -152,7 +153,7 @@ class Deploys(SchemaStory):
             remove = self.random.choice(["DROP TABLE", "ALTER TABLE event DETACH PARTITION"])
             self.deploy(f"{add}; INSERT INTO event (day) VALUES ({n}2); {remove} event_{n - 2}")
 
-    def test_short_plan_names_the_statements_that_fail(self):
+    def test_plan_names_the_statements_that_fail(self):
         self.begin("CREATE TABLE vote (id int PRIMARY KEY, n int); INSERT INTO vote VALUES (1, 1)")
         plan = self.cluster.run("config", "plan", "-f", "-", "-o", "table", stdin=self.define(ONE_WAY))
         self.assertRegex(plan.stdout, r"(?s)SET UNLOGGED.*primary key.*REPLICA IDENTITY FULL")
