@@ -4,7 +4,7 @@
  *   target_schema.c   makes the steps
  *   foreign_keys.c    decides when each foreign key is added
  *   install.c         rehearses and runs them
- *   surplus.c         removes what the source has lost meanwhile
+ *   surplus*.c        remove what the source has lost meanwhile
  *   schema_report.c   shows them in the plan */
 #ifndef NODE_CTL_REPLICATE_TARGET_SCHEMA_H
 #define NODE_CTL_REPLICATE_TARGET_SCHEMA_H
@@ -59,6 +59,8 @@ bool surplus_approve_drop(struct replicate *r);
 bool surplus_drop_outdated(struct replicate *r, const struct translation *x);
 /* Warns of the columns that such tables still have beyond the source's. */
 void surplus_show_columns(struct replicate *r, const struct translation *x);
+
+/* -- surplus_grants.c ------------------------------------------------------ */
 /* Revokes the privileges on copied relations that the source does not grant. */
 int surplus_revoke_grants(struct replicate *r, const struct translation *x);
 
