@@ -56,4 +56,14 @@ void writer_set_default(struct ddl_draft *d, const char *value);
 const char *writer_if(const struct ddl_writer *w, const char *condition,
 		      const char *statement);
 
+/* -- only for PostgreSQL --------------------------------------------------- */
+/* `statement`, after one that creates the schema of `path`. */
+const char *writer_in_schema(const struct ddl_writer *w, const char *path,
+			     const char *statement);
+/* `how` is "IF NOT EXISTS " for the partition of a new table, or "". */
+const char *writer_create_partition(const struct ddl_writer *w,
+				    const struct schema_object *o,
+				    const char *how);
+void writer_add_partition(struct ddl_draft *d);
+
 #endif

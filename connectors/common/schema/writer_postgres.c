@@ -100,8 +100,7 @@ static const char *write_element(const struct ddl_writer *w,
 		       : writer_constraint(w, o);
 }
 
-/* `statement`, after one that creates the schema of `path`. */
-static const char *in_schema(const struct ddl_writer *w, const char *path,
+const char *writer_in_schema(const struct ddl_writer *w, const char *path,
 			     const char *statement)
 {
 	const char *schema = writer_create_schema(w, path);
@@ -112,7 +111,7 @@ static const char *in_schema(const struct ddl_writer *w, const char *path,
 static const char *create_sequence(const struct ddl_writer *w,
 				   const struct schema_object *o)
 {
-	return in_schema(
+	return writer_in_schema(
 		w, o->name,
 		writer_text(w, "CREATE SEQUENCE IF NOT EXISTS %s %s %s;",
 			    writer_path(w, o->name), o->definition,
@@ -131,29 +130,6 @@ static const char *own_sequence(const struct ddl_writer *w,
 				     writer_path(w, o->table),
 				     o->columns.names[0])
 		       : "";
-}
-
-static const char *create_partition(const struct ddl_writer *w,
-				    const struct schema_object *o,
-				    const char *how)
-{
-	const char *name = writer_path(w, o->name),
-		   *parent = writer_path(w, o->parent);
-	/* A partition does not inherit this, and capture may need it. */
-	const char *identity = writer_if(
-		w,
-		writer_text(
-			w,
-			"(SELECT relreplident = 'f' FROM pg_class WHERE oid = {'%s'}::regclass)",
-			parent),
-		writer_text(w, "ALTER TABLE %s REPLICA IDENTITY FULL", name));
-
-	return in_schema(
-		w, o->name,
-		writer_text(w, "CREATE TABLE %s%s PARTITION OF %s %s%s%s;%s%s",
-			    how, name, parent, o->definition,
-			    o->options[0] ? " " : "", o->options,
-			    how[0] ? "" : " ", how[0] ? "" : identity));
 }
 
 static void finish_table(const struct ddl_writer *w,
@@ -175,7 +151,8 @@ static void finish_table(const struct ddl_writer *w,
 			sql_add(out, "%s", own_sequence(w, &o));
 		} else if (o.kind == OBJECT_PARTITION) {
 			sql_add(out, " %s",
-				create_partition(w, &o, "IF NOT EXISTS "));
+				writer_create_partition(w, &o,
+							"IF NOT EXISTS "));
 		} else if (o.kind == OBJECT_INDEX && !o.is_constraint) {
 			sql_add(out, " %s;",
 				writer_index(w, &o, "IF NOT EXISTS "));
@@ -393,11 +370,12 @@ static void add_type(struct ddl_draft *d)
 	}
 	writer_put(
 		d, STATEMENT_BRIEF, "%s",
-		in_schema(w, d->o->name,
-			  writer_if(w,
-				    writer_text(w, "to_regtype({'%s'}) IS NULL",
-						name),
-				    sql_finish(&s, w->arena))));
+		writer_in_schema(
+			w, d->o->name,
+			writer_if(w,
+				  writer_text(w, "to_regtype({'%s'}) IS NULL",
+					      name),
+				  sql_finish(&s, w->arena))));
 }
 
 bool writer_renames_labels(const struct schema_object *from,
@@ -463,78 +441,6 @@ static void add_identity(struct ddl_draft *d)
 			   d->o->name, identity_clause(d->w, d->o));
 }
 
-/* -- partitions ------------------------------------------------------------ */
-static const struct schema_object *find_default(const struct ddl_draft *d)
-{
-	for (const struct schema_object *o = d->w->table.begin;
-	     o != d->w->table.end; o++)
-		if (o->kind == OBJECT_PARTITION &&
-		    strcmp(o->parent, d->o->parent) == 0 &&
-		    strcmp(o->definition, "DEFAULT") == 0)
-			return o;
-	return NULL;
-}
-
-static const char *list_stored_columns(const struct ddl_writer *w)
-{
-	struct sql s = {0};
-
-	for (const struct schema_object *o = w->table.begin; o != w->table.end;
-	     o++)
-		if (o->kind == OBJECT_COLUMN)
-			sql_add(&s, "%s",
-				writer_text(w, "%s{%s}", s.len ? ", " : "",
-					    o->name));
-	return sql_finish(&s, w->arena);
-}
-
-/* Rows that have arrived before their partition are in the default one, and are
- * moved. A bidirectional side would capture that as its own change. */
-static void add_partition(struct ddl_draft *d)
-{
-	const struct ddl_writer *w = d->w;
-	const struct schema_object *fallback = find_default(d);
-	const char *create = create_partition(w, d->o, "");
-
-	if (!fallback || w->first_key) {
-		writer_put(d, STATEMENT_BRIEF, "%s", create);
-		return;
-	}
-	const char *parent = writer_path(w, d->o->parent);
-	const char *rest = writer_path(w, fallback->name);
-	const char *columns = list_stored_columns(w);
-	const char *move = writer_text(
-		w,
-		"EXECUTE {'%s'} || pg_get_partition_constraintdef({'%s'}::regclass) || {'%s'}",
-		writer_text(w, "WITH moved AS (DELETE FROM %s WHERE ", rest),
-		writer_path(w, d->o->name),
-		writer_text(w,
-			    " RETURNING *) INSERT INTO %s (%s) "
-			    "OVERRIDING SYSTEM VALUE SELECT %s FROM moved",
-			    parent, columns, columns));
-
-	writer_put(
-		d, STATEMENT_BRIEF, "DO {'%s'}",
-		writer_text(w,
-			    "BEGIN %s EXCEPTION WHEN check_violation THEN "
-			    "ALTER TABLE %s DETACH PARTITION %s; %s %s; "
-			    "ALTER TABLE %s ATTACH PARTITION %s DEFAULT; END",
-			    create, parent, rest, create, move, parent, rest));
-}
-
-struct ddl_change writer_attach(const struct ddl_writer *w,
-				const struct schema_object *partition)
-{
-	struct ddl_draft d = {.w = w, .o = partition};
-
-	/* It scans the table, but does not block the writers of its parent. */
-	writer_put(&d, STATEMENT_ONLINE,
-		   "ALTER TABLE %s ATTACH PARTITION %s %s",
-		   writer_path(w, partition->parent),
-		   writer_path(w, partition->name), partition->definition);
-	return d.change;
-}
-
 static void add_object(struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
@@ -550,7 +456,7 @@ static void add_object(struct ddl_draft *d)
 			   own_sequence(w, o));
 		break;
 	case OBJECT_PARTITION:
-		add_partition(d);
+		writer_add_partition(d);
 		break;
 	case OBJECT_GENERATED:
 		writer_put(d, STATEMENT_COPYING,
@@ -580,12 +486,12 @@ static void add_object(struct ddl_draft *d)
 	case OBJECT_VIEW:
 		writer_put(
 			d, STATEMENT_BRIEF, "%s",
-			in_schema(w, o->name,
-				  writer_text(
-					  w,
-					  "CREATE OR REPLACE VIEW %s %s AS %s",
-					  writer_path(w, o->name), o->options,
-					  o->definition)));
+			writer_in_schema(
+				w, o->name,
+				writer_text(
+					w, "CREATE OR REPLACE VIEW %s %s AS %s",
+					writer_path(w, o->name), o->options,
+					o->definition)));
 		break;
 	default:
 		break;
