@@ -334,10 +334,10 @@ int replicate_remove(struct replicate *r)
 
 		rc = rc ? rc : side_rc;
 	}
-	/* No row can reach a trigger any more, and the source's schema is as it
-	 * was. */
 	if (rc == 0 && r->is_interrupted)
 		rc = replicate_compare_again(r);
+	/* No row can reach a trigger any more, and the source's schema is as it
+	 * was. */
 	if (rc == 0 && finishes)
 		rc = replicate_finish(r, &n_unready);
 	/* Last, because both databases may be on one server. */

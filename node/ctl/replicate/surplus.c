@@ -13,13 +13,22 @@ static int ask_schema(struct ctl *c, Synod__Admin__SchemaRequest *request)
 	return ctl_ask(c, &request->base, &due);
 }
 
+static const char *name_change(struct replicate *r,
+			       const Synod__Admin__SchemaChange *k)
+{
+	return REPLICATE_TEXT(r, "%u %s", k->id, k->plan_hash);
+}
+
 static bool is_only_drop(struct replicate *r,
 			 const Synod__Admin__SchemaChange *k)
 {
 	for (size_t i = 0; i < k->n_differences; i++)
 		if (strcmp(k->differences[i]->mark, "-") != 0)
 			return false;
-	return k->n_differences && !k->problem[0] && k->plan_hash[0] &&
+	/* A sync's last table stays pending although its drop is approved. */
+	return !json_object_get(replicate_state_object(r, "approved"),
+				name_change(r, k)) &&
+	       k->n_differences && !k->problem[0] && k->plan_hash[0] &&
 	       strcmp(k->connection, r->sides[REPLICATE_SOURCE].name) == 0 &&
 	       target_schema_creates(r, k->table);
 }
@@ -28,7 +37,6 @@ static bool approve_drop(struct replicate *r,
 			 const Synod__Admin__SchemaChange *k)
 {
 	Synod__Admin__SchemaRequest request;
-	const char *what = arena_strdup(&r->arena, k->revision);
 	struct link_answer answer = {0};
 
 	synod__admin__schema_request__init(&request);
@@ -42,9 +50,12 @@ static bool approve_drop(struct replicate *r,
 		answer.response->body_case == SYNOD__ADMIN__RESPONSE__BODY_DONE;
 
 	link_answer_clear(&answer);
-	if (is_done)
-		replicate_say(r, "Following the source: %s", what);
-	return is_done;
+	if (!is_done)
+		return false;
+	json_object_set_new(replicate_state_object(r, "approved"),
+			    name_change(r, k), json_true());
+	replicate_say(r, "Following the source: %s", k->revision);
+	return true;
 }
 
 bool surplus_approve_drop(struct replicate *r)
