@@ -230,14 +230,17 @@ class NativeSchema(ReplicateStory):
         output = self.replicate(url(source), url(target), "--once", "--no-code").stderr
         self.assertIn("primary key item_pkey of public.item: it is not deferrable", output)
 
-    def test_grants_on_routines(self):
+    def test_grants_of_mariadb(self):
         source, target = Mariadb(self).database("a"), Mariadb(self).database("b")
         for side in source, target:
             side.sql("CREATE USER caller")
-        source.sql("""CREATE TABLE item (id int PRIMARY KEY); CREATE PROCEDURE tidy() SELECT 1;
-            GRANT EXECUTE ON PROCEDURE tidy TO caller""")
-        self.replicate(url(source), url(target), "--once")
-        self.assertIn("GRANT EXECUTE ON PROCEDURE `b`.`tidy`", str(target.sql("SHOW GRANTS FOR caller")))
+        grant = "GRANT EXECUTE ON PROCEDURE tidy TO caller"
+        source.sql(f"""CREATE TABLE item (id int PRIMARY KEY); CREATE PROCEDURE tidy() SELECT 1;
+            {grant}; GRANT SELECT, DELETE ON item TO caller""")
+        self.finish_after(source, target, f"""CREATE OR REPLACE PROCEDURE tidy() SELECT 2; {grant};
+            REVOKE DELETE ON item FROM caller""")
+        self.assertEqual(str(target.sql("SHOW GRANTS FOR caller")).replace("`b`", "`a`"),
+                         str(source.sql("SHOW GRANTS FOR caller")))
 
     def test_the_privilege_to_bypass_row_security_is_named(self):
         source, target = self.postgres_pair("""ALTER ROLE app LOGIN REPLICATION;

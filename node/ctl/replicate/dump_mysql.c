@@ -335,22 +335,27 @@ static void add_grant(struct show_reader *p, const char **row, const char *kind)
 	if (!name_list_has(p->accounts,
 			   REPLICATE_TEXT(p->r, "%s@%s", user, host)))
 		return;
+	const char *privilege =
+		writer_text(p->w, "%s%s ON %s %s.%s", row[1],
+			    row[3] ? writer_text(p->w, " ({%s})", row[3]) : "",
+			    kind, p->target_name,
+			    row[2] ? writer_text(p->w, "{%s}", row[2]) : "*");
+	const char *grantee =
+		writer_text(p->w, "{%s}%s", user,
+			    host[0] ? writer_text(p->w, "@{%s}", host) : "");
+
+	/* A routine loses its grants when it is replaced. */
 	add_step(
 		p,
 		(struct ddl_step){
+			.phase = kind[0] ? PHASE_AT_CUTOVER : PHASE_BEFORE_LOAD,
 			.kind = OBJECT_OTHER,
 			.object = REPLICATE_TEXT(p->r, "a grant to %s", row[0]),
-			.sql = writer_text(
-				p->w, "GRANT %s%s ON %s %s.%s TO {%s}%s%s",
-				row[1],
-				row[3] ? writer_text(p->w, " ({%s})", row[3])
-				       : "",
-				kind, p->target_name,
-				row[2] ? writer_text(p->w, "{%s}", row[2])
-				       : "*",
-				user,
-				host[0] ? writer_text(p->w, "@{%s}", host) : "",
-				row[4][0] == 'Y' ? " WITH GRANT OPTION" : "")});
+			.sql = REPLICATE_TEXT(
+				p->r, "GRANT %s TO %s%s", privilege, grantee,
+				row[4][0] == 'Y' ? " WITH GRANT OPTION" : ""),
+			.undo = REPLICATE_TEXT(p->r, "REVOKE %s FROM %s",
+					       privilege, grantee)});
 }
 
 /* A user who may not read the list of accounts knows only their own. */

@@ -189,9 +189,14 @@ static bool install_step(struct installer *x, struct ddl_step *step)
 /* Only a REVOKE has no IF EXISTS. */
 static bool is_about_missing_object(const struct err *e)
 {
-	return strstr(e->text, "(42P01)") || strstr(e->text, "(42883)") ||
-	       strstr(e->text, "(42704)") || strstr(e->text, "(42703)") ||
-	       strstr(e->text, "(3F000)");
+	static const char *const codes[] = {"(42P01)", "(42883)", "(42704)",
+					    "(42703)", "(3F000)", "(1141)",
+					    "(1147)",  "(1403)"};
+
+	for (size_t i = 0; i < N_OF(codes); i++)
+		if (strstr(e->text, codes[i]))
+			return true;
+	return false;
 }
 
 /* In the order in which they were installed. A table that is no longer selected
