@@ -102,7 +102,8 @@ static const char *count_similar(struct replicate *r,
 	return n ? REPLICATE_TEXT(r, " (and %zu similar)", n) : "";
 }
 
-/* The node describes the target's new tables as it would create them itself. */
+/* The node describes the target's new tables as it would create them itself,
+ * and does not know that --once includes the cutover. */
 static bool is_superseded(struct replicate *r,
 			  const Synod__Admin__DefineChange *d)
 {
@@ -110,6 +111,7 @@ static bool is_superseded(struct replicate *r,
 
 	return d->mark[0] == '+' || strstr(d->text, " is not created: ") ||
 	       strcmp(d->class_name, "overwrite") == 0 ||
+	       (r->c->options.is_once && strstr(d->text, "sync cutover")) ||
 	       (table && name_list_has(r->unstreamed, table)) ||
 	       (table && strcmp(d->what, "connection target") == 0 &&
 		target_schema_creates(r, table));
