@@ -4,13 +4,15 @@
 
 #include "node/ctl/replicate/target_schema.h"
 
-static int ask_schema(struct ctl *c, Synod__Admin__SchemaRequest *request)
+/* The command's last response stays valid. The caller clears the answer. */
+static bool ask_node(struct replicate *r,
+		     const Synod__Admin__SchemaRequest *request,
+		     Synod__Admin__Response__BodyCase expected,
+		     struct link_answer *out)
 {
-	static const struct ctl_due due = {
-		.body_case = SYNOD__ADMIN__RESPONSE__BODY_SCHEMA,
-		.otherwise = "not a list of schema changes"};
-
-	return ctl_ask(c, &request->base, &due);
+	return link_call_any(&r->c->link, &request->base,
+			     ctl_timeout_ms(r->c, 0), out) == 0 &&
+	       out->response->body_case == expected;
 }
 
 static const char *name_change(struct replicate *r,
@@ -44,10 +46,8 @@ static bool approve_drop(struct replicate *r,
 	request.id = k->id;
 	request.plan_hash = k->plan_hash;
 	request.author = ctl_text("synodctl replicate");
-	const bool is_done =
-		link_call_any(&r->c->link, &request.base,
-			      ctl_timeout_ms(r->c, 0), &answer) == 0 &&
-		answer.response->body_case == SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	const bool is_done = ask_node(
+		r, &request, SYNOD__ADMIN__RESPONSE__BODY_DONE, &answer);
 
 	link_answer_clear(&answer);
 	if (!is_done)
@@ -61,18 +61,22 @@ static bool approve_drop(struct replicate *r,
 bool surplus_approve_drop(struct replicate *r)
 {
 	Synod__Admin__SchemaRequest request;
-	struct ctl *c = r->c;
+	struct link_answer answer = {0};
+	bool is_approved = false;
 
 	synod__admin__schema_request__init(&request);
-	if (ask_schema(c, &request)) {
-		c->failure.is_set = false;
-		return false;
-	}
-	for (size_t i = 0; i < c->response->schema->n_changes; i++)
-		if (is_only_drop(r, c->response->schema->changes[i]) &&
-		    approve_drop(r, c->response->schema->changes[i]))
-			return true;
-	return false;
+	const Synod__Admin__SchemaResponse *pending =
+		ask_node(r, &request, SYNOD__ADMIN__RESPONSE__BODY_SCHEMA,
+			 &answer)
+			? answer.response->schema
+			: NULL;
+
+	for (size_t i = 0; pending && !is_approved && i < pending->n_changes;
+	     i++)
+		is_approved = is_only_drop(r, pending->changes[i]) &&
+			      approve_drop(r, pending->changes[i]);
+	link_answer_clear(&answer);
+	return is_approved;
 }
 
 static size_t count_columns(struct object_span table)
