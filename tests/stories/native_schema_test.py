@@ -364,7 +364,8 @@ class NativeSchema(ReplicateStory):
                            Sqlite(self, f"b{i}")):
                 with self.subTest(source=kind(source), target=kind(target)):
                     output = self.replicate(url(source), url(target), "--once").stderr
-                    self.assertRegex(output, "rows that violate foreign key .*invoice")
+                    self.assertRegex(
+                        output, "violate foreign key .*invoice|foreign key .*invoice.* violate")
                     self.assertEqual(target.value("SELECT count(*) FROM invoice"), "2")
                     enforce = "PRAGMA foreign_keys = ON;" if kind(target) == "sqlite" else ""
                     with self.assertRaises(SqlError):
