@@ -89,8 +89,10 @@ struct ddl_change writer_attach(const struct ddl_writer *w,
 {
 	struct ddl_draft d = {.w = w, .o = partition};
 
-	/* It scans the table, but does not block the writers of its parent. */
+	/* The scan may take long. It locks the table and the default partition,
+	 * so their readers would queue behind a long wait for those locks. */
 	writer_put(&d, STATEMENT_ONLINE,
+		   "SET lock_timeout = 200; "
 		   "ALTER TABLE %s ATTACH PARTITION %s %s",
 		   writer_path(w, partition->parent),
 		   writer_path(w, partition->name), partition->definition);
