@@ -1,4 +1,4 @@
-/* A table and its partition are never in a sync together. A table that has been
+/* A sync never captures both a table and its partition. A table that has been
  * attached leaves the sync. One that has been detached joins it only when the
  * targets no longer have it as a partition, because the resynchronization of
  * its former parent would delete its rows there. */
