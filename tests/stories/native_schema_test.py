@@ -242,6 +242,15 @@ class NativeSchema(ReplicateStory):
         self.assertEqual(str(target.sql("SHOW GRANTS FOR caller")).replace("`b`", "`a`"),
                          str(source.sql("SHOW GRANTS FOR caller")))
 
+    def test_grants_on_routines_that_cannot_be_read_are_named(self):
+        source, target = Mariadb(self).database("a"), Mariadb(self).database("b")
+        source.sql("""CREATE TABLE item (id int PRIMARY KEY); CREATE USER app;
+            GRANT ALL ON a.* TO app;
+            GRANT REPLICATION SLAVE, BINLOG MONITOR, RELOAD ON *.* TO app;
+            CREATE DEFINER = app PROCEDURE tidy() SELECT 1""")
+        output = self.replicate(url(source, "app"), url(target), "--once").stderr
+        self.assertRegex(output, "not copied .*grants on routines: .*procs_priv")
+
     def test_the_privilege_to_bypass_row_security_is_named(self):
         source, target = self.postgres_pair("""ALTER ROLE app LOGIN REPLICATION;
             ALTER DATABASE a OWNER TO app; CREATE TABLE item (id int PRIMARY KEY);

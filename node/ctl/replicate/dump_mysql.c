@@ -379,6 +379,33 @@ static const char *quote_database(const struct replicate_side *side)
 			   db_url_get(&side->url, "database"));
 }
 
+static bool has_routines(const struct sql_result *objects)
+{
+	for (size_t i = 0; i < objects->n; i++)
+		if (strcmp(objects->rows[i][0], "function") == 0 ||
+		    strcmp(objects->rows[i][0], "procedure") == 0)
+			return true;
+	return false;
+}
+
+static void add_routine_grants(struct show_reader *p)
+{
+	struct sql_result grants = {0};
+	struct err e = {0};
+
+	if (sql_client_query(&p->d->source, routine_grants_query, &p->r->arena,
+			     &grants, &e)) {
+		add_step(p, (struct ddl_step){.kind = OBJECT_OTHER,
+					      .phase = PHASE_AT_CUTOVER,
+					      .object = "grants on routines",
+					      .error = arena_strdup(
+						      &p->r->arena, e.text)});
+		return;
+	}
+	for (size_t i = 0; i < grants.n; i++)
+		add_grant(p, grants.rows[i], grants.rows[i][5]);
+}
+
 int dump_mysql(struct dump *d)
 {
 	const struct replicate_side *sides = d->r->sides;
@@ -400,10 +427,7 @@ int dump_mysql(struct dump *d)
 	rc = rc ? rc : dump_query(d, &d->source, grants_query, &grants);
 	for (size_t i = 0; i < grants.n; i++)
 		add_grant(&p, grants.rows[i], "");
-	if (rc == 0 &&
-	    sql_client_query(&d->source, routine_grants_query, &d->r->arena,
-			     &grants, &(struct err){0}) == 0)
-		for (size_t i = 0; i < grants.n; i++)
-			add_grant(&p, grants.rows[i], grants.rows[i][5]);
+	if (rc == 0 && has_routines(&objects))
+		add_routine_grants(&p);
 	return rc;
 }
