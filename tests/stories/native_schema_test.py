@@ -225,6 +225,12 @@ class NativeSchema(ReplicateStory):
         self.assertNotIn("is ready", output)
         self.assertEqual(dump(target), dump(source))
 
+    def test_a_delete_of_every_large_object_after_a_killed_cutover_is_an_error(self):
+        source, target = self.kill_cutover()
+        source.sql("SELECT lo_unlink(7000)")
+        output = self.replicate(url(source), url(target), "--once", code=6).stderr
+        self.assertIn("no longer verified as equal: large objects", output)
+
     def test_without_code_a_deferrable_key_is_listed(self):
         source, target = self.postgres_pair("CREATE TABLE item (id int PRIMARY KEY DEFERRABLE)")
         output = self.replicate(url(source), url(target), "--once", "--no-code").stderr

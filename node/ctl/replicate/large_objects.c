@@ -252,11 +252,14 @@ int large_objects_copy(struct copier *c, struct copy_digest *digest)
 	struct object_pass p = {.c = c, .is_writing = !c->is_comparing};
 	struct err e = {0};
 	uint64_t n;
+	/* The source may have deleted all that were copied. */
+	const bool has_copies =
+		c->is_comparing && json_object_get(c->r->state, STATE_KEY);
 
-	if (count_objects(c, &n, &e) == 0 && n == 0)
+	if (count_objects(c, &n, &e) == 0 && n == 0 && !has_copies)
 		return 0;
-	if (n && (p.is_writing ? copy_objects(&p, &e)
-			       : compare_objects(&p, &e)) == 0)
+	if (!e.code && (p.is_writing ? copy_objects(&p, &e)
+				     : compare_objects(&p, &e)) == 0)
 		*digest = p.digest;
 	return copier_report(c, "large objects", p.digest.n_rows, &e);
 }
