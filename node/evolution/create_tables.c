@@ -46,30 +46,6 @@ static bool has_table(struct compile *c, struct compile_connection *k,
 	return false;
 }
 
-/*
- * Returns SQL that drops a table only if it is empty, even if other new tables
- * reference it. The lock keeps it empty between the check and the drop.
- */
-static const char *write_drop(const struct ddl_writer *w, const char *table)
-{
-	const char *path = writer_path(w, table),
-		   *guard = writer_require_empty(w, table);
-
-	if (w->dialect == NATIVE_POSTGRES)
-		return writer_text(w, "LOCK TABLE %s; %s DROP TABLE %s CASCADE",
-				   path, guard, path);
-	if (w->dialect == NATIVE_SQLITE)
-		return writer_text(w,
-				   "BEGIN IMMEDIATE; %s DROP TABLE %s; COMMIT",
-				   guard, path);
-	/* If the guard fails, the lock ends with the session. */
-	return writer_text(
-		w,
-		"SET SESSION foreign_key_checks = 0; LOCK TABLES %s WRITE; "
-		"%s DROP TABLE %s; UNLOCK TABLES",
-		path, guard, path);
-}
-
 bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s)
 {
 	struct define_plan *p = c->plan;
@@ -92,11 +68,11 @@ bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s)
 				.connector = k->connector,
 				.node = k->node,
 				.table = made->table,
-				.sql = write_drop(
+				.sql = writer_drop_if_empty(
 					&(struct ddl_writer){
 						.dialect = k->connector->kind,
 						.arena = c->arena},
-					made->table)};
+					made->table, true)};
 		}
 	if (p->n_creates)
 		define_create(c->env, p);

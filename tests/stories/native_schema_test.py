@@ -231,6 +231,12 @@ class NativeSchema(ReplicateStory):
         output = self.replicate(url(source), url(target), "--once", code=6).stderr
         self.assertIn("no longer verified as equal: large objects", output)
 
+    def test_a_table_that_is_copied_at_the_cutover_gets_its_new_column(self):
+        source, target = self.postgres_pair("""CREATE TABLE item (id int PRIMARY KEY);
+            CREATE UNLOGGED TABLE cache (id int); INSERT INTO cache VALUES (1)""")
+        self.finish_after(source, target, "ALTER TABLE cache ADD n int DEFAULT 7")
+        self.assertEqual(target.sql("SELECT * FROM cache"), [("1", "7")])
+
     def test_without_code_a_deferrable_key_is_listed(self):
         source, target = self.postgres_pair("CREATE TABLE item (id int PRIMARY KEY DEFERRABLE)")
         output = self.replicate(url(source), url(target), "--once", "--no-code").stderr

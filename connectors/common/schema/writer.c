@@ -284,6 +284,28 @@ const char *writer_require_empty(const struct ddl_writer *w, const char *table)
 			   has_rows);
 }
 
+const char *writer_drop_if_empty(const struct ddl_writer *w, const char *table,
+				 bool ignores_dependents)
+{
+	const char *path = writer_path(w, table),
+		   *guard = writer_require_empty(w, table);
+
+	if (w->dialect == NATIVE_POSTGRES)
+		return writer_text(w, "LOCK TABLE %s; %s DROP TABLE %s%s", path,
+				   guard, path,
+				   ignores_dependents ? " CASCADE" : "");
+	if (w->dialect == NATIVE_SQLITE)
+		return writer_text(w,
+				   "BEGIN IMMEDIATE; %s DROP TABLE %s; COMMIT",
+				   guard, path);
+	/* If the guard fails, the lock ends with the session. */
+	return writer_text(
+		w, "%sLOCK TABLES %s WRITE; %s DROP TABLE %s; UNLOCK TABLES",
+		ignores_dependents ? "SET SESSION foreign_key_checks = 0; "
+				   : "",
+		path, guard, path);
+}
+
 const char *writer_rename_table(const struct ddl_writer *w, const char *from,
 				const char *to)
 {

@@ -68,6 +68,10 @@ const char *writer_create_table(const struct ddl_writer *w);
 const char *writer_create_schema(const struct ddl_writer *w, const char *path);
 /* A statement that fails unless the table is empty. */
 const char *writer_require_empty(const struct ddl_writer *w, const char *table);
+/* SQL that drops a table only if it is empty. A lock keeps it empty between the
+ * check and the drop. */
+const char *writer_drop_if_empty(const struct ddl_writer *w, const char *table,
+				 bool ignores_dependents);
 const char *writer_rename_table(const struct ddl_writer *w, const char *from,
 				const char *to);
 /* One plain statement, for a table that has just been created. */

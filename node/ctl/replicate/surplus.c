@@ -126,13 +126,14 @@ bool surplus_drop_outdated(struct replicate *r, const struct translation *x)
 			continue;
 		/* If it fails, the copy names the column. */
 		struct connector_statement drop = {
-			.sql = REPLICATE_TEXT(
-				r, "%s DROP TABLE %s",
-				json_object_get(copied, t->source)
-					? ""
-					: writer_require_empty(&side->writer,
-							       t->target),
-				writer_path(&side->writer, t->target))};
+			.sql = json_object_get(copied, t->source)
+				       ? REPLICATE_TEXT(
+						 r, "DROP TABLE %s",
+						 writer_path(&side->writer,
+							     t->target))
+				       : writer_drop_if_empty(&side->writer,
+							      t->target,
+							      false)};
 
 		target_schema_forget_steps(r);
 		if (replicate_save_state(r, r->phase) == 0)
