@@ -7,7 +7,8 @@
 #include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
-/* Highest number at level 1, 2, ...; -1: there was no such thing. */
+/* Highest number at level 1, 2, ...; -1: there was no such thing. The levels
+ * that a line omits at its end have added nothing. */
 struct highest {
 	const void *descriptor;
 	int16_t at[LEVEL_NOW];
@@ -94,7 +95,8 @@ static const struct highest table[] = {
 	{COMMAND(key_index__step), {-1, -1, -1, -1, 4}},
 	{COMMAND(backlog), {-1, -1, -1, -1, 6}},
 	{COMMAND(backlog__step), {-1, -1, -1, -1, 2}},
-	{COMMAND(migration), {-1, -1, -1, -1, 8}},
+	{COMMAND(migration), {-1, -1, -1, -1, 8, 10}},
+	{COMMAND(migration_rebuild), {-1, -1, -1, -1, -1, 3}},
 	{COMMAND(migration_note), {-1, -1, -1, -1, 2}},
 	{COMMAND(inbox), {-1, -1, 5, 5, 6}},
 	{COMMAND(inbox__item), {-1, -1, 2, 2, 2}},
@@ -109,7 +111,7 @@ static const struct highest table[] = {
 	{DEFINITION(field), {7, 10, 20, 21, 22}},
 	{DEFINITION(comparison), {3, 3, 4, 4, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9, 9, 9}},
-	{DEFINITION(side), {9, 12, 28, 29, 38}},
+	{DEFINITION(side), {9, 12, 28, 29, 38, 42}},
 	{DEFINITION(column), {-1, -1, -1, -1, 13}},
 	{DEFINITION(column__state), {-1, -1, -1, -1, 4}},
 	{DEFINITION(column__pending), {-1, -1, -1, -1, 5}},
@@ -140,7 +142,7 @@ static const struct highest table[] = {
 	{DEFINITION(write_gate), {-1, -1, -1, 2, 2}},
 	{DEFINITION(gate_flag), {-1, -1, -1, 3, 3}},
 	{DEFINITION(batching), {-1, -1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 22, 31}},
+	{DEFINITION(sync), {8, 9, 15, 22, 31, 32}},
 	{DEFINITION(excluded), {-1, -1, -1, -1, 4}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2, 2}},
 };
@@ -149,8 +151,12 @@ int64_t level_highest(const void *descriptor, uint32_t level)
 {
 	CHECK(level >= LEVEL_FIRST && level <= LEVEL_NOW);
 	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-		if (table[i].descriptor == descriptor)
-			return table[i].at[level - 1];
+		if (table[i].descriptor != descriptor)
+			continue;
+		while (level > LEVEL_FIRST && table[i].at[level - 1] == 0 &&
+		       table[i].at[level - 2] >= 0)
+			level--;
+		return table[i].at[level - 1];
 	}
 	return -1;
 }

@@ -15,7 +15,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-enum { LEVEL_FIRST = 1, LEVEL_NOW = 5 };
+enum { LEVEL_FIRST = 1, LEVEL_NOW = 6 };
 
 /* From this level on: what a batch holds is no message and has no line there,
  * its changes may have times of their own (proto/change.h); a dead letter tells
@@ -143,6 +143,9 @@ enum {
 	/* Capture continues through pauses and schema changes
 	 * (docs/internals/design/complete-log.md). */
 	LEVEL_COMPLETE_LOG = 5,
+	/* A mirror copies a table again if it cannot alter it in place
+	 * (docs/internals/design/migrations.md). */
+	LEVEL_DEPLOYS = 6,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

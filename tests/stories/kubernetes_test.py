@@ -407,7 +407,7 @@ class Chart(Story):
                   "--wait-for-jobs", "--set", "minReadySeconds=1")
         self.wait_for(3)
         for name in pods(3):
-            wait_until(lambda: "speaks=5" in self.log(name), "feature version 5")
+            wait_until(lambda: "speaks=6" in self.log(name), "feature version 6")
         self.assert_nothing_lost()
 
 
