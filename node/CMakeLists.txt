@@ -75,17 +75,19 @@ synod_module(synod_node
     run/liveness.c
     run/locality.c
     run/remote_checks.c
-    run/schema/evolver.c
-    run/schema/evolver_job.c
+    run/schema/evolve_work.c
     run/schema/migration_pass.c
-    run/schema/migrator.c
+    run/schema/queue.c
+    run/schema/report_actions.c
+    run/schema/revision_check.c
+    run/schema/table_actions.c
+    run/schema/target_actions.c
     run/external_secrets.c
     run/task_progress.c
     run/clock_skew.c
     run/task_stall.c
     run/node_health.c
     run/desired_tasks.c
-    run/schema/table_discovery.c
     run/task_metrics.c run/connector_metrics.c
     run/alert_payload.c
     run/alert_sender.c
@@ -99,8 +101,6 @@ synod_module(synod_node
     run/definition_pruner.c
     run/conflict_script.c
     run/conflict_script_call.c
-    run/schema/recheck.c
-    run/schema/reshaper.c
     run/runner.c
     run/runner_connector_state.c
     run/runner_large_values.c

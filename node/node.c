@@ -27,7 +27,7 @@
 #include "node/run/external_secrets.h"
 #include "node/run/runner_cleanup.h"
 #include "node/run/runner_task.h"
-#include "node/run/schema/migrator.h"
+#include "node/run/schema/queue.h"
 
 _Static_assert(2 * LOOP_TURN_MS_MAX <= LIVENESS_TURN_MS,
 	       "an idle loop must not look like a stalled one");
@@ -104,10 +104,7 @@ static int64_t turn_tasks(struct node *n)
 	int64_t wait_us = runner_turn(&n->run, changed);
 	int64_t plan_us = assign_turn(&n->run, changed);
 
-	evolver_turn(&n->run);
-	migrator_turn(&n->run);
-	joiner_turn(&n->run);
-	regainer_turn(&n->run);
+	schema_queue_turn(&n->run, changed);
 	expirer_turn(&n->run);
 	pruner_turn(&n->run);
 	referee_turn(&n->run);
@@ -474,9 +471,8 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 	    worker_open(&n->ground.imager, "imager", &n->ground.mailbox, e) ||
 	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
 	    remote_checks_open(&n->run, e) || prober_open(&n->run, e) ||
-	    evolver_open(&n->run, e) || migrator_open(&n->run, e) ||
-	    referee_open(&n->run, e) || runner_open(&n->run, e) ||
-	    open_members(n, e) || open_door(n, e) ||
+	    schema_queue_open(&n->run, e) || referee_open(&n->run, e) ||
+	    runner_open(&n->run, e) || open_members(n, e) || open_door(n, e) ||
 	    http_open(&n->http, n, e) || hooks_open(&n->hooks, &n->ground, e) ||
 	    console_open(&n->page, &n->admin, e))
 		return e->code;
@@ -503,8 +499,7 @@ static bool stop_database_workers(struct node *n)
 
 	remote_checks_stop(&n->run);
 	return worker_stop(&n->ground.definer, deadline_us) &&
-	       worker_stop(&n->run.evolver.worker, deadline_us) &&
-	       migrator_stop(&n->run, deadline_us) &&
+	       schema_queue_stop(&n->run, deadline_us) &&
 	       worker_stop(&n->run.remote_checks.worker, deadline_us);
 }
 
@@ -548,9 +543,7 @@ void node_close(struct node *n)
 	alerter_close(&n->admin);
 	pressure_close(&n->admin);
 	notifier_stop(&n->run);
-	evolver_close(&n->run);
-	migrator_close(&n->run);
-	regainer_close(&n->run.regainer);
+	schema_queue_close(&n->run);
 	referee_close(&n->run);
 	worker_close(&n->ground.definer);
 	remote_checks_close(&n->run);

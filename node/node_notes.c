@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "node/node.h"
+#include "node/run/schema/queue.h"
 #include "proto/codec.h"
 
 static void take_frame(struct node *n, uint64_t peer, struct blob *frame)
@@ -67,6 +68,8 @@ static void take_applied(struct node *n, struct state_applied *applied)
 	free(applied);
 	if (changed & CONTROL_CHANGED_EVENTS)
 		n->ground.has_new_events = true;
+	if (changed & CONTROL_CHANGED_TASKS)
+		schema_queue_reload(&n->run);
 	if (changed & (CONTROL_CHANGED_MEMBERS | CONTROL_CHANGED_CLUSTER)) {
 		keystore_turn(&n->ground, true);
 		peers_read_state(n);

@@ -50,6 +50,7 @@ void migration_take(struct control_turn *t, const Synod__Command__Migration *in)
 		(struct bytes){value, len});
 	free(value);
 	request_resyncs(&w, in);
+	t->changed |= CONTROL_CHANGED_TASKS;
 }
 
 void migration_follow(const struct ledger_world *w)
@@ -77,20 +78,4 @@ Synod__Command__Migration *migration_read(const struct kv *kv, uint32_t task_id)
 void migration_record_free(Synod__Command__Migration *m)
 {
 	synod__command__migration__free_unpacked(m, NULL);
-}
-
-uint64_t migration_tables_digest(const struct kv *kv,
-				 const Synod__Definition__Sync *sync)
-{
-	uint64_t sum = 0;
-	struct bytes value;
-
-	for (size_t i = 0; i < sync->n_connection_ids; i++) {
-		const uint32_t id =
-			task_apply_id(sync->id, sync->connection_ids[i]);
-
-		if (key_get(kv, key_of_u32(KEY_MIGRATION, id), &value))
-			sum += get_u64(value.data);
-	}
-	return sum;
 }

@@ -19,8 +19,5 @@ void migration_follow(const struct ledger_world *w);
 Synod__Command__Migration *migration_read(const struct kv *kv,
 					  uint32_t task_id);
 void migration_record_free(Synod__Command__Migration *m);
-/* Migration.tables_digest of all targets of the sync, combined. */
-uint64_t migration_tables_digest(const struct kv *kv,
-				 const Synod__Definition__Sync *sync);
 
 #endif

@@ -1,4 +1,5 @@
 #include "node/admin/cutover.h"
+#include "cluster/core/task_reached.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,9 +8,9 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/migration.h"
 #include "cluster/core/write_gate.h"
+#include "node/evolution/controller/controller.h"
 #include "node/run/schema/migration_pass.h"
 #include "node/task/history/event.h"
-#include "node/task/peer_progress.h"
 #include "proto/level.h"
 
 struct cutover_job {
@@ -110,7 +111,7 @@ static const char *find_wait(struct cutover_job *j,
 				   j->out.source);
 	if (j->quiet_from)
 		check_quiet(j);
-	if (peers_reached(&p->view->tasks, p->task_id) < j->barrier.index)
+	if (task_reached(&p->view->tasks, p->task_id) < j->barrier.index)
 		return schema_text(&p->arena, "the backlog of %s",
 				   j->out.target);
 	for (size_t i = 0; i < p->request.x.n_tables; i++)
@@ -120,7 +121,7 @@ static const char *find_wait(struct cutover_job *j,
 					   "migrating or paused",
 					   p->tables[i].source);
 	if (record ? record->n_waiting
-		   : migration_source_of(p->sync, task_connection(p->task_id)))
+		   : schema_source_of(p->sync, task_connection(p->task_id)))
 		return schema_text(&p->arena,
 				   "the indexes and constraints of %s",
 				   j->out.target);

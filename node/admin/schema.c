@@ -8,7 +8,7 @@
 #include "cluster/core/revision.h"
 #include "node/admin/admin.h"
 #include "node/admin/resume_preview.h"
-#include "node/run/schema/evolver.h"
+#include "node/run/schema/evolve_work.h"
 
 /* One table of them. */
 struct schema_item {

@@ -85,7 +85,8 @@ static void judge_schema(struct health *h, const Synod__Admin__SyncInfo *sync,
 	size_t n = 0;
 
 	for (size_t i = 0; i < sync->n_schema_notes; i++)
-		if ((bool)sync->schema_notes[i]->is_failure == is_failure &&
+		if (!sync->schema_notes[i]->table[0] &&
+		    (bool)sync->schema_notes[i]->is_failure == is_failure &&
 		    !n++)
 			first = sync->schema_notes[i];
 	if (!first)
@@ -100,6 +101,37 @@ static void judge_schema(struct health *h, const Synod__Admin__SyncInfo *sync,
 		   more);
 }
 
+/* The notes that name a table give its schema state. */
+static size_t count_table_states(const Synod__Admin__SyncInfo *sync)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < sync->n_schema_notes; i++)
+		n += sync->schema_notes[i]->table[0] != '\0';
+	return n;
+}
+
+/* They follow the other notes. A pause or a hold has its own problem. */
+static void judge_table_states(struct health *h,
+			       const Synod__Admin__SyncInfo *sync)
+{
+	char next[HEALTH_NEXT_MAX] = "", more[HEALTH_TEXT_MAX] = "";
+	const size_t n = count_table_states(sync);
+
+	if (n == 0)
+		return;
+	const Synod__Admin__SchemaNote *first =
+		sync->schema_notes[sync->n_schema_notes - n];
+
+	phrase_add(next, sizeof next, "synodctl sync show %s",
+		   SHELL_Q(sync->name));
+	if (n > 1)
+		phrase_add(more, sizeof more, " (and %zu more)", n - 1);
+	health_add(h, HEALTH_OK, next,
+		   "%s: table %s has the schema state '%s', and waits for %s%s",
+		   sync->name, first->table, first->state, first->text, more);
+}
+
 void delivery_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 {
 	const enum health_harm harm = h->harm;
@@ -111,6 +143,7 @@ void delivery_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 	judge_indexes(h, sync);
 	judge_schema(h, sync, true);
 	judge_schema(h, sync, false);
+	judge_table_states(h, sync);
 	h->harm = harm;
 }
 
@@ -146,6 +179,13 @@ static const struct column schema_columns[] = {
 	{"text", "SCHEMA", COLUMN_TEXT, COLUMN_IS_LONG},
 };
 SHAPE(schema_note, schema_columns);
+
+static const struct column state_columns[] = {
+	{"table", "TABLE", COLUMN_TEXT, 0},
+	{"state", "SCHEMA STATE", COLUMN_TEXT, COLUMN_IS_STATE},
+	{"waits_for", "WAITS FOR", COLUMN_TEXT, COLUMN_IS_LONG},
+};
+SHAPE(schema_state, state_columns);
 
 static void begin_list(struct output *o, const char *key,
 		       const struct shape *shape)
@@ -205,10 +245,10 @@ static void put_notices(struct output *o, const Synod__Admin__SyncInfo *sync)
 }
 
 static void put_schema_notes(struct output *o,
-			     const Synod__Admin__SyncInfo *sync)
+			     const Synod__Admin__SyncInfo *sync, size_t n)
 {
 	begin_list(o, "schema_notes", &shape_schema_note);
-	for (size_t i = 0; i < sync->n_schema_notes; i++) {
+	for (size_t i = 0; i < n; i++) {
 		const Synod__Admin__SchemaNote *note = sync->schema_notes[i];
 
 		output_row(o, (struct cell[N_OF(schema_columns)]){
@@ -221,16 +261,36 @@ static void put_schema_notes(struct output *o,
 	output_aside_end(o);
 }
 
+static void put_table_states(struct output *o,
+			     const Synod__Admin__SyncInfo *sync, size_t first)
+{
+	begin_list(o, "schema_states", &shape_schema_state);
+	for (size_t i = first; i < sync->n_schema_notes; i++) {
+		const Synod__Admin__SchemaNote *note = sync->schema_notes[i];
+
+		output_row(o, (struct cell[N_OF(state_columns)]){
+				      cell_text(note->table),
+				      cell_text(note->state),
+				      cell_text(note->text),
+			      });
+	}
+	output_aside_end(o);
+}
+
 void delivery_put_tables(struct output *o, const Synod__Admin__SyncInfo *sync)
 {
+	const size_t n_notes = sync->n_schema_notes - count_table_states(sync);
+
 	if (sync->n_backlogs)
 		put_backlogs(o, sync);
 	if (sync->n_key_indexes)
 		put_indexes(o, sync);
 	if (sync->n_losses)
 		put_notices(o, sync);
-	if (sync->n_schema_notes)
-		put_schema_notes(o, sync);
+	if (n_notes)
+		put_schema_notes(o, sync, n_notes);
+	if (n_notes < sync->n_schema_notes)
+		put_table_states(o, sync, n_notes);
 }
 
 /* -- sync acknowledge ------------------------------------------------------ */

@@ -12,6 +12,6 @@ void delivery_judge(struct health *h, const Synod__Admin__SyncInfo *sync);
 void delivery_put_tables(struct output *o, const Synod__Admin__SyncInfo *sync);
 
 extern const struct shape shape_backlog, shape_key_index, shape_notice,
-	shape_schema_note;
+	shape_schema_note, shape_schema_state;
 
 #endif

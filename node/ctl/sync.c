@@ -263,6 +263,7 @@ static const struct result_member sync_show_summary[] = {
 	{.name = "key_indexes", .rows = {&shape_key_index}},
 	{.name = "notices", .rows = {&shape_notice}},
 	{.name = "schema_notes", .rows = {&shape_schema_note}},
+	{.name = "schema_states", .rows = {&shape_schema_state}},
 	{0},
 };
 

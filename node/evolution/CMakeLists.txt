@@ -14,6 +14,10 @@ synod_module(synod_evolution
     columns/renamed_counter.c
     columns/row_filters.c
     columns/types.c
+    controller/controller.c
+    controller/sync_state.c
+    controller/table_state.c
+    controller/target_state.c
     create_tables.c
     ddl.c
     drop_table.c

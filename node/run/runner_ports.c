@@ -6,10 +6,10 @@
 #include "cluster/core/command.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/scrub.h"
+#include "cluster/core/task_reached.h"
 #include "node/run/log_next.h"
 #include "node/run/runner_task.h"
-#include "node/run/schema/migrator.h"
-#include "node/run/schema/reshaper.h"
+#include "node/run/schema/queue.h"
 #include "node/task/dlq_retryable.h"
 #include "node/task/peer_progress.h"
 #include "node/task/viewer/reason.h"
@@ -284,10 +284,7 @@ static int port_evolve(void *ctx, uint32_t table_id, const char *column,
 	const struct catalog_table *table =
 		catalog_table(t->spec.catalog, table_id);
 
-	return evolver_ask(t->run,
-			   &(struct evolver_question){.was = table->table,
-						      .column = column},
-			   e);
+	return schema_queue_recompile(t->run, table->table, column, e);
 }
 
 static int port_reshape(void *ctx, const struct capture_shape *shape,
@@ -297,13 +294,13 @@ static int port_reshape(void *ctx, const struct capture_shape *shape,
 	const struct catalog_table *table =
 		catalog_table(t->spec.catalog, shape->table_id);
 
-	return reshaper_ask(t->run, catalog_side(table, task_connection(t->id)),
-			    shape, e);
+	return schema_queue_report(
+		t->run, catalog_side(table, task_connection(t->id)), shape, e);
 }
 
 static bool port_await_schema(void *ctx, uint64_t index, uint64_t *generation)
 {
-	return migrator_await(ctx, index, generation);
+	return schema_queue_await(ctx, index, generation);
 }
 
 static const struct connector *find_connector(void *ctx, const char *type)
@@ -349,7 +346,7 @@ static uint64_t port_reached(void *ctx, uint32_t task_id)
 {
 	struct runner_task *t = ctx;
 	struct view *view = decided_view(&t->run->ground->machine.decided);
-	const uint64_t index = view ? peers_reached(&view->tasks, task_id) : 0;
+	const uint64_t index = view ? task_reached(&view->tasks, task_id) : 0;
 
 	view_unref(view);
 	return index;

@@ -1,6 +1,6 @@
 /* Running: what the files of this room share. They give tasks to nodes
  * (assign), run those of this one (runner), tell the others how far they are
- * (figures), and follow what changes in the databases (evolve, join, regain).
+ * (figures), and follow what changes in the databases (schema/).
  * None of them knows of a request or of the loop.
  *
  * Loop thread, unless a member's own header says otherwise. */
@@ -17,9 +17,6 @@
 #include "node/run/pending.h"
 #include "node/run/remote_checks.h"
 #include "node/run/runner.h"
-#include "node/run/schema/evolver.h"
-#include "node/run/schema/recheck.h"
-#include "node/run/schema/table_discovery.h"
 #include "node/run/task_metrics.h"
 #include "node/run/task_progress.h"
 
@@ -39,10 +36,7 @@ struct running {
 	struct pruner
 		*pruner; /* definition_pruner.h; NULL until its first turn */
 	struct expirer *expirer; /* expirer.h; likewise */
-	struct evolver evolver;
-	struct migrator *migrator;
-	struct joiner joiner;
-	struct regainer regainer;
+	struct schema_queue *schema_queue;
 	struct referee referee;
 };
 

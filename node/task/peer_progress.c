@@ -30,15 +30,6 @@ connection_set peers_heard_from(const struct tasks *tasks,
 	return heard;
 }
 
-uint64_t peers_reached(const struct tasks *tasks, uint32_t task_id)
-{
-	const struct task *task = tasks_find(tasks, task_id);
-
-	if (!task || !task->node_id || !is_running(task))
-		return 0;
-	return task->upto ? task->upto : 1;
-}
-
 static bool is_heeded(const struct catalog *catalog, uint32_t self_id,
 		      uint32_t sync_id, const struct task *other)
 {

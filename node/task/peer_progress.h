@@ -9,7 +9,6 @@
 bool peers_is_captured(const struct tasks *tasks, uint32_t connection_id);
 connection_set peers_heard_from(const struct tasks *tasks,
 				const Synod__Definition__Sync *sync);
-uint64_t peers_reached(const struct tasks *tasks, uint32_t task_id);
 /* Both consider only the apply tasks that matter to the task self_id. */
 uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
 		       uint32_t self_id, uint32_t sync_id);

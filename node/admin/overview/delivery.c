@@ -8,7 +8,7 @@
 #include "cluster/core/migration.h"
 #include "connectors/common/schema/model.h"
 #include "node/admin/overview/overview.h"
-#include "node/run/schema/migration_pass.h"
+#include "node/evolution/controller/controller.h"
 
 /* Of one sync, so that the overview fits into a frame. */
 enum { LOSSES_SHOWN = 200, SCHEMA_NOTES_SHOWN = 200 };
@@ -101,29 +101,65 @@ static void add_loss(const struct reading *r, const struct loss *loss)
 	r->out->losses[r->out->n_losses++] = info;
 }
 
-static void add_schema_note(const struct reading *r, const struct task *t,
-			    const char *text, bool is_failure)
+/* t is NULL for a note about a table. The result may be left out. */
+static Synod__Admin__SchemaNote *add_schema_note(const struct reading *r,
+						 const struct task *t,
+						 const char *text,
+						 bool is_failure)
 {
-	if (r->out->n_schema_notes == SCHEMA_NOTES_SHOWN)
-		return;
 	Synod__Admin__SchemaNote *note = overview_list(r->o, 1, sizeof *note);
 
 	synod__admin__schema_note__init(note);
-	note->target = command_text(
-		catalog_name(r->o->view->catalog, task_connection(t->id), "?"));
+	if (t)
+		note->target = command_text(catalog_name(
+			r->o->view->catalog, task_connection(t->id), "?"));
 	note->text = arena_strdup(r->o->arena, text);
 	note->is_failure = is_failure;
 	if (!r->out->schema_notes)
 		r->out->schema_notes =
 			overview_list(r->o, SCHEMA_NOTES_SHOWN, sizeof(void *));
-	r->out->schema_notes[r->out->n_schema_notes++] = note;
+	if (r->out->n_schema_notes < SCHEMA_NOTES_SHOWN)
+		r->out->schema_notes[r->out->n_schema_notes++] = note;
+	return note;
+}
+
+/* A table's state follows from the replicated state, so any node can tell. */
+static void add_table_states(const struct kv *kv, const struct reading *r)
+{
+	const Synod__Definition__Sync *s = r->sync;
+	Synod__Command__Migration **records =
+		overview_list(r->o, s->n_connection_ids, sizeof(void *));
+	struct schema_facts f = {.catalog = r->o->view->catalog,
+				 .tasks = &r->o->view->tasks,
+				 .records = records};
+
+	for (size_t i = 0; s->mirrored_id && i < s->n_connection_ids; i++) {
+		records[f.n_records] = migration_read(
+			kv, task_apply_id(s->id, s->connection_ids[i]));
+		f.n_records += records[f.n_records] != NULL;
+	}
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const struct schema_decision d = schema_decide(
+			&f, &(struct schema_subject){.kind = SUBJECT_TABLE,
+						     .id = s->tables[i]->id});
+
+		if (d.state == SCHEMA_CURRENT)
+			continue;
+		Synod__Admin__SchemaNote *note =
+			add_schema_note(r, NULL, d.waits_for, false);
+
+		note->table = s->tables[i]->name;
+		note->state = command_text(schema_state_name(d.state));
+	}
+	while (f.n_records)
+		migration_record_free(records[--f.n_records]);
 }
 
 static void add_schema_notes(const struct kv *kv, const struct reading *r,
 			     const struct task *t)
 {
 	Synod__Command__Migration *m =
-		migration_source_of(r->sync, task_connection(t->id))
+		schema_source_of(r->sync, task_connection(t->id))
 			? migration_read(kv, t->id)
 			: NULL;
 
@@ -156,6 +192,7 @@ static void read_delivery(const struct kv *kv, void *ctx)
 		add_backlog(kv, r, t);
 		add_schema_notes(kv, r, t);
 	}
+	add_table_states(kv, r);
 	for (size_t i = 0; i < sync->n_tables; i++)
 		add_key_index(kv, r, sync->tables[i]);
 	while (r->out->n_losses < LOSSES_SHOWN &&

@@ -7,7 +7,6 @@
 #include "node/admin/overview/overview.h"
 #include "node/evolution/evolution.h"
 #include "node/run/rate.h"
-#include "node/run/schema/evolver.h"
 #include "proto/lookup.h"
 
 /* -- tables ---------------------------------------------------------------- */

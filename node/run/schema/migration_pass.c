@@ -14,19 +14,16 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/migration.h"
 #include "cluster/core/scrub.h"
-#include "cluster/core/write_gate.h"
 #include "connectors/common/constraint/key_ranges.h"
 #include "node/define/common/table_pair.h"
 #include "node/define/resolve/resolve.h"
-#include "node/evolution/evolution.h"
+#include "node/evolution/controller/controller.h"
 #include "node/run/running.h"
 #include "node/task/viewer/reason.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
 
 enum {
-	/* A restore or a reload drops a table and creates it again. */
-	DROP_GRACE_US = 10 * 1000 * 1000,
 	EARLY_ROUNDS_MAX = 8,
 	RETRY_FIRST_US = 500 * 1000,
 	RETRY_MAX_US = 512 * 1000 * 1000,
@@ -47,42 +44,6 @@ struct migration_attempt {
 };
 
 /* -- the tables ------------------------------------------------------------ */
-uint32_t migration_source_of(const Synod__Definition__Sync *sync,
-			     uint32_t target_id)
-{
-	bool is_needed =
-		sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE;
-	uint32_t source_id =
-		sync->mirrored_id ? sync->mirrored_id : sync->connection_ids[0];
-
-	for (size_t i = 0; !is_needed && i < sync->n_tables; i++) {
-		const Synod__Definition__Side *side =
-			lookup_side(sync->tables[i], target_id);
-
-		is_needed = side && side->is_created && !side->is_site &&
-			    !side->n_constants;
-	}
-	/* If any side may be migrated, each follows the previous one in
-	 * a ring. */
-	for (size_t i = 0; sync->is_two_way && !sync->mirrored_id &&
-			   !sync->has_sites && i < sync->n_connection_ids;
-	     i++)
-		if (sync->connection_ids[(i + 1) % sync->n_connection_ids] ==
-		    target_id)
-			source_id = sync->connection_ids[i];
-	return is_needed && !sync_is_shadow(sync) && !sync->share_of[0] &&
-			       source_id != target_id
-		       ? source_id
-		       : 0;
-}
-
-bool migration_is_drop_final(struct running *run,
-			     const struct tasks_pause *pause)
-{
-	return clock_wall_us(&run->ground->clock) - pause->time_us >
-	       DROP_GRACE_US;
-}
-
 static bool is_being_read(const struct capture_figures *f, uint32_t table_id)
 {
 	for (size_t i = 0; i < CAPTURE_LOADING_MAX; i++)
@@ -123,7 +84,8 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 		pair.is_dropped = pause && evolve_is_away(pause) &&
 				  (pause->blind & catalog_bit(source_id));
 		if (pair.is_dropped)
-			pair.is_ready = migration_is_drop_final(p->run, pause);
+			pair.is_ready = schema_is_drop_final(
+				pause, clock_wall_us(&p->run->ground->clock));
 		else
 			pair.is_ready &= is_captured && !pause &&
 					 !is_being_read(&f.capture, t->id) &&

@@ -11,7 +11,6 @@
 #include "proto/command.pb-c.h"
 
 struct running;
-struct tasks_pause;
 
 struct migration_end {
 	const struct connector *connector;
@@ -58,12 +57,6 @@ struct migration_pass {
 	const struct diff_step *first_done;
 };
 
-/* The connection whose schema this target follows; 0: none. */
-uint32_t migration_source_of(const Synod__Definition__Sync *sync,
-			     uint32_t target_id);
-/* Has the table that this pause is about been gone for long enough? */
-bool migration_is_drop_final(struct running *run,
-			     const struct tasks_pause *pause);
 /* Loop thread. NULL: one of the two is not an SQL database. */
 struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 					  uint32_t source_id);

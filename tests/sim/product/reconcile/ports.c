@@ -5,6 +5,7 @@
 
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row/skipped.h"
+#include "cluster/core/task_reached.h"
 #include "node/task/dlq_retryable.h"
 #include "node/task/peer_progress.h"
 #include "tests/sim/product/migration/client.h"
@@ -113,7 +114,7 @@ static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 
 static uint64_t port_reached(void *ctx, uint32_t task_id)
 {
-	return peers_reached(tasks_of(ctx), task_id);
+	return task_reached(tasks_of(ctx), task_id);
 }
 
 static bool port_is_hindered(void *ctx, uint32_t sync_id)

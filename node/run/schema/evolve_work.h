@@ -1,14 +1,7 @@
-/* Schedules the schema changes (node/evolution/evolution.h) that a capture
- * waits for (task_ports.evolve) or an operator approves. A dedicated worker
- * calls the databases, so that neither the event loop nor a plan delays it. The
- * loop then proposes the revision.
- *
- * Concurrent requests for a table share one case. No state has to survive a
- * crash, because every step can be repeated. */
-#ifndef NODE_RUN_SCHEMA_EVOLVER_H
-#define NODE_RUN_SCHEMA_EVOLVER_H
-
-#include <pthread.h>
+/* One request to node/evolution/evolution.h: it copies the active definition,
+ * runs on a worker, and then proposes the result from the event loop. */
+#ifndef NODE_RUN_SCHEMA_EVOLVE_WORK_H
+#define NODE_RUN_SCHEMA_EVOLVE_WORK_H
 
 #include "cluster/core/control.h"
 #include "node/evolution/evolution.h"
@@ -16,44 +9,7 @@
 #include "node/ground/worker.h"
 
 struct running;
-struct evolver_case;
 
-struct evolver {
-	struct worker worker;
-	pthread_mutex_t lock;
-	struct evolver_case *cases; /* at most one a table */
-	size_t n;
-	struct reshaper *reshaper; /* takes reported shapes */
-	/* Under the lock: the calls of evolver_is_current(), and how many of
-	 * them precede a committed proposal. */
-	uint64_t n_checks, n_committed;
-	pthread_cond_t committed;
-	/* Event loop only: how many precede the last proposal. */
-	uint64_t n_proposed;
-	bool is_proposing;
-	bool is_open;
-};
-
-int evolver_open(struct running *run, struct err *e);
-/* The tasks have ended. */
-void evolver_close(struct running *run);
-/* Starts the requested work. Event loop only. */
-void evolver_turn(struct running *run);
-
-/* As task_ports.evolve; was: the table as the asking task knows it. Any thread.
- */
-struct evolver_question {
-	const Synod__Definition__Table *was;
-	const char *column; /* that may have become wider; "": none */
-};
-int evolver_ask(struct running *run, const struct evolver_question *q,
-		struct err *e);
-/* Is the table unchanged in the cluster's active definition? This node may be
- * behind, so it first waits for an entry of its own to commit. Returns false if
- * that takes too long. Workers only. */
-bool evolver_is_current(struct running *run, const Synod__Definition__Table *t);
-
-/* -- evolver_job.c: one request -------------------------------------------- */
 struct evolve_work {
 	struct job job; /* first; its run is set. EVOLVE_JOIN: on the definer,
 			 * since it may ask other nodes */
@@ -73,6 +29,7 @@ struct evolve_work {
 	/* Called just before evolve_work_finish frees the work. e is NULL if
 	 * the result was committed or nothing had to change. */
 	void (*ended)(struct evolve_work *w, const struct err *e);
+	void *owner; /* for `ended` */
 };
 /* Copies the active definition, or returns NULL if there is none. Call it on
  * the event loop. */
@@ -102,5 +59,12 @@ void evolve_work_finish(struct evolve_work *w);
 void evolve_work_say(const struct evolve_work *w);
 /* "stock/items: + colour text; rome: ALTER TABLE ..." */
 void evolve_work_text(const struct evolve_work *w, char *buf, size_t cap);
+
+/* -- revision_check.c ------------------------------------------------------ */
+/* Is the table unchanged in the cluster's active definition? This node may be
+ * behind, so it first waits for an entry of its own to commit. Returns false if
+ * that takes too long. Workers only. */
+bool revision_is_current(struct running *run,
+			 const Synod__Definition__Table *t);
 
 #endif

@@ -1,3 +1,5 @@
+#include "node/run/schema/evolve_work.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +13,6 @@
 #include "connectors/interface/shape.h"
 #include "node/evolution/evolution.h"
 #include "node/run/running.h"
-#include "node/run/schema/evolver.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
 #include "proto/withheld.h"
@@ -94,7 +95,7 @@ static bool is_table_current(const void *ctx)
 {
 	const struct evolve_work *w = ctx;
 
-	return evolver_is_current(
+	return revision_is_current(
 		w->run, lookup_any_table(w->current, w->ask.table_id));
 }
 

@@ -1,0 +1,123 @@
+/* When a target's catalog is compared with its source's, and when the late
+ * steps of that comparison run (connectors/common/schema/diff.h):
+ *
+ *   PLAN_NONE --COMPARE--> NEW --REQUEST_BARRIER--> AWAITS_ROWS --> HAS_ROWS
+ *       ^                                                              |
+ *       +------------BUILD------------ CONFIRMED <------COMPARE--------+
+ *
+ * A comparison that no longer plans the steps ends the plan in any phase. */
+#include "cluster/core/task_reached.h"
+#include "cluster/core/write_gate.h"
+#include "node/evolution/controller/internal.h"
+#include "proto/lookup.h"
+
+enum {
+	/* Between comparisons. One migration is often followed by another. */
+	AWAITED_REST_US = 100 * CONTROLLER_MS,
+	ACTIVE_REST_US = 500 * CONTROLLER_MS,
+	IDLE_REST_US = 5 * CONTROLLER_S,
+	ACTIVE_US = 60 * CONTROLLER_S,
+	/* The rest after a fruitless one is so many times its duration. */
+	REST_FACTOR = 10,
+};
+
+uint32_t schema_source_of(const Synod__Definition__Sync *sync,
+			  uint32_t target_id)
+{
+	bool is_needed =
+		sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE;
+	uint32_t source_id =
+		sync->mirrored_id ? sync->mirrored_id : sync->connection_ids[0];
+
+	for (size_t i = 0; !is_needed && i < sync->n_tables; i++) {
+		const Synod__Definition__Side *side =
+			lookup_side(sync->tables[i], target_id);
+
+		is_needed = side && side->is_created && !side->is_site &&
+			    !side->n_constants;
+	}
+	/* If any side may be migrated, each follows the previous one in
+	 * a ring. */
+	for (size_t i = 0; sync->is_two_way && !sync->mirrored_id &&
+			   !sync->has_sites && i < sync->n_connection_ids;
+	     i++)
+		if (sync->connection_ids[(i + 1) % sync->n_connection_ids] ==
+		    target_id)
+			source_id = sync->connection_ids[i];
+	return is_needed && !sync_is_shadow(sync) && !sync->share_of[0] &&
+			       source_id != target_id
+		       ? source_id
+		       : 0;
+}
+
+/* That may be the first sign of a migration. */
+static bool is_resynchronizing(const struct schema_facts *f,
+			       const Synod__Definition__Sync *sync)
+{
+	const struct task *capture =
+		sync->mirrored_id
+			? tasks_find(f->tasks,
+				     task_capture_id(sync->mirrored_id))
+			: NULL;
+
+	return capture && capture->code == ERR_GAP;
+}
+
+static int64_t find_comparison_due_us(const struct schema_subject *s,
+				      int64_t now_us)
+{
+	const bool has_failed = s->result == RESULT_FAILED;
+	const int64_t changed_us =
+		s->changed_us > s->since_us ? s->changed_us : s->since_us;
+	const int64_t rest_us =
+		s->ended_us - changed_us < ACTIVE_US && !has_failed
+			? ACTIVE_REST_US
+			: IDLE_REST_US;
+	const int64_t share_us = s->result == RESULT_UNCHANGED || has_failed
+					 ? s->took_us * REST_FACTOR
+					 : s->took_us;
+
+	if (s->plan == PLAN_HAS_ROWS || s->result == RESULT_CONTINUE)
+		return now_us;
+	if (s->is_awaited)
+		return s->ended_us + AWAITED_REST_US;
+	/* A long comparison would slow down the restart of the tasks after a
+	 * revision. */
+	if (s->result == RESULT_NONE)
+		return s->since_us + (s->compare_us < IDLE_REST_US
+					      ? s->compare_us
+					      : IDLE_REST_US);
+	return s->ended_us + (share_us < rest_us     ? rest_us
+			      : share_us < ACTIVE_US ? share_us
+						     : ACTIVE_US);
+}
+
+struct schema_decision controller_decide_target(const struct schema_facts *f,
+						const struct schema_subject *of)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(f->catalog, task_sync(of->id));
+	struct schema_decision d = {.due_us = INT64_MAX};
+
+	if (!sync || !schema_source_of(sync, task_connection(of->id)))
+		return d;
+	d.facts = controller_mix(catalog_revision(f->catalog),
+				 is_resynchronizing(f, sync));
+	const struct schema_subject s =
+		controller_recall(of, d.facts, f->now_us);
+
+	if (s.plan != PLAN_NONE) {
+		d.state = SCHEMA_ALTERING;
+		d.waits_for = "the rows that precede the change";
+	}
+	if (s.plan == PLAN_NEW || s.plan == PLAN_CONFIRMED) {
+		d.action = s.plan == PLAN_NEW ? ACTION_REQUEST_BARRIER
+					      : ACTION_BUILD;
+		d.due_us = f->now_us;
+	} else if (s.is_awaited || s.plan == PLAN_HAS_ROWS ||
+		   task_reached(f->tasks, s.id)) {
+		d.action = ACTION_COMPARE;
+		d.due_us = find_comparison_due_us(&s, f->now_us);
+	}
+	return d;
+}
