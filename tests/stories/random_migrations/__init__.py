@@ -1,0 +1,1 @@
+"""The generator of random_migrations_test.py."""
