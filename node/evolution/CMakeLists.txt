@@ -15,6 +15,7 @@ synod_module(synod_evolution
     columns/row_filters.c
     columns/types.c
     controller/controller.c
+    controller/rebuild_state.c
     controller/sync_state.c
     controller/table_state.c
     controller/target_state.c
@@ -26,6 +27,8 @@ synod_module(synod_evolution
     new_tables.c
     partitions.c
     pending.c
+    rebuild.c
+    rebuild_finish.c
     recompile.c
     recompile_follow.c
   NEEDS synod_define)

@@ -85,9 +85,10 @@ void join_find_absent(struct compile *c, const struct sync_work *w)
 		const Synod__Definition__Table *t = w->out->tables[i];
 		bool is_absent = false;
 
-		/* A target may have just repeated a rename. */
-		for (size_t j = 1;
-		     t->has_joined && !t->sides[0]->former[0] && j < t->n_sides;
+		/* A target may have just repeated a rename, or swapped in a
+		 * copy. */
+		for (size_t j = 1; t->has_joined && !t->sides[0]->former[0] &&
+				   j < t->n_sides && !t->sides[j]->replaces[0];
 		     j++) {
 			struct compile_connection *k = compile_connection_of(
 				c, t->sides[j]->connection_id);

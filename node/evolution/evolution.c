@@ -95,6 +95,12 @@ int evolve_check_hash(const struct evolve *v, struct err *e)
 		"review it again with synodctl schema pending");
 }
 
+void evolve_note_failure(struct evolve *v, int code)
+{
+	v->out->is_blocked |=
+		evolve_is_transient(code) || code == ERR_PERMISSION;
+}
+
 /* A table that some source cannot capture needs a new key, filter or ID, which
  * only a compilation can give it. */
 static bool is_reshaped(const struct evolve *v)
@@ -124,9 +130,13 @@ int evolution_update_table(const struct define_text *d,
 			       "no table has the schema change ID %u; "
 			       "see synodctl schema pending",
 			       ask->table_id);
+	if (ask->goal == EVOLVE_REBUILD)
+		return evolve_rebuild(&v, e);
 	struct evolve attempt = v;
-	int rc = evolve_approve_drop(&attempt, e);
+	int rc = evolve_finish_rebuild(&attempt, e);
 
+	if (rc > 0)
+		rc = evolve_approve_drop(&attempt, e);
 	if (rc <= 0)
 		return rc;
 	if (!is_reshaped(&v))
@@ -140,7 +150,8 @@ int evolution_update_table(const struct define_text *d,
 		return rc;
 	const struct evolution first = *out;
 
-	*out = (struct evolution){.arena = out->arena};
+	*out = (struct evolution){.arena = out->arena,
+				  .is_blocked = first.is_blocked};
 	checked.hash[0] = '\0';
 	v.ask = &checked;
 	rc = evolve_recompile(&v, e);

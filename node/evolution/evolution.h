@@ -7,6 +7,8 @@
  *   recompile.c   resolves the table again, where that edit is impossible
  *   new_tables.c  adds, renames and removes tables
  *   drop_table.c  repeats an approved DROP TABLE
+ *   rebuild.c     replaces a mirror's table by a new copy, if nothing else
+ * works
  *
  * A change is either followed at once, or pending until the other sides make it
  * too or an operator approves or rejects it. For example, under `schema:
@@ -32,9 +34,13 @@ enum evolve_goal {
 	/* Alter no table. Follow the changes that all sides have made, and
 	 * record those that only some have made. */
 	EVOLVE_FOLLOW,
+	EVOLVE_REBUILD, /* create a new copy of the target's table */
+	/* Record that the copy has taken the table's name, or else drop the
+	 * replaced tables. */
+	EVOLVE_FINISH_REBUILD,
 };
 
-enum { EVOLVE_HASH_MAX = 32 };
+enum { EVOLVE_HASH_MAX = 32, EVOLVE_REASON_MAX = 200 };
 
 struct evolve_request {
 	uint32_t table_id;
@@ -55,6 +61,10 @@ struct evolve_request {
 	/* Likewise, those whose capture has stopped for another reason. They
 	 * wait for an operator, unless they have become partitions. */
 	struct capture_tables stopped;
+	/* EVOLVE_REBUILD: as in MigrationRebuild. */
+	char reason[EVOLVE_REASON_MAX];
+	uint64_t digest;
+	bool is_swapped;   /* EVOLVE_FINISH_REBUILD */
 	bool needs_ranges; /* a mirror has a counter outside its key range */
 	/* What the capture of connection `shape_at` has reported, or NULL. */
 	const struct capture_shape *shape;
@@ -92,6 +102,8 @@ struct evolution {
 	Synod__Definition__Definition *definition;
 	bool is_another; /* the table gets a new id, all of it is loaded */
 	bool is_partial; /* EVOLVE_FOLLOW: not all sides could be asked */
+	/* A statement met a lock, an outage or a missing privilege. */
+	bool is_blocked;
 	bool is_renamed; /* a column has got another name */
 	bool needs_hold; /* delivery must be paused before the revision */
 	bool is_table_renamed;
@@ -150,6 +162,11 @@ bool evolve_find_pending(const struct catalog *catalog,
 			 const struct tasks *tasks,
 			 const struct catalog_table *t,
 			 struct tasks_pause *out);
+/* A replaced table whose drop needs an approval, and that `was` did not have;
+ * or NULL. Either table may be NULL. */
+const char *evolve_find_kept(const Synod__Definition__Sync *sync,
+			     const Synod__Definition__Table *t,
+			     const Synod__Definition__Table *was);
 /* Whether work that failed with this code can simply be repeated. */
 bool evolve_is_transient(int code);
 /* Was the table paused because its database no longer has it under its name? */

@@ -133,6 +133,8 @@ int evolve_make_definition(struct evolve *v, const Synod__Definition__Table *t,
 			   struct err *e);
 int evolve_refuse_rejection(struct err *e);
 int evolve_check_hash(const struct evolve *v, struct err *e);
+/* Sets out->is_blocked if a statement has failed with such a code. */
+void evolve_note_failure(struct evolve *v, int code);
 
 /* -- inspect.c ------------------------------------------------------------- */
 /* Returns the side's current column for an active field, or NULL if it was
@@ -147,6 +149,17 @@ int evolve_inspect(struct evolve *v, struct err *e);
 int evolve_find_connector(struct evolve *v, struct evolve_side *s,
 			  struct err *e);
 void evolve_make_hash(struct evolve *v);
+
+/* -- rebuild.c ------------------------------------------------------------- */
+/* A failure is recorded in Side.rebuild_failure, unless it is transient. */
+int evolve_rebuild(struct evolve *v, struct err *e);
+
+/* -- rebuild_finish.c ------------------------------------------------------ */
+void evolve_add_kept(Synod__Definition__Side *side, const char *table,
+		     struct arena *arena);
+/* Returns 1 unless the request finishes a rebuild or approves the drop of its
+ * replaced tables. */
+int evolve_finish_rebuild(struct evolve *v, struct err *e);
 
 /* -- recompile.c ----------------------------------------------------------- */
 /* Resolves the table's entry again. Returns ERR_SCHEMA if that fails, or if the

@@ -187,7 +187,8 @@ static bool has_table(struct join *j, const Synod__Definition__Side *side)
 	struct connector_schema schema;
 	struct err e = {0};
 
-	return k->is_down || is_listed(k, side->table) ||
+	/* A copy is swapped in before the definition says so. */
+	return k->is_down || side->replaces[0] || is_listed(k, side->table) ||
 	       compile_describe(j->c, k, side->table, &schema, &e) !=
 		       ERR_NOTFOUND;
 }
@@ -277,7 +278,8 @@ static bool follow_renamed(struct join *j, size_t place)
 
 		if (is_captured(j, r.table, side)) {
 			is_settled &= !is_missing(j, side);
-		} else if (has_former(r.table) && is_missing(j, side)) {
+		} else if (has_former(r.table) && !side->replaces[0] &&
+			   is_missing(j, side)) {
 			r.connection_id = side->connection_id;
 			r.name = rename_find_partner(j->c, r.table, side);
 			if (r.name)

@@ -6,6 +6,40 @@
 #include "node/evolution/evolution.h"
 #include "proto/lookup.h"
 
+const char *evolve_find_kept(const Synod__Definition__Sync *sync,
+			     const Synod__Definition__Table *t,
+			     const Synod__Definition__Table *was)
+{
+	if (!t || t->n_sides < 2 || sync->allows_drops)
+		return NULL;
+	const Synod__Definition__Side *side = t->sides[1];
+	const Synod__Definition__Side *old =
+		lookup_side(was, side->connection_id);
+
+	return side->n_kept_tables > (old ? old->n_kept_tables : 0)
+		       ? side->kept_tables[side->n_kept_tables - 1]
+		       : NULL;
+}
+
+static bool find_pending_drop(const Synod__Definition__Definition *d,
+			      const Synod__Definition__Table *t,
+			      const Synod__Definition__Table *was,
+			      struct reshaping_pending *out)
+{
+	const char *kept =
+		t ? evolve_find_kept(lookup_sync_of(d, t->id), t, was) : NULL;
+
+	if (!kept)
+		return false;
+	*out = (struct reshaping_pending){
+		.connection_id = t->sides[1]->connection_id, .column = ""};
+	(void)snprintf(
+		out->text, sizeof out->text,
+		"the table was rebuilt, and the old one is kept as %.80s",
+		kept);
+	return true;
+}
+
 bool evolve_find_uneven(const Synod__Definition__Definition *d,
 			const Synod__Definition__Table *t,
 			const Synod__Definition__Table *was,
@@ -13,7 +47,8 @@ bool evolve_find_uneven(const Synod__Definition__Definition *d,
 {
 	struct reshaping_pending found;
 
-	if (!reshaping_find_pending(t, was, &found))
+	if (!reshaping_find_pending(t, was, &found) &&
+	    !find_pending_drop(d, t, was, &found))
 		return false;
 	*out = (struct tasks_pause){.sync_id = lookup_sync_of(d, t->id)->id,
 				    .table_id = t->id,

@@ -22,25 +22,55 @@ void diff_add_note(struct differ *d, const struct schema_object *o,
 		(struct diff_note){schema_label(o, d->arena), why};
 }
 
+static void append_step(struct differ *d, const struct schema_object *o,
+			struct diff_step step, enum step_time time)
+{
+	struct diff *out = d->out;
+
+	if (writer_is_empty(&step.change))
+		return;
+	if (time == STEP_DEFERRED) {
+		out->n_deferred++;
+		return;
+	}
+	const size_t table = diff_find_table(d, o->table);
+
+	step.object = schema_label(o, d->arena);
+	step.is_early = time == STEP_EARLY;
+	step.table_id = table == SIZE_MAX ? 0 : d->q->x.tables[table].id;
+	out->steps = grow_list(d, out->steps, out->n_steps, sizeof *out->steps);
+	out->steps[out->n_steps++] = step;
+}
+
 void diff_add_step(struct differ *d, const char *verb,
 		   const struct schema_object *o, struct ddl_change change,
 		   enum step_time time)
 {
-	struct diff *out = d->out;
-
-	if (writer_is_empty(&change))
-		return;
-	if (change.obstacle) {
+	if (change.obstacle)
 		diff_add_note(d, o, change.obstacle);
-	} else if (time == STEP_DEFERRED) {
-		out->n_deferred++;
-	} else {
-		out->steps = grow_list(d, out->steps, out->n_steps,
-				       sizeof *out->steps);
-		out->steps[out->n_steps++] =
-			(struct diff_step){verb, schema_label(o, d->arena),
-					   change, time == STEP_EARLY};
-	}
+	else
+		append_step(d, o,
+			    (struct diff_step){.verb = verb, .change = change},
+			    time);
+}
+
+/* A table that somebody else has created may differ on purpose. */
+void diff_add_structural_step(struct differ *d, const char *verb,
+			      const struct schema_object *o,
+			      struct ddl_change change, enum step_time time)
+{
+	const struct table_pair *t =
+		&d->q->x.tables[diff_find_table(d, o->table)];
+
+	if (change.obstacle &&
+	    (!d->q->may_rebuild || !t->is_created || diff_find_own(d, t)))
+		diff_add_note(d, o, change.obstacle);
+	else
+		append_step(d, o,
+			    (struct diff_step){.verb = verb,
+					       .change = change,
+					       .is_structural = true},
+			    time);
 }
 
 void diff_add_id(struct differ *d, struct diff_ids *list, uint32_t id)
@@ -52,7 +82,9 @@ void diff_add_id(struct differ *d, struct diff_ids *list, uint32_t id)
 size_t diff_find_table(const struct differ *d, const char *target)
 {
 	for (size_t i = 0; i < d->q->x.n_tables; i++)
-		if (strcmp(d->q->x.tables[i].target, target) == 0)
+		if (strcmp(d->q->x.tables[i].target, target) == 0 ||
+		    (d->q->x.tables[i].replaces &&
+		     strcmp(d->q->x.tables[i].replaces, target) == 0))
 			return i;
 	return SIZE_MAX;
 }
@@ -261,8 +293,10 @@ static enum step_time choose_time(const struct differ *d,
 		return STEP_EARLY;
 	for (size_t i = 0; i < wanted->uses.n; i++) {
 		const char *name = wanted->uses.names[i];
+		const size_t table = diff_find_table(d, name);
 
 		if (diff_late_time(d, name) == STEP_DEFERRED ||
+		    (table != SIZE_MAX && d->q->x.tables[table].replaces) ||
 		    (schema_find(schema_span(&d->wanted, ""), OBJECT_VIEW,
 				 name) &&
 		     !schema_find(schema_span(d->q->x.target, ""), OBJECT_VIEW,
@@ -375,6 +409,7 @@ void diff_plan(const struct diff_request *request, struct arena *arena,
 	plan_tables(&d);
 	for (; o != m.wanted.end; o++)
 		plan_other(&d, &m, o);
+	diff_rebuilds(&d);
 	if (request->is_building)
 		keep_entries(&d, 0, OBJECT__N);
 	out->baseline = baseline_write(d.after, arena);
@@ -392,8 +427,9 @@ bool diff_lacks_indexes(const struct diff_request *request)
 			.table = request->x.tables[i].first_id,
 			.kind = BASELINE_TABLE};
 
-		lacks |= request->x.tables[i].is_created &&
-			 !(baseline_get(baseline, &entry) && entry.digest);
+		lacks |= request->x.tables[i].replaces ||
+			 (request->x.tables[i].is_created &&
+			  !(baseline_get(baseline, &entry) && entry.digest));
 	}
 	map_free(baseline);
 	return lacks;

@@ -35,6 +35,7 @@ struct diff_request {
 	bool allows_drops; /* of tables and partitions that have rows */
 	bool is_urgent;    /* the target has rejected a row */
 	bool is_building;  /* late steps of an earlier plan are still running */
+	bool may_rebuild;  /* a new copy may replace a table (rebuild.h) */
 	struct bytes baseline;
 	uint64_t first_key; /* as in ddl_writer */
 };
@@ -43,6 +44,18 @@ struct diff_step {
 	const char *verb, *object; /* "add", "index i of public.t" */
 	struct ddl_change change;
 	bool is_early;
+	/* A new copy of its table would not need the step. Such a step may have
+	 * an obstacle, and then fails each time. */
+	bool is_structural;
+	uint32_t table_id; /* 0: it belongs to none */
+};
+
+/* A table that waits for a column change or has a structural step. */
+struct diff_rebuild {
+	const struct table_pair *table;
+	uint64_t digest; /* of its objects in the source; never 0 */
+	/* An object of the target's own that a copy would lose; or NULL. */
+	const char *own;
 };
 
 struct diff_note {
@@ -67,7 +80,10 @@ struct diff {
 	struct diff_ids resync;
 	/* Dropped or attached tables that need nothing more. */
 	struct diff_ids dropped;
-	size_t n_deferred; /* late steps of tables that are not ready */
+	struct diff_rebuild *rebuilds;
+	size_t n_rebuilds;
+	struct diff_ids swapped; /* tables whose copy has taken their name */
+	size_t n_deferred;       /* late steps of tables that are not ready */
 	/* Tables that were skipped, because a catalog is ahead of the
 	 * definition. */
 	size_t n_unsettled;
@@ -76,7 +92,8 @@ struct diff {
 /* The result lives in the arena, and borrows from the models. */
 void diff_plan(const struct diff_request *request, struct arena *arena,
 	       struct diff *out);
-/* Has a table that Synod created yet to get its indexes? Uses no model. */
+/* Has a table that Synod created yet to get its indexes or its name? Uses no
+ * model. */
 bool diff_lacks_indexes(const struct diff_request *request);
 
 #endif

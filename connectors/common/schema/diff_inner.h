@@ -21,10 +21,16 @@ enum step_time { STEP_EARLY, STEP_LATE, STEP_DEFERRED };
 void diff_add_step(struct differ *d, const char *verb,
 		   const struct schema_object *o, struct ddl_change change,
 		   enum step_time time);
+/* Likewise, for a change that a new copy of the table makes unnecessary. If the
+ * table can be rebuilt, an obstacle is a step too. */
+void diff_add_structural_step(struct differ *d, const char *verb,
+			      const struct schema_object *o,
+			      struct ddl_change change, enum step_time time);
 void diff_add_note(struct differ *d, const struct schema_object *o,
 		   const char *why);
 void diff_add_id(struct differ *d, struct diff_ids *list, uint32_t id);
-/* The place of the table that has this name on the target, or SIZE_MAX. */
+/* The place of the table that has this name on the target, or whose copy will
+ * take it; or SIZE_MAX. */
 size_t diff_find_table(const struct differ *d, const char *target);
 /* When a late step that involves this table can run. */
 enum step_time diff_late_time(const struct differ *d, const char *target);
@@ -33,6 +39,15 @@ struct matching diff_match(struct differ *d, const struct table_pair *t);
 /* Keeps the object's entry in the baseline. False: it has none. */
 bool diff_keep_entry(struct differ *d, const struct matching *m,
 		     const struct schema_object *found);
+
+/* -- diff_rebuild.c -------------------------------------------------------- */
+/* An object that the source has never had, and that a copy would lose; or NULL.
+ */
+const struct schema_object *diff_find_own(const struct differ *d,
+					  const struct table_pair *t);
+/* Lists the tables that a copy may replace, and plans the swaps. It comes last,
+ * because the other steps use the copies' names. */
+void diff_rebuilds(struct differ *d);
 
 /* -- diff_table.c ---------------------------------------------------------- */
 void diff_table(struct differ *d, const struct table_pair *t);

@@ -1,6 +1,7 @@
 /* The steps for the objects of one table. */
 #include <string.h>
 
+#include "connectors/common/schema/column_type.h"
 #include "connectors/common/schema/diff_inner.h"
 #include "connectors/common/schema/syntax.h"
 
@@ -46,6 +47,18 @@ static bool comes_with_column(const struct table_differ *x,
 static bool changes_rows(const struct schema_object *o)
 {
 	return o->kind == OBJECT_FOREIGN_KEY && (o->on_delete || o->on_update);
+}
+
+static void add_step(struct table_differ *x, const char *verb,
+		     const struct schema_object *o, struct ddl_change change,
+		     enum step_time time)
+{
+	const bool is_structural =
+		(o->kind >= OBJECT_TABLE && o->kind <= OBJECT_NOT_NULL) ||
+		o->kind == OBJECT_PRIMARY_KEY;
+
+	(is_structural ? diff_add_structural_step
+		       : diff_add_step)(x->d, verb, o, change, time);
 }
 
 /* -- the baseline ---------------------------------------------------------- */
@@ -136,24 +149,39 @@ static bool is_altered_in_place(const struct schema_object *o)
 	       o->kind != OBJECT_PARTITION;
 }
 
-/* MariaDB and MySQL cannot change the type of a column in a foreign key. */
+/* MariaDB and MySQL cannot change the type of a column in a foreign key, and
+ * PostgreSQL only to one that is comparable. */
+static bool is_retype_blocked(const struct table_differ *x, const char *column)
+{
+	const enum native_kind dialect = x->m.target.dialect;
+	const struct schema_object *wanted =
+		schema_find_column(x->m.wanted, column);
+	const char *type =
+		schema_find_column(x->m.target.table, column)->definition;
+
+	if (!wanted || !wanted->definition)
+		return false;
+	if (dialect == NATIVE_MARIADB)
+		return strncmp(wanted->definition, type, strcspn(type, " ")) !=
+		       0;
+	return dialect == NATIVE_POSTGRES &&
+	       column_type_of(dialect, x->m.wanted, column).family !=
+		       column_type_of(dialect, x->m.target.table, column)
+			       .family;
+}
+
+/* The target needs a key's cascades unless it only repeats a source that logs
+ * them. */
 static bool blocks_retype(const struct table_differ *x,
 			  const struct schema_object *key)
 {
-	if (key->kind != OBJECT_FOREIGN_KEY || changes_rows(key) ||
-	    x->mode != DIFF_MIRROR || x->m.target.dialect != NATIVE_MARIADB)
+	if (key->kind != OBJECT_FOREIGN_KEY || x->mode != DIFF_MIRROR ||
+	    (changes_rows(key) &&
+	     (x->d->q->first_key || x->m.target.dialect != NATIVE_POSTGRES)))
 		return false;
-	for (size_t i = 0; i < key->columns.n; i++) {
-		const struct schema_object *wanted =
-			schema_find_column(x->m.wanted, key->columns.names[i]);
-		const char *type = schema_find_column(x->m.target.table,
-						      key->columns.names[i])
-					   ->definition;
-
-		if (wanted && wanted->definition &&
-		    strncmp(wanted->definition, type, strcspn(type, " ")) != 0)
+	for (size_t i = 0; i < key->columns.n; i++)
+		if (is_retype_blocked(x, key->columns.names[i]))
 			return true;
-	}
 	return false;
 }
 
@@ -214,7 +242,9 @@ static void drop_partition(struct table_differ *x,
 				    writer_path(&x->m.target, o->name),
 				    writer_require_empty(&x->m.target, o->name),
 				    change.statements[0].sql);
-	diff_add_step(x->d, "drop", o, change, x->late);
+	/* The rows of a dropped partition wait for an approval. */
+	(is_in_source ? diff_add_structural_step
+		      : diff_add_step)(x->d, "drop", o, change, x->late);
 }
 
 /* MariaDB and MySQL need an index for each foreign key. */
@@ -271,7 +301,7 @@ static void drop_object(struct table_differ *x, const struct schema_object *o)
 			&x->m.target, "%s, ADD KEY {%s} %s",
 			change.statements[0].sql, o->name, o->definition);
 	}
-	diff_add_step(x->d, "drop", o, change, is_early ? STEP_EARLY : x->late);
+	add_step(x, "drop", o, change, is_early ? STEP_EARLY : x->late);
 }
 
 /* If the source's column is no longer generated, the target's becomes an
@@ -297,8 +327,7 @@ static bool drop_expression(struct table_differ *x,
 	    strncmp(plain->definition, to.definition, strlen(to.definition)) !=
 		    0)
 		return false;
-	diff_add_step(x->d, "alter", o, writer_alter(&x->m.target, o, &to),
-		      STEP_EARLY);
+	add_step(x, "alter", o, writer_alter(&x->m.target, o, &to), STEP_EARLY);
 	return true;
 }
 
@@ -378,8 +407,7 @@ static bool attach_partition(struct table_differ *x,
 		return true;
 	}
 	record_shared(x, o, o);
-	diff_add_step(x->d, "attach", o, writer_attach(&x->m.target, o),
-		      STEP_EARLY);
+	add_step(x, "attach", o, writer_attach(&x->m.target, o), STEP_EARLY);
 	return true;
 }
 
@@ -407,7 +435,7 @@ static void add_object(struct table_differ *x, const struct schema_object *o)
 	if (attach_partition(x, o))
 		return;
 	record_shared(x, o, o);
-	diff_add_step(x->d, "add", o, writer_add(&x->m.target, o), time);
+	add_step(x, "add", o, writer_add(&x->m.target, o), time);
 }
 
 /* -- changes in place ------------------------------------------------------ */
@@ -453,12 +481,14 @@ static void replace_primary_key(struct table_differ *x,
 			x->t->columns[i].is_key ==
 			name_list_has(wanted->columns, x->t->columns[i].target);
 	if (is_sync_key)
-		diff_add_step(x->d, "replace", found,
-			      writer_alter(&x->m.target, found, wanted),
-			      STEP_LATE);
+		add_step(x, "replace", found,
+			 writer_alter(&x->m.target, found, wanted), STEP_LATE);
 	else if (x->mode == DIFF_MIRROR)
-		diff_add_note(x->d, wanted,
-			      "the target has another primary key");
+		add_step(x, "replace", wanted,
+			 (struct ddl_change){
+				 .obstacle =
+					 "the target has another primary key"},
+			 x->late);
 }
 
 static void alter_object(struct table_differ *x,
@@ -479,7 +509,7 @@ static void alter_object(struct table_differ *x,
 	/* A name that translation has chosen is no better than the target's. */
 	if (wanted->is_rewritten || !wanted->definition ||
 	    wanted->is_in_column || found->is_in_column ||
-	    strcmp(x->t->source, x->t->target) != 0)
+	    !translation_keeps_name(x->t))
 		to.name = found->name;
 	const bool is_detached = wanted->is_constraint &&
 				 !found->is_constraint && !wanted->is_rewritten;
@@ -495,8 +525,8 @@ static void alter_object(struct table_differ *x,
 	}
 	x->lacks_index |= is_unfinished;
 	record_shared(x, &to, wanted);
-	diff_add_step(x->d, "alter", wanted,
-		      writer_alter(&x->m.target, found, &to), x->late);
+	add_step(x, "alter", wanted, writer_alter(&x->m.target, found, &to),
+		 x->late);
 }
 
 /* -- the whole ------------------------------------------------------------- */

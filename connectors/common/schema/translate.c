@@ -12,6 +12,11 @@ static const char not_portable[] =
 	"it cannot be translated to the target's dialect";
 static const char never_copied[] = "Synod does not copy objects of this kind";
 
+bool translation_keeps_name(const struct table_pair *t)
+{
+	return strcmp(t->source, table_pair_final_name(t)) == 0;
+}
+
 const struct table_pair *translation_find(const struct translation *x,
 					  const char *table)
 {
@@ -454,6 +459,8 @@ static bool translate_object(const struct translator *r,
 		return r->is_same_product && r->is_same_name &&
 		       translate_columns(r, r->pair, &o->columns);
 	case OBJECT_PARTITION:
+		if (strcmp(o->parent, r->pair->source) == 0)
+			o->parent = r->pair->target;
 		return copies_partitions(r);
 	case OBJECT_COLUMN:
 	case OBJECT_NOT_NULL:
@@ -500,7 +507,7 @@ static void translate_table(const struct translation *x,
 		.pair = pair,
 		.source = schema_span(x->source, pair->source),
 		.is_same_product = schema_is_same_product(x->source, x->target),
-		.is_same_name = strcmp(pair->source, pair->target) == 0};
+		.is_same_name = translation_keeps_name(pair)};
 
 	for (const struct schema_object *of = r.source.begin;
 	     of != r.source.end; of++) {
@@ -593,7 +600,7 @@ static enum scope scope_view(const struct scoping *s,
 
 		if (t || (other && *other != SCOPE_OUTSIDE))
 			scope = SCOPE_INSIDE;
-		is_possible &= t ? strcmp(t->source, t->target) == 0
+		is_possible &= t ? translation_keeps_name(t)
 				 : other && *other == SCOPE_INSIDE;
 	}
 	return scope == SCOPE_OUTSIDE ? scope

@@ -24,6 +24,9 @@ struct table_pair {
 	bool is_filtered;   /* the target gets only some rows */
 	bool keeps_deleted; /* it keeps rows that the source no longer has */
 	bool is_shared;     /* it also has the rows of other sources */
+	/* The target's table is a new copy that will take this name; or NULL.
+	 */
+	const char *replaces;
 
 	/* The rest is for diff.h. */
 	uint32_t id, first_id;    /* now, and before any change of its key */
@@ -36,7 +39,15 @@ struct table_pair {
 	/* It is neither loaded, backfilled nor held, and has no column change
 	 * under way. A dropped table has been missing for some time. */
 	bool is_ready;
+	/* It is stopped, held or being altered, because of a schema change. */
+	bool is_waiting;
 };
+
+/* The name that the target's table has after any rebuild. */
+static inline const char *table_pair_final_name(const struct table_pair *t)
+{
+	return t->replaces ? t->replaces : t->target;
+}
 
 struct translation {
 	const struct schema_model *source, *target;
@@ -48,6 +59,8 @@ struct translation {
 	bool is_evolving;
 };
 
+/* Does the target's table have the source's name, at least after a rebuild? */
+bool translation_keeps_name(const struct table_pair *t);
 /* By the source's name; or NULL. */
 const struct table_pair *translation_find(const struct translation *x,
 					  const char *table);

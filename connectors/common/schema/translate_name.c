@@ -9,10 +9,12 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "connectors/common/schema/rebuild.h"
 #include "connectors/common/schema/translate_inner.h"
 #include "connectors/common/schema/writer.h"
 
 struct namer {
+	const struct translation *x;
 	struct schema_model *out;
 	struct map *taken;
 };
@@ -109,12 +111,22 @@ static uint32_t digest_alone(struct schema_object o)
 		&(struct schema_model){.objects = &o, .n = 1});
 }
 
+/* The objects of a new copy are named after the table that it replaces. */
+static const char *find_final_name(const struct translation *x,
+				   const char *table)
+{
+	for (size_t i = 0; rebuild_is_copy(table) && i < x->n_tables; i++)
+		if (strcmp(x->tables[i].target, table) == 0)
+			return table_pair_final_name(&x->tables[i]);
+	return table;
+}
+
 /* Each attempt has another result. */
 static const char *propose_name(const struct namer *n,
 				const struct schema_object *o, uint32_t attempt)
 {
 	struct arena *arena = n->out->arena;
-	const char *table = split_name(n, o->table).name;
+	const char *table = split_name(n, find_final_name(n->x, o->table)).name;
 	const char *name = o->name;
 
 	if (!name[0])
@@ -165,12 +177,13 @@ static bool keeps_name(const struct translation *x,
 		       const struct schema_object *o)
 {
 	return schema_is_same_product(x->source, x->target) &&
-	       !o->is_rewritten && strcmp(o->origin->table, o->table) == 0;
+	       !o->is_rewritten &&
+	       strcmp(o->origin->table, find_final_name(x, o->table)) == 0;
 }
 
 void translate_names(const struct translation *x, struct schema_model *out)
 {
-	const struct namer n = {out, map_new()};
+	const struct namer n = {x, out, map_new()};
 	struct map *own = map_new();
 
 	for (size_t i = 0; i < out->n; i++) {

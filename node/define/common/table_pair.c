@@ -73,12 +73,14 @@ struct table_pair table_pair_of(const Synod__Definition__Table *t,
 		.keeps_deleted = !target->is_source &&
 				 (t->keeps_deleted || source->keeps_left),
 		.is_shared = target->n_constants > 0,
+		.replaces = target->replaces[0] ? target->replaces : NULL,
 		.id = t->id,
 		.first_id =
 			t->n_predecessor_ids ? t->predecessor_ids[0] : t->id,
 		.is_created = target->is_created,
-		.is_ready = !is_changing(source) && !is_changing(target)};
+		.is_waiting = is_changing(source) || is_changing(target)};
 
+	out.is_ready = !out.is_waiting;
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const Synod__Definition__Column *record =
 			lookup_altered(target, i);

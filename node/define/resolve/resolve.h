@@ -101,6 +101,7 @@ struct missing_table {
 	bool is_shared;  /* another sync creates it */
 	bool is_assumed; /* nobody is asked to create it */
 	struct table_pair pair;
+	const char *preamble; /* SQL to run with its statement; or NULL */
 	/* What the target should have, of this table and others; or NULL. */
 	const struct schema_model *details;
 	/* the statements that it depends on are in the plan */

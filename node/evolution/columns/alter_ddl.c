@@ -119,6 +119,7 @@ static bool is_alterable(const struct reshaping *r, size_t at)
 static int note_result(struct side_migration *m, int rc, const struct err *e)
 {
 	m->is_busy |= rc == ERR_BUSY || rc == ERR_NETWORK || rc == ERR_TIMEOUT;
+	evolve_note_failure(m->r->v, rc);
 	if (rc)
 		m->r->refusal = *e;
 	return rc;

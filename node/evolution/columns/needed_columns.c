@@ -199,6 +199,7 @@ static int run_statements(struct reshaping *r, size_t first)
 						&e))
 			continue;
 		out->n_ddl = i;
+		evolve_note_failure(r->v, e.code);
 		if (e.code == ERR_NETWORK || e.code == ERR_TIMEOUT ||
 		    e.code == ERR_BUSY)
 			return ERR_BUSY;

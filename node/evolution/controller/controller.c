@@ -22,10 +22,14 @@ enum {
 const char *schema_state_name(enum schema_state state)
 {
 	static const char *const names[SCHEMA__N] = {
-		[SCHEMA_CURRENT] = "current", [SCHEMA_ALTERING] = "altering",
-		[SCHEMA_PENDING] = "pending", [SCHEMA_RENAMING] = "renaming",
-		[SCHEMA_MISSING] = "missing", [SCHEMA_STOPPED] = "stopped",
-		[SCHEMA_DENIED] = "denied"};
+		[SCHEMA_CURRENT] = "current",
+		[SCHEMA_ALTERING] = "altering",
+		[SCHEMA_PENDING] = "pending",
+		[SCHEMA_RENAMING] = "renaming",
+		[SCHEMA_MISSING] = "missing",
+		[SCHEMA_STOPPED] = "stopped",
+		[SCHEMA_DENIED] = "denied",
+		[SCHEMA_REBUILDING] = "rebuilding"};
 
 	CHECK(state < SCHEMA__N);
 	return names[state];
@@ -65,6 +69,11 @@ void schema_note_attempt(struct schema_subject *s, struct schema_attempt a)
 {
 	CHECK(a.action != ACTION_NONE && a.action < ACTION__N);
 	CHECK(a.ended_us >= a.begun_us);
+	/* It has its own pace, beside the attempts to alter the table. */
+	if (a.action == ACTION_REBUILD) {
+		s->rebuilt_us = a.ended_us;
+		return;
+	}
 	if (a.action == ACTION_RESUME) {
 		const bool has_relapsed =
 			s->resumed_us &&

@@ -33,12 +33,13 @@ enum schema_subject_kind {
 
 enum schema_state {
 	SCHEMA_CURRENT,
-	SCHEMA_ALTERING, /* Synod is changing a side */
-	SCHEMA_PENDING,  /* the other sides or an operator must follow */
-	SCHEMA_RENAMING, /* a side has yet to take the new name */
-	SCHEMA_MISSING,  /* a source no longer has the table */
-	SCHEMA_STOPPED,  /* a source cannot capture it */
-	SCHEMA_DENIED,   /* Synod lacks a privilege */
+	SCHEMA_ALTERING,   /* Synod is changing a side */
+	SCHEMA_PENDING,    /* the other sides or an operator must follow */
+	SCHEMA_RENAMING,   /* a side has yet to take the new name */
+	SCHEMA_MISSING,    /* a source no longer has the table */
+	SCHEMA_STOPPED,    /* a source cannot capture it */
+	SCHEMA_DENIED,     /* Synod lacks a privilege */
+	SCHEMA_REBUILDING, /* a new copy replaces the target's table */
 	SCHEMA__N
 };
 
@@ -51,6 +52,8 @@ enum schema_action {
 	ACTION_FOLLOW_SIDES,
 	ACTION_CHECK_SIDES, /* only finds out whether they fit the definition */
 	ACTION_RESUME,
+	/* Creates a new copy of the table, or finishes that rebuild. */
+	ACTION_REBUILD,
 	ACTION_UPDATE_TABLES, /* adds, renames and removes tables */
 	ACTION_COMPARE,       /* two catalogs, and runs the early steps */
 	ACTION_REQUEST_BARRIER,
@@ -64,7 +67,8 @@ enum schema_result {
 	RESULT_CHANGED,   /* it did something, and has finished */
 	RESULT_CONTINUE,  /* it did something, and more may remain */
 	RESULT_FITS,      /* all sides have the table as it is defined */
-	RESULT_RETRY,     /* a lock or a concurrent revision was in the way */
+	/* A lock, an outage, a privilege or another revision was in the way. */
+	RESULT_RETRY,
 	RESULT_FAILED,
 };
 
@@ -90,6 +94,7 @@ struct schema_subject {
 	int64_t ended_us, took_us;
 	unsigned n_resumes; /* of a table that keeps pausing */
 	int64_t resumed_us;
+	int64_t rebuilt_us; /* the end of the last ACTION_REBUILD */
 
 	/* The caller maintains the rest. */
 	unsigned running; /* a bit for each action that is under way */
@@ -139,6 +144,11 @@ struct schema_attempt {
 };
 void schema_note_attempt(struct schema_subject *s, struct schema_attempt a);
 const char *schema_state_name(enum schema_state state);
+
+/* -- rebuild_state.c ------------------------------------------------------- */
+/* The request for ACTION_REBUILD. */
+struct evolve_request schema_request_rebuild(const struct schema_facts *f,
+					     uint32_t table_id);
 
 /* -- sync_state.c ---------------------------------------------------------- */
 /* The request for ACTION_UPDATE_TABLES. */

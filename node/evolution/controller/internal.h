@@ -24,6 +24,10 @@ uint64_t controller_mix(uint64_t digest, uint64_t fact);
 const Synod__Command__Migration *
 controller_find_record(const struct schema_facts *f, uint32_t task_id);
 
+/* Does the target's record list the table as swapped or as one to rebuild, or
+ * does it have a rebuild to finish? */
+bool controller_has_rebuild(const struct schema_facts *f,
+			    const struct catalog_table *t);
 /* Is a side of a renamed table stuck, perhaps because it has repeated the
  * rename? */
 bool controller_awaits_rename(const struct schema_facts *f,
@@ -32,6 +36,11 @@ bool controller_awaits_rename(const struct schema_facts *f,
 
 struct schema_decision controller_decide_table(const struct schema_facts *f,
 					       const struct schema_subject *s);
+/* Changes the decision d about a table if a rebuild is due sooner. `s` has the
+ * facts of d noted. */
+void controller_decide_rebuild(const struct schema_facts *f,
+			       const struct schema_subject *s,
+			       struct schema_decision *d);
 struct schema_decision controller_decide_sync(const struct schema_facts *f,
 					      const struct schema_subject *s);
 struct schema_decision controller_decide_target(const struct schema_facts *f,

@@ -3,6 +3,7 @@
 
 #include "base/digest.h"
 #include "cluster/core/hold.h"
+#include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/controller/internal.h"
 #include "proto/lookup.h"
@@ -120,7 +121,8 @@ bool controller_awaits_rename(const struct schema_facts *f,
 			      const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++) {
-		if (!t->sides[i]->former[0])
+		if (!t->sides[i]->former[0] ||
+		    rebuild_is_copy(t->sides[i]->former))
 			continue;
 		const struct tasks_pause *p =
 			tasks_pause_of(f->tasks, s->id, t->id);
@@ -148,19 +150,23 @@ static void set_state(struct table_case *c, enum schema_state state,
 }
 
 /* Returns the subject with the new facts noted. */
-static struct schema_subject
-set_action(struct table_case *c, enum schema_action action, struct pace pace)
+static struct schema_subject note_facts(struct table_case *c)
 {
 	const uint64_t definition = digest_table(c->t->table);
 
-	c->d.action = action;
 	c->d.facts = controller_mix(
 		controller_mix(definition,
 			       count_unfit(c->f->tasks, c->t->table->id)),
 		c->pause ? (uint64_t)c->pause->time_us : 0);
-	const struct schema_subject s =
-		controller_recall(c->subject, c->d.facts, c->f->now_us);
+	return controller_recall(c->subject, c->d.facts, c->f->now_us);
+}
 
+static struct schema_subject
+set_action(struct table_case *c, enum schema_action action, struct pace pace)
+{
+	const struct schema_subject s = note_facts(c);
+
+	c->d.action = action;
 	c->d.due_us = controller_due_us(&s, pace);
 	return s;
 }
@@ -259,5 +265,10 @@ struct schema_decision controller_decide_table(const struct schema_facts *f,
 		decide_columns(&c);
 	if (c.pause)
 		name_pause(&c);
+	if (controller_has_rebuild(f, c.t)) {
+		const struct schema_subject noted = note_facts(&c);
+
+		controller_decide_rebuild(f, &noted, &c.d);
+	}
 	return c.d;
 }

@@ -21,6 +21,7 @@
 #include "node/run/running.h"
 #include "node/task/viewer/reason.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 enum {
@@ -30,6 +31,9 @@ enum {
 	RETRY_LOCKED_MAX_US = 16 * 1000 * 1000,
 	/* A step may fail once because another one has to come first. */
 	FAILURES_REPORTED = 3,
+	/* An obstacle ends once capture has found the change that the catalog
+	 * shows, which takes longer in an idle table. */
+	OBSTACLES_REPORTED = 5,
 	/* If a step has succeeded so often and is still planned, the server
 	 * prints its result in another way than the source does. */
 	SUCCESSES_MAX = 2,
@@ -53,6 +57,16 @@ static bool is_being_read(const struct capture_figures *f, uint32_t table_id)
 			return true;
 	return capture_tables_has(&f->more_loading, table_id) ||
 	       capture_tables_has(&f->more_healing, table_id);
+}
+
+/* Has a schema change stopped the table's capture or delivery? */
+static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
+		       uint32_t table_id, const struct tasks_pause *pause)
+{
+	const struct hold *h = holds_find(tasks, task_id, table_id);
+
+	return pause ? pause->code == ERR_SCHEMA && pause->blind
+		     : h && h->code == ERR_SCHEMA && hold_last(h)->is_held;
 }
 
 static void list_tables(struct migration_pass *p, uint32_t source_id)
@@ -91,6 +105,7 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 					 !is_being_read(&f.capture, t->id) &&
 					 !(holds_targets(tasks, t->id) &
 					   catalog_bit(target_id));
+		pair.is_waiting |= is_stopped(tasks, p->task_id, t->id, pause);
 		p->n_reshaping += reshaping_has_migration(p->sync, t);
 		p->tables[p->request.x.n_tables++] = pair;
 	}
@@ -150,6 +165,10 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 				     !p->sync->is_two_way},
 		.mode = choose_mode(p->sync),
 		.allows_drops = p->sync->allows_drops,
+		.may_rebuild = run->ground->members.level >= LEVEL_DEPLOYS &&
+			       p->sync->mirrored_id && !p->sync->is_two_way &&
+			       p->sync->n_connection_ids == 2 &&
+			       p->target.connector->kind != NATIVE_SQLITE,
 		.first_key =
 			p->sync->is_two_way
 				? numbers_first_key(task_connection(task_id))
@@ -231,6 +250,8 @@ void migration_copy_attempts(struct map *to, const struct map *from)
 
 static const char *text_of_step(const struct diff_step *s)
 {
+	if (s->change.obstacle)
+		return s->change.obstacle;
 	return s->change.n ? s->change.statements[s->change.n - 1].sql
 			   : s->change.retype.native;
 }
@@ -254,6 +275,13 @@ static bool is_due(const struct migration_attempt *a)
 {
 	return a->n_succeeded < SUCCESSES_MAX &&
 	       a->due_us <= connector_now_us();
+}
+
+static bool has_failed(const struct diff_step *s,
+		       const struct migration_attempt *a)
+{
+	return a->n_failed >=
+	       (s->change.obstacle ? OBSTACLES_REPORTED : FAILURES_REPORTED);
 }
 
 static void run_step(struct migration_pass *p, const struct diff_step *s)
@@ -371,7 +399,7 @@ static void record_step(struct migration_pass *p, const struct diff_step *s)
 				s->object));
 		return;
 	}
-	if (a.n_failed >= FAILURES_REPORTED)
+	if (has_failed(s, &a))
 		add_note(p, true,
 			 schema_text(&p->arena, "could not %s %s: %s", s->verb,
 				     s->object, a.why));
@@ -383,6 +411,67 @@ static void record_step(struct migration_pass *p, const struct diff_step *s)
 	else if (!p->retry_us || a.due_us < p->retry_us)
 		p->retry_us = a.due_us ? a.due_us
 				       : connector_now_us() + RETRY_FIRST_US;
+}
+
+/* Returns the table's structural step that keeps failing, or else "". NULL: a
+ * step may still help. */
+static const char *find_rebuild_reason(struct migration_pass *p,
+				       const struct table_pair *t)
+{
+	const char *reason = t->is_waiting ? "" : NULL;
+
+	for (size_t i = 0; i < p->diff.n_steps; i++) {
+		const struct diff_step *s = &p->diff.steps[i];
+		uint64_t key = 0;
+
+		if (s->table_id != t->id)
+			continue;
+		const struct migration_attempt a = find_attempt(p, s, &key);
+		const bool is_refused = has_failed(s, &a) &&
+					!evolve_is_transient(a.code) &&
+					a.code != ERR_PERMISSION;
+
+		if (is_refused && s->is_structural)
+			return schema_text(&p->arena, "Synod could not %s %s",
+					   s->verb, s->object);
+		if (!is_refused && a.n_succeeded < SUCCESSES_MAX)
+			reason = NULL;
+	}
+	return reason;
+}
+
+static void record_rebuild(struct migration_pass *p,
+			   const struct diff_rebuild *r)
+{
+	const struct table_pair *t = r->table;
+	const Synod__Definition__Table *table = lookup_table(p->sync, t->id);
+	const Synod__Definition__Side *side = table->sides[1];
+	const char *reason = find_rebuild_reason(p, t), *why = NULL;
+	const bool was_tried = side->rebuilt_digest == r->digest;
+	Synod__Command__MigrationRebuild listed;
+
+	if (!reason)
+		return;
+	synod__command__migration_rebuild__init(&listed);
+	listed.table_id = t->id;
+	listed.reason = command_text(reason);
+	listed.digest = r->digest;
+	if (was_tried && side->rebuild_failure[0])
+		why = side->rebuild_failure;
+	/* With a shape, the source may have returned to the same structure. */
+	else if (was_tried && !table->sides[0]->shape_digest)
+		return;
+	if (r->own)
+		why = schema_text(&p->arena,
+				  "a copy would lose the target's own %s",
+				  r->own);
+	else
+		p->record.rebuilds[p->record.n_rebuilds++] =
+			arena_copy(&p->arena, &listed, sizeof listed);
+	if (why)
+		add_note(p, false,
+			 schema_text(&p->arena, "table %s is not rebuilt: %s",
+				     table_pair_final_name(t), why));
 }
 
 /* A detached table can join once its partition is gone. */
@@ -412,6 +501,11 @@ static void make_record(struct migration_pass *p)
 			   d->dropped.n + count_partitions(&p->target.model);
 	for (size_t i = 0; i < d->n_steps; i++)
 		record_step(p, &d->steps[i]);
+	r->swapped_ids = d->swapped.ids;
+	r->n_swapped_ids = d->swapped.n;
+	r->rebuilds = arena_zero(&p->arena, d->n_rebuilds, sizeof(void *));
+	for (size_t i = 0; i < d->n_rebuilds; i++)
+		record_rebuild(p, &d->rebuilds[i]);
 	for (size_t i = 0; i < d->n_notes; i++)
 		add_note(p, false,
 			 schema_text(&p->arena, "%s is not replicated: %s",
@@ -450,9 +544,11 @@ static int read_source(struct migration_pass *p)
 	    !diff_lacks_indexes(&p->request))
 		return 1;
 	for (size_t i = 0; i < p->request.x.n_tables; i++)
-		tables = digest64_seed(&tables, sizeof tables,
-				       2 * (uint64_t)p->tables[i].is_dropped +
-					       p->tables[i].is_ready);
+		tables = digest64_seed(
+			&tables, sizeof tables,
+			4 * (uint64_t)p->tables[i].is_waiting +
+				2 * (uint64_t)p->tables[i].is_dropped +
+				p->tables[i].is_ready);
 	const int rc = migration_pass_read(
 		p, &p->source,
 		(struct schema_query){.version = tables == p->inputs.tables

@@ -110,11 +110,15 @@ static enum schema_result judge_work(const struct evolve_work *w)
 	const struct evolution *v = &w->evolution;
 
 	if (w->code)
-		return RESULT_FAILED;
+		return evolve_is_transient(w->code) || w->code == ERR_PERMISSION
+			       ? RESULT_RETRY
+			       : RESULT_FAILED;
 	if (v->definition) /* it did not fit into the batch's revision */
 		return RESULT_CONTINUE;
-	if (v->n_lines || v->n_ddl || v->is_another || v->is_partial ||
-	    awaits_key(w) || is_column_replaced(w->run, w->ask.table_id))
+	if (v->is_partial || v->is_blocked)
+		return RESULT_RETRY;
+	if (v->n_lines || v->n_ddl || v->is_another || awaits_key(w) ||
+	    is_column_replaced(w->run, w->ask.table_id))
 		return RESULT_UNCHANGED;
 	return RESULT_FITS;
 }
@@ -238,6 +242,34 @@ static void start_resume(struct schema_queue *q, struct queue_entry *entry)
 		on_resumed(run, entry, e.code, 0);
 }
 
+/* -- REBUILD --------------------------------------------------------------- */
+static void on_rebuilt(struct evolve_work *w, const struct err *e)
+{
+	struct schema_queue *q = w->run->schema_queue;
+
+	if (!q)
+		return;
+	if (e)
+		log_event(LOG_INFO, "table_not_followed", "why=%s",
+			  LOG_Q(e->text));
+	q->is_planning = false;
+	queue_end(q, w->owner, ACTION_REBUILD,
+		  e ? RESULT_RETRY : RESULT_CHANGED);
+}
+
+static void start_rebuild(struct schema_queue *q, struct queue_entry *entry)
+{
+	const struct schema_facts f = queue_facts(q);
+	const struct evolve_request ask =
+		schema_request_rebuild(&f, entry->subject.id);
+	struct evolve_work *w = evolve_work_new(q->run, &ask);
+
+	queue_begin(q, entry);
+	w->ended = on_rebuilt;
+	w->owner = entry;
+	evolve_work_start(w, &q->run->ground->definer);
+}
+
 /* -- UPDATE_TABLES --------------------------------------------------------- */
 static void on_tables_updated(struct evolve_work *w, const struct err *e)
 {
@@ -285,6 +317,8 @@ void table_start(struct schema_queue *q, struct queue_entry *entry)
 		start_update(q, entry);
 	else if (entry->decision.action == ACTION_RESUME)
 		start_resume(q, entry);
+	else if (entry->decision.action == ACTION_REBUILD)
+		start_rebuild(q, entry);
 	else
 		start_batch(q, entry);
 }

@@ -650,7 +650,11 @@ static void add_create_table(struct compile *c, struct missing_table *l)
 	}
 	l->schema.keys = keys;
 	l->schema.n_keys = n;
-	create_add_statement(c, l, create_write_table(c, l));
+	struct create_statement s = create_write_table(c, l);
+
+	if (l->preamble)
+		s.sql = schema_text(c->arena, "%s %s", l->preamble, s.sql);
+	create_add_statement(c, l, s);
 	l->is_made = true;
 	warn_of_unfit(c, l);
 	const char *sql = create_whole_rows(l->into->connector, l->schema.table,

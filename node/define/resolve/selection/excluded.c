@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/lineage.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"
@@ -282,6 +283,9 @@ const char *excluded_why_copy(struct compile *c, const struct sync_work *w,
 		compile_connection(c, w->text->members[0].text);
 	const char *name = lineage_unqualified(names_plain(c->arena, table));
 
+	if (rebuild_is_working_table(table) &&
+	    !lookup_table_named(w->old, table))
+		return "it belongs to the rebuild of a mirrored table";
 	if ((name[0] != '_' && strncmp(name, "lhm", 3) != 0) ||
 	    c->text->is_diff || k->connector->kind != NATIVE_MARIADB ||
 	    lookup_table_named(w->old, table))

@@ -403,6 +403,20 @@ static void take_mappings(struct table_work *w, size_t side,
 	}
 }
 
+/* Keeps the record of the tables that Synod has created. was may be NULL. */
+static void inherit_creation(const Synod__Definition__Side *was,
+			     Synod__Definition__Side *side)
+{
+	if (!was || strcmp(was->table, side->table) != 0)
+		return;
+	side->is_created = was->is_created;
+	side->replaces = was->replaces;
+	side->kept_tables = was->kept_tables;
+	side->n_kept_tables = was->n_kept_tables;
+	side->rebuild_failure = was->rebuild_failure;
+	side->rebuilt_digest = was->rebuilt_digest;
+}
+
 static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 {
 	struct arena *arena = w->c->arena;
@@ -414,10 +428,7 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->table = lend(s->schema.table);
 	rename_inherit(lookup_side(w->was, out->connection_id),
 		       define_table_name(w->text, s->name, NULL), out);
-	const Synod__Definition__Side *was =
-		lookup_side(w->was, out->connection_id);
-	out->is_created =
-		was && was->is_created && strcmp(was->table, out->table) == 0;
+	inherit_creation(lookup_side(w->was, out->connection_id), out);
 	/* Only a diff can be bidirectional without a key. */
 	const bool is_two_way = w->sync->is_two_way && w->fields[0].is_key;
 	out->is_source = is_two_way || i == 0;

@@ -1,0 +1,146 @@
+/* The part of a plan that concerns rebuilt tables (rebuild.h). */
+#include <string.h>
+
+#include "connectors/common/schema/diff_inner.h"
+#include "connectors/common/schema/rebuild.h"
+
+/* -- what a copy would lose ------------------------------------------------ */
+static bool has_entry(const struct differ *d, uint32_t table_id,
+		      const struct schema_object *o)
+{
+	struct baseline_entry entry =
+		match_entry(&(struct matching){.table_id = table_id}, o, o);
+
+	return baseline_get(d->after, &entry) ||
+	       baseline_get(d->before, &entry);
+}
+
+static bool is_synced(const struct table_pair *t, const char *column)
+{
+	for (size_t i = 0; i < t->n_columns; i++)
+		if (strcmp(t->columns[i].target, column) == 0)
+			return true;
+	return false;
+}
+
+static bool is_own(const struct differ *d, const struct table_pair *t,
+		   const struct schema_object *o)
+{
+	struct baseline_entry mark = {.table = t->first_id,
+				      .kind = BASELINE_TABLE};
+
+	if (strncmp(o->name, WRITER_TEMPORARY_NAME,
+		    strlen(WRITER_TEMPORARY_NAME)) == 0 ||
+	    (t->is_created && !baseline_get(d->before, &mark)))
+		return false;
+	switch (o->kind) {
+	case OBJECT_COLUMN:
+		return !is_synced(t, o->name) &&
+		       !schema_find_column(
+			       schema_span(d->q->x.source, t->source), o->name);
+	case OBJECT_PARTITION:
+		return !t->is_created && !has_entry(d, t->first_id, o);
+	case OBJECT_GENERATED:
+	case OBJECT_INDEX:
+	case OBJECT_CHECK:
+	case OBJECT_FOREIGN_KEY:
+		return !has_entry(d, t->first_id, o);
+	case OBJECT_OTHER:
+		return !o->is_in_column;
+	default:
+		return false;
+	}
+}
+
+/* PostgreSQL cannot move a view to a copy whose columns have other types, and
+ * only a mirrored view is dropped beforehand. */
+const struct schema_object *diff_find_own(const struct differ *d,
+					  const struct table_pair *t)
+{
+	const struct object_span table = schema_span(d->q->x.target, t->target);
+	const struct object_span others = schema_span(d->q->x.target, "");
+
+	for (const struct schema_object *o = table.begin; o != table.end; o++)
+		if (is_own(d, t, o))
+			return o;
+	for (const struct schema_object *o = others.begin;
+	     o != others.end && d->wanted.dialect == NATIVE_POSTGRES; o++)
+		if (o->kind == OBJECT_VIEW &&
+		    name_list_has(o->uses, t->target) && !has_entry(d, 0, o))
+			return o;
+	return NULL;
+}
+
+/* -- the tables that a copy may replace ------------------------------------ */
+static bool is_partition(const struct schema_model *m, const char *table)
+{
+	for (size_t i = 0; i < m->n; i++)
+		if (m->objects[i].kind == OBJECT_PARTITION &&
+		    strcmp(m->objects[i].name, table) == 0)
+			return true;
+	return false;
+}
+
+static bool has_structural_step(const struct differ *d,
+				const struct table_pair *t)
+{
+	for (size_t i = 0; i < d->out->n_steps; i++)
+		if (d->out->steps[i].is_structural &&
+		    d->out->steps[i].table_id == t->id)
+			return true;
+	return false;
+}
+
+static void list_rebuild(struct differ *d, const struct table_pair *t)
+{
+	const struct object_span source =
+		schema_span(d->q->x.source, t->source);
+	const struct object_span target =
+		schema_span(d->q->x.target, t->target);
+	struct diff *out = d->out;
+
+	if (!d->q->may_rebuild || source.begin == source.end ||
+	    target.begin == target.end ||
+	    !(t->is_waiting || has_structural_step(d, t)) ||
+	    is_partition(d->q->x.source, t->source))
+		return;
+	const struct schema_object *own = diff_find_own(d, t);
+
+	out->rebuilds = arena_widen(d->arena, out->rebuilds, out->n_rebuilds, 1,
+				    sizeof *out->rebuilds);
+	out->rebuilds[out->n_rebuilds++] = (struct diff_rebuild){
+		.table = t,
+		.digest =
+			1 | schema_digest(&(struct schema_model){
+				    .objects = source.begin,
+				    .n = (size_t)(source.end - source.begin)}),
+		.own = own ? schema_label(own, d->arena) : NULL};
+}
+
+/* -- the swap -------------------------------------------------------------- */
+static void plan_swap(struct differ *d, const struct table_pair *t)
+{
+	const struct ddl_writer w = {.dialect = d->wanted.dialect,
+				     .arena = d->arena};
+	const struct name_list tables = d->q->x.target->tables;
+	const struct schema_object table = {
+		.kind = OBJECT_TABLE, .table = t->replaces, .name = ""};
+
+	if (name_list_has(tables, t->target))
+		diff_add_step(d, "replace", &table,
+			      rebuild_swap(&w, t->replaces, t->target),
+			      diff_late_time(d, t->target));
+	else if (name_list_has(tables, rebuild_kept_name(t->target, d->arena)))
+		diff_add_id(d, &d->out->swapped, t->id);
+}
+
+void diff_rebuilds(struct differ *d)
+{
+	for (size_t i = 0; i < d->q->x.n_tables; i++) {
+		const struct table_pair *t = &d->q->x.tables[i];
+
+		list_rebuild(d, t);
+		if (t->replaces)
+			plan_swap(d, t);
+	}
+}

@@ -1,0 +1,258 @@
+#include "connectors/common/schema/rebuild.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "connectors/common/schema/writer_dialect.h"
+
+static const char copy_prefix[] = "synod_new_", kept_prefix[] = "synod_old_";
+
+/* -- names ----------------------------------------------------------------- */
+const char *rebuild_copy_name(const struct ddl_writer *w, const char *table,
+			      uint32_t table_id)
+{
+	bool is_quoted = false;
+	int schema_len = 0;
+
+	for (int i = 0; table[i] && !schema_len; i++) {
+		is_quoted ^= table[i] == writer_quote(w->dialect);
+		if (table[i] == '.' && !is_quoted)
+			schema_len = i + 1;
+	}
+	return schema_text(w->arena, "%.*s%s%" PRIu32, schema_len, table,
+			   copy_prefix, table_id);
+}
+
+static const char *skip_schema(const char *copy)
+{
+	const char *dot = strrchr(copy, '.');
+
+	return dot ? dot + 1 : copy;
+}
+
+const char *rebuild_kept_name(const char *copy, struct arena *arena)
+{
+	const char *name = skip_schema(copy);
+
+	return schema_text(arena, "%.*s%s%s", (int)(name - copy), copy,
+			   kept_prefix, name + strlen(copy_prefix));
+}
+
+bool rebuild_is_copy(const char *table)
+{
+	return strncmp(skip_schema(table), copy_prefix, strlen(copy_prefix)) ==
+	       0;
+}
+
+bool rebuild_is_working_table(const char *table)
+{
+	return rebuild_is_copy(table) ||
+	       strncmp(skip_schema(table), kept_prefix, strlen(kept_prefix)) ==
+		       0;
+}
+
+/* -- PostgreSQL ------------------------------------------------------------ */
+/* These are parts of a DO block, with the variables of postgres_block(). */
+/* clang-format off */
+#define DEPENDENTS \
+	"pg_depend d WHERE (d.refclassid, d.refobjid) IN (" \
+		"('pg_class'::regclass::oid, replaced::oid), " \
+		"('pg_type'::regclass::oid, " \
+			"(SELECT reltype FROM pg_class WHERE oid = replaced))) "
+#define VIEW_RULES \
+	"pg_rewrite w JOIN pg_class v ON v.oid = w.ev_class " \
+	"WHERE v.relkind = 'v' AND w.ev_type = '1' "
+
+static const char check_dependents[] =
+	"FOR item IN SELECT pg_describe_object(classid, objid, 0) "
+	"FROM " DEPENDENTS
+	"AND (classid = 'pg_publication_rel'::regclass OR deptype = 'n' "
+		"AND NOT EXISTS (SELECT FROM pg_depend o "
+			"WHERE (o.classid, o.objid) = (d.classid, d.objid) "
+			"AND o.refobjid = replaced AND o.deptype IN ('a', 'i')) "
+		"AND NOT EXISTS (SELECT FROM " VIEW_RULES
+			"AND classid = 'pg_rewrite'::regclass AND w.oid = objid) "
+		"AND NOT EXISTS (SELECT FROM pg_constraint k "
+			"WHERE classid = 'pg_constraint'::regclass AND k.oid = objid "
+			"AND coalesce(pg_partition_root(conrelid), conrelid) = ANY (synced))) "
+	"LOOP RAISE '% depends on the table', item; END LOOP; ";
+
+/* The names of indexes, sequences and partitions are unique within a schema. */
+static const char release_names[] =
+	"FOR item IN WITH tree (id) AS ("
+		"SELECT replaced UNION SELECT relid FROM pg_partition_tree(replaced)) "
+	"SELECT format('ALTER TABLE %s RENAME TO synod_kept_%s', oid::regclass, oid) "
+	"FROM pg_class WHERE relname <> 'synod_kept_' || oid AND oid <> replaced "
+	"AND (oid IN (SELECT id FROM tree) "
+		"OR oid IN (SELECT indexrelid FROM pg_index JOIN tree ON id = indrelid) "
+		"OR relkind = 'S' AND oid IN (SELECT objid FROM pg_depend "
+			"WHERE classid = 'pg_class'::regclass AND refobjid = replaced)) "
+	"LOOP EXECUTE item; END LOOP; ";
+
+/* `pair` has the two tables, and the sequences of their columns. Default
+ * privileges may have given the copy grants that the table lacks. */
+static const char copy_privileges[] =
+	"FOR item IN WITH pair (a, b) AS ("
+		"SELECT replaced, successor UNION ALL "
+		"SELECT pg_get_serial_sequence(replaced::text, o.attname)::regclass, "
+			"pg_get_serial_sequence(successor::text, o.attname)::regclass "
+		"FROM pg_attribute o JOIN pg_attribute n USING (attname) "
+		"WHERE o.attrelid = replaced AND n.attrelid = successor "
+		"AND o.attnum > 0 AND NOT o.attisdropped), "
+	"acl (step, b, columns, list, owner) AS ("
+		"SELECT 1, b, '', relacl, relowner FROM pair JOIN pg_class ON oid = b "
+		"UNION ALL "
+		"SELECT 2, b, '', relacl, relowner FROM pair JOIN pg_class ON oid = a "
+		"WHERE b IS NOT NULL "
+		"UNION ALL "
+		"SELECT 2, successor, format('(%I)', attname), o.attacl, 0 "
+		"FROM pg_attribute o JOIN pg_attribute n USING (attname) "
+		"WHERE o.attrelid = replaced AND n.attrelid = successor "
+		"AND NOT o.attisdropped) "
+	"SELECT format(CASE step WHEN 1 THEN 'REVOKE %s %s ON %s FROM %s' "
+			"ELSE 'GRANT %s %s ON %s TO %s %s' END, "
+		"privilege_type, columns, b, "
+		"CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, "
+		"CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) "
+	"FROM acl, aclexplode(list) WHERE grantee <> owner ORDER BY step "
+	"LOOP EXECUTE item; END LOOP; "
+	"FOR item IN SELECT format('ALTER TABLE %s OWNER TO %s', "
+		"n.oid::regclass, o.relowner::regrole) "
+	"FROM pg_class o, pg_class n WHERE o.oid = replaced AND n.relowner <> o.relowner "
+	"AND (n.oid = successor OR n.oid IN (SELECT relid FROM pg_partition_tree(successor))) "
+	"UNION ALL SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', successor) "
+	"FROM pg_class WHERE oid = replaced AND relrowsecurity "
+	"LOOP EXECUTE item; END LOOP; ";
+
+/* A view follows its table through a rename. Its text has the table's name, so
+ * the same text then refers to the copy. */
+static const char save_views[] =
+	"views := ARRAY(SELECT format('CREATE OR REPLACE VIEW %s %s AS %s', "
+		"v.oid::regclass, "
+		"'WITH (' || array_to_string(v.reloptions, ', ') || ')', "
+		"pg_get_viewdef(v.oid)) "
+	"FROM " VIEW_RULES "AND w.oid IN (SELECT objid FROM " DEPENDENTS
+		"AND classid = 'pg_rewrite'::regclass)); ";
+static const char restore_views[] =
+	"FOREACH item IN ARRAY views LOOP EXECUTE item; END LOOP; ";
+/* clang-format on */
+
+static const char *postgres_block(const struct ddl_writer *w, const char *table,
+				  struct name_list synced, const char *body)
+{
+	struct sql list;
+
+	sql_init(&list);
+	for (size_t i = 0; i < synced.n; i++) {
+		sql_comma(&list, i);
+		sql_add(&list, "%s",
+			writer_text(w, "to_regclass({'%s'})",
+				    writer_path(w, synced.names[i])));
+	}
+	return writer_text(
+		w, "DO {'%s'};",
+		writer_text(w,
+			    "DECLARE replaced regclass := {'%s'}; "
+			    "synced regclass[] := "
+			    "array_remove(ARRAY[%s]::regclass[], NULL); "
+			    "successor regclass; item text; views text[]; "
+			    "BEGIN %s%s END",
+			    writer_path(w, table), sql_finish(&list, w->arena),
+			    check_dependents, body));
+}
+
+static const char *swap_in_postgres(const struct ddl_writer *w,
+				    const char *table, const char *copy)
+{
+	const char *kept = rebuild_kept_name(copy, w->arena);
+	const char *body =
+		writer_text(w, "successor := {'%s'}; %s%s%s; %s; %s",
+			    writer_path(w, copy), copy_privileges, save_views,
+			    writer_rename_table(w, table, kept),
+			    writer_rename_table(w, copy, table), restore_views);
+
+	return writer_text(
+		w, "LOCK TABLE %s, %s; %s", writer_path(w, table),
+		writer_path(w, copy),
+		postgres_block(w, table, (struct name_list){0}, body));
+}
+
+/* -- MariaDB and MySQL ----------------------------------------------------- */
+/* This form does not depend on sql_mode. */
+static void add_mysql_name(struct sql *s, const char *name)
+{
+	sql_add(s, "_utf8mb4 X'");
+	for (const char *at = name; *at; at++)
+		sql_add(s, "%02x", (unsigned char)*at);
+	sql_add(s, "' COLLATE utf8mb4_bin");
+}
+
+/* Views and grants go by name there, but foreign keys follow a renamed table.
+ * Plain SQL cannot raise an error, so this sets a variable to the message. */
+static const char *check_mysql_dependents(const struct ddl_writer *w,
+					  const char *table,
+					  struct name_list synced)
+{
+	const struct sql_path path = writer_split(w->dialect, table, w->arena);
+	struct sql s = {0};
+
+	sql_add(&s, "SET SESSION sql_mode = coalesce((SELECT concat("
+		    "'a foreign key of ', min(table_name), "
+		    "' depends on the table') "
+		    "FROM information_schema.referential_constraints "
+		    "WHERE unique_constraint_schema = ");
+	if (path.schema)
+		add_mysql_name(&s, path.schema);
+	else
+		sql_add(&s, "database()");
+	sql_add(&s, " AND referenced_table_name = ");
+	add_mysql_name(&s, path.name);
+	for (size_t i = 0; i < synced.n; i++) {
+		sql_add(&s, " AND table_name <> ");
+		add_mysql_name(
+			&s, writer_split(w->dialect, synced.names[i], w->arena)
+				    .name);
+	}
+	sql_add(&s, "), @@sql_mode);");
+	return sql_finish(&s, w->arena);
+}
+
+/* -- the statements -------------------------------------------------------- */
+const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced)
+{
+	const char *table = w->table.begin->table;
+	struct sql s = {0};
+
+	sql_add(&s, "%s",
+		w->dialect == NATIVE_POSTGRES
+			? postgres_block(w, table, synced, release_names)
+			: check_mysql_dependents(w, table, synced));
+	/* In MySQL, the name of a check is unique within its database. */
+	for (const struct schema_object *o = w->table.begin; o != w->table.end;
+	     o++)
+		if (o->kind == OBJECT_FOREIGN_KEY ||
+		    (o->kind == OBJECT_CHECK && !o->is_in_column &&
+		     w->dialect == NATIVE_MARIADB))
+			sql_add(&s, " %s;",
+				writer_drop(w, o).statements[0].sql);
+	return sql_finish(&s, w->arena);
+}
+
+struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,
+			       const char *copy)
+{
+	struct ddl_draft d = {.w = w,
+			      .o = &(struct schema_object){.table = table}};
+
+	if (w->dialect == NATIVE_POSTGRES) {
+		writer_put(&d, STATEMENT_BRIEF, "%s",
+			   swap_in_postgres(w, table, copy));
+		return d.change;
+	}
+	writer_put(&d, STATEMENT_BRIEF, "%s RENAME TABLE %s TO %s, %s TO %s",
+		   check_mysql_dependents(w, table, (struct name_list){0}),
+		   writer_path(w, table),
+		   writer_path(w, rebuild_kept_name(copy, w->arena)),
+		   writer_path(w, copy), writer_path(w, table));
+	return d.change;
+}

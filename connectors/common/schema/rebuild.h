@@ -1,0 +1,29 @@
+/* The names and statements with which a new copy replaces a table of a target
+ * (docs/internals/design/migrations.md). Only for PostgreSQL, MariaDB and
+ * MySQL.
+ *
+ * Pure; one thread. Results live in the arena. All names are canonical. */
+#ifndef CONNECTORS_COMMON_SCHEMA_REBUILD_H
+#define CONNECTORS_COMMON_SCHEMA_REBUILD_H
+
+#include "connectors/common/schema/writer.h"
+
+/* The copy is in the table's schema, and is named after the table's ID. */
+const char *rebuild_copy_name(const struct ddl_writer *w, const char *table,
+			      uint32_t table_id);
+/* The name that the old table gets when this copy replaces it. */
+const char *rebuild_kept_name(const char *copy, struct arena *arena);
+bool rebuild_is_copy(const char *table);
+/* Is it a copy, or a table that one has replaced? */
+bool rebuild_is_working_table(const char *table);
+
+/* SQL that prepares w->table for its replacement. The table gives up the names
+ * that its copy needs, and its foreign keys, which its outdated rows would
+ * violate. It fails first if an object that cannot move to the copy depends on
+ * the table. The foreign keys of the tables in `synced` can move. */
+const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced);
+/* Gives the copy the table's name, views, owner and grants, atomically. */
+struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,
+			       const char *copy);
+
+#endif

@@ -1,0 +1,142 @@
+/* When the leader replaces a table of a one-way mirror by a new copy. The
+ * target's record lists the tables for which that is possible. */
+#include <stdio.h>
+
+#include "node/evolution/controller/internal.h"
+
+enum {
+	/* A migration may stop a table's capture between two statements. */
+	STOPPED_US = 3 * CONTROLLER_S,
+	/* A change in place may first need other steps, such as a view's drop.
+	 */
+	REFUSED_US = 6 * CONTROLLER_S,
+	RETRY_MIN_US = CONTROLLER_S,
+	RETRY_MAX_US = 256 * CONTROLLER_S,
+};
+
+struct rebuild_facts {
+	const Synod__Definition__Side *side; /* of the target */
+	const Synod__Command__MigrationRebuild *listed;
+	bool is_swapped;
+};
+
+static struct rebuild_facts gather_facts(const struct schema_facts *f,
+					 const struct catalog_table *t)
+{
+	struct rebuild_facts r = {
+		.side = t->table->sides[t->table->n_sides - 1]};
+	const Synod__Command__Migration *m = controller_find_record(
+		f, task_apply_id(t->sync->id, r.side->connection_id));
+	const bool may_rebuild = t->sync->mirrored_id && !t->sync->is_two_way &&
+				 t->table->n_sides == 2;
+
+	for (size_t i = 0; m && may_rebuild && i < m->n_rebuilds; i++)
+		if (m->rebuilds[i]->table_id == t->table->id)
+			r.listed = m->rebuilds[i];
+	for (size_t i = 0; m && r.side->replaces[0] && i < m->n_swapped_ids;
+	     i++)
+		r.is_swapped |= m->swapped_ids[i] == t->table->id;
+	if (r.is_swapped)
+		r.listed = NULL;
+	return r;
+}
+
+bool controller_has_rebuild(const struct schema_facts *f,
+			    const struct catalog_table *t)
+{
+	const struct rebuild_facts r = gather_facts(f, t);
+
+	return r.listed || r.side->replaces[0] || r.side->n_kept_tables;
+}
+
+/* When a listed table counts as stuck; INT64_MAX: not so far. */
+static int64_t find_stuck_us(const struct schema_subject *s,
+			     const struct rebuild_facts *r,
+			     const struct tasks_pause *pause,
+			     const struct schema_decision *d)
+{
+	if (pause && (pause->code != ERR_SCHEMA || !pause->blind))
+		return INT64_MAX;
+	if (r->listed->reason[0])
+		return s->since_us;
+	if (pause && d->action == ACTION_NONE)
+		return s->since_us + STOPPED_US;
+	/* A paused table that fits is about to resume. */
+	if (d->state == SCHEMA_CURRENT || s->n_results < 2 ||
+	    s->result == RESULT_RETRY || (pause && s->result == RESULT_FITS))
+		return INT64_MAX;
+	return s->since_us + (pause ? STOPPED_US : REFUSED_US);
+}
+
+/* Each rest is as long as all earlier attempts together. */
+static int64_t find_retry_us(const struct schema_subject *s)
+{
+	const int64_t rest_us = s->rebuilt_us - s->since_us;
+
+	if (rest_us < 0)
+		return s->since_us;
+	return s->rebuilt_us + (rest_us < RETRY_MIN_US   ? RETRY_MIN_US
+				: rest_us < RETRY_MAX_US ? rest_us
+							 : RETRY_MAX_US);
+}
+
+static void name_state(const struct catalog_table *t,
+		       const struct rebuild_facts *r, struct schema_decision *d)
+{
+	if (d->state != SCHEMA_CURRENT)
+		return;
+	if (r->side->replaces[0]) {
+		d->state = SCHEMA_REBUILDING;
+		d->waits_for = "the load of the copy that replaces it";
+	} else if (evolve_find_kept(t->sync, t->table, NULL)) {
+		d->state = SCHEMA_PENDING;
+		d->waits_for = "an approval to drop the table that it replaced";
+	} else if (r->side->n_kept_tables) {
+		d->state = SCHEMA_REBUILDING;
+		d->waits_for = "the drop of the table that it replaced";
+	}
+}
+
+void controller_decide_rebuild(const struct schema_facts *f,
+			       const struct schema_subject *s,
+			       struct schema_decision *d)
+{
+	const struct catalog_table *t = catalog_current(f->catalog, s->id);
+	const struct rebuild_facts r = gather_facts(f, t);
+	const int64_t retry_us = find_retry_us(s);
+	int64_t due_us = INT64_MAX;
+
+	if (r.listed)
+		due_us = find_stuck_us(
+			s, &r, tasks_pause_of(f->tasks, t->sync->id, s->id), d);
+	else if (r.is_swapped ||
+		 (r.side->n_kept_tables && t->sync->allows_drops))
+		due_us = s->since_us;
+	due_us = due_us < retry_us ? retry_us : due_us;
+	if (due_us < d->due_us) {
+		d->action = ACTION_REBUILD;
+		d->due_us = due_us;
+	}
+	name_state(t, &r, d);
+}
+
+struct evolve_request schema_request_rebuild(const struct schema_facts *f,
+					     uint32_t table_id)
+{
+	const struct rebuild_facts r =
+		gather_facts(f, catalog_current(f->catalog, table_id));
+	struct evolve_request ask = {.table_id = table_id,
+				     .goal = EVOLVE_FINISH_REBUILD,
+				     .is_swapped = r.is_swapped};
+
+	if (!r.listed)
+		return ask;
+	ask.goal = EVOLVE_REBUILD;
+	ask.digest = r.listed->digest;
+	(void)snprintf(
+		ask.reason, sizeof ask.reason, "%s",
+		r.listed->reason[0]
+			? r.listed->reason
+			: "its new columns or key cannot be followed in place");
+	return ask;
+}

@@ -1,0 +1,357 @@
+/* Begins the rebuild of a table on the target of a one-way mirror. The table
+ * joins its sync again under a new ID, as a new table would, and a copy stands
+ * in for it on the target. Until that revision is committed, the copy is empty,
+ * and each attempt creates it again. */
+#include <stdio.h>
+#include <string.h>
+
+#include "connectors/common/schema/rebuild.h"
+#include "connectors/common/table/reshape.h"
+#include "node/define/check/check.h"
+#include "node/define/common/lend.h"
+#include "node/evolution/internal.h"
+#include "proto/lookup.h"
+
+struct rebuild {
+	struct evolve *v;
+	struct evolve_side target;
+	struct ddl_writer writer;
+	/* The name that the copy will take, and its own. */
+	const char *table, *copy;
+	struct schema_model model; /* of the target */
+	/* The active definition without the table, and the entry with the
+	 * copy's name. */
+	struct define_env env;
+	const Synod__Definition__Sync *sync;
+	struct define_table entry;
+	struct creations created;
+};
+
+/* -- obstacles ------------------------------------------------------------- */
+static bool has_rejected_column(const Synod__Definition__Side *s)
+{
+	for (size_t i = 0; i < s->n_altered; i++)
+		if (s->altered[i]->state == COLUMN_STATE(REJECTED))
+			return true;
+	return false;
+}
+
+/* Rules name columns, and a new table does not know their earlier names. */
+static bool has_rules(const struct evolve *v)
+{
+	const struct define_table *entry = v->text_table;
+	const Synod__Definition__Table *t = v->was;
+	bool has_any = entry->fields_key || entry->keys_key ||
+		       entry->n_except || t->n_quality || t->n_sensitive ||
+		       t->off_percent || t->keeps_deleted ||
+		       t->dropped_filter[0];
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		has_any |= t->fields[i]->off_percent > 0;
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *s = t->sides[i];
+
+		has_any |= s->n_where || s->condition[0] || s->n_holds ||
+			   s->n_constants || has_rejected_column(s);
+	}
+	return has_any;
+}
+
+static bool is_used_elsewhere(const struct rebuild *r)
+{
+	const Synod__Definition__Definition *d = r->env.current;
+
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
+			const Synod__Definition__Side *s =
+				lookup_side(d->syncs[i]->tables[j],
+					    r->target.was->connection_id);
+
+			if (s && strcmp(s->table, r->table) == 0)
+				return true;
+		}
+	return false;
+}
+
+static int find_obstacle(const struct rebuild *r, struct err *e)
+{
+	if (has_rules(r->v))
+		return err_set(
+			e, ERR_SCHEMA,
+			"the definition has rules for its rows or columns");
+	if (catalog_is_load_off(r->v->sync) && !r->v->was->has_joined)
+		return err_set(e, ERR_SCHEMA, "its sync has no initial load");
+	if (is_used_elsewhere(r))
+		return err_set(e, ERR_SCHEMA,
+			       "another sync uses it on the target");
+	return 0;
+}
+
+/* -- the definition without the table -------------------------------------- */
+static void leave_table_out(struct rebuild *r)
+{
+	const struct evolve *v = r->v;
+	struct arena *arena = r->writer.arena;
+	Synod__Definition__Definition *d =
+		arena_copy(arena, v->env->current, sizeof *d);
+	Synod__Definition__Sync *s = arena_copy(arena, v->sync, sizeof *s);
+
+	s->tables = arena_zero(arena, v->sync->n_tables, sizeof(void *));
+	s->n_tables = 0;
+	for (size_t i = 0; i < v->sync->n_tables; i++)
+		if (v->sync->tables[i] != v->was)
+			s->tables[s->n_tables++] = v->sync->tables[i];
+	d->syncs = arena_copy(arena, d->syncs, d->n_syncs * sizeof(void *));
+	for (size_t i = 0; i < d->n_syncs; i++)
+		if (d->syncs[i] == v->sync)
+			d->syncs[i] = s;
+	r->sync = s;
+	r->env = *v->env;
+	r->env.current = d;
+	r->env.creates = true;
+}
+
+static void name_copy(struct rebuild *r)
+{
+	const Synod__Definition__Side *source = r->v->was->sides[0];
+	const struct define_named called[] = {
+		{.name = lookup_connection_name(r->env.current,
+						source->connection_id),
+		 .text = source->table},
+		{.name = r->target.connection->name, .text = r->copy}};
+
+	r->entry = *r->v->text_table;
+	r->entry.is_all = r->entry.is_pattern = false;
+	r->entry.called = arena_copy(r->writer.arena, called, sizeof called);
+	r->entry.n_called = sizeof called / sizeof *called;
+}
+
+/* -- the copy -------------------------------------------------------------- */
+static int drop_empty_copy(const struct rebuild *r, struct err *e)
+{
+	struct connector_statement s = {
+		.sql = writer_drop_if_empty(&r->writer, r->copy, true)};
+
+	return writer_run(r->target.connector, &r->target.target,
+			  &(struct ddl_change){.statements = &s, .n = 1}, e);
+}
+
+/* If an earlier copy is still being loaded, the new one replaces that too. */
+static int read_target(struct rebuild *r, struct err *e)
+{
+	struct schema_query query = {0};
+
+	name_list_add(&query.tables, r->table, r->writer.arena);
+	if (r->target.was->replaces[0])
+		name_list_add(&query.tables, r->target.was->table,
+			      r->writer.arena);
+	r->model.arena = r->writer.arena;
+	return r->target.connector->alter.read(&r->target.target, &query,
+					       &r->model, e);
+}
+
+static const char *write_preamble(const struct rebuild *r)
+{
+	const char *const retired[] = {r->table, r->target.was->replaces[0]
+							 ? r->target.was->table
+							 : r->copy};
+	struct ddl_writer w = r->writer;
+	struct name_list synced = {0};
+	struct sql s;
+
+	sql_init(&s);
+	name_list_add(&synced, r->table, w.arena);
+	for (size_t i = 0; i < r->v->sync->n_tables; i++)
+		name_list_add(&synced, r->v->sync->tables[i]->sides[1]->table,
+			      w.arena);
+	for (size_t i = 0; i < sizeof retired / sizeof *retired; i++) {
+		w.table = schema_span(&r->model, retired[i]);
+		if (w.table.begin != w.table.end)
+			sql_add(&s, "%s", rebuild_retire(&w, synced));
+	}
+	return sql_finish(&s, w.arena);
+}
+
+static int explain_failure(const struct compile *c, struct err *e)
+{
+	if (c->problems->n)
+		return err_set(e, ERR_SCHEMA, "%s", c->problems->items[0].text);
+	return err_set(e, ERR_NETWORK,
+		       "a connection of the sync is unreachable");
+}
+
+/* Its foreign keys are added after the load, like a mirror's other steps. */
+static int create_copy(struct rebuild *r, struct compile *c,
+		       struct define_env *next, struct err *e)
+{
+	(void)resolve_table_entry(c, r->v->text_sync, &r->entry);
+	if (c->n_missing != 1 || c->is_broken)
+		return explain_failure(c, e);
+	struct missing_table *l = &c->missing[0];
+	struct foreign_key *unique =
+		arena_zero(c->arena, l->n_keys, sizeof *unique);
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n_keys; i++)
+		if (!l->keys[i].parent_name)
+			unique[n++] = l->keys[i];
+	l->keys = unique;
+	l->n_keys = n;
+	l->pair.replaces = r->table;
+	l->preamble = write_preamble(r);
+	if (evolve_is_outdated(r->v))
+		return err_set(e, ERR_BUSY, "the definition may have changed");
+	r->created = join_create(c, next);
+	if (r->created.n == 0)
+		return explain_failure(c, e);
+	return r->created.tables[0].failure
+		       ? err_set(e, ERR_SCHEMA, "%s",
+				 r->created.tables[0].failure)
+		       : 0;
+}
+
+/* ERR_CHANGED: the source's table has changed, perhaps by a repair here. */
+static int resolve_copy(struct rebuild *r, struct compile *c,
+			Synod__Definition__Table **out, struct err *e)
+{
+	Synod__Definition__Sync scratch = *r->sync;
+	Synod__Definition__Table *t =
+		resolve_table_entry(c, r->v->text_sync, &r->entry);
+
+	if (!t)
+		return explain_failure(c, e);
+	scratch.tables = &t;
+	scratch.n_tables = 1;
+	if (join_check_created(c, r->created, &scratch, e))
+		return e->code;
+	t->id = r->env.current->next_table_id;
+	compile_add_active_table(c, t);
+	check_databases(c);
+	if (c->is_broken)
+		return explain_failure(c, e);
+	if (define_set_replica_identities(
+		    c->env,
+		    lookup_connection(r->env.current, r->sync->mirrored_id),
+		    c->plan))
+		return err_set(e, ERR_CHANGED,
+			       "the table has a new replica identity");
+	for (size_t i = 0; i < c->plan->n_changes; i++)
+		if (strcmp(c->plan->changes[i].class_name, "check failed") == 0)
+			return err_set(e, ERR_SCHEMA, "%s",
+				       c->plan->changes[i].text);
+	*out = t;
+	return 0;
+}
+
+static void open_compilation(const struct rebuild *r,
+			     const struct define_env *env,
+			     struct compile_partial *out)
+{
+	compile_partial_open(out, r->v->text, env, r->writer.arena);
+	out->c.only_sync = r->sync;
+	for (size_t i = 0; i < env->current->n_connections; i++)
+		out->c.connections[i].is_used = lookup_takes_part(
+			r->sync, env->current->connections[i]->id);
+	resolve_reachability(&out->c);
+}
+
+static int make_copy(struct rebuild *r, Synod__Definition__Table **out,
+		     struct err *e)
+{
+	struct define_env next = r->env;
+	struct compile_partial partial;
+
+	if (read_target(r, e) ||
+	    (name_list_has(r->model.tables, r->copy) && drop_empty_copy(r, e)))
+		return e->code;
+	open_compilation(r, &r->env, &partial);
+	int rc = create_copy(r, &partial.c, &next, e);
+
+	compile_partial_close(&partial);
+	if (rc)
+		return rc;
+	open_compilation(r, &next, &partial);
+	rc = resolve_copy(r, &partial.c, out, e);
+	compile_partial_close(&partial);
+	if (rc)
+		(void)drop_empty_copy(r, &(struct err){0});
+	return rc;
+}
+
+/* -- the revision ---------------------------------------------------------- */
+/* An earlier copy may have been swapped in since the last revision. */
+static void keep_earlier_copy(const struct rebuild *r,
+			      Synod__Definition__Side *side)
+{
+	const char *earlier = r->target.was->table;
+
+	evolve_add_kept(side,
+			name_list_has(r->model.tables, earlier)
+				? earlier
+				: rebuild_kept_name(earlier, r->writer.arena),
+			r->writer.arena);
+}
+
+static int begin_load(const struct rebuild *r, Synod__Definition__Table *t,
+		      struct err *e)
+{
+	struct evolve *v = r->v;
+	const Synod__Definition__Side *was = r->target.was;
+	Synod__Definition__Side *side = t->sides[1];
+
+	t->has_joined = v->was->has_joined;
+	t->sides[0]->listed_as = v->was->sides[0]->listed_as;
+	t->sides[0]->former = v->was->sides[0]->former;
+	side->listed_as = was->listed_as[0] ? was->listed_as : was->table;
+	side->replaces = lend(r->table);
+	side->is_created = true;
+	side->rebuilt_digest = v->ask->digest;
+	side->kept_tables = was->kept_tables;
+	side->n_kept_tables = was->n_kept_tables;
+	if (was->replaces[0])
+		keep_earlier_copy(r, side);
+	v->out->is_another = true;
+	(void)snprintf(v->out->message, sizeof v->out->message,
+		       "%.150s: it is rebuilt on %.63s, because %s", t->name,
+		       r->target.connection->name, v->ask->reason);
+	return evolve_make_definition(v, t, e);
+}
+
+static int record_failure(struct evolve *v, const struct err *why,
+			  struct err *e)
+{
+	Synod__Definition__Table *t = reshape_copy(v->was, &v->out->arena);
+
+	t->sides[1]->rebuild_failure = arena_strdup(&v->out->arena, why->text);
+	t->sides[1]->rebuilt_digest = v->ask->digest;
+	(void)snprintf(v->out->message, sizeof v->out->message,
+		       "%.150s: it cannot be rebuilt: %.300s", t->name,
+		       why->text);
+	return evolve_make_definition(v, t, e);
+}
+
+int evolve_rebuild(struct evolve *v, struct err *e)
+{
+	const Synod__Definition__Side *was = v->was->sides[1];
+	struct rebuild r = {.v = v,
+			    .target.was = was,
+			    .table = was->replaces[0] ? was->replaces
+						      : was->table};
+	Synod__Definition__Table *t = NULL;
+	struct err why = {0};
+
+	if (evolve_find_connector(v, &r.target, e))
+		return e->code;
+	r.writer = (struct ddl_writer){.dialect = r.target.connector->kind,
+				       .arena = &v->out->arena};
+	r.copy = rebuild_copy_name(&r.writer, r.table, v->was->id);
+	leave_table_out(&r);
+	if (!evolve_find_text(v, &why) && !find_obstacle(&r, &why)) {
+		name_copy(&r);
+		(void)make_copy(&r, &t, &why);
+	}
+	if (t)
+		return begin_load(&r, t, e);
+	return evolve_is_transient(why.code) ? err_copy(e, &why)
+					     : record_failure(v, &why, e);
+}

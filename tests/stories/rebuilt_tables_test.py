@@ -1,0 +1,160 @@
+"""A one-way mirror replaces a table by a new copy if it cannot alter it in place. The judges are
+the servers' own dumps."""
+
+import threading
+
+from harness import Mariadb, Postgres, main, wait_until
+from mirror_test import DROPS, ONE_WAY, SchemaStory, dump_rows
+
+ITEMS = """
+CREATE TABLE item (id int PRIMARY KEY, name varchar(20) NOT NULL UNIQUE, parent_id int,
+    author_id bigint, CONSTRAINT positive CHECK (author_id > 0),
+    CONSTRAINT item_author FOREIGN KEY (author_id) REFERENCES author (id),
+    CONSTRAINT item_parent FOREIGN KEY (parent_id) REFERENCES item (id));
+CREATE TABLE part (id int PRIMARY KEY, item_id int,
+    CONSTRAINT part_item FOREIGN KEY (item_id) REFERENCES item (id) ON DELETE CASCADE);
+INSERT INTO item VALUES (1, 'a', NULL, 1), (2, 'b', 1, 2); INSERT INTO part VALUES (1, 1), (2, 2);
+"""
+RESTORE_KEYS = """
+ALTER TABLE item ADD CONSTRAINT item_parent FOREIGN KEY (parent_id) REFERENCES item (id);
+ALTER TABLE part ADD CONSTRAINT part_item FOREIGN KEY (item_id) REFERENCES item (id)
+    ON DELETE CASCADE;
+INSERT INTO item VALUES ('abc', 'c', '1', 1); INSERT INTO part VALUES (3, 'abc')
+"""
+POSTGRES_TEXT_KEY = """
+ALTER TABLE part DROP CONSTRAINT part_item, ALTER item_id TYPE text;
+ALTER TABLE item DROP CONSTRAINT item_parent, ALTER id TYPE text, ALTER parent_id TYPE text;
+""" + RESTORE_KEYS
+MARIADB_TEXT_KEY = """
+ALTER TABLE part DROP FOREIGN KEY part_item; ALTER TABLE item DROP FOREIGN KEY item_parent;
+ALTER TABLE part MODIFY item_id varchar(9);
+ALTER TABLE item MODIFY id varchar(9), MODIFY parent_id varchar(9);
+""" + RESTORE_KEYS
+ACCOUNTS = """CREATE TABLE account (email text PRIMARY KEY, visit serial);
+    INSERT INTO account SELECT 'e' || generate_series(1, 20);"""
+NEW_KEY = """ALTER TABLE account DROP CONSTRAINT account_pkey, ADD id serial PRIMARY KEY;
+    INSERT INTO account VALUES ('new')"""
+
+
+class RebuiltTables(SchemaStory):
+    def begin(self, schema, shape=ONE_WAY + DROPS, server=Postgres, size=1):
+        self.open(server(self))
+        self.a.sql(schema)
+        self.start(shape, size=size)
+        self.expect_equal()
+
+    def working_tables(self):
+        return [name for name, in self.b.sql(
+            "SELECT table_name FROM information_schema.tables WHERE table_type = 'BASE TABLE' "
+            "AND (table_name LIKE 'synod_old%' OR table_name LIKE 'synod_new%' "
+            "OR table_name LIKE 'synod_kept%')")]
+
+    def expect_finished(self, what):
+        self.expect_equal(what)
+        self.wait_equal(self.working_tables, [])
+        self.expect_no_person()
+        self.wait_equal(self.notes, "")
+
+    def deploy(self, migration):
+        self.a.sql(migration)
+        self.expect_finished(migration)
+
+    def test_short_key_type(self):
+        view = "CREATE VIEW names AS SELECT name FROM item"
+        self.begin(ITEMS + view)
+        self.deploy(POSTGRES_TEXT_KEY)
+        self.deploy("DELETE FROM item WHERE id = 'abc'; ALTER TABLE item ADD note text")
+        self.assertEqual(self.b.value("SELECT count(*) FROM names"), "2")
+
+    def test_key_type_in_mariadb(self):
+        self.begin(ITEMS, server=Mariadb)
+        self.deploy(MARIADB_TEXT_KEY)
+        self.deploy("DELETE FROM item WHERE id = 'abc'")
+
+    def test_key_type_across_products(self):
+        self.open(Mariadb(self), Postgres(self))
+        self.a.sql(ITEMS)
+        self.start(ONE_WAY + DROPS)
+        self.wait_equal(lambda: self.b.value("SELECT count(*) FROM part"), "2")
+        self.a.sql(MARIADB_TEXT_KEY)
+        for table in "item", "part":
+            self.wait_equal(lambda name=table: dump_rows(self.b)[name], dump_rows(self.a)[table])
+        self.wait_equal(self.working_tables, [])
+        self.expect_no_person()
+
+    def test_old_table_is_kept_until_its_drop_is_approved(self):
+        self.begin(ACCOUNTS, ONE_WAY)
+        self.b.sql("""CREATE ROLE reader; GRANT SELECT, UPDATE (email) ON account TO reader;
+            GRANT USAGE ON account_visit_seq TO reader""")
+        self.a.sql(NEW_KEY)
+        self.expect_equal()
+        change, = wait_until(self.pending, "the pending drop")
+        kept, = self.working_tables()
+        self.assertIn(kept, change["reason"])
+        self.assertEqual(self.b.value(f"SELECT count(*) FROM {kept}"), "20")
+        self.assertEqual(self.b.sql("""SELECT has_table_privilege('reader', 'account', 'select'),
+            has_column_privilege('reader', 'account', 'email', 'update'),
+            has_column_privilege('reader', 'account', 'visit', 'update'),
+            has_sequence_privilege('reader', 'account_visit_seq', 'usage')"""),
+                         [("t", "t", "f", "t")])
+        self.cluster.apply(self.define(ONE_WAY))
+        self.cluster.ctl("schema", "approve", str(change["id"]), "-y")
+        self.deploy("UPDATE account SET visit = 0")
+
+    def test_new_partitioning(self):
+        self.begin(ACCOUNTS)
+        for modulus in 2, 3:
+            parts = "".join(f"""CREATE TABLE account_{i} PARTITION OF account
+                FOR VALUES WITH (MODULUS {modulus}, REMAINDER {i});""" for i in range(modulus))
+            self.deploy(f"""CREATE TEMPORARY TABLE saved AS TABLE account; DROP TABLE account;
+                CREATE TABLE account (email text PRIMARY KEY, visit serial) PARTITION BY HASH (email);
+                {parts} INSERT INTO account TABLE saved; DROP TABLE saved""")
+
+    def test_own_index_prevents_it(self):
+        self.begin(ACCOUNTS)
+        self.b.sql("CREATE INDEX report ON account (visit)")
+        self.a.sql(NEW_KEY)
+        wait_until(lambda: "a copy would lose the target's own index report" in self.notes(),
+                   "the reason")
+        self.assertEqual(self.working_tables(), [])
+        self.b.sql("DROP INDEX report")
+        self.expect_finished("the rebuild")
+
+    def check_own_foreign_key(self, server, migration):
+        self.begin(ITEMS, server=server)
+        self.b.sql("CREATE TABLE own (item_id int, FOREIGN KEY (item_id) REFERENCES item (id))")
+        self.a.sql(migration)
+        wait_until(lambda: "own depends on the table" in self.notes(), "the reason")
+        self.b.sql("INSERT INTO own VALUES (1); DROP TABLE own")
+        self.expect_finished("the rebuild")
+
+    def test_own_foreign_key_prevents_it(self):
+        self.check_own_foreign_key(Postgres, POSTGRES_TEXT_KEY)
+
+    def test_own_foreign_key_prevents_it_in_mariadb(self):
+        self.check_own_foreign_key(Mariadb, MARIADB_TEXT_KEY)
+
+    def test_killed_under_a_writer(self):
+        self.begin(ACCOUNTS + "INSERT INTO account SELECT 'f' || generate_series(1, 20000)", size=3)
+        is_done = threading.Event()
+
+        def write():
+            while not is_done.wait(0.02):
+                self.a.sql("""UPDATE account SET visit = visit + 1 WHERE email = 'e1';
+                    INSERT INTO account VALUES (gen_random_uuid())""")
+
+        thread = threading.Thread(target=write)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(is_done.set)
+        self.a.sql(NEW_KEY)
+        for stage in "it is rebuilt", 'step=replace object="table':
+            wait_until(lambda name=stage: name in self.cluster.logs(), stage)
+            self.cluster.restart_owner("s/b/apply")
+        is_done.set()
+        thread.join()
+        self.expect_finished("the rebuild")
+
+
+if __name__ == "__main__":
+    main()
