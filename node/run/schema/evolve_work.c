@@ -37,9 +37,11 @@ static void read_text(const struct kv *kv, void *ctx)
 
 static char *text_of_revision(struct evolve_work *w, uint32_t revision)
 {
+	const struct history_log *log = &w->run->runner.history;
 	struct text_read r = {.revision = revision};
 
-	state_read(w->run->ground->state, read_text, &r);
+	/* The revision may be decided, but not stored yet. */
+	log->state(log->ctx, read_text, &r);
 	return r.text;
 }
 
