@@ -248,6 +248,21 @@ static void port_default(const struct translator *r, struct schema_object *o)
 	}
 }
 
+/* Is it a sequence of another table of the sync, which the target has too? */
+static bool is_shared_sequence(const struct translator *r, const char *name)
+{
+	const struct schema_model *source = r->x->source;
+	const struct schema_object *sequence =
+		schema_find((struct object_span){source->objects,
+						 source->objects + source->n},
+			    OBJECT_SEQUENCE, name);
+	const struct table_pair *owner =
+		sequence ? translation_find(r->x, sequence->table) : NULL;
+
+	return owner && schema_find(schema_span(r->x->target, owner->target),
+				    OBJECT_SEQUENCE, name);
+}
+
 static void translate_default(const struct translator *r,
 			      struct schema_object *o)
 {
@@ -259,7 +274,8 @@ static void translate_default(const struct translator *r,
 		port_default(r, o);
 	} else if (o->uses.n && !owns_sequence(r, o) &&
 		   !schema_find(schema_span(r->x->source, ""), OBJECT_SEQUENCE,
-				o->uses.names[0])) {
+				o->uses.names[0]) &&
+		   !is_shared_sequence(r, o->uses.names[0])) {
 		translate_obstruct(o, "its sequence belongs to another table");
 	}
 }
