@@ -137,7 +137,8 @@ static const struct {
 	{OBJECT_ENUM,
 	 "select null, t.oid::regtype, null, null, null, " LIST("select "
 	 "enumlabel from pg_enum where enumtypid = t.oid order by "
-	 "enumsortorder")
+	 "enumsortorder") ", " LIST("select oid from pg_enum where enumtypid = "
+	 "t.oid order by enumsortorder")
 	 " from pg_type t where $2 and typtype = 'e' and "
 	 NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
 	{OBJECT_DOMAIN,

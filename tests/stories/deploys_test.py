@@ -96,6 +96,18 @@ class Deploys(SchemaStory):
             ALTER TABLE person ALTER name TYPE varchar(255), ALTER n TYPE bigint; {view};
             INSERT INTO person VALUES (1, repeat('x', 30), 5000000000)""")
 
+    def test_labels_exchange_their_names(self):
+        self.begin("UPDATE author SET mood = 'high' WHERE id = 2")
+        rename = "ALTER TYPE mood RENAME VALUE '{}' TO '{}';".format
+        self.deploy(rename("low", "x") + rename("high", "low") + rename("x", "high") +
+                    "INSERT INTO author (name, mood) VALUES ('c', 'low')")
+        self.deploy(rename("low", "calm") + "ALTER TYPE mood ADD VALUE 'low'")
+        self.deploy("UPDATE author SET mood = 'low' WHERE id = 1")
+
+    def test_shared_sequence(self):
+        self.begin("SELECT 1")
+        self.deploy("CREATE TABLE draft (LIKE book INCLUDING ALL)")
+
     def tables(self):
         return [table["name"] for table in self.cluster.ctl("sync", "show", "s")["summary"]["tables"]]
 

@@ -21,6 +21,11 @@ enum {
 	BASELINE_CASCADE,
 	/* A NOT NULL by its field, which survives a rename of the column. */
 	BASELINE_FIELD,
+	/* An enum label. The name is its OID in the source, and the digest its
+	 * OID in the target. */
+	BASELINE_LABEL,
+	/* An enum type in which one label is about to take another's name. */
+	BASELINE_REUSED_LABEL,
 };
 
 struct baseline_entry {

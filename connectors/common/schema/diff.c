@@ -282,13 +282,8 @@ static void drop_view(struct differ *d, struct matching *m,
 }
 
 static enum step_time choose_time(const struct differ *d,
-				  const struct schema_object *wanted,
-				  const struct schema_object *found)
+				  const struct schema_object *wanted)
 {
-	/* Rows with the old label must arrive before, and others after. */
-	if (wanted->kind == OBJECT_ENUM && found &&
-	    writer_renames_labels(found, wanted))
-		return d->q->is_urgent ? STEP_EARLY : STEP_LATE;
 	if (wanted->kind != OBJECT_VIEW)
 		return STEP_EARLY;
 	for (size_t i = 0; i < wanted->uses.n; i++) {
@@ -317,8 +312,6 @@ static bool is_followed(const struct differ *d,
 		return false;
 	if (!found)
 		return is_type_needed(d, wanted);
-	if (writer_renames_labels(found, wanted))
-		return d->q->mode == DIFF_EVOLVE;
 	for (size_t i = 0; i < wanted->columns.n; i++)
 		if (!name_list_has(found->columns, wanted->columns.names[i]))
 			return true;
@@ -330,6 +323,9 @@ static void plan_other(struct differ *d, struct matching *m,
 {
 	const struct schema_object *found = m->found[wanted - m->wanted.begin];
 
+	if (found && wanted->kind == OBJECT_ENUM && !wanted->obstacle &&
+	    diff_rename_labels(d, m, wanted, found))
+		return;
 	if (found && match_is_equal(m, wanted, found) &&
 	    !(wanted->kind == OBJECT_VIEW &&
 	      must_drop_view(m, wanted, found))) {
@@ -345,12 +341,11 @@ static void plan_other(struct differ *d, struct matching *m,
 	} else if (!found) {
 		baseline_put(d->after, match_entry(m, wanted, wanted));
 		diff_add_step(d, "add", wanted, writer_add(&m->target, wanted),
-			      choose_time(d, wanted, NULL));
-	} else if (is_shared || (wanted->kind == OBJECT_ENUM &&
-				 !writer_renames_labels(found, wanted))) {
+			      choose_time(d, wanted));
+	} else if (is_shared || wanted->kind == OBJECT_ENUM) {
 		diff_add_step(d, "alter", wanted,
 			      writer_alter(&m->target, found, wanted),
-			      choose_time(d, wanted, found));
+			      choose_time(d, wanted));
 	} else {
 		diff_add_note(d, wanted,
 			      "the target has its own under that name");

@@ -40,6 +40,13 @@ struct matching diff_match(struct differ *d, const struct table_pair *t);
 bool diff_keep_entry(struct differ *d, const struct matching *m,
 		     const struct schema_object *found);
 
+/* -- diff_enum.c ----------------------------------------------------------- */
+/* Returns false unless labels have been renamed. The type's other changes then
+ * wait for a later plan. */
+bool diff_rename_labels(struct differ *d, const struct matching *m,
+			const struct schema_object *wanted,
+			const struct schema_object *found);
+
 /* -- diff_rebuild.c -------------------------------------------------------- */
 /* An object that the source has never had, and that a copy would lose; or NULL.
  */

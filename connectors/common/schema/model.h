@@ -17,7 +17,7 @@
 /* In the order of creation. Baselines store these numbers. Each comment says
  * what the object's fields contain. */
 enum object_kind {
-	OBJECT_ENUM,     /* columns: the labels */
+	OBJECT_ENUM,     /* columns: the labels; details: their OIDs */
 	OBJECT_DOMAIN,   /* definition: what follows AS */
 	OBJECT_SEQUENCE, /* table, columns: its owner, if any; options: START */
 	OBJECT_TABLE,    /* definition: table options; options: PARTITION BY */

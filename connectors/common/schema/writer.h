@@ -47,10 +47,11 @@ struct ddl_change writer_alter(const struct ddl_writer *w,
  * PostgreSQL. */
 struct ddl_change writer_attach(const struct ddl_writer *w,
 				const struct schema_object *partition);
-/* Do two enum types differ only in labels that have taken the place
- * of others? */
-bool writer_renames_labels(const struct schema_object *from,
-			   const struct schema_object *to);
+/* Gives each label of a PostgreSQL enum type the name at its place in `names`,
+ * in one transaction. */
+struct ddl_change writer_rename_labels(const struct ddl_writer *w,
+				       const struct schema_object *type,
+				       struct name_list names);
 static inline bool writer_is_empty(const struct ddl_change *c)
 {
 	return !c->n && !c->retype.column && !c->obstacle;

@@ -378,37 +378,39 @@ static void add_type(struct ddl_draft *d)
 				  sql_finish(&s, w->arena))));
 }
 
-bool writer_renames_labels(const struct schema_object *from,
-			   const struct schema_object *to)
+/* A label may take the name of another, so each first gets a temporary one. */
+struct ddl_change writer_rename_labels(const struct ddl_writer *w,
+				       const struct schema_object *type,
+				       struct name_list names)
 {
-	const struct name_list had = from->columns, has = to->columns;
+	const char *path = writer_path(w, type->name), *sql = "";
+	struct ddl_draft d = {.w = w, .o = type};
 
-	for (size_t i = 0; had.n == has.n && i < had.n; i++)
-		if (strcmp(had.names[i], has.names[i]) != 0 &&
-		    (name_list_has(has, had.names[i]) ||
-		     name_list_has(had, has.names[i])))
-			return false;
-	return had.n == has.n;
+	for (size_t i = 0; i < names.n; i++) {
+		const char *temporary =
+			writer_text(w, WRITER_TEMPORARY_NAME "_%zu", i);
+
+		if (strcmp(type->columns.names[i], names.names[i]) != 0)
+			sql = writer_text(
+				w,
+				"ALTER TYPE %s RENAME VALUE {'%s'} TO {'%s'}; %s"
+				"ALTER TYPE %s RENAME VALUE {'%s'} TO {'%s'}; ",
+				path, type->columns.names[i], temporary, sql,
+				path, temporary, names.names[i]);
+	}
+	writer_put(&d, STATEMENT_BRIEF, "%s", sql);
+	return d.change;
 }
 
 static void alter_enum(struct ddl_draft *d, const struct schema_object *from)
 {
 	const struct name_list had = from->columns, labels = d->o->columns;
-	const bool is_renamed = writer_renames_labels(from, d->o);
 
 	for (size_t i = 0; i < labels.n; i++) {
 		const char *place = "";
 
 		if (name_list_has(had, labels.names[i]))
 			continue;
-		if (is_renamed) {
-			writer_put(
-				d, STATEMENT_BRIEF,
-				"ALTER TYPE %s RENAME VALUE {'%s'} TO {'%s'}",
-				writer_path(d->w, d->o->name), had.names[i],
-				labels.names[i]);
-			continue;
-		}
 		if (i || had.n)
 			place = writer_text(
 				d->w, " %s {'%s'}", i ? "AFTER" : "BEFORE",

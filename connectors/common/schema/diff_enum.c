@@ -1,0 +1,148 @@
+/* Renamed labels of PostgreSQL's enum types. A label keeps its OID, and the
+ * baseline pairs the source's with the target's. So the two catalogs show which
+ * renames remain, even if labels have exchanged their names. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "connectors/common/schema/diff_inner.h"
+
+enum { DECIMAL = 10 };
+
+static uint32_t oid_of_label(const struct schema_object *type, size_t i)
+{
+	return i < type->details.n ? (uint32_t)strtoul(type->details.names[i],
+						       NULL, DECIMAL)
+				   : 0;
+}
+
+static struct baseline_entry entry_of_label(const struct schema_object *wanted,
+					    size_t i)
+{
+	return (struct baseline_entry){.kind = BASELINE_LABEL,
+				       .name = oid_of_label(wanted, i)};
+}
+
+/* Do the types differ only in labels that have taken the place of others? */
+static bool looks_renamed(struct name_list had, struct name_list has)
+{
+	for (size_t i = 0; had.n == has.n && i < had.n; i++)
+		if (strcmp(had.names[i], has.names[i]) != 0 &&
+		    (name_list_has(has, had.names[i]) ||
+		     name_list_has(had, has.names[i])))
+			return false;
+	return had.n == has.n;
+}
+
+/* The names that the target's labels should have. Without any known OID, as
+ * after the source has created the type again, their places decide. */
+static struct name_list find_new_names(const struct differ *d,
+				       const struct schema_object *wanted,
+				       const struct schema_object *found)
+{
+	struct name_list names = found->columns;
+	bool is_any_known = false;
+
+	/* A restored database has other OIDs. */
+	if (name_list_equals(wanted->columns, found->columns))
+		return names;
+	names.names = arena_widen(d->arena, names.names, names.n, 1,
+				  sizeof *names.names);
+	for (size_t i = 0; d->q->mode >= DIFF_EVOLVE && i < wanted->details.n;
+	     i++) {
+		struct baseline_entry entry = entry_of_label(wanted, i);
+
+		if (!baseline_get(d->before, &entry))
+			continue;
+		for (size_t j = 0; j < names.n; j++)
+			if (oid_of_label(found, j) == entry.digest) {
+				names.names[j] = wanted->columns.names[i];
+				is_any_known = true;
+			}
+	}
+	return !is_any_known && looks_renamed(found->columns, wanted->columns)
+		       ? wanted->columns
+		       : names;
+}
+
+static void pair_labels(struct differ *d, const struct schema_object *wanted,
+			const struct schema_object *found,
+			struct name_list new_names)
+{
+	for (size_t i = 0; i < wanted->details.n; i++) {
+		struct baseline_entry entry = entry_of_label(wanted, i);
+
+		entry.digest = oid_of_label(
+			found,
+			name_list_find(new_names, wanted->columns.names[i]));
+		if (entry.digest)
+			baseline_put(d->after, entry);
+	}
+}
+
+/* Does the source use the old name of a renamed label for another label? */
+static bool reuses_name(const struct schema_object *wanted,
+			const struct schema_object *found,
+			struct name_list new_names)
+{
+	for (size_t i = 0; i < new_names.n; i++)
+		if (strcmp(found->columns.names[i], new_names.names[i]) != 0 &&
+		    name_list_has(wanted->columns, found->columns.names[i]))
+			return true;
+	return false;
+}
+
+static bool has_column_of_type(struct object_span table, const char *type)
+{
+	for (const struct schema_object *o = table.begin; o != table.end; o++)
+		if (o->kind == OBJECT_COLUMN && name_list_has(o->uses, type))
+			return true;
+	return false;
+}
+
+/* The target has accepted a reused name with its old meaning, so the tables are
+ * resynchronized after the rename. */
+static void watch_reuse(struct differ *d, const struct matching *m,
+			const struct schema_object *found, bool is_reused)
+{
+	struct baseline_entry mark = match_entry(m, found, found);
+
+	mark.kind = BASELINE_REUSED_LABEL;
+	if (is_reused) {
+		baseline_put(d->after, mark);
+		return;
+	}
+	for (size_t i = 0;
+	     baseline_get(d->before, &mark) && i < d->q->x.n_tables; i++)
+		if (has_column_of_type(schema_span(d->q->x.target,
+						   d->q->x.tables[i].target),
+				       found->name))
+			diff_add_id(d, &d->out->resync, d->q->x.tables[i].id);
+}
+
+bool diff_rename_labels(struct differ *d, const struct matching *m,
+			const struct schema_object *wanted,
+			const struct schema_object *found)
+{
+	const struct name_list names = find_new_names(d, wanted, found);
+
+	watch_reuse(d, m, found, reuses_name(wanted, found, names));
+	if (name_list_equals(names, found->columns)) {
+		pair_labels(d, wanted, found, names);
+		return false;
+	}
+	const bool is_shared = diff_keep_entry(d, m, found);
+
+	if (d->q->mode < DIFF_EVOLVE)
+		return true;
+	if (!is_shared) {
+		diff_add_note(d, wanted,
+			      "the target has its own under that name");
+		return true;
+	}
+	pair_labels(d, wanted, found, names);
+	/* Rows with the old label must arrive before, and others after. */
+	diff_add_step(d, "alter", wanted,
+		      writer_rename_labels(&m->target, found, names),
+		      d->q->is_urgent ? STEP_EARLY : STEP_LATE);
+	return true;
+}
