@@ -210,7 +210,42 @@ static int create_copy(struct rebuild *r, struct compile *c,
 		       : 0;
 }
 
-/* ERR_CHANGED: the source's table has changed, perhaps by a repair here. */
+/* The other tables take part, because foreign keys refer to them. ERR_CHANGED:
+ * the source's table has been repaired, so the next attempt can succeed. */
+static int check_copy(const struct rebuild *r, struct compile *c,
+		      Synod__Definition__Table *t, struct err *e)
+{
+	Synod__Definition__Sync *s = arena_copy(c->arena, r->sync, sizeof *s);
+
+	s->tables = arena_widen(c->arena, s->tables, s->n_tables, 1,
+				sizeof(void *));
+	s->tables[s->n_tables++] = t;
+	c->out->syncs = arena_copy(c->arena, &s, sizeof(void *));
+	c->out->n_syncs = 1;
+	for (size_t i = 0; i < s->n_tables; i++)
+		compile_add_active_table(c, s->tables[i]);
+	check_databases(c);
+	if (c->is_broken)
+		return explain_failure(c, e);
+	for (size_t i = 0; i < c->plan->n_changes; i++) {
+		const struct define_change *k = &c->plan->changes[i];
+
+		if (strcmp(k->class_name, "check failed") != 0 ||
+		    (k->table && strcmp(k->table, t->sides[0]->table) != 0 &&
+		     strcmp(k->table, t->sides[1]->table) != 0))
+			continue;
+		const bool is_repaired = define_set_replica_identities(
+			c->env,
+			lookup_connection(r->env.current, s->mirrored_id),
+			c->plan);
+
+		return err_set(e, is_repaired ? ERR_CHANGED : ERR_SCHEMA, "%s",
+			       k->text);
+	}
+	return 0;
+}
+
+/* ERR_CHANGED: the source's table has changed since it was copied. */
 static int resolve_copy(struct rebuild *r, struct compile *c,
 			Synod__Definition__Table **out, struct err *e)
 {
@@ -220,25 +255,13 @@ static int resolve_copy(struct rebuild *r, struct compile *c,
 
 	if (!t)
 		return explain_failure(c, e);
+	t->id = r->env.current->next_table_id;
+	t->sides[1]->is_created = true;
 	scratch.tables = &t;
 	scratch.n_tables = 1;
-	if (join_check_created(c, r->created, &scratch, e))
+	if (join_check_created(c, r->created, &scratch, e) ||
+	    check_copy(r, c, t, e))
 		return e->code;
-	t->id = r->env.current->next_table_id;
-	compile_add_active_table(c, t);
-	check_databases(c);
-	if (c->is_broken)
-		return explain_failure(c, e);
-	if (define_set_replica_identities(
-		    c->env,
-		    lookup_connection(r->env.current, r->sync->mirrored_id),
-		    c->plan))
-		return err_set(e, ERR_CHANGED,
-			       "the table has a new replica identity");
-	for (size_t i = 0; i < c->plan->n_changes; i++)
-		if (strcmp(c->plan->changes[i].class_name, "check failed") == 0)
-			return err_set(e, ERR_SCHEMA, "%s",
-				       c->plan->changes[i].text);
 	*out = t;
 	return 0;
 }
@@ -304,7 +327,6 @@ static int begin_load(const struct rebuild *r, Synod__Definition__Table *t,
 	t->sides[0]->former = v->was->sides[0]->former;
 	side->listed_as = was->listed_as[0] ? was->listed_as : was->table;
 	side->replaces = lend(r->table);
-	side->is_created = true;
 	side->rebuilt_digest = v->ask->digest;
 	side->kept_tables = was->kept_tables;
 	side->n_kept_tables = was->n_kept_tables;

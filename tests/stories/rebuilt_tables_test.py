@@ -8,8 +8,8 @@ from mirror_test import DROPS, ONE_WAY, SchemaStory, dump_rows
 
 ITEMS = """
 CREATE TABLE item (id int PRIMARY KEY, name varchar(20) NOT NULL UNIQUE, parent_id int,
-    author_id bigint, CONSTRAINT positive CHECK (author_id > 0),
-    CONSTRAINT item_author FOREIGN KEY (author_id) REFERENCES author (id),
+    author_id bigint, CONSTRAINT named CHECK (name <> ''),
+    CONSTRAINT item_author FOREIGN KEY (author_id) REFERENCES author (id) ON DELETE SET NULL,
     CONSTRAINT item_parent FOREIGN KEY (parent_id) REFERENCES item (id));
 CREATE TABLE part (id int PRIMARY KEY, item_id int,
     CONSTRAINT part_item FOREIGN KEY (item_id) REFERENCES item (id) ON DELETE CASCADE);
