@@ -1,5 +1,4 @@
 #include "node/admin/cutover.h"
-#include "cluster/core/task_reached.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +6,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/migration.h"
+#include "cluster/core/task_reached.h"
 #include "cluster/core/write_gate.h"
 #include "node/evolution/controller/controller.h"
 #include "node/run/schema/migration_pass.h"

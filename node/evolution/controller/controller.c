@@ -88,6 +88,8 @@ int64_t controller_due_us(const struct schema_subject *s, struct pace pace)
 		return s->since_us;
 	if (s->result == RESULT_CONTINUE)
 		return s->ended_us + CONTINUE_US;
+	if (s->result == RESULT_RETRY)
+		return s->ended_us + pace.min_us;
 	return s->ended_us + (rest_us < pace.min_us   ? pace.min_us
 			      : rest_us < pace.max_us ? rest_us
 						      : pace.max_us);
@@ -157,4 +159,10 @@ struct schema_decision schema_decide(const struct schema_facts *f,
 	}
 	CHECK((d.state == SCHEMA_CURRENT) == !d.waits_for);
 	return d;
+}
+
+bool schema_goes_first(const struct schema_decision *a,
+		       const struct schema_decision *b)
+{
+	return a->is_poll != b->is_poll ? b->is_poll : a->due_us < b->due_us;
 }

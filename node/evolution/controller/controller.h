@@ -123,12 +123,17 @@ struct schema_decision {
 	/* Without an action: when the decision may change although the facts do
 	 * not, or INT64_MAX. */
 	int64_t due_us;
+	/* The action only checks for a change that nothing has indicated. */
+	bool is_poll;
 	uint64_t facts;
 };
 
 /* -- controller.c ---------------------------------------------------------- */
 struct schema_decision schema_decide(const struct schema_facts *f,
 				     const struct schema_subject *s);
+/* Which of two due actions runs first, where they share a thread? */
+bool schema_goes_first(const struct schema_decision *a,
+		       const struct schema_decision *b);
 /* Call it after each decision. New facts end the subject's back-off. */
 void schema_note_decision(struct schema_subject *s,
 			  const struct schema_decision *d, int64_t now_us);
@@ -141,6 +146,8 @@ void schema_note_attempt(struct schema_subject *s, struct schema_attempt a);
 const char *schema_state_name(enum schema_state state);
 
 /* -- sync_state.c ---------------------------------------------------------- */
+/* How often ACTION_UPDATE_TABLES is repeated in quick succession. */
+enum { SCHEMA_RETRIES_MAX = 20 };
 /* The request for ACTION_UPDATE_TABLES. */
 struct evolve_request schema_request_tables(const struct schema_facts *f,
 					    const Synod__Definition__Sync *s);

@@ -15,7 +15,8 @@ struct pace {
 struct schema_subject controller_recall(const struct schema_subject *s,
 					uint64_t facts, int64_t now_us);
 /* When an attempt is due: at once for new facts or after progress, and then the
- * less often the longer the facts stay the same. */
+ * less often the longer the facts stay the same. An attempt that found work but
+ * was interrupted gets the shortest rest. */
 int64_t controller_due_us(const struct schema_subject *s, struct pace pace);
 /* A table that pauses again and again is resumed less often. */
 int64_t controller_resume_rest_us(const struct schema_subject *s);

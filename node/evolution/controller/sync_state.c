@@ -15,7 +15,6 @@ enum {
 	ROUND_US = LIMIT_JOIN_MS * CONTROLLER_MS,
 	/* A database that does not answer is asked less often. */
 	FAILED_MAX_US = 32 * ROUND_US,
-	RETRIES_MAX = 20, /* in quick succession */
 };
 
 /* -- dropped tables -------------------------------------------------------- */
@@ -194,9 +193,10 @@ struct schema_decision controller_decide_sync(const struct schema_facts *f,
 
 	if (s.result == RESULT_FAILED)
 		rest_us = backoff_delay(ROUND_US, FAILED_MAX_US, s.n_results);
-	else if (s.result == RESULT_RETRY && s.n_results < RETRIES_MAX)
+	else if (s.result == RESULT_RETRY && s.n_results < SCHEMA_RETRIES_MAX)
 		rest_us = CONTROLLER_S;
-	else if (s.result == RESULT_CONTINUE && s.n_results >= RETRIES_MAX)
+	else if (s.result == RESULT_CONTINUE &&
+		 s.n_results % SCHEMA_RETRIES_MAX == 0)
 		s.result = RESULT_CHANGED;
 	d.due_us = controller_due_us(&s, (struct pace){rest_us, rest_us});
 	return d;

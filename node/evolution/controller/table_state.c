@@ -183,12 +183,16 @@ static void decide_columns(struct table_case *c)
 	else if (is_pending)
 		set_state(c, SCHEMA_PENDING,
 			  "the same change on the other sides, or an approval");
-	if (c->d.state == SCHEMA_ALTERING || is_held)
+	if (c->d.state == SCHEMA_ALTERING || is_held) {
 		(void)set_action(c, ACTION_FOLLOW_SIDES, altering_pace);
-	else if (has_reused_name(c->t->table))
-		(void)set_action(c, ACTION_FOLLOW_SIDES, reused_pace);
-	else if (is_uneven(c->t))
-		(void)set_action(c, ACTION_FOLLOW_SIDES, uneven_pace);
+		return;
+	}
+	const bool is_reused = has_reused_name(c->t->table);
+
+	c->d.is_poll = is_reused || is_uneven(c->t);
+	if (c->d.is_poll)
+		(void)set_action(c, ACTION_FOLLOW_SIDES,
+				 is_reused ? reused_pace : uneven_pace);
 }
 
 /* Can the pause end without an operator? */

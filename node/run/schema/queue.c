@@ -232,7 +232,7 @@ static void decide_entries(struct schema_queue *q)
 
 static void start_actions(struct schema_queue *q)
 {
-	struct queue_entry *longest_due = NULL;
+	struct queue_entry *first = NULL;
 
 	for (struct queue_entry *entry = q->entries; entry;
 	     entry = entry->next) {
@@ -244,11 +244,12 @@ static void start_actions(struct schema_queue *q)
 			report_start(q, entry);
 		else if (entry->subject.kind == SUBJECT_TARGET)
 			target_start(q, entry);
-		else if (!longest_due || due_us < longest_due->decision.due_us)
-			longest_due = entry;
+		else if (!first ||
+			 schema_goes_first(&entry->decision, &first->decision))
+			first = entry;
 	}
-	if (longest_due && q->is_leader && !q->is_planning)
-		table_start(q, longest_due);
+	if (first && q->is_leader && !q->is_planning)
+		table_start(q, first);
 }
 
 void schema_queue_turn(struct running *run, unsigned changed)

@@ -174,7 +174,7 @@ static void add_to_batch(struct schema_queue *q, struct table_batch *b,
 	queue_begin(q, entry);
 }
 
-/* The table that has been due for the longest time, or NULL. */
+/* NULL: no table is due. */
 static struct queue_entry *find_next_table(const struct schema_queue *q)
 {
 	struct queue_entry *next = NULL;
@@ -183,7 +183,8 @@ static struct queue_entry *find_next_table(const struct schema_queue *q)
 		if ((entry->decision.action == ACTION_FOLLOW_SIDES ||
 		     entry->decision.action == ACTION_CHECK_SIDES) &&
 		    queue_is_due(q, entry) &&
-		    (!next || entry->decision.due_us < next->decision.due_us))
+		    (!next ||
+		     schema_goes_first(&entry->decision, &next->decision)))
 			next = entry;
 	return next;
 }
@@ -254,7 +255,11 @@ static void on_tables_updated(struct evolve_work *w, const struct err *e)
 	else if (w->evolution.is_unfinished)
 		result = w->evolution.definition ? RESULT_CONTINUE
 						 : RESULT_RETRY;
-	if (result == RESULT_FAILED)
+	const struct queue_entry *entry = w->owner;
+
+	if (result == RESULT_FAILED ||
+	    (e && entry->subject.result == RESULT_RETRY &&
+	     entry->subject.n_results >= SCHEMA_RETRIES_MAX))
 		log_event(
 			LOG_WARN, "tables_not_joined",
 			"why=%s next=\"new tables were not added to their sync; "
