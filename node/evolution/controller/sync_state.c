@@ -148,7 +148,7 @@ static uint64_t digest_renames(const struct schema_facts *f,
 
 	for (size_t i = 0; i < s->n_tables && !sum; i++)
 		if (controller_awaits_rename(f, s, s->tables[i]))
-			sum = catalog_revision(f->catalog);
+			sum = 1 + (uint64_t)catalog_revision(f->catalog);
 	for (size_t i = 0; sum && i < f->tasks->n_holds; i++)
 		if (f->tasks->holds[i].code)
 			sum += f->tasks->holds[i].version;

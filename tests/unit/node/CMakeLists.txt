@@ -11,6 +11,8 @@ foreach(test define_all define_apart define_before define_change define_copies d
     NEEDS synod_evolution)
 endforeach()
 
+synod_test(node.schema_controller LABELS unit SOURCES schema_controller_test.c
+  NEEDS synod_evolution test_core_fixture)
 synod_test(node.define_traits LABELS unit
   SOURCES define_traits_test.c define_fake.c
   NEEDS synod_define synod_kinds synod_kinds_testing)
