@@ -33,6 +33,7 @@ synod_module(synod_connectors
     common/schema/literal.c common/schema/translate_key.c common/schema/translate_name.c
     common/schema/writer_partition.c common/schema/writer_postgres.c common/schema/writer_sqlite.c
     common/schema/counters.c common/schema/missing.c common/schema/missing_sql.c common/schema/missing_table.c
+    common/fence/ddl_fence.c
     common/fence/fence.c common/session/heartbeat.c common/session/login.c
     common/session/managed.c common/session/option.c common/session/reach.c common/session/wait.c
     common/sql/create.c common/sql/ddl.c common/sql/unfit.c common/sql/online.c common/sql/script.c common/sql/script_mysql.c

@@ -76,6 +76,7 @@ synod_module(synod_node
     run/locality.c
     run/remote_checks.c
     run/schema/evolve_work.c
+    run/schema/fenced_job.c
     run/schema/migration_pass.c
     run/schema/queue.c
     run/schema/report_actions.c

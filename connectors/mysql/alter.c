@@ -206,8 +206,11 @@ static int run_alter(struct work *w, const struct sql *sql, const char *tail,
 		if (error)
 			return error;
 		why = (struct err){0};
-		error = my_session_runf(w->session, &why, "%s%s%s", sql->text,
-					ways[i], tail);
+		error = my_session_run_ddl(w->session,
+					   my_sql_print(&w->arena, "%s%s%s",
+							sql->text, ways[i],
+							tail),
+					   &why);
 		if (!error || !is_unsupported(w->session))
 			break;
 	}
@@ -387,7 +390,7 @@ int my_alter_statement(struct my_session *s,
 	struct sql sql = {0};
 
 	if (statement->mode == STATEMENT_BRIEF)
-		return my_session_run(s, statement->sql, e);
+		return my_session_run_ddl(s, statement->sql, e);
 	arena_init(&w.arena, 4096);
 	sql_add(&sql, "%s", statement->sql);
 	int error = my_schema_read(s, statement->table, &w.arena, &w.table, e);
@@ -396,7 +399,7 @@ int my_alter_statement(struct my_session *s,
 	if (!error && statement->mode == STATEMENT_COPYING)
 		error = check_small(&w, &sql, e)
 				? e->code
-				: my_session_run(s, sql.text, e);
+				: my_session_run_ddl(s, sql.text, e);
 	else if (!error)
 		error = run_alter(
 			&w, &sql,

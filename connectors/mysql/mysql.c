@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "connectors/common/constraint/check_constraint.h"
+#include "connectors/common/fence/ddl_fence.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/mysql/alter.h"
 #include "connectors/mysql/apply.h"
@@ -23,12 +24,14 @@
 struct visit {
 	struct my_options options;
 	struct my_session session;
+	struct sql ddl_guard;
 };
 
 /* Gives back the result of the call. */
 static int end_visit(struct visit *v, int result)
 {
 	my_session_close(&v->session);
+	sql_free(&v->ddl_guard);
 	my_options_clear(&v->options);
 	return result;
 }
@@ -277,12 +280,34 @@ static int mysql_forget(const struct connector_target *t, uint32_t task_id,
 	return end_visit(&v, error);
 }
 
+/* Without a checkpoint table, no owner can have taken over. */
+static int begin_ddl_visit(struct visit *v, const struct connector_target *t,
+			   struct err *e)
+{
+	struct sql table = {0};
+	bool has_checkpoints = false;
+	int error = begin_visit(v, t, e);
+
+	if (error || !ddl_fence_applies(t))
+		return error;
+	error = my_checkpoint_exists(&v->session, &v->options, &has_checkpoints,
+				     e);
+	if (error || !has_checkpoints)
+		return error ? end_visit(v, error) : 0;
+	my_sql_add(&table, "{%s.%s}", my_options_schema(&v->options),
+		   MY_CHECKPOINT_TABLE);
+	ddl_fence_add_guard(&v->ddl_guard, t, table.text);
+	sql_free(&table);
+	v->session.ddl_guard = v->ddl_guard.text;
+	return 0;
+}
+
 static int mysql_alter(const struct connector_target *t,
 		       const struct connector_alter *a, struct err *e)
 {
 	struct visit v;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_ddl_visit(&v, t, e);
 	if (error)
 		return error;
 	error = my_alter(&v.session, a, e);
@@ -311,7 +336,7 @@ static int mysql_run(const struct connector_target *t,
 {
 	struct visit v;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_ddl_visit(&v, t, e);
 	if (error)
 		return error;
 	error = my_alter_begin(&v.session, e);

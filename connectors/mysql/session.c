@@ -15,6 +15,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "connectors/common/fence/ddl_fence.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/greeting.h"
 #include "connectors/mysql/proxy.h"
@@ -550,8 +551,8 @@ static int name_error(const char *sql, int error, struct err *e)
 	return e ? err_wrap(e, what) : error;
 }
 
-int my_session_query(struct my_session *s, const char *sql, MYSQL_RES **out,
-		     struct err *e)
+static int run_request(struct my_session *s, const char *sql, MYSQL_RES **out,
+		       struct err *e)
 {
 	MYSQL_RES *kept = NULL;
 
@@ -580,7 +581,33 @@ int my_session_query(struct my_session *s, const char *sql, MYSQL_RES **out,
 		mysql_free_result(kept);
 	else
 		*out = kept;
+	return error;
+}
+
+int my_session_query(struct my_session *s, const char *sql, MYSQL_RES **out,
+		     struct err *e)
+{
+	const int error = run_request(s, sql, out, e);
+
 	return error ? name_error(sql, error, e) : 0;
+}
+
+int my_session_run_ddl(struct my_session *s, const char *sql, struct err *e)
+{
+	struct sql request = {0};
+	struct err why = {0};
+
+	if (!s->ddl_guard)
+		return my_session_run(s, sql, e);
+	sql_add(&request, "%s; %s", s->ddl_guard, sql);
+	const int error = run_request(s, request.text, NULL, &why);
+
+	sql_free(&request);
+	if (!error)
+		return 0;
+	if (s->conn && strcmp(mysql_sqlstate(s->conn), "21000") == 0)
+		return ddl_fence_refuse(e);
+	return name_error(sql, err_copy(e, &why), e);
 }
 
 int my_session_run(struct my_session *s, const char *sql, struct err *e)

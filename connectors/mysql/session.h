@@ -27,6 +27,8 @@ struct my_session {
 	bool is_broken;    /* a call did not come to its end */
 	bool lacks_tls;    /* the server, where TLS was asked for */
 	bool is_proxied;   /* see proxy.h */
+	/* For my_session_run_ddl(). It is borrowed, and may be NULL. */
+	const char *ddl_guard;
 };
 
 /* name: what the server shows as program_name. */
@@ -48,6 +50,8 @@ bool my_session_is_open(const struct my_session *s);
 
 /* One or several statements; rows that they give are thrown away. */
 int my_session_run(struct my_session *s, const char *sql, struct err *e);
+/* Likewise, unless ddl_guard fails (connectors/common/fence/ddl_fence.h). */
+int my_session_run_ddl(struct my_session *s, const char *sql, struct err *e);
 /* One statement that gives rows; out is for mysql_free_result. */
 int my_session_query(struct my_session *s, const char *sql, MYSQL_RES **out,
 		     struct err *e);

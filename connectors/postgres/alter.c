@@ -270,7 +270,7 @@ int pg_alter_statement(struct session *s,
 
 	s->silent_ms = (int64_t)24 * CONNECTOR_LONG_CALL_MS;
 	if (!error)
-		error = pg_session_run(s, statement->sql, e);
+		error = pg_session_run_ddl(s, statement->sql, e);
 	s->silent_ms = CONNECTOR_CALL_MS;
 	return error;
 }
@@ -284,7 +284,7 @@ int pg_alter_ddl(struct session *s, const char *sql, struct err *e)
 		s, "set lock_timeout = 200; set statement_timeout = 2000",
 		&why);
 	for (int i = 1; !error; i++) {
-		error = pg_session_run(s, sql, &why);
+		error = pg_session_run_ddl(s, sql, &why);
 		const bool is_locked =
 			error == ERR_BUSY && strcmp(s->sqlstate, "55P03") == 0;
 

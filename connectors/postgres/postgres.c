@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "connectors/common/constraint/check_constraint.h"
+#include "connectors/common/fence/ddl_fence.h"
 #include "connectors/postgres/alter.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_speculate.h"
@@ -27,12 +28,14 @@
 struct visit {
 	struct options options;
 	struct session session;
+	struct sql ddl_guard;
 };
 
 /* Gives back the result of the call. */
 static int end_visit(struct visit *v, int result)
 {
 	pg_session_close(&v->session);
+	sql_free(&v->ddl_guard);
 	pg_options_clear(&v->options);
 	return result;
 }
@@ -298,12 +301,33 @@ static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 	return end_visit(&v, error);
 }
 
+/* Without a usable checkpoint table, no owner can have taken over. */
+static int begin_ddl_visit(struct visit *v, const struct connector_target *t,
+			   struct err *e)
+{
+	struct sql table = {0};
+	bool has_checkpoints = false;
+	int error = begin_visit(v, t, e);
+
+	if (error || !ddl_fence_applies(t))
+		return error;
+	error = pg_checkpoint_is_ours(&v->session, &v->options,
+				      &has_checkpoints, e);
+	if (error || !has_checkpoints)
+		return error ? end_visit(v, error) : 0;
+	pg_sql_add(&table, "{%s.%s}", v->options.schema, CHECKPOINT_TABLE);
+	ddl_fence_add_guard(&v->ddl_guard, t, table.text);
+	sql_free(&table);
+	v->session.ddl_guard = v->ddl_guard.text;
+	return 0;
+}
+
 static int postgres_alter(const struct connector_target *t,
 			  const struct connector_alter *a, struct err *e)
 {
 	struct visit v;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_ddl_visit(&v, t, e);
 	if (error)
 		return error;
 	error = pg_alter_run(&v.session, &v.options, a, e);
@@ -316,7 +340,7 @@ static int postgres_run(const struct connector_target *t,
 {
 	struct visit v;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_ddl_visit(&v, t, e);
 	if (error)
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "connectors/common/fence/ddl_fence.h"
 #include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/failure.h"
 #include "connectors/postgres/sql.h"
@@ -676,7 +677,9 @@ int pg_session_look(struct session *s, const char *sql, uint32_t oid,
 	return pg_session_call_cached(s, &call, out, e);
 }
 
-int pg_session_run(struct session *s, const char *sql, struct err *e)
+/* An error names `sql`, which is the end of the request. */
+static int run_request(struct session *s, const char *request, const char *sql,
+		       struct err *e)
 {
 	char what[80];
 	const int broken = pg_session_settle(s, e);
@@ -684,9 +687,35 @@ int pg_session_run(struct session *s, const char *sql, struct err *e)
 	if (broken)
 		return broken;
 	name_statement(sql, what, sizeof what);
-	if (!PQsendQuery(s->conn, sql))
+	if (!PQsendQuery(s->conn, request))
 		return fail_text(ERR_NETWORK, what, PQerrorMessage(s->conn), e);
 	return collect_results(s, what, NULL, e);
+}
+
+int pg_session_run(struct session *s, const char *sql, struct err *e)
+{
+	return run_request(s, sql, sql, e);
+}
+
+int pg_session_run_ddl(struct session *s, const char *sql, struct err *e)
+{
+	struct sql request = {0};
+	struct err why = {0};
+
+	if (!s->ddl_guard)
+		return pg_session_run(s, sql, e);
+	/* The server accepts such a statement only as a request of its own. */
+	const bool is_alone = strstr(sql, " CONCURRENTLY") != NULL;
+
+	sql_add(&request, "%s; %s", s->ddl_guard, is_alone ? "" : sql);
+	int error = run_request(s, request.text, sql, &why);
+
+	sql_free(&request);
+	if (error && strcmp(s->sqlstate, "21000") == 0)
+		return ddl_fence_refuse(e);
+	if (error)
+		return err_copy(e, &why);
+	return is_alone ? pg_session_run(s, sql, e) : 0;
 }
 
 static int count_rows(struct session *s, const struct session_call *call,

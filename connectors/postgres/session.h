@@ -36,6 +36,8 @@ struct session {
 	/* pg_session_defer(): the query is running, or has this result. */
 	bool is_deferring;
 	PGresult *deferred;
+	/* For pg_session_run_ddl(). It is borrowed, and may be NULL. */
+	const char *ddl_guard;
 };
 
 /* name: what the server shows as application_name. */
@@ -114,6 +116,8 @@ static inline void pg_session_forget_cached(struct session *s)
 }
 /* Several statements in one, without parameters. */
 int pg_session_run(struct session *s, const char *sql, struct err *e);
+/* Likewise, unless ddl_guard fails (connectors/common/fence/ddl_fence.h). */
+int pg_session_run_ddl(struct session *s, const char *sql, struct err *e);
 /* How many rows a query gives, or an error. */
 int pg_session_count(struct session *s, const char *sql, struct err *e);
 /* Likewise, with an oid as $1. */

@@ -13,6 +13,7 @@
 #include "connectors/interface/shape.h"
 #include "node/evolution/evolution.h"
 #include "node/run/running.h"
+#include "node/run/schema/fenced_job.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
 #include "proto/withheld.h"
@@ -99,7 +100,7 @@ static bool is_table_current(const void *ctx)
 		w->run, lookup_any_table(w->current, w->ask.table_id));
 }
 
-static void run_evolution(struct job *job)
+static void run_request(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
 	struct define_env env = {.connector = connectors_at,
@@ -128,6 +129,15 @@ static void run_evolution(struct job *job)
 	if (w->code && w->e.code)
 		err_reword(&w->e, w->e.code, "%s", SCRUB(NULL, &w->e));
 	define_text_free(d);
+}
+
+static void run_evolution(struct job *job)
+{
+	const struct evolve_work *w = (struct evolve_work *)job;
+	const Synod__Definition__Sync *s =
+		lookup_sync_of(w->current, w->ask.table_id);
+
+	fenced_job_run(w->view, s ? s->id : 0, run_request, job);
 }
 
 static Synod__Definition__Definition *
@@ -185,6 +195,7 @@ struct evolve_work *evolve_work_new(struct running *run,
 	struct evolve_work *w = mem_zero(1, sizeof(*w));
 	w->job.run = run_evolution;
 	w->run = run;
+	w->view = view_ref(run->runner.view);
 	w->ask = *ask;
 	const struct tasks_pause *pause = find_pause(run, ask->table_id);
 	w->ask.blind = pause ? pause->blind : 0;
@@ -207,6 +218,7 @@ void evolve_work_free(struct evolve_work *w)
 
 		synod__definition__definition__free_unpacked(w->current, NULL);
 		evolution_clear(&w->evolution);
+		view_unref(w->view);
 		free(w->text);
 		free(w);
 		w = earlier;

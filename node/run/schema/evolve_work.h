@@ -17,6 +17,7 @@ struct evolve_work {
 	struct evolve_request ask;
 	char column[ERR_COLUMN_MAX];
 	/* The state when the work was created. */
+	struct view *view;
 	uint32_t base_revision, level;
 	Synod__Definition__Definition *current;
 	char cluster[2 * CONTROL_ID_BYTES + 1];

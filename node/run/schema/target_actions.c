@@ -14,6 +14,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/task_reached.h"
 #include "node/run/runner_task.h"
+#include "node/run/schema/fenced_job.h"
 #include "node/run/schema/internal.h"
 #include "node/run/schema/migration_pass.h"
 #include "proto/codec.h"
@@ -34,6 +35,7 @@ struct target {
 	struct queue_entry entry; /* first */
 	struct target *next;
 	uint32_t task_id;
+	uint64_t epoch; /* of this node's task */
 	/* The active one, and the one at which the last COMPARE began. */
 	uint32_t revision, compared_revision;
 	bool is_queued, is_owned;
@@ -217,9 +219,16 @@ static void take_comparison(struct target *t, struct migration_pass *p,
 	take_plan(t, p);
 }
 
-static void run_comparison(struct job *job)
+static void inspect_pass(struct job *job)
 {
 	migration_pass_inspect((struct migration_pass *)job);
+}
+
+static void run_comparison(struct job *job)
+{
+	const struct migration_pass *p = (struct migration_pass *)job;
+
+	fenced_job_run(p->view, p->sync->id, inspect_pass, job);
 }
 
 static void on_compared(struct job *job)
@@ -265,7 +274,10 @@ static void start_comparison(struct schema_queue *q, struct target *t)
 			? migration_pass_new(run, t->task_id, source_id)
 			: NULL;
 
-	if (!p) {
+	/* The pass has a newer view than the runner, and must not act under
+	 * the epoch of the next owner. */
+	if (!p || !tasks_is_owner(&p->view->tasks, t->task_id, t->epoch)) {
+		migration_pass_free(p);
 		forget_plan(t);
 		answer_task(q, t, 0, true);
 		queue_end(q, &t->entry, ACTION_COMPARE, RESULT_FAILED);
@@ -338,9 +350,16 @@ static bool has_rows(struct running *run, struct target *t)
 }
 
 /* -- BUILD ----------------------------------------------------------------- */
-static void run_build(struct job *job)
+static void build_pass(struct job *job)
 {
 	migration_pass_build((struct migration_pass *)job);
+}
+
+static void run_build(struct job *job)
+{
+	const struct migration_pass *p = (struct migration_pass *)job;
+
+	fenced_job_run(p->view, p->sync->id, build_pass, job);
 }
 
 static void on_built(struct job *job)
@@ -381,11 +400,14 @@ void target_start(struct schema_queue *q, struct queue_entry *entry)
 		start_build(q, t);
 }
 
-static void update_target(struct schema_queue *q, struct target *t)
+static void update_target(struct schema_queue *q,
+			  const struct runner_task *task)
 {
+	struct target *t = find_target(q, task->id);
 	const uint32_t revision = catalog_revision(runner_catalog(q->run));
 	struct schema_subject *s = &t->entry.subject;
 
+	t->epoch = task->is.epoch;
 	if (t->revision != revision || !t->is_queued) {
 		t->revision = revision;
 		s->changed_us = ground_now_us(q->run->ground);
@@ -420,7 +442,7 @@ void targets_update(struct schema_queue *q)
 	for (const struct runner_task *task = q->run->runner.list; task;
 	     task = task->next)
 		if (task_kind(task->id) == TASK_APPLY && !task->is_stopping)
-			update_target(q, find_target(q, task->id));
+			update_target(q, task);
 	for (struct target *t = first_target(q); t; t = t->next) {
 		if (t->is_queued && !t->is_owned) {
 			queue_remove(q, &t->entry);
