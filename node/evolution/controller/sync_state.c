@@ -15,7 +15,6 @@ enum {
 	ROUND_US = LIMIT_JOIN_MS * CONTROLLER_MS,
 	/* A database that does not answer is asked less often. */
 	FAILED_MAX_US = 32 * ROUND_US,
-	RETRIES_MAX = 20, /* in quick succession */
 };
 
 /* -- dropped tables -------------------------------------------------------- */
@@ -149,7 +148,7 @@ static uint64_t digest_renames(const struct schema_facts *f,
 
 	for (size_t i = 0; i < s->n_tables && !sum; i++)
 		if (controller_awaits_rename(f, s, s->tables[i]))
-			sum = catalog_revision(f->catalog);
+			sum = 1 + (uint64_t)catalog_revision(f->catalog);
 	for (size_t i = 0; sum && i < f->tasks->n_holds; i++)
 		if (f->tasks->holds[i].code)
 			sum += f->tasks->holds[i].version;
@@ -194,9 +193,10 @@ struct schema_decision controller_decide_sync(const struct schema_facts *f,
 
 	if (s.result == RESULT_FAILED)
 		rest_us = backoff_delay(ROUND_US, FAILED_MAX_US, s.n_results);
-	else if (s.result == RESULT_RETRY && s.n_results < RETRIES_MAX)
+	else if (s.result == RESULT_RETRY && s.n_results < SCHEMA_RETRIES_MAX)
 		rest_us = CONTROLLER_S;
-	else if (s.result == RESULT_CONTINUE && s.n_results >= RETRIES_MAX)
+	else if (s.result == RESULT_CONTINUE &&
+		 s.n_results % SCHEMA_RETRIES_MAX == 0)
 		s.result = RESULT_CHANGED;
 	d.due_us = controller_due_us(&s, (struct pace){rest_us, rest_us});
 	return d;
