@@ -69,6 +69,20 @@ static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
 		     : h && h->code == ERR_SCHEMA && hold_last(h)->is_held;
 }
 
+/* Such changes go by the table's name, so they would reach its new copy. */
+static bool holds_former_table(const struct migration_pass *p)
+{
+	const struct tasks *tasks = &p->view->tasks;
+
+	for (const struct hold *h = tasks->holds;
+	     h != tasks->holds + tasks->n_holds; h++)
+		if (h->task_id == p->task_id &&
+		    !catalog_current(p->view->catalog, h->table_id) &&
+		    holds_targets(tasks, h->table_id))
+			return true;
+	return false;
+}
+
 static void list_tables(struct migration_pass *p, uint32_t source_id)
 {
 	const struct tasks *tasks = &p->view->tasks;
@@ -105,6 +119,7 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 					 !is_being_read(&f.capture, t->id) &&
 					 !(holds_targets(tasks, t->id) &
 					   catalog_bit(target_id));
+		pair.is_ready &= !pair.replaces || !holds_former_table(p);
 		pair.is_waiting |= is_stopped(tasks, p->task_id, t->id, pause);
 		p->n_reshaping += reshaping_has_migration(p->sync, t);
 		p->tables[p->request.x.n_tables++] = pair;
