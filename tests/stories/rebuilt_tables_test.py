@@ -110,6 +110,11 @@ class RebuiltTables(SchemaStory):
                 CREATE TABLE account (email text PRIMARY KEY, visit serial) PARTITION BY HASH (email);
                 {parts} INSERT INTO account TABLE saved; DROP TABLE saved""")
 
+    def test_dead_letters_of_the_old_table(self):
+        self.begin("CREATE TABLE event (id int PRIMARY KEY) PARTITION BY RANGE (id)")
+        self.deploy("DROP TABLE event; CREATE TABLE event (id int PRIMARY KEY);"
+                    "INSERT INTO event VALUES (1)")
+
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)
         self.b.sql("CREATE INDEX report ON account (visit)")

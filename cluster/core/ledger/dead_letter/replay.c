@@ -16,6 +16,7 @@
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* Each replayed chain reserves this many ordinals. */
 enum { CHAIN_ORDINALS = 1 << 16 };
@@ -601,6 +602,21 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 }
 
 /* -- definition changes ---------------------------------------------------- */
+/* Has a load into a new copy replaced all rows of this former table? Only a
+ * definition of LEVEL_DEPLOYS says so. */
+static bool was_rebuilt(const struct catalog *catalog,
+			const struct catalog_table *t, uint32_t connection_id)
+{
+	if (t->is_current || t->successor_id)
+		return false;
+	const Synod__Definition__Side *side = lookup_side(
+		lookup_table_named(catalog_sync(catalog, t->sync->id),
+				   t->table->name),
+		connection_id);
+
+	return side && side->n_kept_tables;
+}
+
 void replay_forget(struct ledger *l, const struct ledger_world *w)
 {
 	struct chain_key at = {.data = {KEY_CHAIN}, .len = 1};
@@ -613,6 +629,7 @@ void replay_forget(struct ledger *l, const struct ledger_world *w)
 		if (!table && chain_read(w->kv, &at, &c) && c.first_id)
 			rekeyed_replace_letter(w, c.first_id);
 		if (!table ||
+		    was_rebuilt(w->catalog, table, chain_connection(&at)) ||
 		    !tasks_find(w->tasks, task_apply_id(table->sync->id,
 							chain_connection(&at))))
 			remove_chain(l, w->kv, &at);
