@@ -110,6 +110,11 @@ class RebuiltTables(SchemaStory):
                 CREATE TABLE account (email text PRIMARY KEY, visit serial) PARTITION BY HASH (email);
                 {parts} INSERT INTO account TABLE saved; DROP TABLE saved""")
 
+    def test_new_column_order(self):
+        self.begin(ACCOUNTS)
+        self.deploy("""CREATE TABLE copy AS SELECT visit, email FROM account; DROP TABLE account;
+            ALTER TABLE copy RENAME TO account; ALTER TABLE account ADD PRIMARY KEY (email)""")
+
     def test_dead_letters_of_the_old_table(self):
         self.begin("CREATE TABLE event (id int PRIMARY KEY) PARTITION BY RANGE (id)")
         self.deploy("DROP TABLE event; CREATE TABLE event (id int PRIMARY KEY);"

@@ -26,6 +26,7 @@ enum {
 	BASELINE_LABEL,
 	/* An enum type in which one label is about to take another's name. */
 	BASELINE_REUSED_LABEL,
+	BASELINE_ORDER, /* the table's columns once had the source's order */
 };
 
 struct baseline_entry {

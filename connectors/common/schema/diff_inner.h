@@ -52,6 +52,10 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
  */
 const struct schema_object *diff_find_own(const struct differ *d,
 					  const struct table_pair *t);
+/* Adds a structural step if a migration has left the columns in another order.
+ * is_new: the table is compared for the first time. */
+void diff_column_order(struct differ *d, const struct table_pair *t,
+		       const struct matching *m, bool is_new);
 /* Lists the tables that a copy may replace, and plans the swaps. It comes last,
  * because the other steps use the copies' names. */
 void diff_rebuilds(struct differ *d);

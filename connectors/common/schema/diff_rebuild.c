@@ -71,6 +71,52 @@ const struct schema_object *diff_find_own(const struct differ *d,
 	return NULL;
 }
 
+/* -- the order of the columns ---------------------------------------------- */
+static bool is_in_order(const struct matching *m)
+{
+	const struct schema_object *previous = NULL;
+
+	for (const struct schema_object *o = m->wanted.begin;
+	     o != m->wanted.end; o++) {
+		const struct schema_object *found =
+			o->kind == OBJECT_COLUMN || o->kind == OBJECT_GENERATED
+				? m->found[o - m->wanted.begin]
+				: NULL;
+
+		if (found && previous && found < previous)
+			return false;
+		previous = found ? found : previous;
+	}
+	return true;
+}
+
+/* An order that has always differed is no reason to load a table again. */
+void diff_column_order(struct differ *d, const struct table_pair *t,
+		       const struct matching *m, bool is_new)
+{
+	struct baseline_entry mark = {.table = t->first_id,
+				      .kind = BASELINE_ORDER};
+	const struct schema_object *table =
+		schema_find(m->wanted, OBJECT_TABLE, NULL);
+
+	if (!d->q->may_rebuild || !t->is_created || !table ||
+	    d->q->x.source->dialect != NATIVE_POSTGRES ||
+	    m->target.dialect != NATIVE_POSTGRES)
+		return;
+	const bool is_equal = is_in_order(m);
+
+	if (!is_equal && !is_new && !baseline_get(d->before, &mark))
+		return;
+	baseline_put(d->after, mark);
+	if (!is_equal)
+		diff_add_structural_step(
+			d, "reorder", table,
+			(struct ddl_change){
+				.obstacle =
+					"PostgreSQL cannot reorder columns"},
+			diff_late_time(d, t->target));
+}
+
 /* -- the tables that a copy may replace ------------------------------------ */
 static bool is_partition(const struct schema_model *m, const char *table)
 {

@@ -415,7 +415,7 @@ static void record_step(struct migration_pass *p, const struct diff_step *s)
 		return;
 	}
 	if (has_failed(s, &a))
-		add_note(p, true,
+		add_note(p, !s->change.obstacle,
 			 schema_text(&p->arena, "could not %s %s: %s", s->verb,
 				     s->object, a.why));
 	else
