@@ -171,6 +171,8 @@ const char *evolve_find_kept(const Synod__Definition__Sync *sync,
 bool evolve_is_transient(int code);
 /* Was the table paused because its database no longer has it under its name? */
 bool evolve_is_away(const struct tasks_pause *p);
+/* Has that or another schema change stopped the table's capture? */
+bool evolve_stops_capture(const struct tasks_pause *p);
 
 /* -- columns/alter_ddl.c --------------------------------------------------- */
 /* Has a side yet to repeat a rename, a drop or a type change? Pure. */

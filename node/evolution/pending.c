@@ -85,6 +85,11 @@ bool evolve_is_away(const struct tasks_pause *p)
 	return p->table_id && pause_is_missing(p->code);
 }
 
+bool evolve_stops_capture(const struct tasks_pause *p)
+{
+	return p->blind && (p->code == ERR_SCHEMA || evolve_is_away(p));
+}
+
 /*
  * Before feature version 3, only the prefix "schema: NAME: " of its reason
  * marked a pause as caused by a schema change.

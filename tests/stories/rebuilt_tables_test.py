@@ -120,6 +120,12 @@ class RebuiltTables(SchemaStory):
         self.deploy("DROP TABLE event; CREATE TABLE event (id int PRIMARY KEY);"
                     "INSERT INTO event VALUES (1)")
 
+    def test_migrations_after_capture_has_stopped(self):
+        self.begin("CREATE TABLE tag (id int PRIMARY KEY); CREATE TABLE note (id int PRIMARY KEY)",
+                   server=Mariadb)
+        self.deploy("""ALTER TABLE tag MODIFY id varchar(9); INSERT INTO tag VALUES ('a'); DROP TABLE tag;
+            DROP TABLE note; CREATE TABLE note (id int, n int); INSERT INTO note VALUES (1, 1), (1, 1)""")
+
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)
         self.b.sql("CREATE INDEX report ON account (visit)")

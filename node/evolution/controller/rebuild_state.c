@@ -7,6 +7,8 @@
 enum {
 	/* A migration may stop a table's capture between two statements. */
 	STOPPED_US = 3 * CONTROLLER_S,
+	/* A restore creates a table some time before its key. */
+	RETURNED_US = 30 * CONTROLLER_S,
 	/* A change in place may first need other steps, such as a view's drop.
 	 */
 	REFUSED_US = 6 * CONTROLLER_S,
@@ -55,17 +57,21 @@ static int64_t find_stuck_us(const struct schema_subject *s,
 			     const struct tasks_pause *pause,
 			     const struct schema_decision *d)
 {
-	if (pause && (pause->code != ERR_SCHEMA || !pause->blind))
+	if (pause && !evolve_stops_capture(pause))
 		return INT64_MAX;
+	const int64_t wait_us = !pause                  ? REFUSED_US
+				: evolve_is_away(pause) ? RETURNED_US
+							: STOPPED_US;
+
 	if (r->listed->reason[0])
 		return s->since_us;
 	if (pause && d->action == ACTION_NONE)
-		return s->since_us + STOPPED_US;
+		return s->since_us + wait_us;
 	/* A paused table that fits is about to resume. */
 	if (d->state == SCHEMA_CURRENT || s->n_results < 2 ||
 	    s->result == RESULT_RETRY || (pause && s->result == RESULT_FITS))
 		return INT64_MAX;
-	return s->since_us + (pause ? STOPPED_US : REFUSED_US);
+	return s->since_us + wait_us;
 }
 
 /* Each rest is as long as all earlier attempts together. */

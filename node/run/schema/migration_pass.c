@@ -65,7 +65,7 @@ static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
 {
 	const struct hold *h = holds_find(tasks, task_id, table_id);
 
-	return pause ? pause->code == ERR_SCHEMA && pause->blind
+	return pause ? evolve_stops_capture(pause)
 		     : h && h->code == ERR_SCHEMA && hold_last(h)->is_held;
 }
 
@@ -109,8 +109,11 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 		struct table_pair pair =
 			table_pair_of(t, source, target, &p->arena);
 
-		pair.is_dropped = pause && evolve_is_away(pause) &&
-				  (pause->blind & catalog_bit(source_id));
+		pair.is_dropped =
+			pause &&
+			(p->request.may_rebuild ? evolve_stops_capture(pause)
+						: evolve_is_away(pause)) &&
+			(pause->blind & catalog_bit(source_id));
 		if (pair.is_dropped)
 			pair.is_ready = schema_is_drop_final(
 				pause, clock_wall_us(&p->run->ground->clock));
@@ -527,10 +530,26 @@ static void make_record(struct migration_pass *p)
 				     d->notes[i].object, d->notes[i].why));
 }
 
+/* No capture reports what becomes of a table after it has stopped, so a mirror
+ * that can rebuild it asks the catalog. */
+static void confirm_drops(struct migration_pass *p)
+{
+	for (size_t i = 0; p->request.may_rebuild && i < p->request.x.n_tables;
+	     i++) {
+		struct table_pair *t = &p->tables[i];
+
+		if (t->is_dropped &&
+		    schema_find(schema_span(&p->source.model, t->source),
+				OBJECT_TABLE, NULL))
+			t->is_dropped = t->is_ready = false;
+	}
+}
+
 static int compare_schemas(struct migration_pass *p)
 {
 	Synod__Command__Migration *r = &p->record;
 
+	confirm_drops(p);
 	for (int round = 0;; round++) {
 		if (migration_pass_read(p, &p->target,
 					(struct schema_query){0}))
