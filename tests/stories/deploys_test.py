@@ -104,6 +104,10 @@ class Deploys(SchemaStory):
         self.deploy(rename("low", "calm") + "ALTER TYPE mood ADD VALUE 'low'")
         self.deploy("UPDATE author SET mood = 'low' WHERE id = 1")
 
+    def test_default_gets_the_new_type_of_its_column(self):
+        self.begin("ALTER TABLE author ALTER name SET DEFAULT 'x'")
+        self.deploy("ALTER TABLE author ALTER name TYPE text, ALTER name SET DEFAULT 'x'")
+
     def test_shared_sequence(self):
         self.begin("SELECT 1")
         self.deploy("CREATE TABLE draft (LIKE book INCLUDING ALL)")

@@ -81,8 +81,14 @@ static bool is_same_default(const struct matching *m,
 			    const struct schema_object *wanted,
 			    const struct schema_object *found)
 {
+	/* PostgreSQL prints the cast of a constant as it was written. */
 	if (!wanted->is_rewritten)
-		return syntax_is_alike(wanted->definition, found->definition);
+		return m->is_exact && m->target.dialect == NATIVE_POSTGRES &&
+				       wanted->definition[0] == '\''
+			       ? is_same_text(wanted->definition,
+					      found->definition)
+			       : syntax_is_alike(wanted->definition,
+						 found->definition);
 	const struct column_type type =
 		column_type_of(m->target.dialect, m->target.table, found->name);
 
