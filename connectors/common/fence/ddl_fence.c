@@ -40,6 +40,6 @@ void ddl_fence_add_guard(struct sql *sql, const struct connector_target *t,
 int ddl_fence_refuse(struct err *e)
 {
 	return err_set(e, ERR_BUSY,
-		       "the target refused the statement because its apply "
-		       "task has a new owner" ADVICE_RETRY);
+		       "the target refused the statement, "
+		       "because its apply task has a new owner" ADVICE_RETRY);
 }

@@ -151,7 +151,11 @@ static void set_state(struct table_case *c, enum schema_state state,
 static struct schema_subject
 set_action(struct table_case *c, enum schema_action action, struct pace pace)
 {
-	const uint64_t definition = digest_table(c->t->table);
+	/* One migration is often followed by the next. Polls that begin again
+	 * together also find its tables together, for a single revision. */
+	const uint64_t definition = controller_mix(
+		digest_table(c->t->table),
+		c->d.is_poll ? catalog_revision(c->f->catalog) : 0);
 
 	c->d.action = action;
 	c->d.facts = controller_mix(

@@ -40,6 +40,7 @@ struct schema_queue {
 	/* Tables and syncs take turns on the planning thread, because each
 	 * revision outdates the work that is based on the previous one. */
 	bool is_planning;
+	int64_t next_poll_us; /* no poll of any table begins before */
 	/* For FOLLOW_REPORT, RECORD_REPORT, COMPARE and BUILD. */
 	struct worker follower, recorder, inspector, builder;
 

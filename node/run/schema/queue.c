@@ -49,10 +49,18 @@ static bool is_leaders(const struct queue_entry *entry)
 	       entry->subject.kind == SUBJECT_SYNC;
 }
 
+static int64_t find_due_us(const struct schema_queue *q,
+			   const struct schema_decision *d)
+{
+	return d->is_poll && d->due_us < q->next_poll_us ? q->next_poll_us
+							 : d->due_us;
+}
+
 bool queue_is_due(const struct schema_queue *q, const struct queue_entry *entry)
 {
 	return !entry->is_stale && entry->decision.action != ACTION_NONE &&
-	       entry->decision.due_us <= ground_now_us(q->run->ground);
+	       find_due_us(q, &entry->decision) <=
+		       ground_now_us(q->run->ground);
 }
 
 void queue_begin(struct schema_queue *q, struct queue_entry *entry)
@@ -236,7 +244,7 @@ static void start_actions(struct schema_queue *q)
 
 	for (struct queue_entry *entry = q->entries; entry;
 	     entry = entry->next) {
-		const int64_t due_us = entry->decision.due_us;
+		const int64_t due_us = find_due_us(q, &entry->decision);
 
 		if (!queue_is_due(q, entry))
 			q->due_us = due_us < q->due_us ? due_us : q->due_us;

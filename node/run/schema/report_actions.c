@@ -257,12 +257,11 @@ void report_start(struct schema_queue *q, struct queue_entry *entry)
 	struct report *r = (struct report *)entry;
 	const struct catalog_table *t =
 		catalog_table(runner_catalog(q->run), entry->subject.id);
+	const bool follows =
+		t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW;
 	const struct evolve_request ask = {
 		.table_id = entry->subject.id,
-		.goal = !r->shape && t->sync->schema ==
-						SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW
-				? EVOLVE_FOLLOW
-				: EVOLVE_PROPAGATE,
+		.goal = !r->shape && follows ? EVOLVE_FOLLOW : EVOLVE_PROPAGATE,
 		.column = r->column,
 		.shape = r->shape,
 		.shape_at = r->connection_id,

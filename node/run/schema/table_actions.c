@@ -11,7 +11,12 @@
 #include "proto/codec.h"
 #include "proto/lookup.h"
 
-enum { BATCH_TABLES_MAX = 16 };
+enum {
+	BATCH_TABLES_MAX = 16,
+	/* After fruitless polls. It bounds the load on the databases if many
+	 * tables have a column that only one side has. */
+	POLL_REST_US = 2 * 1000 * 1000,
+};
 
 /* -- FOLLOW_SIDES, CHECK_SIDES --------------------------------------------- */
 struct batch_item {
@@ -25,6 +30,7 @@ struct table_batch {
 	struct running *run;
 	struct batch_item items[BATCH_TABLES_MAX];
 	size_t n, n_tried;
+	bool has_poll;
 	struct evolve_work *revision; /* or NULL */
 };
 
@@ -150,6 +156,9 @@ static void on_batch_done(struct job *job)
 	struct evolve_work *revision = b->revision;
 
 	if (!revision) {
+		if (b->has_poll && b->run->schema_queue)
+			b->run->schema_queue->next_poll_us =
+				ground_now_us(b->run->ground) + POLL_REST_US;
 		end_batch(b, RESULT_NONE);
 		return;
 	}
@@ -169,6 +178,7 @@ static void add_to_batch(struct schema_queue *q, struct table_batch *b,
 							    : EVOLVE_FOLLOW,
 					   .is_look = is_check};
 
+	b->has_poll |= entry->decision.is_poll;
 	b->items[b->n++] = (struct batch_item){entry, action,
 					       evolve_work_new(q->run, &ask)};
 	queue_begin(q, entry);
