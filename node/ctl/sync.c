@@ -281,7 +281,10 @@ const struct ctl_command command_sync_show = {
 		"an initial load or a "
 		"resynchronization, PROGRESS shows how far it is. A task that "
 		"makes no progress for 5 seconds is stalled and gets an extra "
-		"line with its phase. The tsv output has one line per task.",
+		"line with its phase. A table whose schema change is "
+		"unfinished is listed with its SCHEMA STATE and what it waits "
+		"for (`schema_states` in JSON). The tsv output has one line "
+		"per task.",
 	.flags = watch_flags,
 	.examples = {"synodctl sync show stock",
 		     "synodctl sync show stock -o tsv --no-headers"},

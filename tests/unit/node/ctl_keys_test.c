@@ -234,6 +234,19 @@ static void add_supply(struct work *w)
 	w->status[0].self->supply = &supply;
 }
 
+static void add_schema_state(struct work *w)
+{
+	static Synod__Admin__SchemaNote note;
+	static Synod__Admin__SchemaNote *notes[] = {&note};
+
+	synod__admin__schema_note__init(&note);
+	work_text(&note.table, "items");
+	work_text(&note.state, "altering");
+	work_text(&note.text, "ALTER TABLE on the other sides");
+	w->sync.schema_notes = notes;
+	w->sync.n_schema_notes = 1;
+}
+
 /* `help` and `erasure export` print text. `replicate` needs a real node, so its
  * keys are checked in tests/stories/replicate_test.py. */
 static bool is_covered(const struct ctl_command *command)
@@ -253,6 +266,7 @@ static void describe(const struct ctl_command *command, const char *file,
 	init_told(&w);
 	w.sync.letters = 1; /* so that a problem has keys */
 	add_supply(&w);
+	add_schema_state(&w);
 	add_flags(&w, command);
 	fake_init(&f, work_answer);
 	f.ctx = &w;
