@@ -5,6 +5,7 @@
 #ifndef TESTS_SIM_PRODUCT_MIGRATION_MIGRATION_H
 #define TESTS_SIM_PRODUCT_MIGRATION_MIGRATION_H
 
+#include "node/evolution/controller/controller.h"
 #include "tests/sim/product/migration/ingredient.h"
 #include "tests/sim/product/migration/site.h"
 
@@ -58,6 +59,13 @@ struct event_cursor {
 	bool is_second_half; /* of a key change */
 };
 
+/* The shape that a capture waits for. */
+struct pending_report {
+	uint64_t digest; /* of the shape, the node and its revision */
+	struct schema_subject subject;
+	int64_t worker_free_us;
+};
+
 struct migration {
 	uint32_t ingredients; /* those that the seed has drawn */
 	uint32_t n_sites, n_syncs;
@@ -74,9 +82,10 @@ struct migration {
 	uint32_t consumed[SITE_TABLES][SITE_KEYS + 1];
 	uint32_t last_value;
 	int64_t changed_us; /* the last commit on any site */
-	/* The next attempt at a revision: for each capture, and for replicas.
-	 */
-	int64_t reshape_us[WORLD_DBS + 1], follow_us;
+	struct pending_report reports[WORLD_DBS + 1]; /* by connection */
+	/* The leader's subjects, by table ID. A new leader has none. */
+	struct schema_subject subjects[2 * SITE_TABLES + 1];
+	const struct member *subjects_owner;
 };
 
 /* Each seed uses some of the allowed ingredients. */
@@ -113,7 +122,7 @@ void revisions_declare(struct world *w);
 /* As task_ports.reshape. */
 int revisions_reshape(void *ctx, const struct capture_shape *shape,
 		      struct err *e);
-/* Now and then, the leader reads the catalogs of the replicas. */
+/* The leader runs the tables' actions that the schema controller finds due. */
 void revisions_follow(struct world *w);
 
 /* -- writers.c ------------------------------------------------------------- */

@@ -1,9 +1,11 @@
 /* The definition of a migration world. The real compiler makes the first
- * revision and all later ones; only the daemon's scheduling is a model. */
+ * revision and all later ones, and the real schema controller decides when.
+ * Only the daemon's queue and its workers are a model. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "cluster/core/definition.h"
 #include "node/define/parse/parse.h"
 #include "node/evolution/evolution.h"
@@ -119,7 +121,7 @@ struct table_check {
 	uint32_t table_id;
 };
 
-/* Stands for evolver_is_current(), which needs a round trip to the leader. */
+/* Stands for revision_is_current(), which needs a round trip to the leader. */
 static bool is_table_current(const void *ctx)
 {
 	const struct table_check *c = ctx;
@@ -136,8 +138,19 @@ static bool is_table_current(const void *ctx)
 				->table->base);
 }
 
-static int evolve_recompile(const struct member *node,
-			    struct evolve_request ask, struct err *e)
+/* The outcome of a proposal is not awaited. If it is committed, the controller
+ * sees new facts, and otherwise it has to try again. */
+static enum schema_result judge_evolution(const struct evolution *v)
+{
+	if (v->definition)
+		return RESULT_RETRY;
+	return v->n_lines || v->n_ddl || v->is_another || v->is_partial
+		       ? RESULT_UNCHANGED
+		       : RESULT_FITS;
+}
+
+static enum schema_result run_request(const struct member *node,
+				      struct evolve_request ask, struct err *e)
 {
 	struct world *w = node->w;
 	const struct define_env env = make_env(w, node->control.catalog);
@@ -148,6 +161,8 @@ static int evolve_recompile(const struct member *node,
 	ask.revision = catalog_revision(node->control.catalog);
 	const int rc =
 		evolution_update_table(w->migration->text, &env, &ask, &out, e);
+	const enum schema_result result =
+		rc ? RESULT_FAILED : judge_evolution(&out);
 
 	if (rc == 0 && out.needs_hold)
 		world_bad(w, "stall: an operator has to decide: %s",
@@ -159,7 +174,53 @@ static int evolve_recompile(const struct member *node,
 		w->counts.table_versions++;
 	}
 	evolution_clear(&out);
-	return rc;
+	return result;
+}
+
+static struct schema_decision decide_subject(const struct member *node,
+					     struct schema_subject *s)
+{
+	const struct schema_facts f = {.catalog = node->control.catalog,
+				       .tasks = &node->control.tasks,
+				       .level = LEVEL_NOW,
+				       .now_us = node->w->now_us,
+				       .wall_us = world_wall(node->w),
+				       .connector = client_connector_at};
+	const struct schema_decision d = schema_decide(&f, s);
+
+	schema_note_decision(s, &d, f.now_us);
+	return d;
+}
+
+static bool is_due(const struct world *w, const struct schema_decision *d)
+{
+	return d->action != ACTION_NONE && d->due_us <= w->now_us;
+}
+
+static void note_result(const struct world *w, struct schema_subject *s,
+			enum schema_action action, enum schema_result result)
+{
+	schema_note_attempt(s, (struct schema_attempt){action, result,
+						       w->now_us, w->now_us});
+}
+
+/* -- reports --------------------------------------------------------------- */
+static struct pending_report *find_report(const struct runner *r,
+					  const struct capture_shape *shape)
+{
+	struct pending_report *report = &r->w->migration->reports[r->spec.id];
+	const uint64_t facts[] = {shape->table_id, shape->digest, r->m->id,
+				  catalog_revision(r->m->control.catalog)};
+	const uint64_t digest = digest64(facts, sizeof facts);
+
+	if (report->digest != digest)
+		report->subject =
+			(struct schema_subject){.kind = SUBJECT_REPORT,
+						.id = shape->table_id,
+						.is_awaited = true,
+						.has_shape = true};
+	report->digest = digest;
+	return report;
 }
 
 int revisions_reshape(void *ctx, const struct capture_shape *shape,
@@ -167,9 +228,10 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 {
 	const struct runner *r = ctx;
 	struct world *w = r->w;
-	int64_t *due_us = &w->migration->reshape_us[r->spec.id];
+	struct pending_report *report = find_report(r, shape);
 
-	if (w->now_us < *due_us || r->revision_at != r->m->revision_at ||
+	if (w->now_us < report->worker_free_us ||
+	    r->revision_at != r->m->revision_at ||
 	    r->m->cut_until_us > w->now_us)
 		return 0;
 	/* The daemon stops a capture that has lost its lease. */
@@ -177,34 +239,99 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 	    !tasks_is_owner(&world_leader(w)->control.tasks, r->spec.id,
 			    r->spec.epoch))
 		return 0;
-	*due_us = w->now_us + rng_range(&w->rng, 10, 100) * 1000;
-	return evolve_recompile(
-		r->m,
-		(struct evolve_request){.table_id = shape->table_id,
-					.goal = EVOLVE_PROPAGATE,
-					.shape = shape,
-					.shape_at = r->spec.id,
-					.is_offline = world_chance(w, 0.1)},
-		e);
+	const struct schema_decision d = decide_subject(r->m, &report->subject);
+	const bool is_offline = d.action == ACTION_RECORD_REPORT;
+
+	if (!is_due(w, &d))
+		return 0;
+	/* A database does not answer, so the attempt never ends. */
+	if (!is_offline && world_chance(w, 0.1)) {
+		report->subject.running = 1U << d.action;
+		return 0;
+	}
+	report->worker_free_us = w->now_us + rng_range(&w->rng, 10, 100) * 1000;
+	const enum schema_result result =
+		run_request(r->m,
+			    (struct evolve_request){.table_id = shape->table_id,
+						    .goal = EVOLVE_PROPAGATE,
+						    .shape = shape,
+						    .shape_at = r->spec.id,
+						    .is_offline = is_offline},
+			    e);
+
+	note_result(w, &report->subject, d.action, RESULT_RETRY);
+	return result == RESULT_FAILED ? e->code : 0;
 }
 
-void revisions_follow(struct world *w)
+/* -- tables ---------------------------------------------------------------- */
+/* Returns the subject whose action comes first, or NULL if none is due. */
+static struct schema_subject *choose_table(struct world *w,
+					   struct schema_decision *out)
 {
 	struct migration *m = w->migration;
 	const struct member *leader = world_leader(w);
+	struct schema_subject *first = NULL;
+
+	for (uint32_t id = 1; id <= m->n_syncs * SITE_TABLES; id++) {
+		struct schema_subject *s = &m->subjects[id];
+
+		if (m->subjects_owner != leader)
+			*s = (struct schema_subject){.kind = SUBJECT_TABLE,
+						     .id = id};
+		const struct schema_decision d = decide_subject(leader, s);
+
+		if (is_due(w, &d) && (!first || schema_goes_first(&d, out))) {
+			first = s;
+			*out = d;
+		}
+	}
+	m->subjects_owner = leader;
+	return first;
+}
+
+static enum schema_result run_action(struct world *w, uint32_t table_id,
+				     enum schema_action action)
+{
+	const struct member *leader = world_leader(w);
+	const uint32_t sync_id =
+		catalog_table(leader->control.catalog, table_id)->sync->id;
+	const struct tasks_pause *pause =
+		tasks_pause_of(&leader->control.tasks, sync_id, table_id);
 	struct err e = {0};
 
-	if (w->now_us < m->follow_us ||
-	    (m->is_two_way && !migration_has(m, WITH_EVOLVE)) || !w->leader ||
-	    !leader->control.catalog)
+	if (action == ACTION_RESUME) {
+		people_pause(w, sync_id, table_id, false);
+		return RESULT_CHANGED;
+	}
+	CHECK(action == ACTION_FOLLOW_SIDES);
+	const enum schema_result result = run_request(
+		leader,
+		(struct evolve_request){.table_id = table_id,
+					.goal = EVOLVE_FOLLOW,
+					.blind = pause ? pause->blind : 0},
+		&e);
+
+	if (result == RESULT_FAILED)
+		world_trace(w, "table ID %u: %s", table_id, e.text);
+	return result;
+}
+
+/* A proposed revision ends the turn, because it outdates all other results. */
+void revisions_follow(struct world *w)
+{
+	enum schema_result result = RESULT_NONE;
+
+	if (!w->leader || !world_leader(w)->control.catalog)
 		return;
-	m->follow_us = w->now_us + rng_range(&w->rng, 200, 1500) * 1000;
-	for (uint32_t id = 1; id <= m->n_syncs * SITE_TABLES; id++)
-		if (m->n_steps[site_table_of(id)] &&
-		    evolve_recompile(
-			    leader,
-			    (struct evolve_request){.table_id = id,
-						    .goal = EVOLVE_FOLLOW},
-			    &e))
-			world_trace(w, "table ID %u: %s", id, e.text);
+	while (result != RESULT_RETRY) {
+		struct schema_decision d = {0};
+		struct schema_subject *s = choose_table(w, &d);
+
+		if (!s)
+			return;
+		world_trace(w, "table ID %u is %s", s->id,
+			    schema_state_name(d.state));
+		result = run_action(w, s->id, d.action);
+		note_result(w, s, d.action, result);
+	}
 }
