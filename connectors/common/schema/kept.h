@@ -1,6 +1,6 @@
 /* With `schema: evolve`, a target keeps the values of a dropped column. If the
  * source reuses the name, they move to NAME_dropped, then NAME_dropped2, and so
- * on. This is for the targets that get no DDL from the migrator. Pure. */
+ * on. This is for the targets that get no DDL from Synod. Pure. */
 #ifndef CONNECTORS_COMMON_SCHEMA_KEPT_H
 #define CONNECTORS_COMMON_SCHEMA_KEPT_H
 

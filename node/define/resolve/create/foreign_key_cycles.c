@@ -1,7 +1,7 @@
 /* Foreign keys that form a cycle among new tables. No order of the tables can
  * satisfy them during a load, so their rows, and all rows that depend on those,
  * would pass through the dead-letter queue. A new one-way mirror creates the
- * tables without them, and the migrator adds them after the load. */
+ * tables without them, and a late step adds them after the load. */
 #include <string.h>
 
 #include "connectors/common/constraint/foreign_key.h"
