@@ -511,15 +511,19 @@ static void test_next_action_of_a_target(void **state)
 		bool is_awaited, is_stopped;
 		struct step step;
 	} cases[] = {
-		{PLAN_NONE, .step = {ACTION_COMPARE, 500}},
-		{PLAN_NONE, .is_awaited = true, .step = {ACTION_COMPARE, 100}},
-		{PLAN_NONE, .is_stopped = true, .step = {ACTION_NONE, NEVER}},
-		{PLAN_NEW, .step = {ACTION_REQUEST_BARRIER, 0}},
-		{PLAN_AWAITS_ROWS, .step = {ACTION_COMPARE, 500}},
-		{PLAN_HAS_ROWS, .step = {ACTION_COMPARE, 0}},
-		{PLAN_CONFIRMED, .step = {ACTION_BUILD, 0}},
-		{PLAN_NONE, 1U << ACTION_BUILD, .step = {ACTION_COMPARE, 500}},
-		{PLAN_NEW, 1U << ACTION_COMPARE, .step = {ACTION_NONE, NEVER}},
+		{PLAN_NONE, .step = {ACTION_COMPARE, 500, RESULT_NONE}},
+		{PLAN_NONE, .is_awaited = true,
+		 .step = {ACTION_COMPARE, 100, RESULT_NONE}},
+		{PLAN_NONE, .is_stopped = true,
+		 .step = {ACTION_NONE, NEVER, RESULT_NONE}},
+		{PLAN_NEW, .step = {ACTION_REQUEST_BARRIER, 0, RESULT_NONE}},
+		{PLAN_AWAITS_ROWS, .step = {ACTION_COMPARE, 500, RESULT_NONE}},
+		{PLAN_HAS_ROWS, .step = {ACTION_COMPARE, 0, RESULT_NONE}},
+		{PLAN_CONFIRMED, .step = {ACTION_BUILD, 0, RESULT_NONE}},
+		{PLAN_NONE, 1U << ACTION_BUILD,
+		 .step = {ACTION_COMPARE, 500, RESULT_NONE}},
+		{PLAN_NEW, 1U << ACTION_COMPARE,
+		 .step = {ACTION_NONE, NEVER, RESULT_NONE}},
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
