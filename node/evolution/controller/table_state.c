@@ -152,7 +152,11 @@ static void set_state(struct table_case *c, enum schema_state state,
 /* Returns the subject with the new facts noted. */
 static struct schema_subject note_facts(struct table_case *c)
 {
-	const uint64_t definition = digest_table(c->t->table);
+	/* One migration is often followed by the next. Polls that begin again
+	 * together also find its tables together, for a single revision. */
+	const uint64_t definition = controller_mix(
+		digest_table(c->t->table),
+		c->d.is_poll ? catalog_revision(c->f->catalog) : 0);
 
 	c->d.facts = controller_mix(
 		controller_mix(definition,
