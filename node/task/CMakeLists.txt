@@ -101,6 +101,7 @@ synod_module(synod_task
     apply/write/key_change.c
     apply/write/key_event.c
     apply/write/keyless.c
+    apply/write/keyless_cascade.c
     apply/write/pipeline.c
     apply/write/plain.c
     apply/write/span.c

@@ -31,6 +31,14 @@ struct span_progress {
 	int64_t used_us;
 };
 
+/* What the earlier pieces of a large transaction have shown. */
+struct cascade_watch {
+	bool has_parent;         /* one had a change that may cascade */
+	struct table_keys *keys; /* of the keyless tables; NULL until needed */
+	bool is_unknown;         /* they could not be read */
+	struct arena arena;      /* exists while there are keys */
+};
+
 struct write_stage {
 	enum write_flight flight;
 	struct write_attempt attempt; /* the latest, which may be in flight */
@@ -38,6 +46,7 @@ struct write_stage {
 	struct speculation speculation;
 	struct pipeline pipeline;
 	struct span_progress spans;
+	struct cascade_watch cascades;
 	bool is_fresh; /* the target was reopened for the current group */
 	uint64_t schema_generation; /* for task_ports.await_schema */
 	int64_t large_us;           /* the last write since a large one, or 0 */
@@ -75,6 +84,13 @@ bool write_abandon_net_batch(struct apply *a,
 void write_end_group(struct apply *a, size_t n, int64_t from_us);
 
 /* -- steps on the first n rows of apply.sent ------------------------------- */
+/* Puts the deletes of keyless tables before the changes of their transaction
+ * that may cascade to them. Returns the new count. */
+size_t keyless_cascade_reorder(struct apply *a, size_t n);
+/* Has a keyless table reloaded if such a change was in an earlier piece.
+ * Returns false until the ledger has that request. */
+bool keyless_cascade_check(struct apply *a, size_t n);
+void keyless_cascade_clear(struct cascade_watch *w);
 /* In each run of changes to a keyless table, cancels an insert against a delete
  * of the same row, and puts the other deletes first. Returns the new count. */
 size_t keyless_net(struct apply *a, size_t n);

@@ -29,11 +29,13 @@ void write_stage_close(struct apply *a)
 	/* The next session's status replaces both of these reports. */
 	a->write->obstacle = (struct err){0};
 	a->write->spans.refused = 0;
+	keyless_cascade_clear(&a->write->cascades);
 }
 
 void write_stage_free(struct apply *a)
 {
 	group_free(&a->write->pipeline.other);
+	keyless_cascade_clear(&a->write->cascades);
 	free(a->write);
 }
 
@@ -94,7 +96,7 @@ bool write_prepare_plain(struct apply *a, struct apply_group *out)
 	struct err e = {0};
 
 	fill_sent(a, out);
-	out->n = keyless_net(a, out->n);
+	out->n = keyless_net(a, keyless_cascade_reorder(a, out->n));
 	const int rc = transform_rows(a, out->n, &rejects, &e);
 
 	apply_rejects_clear(&rejects);
@@ -159,7 +161,7 @@ static struct write_result transform_and_send(struct apply *a, struct err *e)
 	struct apply_rejects rejects = {0};
 
 	if (!apply_wants_events(a))
-		group->n = keyless_net(a, group->n);
+		group->n = keyless_net(a, keyless_cascade_reorder(a, group->n));
 	int rc = large_reject_rows(a, group->n, &rejects);
 
 	if (rc == 0)
@@ -210,7 +212,8 @@ struct write_result write_send_group(struct apply *a, struct err *e)
 		return write_waits(dlq_has_proposals(a) ? APPLY_WAIT_US : 0);
 	conflict_omit_known(a);
 	fill_sent(a, &attempt->group);
-	if (!flags_filter(a, &attempt->group.n, monitor_resynchronize))
+	if (!flags_filter(a, &attempt->group.n, monitor_resynchronize) ||
+	    !keyless_cascade_check(a, attempt->group.n))
 		return write_waits(0);
 	return transform_and_send(a, e);
 }
