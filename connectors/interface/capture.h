@@ -48,7 +48,7 @@ struct capture_setup {
 	 */
 	const uint32_t *paused;
 	const char *const *paused_names; /* on this side; NULL: not said */
-	const Synod__Definition__Table *const *paused_tables; /* likewise */
+	const Synod__Definition__Definition *definition; /* has all; or NULL */
 	size_t n_paused;
 	uint32_t task_id;
 	uint64_t epoch;

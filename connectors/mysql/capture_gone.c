@@ -11,6 +11,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/sql.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 enum {
 	/* The stream stands in front of it for so long. */
@@ -358,8 +359,11 @@ static bool is_empty(struct capture_handle *h, size_t i)
 
 void my_capture_replace(struct capture_handle *h, size_t i, bool is_created)
 {
-	if (h->setup.tables[i].is_two_way && (is_created || is_empty(h, i))) {
-		my_capture_let_others_win(h, i);
+	const struct connector_table *t = &h->setup.tables[i];
+
+	if (t->is_two_way && (is_created || is_empty(h, i))) {
+		if (dropped_is_refilled(&h->setup, t->table->id))
+			my_capture_let_others_win(h, i);
 		h->has_recreated = true;
 	}
 	my_capture_miss_one(h, i, my_missed_another);
@@ -374,9 +378,11 @@ static void check_paused(struct capture_handle *h, struct bytes text)
 	for (size_t i = 0; s->paused_names && i < s->n_paused; i++) {
 		struct position_table *at =
 			position_find(&h->at.tables, s->paused[i]);
+		const Synod__Definition__Table *t =
+			lookup_any_table(s->definition, s->paused[i]);
 
-		if (at && at->state == POSITION_LOADED && s->paused_tables &&
-		    s->paused_tables[i]->sides[0]->is_target &&
+		if (at && at->state == POSITION_LOADED && t &&
+		    t->sides[0]->is_target && dropped_is_refilled(s, t->id) &&
 		    parse_name(h, s->paused_names[i], &h->event_arena, &name) &&
 		    coming_of(&name, text, h->in.event.query.database) ==
 			    COMES_ANEW) {
@@ -453,7 +459,9 @@ int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		if (!error)
 			error = report_drained(h, i, e);
 		/* This comes last, because it makes a comparison due. */
-		if (is_dropped && is_two_way)
+		if (is_dropped && is_two_way &&
+		    dropped_is_refilled(&h->setup,
+					h->setup.tables[i].table->id))
 			my_capture_let_others_win(h, i);
 		return error;
 	}

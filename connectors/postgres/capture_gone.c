@@ -2,8 +2,9 @@
  * publication holds tables by what they are: one that is still in it was
  * renamed, and is followed. One that is not was dropped. What somebody
  * makes in its place is empty at first, and that its rows are missing there
- * says nothing: the other sides must not lose theirs for it. A copy that was
- * filled under another name is complete, and heals like any that is swapped in.
+ * says nothing: the other sides must not lose theirs for it, unless they mirror
+ * this side (dropped_is_refilled). A copy that was filled under another name is
+ * complete, and heals like any that is swapped in.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -262,7 +263,7 @@ int pg_capture_is_recreated(struct capture_handle *h, size_t i,
 		rc = is_renamed_copy(h, &h->schemas[i], e);
 	if (rc > 0)
 		return date_copy(h, h->schemas[i].oid, was, e);
-	return rc < 0 ? rc : 1;
+	return rc < 0 ? rc : dropped_is_refilled(&h->setup, was->id);
 }
 
 /* 1: such a copy stands in the place of a paused table, as after a migration
@@ -300,7 +301,7 @@ int pg_capture_note_dropped(struct capture_handle *h, struct err *e)
 		rc = is_still_member(h, at->member, e);
 		if (rc == 0)
 			rc = is_rebuilt(h, at, e);
-		if (rc == 0)
+		if (rc == 0 && dropped_is_refilled(&h->setup, at->id))
 			at->resync = POSITION_RESTORING;
 	}
 	return rc < 0 ? rc : 0;

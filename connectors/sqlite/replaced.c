@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/digest.h"
+#include "connectors/common/stream/dropped.h"
 
 /* A table's row in sqlite_schema; at is NULL if it is of no interest. */
 struct schema_entry {
@@ -93,7 +94,7 @@ void sqlite_replaced_check_paused(struct capture_handle *h,
 	if (is_there)
 		return;
 	t->triggers.row = 1; /* its number can be used again */
-	t->is_incomplete = true;
+	t->is_incomplete |= dropped_is_refilled(&h->setup, t->id);
 }
 
 static bool is_replaced(const struct schema_entry *t)
@@ -105,7 +106,7 @@ static bool is_replaced(const struct schema_entry *t)
 /* A table that was created under its name may be a dump or a fresh start. With
  * another definition, it may also have been refilled by a migration. */
 static void classify_table(const struct schema_entry *t, uint64_t n_rows,
-			   bool has_renames)
+			   bool has_renames, bool is_refilled)
 {
 	struct position_table *was = t->at;
 	/* VACUUM renumbers the rows, with all tables first. */
@@ -117,9 +118,9 @@ static void classify_table(const struct schema_entry *t, uint64_t n_rows,
 			     !(t->follows_spare && is_in_order) &&
 			     (has_renames || t->row <= n_rows);
 
-	if (!is_copy && t->digest == was->triggers.digest)
+	if (!is_copy && is_refilled && t->digest == was->triggers.digest)
 		t->at->resync = POSITION_RESTORING;
-	was->is_incomplete |= !is_copy;
+	was->is_incomplete |= !is_copy && is_refilled;
 	if (!was->copied_at)
 		was->copied_at = is_copy && is_in_order ? t->row : n_rows + 1;
 }
@@ -146,8 +147,10 @@ int sqlite_replaced_classify(struct capture_handle *h, struct err *e)
 		n_others -= is_replaced(&list[i]);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
 		if (is_replaced(&list[i]))
-			classify_table(&list[i], (uint64_t)h->at.schema_rows,
-				       n_others > 0);
+			classify_table(
+				&list[i], (uint64_t)h->at.schema_rows,
+				n_others > 0,
+				dropped_is_refilled(&h->setup, list[i].at->id));
 	free(list);
 	return rc;
 }

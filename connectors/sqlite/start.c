@@ -147,7 +147,8 @@ enum position_resync sqlite_start_heal_of(struct capture_handle *h,
 	struct sql s = {0};
 	int64_t has_any = 1;
 
-	if (!t->ct.is_two_way)
+	if (!t->ct.is_two_way ||
+	    !dropped_is_refilled(&h->setup, t->ct.table->id))
 		return POSITION_RESYNCING;
 	sqlite_sql_add(&s, "SELECT EXISTS (SELECT 1 FROM {%s})",
 		       t->ct.side->table);

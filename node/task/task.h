@@ -444,7 +444,6 @@ struct task_tables {
 	size_t n_left_out;
 	uint32_t *paused; /* capture: ids of those that are not in the list */
 	const char **paused_names;
-	const Synod__Definition__Table **paused_tables;
 	size_t n_paused;
 	/* Apply: those left out that are in force stand behind the n others. */
 	size_t n_behind;

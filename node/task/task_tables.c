@@ -270,9 +270,6 @@ static void add_resting(struct task_tables *t, const struct task_spec *spec,
 				   (t->n_paused + 1) * sizeof *t->paused_names);
 	t->paused_names[t->n_paused] =
 		catalog_side(table, task_connection(spec->id))->table;
-	t->paused_tables =
-		mem_grow(t->paused_tables, (t->n_paused + 1) * sizeof(void *));
-	t->paused_tables[t->n_paused] = table->table;
 	t->paused[t->n_paused++] = table->table->id;
 }
 
@@ -357,7 +354,6 @@ void task_tables_free(struct task_tables *t)
 	arena_free(&t->arena);
 	free(t->paused);
 	free(t->paused_names);
-	free(t->paused_tables);
 	*t = (struct task_tables){0};
 }
 

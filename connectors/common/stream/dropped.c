@@ -1,5 +1,7 @@
 #include "connectors/common/stream/dropped.h"
 
+#include "proto/level.h"
+#include "proto/lookup.h"
 #include "proto/resend.h"
 
 bool dropped_can_drain(const struct connector_table *t,
@@ -25,4 +27,13 @@ int dropped_report(const struct connector_table *t,
 	if (e)
 		e->about.table_id = t->table->id;
 	return err_about_away(e, ERR_SCHEMA, t->side->table);
+}
+
+bool dropped_is_refilled(const struct capture_setup *setup, uint32_t table_id)
+{
+	const Synod__Definition__Sync *sync =
+		lookup_sync_of(setup->definition, table_id);
+
+	return setup->level < LEVEL_DEPLOYS || !sync ||
+	       sync->mirrored_id != setup->target.connection->id;
 }

@@ -16,4 +16,9 @@ bool dropped_can_drain(const struct connector_table *t,
 int dropped_report(const struct connector_table *t,
 		   const struct position_table *drained, struct err *e);
 
+/* Do the other sides refill a bidirectional table that is created again? They
+ * do, except on the migrated side of a mirror, whose new table replaces their
+ * rows from LEVEL_DEPLOYS. The table may be paused. */
+bool dropped_is_refilled(const struct capture_setup *setup, uint32_t table_id);
+
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/interface/shape.h"
+#include "proto/lookup.h"
 
 bool lineage_succeeds(const Synod__Definition__Table *t, uint32_t table_id)
 {
@@ -17,9 +18,13 @@ uint32_t capture_current_id(const struct capture_setup *s, uint32_t table_id)
 	for (size_t i = 0; i < s->n_tables; i++)
 		if (lineage_succeeds(s->tables[i].table, table_id))
 			return s->tables[i].table->id;
-	for (size_t i = 0; s->paused_tables && i < s->n_paused; i++)
-		if (lineage_succeeds(s->paused_tables[i], table_id))
-			return s->paused[i];
+	for (size_t i = 0; i < s->n_paused; i++) {
+		const Synod__Definition__Table *t =
+			lookup_any_table(s->definition, s->paused[i]);
+
+		if (t && lineage_succeeds(t, table_id))
+			return t->id;
+	}
 	return table_id;
 }
 

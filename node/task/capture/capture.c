@@ -358,7 +358,7 @@ static int open_handle(struct capture *c, struct err *e)
 		.n_tables = c->tables.n,
 		.paused = c->tables.paused,
 		.paused_names = c->tables.paused_names,
-		.paused_tables = c->tables.paused_tables,
+		.definition = catalog_definition(c->spec->catalog),
 		.n_paused = c->tables.n_paused,
 		.task_id = c->spec->id,
 		.epoch = c->spec->epoch,

@@ -1,0 +1,131 @@
+"""In a bidirectional mirror, the migrated side `a` decides. What the other sides lose by that is
+in the conflict journal. The judges are the servers' own rows and dumps."""
+
+import contextlib
+import json
+
+from harness import Mariadb, Postgres, main, wait_until
+from mirror_test import DROPS, TWO_WAY, SchemaStory, dump_rows, dump_schema, is_postgres
+
+SESSION = "CREATE TABLE session (id int PRIMARY KEY, token varchar(20))"
+LOGIN = """CREATE TABLE login (id int PRIMARY KEY, session_id int,
+    CONSTRAINT of_session FOREIGN KEY (session_id) REFERENCES session (id))"""
+SESSIONS = f"{SESSION}; INSERT INTO session VALUES (1, 'revoked'), (2, 'revoked'), (3, 'revoked')"
+
+
+class TwoWayStory(SchemaStory):
+    server = None
+
+    def begin(self, schema, shape=TWO_WAY + DROPS, has_third=False):
+        server = self.server(self)
+        new_server = (lambda: server) if self.server is Postgres else (lambda: self.server(self))
+        self.a, self.b = server.database("a"), new_server().database("b")
+        self.others = [self.b, new_server().database("c")] if has_third else [self.b]
+        self.a.sql(f"CREATE TABLE other (id int PRIMARY KEY); {schema}")
+        self.start(shape.replace("[a, b]", "[a, b, c]") if has_third else shape)
+        self.expect_equal()
+        # The first rows are at rest once both captures have passed them.
+        for n, side in enumerate([*self.others, self.a]):
+            side.sql(f"INSERT INTO other VALUES ({n})")
+            self.wait_equal(lambda: {s.value("SELECT count(*) FROM other")
+                                     for s in [self.a, *self.others]}, {str(n + 1)})
+
+    def define(self, shape, **options):
+        third = "".join(f"  c: {side.connection(**options)}\n" for side in self.others[1:])
+        return super().define(shape, **options).replace("syncs:\n", third + "syncs:\n")
+
+    @contextlib.contextmanager
+    def outage(self):
+        """What the sides write meanwhile is concurrent."""
+        name, = self.cluster.processes
+        self.cluster.kill(name)
+        yield
+        self.cluster.start(name)
+        self.cluster.wait_ready()
+
+    def expect_rows(self, table, *rows):
+        """All sides end with these rows and the migrated side's schema, without an operator."""
+        wanted = sorted((tuple(v if v is None else str(v) for v in row) for row in rows), key=str)
+        for side in self.others:
+            self.wait_equal(lambda s=side: dump_schema(s), dump_schema(self.a), "the schema")
+        self.wait_equal(lambda: [dump_rows(side)[table] for side in [self.a, *self.others]],
+                        [wanted] * (1 + len(self.others)), "the rows")
+        self.expect_no_person()
+        self.assertEqual(self.cluster.ctl("conflict", "list", "--open")["result"], [])
+        self.assertEqual(dump_rows(self.a)[table], wanted)
+        for side in self.others:
+            self.assertEqual(dump_rows(side), dump_rows(self.a))
+
+    def find_conflicts(self, text):
+        """Returns the journal's entries that show this value."""
+        return [c for c in self.cluster.ctl("conflict", "list", "--all")["result"]
+                if text in json.dumps(self.cluster.ctl("conflict", "show", c["id"]))]
+
+    def alter(self, postgres, mariadb):
+        self.a.sql(postgres if is_postgres(self.a) else mariadb)
+
+
+class RecreatedTables:
+    def test_recreated(self):
+        self.begin(SESSIONS)
+        self.a.sql(f"DROP TABLE session; {SESSION}; INSERT INTO session VALUES (9, 'new')")
+        self.expect_rows("session", (9, "new"))
+        lost = self.find_conflicts("revoked")
+        self.assertEqual(len(lost), 3)
+        for conflict in lost:
+            self.cluster.ctl("conflict", "undo", conflict["id"], "--yes")
+        self.expect_rows("session", (1, "revoked"), (2, "revoked"), (3, "revoked"), (9, "new"))
+
+    def test_recreated_in_an_outage(self):
+        """The other side's writes stay, and the journal shows that they brought a row back."""
+        self.begin(SESSIONS, has_third=True)
+        with self.outage():
+            self.a.sql(f"DROP TABLE session; {SESSION}")
+            self.b.sql("UPDATE session SET token = 'edited' WHERE id = 2;"
+                       "INSERT INTO session VALUES (8, 'added')")
+        self.expect_rows("session", (2, "edited"), (8, "added"))
+        self.assertTrue(self.find_conflicts("edited"))
+
+    def test_recreated_after_a_pause(self):
+        self.begin(SESSIONS, TWO_WAY)
+        self.a.sql("DROP TABLE session")
+        wait_until(self.pending, "the drop to await its approval")
+        self.a.sql(f"{SESSION}; INSERT INTO session VALUES (9, 'new')")
+        self.expect_rows("session", (9, "new"))
+        self.assertEqual(len(self.find_conflicts("revoked")), 3)
+
+    def test_recreated_with_children(self):
+        self.begin(f"{SESSIONS}; {LOGIN}; INSERT INTO login VALUES (1, 1), (2, 2)")
+        self.a.sql(f"DROP TABLE login; DROP TABLE session; {SESSION}; {LOGIN};"
+                   "INSERT INTO session VALUES (9, 'new'); INSERT INTO login VALUES (2, 9)")
+        self.expect_rows("session", (9, "new"))
+        self.expect_rows("login", (2, 9))
+
+    def test_recreated_under_children(self):
+        self.begin(f"{SESSIONS}; {LOGIN}; INSERT INTO login VALUES (1, 1)")
+        self.alter(f"DROP TABLE session CASCADE; {SESSION}",
+                   f"ALTER TABLE login DROP FOREIGN KEY of_session; DROP TABLE session; {SESSION}")
+        self.expect_rows("session")
+        self.expect_rows("login", (1, 1))
+
+    def test_recreated_on_the_other_side(self):
+        self.begin(SESSIONS)
+        self.b.sql(f"DROP TABLE session; {SESSION}")
+        self.expect_rows("session", (1, "revoked"), (2, "revoked"), (3, "revoked"))
+
+
+class OnPostgres(RecreatedTables, TwoWayStory):
+    server = Postgres
+
+
+class OnMariadb(RecreatedTables, TwoWayStory):
+    server = Mariadb
+
+    def test_replaced_in_one_statement(self):
+        self.begin(SESSIONS)
+        self.a.sql(SESSION.replace("CREATE", "CREATE OR REPLACE"))
+        self.expect_rows("session")
+
+
+if __name__ == "__main__":
+    main()
