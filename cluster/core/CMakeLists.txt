@@ -93,6 +93,7 @@ synod_module(synod_core
     ledger/conflict/merge.c
     ledger/conflict/merge_object.c
     ledger/conflict/merge_value.c
+    ledger/conflict/migrated.c
     ledger/conflict/open.c
     ledger/conflict/policy.c
     ledger/conflict/question.c

@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#include "cluster/core/ledger/conflict/migrated.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/apply/rules.h"
 #include "proto/held.h"
 #include "proto/keyless.h"
+#include "proto/level.h"
 
 enum {
 	/* Letters that are looked at in one read of the state. */
@@ -213,6 +215,24 @@ static bool is_short(const struct ledger_letter *l,
 	       c.n_values < table->table->n_fields;
 }
 
+/* A row that lacks a parent or a value at another side may be gone here by now.
+ * One that this side rejects may lose to its own row. An unfit one is replayed
+ * as soon as it is old enough, so it has to be looked up before that. */
+static bool may_be_settled_here(const struct waiting_scan *r,
+				const struct kv *kv,
+				const struct ledger_letter *l,
+				const struct catalog_table *table)
+{
+	const bool is_old = l->time_us < r->wall_us - STRANDED_US;
+
+	if (l->connection_id == task_connection(r->spec->id))
+		return r->spec->level >= LEVEL_DEPLOYS &&
+		       (is_old || l->code == ERR_UNFIT) &&
+		       migrated_explains(kv, table, l, r->wall_us);
+	return is_old && (l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
+			  is_short(l, table));
+}
+
 static bool is_stranded(const struct waiting_scan *r, const struct kv *kv,
 			const struct ledger_letter *l)
 {
@@ -221,14 +241,11 @@ static bool is_stranded(const struct waiting_scan *r, const struct kv *kv,
 	uint32_t id = task_connection(r->spec->id);
 	struct repair_row undone;
 
-	/* Whether it lacks a parent or a value: it may be gone by now. The row
-	 * of an undo is meant to differ from the source's. */
-	return table &&
-	       (l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
-		is_short(l, table)) &&
-	       l->behind_id == 0 && l->time_us < r->wall_us - STRANDED_US &&
-	       l->connection_id != id && (table->sources & catalog_bit(id)) &&
-	       is_parked(kv, l) && !repair_undone_find_parked(kv, l, &undone);
+	/* The row of an undo is meant to differ from the source's. */
+	return table && l->behind_id == 0 &&
+	       (table->sources & catalog_bit(id)) &&
+	       may_be_settled_here(r, kv, l, table) && is_parked(kv, l) &&
+	       !repair_undone_find_parked(kv, l, &undone);
 }
 
 void waiting_read_stranded(const struct kv *kv, void *ctx)

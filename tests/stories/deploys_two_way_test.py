@@ -3,6 +3,7 @@ in the conflict journal. The judges are the servers' own rows and dumps."""
 
 import contextlib
 import json
+import time
 
 from harness import Mariadb, Postgres, main, wait_until
 from mirror_test import DROPS, TWO_WAY, SchemaStory, dump_rows, dump_schema, is_postgres
@@ -11,6 +12,8 @@ SESSION = "CREATE TABLE session (id int PRIMARY KEY, token varchar(20))"
 LOGIN = """CREATE TABLE login (id int PRIMARY KEY, session_id int,
     CONSTRAINT of_session FOREIGN KEY (session_id) REFERENCES session (id))"""
 SESSIONS = f"{SESSION}; INSERT INTO session VALUES (1, 'revoked'), (2, 'revoked'), (3, 'revoked')"
+NOTES = """CREATE TABLE note (id int PRIMARY KEY, subject varchar(20), n int);
+    INSERT INTO note VALUES (1, 'one', 1), (2, 'two', 2), (3, 'three', 3)"""
 
 
 class TwoWayStory(SchemaStory):
@@ -114,11 +117,95 @@ class RecreatedTables:
         self.expect_rows("session", (1, "revoked"), (2, "revoked"), (3, "revoked"))
 
 
-class OnPostgres(RecreatedTables, TwoWayStory):
+class RejectedVersions:
+    def require_column(self):
+        self.a.sql("ALTER TABLE note ADD document int; UPDATE note SET document = id WHERE id < 3;"
+                   "DELETE FROM note WHERE document IS NULL")
+        self.alter("ALTER TABLE note ALTER document SET NOT NULL",
+                   "ALTER TABLE note MODIFY document int NOT NULL")
+
+    def expect_lost(self, *values):
+        for value in values:
+            self.assertIn("migration", [c["rule"] for c in self.find_conflicts(value)], value)
+
+    def test_required_column(self, has_third=False):
+        self.begin(NOTES, has_third=has_third)
+        with self.outage():
+            self.require_column()
+            # The edit must be the later write, and MariaDB's commit times are in seconds.
+            second = self.b.value("SELECT current_timestamp(0)")
+            wait_until(lambda: self.b.value("SELECT current_timestamp(0)") != second, "a second")
+            self.b.sql("UPDATE note SET subject = 'edited' WHERE id = 3;"
+                       "UPDATE note SET subject = 'kept' WHERE id = 1;"
+                       "INSERT INTO note VALUES (4, 'added', 4)")
+        self.expect_rows("note", (1, "kept", 1, 1), (2, "two", 2, 2))
+        self.expect_lost("edited", "added")
+
+    def test_required_column_on_three_sides(self):
+        self.test_required_column(has_third=True)
+
+    def test_required_column_under_repeated_updates(self):
+        self.begin(NOTES)
+        with self.outage():
+            self.require_column()
+            self.b.sql("INSERT INTO note VALUES (4, 'added', 4)")
+            for subject in "first", "second", "last":
+                self.b.sql(f"UPDATE note SET subject = '{subject}' WHERE id = 4")
+        self.expect_rows("note", (1, "one", 1, 1), (2, "two", 2, 2))
+        self.expect_lost("last")
+
+    def test_required_column_under_a_new_child(self):
+        self.begin(f"""{NOTES}; CREATE TABLE reply (id int PRIMARY KEY, note_id int, body text,
+                           FOREIGN KEY (note_id) REFERENCES note (id))""")
+        with self.outage():
+            self.require_column()
+            self.b.sql("INSERT INTO reply VALUES (1, 3, 'orphaned'), (2, 1, 'kept')")
+        self.expect_rows("note", (1, "one", 1, 1), (2, "two", 2, 2))
+        self.expect_rows("reply", (2, 1, "kept"))
+        self.expect_lost("orphaned")
+
+    def test_new_constraints(self):
+        self.begin(NOTES)
+        with self.outage():
+            self.a.sql("ALTER TABLE note ADD CONSTRAINT small CHECK (n < 10), ADD UNIQUE (subject)")
+            self.b.sql("UPDATE note SET n = 4711 WHERE id = 1; INSERT INTO note VALUES (4, 'two', 4)")
+        self.expect_rows("note", (1, "one", 1), (2, "two", 2), (3, "three", 3))
+        self.expect_lost("4711", "two")
+
+    def test_new_constraint_with_a_new_column(self):
+        self.begin(NOTES)
+        with self.outage():
+            self.a.sql("ALTER TABLE note ADD document int, ADD CONSTRAINT small CHECK (n < 10);"
+                       "UPDATE note SET document = id WHERE id > 1")
+            self.b.sql("UPDATE note SET n = 4711 WHERE id < 3")
+        self.expect_rows("note", (1, "one", 1, None), (2, "two", 2, 2), (3, "three", 3, 3))
+        self.expect_lost("4711")
+
+    def test_rejection_without_a_migration(self):
+        """Only the migrated side has the trigger, so the row waits for an operator."""
+        self.begin(NOTES)
+        self.alter("""CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS
+                          'BEGIN RAISE ''refused''; END';
+                      CREATE TRIGGER refuse BEFORE INSERT ON note FOR EACH ROW
+                          WHEN (NEW.n = 4) EXECUTE FUNCTION refuse()""",
+                   "CREATE TRIGGER refuse BEFORE INSERT ON note FOR EACH ROW "
+                   "SET NEW.id = IF(NEW.n = 4, NULL, NEW.id)")
+        self.b.sql("INSERT INTO note VALUES (4, 'added', 4)")
+        first, = wait_until(self.cluster.dead_letters, "the dead letter")
+        seen = time.monotonic()
+        wait_until(lambda: time.monotonic() > seen + 8, "two rounds of lookups")
+        self.assertEqual([letter["id"] for letter in self.cluster.dead_letters()], [first["id"]])
+        self.assertEqual(self.b.value("SELECT subject FROM note WHERE id = 4"), "added")
+
+
+class OnPostgres(RecreatedTables, RejectedVersions, TwoWayStory):
     server = Postgres
 
+    def test_short_required_column(self):
+        self.test_required_column()
 
-class OnMariadb(RecreatedTables, TwoWayStory):
+
+class OnMariadb(RecreatedTables, RejectedVersions, TwoWayStory):
     server = Mariadb
 
     def test_replaced_in_one_statement(self):

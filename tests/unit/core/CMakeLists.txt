@@ -44,7 +44,7 @@ if(NOT SYNOD_SANITIZE)
     ENVIRONMENT SYNOD_MERGE_RUNS=1000000)
   synod_spare(core.merge_million)
 endif()
-foreach(test depot ledger ledger_authority ledger_backfill ledger_backfill_random ledger_backfill_reuse ledger_clash ledger_cascade ledger_takeover ledger_eviction ledger_heal ledger_initial ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_part ledger_repair ledger_resolve ledger_restore ledger_rewound ledger_settle ledger_uncaptured ledger_unread vvec)
+foreach(test depot ledger ledger_authority ledger_backfill ledger_backfill_random ledger_backfill_reuse ledger_clash ledger_cascade ledger_takeover ledger_eviction ledger_heal ledger_initial ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_migrated ledger_part ledger_repair ledger_resolve ledger_restore ledger_rewound ledger_settle ledger_uncaptured ledger_unread vvec)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
 endforeach()

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/conflict/initial.h"
+#include "cluster/core/ledger/conflict/migrated.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/absent.h"
@@ -624,6 +625,8 @@ static void claim_parked(struct ledger_turn *t, struct row *r,
 
 	t->l->figures.n_reads_dropped++;
 	if (!is_nowhere(t, r, c)) {
+		if (migrated_take(t, r, c))
+			return;
 		if (r->is_known && (t->is_source_rewound ||
 				    uncaptured_is_possible(t, c->maker)))
 			uncaptured_journal(t, r, c, true);

@@ -2,11 +2,14 @@
  * come or to go. Something may have happened here that no stream shows, such as
  * a cascade. The keys are known, so nothing is compared: the rows are looked up
  * and sent as they are. An unchanged row costs nothing: for a two-way table the
- * ledger drops it, and for a one-way table it does not enter the log. */
+ * ledger drops it, and for a one-way table it does not enter the log. The
+ * migrated side of a mirror also looks up the rows that it has itself rejected
+ * (cluster/core/ledger/conflict/migrated.h). */
 #include <stdlib.h>
 
 #include "base/backoff.h"
 #include "base/map.h"
+#include "cluster/core/ledger/conflict/migrated.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "node/task/reconcile/engine/answers.h"
 #include "node/task/reconcile/engine/context.h"
@@ -135,12 +138,26 @@ static void end_stranded(struct reconcile_job *j,
 					 .index = x->next_id});
 }
 
-/* It backs off while no new dead letter appears. */
+static bool is_migrated_side(const struct reconcile_context *c)
+{
+	const struct task_tables *tables = c->host.tables;
+
+	for (size_t i = 0; i < tables->n; i++)
+		if (migrated_is_side(catalog_table(c->spec->catalog,
+						   tables->list[i].table->id),
+				     task_connection(c->spec->id)))
+			return c->spec->level >= LEVEL_DEPLOYS;
+	return false;
+}
+
+/* It backs off while no new dead letter appears. An idle migrated side does
+ * not, because the other sides' schemas wait for its answers. */
 static void end_stranded_round(struct reconcile_job *j)
 {
 	struct stranded *x = j->data;
 
-	if (x->newest_id > x->known_id)
+	if (x->newest_id > x->known_id ||
+	    (j->n_listed == 0 && is_migrated_side(j->context)))
 		x->rest_us = 0;
 	x->rest_us = backoff_next(STRANDED_US, STRANDED_US_MAX, x->rest_us);
 	x->known_id = x->newest_id;

@@ -1,0 +1,171 @@
+#include "cluster/core/ledger/conflict/migrated.h"
+
+#include <stdio.h>
+
+#include "cluster/core/ledger/conflict/open.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+#include "cluster/core/migration.h"
+#include "proto/level.h"
+#include "proto/retype.h"
+
+/* An older dead letter has waited for an operator since before the migration.
+ * Its replay makes it recent again. */
+enum { MIGRATED_RECENT_US = 600 * 1000 * 1000 };
+
+bool migrated_is_side(const struct catalog_table *table, uint32_t connection_id)
+{
+	return table && table->is_two_way &&
+	       table->sync->mirrored_id == connection_id;
+}
+
+/* -- what a migration explains --------------------------------------------- */
+static bool is_retyped(const Synod__Definition__Table *table, size_t field)
+{
+	for (size_t i = 0; i < field; i++)
+		if (retype_is_marked(table->fields[i]) &&
+		    retype_follow(table, i) == field)
+			return true;
+	return false;
+}
+
+/* Does the change lack a new column, or have a value of a column's old type? */
+static bool has_old_columns(const Synod__Definition__Table *table,
+			    const struct change *c)
+{
+	struct value_reader in = value_reader(c->values);
+	struct value v;
+
+	for (uint32_t i = 0;
+	     i < c->n_values && i < table->n_fields && value_read(&in, &v); i++)
+		if (v.state == VALUE_RAW && is_retyped(table, i))
+			return true;
+	return c->n_values < table->n_fields;
+}
+
+/* A row that violates a new constraint also keeps its own side from adding that
+ * constraint, so the step stays in the migration record. */
+static bool has_steps_left(const struct kv *kv, uint32_t task_id)
+{
+	Synod__Command__Migration *record = migration_read(kv, task_id);
+	bool has_steps = record && record->n_waiting;
+
+	for (size_t i = 0; record && i < record->n_notes; i++)
+		has_steps |= record->notes[i]->is_failure;
+	migration_record_free(record);
+	return has_steps;
+}
+
+static bool is_structural(const struct catalog_table *table, int code)
+{
+	/* A quality rule rejects a row with the same code as a constraint. */
+	if (code == ERR_DATA)
+		return table->table->n_quality == 0;
+	return code == ERR_UNFIT || code == ERR_EXISTS || code == ERR_NOTFOUND;
+}
+
+bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
+		       const struct ledger_letter *letter, int64_t now_us)
+{
+	if (!migrated_is_side(table, letter->connection_id) ||
+	    !table->is_current || !is_structural(table, letter->code) ||
+	    now_us - letter->time_us > MIGRATED_RECENT_US)
+		return false;
+	const struct change c = image_decode(letter->change);
+
+	if (c.op == CHANGE_DELETE || c.op == CHANGE_UNREAD)
+		return false;
+	if (has_old_columns(table->table, &c))
+		return true;
+	for (connection_set rest =
+		     table->members & ~catalog_bit(letter->connection_id);
+	     rest; rest &= rest - 1)
+		if (has_steps_left(kv, task_apply_id(table->sync->id,
+						     connection_first(rest))))
+			return true;
+	return false;
+}
+
+/* -- the migrated side's row wins ------------------------------------------ */
+/* If the version's own side rejects the row that has its unique value, both
+ * sides have the constraint, and an operator must choose. */
+static bool is_ordinary_clash(const struct ledger_turn *t, const struct row *r,
+			      const struct ledger_letter *letter)
+{
+	struct open_walk walk = {.table_id = letter->table_id,
+				 .key = letter->key};
+	struct ledger_conflict c;
+
+	while (r->maker && clash_next(t, &walk, &c))
+		if (ledger_parked(t->w->kv, r->maker, c.table_id, c.key) ||
+		    ledger_parked(t->w->kv, r->maker, c.table_id,
+				  clash_rival(&c)))
+			return true;
+	return false;
+}
+
+static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
+			    const struct ledger_letter *letter)
+{
+	/* A later winner has not been tried yet, and may fit. */
+	return r->index <= letter->index && !image_is_delete(r->image) &&
+	       migrated_explains(t->w->kv, t->table, letter, t->time_us) &&
+	       !is_ordinary_clash(t, r, letter);
+}
+
+static void journal_loser(struct ledger_turn *t, const struct row *r,
+			  const struct ledger_claim *c)
+{
+	struct policy_verdict v = {.rule = "migration"};
+	struct vvec vector = {.n = 0};
+
+	(void)snprintf(v.reason, sizeof v.reason,
+		       "%.63s was migrated, and rejects the other version",
+		       catalog_name(t->w->catalog, c->maker, "a connection"));
+	vvec_raise(&vector, c->maker, t->w->index);
+	journal_add(
+		t, r, c,
+		&(struct journal_verdict){.verdict = &v, .vector = &vector});
+}
+
+static void crown_row(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *read,
+		      const struct ledger_letter *letter)
+{
+	struct ledger_claim c = *read;
+
+	/* As a change, it overwrites the loser. */
+	c.is_read = c.is_own = false;
+	journal_loser(t, r, &c);
+	replay_withdraw(t, r, c.maker, letter->key);
+	verdict_crown(t, r, &c, verdict_audience(t, r, &c));
+	turn_save(t, r);
+	replay_end(t, c.maker, letter->key);
+	if (letter->code != ERR_EXISTS)
+		return;
+	clash_end(t, letter, "the migrated side's row won");
+	/* That has loaded other rows in the place of the caller's. */
+	(void)verdict_load(t, letter->key);
+}
+
+bool migrated_take(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c)
+{
+	struct value_buf buf = {0};
+	struct ledger_letter letter;
+
+	if (t->w->level < LEVEL_DEPLOYS || !r->is_known ||
+	    !migrated_is_side(t->table, c->maker) || c->origin != ORIGIN_HEAL ||
+	    t->is_source_rewound)
+		return false;
+	const uint64_t id =
+		ledger_parked(t->w->kv, c->maker, t->table->table->id,
+			      image_decode(c->image).key);
+	const bool has_lost = id && letter_find(t->w->kv, id, &buf, &letter) &&
+			      has_winner_lost(t, r, &letter);
+
+	if (has_lost)
+		crown_row(t, r, c, &letter);
+	value_buf_free(&buf);
+	return has_lost;
+}

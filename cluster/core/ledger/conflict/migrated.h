@@ -1,0 +1,33 @@
+/* In a bidirectional mirror, the migrated side decides the structure. Until the
+ * other sides have repeated a migration, they accept rows that the migrated
+ * side no longer does. Such a version loses to that side's row, or to its
+ * absence, and the journal keeps it (docs/internals/design/tables.md).
+ *
+ *   1. The migrated side rejects the version, which becomes a dead letter.
+ *   2. Its capture finds that dead letter, and looks the row up in its stream.
+ *   3. The answer becomes the winning version, and the dead letter ends.
+ *
+ * Pure; everything here needs LEVEL_DEPLOYS. */
+#ifndef CLUSTER_CORE_LEDGER_CONFLICT_MIGRATED_H
+#define CLUSTER_CORE_LEDGER_CONFLICT_MIGRATED_H
+
+#include "cluster/core/ledger/ledger.h"
+
+struct ledger_claim;
+struct ledger_turn;
+struct row;
+
+/* Returns true if the table is bidirectional and mirrored from this connection.
+ * The table may be NULL. */
+bool migrated_is_side(const struct catalog_table *table,
+		      uint32_t connection_id);
+/* Returns true if the migrated side has rejected the dead letter recently, and
+ * a migration can explain that. Any thread may call it, with any kv. */
+bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
+		       const struct ledger_letter *letter, int64_t now_us);
+/* Takes a row that was read on a side where its key is parked. Returns true if
+ * it has replaced the winner, and was saved. */
+bool migrated_take(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c);
+
+#endif

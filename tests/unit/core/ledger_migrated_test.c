@@ -1,0 +1,124 @@
+/* West is the migrated side of a bidirectional mirror, and rejects the version
+ * of row 1 that east has written. */
+#include "commands.h"
+#include "ledger_pair.h"
+#include "proto/level.h"
+#include "tests/unit/unit.h"
+
+enum { REJECTED_UID = 7 };
+
+static void reject(struct rig *r, uint64_t index)
+{
+	static char text[] = "a required column has no value";
+	const struct rig_row rejected = row(REJECTED_UID);
+	struct value_buf change = {0};
+	Synod__Command__DeadLetter c;
+
+	rig_encode(&change, CHANGE_PUT, 1, &rejected);
+	synod__command__dead_letter__init(&c);
+	c.task_id = task_apply_id(RIG_PAIR, WEST);
+	c.epoch = rig_epoch(r, c.task_id);
+	c.index = index;
+	c.change.data = change.data;
+	c.change.len = change.len;
+	c.code = ERR_DATA;
+	c.text = text;
+	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &c)));
+	value_buf_free(&change);
+}
+
+static void begin(struct rig *r, uint32_t mirrored_id, bool has_new_column)
+{
+	r->pair->mirrored_id = mirrored_id;
+	declare_field(&r->declare, r->pair->tables[0], "note");
+	if (has_new_column)
+		declare_field(&r->declare, r->pair->tables[0], "document");
+	pair_declare(r);
+	r->first_index = r->index + 1; /* the log is still empty */
+	reject(r, put(r, EAST, REJECTED_UID, 100));
+}
+
+static void report_missing(struct rig *r)
+{
+	const struct rig_row missing = {.key = 1};
+
+	assert_true(rig_read(r, WEST, TXN_HEAL, &missing));
+}
+
+static void expect_waiting(struct rig *r)
+{
+	struct ledger_conflict c;
+
+	report_missing(r);
+	assert_int_equal(sent(r, r->index, EAST), -1);
+	assert_int_not_equal(figures(r).n_letters, 0);
+	assert_false(ledger_next_conflict(&r->kv, 1, &c));
+}
+
+static void test_rejected_version_loses_and_is_journaled(void **state)
+{
+	struct rig *r = *state;
+	struct rig_row lost;
+	struct change c;
+	bool has_note;
+
+	begin(r, WEST, true);
+	report_missing(r);
+	assert_int_equal(sent(r, r->index, EAST), 0);
+	assert_int_equal(figures(r).n_letters, 0);
+	const struct ledger_conflict j = first_conflict(r);
+
+	assert_string_equal(j.rule, "migration");
+	assert_int_equal(j.a.connection_id, EAST);
+	assert_false(j.is_a_winner);
+	assert_int_equal(change_decode(j.a.change, &c), 0);
+	rig_decode(&c, &lost, &has_note);
+	assert_int_equal(lost.uid, REJECTED_UID);
+}
+
+static void test_older_feature_version_keeps_the_dead_letter(void **state)
+{
+	struct rig *r = *state;
+
+	r->level = LEVEL_DEPLOYS - 1;
+	begin(r, WEST, true);
+	expect_waiting(r);
+}
+
+static void test_rejection_without_a_migration_waits(void **state)
+{
+	begin(*state, WEST, false);
+	expect_waiting(*state);
+}
+
+static void test_rejection_by_another_side_waits(void **state)
+{
+	begin(*state, EAST, true);
+	expect_waiting(*state);
+}
+
+static void test_untried_version_does_not_lose(void **state)
+{
+	struct rig *r = *state;
+
+	begin(r, WEST, true);
+	put(r, EAST, REJECTED_UID + 1, 200);
+	expect_waiting(r);
+}
+
+#define PAIR_TEST(f) \
+	cmocka_unit_test_setup_teardown(f, pair_setup, pair_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		PAIR_TEST(test_rejected_version_loses_and_is_journaled),
+		PAIR_TEST(test_older_feature_version_keeps_the_dead_letter),
+		PAIR_TEST(test_rejection_without_a_migration_waits),
+		PAIR_TEST(test_rejection_by_another_side_waits),
+		PAIR_TEST(test_untried_version_does_not_lose),
+	};
+
+	return cmocka_run_group_tests_name("ledger_migrated", tests, NULL,
+					   NULL);
+}
