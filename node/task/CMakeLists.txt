@@ -18,6 +18,7 @@ synod_module(synod_task
     task.c
     task_hint.c
     task_tables.c
+    uncast.c
     dlq_retryable.c
     apply/announce.c
     apply/apply.c

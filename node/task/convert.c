@@ -9,6 +9,7 @@
 #include "cluster/core/scrub.h"
 #include "connectors/common/table/mapping.h"
 #include "node/script/script.h"
+#include "node/task/uncast.h"
 #include "proto/capture_mask.h"
 
 /* The expressions of a mapped field; -1: as it is. */
@@ -16,8 +17,9 @@ struct converted_field {
 	uint32_t field;
 	int function[2]; /* by convert_way */
 	enum value_type type[2];
-	bool is_cast; /* Mapping.is_cast */
-	bool may_odd; /* as connector_table has it */
+	bool is_cast;      /* Mapping.is_cast */
+	bool keeps_uncast; /* uncast.h */
+	bool may_odd;      /* as connector_table has it */
 };
 struct converted_table {
 	uint32_t id;
@@ -115,6 +117,7 @@ static int add_mapped_table(struct convert *c, const struct task_spec *spec,
 
 		f->field = m->field;
 		f->is_cast = m->is_cast;
+		f->keeps_uncast = m->is_cast && uncast_is_kept(spec, out->id);
 		f->may_odd = t->may_odd;
 		f->type[CONVERT_TO_SIDE] = (enum value_type)m->type;
 		f->type[CONVERT_TO_LOG] = log_type(spec, t, m->field);
@@ -208,6 +211,24 @@ static bool has_bytes(const struct value *v)
 	}
 }
 
+static int cast_field(struct convert *c, const struct converted_field *f,
+		      enum convert_way way, struct value *v, struct err *e)
+{
+	arena_clear(&c->cast);
+	if (f->keeps_uncast && way == CONVERT_TO_SIDE)
+		uncast_restore(v);
+	const int rc = mapping_cast(v, f->type[way], &c->cast, e);
+
+	if (rc == 0)
+		return 0;
+	if (way != CONVERT_TO_SIDE)
+		return f->keeps_uncast ? uncast_keep(v, &c->cast, e) : rc;
+	/* The target can take the value once it has the new type. */
+	if (e)
+		e->code = ERR_UNFIT;
+	return ERR_UNFIT;
+}
+
 static int convert_field(struct convert *c, const struct converted_field *f,
 			 enum convert_way way, struct value *v, struct err *e)
 {
@@ -217,17 +238,8 @@ static int convert_field(struct convert *c, const struct converted_field *f,
 				   .type = f->type[way],
 				   .may_odd = f->may_odd};
 
-	if (f->is_cast) {
-		arena_clear(&c->cast);
-		const int rc = mapping_cast(v, call.type, &c->cast, e);
-
-		if (rc == 0 || way != CONVERT_TO_SIDE)
-			return rc;
-		/* The target can take the value once it has the new type. */
-		if (e)
-			e->code = ERR_UNFIT;
-		return ERR_UNFIT;
-	}
+	if (f->is_cast)
+		return cast_field(c, f, way, v, e);
 	if (call.function < 0 || v->state == VALUE_ABSENT ||
 	    v->state == VALUE_UNCHANGED)
 		return 0;
@@ -390,6 +402,30 @@ static int read_before(const struct change *change, const struct value *values,
 	return 0;
 }
 
+/* An update does not carry a value of the old type that it has left alone, so
+ * that the migrated side keeps the value that it has converted. */
+static void omit_unwritten(const struct converted_table *t,
+			   struct change_row *row, struct arena *arena)
+{
+	const size_t bytes = row->n_values * sizeof *row->values;
+
+	for (size_t i = 0; t && i < t->n && t->fields[i].field < row->n_values;
+	     i++) {
+		const uint32_t at = t->fields[i].field;
+
+		if (!t->fields[i].keeps_uncast ||
+		    !value_is_told(&row->values[at]) ||
+		    !value_equal(&row->values[at], &row->before[at]))
+			continue;
+		struct value *values = arena_copy(arena, row->values, bytes);
+		struct value *before = arena_copy(arena, row->before, bytes);
+
+		values[at] = before[at] = (struct value){.state = VALUE_ABSENT};
+		row->values = values;
+		row->before = before;
+	}
+}
+
 /* The same change with its values in the form of the log. */
 static int convert_one(struct convert *c, const struct change *change,
 		       struct arena *arena, struct change_row *out,
@@ -424,6 +460,8 @@ static int convert_one(struct convert *c, const struct change *change,
 	if (rc || !before)
 		return rc;
 	rc = convert_values(c, CONVERT_TO_LOG, &row, &out->before, e);
+	if (rc == 0 && !change->is_key_changed)
+		omit_unwritten(find_mapped(c, change->table_id), out, arena);
 	if (rc == 0 || !is_masked(c, change->table_id))
 		return rc;
 	/* An old value must not block the change that corrects it. */

@@ -3,7 +3,9 @@ in the conflict journal. The judges are the servers' own rows and dumps."""
 
 import contextlib
 import json
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Mariadb, Postgres, main, wait_until
 from mirror_test import DROPS, TWO_WAY, SchemaStory, dump_rows, dump_schema, is_postgres
@@ -14,6 +16,9 @@ LOGIN = """CREATE TABLE login (id int PRIMARY KEY, session_id int,
 SESSIONS = f"{SESSION}; INSERT INTO session VALUES (1, 'revoked'), (2, 'revoked'), (3, 'revoked')"
 NOTES = """CREATE TABLE note (id int PRIMARY KEY, subject varchar(20), n int);
     INSERT INTO note VALUES (1, 'one', 1), (2, 'two', 2), (3, 'three', 3)"""
+TASKS = """CREATE TABLE task (id int PRIMARY KEY, priority varchar(9), n int, title varchar(20));
+    INSERT INTO task VALUES (1, 'low', 0, 't'), (2, 'high', 1, 't'), (3, '7', 2, 't'),
+        (4, NULL, 3, 't')"""
 
 
 class TwoWayStory(SchemaStory):
@@ -198,20 +203,99 @@ class RejectedVersions:
         self.assertEqual(self.b.value("SELECT subject FROM note WHERE id = 4"), "added")
 
 
-class OnPostgres(RecreatedTables, RejectedVersions, TwoWayStory):
+class ConvertedColumns:
+    def number_priorities(self):
+        case = "CASE priority WHEN 'low' THEN 1 WHEN 'high' THEN 2 WHEN '7' THEN 7 END"
+        self.alter(f"ALTER TABLE task ALTER priority TYPE int USING {case}",
+                   f"UPDATE task SET priority = {case}; ALTER TABLE task MODIFY priority int")
+
+    def test_converted(self):
+        self.begin(TASKS)
+        self.number_priorities()
+        self.expect_rows("task", (1, 1, 0, "t"), (2, 2, 1, "t"), (3, 7, 2, "t"), (4, None, 3, "t"))
+        self.b.sql("UPDATE task SET priority = 9 WHERE id = 1")
+        self.expect_rows("task", (1, 9, 0, "t"), (2, 2, 1, "t"), (3, 7, 2, "t"), (4, None, 3, "t"))
+
+    def test_converted_under_writes(self, has_third=False):
+        self.begin(TASKS, TWO_WAY, has_third)
+        with self.outage():
+            self.number_priorities()
+            self.b.sql("""UPDATE task SET title = 'kept' WHERE id = 1;
+                          UPDATE task SET priority = 'urgent' WHERE id = 2;
+                          INSERT INTO task VALUES (5, 'someday', 4, 't')""")
+        self.expect_rows("task", (1, 1, 0, "kept"), (2, 2, 1, "t"), (3, 7, 2, "t"),
+                         (4, None, 3, "t"))
+        self.assertTrue(self.find_conflicts("urgent"))
+        self.assertTrue(self.find_conflicts("someday"))
+
+    def test_converted_under_a_writer(self):
+        """The other side updates another column all the time."""
+        self.begin(TASKS)
+        done, titles = threading.Event(), []
+
+        def write():
+            while not done.is_set():
+                titles.append(str(len(titles)))
+                self.b.sql(f"UPDATE task SET title = '{titles[-1]}'")
+
+        with ThreadPoolExecutor() as pool:
+            writer = pool.submit(write)
+            try:
+                wait_until(lambda: len(titles) > 3, "the first writes")
+                self.number_priorities()
+                self.wait_equal(lambda: self.b.value("SELECT priority FROM task WHERE id = 2"), "2")
+            finally:
+                done.set()
+            writer.result()
+        self.expect_rows("task", *((id, priority, id - 1, titles[-1])
+                                   for id, priority in ((1, 1), (2, 2), (3, 7), (4, None))))
+
+    def test_converted_on_three_sides(self):
+        self.test_converted_under_writes(has_third=True)
+
+
+class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStory):
     server = Postgres
 
     def test_short_required_column(self):
         self.test_required_column()
 
+    def test_integer_becomes_boolean(self):
+        self.begin(TASKS)
+        self.a.sql("ALTER TABLE task ALTER n TYPE boolean USING n > 1")
+        self.expect_rows("task", (1, "low", "f", "t"), (2, "high", "f", "t"), (3, "7", "t", "t"),
+                         (4, None, "t", "t"))
 
-class OnMariadb(RecreatedTables, RejectedVersions, TwoWayStory):
+    def test_required_column_has_no_cast(self):
+        self.begin(f"{TASKS}; ALTER TABLE task ALTER n SET NOT NULL, ALTER n SET DEFAULT 0;"
+                   "CREATE INDEX ON task (n)")
+        self.a.sql("""ALTER TABLE task ALTER n DROP DEFAULT, ALTER n TYPE date
+                          USING date '2030-01-01' + n""")
+        self.expect_rows("task", (1, "low", "2030-01-01", "t"), (2, "high", "2030-01-02", "t"),
+                         (3, "7", "2030-01-03", "t"), (4, None, "2030-01-04", "t"))
+
+    def test_cast_gives_other_values(self):
+        """The other side's update has a value that can be cast, but that it did not write."""
+        self.begin(TASKS)
+        with self.outage():
+            self.a.sql("ALTER TABLE task ALTER n TYPE text USING 'n' || nullif(n, 0)")
+            self.b.sql("UPDATE task SET title = 'kept' WHERE id < 3")
+        self.expect_rows("task", (1, "low", None, "kept"), (2, "high", "n1", "kept"),
+                         (3, "7", "n2", "t"), (4, None, "n3", "t"))
+
+
+class OnMariadb(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStory):
     server = Mariadb
 
     def test_replaced_in_one_statement(self):
         self.begin(SESSIONS)
         self.a.sql(SESSION.replace("CREATE", "CREATE OR REPLACE"))
         self.expect_rows("session")
+
+    def test_modify_changes_values(self):
+        self.begin(TASKS)
+        self.a.sql("ALTER IGNORE TABLE task MODIFY priority int")
+        self.expect_rows("task", (1, 0, 0, "t"), (2, 0, 1, "t"), (3, 7, 2, "t"), (4, None, 3, "t"))
 
 
 if __name__ == "__main__":

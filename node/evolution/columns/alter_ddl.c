@@ -14,6 +14,7 @@
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/capture_mask.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 /* A column gets this name for a moment, to break a cycle of renames. */
@@ -380,9 +381,19 @@ static void follow_renames(struct side_migration *m)
 }
 
 /* -- retyped columns ------------------------------------------------------- */
+/* Returns MariaDB's clause that puts a column where this one is. */
+static const char *place_of_column(const struct side_migration *m,
+				   const struct connector_column *c)
+{
+	return c == m->seen->schema.columns
+		       ? " FIRST"
+		       : writer_text(&m->writer, " AFTER {%s}", c[-1].name);
+}
+
 /*
  * Replaces a column with a new one of the wanted type, which a backfill fills.
- * The old column is dropped if that is allowed, and otherwise renamed.
+ * The old column is dropped if that is allowed, and otherwise renamed. A source
+ * always drops it, because its field would follow the rename.
  */
 static int replace_column(struct side_migration *m,
 			  const struct connector_column *c, const char *type)
@@ -391,8 +402,9 @@ static int replace_column(struct side_migration *m,
 	const struct schema_object spare =
 		column_object(m, choose_spare_name(m, c->name, "old"));
 	const struct ddl_writer *w = &m->writer;
-	struct ddl_change change = m->may_drop ? writer_drop(w, &from)
-					       : writer_alter(w, &from, &spare);
+	struct ddl_change change = m->may_drop || m->side->is_source
+					   ? writer_drop(w, &from)
+					   : writer_alter(w, &from, &spare);
 	const char **sql = &change.statements[0].sql;
 	const int rc = make_nullable(m, c);
 
@@ -401,14 +413,21 @@ static int replace_column(struct side_migration *m,
 	 * column.
 	 */
 	if (w->dialect == NATIVE_MARIADB)
-		*sql = writer_text(w, "%s, ADD COLUMN {%s} %s NULL", *sql,
-				   c->name, type);
+		*sql = writer_text(w, "%s, ADD COLUMN {%s} %s NULL%s", *sql,
+				   c->name, type, place_of_column(m, c));
 	else
 		*sql = writer_text(
 			w,
 			"BEGIN; %s; ALTER TABLE %s ADD COLUMN {%s} %s; COMMIT",
 			*sql, writer_path(w, from.table), c->name, type);
 	return rc ? rc : run_change(m, change);
+}
+
+/* May the side's column be emptied, and filled from the migrated side? */
+static bool may_refill(const struct side_migration *m)
+{
+	return !m->side->is_source || (m->r->v->sync->mirrored_id &&
+				       m->r->v->env->level >= LEVEL_DEPLOYS);
 }
 
 static void follow_type(struct side_migration *m, size_t field)
@@ -451,7 +470,7 @@ static void follow_type(struct side_migration *m, size_t field)
 	int rc = run_change(m, change);
 
 	/* A view that prevents it under `mirror` is dropped shortly. */
-	if (!rc || m->is_busy || m->side->is_source || rc == ERR_PERMISSION ||
+	if (!rc || m->is_busy || !may_refill(m) || rc == ERR_PERMISSION ||
 	    (fits && !is_mirror) ||
 	    (is_mirror && rc == ERR_SCHEMA &&
 	     m->writer.dialect == NATIVE_POSTGRES))
@@ -460,12 +479,14 @@ static void follow_type(struct side_migration *m, size_t field)
 	if (rc == ERR_DATA && is_mirror &&
 	    m->writer.dialect == NATIVE_POSTGRES && !m->r->t->keeps_deleted)
 		rc = run_change(m, change);
-	else
+	else if (!m->side->is_source ||
+		 (rc == ERR_DATA && m->writer.dialect == NATIVE_MARIADB))
 		rc = replace_column(m, c, change.retype.native);
-	if (rc == 0) {
+	if (rc == 0)
 		m->r->refusal.code = 0;
+	/* A source requests its backfill when its stream reports the change. */
+	if (rc == 0 && !m->side->is_source)
 		reshaping_doubt_values(m->r, m->side, field);
-	}
 }
 
 /* -- migrating the sides --------------------------------------------------- */

@@ -6,6 +6,8 @@
 #include "connectors/common/table/reshape.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/columns/columns.h"
+#include "proto/codec.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
@@ -151,6 +153,32 @@ static bool fits_field(const struct evolve_side *s,
 	return !s->connector->refuses(c, (enum value_type)f->type, f->native);
 }
 
+/* The side has repeated a change of type. In a mirror it may have emptied the
+ * column for that, or cast it in another way than the migration did. So it gets
+ * the migrated side's values, as if the column were new. */
+static void end_cast(struct reshaping *r, Synod__Definition__Side *side,
+		     size_t field)
+{
+	const uint32_t origin_id = r->v->sync->mirrored_id;
+	struct value_buf null = {0};
+
+	reshape_set_mapping(side, field, NULL, r->arena);
+	if (r->v->env->level < LEVEL_DEPLOYS || !r->v->sync->is_two_way ||
+	    !origin_id || side->connection_id == origin_id)
+		return;
+	Synod__Definition__Column *record =
+		reshape_record(side, field, r->arena);
+
+	value_write(
+		&null,
+		&(struct value){
+			.state = VALUE_NULL,
+			.type = (enum value_type)r->t->fields[field]->type});
+	record->initial = codec_lend(value_buf_end(&null, r->arena));
+	record->has_uncaptured = false;
+	record->backfill++;
+}
+
 int reshaping_follow_types(struct reshaping *r, size_t side,
 			   const struct capture_shape *shape, struct err *e)
 {
@@ -176,8 +204,7 @@ int reshaping_follow_types(struct reshaping *r, size_t side,
 		f->is_nullable |= c->is_nullable && !f->is_key;
 		if (m && m->is_cast && (is_other || is_retyped) &&
 		    fits_field(s, c, f))
-			reshape_set_mapping(r->t->sides[side], i, NULL,
-					    r->arena);
+			end_cast(r, r->t->sides[side], i);
 		else if (is_other && retype_field(r, side, i, c, e))
 			return e->code;
 		else if (!is_other && is_retyped)

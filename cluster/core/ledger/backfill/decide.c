@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/conflict/migrated.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row_filter/part.h"
@@ -192,7 +193,9 @@ static struct candidate make_candidate(const struct cells *x,
 	if (!k.connection_id ||
 	    ((c->copied & bit) && cell_find(c, BACKFILL_SHARED)))
 		return k;
-	if (backfill_is_own_value(&k.value, &k.initial))
+	if (migrated_has_converted(x->t, k.connection_id, c->field))
+		k.strength = STRENGTH_OWN;
+	else if (backfill_is_own_value(&k.value, &k.initial))
 		k.strength = (q && q->is_pristine) || (c->inserted & bit)
 				     ? STRENGTH_FOUND
 				     : STRENGTH_OWN;

@@ -86,6 +86,14 @@ bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
 	return false;
 }
 
+bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,
+			    uint32_t field)
+{
+	return t->w->level >= LEVEL_DEPLOYS &&
+	       migrated_is_side(t->table, connection_id) &&
+	       is_retyped(t->table->table, field);
+}
+
 /* -- the migrated side's row wins ------------------------------------------ */
 /* If the version's own side rejects the row that has its unique value, both
  * sides have the constraint, and an operator must choose. */

@@ -29,5 +29,9 @@ bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
  * it has replaced the winner, and was saved. */
 bool migrated_take(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
+/* Returns true if this side is the migrated one, and has given the field's
+ * column another type. Its values then win a backfill. */
+bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,
+			    uint32_t field);
 
 #endif

@@ -9,6 +9,7 @@
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/value/native_type.h"
 #include "node/task/apply/context/context.h"
+#include "node/task/uncast.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"
@@ -168,6 +169,46 @@ static void keyless_simplify(const struct apply *a, struct change *c)
 	c->is_key_changed = false;
 }
 
+/* Did an update write the field, as far as its old values show? */
+static bool has_written(struct arena *arena, const struct change *c,
+			const struct value *values, size_t field)
+{
+	struct value *before =
+		arena_alloc(arena, (c->n_values + 1) * sizeof *before);
+
+	return !c->has_before || change_before(c, before) ||
+	       (before[field].state != VALUE_ABSENT &&
+		!value_equal(&before[field], &values[field]));
+}
+
+/* Corrects the inherited values of a bidirectional mirror. One that the update
+ * did not write must not replace what the migration has converted. A written
+ * one that the new type does not have must not vanish without a trace.
+ * `values` are those of the row after apply_row_resolve(). */
+static void inherit_written(struct apply *a, const Synod__Definition__Table *t,
+			    const struct change *logged, struct value *values)
+{
+	struct arena *arena = &a->group.arena;
+	struct value *was =
+		arena_alloc(arena, (logged->n_values + 1) * sizeof *was);
+
+	if (change_values(logged, was))
+		return;
+	for (size_t i = 0; i < logged->n_values; i++) {
+		const size_t next = retype_follow(t, i);
+
+		if (next < logged->n_values || t->fields[next]->is_retired)
+			continue;
+		if (!has_written(arena, logged, was, i))
+			values[next] = (struct value){.state = VALUE_ABSENT};
+		else if (was[i].state == VALUE_SET &&
+			 values[next].state == VALUE_ABSENT &&
+			 !fetch_cargo(a, &was[i], NULL) &&
+			 !uncast_keep(&was[i], arena, NULL))
+			values[next] = was[i];
+	}
+}
+
 int apply_row_decode(struct apply *a, const struct connector_table *table,
 		     const struct change *change, struct apply_row *out,
 		     struct err *e)
@@ -187,9 +228,13 @@ int apply_row_decode(struct apply *a, const struct connector_table *table,
 		keyless_simplify(a, &c);
 	if (apply_row_may_insert(table->table, &c))
 		let_insert(a, &c, values);
+	const struct change logged = c;
 	int rc = apply_row_resolve(a, table->table, values, &c.n_values, e);
 	if (rc)
 		return rc;
+	if (logged.n_values && logged.n_values < table->table->n_fields &&
+	    uncast_is_kept(a->spec, c.table_id))
+		inherit_written(a, table->table, &logged, values);
 	*out = (struct apply_row){
 		.table = table, .change = c, .values = values};
 	return 0;
