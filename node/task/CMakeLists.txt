@@ -18,6 +18,7 @@ synod_module(synod_task
     task.c
     task_hint.c
     task_tables.c
+    uncast.c
     dlq_retryable.c
     apply/announce.c
     apply/apply.c
@@ -101,6 +102,7 @@ synod_module(synod_task
     apply/write/key_change.c
     apply/write/key_event.c
     apply/write/keyless.c
+    apply/write/keyless_cascade.c
     apply/write/pipeline.c
     apply/write/plain.c
     apply/write/span.c

@@ -121,6 +121,7 @@ void controller_decide_rebuild(const struct schema_facts *f,
 	due_us = due_us < retry_us ? retry_us : due_us;
 	if (due_us < d->due_us) {
 		d->action = ACTION_REBUILD;
+		d->is_poll = false;
 		d->due_us = due_us;
 	}
 	name_state(t, &r, d);

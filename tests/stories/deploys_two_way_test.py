@@ -1,0 +1,302 @@
+"""In a bidirectional mirror, the migrated side `a` decides. What the other sides lose by that is
+in the conflict journal. The judges are the servers' own rows and dumps."""
+
+import contextlib
+import json
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import Mariadb, Postgres, main, wait_until
+from mirror_test import DROPS, TWO_WAY, SchemaStory, dump_rows, dump_schema, is_postgres
+
+SESSION = "CREATE TABLE session (id int PRIMARY KEY, token varchar(20))"
+LOGIN = """CREATE TABLE login (id int PRIMARY KEY, session_id int,
+    CONSTRAINT of_session FOREIGN KEY (session_id) REFERENCES session (id))"""
+SESSIONS = f"{SESSION}; INSERT INTO session VALUES (1, 'revoked'), (2, 'revoked'), (3, 'revoked')"
+NOTES = """CREATE TABLE note (id int PRIMARY KEY, subject varchar(20), n int);
+    INSERT INTO note VALUES (1, 'one', 1), (2, 'two', 2), (3, 'three', 3)"""
+TASKS = """CREATE TABLE task (id int PRIMARY KEY, priority varchar(9), n int, title varchar(20));
+    INSERT INTO task VALUES (1, 'low', 0, 't'), (2, 'high', 1, 't'), (3, '7', 2, 't'),
+        (4, NULL, 3, 't')"""
+
+
+class TwoWayStory(SchemaStory):
+    server = None
+
+    def begin(self, schema, shape=TWO_WAY + DROPS, has_third=False):
+        server = self.server(self)
+        new_server = (lambda: server) if self.server is Postgres else (lambda: self.server(self))
+        self.a, self.b = server.database("a"), new_server().database("b")
+        self.others = [self.b, new_server().database("c")] if has_third else [self.b]
+        self.a.sql(f"CREATE TABLE other (id int PRIMARY KEY); {schema}")
+        self.start(shape.replace("[a, b]", "[a, b, c]") if has_third else shape)
+        self.expect_equal()
+        # The first rows are at rest once both captures have passed them.
+        for n, side in enumerate([*self.others, self.a]):
+            side.sql(f"INSERT INTO other VALUES ({n})")
+            self.wait_equal(lambda: {s.value("SELECT count(*) FROM other")
+                                     for s in [self.a, *self.others]}, {str(n + 1)})
+
+    def define(self, shape, **options):
+        third = "".join(f"  c: {side.connection(**options)}\n" for side in self.others[1:])
+        return super().define(shape, **options).replace("syncs:\n", third + "syncs:\n")
+
+    @contextlib.contextmanager
+    def outage(self):
+        """What the sides write meanwhile is concurrent."""
+        name, = self.cluster.processes
+        self.cluster.kill(name)
+        yield
+        self.cluster.start(name)
+        self.cluster.wait_ready()
+
+    def expect_rows(self, table, *rows):
+        """All sides end with these rows and the migrated side's schema, without an operator."""
+        wanted = sorted((tuple(v if v is None else str(v) for v in row) for row in rows), key=str)
+        for side in self.others:
+            self.wait_equal(lambda s=side: dump_schema(s), dump_schema(self.a), "the schema")
+        self.wait_equal(lambda: [dump_rows(side)[table] for side in [self.a, *self.others]],
+                        [wanted] * (1 + len(self.others)), "the rows")
+        self.expect_no_person()
+        self.assertEqual(self.cluster.ctl("conflict", "list", "--open")["result"], [])
+        self.assertEqual(dump_rows(self.a)[table], wanted)
+        for side in self.others:
+            self.assertEqual(dump_rows(side), dump_rows(self.a))
+
+    def find_conflicts(self, text):
+        """Returns the journal's entries that show this value."""
+        return [c for c in self.cluster.ctl("conflict", "list", "--all")["result"]
+                if text in json.dumps(self.cluster.ctl("conflict", "show", c["id"]))]
+
+    def alter(self, postgres, mariadb):
+        self.a.sql(postgres if is_postgres(self.a) else mariadb)
+
+
+class RecreatedTables:
+    def test_recreated(self):
+        self.begin(SESSIONS)
+        self.a.sql(f"DROP TABLE session; {SESSION}; INSERT INTO session VALUES (9, 'new')")
+        self.expect_rows("session", (9, "new"))
+        lost = self.find_conflicts("revoked")
+        self.assertEqual(len(lost), 3)
+        for conflict in lost:
+            self.cluster.ctl("conflict", "undo", conflict["id"], "--yes")
+        self.expect_rows("session", (1, "revoked"), (2, "revoked"), (3, "revoked"), (9, "new"))
+
+    def test_recreated_in_an_outage(self):
+        """The other side's writes stay, and the journal shows that they brought a row back."""
+        self.begin(SESSIONS, has_third=True)
+        with self.outage():
+            self.a.sql(f"DROP TABLE session; {SESSION}")
+            self.b.sql("UPDATE session SET token = 'edited' WHERE id = 2;"
+                       "INSERT INTO session VALUES (8, 'added')")
+        self.expect_rows("session", (2, "edited"), (8, "added"))
+        self.assertTrue(self.find_conflicts("edited"))
+
+    def test_recreated_after_a_pause(self):
+        self.begin(SESSIONS, TWO_WAY)
+        self.a.sql("DROP TABLE session")
+        wait_until(self.pending, "the drop to await its approval")
+        self.a.sql(f"{SESSION}; INSERT INTO session VALUES (9, 'new')")
+        self.expect_rows("session", (9, "new"))
+        self.assertEqual(len(self.find_conflicts("revoked")), 3)
+
+    def test_recreated_with_children(self):
+        self.begin(f"{SESSIONS}; {LOGIN}; INSERT INTO login VALUES (1, 1), (2, 2)")
+        self.a.sql(f"DROP TABLE login; DROP TABLE session; {SESSION}; {LOGIN};"
+                   "INSERT INTO session VALUES (9, 'new'); INSERT INTO login VALUES (2, 9)")
+        self.expect_rows("session", (9, "new"))
+        self.expect_rows("login", (2, 9))
+
+    def test_recreated_under_children(self):
+        self.begin(f"{SESSIONS}; {LOGIN}; INSERT INTO login VALUES (1, 1)")
+        self.alter(f"DROP TABLE session CASCADE; {SESSION}",
+                   f"ALTER TABLE login DROP FOREIGN KEY of_session; DROP TABLE session; {SESSION}")
+        self.expect_rows("session")
+        self.expect_rows("login", (1, 1))
+
+    def test_recreated_on_the_other_side(self):
+        self.begin(SESSIONS)
+        self.b.sql(f"DROP TABLE session; {SESSION}")
+        self.expect_rows("session", (1, "revoked"), (2, "revoked"), (3, "revoked"))
+
+
+class RejectedVersions:
+    def require_column(self):
+        self.a.sql("ALTER TABLE note ADD document int; UPDATE note SET document = id WHERE id < 3;"
+                   "DELETE FROM note WHERE document IS NULL")
+        self.alter("ALTER TABLE note ALTER document SET NOT NULL",
+                   "ALTER TABLE note MODIFY document int NOT NULL")
+
+    def expect_lost(self, *values):
+        for value in values:
+            self.assertIn("migration", [c["rule"] for c in self.find_conflicts(value)], value)
+
+    def test_required_column(self, has_third=False):
+        self.begin(NOTES, has_third=has_third)
+        with self.outage():
+            self.require_column()
+            # The edit must be the later write, and MariaDB's commit times are in seconds.
+            second = self.b.value("SELECT current_timestamp(0)")
+            wait_until(lambda: self.b.value("SELECT current_timestamp(0)") != second, "a second")
+            self.b.sql("UPDATE note SET subject = 'edited' WHERE id = 3;"
+                       "UPDATE note SET subject = 'kept' WHERE id = 1;"
+                       "INSERT INTO note VALUES (4, 'added', 4)")
+        self.expect_rows("note", (1, "kept", 1, 1), (2, "two", 2, 2))
+        self.expect_lost("edited", "added")
+
+    def test_required_column_on_three_sides(self):
+        self.test_required_column(has_third=True)
+
+    def test_required_column_under_repeated_updates(self):
+        self.begin(NOTES)
+        with self.outage():
+            self.require_column()
+            self.b.sql("INSERT INTO note VALUES (4, 'added', 4)")
+            for subject in "first", "second", "last":
+                self.b.sql(f"UPDATE note SET subject = '{subject}' WHERE id = 4")
+        self.expect_rows("note", (1, "one", 1, 1), (2, "two", 2, 2))
+        self.expect_lost("last")
+
+    def test_required_column_under_a_new_child(self):
+        self.begin(f"""{NOTES}; CREATE TABLE reply (id int PRIMARY KEY, note_id int, body text,
+                           FOREIGN KEY (note_id) REFERENCES note (id))""")
+        with self.outage():
+            self.require_column()
+            self.b.sql("INSERT INTO reply VALUES (1, 3, 'orphaned'), (2, 1, 'kept')")
+        self.expect_rows("note", (1, "one", 1, 1), (2, "two", 2, 2))
+        self.expect_rows("reply", (2, 1, "kept"))
+        self.expect_lost("orphaned")
+
+    def test_new_constraints(self):
+        self.begin(NOTES)
+        with self.outage():
+            self.a.sql("ALTER TABLE note ADD CONSTRAINT small CHECK (n < 10), ADD UNIQUE (subject)")
+            self.b.sql("UPDATE note SET n = 4711 WHERE id = 1; INSERT INTO note VALUES (4, 'two', 4)")
+        self.expect_rows("note", (1, "one", 1), (2, "two", 2), (3, "three", 3))
+        self.expect_lost("4711", "two")
+
+    def test_new_constraint_with_a_new_column(self):
+        self.begin(NOTES)
+        with self.outage():
+            self.a.sql("ALTER TABLE note ADD document int, ADD CONSTRAINT small CHECK (n < 10);"
+                       "UPDATE note SET document = id WHERE id > 1")
+            self.b.sql("UPDATE note SET n = 4711 WHERE id < 3")
+        self.expect_rows("note", (1, "one", 1, None), (2, "two", 2, 2), (3, "three", 3, 3))
+        self.expect_lost("4711")
+
+    def test_rejection_without_a_migration(self):
+        """Only the migrated side has the trigger, so the row waits for an operator."""
+        self.begin(NOTES)
+        self.alter("""CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS
+                          'BEGIN RAISE ''refused''; END';
+                      CREATE TRIGGER refuse BEFORE INSERT ON note FOR EACH ROW
+                          WHEN (NEW.n = 4) EXECUTE FUNCTION refuse()""",
+                   "CREATE TRIGGER refuse BEFORE INSERT ON note FOR EACH ROW "
+                   "SET NEW.id = IF(NEW.n = 4, NULL, NEW.id)")
+        self.b.sql("INSERT INTO note VALUES (4, 'added', 4)")
+        first, = wait_until(self.cluster.dead_letters, "the dead letter")
+        seen = time.monotonic()
+        wait_until(lambda: time.monotonic() > seen + 8, "two rounds of lookups")
+        self.assertEqual([letter["id"] for letter in self.cluster.dead_letters()], [first["id"]])
+        self.assertEqual(self.b.value("SELECT subject FROM note WHERE id = 4"), "added")
+
+
+class ConvertedColumns:
+    def number_priorities(self):
+        case = "CASE priority WHEN 'low' THEN 1 WHEN 'high' THEN 2 WHEN '7' THEN 7 END"
+        self.alter(f"ALTER TABLE task ALTER priority TYPE int USING {case}",
+                   f"UPDATE task SET priority = {case}; ALTER TABLE task MODIFY priority int")
+
+    def test_converted(self):
+        self.begin(TASKS)
+        self.number_priorities()
+        self.expect_rows("task", (1, 1, 0, "t"), (2, 2, 1, "t"), (3, 7, 2, "t"), (4, None, 3, "t"))
+        self.b.sql("UPDATE task SET priority = 9 WHERE id = 1")
+        self.expect_rows("task", (1, 9, 0, "t"), (2, 2, 1, "t"), (3, 7, 2, "t"), (4, None, 3, "t"))
+
+    def test_converted_under_writes(self, has_third=False):
+        self.begin(TASKS, TWO_WAY, has_third)
+        with self.outage():
+            self.number_priorities()
+            self.b.sql("""UPDATE task SET title = 'kept' WHERE id = 1;
+                          UPDATE task SET priority = 'urgent' WHERE id = 2;
+                          INSERT INTO task VALUES (5, 'someday', 4, 't')""")
+        self.expect_rows("task", (1, 1, 0, "kept"), (2, 2, 1, "t"), (3, 7, 2, "t"),
+                         (4, None, 3, "t"))
+        self.assertTrue(self.find_conflicts("urgent"))
+        self.assertTrue(self.find_conflicts("someday"))
+
+    def test_converted_under_a_writer(self):
+        """The other side updates another column all the time."""
+        self.begin(TASKS)
+        done, titles = threading.Event(), []
+
+        def write():
+            while not done.is_set():
+                titles.append(str(len(titles)))
+                self.b.sql(f"UPDATE task SET title = '{titles[-1]}'")
+
+        with ThreadPoolExecutor() as pool:
+            writer = pool.submit(write)
+            try:
+                wait_until(lambda: len(titles) > 3, "the first writes")
+                self.number_priorities()
+                self.wait_equal(lambda: self.b.value("SELECT priority FROM task WHERE id = 2"), "2")
+            finally:
+                done.set()
+            writer.result()
+        self.expect_rows("task", *((id, priority, id - 1, titles[-1])
+                                   for id, priority in ((1, 1), (2, 2), (3, 7), (4, None))))
+
+    def test_converted_on_three_sides(self):
+        self.test_converted_under_writes(has_third=True)
+
+
+class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStory):
+    server = Postgres
+
+    def test_short_required_column(self):
+        self.test_required_column()
+
+    def test_integer_becomes_boolean(self):
+        self.begin(TASKS)
+        self.a.sql("ALTER TABLE task ALTER n TYPE boolean USING n > 1")
+        self.expect_rows("task", (1, "low", "f", "t"), (2, "high", "f", "t"), (3, "7", "t", "t"),
+                         (4, None, "t", "t"))
+
+    def test_required_column_has_no_cast(self):
+        self.begin(f"{TASKS}; ALTER TABLE task ALTER n SET NOT NULL, ALTER n SET DEFAULT 0;"
+                   "CREATE INDEX ON task (n)")
+        self.a.sql("""ALTER TABLE task ALTER n DROP DEFAULT, ALTER n TYPE date
+                          USING date '2030-01-01' + n""")
+        self.expect_rows("task", (1, "low", "2030-01-01", "t"), (2, "high", "2030-01-02", "t"),
+                         (3, "7", "2030-01-03", "t"), (4, None, "2030-01-04", "t"))
+
+    def test_cast_gives_other_values(self):
+        """The other side's update has a value that can be cast, but that it did not write."""
+        self.begin(TASKS)
+        with self.outage():
+            self.a.sql("ALTER TABLE task ALTER n TYPE text USING 'n' || nullif(n, 0)")
+            self.b.sql("UPDATE task SET title = 'kept' WHERE id < 3")
+        self.expect_rows("task", (1, "low", None, "kept"), (2, "high", "n1", "kept"),
+                         (3, "7", "n2", "t"), (4, None, "n3", "t"))
+
+
+class OnMariadb(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStory):
+    server = Mariadb
+
+    def test_replaced_in_one_statement(self):
+        self.begin(SESSIONS)
+        self.a.sql(SESSION.replace("CREATE", "CREATE OR REPLACE"))
+        self.expect_rows("session")
+
+    def test_modify_changes_values(self):
+        self.begin(TASKS)
+        self.a.sql("ALTER IGNORE TABLE task MODIFY priority int")
+        self.expect_rows("task", (1, 0, 0, "t"), (2, 0, 1, "t"), (3, 7, 2, "t"), (4, None, 3, "t"))
+
+
+if __name__ == "__main__":
+    main()
