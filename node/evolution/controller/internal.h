@@ -38,9 +38,9 @@ bool controller_awaits_rename(const struct schema_facts *f,
 struct schema_decision controller_decide_table(const struct schema_facts *f,
 					       const struct schema_subject *s);
 /* Changes the decision d about a table if a rebuild is due sooner. `s` has the
- * facts of d noted. */
+ * facts of d noted. is_resuming: d checks whether a paused table fits again. */
 void controller_decide_rebuild(const struct schema_facts *f,
-			       const struct schema_subject *s,
+			       const struct schema_subject *s, bool is_resuming,
 			       struct schema_decision *d);
 struct schema_decision controller_decide_sync(const struct schema_facts *f,
 					      const struct schema_subject *s);

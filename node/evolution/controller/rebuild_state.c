@@ -51,11 +51,11 @@ bool controller_has_rebuild(const struct schema_facts *f,
 	return r.listed || r.side->replaces[0] || r.side->n_kept_tables;
 }
 
-/* When a listed table counts as stuck; INT64_MAX: not so far. */
+/* When a listed table counts as stuck; INT64_MAX: not so far. is_attempted:
+ * another action may still end its wait. */
 static int64_t find_stuck_us(const struct schema_subject *s,
 			     const struct rebuild_facts *r,
-			     const struct tasks_pause *pause,
-			     const struct schema_decision *d)
+			     const struct tasks_pause *pause, bool is_attempted)
 {
 	if (pause && !evolve_stops_capture(pause))
 		return INT64_MAX;
@@ -65,11 +65,11 @@ static int64_t find_stuck_us(const struct schema_subject *s,
 
 	if (r->listed->reason[0])
 		return s->since_us;
-	if (pause && d->action == ACTION_NONE)
-		return s->since_us + wait_us;
+	if (!is_attempted)
+		return pause ? s->since_us + wait_us : INT64_MAX;
 	/* A paused table that fits is about to resume. */
-	if (d->state == SCHEMA_CURRENT || s->n_results < 2 ||
-	    s->result == RESULT_RETRY || (pause && s->result == RESULT_FITS))
+	if (s->n_results < 2 || s->result == RESULT_RETRY ||
+	    (pause && s->result == RESULT_FITS))
 		return INT64_MAX;
 	return s->since_us + wait_us;
 }
@@ -104,17 +104,20 @@ static void name_state(const struct catalog_table *t,
 }
 
 void controller_decide_rebuild(const struct schema_facts *f,
-			       const struct schema_subject *s,
+			       const struct schema_subject *s, bool is_resuming,
 			       struct schema_decision *d)
 {
 	const struct catalog_table *t = catalog_current(f->catalog, s->id);
 	const struct rebuild_facts r = gather_facts(f, t);
+	const struct tasks_pause *pause =
+		tasks_pause_of(f->tasks, t->sync->id, s->id);
 	const int64_t retry_us = find_retry_us(s);
 	int64_t due_us = INT64_MAX;
 
 	if (r.listed)
-		due_us = find_stuck_us(
-			s, &r, tasks_pause_of(f->tasks, t->sync->id, s->id), d);
+		due_us = find_stuck_us(s, &r, pause,
+				       pause ? is_resuming
+					     : d->state != SCHEMA_CURRENT);
 	else if (r.is_swapped ||
 		 (r.side->n_kept_tables && t->sync->allows_drops))
 		due_us = s->since_us;

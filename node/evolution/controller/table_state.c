@@ -267,7 +267,9 @@ struct schema_decision controller_decide_table(const struct schema_facts *f,
 	if (!c.t)
 		return c.d;
 	c.pause = tasks_pause_of(f->tasks, c.t->sync->id, s->id);
-	if (c.pause && may_end(&c))
+	const bool is_resuming = c.pause && may_end(&c);
+
+	if (is_resuming)
 		decide_resume(&c);
 	else
 		decide_columns(&c);
@@ -276,7 +278,7 @@ struct schema_decision controller_decide_table(const struct schema_facts *f,
 	if (controller_has_rebuild(f, c.t)) {
 		const struct schema_subject noted = note_facts(&c);
 
-		controller_decide_rebuild(f, &noted, &c.d);
+		controller_decide_rebuild(f, &noted, is_resuming, &c.d);
 	}
 	return c.d;
 }

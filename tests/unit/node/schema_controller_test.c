@@ -23,6 +23,7 @@ struct rig {
 	struct hold_step step;
 	struct tasks tasks;
 	Synod__Command__Migration record;
+	Synod__Command__MigrationRebuild rebuild, *rebuilds[1];
 	int64_t now_us;
 };
 
@@ -199,6 +200,65 @@ static void pause_manually(struct rig *r)
 	pause_table(r, 0, 0);
 }
 
+static void list_rebuild(struct rig *r)
+{
+	synod__command__migration_rebuild__init(&r->rebuild);
+	r->rebuild.table_id = 1;
+	r->rebuilds[0] = &r->rebuild;
+	r->record.rebuilds = r->rebuilds;
+	r->record.n_rebuilds = 1;
+}
+
+static void refuse_step(struct rig *r)
+{
+	list_rebuild(r);
+	r->rebuild.reason = command_text("its key could not be replaced");
+}
+
+static void refuse_step_while_paused(struct rig *r)
+{
+	refuse_step(r);
+	pause_manually(r);
+}
+
+static void stop_capture_of_listed(struct rig *r)
+{
+	list_rebuild(r);
+	stop_capture(r);
+}
+
+static void widen_listed(struct rig *r)
+{
+	list_rebuild(r);
+	widen_column(r);
+}
+
+static void load_copy(struct rig *r)
+{
+	r->sync->tables[0]->sides[1]->replaces = command_text("item");
+}
+
+static void swap_copy(struct rig *r)
+{
+	load_copy(r);
+	r->record.swapped_ids = &r->sync->tables[0]->id;
+	r->record.n_swapped_ids = 1;
+}
+
+static void keep_old_table(struct rig *r)
+{
+	Synod__Definition__Side *side = r->sync->tables[0]->sides[1];
+
+	side->kept_tables = arena_alloc(&r->a.arena, sizeof(char *));
+	side->kept_tables[side->n_kept_tables++] = command_text("synod_old_9");
+}
+
+static void keep_old_table_with_consent(struct rig *r)
+{
+	keep_old_table(r);
+	r->sync->allows_drops = true;
+}
+
 static void take_new_tables(struct rig *r)
 {
 	r->sync->takes_tables = true;
@@ -226,6 +286,14 @@ static void test_state_and_first_action_of_a_table(void **state)
 		{drop_table_under_pause, "missing", ACTION_CHECK_SIDES, 0},
 		{stop_capture, "stopped", ACTION_NONE, NEVER},
 		{revoke_privilege, "denied", ACTION_FOLLOW_SIDES, 30000},
+		{list_rebuild, "current", ACTION_NONE, NEVER},
+		{refuse_step, "current", ACTION_REBUILD, 0},
+		{refuse_step_while_paused, "current", ACTION_NONE, NEVER},
+		{stop_capture_of_listed, "stopped", ACTION_REBUILD, 3000},
+		{load_copy, "rebuilding", ACTION_NONE, NEVER},
+		{swap_copy, "rebuilding", ACTION_REBUILD, 0},
+		{keep_old_table, "pending", ACTION_NONE, NEVER},
+		{keep_old_table_with_consent, "rebuilding", ACTION_REBUILD, 0},
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
@@ -309,6 +377,11 @@ static void test_deadlines_follow_the_results(void **state)
 		 {{ACTION_FOLLOW_SIDES, 0, RESULT_UNCHANGED},
 		  {ACTION_FOLLOW_SIDES, 500, RESULT_CONTINUE},
 		  {ACTION_FOLLOW_SIDES, 20, RESULT_NONE}}},
+		{stop_capture_of_listed,
+		 SUBJECT_TABLE,
+		 {{ACTION_REBUILD, 3000, RESULT_RETRY},
+		  {ACTION_REBUILD, 3000, RESULT_RETRY},
+		  {ACTION_REBUILD, 6000, RESULT_NONE}}},
 		{take_new_tables,
 		 SUBJECT_SYNC,
 		 {{ACTION_UPDATE_TABLES, 0, RESULT_CONTINUE},
@@ -543,6 +616,33 @@ static void test_next_action_of_a_target(void **state)
 	}
 }
 
+/* Returns how long a column is retried with this result before a rebuild. */
+static int64_t measure_patience_ms(enum schema_result result)
+{
+	enum { ATTEMPTS_MAX = 100 };
+	struct schema_subject s = {.kind = SUBJECT_TABLE, .id = 1};
+	int64_t patience_ms = NEVER;
+	struct rig r;
+
+	open_rig(&r);
+	widen_listed(&r);
+	for (int i = 0; i < ATTEMPTS_MAX && patience_ms == NEVER; i++) {
+		const struct schema_decision d = decide(&r, &s);
+
+		end_attempt(&r, &s, d, result);
+		if (d.action == ACTION_REBUILD)
+			patience_ms = (r.now_us - START_US) / MS;
+	}
+	declare_free(&r.a);
+	return patience_ms;
+}
+
+static void test_refusal_leads_to_a_rebuild_but_a_lock_does_not(void **state)
+{
+	assert_int_equal(measure_patience_ms(RESULT_UNCHANGED), 6000);
+	assert_int_equal(measure_patience_ms(RESULT_RETRY), NEVER);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -556,6 +656,8 @@ int main(void)
 			test_dropped_table_leaves_when_nothing_needs_it),
 		cmocka_unit_test(test_report_does_not_wait_long_for_a_database),
 		cmocka_unit_test(test_next_action_of_a_target),
+		cmocka_unit_test(
+			test_refusal_leads_to_a_rebuild_but_a_lock_does_not),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
