@@ -78,6 +78,7 @@ synod_module(synod_node
     run/schema/evolve_work.c
     run/schema/fenced_job.c
     run/schema/migration_pass.c
+    run/schema/migration_record.c
     run/schema/queue.c
     run/schema/report_actions.c
     run/schema/revision_check.c

@@ -19,6 +19,7 @@
 #include "node/define/resolve/resolve.h"
 #include "node/evolution/controller/controller.h"
 #include "node/run/running.h"
+#include "node/run/schema/migration_record.h"
 #include "node/task/viewer/reason.h"
 #include "proto/codec.h"
 #include "proto/level.h"
@@ -26,25 +27,8 @@
 
 enum {
 	EARLY_ROUNDS_MAX = 8,
-	RETRY_FIRST_US = 500 * 1000,
 	RETRY_MAX_US = 512 * 1000 * 1000,
 	RETRY_LOCKED_MAX_US = 16 * 1000 * 1000,
-	/* A step may fail once because another one has to come first. */
-	FAILURES_REPORTED = 3,
-	/* An obstacle ends once capture has found the change that the catalog
-	 * shows, which takes longer in an idle table. */
-	OBSTACLES_REPORTED = 5,
-	/* If a step has succeeded so often and is still planned, the server
-	 * prints its result in another way than the source does. */
-	SUCCESSES_MAX = 2,
-	NOTES_MAX = 100,
-};
-
-struct migration_attempt {
-	unsigned n_succeeded, n_failed;
-	int code;
-	int64_t due_us;
-	char why[TASK_TEXT_MAX];
 };
 
 /* -- the tables ------------------------------------------------------------ */
@@ -274,9 +258,9 @@ static const char *text_of_step(const struct diff_step *s)
 			   : s->change.retype.native;
 }
 
-static struct migration_attempt find_attempt(const struct migration_pass *p,
-					     const struct diff_step *s,
-					     uint64_t *key)
+struct migration_attempt migration_find_attempt(const struct migration_pass *p,
+						const struct diff_step *s,
+						uint64_t *key)
 {
 	struct migration_attempt a = {0};
 	struct bytes value;
@@ -289,27 +273,20 @@ static struct migration_attempt find_attempt(const struct migration_pass *p,
 	return a;
 }
 
-static bool is_due(const struct migration_attempt *a)
+bool migration_is_due(const struct migration_attempt *a)
 {
-	return a->n_succeeded < SUCCESSES_MAX &&
+	return a->n_succeeded < MIGRATION_SUCCESSES_MAX &&
 	       a->due_us <= connector_now_us();
-}
-
-static bool has_failed(const struct diff_step *s,
-		       const struct migration_attempt *a)
-{
-	return a->n_failed >=
-	       (s->change.obstacle ? OBSTACLES_REPORTED : FAILURES_REPORTED);
 }
 
 static void run_step(struct migration_pass *p, const struct diff_step *s)
 {
 	uint64_t key = 0;
-	struct migration_attempt a = find_attempt(p, s, &key);
+	struct migration_attempt a = migration_find_attempt(p, s, &key);
 	struct err e = {0};
 
 	/* Without the lease, another node may own the target by now. */
-	if (!is_due(&a) || p->is_outdated ||
+	if (!migration_is_due(&a) || p->is_outdated ||
 	    clock_mono_us(&p->run->ground->clock) > p->run->runner.owned_us)
 		return;
 	a.code = writer_run(p->target.connector, &p->target.target, &s->change,
@@ -318,8 +295,9 @@ static void run_step(struct migration_pass *p, const struct diff_step *s)
 		const int64_t max_us =
 			a.code == ERR_BUSY ? RETRY_LOCKED_MAX_US : RETRY_MAX_US;
 
-		a.due_us = connector_now_us() +
-			   backoff_delay(RETRY_FIRST_US, max_us, a.n_failed);
+		a.due_us =
+			connector_now_us() +
+			backoff_delay(MIGRATION_RETRY_US, max_us, a.n_failed);
 		a.n_failed++;
 		(void)snprintf(a.why, sizeof a.why, "%.250s",
 			       reason_public(p->view->catalog,
@@ -386,150 +364,7 @@ void migration_pass_build(struct migration_pass *p)
 	(void)run_steps(p, false);
 }
 
-/* -- the record ------------------------------------------------------------ */
-static void add_note(struct migration_pass *p, bool is_failure,
-		     const char *text)
-{
-	Synod__Command__MigrationNote note;
-
-	synod__command__migration_note__init(&note);
-	note.text =
-		command_text(p->record.n_notes + 1 < NOTES_MAX
-				     ? text
-				     : "further differences are not listed");
-	note.is_failure = is_failure;
-	if (p->record.n_notes < NOTES_MAX)
-		p->record.notes[p->record.n_notes++] =
-			arena_copy(&p->arena, &note, sizeof note);
-}
-
-static void record_step(struct migration_pass *p, const struct diff_step *s)
-{
-	uint64_t key = 0;
-	const struct migration_attempt a = find_attempt(p, s, &key);
-
-	if (a.n_succeeded >= SUCCESSES_MAX) {
-		add_note(
-			p, false,
-			schema_text(
-				&p->arena,
-				"%s still differs from the source's after it was changed",
-				s->object));
-		return;
-	}
-	if (has_failed(s, &a))
-		add_note(p, !s->change.obstacle,
-			 schema_text(&p->arena, "could not %s %s: %s", s->verb,
-				     s->object, a.why));
-	else
-		p->record.n_waiting++;
-	p->is_blocked |= s->is_early && (a.code == ERR_BUSY || !a.code);
-	if (!s->is_early && is_due(&a))
-		p->n_due++;
-	else if (!p->retry_us || a.due_us < p->retry_us)
-		p->retry_us = a.due_us ? a.due_us
-				       : connector_now_us() + RETRY_FIRST_US;
-}
-
-/* Returns the table's structural step that keeps failing, or else "". NULL: a
- * step may still help. */
-static const char *find_rebuild_reason(struct migration_pass *p,
-				       const struct table_pair *t)
-{
-	const char *reason = t->is_waiting ? "" : NULL;
-
-	for (size_t i = 0; i < p->diff.n_steps; i++) {
-		const struct diff_step *s = &p->diff.steps[i];
-		uint64_t key = 0;
-
-		if (s->table_id != t->id)
-			continue;
-		const struct migration_attempt a = find_attempt(p, s, &key);
-		const bool is_refused = has_failed(s, &a) &&
-					!evolve_is_transient(a.code) &&
-					a.code != ERR_PERMISSION;
-
-		if (is_refused && s->is_structural)
-			return schema_text(&p->arena, "Synod could not %s %s",
-					   s->verb, s->object);
-		if (!is_refused && a.n_succeeded < SUCCESSES_MAX)
-			reason = NULL;
-	}
-	return reason;
-}
-
-static void record_rebuild(struct migration_pass *p,
-			   const struct diff_rebuild *r)
-{
-	const struct table_pair *t = r->table;
-	const Synod__Definition__Table *table = lookup_table(p->sync, t->id);
-	const Synod__Definition__Side *side = table->sides[1];
-	const char *reason = find_rebuild_reason(p, t), *why = NULL;
-	const bool was_tried = side->rebuilt_digest == r->digest;
-	Synod__Command__MigrationRebuild listed;
-
-	if (!reason)
-		return;
-	synod__command__migration_rebuild__init(&listed);
-	listed.table_id = t->id;
-	listed.reason = command_text(reason);
-	listed.digest = r->digest;
-	if (was_tried && side->rebuild_failure[0])
-		why = side->rebuild_failure;
-	/* With a shape, the source may have returned to the same structure. */
-	else if (was_tried && !table->sides[0]->shape_digest)
-		return;
-	if (r->own)
-		why = schema_text(&p->arena,
-				  "a copy would lose the target's own %s",
-				  r->own);
-	else
-		p->record.rebuilds[p->record.n_rebuilds++] =
-			arena_copy(&p->arena, &listed, sizeof listed);
-	if (why)
-		add_note(p, false,
-			 schema_text(&p->arena, "table %s is not rebuilt: %s",
-				     table_pair_final_name(t), why));
-}
-
-/* A detached table can join once its partition is gone. */
-static size_t count_partitions(const struct schema_model *m)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < m->n; i++)
-		n += m->objects[i].kind == OBJECT_PARTITION;
-	return n;
-}
-
-static void make_record(struct migration_pass *p)
-{
-	const struct diff *d = &p->diff;
-	Synod__Command__Migration *r = &p->record;
-
-	r->baseline = codec_lend(d->baseline);
-	r->dropped_ids = d->dropped.ids;
-	r->n_dropped_ids = d->dropped.n;
-	r->n_waiting = (uint32_t)(d->n_deferred + p->n_reshaping);
-	r->tables_digest = schema_digest(&(struct schema_model){
-				   .tables = p->source.model.tables}) *
-				   3 +
-			   schema_digest(&(struct schema_model){
-				   .tables = p->target.model.tables}) +
-			   d->dropped.n + count_partitions(&p->target.model);
-	for (size_t i = 0; i < d->n_steps; i++)
-		record_step(p, &d->steps[i]);
-	r->swapped_ids = d->swapped.ids;
-	r->n_swapped_ids = d->swapped.n;
-	r->rebuilds = arena_zero(&p->arena, d->n_rebuilds, sizeof(void *));
-	for (size_t i = 0; i < d->n_rebuilds; i++)
-		record_rebuild(p, &d->rebuilds[i]);
-	for (size_t i = 0; i < d->n_notes; i++)
-		add_note(p, false,
-			 schema_text(&p->arena, "%s is not replicated: %s",
-				     d->notes[i].object, d->notes[i].why));
-}
-
+/* -- the comparison -------------------------------------------------------- */
 /* No capture reports what becomes of a table after it has stopped, so a mirror
  * that can rebuild it asks the catalog. */
 static void confirm_drops(struct migration_pass *p)
@@ -565,7 +400,7 @@ static int compare_schemas(struct migration_pass *p)
 		if (round == EARLY_ROUNDS_MAX || !run_steps(p, true))
 			break;
 	}
-	make_record(p);
+	migration_record_make(p);
 	return 0;
 }
 
@@ -602,7 +437,8 @@ void migration_pass_inspect(struct migration_pass *p)
 
 	synod__command__migration__init(&p->record);
 	p->record.task_id = p->task_id;
-	p->record.notes = arena_zero(&p->arena, NOTES_MAX, sizeof(void *));
+	p->record.notes =
+		arena_zero(&p->arena, MIGRATION_NOTES_MAX, sizeof(void *));
 	/* The notes of an earlier `schema` setting are cleared. */
 	p->is_unchanged =
 		rc == 1 && !(p->request.mode == DIFF_COMPLETE && stored &&
@@ -612,7 +448,7 @@ void migration_pass_inspect(struct migration_pass *p)
 		rc = compare_schemas(p);
 	p->record.baseline = codec_lend(p->request.baseline);
 	if (rc < 0 && rc != ERR_BUSY)
-		add_note(
+		migration_record_note(
 			p, false,
 			schema_text(
 				&p->arena,
