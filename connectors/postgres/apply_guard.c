@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "proto/lookup.h"
+
 /* Each foreign key has internal triggers on both of its tables, so this sum
  * changes when one is added, dropped or replaced. */
 #define KEY_TRIGGERS                                                      \
@@ -22,6 +24,17 @@ const char pg_guard_sql[] =
 		"offset 0) t "
 	"where t.known <> " KEY_TRIGGERS " or " GUARD_HAS_SIDE_EFFECTS(
 		"t.oids", "t.id = any((select $2::oid[])::oid[])");
+
+/* One element of each array for each column: table, number and known type. */
+#define RETYPED_COLUMNS \
+	"from (select pg_catalog.unnest((select $1::oid[])) as id, " \
+		"pg_catalog.unnest((select $2::int2[])) as number, " \
+		"pg_catalog.unnest((select $3::oid[])) as known) c " \
+	"where c.known <> (select atttypid from pg_catalog.pg_attribute " \
+		"where attrelid = c.id and attnum = c.number)"
+
+const char pg_guard_types_sql[] =
+	"select 1 / (count(*) = 0)::int " RETYPED_COLUMNS;
 
 static const char key_triggers_sql[] =
 	"select " KEY_TRIGGERS " from pg_catalog.unnest($1::oid[]) "
@@ -48,6 +61,15 @@ const char *pg_guard_list_all(const struct apply_handle *h, struct arena *arena)
 	return finish_list(&list, arena);
 }
 
+static bool is_migrated(const struct connector_table *t)
+{
+	const Synod__Definition__Sync *sync =
+		t->is_two_way ? lookup_sync_of(t->definition, t->table->id)
+			      : NULL;
+
+	return sync && sync->mirrored_id == t->side->connection_id;
+}
+
 int pg_guard_open(struct apply_handle *h, struct err *e)
 {
 	PGresult *r = NULL;
@@ -55,11 +77,24 @@ int pg_guard_open(struct apply_handle *h, struct err *e)
 		pg_session_query_with(&h->session, key_triggers_sql,
 				      pg_guard_list_all(h, &h->arena), &r, e);
 
-	for (size_t i = 0; !error && i < h->setup.n_tables; i++)
+	for (size_t i = 0; !error && i < h->setup.n_tables; i++) {
 		h->targets[i].key_triggers =
 			strtoull(PQgetvalue(r, (int)i, 0), NULL, 10);
+		h->targets[i].is_migrated = is_migrated(&h->setup.tables[i]);
+	}
 	PQclear(r);
 	return error;
+}
+
+static const struct apply_params *
+finish_params(struct sql *a, struct sql *b, struct sql *c, struct arena *arena)
+{
+	const char *texts[] = {finish_list(a, arena), finish_list(b, arena),
+			       finish_list(c, arena)};
+	const struct apply_params params = {
+		.texts = arena_copy(arena, texts, sizeof texts), .n = 3};
+
+	return arena_copy(arena, &params, sizeof params);
 }
 
 const struct apply_params *pg_guard_params(struct apply_handle *h,
@@ -85,13 +120,55 @@ const struct apply_params *pg_guard_params(struct apply_handle *h,
 		if (t->schema.has_delete_action)
 			add_element(&cascading, t->schema.oid);
 	}
-	const char *texts[] = {finish_list(&tables, arena),
-			       finish_list(&cascading, arena),
-			       finish_list(&known, arena)};
-	const struct apply_params params = {
-		.texts = arena_copy(arena, texts, sizeof texts), .n = 3};
+	return finish_params(&tables, &cascading, &known, arena);
+}
 
-	return arena_copy(arena, &params, sizeof params);
+const struct apply_params *pg_guard_types_params(struct apply_handle *h,
+						 const struct apply_group *g,
+						 struct arena *arena)
+{
+	struct sql tables = {0}, numbers = {0}, known = {0};
+	bool *is_listed = NULL;
+
+	for (size_t i = 0; i < g->n; i++) {
+		struct apply_target *t;
+
+		if ((i && g->rows[i].table == g->rows[i - 1].table) ||
+		    pg_apply_target_of(h, &g->rows[i], &t, NULL) ||
+		    !t->is_migrated || (is_listed && is_listed[t - h->targets]))
+			continue;
+		if (!is_listed)
+			is_listed = arena_zero(arena, h->setup.n_tables,
+					       sizeof(bool));
+		is_listed[t - h->targets] = true;
+		for (size_t j = 0; j < t->schema.n; j++) {
+			add_element(&tables, t->schema.oid);
+			add_element(&numbers, t->schema.columns[j].number);
+			add_element(&known, t->schema.columns[j].oid);
+		}
+	}
+	return is_listed ? finish_params(&tables, &numbers, &known, arena)
+			 : NULL;
+}
+
+int pg_guard_check_types(struct apply_handle *h, const struct apply_group *g,
+			 struct err *e)
+{
+	const struct apply_params *p = pg_guard_types_params(h, g, &h->arena);
+	PGresult *r = NULL;
+
+	if (!p)
+		return 0;
+	const struct session_call call = {
+		"select " RETYPED_COLUMNS,
+		3,
+		{p->texts[0], p->texts[1], p->texts[2]}};
+	int error = pg_session_call(&h->session, &call, &r, e);
+
+	if (!error && PQntuples(r))
+		error = pg_guard_reconnect(e);
+	PQclear(r);
+	return error;
 }
 
 int pg_guard_reconnect(struct err *e)
@@ -99,5 +176,5 @@ int pg_guard_reconnect(struct err *e)
 	return err_set(
 		e, ERR_CLOSED,
 		"reconnecting because a table has a new trigger or rule, "
-		"or other foreign keys; no action is needed");
+		"other foreign keys or another column type; no action is needed");
 }

@@ -119,6 +119,17 @@ static int send_subtxn_query(struct writing *w, struct err *e)
 		e);
 }
 
+static int send_type_guard(struct writing *w, struct err *e)
+{
+	const struct apply_params *params =
+		pg_guard_types_params(w->h, w->g, &w->h->arena);
+
+	return params ? pg_pipe_send_prepared(w,
+					      (struct sent){.step = STEP_GUARD},
+					      pg_guard_types_sql, params, e)
+		      : 0;
+}
+
 /* -- results --------------------------------------------------------------- */
 static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 {
@@ -403,7 +414,7 @@ static void begin_sending(struct writing *w)
 
 	/* Each step of a row and its guard may have to be prepared, and so may
 	 * the statements around them. */
-	w->sent = arena_alloc(arena, (2 * (APPLY_STEPS_MAX + 1) * n + 12) *
+	w->sent = arena_alloc(arena, (2 * (APPLY_STEPS_MAX + 1) * n + 14) *
 					     sizeof *w->sent);
 	w->has_met = arena_alloc(arena, (n + 1) * sizeof *w->has_met);
 	memset(w->has_met, 0, (n + 1) * sizeof *w->has_met);
@@ -433,6 +444,8 @@ int pg_pipe_send(struct writing *w, struct err *e)
 		error = pg_pipe_send_prepared(w,
 					      (struct sent){.step = STEP_GUARD},
 					      pg_guard_sql, w->guard, e);
+	if (!error && !unsent && !w->code)
+		error = send_type_guard(w, e);
 	if (!error && !unsent && !w->code)
 		error = send_subtxn_query(w, e);
 	if (!error && !unsent && !w->code && !w->has_read && pg_pipe_end(w))
