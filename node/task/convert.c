@@ -25,7 +25,8 @@ struct converted_table {
 	uint32_t id;
 	struct converted_field *fields;
 	size_t n;
-	bool *is_lacking; /* n_fields: the side has no such column */
+	bool *is_lacking;  /* n_fields: the side has no such column */
+	bool *is_retyping; /* n_fields: uncast_is_retyping() */
 	size_t n_fields;
 	bool is_masked; /* at capture */
 };
@@ -88,7 +89,8 @@ static bool needs_conversion(const struct task_spec *spec,
 			     const struct connector_table *t)
 {
 	for (size_t i = 0; i < t->table->n_fields; i++)
-		if (lacks_column(spec, t, i))
+		if (lacks_column(spec, t, i) ||
+		    uncast_is_retyping(spec, t->table->id, i))
 			return true;
 	return t->side->n_mappings > 0;
 }
@@ -105,8 +107,11 @@ static int add_mapped_table(struct convert *c, const struct task_spec *spec,
 	out->fields = mem_zero(side->n_mappings + 1, sizeof *out->fields);
 	out->n_fields = t->table->n_fields;
 	out->is_lacking = mem_zero(out->n_fields, sizeof(bool));
-	for (size_t i = 0; i < out->n_fields; i++)
+	out->is_retyping = mem_zero(out->n_fields, sizeof(bool));
+	for (size_t i = 0; i < out->n_fields; i++) {
 		out->is_lacking[i] = lacks_column(spec, t, i);
+		out->is_retyping[i] = uncast_is_retyping(spec, out->id, i);
+	}
 	for (size_t i = 0; i < side->n_mappings; i++) {
 		const Synod__Definition__Mapping *m = side->mappings[i];
 		struct converted_field *f = &out->fields[out->n++];
@@ -168,6 +173,7 @@ void convert_free(struct convert *c)
 	for (size_t i = 0; i < c->n; i++) {
 		free(c->tables[i].fields);
 		free(c->tables[i].is_lacking);
+		free(c->tables[i].is_retyping);
 	}
 	free(c->tables);
 	arena_free(&c->cast);
@@ -402,25 +408,22 @@ static int read_before(const struct change *change, const struct value *values,
 	return 0;
 }
 
-/* An update does not carry a value of the old type that it has left alone, so
- * that the migrated side keeps the value that it has converted. */
+/* While a column gets another type, an update does not carry a value that it
+ * has left alone, so that the migrated side keeps the one that it has
+ * converted. */
 static void omit_unwritten(const struct converted_table *t,
 			   struct change_row *row, struct arena *arena)
 {
 	const size_t bytes = row->n_values * sizeof *row->values;
 
-	for (size_t i = 0; t && i < t->n && t->fields[i].field < row->n_values;
-	     i++) {
-		const uint32_t at = t->fields[i].field;
-
-		if (!t->fields[i].keeps_uncast ||
-		    !value_is_told(&row->values[at]) ||
-		    !value_equal(&row->values[at], &row->before[at]))
+	for (size_t i = 0; t && i < t->n_fields && i < row->n_values; i++) {
+		if (!t->is_retyping[i] || !value_is_told(&row->values[i]) ||
+		    !value_equal(&row->values[i], &row->before[i]))
 			continue;
 		struct value *values = arena_copy(arena, row->values, bytes);
 		struct value *before = arena_copy(arena, row->before, bytes);
 
-		values[at] = before[at] = (struct value){.state = VALUE_ABSENT};
+		values[i] = before[i] = (struct value){.state = VALUE_ABSENT};
 		row->values = values;
 		row->before = before;
 	}

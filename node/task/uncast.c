@@ -12,6 +12,25 @@ bool uncast_is_kept(const struct task_spec *spec, uint32_t table_id)
 	       t->sync->mirrored_id;
 }
 
+bool uncast_is_retyping(const struct task_spec *spec, uint32_t table_id,
+			size_t field)
+{
+	const struct catalog_table *t = catalog_table(spec->catalog, table_id);
+
+	if (!uncast_is_kept(spec, table_id) ||
+	    t->sync->mirrored_id == spec->target.connection->id)
+		return false;
+	for (size_t i = 0; i < t->table->n_sides; i++) {
+		const Synod__Definition__Side *s = t->table->sides[i];
+
+		for (size_t j = 0; j < s->n_mappings; j++)
+			if (s->mappings[j]->is_cast &&
+			    s->mappings[j]->field == field)
+				return true;
+	}
+	return false;
+}
+
 int uncast_keep(struct value *v, struct arena *arena, struct err *e)
 {
 	struct value_buf text = {0};

@@ -12,6 +12,10 @@
 
 /* Returns true if the task keeps such values of this table. */
 bool uncast_is_kept(const struct task_spec *spec, uint32_t table_id);
+/* Returns true if it does, its connection is not the migrated side, and some
+ * side still has another type for the field. */
+bool uncast_is_retyping(const struct task_spec *spec, uint32_t table_id,
+			size_t field);
 /* Turns the value into that form, in the arena. It is unchanged on failure. */
 int uncast_keep(struct value *v, struct arena *arena, struct err *e);
 /* Turns a value in that form into an ordinary text. Others stay as they are. */

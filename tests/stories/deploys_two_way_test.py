@@ -228,9 +228,9 @@ class ConvertedColumns:
         self.assertTrue(self.find_conflicts("urgent"))
         self.assertTrue(self.find_conflicts("someday"))
 
-    def test_converted_under_a_writer(self):
-        """The other side updates another column all the time."""
-        self.begin(TASKS)
+    @contextlib.contextmanager
+    def writer(self):
+        """The other side updates all titles all the time. Yields those that it has written."""
         done, titles = threading.Event(), []
 
         def write():
@@ -242,11 +242,16 @@ class ConvertedColumns:
             writer = pool.submit(write)
             try:
                 wait_until(lambda: len(titles) > 3, "the first writes")
-                self.number_priorities()
-                self.wait_equal(lambda: self.b.value("SELECT priority FROM task WHERE id = 2"), "2")
+                yield titles
             finally:
                 done.set()
             writer.result()
+
+    def test_converted_under_a_writer(self):
+        self.begin(TASKS)
+        with self.writer() as titles:
+            self.number_priorities()
+            self.wait_equal(lambda: self.b.value("SELECT priority FROM task WHERE id = 2"), "2")
         self.expect_rows("task", *((id, priority, id - 1, titles[-1])
                                    for id, priority in ((1, 1), (2, 2), (3, 7), (4, None))))
 
@@ -273,6 +278,25 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStor
                           USING date '2030-01-01' + n""")
         self.expect_rows("task", (1, "low", "2030-01-01", "t"), (2, "high", "2030-01-02", "t"),
                          (3, "7", "2030-01-03", "t"), (4, None, "2030-01-04", "t"))
+
+    def test_old_values_fit_the_new_type(self):
+        """The migrated side would accept the numbers that the writer's rows still have."""
+        self.begin(TASKS)
+        with self.writer() as titles:
+            self.a.sql("ALTER TABLE task ALTER n TYPE text USING 'n' || n")
+            self.wait_equal(lambda: self.b.value("SELECT n FROM task WHERE id = 2"), "n1")
+        self.expect_rows("task", *((n + 1, priority, f"n{n}", titles[-1])
+                                   for n, priority in enumerate(("low", "high", "7", None))))
+
+    def test_other_side_reports_the_type_first(self):
+        self.begin(TASKS)
+        self.b.sql("ALTER TABLE task ALTER n TYPE text")
+        wait_until(lambda: "gap_healed" in self.cluster.logs(), "its resynchronization")
+        with self.writer() as titles:
+            self.a.sql("ALTER TABLE task ALTER n TYPE text USING 'n' || n")
+            self.wait_equal(lambda: self.b.value("SELECT n FROM task WHERE id = 2"), "n1")
+        self.expect_rows("task", *((n + 1, priority, f"n{n}", titles[-1])
+                                   for n, priority in enumerate(("low", "high", "7", None))))
 
     def test_cast_gives_other_values(self):
         """The other side's update has a value that can be cast, but that it did not write."""

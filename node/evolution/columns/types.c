@@ -153,21 +153,20 @@ static bool fits_field(const struct evolve_side *s,
 	return !s->connector->refuses(c, (enum value_type)f->type, f->native);
 }
 
-/* The side has repeated a change of type. In a mirror it may have emptied the
- * column for that, or cast it in another way than the migration did. So it gets
- * the migrated side's values, as if the column were new. */
-static void end_cast(struct reshaping *r, Synod__Definition__Side *side,
-		     size_t field)
+static bool is_cast(const Synod__Definition__Side *side, size_t field)
 {
-	const uint32_t origin_id = r->v->sync->mirrored_id;
-	struct value_buf null = {0};
+	const Synod__Definition__Mapping *m = reshape_mapping(side, field);
 
-	reshape_set_mapping(side, field, NULL, r->arena);
-	if (r->v->env->level < LEVEL_DEPLOYS || !r->v->sync->is_two_way ||
-	    !origin_id || side->connection_id == origin_id)
-		return;
+	return m && m->is_cast;
+}
+
+/* Has the side's column filled as if it were new. */
+static void request_values(struct reshaping *r, Synod__Definition__Side *side,
+			   size_t field)
+{
 	Synod__Definition__Column *record =
 		reshape_record(side, field, r->arena);
+	struct value_buf null = {0};
 
 	value_write(
 		&null,
@@ -177,6 +176,29 @@ static void end_cast(struct reshaping *r, Synod__Definition__Side *side,
 	record->initial = codec_lend(value_buf_end(&null, r->arena));
 	record->has_uncaptured = false;
 	record->backfill++;
+}
+
+/* The side has the new type now. In a bidirectional mirror, another side may
+ * have emptied the column for that, or cast it in another way than the
+ * migration did. So it gets the migrated side's values once both have reported
+ * the type, which they can do in either order. */
+static void end_cast(struct reshaping *r, Synod__Definition__Side *side,
+		     size_t field)
+{
+	const Synod__Definition__Side *origin =
+		lookup_side(r->t, r->v->sync->mirrored_id);
+
+	reshape_set_mapping(side, field, NULL, r->arena);
+	if (r->v->env->level < LEVEL_DEPLOYS || !r->v->sync->is_two_way ||
+	    !origin || is_cast(origin, field))
+		return;
+	for (size_t i = 0; i < r->t->n_sides; i++) {
+		Synod__Definition__Side *s = r->t->sides[i];
+
+		if (s != origin && (s == side || side == origin) &&
+		    s->columns[field][0] && !is_cast(s, field))
+			request_values(r, s, field);
+	}
 }
 
 int reshaping_follow_types(struct reshaping *r, size_t side,
