@@ -134,12 +134,9 @@ class RejectedVersions:
             self.assertIn("migration", [c["rule"] for c in self.find_conflicts(value)], value)
 
     def test_required_column(self, has_third=False):
-        self.begin(NOTES, has_third=has_third)
+        self.begin(NOTES, TWO_WAY + ", conflicts: { delete_vs_update: update-wins }", has_third)
         with self.outage():
             self.require_column()
-            # The edit must be the later write, and MariaDB's commit times are in seconds.
-            second = self.b.value("SELECT current_timestamp(0)")
-            wait_until(lambda: self.b.value("SELECT current_timestamp(0)") != second, "a second")
             self.b.sql("UPDATE note SET subject = 'edited' WHERE id = 3;"
                        "UPDATE note SET subject = 'kept' WHERE id = 1;"
                        "INSERT INTO note VALUES (4, 'added', 4)")
