@@ -14,6 +14,7 @@ synod_module(synod_evolution
     columns/renamed_counter.c
     columns/row_filters.c
     columns/types.c
+    columns/withdrawn.c
     controller/controller.c
     controller/sync_state.c
     controller/table_state.c

@@ -499,6 +499,8 @@ static void migrate_side(struct side_migration *m, struct drop_state *drops)
 	size_t n_ddl = r->v->out->n_ddl;
 
 	list_names(m);
+	if (may_alter)
+		reshaping_forget_withdrawn(r, m->at);
 	for (size_t i = 0; may_alter && i < m->side->n_altered; i++)
 		if (reshaping_is_leftover(m->side->altered[i]))
 			remove_leftover(m, m->side->altered[i]);

@@ -138,6 +138,8 @@ static int follow_side(struct reshaping *r, size_t side,
 
 	r->shapes[side] =
 		rc ? NULL : arena_copy(r->arena, shape, sizeof *shape);
+	if (rc == 0)
+		reshaping_keep_withdrawn(r, side);
 	if (rc || !s->is_source)
 		return rc;
 	for (size_t i = 0; i < shape->schema.n; i++) {
@@ -256,6 +258,7 @@ static int decide_columns(struct reshaping *r, struct err *e)
 		return e->code;
 	reshaping_derive(r);
 	reshape_settle_fields(r->t, r->arena);
+	reshaping_note_withdrawn(r);
 	reshaping_pair(r);
 	for (size_t i = 0; goal == EVOLVE_APPROVE && i < r->t->n_fields; i++) {
 		if (reshaping_find_unfit(r, i) != SIZE_MAX)

@@ -60,7 +60,7 @@ int reshaping_alter(struct reshaping *r, struct err *e);
  */
 int reshaping_migrate(struct reshaping *r, struct err *e);
 /* Is it what remains of a column that the migrated side has replaced by a new
- * one of the same name? The record may be NULL. */
+ * one of the same name, or has withdrawn? The record may be NULL. */
 bool reshaping_is_leftover(const Synod__Definition__Column *record);
 
 /* -- columns/approval.c ---------------------------------------------------- */
@@ -174,5 +174,13 @@ void reshaping_mark_narrow(struct reshaping *r, size_t side, size_t field);
 size_t reshaping_find_unfit(const struct reshaping *r, size_t field);
 /* A new type is pending for as long as some side may still have another. */
 void reshaping_confirm_type(struct reshaping *r, size_t field);
+
+/* -- columns/withdrawn.c --------------------------------------------------- */
+/* Records the expected columns whose fields this revision has retired. */
+void reshaping_note_withdrawn(struct reshaping *r);
+/* Restores those records after the side has been given a new shape. */
+void reshaping_keep_withdrawn(struct reshaping *r, size_t side);
+/* Removes those that the side's catalog, which was just read, does not have. */
+void reshaping_forget_withdrawn(struct reshaping *r, size_t side);
 
 #endif

@@ -72,6 +72,8 @@ static bool needs_column(const struct reshaping *r, size_t side,
 		return false;
 	return !r->is_derived[side] && s->was->is_target &&
 	       !lookup_is_ignored(s->was, source->name) &&
+	       !reshaping_is_leftover(
+		       reshape_find_ignored(r->t->sides[side], source->name)) &&
 	       !lookup_is_synced(s->was, source->name) &&
 	       !resolve_find_column(&s->schema, source->name);
 }
