@@ -70,12 +70,17 @@ static bool needs_column(const struct reshaping *r, size_t side,
 			      (lookup_altered(s->was, source->field - 1) &&
 			       !r->v->sync->mirrored_id)))
 		return false;
+	/* A lost revision may have added it there. It must be bound now, or a
+	 * drop or a rename could overtake the side's own report. */
+	const bool is_unreported = r->v->sync->mirrored_id && s->was->is_source;
+
 	return !r->is_derived[side] && s->was->is_target &&
 	       !lookup_is_ignored(s->was, source->name) &&
 	       !reshaping_is_leftover(
 		       reshape_find_ignored(r->t->sides[side], source->name)) &&
 	       !lookup_is_synced(s->was, source->name) &&
-	       !resolve_find_column(&s->schema, source->name);
+	       (is_unreported ||
+		!resolve_find_column(&s->schema, source->name));
 }
 
 /* The result has no columns if the catalog is not available. */
