@@ -2,7 +2,7 @@
 # The modules and what each may include: docs/internals/architecture.md. tests/tidy.sh
 # checks it.
 cmake_minimum_required(VERSION 3.25)
-project(synod VERSION 0.4.0 LANGUAGES C)
+project(synod VERSION 0.5.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)

@@ -54,7 +54,7 @@ class Chart(Story):
         super().setUp()
         self.kube = Kubernetes(self)
         self.kubelet = Kubelet(self, self.kube,
-                               {"synod:0.4.0": Image(self, "current")})
+                               {"synod:0.5.0": Image(self, "current")})
         self.writers = []
         self.reporters.append(self.report_status)
 

@@ -1,6 +1,6 @@
 # The container image of Synod. Build it in the top directory:
 #
-#   docker build -f node/package/container/Dockerfile -t synod:0.4.0 .
+#   docker build -f node/package/container/Dockerfile -t synod:0.5.0 .
 #
 # See docs/operations/containers.md.
 

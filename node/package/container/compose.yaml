@@ -4,7 +4,7 @@
 name: synod
 
 x-container: &container
-  image: synod:0.4.0
+  image: synod:0.5.0
   pull_policy: never  # n1 builds it
   read_only: true
   cap_drop: [ALL]
