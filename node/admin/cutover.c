@@ -115,7 +115,7 @@ static const char *find_wait(struct cutover_job *j,
 		return schema_text(&p->arena, "the backlog of %s",
 				   j->out.target);
 	for (size_t i = 0; i < p->request.x.n_tables; i++)
-		if (!p->tables[i].is_ready)
+		if (!p->tables[i].is_ready || p->tables[i].replaces)
 			return schema_text(&p->arena,
 					   "table %s, which is loading, "
 					   "migrating or paused",

@@ -167,6 +167,11 @@ const char *structure_find_lacking(const struct structure *s,
 		const struct schema_object *o =
 			pair ? find_object(s, m, pair) : NULL;
 
+		if (pair && pair->replaces)
+			return schema_text(
+				s->arena,
+				"%s lacks the new table %s, which is still being rebuilt",
+				m->connection->name, pair->replaces);
 		if (column)
 			return schema_text(s->arena, "%s lacks column %s of %s",
 					   m->connection->name, column,

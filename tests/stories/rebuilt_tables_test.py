@@ -126,6 +126,25 @@ class RebuiltTables(SchemaStory):
         self.deploy("""ALTER TABLE tag MODIFY id varchar(9); INSERT INTO tag VALUES ('a'); DROP TABLE tag;
             DROP TABLE note; CREATE TABLE note (id int, n int); INSERT INTO note VALUES (1, 1), (1, 1)""")
 
+    def wait_for_copy(self):
+        """Returns a session whose lock prevents the swap."""
+        reader = self.b.server.connect("b")
+        self.addCleanup(reader.close)
+        self.a.sql("INSERT INTO account SELECT 'f' || generate_series(1, 5000);" + NEW_KEY)
+        wait_until(self.working_tables, "the copy")
+        reader.run("BEGIN; SELECT count(*) FROM account")
+        return reader
+
+    def test_cutover_and_comparison_wait_for_the_swap(self):
+        self.begin(ACCOUNTS)
+        reader = self.wait_for_copy()
+        wait_until(lambda: "could not replace table" in self.notes(), "the failed swap")
+        self.assertNotEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
+        self.assertNotEqual(
+            self.cluster.run("sync", "cutover", "s", "-y", "--wait", "3s").returncode, 0)
+        reader.run("COMMIT")
+        self.expect_finished("the rebuild")
+
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)
         self.b.sql("CREATE INDEX report ON account (visit)")
