@@ -26,12 +26,23 @@ static int drop_on_side(struct evolve *v, size_t side, struct err *e)
 	    s->was->connection_id == v->sync->mirrored_id ||
 	    s->was->n_constants)
 		return 0;
-	return evolve_run_change(
-		v, side,
-		writer_drop(&w,
-			    &(struct schema_object){.kind = OBJECT_TABLE,
-						    .table = s->was->table}),
-		e);
+	struct name_list tables = {0};
+	int rc = 0;
+
+	for (size_t i = 0; i < s->was->n_kept_tables; i++)
+		name_list_add(&tables, s->was->kept_tables[i], w.arena);
+	if (s->was->replaces[0])
+		name_list_add(&tables, s->was->replaces, w.arena);
+	name_list_add(&tables, s->was->table, w.arena);
+	for (size_t i = 0; i < tables.n && rc == 0; i++)
+		rc = evolve_run_change(
+			v, side,
+			writer_drop(&w,
+				    &(struct schema_object){
+					    .kind = OBJECT_TABLE,
+					    .table = tables.names[i]}),
+			e);
+	return rc;
 }
 
 int evolve_approve_drop(struct evolve *v, struct err *e)

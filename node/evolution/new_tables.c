@@ -180,17 +180,24 @@ static bool is_listed(const struct compile_connection *k, const char *table)
 	return false;
 }
 
+static bool has_name(struct join *j, struct compile_connection *k,
+		     const char *table)
+{
+	struct connector_schema schema;
+	struct err e = {0};
+
+	return k->is_down || is_listed(k, table) ||
+	       compile_describe(j->c, k, table, &schema, &e) != ERR_NOTFOUND;
+}
+
+/* A copy is swapped in before the definition says so. */
 static bool has_table(struct join *j, const Synod__Definition__Side *side)
 {
 	struct compile_connection *k =
 		compile_connection_of(j->c, side->connection_id);
-	struct connector_schema schema;
-	struct err e = {0};
 
-	/* A copy is swapped in before the definition says so. */
-	return k->is_down || side->replaces[0] || is_listed(k, side->table) ||
-	       compile_describe(j->c, k, side->table, &schema, &e) !=
-		       ERR_NOTFOUND;
+	return has_name(j, k, side->table) ||
+	       (side->replaces[0] && has_name(j, k, side->replaces));
 }
 
 static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
@@ -278,8 +285,7 @@ static bool follow_renamed(struct join *j, size_t place)
 
 		if (is_captured(j, r.table, side)) {
 			is_settled &= !is_missing(j, side);
-		} else if (has_former(r.table) && !side->replaces[0] &&
-			   is_missing(j, side)) {
+		} else if (has_former(r.table) && is_missing(j, side)) {
 			r.connection_id = side->connection_id;
 			r.name = rename_find_partner(j->c, r.table, side);
 			if (r.name)

@@ -145,6 +145,25 @@ class RebuiltTables(SchemaStory):
         reader.run("COMMIT")
         self.expect_finished("the rebuild")
 
+    def test_dropped_before_the_swap(self):
+        self.begin(ACCOUNTS, ONE_WAY)
+        reader = self.wait_for_copy()
+        self.a.sql("DROP TABLE account")
+        wait_until(self.pending, "the pending drop")
+        reader.run("COMMIT")
+        self.a.sql("CREATE TABLE probe (id int PRIMARY KEY)")
+        wait_until(lambda: "probe" in dump_rows(self.b), "the new table")
+        self.assertEqual(self.b.sql("SELECT * FROM account WHERE email = 'e1'"), [("e1", "1")])
+        self.cluster.ctl("schema", "approve", str(self.pending()[0]["id"]), "-y")
+        self.expect_finished("the drop")
+
+    def test_dropped_before_the_swap_with_consent(self):
+        self.begin(ACCOUNTS)
+        reader = self.wait_for_copy()
+        self.a.sql("DROP TABLE account")
+        reader.run("COMMIT")
+        self.expect_finished("the drop")
+
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)
         self.b.sql("CREATE INDEX report ON account (visit)")

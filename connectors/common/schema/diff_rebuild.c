@@ -186,7 +186,7 @@ void diff_rebuilds(struct differ *d)
 		const struct table_pair *t = &d->q->x.tables[i];
 
 		list_rebuild(d, t);
-		if (t->replaces)
+		if (t->replaces && !t->is_dropped)
 			plan_swap(d, t);
 	}
 }

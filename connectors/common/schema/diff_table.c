@@ -534,7 +534,13 @@ static void finish_dropped(struct table_differ *x, bool has_steps)
 {
 	const struct schema_object *table =
 		schema_find(x->m.target.table, OBJECT_TABLE, NULL);
+	const struct schema_object replaced = {
+		.kind = OBJECT_TABLE, .table = x->t->replaces, .name = ""};
 
+	/* The copy goes last, because its absence ends the table's drop. */
+	if (x->t->replaces &&
+	    name_list_has(x->d->q->x.target->tables, x->t->replaces))
+		table = &replaced;
 	if (table && x->mode == DIFF_MIRROR && x->d->q->allows_drops)
 		diff_add_step(x->d, "drop", table,
 			      writer_drop(&x->m.target, table), x->late);
