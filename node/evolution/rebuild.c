@@ -204,10 +204,12 @@ static int create_copy(struct rebuild *r, struct compile *c,
 	r->created = join_create(c, next);
 	if (r->created.n == 0)
 		return explain_failure(c, e);
-	return r->created.tables[0].failure
-		       ? err_set(e, ERR_SCHEMA, "%s",
-				 r->created.tables[0].failure)
-		       : 0;
+	if (r->created.tables[0].failure)
+		return err_set(e, ERR_SCHEMA, "%s",
+			       r->created.tables[0].failure);
+	const struct ddl_change hide = rebuild_hide(&r->writer, r->copy);
+
+	return writer_run(r->target.connector, &r->target.target, &hide, e);
 }
 
 /* The other tables take part, because foreign keys refer to them. ERR_CHANGED:

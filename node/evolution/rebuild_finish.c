@@ -62,7 +62,7 @@ static int drop_kept(struct evolve *v, struct err *e)
 				    "%s has the rows from before the rebuild",
 				    side->kept_tables[i])};
 	(void)snprintf(out->message, sizeof out->message,
-		       "%.200s: the table that its rebuild replaced is dropped",
+		       "%.200s: drop the table that its rebuild has replaced",
 		       v->was->name);
 	evolve_make_hash(v);
 	int rc = evolve_check_hash(v, e);

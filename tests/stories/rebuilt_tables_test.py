@@ -32,6 +32,9 @@ ALTER TABLE item MODIFY id varchar(9), MODIFY parent_id varchar(9);
 """ + RESTORE_KEYS
 ACCOUNTS = """CREATE TABLE account (email text PRIMARY KEY, visit serial);
     INSERT INTO account SELECT 'e' || generate_series(1, 20);"""
+EVENTS = """CREATE TABLE event (id int, kind int, PRIMARY KEY (id, kind)) PARTITION BY LIST (kind);
+    CREATE TABLE event_1 PARTITION OF event FOR VALUES IN (1);
+    CREATE TABLE event_2 PARTITION OF event FOR VALUES IN (2);"""
 NEW_KEY = """ALTER TABLE account DROP CONSTRAINT account_pkey, ADD id serial PRIMARY KEY;
     INSERT INTO account VALUES ('new')"""
 
@@ -163,6 +166,36 @@ class RebuiltTables(SchemaStory):
         self.a.sql("DROP TABLE account")
         reader.run("COMMIT")
         self.expect_finished("the drop")
+
+    def test_access_stays_the_same(self):
+        self.begin(ACCOUNTS + EVENTS)
+        self.b.sql("""CREATE ROLE app; CREATE ROLE analyst; CREATE ROLE tenant;
+            ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO analyst;
+            ALTER TABLE account OWNER TO app, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+            REVOKE DELETE ON account FROM app; GRANT SELECT ON event_1 TO tenant;
+            ALTER TABLE event_2 ENABLE ROW LEVEL SECURITY""")
+        query = """SELECT relname, relowner, relrowsecurity, relforcerowsecurity,
+            array(SELECT a::text FROM unnest(coalesce(relacl, acldefault('r', relowner))) a ORDER BY 1)
+            FROM pg_class WHERE relname ~ '^(account|event|event_.)$' ORDER BY 1"""
+        before = self.b.sql(query)
+        reader = self.wait_for_copy()
+        wait_until(lambda: "it is rebuilt" in self.cluster.logs(), "the load")
+        self.assertEqual(self.b.value(
+            f"SELECT has_table_privilege('analyst', '{self.working_tables()[0]}', 'select')"), "f")
+        reader.run("COMMIT")
+        self.deploy("ALTER TABLE event ALTER id TYPE text; INSERT INTO event VALUES ('x', 1)")
+        self.assertEqual(self.b.sql(query), before)
+
+    def test_own_objects_of_a_partition_or_after_the_start(self):
+        self.begin(ACCOUNTS + EVENTS)
+        self.b.sql("CREATE POLICY hidden ON event_1 USING (false)")
+        reader = self.wait_for_copy()
+        reader.run("CREATE INDEX report ON account (visit); COMMIT")
+        self.a.sql("ALTER TABLE event ALTER id TYPE text; INSERT INTO event VALUES ('x', 1)")
+        for name in "own index public.report", "own policy hidden":
+            wait_until(lambda text=name: text in self.notes(), name)
+        self.b.sql("DROP INDEX report; DROP POLICY hidden ON event_1")
+        self.expect_finished("the rebuilds")
 
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)

@@ -59,6 +59,10 @@ bool rebuild_is_working_table(const char *table)
 		"('pg_class'::regclass::oid, replaced::oid), " \
 		"('pg_type'::regclass::oid, " \
 			"(SELECT reltype FROM pg_class WHERE oid = replaced))) "
+#define IS_PART \
+	"oid = ANY (tree) OR relkind = 'S' AND oid IN (SELECT objid FROM pg_depend " \
+		"WHERE classid = 'pg_class'::regclass AND refobjid = replaced) "
+#define GRANTEE "CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END"
 #define VIEW_RULES \
 	"pg_rewrite w JOIN pg_class v ON v.oid = w.ev_class " \
 	"WHERE v.relkind = 'v' AND w.ev_type = '1' "
@@ -77,51 +81,87 @@ static const char check_dependents[] =
 			"AND coalesce(pg_partition_root(conrelid), conrelid) = ANY (synced))) "
 	"LOOP RAISE '% depends on the table', item; END LOOP; ";
 
+/* An index of the table itself may be a mirrored one, unless it is newer than
+ * the copy. The setup script's indexes only serve Synod. */
+static const char check_own_objects[] =
+	"FOR item IN SELECT pg_describe_object(class, id, 0) FROM ("
+		"SELECT tableoid, oid FROM pg_trigger WHERE tgrelid = ANY (tree) "
+		"AND NOT tgisinternal AND tgname !~ '^_?synod_' "
+		"UNION ALL SELECT tableoid, oid FROM pg_policy WHERE polrelid = ANY (tree) "
+		"UNION ALL SELECT tableoid, oid FROM pg_rewrite WHERE ev_class = ANY (tree) "
+		"UNION ALL SELECT c.tableoid, c.oid "
+		"FROM pg_index JOIN pg_class c ON c.oid = indexrelid "
+		"WHERE indrelid = ANY (tree) AND NOT relispartition "
+		"AND relname !~ '^synod_kept_|_synod_[0-9a-f]{8}$' "
+		"AND (indrelid <> replaced OR successor IS NOT NULL)) own (class, id) "
+	"LOOP RAISE 'a copy would lose the target''s own %', item; END LOOP; ";
+
+/* Only a superuser can give a table to a role that could not have created it. */
+static const char check_owner[] =
+	"FOR item IN SELECT format('GRANT CREATE ON SCHEMA %s TO %s', "
+		"relnamespace::regnamespace, relowner::regrole) "
+	"FROM pg_class, pg_roles r WHERE pg_class.oid = replaced "
+	"AND rolname = current_user AND NOT rolsuper AND relowner <> r.oid "
+	"AND NOT has_schema_privilege(relowner, relnamespace, 'create') "
+	"LOOP RAISE 'its owner cannot own a new table; run %', item; END LOOP; ";
+
 /* The names of indexes, sequences and partitions are unique within a schema. */
 static const char release_names[] =
-	"FOR item IN WITH tree (id) AS ("
-		"SELECT replaced UNION SELECT relid FROM pg_partition_tree(replaced)) "
+	"FOR item IN "
 	"SELECT format('ALTER TABLE %s RENAME TO synod_kept_%s', oid::regclass, oid) "
 	"FROM pg_class WHERE relname <> 'synod_kept_' || oid AND oid <> replaced "
-	"AND (oid IN (SELECT id FROM tree) "
-		"OR oid IN (SELECT indexrelid FROM pg_index JOIN tree ON id = indrelid) "
-		"OR relkind = 'S' AND oid IN (SELECT objid FROM pg_depend "
-			"WHERE classid = 'pg_class'::regclass AND refobjid = replaced)) "
+	"AND (" IS_PART
+		"OR oid IN (SELECT indexrelid FROM pg_index WHERE indrelid = ANY (tree))) "
 	"LOOP EXECUTE item; END LOOP; ";
 
-/* `pair` has the two tables, and the sequences of their columns. Default
- * privileges may have given the copy grants that the table lacks. */
-static const char copy_privileges[] =
-	"FOR item IN WITH pair (a, b) AS ("
-		"SELECT replaced, successor UNION ALL "
-		"SELECT pg_get_serial_sequence(replaced::text, o.attname)::regclass, "
-			"pg_get_serial_sequence(successor::text, o.attname)::regclass "
-		"FROM pg_attribute o JOIN pg_attribute n USING (attname) "
-		"WHERE o.attrelid = replaced AND n.attrelid = successor "
-		"AND o.attnum > 0 AND NOT o.attisdropped), "
-	"acl (step, b, columns, list, owner) AS ("
-		"SELECT 1, b, '', relacl, relowner FROM pair JOIN pg_class ON oid = b "
-		"UNION ALL "
-		"SELECT 2, b, '', relacl, relowner FROM pair JOIN pg_class ON oid = a "
-		"WHERE b IS NOT NULL "
-		"UNION ALL "
-		"SELECT 2, successor, format('(%I)', attname), o.attacl, 0 "
-		"FROM pg_attribute o JOIN pg_attribute n USING (attname) "
-		"WHERE o.attrelid = replaced AND n.attrelid = successor "
-		"AND NOT o.attisdropped) "
-	"SELECT format(CASE step WHEN 1 THEN 'REVOKE %s %s ON %s FROM %s' "
-			"ELSE 'GRANT %s %s ON %s TO %s %s' END, "
-		"privilege_type, columns, b, "
-		"CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, "
-		"CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) "
-	"FROM acl, aclexplode(list) WHERE grantee <> owner ORDER BY step "
-	"LOOP EXECUTE item; END LOOP; "
+static const char revoke_grants[] =
+	"FOR item IN SELECT DISTINCT format('REVOKE ALL ON %s FROM %s', "
+		"oid::regclass, " GRANTEE ") "
+	"FROM pg_class, aclexplode(relacl) WHERE (" IS_PART ") AND grantee <> relowner "
+	"LOOP EXECUTE item; END LOOP; ";
+
+static const char copy_owner[] =
 	"FOR item IN SELECT format('ALTER TABLE %s OWNER TO %s', "
 		"n.oid::regclass, o.relowner::regrole) "
 	"FROM pg_class o, pg_class n WHERE o.oid = replaced AND n.relowner <> o.relowner "
 	"AND (n.oid = successor OR n.oid IN (SELECT relid FROM pg_partition_tree(successor))) "
-	"UNION ALL SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', successor) "
-	"FROM pg_class WHERE oid = replaced AND relrowsecurity "
+	"LOOP EXECUTE item; END LOOP; ";
+
+/* `pair` has the two tables, the sequences of their columns, and the partitions
+ * with the same bounds. */
+static const char copy_privileges[] =
+	"FOR item IN WITH part AS ("
+		"SELECT root, relid, level, concat(pg_get_expr(p.relpartbound, p.oid), "
+			"pg_get_expr(c.relpartbound, c.oid)) AS bounds "
+		"FROM unnest(ARRAY[replaced, successor]) root, pg_partition_tree(root) "
+		"JOIN pg_class c ON c.oid = relid JOIN pg_class p ON p.oid = parentrelid), "
+	"pair (a, b) AS ("
+		"SELECT replaced, successor "
+		"UNION SELECT o.relid, n.relid FROM part o JOIN part n USING (level, bounds) "
+		"WHERE o.root = replaced AND n.root = successor "
+		"UNION SELECT pg_get_serial_sequence(replaced::text, attname)::regclass, "
+			"pg_get_serial_sequence(successor::text, attname)::regclass "
+		"FROM pg_attribute o JOIN pg_attribute n USING (attname) "
+		"WHERE o.attrelid = replaced AND n.attrelid = successor "
+		"AND o.attnum > 0 AND NOT o.attisdropped), "
+	"was AS (SELECT c.*, a, b FROM pair JOIN pg_class c ON c.oid = a WHERE b IS NOT NULL), "
+	"acl (b, columns, list) AS (SELECT b, '', relacl FROM was "
+		"UNION ALL SELECT b, format('(%I)', o.attname), o.attacl "
+		"FROM was JOIN pg_attribute o ON o.attrelid = a AND NOT o.attisdropped "
+		"JOIN pg_attribute n ON n.attrelid = b AND n.attname = o.attname) "
+	"SELECT statement FROM ("
+		"SELECT 1, format('REVOKE ALL ON %s FROM %s', b, relowner::regrole) "
+		"FROM was WHERE relacl IS NOT NULL "
+		"UNION ALL SELECT 2, format('GRANT %s %s ON %s TO %s %s', "
+			"privilege_type, columns, b, " GRANTEE ", "
+			"CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) "
+		"FROM acl, aclexplode(list) "
+		"UNION ALL SELECT 3, format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', b) "
+		"FROM was WHERE relrowsecurity "
+		"UNION ALL SELECT 3, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', b) "
+		"FROM was WHERE relforcerowsecurity "
+		"UNION ALL SELECT 3, format('ALTER TABLE %s REPLICA IDENTITY FULL', b) "
+		"FROM was WHERE relreplident = 'f') s (step, statement) ORDER BY step "
 	"LOOP EXECUTE item; END LOOP; ";
 
 /* A view follows its table through a rename. Its text has the table's name, so
@@ -151,14 +191,17 @@ static const char *postgres_block(const struct ddl_writer *w, const char *table,
 	}
 	return writer_text(
 		w, "DO {'%s'};",
-		writer_text(w,
-			    "DECLARE replaced regclass := {'%s'}; "
-			    "synced regclass[] := "
-			    "array_remove(ARRAY[%s]::regclass[], NULL); "
-			    "successor regclass; item text; views text[]; "
-			    "BEGIN %s%s END",
-			    writer_path(w, table), sql_finish(&list, w->arena),
-			    check_dependents, body));
+		writer_text(
+			w,
+			"DECLARE replaced regclass := {'%s'}; "
+			"tree regclass[] := ARRAY(SELECT replaced "
+			"UNION SELECT relid FROM pg_partition_tree(replaced)); "
+			"synced regclass[] := "
+			"array_remove(ARRAY[%s]::regclass[], NULL); "
+			"successor regclass; item text; views text[]; "
+			"BEGIN %s END",
+			writer_path(w, table), sql_finish(&list, w->arena),
+			body));
 }
 
 static const char *swap_in_postgres(const struct ddl_writer *w,
@@ -166,9 +209,10 @@ static const char *swap_in_postgres(const struct ddl_writer *w,
 {
 	const char *kept = rebuild_kept_name(copy, w->arena);
 	const char *body =
-		writer_text(w, "successor := {'%s'}; %s%s%s; %s; %s",
-			    writer_path(w, copy), copy_privileges, save_views,
-			    writer_rename_table(w, table, kept),
+		writer_text(w, "successor := {'%s'}; %s%s%s%s%s%s; %s; %s",
+			    writer_path(w, copy), check_dependents,
+			    check_own_objects, copy_owner, copy_privileges,
+			    save_views, writer_rename_table(w, table, kept),
 			    writer_rename_table(w, copy, table), restore_views);
 
 	return writer_text(
@@ -179,41 +223,50 @@ static const char *swap_in_postgres(const struct ddl_writer *w,
 
 /* -- MariaDB and MySQL ----------------------------------------------------- */
 /* This form does not depend on sql_mode. */
-static void add_mysql_name(struct sql *s, const char *name)
+static const char *quote_mysql_name(const char *name, struct arena *arena)
 {
-	sql_add(s, "_utf8mb4 X'");
+	struct sql s = {0};
+
+	sql_add(&s, "_utf8mb4 X'");
 	for (const char *at = name; *at; at++)
-		sql_add(s, "%02x", (unsigned char)*at);
-	sql_add(s, "' COLLATE utf8mb4_bin");
+		sql_add(&s, "%02x", (unsigned char)*at);
+	sql_add(&s, "' COLLATE utf8mb4_bin");
+	return sql_finish(&s, arena);
 }
 
-/* Views and grants go by name there, but foreign keys follow a renamed table.
- * Plain SQL cannot raise an error, so this sets a variable to the message. */
+/* Views and grants go by name there, but foreign keys and triggers follow a
+ * renamed table. Plain SQL cannot raise an error, so this sets a variable to
+ * the message. */
 static const char *check_mysql_dependents(const struct ddl_writer *w,
 					  const char *table,
 					  struct name_list synced)
 {
 	const struct sql_path path = writer_split(w->dialect, table, w->arena);
+	const char *schema = path.schema
+				     ? quote_mysql_name(path.schema, w->arena)
+				     : "database()";
+	const char *name = quote_mysql_name(path.name, w->arena);
 	struct sql s = {0};
 
-	sql_add(&s, "SET SESSION sql_mode = coalesce((SELECT concat("
-		    "'a foreign key of ', min(table_name), "
-		    "' depends on the table') "
-		    "FROM information_schema.referential_constraints "
-		    "WHERE unique_constraint_schema = ");
-	if (path.schema)
-		add_mysql_name(&s, path.schema);
-	else
-		sql_add(&s, "database()");
-	sql_add(&s, " AND referenced_table_name = ");
-	add_mysql_name(&s, path.name);
-	for (size_t i = 0; i < synced.n; i++) {
-		sql_add(&s, " AND table_name <> ");
-		add_mysql_name(
-			&s, writer_split(w->dialect, synced.names[i], w->arena)
-				    .name);
-	}
-	sql_add(&s, "), @@sql_mode);");
+	sql_add(&s,
+		"SET SESSION sql_mode = coalesce((SELECT concat("
+		"'a foreign key of ', min(table_name), "
+		"' depends on the table') "
+		"FROM information_schema.referential_constraints "
+		"WHERE unique_constraint_schema = %s "
+		"AND referenced_table_name = %s",
+		schema, name);
+	for (size_t i = 0; i < synced.n; i++)
+		sql_add(&s, " AND table_name <> %s",
+			quote_mysql_name(writer_split(w->dialect,
+						      synced.names[i], w->arena)
+						 .name,
+					 w->arena));
+	sql_add(&s,
+		"), (SELECT concat('a copy would lose the trigger ', min(trigger_name)) "
+		"FROM information_schema.triggers WHERE event_object_schema = %s "
+		"AND event_object_table = %s), @@sql_mode);",
+		schema, name);
 	return sql_finish(&s, w->arena);
 }
 
@@ -225,7 +278,11 @@ const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced)
 
 	sql_add(&s, "%s",
 		w->dialect == NATIVE_POSTGRES
-			? postgres_block(w, table, synced, release_names)
+			? postgres_block(
+				  w, table, synced,
+				  writer_text(w, "%s%s%s%s", check_dependents,
+					      check_own_objects, check_owner,
+					      release_names))
 			: check_mysql_dependents(w, table, synced));
 	/* In MySQL, the name of a check is unique within its database. */
 	for (const struct schema_object *o = w->table.begin; o != w->table.end;
@@ -236,6 +293,18 @@ const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced)
 			sql_add(&s, " %s;",
 				writer_drop(w, o).statements[0].sql);
 	return sql_finish(&s, w->arena);
+}
+
+struct ddl_change rebuild_hide(const struct ddl_writer *w, const char *copy)
+{
+	struct ddl_draft d = {.w = w,
+			      .o = &(struct schema_object){.table = copy}};
+
+	if (w->dialect == NATIVE_POSTGRES)
+		writer_put(&d, STATEMENT_BRIEF, "%s",
+			   postgres_block(w, copy, (struct name_list){0},
+					  revoke_grants));
+	return d.change;
 }
 
 struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,

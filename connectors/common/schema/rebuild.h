@@ -22,7 +22,10 @@ bool rebuild_is_working_table(const char *table);
  * violate. It fails first if an object that cannot move to the copy depends on
  * the table. The foreign keys of the tables in `synced` can move. */
 const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced);
-/* Gives the copy the table's name, views, owner and grants, atomically. */
+/* Revokes what default privileges have granted on a new copy. */
+struct ddl_change rebuild_hide(const struct ddl_writer *w, const char *copy);
+/* Gives the copy the table's name, views, owner, grants and row security,
+ * atomically. It repeats the checks of rebuild_retire. */
 struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,
 			       const char *copy);
 

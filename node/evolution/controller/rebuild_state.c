@@ -93,7 +93,7 @@ static void name_state(const struct catalog_table *t,
 		return;
 	if (r->side->replaces[0]) {
 		d->state = SCHEMA_REBUILDING;
-		d->waits_for = "the load of the copy that replaces it";
+		d->waits_for = "its new copy to be loaded and swapped in";
 	} else if (evolve_find_kept(t->sync, t->table, NULL)) {
 		d->state = SCHEMA_PENDING;
 		d->waits_for = "an approval to drop the table that it replaced";

@@ -125,7 +125,8 @@ static void record_rebuild(struct migration_pass *p,
 	if (why)
 		migration_record_note(
 			p, false,
-			schema_text(&p->arena, "table %s is not rebuilt: %s",
+			schema_text(&p->arena,
+				    "table %s is not rebuilt yet: %s",
 				    table_pair_final_name(t), why));
 }
 
