@@ -3,7 +3,7 @@ the servers' own dumps."""
 
 import threading
 
-from harness import Mariadb, Postgres, main, wait_until
+from harness import Cluster, Mariadb, Postgres, main, wait_until
 from mirror_test import DROPS, ONE_WAY, SchemaStory, dump_rows
 
 ITEMS = """
@@ -196,6 +196,16 @@ class RebuiltTables(SchemaStory):
             wait_until(lambda text=name: text in self.notes(), name)
         self.b.sql("DROP INDEX report; DROP POLICY hidden ON event_1")
         self.expect_finished("the rebuilds")
+
+    def test_table_that_is_listed_by_a_quoted_name(self):
+        self.open(Postgres(self))
+        self.a.sql('CREATE SCHEMA "Sales"; CREATE TABLE "Sales"."Item" (id int PRIMARY KEY)')
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.define(ONE_WAY + DROPS).replace("all }", """['"Sales"."Item"'] }"""))
+        self.a.sql("""ALTER TABLE "Sales"."Item" ALTER id TYPE text;
+            INSERT INTO "Sales"."Item" VALUES ('x')""")
+        self.wait_equal(lambda: self.b.sql('TABLE "Sales"."Item"'), [("x",)])
+        self.expect_no_person()
 
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)

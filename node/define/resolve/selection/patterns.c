@@ -725,7 +725,9 @@ static bool means_table(const struct define_sync *s,
 		return !excluded_is_listed(s, plain);
 	if (!text)
 		return false;
-	if (names_match(text, plain))
+	if (names_match(text, plain) ||
+	    (!t->is_pattern && strpbrk(text, "\"`") &&
+	     strcmp(names_plain(arena, text), plain) == 0))
 		return !t->is_pattern || !excluded_is_listed(s, plain);
 	return !t->is_pattern && resolve_has_alike_names(s, t) &&
 	       strcmp(names_fold(arena, text, true),
