@@ -134,7 +134,7 @@ class RebuiltTables(SchemaStory):
         reader = self.b.server.connect("b")
         self.addCleanup(reader.close)
         self.a.sql("INSERT INTO account SELECT 'f' || generate_series(1, 5000);" + NEW_KEY)
-        wait_until(self.working_tables, "the copy")
+        wait_until(lambda: "it is rebuilt" in self.cluster.logs(), "the copy")
         reader.run("BEGIN; SELECT count(*) FROM account")
         return reader
 
@@ -156,7 +156,7 @@ class RebuiltTables(SchemaStory):
         reader.run("COMMIT")
         self.a.sql("CREATE TABLE probe (id int PRIMARY KEY)")
         wait_until(lambda: "probe" in dump_rows(self.b), "the new table")
-        self.assertEqual(self.b.sql("SELECT * FROM account WHERE email = 'e1'"), [("e1", "1")])
+        self.assertEqual(self.b.sql("SELECT id FROM account WHERE email = 'e1'"), [(None,)])
         self.cluster.ctl("schema", "approve", str(self.pending()[0]["id"]), "-y")
         self.expect_finished("the drop")
 
@@ -179,11 +179,11 @@ class RebuiltTables(SchemaStory):
             FROM pg_class WHERE relname ~ '^(account|event|event_.)$' ORDER BY 1"""
         before = self.b.sql(query)
         reader = self.wait_for_copy()
-        wait_until(lambda: "it is rebuilt" in self.cluster.logs(), "the load")
         self.assertEqual(self.b.value(
             f"SELECT has_table_privilege('analyst', '{self.working_tables()[0]}', 'select')"), "f")
         reader.run("COMMIT")
-        self.deploy("ALTER TABLE event ALTER id TYPE text; INSERT INTO event VALUES ('x', 1)")
+        self.a.sql("ALTER TABLE event ALTER id TYPE text; INSERT INTO event VALUES ('x', 1)")
+        self.wait_equal(lambda: dump_rows(self.b), dump_rows(self.a))
         self.assertEqual(self.b.sql(query), before)
 
     def test_own_objects_of_a_partition_or_after_the_start(self):

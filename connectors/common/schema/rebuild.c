@@ -63,6 +63,8 @@ bool rebuild_is_working_table(const char *table)
 	"oid = ANY (tree) OR relkind = 'S' AND oid IN (SELECT objid FROM pg_depend " \
 		"WHERE classid = 'pg_class'::regclass AND refobjid = replaced) "
 #define GRANTEE "CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END"
+/* The text of an error with the default code would be withheld from people. */
+#define AS_DEPENDENCY "USING ERRCODE = 'dependent_objects_still_exist'"
 #define VIEW_RULES \
 	"pg_rewrite w JOIN pg_class v ON v.oid = w.ev_class " \
 	"WHERE v.relkind = 'v' AND w.ev_type = '1' "
@@ -79,7 +81,7 @@ static const char check_dependents[] =
 		"AND NOT EXISTS (SELECT FROM pg_constraint k "
 			"WHERE classid = 'pg_constraint'::regclass AND k.oid = objid "
 			"AND coalesce(pg_partition_root(conrelid), conrelid) = ANY (synced))) "
-	"LOOP RAISE '% depends on the table', item; END LOOP; ";
+	"LOOP RAISE '% depends on the table', item " AS_DEPENDENCY "; END LOOP; ";
 
 /* An index of the table itself may be a mirrored one, unless it is newer than
  * the copy. The setup script's indexes only serve Synod. */
@@ -94,7 +96,7 @@ static const char check_own_objects[] =
 		"WHERE indrelid = ANY (tree) AND NOT relispartition "
 		"AND relname !~ '^synod_kept_|_synod_[0-9a-f]{8}$' "
 		"AND (indrelid <> replaced OR successor IS NOT NULL)) own (class, id) "
-	"LOOP RAISE 'a copy would lose the target''s own %', item; END LOOP; ";
+	"LOOP RAISE 'a copy would lose the target''s own %', item " AS_DEPENDENCY "; END LOOP; ";
 
 /* Only a superuser can give a table to a role that could not have created it. */
 static const char check_owner[] =
@@ -103,7 +105,7 @@ static const char check_owner[] =
 	"FROM pg_class, pg_roles r WHERE pg_class.oid = replaced "
 	"AND rolname = current_user AND NOT rolsuper AND relowner <> r.oid "
 	"AND NOT has_schema_privilege(relowner, relnamespace, 'create') "
-	"LOOP RAISE 'its owner cannot own a new table; run %', item; END LOOP; ";
+	"LOOP RAISE 'its owner cannot own a new table; run %', item " AS_DEPENDENCY "; END LOOP; ";
 
 /* The names of indexes, sequences and partitions are unique within a schema. */
 static const char release_names[] =
