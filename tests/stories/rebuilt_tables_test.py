@@ -133,7 +133,7 @@ class RebuiltTables(SchemaStory):
         """Returns a session whose lock prevents the swap."""
         reader = self.b.server.connect("b")
         self.addCleanup(reader.close)
-        self.a.sql("INSERT INTO account SELECT 'f' || generate_series(1, 5000);" + NEW_KEY)
+        self.a.sql(NEW_KEY)
         wait_until(lambda: "it is rebuilt" in self.cluster.logs(), "the copy")
         reader.run("BEGIN; SELECT count(*) FROM account")
         return reader
@@ -250,6 +250,8 @@ class RebuiltTables(SchemaStory):
             self.cluster.restart_owner("s/b/apply")
         is_done.set()
         thread.join()
+        # The diff in the message of a failed assertEqual would take minutes.
+        wait_until(lambda: dump_rows(self.b) == dump_rows(self.a), "equal rows")
         self.expect_finished("the rebuild")
 
 
