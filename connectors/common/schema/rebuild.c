@@ -98,7 +98,7 @@ static const char check_own_objects[] =
 		"AND (indrelid <> replaced OR successor IS NOT NULL)) own (class, id) "
 	"LOOP RAISE 'a copy would lose the target''s own %', item " AS_DEPENDENCY "; END LOOP; ";
 
-/* Only a superuser can give a table to a role that could not have created it. */
+/* Only a superuser can give a table to a role that could not create it. */
 static const char check_owner[] =
 	"FOR item IN SELECT format('GRANT CREATE ON SCHEMA %s TO %s', "
 		"relnamespace::regnamespace, relowner::regrole) "
