@@ -104,6 +104,10 @@ class RebuiltTables(SchemaStory):
         self.cluster.ctl("schema", "approve", str(change["id"]), "-y")
         self.deploy("UPDATE account SET visit = 0")
 
+    def test_copy_lacks_a_column(self):
+        self.begin("CREATE TABLE tag (id serial PRIMARY KEY); INSERT INTO tag DEFAULT VALUES")
+        self.deploy("ALTER TABLE tag DROP id, ADD code serial PRIMARY KEY")
+
     def test_new_partitioning(self):
         self.begin(ACCOUNTS)
         for modulus in 2, 3:
