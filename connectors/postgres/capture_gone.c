@@ -4,7 +4,7 @@
  * makes in its place is empty at first, and that its rows are missing there
  * says nothing: the other sides must not lose theirs for it, unless they mirror
  * this side (dropped_is_refilled). A copy that was filled under another name is
- * complete, and heals like any that is swapped in.
+ * complete, so it is resynchronized like any other replaced table.
  */
 #include <inttypes.h>
 #include <string.h>
