@@ -26,7 +26,8 @@ enum {
 	AT_FLAGS,
 	AT_OBSTACLE,
 	AT_NEXT,
-	AT_EXTENSION
+	AT_EXTENSION,
+	AT_IDENTITY
 };
 
 /* clang-format off */
@@ -138,7 +139,7 @@ static const struct {
 	 "select null, t.oid::regtype, null, null, null, " LIST("select "
 	 "enumlabel from pg_enum where enumtypid = t.oid order by "
 	 "enumsortorder") ", " LIST("select oid from pg_enum where enumtypid = "
-	 "t.oid order by enumsortorder")
+	 "t.oid order by enumsortorder") ", null, null, null, null, null, t.oid"
 	 " from pg_type t where $2 and typtype = 'e' and "
 	 NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
 	{OBJECT_DOMAIN,
@@ -146,7 +147,7 @@ static const struct {
 	 "typtypmod), 'DEFAULT ' || pg_get_expr(typdefaultbin, 0), case when "
 	 "typnotnull then 'NOT NULL' end, checks), null, null, null, null, "
 	 ELEMENT_TYPE("t.typbasetype") ", null, "
-	 UNSAFE("concat(typdefaultbin, trees)")
+	 UNSAFE("concat(typdefaultbin, trees)") ", null, null, t.oid"
 	 " from pg_type t, lateral (select string_agg(format('CONSTRAINT %I "
 	 "%s', conname, pg_get_constraintdef(oid)), ' ' order by conname), "
 	 "string_agg(conbin::text, '') from pg_constraint "
@@ -158,10 +159,10 @@ static const struct {
 	 "select attrelid::regclass, seqrelid::regclass, 'AS ' || "
 	 "format_type(seqtypid, null) || ' ' || " SEQUENCE_OPTIONS ", 'START "
 	 "WITH ' || seqstart, null, attname, null, null, null, null, "
-	 SEQUENCE_NEXT " " SEQUENCES
+	 SEQUENCE_NEXT ", null, c.oid " SEQUENCES
 	 "where ($3 or coalesce(attrelid = any ($1), $2)) and "
 	 IN_USER_SCHEMA("relnamespace") " and " NOT_IN_EXTENSION("pg_class",
-	 "seqrelid") " order by seqrelid"},
+	 "seqrelid") " order by c.oid"},
 	{OBJECT_TABLE,
 	 "select c.oid::regclass, null, null, 'PARTITION BY ' || "
 	 "pg_get_partkeydef(partrelid), null, " NAMES("c.oid",
@@ -245,7 +246,7 @@ static const struct {
 	 VIEW_INPUTS("format('%s.%I', attrelid::regclass, attname)") ", "
 	 VIEW_INPUTS("format_type(atttypid, atttypmod)") ", " LIST("select "
 	 "r::regclass from (" NODES("ev_action", "relid") ") n (r) where r not "
-	 "in (0, c.oid)") ", null, " UNSAFE("ev_action")
+	 "in (0, c.oid)") ", null, " UNSAFE("ev_action") ", null, null, c.oid"
 	 " from pg_class c join pg_rewrite w on ev_class = c.oid and ev_type = "
 	 "'1' where $2 and relkind = 'v' and " IN_USER_SCHEMA("relnamespace")
 	 " and " NOT_IN_EXTENSION("pg_class", "c.oid") " order by c.oid"},
@@ -365,6 +366,7 @@ static void take_object(const struct object_row *r, enum object_kind kind,
 	o->next_value = text_at(r, AT_NEXT);
 	o->extension =
 		text_at(r, AT_EXTENSION)[0] ? text_at(r, AT_EXTENSION) : NULL;
+	o->identity = (uint32_t)strtoul(text_at(r, AT_IDENTITY), NULL, 0);
 	trim_definition(o, r->arena);
 }
 

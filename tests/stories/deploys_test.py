@@ -104,6 +104,52 @@ class Deploys(SchemaStory):
         self.deploy(rename("low", "calm") + "ALTER TYPE mood ADD VALUE 'low'")
         self.deploy("UPDATE author SET mood = 'low' WHERE id = 1")
 
+    def drop_a_label(self, shape):
+        """This is the migration that Prisma writes, with the objects that depend on the type."""
+        dependents = """CREATE VIEW glad AS SELECT id, mood FROM author WHERE mood = 'high';
+            CREATE VIEW n_glad AS SELECT count(*) FROM glad;
+            CREATE UNIQUE INDEX glad_name ON author (name) WHERE mood = 'high';
+            ALTER TABLE author ADD CONSTRAINT has_mood CHECK (mood <> 'fair' OR id > 0)"""
+        self.begin(f"""ALTER TYPE mood ADD VALUE 'fair'; COMMIT; {dependents};
+            ALTER TABLE book ADD moods mood[]; UPDATE book SET moods = '{{high}}'""", shape)
+        self.b.sql("GRANT SELECT ON n_glad TO PUBLIC")
+        self.deploy(f"""DROP VIEW glad CASCADE; DROP INDEX glad_name; UPDATE author SET mood = 'fair';
+            CREATE TYPE mood_new AS ENUM ('fair', 'high', 'top');
+            ALTER TABLE author DROP CONSTRAINT has_mood, ALTER mood DROP DEFAULT,
+                ALTER mood TYPE mood_new USING mood::text::mood_new, ALTER mood SET DEFAULT 'top';
+            ALTER TABLE book ALTER moods TYPE mood_new[] USING moods::text::mood_new[];
+            DROP TYPE mood; ALTER TYPE mood_new RENAME TO mood; {dependents}""")
+        self.assertEqual(self.b.value("SELECT has_table_privilege('public', 'n_glad', 'select')"), "t")
+        self.deploy("INSERT INTO author (name) VALUES ('c'); UPDATE book SET moods = '{top}'")
+
+    def test_short_dropped_label(self):
+        self.drop_a_label(ONE_WAY)
+
+    def test_dropped_label_two_way(self):
+        self.drop_a_label(TWO_WAY)
+        self.b.sql("UPDATE author SET mood = 'high'")
+        self.wait_equal(lambda: self.a.value("SELECT count(*) FROM glad"), "3")
+
+    def test_dropped_label_that_the_target_uses(self):
+        self.begin("SELECT 1")
+        self.b.sql("CREATE TABLE diary (mood mood)")
+        self.a.sql("""ALTER TYPE mood RENAME TO old; CREATE TYPE mood AS ENUM ('low');
+            ALTER TABLE author ALTER mood DROP DEFAULT, ALTER mood TYPE mood USING 'low';
+            DROP TYPE old""")
+        wait_until(lambda: "diary uses it" in self.notes(), "the reason")
+        self.expect_no_person()
+
+    def test_renamed_type_sequence_and_view(self):
+        self.begin("CREATE SEQUENCE ticket; CREATE VIEW names AS SELECT name FROM author")
+        self.deploy("CREATE INDEX ON author (id) WHERE mood = 'low'")
+        identities = ("SELECT '{}'::regtype::oid, '{}'::regclass::oid, '{}'::regclass::oid, "
+                      "pg_relation_filenode('author'), 'author_id_idx'::regclass::oid").format
+        before = self.b.sql(identities("mood", "ticket", "names"))
+        self.deploy("""ALTER TYPE mood RENAME TO temper; ALTER SEQUENCE ticket RENAME TO number;
+            ALTER VIEW names RENAME TO people; ALTER SEQUENCE author_id_seq RENAME TO author_number;
+            UPDATE author SET mood = 'high'""")
+        self.assertEqual(self.b.sql(identities("temper", "number", "people")), before)
+
     def test_default_gets_the_new_type_of_its_column(self):
         self.begin("ALTER TABLE author ALTER name SET DEFAULT 'x'")
         self.deploy("ALTER TABLE author ALTER name TYPE text, ALTER name SET DEFAULT 'x'")

@@ -27,6 +27,9 @@ enum {
 	/* An enum type in which one label is about to take another's name. */
 	BASELINE_REUSED_LABEL,
 	BASELINE_ORDER, /* the table's columns once had the source's order */
+	/* An object that belongs to no table. The name is its identity in the
+	 * source, and the digest its identity in the target. */
+	BASELINE_IDENTITY,
 };
 
 struct baseline_entry {

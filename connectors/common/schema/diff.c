@@ -89,6 +89,17 @@ size_t diff_find_table(const struct differ *d, const char *target)
 	return SIZE_MAX;
 }
 
+bool diff_uses_type(const struct differ *d, const struct table_pair *t,
+		    const char *type)
+{
+	const struct object_span table = schema_span(d->q->x.target, t->target);
+
+	for (const struct schema_object *o = table.begin; o != table.end; o++)
+		if (o->kind == OBJECT_COLUMN && name_list_has(o->uses, type))
+			return true;
+	return false;
+}
+
 enum step_time diff_late_time(const struct differ *d, const char *target)
 {
 	const size_t i = diff_find_table(d, target);
@@ -323,8 +334,11 @@ static void plan_other(struct differ *d, struct matching *m,
 {
 	const struct schema_object *found = m->found[wanted - m->wanted.begin];
 
+	if (found && strcmp(found->name, wanted->name) != 0)
+		return;
 	if (found && wanted->kind == OBJECT_ENUM && !wanted->obstacle &&
-	    diff_rename_labels(d, m, wanted, found))
+	    (diff_rename_labels(d, m, wanted, found) ||
+	     diff_replace_enum(d, m, wanted, found)))
 		return;
 	if (found && match_is_equal(m, wanted, found) &&
 	    !(wanted->kind == OBJECT_VIEW &&
@@ -391,13 +405,19 @@ void diff_plan(const struct diff_request *request, struct arena *arena,
 
 	*out = (struct diff){0};
 	translation_run(&request->x, &d.wanted);
-	for (size_t i = 0; i < request->x.n_tables; i++) {
-		d.is_settled[i] = is_table_settled(&d, &request->x.tables[i]);
-		out->n_unsettled += !d.is_settled[i];
-	}
 	struct matching m = diff_match(&d, NULL);
+	const struct name_list renamed = diff_rename_others(&d, &m);
 	const struct schema_object *o = m.wanted.begin;
 
+	for (size_t i = 0; i < request->x.n_tables; i++) {
+		const struct table_pair *t = &request->x.tables[i];
+
+		d.is_settled[i] = is_table_settled(&d, t);
+		for (size_t j = 0; j < renamed.n; j++)
+			d.is_settled[i] &=
+				!diff_uses_type(&d, t, renamed.names[j]);
+		out->n_unsettled += !d.is_settled[i];
+	}
 	drop_others(&d, &m);
 	for (; o != m.wanted.end && o->kind < OBJECT_VIEW; o++)
 		plan_other(&d, &m, o);
@@ -405,8 +425,8 @@ void diff_plan(const struct diff_request *request, struct arena *arena,
 	for (; o != m.wanted.end; o++)
 		plan_other(&d, &m, o);
 	diff_rebuilds(&d);
-	if (request->is_building)
-		keep_entries(&d, 0, OBJECT__N);
+	if (request->is_building || renamed.n)
+		keep_entries(&d, 0, renamed.n ? UINT32_MAX : OBJECT__N);
 	out->baseline = baseline_write(d.after, arena);
 	map_free(d.before);
 	map_free(d.after);

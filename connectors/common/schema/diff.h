@@ -47,6 +47,9 @@ struct diff_step {
 	/* A new copy of its table would not need the step. Such a step may have
 	 * an obstacle, and then fails each time. */
 	bool is_structural;
+	/* The target accepts the same rows without it, so a failure is only a
+	 * note. */
+	bool is_optional;
 	uint32_t table_id; /* 0: it belongs to none */
 };
 

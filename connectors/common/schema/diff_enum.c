@@ -1,6 +1,6 @@
-/* Renamed labels of PostgreSQL's enum types. A label keeps its OID, and the
- * baseline pairs the source's with the target's. So the two catalogs show which
- * renames remain, even if labels have exchanged their names. */
+/* Renamed and dropped labels of PostgreSQL's enum types. A label keeps its OID,
+ * and the baseline pairs the source's with the target's. So the two catalogs
+ * show which renames remain, even if labels have exchanged their names. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -91,14 +91,6 @@ static bool reuses_name(const struct schema_object *wanted,
 	return false;
 }
 
-static bool has_column_of_type(struct object_span table, const char *type)
-{
-	for (const struct schema_object *o = table.begin; o != table.end; o++)
-		if (o->kind == OBJECT_COLUMN && name_list_has(o->uses, type))
-			return true;
-	return false;
-}
-
 /* The target has accepted a reused name with its old meaning, so the tables are
  * resynchronized after the rename. */
 static void watch_reuse(struct differ *d, const struct matching *m,
@@ -113,9 +105,7 @@ static void watch_reuse(struct differ *d, const struct matching *m,
 	}
 	for (size_t i = 0;
 	     baseline_get(d->before, &mark) && i < d->q->x.n_tables; i++)
-		if (has_column_of_type(schema_span(d->q->x.target,
-						   d->q->x.tables[i].target),
-				       found->name))
+		if (diff_uses_type(d, &d->q->x.tables[i], found->name))
 			diff_add_id(d, &d->out->resync, d->q->x.tables[i].id);
 }
 
@@ -144,5 +134,37 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 	diff_add_step(d, "alter", wanted,
 		      writer_rename_labels(&m->target, found, names),
 		      d->q->is_urgent ? STEP_EARLY : STEP_LATE);
+	return true;
+}
+
+bool diff_replace_enum(struct differ *d, const struct matching *m,
+		       const struct schema_object *wanted,
+		       const struct schema_object *found)
+{
+	struct name_list tables = {0};
+	enum step_time time = STEP_LATE;
+	const size_t n_steps = d->out->n_steps;
+
+	if (d->q->mode != DIFF_MIRROR || match_is_equal(m, wanted, found) ||
+	    !match_has_changed(m, wanted, found))
+		return false;
+	/* Rows may need the new labels before the old ones can go. */
+	for (size_t i = 0; i < wanted->columns.n; i++)
+		if (!name_list_has(found->columns, wanted->columns.names[i]))
+			return false;
+	for (size_t i = 0; i < d->q->x.n_tables; i++) {
+		const struct table_pair *t = &d->q->x.tables[i];
+
+		if (!diff_uses_type(d, t, found->name))
+			continue;
+		name_list_add(&tables, t->target, d->arena);
+		if (diff_late_time(d, t->target) == STEP_DEFERRED)
+			time = STEP_DEFERRED;
+	}
+	(void)diff_keep_entry(d, m, found);
+	diff_add_step(d, "replace", wanted,
+		      writer_replace_enum(&m->target, wanted, tables), time);
+	if (d->out->n_steps > n_steps)
+		d->out->steps[n_steps].is_optional = true;
 	return true;
 }

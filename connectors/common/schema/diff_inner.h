@@ -32,6 +32,9 @@ void diff_add_id(struct differ *d, struct diff_ids *list, uint32_t id);
 /* The place of the table that has this name on the target, or whose copy will
  * take it; or SIZE_MAX. */
 size_t diff_find_table(const struct differ *d, const char *target);
+/* Does the target's table have a column of this type? */
+bool diff_uses_type(const struct differ *d, const struct table_pair *t,
+		    const char *type);
 /* When a late step that involves this table can run. */
 enum step_time diff_late_time(const struct differ *d, const char *target);
 /* Matches the objects of a table, or with NULL those that belong to none. */
@@ -46,6 +49,16 @@ bool diff_keep_entry(struct differ *d, const struct matching *m,
 bool diff_rename_labels(struct differ *d, const struct matching *m,
 			const struct schema_object *wanted,
 			const struct schema_object *found);
+/* Plans a new type for an enum that the source has created again without some
+ * labels, or in another order. False: that is not so. */
+bool diff_replace_enum(struct differ *d, const struct matching *m,
+		       const struct schema_object *wanted,
+		       const struct schema_object *found);
+
+/* -- diff_rename.c --------------------------------------------------------- */
+/* Pairs the objects that belong to no table by their identities. Returns the
+ * target's names of those that it has yet to rename. */
+struct name_list diff_rename_others(struct differ *d, const struct matching *m);
 
 /* -- diff_rebuild.c -------------------------------------------------------- */
 /* An object that the source has never had, and that a copy would lose; or NULL.

@@ -513,10 +513,14 @@ static void alter_object(struct table_differ *x,
 		to.name = found->name;
 	const bool is_detached = wanted->is_constraint &&
 				 !found->is_constraint && !wanted->is_rewritten;
+	const bool is_renamed =
+		strcmp(to.name, found->name) != 0 ||
+		(wanted->kind == OBJECT_IDENTITY && wanted->parent[0] &&
+		 strcmp(wanted->parent, found->parent) != 0);
 
 	if (comes_with_column(x, wanted) ||
 	    (!move_column(x, wanted) && is_equal && !is_unfinished &&
-	     !is_detached && strcmp(to.name, found->name) == 0))
+	     !is_detached && !is_renamed))
 		return;
 	if (wanted->obstacle) {
 		if (!is_equal)

@@ -85,6 +85,9 @@ struct schema_object {
 	struct name_list details;
 	/* types, sequences, and the relations of a view */
 	struct name_list uses;
+	/* Of a PostgreSQL type, sequence or view: its OID, which survives a
+	 * rename. 0: it has none. */
+	uint32_t identity;
 	enum foreign_key_action on_delete, on_update;
 	bool is_unique, is_constraint;
 	bool is_plain;     /* its columns say which rows it rejects */

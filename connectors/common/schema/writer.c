@@ -306,24 +306,31 @@ const char *writer_drop_if_empty(const struct ddl_writer *w, const char *table,
 		path, guard, path);
 }
 
-const char *writer_rename_table(const struct ddl_writer *w, const char *from,
-				const char *to)
+const char *writer_rename(const struct ddl_writer *w, const char *kind,
+			  const char *from, const char *to)
 {
 	const struct sql_path was = writer_split(w->dialect, from, w->arena);
 	const struct sql_path now = writer_split(w->dialect, to, w->arena);
 	const char *schema = writer_create_schema(w, to), *move = "";
 
 	if (w->dialect != NATIVE_POSTGRES)
-		return writer_text(w, "ALTER TABLE %s RENAME TO %s",
+		return writer_text(w, "ALTER %s %s RENAME TO %s", kind,
 				   writer_path(w, from), writer_path(w, to));
 	if (strcmp(was.schema, now.schema) != 0)
-		move = writer_text(w, "%sALTER TABLE %s SET SCHEMA {%s}; ",
-				   schema ? schema : "", writer_path(w, from),
-				   now.schema);
+		move = writer_text(w, "%sALTER %s %s SET SCHEMA {%s}; ",
+				   schema ? schema : "", kind,
+				   writer_path(w, from), now.schema);
 	return strcmp(was.name, now.name) == 0
 		       ? move
-		       : writer_text(w, "%sALTER TABLE {%s.%s} RENAME TO {%s}",
-				     move, now.schema, was.name, now.name);
+		       : writer_text(w, "%sALTER %s {%s.%s} RENAME TO {%s}",
+				     move, kind, now.schema, was.name,
+				     now.name);
+}
+
+const char *writer_rename_table(const struct ddl_writer *w, const char *from,
+				const char *to)
+{
+	return writer_rename(w, "TABLE", from, to);
 }
 
 /* -- changes --------------------------------------------------------------- */

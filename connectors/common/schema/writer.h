@@ -39,7 +39,8 @@ struct ddl_change writer_add(const struct ddl_writer *w,
 struct ddl_change writer_drop(const struct ddl_writer *w,
 			      const struct schema_object *o);
 /* For the kinds that can be altered in place, and for a constraint or an index
- * that differs only in its name or in being unfinished. */
+ * that differs only in its name or in being unfinished. A type, sequence or
+ * view with another name is only renamed. */
 struct ddl_change writer_alter(const struct ddl_writer *w,
 			       const struct schema_object *from,
 			       const struct schema_object *to);
@@ -52,6 +53,12 @@ struct ddl_change writer_attach(const struct ddl_writer *w,
 struct ddl_change writer_rename_labels(const struct ddl_writer *w,
 				       const struct schema_object *type,
 				       struct name_list names);
+/* Creates a PostgreSQL enum type again, and converts the columns of these
+ * tables, in one transaction. It fails if anything else uses the type, except
+ * the tables' constraints, indexes and views. */
+struct ddl_change writer_replace_enum(const struct ddl_writer *w,
+				      const struct schema_object *type,
+				      struct name_list tables);
 static inline bool writer_is_empty(const struct ddl_change *c)
 {
 	return !c->n && !c->retype.column && !c->obstacle;

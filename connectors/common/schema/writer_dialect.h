@@ -52,6 +52,9 @@ const char *writer_default(const struct ddl_writer *w,
 			   const struct schema_object *o);
 /* Appends the statement for that text, or with NULL sets the obstacle. */
 void writer_set_default(struct ddl_draft *d, const char *value);
+/* `kind` is "TABLE" or "TYPE". The new name may be in another schema. */
+const char *writer_rename(const struct ddl_writer *w, const char *kind,
+			  const char *from, const char *to);
 /* PostgreSQL: runs the statement only if the condition holds. */
 const char *writer_if(const struct ddl_writer *w, const char *condition,
 		      const char *statement);
@@ -65,5 +68,9 @@ const char *writer_create_partition(const struct ddl_writer *w,
 				    const struct schema_object *o,
 				    const char *how);
 void writer_add_partition(struct ddl_draft *d);
+const char *writer_create_enum(const struct ddl_writer *w,
+			       const struct schema_object *o);
+/* Adds the labels that `from` lacks. */
+void writer_alter_enum(struct ddl_draft *d, const struct schema_object *from);
 
 #endif

@@ -356,18 +356,11 @@ static void add_type(struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
 	const char *name = writer_path(w, d->o->name);
-	struct sql s = {0};
+	const char *create = d->o->kind == OBJECT_DOMAIN
+				     ? writer_text(w, "CREATE DOMAIN %s AS %s",
+						   name, d->o->definition)
+				     : writer_create_enum(w, d->o);
 
-	if (d->o->kind == OBJECT_DOMAIN) {
-		sql_add(&s, "CREATE DOMAIN %s AS %s", name, d->o->definition);
-	} else {
-		sql_add(&s, "CREATE TYPE %s AS ENUM (", name);
-		for (size_t i = 0; i < d->o->columns.n; i++) {
-			sql_comma(&s, i);
-			sql_quote(&s, d->o->columns.names[i], '\'');
-		}
-		sql_add(&s, ")");
-	}
 	writer_put(
 		d, STATEMENT_BRIEF, "%s",
 		writer_in_schema(
@@ -375,54 +368,7 @@ static void add_type(struct ddl_draft *d)
 			writer_if(w,
 				  writer_text(w, "to_regtype({'%s'}) IS NULL",
 					      name),
-				  sql_finish(&s, w->arena))));
-}
-
-/* A label may take the name of another, so each first gets a temporary one. */
-struct ddl_change writer_rename_labels(const struct ddl_writer *w,
-				       const struct schema_object *type,
-				       struct name_list names)
-{
-	const char *path = writer_path(w, type->name), *sql = "";
-	struct ddl_draft d = {.w = w, .o = type};
-
-	for (size_t i = 0; i < names.n; i++) {
-		const char *temporary =
-			writer_text(w, WRITER_TEMPORARY_NAME "_%zu", i);
-
-		if (strcmp(type->columns.names[i], names.names[i]) != 0)
-			sql = writer_text(
-				w,
-				"ALTER TYPE %s RENAME VALUE {'%s'} TO {'%s'}; %s"
-				"ALTER TYPE %s RENAME VALUE {'%s'} TO {'%s'}; ",
-				path, type->columns.names[i], temporary, sql,
-				path, temporary, names.names[i]);
-	}
-	writer_put(&d, STATEMENT_BRIEF, "%s", sql);
-	return d.change;
-}
-
-static void alter_enum(struct ddl_draft *d, const struct schema_object *from)
-{
-	const struct name_list had = from->columns, labels = d->o->columns;
-
-	for (size_t i = 0; i < labels.n; i++) {
-		const char *place = "";
-
-		if (name_list_has(had, labels.names[i]))
-			continue;
-		if (i || had.n)
-			place = writer_text(
-				d->w, " %s {'%s'}", i ? "AFTER" : "BEFORE",
-				i ? labels.names[i - 1] : had.names[0]);
-		writer_put(d, STATEMENT_BRIEF,
-			   "ALTER TYPE %s ADD VALUE IF NOT EXISTS {'%s'}%s",
-			   writer_path(d->w, d->o->name), labels.names[i],
-			   place);
-	}
-	if (d->change.n == 0)
-		d->change.obstacle =
-			"PostgreSQL cannot drop or reorder the labels of an enum type";
+				  create)));
 }
 
 /* -- changes --------------------------------------------------------------- */
@@ -568,19 +514,37 @@ static void alter_default(struct ddl_draft *d, const struct schema_object *from)
 			   writer_path(d->w, from->uses.names[0]));
 }
 
-static void alter_object(struct ddl_draft *d, const struct schema_object *from)
+static void alter_identity(struct ddl_draft *d,
+			   const struct schema_object *from)
 {
 	const struct schema_object *o = d->o;
 
-	if (o->kind == OBJECT_ENUM)
-		alter_enum(d, from);
+	writer_put(d, STATEMENT_BRIEF,
+		   "ALTER TABLE %s ALTER {%s} SET GENERATED %s", d->table,
+		   o->name, o->definition);
+	if (o->parent[0] && strcmp(o->parent, from->parent) != 0)
+		writer_put(d, STATEMENT_BRIEF, "%s",
+			   writer_rename_table(d->w, from->parent, o->parent));
+}
+
+static void alter_object(struct ddl_draft *d, const struct schema_object *from)
+{
+	const struct schema_object *o = d->o;
+	const bool has_path =
+		o->kind == OBJECT_VIEW ||
+		(o->kind <= OBJECT_PARTITION && o->kind != OBJECT_TABLE);
+
+	if (has_path && strcmp(from->name, o->name) != 0)
+		writer_put(d, STATEMENT_BRIEF, "%s",
+			   writer_rename(d->w,
+					 o->kind <= OBJECT_DOMAIN ? "TYPE"
+								  : "TABLE",
+					 from->name, o->name));
+	else if (o->kind == OBJECT_ENUM)
+		writer_alter_enum(d, from);
 	else if (o->kind == OBJECT_DOMAIN || o->kind == OBJECT_TABLE)
 		d->change.obstacle =
 			"Synod cannot alter it; change it on the target too";
-	else if (o->kind <= OBJECT_PARTITION &&
-		 strcmp(from->name, o->name) != 0)
-		writer_put(d, STATEMENT_BRIEF, "%s",
-			   writer_rename_table(d->w, from->name, o->name));
 	else if (o->kind == OBJECT_SEQUENCE)
 		writer_put(d, STATEMENT_BRIEF, "ALTER SEQUENCE %s %s",
 			   writer_path(d->w, o->name), o->definition);
@@ -595,9 +559,7 @@ static void alter_object(struct ddl_draft *d, const struct schema_object *from)
 						 .native = o->definition,
 						 .values = ALTER_CAST};
 	else if (o->kind == OBJECT_IDENTITY)
-		writer_put(d, STATEMENT_BRIEF,
-			   "ALTER TABLE %s ALTER {%s} SET GENERATED %s",
-			   d->table, o->name, o->definition);
+		alter_identity(d, from);
 	else if (o->kind == OBJECT_DEFAULT)
 		alter_default(d, from);
 	else if (o->kind == OBJECT_VIEW)

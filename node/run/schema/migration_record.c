@@ -51,7 +51,7 @@ static void record_step(struct migration_pass *p, const struct diff_step *s)
 		return;
 	}
 	if (has_failed(s, &a))
-		migration_record_note(p, !s->change.obstacle,
+		migration_record_note(p, !s->change.obstacle && !s->is_optional,
 				      schema_text(&p->arena,
 						  "could not %s %s: %s",
 						  s->verb, s->object, a.why));
