@@ -26,6 +26,7 @@ synod_module(synod_evolution
     evolution.c
     inspect.c
     new_tables.c
+    rebase.c
     partitions.c
     pending.c
     rebuild.c

@@ -29,8 +29,7 @@ static bool is_own(const struct differ *d, const struct table_pair *t,
 	struct baseline_entry mark = {.table = t->first_id,
 				      .kind = BASELINE_TABLE};
 
-	/* The setup script names its indexes so. */
-	if ((o->kind == OBJECT_INDEX && strstr(o->name, "_synod_")) ||
+	if ((o->kind == OBJECT_INDEX && rebuild_is_synod_index(o->name)) ||
 	    strncmp(o->name, WRITER_TEMPORARY_NAME,
 		    strlen(WRITER_TEMPORARY_NAME)) == 0 ||
 	    (t->is_created && !baseline_get(d->before, &mark)))

@@ -51,6 +51,18 @@ bool rebuild_is_working_table(const char *table)
 		       0;
 }
 
+bool rebuild_is_synod_index(const char *name)
+{
+	static const char released[] = "synod_kept_", infix[] = "_synod_";
+	enum { DIGITS = 8 };
+	const size_t len = strlen(name), suffix = strlen(infix) + DIGITS;
+
+	return strncmp(name, released, strlen(released)) == 0 ||
+	       (len >= suffix &&
+		strncmp(name + len - suffix, infix, strlen(infix)) == 0 &&
+		strspn(name + len - DIGITS, "0123456789abcdef") == DIGITS);
+}
+
 /* -- PostgreSQL ------------------------------------------------------------ */
 /* These are parts of a DO block, with the variables of postgres_block(). */
 /* clang-format off */

@@ -16,6 +16,8 @@ const char *rebuild_kept_name(const char *copy, struct arena *arena);
 bool rebuild_is_copy(const char *table);
 /* Is it a copy, or a table that one has replaced? */
 bool rebuild_is_working_table(const char *table);
+/* Has the setup script added it, or an earlier attempt released its name? */
+bool rebuild_is_synod_index(const char *name);
 
 /* SQL that prepares w->table for its replacement. The table gives up the names
  * that its copy needs, and its foreign keys, which its outdated rows would

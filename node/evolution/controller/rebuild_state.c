@@ -12,6 +12,7 @@ enum {
 	/* A change in place may first need other steps, such as a view's drop.
 	 */
 	REFUSED_US = 6 * CONTROLLER_S,
+	RETRY_SHARE = 8,
 	RETRY_MIN_US = CONTROLLER_S,
 	RETRY_MAX_US = 256 * CONTROLLER_S,
 };
@@ -74,12 +75,15 @@ static int64_t find_stuck_us(const struct schema_subject *s,
 	return s->since_us + wait_us;
 }
 
-/* Each rest is as long as all earlier attempts together. */
-static int64_t find_retry_us(const struct schema_subject *s)
+/* After a recorded failure, each rest is as long as all earlier attempts
+ * together. Any other attempt has met a lock, an outage or another revision. */
+static int64_t find_retry_us(const struct schema_subject *s,
+			     const struct rebuild_facts *r)
 {
-	const int64_t rest_us = s->rebuilt_us - s->since_us;
+	const int64_t rest_us = (s->rebuilt_us - s->since_us) /
+				(r->side->rebuild_failure[0] ? 1 : RETRY_SHARE);
 
-	if (rest_us < 0)
+	if (s->rebuilt_us < s->since_us)
 		return s->since_us;
 	return s->rebuilt_us + (rest_us < RETRY_MIN_US   ? RETRY_MIN_US
 				: rest_us < RETRY_MAX_US ? rest_us
@@ -111,7 +115,7 @@ void controller_decide_rebuild(const struct schema_facts *f,
 	const struct rebuild_facts r = gather_facts(f, t);
 	const struct tasks_pause *pause =
 		tasks_pause_of(f->tasks, t->sync->id, s->id);
-	const int64_t retry_us = find_retry_us(s);
+	const int64_t retry_us = find_retry_us(s, &r);
 	int64_t due_us = INT64_MAX;
 
 	if (r.listed)

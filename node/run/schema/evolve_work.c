@@ -11,7 +11,9 @@
 #include "cluster/core/revision.h"
 #include "cluster/core/scrub.h"
 #include "connectors/interface/shape.h"
+#include "node/define/resolve/resolve.h"
 #include "node/evolution/evolution.h"
+#include "node/evolution/rebase.h"
 #include "node/run/running.h"
 #include "node/run/schema/fenced_job.h"
 #include "proto/codec.h"
@@ -133,13 +135,42 @@ static void run_request(struct job *job)
 	define_text_free(d);
 }
 
+/* Moves the result onto the revisions that Synod has committed meanwhile. A
+ * revision with another text is an operator's, and may change any rule. */
+static void rebase_work(struct evolve_work *w)
+{
+	struct view *view = decided_view(&w->run->ground->machine.decided);
+	const uint32_t revision = catalog_revision(view->catalog);
+	const struct rebase r = {.base = w->current,
+				 .ours = w->evolution.definition,
+				 .theirs = catalog_definition(view->catalog),
+				 .arena = &w->evolution.arena};
+	char *text = revision > w->base_revision && w->text
+			     ? text_of_revision(w, revision)
+			     : NULL;
+	const Synod__Definition__Definition *merged =
+		text && strcmp(text, w->text) == 0 ? rebase_definition(&r)
+						   : NULL;
+
+	if (merged && resolve_copy_validated(r.arena, r.theirs, merged,
+					     &w->evolution.definition,
+					     &(struct err){0}) == 0)
+		w->base_revision = revision;
+	free(text);
+	view_unref(view);
+}
+
 static void run_evolution(struct job *job)
 {
-	const struct evolve_work *w = (struct evolve_work *)job;
+	struct evolve_work *w = (struct evolve_work *)job;
 	const Synod__Definition__Sync *s =
 		lookup_sync_of(w->current, w->ask.table_id);
 
 	fenced_job_run(w->view, s ? s->id : 0, run_request, job);
+	/* These two read and check whole tables, and are in no batch. */
+	if (!w->code && w->evolution.definition &&
+	    (w->ask.goal == EVOLVE_JOIN || w->ask.goal == EVOLVE_REBUILD))
+		rebase_work(w);
 }
 
 static Synod__Definition__Definition *

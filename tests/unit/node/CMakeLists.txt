@@ -13,6 +13,8 @@ endforeach()
 
 synod_test(node.schema_controller LABELS unit SOURCES schema_controller_test.c
   NEEDS synod_evolution test_core_fixture)
+synod_test(node.rebase LABELS unit SOURCES rebase_test.c
+  NEEDS synod_evolution test_core_fixture)
 synod_test(node.define_traits LABELS unit
   SOURCES define_traits_test.c define_fake.c
   NEEDS synod_define synod_kinds synod_kinds_testing)
