@@ -364,7 +364,7 @@ static bool is_head_short(const struct ledger_turn *t, const struct row *r,
 {
 	struct change head, there;
 
-	return t->w->level >= LEVEL_FILLED && !r->is_read &&
+	return t->w->level >= LEVEL_FILLED && r->is_known && !r->is_read &&
 	       !image_is_delete(r->image) && !image_is_delete(read->image) &&
 	       !change_decode(r->image, &head) &&
 	       !change_decode(read->image, &there) &&
