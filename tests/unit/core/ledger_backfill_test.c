@@ -4,6 +4,7 @@
 #include "backfill_model.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static void test_a_winner_is_completed_from_the_loser(void **state)
 {
@@ -53,6 +54,30 @@ static void test_an_update_does_not_spread_the_initial_value(void **state)
 		assert_int_equal(figures(&m.rig).n_conflicts, 0);
 		end_model();
 	}
+}
+
+static void test_the_migrated_side_keeps_its_initial_value(void **state)
+{
+	const struct value seven = int_value(7);
+	struct value_buf initial = {0};
+
+	value_write(&initial, &seven);
+	for (int is_mirror = 0; is_mirror < 2; is_mirror++) {
+		begin_model(true);
+		m.rig.pair->mirrored_id = is_mirror ? WEST : 0;
+		migrate(EAST);
+		settle();
+		for (int key = 0; key < N_ROWS; key++)
+			m.sides[WEST].rows[key].values[LABEL] = seven.i64;
+		declare_columns(WEST);
+		table()->sides[WEST - 1]->altered[0]->initial =
+			(ProtobufCBinaryData){initial.len, initial.data};
+		revise();
+		settle();
+		expect(0, LABEL, is_mirror ? seven.i64 : 0);
+		end_model();
+	}
+	value_buf_free(&initial);
 }
 
 static void test_a_backfill_loses_to_a_write_and_a_delete(void **state)
@@ -391,7 +416,7 @@ static void test_a_resynchronized_copy_is_not_added(void **state)
 }
 
 /* EAST rejects the backfilled label 7, and perhaps an update by `writer`. */
-static void reject_and_replay(bool has_before, uint32_t writer)
+static void reject_value(bool has_before, uint32_t writer)
 {
 	begin_model(has_before);
 	migrate(WEST);
@@ -409,7 +434,24 @@ static void reject_and_replay(bool has_before, uint32_t writer)
 	while (apply(EAST, false))
 		capture_all(EAST);
 	m.sides[EAST].rejects = false;
+}
+
+static void reject_and_replay(bool has_before, uint32_t writer)
+{
+	reject_value(has_before, writer);
 	assert_true(release(&m.rig, 1, true));
+}
+
+/* The rejected value has parked a row that has no winning version. */
+static void test_a_row_with_a_rejected_value_is_resynchronized(void **state)
+{
+	reject_value(true, 0);
+	leave_gap(EAST);
+	resync_row(EAST, 0);
+	assert_true(release(&m.rig, 1, true));
+	settle();
+	expect(0, LABEL, 7);
+	end_model();
 }
 
 static void test_a_write_during_a_replay_loses_no_value(void **state)
@@ -691,6 +733,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_winner_is_completed_from_the_loser),
 		cmocka_unit_test(test_an_absent_value_makes_no_conflict),
+		cmocka_unit_test(
+			test_a_row_with_a_rejected_value_is_resynchronized),
+		cmocka_unit_test(
+			test_the_migrated_side_keeps_its_initial_value),
 		cmocka_unit_test(
 			test_an_update_does_not_spread_the_initial_value),
 		cmocka_unit_test(test_a_backfill_loses_to_a_write_and_a_delete),

@@ -13,6 +13,7 @@
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/counter.h"
+#include "proto/level.h"
 
 static struct value zero_if_null(const struct value *v, enum value_type type)
 {
@@ -114,13 +115,16 @@ connection_set cell_find_unread(const struct cells *x, const struct cell *c)
 /* -- choosing -------------------------------------------------------------- */
 /*
  * The strongest value wins. Among initial values, that of a side which had the
- * column earlier is stronger, because it is already in use.
+ * column earlier is stronger, because it is already in use. In a mirror, the
+ * migrated side's is stronger still: Synod may have added the column elsewhere
+ * without its default.
  */
 enum strength {
 	STRENGTH_NONE,
 	STRENGTH_NEW,
 	STRENGTH_OLDER,
 	STRENGTH_SHARED,
+	STRENGTH_MIGRATED,
 	/* It may be a copy of another side's value, so counters do not add it
 	 * to that: it was found after a gap, or may have come with its row. */
 	STRENGTH_FOUND,
@@ -199,6 +203,9 @@ static struct candidate make_candidate(const struct cells *x,
 		k.strength = (q && q->is_pristine) || (c->inserted & bit)
 				     ? STRENGTH_FOUND
 				     : STRENGTH_OWN;
+	else if (x->t->w->level >= LEVEL_DEPLOYS &&
+		 migrated_is_side(x->t->table, k.connection_id))
+		k.strength = STRENGTH_MIGRATED;
 	else if (q)
 		k.strength = q->is_pristine ? STRENGTH_NEW : STRENGTH_OLDER;
 	else
