@@ -40,6 +40,11 @@ class Deploys(SchemaStory):
                         [("t",), ("t",)])
         self.expect_no_person()
 
+    def test_boolean_default_needs_no_backfill(self):
+        self.begin("SELECT 1", server=Mariadb)
+        self.deploy("ALTER TABLE book ADD lent boolean NOT NULL DEFAULT false")
+        self.assertIn("ADD COLUMN lent tinyint(1) DEFAULT '0'", self.cluster.logs())
+
     def test_short_drop_expression(self):
         self.begin("CREATE VIEW total AS SELECT sum(gross) FROM book")
         self.deploy("ALTER TABLE book ALTER gross DROP EXPRESSION;"

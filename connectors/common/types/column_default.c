@@ -53,6 +53,11 @@ bool preset_literal(const struct connector_column *c, char *buf, size_t cap)
 	size_t len = quoted_length(s);
 	bool is_text = len > 0;
 
+	/* MariaDB and MySQL print a Boolean as a number. In quotes, it suits a
+	 * Boolean column as well as an integer one. */
+	if (c->type == VALUE_BOOL && strlen(s) == (is_text ? len : 1) &&
+	    strspn(s + is_text, "01") == 1 && len <= strlen("'0'"))
+		return (size_t)snprintf(buf, cap, "'%c'", s[is_text]) < cap;
 	if (is_text && is_numeric(c->type) && is_number(s + 1, len - 2)) {
 		if (!is_cast(s + len))
 			return false;
