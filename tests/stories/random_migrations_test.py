@@ -181,6 +181,10 @@ class RandomMigrations(Story):
     def test_short_mariadb(self):
         self.check_mariadb([11])
 
+    def test_seeds_that_have_failed(self):
+        self.check_postgres([204, 220, 224])
+        self.check_mariadb([208])
+
     def test_postgres(self):
         self.check_postgres(range(SEED, SEED + N_SEEDS))
 

@@ -221,6 +221,9 @@ static void take_waiting(void *arg, const struct task_waiting *w)
 	if (t && keyless_is(t->table))
 		change.op = keyless_surplus(w->changes) > 0 ? CHANGE_PUT
 							    : CHANGE_DELETE;
+	/* A resynchronization has found that the source lacks the row. */
+	if (change.op == CHANGE_ABSENT)
+		change.op = CHANGE_DELETE;
 	if (!t || is_premature(l, t, &change) ||
 	    !read_waiting_row(l, t, &change, &row))
 		return;
