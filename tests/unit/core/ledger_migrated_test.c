@@ -5,9 +5,9 @@
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 
-enum { REJECTED_UID = 7 };
+enum { REJECTED_UID = 7, MINUTE_US = 60 * 1000 * 1000 };
 
-static void reject(struct rig *r, uint64_t index)
+static void reject(struct rig *r, uint64_t index, int64_t time_us)
 {
 	static char text[] = "a required column has no value";
 	const struct rig_row rejected = row(REJECTED_UID);
@@ -23,6 +23,7 @@ static void reject(struct rig *r, uint64_t index)
 	c.change.len = change.len;
 	c.code = ERR_DATA;
 	c.text = text;
+	c.time_us = time_us;
 	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &c)));
 	value_buf_free(&change);
 }
@@ -35,7 +36,7 @@ static void begin(struct rig *r, uint32_t mirrored_id, bool has_new_column)
 		declare_field(&r->declare, r->pair->tables[0], "document");
 	pair_declare(r);
 	r->first_index = r->index + 1; /* the log is still empty */
-	reject(r, put(r, EAST, REJECTED_UID, 100));
+	reject(r, put(r, EAST, REJECTED_UID, 100), 0);
 }
 
 static void report_missing(struct rig *r)
@@ -106,6 +107,27 @@ static void test_untried_version_does_not_lose(void **state)
 	expect_waiting(r);
 }
 
+static void test_queued_version_loses_after_a_while(void **state)
+{
+	struct rig *r = *state;
+
+	begin(r, WEST, true);
+	reject(r, put(r, EAST, REJECTED_UID, 200), -MINUTE_US);
+	report_missing(r);
+	assert_int_equal(sent(r, r->index, EAST), 0);
+	assert_int_equal(figures(r).n_letters, 0);
+	assert_string_equal(first_conflict(r).rule, "migration");
+}
+
+static void test_recently_queued_version_does_not_lose(void **state)
+{
+	struct rig *r = *state;
+
+	begin(r, WEST, true);
+	reject(r, put(r, EAST, REJECTED_UID, 200), MINUTE_US);
+	expect_waiting(r);
+}
+
 #define PAIR_TEST(f) \
 	cmocka_unit_test_setup_teardown(f, pair_setup, pair_teardown)
 
@@ -117,6 +139,8 @@ int main(void)
 		PAIR_TEST(test_rejection_without_a_migration_waits),
 		PAIR_TEST(test_rejection_by_another_side_waits),
 		PAIR_TEST(test_untried_version_does_not_lose),
+		PAIR_TEST(test_queued_version_loses_after_a_while),
+		PAIR_TEST(test_recently_queued_version_does_not_lose),
 	};
 
 	return cmocka_run_group_tests_name("ledger_migrated", tests, NULL,

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cluster/core/ledger/conflict/open.h"
+#include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/migration.h"
@@ -12,6 +13,8 @@
 /* An older dead letter has waited for an operator since before the migration.
  * Its replay makes it recent again. */
 enum { MIGRATED_RECENT_US = 600 * 1000 * 1000 };
+/* By then, the apply task has replayed a queued version that it can write. */
+enum { MIGRATED_QUEUED_US = 3 * 1000 * 1000 };
 
 bool migrated_is_side(const struct catalog_table *table, uint32_t connection_id)
 {
@@ -112,11 +115,32 @@ static bool is_ordinary_clash(const struct ledger_turn *t, const struct row *r,
 	return false;
 }
 
+/* A later winner than the rejected one may fit. It is queued after that one,
+ * and is not even tried while its parent row is missing. */
+static bool was_winner_tried(const struct ledger_turn *t, const struct row *r,
+			     const struct ledger_letter *first)
+{
+	const struct ledger_place end = {.connection_id = first->connection_id,
+					 .table_id = first->table_id,
+					 .key = first->key,
+					 .index = UINT64_MAX};
+	struct ledger_letter last;
+
+	if (r->index <= first->index)
+		return true;
+	const uint64_t id = ledger_last_letter(t->w->kv, &end);
+
+	if (!id)
+		return false;
+	letter_get(t->w->kv, id, &last);
+	return r->index <= last.index &&
+	       t->time_us - last.time_us >= MIGRATED_QUEUED_US;
+}
+
 static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
 			    const struct ledger_letter *letter)
 {
-	/* A later winner has not been tried yet, and may fit. */
-	return r->index <= letter->index && !image_is_delete(r->image) &&
+	return was_winner_tried(t, r, letter) && !image_is_delete(r->image) &&
 	       migrated_explains(t->w->kv, t->table, letter, t->time_us) &&
 	       !is_ordinary_clash(t, r, letter);
 }
