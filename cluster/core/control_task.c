@@ -372,6 +372,21 @@ static void follow_table_pause(struct control_turn *t,
 /* PAUSE_MISSING, while an operator's pause still holds the table's backlog. */
 enum { PAUSE_MISSING_HELD = ERR_LOCKED };
 
+/* Once the migrated side has dropped a table, it no longer matters whether the
+ * other sides can follow its earlier changes. */
+static bool is_moot(const struct control_turn *t,
+		    const struct catalog_table *table,
+		    const Synod__Command__Pause *in,
+		    const struct tasks_pause *old)
+{
+	const uint32_t migrated_id = table->sync->mirrored_id;
+
+	return t->c->level >= LEVEL_DEPLOYS && in->is_paused &&
+	       in->code == ERR_SCHEMA && pause_is_missing(old->code) &&
+	       migrated_id && in->connection_id != migrated_id &&
+	       (old->blind & catalog_bit(migrated_id));
+}
+
 /* A drop must not release changes that wait for an operator, so an earlier
  * pause keeps its cause. */
 static bool store_pause(struct control_turn *t, const Synod__Command__Pause *in,
@@ -394,7 +409,7 @@ static bool store_pause(struct control_turn *t, const Synod__Command__Pause *in,
 		pause.code = PAUSE_MISSING;
 		pause.connection_id = old->connection_id;
 		pause.reason = command_text(old->reason);
-	} else if (is_drop) {
+	} else if (is_drop || is_moot(t, table, in, old)) {
 		pause.code = old->code;
 		pause.reason = command_text(old->reason);
 		pause.column = command_text(old->column);

@@ -159,6 +159,13 @@ class Deploys(SchemaStory):
         self.begin("ALTER TABLE author ALTER name SET DEFAULT 'x'")
         self.deploy("ALTER TABLE author ALTER name TYPE text, ALTER name SET DEFAULT 'x'")
 
+    def test_other_side_stops_after_a_drop(self):
+        self.begin("CREATE TABLE nonce (id int PRIMARY KEY)", TWO_WAY + DROPS)
+        self.a.sql("DROP TABLE nonce")
+        wait_until(lambda: "no longer exists" in str(self.pending()), "the drop to be noticed")
+        self.b.sql("ALTER TABLE nonce ALTER id TYPE text; INSERT INTO nonce VALUES ('a')")
+        self.deploy("SELECT 1")
+
     def test_shared_sequence(self):
         self.begin("SELECT 1")
         self.deploy("CREATE TABLE draft (LIKE book INCLUDING ALL)")
