@@ -474,8 +474,15 @@ int auto_replay_step(struct apply *a, struct err *e)
 	w->replay.state = PROPOSAL_WANTED;
 	int rc = scan_waiting(&l, e);
 	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
-	if (rc == 0 && !send_ready(&l))
+	/* A value that the target cannot even look up must not stop the task.
+	 * Its column may be about to get another type. */
+	if (rc == ERR_DATA || rc == ERR_UNFIT) {
+		*e = (struct err){0};
+		rc = 0;
 		postpone_scan(a, apply_now(a) - from_us);
+	} else if (rc == 0 && !send_ready(&l)) {
+		postpone_scan(a, apply_now(a) - from_us);
+	}
 	if (rc == 0 && l.do_referred_rest)
 		mind_referred(w);
 	arena_free(&l.arena);
