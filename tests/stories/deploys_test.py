@@ -166,6 +166,16 @@ class Deploys(SchemaStory):
         self.b.sql("ALTER TABLE nonce ALTER id TYPE text; INSERT INTO nonce VALUES ('a')")
         self.deploy("SELECT 1")
 
+    def test_table_is_renamed_and_then_dropped(self):
+        self.begin("CREATE TABLE link (id int PRIMARY KEY)", ONE_WAY + DROPS)
+        self.b.sql("BEGIN; LOCK TABLE link IN ACCESS SHARE MODE")
+        self.a.sql("ALTER TABLE link RENAME TO links; INSERT INTO links VALUES (1)")
+        wait_until(lambda: "renamed to public.links on a" in self.cluster.logs(), "the rename")
+        self.a.sql("DROP TABLE links")
+        wait_until(lambda: "no longer exists" in self.cluster.logs(), "the drop")
+        self.b.sql("COMMIT")
+        self.deploy("SELECT 1")
+
     def test_shared_sequence(self):
         self.begin("SELECT 1")
         self.deploy("CREATE TABLE draft (LIKE book INCLUDING ALL)")

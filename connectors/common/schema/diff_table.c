@@ -541,6 +541,11 @@ static void finish_dropped(struct table_differ *x, bool has_steps)
 	const struct schema_object replaced = {
 		.kind = OBJECT_TABLE, .table = x->t->replaces, .name = ""};
 
+	/* The target has repeated a rename that the definition has yet to
+	 * follow. */
+	if (!table && x->t->new_name &&
+	    name_list_has(x->d->q->x.target->tables, x->t->new_name))
+		return;
 	/* The copy goes last, because its absence ends the table's drop. */
 	if (x->t->replaces &&
 	    name_list_has(x->d->q->x.target->tables, x->t->replaces))
