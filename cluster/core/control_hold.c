@@ -11,6 +11,7 @@
 #include "cluster/core/write_gate.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 enum {
 	/* Passed steps that are kept for a target that loses its last writes.
@@ -48,15 +49,19 @@ static void open_hold(struct hold *h, uint64_t index, int64_t time_us)
 	clear_cause(h);
 }
 
-/* Nothing is released for a table that was removed, or in shadow mode. */
+/* Nothing is released for a table that was removed, or in shadow mode. Nor for
+ * a rebuilt bidirectional one, whose comparison journals what these changes
+ * wrote. */
 static void end_if_unwanted(struct control_turn *t, struct hold *h)
 {
 	const struct catalog *catalog = t->c->catalog;
 	const struct catalog_table *table = catalog_table(catalog, h->table_id);
 	const Synod__Definition__Sync *sync =
 		catalog_sync(catalog, task_sync(h->task_id));
+	const Synod__Definition__Table *now =
+		lookup_table_named(sync, table->table->name);
 	const bool is_removed = !table->is_current && !table->successor_id &&
-				!lookup_table_named(sync, table->table->name);
+				(!now || rebuilt_from_own_rows(now));
 
 	if (!is_open(h) || (!is_removed && !sync_is_shadow(sync)))
 		return;

@@ -6,6 +6,7 @@
 #include "cluster/core/migration.h"
 #include "cluster/core/tasks_internal.h"
 #include "proto/level.h"
+#include "proto/rebuilt.h"
 #include "proto/withheld.h"
 
 enum { LOSS_KEY_BYTES = 13, LOSS_HEAD_BYTES = 16, LOSS_TEXTS = 3 };
@@ -156,8 +157,9 @@ static void note_reload(struct control_turn *t, const struct catalog_table *old,
 	for (size_t i = 0; now && !now->n_predecessor_ids && i < now->n_sides;
 	     i++) {
 		const Synod__Definition__Side *s = now->sides[i];
-		const bool is_compared = !s->is_source && !s->wants_history &&
-					 !catalog_is_load_off(sync);
+		const bool is_compared = rebuilt_from_own_rows(now) ||
+					 (!s->is_source && !s->wants_history &&
+					  !catalog_is_load_off(sync));
 
 		notice.connection_id = s->connection_id;
 		if ((old->targets & catalog_bit(s->connection_id)) &&

@@ -5,6 +5,7 @@
 #include "cluster/core/hold.h"
 #include "node/evolution/evolution.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 const char *evolve_find_kept(const Synod__Definition__Sync *sync,
 			     const Synod__Definition__Table *t,
@@ -12,7 +13,7 @@ const char *evolve_find_kept(const Synod__Definition__Sync *sync,
 {
 	if (!t || t->n_sides < 2 || sync->allows_drops)
 		return NULL;
-	const Synod__Definition__Side *side = t->sides[1];
+	const Synod__Definition__Side *side = t->sides[rebuilt_place(sync, t)];
 	const Synod__Definition__Side *old =
 		lookup_side(was, side->connection_id);
 

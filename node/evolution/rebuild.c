@@ -1,20 +1,24 @@
-/* Begins the rebuild of a table on the target of a one-way mirror. The table
- * joins its sync again under a new ID, as a new table would, and a copy stands
- * in for it on the target. Until that revision is committed, the copy is empty,
- * and each attempt creates it again. */
+/* Begins the rebuild of a table on the target of a mirror. The table joins its
+ * sync again under a new ID. On a one-way target, an empty copy stands in for
+ * it until it is loaded. A bidirectional side has writers, so its copy gets the
+ * old table's rows and name at once, and is then resynchronized. Until the
+ * revision is committed, each attempt creates the copy again. */
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/common/constraint/key_ranges.h"
 #include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/reshape.h"
 #include "node/define/check/check.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 struct rebuild {
 	struct evolve *v;
 	struct evolve_side target;
+	size_t place; /* of that side */
 	struct ddl_writer writer;
 	/* The name that the copy will take, and its own. */
 	const char *table, *copy;
@@ -25,6 +29,8 @@ struct rebuild {
 	const Synod__Definition__Sync *sync;
 	struct define_table entry;
 	struct creations created;
+	/* Of attempts that have swapped a copy in, and lost their revision. */
+	struct name_list kept;
 };
 
 /* -- obstacles ------------------------------------------------------------- */
@@ -113,7 +119,7 @@ static void leave_table_out(struct rebuild *r)
 
 static void name_copy(struct rebuild *r)
 {
-	const Synod__Definition__Side *source = r->v->was->sides[0];
+	const Synod__Definition__Side *source = r->v->was->sides[1 - r->place];
 	const struct define_named called[] = {
 		{.name = lookup_connection_name(r->env.current,
 						source->connection_id),
@@ -127,13 +133,18 @@ static void name_copy(struct rebuild *r)
 }
 
 /* -- the copy -------------------------------------------------------------- */
+static int run_change(const struct rebuild *r, struct ddl_change change,
+		      struct err *e)
+{
+	return writer_run(r->target.connector, &r->target.target, &change, e);
+}
+
 static int drop_empty_copy(const struct rebuild *r, struct err *e)
 {
 	struct connector_statement s = {
 		.sql = writer_drop_if_empty(&r->writer, r->copy, true)};
 
-	return writer_run(r->target.connector, &r->target.target,
-			  &(struct ddl_change){.statements = &s, .n = 1}, e);
+	return run_change(r, (struct ddl_change){.statements = &s, .n = 1}, e);
 }
 
 /* If an earlier copy is still being loaded, the new one replaces that too. */
@@ -162,7 +173,8 @@ static const char *write_preamble(const struct rebuild *r)
 	sql_init(&s);
 	name_list_add(&synced, r->table, w.arena);
 	for (size_t i = 0; i < r->v->sync->n_tables; i++)
-		name_list_add(&synced, r->v->sync->tables[i]->sides[1]->table,
+		name_list_add(&synced,
+			      r->v->sync->tables[i]->sides[r->place]->table,
 			      w.arena);
 	for (size_t i = 0; i < sizeof retired / sizeof *retired; i++) {
 		w.table = schema_span(&r->model, retired[i]);
@@ -207,9 +219,7 @@ static int create_copy(struct rebuild *r, struct compile *c,
 	if (r->created.tables[0].failure)
 		return err_set(e, ERR_SCHEMA, "%s",
 			       r->created.tables[0].failure);
-	const struct ddl_change hide = rebuild_hide(&r->writer, r->copy);
-
-	return writer_run(r->target.connector, &r->target.target, &hide, e);
+	return run_change(r, rebuild_hide(&r->writer, r->copy), e);
 }
 
 /* The other tables take part, because foreign keys refer to them. ERR_CHANGED:
@@ -229,6 +239,8 @@ static int check_copy(const struct rebuild *r, struct compile *c,
 	check_databases(c);
 	if (c->is_broken)
 		return explain_failure(c, e);
+	if (s->is_two_way)
+		define_assign_ranges(c->env, c->out, false, c->plan);
 	for (size_t i = 0; i < c->plan->n_changes; i++) {
 		const struct define_change *k = &c->plan->changes[i];
 
@@ -258,7 +270,7 @@ static int resolve_copy(struct rebuild *r, struct compile *c,
 	if (!t)
 		return explain_failure(c, e);
 	t->id = r->env.current->next_table_id;
-	t->sides[1]->is_created = true;
+	t->sides[r->place]->is_created = true;
 	scratch.tables = &t;
 	scratch.n_tables = 1;
 	if (join_check_created(c, r->created, &scratch, e) ||
@@ -280,14 +292,36 @@ static void open_compilation(const struct rebuild *r,
 	resolve_reachability(&out->c);
 }
 
+static int prepare_copy(struct rebuild *r, struct err *e)
+{
+	const char *first = r->copy;
+
+	if (read_target(r, e))
+		return e->code;
+	while (name_list_has(r->model.tables,
+			     rebuild_kept_name(r->copy, r->writer.arena))) {
+		name_list_add(&r->kept,
+			      rebuild_kept_name(r->copy, r->writer.arena),
+			      r->writer.arena);
+		r->copy = schema_text(r->writer.arena, "%s_%zu", first,
+				      r->kept.n);
+	}
+	name_copy(r);
+	if (name_list_has(r->model.tables, r->copy) && drop_empty_copy(r, e))
+		return e->code;
+	return r->v->sync->is_two_way
+		       ? run_change(r, rebuild_check_fill(&r->writer, r->table),
+				    e)
+		       : 0;
+}
+
 static int make_copy(struct rebuild *r, Synod__Definition__Table **out,
 		     struct err *e)
 {
 	struct define_env next = r->env;
 	struct compile_partial partial;
 
-	if (read_target(r, e) ||
-	    (name_list_has(r->model.tables, r->copy) && drop_empty_copy(r, e)))
+	if (prepare_copy(r, e))
 		return e->code;
 	open_compilation(r, &r->env, &partial);
 	int rc = create_copy(r, &partial.c, &next, e);
@@ -298,6 +332,15 @@ static int make_copy(struct rebuild *r, Synod__Definition__Table **out,
 	open_compilation(r, &next, &partial);
 	rc = resolve_copy(r, &partial.c, out, e);
 	compile_partial_close(&partial);
+	if (rc == 0 && r->v->sync->is_two_way)
+		rc = evolve_is_outdated(r->v)
+			     ? err_set(e, ERR_BUSY,
+				       "the definition may have changed")
+			     : run_change(r,
+					  rebuild_fill_and_swap(&r->writer,
+								r->table,
+								r->copy),
+					  e);
 	if (rc)
 		(void)drop_empty_copy(r, &(struct err){0});
 	return rc;
@@ -317,16 +360,34 @@ static void keep_earlier_copy(const struct rebuild *r,
 			r->writer.arena);
 }
 
-static int begin_load(const struct rebuild *r, Synod__Definition__Table *t,
-		      struct err *e)
+/* The copy already has the table's name. */
+static void begin_comparison(const struct rebuild *r,
+			     Synod__Definition__Table *t)
+{
+	Synod__Definition__Side *side = t->sides[r->place];
+
+	t->name = r->v->was->name;
+	side->table = r->target.was->table;
+	side->listed_as = r->target.was->listed_as;
+	side->replaces = lend("");
+	for (size_t i = 0; i < r->kept.n; i++)
+		evolve_add_kept(side, r->kept.names[i], r->writer.arena);
+	evolve_add_kept(side, rebuild_kept_name(r->copy, r->writer.arena),
+			r->writer.arena);
+	resend_request_comparison(t->sides[1 - r->place], r->v->env->level);
+}
+
+static int make_revision(const struct rebuild *r, Synod__Definition__Table *t,
+			 struct err *e)
 {
 	struct evolve *v = r->v;
 	const Synod__Definition__Side *was = r->target.was;
-	Synod__Definition__Side *side = t->sides[1];
+	Synod__Definition__Side *side = t->sides[r->place];
+	const size_t source = 1 - r->place;
 
 	t->has_joined = v->was->has_joined;
-	t->sides[0]->listed_as = v->was->sides[0]->listed_as;
-	t->sides[0]->former = v->was->sides[0]->former;
+	t->sides[source]->listed_as = v->was->sides[source]->listed_as;
+	t->sides[source]->former = v->was->sides[source]->former;
 	side->listed_as = was->listed_as[0] ? was->listed_as : was->table;
 	side->replaces = lend(r->table);
 	side->rebuilt_digest = v->ask->digest;
@@ -334,6 +395,8 @@ static int begin_load(const struct rebuild *r, Synod__Definition__Table *t,
 	side->n_kept_tables = was->n_kept_tables;
 	if (was->replaces[0])
 		keep_earlier_copy(r, side);
+	if (v->sync->is_two_way)
+		begin_comparison(r, t);
 	v->out->is_another = true;
 	(void)snprintf(v->out->message, sizeof v->out->message,
 		       "%.150s: it is rebuilt on %.63s, because %s", t->name,
@@ -345,9 +408,10 @@ static int record_failure(struct evolve *v, const struct err *why,
 			  struct err *e)
 {
 	Synod__Definition__Table *t = reshape_copy(v->was, &v->out->arena);
+	Synod__Definition__Side *side = t->sides[rebuilt_place(v->sync, t)];
 
-	t->sides[1]->rebuild_failure = arena_strdup(&v->out->arena, why->text);
-	t->sides[1]->rebuilt_digest = v->ask->digest;
+	side->rebuild_failure = arena_strdup(&v->out->arena, why->text);
+	side->rebuilt_digest = v->ask->digest;
 	(void)snprintf(v->out->message, sizeof v->out->message,
 		       "%.150s: it cannot be rebuilt: %.300s", t->name,
 		       why->text);
@@ -356,8 +420,10 @@ static int record_failure(struct evolve *v, const struct err *why,
 
 int evolve_rebuild(struct evolve *v, struct err *e)
 {
-	const Synod__Definition__Side *was = v->was->sides[1];
+	const size_t place = rebuilt_place(v->sync, v->was);
+	const Synod__Definition__Side *was = v->was->sides[place];
 	struct rebuild r = {.v = v,
+			    .place = place,
 			    .target.was = was,
 			    .table = was->replaces[0] ? was->replaces
 						      : was->table};
@@ -366,16 +432,17 @@ int evolve_rebuild(struct evolve *v, struct err *e)
 
 	if (evolve_find_connector(v, &r.target, e))
 		return e->code;
-	r.writer = (struct ddl_writer){.dialect = r.target.connector->kind,
-				       .arena = &v->out->arena};
+	r.writer = (struct ddl_writer){
+		.dialect = r.target.connector->kind,
+		.arena = &v->out->arena,
+		.first_key = v->sync->is_two_way
+				     ? numbers_first_key(was->connection_id)
+				     : 0};
 	r.copy = rebuild_copy_name(&r.writer, r.table, v->was->id);
 	leave_table_out(&r);
-	if (!evolve_find_text(v, &why) && !find_obstacle(&r, &why)) {
-		name_copy(&r);
-		(void)make_copy(&r, &t, &why);
-	}
-	if (t)
-		return begin_load(&r, t, e);
+	if (!evolve_find_text(v, &why) && !find_obstacle(&r, &why) &&
+	    !make_copy(&r, &t, &why) && t)
+		return make_revision(&r, t, e);
 	return evolve_is_transient(why.code) ? err_copy(e, &why)
 					     : record_failure(v, &why, e);
 }

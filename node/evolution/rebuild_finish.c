@@ -8,6 +8,7 @@
 #include "node/define/common/lend.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 void evolve_add_kept(Synod__Definition__Side *side, const char *table,
 		     struct arena *arena)
@@ -42,8 +43,9 @@ static int follow_swap(struct evolve *v, struct err *e)
 static int drop_kept(struct evolve *v, struct err *e)
 {
 	struct evolution *out = v->out;
+	const size_t place = rebuilt_place(v->sync, v->was);
 	struct evolve_side *target = arena_zero(&out->arena, 1, sizeof *target);
-	const Synod__Definition__Side *side = v->was->sides[1];
+	const Synod__Definition__Side *side = v->was->sides[place];
 
 	target->was = side;
 	v->sides = target;
@@ -79,7 +81,7 @@ static int drop_kept(struct evolve *v, struct err *e)
 		return rc;
 	Synod__Definition__Table *t = reshape_copy(v->was, w.arena);
 
-	t->sides[1]->n_kept_tables = 0;
+	t->sides[place]->n_kept_tables = 0;
 	return evolve_make_definition(v, t, e);
 }
 

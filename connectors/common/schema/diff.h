@@ -36,6 +36,9 @@ struct diff_request {
 	bool is_urgent;    /* the target has rejected a row */
 	bool is_building;  /* late steps of an earlier plan are still running */
 	bool may_rebuild;  /* a new copy may replace a table (rebuild.h) */
+	/* So it may on a bidirectional side, but only a table that is waiting.
+	 */
+	bool may_rebuild_waiting;
 	struct bytes baseline;
 	uint64_t first_key; /* as in ddl_writer */
 };

@@ -146,8 +146,9 @@ static void list_rebuild(struct differ *d, const struct table_pair *t)
 		schema_span(d->q->x.target, t->target);
 	struct diff *out = d->out;
 
-	if (!d->q->may_rebuild || source.begin == source.end ||
-	    target.begin == target.end ||
+	if (!(d->q->may_rebuild ||
+	      (d->q->may_rebuild_waiting && t->is_waiting)) ||
+	    source.begin == source.end || target.begin == target.end ||
 	    !(t->is_waiting || has_structural_step(d, t)) ||
 	    is_partition(d->q->x.source, t->source))
 		return;

@@ -3,6 +3,7 @@
 
 #include "connectors/common/schema/column_type.h"
 #include "connectors/common/schema/diff_inner.h"
+#include "connectors/common/schema/rebuild.h"
 #include "connectors/common/schema/syntax.h"
 
 struct table_differ {
@@ -170,14 +171,12 @@ static bool is_retype_blocked(const struct table_differ *x, const char *column)
 			       .family;
 }
 
-/* The target needs a key's cascades unless it only repeats a source that logs
- * them. */
+/* The target needs a key's cascades unless the source logs them. */
 static bool blocks_retype(const struct table_differ *x,
 			  const struct schema_object *key)
 {
 	if (key->kind != OBJECT_FOREIGN_KEY || x->mode != DIFF_MIRROR ||
-	    (changes_rows(key) &&
-	     (x->d->q->first_key || x->m.target.dialect != NATIVE_POSTGRES)))
+	    (changes_rows(key) && x->m.target.dialect != NATIVE_POSTGRES))
 		return false;
 	for (size_t i = 0; i < key->columns.n; i++)
 		if (is_retype_blocked(x, key->columns.names[i]))
@@ -204,8 +203,10 @@ static bool may_drop(const struct table_differ *x,
 		const size_t parent = diff_find_table(x->d, o->parent);
 
 		return x->mode >= DIFF_RELAX &&
-		       (parent == SIZE_MAX ? x->d->out->n_unsettled == 0
-					   : x->d->is_settled[parent]);
+		       (parent == SIZE_MAX
+				? x->d->out->n_unsettled == 0 ||
+					  rebuild_is_working_table(o->parent)
+				: x->d->is_settled[parent]);
 	}
 	if (x->t->is_dropped || (o->kind == OBJECT_NOT_NULL && key &&
 				 name_list_has(key->columns, o->name)))

@@ -84,7 +84,10 @@ bool rebuild_is_synod_index(const char *name)
 static const char check_dependents[] =
 	"FOR item IN SELECT pg_describe_object(classid, objid, 0) "
 	"FROM " DEPENDENTS
-	"AND (classid = 'pg_publication_rel'::regclass OR deptype = 'n' "
+	"AND (classid = 'pg_publication_rel'::regclass "
+		"AND NOT (is_captured AND EXISTS (SELECT FROM pg_publication_rel r, pg_publication p "
+			"WHERE r.oid = objid AND p.oid = prpubid AND pubname ~ '^synod_')) "
+	"OR deptype = 'n' "
 		"AND NOT EXISTS (SELECT FROM pg_depend o "
 			"WHERE (o.classid, o.objid) = (d.classid, d.objid) "
 			"AND o.refobjid = replaced AND o.deptype IN ('a', 'i')) "
@@ -215,10 +218,11 @@ static const char *postgres_block(const struct ddl_writer *w, const char *table,
 			"UNION SELECT relid FROM pg_partition_tree(replaced)); "
 			"synced regclass[] := "
 			"array_remove(ARRAY[%s]::regclass[], NULL); "
+			"is_captured boolean := %s; "
 			"successor regclass; item text; views text[]; "
 			"BEGIN %s END",
 			writer_path(w, table), sql_finish(&list, w->arena),
-			body));
+			w->first_key ? "true" : "false", body));
 }
 
 static const char *swap_in_postgres(const struct ddl_writer *w,

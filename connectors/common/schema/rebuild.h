@@ -31,4 +31,14 @@ struct ddl_change rebuild_hide(const struct ddl_writer *w, const char *copy);
 struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,
 			       const char *copy);
 
+/* -- rebuild_fill.c: a bidirectional side, only in PostgreSQL -------------- */
+/* Fails if rebuild_fill_and_swap would be refused. */
+struct ddl_change rebuild_check_fill(const struct ddl_writer *w,
+				     const char *table);
+/* As rebuild_swap, but the copy first gets the table's rows and counters. A
+ * value that cannot be converted is left out, or in the key made up. If rows
+ * then violate the copy's constraints, it loses all but its primary key. */
+struct ddl_change rebuild_fill_and_swap(const struct ddl_writer *w,
+					const char *table, const char *copy);
+
 #endif

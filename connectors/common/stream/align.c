@@ -2,6 +2,7 @@
 
 #include "proto/keyless.h"
 #include "proto/level.h"
+#include "proto/rebuilt.h"
 #include "proto/resend.h"
 
 size_t align_place(const struct capture_setup *setup, uint32_t table_id)
@@ -82,6 +83,8 @@ static void align_table(struct position_tables *p,
 		at = position_put(p, t->table->id, POSITION_LOADED);
 		at->load = resend_stamp(t->side);
 	}
+	if (!at && rebuilt_from_own_rows(t->table))
+		at = position_put(p, t->table->id, POSITION_LOADED);
 	if (at && resend_since(at->load, t->side) == RESEND_NOTHING)
 		return;
 	if (at && at->state == POSITION_LOADED && !position_in_resync(at) &&

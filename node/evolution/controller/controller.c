@@ -70,7 +70,7 @@ void schema_note_attempt(struct schema_subject *s, struct schema_attempt a)
 	CHECK(a.action != ACTION_NONE && a.action < ACTION__N);
 	CHECK(a.ended_us >= a.begun_us);
 	/* It has its own pace, beside the attempts to alter the table. */
-	if (a.action == ACTION_REBUILD) {
+	if (a.action == ACTION_REBUILD || a.action == ACTION_PAUSE) {
 		s->rebuilt_us = a.ended_us;
 		return;
 	}

@@ -52,6 +52,7 @@ enum schema_action {
 	ACTION_FOLLOW_SIDES,
 	ACTION_CHECK_SIDES, /* only finds out whether they fit the definition */
 	ACTION_RESUME,
+	ACTION_PAUSE, /* a bidirectional table, before its rebuild */
 	/* Creates a new copy of the table, or finishes that rebuild. */
 	ACTION_REBUILD,
 	ACTION_UPDATE_TABLES, /* adds, renames and removes tables */
@@ -94,7 +95,8 @@ struct schema_subject {
 	int64_t ended_us, took_us;
 	unsigned n_resumes; /* of a table that keeps pausing */
 	int64_t resumed_us;
-	int64_t rebuilt_us; /* the end of the last ACTION_REBUILD */
+	int64_t rebuilt_us; /* the end of the last ACTION_PAUSE or
+			       ACTION_REBUILD */
 
 	/* The caller maintains the rest. */
 	unsigned running; /* a bit for each action that is under way */

@@ -1,8 +1,9 @@
-/* When the leader replaces a table of a one-way mirror by a new copy. The
+/* When the leader replaces a table of a mirror by a new copy. The
  * target's record lists the tables for which that is possible. */
 #include <stdio.h>
 
 #include "node/evolution/controller/internal.h"
+#include "proto/rebuilt.h"
 
 enum {
 	/* A migration may stop a table's capture between two statements. */
@@ -12,6 +13,8 @@ enum {
 	/* A change in place may first need other steps, such as a view's drop.
 	 */
 	REFUSED_US = 6 * CONTROLLER_S,
+	/* A bidirectional side's writes lose while its table is rebuilt. */
+	HELD_US = 20 * CONTROLLER_S,
 	RETRY_SHARE = 8,
 	RETRY_MIN_US = CONTROLLER_S,
 	RETRY_MAX_US = 256 * CONTROLLER_S,
@@ -27,11 +30,10 @@ static struct rebuild_facts gather_facts(const struct schema_facts *f,
 					 const struct catalog_table *t)
 {
 	struct rebuild_facts r = {
-		.side = t->table->sides[t->table->n_sides - 1]};
+		.side = t->table->sides[rebuilt_place(t->sync, t->table)]};
 	const Synod__Command__Migration *m = controller_find_record(
 		f, task_apply_id(t->sync->id, r.side->connection_id));
-	const bool may_rebuild = t->sync->mirrored_id && !t->sync->is_two_way &&
-				 t->table->n_sides == 2;
+	const bool may_rebuild = t->sync->mirrored_id && t->table->n_sides == 2;
 
 	for (size_t i = 0; m && may_rebuild && i < m->n_rebuilds; i++)
 		if (m->rebuilds[i]->table_id == t->table->id)
@@ -60,11 +62,12 @@ static int64_t find_stuck_us(const struct schema_subject *s,
 {
 	if (pause && !evolve_stops_capture(pause))
 		return INT64_MAX;
-	const int64_t wait_us = !pause                  ? REFUSED_US
-				: evolve_is_away(pause) ? RETURNED_US
-							: STOPPED_US;
+	const int64_t wait_us =
+		!pause ? (r->side->is_source ? HELD_US : REFUSED_US)
+		: evolve_is_away(pause) ? RETURNED_US
+					: STOPPED_US;
 
-	if (r->listed->reason[0])
+	if (r->listed->reason[0] && !r->side->is_source)
 		return s->since_us;
 	if (!is_attempted)
 		return pause ? s->since_us + wait_us : INT64_MAX;
@@ -127,7 +130,11 @@ void controller_decide_rebuild(const struct schema_facts *f,
 		due_us = s->since_us;
 	due_us = due_us < retry_us ? retry_us : due_us;
 	if (due_us < d->due_us) {
-		d->action = ACTION_REBUILD;
+		/* Until the revision, only a pause keeps the rows of a
+		 * bidirectional side's copy from the other side. */
+		d->action = r.listed && r.side->is_source && !pause
+				    ? ACTION_PAUSE
+				    : ACTION_REBUILD;
 		d->is_poll = false;
 		d->due_us = due_us;
 	}

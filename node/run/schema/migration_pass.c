@@ -107,6 +107,12 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 					 !(holds_targets(tasks, t->id) &
 					   catalog_bit(target_id));
 		pair.is_ready &= !pair.replaces || !holds_former_table(p);
+		/* A bidirectional side follows its columns in place, and either
+		 * direction can be held. */
+		if (p->sync->is_two_way)
+			pair.is_waiting = is_stopped(
+				tasks, task_apply_id(p->sync->id, source_id),
+				t->id, pause);
 		pair.is_waiting |= is_stopped(tasks, p->task_id, t->id, pause);
 		p->n_reshaping += reshaping_has_migration(p->sync, t);
 		p->tables[p->request.x.n_tables++] = pair;
@@ -159,6 +165,10 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 		migration_pass_free(p);
 		return NULL;
 	}
+	const bool has_copies = run->ground->members.level >= LEVEL_DEPLOYS &&
+				p->sync->mirrored_id &&
+				p->sync->n_connection_ids == 2;
+
 	p->request = (struct diff_request){
 		.x = {.source = &p->source.model,
 		      .target = &p->target.model,
@@ -167,10 +177,11 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 				     !p->sync->is_two_way},
 		.mode = choose_mode(p->sync),
 		.allows_drops = p->sync->allows_drops,
-		.may_rebuild = run->ground->members.level >= LEVEL_DEPLOYS &&
-			       p->sync->mirrored_id && !p->sync->is_two_way &&
-			       p->sync->n_connection_ids == 2 &&
+		.may_rebuild = has_copies && !p->sync->is_two_way &&
 			       p->target.connector->kind != NATIVE_SQLITE,
+		.may_rebuild_waiting =
+			has_copies &&
+			p->target.connector->kind == NATIVE_POSTGRES,
 		.first_key =
 			p->sync->is_two_way
 				? numbers_first_key(task_connection(task_id))

@@ -99,7 +99,8 @@ static void record_rebuild(struct migration_pass *p,
 {
 	const struct table_pair *t = r->table;
 	const Synod__Definition__Table *table = lookup_table(p->sync, t->id);
-	const Synod__Definition__Side *side = table->sides[1];
+	const Synod__Definition__Side *side =
+		lookup_side(table, task_connection(p->task_id));
 	const char *reason = find_rebuild_reason(p, t), *why = NULL;
 	const bool was_tried = side->rebuilt_digest == r->digest;
 	Synod__Command__MigrationRebuild listed;
@@ -113,7 +114,8 @@ static void record_rebuild(struct migration_pass *p,
 	if (was_tried && side->rebuild_failure[0])
 		why = side->rebuild_failure;
 	/* With a shape, the source may have returned to the same structure. */
-	else if (was_tried && !table->sides[0]->shape_digest)
+	else if (was_tried &&
+		 !lookup_side(table, p->sync->mirrored_id)->shape_digest)
 		return;
 	if (r->own)
 		why = schema_text(&p->arena,

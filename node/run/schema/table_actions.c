@@ -1,5 +1,6 @@
 /* The leader's actions for tables and syncs. They run on the planning
  * thread. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "node/run/schema/internal.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 enum {
 	BATCH_TABLES_MAX = 16,
@@ -253,6 +255,49 @@ static void start_resume(struct schema_queue *q, struct queue_entry *entry)
 		on_resumed(run, entry, e.code, 0);
 }
 
+/* -- PAUSE ----------------------------------------------------------------- */
+static void on_paused(void *room, void *ctx, int code, uint64_t index)
+{
+	struct schema_queue *q = ((struct running *)room)->schema_queue;
+
+	if (!q)
+		return;
+	q->is_planning = false;
+	queue_end(q, ctx, ACTION_PAUSE, code ? RESULT_RETRY : RESULT_CHANGED);
+}
+
+static void start_pause(struct schema_queue *q, struct queue_entry *entry)
+{
+	struct running *run = q->run;
+	const struct catalog_table *t =
+		catalog_table(runner_catalog(run), entry->subject.id);
+	Synod__Command__Pause body;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	char reason[TASK_TEXT_MAX];
+	struct err e = {0};
+
+	synod__command__pause__init(&body);
+	body.table_id = t->table->id;
+	body.sync_id = t->sync->id;
+	body.connection_id = t->table->sides[rebuilt_place(t->sync, t->table)]
+				     ->connection_id;
+	body.is_paused = true;
+	body.code = ERR_SCHEMA;
+	(void)snprintf(
+		reason, sizeof reason,
+		"schema: %.63s: the table cannot follow the migration in place, "
+		"and has to be rebuilt; synodctl schema show %u",
+		catalog_name(runner_catalog(run), body.connection_id, "?"),
+		body.table_id);
+	body.reason = reason;
+	body.time_us = clock_wall_us(&run->ground->clock);
+	codec_wrap(&command.base, &body.base);
+	queue_begin(q, entry);
+	if (submissions_propose(run->ground, &command,
+				(struct submission){on_paused, run, entry}, &e))
+		on_paused(run, entry, e.code, 0);
+}
+
 /* -- REBUILD --------------------------------------------------------------- */
 static void on_rebuilt(struct evolve_work *w, const struct err *e)
 {
@@ -332,6 +377,8 @@ void table_start(struct schema_queue *q, struct queue_entry *entry)
 		start_update(q, entry);
 	else if (entry->decision.action == ACTION_RESUME)
 		start_resume(q, entry);
+	else if (entry->decision.action == ACTION_PAUSE)
+		start_pause(q, entry);
 	else if (entry->decision.action == ACTION_REBUILD)
 		start_rebuild(q, entry);
 	else

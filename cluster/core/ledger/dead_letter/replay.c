@@ -17,6 +17,7 @@
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 /* Each replayed chain reserves this many ordinals. */
 enum { CHAIN_ORDINALS = 1 << 16 };
@@ -602,19 +603,18 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 }
 
 /* -- definition changes ---------------------------------------------------- */
-/* Has a load into a new copy replaced all rows of this former table? Only a
+/* Has a new copy replaced all rows of this former table? Only a
  * definition of LEVEL_DEPLOYS says so. */
 static bool was_rebuilt(const struct catalog *catalog,
 			const struct catalog_table *t, uint32_t connection_id)
 {
 	if (t->is_current || t->successor_id)
 		return false;
-	const Synod__Definition__Side *side = lookup_side(
-		lookup_table_named(catalog_sync(catalog, t->sync->id),
-				   t->table->name),
-		connection_id);
+	const Synod__Definition__Table *now = lookup_table_named(
+		catalog_sync(catalog, t->sync->id), t->table->name);
+	const Synod__Definition__Side *side = lookup_side(now, connection_id);
 
-	return side && side->n_kept_tables;
+	return (side && side->n_kept_tables) || rebuilt_from_own_rows(now);
 }
 
 void replay_forget(struct ledger *l, const struct ledger_world *w)

@@ -18,6 +18,7 @@
 #include "node/task/reconcile/gap/swap.h"
 #include "node/task/reconcile/gap/tail.h"
 #include "proto/keyless.h"
+#include "proto/rebuilt.h"
 
 enum {
 	GAP_LOOK_US = 100 * 1000,
@@ -344,7 +345,8 @@ static bool report_untracked(struct reconcile_job *j)
 }
 
 /* If another side has a gap too, nothing shows which of them has changed a row.
- * After a restore, rules or an inventory do. True as for report_untracked. */
+ * After a restore, rules or an inventory do, and after a rebuild the migrated
+ * side is meant to win. True as for report_untracked. */
 static bool report_double_gap(struct reconcile_job *j)
 {
 	const struct reconcile_context *c = j->context;
@@ -354,6 +356,8 @@ static bool report_double_gap(struct reconcile_job *j)
 	return !t->is_two_way || j->request.winner == RECONCILE_OTHERS ||
 	       turn->is_takeover || inventory_count(&turn->inventory) ||
 	       !gap_turn_is_shared(c, t->table) ||
+	       (turn->is_first && !t->side->rebuilt_digest &&
+		rebuilt_from_own_rows(t->table)) ||
 	       raise_notice(
 		       j, t,
 		       "several sides had uncaptured writes at the same time, "

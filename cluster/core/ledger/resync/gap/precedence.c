@@ -5,6 +5,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
 #include "proto/level.h"
+#include "proto/rebuilt.h"
 #include "proto/resend.h"
 
 static void save_precedence(const struct kv *kv, uint32_t table_id,
@@ -64,6 +65,9 @@ void precedence_follow(const struct ledger_world *w,
 		const struct tasks_pause *p =
 			id ? tasks_pause_of(w->tasks, t->sync->id, t->table->id)
 			   : NULL;
+		if (!was && !t->table->n_predecessor_ids &&
+		    rebuilt_from_own_rows(t->table))
+			grant_precedence(w, t, t->sync->mirrored_id);
 		/* Uncaptured rows take precedence over a new column. */
 		if (!p || !p->blind)
 			grant_precedence(

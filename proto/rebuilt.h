@@ -1,0 +1,28 @@
+/* What a definition of level 6 says about the rebuilt tables of a mirror with
+ * two sides (docs/internals/design/migrations.md). Pure; any thread. */
+#ifndef PROTO_REBUILT_H
+#define PROTO_REBUILT_H
+
+#include "proto/resend.h"
+
+/* The place of the side whose table a copy can replace. */
+static inline size_t rebuilt_place(const Synod__Definition__Sync *sync,
+				   const Synod__Definition__Table *t)
+{
+	return t->n_sides == 2 &&
+	       t->sides[0]->connection_id == sync->mirrored_id;
+}
+
+/* Has a bidirectional table begun with a copy of one side's own rows? It is
+ * then not loaded. The other side is compared with that copy, and wins. */
+static inline bool rebuilt_from_own_rows(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; t && t->n_sides == 2 && i < t->n_sides; i++)
+		if (t->sides[i]->is_source && t->sides[i]->rebuilt_digest &&
+		    !t->sides[i]->rebuild_failure[0] &&
+		    resend_since(0, t->sides[1 - i]) == RESEND_COMPARISON)
+			return true;
+	return false;
+}
+
+#endif

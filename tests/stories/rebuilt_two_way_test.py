@@ -1,0 +1,97 @@
+"""A bidirectional mirror rebuilds a table from the side's own rows, and then lets the migrated side
+win. The judges are the servers' own dumps, and the conflict journal for the rows that lose."""
+
+from harness import Postgres, main, wait_until
+from mirror_test import DROPS, TWO_WAY, SchemaStory
+from rebuilt_tables_test import ACCOUNTS, ITEMS, NEW_KEY, POSTGRES_TEXT_KEY
+
+
+class RebuiltTwoWay(SchemaStory):
+    def begin(self, schema, shape=TWO_WAY + DROPS):
+        self.open(Postgres(self))
+        self.a.sql(schema)
+        self.start(shape)
+        self.expect_equal()
+
+    def kept_tables(self):
+        return self.b.sql("SELECT tablename FROM pg_tables WHERE tablename ~ '^synod_(old|new)'")
+
+    def deploy(self, migration, write):
+        """The other side writes while the node is down, so the write meets the migration."""
+        self.cluster.kill("n1")
+        self.a.sql(migration)
+        self.b.sql(write)
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
+        self.expect_equal(migration)
+
+    def expect_finished(self):
+        self.wait_equal(self.kept_tables, [])
+        self.expect_no_person()
+
+    def is_journaled(self, text):
+        return any(text in str(self.cluster.ctl("conflict", "show", str(conflict["id"])))
+                   for conflict in self.cluster.ctl("conflict", "list", "--all")["result"])
+
+    def write_on_both(self, statement):
+        self.a.sql(statement.format("from a"))
+        self.b.sql(statement.format("from b"))
+        table = statement.split()[2]
+        self.wait_equal(lambda: self.a.sql(f"SELECT FROM {table} t WHERE t::text ~ 'from [ab]'"),
+                        self.a.sql("SELECT UNION ALL SELECT"))
+        self.expect_equal(statement)
+        self.expect_no_person()
+
+    def test_key_gets_another_type(self):
+        self.begin(ITEMS)
+        self.deploy(POSTGRES_TEXT_KEY + "; DELETE FROM item WHERE id = '2'",
+                    "INSERT INTO item VALUES (9, 'only b')")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT id FROM item ORDER BY 1"), [("1",), ("abc",)])
+        self.assertTrue(self.is_journaled("only b"))
+        self.write_on_both("INSERT INTO item VALUES ('{0}', '{0}')")
+
+    def test_key_is_recoded(self):
+        self.begin("""CREATE TABLE tag (id serial PRIMARY KEY, name text UNIQUE, n serial);
+            INSERT INTO tag (name) VALUES ('x'), ('y')""",
+                   "between: [b, a], schema: mirror, schema_from: a" + DROPS)
+        self.b.sql("INSERT INTO tag (name) VALUES ('z')")
+        self.wait_equal(lambda: self.a.value("SELECT count(*) FROM tag"), "3")
+        self.deploy("""ALTER TABLE tag ALTER id DROP DEFAULT, ALTER id TYPE uuid USING md5(name)::uuid,
+            ALTER id SET DEFAULT gen_random_uuid(), ADD rank int NOT NULL DEFAULT 0;
+            ALTER TABLE tag ALTER rank DROP DEFAULT""", "UPDATE tag SET name = 'only b' WHERE id = 1")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT name FROM tag ORDER BY 1"), [("x",), ("y",), ("z",)])
+        self.assertTrue(self.is_journaled("only b"))
+        self.write_on_both("INSERT INTO tag (name, rank) VALUES ('{}', 1)")
+
+    def test_new_key_column(self):
+        self.begin(ACCOUNTS)
+        self.deploy(NEW_KEY, "INSERT INTO account VALUES ('only b')")
+        self.expect_finished()
+        self.assertEqual(self.a.value("SELECT count(DISTINCT email) FROM account"),
+                         self.a.value("SELECT count(*) FROM account"))
+        self.assertTrue(self.is_journaled("only b"))
+        self.write_on_both("INSERT INTO account VALUES ('{}')")
+
+    def test_write_to_a_dropped_key(self):
+        self.begin("""CREATE TABLE profile (url text PRIMARY KEY, bio text);
+            INSERT INTO profile VALUES ('x', 'first'), ('y', 'second')""")
+        self.deploy("ALTER TABLE profile DROP url, ADD id serial PRIMARY KEY",
+                    "UPDATE profile SET bio = 'only b' WHERE url = 'x'")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT bio FROM profile ORDER BY id"), [("first",), ("second",)])
+        self.assertTrue(self.is_journaled("only b"))
+        self.write_on_both("INSERT INTO profile VALUES ('{}')")
+
+    def test_old_table_waits_for_approval(self):
+        self.begin(ITEMS, TWO_WAY)
+        self.deploy(POSTGRES_TEXT_KEY, "SELECT 1")
+        wait_until(self.pending, "the drop to wait")
+        self.assertEqual(len(self.kept_tables()), 1)
+        self.cluster.ctl("schema", "approve", str(self.pending()[0]["id"]), "-y")
+        self.expect_finished()
+
+
+if __name__ == "__main__":
+    main()
