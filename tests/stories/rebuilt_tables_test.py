@@ -194,11 +194,13 @@ class RebuiltTables(SchemaStory):
         self.begin(ACCOUNTS + EVENTS)
         self.b.sql("CREATE POLICY hidden ON event_1 USING (false)")
         reader = self.wait_for_copy()
-        reader.run("CREATE INDEX report ON account (visit); COMMIT")
+        reader.run("CREATE INDEX report ON account (visit); ALTER TABLE account ADD memo text; COMMIT")
         self.a.sql("ALTER TABLE event ALTER id TYPE text; INSERT INTO event VALUES ('x', 1)")
         for name in "own index public.report", "own policy hidden":
             wait_until(lambda text=name: text in self.notes(), name)
         self.b.sql("DROP INDEX report; DROP POLICY hidden ON event_1")
+        wait_until(lambda: "own column memo" in self.notes(), "the column")
+        self.b.sql("ALTER TABLE account DROP memo")
         self.expect_finished("the rebuilds")
 
     def test_table_that_is_listed_by_a_quoted_name(self):

@@ -77,6 +77,9 @@ bool rebuild_is_synod_index(const char *name)
 #define GRANTEE "CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END"
 /* The text of an error with the default code would be withheld from people. */
 #define AS_DEPENDENCY "USING ERRCODE = 'dependent_objects_still_exist'"
+/* Nothing rewrites the catalog row of a system column. */
+#define COPY_AGE \
+	"(SELECT age(xmin) FROM pg_attribute WHERE attrelid = successor AND attname = 'ctid') "
 #define VIEW_RULES \
 	"pg_rewrite w JOIN pg_class v ON v.oid = w.ev_class " \
 	"WHERE v.relkind = 'v' AND w.ev_type = '1' "
@@ -111,6 +114,16 @@ static const char check_own_objects[] =
 		"WHERE indrelid = ANY (tree) AND NOT relispartition "
 		"AND relname !~ '^synod_kept_|_synod_[0-9a-f]{8}$' "
 		"AND (indrelid <> replaced OR successor IS NOT NULL)) own (class, id) "
+	"LOOP RAISE 'a copy would lose the target''s own %', item " AS_DEPENDENCY "; END LOOP; ";
+
+/* Synod no longer alters the old table once it has created the copy. */
+static const char check_newer_objects[] =
+	"FOR item IN SELECT pg_describe_object(tableoid, oid, 0) FROM pg_constraint "
+	"WHERE conrelid = replaced AND contype IN ('c', 'f') AND age(xmin) < " COPY_AGE
+	"UNION ALL SELECT pg_describe_object('pg_class'::regclass, attrelid, attnum) "
+	"FROM pg_attribute WHERE attrelid = replaced AND attnum > 0 AND NOT attisdropped "
+	"AND age(xmin) < " COPY_AGE
+	"AND attname NOT IN (SELECT attname FROM pg_attribute WHERE attrelid = successor) "
 	"LOOP RAISE 'a copy would lose the target''s own %', item " AS_DEPENDENCY "; END LOOP; ";
 
 /* Only a superuser can give a table to a role that could not create it. */
@@ -229,12 +242,12 @@ static const char *swap_in_postgres(const struct ddl_writer *w,
 				    const char *table, const char *copy)
 {
 	const char *kept = rebuild_kept_name(copy, w->arena);
-	const char *body =
-		writer_text(w, "successor := {'%s'}; %s%s%s%s%s%s; %s; %s",
-			    writer_path(w, copy), check_dependents,
-			    check_own_objects, copy_owner, copy_privileges,
-			    save_views, writer_rename_table(w, table, kept),
-			    writer_rename_table(w, copy, table), restore_views);
+	const char *body = writer_text(
+		w, "successor := {'%s'}; %s%s%s%s%s%s%s; %s; %s",
+		writer_path(w, copy), check_dependents, check_own_objects,
+		check_newer_objects, copy_owner, copy_privileges, save_views,
+		writer_rename_table(w, table, kept),
+		writer_rename_table(w, copy, table), restore_views);
 
 	return writer_text(
 		w, "LOCK TABLE %s, %s; %s", writer_path(w, table),
