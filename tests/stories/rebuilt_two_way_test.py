@@ -84,6 +84,15 @@ class RebuiltTwoWay(SchemaStory):
         self.assertTrue(self.is_journaled("only b"))
         self.write_on_both("INSERT INTO profile VALUES ('{}')")
 
+    def test_referenced_table(self):
+        self.begin(ACCOUNTS + """CREATE TABLE login (id int PRIMARY KEY, email text REFERENCES account);
+            INSERT INTO login VALUES (1, 'e1')""")
+        self.deploy("""ALTER TABLE account DROP CONSTRAINT account_pkey CASCADE, ADD UNIQUE (email),
+            ADD id serial PRIMARY KEY; ALTER TABLE login ADD FOREIGN KEY (email)
+            REFERENCES account (email) ON DELETE CASCADE""", "INSERT INTO login VALUES (2, 'e2')")
+        self.expect_finished()
+        self.assertEqual(self.a.value("SELECT count(*) FROM login"), "2")
+
     def test_old_table_waits_for_approval(self):
         self.begin(ITEMS, TWO_WAY)
         self.deploy(POSTGRES_TEXT_KEY, "SELECT 1")

@@ -69,6 +69,18 @@ const struct schema_object *diff_find_own(const struct differ *d,
 		if (o->kind == OBJECT_VIEW &&
 		    name_list_has(o->uses, t->target) && !has_entry(d, 0, o))
 			return o;
+	for (size_t i = 0; i < d->q->x.n_tables; i++) {
+		const struct table_pair *child = &d->q->x.tables[i];
+		const struct object_span keys =
+			schema_span(d->q->x.target, child->target);
+
+		for (const struct schema_object *o = keys.begin; o != keys.end;
+		     o++)
+			if (o->kind == OBJECT_FOREIGN_KEY &&
+			    strcmp(o->parent, t->target) == 0 &&
+			    is_own(d, child, o))
+				return o;
+	}
 	return NULL;
 }
 

@@ -3,7 +3,6 @@
 
 #include "connectors/common/schema/column_type.h"
 #include "connectors/common/schema/diff_inner.h"
-#include "connectors/common/schema/rebuild.h"
 #include "connectors/common/schema/syntax.h"
 
 struct table_differ {
@@ -203,10 +202,8 @@ static bool may_drop(const struct table_differ *x,
 		const size_t parent = diff_find_table(x->d, o->parent);
 
 		return x->mode >= DIFF_RELAX &&
-		       (parent == SIZE_MAX
-				? x->d->out->n_unsettled == 0 ||
-					  rebuild_is_working_table(o->parent)
-				: x->d->is_settled[parent]);
+		       (parent == SIZE_MAX ? x->d->out->n_unsettled == 0
+					   : x->d->is_settled[parent]);
 	}
 	if (x->t->is_dropped || (o->kind == OBJECT_NOT_NULL && key &&
 				 name_list_has(key->columns, o->name)))

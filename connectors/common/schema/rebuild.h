@@ -37,7 +37,8 @@ struct ddl_change rebuild_check_fill(const struct ddl_writer *w,
 				     const char *table);
 /* As rebuild_swap, but the copy first gets the table's rows and counters. A
  * value that cannot be converted is left out, or in the key made up. If rows
- * then violate the copy's constraints, it loses all but its primary key. */
+ * then violate the copy's constraints, it loses all but its primary key. The
+ * foreign keys that refer to the table are dropped. */
 struct ddl_change rebuild_fill_and_swap(const struct ddl_writer *w,
 					const char *table, const char *copy);
 

@@ -46,6 +46,12 @@ static const char choose_values[] =
 		"names := names || c.name; expressions := expressions || chosen; "
 	"END LOOP; ";
 
+/* The mirror adds them again for the copy. */
+static const char drop_references[] =
+	"FOR item IN SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) "
+	"FROM pg_constraint WHERE confrelid = replaced AND conparentid = 0 "
+	"LOOP EXECUTE item; END LOOP; ";
+
 /* The mirror adds the constraints again after the resynchronization. */
 static const char insert_rows[] =
 	"chosen := format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s', "
@@ -93,9 +99,9 @@ struct ddl_change rebuild_fill_and_swap(const struct ddl_writer *w,
 		w,
 		"DECLARE replaced regclass := {'%s'}; successor regclass := {'%s'}; "
 		"names text[]; expressions text[]; item text; chosen text; c record; "
-		"BEGIN SET LOCAL row_security = off; %s%s%s END",
+		"BEGIN SET LOCAL row_security = off; %s%s%s%s END",
 		path, writer_path(w, copy), continue_counters, choose_values,
-		insert_rows);
+		insert_rows, drop_references);
 
 	swap.statements[0].sql =
 		writer_text(w, "LOCK TABLE %s; DO {'%s'}; %s", path, block,

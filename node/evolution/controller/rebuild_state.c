@@ -132,9 +132,13 @@ void controller_decide_rebuild(const struct schema_facts *f,
 	if (due_us < d->due_us) {
 		/* Until the revision, only a pause keeps the rows of a
 		 * bidirectional side's copy from the other side. */
-		d->action = r.listed && r.side->is_source && !pause
-				    ? ACTION_PAUSE
-				    : ACTION_REBUILD;
+		d->action =
+			r.listed && r.side->is_source &&
+					!(pause &&
+					  (pause->blind &
+					   catalog_bit(r.side->connection_id)))
+				? ACTION_PAUSE
+				: ACTION_REBUILD;
 		d->is_poll = false;
 		d->due_us = due_us;
 	}

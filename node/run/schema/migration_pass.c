@@ -50,7 +50,8 @@ static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
 	const struct hold *h = holds_find(tasks, task_id, table_id);
 
 	return pause ? evolve_stops_capture(pause)
-		     : h && h->code == ERR_SCHEMA && hold_last(h)->is_held;
+		     : h && h->code == ERR_SCHEMA && !h->awaited_id &&
+			       hold_last(h)->is_held;
 }
 
 /* Such changes go by the table's name, so they would reach its new copy. */
