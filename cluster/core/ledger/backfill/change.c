@@ -387,6 +387,7 @@ static void decide_written(struct cells *x, struct cell *c, uint32_t source_id)
 	/* A backfill of the dropped column may still be on its way there. */
 	if (q && q->is_reused)
 		receivers |= c->waiting & catalog_bit(source_id);
+	receivers |= cell_find_reusing(x, c) & catalog_bit(source_id);
 	cell_open(c, source_id)->now = c->written;
 	c->written = (struct value){.state = VALUE_ABSENT};
 	c->conflicting = x->t->table->members;

@@ -14,6 +14,7 @@
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/counter.h"
 #include "proto/level.h"
+#include "proto/retype.h"
 
 static struct value zero_if_null(const struct value *v, enum value_type type)
 {
@@ -332,6 +333,19 @@ static struct candidate choose_between(const struct cells *x, uint32_t field,
 	return winner;
 }
 
+connection_set cell_find_reusing(const struct cells *x, const struct cell *c)
+{
+	const Synod__Definition__Table *t = x->t->table->table;
+
+	for (uint32_t i = 0; x->t->w->level >= LEVEL_DEPLOYS && i < c->field;
+	     i++)
+		if (t->fields[i]->is_retired &&
+		    !retype_is_marked(t->fields[i]) &&
+		    strcmp(t->fields[i]->name, t->fields[c->field]->name) == 0)
+			return absent_sides_with(t, c->field);
+	return 0;
+}
+
 /* The sides that may have another value than this one. */
 static connection_set find_receivers(const struct cells *x,
 				     const struct cell *c,
@@ -360,7 +374,9 @@ static connection_set find_receivers(const struct cells *x,
 	/* The winning version gets the value, which its deliveries lack.
 	 * Without it, a write that a gap hides would not differ from that
 	 * version. */
-	return x->r->is_known && !value_is_told(&head) ? all : sides;
+	if (x->r->is_known && !value_is_told(&head))
+		return all;
+	return sides | cell_find_reusing(x, c);
 }
 
 void cell_decide(struct cells *x, struct cell *c)

@@ -125,6 +125,10 @@ connection_set cell_find_conflicting(const struct cells *x,
 /* The sides for which this reported value stands. */
 connection_set cell_sides_of(const struct cells *x, const struct cell *c,
 			     const struct cell_value *v);
+/* The sides on which the column has the name of a dropped one. A backfill of
+ * that one may have overwritten any value that they report, also on the side
+ * that had the new column first. */
+connection_set cell_find_reusing(const struct cells *x, const struct cell *c);
 /* The sources whose values are not known. */
 connection_set cell_find_unread(const struct cells *x, const struct cell *c);
 static inline bool cell_is_complete(const struct cells *x, const struct cell *c)
