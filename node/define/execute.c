@@ -163,7 +163,7 @@ bool define_set_replica_identities(const struct define_env *env,
 		    !strstr(c->repair, "REPLICA IDENTITY FULL"))
 			continue;
 		struct connector_statement s = {
-			.sql = create_whole_rows(to.connector, c->table,
+			.sql = create_whole_rows(to.connector, c->table, true,
 						 &p->arena)};
 
 		is_any |=

@@ -284,15 +284,27 @@ const char *create_reference(const struct connector *into, const char *table,
 }
 
 const char *create_whole_rows(const struct connector *into, const char *table,
-			      struct arena *arena)
+			      bool may_have_partitions, struct arena *arena)
 {
 	const struct ddl_writer w = writer_for(into, arena);
 
-	return into->kind == NATIVE_POSTGRES
-		       ? writer_text(&w,
-				     "ALTER TABLE %s REPLICA IDENTITY FULL;",
-				     writer_path(&w, table))
-		       : NULL;
+	if (into->kind != NATIVE_POSTGRES)
+		return NULL;
+	const char *path = writer_path(&w, table);
+
+	if (!may_have_partitions)
+		return writer_text(&w, "ALTER TABLE %s REPLICA IDENTITY FULL;",
+				   path);
+	/* Partitions do not inherit it. */
+	return writer_text(
+		&w, "DO {'%s'};",
+		writer_text(
+			&w,
+			"DECLARE t regclass; BEGIN FOR t IN SELECT {'%s'}::regclass "
+			"UNION SELECT relid FROM pg_partition_tree({'%s'}) LOOP "
+			"EXECUTE 'ALTER TABLE ' || t || ' REPLICA IDENTITY FULL'; "
+			"END LOOP; END",
+			path, path));
 }
 
 const char *create_nullable(const struct connector *into, const char *table,

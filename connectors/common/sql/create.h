@@ -42,7 +42,7 @@ const char *create_reference(const struct connector *into, const char *table,
 			     const struct foreign_key *r, struct arena *arena);
 /* What a two-way sync needs of it beside that; NULL: nothing. */
 const char *create_whole_rows(const struct connector *into, const char *table,
-			      struct arena *arena);
+			      bool may_have_partitions, struct arena *arena);
 
 /* Lets a column of a table that is there be NULL. NULL: no statement does that
  * and leaves all else as it is. */

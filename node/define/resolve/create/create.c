@@ -657,8 +657,8 @@ static void add_create_table(struct compile *c, struct missing_table *l)
 	create_add_statement(c, l, s);
 	l->is_made = true;
 	warn_of_unfit(c, l);
-	const char *sql = create_whole_rows(l->into->connector, l->schema.table,
-					    c->arena);
+	const char *sql = create_write_whole_rows(c, l);
+
 	if (sql && l->sync->is_two_way)
 		create_add_once(
 			c, l, "make its changes include the full old row", sql);

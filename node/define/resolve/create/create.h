@@ -31,6 +31,9 @@ void create_read_details(struct compile *c);
  */
 struct create_statement create_write_table(struct compile *c,
 					   const struct missing_table *l);
+/* As create_whole_rows. */
+const char *create_write_whole_rows(struct compile *c,
+				    const struct missing_table *l);
 const char *create_write_reference(struct compile *c,
 				   const struct missing_table *l,
 				   const struct foreign_key *key);

@@ -295,6 +295,18 @@ static const struct schema_object *find_key(struct compile *c,
 	return found;
 }
 
+const char *create_write_whole_rows(struct compile *c,
+				    const struct missing_table *l)
+{
+	const bool has_partitions =
+		l->details &&
+		schema_find(schema_span(l->details, l->pair.target),
+			    OBJECT_PARTITION, NULL);
+
+	return create_whole_rows(l->into->connector, l->schema.table,
+				 has_partitions, c->arena);
+}
+
 const char *create_write_reference(struct compile *c,
 				   const struct missing_table *l,
 				   const struct foreign_key *key)
