@@ -16,6 +16,14 @@
 enum { CAPTURE_START_WAIT_MS = 300 };
 
 /* -- tables ---------------------------------------------------------------- */
+static bool has_missing_table(const struct capture_handle *h)
+{
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (h->schemas[i].n == 0)
+			return true;
+	return false;
+}
+
 /* What a foreign key does to a table by itself is not in the binlog. The plan
  * has seen to it that the other sides do the same; they cannot where the other
  * table is not synced. */
@@ -31,6 +39,11 @@ int my_capture_read_cascades(struct capture_handle *h, size_t i, struct err *e)
 	if (my_foreign_is_told(&h->side.flavour))
 		return 0;
 	int error = my_foreign_read(&spec, &h->schemas[i], found, e);
+
+	/* A missing table may be the parent under a new name. The capture
+	 * starts again when the stream has reached that rename. */
+	if (has_missing_table(h))
+		return error;
 	for (size_t j = from; j < found->n && !error; j++) {
 		const struct foreign_key *r = &found->list[j];
 		if (r->parent || (!r->on_delete && !r->on_update))
@@ -89,8 +102,6 @@ static int read_schema(struct capture_handle *h, size_t i, int64_t wait_ms,
 		error = check_columns(schema, t, e);
 	if (!error)
 		error = my_collation_read(&h->side, t, e);
-	if (!error)
-		error = my_capture_read_cascades(h, i, e);
 	if (error)
 		return error;
 	h->names[i] = (struct table_name){.database = schema->database,
@@ -116,6 +127,9 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 		if (h->schemas[i].n == 0)
 			wait_ms = 0; /* One wait serves all missing tables. */
 	}
+	for (size_t i = 0; i < n; i++)
+		if (h->schemas[i].n && my_capture_read_cascades(h, i, e))
+			return e->code;
 	h->spec = (struct table_spec){
 		.tables = h->setup.tables,
 		.names = h->names,
