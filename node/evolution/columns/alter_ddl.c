@@ -67,7 +67,9 @@ bool reshaping_has_migration(const Synod__Definition__Sync *sync,
 
 	for (size_t i = 0; origin && i < t->n_sides; i++)
 		for (size_t j = 0; j < t->sides[i]->n_altered; j++)
-			if (reshaping_is_leftover(t->sides[i]->altered[j]))
+			if (reshaping_is_leftover(t->sides[i]->altered[j]) &&
+			    (sync->allows_drops ||
+			     !t->sides[i]->altered[j]->pending))
 				return true;
 	for (size_t i = 0; origin && i < origin->n_altered; i++) {
 		const Synod__Definition__Column *c = origin->altered[i];
@@ -277,6 +279,9 @@ static void remove_leftover(struct side_migration *m,
 		(void)run_change(m, writer_drop(&m->writer, &column));
 	else if (is_name_wanted(m, c->name))
 		(void)run_change(m, writer_alter(&m->writer, &column, &spare));
+	else if (m->r->v->sync->mirrored_id &&
+		 m->r->v->env->level >= LEVEL_DEPLOYS)
+		record->pending = COLUMN_PENDING(DROP);
 	else
 		record->state = COLUMN_STATE(PRESENT);
 }

@@ -16,17 +16,19 @@ static bool is_withdrawn(const Synod__Definition__Side *s,
 	       !lookup_is_ignored(s, record->name);
 }
 
-static void mark_leftover(struct reshaping *r, Synod__Definition__Side *s,
-			  const char *name)
+static Synod__Definition__Column *
+mark_leftover(struct reshaping *r, Synod__Definition__Side *s, const char *name)
 {
-	reshape_record_ignored(s, name, r->arena)->state =
-		COLUMN_STATE(DROPPED);
+	Synod__Definition__Column *record =
+		reshape_record_ignored(s, name, r->arena);
+
+	record->state = COLUMN_STATE(DROPPED);
+	return record;
 }
 
 void reshaping_note_withdrawn(struct reshaping *r)
 {
-	if (r->v->env->level < LEVEL_DEPLOYS || !r->v->sync->mirrored_id ||
-	    !r->v->sync->allows_drops)
+	if (r->v->env->level < LEVEL_DEPLOYS || !r->v->sync->mirrored_id)
 		return;
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		const Synod__Definition__Side *was = r->v->was->sides[i];
@@ -41,7 +43,7 @@ void reshaping_note_withdrawn(struct reshaping *r)
 			if (c->field && c->state == COLUMN_STATE(EXPECTED) &&
 			    r->t->fields[c->field - 1]->is_retired &&
 			    !lookup_is_synced(s, c->name))
-				mark_leftover(r, s, c->name);
+				(void)mark_leftover(r, s, c->name);
 		}
 	}
 }
@@ -57,7 +59,8 @@ void reshaping_keep_withdrawn(struct reshaping *r, size_t side)
 		if (is_withdrawn(was, was->altered[i]) &&
 		    !lookup_is_synced(s, name) &&
 		    (s->is_source || lookup_is_ignored(s, name)))
-			mark_leftover(r, s, name);
+			mark_leftover(r, s, name)->pending =
+				was->altered[i]->pending;
 	}
 }
 
