@@ -454,6 +454,8 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	if (!error)
 		error = be_lazy(h, e);
 	if (!error)
+		error = pg_checkpoint_signal_open(h, e);
+	if (!error)
 		error = watch_writers(h, e);
 	if (!error)
 		error = set_path(h, e);

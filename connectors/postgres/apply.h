@@ -104,8 +104,9 @@ struct apply_target {
 	/* Of a table without a key: no index may serve a delete. */
 	bool lacks_index;
 	uint64_t key_triggers; /* identifies its foreign keys: apply_guard.c */
-	bool is_migrated; /* others mirror it, and write to it: apply_guard.c */
-	bool has_binary;  /* COPY may bring its values so (binary.h) */
+	/* These show a rewrite: apply_guard.c */
+	uint64_t file, column_writers;
+	bool has_binary;           /* COPY may bring its values so (binary.h) */
 	struct apply_rest no_copy; /* COPY into it was refused */
 	uint64_t screened_until;   /* the call: apply_screen.c */
 	/* A row whose writer the log does not have stops the statement. */

@@ -3,8 +3,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "proto/lookup.h"
-
 /* Each foreign key has internal triggers on both of its tables, so this sum
  * changes when one is added, dropped or replaced. */
 #define KEY_TRIGGERS                                                      \
@@ -25,19 +23,26 @@ const char pg_guard_sql[] =
 	"where t.known <> " KEY_TRIGGERS " or " GUARD_HAS_SIDE_EFFECTS(
 		"t.oids", "t.id = any((select $2::oid[])::oid[])");
 
-/* One element of each array for each column: table, number and known type. */
-#define RETYPED_COLUMNS \
+/* This sum changes when one of the table's columns is altered. */
+#define COLUMN_WRITERS \
+	"(select sum(xmin::text::int8) from pg_catalog.pg_attribute " \
+	"where attrelid = t.id and attnum > 0)"
+
+/* $1: the tables. $2: their known files. $3: their known COLUMN_WRITERS. A
+ * partitioned table has no file. */
+#define REWRITTEN_TABLES \
 	"from (select pg_catalog.unnest((select $1::oid[])) as id, " \
-		"pg_catalog.unnest((select $2::int2[])) as number, " \
-		"pg_catalog.unnest((select $3::oid[])) as known) c " \
-	"where c.known <> (select atttypid from pg_catalog.pg_attribute " \
-		"where attrelid = c.id and attnum = c.number)"
+		"pg_catalog.unnest((select $2::oid[])) as file, " \
+		"pg_catalog.unnest((select $3::int8[])) as known) t " \
+	"where case when pg_catalog.pg_relation_filenode(t.id) = t.file " \
+		"then false else t.known <> " COLUMN_WRITERS " end"
 
-const char pg_guard_types_sql[] =
-	"select 1 / (count(*) = 0)::int " RETYPED_COLUMNS;
+const char pg_guard_rewrites_sql[] =
+	"select 1 / (count(*) = 0)::int " REWRITTEN_TABLES;
 
-static const char key_triggers_sql[] =
-	"select " KEY_TRIGGERS " from pg_catalog.unnest($1::oid[]) "
+static const char known_sql[] =
+	"select " KEY_TRIGGERS ", pg_catalog.pg_relation_filenode(t.id), "
+	COLUMN_WRITERS " from pg_catalog.unnest($1::oid[]) "
 	"with ordinality t (id, place) order by place";
 /* clang-format on */
 
@@ -61,26 +66,21 @@ const char *pg_guard_list_all(const struct apply_handle *h, struct arena *arena)
 	return finish_list(&list, arena);
 }
 
-static bool is_migrated(const struct connector_table *t)
+static uint64_t read_number(const PGresult *r, size_t row, int column)
 {
-	const Synod__Definition__Sync *sync =
-		t->is_two_way ? lookup_sync_of(t->definition, t->table->id)
-			      : NULL;
-
-	return sync && sync->mirrored_id == t->side->connection_id;
+	return strtoull(PQgetvalue(r, (int)row, column), NULL, 10);
 }
 
 int pg_guard_open(struct apply_handle *h, struct err *e)
 {
 	PGresult *r = NULL;
-	const int error =
-		pg_session_query_with(&h->session, key_triggers_sql,
-				      pg_guard_list_all(h, &h->arena), &r, e);
+	const int error = pg_session_query_with(
+		&h->session, known_sql, pg_guard_list_all(h, &h->arena), &r, e);
 
 	for (size_t i = 0; !error && i < h->setup.n_tables; i++) {
-		h->targets[i].key_triggers =
-			strtoull(PQgetvalue(r, (int)i, 0), NULL, 10);
-		h->targets[i].is_migrated = is_migrated(&h->setup.tables[i]);
+		h->targets[i].key_triggers = read_number(r, i, 0);
+		h->targets[i].file = read_number(r, i, 1);
+		h->targets[i].column_writers = read_number(r, i, 2);
 	}
 	PQclear(r);
 	return error;
@@ -123,44 +123,43 @@ const struct apply_params *pg_guard_params(struct apply_handle *h,
 	return finish_params(&tables, &cascading, &known, arena);
 }
 
-const struct apply_params *pg_guard_types_params(struct apply_handle *h,
-						 const struct apply_group *g,
-						 struct arena *arena)
+const struct apply_params *pg_guard_rewrites_params(struct apply_handle *h,
+						    const struct apply_group *g,
+						    struct arena *arena)
 {
-	struct sql tables = {0}, numbers = {0}, known = {0};
+	struct sql tables = {0}, files = {0}, known = {0};
 	bool *is_listed = NULL;
 
 	for (size_t i = 0; i < g->n; i++) {
 		struct apply_target *t;
 
-		if ((i && g->rows[i].table == g->rows[i - 1].table) ||
+		if (!g->rows[i].table->is_two_way ||
+		    (i && g->rows[i].table == g->rows[i - 1].table) ||
 		    pg_apply_target_of(h, &g->rows[i], &t, NULL) ||
-		    !t->is_migrated || (is_listed && is_listed[t - h->targets]))
+		    (is_listed && is_listed[t - h->targets]))
 			continue;
 		if (!is_listed)
 			is_listed = arena_zero(arena, h->setup.n_tables,
 					       sizeof(bool));
 		is_listed[t - h->targets] = true;
-		for (size_t j = 0; j < t->schema.n; j++) {
-			add_element(&tables, t->schema.oid);
-			add_element(&numbers, t->schema.columns[j].number);
-			add_element(&known, t->schema.columns[j].oid);
-		}
+		add_element(&tables, t->schema.oid);
+		add_element(&files, t->file);
+		add_element(&known, t->column_writers);
 	}
-	return is_listed ? finish_params(&tables, &numbers, &known, arena)
-			 : NULL;
+	return is_listed ? finish_params(&tables, &files, &known, arena) : NULL;
 }
 
-int pg_guard_check_types(struct apply_handle *h, const struct apply_group *g,
-			 struct err *e)
+int pg_guard_check_rewrites(struct apply_handle *h, const struct apply_group *g,
+			    struct err *e)
 {
-	const struct apply_params *p = pg_guard_types_params(h, g, &h->arena);
+	const struct apply_params *p =
+		pg_guard_rewrites_params(h, g, &h->arena);
 	PGresult *r = NULL;
 
 	if (!p)
 		return 0;
 	const struct session_call call = {
-		"select " RETYPED_COLUMNS,
+		"select " REWRITTEN_TABLES,
 		3,
 		{p->texts[0], p->texts[1], p->texts[2]}};
 	int error = pg_session_call(&h->session, &call, &r, e);
@@ -176,5 +175,5 @@ int pg_guard_reconnect(struct err *e)
 	return err_set(
 		e, ERR_CLOSED,
 		"reconnecting because a table has a new trigger or rule, "
-		"other foreign keys or another column type; no action is needed");
+		"other foreign keys or altered columns; no action is needed");
 }

@@ -32,19 +32,19 @@
  * side effect that its apply_target does not show, or has other foreign keys.
  */
 extern const char pg_guard_sql[];
-/* Fails likewise if a column has another type than its apply_target shows. A
- * value of the old type would replace what the migration has converted. */
-extern const char pg_guard_types_sql[];
-/* Its parameters, in the arena. NULL: the group has no table on the migrated
- * side of a bidirectional mirror. */
-const struct apply_params *pg_guard_types_params(struct apply_handle *h,
-						 const struct apply_group *g,
-						 struct arena *arena);
+/* Fails likewise if an ALTER has rewritten a table since the target was opened.
+ * A change would replace what the migration has converted, before the capture
+ * knows of that. After the reopening, the task reads such rows first. */
+extern const char pg_guard_rewrites_sql[];
+/* Its parameters, in the arena. NULL: the group has no bidirectional table. */
+const struct apply_params *pg_guard_rewrites_params(struct apply_handle *h,
+						    const struct apply_group *g,
+						    struct arena *arena);
 /* The same check outside of a pipeline. It fails as pg_guard_reconnect. */
-int pg_guard_check_types(struct apply_handle *h, const struct apply_group *g,
-			 struct err *e);
-/* Sets apply_target.key_triggers and is_migrated. This must precede reading the
- * keys. */
+int pg_guard_check_rewrites(struct apply_handle *h, const struct apply_group *g,
+			    struct err *e);
+/* Notes in each apply_target what the guards compare. This must precede reading
+ * the keys. */
 int pg_guard_open(struct apply_handle *h, struct err *e);
 /* The parameters of pg_guard_sql for the tables of the group, in the arena. */
 const struct apply_params *pg_guard_params(struct apply_handle *h,

@@ -119,14 +119,14 @@ static int send_subtxn_query(struct writing *w, struct err *e)
 		e);
 }
 
-static int send_type_guard(struct writing *w, struct err *e)
+static int send_rewrite_guard(struct writing *w, struct err *e)
 {
 	const struct apply_params *params =
-		pg_guard_types_params(w->h, w->g, &w->h->arena);
+		pg_guard_rewrites_params(w->h, w->g, &w->h->arena);
 
 	return params ? pg_pipe_send_prepared(w,
 					      (struct sent){.step = STEP_GUARD},
-					      pg_guard_types_sql, params, e)
+					      pg_guard_rewrites_sql, params, e)
 		      : 0;
 }
 
@@ -445,7 +445,7 @@ int pg_pipe_send(struct writing *w, struct err *e)
 					      (struct sent){.step = STEP_GUARD},
 					      pg_guard_sql, w->guard, e);
 	if (!error && !unsent && !w->code)
-		error = send_type_guard(w, e);
+		error = send_rewrite_guard(w, e);
 	if (!error && !unsent && !w->code)
 		error = send_subtxn_query(w, e);
 	if (!error && !unsent && !w->code && !w->has_read && pg_pipe_end(w))

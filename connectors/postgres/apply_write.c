@@ -196,7 +196,7 @@ static int look_for_newer(struct writing *w, struct apply_group *over,
 	/* An ALTER makes every row newer. An omitted one would be sent again
 	 * without the old values that show which columns it has written. */
 	if (!error)
-		error = pg_guard_check_types(w->h, w->g, e);
+		error = pg_guard_check_rewrites(w->h, w->g, e);
 	if (!error)
 		error = pg_apply_find_newer(w->h, w->g, rejects, e);
 	if (!error && rejects->n && w->g->has_begun)

@@ -222,6 +222,9 @@ int pg_capture_track(struct capture_handle *h, struct err *e);
 /* Gives the tracker the current catalog of table i. *out lives in h->arena. */
 int pg_capture_observe(struct capture_handle *h, size_t i,
 		       struct altered_table **out, struct err *e);
+/* Marks the bidirectional tables for resynchronization that the catalog shows
+ * as rewritten, although the stream has yet to get there. */
+int pg_capture_find_rewrites(struct capture_handle *h, struct err *e);
 /* Every transaction that commits before this LSN has been read. */
 void pg_capture_pass(struct capture_handle *h, uint64_t lsn);
 /* As tracker_advance. */
@@ -247,6 +250,8 @@ int pg_capture_excuse_read(struct capture_handle *h, const struct fetch *f,
 void pg_capture_heal_altered(struct capture_handle *h);
 /* Values of table i were passed over in the stream. */
 void pg_capture_heal_one(struct capture_handle *h, size_t i);
+/* Returns the ERR_BUSY after which the next start begins to resynchronize. */
+int pg_capture_restart_to_heal(struct err *e);
 /* What the position remembers of table i. */
 struct position_shape pg_capture_shape(const struct capture_handle *h,
 				       size_t i);

@@ -103,6 +103,13 @@ void pg_capture_heal_one(struct capture_handle *h, size_t i)
 	h->given_lsn = 0;
 }
 
+int pg_capture_restart_to_heal(struct err *e)
+{
+	return err_set(e, ERR_BUSY,
+		       "some changes to a table were not in the replication "
+		       "stream; Synod resynchronizes the table automatically");
+}
+
 int pg_capture_read_altered(struct capture_handle *h, struct err *e)
 {
 	const struct altered_spec spec = altered_of(h);
@@ -203,10 +210,7 @@ int pg_capture_look_altered(struct capture_handle *h, const PGresult *summed,
 	int error = 0;
 
 	if (h->is_heal_due && h->given_lsn && !h->loader.table)
-		return err_set(
-			e, ERR_BUSY,
-			"some changes to a table were not in the replication "
-			"stream; Synod resynchronizes the table automatically");
+		return pg_capture_restart_to_heal(e);
 	arena_clear(&h->look_arena);
 	if (summed && sum == h->altered_sum)
 		advance_horizons(h, summed);

@@ -248,7 +248,8 @@ static bool has_older_row(struct capture_handle *h, size_t i, uint64_t xid)
 	/* clang-format on */
 }
 
-static void apply_catalog(struct capture_handle *h, size_t i)
+/* The layout that the table has once the observed catalog applies. */
+static struct layout link_catalog(struct capture_handle *h, size_t i)
 {
 	const struct layout *was = &h->tracker.tables[i].layout;
 	const struct layout *catalog = &h->tracker.tables[i].catalog;
@@ -264,11 +265,56 @@ static void apply_catalog(struct capture_handle *h, size_t i)
 	}
 	next.relation = catalog->relation;
 	next.last_id = catalog->last_id;
-	if (may_be_rewritten(was, &next) &&
-	    (was->relation.id != next.relation.id ||
-	     !has_older_row(h, i, was->relation.horizon)))
+	return next;
+}
+
+static bool is_rewritten(struct capture_handle *h, size_t i,
+			 const struct layout *next)
+{
+	const struct layout *was = &h->tracker.tables[i].layout;
+
+	return may_be_rewritten(was, next) &&
+	       (was->relation.id != next->relation.id ||
+		!has_older_row(h, i, was->relation.horizon));
+}
+
+static void apply_catalog(struct capture_handle *h, size_t i)
+{
+	struct layout next = link_catalog(h, i);
+
+	if (is_rewritten(h, i, &next))
 		resynchronize(h, i);
 	pg_capture_advance(h, i, &next);
+}
+
+int pg_capture_find_rewrites(struct capture_handle *h, struct err *e)
+{
+	const struct altered_spec spec = {&h->options, h->schemas,
+					  h->setup.n_tables};
+	struct altered_table *now = NULL, *again = NULL;
+
+	if (!h->has_two_way || !layout_is_reported(&h->setup))
+		return 0;
+	if (pg_capture_side(h, e) ||
+	    pg_altered_read(&h->side, &spec, &h->arena, &now, e))
+		return e->code;
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const struct tracked_table *t = &h->tracker.tables[i];
+
+		if (!h->setup.tables[i].is_two_way || t->provisional_until)
+			continue;
+		if (now[i].signature != h->altered[i].signature &&
+		    pg_capture_observe(h, i, &again, e))
+			return e->code;
+		if (!t->catalog_place || !t->catalog.n)
+			continue;
+		const struct layout next = link_catalog(h, i);
+
+		if (is_rewritten(h, i, &next) &&
+		    !capture_hand_over(&h->setup, i))
+			pg_capture_heal_one(h, i);
+	}
+	return 0;
 }
 
 void pg_capture_pass(struct capture_handle *h, uint64_t lsn)

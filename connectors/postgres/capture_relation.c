@@ -475,7 +475,12 @@ int pg_capture_follow_labels(struct capture_handle *h, struct relation *r,
 		rc = pg_capture_follow_relation(h, r, e);
 	/* The layout may be ahead of the stream. That must not cost queries for
 	 * each row. */
-	if (rc > 0 && has_unknown_label(h, r, m))
-		r->labels_lsn = lsn;
+	if (rc <= 0 || !has_unknown_label(h, r, m))
+		return rc;
+	r->labels_lsn = lsn;
+	/* The label has another name by now, so the filter misjudges it. */
+	for (size_t i = 0; i < r->n_uses; i++)
+		if (!capture_hand_over(&h->setup, r->uses[i].table))
+			pg_capture_heal_one(h, r->uses[i].table);
 	return rc;
 }

@@ -7,6 +7,7 @@
 #include "base/advice.h"
 #include "connectors/common/value/text.h"
 #include "connectors/postgres/capture_keyless.h"
+#include "connectors/postgres/checkpoint.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
@@ -178,6 +179,21 @@ static void take_checkpoint(struct capture_handle *h, const struct relation *r,
 	h->txn.echo_task = (uint32_t)task_id;
 	h->txn.echo_index = index;
 	take_mark(h, &kept);
+}
+
+/* Is it the row of pg_checkpoint_signal_open? */
+static bool is_open_signal(const struct relation *r,
+			   const struct pgoutput_message *m)
+{
+	struct bytes at = m->new_row.data;
+	struct pgoutput_value v = {0};
+
+	if (!r->is_checkpoint || m->kind != PGOUTPUT_INSERT)
+		return false;
+	for (uint16_t i = 0; i <= r->cluster_at; i++)
+		(void)pgoutput_next_value(&at, &v);
+	return v.kind == PGOUTPUT_TEXT &&
+	       bytes_compare(v.text, bytes_of_text(CHECKPOINT_OPENED)) == 0;
 }
 
 /* -- rows ------------------------------------------------------------------ */
@@ -571,6 +587,8 @@ static int take_counted_message(struct capture_handle *h,
 		taken = admit_relation(h, r, m, room->w, e);
 		if (taken <= 0)
 			return taken;
+		if (is_open_signal(r, m) && pg_capture_find_rewrites(h, e))
+			return e->code;
 		note_echoed(h, r);
 		if (r->is_checkpoint)
 			take_checkpoint(h, r, m, room->w);
@@ -582,6 +600,23 @@ static int take_counted_message(struct capture_handle *h,
 	return taken;
 }
 
+/* The ledger asks what an echo has overwritten only if its batch lists the
+ * table as resynchronizing, which takes a new start. No transaction is read
+ * before that. 1: it may begin; 0: the message waits until the position is
+ * given. */
+static int admit_txn(struct capture_handle *h, const struct pgoutput_message *m,
+		     const struct change_writer *w, struct err *e)
+{
+	if (!h->has_two_way || h->is_anchor_due || h->at.cut_lsn)
+		return 1;
+	pg_capture_pass(h, m->final_lsn);
+	if (!h->is_heal_due || h->loader.table)
+		return 1;
+	return w->buf.len || h->given_lsn == 0 || h->tracker.is_moved
+		       ? 0
+		       : pg_capture_restart_to_heal(e);
+}
+
 static int take_message(struct capture_handle *h,
 			const struct pgoutput_message *m,
 			const struct load_room *room, struct err *e)
@@ -590,6 +625,9 @@ static int take_message(struct capture_handle *h,
 
 	switch (m->kind) {
 	case PGOUTPUT_BEGIN:
+		error = admit_txn(h, m, room->w, e);
+		if (error <= 0)
+			return error;
 		error = begin_txn(h, m, e);
 		break;
 	case PGOUTPUT_COMMIT:

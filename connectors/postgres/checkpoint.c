@@ -244,6 +244,23 @@ int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
 				       APPLY_LOCK_MS);
 }
 
+int pg_checkpoint_signal_open(struct apply_handle *h, struct err *e)
+{
+	bool has_two_way = false;
+
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		has_two_way |= h->setup.tables[i].is_two_way;
+	if (!has_two_way || h->setup.is_application)
+		return 0;
+	return pg_session_runf(
+		&h->session, e,
+		"insert into {%s.%s} (cluster, task, epoch, applied_index) "
+		"values ('" CHECKPOINT_OPENED "', %" PRIu32 ", 0, 0); "
+		"delete from {%s.%s} where cluster = '" CHECKPOINT_OPENED "'",
+		h->options.schema, CHECKPOINT_TABLE, h->setup.task_id,
+		h->options.schema, CHECKPOINT_TABLE);
+}
+
 /* -- moving ---------------------------------------------------------------- */
 void pg_checkpoint_prepare(struct apply_handle *h)
 {

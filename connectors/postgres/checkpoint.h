@@ -8,6 +8,8 @@
 #include "connectors/postgres/session.h"
 
 #define CHECKPOINT_TABLE "checkpoint"
+/* In place of a cluster: see pg_checkpoint_signal_open. */
+#define CHECKPOINT_OPENED "synod:opened"
 
 /* Create schema and table where they are missing. ERR_PERMISSION says what has
  * to be run. */
@@ -42,6 +44,10 @@ int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
  * the checkpoint, as those of parallel apply do. They cannot commit, so it is
  * no error if the server does not allow it. */
 int pg_checkpoint_end_writers(struct apply_handle *h, struct err *e);
+/* After pg_guard_open: makes the capture of a bidirectional side look for
+ * rewritten tables before it reads the session's first echo. The signal is a
+ * row that is inserted and deleted in one transaction. */
+int pg_checkpoint_signal_open(struct apply_handle *h, struct err *e);
 /* Once has_marks is known: the one statement that moves it, into
  * checkpoint_sql. It divides by zero unless the row moves. */
 void pg_checkpoint_prepare(struct apply_handle *h);
