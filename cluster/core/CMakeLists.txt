@@ -72,6 +72,7 @@ synod_module(synod_core
     ledger/position.c
     ledger/tidy.c
     ledger/turn.c
+    ledger/backfill/ambiguous.c
     ledger/backfill/cells.c
     ledger/backfill/change.c ledger/backfill/bulk.c
     ledger/backfill/decide.c

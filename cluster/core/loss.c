@@ -3,6 +3,7 @@
 #include "base/phrase.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/hold.h"
+#include "cluster/core/ledger/backfill/ambiguous.h"
 #include "cluster/core/migration.h"
 #include "cluster/core/tasks_internal.h"
 #include "proto/level.h"
@@ -150,7 +151,8 @@ static void note_reload(struct control_turn *t, const struct catalog_table *old,
 		lookup_table_named(sync, old->table->name);
 	const struct tasks_pause *p =
 		tasks_pause_of(&t->c->tasks, old->sync->id, old->table->id);
-	const bool was_stopped = p && p->blind && p->code == ERR_SCHEMA;
+	const bool was_stopped = p && p->code == ERR_SCHEMA &&
+				 (p->blind || t->c->level >= LEVEL_DEPLOYS);
 	const struct ledger_world w = control_world(t);
 	struct loss notice = {.table_id = old->table->id, .time_us = time_us};
 
@@ -214,10 +216,12 @@ static void note_unread(struct control_turn *t, const struct catalog_table *old,
 void loss_note_revision(struct control_turn *t, const struct catalog *after,
 			int64_t time_us)
 {
+	const struct ledger_world w = control_world(t);
 	const struct catalog_table *old;
 
 	if (t->c->level < LEVEL_COMPLETE_LOG)
 		return;
+	ambiguous_note_revision(&t->c->ledger, &w, after, time_us);
 	for (size_t i = 0; (old = catalog_at(t->c->catalog, i)); i++) {
 		if (!old->is_current || catalog_current(after, old->table->id))
 			continue;

@@ -29,8 +29,9 @@ bool loss_raise(const struct ledger_world *w, const struct loss *loss,
 /* A task raises a notice, or an operator acknowledges some. */
 void loss_take(struct control_turn *t, const Synod__Command__Loss *in);
 /* Before a revision takes effect: raises the notices for tables that it reloads
- * after a schema change has kept their changes from the targets, and for
- * dropped tables that it removes before they were captured to their end. */
+ * after a schema change has kept their changes from the targets, for dropped
+ * tables that it removes before they were captured to their end, and for
+ * ambiguous column changes. */
 void loss_note_revision(struct control_turn *t, const struct catalog *after,
 			int64_t time_us);
 /* Removes the notices of syncs that are gone. */

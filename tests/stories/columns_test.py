@@ -201,6 +201,19 @@ class Columns(Story):
         self.lake("2.0625")
         self.assert_no_change(self.text.replace("zone = 1", "zone = '1'"))
 
+    def test_a_recoded_filter_reports_the_missed_deletes(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "zone int, v text", "1, 1, 'first'",
+                   "from: a, to: [b, lake], tables: [{ table: t, where: { a: zone = 1 } }]")
+        self.lake("first")
+        for side in b, a:
+            side.sql("ALTER TABLE t ALTER zone TYPE text USING 'z' || zone")
+        a.sql("DELETE FROM t; INSERT INTO t VALUES (2, 'z1', 'second')")
+        self.pending("schema: a: column zone")
+        self.cluster.apply(self.text.replace("zone = 1", "zone = 'z1'"))
+        self.expect([b], "id", "2")
+        self.assertRegex(self.cluster.run("status").stdout, "lake.*a reload brings no deletes")
+
     def test_filters_of_both_sides_follow_a_new_type(self):
         a, b = sides = self.postgres("a")[0], Mariadb(self).database("b")
         self.start(sides, "n int", "1, 1",
@@ -379,6 +392,26 @@ class Columns(Story):
         self.expect([b], "id", "1", "3")
         self.assert_settled()
         self.assert_no_change()
+
+    def test_a_filter_meets_swapped_labels(self):
+        """No row changes, so only a verification can find that the filter selects others."""
+        a, _ = sides = self.with_enum()
+        self.start(sides, "e level", "1, 'hi'",
+                   "from: a, to: b, tables: [{ table: t, where: { a: e = 'hi' } }]")
+        self.cluster.apply(self.text.replace(", reconcile: off", ""))
+        self.cluster.ctl("reconcile", "run", "s")
+        a.sql(f"{RELABEL}; ALTER TYPE level RENAME VALUE 'lo' TO 'hi';"
+              "ALTER TYPE level RENAME VALUE 'high' TO 'lo'")
+        self.wait_equal(lambda: self.cluster.ctl("status")["summary"]["health"], "WARN")
+        self.assertRegex(self.cluster.run("status").stdout, "1 row differs .* table public.t")
+
+    def test_a_filter_meets_a_label_that_was_renamed_back(self):
+        a, b = sides = self.with_enum()
+        self.start(sides, "e level", "1, 'hi'",
+                   "from: a, to: b, tables: [{ table: t, where: { a: e = 'hi' } }]")
+        a.sql(f"BEGIN; {RELABEL}; INSERT INTO t VALUES (2, 'high'), (3, 'lo');"
+              "ALTER TYPE level RENAME VALUE 'high' TO 'hi'; COMMIT")
+        self.expect([b], "id, e", "1 hi", "2 hi")
 
     def test_dead_letters_with_an_old_label_are_rewritten(self):
         a, b = sides = self.with_enum()
@@ -714,6 +747,15 @@ class Columns(Story):
         self.expect([b], "id, qty", "1 69", "3 3")
         self.wait_equal(lambda: a.value("SELECT sum(stock) FROM t"), "72")
         self.assertNotIn("gap_found", self.events())
+
+    def test_a_counter_is_renamed_with_another_column(self):
+        a, _ = sides = Sqlite(self, "a"), Sqlite(self, "b")
+        self.start(sides, "qty int, price int", "1, 100, 5", "between: [a, b], tables: [t],"
+                   " conflicts: { fields: { qty: { merge: add-deltas } } }")
+        a.sql("BEGIN IMMEDIATE; CREATE TABLE new (id int PRIMARY KEY, stock int, cost int);"
+              "INSERT INTO new SELECT * FROM t; DROP TABLE t; ALTER TABLE new RENAME TO t; COMMIT")
+        wait_until(lambda: "column qty is a counter" in self.cluster.run("status").stdout,
+                   "the notice")
 
     def test_an_unknown_identity_is_asked_for(self):
         a, b = sides = Sqlite(self, "a"), Sqlite(self, "b")

@@ -3,12 +3,14 @@ in the conflict journal. The judges are the servers' own rows and dumps."""
 
 import contextlib
 import json
+import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Mariadb, Postgres, main, wait_until
 from mirror_test import DROPS, TWO_WAY, SchemaStory, dump_rows, dump_schema, is_postgres
+from soak.lab.link import Link
 
 SESSION = "CREATE TABLE session (id int PRIMARY KEY, token varchar(20))"
 LOGIN = """CREATE TABLE login (id int PRIMARY KEY, session_id int,
@@ -256,8 +258,125 @@ class ConvertedColumns:
         self.test_converted_under_writes(has_third=True)
 
 
-class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStory):
+class ReusedNames:
+    def replace_title(self, side):
+        side.sql("ALTER TABLE task DROP title; ALTER TABLE task ADD title varchar(20)")
+
+    def expect_notice(self, text):
+        wait_until(lambda: re.search(f"table \\S*task.*column title .*{text}",
+                                     self.cluster.run("status").stdout), "the notice")
+        self.cluster.ctl("sync", "acknowledge", "s", "--yes")
+        self.wait_equal(lambda: dump_rows(self.b), dump_rows(self.a))
+        self.expect_no_person()
+
+    def test_replaced_column(self):
+        self.begin(TASKS)
+        self.replace_title(self.a)
+        self.expect_rows("task", (1, "low", 0, None), (2, "high", 1, None), (3, "7", 2, None),
+                         (4, None, 3, None))
+
+    def test_replaced_column_meets_a_change(self):
+        """The lock keeps the other side's change in flight until the column is replaced."""
+        self.begin(TASKS)
+        self.a.sql("BEGIN; LOCK TABLE task" if is_postgres(self.a) else "LOCK TABLES task WRITE")
+        self.b.sql("UPDATE task SET title = 'outdated' WHERE id = 1")
+        wait_until(lambda: "outdated" in self.cluster.run(
+            "history", "--table", "task", "--key", "1").stdout, "its capture")
+        self.replace_title(self.a)
+        self.a.sql("COMMIT" if is_postgres(self.a) else "UNLOCK TABLES")
+        self.expect_notice("may have got values")
+
+    def test_replaced_column_without_a_mirror(self):
+        self.begin(TASKS, TWO_WAY)
+        self.cluster.apply(self.define("between: [a, b]"))
+        self.replace_title(self.a)
+        self.wait_equal(lambda: self.a.value("SELECT count(title) FROM task"), "4")
+        self.expect_notice("gets the values that the other sides have")
+
+
+class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedNames, TwoWayStory):
     server = Postgres
+
+    def pass_changes(self):
+        """After these, rewritten rows no longer count as changes that are yet to be captured."""
+        for n, (side, other) in enumerate([(self.a, self.b), (self.b, self.a)] * 2, 10):
+            side.sql(f"INSERT INTO other VALUES ({n})")
+            self.wait_equal(lambda s=other: s.value("SELECT max(id) FROM other"), str(n))
+
+    def recode_before_an_update(self, declared, shape=None):
+        """The update reaches the migrated side before that side's next periodic check."""
+        self.begin(TASKS)
+        if shape:
+            self.cluster.apply(self.define(shape))
+        self.b.sql("UPDATE task SET title = 'first' WHERE id = 4")
+        self.wait_equal(lambda: self.a.value("SELECT title FROM task WHERE id = 4"), "first")
+        self.a.sql(f"ALTER TABLE task ALTER n TYPE {declared} USING n * 100")
+        self.pass_changes()
+        self.b.sql("UPDATE task SET title = 'kept' WHERE id = 2")
+        self.wait_equal(lambda: [side.sql("SELECT n, title FROM task ORDER BY id")
+                                 for side in (self.a, self.b)],
+                        [[("0", "t"), ("100", "kept"), ("200", "t"), ("300", "first")]] * 2)
+        self.expect_no_person()
+
+    def test_recoded_to_a_wider_type(self):
+        self.recode_before_an_update("bigint")
+
+    def test_recoded_in_one_type(self):
+        self.recode_before_an_update("int")
+
+    def test_recoded_without_a_mirror(self):
+        self.recode_before_an_update("bigint", "between: [a, b]")
+
+    def test_recoded_without_old_values(self):
+        """The update does not say which columns it has written, so it wins as a whole."""
+        self.begin("CREATE TABLE item (id int PRIMARY KEY, n int, m int);"
+                   "INSERT INTO item VALUES (1, 47, 0), (2, 48, 0)")
+        self.b.sql("ALTER TABLE item REPLICA IDENTITY DEFAULT")
+        self.a.sql("ALTER TABLE item ALTER n TYPE bigint USING n * 101")
+        self.pass_changes()
+        self.b.sql("UPDATE item SET m = 1 WHERE id = 1")
+        self.wait_equal(lambda: self.a.value("SELECT m FROM item WHERE id = 1"), "1")
+        self.wait_equal(lambda: self.b.value("SELECT n FROM item WHERE id = 2"), "4848")
+        self.expect_equal()
+        wait_until(lambda: self.b.value("SELECT n FROM item WHERE id = 1") == "4747"
+                   or self.find_conflicts("4747"), "the converted value")
+
+    def test_recoded_under_a_writer(self):
+        self.begin(TASKS)
+        with self.writer() as titles:
+            self.a.sql("ALTER TABLE task ALTER n TYPE bigint USING n * 100")
+            self.wait_equal(lambda: self.b.value("SELECT n FROM task WHERE id = 2"), "100")
+        self.expect_rows("task", *((n + 1, priority, n * 100, titles[-1])
+                                   for n, priority in enumerate(("low", "high", "7", None))))
+
+    def test_column_is_dropped_while_it_is_added(self):
+        """The other side has the column although Synod never learns that it was added there."""
+        self.begin(TASKS, TWO_WAY)
+        link = Link(self.sandbox, self.b.server.port)
+        self.cluster.apply(self.define(TWO_WAY).replace(
+            self.b.connection(), self.b.connection(port=link.port)))
+        with link.cut():
+            self.a.sql("ALTER TABLE task ADD note int; UPDATE task SET note = 1")
+            wait_until(lambda: "+ note" in self.cluster.logs(), "the addition")
+            self.b.sql("ALTER TABLE task ADD note int")
+            self.a.sql("ALTER TABLE task DROP note; UPDATE task SET n = 0")
+            wait_until(lambda: "- note" in self.cluster.logs(), "the drop")
+        change, = wait_until(self.pending, "the drop to await its approval")
+        self.cluster.ctl("schema", "approve", change["id"], "--yes")
+        self.expect_equal()
+        self.expect_no_person()
+
+    def test_partitioned_tables(self):
+        def partitioned(name):
+            return f"""CREATE TABLE {name} (id int PRIMARY KEY, body text) PARTITION BY RANGE (id);
+                CREATE TABLE {name}_low PARTITION OF {name} FOR VALUES FROM (0) TO (10);
+                INSERT INTO {name} VALUES (1, 'one')"""
+
+        self.begin(partitioned("early"))
+        self.a.sql(partitioned("late"))
+        self.expect_rows("late", (1, "one"))
+        self.b.sql("UPDATE early SET body = 'edited'; UPDATE late SET body = 'edited'")
+        self.expect_rows("late", (1, "edited"))
 
     def test_short_required_column(self):
         self.test_required_column()
@@ -305,8 +424,27 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStor
                          (3, "7", "n2", "t"), (4, None, "n3", "t"))
 
 
-class OnMariadb(RecreatedTables, RejectedVersions, ConvertedColumns, TwoWayStory):
+class OnMariadb(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedNames, TwoWayStory):
     server = Mariadb
+
+    def expect_cascade(self, parent):
+        self.expect_rows("login", (1, 1), (2, 2))
+        self.a.sql(f"DELETE FROM {parent} WHERE id = 1")
+        self.expect_rows("login", (2, 2))
+
+    def test_parent_of_a_cascade_is_renamed(self):
+        self.begin(f"{SESSIONS}; {LOGIN[:-1]} ON DELETE CASCADE);"
+                   "INSERT INTO login VALUES (1, 1), (2, 2)")
+        with self.outage():
+            self.a.sql("RENAME TABLE session TO visit")
+        self.expect_cascade("visit")
+
+    def test_parent_of_a_cascade_is_new(self):
+        self.begin("CREATE TABLE login (id int PRIMARY KEY, session_id int);"
+                   "INSERT INTO login VALUES (1, 1), (2, 2)")
+        self.a.sql(f"{SESSIONS}; ALTER TABLE login ADD CONSTRAINT of_session "
+                   "FOREIGN KEY (session_id) REFERENCES session (id) ON DELETE CASCADE")
+        self.expect_cascade("session")
 
     def test_replaced_in_one_statement(self):
         self.begin(SESSIONS)

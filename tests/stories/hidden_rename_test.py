@@ -18,7 +18,7 @@ class LaggingLink(Link):
 
 
 class HiddenRename(Story):
-    def check(self, hidden, logged, totals, name_on_b="n"):
+    def check(self, hidden, logged, totals, name_on_b="n", notice=None):
         a, b = Mariadb(self).database("a"), Postgres(self).database("b")
         for side in a, b:
             side.sql("CREATE TABLE t (id int PRIMARY KEY, n bigint NOT NULL DEFAULT 0)")
@@ -66,6 +66,9 @@ syncs:
         cluster.start("n1")
         wait_for("gap_healed")
         expect(*totals)
+        if notice:
+            self.assertIn(notice, cluster.run("status").stdout)
+            cluster.ctl("sync", "acknowledge", "s", "--yes")
         wait_until(lambda: cluster.run("status", "--exit-code").returncode == 0, "health")
         expect(*totals)
 
@@ -86,7 +89,7 @@ syncs:
         self.check(hidden="INSERT INTO other VALUES (1)",
                    logged="""ALTER TABLE t DROP n; ALTER TABLE t ADD n bigint NOT NULL DEFAULT 0;
                              UPDATE t SET n = n + 20 WHERE id = 1""",
-                   totals=(7320, 7300))
+                   totals=(7320, 7300), notice="column n was dropped and added again")
 
 
 if __name__ == "__main__":

@@ -496,6 +496,24 @@ static bool has_other_rows(const struct catalog_table *was,
 	return false;
 }
 
+/* After an ALTER, such as the rename of an enum label, a row filter may select
+ * other rows although none has changed. */
+static bool has_altered_filter(const struct catalog_table *was,
+			       const struct catalog_table *t)
+{
+	bool has_filter = false, is_altered = false;
+
+	for (size_t i = 0; i < t->table->n_sides; i++) {
+		const Synod__Definition__Side *s = t->table->sides[i];
+		const Synod__Definition__Side *old =
+			catalog_side(was, s->connection_id);
+
+		has_filter |= s->n_where || s->n_holds || s->condition[0];
+		is_altered |= old && old->shape_digest != s->shape_digest;
+	}
+	return has_filter && is_altered;
+}
+
 static void follow_sides(struct record *r, const struct catalog_table *was,
 			 const struct catalog_table *t)
 {
@@ -549,7 +567,8 @@ static void follow_table(const struct ledger_world *w,
 		record_drop_result(&r);
 		r.table.problem = (struct verification_problem){0};
 	}
-	if (is_switched || has_other_rows(was, t))
+	if (is_switched || has_other_rows(was, t) ||
+	    (w->level >= LEVEL_DEPLOYS && has_altered_filter(was, t)))
 		outdate(w, &r);
 	record_save(&r);
 }
