@@ -118,6 +118,12 @@ class RecreatedTables:
         self.expect_rows("session")
         self.expect_rows("login", (1, 1))
 
+    def test_recreated_with_a_narrower_key(self):
+        self.begin(SESSIONS.replace("int PRIMARY KEY, token varchar(20)",
+                                    "int, token varchar(20), PRIMARY KEY (id, token)"))
+        self.a.sql(f"DROP TABLE session; {SESSION}; INSERT INTO session VALUES (9, 'new')")
+        self.expect_rows("session", (9, "new"))
+
     def test_recreated_on_the_other_side(self):
         self.begin(SESSIONS)
         self.b.sql(f"DROP TABLE session; {SESSION}")

@@ -13,6 +13,7 @@
 #include "proto/capture_mask.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
@@ -382,7 +383,7 @@ static int make_successor(struct reshaping *r, struct err *e)
 
 /* Unless the key was only widened, a side with the old key may have had rows
  * that the new one merges. So the last side to migrate is compared with the
- * others. */
+ * others. In a mirror, the migrated side is, because its rows must win. */
 static void note_migrated(struct reshaping *r)
 {
 	Synod__Definition__Side *last = NULL;
@@ -399,8 +400,13 @@ static void note_migrated(struct reshaping *r)
 		}
 		is_complete &= !s->has_old_key;
 	}
-	if (last && is_complete && may_compare(r))
-		resend_request_comparison(last, r->v->env->level);
+	if (!last || !is_complete || !may_compare(r))
+		return;
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		if (r->v->env->level >= LEVEL_DEPLOYS &&
+		    r->t->sides[i]->connection_id == r->v->sync->mirrored_id)
+			last = r->t->sides[i];
+	resend_request_comparison(last, r->v->env->level);
 }
 
 int rekey_finish(struct reshaping *r, struct err *e)
