@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/migration.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 #include "proto/retype.h"
 
 /* An older dead letter has waited for an operator since before the migration.
@@ -32,8 +33,17 @@ static bool is_retyped(const Synod__Definition__Table *table, size_t field)
 	return false;
 }
 
+/* A row needs no value for a column that is gone, or that has a default. */
+static bool may_be_required(const Synod__Definition__Side *side, size_t field)
+{
+	const Synod__Definition__Column *column = lookup_altered(side, field);
+
+	return side->columns[field][0] && !(column && column->preset[0]);
+}
+
 /* Does the change lack a new column, or have a value of a column's old type? */
 static bool has_old_columns(const Synod__Definition__Table *table,
+			    const Synod__Definition__Side *side,
 			    const struct change *c)
 {
 	struct value_reader in = value_reader(c->values);
@@ -43,7 +53,10 @@ static bool has_old_columns(const Synod__Definition__Table *table,
 	     i < c->n_values && i < table->n_fields && value_read(&in, &v); i++)
 		if (v.state == VALUE_RAW && is_retyped(table, i))
 			return true;
-	return c->n_values < table->n_fields;
+	for (size_t i = c->n_values; i < table->n_fields; i++)
+		if (may_be_required(side, i))
+			return true;
+	return false;
 }
 
 /* A row that violates a new constraint also keeps its own side from adding that
@@ -78,7 +91,8 @@ bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
 
 	if (c.op == CHANGE_DELETE || c.op == CHANGE_UNREAD)
 		return false;
-	if (has_old_columns(table->table, &c))
+	if (has_old_columns(table->table,
+			    catalog_side(table, letter->connection_id), &c))
 		return true;
 	for (connection_set rest =
 		     table->members & ~catalog_bit(letter->connection_id);
