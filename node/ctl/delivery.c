@@ -77,28 +77,37 @@ static void judge_indexes(struct health *h, const Synod__Admin__SyncInfo *sync)
 			sync->name, table, n > 1 ? " and others" : "");
 }
 
+static bool is_schema_note(const Synod__Admin__SchemaNote *note,
+			   bool is_failure)
+{
+	return !note->table[0] && (bool)note->is_failure == is_failure;
+}
+
 static void judge_schema(struct health *h, const Synod__Admin__SyncInfo *sync,
 			 bool is_failure)
 {
+	enum { NOTES_SHOWN = 8 };
 	char next[HEALTH_NEXT_MAX] = "", more[HEALTH_TEXT_MAX] = "";
-	const Synod__Admin__SchemaNote *first = NULL;
-	size_t n = 0;
+	size_t n = 0, n_shown = 0;
 
 	for (size_t i = 0; i < sync->n_schema_notes; i++)
-		if (!sync->schema_notes[i]->table[0] &&
-		    (bool)sync->schema_notes[i]->is_failure == is_failure &&
-		    !n++)
-			first = sync->schema_notes[i];
-	if (!first)
-		return;
+		n += is_schema_note(sync->schema_notes[i], is_failure);
 	phrase_add(next, sizeof next, "synodctl sync show %s%s",
 		   SHELL_Q(sync->name), is_failure ? "  # it is retried" : "");
-	if (n > 1)
-		phrase_add(more, sizeof more, " (and %zu more)", n - 1);
-	h->harm = HEALTH_HARM_RISK;
-	health_add(h, is_failure ? HEALTH_WARN : HEALTH_OK, next,
-		   "%s: %s: %s%s", sync->name, first->target, first->text,
-		   more);
+	for (size_t i = 0; i < sync->n_schema_notes && n_shown < NOTES_SHOWN;
+	     i++) {
+		const Synod__Admin__SchemaNote *note = sync->schema_notes[i];
+
+		if (!is_schema_note(note, is_failure))
+			continue;
+		if (++n_shown == NOTES_SHOWN && n > n_shown)
+			phrase_add(more, sizeof more, " (and %zu more)",
+				   n - n_shown);
+		h->harm = HEALTH_HARM_RISK;
+		health_add(h, is_failure ? HEALTH_WARN : HEALTH_OK, next,
+			   "%s: %s: %s%s", sync->name, note->target, note->text,
+			   more);
+	}
 }
 
 /* The notes that name a table give its schema state. */
