@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/schema/syntax.h"
+#include "connectors/mysql/code.h"
 #include "connectors/mysql/sql.h"
 
 /* The columns of every listing. */
@@ -108,6 +109,8 @@ static int read_program(struct my_session *s, struct schema_object *o,
 	const unsigned at = strcmp(o->definition, "event") == 0 ? 3 : 2;
 	struct err why = {0};
 	MYSQL_RES *rows = NULL;
+
+	o->options = my_code_remove_condition(s, o->options, arena);
 	const int error = my_session_queryf(
 		s, &rows, &why, "SHOW CREATE %s {%s}", o->definition, o->name);
 

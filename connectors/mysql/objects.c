@@ -7,6 +7,7 @@
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/value/sql_token.h"
 #include "connectors/mysql/checkpoint.h"
+#include "connectors/mysql/code.h"
 #include "connectors/mysql/inventory.h"
 #include "connectors/mysql/sql.h"
 
@@ -58,7 +59,7 @@ static const char *normalize_text(const struct object_reader *r, const char *at,
 				my_sql_path(r->arena, NULL,
 					    syntax_take_name(&rest, r->arena));
 
-			if (uses && !name_list_has(*uses, name))
+			if (uses && *rest != '(' && !name_list_has(*uses, name))
 				name_list_add(uses, name, r->arena);
 			at = copy_quoted(at + len, &s);
 		} else if (*at == '\'' || *at == '`') {
@@ -392,16 +393,28 @@ static int read_sequence(struct object_reader *r, const char *name,
 	return error;
 }
 
-/* Does the query call a stored function, or read another database? */
-static bool reaches_outside(const char *query)
+/* Does the query use another database, or call a stored function? If the model
+ * has code, the calls within its database are listed instead. */
+static bool reaches_outside(const struct object_reader *r,
+			    struct schema_object *view)
 {
 	bool is_relation = false;
 
-	for (struct token t = token_read(query); t.kind != TOKEN_END;
+	for (struct token t = token_read(view->definition); t.kind != TOKEN_END;
 	     t = token_read(t.at + t.len)) {
-		if (t.kind == TOKEN_NAME &&
-		    (t.at[t.len] == '(' || (is_relation && t.at[t.len] == '.')))
+		const bool is_call = t.kind == TOKEN_NAME && t.at[t.len] == '(';
+		const char *at = t.at;
+
+		if (is_call ? !r->out->code || t.at[-1] == '.'
+			    : t.kind == TOKEN_NAME && is_relation &&
+				      t.at[t.len] == '.')
 			return true;
+		if (is_call)
+			name_list_add(
+				&view->calls,
+				schema_text(r->arena, "function %s",
+					    syntax_take_name(&at, r->arena)),
+				r->arena);
 		is_relation = token_is_one(&t, "from join straight_join") ||
 			      (is_relation && token_is(&t, "("));
 	}
@@ -422,7 +435,7 @@ static void read_view(struct object_reader *r, const char *name,
 			schema_text(r->arena, "WITH %s CHECK OPTION", check);
 	if (!query[0])
 		o->obstacle = "Synod's account lacks the SHOW VIEW privilege";
-	else if (reaches_outside(o->definition))
+	else if (reaches_outside(r, o))
 		o->obstacle = "it uses a stored function or another database";
 }
 
@@ -466,7 +479,7 @@ static int read_listings(struct object_reader *r, const struct schema_query *q,
 			 struct err *e)
 {
 	/* The inventory has more to say about triggers and routines. */
-	const size_t n = q->wants_everything ? 2
+	const size_t n = q->wants_everything || q->wants_code ? 2
 			 : q->wants_others ? sizeof listings / sizeof *listings
 					   : 1;
 	int error = 0;
@@ -501,6 +514,8 @@ int my_objects_read(struct my_session *s, const struct schema_query *q,
 	out->dialect = NATIVE_MARIADB;
 	out->is_mysql = !s->flavour.is_mariadb;
 	out->series = s->flavour.version / PATCH_LEVELS;
+	if (!error && q->wants_code)
+		error = my_code_list(s, out, e);
 	if (!error)
 		error = read_listings(&r, q, e);
 	if (!error && q->wants_everything)
@@ -519,5 +534,7 @@ int my_objects_read(struct my_session *s, const struct schema_query *q,
 	}
 	schema_finish(out);
 	out->version = schema_digest(out);
+	if (!error && q->wants_code && out->version != q->version)
+		error = my_code_complete(s, out, e);
 	return error ? error : out->version == q->version;
 }

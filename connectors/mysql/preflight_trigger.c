@@ -6,7 +6,7 @@
 
 #include "connectors/common/constraint/trigger.h"
 #include "connectors/common/sql/online.h"
-#include "connectors/common/value/sql_token.h"
+#include "connectors/mysql/code.h"
 #include "connectors/mysql/preflight.h"
 
 enum trigger_column {
@@ -16,25 +16,6 @@ enum trigger_column {
 	TRIGGER_BODY,
 	TRIGGER_DEFINER
 };
-
-/* Of a CREATE TRIGGER; NULL: it is none. */
-static const char *body_of(const char *statement)
-{
-	struct token last = {0}, t = token_read(statement);
-
-	for (; !token_is(&last, "each") || !token_is(&t, "row");
-	     t = token_read(t.at + t.len)) {
-		if (t.kind == TOKEN_END)
-			return NULL;
-		last = t;
-	}
-	t = token_read(t.at + t.len);
-	if (token_is_one(&t, "follows precedes")) {
-		t = token_read(t.at + t.len);
-		t = token_read(t.at + t.len);
-	}
-	return t.at;
-}
 
 /* As it was written: information_schema has its texts without their escapes,
  * which would be another trigger, or none. */
@@ -49,8 +30,9 @@ static void put_body(const struct my_preflight *p,
 				      "SHOW CREATE TRIGGER {%s.%s}",
 				      t->database, row[TRIGGER_NAME]);
 	MYSQL_ROW shown = error ? NULL : mysql_fetch_row(rows);
-	const char *body =
-		shown && shown[ORIGINAL] ? body_of(shown[ORIGINAL]) : NULL;
+	const char *body = shown && shown[ORIGINAL]
+				   ? my_code_trigger_body(shown[ORIGINAL])
+				   : NULL;
 	sql_add(sql, "%s", body ? body : row[TRIGGER_BODY]);
 	mysql_free_result(rows);
 }

@@ -4,6 +4,7 @@
 #include "base/advice.h"
 #include "base/backoff.h"
 #include "base/check.h"
+#include "connectors/postgres/apply_composite.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_pipe.h"
@@ -390,7 +391,12 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	}
 	arena_clear(&h->arena);
 	h->session.silent_ms = apply_group_silent_ms(g);
-	error = pg_parallel_write(h, g, rejects, e);
+	struct arena padded;
+
+	arena_init(&padded, 4096);
+	error = pg_parallel_write(h, pg_composite_pad(h, g, &padded), rejects,
+				  e);
+	arena_free(&padded);
 	h->session.silent_ms = CONNECTOR_CALL_MS;
 	if (error == ERR_PERMISSION)
 		error = pg_apply_denied(h, e);

@@ -4,7 +4,9 @@
 
 #include <string.h>
 
+#include "connectors/postgres/code.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/postgres/watch.h"
 
 /* The columns of every part of the query. */
 enum {
@@ -124,20 +126,9 @@ static const char *const facts_sql[] = {
 	"when k.oid is not null then format('ALTER %s ADD CONSTRAINT %I %s', "
 		"coalesce('TABLE ' || rel::regclass, 'DOMAIN ' || contypid::regtype), "
 		"conname, pg_get_constraintdef(objid)) "
-	"when g.oid is not null then pg_get_triggerdef(objid) "
-		"|| case tgenabled when 'O' then '' "
-		"else format(e';\\nALTER TABLE %s %s TRIGGER %I', rel::regclass, "
-		"case tgenabled when 'D' then 'DISABLE' when 'A' then 'ENABLE ALWAYS' "
-		"else 'ENABLE REPLICA' end, tgname) end "
+	"when g.oid is not null then " CODE_TRIGGER_SQL("objid", "rel")
 	"when w.oid is not null then rtrim(pg_get_ruledef(objid), ';') "
-	"when p.oid is not null then concat('CREATE POLICY ', identity, "
-		"case when not polpermissive then ' AS RESTRICTIVE' end, "
-		"' FOR ', case polcmd when 'r' then 'SELECT' when 'a' then 'INSERT' "
-		"when 'w' then 'UPDATE' when 'd' then 'DELETE' else 'ALL' end, "
-		"' TO ', (select string_agg(coalesce(nullif(r, 0)::regrole::text, 'PUBLIC'), "
-		"', ' order by r::regrole::text collate \"C\") from unnest(polroles) r), "
-		"' USING (' || pg_get_expr(polqual, rel) || ')', "
-		"' WITH CHECK (' || pg_get_expr(polwithcheck, rel) || ')') "
+	"when p.oid is not null then " CODE_POLICY_SQL("rel")
 	"when t.oid is not null then format('CREATE EVENT TRIGGER %I ON %s%s EXECUTE FUNCTION %s()', "
 		"evtname, evtevent, (select ' WHEN TAG IN (' || string_agg(quote_literal(tag), ', ') "
 		"|| ')' from unnest(evttags) tag), evtfoid::regproc) "
@@ -302,6 +293,8 @@ static void take_fact(const PGresult *r, int row, struct schema_model *out)
 		class_letters, PQgetvalue(r, row, FACT_CLASS));
 	if (strcmp(o->definition, "materialized view") == 0)
 		o->name = pg_sql_canonical_path(name, arena);
+	if (strcmp(o->definition, "trigger") == 0)
+		o->options = pg_watch_remove_condition(o->options, arena);
 	if (view[0])
 		name_list_add(&o->uses, pg_sql_canonical_path(view, arena),
 			      arena);

@@ -8,12 +8,14 @@
 #include "connectors/common/schema/array_casts.h"
 #include "connectors/common/schema/model.h"
 #include "connectors/common/schema/syntax.h"
+#include "connectors/postgres/code.h"
 #include "connectors/postgres/inventory.h"
 #include "connectors/postgres/sql.h"
 
 /* Every query returns these columns. $1 has the OIDs of the tables, $2 says
- * whether the other objects are wanted, and $3 the counters. The search path is
- * empty, so all names come with their schema. */
+ * whether the other objects are wanted, $3 the counters, $4 the code, and $5
+ * the composite types. The search path is empty, so all names come with their
+ * schema. */
 enum {
 	AT_TABLE,
 	AT_NAME,
@@ -24,7 +26,7 @@ enum {
 	AT_DETAILS,
 	AT_USES,
 	AT_FLAGS,
-	AT_OBSTACLE,
+	AT_OBSTACLE, /* or \x01 before each routine that the object calls */
 	AT_NEXT,
 	AT_EXTENSION,
 	AT_IDENTITY
@@ -49,11 +51,15 @@ enum {
 #define TREE_COLUMNS(tree) "array(" NODES(tree, "varattno") ")::int[]"
 /* The target evaluates an expression with Synod's privileges. It may therefore
  * only call functions that have no side effect, read no other table, and that
- * only a superuser can define. */
+ * only a superuser can define. Whether it may call the routines of code.h is
+ * decided later. */
 #define UNSAFE(tree) \
-	"case when " tree "::text <> '' then (select 'it calls ' || " \
+	"case when " tree "::text <> '' then (select case when $4 and " \
+	"bool_and(p.oid >= 16384 and " NOT_IN_EXTENSION("pg_proc", "p.oid") \
+	") then string_agg(e'\\x01' || p.oid::regprocedure, '') " \
+	"else 'it calls ' || " \
 	"min(p.oid::regproc::text) || '(), which Synod does not run on a " \
-	"target' " \
+	"target' end " \
 	"from pg_proc p where p.oid = any (array(" NODES(tree, "funcid|" \
 	"opfuncid|aggfnoid|winfnoid") ")) and not ((p.oid < 16384 or " \
 	"(prolang in (12, 13) and prokind = 'f')) and (provolatile = 'i' or " \
@@ -93,6 +99,17 @@ enum {
 	"pg_partition_tree(i.indexrelid) join pg_index l on l.indexrelid = " \
 	"relid join pg_class r on r.oid = relid where isleaf order by " \
 	"relid") " end"
+#define ATTRIBUTES(what) \
+	"array(select " what " from pg_attribute a where attrelid = typrelid " \
+	"and attnum > 0 and not attisdropped order by attnum)"
+#define ATTRIBUTE_TYPE \
+	"concat(format_type(atttypid, atttypmod), (select ' COLLATE ' || " \
+	"format('%s.%I', collnamespace::regnamespace, collname) from " \
+	"pg_collation l, pg_type y where l.oid = attcollation and y.oid = " \
+	"atttypid and typcollation <> l.oid))"
+#define DOMAIN_CHECKS(what) \
+	LIST("select " what " from pg_constraint where contypid = t.oid and " \
+	"contype = 'c' and convalidated order by conname")
 #define VIEW_INPUTS(what) \
 	LIST("select " what " from pg_depend join pg_attribute on attrelid = " \
 	"refobjid and attnum = refobjsubid " \
@@ -120,6 +137,7 @@ static const char version_sql[] =
 	"union all select xmin from pg_proc where oid >= 16384 "
 	"union all select xmin from pg_trigger union all select xmin from "
 	"pg_policy "
+	"union all select xmin from pg_description where objoid >= 16384 "
 	"union all select xmin from pg_enum) v (x)";
 
 static const char tables_sql[] =
@@ -145,8 +163,11 @@ static const struct {
 	{OBJECT_DOMAIN,
 	 "select null, t.oid::regtype, concat_ws(' ', format_type(typbasetype, "
 	 "typtypmod), 'DEFAULT ' || pg_get_expr(typdefaultbin, 0), case when "
-	 "typnotnull then 'NOT NULL' end, checks), null, null, null, null, "
-	 ELEMENT_TYPE("t.typbasetype") ", null, "
+	 "typnotnull then 'NOT NULL' end, checks), "
+	 "pg_get_expr(typdefaultbin, 0), format_type(typbasetype, typtypmod), "
+	 DOMAIN_CHECKS("conname") ", "
+	 DOMAIN_CHECKS("pg_get_constraintdef(oid)") ", "
+	 ELEMENT_TYPE("t.typbasetype") ", case when typnotnull then 'c' end, "
 	 UNSAFE("concat(typdefaultbin, trees)") ", null, null, t.oid"
 	 " from pg_type t, lateral (select string_agg(format('CONSTRAINT %I "
 	 "%s', conname, pg_get_constraintdef(oid)), ' ' order by conname), "
@@ -154,6 +175,17 @@ static const struct {
 	 "where contypid = t.oid and contype = 'c' and convalidated) k "
 	 "(checks, trees) "
 	 "where $2 and typtype = 'd' and " IN_USER_SCHEMA("typnamespace")
+	 " and " NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
+	{OBJECT_DOMAIN,
+	 "select null, t.oid::regtype, '(' || array_to_string("
+	 ATTRIBUTES("quote_ident(attname) || ' ' || " ATTRIBUTE_TYPE)
+	 ", ', ') || ')', array_to_string(" ATTRIBUTES("attnum") ", ' '), "
+	 "null, array_to_string(" ATTRIBUTES("attname") ", e'\\x01'), "
+	 "array_to_string(" ATTRIBUTES(ATTRIBUTE_TYPE) ", e'\\x01'), "
+	 "array_to_string(" ATTRIBUTES(ELEMENT_TYPE("a.atttypid"))
+	 ", e'\\x01'), 'o', null, null, null, t.oid "
+	 "from pg_type t join pg_class c on c.oid = typrelid "
+	 "where $2 and $5 and relkind = 'c' and " IN_USER_SCHEMA("typnamespace")
 	 " and " NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
 	{OBJECT_SEQUENCE,
 	 "select attrelid::regclass, seqrelid::regclass, 'AS ' || "
@@ -179,12 +211,8 @@ static const struct {
 	 "where t.oid = any ($1) and t.relkind = 'p' and level > 0 order by "
 	 "level, relid"},
 	{OBJECT_COLUMN,
-	 "select attrelid::regclass, attname, concat(format_type(atttypid, "
-	 "atttypmod), (select format(' COLLATE %s.%I', "
-	 "collnamespace::regnamespace, collname) from pg_collation l, pg_type "
-	 "y "
-	 "where l.oid = attcollation and y.oid = atttypid and typcollation <> "
-	 "l.oid), case when attgenerated <> '' then format(' GENERATED ALWAYS "
+	 "select attrelid::regclass, attname, concat(" ATTRIBUTE_TYPE
+	 ", case when attgenerated <> '' then format(' GENERATED ALWAYS "
 	 "AS (%s) %s', pg_get_expr(adbin, adrelid), case attgenerated when 's' "
 	 "then 'STORED' else 'VIRTUAL' end) end), case when attgenerated <> '' "
 	 "then pg_get_expr(adbin, adrelid) end, null, case when attgenerated "
@@ -246,28 +274,32 @@ static const struct {
 	 VIEW_INPUTS("format('%s.%I', attrelid::regclass, attname)") ", "
 	 VIEW_INPUTS("format_type(atttypid, atttypmod)") ", " LIST("select "
 	 "r::regclass from (" NODES("ev_action", "relid") ") n (r) where r not "
-	 "in (0, c.oid)") ", null, " UNSAFE("ev_action") ", null, null, c.oid"
+	 "in (0, c.oid)") ", case when relkind = 'v' then '' when "
+	 "relispopulated then 'm' else 'mi' end, " UNSAFE("ev_action")
+	 ", null, null, c.oid"
 	 " from pg_class c join pg_rewrite w on ev_class = c.oid and ev_type = "
-	 "'1' where $2 and relkind = 'v' and " IN_USER_SCHEMA("relnamespace")
+	 "'1' where $2 and (relkind = 'v' or $4 and relkind = 'm') and "
+	 IN_USER_SCHEMA("relnamespace")
 	 " and " NOT_IN_EXTENSION("pg_class", "c.oid") " order by c.oid"},
 	{OBJECT_OTHER,
 	 "select tgrelid::regclass, tgname::text, 'trigger' from pg_trigger "
-	 "where tgrelid = any ($1) and not tgisinternal and tgname !~ "
+	 "where not $4 and tgrelid = any ($1) and not tgisinternal and tgname !~ "
 	 "'^_?synod_' "
 	 "union select ev_class, rulename, 'rule' from pg_rewrite where "
-	 "ev_class = any ($1) "
+	 "not $4 and ev_class = any ($1) "
 	 "union select polrelid, polname, 'policy' from pg_policy where "
-	 "polrelid = any ($1) "
+	 "not $4 and polrelid = any ($1) "
 	 "union select inhrelid, inhparent::regclass::text, 'inheritance from' "
 	 "from pg_inherits where inhrelid = any ($1) "
 	 "union select null, c.oid::regclass::text, case relkind when 'm' then "
 	 "'materialized view' when 'f' then 'foreign table' else 'composite "
 	 "type' end from pg_class c "
-	 "where $2 and relkind in ('m', 'f', 'c') and "
+	 "where $2 and case relkind when 'm' then not $4 when 'c' then not $5 "
+	 "else relkind = 'f' end and "
 	 NOT_IN_EXTENSION("pg_class", "c.oid")
 	 " union select null, format('%s.%I', pronamespace::regnamespace, "
 	 "proname), 'function' from pg_proc p "
-	 "where $2 and p.oid >= 16384 and " NOT_IN_EXTENSION("pg_proc",
+	 "where $2 and not $4 and p.oid >= 16384 and " NOT_IN_EXTENSION("pg_proc",
 	 "p.oid") " order by 1, 2"},
 };
 /* clang-format on */
@@ -324,7 +356,8 @@ static void trim_definition(struct schema_object *o, struct arena *arena)
 	/* The catalog has changed during the query, which the version will
 	 * show. */
 	o->definition = text ? text : "";
-	if (text && o->is_invalid && o->kind >= OBJECT_CHECK) {
+	if (text && o->is_invalid &&
+	    (o->kind == OBJECT_CHECK || o->kind == OBJECT_FOREIGN_KEY)) {
 		const size_t len = strlen(text), cut = strlen(" NOT VALID");
 
 		o->definition =
@@ -362,7 +395,15 @@ static void take_object(const struct object_row *r, enum object_kind kind,
 	o->is_constraint = strchr(flags, 'c') != NULL;
 	o->is_invalid = strchr(flags, 'i') != NULL;
 	o->is_plain = strchr(flags, 'p') != NULL;
-	o->obstacle = obstacle[0] ? obstacle : NULL;
+	o->is_composite = strchr(flags, 'o') != NULL;
+	o->is_materialized = strchr(flags, 'm') != NULL;
+	if (obstacle[0] == '\x01') {
+		o->calls = list_at(r, AT_OBSTACLE);
+		o->calls.names++;
+		o->calls.n--;
+	} else if (obstacle[0]) {
+		o->obstacle = obstacle;
+	}
 	o->next_value = text_at(r, AT_NEXT);
 	o->extension =
 		text_at(r, AT_EXTENSION)[0] ? text_at(r, AT_EXTENSION) : NULL;
@@ -438,21 +479,26 @@ static int read_objects(const struct object_request *request,
 		 * unused. */
 		sql_clear(&sql);
 		sql_add(&sql,
-			"with typed as (select $1::oid[], $2::bool, $3::bool) %s",
+			"with typed as (select $1::oid[], $2::bool, $3::bool, "
+			"$4::bool, $5::bool) %s",
 			queries[i].sql);
 		error = pg_session_call(
 			s,
-			&(struct session_call){sql.text,
-					       3,
-					       {oids.text,
-						q->wants_others ? "t" : "f",
-						q->wants_counters ? "t" : "f"}},
+			&(struct session_call){
+				sql.text,
+				5,
+				{oids.text, q->wants_others ? "t" : "f",
+				 q->wants_counters ? "t" : "f",
+				 q->wants_code ? "t" : "f",
+				 q->wants_composites ? "t" : "f"}},
 			&r, e);
 		for (int row = 0; !error && row < PQntuples(r); row++)
 			take_object(&(struct object_row){r, row, out->arena},
 				    queries[i].kind, out);
 		PQclear(r);
 	}
+	if (!error && q->wants_code)
+		error = pg_code_read(s, request->own_schema, out, e);
 	sql_free(&oids);
 	sql_free(&sql);
 	return error;
@@ -505,8 +551,10 @@ int pg_objects_read(struct session *s, const struct options *o,
 		if (read_version(s, &version, e))
 			return e->code;
 		schema_finish(out);
-		digest = schema_digest(&(struct schema_model){
-			.objects = out->objects, .n = out->n});
+		digest = schema_digest(
+			&(struct schema_model){.objects = out->objects,
+					       .n = out->n,
+					       .code = out->code});
 		if (version == out->version || (!error && digest == previous))
 			return error ? err_copy(e, &why) : 0;
 	}

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/common/schema/syntax.h"
 #include "connectors/common/value/sql_token.h"
 #include "connectors/postgres/sql.h"
 
@@ -138,25 +139,45 @@ bool pg_watch_fills(const struct watch_place *p, const struct watch *w,
 	return false;
 }
 
-/* Where the server's text of a trigger says WHEN, if it does, and EXECUTE
- * FUNCTION. */
-static void find_places(const char *text, struct token *when,
-			struct token *execute)
+/* The server prints a condition as one term, so no parentheses are needed. With
+ * this order, Synod's sessions do not evaluate the trigger's own condition. */
+const char *pg_watch_add_condition(const char *definition, struct arena *arena)
 {
-	struct token t = token_read(text), next;
-	int depth = 0;
+	const char *own = syntax_after(definition, "when (");
+	const char *at =
+		own ? own : syntax_find(definition, "execute function");
 
-	*when = (struct token){0};
-	for (; t.kind != TOKEN_END; t = next) {
-		next = token_read(t.at + t.len);
-		depth += token_is(&t, "(") - token_is(&t, ")");
-		if (depth == 0 && token_is(&t, "when") && token_is(&next, "("))
-			*when = t;
-		if (depth == 0 && token_is(&t, "execute") &&
-		    token_is_one(&next, "function procedure"))
-			break;
-	}
-	*execute = t;
+	if (!at)
+		return definition;
+	return schema_text(arena, own ? "%.*s%s AND %s" : "%.*sWHEN (%s) %s",
+			   (int)(at - definition), definition, WATCH_CONDITION,
+			   at);
+}
+
+static const char *replace_text(const char *text, const char *from,
+				const char *to, struct arena *arena)
+{
+	const char *at = strstr(text, from);
+
+	return at ? schema_text(arena, "%.*s%s%s", (int)(at - text), text, to,
+				at + strlen(from))
+		  : text;
+}
+
+const char *pg_watch_remove_condition(const char *definition,
+				      struct arena *arena)
+{
+#define PRINTED \
+	"(current_setting('application_name'::text) !~~ 'synod:%'::text)"
+	const char *first = replace_text(definition, "WHEN ((" PRINTED " AND ",
+					 "WHEN (", arena);
+
+	if (first != definition)
+		return replace_text(first, ")) EXECUTE FUNCTION ",
+				    ") EXECUTE FUNCTION ", arena);
+	return replace_text(
+		replace_text(definition, "WHEN (" PRINTED ") ", "", arena),
+		" AND " PRINTED ")) EXECUTE ", ")) EXECUTE ", arena);
 }
 
 /* A trigger gets no condition in place. In one transaction nobody sees the
@@ -164,23 +185,11 @@ static void find_places(const char *text, struct token *when,
 const char *pg_watch_guard(const struct schema_table *t,
 			   const struct watcher *w, struct arena *arena)
 {
-	const char *text = w->definition;
-	struct token when, execute;
 	struct sql s = {0};
 
-	find_places(text, &when, &execute);
 	pg_sql_add(&s, "BEGIN; DROP TRIGGER {%s} ON {%s.%s}; ", w->name,
 		   t->schema, t->name);
-	const char *end = when.len ? when.at : execute.at;
-	sql_add(&s, "%.*s", (int)(end - text), text);
-	if (when.len) {
-		const char *old = when.at + when.len;
-		sql_add(&s, "WHEN (%.*sAND %s) ", (int)(execute.at - old), old,
-			WATCH_CONDITION);
-	} else {
-		sql_add(&s, "WHEN (%s) ", WATCH_CONDITION);
-	}
-	sql_add(&s, "%s; ", execute.at);
+	sql_add(&s, "%s; ", pg_watch_add_condition(w->definition, arena));
 	if (w->is_always)
 		pg_sql_add(&s,
 			   "ALTER TABLE {%s.%s} ENABLE ALWAYS TRIGGER {%s}; ",

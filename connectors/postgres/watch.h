@@ -41,6 +41,11 @@ int pg_watch_read(struct session *s, const struct watch_place *p,
 /* Does one of them fill this column of a new row? */
 bool pg_watch_fills(const struct watch_place *p, const struct watch *w,
 		    const char *column);
+/* The server's definition of a trigger, with or without WATCH_CONDITION. The
+ * removal may leave a further pair of parentheses. */
+const char *pg_watch_add_condition(const char *definition, struct arena *arena);
+const char *pg_watch_remove_condition(const char *definition,
+				      struct arena *arena);
 /* SQL that has a trigger pass over rows that arrive, and nothing else. */
 const char *pg_watch_guard(const struct schema_table *t,
 			   const struct watcher *w, struct arena *arena);

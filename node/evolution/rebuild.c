@@ -179,7 +179,9 @@ static const char *write_preamble(const struct rebuild *r)
 	for (size_t i = 0; i < sizeof retired / sizeof *retired; i++) {
 		w.table = schema_span(&r->model, retired[i]);
 		if (w.table.begin != w.table.end)
-			sql_add(&s, "%s", rebuild_retire(&w, synced));
+			sql_add(&s, "%s",
+				rebuild_retire(&w, synced,
+					       r->v->sync->mirrors_code));
 	}
 	return sql_finish(&s, w.arena);
 }

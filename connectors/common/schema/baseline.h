@@ -30,6 +30,11 @@ enum {
 	/* An object that belongs to no table. The name is its identity in the
 	 * source, and the digest its identity in the target. */
 	BASELINE_IDENTITY,
+	/* An object of code.h, under the table ID 0. */
+	BASELINE_CODE = 200,
+	/* A check of a domain, or an attribute of a composite type. The digest
+	 * is the attribute's number in the source. */
+	BASELINE_MEMBER,
 };
 
 struct baseline_entry {

@@ -22,6 +22,15 @@ void diff_add_note(struct differ *d, const struct schema_object *o,
 		(struct diff_note){schema_label(o, d->arena), why};
 }
 
+struct ddl_change diff_make_change(const struct differ *d, const char *sql)
+{
+	const struct connector_statement s = {
+		.sql = arena_strdup(d->arena, sql)};
+
+	return (struct ddl_change){
+		.statements = arena_copy(d->arena, &s, sizeof s), .n = 1};
+}
+
 static void append_step(struct differ *d, const struct schema_object *o,
 			struct diff_step step, enum step_time time)
 {
@@ -29,10 +38,13 @@ static void append_step(struct differ *d, const struct schema_object *o,
 
 	if (writer_is_empty(&step.change))
 		return;
-	if (time == STEP_DEFERRED) {
+	if (time == STEP_DEFERRED ||
+	    (strcmp(step.verb, "drop") != 0 && diff_code_lacks_calls(d, o))) {
 		out->n_deferred++;
 		return;
 	}
+	if (o->kind != OBJECT_OTHER && (o->calls.n || o->is_materialized))
+		writer_set_search_path(&d->others.target, o, &step.change);
 	const size_t table = diff_find_table(d, o->table);
 
 	step.object = schema_label(o, d->arena);
@@ -109,6 +121,12 @@ enum step_time diff_late_time(const struct differ *d, const char *target)
 		       : STEP_DEFERRED;
 }
 
+enum step_time diff_time_between_rows(struct differ *d)
+{
+	d->out->awaits_rejection |= !d->q->is_urgent;
+	return d->q->is_urgent ? STEP_EARLY : STEP_LATE;
+}
+
 struct matching diff_match(struct differ *d, const struct table_pair *t)
 {
 	const char *table = t ? t->target : "";
@@ -169,16 +187,18 @@ static bool is_table_settled(const struct differ *d, const struct table_pair *t)
 	return true;
 }
 
-/* Carries over what the new baseline lacks, up to entries of this kind. */
+/* Carries over what the new baseline lacks: the entries up to this kind, and
+ * those for code and members. */
 static void keep_entries(struct differ *d, uint32_t table_id,
 			 uint32_t last_kind)
 {
 	struct baseline_entry entry = {.table = table_id};
 
-	while (baseline_next(d->before, &entry) && entry.kind <= last_kind) {
+	while (baseline_next(d->before, &entry)) {
 		struct baseline_entry newer = entry;
 
-		if (!baseline_get(d->after, &newer))
+		if ((entry.kind <= last_kind || entry.kind >= BASELINE_CODE) &&
+		    !baseline_get(d->after, &newer))
 			baseline_put(d->after, entry);
 	}
 }
@@ -194,13 +214,9 @@ static void plan_rename(struct differ *d, const struct table_pair *t)
 	if (!table || !t->new_name || d->q->mode < DIFF_EVOLVE ||
 	    name_list_has(d->q->x.source->tables, t->former))
 		return;
-	const struct connector_statement s = {
-		.sql = writer_rename_table(&w, t->target, t->new_name)};
-
 	diff_add_step(d, "rename", table,
-		      (struct ddl_change){
-			      .statements = arena_copy(d->arena, &s, sizeof s),
-			      .n = 1},
+		      diff_make_change(d, writer_rename_table(&w, t->target,
+							      t->new_name)),
 		      STEP_LATE);
 }
 
@@ -253,6 +269,9 @@ static bool must_drop_view(const struct matching *m,
 {
 	if (wanted->obstacle || !match_has_changed(m, wanted, found))
 		return false;
+	if (wanted->is_materialized != found->is_materialized ||
+	    (found->is_materialized && !match_is_equal(m, wanted, found)))
+		return true;
 	for (size_t i = 0; i < found->columns.n; i++) {
 		const size_t j = name_list_find(wanted->columns,
 						found->columns.names[i]);
@@ -270,26 +289,50 @@ static bool must_drop_view(const struct matching *m,
 	       0;
 }
 
-/* With the mirrored views that read it. The recursion is as deep as
- * they nest. */
-static void drop_view(struct differ *d, struct matching *m,
-		      const struct schema_object *view,
-		      struct name_list *dropped)
+/* The recursion is as deep as the views nest. */
+void diff_drop_view(struct differ *d, const struct schema_object *view)
 {
+	const struct matching *m = &d->others;
 	const struct schema_object *wanted =
 		m->wanted_as[view - m->target.table.begin];
 
-	if (name_list_has(*dropped, view->name) || !diff_keep_entry(d, m, view))
+	if (name_list_has(d->dropping, view->name) ||
+	    !diff_keep_entry(d, m, view))
 		return;
-	name_list_add(dropped, view->name, d->arena);
+	if (view->is_materialized && !diff_allows_code(d)) {
+		if (!is_in_source(d, view))
+			diff_add_note(
+				d, view,
+				"the source has dropped it, and the sync lacks " DIFF_CODE_SETTING);
+		return;
+	}
+	name_list_add(&d->dropping, view->name, d->arena);
+	diff_code_drop_users(d, view->name);
 	for (const struct schema_object *o = m->target.table.begin;
 	     o != m->target.table.end; o++)
 		if (o->kind == OBJECT_VIEW &&
 		    name_list_has(o->uses, view->name) &&
 		    !(wanted == NULL && is_in_source(d, o)))
-			drop_view(d, m, o, dropped);
-	diff_add_step(d, "drop", view, writer_drop(&m->target, view),
+			diff_drop_view(d, o);
+	diff_add_step(d, "drop", view,
+		      wanted ? writer_suspend_view(&m->target, view)
+			     : writer_drop(&m->target, view),
 		      STEP_EARLY);
+}
+
+/* Is it the placeholder of a view that is not going to be added again? */
+static bool is_abandoned(const struct differ *d, const struct schema_object *o)
+{
+	const struct matching *m = &d->others;
+
+	if (!writer_is_placeholder(&m->target, o, NULL) || is_in_source(d, o))
+		return false;
+	for (const struct schema_object *view = m->wanted.begin;
+	     view != m->wanted.end; view++)
+		if (!m->found[view - m->wanted.begin] &&
+		    writer_is_placeholder(&m->target, o, view->name))
+			return false;
+	return true;
 }
 
 static enum step_time choose_time(const struct differ *d,
@@ -340,7 +383,11 @@ static void plan_other(struct differ *d, struct matching *m,
 	    (diff_rename_labels(d, m, wanted, found) ||
 	     diff_replace_enum(d, m, wanted, found)))
 		return;
+	if (found && wanted->kind == OBJECT_DOMAIN &&
+	    diff_alter_type(d, wanted, found))
+		return;
 	if (found && match_is_equal(m, wanted, found) &&
+	    (!found->is_invalid || wanted->is_invalid || wanted->obstacle) &&
 	    !(wanted->kind == OBJECT_VIEW &&
 	      must_drop_view(m, wanted, found))) {
 		baseline_put(d->after, match_entry(m, found, wanted));
@@ -368,8 +415,6 @@ static void plan_other(struct differ *d, struct matching *m,
 
 static void drop_others(struct differ *d, struct matching *m)
 {
-	struct name_list dropped = {0};
-
 	for (const struct schema_object *o = m->target.table.end;
 	     o != m->target.table.begin;) {
 		const struct schema_object *wanted =
@@ -382,8 +427,9 @@ static void drop_others(struct differ *d, struct matching *m)
 			continue;
 		if (o->kind == OBJECT_VIEW &&
 		    (wanted ? must_drop_view(m, wanted, o) : is_gone))
-			drop_view(d, m, o, &dropped);
-		else if (is_gone && !schema_is_used(d->q->x.target, o->name))
+			diff_drop_view(d, o);
+		else if (is_gone ? !schema_is_used(d->q->x.target, o->name)
+				 : is_abandoned(d, o))
 			diff_add_step(d, "drop", o, writer_drop(&m->target, o),
 				      STEP_LATE);
 	}
@@ -404,8 +450,12 @@ void diff_plan(const struct diff_request *request, struct arena *arena,
 					      sizeof(bool))};
 
 	*out = (struct diff){0};
-	translation_run(&request->x, &d.wanted);
-	struct matching m = diff_match(&d, NULL);
+	struct translation x = request->x;
+
+	x.source = diff_code_begin(&d);
+	translation_run(&x, &d.wanted);
+	diff_code_choose(&d);
+	struct matching m = d.others = diff_match(&d, NULL);
 	const struct name_list renamed = diff_rename_others(&d, &m);
 	const struct schema_object *o = m.wanted.begin;
 
@@ -418,13 +468,21 @@ void diff_plan(const struct diff_request *request, struct arena *arena,
 				!diff_uses_type(&d, t, renamed.names[j]);
 		out->n_unsettled += !d.is_settled[i];
 	}
+	/* The definitions of the code have the names of types and views. */
+	if (!renamed.n)
+		diff_code_drops(&d);
 	drop_others(&d, &m);
+	if (!renamed.n)
+		diff_code_additions(&d, true);
 	for (; o != m.wanted.end && o->kind < OBJECT_VIEW; o++)
 		plan_other(&d, &m, o);
 	plan_tables(&d);
 	for (; o != m.wanted.end; o++)
 		plan_other(&d, &m, o);
+	if (!renamed.n)
+		diff_code_additions(&d, false);
 	diff_rebuilds(&d);
+	diff_code_end(&d);
 	if (request->is_building || renamed.n)
 		keep_entries(&d, 0, renamed.n ? UINT32_MAX : OBJECT__N);
 	out->baseline = baseline_write(d.after, arena);

@@ -33,6 +33,8 @@ struct diff_request {
 	struct translation x;
 	enum diff_mode mode;
 	bool allows_drops; /* of tables and partitions that have rows */
+	bool allows_code;  /* the objects of code.h are copied */
+	bool alters_types; /* domains and composite types are followed */
 	bool is_urgent;    /* the target has rejected a row */
 	bool is_building;  /* late steps of an earlier plan are still running */
 	bool may_rebuild;  /* a new copy may replace a table (rebuild.h) */
@@ -93,6 +95,7 @@ struct diff {
 	/* Tables that were skipped, because a catalog is ahead of the
 	 * definition. */
 	size_t n_unsettled;
+	bool awaits_rejection; /* is_urgent would make a late step early */
 };
 
 /* The result lives in the arena, and borrows from the models. */

@@ -91,10 +91,8 @@ static bool reuses_name(const struct schema_object *wanted,
 	return false;
 }
 
-/* The target has accepted a reused name with its old meaning, so the tables are
- * resynchronized after the rename. */
-static void watch_reuse(struct differ *d, const struct matching *m,
-			const struct schema_object *found, bool is_reused)
+void diff_watch_reuse(struct differ *d, const struct matching *m,
+		      const struct schema_object *found, bool is_reused)
 {
 	struct baseline_entry mark = match_entry(m, found, found);
 
@@ -115,7 +113,7 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 {
 	const struct name_list names = find_new_names(d, wanted, found);
 
-	watch_reuse(d, m, found, reuses_name(wanted, found, names));
+	diff_watch_reuse(d, m, found, reuses_name(wanted, found, names));
 	if (name_list_equals(names, found->columns)) {
 		pair_labels(d, wanted, found, names);
 		return false;
@@ -133,7 +131,7 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 	/* Rows with the old label must arrive before, and others after. */
 	diff_add_step(d, "alter", wanted,
 		      writer_rename_labels(&m->target, found, names),
-		      d->q->is_urgent ? STEP_EARLY : STEP_LATE);
+		      diff_time_between_rows(d));
 	return true;
 }
 

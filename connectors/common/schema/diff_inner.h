@@ -12,7 +12,13 @@ struct differ {
 	struct schema_model wanted;
 	struct map *before, *after; /* baselines */
 	bool *is_settled;           /* one for each table */
+	struct matching others;     /* the objects that belong to no table */
+	struct name_list
+		dropping;       /* the views and code that early steps drop */
+	struct code_plan *code; /* NULL: the models have no code */
 };
+
+#define DIFF_CODE_SETTING "'schema_code: allow'"
 
 enum step_time { STEP_EARLY, STEP_LATE, STEP_DEFERRED };
 
@@ -37,13 +43,56 @@ bool diff_uses_type(const struct differ *d, const struct table_pair *t,
 		    const char *type);
 /* When a late step that involves this table can run. */
 enum step_time diff_late_time(const struct differ *d, const char *target);
+/* For a step that the earlier rows must precede, and that later ones may need.
+ * It is late, unless the target has rejected a row. */
+enum step_time diff_time_between_rows(struct differ *d);
 /* Matches the objects of a table, or with NULL those that belong to none. */
 struct matching diff_match(struct differ *d, const struct table_pair *t);
 /* Keeps the object's entry in the baseline. False: it has none. */
 bool diff_keep_entry(struct differ *d, const struct matching *m,
 		     const struct schema_object *found);
+/* One brief statement. The text is copied. */
+struct ddl_change diff_make_change(const struct differ *d, const char *sql);
+/* Drops a mirrored view early, after the mirrored objects that use it. */
+void diff_drop_view(struct differ *d, const struct schema_object *view);
+
+/* -- diff_code_scope.c ----------------------------------------------------- */
+/* Returns the source's model for the translation, in which a call of a routine
+ * that is not copied is an obstacle. */
+const struct schema_model *diff_code_begin(struct differ *d);
+/* After the translation: decides which objects belong to the sync. */
+void diff_code_choose(struct differ *d);
+void diff_code_end(struct differ *d);
+
+/* -- diff_code.c ----------------------------------------------------------- */
+bool diff_allows_code(const struct differ *d);
+void diff_code_drops(struct differ *d);
+/* Adds and replaces the routines, or the other objects. */
+void diff_code_additions(struct differ *d, bool are_routines);
+/* Drops early the mirrored objects that use or call this one, apart from the
+ * views that read a relation. */
+void diff_code_drop_users(struct differ *d, const char *key);
+/* Has the target yet to get a routine that the object calls? */
+bool diff_code_lacks_calls(const struct differ *d,
+			   const struct schema_object *o);
+/* As diff_find_own. */
+const struct schema_object *diff_code_find_own(const struct differ *d,
+					       const struct table_pair *t);
+/* Completes the swap of a rebuilt table, and drops what would prevent it. */
+struct ddl_change diff_code_swap(struct differ *d, const struct table_pair *t,
+				 struct ddl_change swap);
+
+/* -- diff_type.c ----------------------------------------------------------- */
+/* For an OBJECT_DOMAIN. False: it cannot be altered, or is the target's own. */
+bool diff_alter_type(struct differ *d, const struct schema_object *wanted,
+		     const struct schema_object *found);
 
 /* -- diff_enum.c ----------------------------------------------------------- */
+/* While a label's name or an attribute's place is about to get another meaning,
+ * the target accepts values with the old one. The tables that have the type are
+ * therefore resynchronized afterwards. */
+void diff_watch_reuse(struct differ *d, const struct matching *m,
+		      const struct schema_object *found, bool is_reused);
 /* Returns false unless labels have been renamed. The type's other changes then
  * wait for a later plan. */
 bool diff_rename_labels(struct differ *d, const struct matching *m,

@@ -81,7 +81,7 @@ const struct schema_object *diff_find_own(const struct differ *d,
 			    is_own(d, child, o))
 				return o;
 	}
-	return NULL;
+	return diff_code_find_own(d, t);
 }
 
 /* -- the order of the columns ---------------------------------------------- */
@@ -187,9 +187,11 @@ static void plan_swap(struct differ *d, const struct table_pair *t)
 		.kind = OBJECT_TABLE, .table = t->replaces, .name = ""};
 
 	if (name_list_has(tables, t->target))
-		diff_add_step(d, "replace", &table,
-			      rebuild_swap(&w, t->replaces, t->target),
-			      diff_late_time(d, t->target));
+		diff_add_step(
+			d, "replace", &table,
+			diff_code_swap(
+				d, t, rebuild_swap(&w, t->replaces, t->target)),
+			diff_late_time(d, t->target));
 	else if (name_list_has(tables, rebuild_kept_name(t->target, d->arena)))
 		diff_add_id(d, &d->out->swapped, t->id);
 }

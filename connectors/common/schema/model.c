@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/common/schema/code.h"
 #include "connectors/common/sql/sql.h"
 
 /* A list doubles whenever its length is a power of two. */
@@ -150,6 +151,14 @@ uint64_t schema_digest(const struct schema_model *m)
 		digest = digest_names(o->details,
 				      digest_names(o->columns, digest));
 	}
+	for (size_t i = 0; m->code && i < m->code->n; i++) {
+		const struct schema_object *o = &m->code->objects[i].base;
+		const char *texts[] = {o->table, o->name, o->options};
+
+		digest = digest_names(
+			(struct name_list){texts, sizeof texts / sizeof *texts},
+			digest);
+	}
 	return digest | 1;
 }
 
@@ -190,6 +199,11 @@ const char *schema_label(const struct schema_object *o, struct arena *arena)
 
 	if (o->kind == OBJECT_TABLE)
 		return schema_text(arena, "table %s", o->table);
+	if (o->is_composite || o->is_materialized)
+		return schema_text(arena, "%s %s",
+				   o->is_composite ? "composite type"
+						   : "materialized view",
+				   o->name);
 	sql_add(&s, "%s%s%s%s",
 		o->kind == OBJECT_INDEX && o->is_unique ? "unique " : "",
 		o->kind == OBJECT_OTHER ? o->definition : nouns[o->kind],

@@ -17,8 +17,12 @@
 /* In the order of creation. Baselines store these numbers. Each comment says
  * what the object's fields contain. */
 enum object_kind {
-	OBJECT_ENUM,     /* columns: the labels; details: their OIDs */
-	OBJECT_DOMAIN,   /* definition: what follows AS */
+	OBJECT_ENUM, /* columns: the labels; details: their OIDs */
+	/* Or a composite type. definition: what follows AS; columns, details:
+	 * its checks and their definitions, or its attributes and their types;
+	 * options: its default, or the numbers of its attributes; parent: its
+	 * base type; is_constraint: NOT NULL */
+	OBJECT_DOMAIN,
 	OBJECT_SEQUENCE, /* table, columns: its owner, if any; options: START */
 	OBJECT_TABLE,    /* definition: table options; options: PARTITION BY */
 	/* definition: the bounds; options: PARTITION BY; parent: the
@@ -88,10 +92,14 @@ struct schema_object {
 	/* Of a PostgreSQL type, sequence or view: its OID, which survives a
 	 * rename. 0: it has none. */
 	uint32_t identity;
+	struct name_list calls; /* with wants_code: routines, by key (code.h) */
 	enum foreign_key_action on_delete, on_update;
 	bool is_unique, is_constraint;
-	bool is_plain;     /* its columns say which rows it rejects */
-	bool is_invalid;   /* NOT VALID, or an index whose build has failed */
+	bool is_plain; /* its columns say which rows it rejects */
+	/* NOT VALID, an index whose build has failed, or a materialized view
+	 * without its rows */
+	bool is_invalid;
+	bool is_composite, is_materialized;
 	bool is_in_column; /* the definition of a column includes it */
 	/* Translation has rewritten it, so only its meaning can be compared. */
 	bool is_rewritten;
@@ -121,6 +129,7 @@ struct schema_model {
 	struct name_list extensions;
 	struct schema_object *objects;
 	size_t n;
+	struct code_list *code; /* NULL: it was not read */
 };
 
 struct schema_query {
@@ -130,6 +139,11 @@ struct schema_query {
 	/* With wants_others: all that the catalog has, as OBJECT_OTHER. The
 	 * model then lacks Synod's own objects and tables. */
 	bool wants_everything;
+	/* With wants_others: composite types as OBJECT_DOMAIN. */
+	bool wants_composites;
+	/* With wants_others: schema_model.code, and materialized views as
+	 * OBJECT_VIEW. A call of a user's routine is then no obstacle. */
+	bool wants_code;
 	uint64_t version; /* of an earlier result; or 0 */
 };
 

@@ -74,7 +74,6 @@ bool rebuild_is_synod_index(const char *name)
 #define IS_PART \
 	"oid = ANY (tree) OR relkind = 'S' AND oid IN (SELECT objid FROM pg_depend " \
 		"WHERE classid = 'pg_class'::regclass AND refobjid = replaced) "
-#define GRANTEE "CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END"
 /* The text of an error with the default code would be withheld from people. */
 #define AS_DEPENDENCY "USING ERRCODE = 'dependent_objects_still_exist'"
 /* Nothing rewrites the catalog row of a system column. */
@@ -86,7 +85,7 @@ bool rebuild_is_synod_index(const char *name)
 
 static const char check_dependents[] =
 	"FOR item IN SELECT pg_describe_object(classid, objid, 0) "
-	"FROM " DEPENDENTS
+	"FROM " DEPENDENTS "AND classid <> ALL (ignored) "
 	"AND (classid = 'pg_publication_rel'::regclass "
 		"AND NOT (is_captured AND EXISTS (SELECT FROM pg_publication_rel r, pg_publication p "
 			"WHERE r.oid = objid AND p.oid = prpubid AND pubname ~ '^synod_')) "
@@ -114,6 +113,7 @@ static const char check_own_objects[] =
 		"WHERE indrelid = ANY (tree) AND NOT relispartition "
 		"AND relname !~ '^synod_kept_|_synod_[0-9a-f]{8}$' "
 		"AND (indrelid <> replaced OR successor IS NOT NULL)) own (class, id) "
+	"WHERE class <> ALL (ignored) "
 	"LOOP RAISE 'a copy would lose the target''s own %', item " AS_DEPENDENCY "; END LOOP; ";
 
 /* Synod no longer alters the old table once it has created the copy. */
@@ -146,7 +146,7 @@ static const char release_names[] =
 
 static const char revoke_grants[] =
 	"FOR item IN SELECT DISTINCT format('REVOKE ALL ON %s FROM %s', "
-		"oid::regclass, " GRANTEE ") "
+		"oid::regclass, " WRITER_GRANTEE ") "
 	"FROM pg_class, aclexplode(relacl) WHERE (" IS_PART ") AND grantee <> relowner "
 	"LOOP EXECUTE item; END LOOP; ";
 
@@ -186,7 +186,7 @@ static const char copy_privileges[] =
 		"SELECT 1, format('REVOKE ALL ON %s FROM %s', b, relowner::regrole) "
 		"FROM was WHERE relacl IS NOT NULL "
 		"UNION ALL SELECT 2, format('GRANT %s %s ON %s TO %s %s', "
-			"privilege_type, columns, b, " GRANTEE ", "
+			"privilege_type, columns, b, " WRITER_GRANTEE ", "
 			"CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) "
 		"FROM acl, aclexplode(list) "
 		"UNION ALL SELECT 3, format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', b) "
@@ -233,6 +233,7 @@ static const char *postgres_block(const struct ddl_writer *w, const char *table,
 			"array_remove(ARRAY[%s]::regclass[], NULL); "
 			"is_captured boolean := %s; "
 			"successor regclass; item text; views text[]; "
+			"ignored regclass[] := ARRAY[]::regclass[]; "
 			"BEGIN %s END",
 			writer_path(w, table), sql_finish(&list, w->arena),
 			w->first_key ? "true" : "false", body));
@@ -273,7 +274,8 @@ static const char *quote_mysql_name(const char *name, struct arena *arena)
  * the message. */
 static const char *check_mysql_dependents(const struct ddl_writer *w,
 					  const char *table,
-					  struct name_list synced)
+					  struct name_list synced,
+					  bool ignores_code)
 {
 	const struct sql_path path = writer_split(w->dialect, table, w->arena);
 	const char *schema = path.schema
@@ -299,14 +301,17 @@ static const char *check_mysql_dependents(const struct ddl_writer *w,
 	sql_add(&s,
 		"), (SELECT concat('a copy would lose the trigger ', min(trigger_name)) "
 		"FROM information_schema.triggers WHERE event_object_schema = %s "
-		"AND event_object_table = %s), @@sql_mode);",
-		schema, name);
+		"AND event_object_table = %s AND NOT %d), @@sql_mode);",
+		schema, name, ignores_code);
 	return sql_finish(&s, w->arena);
 }
 
 /* -- the statements -------------------------------------------------------- */
-const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced)
+const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced,
+			   bool ignores_code)
 {
+	static const char ignore_code[] =
+		"ignored := '{pg_trigger,pg_policy,pg_proc,pg_rewrite}'; ";
 	const char *table = w->table.begin->table;
 	struct sql s = {0};
 
@@ -314,10 +319,13 @@ const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced)
 		w->dialect == NATIVE_POSTGRES
 			? postgres_block(
 				  w, table, synced,
-				  writer_text(w, "%s%s%s%s", check_dependents,
+				  writer_text(w, "%s%s%s%s%s",
+					      ignores_code ? ignore_code : "",
+					      check_dependents,
 					      check_own_objects, check_owner,
 					      release_names))
-			: check_mysql_dependents(w, table, synced));
+			: check_mysql_dependents(w, table, synced,
+						 ignores_code));
 	/* In MySQL, the name of a check is unique within its database. */
 	for (const struct schema_object *o = w->table.begin; o != w->table.end;
 	     o++)
@@ -352,10 +360,11 @@ struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,
 			   swap_in_postgres(w, table, copy));
 		return d.change;
 	}
-	writer_put(&d, STATEMENT_BRIEF, "%s RENAME TABLE %s TO %s, %s TO %s",
-		   check_mysql_dependents(w, table, (struct name_list){0}),
-		   writer_path(w, table),
-		   writer_path(w, rebuild_kept_name(copy, w->arena)),
-		   writer_path(w, copy), writer_path(w, table));
+	writer_put(
+		&d, STATEMENT_BRIEF, "%s RENAME TABLE %s TO %s, %s TO %s",
+		check_mysql_dependents(w, table, (struct name_list){0}, false),
+		writer_path(w, table),
+		writer_path(w, rebuild_kept_name(copy, w->arena)),
+		writer_path(w, copy), writer_path(w, table));
 	return d.change;
 }

@@ -22,8 +22,10 @@ bool rebuild_is_synod_index(const char *name);
 /* SQL that prepares w->table for its replacement. The table gives up the names
  * that its copy needs, and its foreign keys, which its outdated rows would
  * violate. It fails first if an object that cannot move to the copy depends on
- * the table. The foreign keys of the tables in `synced` can move. */
-const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced);
+ * the table. The foreign keys of the tables in `synced` can move.
+ * ignores_code: the mirror moves the objects of code.h before the swap. */
+const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced,
+			   bool ignores_code);
 /* Revokes what default privileges have granted on a new copy. */
 struct ddl_change rebuild_hide(const struct ddl_writer *w, const char *copy);
 /* Gives the copy the table's name, views, owner, grants and row security,

@@ -367,7 +367,9 @@ struct ddl_change writer_drop(const struct ddl_writer *w,
 			   "ALTER TABLE %s DROP COLUMN {%s}", d.table, o->name);
 	else if (o->kind == OBJECT_VIEW || o->kind == OBJECT_SEQUENCE)
 		writer_put(&d, STATEMENT_BRIEF, "DROP %s IF EXISTS %s",
-			   o->kind == OBJECT_VIEW ? "VIEW" : "SEQUENCE",
+			   o->kind == OBJECT_SEQUENCE ? "SEQUENCE"
+			   : o->is_materialized       ? "MATERIALIZED VIEW"
+						      : "VIEW",
 			   writer_path(w, o->name));
 	else
 		dialect_of(w)->drop(&d);
@@ -397,6 +399,25 @@ struct ddl_change writer_advance(const struct ddl_writer *w,
 
 	dialect_of(w)->advance(&d, next_value);
 	return d.change;
+}
+
+void writer_set_search_path(const struct ddl_writer *w,
+			    const struct schema_object *o,
+			    struct ddl_change *change)
+{
+	struct ddl_draft d = begin_draft(w, o);
+
+	if (w->dialect != NATIVE_POSTGRES || !change->n)
+		return;
+	writer_put(&d, STATEMENT_BRIEF, "SET search_path = {%s}, public",
+		   writer_split(w->dialect, o->table[0] ? o->table : o->name,
+				w->arena)
+			   .schema);
+	for (size_t i = 0; i < change->n; i++)
+		writer_put(&d, change->statements[i].mode, "%s",
+			   change->statements[i].sql);
+	change->statements = d.change.statements;
+	change->n = d.change.n;
 }
 
 int writer_run(const struct connector *k, const struct connector_target *t,

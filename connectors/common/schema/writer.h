@@ -59,6 +59,18 @@ struct ddl_change writer_rename_labels(const struct ddl_writer *w,
 struct ddl_change writer_replace_enum(const struct ddl_writer *w,
 				      const struct schema_object *type,
 				      struct name_list tables);
+/* Drops a view that is going to be added again. In PostgreSQL, a placeholder
+ * keeps its owner and grants until writer_add finds that in w->table. */
+struct ddl_change writer_suspend_view(const struct ddl_writer *w,
+				      const struct schema_object *view);
+/* Is it the placeholder of that view, or with NULL of any? */
+bool writer_is_placeholder(const struct ddl_writer *w,
+			   const struct schema_object *o, const char *view);
+/* Lets the routines that the change runs find the objects that their bodies
+ * name without a schema. */
+void writer_set_search_path(const struct ddl_writer *w,
+			    const struct schema_object *o,
+			    struct ddl_change *change);
 static inline bool writer_is_empty(const struct ddl_change *c)
 {
 	return !c->n && !c->retype.column && !c->obstacle;

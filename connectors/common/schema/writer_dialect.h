@@ -72,5 +72,10 @@ const char *writer_create_enum(const struct ddl_writer *w,
 			       const struct schema_object *o);
 /* Adds the labels that `from` lacks. */
 void writer_alter_enum(struct ddl_draft *d, const struct schema_object *from);
+void writer_add_view(struct ddl_draft *d);
+void writer_alter_view(struct ddl_draft *d);
+/* Of a row of aclexplode(). */
+#define WRITER_GRANTEE \
+	"CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END"
 
 #endif

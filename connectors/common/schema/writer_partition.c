@@ -51,7 +51,8 @@ static const char *list_stored_columns(const struct ddl_writer *w)
 }
 
 /* Rows that have arrived before their partition are in the default one, and are
- * moved. A bidirectional side would capture that as its own change. */
+ * moved, under a name for which guarded triggers do not fire. A bidirectional
+ * side would capture that as its own change. */
 void writer_add_partition(struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
@@ -79,6 +80,7 @@ void writer_add_partition(struct ddl_draft *d)
 		d, STATEMENT_BRIEF, "DO {'%s'}",
 		writer_text(w,
 			    "BEGIN %s EXCEPTION WHEN check_violation THEN "
+			    "SET LOCAL application_name = 'synod:schema'; "
 			    "ALTER TABLE %s DETACH PARTITION %s; %s %s; "
 			    "ALTER TABLE %s ATTACH PARTITION %s DEFAULT; END",
 			    create, parent, rest, create, move, parent, rest));

@@ -356,10 +356,12 @@ static void add_type(struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
 	const char *name = writer_path(w, d->o->name);
-	const char *create = d->o->kind == OBJECT_DOMAIN
-				     ? writer_text(w, "CREATE DOMAIN %s AS %s",
-						   name, d->o->definition)
-				     : writer_create_enum(w, d->o);
+	const char *create =
+		d->o->kind == OBJECT_DOMAIN
+			? writer_text(w, "CREATE %s %s AS %s",
+				      d->o->is_composite ? "TYPE" : "DOMAIN",
+				      name, d->o->definition)
+			: writer_create_enum(w, d->o);
 
 	writer_put(
 		d, STATEMENT_BRIEF, "%s",
@@ -432,14 +434,7 @@ static void add_object(struct ddl_draft *d)
 		add_constraint(d);
 		break;
 	case OBJECT_VIEW:
-		writer_put(
-			d, STATEMENT_BRIEF, "%s",
-			writer_in_schema(
-				w, o->name,
-				writer_text(
-					w, "CREATE OR REPLACE VIEW %s %s AS %s",
-					writer_path(w, o->name), o->options,
-					o->definition)));
+		writer_add_view(d);
 		break;
 	default:
 		break;
@@ -563,7 +558,7 @@ static void alter_object(struct ddl_draft *d, const struct schema_object *from)
 	else if (o->kind == OBJECT_DEFAULT)
 		alter_default(d, from);
 	else if (o->kind == OBJECT_VIEW)
-		add_object(d);
+		writer_alter_view(d);
 	else
 		alter_constraint(d, from);
 }

@@ -19,6 +19,7 @@ static const char *const names[] = {"same", "alike", NULL};
 static const char *const schemas[] = {"follow", "evolve", "pause", "mirror",
 				      NULL};
 static const char *const schema_drops[] = {"approve", "allow", NULL};
+static const char *const schema_code[] = {"report", "allow", NULL};
 
 /* The item of a list of plain names. */
 #define NAME_ITEM(of_kind, sentence)                              \
@@ -604,6 +605,14 @@ static const struct config_field sync_fields[] = {
 	 .preset = "approve",
 	 KEYED(define_sync, schema_drops, schema_drops_key),
 	 .words = schema_drops},
+	{.name = "schema_code",
+	 .kind = FIELD_WORD,
+	 .doc = "For `schema: mirror` within one product: "
+		"whether functions, triggers, policies, materialized views and comments are replicated (`allow`), "
+		"or `synodctl status` only names those that differ (`report`).",
+	 .preset = "report",
+	 KEYED(define_sync, schema_code, schema_code_key),
+	 .words = schema_code},
 	{.name = "deletes",
 	 .kind = FIELD_WORD,
 	 .doc = "One-way syncs only. "

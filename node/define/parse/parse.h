@@ -264,9 +264,10 @@ struct define_sync {
 	const struct yaml_node *between_key, *from_key, *to_key, *mode_key;
 	int mode;
 	int schema; /* the numbers of Sync.Schema, or DEFINE_SCHEMA_MIRROR */
-	int schema_drops; /* 1: allow */
+	int schema_drops, schema_code; /* 1: allow */
 	const char *schema_from;
 	const struct yaml_node *schema_key, *schema_from_key, *schema_drops_key;
+	const struct yaml_node *schema_code_key;
 	struct define_table *tables;
 	size_t n_tables;
 	struct define_name *except; /* tables that patterns skip */

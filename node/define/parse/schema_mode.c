@@ -1,4 +1,4 @@
-/* `schema`, `schema_from` and `schema_drops` of a sync. */
+/* `schema`, `schema_from`, `schema_drops` and `schema_code` of a sync. */
 #include <string.h>
 
 #include "node/define/parse/internal.h"
@@ -30,8 +30,10 @@ bool define_takes_schemas(const struct define_sync *s)
 void parse_schema_mode(const struct define_sync *s,
 		       struct config_problems *problems)
 {
-	const struct yaml_node *option =
-		s->schema_from_key ? s->schema_from_key : s->schema_drops_key;
+	const struct yaml_node *option = s->schema_from_key ? s->schema_from_key
+					 : s->schema_drops_key
+						 ? s->schema_drops_key
+						 : s->schema_code_key;
 	bool is_member = !s->schema_from;
 
 	for (size_t i = 0; i < s->n_members; i++)

@@ -36,10 +36,11 @@ const char *compare_schema_text(struct define_plan *p,
 
 	return !s->mirrored_id
 		       ? names[s->schema]
-		       : line_format(p, "mirror from %s, %s",
+		       : line_format(p, "mirror from %s, %s%s",
 				     lookup_connection_name(d, s->mirrored_id),
 				     s->allows_drops ? "drops allowed"
-						     : "drops need approval");
+						     : "drops need approval",
+				     s->mirrors_code ? ", code allowed" : "");
 }
 
 void compare_put_sensitive(struct line *l, const Synod__Definition__Table *was,

@@ -178,6 +178,8 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 				     !p->sync->is_two_way},
 		.mode = choose_mode(p->sync),
 		.allows_drops = p->sync->allows_drops,
+		.allows_code = p->sync->mirrors_code,
+		.alters_types = run->ground->members.level >= LEVEL_DEPLOYS,
 		.may_rebuild = has_copies && !p->sync->is_two_way &&
 			       p->target.connector->kind != NATIVE_SQLITE,
 		.may_rebuild_waiting =
@@ -246,6 +248,11 @@ int migration_pass_read(struct migration_pass *p, struct migration_end *end,
 						: p->tables[i].target,
 			      &p->arena);
 	query.wants_others = true;
+	query.wants_composites =
+		p->request.alters_types && !query.wants_everything &&
+		p->source.connector->kind == p->target.connector->kind;
+	query.wants_code =
+		query.wants_composites && p->request.mode == DIFF_MIRROR;
 	end->model = (struct schema_model){.arena = &p->arena};
 	const int rc = end->connector->alter.read(&end->target, &query,
 						  &end->model, &p->e);

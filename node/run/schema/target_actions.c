@@ -45,6 +45,7 @@ struct target {
 	bool is_forced; /* the next pass compares in any case */
 	/* The last comparison left nothing that a row could need. */
 	bool is_settled;
+	bool awaits_rejection;     /* as in its plan */
 	enum schema_result result; /* of the COMPARE that is ending */
 	/* Owned. Its late steps wait for rows. */
 	struct migration_pass *planned;
@@ -211,6 +212,7 @@ static void take_comparison(struct target *t, struct migration_pass *p,
 	t->retry_us = p->retry_us;
 	t->is_forced |= p->e.code != 0;
 	t->is_settled = !p->e.code && !p->diff.n_unsettled && !p->is_blocked;
+	t->awaits_rejection = p->diff.awaits_rejection;
 	take_results(t, p);
 	if (p->diff.n_steps == 0 && !p->e.code) {
 		map_free(t->attempts);
@@ -247,7 +249,8 @@ static void on_compared(struct job *job)
 		 now_us - t->entry.subject.changed_us > UNSETTLED_US);
 	const bool is_kept = t->planned == p;
 
-	answer_task(q, t, is_checked ? p->index : 0, has_failed);
+	answer_task(q, t, is_checked && !t->awaits_rejection ? p->index : 0,
+		    has_failed);
 	t->result = has_failed        ? RESULT_FAILED
 		    : p->is_unchanged ? RESULT_UNCHANGED
 				      : RESULT_CHANGED;
@@ -291,6 +294,7 @@ static void start_comparison(struct schema_queue *q, struct target *t)
 		t->is_forced |=
 			now_us >= t->full_due_us ||
 			(t->retry_us && connector_now_us() >= t->retry_us);
+	t->is_forced |= is_urgent && t->awaits_rejection;
 	p->inputs = (struct migration_inputs){
 		t->inputs.version, t->is_forced ? 0 : t->inputs.tables};
 	if (t->is_forced)

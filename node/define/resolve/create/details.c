@@ -30,11 +30,28 @@ static struct ddl_writer writer_of(const struct compile *c,
 				: 0};
 }
 
+/* The mirror adds such an object after its table, or else status names it. */
+static bool is_mirrored_code(const struct missing_table *l,
+			     const struct schema_object *o, const char *why)
+{
+	static const char *const nouns[] = {"function", "procedure", "trigger",
+					    "policy", "materialized view"};
+	bool is_code = syntax_skip(why, "it calls");
+
+	for (size_t i = 0; i < sizeof nouns / sizeof *nouns; i++)
+		is_code |= o->kind == OBJECT_OTHER &&
+			   strcmp(o->definition, nouns[i]) == 0;
+	return is_code && l->sync->schema_code &&
+	       l->from->connector->kind == l->into->connector->kind;
+}
+
 static void report_omission(struct compile *c, const struct missing_table *l,
 			    const struct schema_object *o, const char *why)
 {
 	struct schema_object bare = *o;
 
+	if (is_mirrored_code(l, o, why))
+		return;
 	bare.table = "";
 	struct define_change *change = line_add(
 		c->plan, l->sync->is_two_way ? LINE_WARNING : LINE_NOTE,

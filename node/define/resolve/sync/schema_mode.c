@@ -42,6 +42,12 @@ void resolve_schema_mode(struct compile *c, const struct define_sync *s,
 			c->problems, s->schema_key,
 			"'schema: mirror' requires one SQL database as its source",
 			"use 'schema: evolve' or 'schema: follow'");
+	else if (s->schema_code && c->env->level < LEVEL_DEPLOYS)
+		define_report_conflict(
+			c->problems, s->schema_code_key,
+			"'schema_code: allow' requires all nodes to be upgraded",
+			"finish the upgrade, or remove the setting");
+	out->mirrors_code = s->schema_code;
 	out->mirrored_id = k->definition->id;
 	out->allows_drops = s->schema_drops;
 	out->takes_schemas = define_takes_schemas(s);
