@@ -32,6 +32,9 @@ struct ddl_step {
 	/* Runs if the source no longer has what this step has created; or NULL.
 	 * It is the same for all versions of an object. */
 	const char *undo;
+	/* Of a trigger: drops the mirror's version, which skips replicated
+	 * rows; or NULL. */
+	const char *drop;
 	const char *error; /* why it has failed; or NULL */
 };
 

@@ -7,6 +7,7 @@
 #include "node/config/scalar.h"
 #include "node/ctl/replicate/replicate.h"
 #include "node/ctl/replicate/table_copy.h"
+#include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/replicate/translated.h"
 #include "node/define/common/names.h"
 
@@ -380,6 +381,8 @@ char *replicate_definition(struct replicate *r)
 		      is_two_way ? "    between: [source, target]\n"
 				 : "    from: source\n    to: target\n",
 		      is_two_way ? "    schema_from: source\n" : "");
+	if (target_schema_mirrors_code(r))
+		(void)fputs("    schema_code: allow\n", out);
 	put_tables(r, &d);
 	CHECK(fclose(out) == 0);
 	char *copy = arena_strdup(&r->arena, d.text);

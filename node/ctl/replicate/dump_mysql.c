@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/common/schema/code.h"
 #include "connectors/common/schema/syntax.h"
 #include "node/ctl/replicate/dump.h"
 
@@ -191,34 +192,18 @@ static const char *remove_definer(const struct show_reader *p, const char *sql,
 	return REPLICATE_TEXT(p->r, "%.*s%s", (int)(at - sql), sql, rest);
 }
 
-static bool is_ascii(const char *text)
+/* An object keeps the settings of the session that creates it. */
+static const char *add_settings(const struct show_reader *p,
+				const struct stored_kind *kind,
+				const char **row, const char *sql)
 {
-	while (*text && !((unsigned char)*text & 0x80))
-		text++;
-	return !*text;
-}
-
-/* An object keeps the settings of the session that creates it. Its text has
- * been converted to UTF-8, whatever the client's character set was. */
-static const char *list_settings(const struct show_reader *p,
-				 const struct stored_kind *kind,
-				 const char **row)
-{
-	const char *charset = row[kind->charset];
-	struct sql s = {0};
-
-	if (strncmp(charset, "utf8", 4) != 0 && !is_ascii(row[kind->statement]))
-		charset = "utf8mb4";
-	sql_add(&s, "%s",
-		writer_text(
-			p->w,
-			"SET character_set_client = {%s}, collation_connection = {%s}",
-			charset, row[kind->charset + 1]));
-	if (kind->sql_mode)
-		sql_add(&s, ", sql_mode = '%s'", row[kind->sql_mode]);
-	if (kind->time_zone)
-		sql_add(&s, ", time_zone = '%s'", row[kind->time_zone]);
-	return sql_finish(&s, &p->r->arena);
+	sql = code_with_settings(p->w, sql,
+				 kind->sql_mode ? row[kind->sql_mode] : NULL,
+				 row[kind->charset], row[kind->charset + 1]);
+	return kind->time_zone
+		       ? REPLICATE_TEXT(p->r, "SET time_zone = '%s'; %s",
+					row[kind->time_zone], sql)
+		       : sql;
 }
 
 static void add_stored(struct show_reader *p, const char **row,
@@ -241,14 +226,13 @@ static void add_stored(struct show_reader *p, const char **row,
 		add_step(p, step);
 		return;
 	}
-	const char *settings = list_settings(p, kind, row);
 	const char *bare = remove_definer(p, row[kind->statement], &is_known);
 	const char *statement = is_known ? row[kind->statement] : bare;
 
-	step.sql = REPLICATE_TEXT(p->r, "%s; %s", settings, statement);
+	step.sql = add_settings(p, kind, row, statement);
 	/* Naming another definer requires a privilege. */
 	if (is_known)
-		step.fallback = REPLICATE_TEXT(p->r, "%s; %s", settings, bare);
+		step.fallback = add_settings(p, kind, row, bare);
 	else
 		name_list_add(&p->r->redefined, step.object, &p->r->arena);
 	if (step.phase == PHASE_BEFORE_LOAD) {
@@ -256,6 +240,11 @@ static void add_stored(struct show_reader *p, const char **row,
 					step.name);
 		step.replacement =
 			REPLICATE_TEXT(p->r, "%s; %s", step.undo, step.sql);
+	} else if (strcmp(type, "trigger") == 0 &&
+		   schema_find(schema_span(p->d->x->target, step.table),
+			       OBJECT_OTHER, step.name)) {
+		step.drop = writer_text(p->w, "DROP TRIGGER IF EXISTS {%s}",
+					step.name);
 	}
 	add_step(p, step);
 }

@@ -284,6 +284,16 @@ static void add_alternatives(const struct dump_reader *p, struct ddl_step *step)
 	     syntax_skip(created, "procedure") || syntax_skip(created, "view")))
 		step->replacement =
 			writer_text(p->w, "CREATE OR REPLACE %s", created);
+	if (created && (syntax_skip(created, "trigger") ||
+			syntax_skip(created, "constraint trigger"))) {
+		const char *at = syntax_after(created, "on");
+		const struct sql_path on =
+			pg_script_take_path(&at, &p->r->arena);
+
+		step->drop = writer_text(
+			p->w, "DROP TRIGGER IF EXISTS {%s} ON {%s.%s}",
+			step->name, on.schema, on.name);
+	}
 	if (step->undo && (syntax_skip(step->sql, "create policy") ||
 			   syntax_skip(step->sql, "create materialized view")))
 		step->replacement =

@@ -163,6 +163,9 @@ static bool install_step(struct installer *x, struct ddl_step *step)
 	struct err e, ignored;
 	int rc = run_when_unlocked(x, step->sql, &e);
 
+	if (rc == ERR_EXISTS && step->drop &&
+	    run_when_unlocked(x, step->drop, &ignored) == 0)
+		rc = run_when_unlocked(x, step->sql, &e);
 	if (rc == ERR_EXISTS && step->replacement &&
 	    json_object_get(x->installed, step->object))
 		rc = run_when_unlocked(x, step->replacement, &e);

@@ -30,8 +30,13 @@ static const char *count_code(const struct target_schema *s,
 		while (noun < N_OF(nouns) &&
 		       !has_prefix(step->object, nouns[noun]))
 			noun++;
+		const bool is_mirrored = first == PHASE_AT_CUTOVER &&
+					 has_prefix(step->object, "trigger") &&
+					 target_schema_mirrors_code(s->r);
+
 		if (noun < N_OF(nouns) && step->sql && !step->error &&
-		    step->phase >= first && !strstr(step->object, "_RETURN") &&
+		    !is_mirrored && step->phase >= first &&
+		    !strstr(step->object, "_RETURN") &&
 		    strcmp(step->object, previous) != 0)
 			counts[noun]++;
 		previous = step->object;
@@ -69,6 +74,11 @@ static void show_method(const struct target_schema *s)
 			      "which runs with the privileges of the target; "
 			      "--no-code leaves it out",
 			      code);
+	if (code[0] && target_schema_mirrors_code(r))
+		replicate_say(
+			r,
+			"  streaming   functions, triggers and policies follow the source; "
+			"the triggers skip replicated rows");
 	if (late[0])
 		replicate_say(
 			r,

@@ -15,6 +15,15 @@ bool target_schema_has_code(const struct replicate *r)
 	return json_is_true(json_object_get(r->state, HAS_CODE));
 }
 
+/* With --once, the cutover copies the code. The mirror would never give an
+ * object another definer, as this command does if the target lacks one. */
+bool target_schema_mirrors_code(const struct replicate *r)
+{
+	return target_schema_has_code(r) && !r->c->options.is_once &&
+	       !r->redefined.n &&
+	       r->sides[REPLICATE_TARGET].url.kind->kind != NATIVE_SQLITE;
+}
+
 bool target_schema_creates(const struct replicate *r, const char *table)
 {
 	return json_object_get(json_object_get(r->state, CREATED), table);

@@ -30,6 +30,8 @@ int target_schema_plan(struct replicate *r, struct target_schema *out);
 int target_schema_refresh(struct replicate *r, struct target_schema *out);
 /* Has the plan chosen the source's own DDL? */
 bool target_schema_has_code(const struct replicate *r);
+/* Does the definition get `schema_code: allow`? */
+bool target_schema_mirrors_code(const struct replicate *r);
 /* Does the command create this table? Or did the target have it before? */
 bool target_schema_creates(const struct replicate *r, const char *table);
 bool target_schema_is_own(const struct replicate *r, const char *table);
