@@ -301,9 +301,7 @@ void diff_drop_view(struct differ *d, const struct schema_object *view)
 		return;
 	if (view->is_materialized && !diff_allows_code(d)) {
 		if (!is_in_source(d, view))
-			diff_add_note(
-				d, view,
-				"the source has dropped it, and the sync lacks " DIFF_CODE_SETTING);
+			diff_add_note(d, view, DIFF_CODE_IS_DROPPED);
 		return;
 	}
 	name_list_add(&d->dropping, view->name, d->arena);
@@ -399,6 +397,9 @@ static void plan_other(struct differ *d, struct matching *m,
 		return;
 	if (wanted->obstacle) {
 		diff_add_note(d, wanted, wanted->obstacle);
+	} else if (!found && wanted->is_composite && !diff_allows_code(d) &&
+		   !schema_is_used(&d->wanted, wanted->name)) {
+		diff_add_note(d, wanted, DIFF_CODE_IS_MISSING);
 	} else if (!found) {
 		baseline_put(d->after, match_entry(m, wanted, wanted));
 		diff_add_step(d, "add", wanted, writer_add(&m->target, wanted),
@@ -428,6 +429,8 @@ static void drop_others(struct differ *d, struct matching *m)
 		if (o->kind == OBJECT_VIEW &&
 		    (wanted ? must_drop_view(m, wanted, o) : is_gone))
 			diff_drop_view(d, o);
+		else if (is_gone && o->is_composite && !diff_allows_code(d))
+			diff_add_note(d, o, DIFF_CODE_IS_DROPPED);
 		else if (is_gone ? !schema_is_used(d->q->x.target, o->name)
 				 : is_abandoned(d, o))
 			diff_add_step(d, "drop", o, writer_drop(&m->target, o),

@@ -258,9 +258,7 @@ static void follow_drop(struct differ *d, const struct code_pair *p)
 	if (c->kind == CODE_OTHER)
 		diff_add_note(d, &c->base, "the source has dropped it");
 	else if (!d->code->is_allowed)
-		diff_add_note(
-			d, &c->base,
-			"the source has dropped it, and the sync lacks " DIFF_CODE_SETTING);
+		diff_add_note(d, &c->base, DIFF_CODE_IS_DROPPED);
 	else if (c->kind == CODE_ROUTINE && is_called(d, c->key))
 		diff_add_note(
 			d, &c->base,
@@ -435,7 +433,7 @@ static void plan_addition(struct differ *d, const struct code_pair *p)
 	const char *why = p->obstacle;
 
 	if (!why && !d->code->is_allowed)
-		why = "the target lacks it, and the sync lacks " DIFF_CODE_SETTING;
+		why = DIFF_CODE_IS_MISSING;
 	why = why ? why : find_lack(d, o->uses);
 	why = why ? why : find_lack(d, o->calls);
 	if (why) {

@@ -19,6 +19,10 @@ struct differ {
 };
 
 #define DIFF_CODE_SETTING "'schema_code: allow'"
+#define DIFF_CODE_IS_MISSING \
+	"the target lacks it, and the sync lacks " DIFF_CODE_SETTING
+#define DIFF_CODE_IS_DROPPED \
+	"the source has dropped it, and the sync lacks " DIFF_CODE_SETTING
 
 enum step_time { STEP_EARLY, STEP_LATE, STEP_DEFERRED };
 
