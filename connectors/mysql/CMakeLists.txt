@@ -1,7 +1,7 @@
 # One module: MariaDB and MySQL.
 synod_module(synod_mysql
   SOURCES mysql.c options.c session.c greeting.c flavour.c failure.c foreign.c sql.c types.c schema.c key.c numbers.c
-          checkpoint.c client.c codec.c primary.c proxy.c
+          catalog_cache.c checkpoint.c client.c codec.c primary.c proxy.c
           preflight.c preflight_server.c preflight_account.c preflight_grant.c
           preflight_table.c preflight_trigger.c
           apply.c apply_model.c apply_plan.c apply_sql.c apply_run.c apply_heir.c apply_read.c apply_reject.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_told.c apply_numbers.c

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/key.h"
 #include "connectors/mysql/preflight.h"
 #include "connectors/mysql/primary.h"
@@ -158,8 +159,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	struct arena *arena = &h->schema_arena;
 
 	t->table = &h->setup.tables[i];
-	int error = my_schema_read(&h->session, t->table->side->table, arena,
-				   &t->schema, e);
+	int error = my_catalog_read(&h->session, t->table->side->table, arena,
+				    &t->schema, e);
 	if (error == ERR_NOTFOUND)
 		return connector_table_gone(t->table, e);
 	if (!error)
@@ -215,6 +216,9 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		error = dial_target(h, e);
 	if (!error && !setup->is_application)
 		error = take_checkpoint(h, &index, e);
+	if (!error)
+		error = my_catalog_begin_task(&h->session, setup->tables,
+					      setup->n_tables, e);
 	for (size_t i = 0; i < setup->n_tables && !error; i++) {
 		error = read_target(h, i, e);
 		if (!error && setup->is_application)
@@ -224,6 +228,7 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	}
 	if (!error)
 		error = my_apply_read_model(h, e);
+	my_catalog_end(&h->session);
 	/* Of no use where the table is written to and not captured. */
 	for (size_t i = 0;
 	     i < setup->n_tables && !error && setup->may_mark && !h->has_marks;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "base/map.h"
 #include "connectors/common/planner/model.h"
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/foreign.h"
@@ -24,18 +25,21 @@ struct declaration {
 
 static int read_declaration(struct apply_handle *h,
 			    const struct my_apply_target *t,
-			    struct declaration *out, struct err *e)
+			    bool counts_triggers, struct declaration *out,
+			    struct err *e)
 {
 	const int error = my_schema_statement(&h->session, &t->schema,
 					      &out->statement, e);
 
-	return error ? error
-		     : my_session_numberf(
-			       &h->session, &out->n_triggers, e,
-			       "SELECT COUNT(*) FROM information_schema.triggers "
-			       "WHERE event_object_schema = {'%s'} "
-			       "AND event_object_table = {'%s'}",
-			       t->schema.database, t->schema.name);
+	out->n_triggers = 0;
+	return error || !counts_triggers
+		       ? error
+		       : my_session_numberf(
+				 &h->session, &out->n_triggers, e,
+				 "SELECT COUNT(*) FROM information_schema.triggers "
+				 "WHERE event_object_schema = {'%s'} "
+				 "AND event_object_table = {'%s'}",
+				 t->schema.database, t->schema.name);
 }
 
 static bool starts_with(const char *line, const char *prefix)
@@ -124,6 +128,8 @@ struct reading {
 	struct apply_handle *h;
 	MYSQL_RES *grants;
 	const char *trigger_privilege; /* without it, triggers are hidden */
+	/* The tables with triggers in the connection's database; or NULL. */
+	struct map *triggered;
 	struct foreign_keys keys;
 	struct declaration declaration;
 };
@@ -147,6 +153,36 @@ static int find_trigger_privilege(struct reading *x, struct err *e)
 	return error;
 }
 
+/* With many tables, one query for all of them is cheaper. */
+static int list_triggered(struct reading *x, struct err *e)
+{
+	MYSQL_RES *rows = NULL;
+
+	if (!x->h->session.catalog)
+		return 0;
+	const int error = my_session_query(
+		&x->h->session,
+		"SELECT event_object_table FROM information_schema.triggers "
+		"WHERE event_object_schema = DATABASE()",
+		&rows, e);
+
+	x->triggered = map_new();
+	for (MYSQL_ROW row; !error && (row = mysql_fetch_row(rows));)
+		map_put(x->triggered, bytes_of_text(row[0]), bytes_of_text(""));
+	mysql_free_result(rows);
+	return error;
+}
+
+static bool may_have_triggers(const struct reading *x,
+			      const struct my_schema_table *t)
+{
+	struct bytes value;
+
+	return !x->triggered ||
+	       strcmp(t->database, x->h->options.database) != 0 ||
+	       map_get(x->triggered, bytes_of_text(t->name), &value);
+}
+
 static int read_table(struct reading *x, struct my_apply_target *t,
 		      struct model_facts *facts, struct err *e)
 {
@@ -155,7 +191,8 @@ static int read_table(struct reading *x, struct my_apply_target *t,
 					     .home = h->options.database,
 					     .tables = h->setup.tables,
 					     .n = h->setup.n_tables};
-	const int error = read_declaration(h, t, &x->declaration, e);
+	const int error = read_declaration(
+		h, t, may_have_triggers(x, &t->schema), &x->declaration, e);
 
 	if (error)
 		return error;
@@ -186,12 +223,15 @@ int my_apply_read_model(struct apply_handle *h, struct err *e)
 	struct model_facts *facts = arena_zero(&scratch, n, sizeof *facts);
 
 	error = find_trigger_privilege(&x, e);
+	if (!error)
+		error = list_triggered(&x, e);
 	for (size_t i = 0; i < n && !error; i++)
 		error = read_table(&x, &h->targets[i], &facts[i], e);
 	if (!error)
 		h->model = model_build(facts, n, &x.keys, &h->schema_arena);
 	h->check_every_us = CHECK_US;
 	mysql_free_result(x.grants);
+	map_free(x.triggered);
 	value_buf_free(&x.declaration.statement);
 	arena_free(&scratch);
 	return error;
@@ -216,7 +256,7 @@ int my_apply_check_model(struct apply_handle *h, const struct apply_group *g,
 			continue;
 		t->checked_us = from_us;
 		has_checked = true;
-		is_outdated = read_declaration(h, t, &now, &why) ||
+		is_outdated = read_declaration(h, t, true, &now, &why) ||
 			      digest_constraints(&now) != t->constraints;
 	}
 	value_buf_free(&now.statement);

@@ -9,6 +9,7 @@
 #include "connectors/common/stream/dropped.h"
 #include "connectors/common/table/lineage.h"
 #include "connectors/mysql/capture.h"
+#include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/sql.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -33,9 +34,9 @@ int my_capture_await(struct capture_handle *h, size_t i, int64_t wait_ms,
 	int64_t end_ms = wait_now_ms() + wait_ms;
 
 	for (;;) {
-		int error =
-			my_schema_read(&h->side, h->setup.tables[i].side->table,
-				       &h->schema_arena, out, e);
+		int error = my_catalog_read(&h->side,
+					    h->setup.tables[i].side->table,
+					    &h->schema_arena, out, e);
 		if (error != ERR_NOTFOUND || wait_now_ms() >= end_ms)
 			return error;
 		int n = my_session_wait(&h->side, GONE_LOOK_MS, e);

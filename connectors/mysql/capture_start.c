@@ -6,6 +6,7 @@
 #include "connectors/common/table/origin.h"
 #include "connectors/mysql/after.h"
 #include "connectors/mysql/capture.h"
+#include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/foreign.h"
@@ -109,13 +110,16 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 	h->schemas = arena_alloc(arena, (n + 1) * sizeof *h->schemas);
 	h->names = arena_alloc(arena, (n + 1) * sizeof *h->names);
 	h->columns = arena_zero(arena, n + 1, sizeof *h->columns);
-	for (size_t i = 0; i < n; i++) {
-		int error = read_schema(h, i, wait_ms, e);
-		if (error)
-			return error;
-		if (h->schemas[i].n == 0)
+	int error = my_catalog_begin_task(&h->side, h->setup.tables, n, e);
+
+	for (size_t i = 0; i < n && !error; i++) {
+		error = read_schema(h, i, wait_ms, e);
+		if (!error && h->schemas[i].n == 0)
 			wait_ms = 0; /* One wait serves all missing tables. */
 	}
+	my_catalog_end(&h->side);
+	if (error)
+		return error;
 	h->spec = (struct table_spec){
 		.tables = h->setup.tables,
 		.names = h->names,

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "connectors/common/sql/online.h"
+#include "connectors/mysql/catalog_cache.h"
 
 static const struct my_schema_column *
 numbered_key(const struct my_schema_table *t)
@@ -134,13 +135,16 @@ int my_numbers_source(struct my_session *s, const struct my_schema_table *t,
 	/* Reading one that does not exist would be an error in the server's
 	 * log. */
 	for (unsigned i = 0; i < NAMES; i++)
-		my_sql_add(
-			&sum,
-			" + %u * EXISTS (SELECT 1 FROM "
-			"information_schema.tables "
-			"WHERE table_schema = {'%s'} AND table_name = {'%s'})",
-			1U << i, t->database, names[i]);
-	int rc = my_session_numberf(s, &existing, e, "SELECT 0%s", sum.text);
+		if (my_catalog_may_exist(s, t->database, names[i]))
+			my_sql_add(
+				&sum,
+				" + %u * EXISTS (SELECT 1 FROM "
+				"information_schema.tables "
+				"WHERE table_schema = {'%s'} AND table_name = {'%s'})",
+				1U << i, t->database, names[i]);
+	int rc = sum.len ? my_session_numberf(s, &existing, e, "SELECT 0%s",
+					      sum.text)
+			 : 0;
 
 	sql_free(&sum);
 	for (unsigned i = 0; i < NAMES && rc == 0; i++) {

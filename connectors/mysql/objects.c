@@ -6,6 +6,7 @@
 
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/value/sql_token.h"
+#include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/inventory.h"
 #include "connectors/mysql/sql.h"
@@ -347,6 +348,13 @@ static int show_create(struct object_reader *r, const char *what,
 	*out = "";
 	if (!my_sql_parse_path(name, r->arena, &path))
 		return 0;
+	const char *known =
+		my_catalog_statement(r->session, path.schema, path.name);
+
+	if (known) {
+		*out = normalize_text(r, known, NULL);
+		return 0;
+	}
 	if (my_session_queryf(r->session, &rows, &why, "SHOW CREATE %s {%s.%s}",
 			      what, path.schema, path.name)) {
 		const unsigned number = mysql_errno(r->session->conn);
@@ -482,6 +490,38 @@ static int read_listings(struct object_reader *r, const struct schema_query *q,
 	return error;
 }
 
+/* The statements are parsed only if they or the other objects have changed. */
+static int read_tables(struct object_reader *r, const struct schema_query *q,
+		       struct err *e)
+{
+	struct schema_model *out = r->out;
+	const char **texts = (const char **)arena_zero(
+		r->arena, q->tables.n + 1, sizeof *texts);
+	int error = my_catalog_begin(r->session, q->tables, e);
+
+	out->version = schema_digest(out);
+	for (size_t i = 0; i < q->tables.n && !error; i++) {
+		const char *table = q->tables.names[i];
+
+		texts[i] = "";
+		/* Asking for a missing table would be an error in the server's
+		 * log. */
+		if (name_list_find(q->tables, table) == i &&
+		    (strchr(table, '.') || name_list_has(out->tables, table)))
+			error = show_create(r, "TABLE", table, &texts[i], e);
+		out->version = my_catalog_digest(texts[i], out->version) | 1;
+	}
+	my_catalog_end(r->session);
+	if (error || out->version == q->version)
+		return error ? error : 1;
+	for (size_t i = 0; i < q->tables.n; i++) {
+		r->table = q->tables.names[i];
+		parse_table(r, texts[i]);
+	}
+	schema_finish(out);
+	return 0;
+}
+
 int my_objects_read(struct my_session *s, const struct schema_query *q,
 		    struct schema_model *out, struct err *e)
 {
@@ -505,19 +545,5 @@ int my_objects_read(struct my_session *s, const struct schema_query *q,
 		error = read_listings(&r, q, e);
 	if (!error && q->wants_everything)
 		error = my_inventory_read(s, out, e);
-	for (size_t i = 0; i < q->tables.n && !error; i++) {
-		const char *text = "";
-
-		r.table = q->tables.names[i];
-		/* Asking for a missing table would be an error in the server's
-		 * log. */
-		if (name_list_find(q->tables, r.table) == i &&
-		    (strchr(r.table, '.') ||
-		     name_list_has(out->tables, r.table)))
-			error = show_create(&r, "TABLE", r.table, &text, e);
-		parse_table(&r, text);
-	}
-	schema_finish(out);
-	out->version = schema_digest(out);
-	return error ? error : out->version == q->version;
+	return error ? error : read_tables(&r, q, e);
 }

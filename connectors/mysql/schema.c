@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "connectors/common/types/contract.h"
+#include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
 #include "proto/keyless.h"
@@ -180,9 +181,14 @@ static void take_schema_column(struct arena *arena, const MYSQL_ROW row,
 int my_schema_statement(struct my_session *s, const struct my_schema_table *t,
 			struct value_buf *out, struct err *e)
 {
+	const char *known = my_catalog_statement(s, t->database, t->name);
 	MYSQL_RES *rows;
 
 	out->len = 0;
+	if (known) {
+		value_buf_put(out, known, strlen(known) + 1);
+		return 0;
+	}
 	int error = my_session_queryf(s, &rows, e, "SHOW CREATE TABLE {%s.%s}",
 				      t->database, t->name);
 	if (error)
@@ -253,6 +259,49 @@ int my_schema_read(struct my_session *s, const char *name, struct arena *arena,
 			out->columns[i].key_place = (uint32_t)k + 1;
 		}
 	return error;
+}
+
+static void copy_text(const char **text, struct arena *arena)
+{
+	if (*text)
+		*text = arena_strdup(arena, *text);
+}
+
+struct my_schema_table my_schema_copy(const struct my_schema_table *t,
+				      struct arena *arena)
+{
+	struct my_schema_table out = *t;
+
+	copy_text(&out.database, arena);
+	copy_text(&out.name, arena);
+	copy_text(&out.path, arena);
+	copy_text(&out.engine, arena);
+	out.uniques = arena_widen(arena, t->uniques, t->n_uniques, 1,
+				  sizeof *t->uniques);
+	out.key = t->key ? out.uniques + (t->key - t->uniques) : NULL;
+	for (size_t i = 0; i < out.n_uniques; i++) {
+		struct unique *u = &out.uniques[i];
+
+		copy_text(&u->name, arena);
+		u->columns = (const char **)arena_widen(
+			arena, (const void *)u->columns, u->n, 1,
+			sizeof *u->columns);
+		for (size_t j = 0; j < u->n; j++)
+			copy_text(&u->columns[j], arena);
+	}
+	out.columns =
+		arena_widen(arena, t->columns, t->n, 1, sizeof *t->columns);
+	for (size_t i = 0; i < out.n; i++) {
+		struct my_schema_column *c = &out.columns[i];
+
+		copy_text(&c->name, arena);
+		copy_text(&c->native, arena);
+		copy_text(&c->text_native, arena);
+		copy_text(&c->preset, arena);
+		copy_text(&c->charset, arena);
+		copy_text(&c->collation, arena);
+	}
+	return out;
 }
 
 const struct my_schema_column *my_schema_find(const struct my_schema_table *t,

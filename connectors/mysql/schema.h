@@ -45,6 +45,9 @@ struct my_schema_table {
 /* By a name as a person wrote it. ERR_NOTFOUND. */
 int my_schema_read(struct my_session *s, const char *name, struct arena *arena,
 		   struct my_schema_table *out, struct err *e);
+/* A copy that shares nothing with t. */
+struct my_schema_table my_schema_copy(const struct my_schema_table *t,
+				      struct arena *arena);
 /* NULL when it has none of that name. */
 const struct my_schema_column *my_schema_find(const struct my_schema_table *t,
 					      const char *name);

@@ -16,6 +16,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "connectors/common/fence/ddl_fence.h"
+#include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/greeting.h"
 #include "connectors/mysql/proxy.h"
@@ -429,6 +430,7 @@ int my_session_open(struct my_session *s, const struct my_session_spec *spec,
 
 void my_session_close(struct my_session *s)
 {
+	my_catalog_end(s);
 	if (s->conn) {
 		/* Closing says good-bye, and must not wait for it. */
 		int fd = mysql_get_socket(s->conn);

@@ -29,6 +29,7 @@ struct my_session {
 	bool is_proxied;   /* see proxy.h */
 	/* For my_session_run_ddl(). It is borrowed, and may be NULL. */
 	const char *ddl_guard;
+	struct my_catalog *catalog; /* catalog_cache.h; or NULL */
 };
 
 /* name: what the server shows as program_name. */
