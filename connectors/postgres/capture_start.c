@@ -352,6 +352,9 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 		error = pg_capture_refuse_former_primary(h, &h->at, e);
 	if (!error)
 		error = pg_slot_free(&h->side, &h->options, h->setup.epoch, e);
+	/* A schema that is created later would outdate the whole cache. */
+	if (!error)
+		error = pg_checkpoint_ensure(&h->side, &h->options, e);
 	if (!error)
 		error = pg_catalog_begin(&h->side, h->setup.n_tables, e);
 	if (!error)
@@ -363,8 +366,6 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 	if (!error)
 		pg_identity_give(&h->side, h->setup.tables, h->schemas,
 				 h->setup.n_tables);
-	if (!error)
-		error = pg_checkpoint_ensure(&h->side, &h->options, e);
 	if (!error)
 		error = pg_capture_stream(h, &h->at, now, e);
 	if (error)
