@@ -34,6 +34,7 @@ synod_module(synod_task
     apply/check/check.c
     apply/check/clearing.c
     apply/check/monitor.c
+    apply/check/monitor_handover.c
     apply/check/monitor_report.c
     apply/check/restored.c
     apply/check/sample.c

@@ -289,6 +289,30 @@ class Mirror(SchemaStory):
         self.start(ONE_WAY + DROPS)
         self.replay(POSTGRES_HISTORY[:8])
 
+    def test_many_tables_in_mariadb(self):
+        """Likewise. The last table returns to a definition that the cache has seen."""
+        self.open(Mariadb(self))
+        for n in range(20):
+            self.a.sql(f"CREATE TABLE t{n} (id int AUTO_INCREMENT PRIMARY KEY, n int, doc json, "
+                       f"UNIQUE KEY (n)); INSERT INTO t{n} (n, doc) VALUES (1, '{{}}')")
+        self.start(ONE_WAY + DROPS)
+        self.replay(MARIADB_HISTORY[:8] + [
+            "ALTER TABLE t0 ADD note varchar(9); INSERT INTO t0 (n, note) VALUES (2, 'new')",
+            "ALTER TABLE t0 DROP note; INSERT INTO t0 (n) VALUES (3)",
+            "ALTER TABLE t1 ADD note text; INSERT INTO t0 (n) VALUES (4); UPDATE t19 SET n = 5"])
+
+    def test_many_tables_stay_monitored(self):
+        """With so many, a restarted task goes on with what it has observed of the replica."""
+        self.open(Postgres(self))
+        self.a.sql("".join(f"CREATE TABLE t{n} (id int PRIMARY KEY); INSERT INTO t{n} VALUES (1), (2);"
+                           for n in range(70)))
+        self.start(ONE_WAY + ", reconcile: off")
+        self.a.sql("INSERT INTO t69 VALUES (3)")
+        self.expect_equal()
+        self.b.sql("TRUNCATE t69")
+        self.a.sql("ALTER TABLE t0 ADD n int; INSERT INTO t0 VALUES (3, 3)")
+        self.expect_equal("a table that was emptied just before the restart")
+
     def test_drops_wait_for_approval(self):
         self.open(Postgres(self))
         self.start(ONE_WAY)

@@ -23,6 +23,7 @@ bool check_stage_open(struct apply *a, uint64_t applied)
 
 void check_stage_free(struct apply *a)
 {
+	monitor_hand_over(a);
 	monitor_free(&a->check->monitor);
 	free(a->check);
 }

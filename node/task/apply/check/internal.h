@@ -26,6 +26,10 @@ enum {
 	 * taken to redirect the rows.
 	 */
 	MONITOR_REFILLS_MAX = 3,
+	/* A new session inspects all tables before it writes, unless there are
+	 * more than this and the last session was in use so recently. */
+	MONITOR_FEW_TABLES = 64,
+	MONITOR_BREAK_US = 10 * 1000 * 1000,
 	/* By then apply_sight.touch has stopped moving for our own write. */
 	MONITOR_QUIET_US = LIMIT_SIGHT_MS * 1000,
 	/* The stored stamp while a suspicion is open. It matches no table, so
@@ -49,6 +53,7 @@ struct monitor_table {
 	bool has_rows, is_cleared, must_clear_again;
 	struct sample sample;
 	uint64_t revision; /* under which the sample was read */
+	uint64_t digest;   /* of its definition, during a handover */
 	struct suspicion suspicion;
 	bool expects_rows;
 	bool is_written, is_emptied; /* by us, since the last look */
@@ -70,8 +75,10 @@ struct monitor {
 	bool is_compared;             /* it may be resynchronized */
 	struct monitor_table *tables; /* one for each table of the task */
 	size_t n, next;
-	bool is_fresh; /* it has not been inspected in this session */
-	bool has_loss; /* a loss is not in the ledger yet */
+	bool is_fresh;  /* it has not been inspected in this session */
+	bool continues; /* that inspection skips the tables that are known */
+	int64_t stepped_us; /* the last monitor_step() */
+	bool has_loss;      /* a loss is not in the ledger yet */
 	/* Unless skip_to is 0, the task resumes after that entry, from this
 	 * checkpoint, once the loss is committed. */
 	uint64_t skip_to, applied;
@@ -97,6 +104,13 @@ struct check_stage {
 bool monitor_open(struct apply *a, uint64_t applied);
 void restored_open(struct apply *a, uint64_t applied);
 void monitor_free(struct monitor *x);
+/* May another session go on with these observations? */
+bool monitor_may_continue(const struct apply *a, const struct monitor *x);
+/* When the task ends. It may empty the monitor. */
+void monitor_hand_over(struct apply *a);
+/* True: the empty monitor now has what the task's last run knew of the tables
+ * whose definition is the same. `applied` is the target's checkpoint. */
+bool monitor_take_over(struct apply *a, uint64_t applied);
 /* Turns confirmed suspicions into losses. */
 void monitor_settle_suspicions(struct apply *a);
 /* Reads what the ledger has of each table. `arg` is the task. */

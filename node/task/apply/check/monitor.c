@@ -289,6 +289,10 @@ bool monitor_open(struct apply *a, uint64_t applied)
 		return false;
 	/* A sync without an initial load may differ on purpose. */
 	x->is_compared = !catalog_is_load_off(sync);
+	x->continues =
+		!has_only_stamps(a) &&
+		(x->n ? applied == a->applied && monitor_may_continue(a, x)
+		      : monitor_take_over(a, applied));
 	list_tables(a);
 	/* A restored replica gets the missing rows from the log. */
 	for (size_t i = 0; applied < a->applied && i < x->n; i++)
@@ -296,7 +300,7 @@ bool monitor_open(struct apply *a, uint64_t applied)
 	for (size_t i = 0; applied != a->applied && i < x->n; i++)
 		sample_forget_recent(&x->tables[i].sample);
 	x->is_fresh = can_look;
-	x->next = 0;
+	x->next = x->continues && x->next < x->n ? x->next : 0;
 	x->due_us = can_look ? 0 : INT64_MAX;
 	x->problem = x->reported = (struct err){0};
 	x->applied = applied;
@@ -624,6 +628,21 @@ static int64_t until_next_look_us(const struct apply *a)
 
 /* The first inspection of a session covers all tables in one step, because any
  * write would hide that a table was empty. */
+/* The known tables wait for their turn, as if the session had not changed,
+ * unless another one has a loss. */
+static int inspect_unknown(struct inspection *l, struct err *e)
+{
+	struct monitor *x = &l->a->check->monitor;
+	int rc = 0;
+
+	for (size_t at = 0; rc == 0 && at < l->a->tables.n; at++)
+		if (x->tables[at].is_watched && !x->tables[at].seen.stamp)
+			rc = inspect_table(l, at, e);
+	if (x->has_loss)
+		x->next = 0;
+	return rc;
+}
+
 static int inspect_replica(struct apply *a, struct err *e)
 {
 	struct monitor *x = &a->check->monitor;
@@ -637,7 +656,11 @@ static int inspect_replica(struct apply *a, struct err *e)
 		a->ports->state(a->ports->ctx, monitor_read_reported, a);
 	else if (x->next == 0)
 		rc = inspect_checkpoint(a, e);
-	while (rc == 0 && x->next < x->n) {
+	if (l.is_first && x->continues)
+		rc = inspect_unknown(&l, e);
+	const bool skips_round = l.is_first && x->continues && !x->has_loss;
+
+	while (rc == 0 && !skips_round && x->next < x->n) {
 		size_t at = x->next++;
 		rc = x->tables[at].is_watched && at < a->tables.n
 			     ? inspect_table(&l, at, e)
@@ -678,6 +701,7 @@ int monitor_step(struct apply *a, struct err *e)
 
 	if (!x->is_on)
 		return 0;
+	x->stepped_us = apply_now(a);
 	const bool is_between = !a->group.is_prepared && !a->large.is_on &&
 				!apply_defers_checks(a);
 	if (x->has_loss && !x->is_fresh) {
