@@ -28,7 +28,7 @@ struct capture_callbacks {
 	void (*report)(void *ctx, const struct err *e, const char *hint);
 	/* For operators; it may be lost. */
 	void (*event)(void *ctx, const char *type, const struct err *e);
-	/* For capture_hand_over. */
+	/* For capture_hand_over. Table 0: see common/stream/ddl_notice.h. */
 	void (*altered)(void *ctx, uint32_t table_id);
 	/* A packed synod.ddl.Changes about this table (0: about a database). It
 	 * is logged with the next position, if a target wants it. */

@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "connectors/common/stream/ddl_notice.h"
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/statement.h"
 
@@ -226,6 +227,30 @@ static bool read_text(struct capture_handle *h, struct bytes *out)
 				  out) == 0;
 }
 
+/* The binlog has the statements of all databases on the server. */
+static bool may_change_catalog(const struct capture_handle *h,
+			       const struct statement *s, struct bytes text)
+{
+	const char *last = NULL;
+
+	/* Only CREATE TABLE ... SELECT is part of a longer transaction. */
+	if (s->is_temporary ||
+	    (s->kind != STATEMENT_OTHER && s->kind <= STATEMENT_TRUNCATE) ||
+	    !(h->txn.is_alone || my_statement_mentions(text, "create")))
+		return false;
+	for (size_t i = 0; i <= h->setup.n_tables; i++) {
+		const char *name =
+			i ? h->names[i - 1].database : h->options.database;
+
+		if ((!last || strcmp(name, last) != 0) &&
+		    (is_text(h->in.event.query.database, name) ||
+		     my_statement_mentions(text, name)))
+			return true;
+		last = name;
+	}
+	return false;
+}
+
 int my_capture_query(struct capture_handle *h, const struct load_room *room,
 		     struct err *e)
 {
@@ -242,6 +267,8 @@ int my_capture_query(struct capture_handle *h, const struct load_room *room,
 	if ((h->txn.is_known || h->txn.is_tentative) &&
 	    s.kind >= STATEMENT_TRUNCATE)
 		s.kind = STATEMENT_OTHER;
+	else if (may_change_catalog(h, &s, text))
+		ddl_notice_send(&h->setup);
 	if (!is_read && s.kind >= STATEMENT_TRUNCATE)
 		my_capture_miss(h);
 	int error = my_capture_check_vacated(h, text, e);

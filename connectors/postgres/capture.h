@@ -32,7 +32,22 @@ enum {
 };
 
 /* Which deferred query of the periodic check is running. */
-enum capture_check { CHECK_NONE, CHECK_PUBLICATION, CHECK_ALTERED };
+enum capture_check {
+	CHECK_NONE,
+	CHECK_VERSION,
+	CHECK_PUBLICATION,
+	CHECK_ALTERED
+};
+
+/* The catalog's version, which is read after the server has written WAL. */
+struct capture_version {
+	bool is_wanted;
+	bool is_due_again;   /* although the stream has not advanced */
+	bool is_unannounced; /* it has changed, and the task does not know */
+	uint64_t digest;     /* 0: not read yet */
+	uint64_t lsn;        /* passed_lsn when it was last asked for */
+	int64_t next_ms;     /* it is not asked for earlier */
+};
 
 /* The source transaction that the stream is in. */
 struct capture_txn {
@@ -101,6 +116,7 @@ struct capture_handle {
 	 * one before it reads on. */
 	int64_t looked_ms;
 	enum capture_check check;
+	struct capture_version version;
 	struct capture_txn txn;
 	struct moved moved;
 	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
@@ -202,6 +218,8 @@ int pg_capture_look_gap(struct capture_handle *h, const struct position *at,
 void pg_capture_begin_checks(struct capture_handle *h);
 /* Starts or continues the periodic check, and fails as the next two do. */
 int pg_capture_check(struct capture_handle *h, struct err *e);
+/* True: pg_capture_check would ask for the catalog's version now. */
+bool pg_capture_is_version_due(const struct capture_handle *h);
 /* Is everything still published? 0 or ERR_GAP. members: the result of
  * pg_publication_defer(), or NULL if that failed, which is no gap. */
 int pg_capture_look_published(struct capture_handle *h, const PGresult *members,

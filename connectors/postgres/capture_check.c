@@ -4,16 +4,32 @@
  * run.
  *
  *   NONE ─due─▶ PUBLICATION ─result─▶ ALTERED ─result─▶ NONE
+ *   NONE ─new WAL─▶ VERSION ─result─▶ NONE
+ *
+ * The stream has no DDL, but it shows that the server has written WAL. If a
+ * target follows the schema, the catalog's version is then read, and a new one
+ * makes the check due at once. An idle server gets no such query.
  *
  * A check whose query fails finds nothing, and the next one asks again. */
 #include "connectors/postgres/capture.h"
 
+#include <stdlib.h>
+
+#include "base/digest.h"
+#include "connectors/common/stream/ddl_notice.h"
 #include "connectors/postgres/identity.h"
+#include "connectors/postgres/objects.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
 
-enum { FIRST_CHECK_MS = 200 };
+enum {
+	FIRST_CHECK_MS = 200,
+	/* Between two readings of the version: at least so long, and so many
+	 * times as long as the server needed for one. */
+	VERSION_REST_MS = 250,
+	VERSION_REST_FACTOR = 30,
+};
 
 /* Its commits are stamped by this clock. */
 static int look_clock(struct capture_handle *h, struct err *e)
@@ -35,6 +51,9 @@ void pg_capture_begin_checks(struct capture_handle *h)
 {
 	h->check = CHECK_NONE;
 	h->looked_ms = h->started_ms - CAPTURE_LOOK_MS + FIRST_CHECK_MS;
+	h->version.is_wanted = ddl_notice_is_wanted(&h->setup);
+	h->version.is_due_again = true;
+	h->version.next_ms = h->started_ms + FIRST_CHECK_MS;
 	if (look_clock(h, NULL) == 0)
 		return;
 	pg_session_close(&h->side);
@@ -70,6 +89,55 @@ static int begin_check(struct capture_handle *h, struct err *e)
 	return 0;
 }
 
+bool pg_capture_is_version_due(const struct capture_handle *h)
+{
+	const struct capture_version *v = &h->version;
+
+	return v->is_wanted && h->check == CHECK_NONE &&
+	       (v->is_due_again || h->passed_lsn != v->lsn) &&
+	       wait_now_ms() >= v->next_ms;
+}
+
+/* A commit is streamed before other sessions see it, so the version is read
+ * once more after the last one. */
+static int ask_for_version(struct capture_handle *h, struct err *e)
+{
+	struct capture_version *v = &h->version;
+
+	v->is_due_again = h->passed_lsn != v->lsn;
+	v->lsn = h->passed_lsn;
+	v->next_ms = wait_now_ms() + CAPTURE_LOOK_MS; /* unless it succeeds */
+	int error = pg_capture_side(h, e);
+
+	if (!error)
+		error = pg_objects_defer_version(&h->side, e);
+	if (error)
+		pg_session_close(&h->side);
+	else
+		h->check = CHECK_VERSION;
+	return error == ERR_CLOSED ? error : 0;
+}
+
+static void take_version(struct capture_handle *h, const PGresult *r)
+{
+	struct capture_version *v = &h->version;
+	const uint64_t digest =
+		digest64(PQgetvalue(r, 0, 0), (size_t)PQgetlength(r, 0, 0)) | 1;
+	const int64_t rest_ms =
+		VERSION_REST_FACTOR * strtoll(PQgetvalue(r, 0, 1), NULL, 10);
+
+	if (rest_ms < CAPTURE_LOOK_MS)
+		v->next_ms =
+			wait_now_ms() +
+			(rest_ms > VERSION_REST_MS ? rest_ms : VERSION_REST_MS);
+	if (v->digest && v->digest != digest) {
+		v->is_unannounced = true;
+		if (h->looked_ms)
+			h->looked_ms = wait_now_ms() - CAPTURE_LOOK_MS;
+	}
+	v->digest = digest;
+}
+
 /* r is NULL if the query failed. */
 static int advance_check(struct capture_handle *h, const PGresult *r,
 			 struct err *e)
@@ -77,6 +145,11 @@ static int advance_check(struct capture_handle *h, const PGresult *r,
 	const enum capture_check finished = h->check;
 
 	h->check = CHECK_NONE;
+	if (finished == CHECK_VERSION) {
+		if (r)
+			take_version(h, r);
+		return 0;
+	}
 	if (finished == CHECK_ALTERED)
 		return pg_capture_look_altered(h, r, e);
 	const int error = pg_capture_look_published(h, r, e);
@@ -89,17 +162,15 @@ static int advance_check(struct capture_handle *h, const PGresult *r,
 	return 0;
 }
 
-int pg_capture_check(struct capture_handle *h, struct err *e)
+static bool is_check_due(const struct capture_handle *h)
 {
-	const bool is_forced = h->looked_ms == 0;
-	const bool is_due = wait_now_ms() - h->looked_ms >= CAPTURE_LOOK_MS;
-	/* Capture does not run on unchecked: when the next check is due, it
-	 * waits for the last one. */
-	const bool must_wait = is_forced || (is_due && h->check != CHECK_NONE);
+	return wait_now_ms() - h->looked_ms >= CAPTURE_LOOK_MS;
+}
+
+static int take_results(struct capture_handle *h, bool must_wait, struct err *e)
+{
 	int error = 0;
 
-	if (is_forced || (is_due && h->check == CHECK_NONE))
-		error = begin_check(h, e);
 	while (!error && h->check != CHECK_NONE &&
 	       (must_wait || pg_session_is_ready(&h->side))) {
 		PGresult *r = pg_session_take_deferred(&h->side);
@@ -108,4 +179,34 @@ int pg_capture_check(struct capture_handle *h, struct err *e)
 		PQclear(r);
 	}
 	return error;
+}
+
+int pg_capture_check(struct capture_handle *h, struct err *e)
+{
+	if (h->looked_ms == 0) {
+		/* The check discards the answer to a running query. */
+		h->version.is_due_again = true;
+		h->version.next_ms = 0;
+		const int error = begin_check(h, e);
+
+		return error ? error : take_results(h, true, e);
+	}
+	/* Capture does not run on unchecked: when the next check is due, it
+	 * waits for the last one. */
+	const int error = take_results(
+		h, is_check_due(h) && h->check != CHECK_VERSION, e);
+
+	if (error || h->check != CHECK_NONE || h->looked_ms == 0)
+		return error;
+	/* If the definition has to follow, its revision is the notice. */
+	if (h->version.is_unannounced && !is_check_due(h) &&
+	    !tracker_is_waiting(&h->tracker) && !h->tracker.is_moved) {
+		h->version.is_unannounced = false;
+		ddl_notice_send(&h->setup);
+	}
+	/* The first version must be older than the first check. */
+	if (is_check_due(h) &&
+	    (h->version.digest || !pg_capture_is_version_due(h)))
+		return begin_check(h, e);
+	return pg_capture_is_version_due(h) ? ask_for_version(h, e) : 0;
 }

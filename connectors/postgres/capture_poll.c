@@ -271,7 +271,8 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 		if (!is_within) {
 			if (w->buf.len > 0 || is_idle_due(h))
 				return 1;
-			if (wait_now_ms() >= end_ms)
+			if (wait_now_ms() >= end_ms ||
+			    pg_capture_is_version_due(h))
 				return 0;
 		}
 		n = is_more ? pg_stream_wait(&h->stream, 0, e)
@@ -307,6 +308,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	h->polled.len = 0;
 	if (h->has_references && h->txn.is_open)
 		value_buf_varint(&h->polled, h->txn.own_xid);
+	/* The task acts on a notice when this poll has returned. */
+	bool is_checking = h->version.is_unannounced;
 	int n = stop_at_shape(h, e);
 	if (n == 0)
 		n = pg_capture_check(h, e);
@@ -314,7 +317,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		n = pg_capture_report_drained(h, e);
 	if (n == 0)
 		n = pg_capture_prune_writers(h, e);
-	if (h->check != CHECK_NONE && wait_ms > CAPTURE_CHECK_WAIT_MS)
+	is_checking |= h->check != CHECK_NONE;
+	if (is_checking && wait_ms > CAPTURE_CHECK_WAIT_MS)
 		wait_ms = CAPTURE_CHECK_WAIT_MS;
 	if (!n)
 		n = pg_after_cross(h, e);

@@ -469,6 +469,21 @@ static int read_version(struct session *s, uint64_t *out, struct err *e)
 	return error;
 }
 
+int pg_objects_defer_version(struct session *s, struct err *e)
+{
+	struct sql sql = {0};
+
+	sql_add(&sql,
+		"select *, (1000 * extract(epoch from clock_timestamp() - "
+		"statement_timestamp()))::int from (%s) version",
+		version_sql);
+	const int error =
+		pg_session_defer(s, &(struct session_call){.sql = sql.text}, e);
+
+	sql_free(&sql);
+	return error;
+}
+
 /* The functions that print definitions see the newest catalog, whatever the
  * snapshot. A result therefore counts if the catalog has not changed meanwhile,
  * or if it is the same twice in a row. */

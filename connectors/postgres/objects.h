@@ -8,5 +8,8 @@
 int pg_objects_read(struct session *s, const struct options *o,
 		    const struct schema_query *q, struct schema_model *out,
 		    struct err *e);
+/* A deferred query (session.h) for a text that changes with the catalog. Its
+ * second column has the milliseconds that the server needed for it. */
+int pg_objects_defer_version(struct session *s, struct err *e);
 
 #endif

@@ -307,7 +307,9 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 	t->applied = applied;
 	t->upto = upto;
 	pthread_mutex_unlock(&t->lock);
-	bool is_awaited = apply_awaited(t->apply) > t->told_upto;
+	const uint64_t awaited = atomic_load(&t->awaited_index);
+	bool is_awaited = apply_awaited(t->apply) > t->told_upto ||
+			  (t->told_upto < awaited && awaited <= upto);
 	if (now_us < t->checkpoint_us + interval_us && !is_awaited)
 		return;
 	t->checkpoint_us = now_us;

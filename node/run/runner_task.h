@@ -69,6 +69,7 @@ struct runner_interest {
 	/* Since the last runner_wake(): an entry has work for the task; one of
 	 * its sources had a batch. */
 	bool is_concerned, is_related;
+	bool has_command;        /* an entry was not a batch */
 	uint64_t proposed_index; /* committed and not decided yet; or 0 */
 	bool was_awaited; /* checkpoints were, at the last runner_wake() */
 	/* The entries in (skipped_from, skipped_to] have no work for it. */
@@ -125,7 +126,10 @@ struct runner_task {
 	/* -- any thread -- */
 	struct wakeup wakeup;
 	atomic_bool is_stopping;
-	_Atomic uint64_t command_index; /* for capture_note_command() */
+	/* After this entry, only batches have concerned it. */
+	_Atomic uint64_t command_index;
+	/* Late steps wait for the checkpoint that passes this entry. */
+	_Atomic uint64_t awaited_index;
 
 	/* -- under lock -- */
 	pthread_mutex_t lock;

@@ -141,7 +141,8 @@ void runner_hear(struct running *run, const struct delivery_source *batch)
 		if (batch)
 			hear_batch(t, &s, batch);
 		else
-			t->interest.is_concerned = true;
+			t->interest.is_concerned = t->interest.has_command =
+				true;
 	pthread_mutex_unlock(&r->lock);
 }
 
@@ -188,7 +189,7 @@ void runner_wake(struct running *run, unsigned changed)
 		const bool has_result =
 			in->proposed_index && in->proposed_index <= index;
 
-		if (in->is_concerned && task_kind(t->id) == TASK_CAPTURE)
+		if (in->has_command)
 			atomic_store(&t->command_index, index);
 		if (has_result)
 			in->proposed_index = 0;
@@ -197,7 +198,7 @@ void runner_wake(struct running *run, unsigned changed)
 		if (in->is_concerned || !in->skipped_to)
 			in->skipped_from = index;
 		in->skipped_to = index;
-		in->is_concerned = in->is_related = false;
+		in->is_concerned = in->is_related = in->has_command = false;
 		in->was_awaited = is_awaited;
 	}
 	pthread_mutex_unlock(&r->lock);

@@ -105,8 +105,14 @@ struct schema_subject {
 	int64_t blocked_us;
 	/* Of a target. */
 	enum schema_plan plan;
-	int64_t compare_us; /* the duration of the last full comparison */
 	int64_t changed_us; /* when the catalog or the definition changed */
+	bool is_starting;   /* its apply task, or its source's capture */
+	/* Since the last comparison began, those tasks have started, or that
+	 * capture has passed a barrier. */
+	bool is_announced;
+	/* A capture of its type passes one after any DDL, and the last
+	 * comparison left nothing to wait for. */
+	bool can_rest;
 };
 
 struct schema_facts {

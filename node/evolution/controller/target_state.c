@@ -5,7 +5,10 @@
  *       ^                                                              |
  *       +------------BUILD------------ CONFIRMED <------COMPARE--------+
  *
- * A comparison that no longer plans the steps ends the plan in any phase. */
+ * A comparison that no longer plans the steps ends the plan in any phase.
+ *
+ * A capture passes a barrier by itself when it notices DDL, so any barrier at
+ * the source makes a comparison due. */
 #include "cluster/core/task_reached.h"
 #include "cluster/core/write_gate.h"
 #include "node/evolution/controller/internal.h"
@@ -16,6 +19,9 @@ enum {
 	AWAITED_REST_US = 100 * CONTROLLER_MS,
 	ACTIVE_REST_US = 500 * CONTROLLER_MS,
 	IDLE_REST_US = 5 * CONTROLLER_S,
+	/* Only for DDL that a running capture cannot announce. */
+	WATCHED_REST_US = 30 * CONTROLLER_S,
+	START_US = 5 * CONTROLLER_S, /* the longest wait for the tasks */
 	ACTIVE_US = 60 * CONTROLLER_S,
 	/* The rest after a fruitless one is so many times its duration. */
 	REST_FACTOR = 10,
@@ -50,29 +56,43 @@ uint32_t schema_source_of(const Synod__Definition__Sync *sync,
 		       : 0;
 }
 
-/* That may be the first sign of a migration. */
-static bool is_resynchronizing(const struct schema_facts *f,
-			       const Synod__Definition__Sync *sync)
+/* A resynchronization may be the first sign of a migration, and a new owner
+ * does not announce the DDL from before its start. */
+static uint64_t digest_capture(const Synod__Definition__Sync *sync,
+			       const struct task *capture)
 {
-	const struct task *capture =
-		sync->mirrored_id
-			? tasks_find(f->tasks,
-				     task_capture_id(sync->mirrored_id))
-			: NULL;
+	return capture ? controller_mix(capture->epoch,
+					sync->mirrored_id &&
+						capture->code == ERR_GAP)
+		       : 0;
+}
 
-	return capture && capture->code == ERR_GAP;
+/* The shortest rest after a comparison. */
+static int64_t choose_rest_us(const struct schema_subject *s,
+			      const struct task *capture)
+{
+	const int64_t changed_us =
+		s->changed_us > s->since_us ? s->changed_us : s->since_us;
+	const bool is_watched =
+		capture && capture->node_id && !capture->code &&
+		capture->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING;
+
+	if (s->result == RESULT_FAILED)
+		return IDLE_REST_US;
+	/* A waiting plan has asked for a barrier itself. */
+	if (s->is_announced && s->plan != PLAN_AWAITS_ROWS)
+		return 0;
+	if (s->ended_us - changed_us < ACTIVE_US)
+		return ACTIVE_REST_US;
+	return is_watched && s->can_rest ? WATCHED_REST_US : IDLE_REST_US;
 }
 
 static int64_t find_comparison_due_us(const struct schema_subject *s,
+				      const struct task *capture,
 				      int64_t now_us)
 {
 	const bool has_failed = s->result == RESULT_FAILED;
-	const int64_t changed_us =
-		s->changed_us > s->since_us ? s->changed_us : s->since_us;
-	const int64_t rest_us =
-		s->ended_us - changed_us < ACTIVE_US && !has_failed
-			? ACTIVE_REST_US
-			: IDLE_REST_US;
+	const int64_t rest_us = choose_rest_us(s, capture);
 	const int64_t share_us = s->result == RESULT_UNCHANGED || has_failed
 					 ? s->took_us * REST_FACTOR
 					 : s->took_us;
@@ -81,12 +101,10 @@ static int64_t find_comparison_due_us(const struct schema_subject *s,
 		return now_us;
 	if (s->is_awaited)
 		return s->ended_us + AWAITED_REST_US;
-	/* A long comparison would slow down the restart of the tasks after a
-	 * revision. */
+	/* A comparison would slow down the restart of the tasks after a
+	 * revision, and could plan no late step yet. */
 	if (s->result == RESULT_NONE)
-		return s->since_us + (s->compare_us < IDLE_REST_US
-					      ? s->compare_us
-					      : IDLE_REST_US);
+		return s->since_us + (s->is_starting ? START_US : 0);
 	return s->ended_us + (share_us < rest_us     ? rest_us
 			      : share_us < ACTIVE_US ? share_us
 						     : ACTIVE_US);
@@ -97,12 +115,17 @@ struct schema_decision controller_decide_target(const struct schema_facts *f,
 {
 	const Synod__Definition__Sync *sync =
 		catalog_sync(f->catalog, task_sync(of->id));
+	const uint32_t source_id =
+		sync ? schema_source_of(sync, task_connection(of->id)) : 0;
 	struct schema_decision d = {.due_us = INT64_MAX};
 
-	if (!sync || !schema_source_of(sync, task_connection(of->id)))
+	if (!source_id)
 		return d;
+	const struct task *capture =
+		tasks_find(f->tasks, task_capture_id(source_id));
+
 	d.facts = controller_mix(catalog_revision(f->catalog),
-				 is_resynchronizing(f, sync));
+				 digest_capture(sync, capture));
 	const struct schema_subject s =
 		controller_recall(of, d.facts, f->now_us);
 
@@ -117,7 +140,7 @@ struct schema_decision controller_decide_target(const struct schema_facts *f,
 	} else if (s.is_awaited || s.plan == PLAN_HAS_ROWS ||
 		   task_reached(f->tasks, s.id)) {
 		d.action = ACTION_COMPARE;
-		d.due_us = find_comparison_due_us(&s, f->now_us);
+		d.due_us = find_comparison_due_us(&s, capture, f->now_us);
 	}
 	return d;
 }

@@ -149,7 +149,6 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 	p->task_id = task_id;
 	p->attempts = map_new();
 	p->index = run->ground->machine.decided.index;
-	p->begun_us = ground_now_us(run->ground);
 	p->view = decided_view(&run->ground->machine.decided);
 	p->sync = catalog_sync(p->view->catalog, task_sync(task_id));
 	p->source = find_end(run, p->view, source_id);

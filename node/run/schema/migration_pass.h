@@ -40,8 +40,7 @@ struct migration_pass {
 	struct map *attempts;
 	/* those of the last pass, and then its own */
 	struct migration_inputs inputs;
-	uint64_t index; /* of the last decided entry at its start */
-	int64_t begun_us;
+	uint64_t index;          /* of the last decided entry at its start */
 	atomic_bool is_outdated; /* no further step may begin */
 
 	struct err e;

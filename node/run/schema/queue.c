@@ -216,8 +216,13 @@ static void take_events(struct schema_queue *q, unsigned changed)
 	}
 	for (struct queue_entry *entry =
 		     changed & CONTROL_CHANGED_PROGRESS ? q->entries : NULL;
-	     entry; entry = entry->next)
+	     entry; entry = entry->next) {
 		entry->is_stale |= entry->subject.kind == SUBJECT_SYNC;
+		/* This may be the checkpoint that its plan waits for. */
+		if (entry->subject.kind == SUBJECT_TARGET &&
+		    entry->subject.plan == PLAN_AWAITS_ROWS)
+			q->due_us = 0;
+	}
 }
 
 /* -- the turn -------------------------------------------------------------- */

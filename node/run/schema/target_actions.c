@@ -51,6 +51,8 @@ struct target {
 	struct migration_pass *building; /* the builder's */
 	uint64_t token;      /* of the barrier for `planned`; 0: none */
 	uint64_t rows_index; /* where the capture has passed it; 0: not yet */
+	uint32_t source_id;
+	struct ledger_barrier barrier; /* the source's latest */
 
 	/* Under the lock, for the apply task. */
 	uint64_t wanted_index, checked_index, generation;
@@ -198,6 +200,16 @@ static void take_plan(struct target *t, struct migration_pass *p)
 		t->entry.subject.plan = PLAN_NEW;
 }
 
+/* The captures of these types send connectors/common/stream/ddl_notice.h. */
+static bool can_rest(const struct migration_pass *p)
+{
+	const enum native_kind kind = p->source.connector->kind;
+
+	return (kind == NATIVE_POSTGRES || kind == NATIVE_MARIADB) &&
+	       p->request.mode != DIFF_COMPLETE && !p->record.n_waiting &&
+	       !p->diff.n_steps && !p->diff.n_rebuilds;
+}
+
 static void take_comparison(struct target *t, struct migration_pass *p,
 			    int64_t now_us)
 {
@@ -207,10 +219,10 @@ static void take_comparison(struct target *t, struct migration_pass *p,
 			t->building->is_outdated = true;
 	}
 	t->inputs = p->inputs;
-	t->entry.subject.compare_us = now_us - p->begun_us;
 	t->retry_us = p->retry_us;
 	t->is_forced |= p->e.code != 0;
 	t->is_settled = !p->e.code && !p->diff.n_unsettled && !p->is_blocked;
+	t->entry.subject.can_rest = t->is_settled && can_rest(p);
 	take_results(t, p);
 	if (p->diff.n_steps == 0 && !p->e.code) {
 		map_free(t->attempts);
@@ -274,6 +286,7 @@ static void start_comparison(struct schema_queue *q, struct target *t)
 			? migration_pass_new(run, t->task_id, source_id)
 			: NULL;
 
+	t->entry.subject.is_announced = false;
 	/* The pass has a newer view than the runner, and must not act under
 	 * the epoch of the next owner. */
 	if (!p || !tasks_is_owner(&p->view->tasks, t->task_id, t->epoch)) {
@@ -335,18 +348,27 @@ static void request_barrier(struct schema_queue *q, struct target *t)
 static void read_barrier(const struct kv *kv, void *ctx)
 {
 	struct target *t = ctx;
-	const struct ledger_barrier b =
-		ledger_barrier_of(kv, t->planned->source.target.connection->id);
+	const struct ledger_barrier b = ledger_barrier_of(kv, t->source_id);
 
-	t->rows_index = b.passed >= t->token ? b.index : 0;
+	t->entry.subject.is_announced |= b.passed != t->barrier.passed;
+	t->barrier = b;
 }
 
-static bool has_rows(struct running *run, struct target *t)
+/* An idle task would report its progress only a second or two later. */
+static bool has_rows(struct running *run, struct target *t,
+		     struct runner_task *apply)
 {
-	if (!t->rows_index)
-		state_read(run->ground->state, read_barrier, t);
-	return t->rows_index && task_reached(&run->runner.view->tasks,
-					     t->task_id) >= t->rows_index;
+	if (!t->rows_index && t->barrier.passed >= t->token)
+		t->rows_index = t->barrier.index;
+	if (atomic_exchange(&apply->awaited_index, t->rows_index) !=
+	    t->rows_index)
+		runner_task_wake(apply);
+	/* A checkpoint does not renew the runner's view. */
+	struct view *view = decided_view(&run->ground->machine.decided);
+	const uint64_t reached = task_reached(&view->tasks, t->task_id);
+
+	view_unref(view);
+	return t->rows_index && reached >= t->rows_index;
 }
 
 /* -- BUILD ----------------------------------------------------------------- */
@@ -400,14 +422,49 @@ void target_start(struct schema_queue *q, struct queue_entry *entry)
 		start_build(q, t);
 }
 
-static void update_target(struct schema_queue *q,
-			  const struct runner_task *task)
+static void watch_source(struct running *run, struct target *t,
+			 struct runner_task *apply)
+{
+	const struct task *capture = tasks_find(&run->runner.view->tasks,
+						task_capture_id(t->source_id));
+	struct schema_subject *s = &t->entry.subject;
+	const bool was_starting = s->is_starting;
+
+	pthread_mutex_lock(&apply->lock);
+	s->is_starting = apply->state == TASK_STARTING;
+	pthread_mutex_unlock(&apply->lock);
+	s->is_starting |= capture && capture->node_id &&
+			  figures_is_starting(run, capture);
+	s->is_announced |= was_starting && !s->is_starting;
+	/* An idle node saves its state late, and a command may be a barrier. */
+	if (decided_saved(&run->ground->machine.decided) <
+	    atomic_load(&apply->command_index)) {
+		state_hurry(run->ground->state);
+		run->schema_queue->due_us = 0;
+	}
+	state_read(run->ground->state, read_barrier, t);
+}
+
+static void update_target(struct schema_queue *q, struct runner_task *task)
 {
 	struct target *t = find_target(q, task->id);
 	const uint32_t revision = catalog_revision(runner_catalog(q->run));
+	const Synod__Definition__Sync *sync =
+		catalog_sync(runner_catalog(q->run), task_sync(task->id));
 	struct schema_subject *s = &t->entry.subject;
 
 	t->epoch = task->is.epoch;
+	/* A plan keeps the source at which its barrier was requested. */
+	if (!t->planned)
+		t->source_id =
+			sync ? schema_source_of(sync, task_connection(task->id))
+			     : 0;
+	if (sync && t->source_id &&
+	    (s->plan != PLAN_NONE ||
+	     sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE))
+		watch_source(q->run, t, task);
+	else
+		s->is_starting = false;
 	if (t->revision != revision || !t->is_queued) {
 		t->revision = revision;
 		s->changed_us = ground_now_us(q->run->ground);
@@ -417,7 +474,8 @@ static void update_target(struct schema_queue *q,
 			s->plan = PLAN_HAS_ROWS;
 	}
 	/* Only a comparison that begins after the rows confirms the plan. */
-	if (s->plan == PLAN_AWAITS_ROWS && !s->running && has_rows(q->run, t))
+	if (s->plan == PLAN_AWAITS_ROWS && has_rows(q->run, t, task) &&
+	    !s->running)
 		s->plan = PLAN_HAS_ROWS;
 	pthread_mutex_lock(&q->lock);
 	s->is_awaited =
@@ -439,7 +497,7 @@ static struct target *first_target(struct schema_queue *q)
 
 void targets_update(struct schema_queue *q)
 {
-	for (const struct runner_task *task = q->run->runner.list; task;
+	for (struct runner_task *task = q->run->runner.list; task;
 	     task = task->next)
 		if (task_kind(task->id) == TASK_APPLY && !task->is_stopping)
 			update_target(q, task);

@@ -92,7 +92,12 @@ static void on_event(void *ctx, const char *type, const struct err *e)
 
 static void on_altered(void *ctx, uint32_t table_id)
 {
-	capture_altered_note(ctx, table_id);
+	struct capture *c = ctx;
+
+	if (table_id)
+		capture_altered_note(c, table_id);
+	else
+		reconcile_pass_barrier(c->reconcile);
 }
 
 /* -- questions ------------------------------------------------------------- */

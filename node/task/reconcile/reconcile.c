@@ -94,6 +94,14 @@ void reconcile_note_command(struct reconcile_context *c, uint64_t index)
 	c->command_index = index;
 }
 
+void reconcile_pass_barrier(struct reconcile_context *c)
+{
+	const uint64_t token = context_decided(c);
+
+	if (c->answer.wanted < token)
+		c->answer.wanted = token;
+}
+
 int reconcile_step(struct reconcile_context *c, struct err *e)
 {
 	CHECK(c->engine);

@@ -81,6 +81,8 @@ bool reconcile_is_started(const struct reconcile_context *c);
 int64_t reconcile_schedule(struct reconcile_context *c);
 /* Notes the index of the latest log entry that is not a batch. */
 void reconcile_note_command(struct reconcile_context *c, uint64_t index);
+/* The capture passes a barrier, although nobody has asked for one. */
+void reconcile_pass_barrier(struct reconcile_context *c);
 /* Tells the ledger how to treat the rows of a batch. The batch borrows from the
  * context until the next call. */
 void reconcile_label_batch(const struct reconcile_context *c, bool follows_gap,

@@ -616,6 +616,48 @@ static void test_next_action_of_a_target(void **state)
 	}
 }
 
+static void test_idle_target_is_woken_by_its_capture(void **state)
+{
+	static const struct {
+		bool can_rest, is_announced, is_capture_failing;
+		int wait_ms;
+	} cases[] = {
+		{.can_rest = true, .wait_ms = 30000},
+		{.can_rest = true, .is_announced = true, .wait_ms = 0},
+		{.can_rest = true, .is_capture_failing = true, .wait_ms = 5000},
+		{.can_rest = false, .wait_ms = 5000},
+	};
+
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		struct schema_subject s = {.kind = SUBJECT_TARGET,
+					   .id = task_apply_id(SYNC, TARGET),
+					   .can_rest = cases[i].can_rest};
+		struct rig r;
+
+		open_rig(&r);
+		struct task tasks[] = {r.apply, r.apply};
+
+		tasks[0].id = task_capture_id(SOURCE);
+		tasks[0].code = cases[i].is_capture_failing ? ERR_NETWORK : 0;
+		r.tasks.list = tasks;
+		r.tasks.n = COUNT(tasks);
+		expect_step(&r, &s,
+			    (struct step){ACTION_COMPARE, 0, RESULT_CHANGED});
+		r.now_us += 60000L * MS;
+		expect_step(&r, &s,
+			    (struct step){ACTION_COMPARE, 0, RESULT_UNCHANGED});
+		s.is_announced = cases[i].is_announced;
+		expect_step(&r, &s,
+			    (struct step){ACTION_COMPARE, cases[i].wait_ms,
+					  RESULT_NONE});
+		/* The next owner does not know what the last one has missed. */
+		tasks[0].epoch++;
+		expect_step(&r, &s,
+			    (struct step){ACTION_COMPARE, 0, RESULT_NONE});
+		declare_free(&r.a);
+	}
+}
+
 /* Returns how long a column is retried with this result before a rebuild. */
 static int64_t measure_patience_ms(enum schema_result result)
 {
@@ -656,6 +698,7 @@ int main(void)
 			test_dropped_table_leaves_when_nothing_needs_it),
 		cmocka_unit_test(test_report_does_not_wait_long_for_a_database),
 		cmocka_unit_test(test_next_action_of_a_target),
+		cmocka_unit_test(test_idle_target_is_woken_by_its_capture),
 		cmocka_unit_test(
 			test_refusal_leads_to_a_rebuild_but_a_lock_does_not),
 	};
