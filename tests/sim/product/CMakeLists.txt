@@ -15,6 +15,7 @@ synod_program(synod-sim-product
     migration/revisions.c
     migration/schema.c
     migration/site.c
+    migration/targets.c
     migration/verdict.c
     migration/writers.c
     reconcile/alarm.c
@@ -120,6 +121,10 @@ sim_test(sim.product_mirror_seeds LABEL unit
     ${here}/migration/mirror_seeds.txt --migrate=all,mirror)
 sim_test(sim.product_mirror LABEL sim
   COMMAND synod-sim-product --migrate all,mirror --seeds 2000)
+sim_test(sim.product_objects_smoke LABEL unit
+  COMMAND synod-sim-product --migrate all,constraints,joins --seeds 20)
+sim_test(sim.product_objects LABEL sim
+  COMMAND synod-sim-product --migrate all,constraints,joins --seeds 300 --covered)
 sim_test(sim.product_migrate_night LABEL nightly
   COMMAND synod-sim-product --migrate all --seeds 20000 --covered)
 sim_test(sim.product_ceilings LABEL unit

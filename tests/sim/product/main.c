@@ -45,6 +45,7 @@ static const char help[] =
 	"not\n"
 	"  part of all, only the first site is altered, and Synod alters the "
 	"others.\n"
+	"  With constraints, that mirror gets late steps; with joins, a table.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"--ceilings PERCENT: scale the ceilings of all excuses.\n"
 	"exit code: 0 passed, 1 violations or an exceeded ceiling, 64 usage\n";
@@ -97,6 +98,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_FLAG_COUNTS(COUNT)
 	WORLD_MODE_COUNTS(COUNT)
 	WORLD_MIGRATION_COUNTS(COUNT)
+	WORLD_MIRROR_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 	COUNT(resynchronizations)
 	COUNT(skips)
@@ -168,6 +170,7 @@ static bool report_sum(const struct args *a, const struct sum *sum)
 	}
 	if (a->ingredients) {
 		WORLD_MIGRATION_COUNTS(COUNT)
+		WORLD_MIRROR_COUNTS(COUNT)
 		COUNT(resynchronizations)
 	}
 	if (a->promise == PROMISE_FLAGS) {
@@ -215,6 +218,10 @@ static bool is_covered(const struct counts *c, const struct args *a)
 		WORLD_SPECULATION_COUNTS(COVERED)
 	} else if (a->ingredients) {
 		WORLD_MIGRATION_COUNTS(COVERED)
+		if (a->ingredients >> WITH_CONSTRAINTS & 1)
+			COVERED(constraints_built)
+		if (a->ingredients >> WITH_JOINS & 1)
+			COVERED(tables_joined)
 		COVERED(table_pauses)
 		COVERED(letters)
 		COVERED(conflicts)

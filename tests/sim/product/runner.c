@@ -4,10 +4,12 @@
 
 #include "base/check.h"
 #include "cluster/core/hold.h"
+#include "cluster/core/ledger/resync/verify/barrier.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "proto/level.h"
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"
+#include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/scenario.h"
 #include "tests/sim/product/speculation.h"
 
@@ -447,6 +449,10 @@ static void propose_hint(struct runner *r)
 		       t->upto < r->revision_at && cp.upto >= r->revision_at;
 	is_past |= t && t->upto < apply_awaited(r->apply);
 	is_past |= skipped_is_resending(&r->m->kv, r->spec.id);
+	is_past |= t && r->w->migration &&
+		   migration_has(r->w->migration, WITH_CONSTRAINTS) &&
+		   t->upto < ledger_barrier_awaited(&r->m->kv,
+						    task_sync(r->spec.id));
 	/* What the state does not know by now was lost. */
 	bool is_known = !t || t->applied >= cp.applied;
 	if (r->w->now_us < r->hint_us ||

@@ -99,6 +99,8 @@ struct rules_off {
 	X(table_rejections) X(columns_added) X(columns_dropped) \
 	X(columns_renamed) X(columns_readded) X(columns_evolved) \
 	X(table_versions) X(purges)
+/* Those of the ingredients `constraints` and `joins`. */
+#define WORLD_MIRROR_COUNTS(X) X(constraints_built) X(tables_joined)
 /* Too rare for --covered. */
 #define WORLD_RARE_COUNTS(X) X(manual_repairs)
 /* clang-format on */
@@ -116,6 +118,7 @@ struct counts {
 	WORLD_FLAG_COUNTS(COUNT)
 	WORLD_MODE_COUNTS(COUNT)
 	WORLD_MIGRATION_COUNTS(COUNT)
+	WORLD_MIRROR_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 	COUNT(resynchronizations) /* in a migration world, each is a violation
 				   */

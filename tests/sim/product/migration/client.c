@@ -83,6 +83,19 @@ static int describe_all(const struct connector_target *t,
 	return rc;
 }
 
+static int list_tables(const struct connector_target *t, struct arena *arena,
+		       const char **names, size_t max, struct err *e)
+{
+	struct client c;
+	uint32_t n = 0;
+
+	if (client_open(&c, t, e))
+		return e->code;
+	for (; n < c.site->w->migration->n_listed && n < max; n++)
+		names[n] = site_table_name(n);
+	return (int)n;
+}
+
 static const char *refuse_type(const struct connector_column *column,
 			       enum value_type type, const char *native)
 {
@@ -193,8 +206,9 @@ const struct connector *client_connector_at(size_t i)
 						     .wants_events = true,
 						     .wants_versions = true,
 						     .keeps_no_rows = true}};
-	static struct connector mirror;
-	const struct connector *const all[] = {&sql, &broker, &mirror};
+	static struct connector mirror, listing;
+	const struct connector *const all[] = {&sql, &broker, &mirror,
+					       &listing};
 
 	if (!sql.apply.open) {
 		client_equip_capture(&sql.capture);
@@ -207,6 +221,9 @@ const struct connector *client_connector_at(size_t i)
 		mirror.type = CLIENT_MIRROR;
 		mirror.alter.run = run_statement;
 		mirror.alter.read = read_objects;
+		listing = mirror;
+		listing.type = CLIENT_LISTING;
+		listing.tables = list_tables;
 	}
 	return i < sizeof all / sizeof(void *) ? all[i] : NULL;
 }

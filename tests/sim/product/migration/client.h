@@ -6,7 +6,8 @@
 #include "tests/sim/product/migration/migration.h"
 
 #define CLIENT_SQL "sim-sql"
-#define CLIENT_MIRROR "sim-mirror" /* it also renames and drops columns */
+#define CLIENT_MIRROR "sim-mirror"   /* it also renames and drops columns */
+#define CLIENT_LISTING "sim-listing" /* a mirror that lists its tables */
 #define CLIENT_BROKER "sim-broker"
 
 struct client {

@@ -272,6 +272,8 @@ static void commit_group(struct sink *h, const struct apply_group *g)
 	for (size_t i = 0;
 	     i < g->n && s->id == MIGRATION_BROKER && !is_streaming(s); i++)
 		verdict_event(s->w, &g->rows[i]);
+	for (size_t i = 0; i < g->n; i++)
+		targets_check_row(s, &g->rows[i]);
 	world_trace(s->w, "site %u commits %zu rows up to entry %llu%s", s->id,
 		    g->n, (unsigned long long)g->to_index,
 		    g->mark.len ? " with a mark" : "");

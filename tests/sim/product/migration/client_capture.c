@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/common/stream/ddl_notice.h"
 #include "connectors/common/stream/load.h"
 #include "connectors/common/stream/resync.h"
 #include "connectors/common/stream/rows.h"
@@ -21,6 +22,7 @@ struct stream {
 	struct capture_setup setup;
 	struct place at;
 	size_t goal; /* of capture.catch_up */
+	uint32_t catalog_version;
 	bool is_new; /* its position was never returned */
 	struct key_lookup probe;
 };
@@ -40,6 +42,7 @@ static int open_stream(const struct capture_setup *setup,
 	if (client_open(&h.client, &setup->target, e) || check_slot(&h, e))
 		return e->code;
 	h.client.site->slot_epoch = setup->epoch;
+	h.catalog_version = site_catalog_version(h.client.site);
 	*out = memcpy(mem_alloc(sizeof h), &h, sizeof h);
 	return 0;
 }
@@ -57,8 +60,10 @@ static int start_stream(struct capture_handle *handle, struct bytes position,
 		h->at = (struct place){.seq = s->n};
 	if (h->at.seq < s->first)
 		return err_set(e, ERR_GAP, "the stream was purged");
+	const bool is_joining = migration_has(s->w->migration, WITH_JOINS) &&
+				!s->w->migration->is_loaded;
 	const bool was_settled =
-		!h->is_new && position_is_settled(&h->at.tables);
+		!h->is_new && !is_joining && position_is_settled(&h->at.tables);
 
 	align_tables(&h->at.tables, &h->setup);
 	if (was_settled && !position_is_settled(&h->at.tables))
@@ -315,6 +320,9 @@ static int poll_stream(struct capture_handle *handle, size_t bytes_max,
 		return e->code;
 	if (outdated)
 		return report_shape(h, outdated, e);
+	if (h->catalog_version != site_catalog_version(s))
+		ddl_notice_send(&h->setup);
+	h->catalog_version = site_catalog_version(s);
 	bool has_moved = h->is_new || h->at.seq < s->n;
 	uint64_t n_left = 1 + rng_below(&s->w->rng, POLL_TRANSACTIONS_MAX);
 

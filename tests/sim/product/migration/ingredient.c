@@ -25,6 +25,8 @@ static const char *const names[WITH__N] = {
 	[WITH_EVOLVE] = "evolve",
 	[WITH_GAPS] = "gaps",
 	[WITH_MIRROR] = "mirror",
+	[WITH_CONSTRAINTS] = "constraints",
+	[WITH_JOINS] = "joins",
 };
 
 const char *ingredient_name(enum ingredient i)
@@ -49,7 +51,7 @@ bool ingredient_parse(const char *list, uint32_t *set)
 
 		for (unsigned i = 0; i < WITH__N; i++)
 			if (is_word(word, len, names[i]) ||
-			    (i != WITH_MIRROR && is_word(word, len, "all")))
+			    (i < WITH_MIRROR && is_word(word, len, "all")))
 				bits |= 1U << i;
 		if (!bits)
 			return false;

@@ -27,7 +27,11 @@ enum ingredient {
 	WITH_OVERLAP,
 	WITH_EVOLVE,
 	WITH_GAPS,
-	WITH_MIRROR, /* not drawn, and not part of "all" */
+	/* The rest is not drawn, and not part of "all". Each implies a mirror.
+	 */
+	WITH_MIRROR,
+	WITH_CONSTRAINTS,
+	WITH_JOINS,
 	WITH__N
 };
 

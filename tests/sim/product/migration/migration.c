@@ -14,6 +14,13 @@ enum {
 	/* Twice the longest wait between two attempts of a task. */
 	STALL_US = 2 * TASK_RETRY_MS_MAX * 1000,
 	SETTLE_US = 120 * SECOND_US,
+	JOIN_US = 500 * SECOND_US,
+	/* A mirror is idle after the first, and is watched for the second. */
+	ACTIVE_US = 65 * SECOND_US,
+	IDLE_US = 30 * SECOND_US,
+	IDLE_COMPARISONS_MAX = 1,
+	IDLE_UPDATES_MAX = 2,
+	WAKE_US = 4 * SECOND_US,
 };
 
 void migration_free(struct migration *m)
@@ -31,6 +38,8 @@ void migration_decided(struct member *node, uint64_t index)
 	if (node->w->is_traced)
 		entries_trace(node, index);
 	verdict_entry(node, index);
+	if (migration_has(node->w->migration, WITH_CONSTRAINTS))
+		targets_decided(node, index);
 }
 
 static void choose_world(struct world *w, uint32_t allowed)
@@ -48,18 +57,22 @@ static void choose_world(struct world *w, uint32_t allowed)
 	if ((allowed & directions) && (allowed & directions) != directions)
 		m->is_two_way = allowed >> WITH_TWO_WAY & 1;
 	m->ingredients &= allowed & ~directions;
-	if (allowed >> WITH_MIRROR & 1)
-		m->ingredients |= 1U << WITH_MIRROR | 1U << WITH_EVOLVE;
+	if (allowed >> WITH_MIRROR)
+		m->ingredients |= allowed >> WITH_MIRROR << WITH_MIRROR |
+				  1U << WITH_MIRROR | 1U << WITH_EVOLVE;
 	m->ingredients |= 1U << (m->is_two_way ? WITH_TWO_WAY : WITH_ONE_WAY);
 	/* A bidirectional table has no other targets, and its captures need
 	 * whole rows. The reconciliation worlds cover its lost positions. */
 	if (m->is_two_way)
 		m->ingredients &= ~(1U << WITH_SECOND_SYNC | 1U << WITH_EVENTS |
 				    1U << WITH_PARTIAL | 1U << WITH_GAPS);
-	if (!migration_has(m, WITH_THREE) && !migration_has(m, WITH_EVENTS))
+	/* Table IDs are expected in the order of the syncs. */
+	if (migration_has(m, WITH_JOINS) ||
+	    (!migration_has(m, WITH_THREE) && !migration_has(m, WITH_EVENTS)))
 		m->ingredients &= ~(1U << WITH_SECOND_SYNC);
 	m->n_sites = migration_has(m, WITH_THREE) ? 3 : 2;
 	m->n_syncs = migration_has(m, WITH_SECOND_SYNC) ? 2 : 1;
+	m->n_listed = migration_has(m, WITH_JOINS) ? 1 : SITE_TABLES;
 	m->deletes_win = world_chance(w, 0.5);
 	for (uint32_t id = 1; id <= MIGRATION_BROKER; id++) {
 		m->sites[id] = (struct site){.w = w, .id = id};
@@ -180,6 +193,41 @@ static void pass_time(struct world *w, int64_t for_us)
 		world_advance(w, end_us);
 	if (w->migration->is_loaded)
 		revisions_follow(w);
+	if (migration_has(w->migration, WITH_JOINS))
+		revisions_join(w);
+	if (migration_has(w->migration, WITH_CONSTRAINTS))
+		targets_follow(w);
+}
+
+static bool has_joined(const struct world *w)
+{
+	const struct catalog *catalog = world_leader(w)->control.catalog;
+
+	return catalog && catalog_table(catalog, SITE_TABLES);
+}
+
+/* The second table appears on all sites, and joins while nodes fail. */
+static void run_join(struct world *w)
+{
+	struct migration *m = w->migration;
+
+	while (!w->is_bad && verdict_pending(w) && w->now_us < SETTLE_US)
+		pass_time(w, STEP_US);
+	m->n_listed = SITE_TABLES;
+	w->is_calm = !migration_has(m, WITH_CRASHES);
+	for (int64_t n = rng_range(&w->rng, 0, 80); n > 0 && !w->is_bad; n--) {
+		pass_time(w, STEP_US);
+		if (happens(w, WITH_CRASHES, 0.04))
+			world_hurt_node(w);
+		if (happens(w, WITH_CRASHES, 0.02))
+			crash_site(choose_site(w));
+	}
+	end_faults(w);
+	/* After failures, the controller rests for up to eight minutes. */
+	for (const int64_t end_us = w->now_us + JOIN_US;
+	     !w->is_bad && !has_joined(w); pass_time(w, STEP_US))
+		if (w->now_us > end_us)
+			world_bad(w, "stall: a table does not join");
 }
 
 static void run_writers(struct world *w)
@@ -191,6 +239,10 @@ static void run_writers(struct world *w)
 		while (world_chance(w, 0.2))
 			schema_advance(w);
 		writers_write(w);
+		if (happens(w, WITH_CONSTRAINTS, 0.1) &&
+		    site_catalog_version(&w->migration->sites[1]) + 1 <
+			    MIGRATION_CONSTRAINTS)
+			targets_add_constraint(w);
 		inject_faults(w);
 	}
 }
@@ -225,6 +277,55 @@ static void settle(struct world *w, int64_t quiet_us)
 		w->counts.drain_ms_max = ms;
 }
 
+static void pass_steps(struct world *w, int64_t for_us)
+{
+	for (int64_t us = 0; us < for_us && !w->is_bad; us += STEP_US)
+		pass_time(w, STEP_US);
+}
+
+/* Tasks may still move to a node that has returned. */
+static void await_quiet_log(struct world *w)
+{
+	const int64_t from_us = w->now_us;
+	int64_t grown_us = from_us;
+
+	while (!w->is_bad && w->now_us - grown_us < ACTIVE_US) {
+		const size_t n = w->n_log;
+
+		pass_time(w, STEP_US);
+		if (w->n_log > n)
+			grown_us = w->now_us;
+		if (grown_us - from_us > SETTLE_US)
+			world_bad(w, "restless: the log keeps growing");
+	}
+}
+
+/* Every subject comes to rest, and a constraint still arrives at once. */
+static void check_rest(struct world *w)
+{
+	struct migration *m = w->migration;
+
+	await_quiet_log(w);
+	m->n_sync_updates = 0;
+	for (uint32_t id = 2; id <= m->n_sites; id++)
+		m->targets[id].n_comparisons = 0;
+	pass_steps(w, IDLE_US);
+	if (m->n_sync_updates > IDLE_UPDATES_MAX)
+		world_bad(w, "restless: an idle sync was updated %u times",
+			  m->n_sync_updates);
+	for (uint32_t id = 2; id <= m->n_sites; id++)
+		if (m->targets[id].n_comparisons > IDLE_COMPARISONS_MAX)
+			world_bad(
+				w,
+				"restless: idle site %u was compared %u times",
+				id, m->targets[id].n_comparisons);
+	targets_add_constraint(w);
+	pass_steps(w, WAKE_US);
+	if (targets_pending(m))
+		world_bad(w, "stall: in an idle mirror, %s",
+			  targets_pending(m));
+}
+
 void migration_run(struct world *w, uint32_t allowed)
 {
 	struct ledger_figures figures;
@@ -238,6 +339,8 @@ void migration_run(struct world *w, uint32_t allowed)
 	schema_plan(w);
 	writers_fill(w);
 	revisions_declare(w);
+	if (migration_has(m, WITH_JOINS))
+		run_join(w);
 	settle(w, 0);
 	m->is_loaded = true;
 	w->is_calm = !migration_has(m, WITH_CRASHES);
@@ -252,6 +355,8 @@ void migration_run(struct world *w, uint32_t allowed)
 			world_bad(w, "stall: an ALTER is not followed");
 	}
 	settle(w, QUIET_US);
+	if (happens(w, WITH_CONSTRAINTS, 0.25))
+		check_rest(w);
 	ledger_figures(&world_leader(w)->kv, &figures);
 	w->counts.conflicts = figures.n_conflicts;
 }

@@ -13,6 +13,7 @@ enum {
 	MIGRATION_BROKER = WORLD_DBS + 1, /* the event target's connection */
 	MIGRATION_STEPS = 4,              /* the most ALTERs of one table */
 	MIGRATION_FIRST_COLUMNS = 6,
+	MIGRATION_CONSTRAINTS = 8, /* the most of all tables together */
 	MIGRATION_VALUES =
 		9000, /* written values are smaller, defaults larger */
 };
@@ -66,6 +67,27 @@ struct pending_report {
 	int64_t worker_free_us;
 };
 
+/* A constraint of the first site. */
+struct constraint {
+	size_t place; /* in the stream */
+	/* The log has all earlier transactions, and no later entry has one. */
+	bool is_logged;
+	uint64_t index;
+};
+
+/* What the node of an apply task remembers of its target. */
+struct target_subject {
+	struct schema_subject subject;
+	uint64_t epoch, boot; /* of the task and its node */
+	uint32_t version;     /* of the source's catalog */
+	uint32_t
+		planned[SITE_TABLES]; /* the constraints after the late steps */
+	uint64_t token, rows_index;   /* of their barrier */
+	int64_t asked_us;
+	uint64_t passed; /* the source's latest barrier */
+	unsigned n_comparisons;
+};
+
 struct migration {
 	uint32_t ingredients; /* those that the seed has drawn */
 	uint32_t n_sites, n_syncs;
@@ -86,6 +108,13 @@ struct migration {
 	/* The leader's subjects, by table ID. A new leader has none. */
 	struct schema_subject subjects[2 * SITE_TABLES + 1];
 	const struct member *subjects_owner;
+	/* With WITH_JOINS, the sites list only the first n_listed tables. */
+	uint32_t n_listed;
+	struct schema_subject sync;
+	const struct member *sync_owner;
+	unsigned n_sync_updates;
+	struct constraint constraints[SITE_TABLES][MIGRATION_CONSTRAINTS];
+	struct target_subject targets[WORLD_DBS + 1]; /* by connection */
 };
 
 /* Each seed uses some of the allowed ingredients. */
@@ -124,6 +153,26 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 		      struct err *e);
 /* The leader runs the tables' actions that the schema controller finds due. */
 void revisions_follow(struct world *w);
+/* Likewise for the sync's set of tables. */
+void revisions_join(struct world *w);
+/* Asks the controller with this node's state, and notes the decision. */
+struct schema_decision revisions_decide(const struct member *node,
+					struct schema_subject *s);
+bool revisions_is_due(const struct world *w, const struct schema_decision *d);
+/* An action has just run, and took no time. */
+void revisions_note(const struct world *w, struct schema_subject *s,
+		    enum schema_action action, enum schema_result result);
+
+/* -- targets.c ------------------------------------------------------------- */
+/* The first site adds one to some table. */
+void targets_add_constraint(struct world *w);
+void targets_decided(const struct member *node, uint64_t index);
+/* Each apply task's node runs the actions that the controller finds due. */
+void targets_follow(struct world *w);
+/* The site commits this row. It must not be older than a constraint there. */
+void targets_check_row(const struct site *s, const struct apply_row *row);
+/* What a target has still to do; NULL: nothing. */
+const char *targets_pending(const struct migration *m);
 
 /* -- writers.c ------------------------------------------------------------- */
 void writers_fill(struct world *w);

@@ -31,8 +31,12 @@ static void print_sync(const struct migration *m, uint32_t first, uint32_t last,
 	for (uint32_t id = first + 1; id <= last; id++)
 		if (is_connected(m, id))
 			fprintf(out, ", %s", names[id]);
-	fprintf(out, "]\n    tables: [%s, %s]\n    reconcile: off\n",
-		site_table_name(0), site_table_name(1));
+	fputs("]\n    reconcile: off\n", out);
+	if (migration_has(m, WITH_JOINS))
+		fputs("    tables: [\"*\"]\n", out);
+	else
+		fprintf(out, "    tables: [%s, %s]\n", site_table_name(0),
+			site_table_name(1));
 	if (migration_has(m, WITH_MIRROR))
 		fputs("    schema: mirror\n    schema_from: one\n    "
 		      "schema_drops: allow\n",
@@ -61,6 +65,7 @@ static struct define_text *read_definition(const struct migration *m,
 	for (uint32_t id = 1; id <= MIGRATION_BROKER; id++) {
 		fprintf(out, "  %s: {host: site%u, type: %s}\n", names[id], id,
 			id == MIGRATION_BROKER          ? CLIENT_BROKER
+			: migration_has(m, WITH_JOINS)  ? CLIENT_LISTING
 			: migration_has(m, WITH_MIRROR) ? CLIENT_MIRROR
 							: CLIENT_SQL);
 		last = is_connected(m, id) ? id : last;
@@ -177,28 +182,33 @@ static enum schema_result run_request(const struct member *node,
 	return result;
 }
 
-static struct schema_decision decide_subject(const struct member *node,
-					     struct schema_subject *s)
+static struct schema_facts make_facts(const struct member *node)
 {
-	const struct schema_facts f = {.catalog = node->control.catalog,
-				       .tasks = &node->control.tasks,
-				       .level = LEVEL_NOW,
-				       .now_us = node->w->now_us,
-				       .wall_us = world_wall(node->w),
-				       .connector = client_connector_at};
+	return (struct schema_facts){.catalog = node->control.catalog,
+				     .tasks = &node->control.tasks,
+				     .level = LEVEL_NOW,
+				     .now_us = node->w->now_us,
+				     .wall_us = world_wall(node->w),
+				     .connector = client_connector_at};
+}
+
+struct schema_decision revisions_decide(const struct member *node,
+					struct schema_subject *s)
+{
+	const struct schema_facts f = make_facts(node);
 	const struct schema_decision d = schema_decide(&f, s);
 
 	schema_note_decision(s, &d, f.now_us);
 	return d;
 }
 
-static bool is_due(const struct world *w, const struct schema_decision *d)
+bool revisions_is_due(const struct world *w, const struct schema_decision *d)
 {
 	return d->action != ACTION_NONE && d->due_us <= w->now_us;
 }
 
-static void note_result(const struct world *w, struct schema_subject *s,
-			enum schema_action action, enum schema_result result)
+void revisions_note(const struct world *w, struct schema_subject *s,
+		    enum schema_action action, enum schema_result result)
 {
 	schema_note_attempt(s, (struct schema_attempt){action, result,
 						       w->now_us, w->now_us});
@@ -239,10 +249,11 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 	    !tasks_is_owner(&world_leader(w)->control.tasks, r->spec.id,
 			    r->spec.epoch))
 		return 0;
-	const struct schema_decision d = decide_subject(r->m, &report->subject);
+	const struct schema_decision d =
+		revisions_decide(r->m, &report->subject);
 	const bool is_offline = d.action == ACTION_RECORD_REPORT;
 
-	if (!is_due(w, &d))
+	if (!revisions_is_due(w, &d))
 		return 0;
 	/* A database does not answer, so the attempt never ends. */
 	if (!is_offline && world_chance(w, 0.1)) {
@@ -259,7 +270,7 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 						    .is_offline = is_offline},
 			    e);
 
-	note_result(w, &report->subject, d.action, RESULT_RETRY);
+	revisions_note(w, &report->subject, d.action, RESULT_RETRY);
 	return result == RESULT_FAILED ? e->code : 0;
 }
 
@@ -278,9 +289,10 @@ static struct schema_subject *choose_table(struct world *w,
 		if (m->subjects_owner != leader)
 			*s = (struct schema_subject){.kind = SUBJECT_TABLE,
 						     .id = id};
-		const struct schema_decision d = decide_subject(leader, s);
+		const struct schema_decision d = revisions_decide(leader, s);
 
-		if (is_due(w, &d) && (!first || schema_goes_first(&d, out))) {
+		if (revisions_is_due(w, &d) &&
+		    (!first || schema_goes_first(&d, out))) {
 			first = s;
 			*out = d;
 		}
@@ -332,6 +344,56 @@ void revisions_follow(struct world *w)
 		world_trace(w, "table ID %u is %s", s->id,
 			    schema_state_name(d.state));
 		result = run_action(w, s->id, d.action);
-		note_result(w, s, d.action, result);
+		revisions_note(w, s, d.action, result);
 	}
+}
+
+/* -- the sync -------------------------------------------------------------- */
+static enum schema_result update_tables(const struct member *leader)
+{
+	struct world *w = leader->w;
+	const struct schema_facts f = make_facts(leader);
+	const struct define_env env = make_env(w, f.catalog);
+	const Synod__Definition__Sync *sync = catalog_sync(f.catalog, 1);
+	const struct evolve_request ask = schema_request_tables(&f, sync);
+	struct evolution out;
+	struct err e = {0};
+	const int rc =
+		evolution_add_tables(w->migration->text, &env, &ask, &out, &e);
+	const enum schema_result result = rc ? RESULT_FAILED
+					  : out.definition || out.is_unfinished
+						  ? RESULT_RETRY
+						  : RESULT_CHANGED;
+
+	world_trace(w, "the leader updates the tables: %s",
+		    rc ? e.text : out.message);
+	if (rc == 0 && out.definition) {
+		if (sync->n_tables == w->migration->n_listed)
+			world_bad(w, "restless: no table is new, but %s",
+				  out.message);
+		log_revision(w, catalog_revision(f.catalog), out.definition);
+		w->counts.tables_joined += out.n_joined;
+	}
+	evolution_clear(&out);
+	return result;
+}
+
+void revisions_join(struct world *w)
+{
+	struct migration *m = w->migration;
+	const struct member *leader = world_leader(w);
+
+	if (!w->leader || !leader->control.catalog)
+		return;
+	if (m->sync_owner != leader)
+		m->sync =
+			(struct schema_subject){.kind = SUBJECT_SYNC, .id = 1};
+	m->sync_owner = leader;
+	const struct schema_decision d = revisions_decide(leader, &m->sync);
+
+	if (!revisions_is_due(w, &d))
+		return;
+	CHECK(d.action == ACTION_UPDATE_TABLES);
+	m->n_sync_updates++;
+	revisions_note(w, &m->sync, d.action, update_tables(leader));
 }

@@ -63,6 +63,7 @@ struct site_transaction {
 struct site_table {
 	const struct site_layout *layout;
 	struct site_row rows[SITE_KEYS + 1];
+	uint32_t n_constraints;
 	int rejection;         /* the error for any write of Synod, or 0 */
 	uint32_t rejected_key; /* Synod cannot write this row; 0: none */
 };
@@ -85,6 +86,11 @@ struct site {
 static inline uint32_t site_key(const struct site_row *row)
 {
 	return row->cells[COLUMN_KEY];
+}
+/* It changes with each constraint, which the stream does not show. */
+static inline uint32_t site_catalog_version(const struct site *s)
+{
+	return s->tables[0].n_constraints + s->tables[1].n_constraints;
 }
 /* Each sync has its own IDs for the same tables. */
 static inline uint32_t site_table_of(uint32_t table_id)

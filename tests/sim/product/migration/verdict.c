@@ -390,5 +390,5 @@ const char *verdict_pending(struct world *w)
 		return "a conflict stays open";
 	if (figures.n_rows)
 		return "a row stays in flight";
-	return tasks->n ? NULL : "there are no tasks";
+	return tasks->n ? targets_pending(w->migration) : "there are no tasks";
 }
