@@ -44,6 +44,9 @@ static const struct {
 	[SCENARIO_SCALE] =
 		{"scale",
 		 "start-up time, CPU and memory with many syncs or tables"},
+	[SCENARIO_MIGRATE] =
+		{"migrate",
+		 "time until a mirror has a migration, and the delay of rows"},
 	[SCENARIO_PAGE] =
 		{"page", "CPU of a node with 100 open consoles, and with none"},
 	[SCENARIO_SOAK] =
@@ -125,6 +128,12 @@ static void args_defaults(struct args *a)
 	}
 	if (a->scenario == SCENARIO_SCALE || a->scenario == SCENARIO_PAGE)
 		a->seconds = 10;
+	if (a->scenario == SCENARIO_MIGRATE) {
+		a->seconds = 90;
+		a->tables[0] = 10;
+		a->tables[1] = 1000;
+		a->n_tables = 2;
+	}
 	if (a->scenario == SCENARIO_RECONCILE)
 		a->n_rows = 10000000;
 	if (a->scenario == SCENARIO_ERASE)
@@ -245,6 +254,11 @@ static int args_check(const struct args *a, struct err *e)
 	if (a->scenario == SCENARIO_CATCHUP && a->n_rows < 100)
 		return err_set(e, ERR_INVALID,
 			       "--rows: catchup needs at least 100 rows");
+	for (unsigned i = 0; i < a->n_tables; i++)
+		if (a->scenario == SCENARIO_MIGRATE && a->tables[i] < 2)
+			return err_set(
+				e, ERR_INVALID,
+				"--tables: migrate needs at least 2 tables");
 	if (a->scenario == SCENARIO_GUARD && !a->baseline)
 		return err_set(e, ERR_INVALID, "guard needs --baseline FILE");
 	if (a->scenario == SCENARIO_LOAD &&

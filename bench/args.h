@@ -33,6 +33,7 @@ enum scenario {
 	SCENARIO_CATCHUP,
 	SCENARIO_ERASE,
 	SCENARIO_SCALE,
+	SCENARIO_MIGRATE,
 	SCENARIO_PAGE,
 	SCENARIO_SOAK,
 	SCENARIO_LOAD,
@@ -107,6 +108,7 @@ struct args {
 	uint64_t n_warm;      /* transactions that the broker has before */
 	unsigned deliveries;  /* bit set of enum delivery */
 	bool is_sqlite;       /* files instead of PostgreSQL */
+	bool is_mariadb;      /* MariaDB instead of PostgreSQL */
 	uint64_t bytes;
 	unsigned nodes;
 	uint64_t sizes_of_fleet[ARGS_LIST_MAX];

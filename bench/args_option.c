@@ -288,6 +288,12 @@ static int set_sqlite(struct args *a, const char *value, struct err *e)
 	return 0;
 }
 
+static int set_mariadb(struct args *a, const char *value, struct err *e)
+{
+	a->is_mariadb = true;
+	return 0;
+}
+
 static int set_bytes(struct args *a, const char *value, struct err *e)
 {
 	if (args_size(value, &a->bytes) && a->bytes > 0)
@@ -539,6 +545,12 @@ const struct option args_options[] = {
 	 "also measure one sync of this many tables (none)"},
 	{"--seconds", "S", IN(SCENARIO_SCALE) | IN(SCENARIO_PAGE), set_seconds,
 	 "measurement time per case (10)"},
+	{"--tables", "LIST", IN(SCENARIO_MIGRATE), set_tables,
+	 "numbers of tables in the mirror (10,1000)"},
+	{"--seconds", "S", IN(SCENARIO_MIGRATE), set_seconds,
+	 "how long the mirror is idle before each migration (90)"},
+	{"--mariadb", NULL, IN(SCENARIO_MIGRATE), set_mariadb,
+	 "use two MariaDB servers instead of two PostgreSQL servers"},
 	{"--seconds", "S", IN(SCENARIO_SOAK), set_seconds,
 	 "duration of the load and faults (60)"},
 	{"--seed", "N", IN(SCENARIO_SOAK), set_seed,

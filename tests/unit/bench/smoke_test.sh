@@ -71,6 +71,11 @@ scale)
 		'"syncs":2' '"tables":3' '"plan_s":' '"commit_cpu_us":' \
 		'"idle_cpu_percent":{"median":' '"rss_mib":{"median":'
 	;;
+migrate)
+	smoke --tables 3 --seconds 0.3 -- '"server":"postgresql"' '"tables":3' \
+		'"index_s":' '"table_s":' '"stall_s":{"median":' \
+		'"idle_queries_per_s":{"median":'
+	;;
 soak)
 	smoke --seconds 2 --seed 3 -- '"seed":3' '"verdict":"equal"' \
 		'"rate_s":{"median":'
