@@ -5,6 +5,7 @@
 
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/types.h"
+#include "proto/rebuilt.h"
 
 static void clear_relation(struct relation *r)
 {
@@ -217,6 +218,16 @@ static bool is_table(const struct schema_table *now,
 	return now->oid == m->relation || has_name(now, m);
 }
 
+/* A stream that lags still has changes of the table that a rebuild has
+ * replaced. Its copy already has those rows. */
+static bool is_replaced(const struct connector_table *t,
+			const struct schema_table *now,
+			const struct pgoutput_message *m)
+{
+	return m->relation != now->oid && t->side->rebuilt_digest &&
+	       rebuilt_from_own_rows(t->table) && !now->is_dropped;
+}
+
 void pg_relation_take(struct relation_set *set,
 		      const struct relation_spec *spec,
 		      const struct pgoutput_message *m)
@@ -232,7 +243,8 @@ void pg_relation_take(struct relation_set *set,
 	    strcmp(m->name, CHECKPOINT_TABLE) == 0)
 		error = match_checkpoint(m, r, &why);
 	for (size_t i = 0; i < spec->n && !error && !r->is_checkpoint; i++) {
-		if (!is_table(&spec->schemas[i], m))
+		if (!is_table(&spec->schemas[i], m) ||
+		    is_replaced(&spec->tables[i], &spec->schemas[i], m))
 			continue;
 		add_use(r, spec, i);
 		r->has_other_name |= !has_name(&spec->schemas[i], m);

@@ -54,6 +54,22 @@ static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
 			       hold_last(h)->is_held;
 }
 
+/* A bidirectional side follows its columns in place, and a hold ends when it
+ * has. After a key change, either direction can be held for good. */
+static bool is_stopped_two_way(const struct migration_pass *p,
+			       const Synod__Definition__Table *t,
+			       const struct tasks_pause *pause)
+{
+	for (size_t i = 0; (pause || t->n_predecessor_ids) && i < t->n_sides;
+	     i++)
+		if (is_stopped(&p->view->tasks,
+			       task_apply_id(p->sync->id,
+					     t->sides[i]->connection_id),
+			       t->id, pause))
+			return true;
+	return false;
+}
+
 /* Such changes go by the table's name, so they would reach its new copy. */
 static bool holds_former_table(const struct migration_pass *p)
 {
@@ -108,13 +124,9 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 					 !(holds_targets(tasks, t->id) &
 					   catalog_bit(target_id));
 		pair.is_ready &= !pair.replaces || !holds_former_table(p);
-		/* A bidirectional side follows its columns in place, and either
-		 * direction can be held. */
-		if (p->sync->is_two_way)
-			pair.is_waiting = is_stopped(
-				tasks, task_apply_id(p->sync->id, source_id),
-				t->id, pause);
 		pair.is_waiting |= is_stopped(tasks, p->task_id, t->id, pause);
+		if (p->sync->is_two_way)
+			pair.is_waiting = is_stopped_two_way(p, t, pause);
 		p->n_reshaping += reshaping_has_migration(p->sync, t);
 		p->tables[p->request.x.n_tables++] = pair;
 	}
