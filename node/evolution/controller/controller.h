@@ -95,8 +95,8 @@ struct schema_subject {
 	int64_t ended_us, took_us;
 	unsigned n_resumes; /* of a table that keeps pausing */
 	int64_t resumed_us;
-	int64_t rebuilt_us; /* the end of the last ACTION_PAUSE or
-			       ACTION_REBUILD */
+	/* The end of the last ACTION_PAUSE or ACTION_REBUILD. */
+	int64_t rebuilt_us;
 
 	/* The caller maintains the rest. */
 	unsigned running; /* a bit for each action that is under way */
@@ -159,6 +159,9 @@ void schema_note_attempt(struct schema_subject *s, struct schema_attempt a);
 const char *schema_state_name(enum schema_state state);
 
 /* -- rebuild_state.c ------------------------------------------------------- */
+/* The reason of an ACTION_PAUSE contains this text. */
+#define SCHEMA_REBUILD_PAUSE \
+	"the table cannot follow the migration in place, and has to be rebuilt"
 /* The request for ACTION_REBUILD. */
 struct evolve_request schema_request_rebuild(const struct schema_facts *f,
 					     uint32_t table_id);

@@ -1,5 +1,5 @@
-/* When the leader replaces a table of a mirror by a new copy. The
- * target's record lists the tables for which that is possible. */
+/* When the leader replaces a table of a mirror by a new copy. The target's
+ * record lists the tables for which that is possible. */
 #include <stdio.h>
 
 #include "node/evolution/controller/internal.h"
@@ -93,6 +93,15 @@ static int64_t find_retry_us(const struct schema_subject *s,
 							 : RETRY_MAX_US);
 }
 
+/* Until the revision, only a pause keeps the rows of a bidirectional side's
+ * copy from the other side. */
+static bool needs_pause(const struct rebuild_facts *r,
+			const struct tasks_pause *pause)
+{
+	return r->listed && r->side->is_source &&
+	       !(pause && (pause->blind & catalog_bit(r->side->connection_id)));
+}
+
 static void name_state(const struct catalog_table *t,
 		       const struct rebuild_facts *r, struct schema_decision *d)
 {
@@ -130,15 +139,8 @@ void controller_decide_rebuild(const struct schema_facts *f,
 		due_us = s->since_us;
 	due_us = due_us < retry_us ? retry_us : due_us;
 	if (due_us < d->due_us) {
-		/* Until the revision, only a pause keeps the rows of a
-		 * bidirectional side's copy from the other side. */
 		d->action =
-			r.listed && r.side->is_source &&
-					!(pause &&
-					  (pause->blind &
-					   catalog_bit(r.side->connection_id)))
-				? ACTION_PAUSE
-				: ACTION_REBUILD;
+			needs_pause(&r, pause) ? ACTION_PAUSE : ACTION_REBUILD;
 		d->is_poll = false;
 		d->due_us = due_us;
 	}

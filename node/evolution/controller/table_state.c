@@ -1,5 +1,6 @@
 /* The state of one table, and what the leader does about it. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/digest.h"
 #include "cluster/core/hold.h"
@@ -212,10 +213,11 @@ static bool may_end(const struct table_case *c)
 
 	if (p->code != ERR_SCHEMA)
 		return evolve_is_away(p) || p->code == ERR_PERMISSION;
-	/* Such a mirror has no rebuild. The cause may be a state between two
-	 * steps, such as a foreign key whose parent has yet to join. */
+	/* The cause may be a state between two steps, such as a foreign key
+	 * whose parent has yet to join. A pause for a rebuild ends with that.
+	 */
 	if (c->t->sync->mirrored_id && c->t->is_two_way)
-		return true;
+		return !strstr(p->reason, SCHEMA_REBUILD_PAUSE);
 	return c->t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE &&
 	       (p->column[0] || (p->connection_id && !p->blind) ||
 		has_renamed_reference(catalog_side(c->t, p->connection_id)));

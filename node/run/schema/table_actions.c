@@ -285,8 +285,8 @@ static void start_pause(struct schema_queue *q, struct queue_entry *entry)
 	body.code = ERR_SCHEMA;
 	(void)snprintf(
 		reason, sizeof reason,
-		"schema: %.63s: the table cannot follow the migration in place, "
-		"and has to be rebuilt; synodctl schema show %u",
+		"schema: %.63s: " SCHEMA_REBUILD_PAUSE
+		"; synodctl schema show %u",
 		catalog_name(runner_catalog(run), body.connection_id, "?"),
 		body.table_id);
 	body.reason = reason;
