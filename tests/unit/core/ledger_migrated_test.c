@@ -7,9 +7,9 @@
 
 enum { REJECTED_UID = 7, MINUTE_US = 60 * 1000 * 1000 };
 
-static void reject(struct rig *r, uint64_t index, int64_t time_us)
+static void reject_as(struct rig *r, uint64_t index, int64_t time_us,
+		      char *text)
 {
-	static char text[] = "a required column has no value";
 	const struct rig_row rejected = row(REJECTED_UID);
 	struct value_buf change = {0};
 	Synod__Command__DeadLetter c;
@@ -28,7 +28,15 @@ static void reject(struct rig *r, uint64_t index, int64_t time_us)
 	value_buf_free(&change);
 }
 
-static void begin(struct rig *r, uint32_t mirrored_id, bool has_new_column)
+static void reject(struct rig *r, uint64_t index, int64_t time_us)
+{
+	static char text[] = "null value in column \"document\"";
+
+	reject_as(r, index, time_us, text);
+}
+
+static void declare_mirror(struct rig *r, uint32_t mirrored_id,
+			   bool has_new_column)
 {
 	r->pair->mirrored_id = mirrored_id;
 	declare_field(&r->declare, r->pair->tables[0], "note");
@@ -36,6 +44,11 @@ static void begin(struct rig *r, uint32_t mirrored_id, bool has_new_column)
 		declare_field(&r->declare, r->pair->tables[0], "document");
 	pair_declare(r);
 	r->first_index = r->index + 1; /* the log is still empty */
+}
+
+static void begin(struct rig *r, uint32_t mirrored_id, bool has_new_column)
+{
+	declare_mirror(r, mirrored_id, has_new_column);
 	reject(r, put(r, EAST, REJECTED_UID, 100), 0);
 }
 
@@ -92,6 +105,16 @@ static void test_rejection_without_a_migration_waits(void **state)
 	expect_waiting(*state);
 }
 
+static void test_rejection_for_another_reason_waits(void **state)
+{
+	static char text[] = "violates check constraint \"document_count\"";
+	struct rig *r = *state;
+
+	declare_mirror(r, WEST, true);
+	reject_as(r, put(r, EAST, REJECTED_UID, 100), 0, text);
+	expect_waiting(r);
+}
+
 static void test_rejection_by_another_side_waits(void **state)
 {
 	begin(*state, EAST, true);
@@ -137,6 +160,7 @@ int main(void)
 		PAIR_TEST(test_rejected_version_loses_and_is_journaled),
 		PAIR_TEST(test_older_feature_version_keeps_the_dead_letter),
 		PAIR_TEST(test_rejection_without_a_migration_waits),
+		PAIR_TEST(test_rejection_for_another_reason_waits),
 		PAIR_TEST(test_rejection_by_another_side_waits),
 		PAIR_TEST(test_untried_version_does_not_lose),
 		PAIR_TEST(test_queued_version_loses_after_a_while),

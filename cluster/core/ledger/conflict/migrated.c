@@ -1,6 +1,8 @@
 #include "cluster/core/ledger/conflict/migrated.h"
 
+#include <ctype.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/dead_letter/last.h"
@@ -8,7 +10,6 @@
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/migration.h"
 #include "proto/level.h"
-#include "proto/lookup.h"
 #include "proto/retype.h"
 
 /* An older dead letter has waited for an operator since before the migration.
@@ -33,18 +34,27 @@ static bool is_retyped(const Synod__Definition__Table *table, size_t field)
 	return false;
 }
 
-/* A row needs no value for a column that is gone, or that has a default. */
-static bool may_be_required(const Synod__Definition__Side *side, size_t field)
+static bool is_name_byte(char c)
 {
-	const Synod__Definition__Column *column = lookup_altered(side, field);
-
-	return side->columns[field][0] && !(column && column->preset[0]);
+	return isalnum((unsigned char)c) || c == '_';
 }
 
-/* Does the change lack a new column, or have a value of a column's old type? */
+static bool names_column(const char *text, const char *column)
+{
+	const size_t n = strlen(column);
+
+	for (const char *at = text; n && (at = strstr(at, column)); at++)
+		if ((at == text || !is_name_byte(at[-1])) &&
+		    !is_name_byte(at[n]))
+			return true;
+	return false;
+}
+
+/* Does the change have a value of a column's old type, or lack a new column
+ * that the error names? The definition does not know which are required. */
 static bool has_old_columns(const Synod__Definition__Table *table,
 			    const Synod__Definition__Side *side,
-			    const struct change *c)
+			    const struct change *c, const char *error)
 {
 	struct value_reader in = value_reader(c->values);
 	struct value v;
@@ -54,7 +64,7 @@ static bool has_old_columns(const Synod__Definition__Table *table,
 		if (v.state == VALUE_RAW && is_retyped(table, i))
 			return true;
 	for (size_t i = c->n_values; i < table->n_fields; i++)
-		if (may_be_required(side, i))
+		if (names_column(error, side->columns[i]))
 			return true;
 	return false;
 }
@@ -92,7 +102,8 @@ bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
 	if (c.op == CHANGE_DELETE || c.op == CHANGE_UNREAD)
 		return false;
 	if (has_old_columns(table->table,
-			    catalog_side(table, letter->connection_id), &c))
+			    catalog_side(table, letter->connection_id), &c,
+			    letter->text))
 		return true;
 	for (connection_set rest =
 		     table->members & ~catalog_bit(letter->connection_id);
