@@ -111,7 +111,7 @@ static const struct highest table[] = {
 	{DEFINITION(field), {7, 10, 20, 21, 22}},
 	{DEFINITION(comparison), {3, 3, 4, 4, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9, 9, 9}},
-	{DEFINITION(side), {9, 12, 28, 29, 38, 42}},
+	{DEFINITION(side), {9, 12, 28, 29, 38, 43}},
 	{DEFINITION(column), {-1, -1, -1, -1, 13}},
 	{DEFINITION(column__state), {-1, -1, -1, -1, 4}},
 	{DEFINITION(column__pending), {-1, -1, -1, -1, 5}},

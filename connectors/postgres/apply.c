@@ -6,6 +6,7 @@
 #include "base/advice.h"
 #include "base/backoff.h"
 #include "base/check.h"
+#include "connectors/common/table/reshape.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
@@ -100,6 +101,22 @@ static int read_key(struct apply_handle *h, struct apply_target *t,
 	return pg_key_require(&h->session, t->table, &t->schema, e);
 }
 
+/* Rows are written by column name, so they must wait until the definition knows
+ * which column has that name now. */
+static int check_same_column(const struct apply_target *t, size_t field,
+			     struct err *e)
+{
+	const struct schema_column *c = t->columns[field];
+
+	if (!reshape_is_unseen(t->table->side, c->number))
+		return 0;
+	return err_set_about(e, ERR_SCHEMA, t->schema.path, c->name,
+			     "table %s: column %s has replaced another of that "
+			     "name; the table is held until capture reaches "
+			     "that migration",
+			     t->schema.path, c->name);
+}
+
 static int read_target(struct apply_handle *h, size_t i, struct err *e)
 {
 	struct apply_target *t = &h->targets[i];
@@ -135,6 +152,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 		bool is_retired = t->table->table->fields[j]->is_retired;
 		CHECK(t->columns[j] || is_retired); /* pg_schema_match */
 		if (!is_retired)
+			error = check_same_column(t, j, e);
+		if (!is_retired && !error)
 			error = pg_apply_limit(t, j, e);
 	}
 	if (error)

@@ -104,8 +104,8 @@ struct apply_target {
 	/* Of a table without a key: no index may serve a delete. */
 	bool lacks_index;
 	uint64_t key_triggers; /* identifies its foreign keys: apply_guard.c */
-	/* These show a rewrite: apply_guard.c */
-	uint64_t file, column_writers;
+	/* These show a rewrite or a new column: apply_guard.c */
+	uint64_t storage, column_writers;
 	bool has_binary;           /* COPY may bring its values so (binary.h) */
 	struct apply_rest no_copy; /* COPY into it was refused */
 	uint64_t screened_until;   /* the call: apply_screen.c */

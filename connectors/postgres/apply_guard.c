@@ -28,20 +28,25 @@ const char pg_guard_sql[] =
 	"(select sum(xmin::text::int8) from pg_catalog.pg_attribute " \
 	"where attrelid = t.id and attnum > 0)"
 
-/* $1: the tables. $2: their known files. $3: their known COLUMN_WRITERS. A
- * partitioned table has no file. */
+/* This changes when the table is rewritten or gets a column. It is cheaper than
+ * that sum, but NULL for a partitioned table. */
+#define STORAGE \
+	"(select pg_catalog.pg_relation_filenode(t.id)::int8 + " \
+	"(relnatts::int8 << 32) from pg_catalog.pg_class where oid = t.id)"
+
+/* $1: the tables. $2: their known STORAGE. $3: their known COLUMN_WRITERS. */
 #define REWRITTEN_TABLES \
 	"from (select pg_catalog.unnest((select $1::oid[])) as id, " \
-		"pg_catalog.unnest((select $2::oid[])) as file, " \
+		"pg_catalog.unnest((select $2::int8[])) as storage, " \
 		"pg_catalog.unnest((select $3::int8[])) as known) t " \
-	"where case when pg_catalog.pg_relation_filenode(t.id) = t.file " \
+	"where case when " STORAGE " = t.storage " \
 		"then false else t.known <> " COLUMN_WRITERS " end"
 
 const char pg_guard_rewrites_sql[] =
 	"select 1 / (count(*) = 0)::int " REWRITTEN_TABLES;
 
 static const char known_sql[] =
-	"select " KEY_TRIGGERS ", pg_catalog.pg_relation_filenode(t.id), "
+	"select " KEY_TRIGGERS ", " STORAGE ", "
 	COLUMN_WRITERS " from pg_catalog.unnest($1::oid[]) "
 	"with ordinality t (id, place) order by place";
 /* clang-format on */
@@ -79,7 +84,7 @@ int pg_guard_open(struct apply_handle *h, struct err *e)
 
 	for (size_t i = 0; !error && i < h->setup.n_tables; i++) {
 		h->targets[i].key_triggers = read_number(r, i, 0);
-		h->targets[i].file = read_number(r, i, 1);
+		h->targets[i].storage = read_number(r, i, 1);
 		h->targets[i].column_writers = read_number(r, i, 2);
 	}
 	PQclear(r);
@@ -127,7 +132,7 @@ const struct apply_params *pg_guard_rewrites_params(struct apply_handle *h,
 						    const struct apply_group *g,
 						    struct arena *arena)
 {
-	struct sql tables = {0}, files = {0}, known = {0};
+	struct sql tables = {0}, storage = {0}, known = {0};
 	bool *is_listed = NULL;
 
 	for (size_t i = 0; i < g->n; i++) {
@@ -143,10 +148,11 @@ const struct apply_params *pg_guard_rewrites_params(struct apply_handle *h,
 					       sizeof(bool));
 		is_listed[t - h->targets] = true;
 		add_element(&tables, t->schema.oid);
-		add_element(&files, t->file);
+		add_element(&storage, t->storage);
 		add_element(&known, t->column_writers);
 	}
-	return is_listed ? finish_params(&tables, &files, &known, arena) : NULL;
+	return is_listed ? finish_params(&tables, &storage, &known, arena)
+			 : NULL;
 }
 
 int pg_guard_check_rewrites(struct apply_handle *h, const struct apply_group *g,

@@ -32,9 +32,9 @@
  * side effect that its apply_target does not show, or has other foreign keys.
  */
 extern const char pg_guard_sql[];
-/* Fails likewise if an ALTER has rewritten a table since the target was opened.
- * A change would replace what the migration has converted, before the capture
- * knows of that. After the reopening, the task reads such rows first. */
+/* Fails likewise if an ALTER has rewritten a table or added a column since the
+ * target was opened. Before the capture knows of that, a change would replace
+ * converted values, or reach a new column with a reused name. */
 extern const char pg_guard_rewrites_sql[];
 /* Its parameters, in the arena. NULL: the group has no bidirectional table. */
 const struct apply_params *pg_guard_rewrites_params(struct apply_handle *h,

@@ -372,6 +372,19 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
         self.expect_equal()
         self.expect_no_person()
 
+    def test_renamed_and_reused_meets_a_change(self):
+        self.begin(TASKS)
+        self.a.sql("BEGIN; LOCK TABLE task")
+        self.b.sql("UPDATE task SET title = 'edited' WHERE id = 1")
+        wait_until(lambda: "edited" in self.cluster.run(
+            "history", "--table", "task", "--key", "1").stdout, "its capture")
+        self.a.sql("ALTER TABLE task RENAME title TO caption; ALTER TABLE task ADD title text; COMMIT")
+        self.wait_equal(lambda: dump_schema(self.b), dump_schema(self.a), "the schema")
+        for side in (self.a, self.b):
+            self.wait_equal(lambda s=side: s.value(
+                "SELECT concat(caption, '/', title) FROM task WHERE id = 1"), "edited/")
+        self.expect_no_person()
+
     def test_partitioned_tables(self):
         def partitioned(name):
             return f"""CREATE TABLE {name} (id int PRIMARY KEY, body text) PARTITION BY RANGE (id);

@@ -415,13 +415,23 @@ void layout_adopt(struct layout *l)
 		layout_accept(l);
 }
 
+/* The apply task holds such a table until a report corrects the definition. */
+static bool has_unseen_column(const struct layout *l)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (l->columns[i].field &&
+		    reshape_is_unseen(l->table->side, l->columns[i].column.id))
+			return true;
+	return false;
+}
+
 bool layout_review(struct layout *l)
 {
 	if (l->is_changed && layout_digest(l) == l->table->side->shape_digest)
 		layout_accept(l);
 	else
 		assign_fields(l);
-	return l->is_changed;
+	return l->is_changed || has_unseen_column(l);
 }
 
 /* -- the report ------------------------------------------------------------ */

@@ -477,6 +477,16 @@ static void follow_ignored(Synod__Definition__Side *side,
 	}
 }
 
+uint32_t reshape_last_column_id(const struct connector_schema *schema)
+{
+	uint32_t last = 0;
+
+	for (size_t i = 0; i < schema->n; i++)
+		if (schema->columns[i].id > last)
+			last = schema->columns[i].id;
+	return last;
+}
+
 int reshape_follow(Synod__Definition__Table *t, Synod__Definition__Side *side,
 		   const struct capture_shape *shape, struct arena *arena,
 		   struct err *e)
@@ -505,6 +515,8 @@ int reshape_follow(Synod__Definition__Table *t, Synod__Definition__Side *side,
 	follow_ignored(side, shape, arena);
 	if (shape->digest)
 		side->shape_digest = shape->digest;
+	if (side->last_column_id && shape->schema.n)
+		side->last_column_id = reshape_last_column_id(&shape->schema);
 	return 0;
 }
 

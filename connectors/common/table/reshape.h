@@ -22,6 +22,14 @@ Synod__Definition__Table *reshape_copy(const Synod__Definition__Table *t,
 int reshape_follow(Synod__Definition__Table *t, Synod__Definition__Side *side,
 		   const struct capture_shape *shape, struct arena *arena,
 		   struct err *e);
+/* The value of Side.last_column_id for these columns. */
+uint32_t reshape_last_column_id(const struct connector_schema *schema);
+/* Was the column with this ID added after the side's last reported shape? */
+static inline bool reshape_is_unseen(const Synod__Definition__Side *side,
+				     uint32_t column_id)
+{
+	return side->last_column_id && column_id > side->last_column_id;
+}
 /* Whether a source's column feeds a field although it may be a new one. The
  * record may be NULL. */
 bool reshape_is_assumed(const Synod__Definition__Side *side,

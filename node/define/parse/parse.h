@@ -346,6 +346,12 @@ static inline bool define_evolves_schema(const struct define_sync *s)
 	       s->schema == DEFINE_SCHEMA_MIRROR;
 }
 
+/* The connection whose schema `schema: mirror` follows. */
+static inline const char *define_mirrored_name(const struct define_sync *s)
+{
+	return s->schema_from ? s->schema_from : s->members[0].text;
+}
+
 /* Mode 0 is `live`. */
 static inline bool define_is_shadow(const struct define_sync *s)
 {

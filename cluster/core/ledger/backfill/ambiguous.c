@@ -60,6 +60,9 @@ static bool is_name_taken(const struct side_revision *s, size_t field,
 	for (size_t i = 0; i < s->now->n_altered; i++) {
 		const Synod__Definition__Column *c = s->now->altered[i];
 
+		/* Such a side was not written since the name was reused. */
+		if (s->was->last_column_id && !c->n_formers)
+			continue;
 		if (strcmp(c->name, name) == 0 && (c->field || c->type) &&
 		    c->field != retype_follow(s->next, field) + 1)
 			return true;

@@ -14,6 +14,7 @@
 #include "node/define/resolve/table/table.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
@@ -364,6 +365,23 @@ static void record_column_ids(struct table_work *w, size_t side,
 						  w->fields[i].columns[side]);
 }
 
+/* A column that Synod adds is written before the side's capture has seen it. */
+static bool may_add_columns(const struct define_sync *s, const char *side)
+{
+	if (s->schema == DEFINE_SCHEMA_MIRROR)
+		return strcmp(define_mirrored_name(s), side) != 0;
+	return define_evolves_schema(s);
+}
+
+static void record_last_column(const struct table_work *w, size_t side,
+			       Synod__Definition__Side *out)
+{
+	if (w->c->env->level >= LEVEL_DEPLOYS && w->sync->is_two_way &&
+	    !may_add_columns(w->sync, w->sides[side].name))
+		out->last_column_id =
+			reshape_last_column_id(&w->sides[side].schema);
+}
+
 /*
  * Records the defaults of an existing column that the file adds to the sync. A
  * row that still has the default is assumed never to have had the column set.
@@ -399,6 +417,7 @@ void altered_finish(struct table_work *w, Synod__Definition__Table *t)
 	for (size_t i = 0; i < w->n_sides; i++) {
 		carry_records(w, i, t->sides[i]);
 		record_column_ids(w, i, t->sides[i]);
+		record_last_column(w, i, t->sides[i]);
 	}
 	for (size_t i = 0; i < w->n_fields; i++) {
 		for (size_t j = 0; j < w->n_sides; j++)
@@ -443,6 +462,8 @@ static void inherit_side(const Synod__Definition__Side *was,
 	if (is_same) {
 		s->column_ids = was->column_ids;
 		s->n_column_ids = was->n_column_ids;
+		if (s->last_column_id)
+			s->last_column_id = was->last_column_id;
 	}
 }
 

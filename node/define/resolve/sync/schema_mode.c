@@ -28,8 +28,8 @@ void resolve_schema_mode(struct compile *c, const struct define_sync *s,
 			      : (Synod__Definition__Sync__Schema)s->schema;
 	if (s->schema != DEFINE_SCHEMA_MIRROR || c->text->is_diff)
 		return;
-	const struct compile_connection *k = compile_connection(
-		c, s->schema_from ? s->schema_from : s->members[0].text);
+	const struct compile_connection *k =
+		compile_connection(c, define_mirrored_name(s));
 
 	if (c->env->level < LEVEL_COMPLETE_LOG)
 		define_report_conflict(
