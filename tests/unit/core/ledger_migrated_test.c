@@ -7,32 +7,49 @@
 
 enum { REJECTED_UID = 7, MINUTE_US = 60 * 1000 * 1000 };
 
-static void reject_as(struct rig *r, uint64_t index, int64_t time_us,
-		      char *text)
+static char lacks_document[] = "null value in column \"document\"";
+
+struct rejection {
+	uint64_t index;
+	int64_t time_us;
+	char *text;
+	bool has_document;
+};
+
+static void reject_as(struct rig *r, struct rejection how)
 {
-	const struct rig_row rejected = row(REJECTED_UID);
-	struct value_buf change = {0};
+	struct value values[4];
+	struct value_buf key = {0}, change = {0};
 	Synod__Command__DeadLetter c;
 
-	rig_encode(&change, CHANGE_PUT, 1, &rejected);
+	for (size_t i = 0; i < 4; i++)
+		values[i] = (struct value){.state = VALUE_SET,
+					   .type = VALUE_INT64,
+					   .i64 = i ? REJECTED_UID : 1};
+	change_key(&key, values, 1);
+	change_encode(&change, &(struct change_row){
+				       .op = CHANGE_PUT,
+				       .table_id = 1,
+				       .key = value_buf_view(&key),
+				       .values = values,
+				       .n_values = how.has_document ? 4 : 3});
 	synod__command__dead_letter__init(&c);
 	c.task_id = task_apply_id(RIG_PAIR, WEST);
 	c.epoch = rig_epoch(r, c.task_id);
-	c.index = index;
+	c.index = how.index;
 	c.change.data = change.data;
 	c.change.len = change.len;
 	c.code = ERR_DATA;
-	c.text = text;
-	c.time_us = time_us;
+	c.text = how.text;
+	c.time_us = how.time_us;
 	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &c)));
 	value_buf_free(&change);
+	value_buf_free(&key);
 }
 
 static void reject(struct rig *r, uint64_t index, int64_t time_us)
 {
-	static char text[] = "null value in column \"document\"";
-
-	reject_as(r, index, time_us, text);
+	reject_as(r, (struct rejection){index, time_us, lacks_document, false});
 }
 
 static void declare_mirror(struct rig *r, uint32_t mirrored_id,
@@ -111,7 +128,9 @@ static void test_rejection_for_another_reason_waits(void **state)
 	struct rig *r = *state;
 
 	declare_mirror(r, WEST, true);
-	reject_as(r, put(r, EAST, REJECTED_UID, 100), 0, text);
+	reject_as(r,
+		  (struct rejection){.index = put(r, EAST, REJECTED_UID, 100),
+				     .text = text});
 	expect_waiting(r);
 }
 
@@ -142,6 +161,16 @@ static void test_queued_version_loses_after_a_while(void **state)
 	assert_string_equal(first_conflict(r).rule, "migration");
 }
 
+static void test_queued_version_with_the_column_does_not_lose(void **state)
+{
+	struct rig *r = *state;
+
+	begin(r, WEST, true);
+	reject_as(r, (struct rejection){put(r, EAST, REJECTED_UID, 200),
+					-MINUTE_US, lacks_document, true});
+	expect_waiting(r);
+}
+
 static void test_recently_queued_version_does_not_lose(void **state)
 {
 	struct rig *r = *state;
@@ -164,6 +193,7 @@ int main(void)
 		PAIR_TEST(test_rejection_by_another_side_waits),
 		PAIR_TEST(test_untried_version_does_not_lose),
 		PAIR_TEST(test_queued_version_loses_after_a_while),
+		PAIR_TEST(test_queued_version_with_the_column_does_not_lose),
 		PAIR_TEST(test_recently_queued_version_does_not_lose),
 	};
 

@@ -140,33 +140,35 @@ static bool is_ordinary_clash(const struct ledger_turn *t, const struct row *r,
 	return false;
 }
 
-/* A later winner than the rejected one may fit. It is queued after that one,
- * and is not even tried while its parent row is missing. */
-static bool was_winner_tried(const struct ledger_turn *t, const struct row *r,
-			     const struct ledger_letter *first)
+/* A later winner than the rejected one is queued after it, and is not even
+ * tried while its parent row is missing. So the first error is held against the
+ * winner's own values, which may fit. */
+static bool is_winner_rejected(const struct ledger_turn *t, const struct row *r,
+			       const struct ledger_letter *first)
 {
 	const struct ledger_place end = {.connection_id = first->connection_id,
 					 .table_id = first->table_id,
 					 .key = first->key,
 					 .index = UINT64_MAX};
-	struct ledger_letter last;
+	struct ledger_letter last, winner = *first;
 
 	if (r->index <= first->index)
-		return true;
+		return migrated_explains(t->w->kv, t->table, first, t->time_us);
 	const uint64_t id = ledger_last_letter(t->w->kv, &end);
 
 	if (!id)
 		return false;
 	letter_get(t->w->kv, id, &last);
+	winner.change = last.change;
 	return r->index <= last.index &&
-	       t->time_us - last.time_us >= MIGRATED_QUEUED_US;
+	       t->time_us - last.time_us >= MIGRATED_QUEUED_US &&
+	       migrated_explains(t->w->kv, t->table, &winner, t->time_us);
 }
 
 static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
 			    const struct ledger_letter *letter)
 {
-	return was_winner_tried(t, r, letter) && !image_is_delete(r->image) &&
-	       migrated_explains(t->w->kv, t->table, letter, t->time_us) &&
+	return !image_is_delete(r->image) && is_winner_rejected(t, r, letter) &&
 	       !is_ordinary_clash(t, r, letter);
 }
 
