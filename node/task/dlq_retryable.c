@@ -223,12 +223,17 @@ static bool may_be_settled_here(const struct waiting_scan *r,
 				const struct ledger_letter *l,
 				const struct catalog_table *table)
 {
+	const uint32_t here = task_connection(r->spec->id);
 	const bool is_old = l->time_us < r->wall_us - STRANDED_US;
 
-	if (l->connection_id == task_connection(r->spec->id))
+	if (l->connection_id == here)
 		return r->spec->level >= LEVEL_DEPLOYS &&
 		       (is_old || l->code == ERR_UNFIT) &&
 		       migrated_explains(kv, table, l, r->wall_us);
+	/* Its partition may have been dropped before the mirror had it. */
+	if (l->code == ERR_UNFIT && table->sync->allows_drops &&
+	    table->sync->mirrored_id == here)
+		return true;
 	return is_old && (l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
 			  is_short(l, table));
 }

@@ -224,6 +224,11 @@ class Deploys(SchemaStory):
         self.deploy("""CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
             INSERT INTO event (day) VALUES (21)""")
 
+    def test_partition_comes_and_goes_with_its_rows(self):
+        self.begin(EVENTS, ONE_WAY + DROPS)
+        self.deploy("""CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
+            INSERT INTO event (day) VALUES (21); DROP TABLE event_2""")
+
     def test_partition_maintenance(self):
         """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)
