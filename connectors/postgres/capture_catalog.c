@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/types.h"
+#include "proto/keyless.h"
 
 static bool carries(const struct connector_column *c,
 		    const Synod__Definition__Field *field)
@@ -186,6 +187,20 @@ static bool has_swapped_names(const struct layout *was,
 	return false;
 }
 
+/* Without a key, a delete finds its row by the converted value too. If that
+ * column is dropped next, the catalog no longer shows the conversion. */
+static bool may_miss_deletes(const struct layout *next)
+{
+	for (size_t i = 0; keyless_is(next->table->table) && i < next->n; i++) {
+		const struct layout_column *c = &next->columns[i];
+
+		if (c->previous && c->previous->field && !c->is_widened &&
+		    c->previous->type_oid != c->type_oid)
+			return true;
+	}
+	return false;
+}
+
 void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 {
 	const struct layout *was = &h->tracker.tables[i].layout;
@@ -206,7 +221,7 @@ void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 						     old->type_mod},
 				(struct types_width){c->type_oid, c->type_mod});
 	}
-	if (has_swapped_names(was, next))
+	if (has_swapped_names(was, next) || may_miss_deletes(next))
 		resynchronize(h, i);
 	tracker_advance(&h->tracker, i, next);
 }

@@ -229,6 +229,12 @@ class Deploys(SchemaStory):
         self.deploy("""CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
             INSERT INTO event (day) VALUES (21); DROP TABLE event_2""")
 
+    def test_converted_column_without_a_key_is_dropped(self):
+        self.begin("""CREATE TABLE visit (n int, page text); ALTER TABLE visit REPLICA IDENTITY FULL;
+            INSERT INTO visit VALUES (1, 'home'), (2, 'help')""", ONE_WAY + DROPS)
+        self.deploy("""ALTER TABLE visit ALTER n TYPE boolean USING n % 2 = 0;
+            UPDATE visit SET page = 'start' WHERE page = 'home'; ALTER TABLE visit DROP n""")
+
     def test_partition_maintenance(self):
         """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)
