@@ -34,8 +34,8 @@ static struct name_list read_patterns(struct replicate *r, bool is_excluded)
 
 static bool matches(struct replicate *r, const char *pattern, const char *table)
 {
-	return names_match(names_plain(&r->arena, pattern),
-			   names_plain(&r->arena, table));
+	return names_match_table(names_plain(&r->arena, pattern),
+				 names_parse_table(&r->arena, table));
 }
 
 static bool matches_any(struct replicate *r, struct name_list patterns,

@@ -40,7 +40,9 @@ const char *names_starred(struct arena *arena, const char *pattern,
 	return part;
 }
 
-const char *names_plain(struct arena *arena, const char *path)
+/* A dot within quotes becomes `quoted_dot`. */
+static const char *unquote(struct arena *arena, const char *path,
+			   char quoted_dot)
 {
 	char *out = arena_strdup(arena, path);
 	char quote = '\0';
@@ -55,6 +57,8 @@ const char *names_plain(struct arena *arena, const char *path)
 			quote = '\0';
 		} else if (!quote && begins_part && strchr("\"`", *at)) {
 			quote = *at;
+		} else if (quote && *at == '.') {
+			out[n++] = quoted_dot;
 		} else {
 			/* Any other quotation mark is part of the name. */
 			out[n++] = *at;
@@ -62,6 +66,26 @@ const char *names_plain(struct arena *arena, const char *path)
 	}
 	out[n] = '\0';
 	return strncmp(out, "public.", 7) == 0 ? out + 7 : out;
+}
+
+const char *names_plain(struct arena *arena, const char *path)
+{
+	return unquote(arena, path, '.');
+}
+
+struct names_table names_parse_table(struct arena *arena, const char *path)
+{
+	struct names_table t = {.plain = names_plain(arena, path)};
+
+	t.masked = strpbrk(path, "\"`") ? unquote(arena, path, '\1') : t.plain;
+	return t;
+}
+
+bool names_match_table(const char *pattern, struct names_table table)
+{
+	return names_match(pattern, table.plain) ||
+	       (table.masked != table.plain &&
+		names_match(pattern, table.masked));
 }
 
 const char *names_fold(struct arena *arena, const char *name, bool is_alike)

@@ -14,6 +14,17 @@ const char *names_plain(struct arena *arena, const char *path);
 bool names_is_pattern(const char *name);
 /* Matches without regard to case. `*` matches any characters except a dot. */
 bool names_match(const char *pattern, const char *name);
+
+/* A table's name, prepared for matching. */
+struct names_table {
+	const char *plain;
+	const char *masked; /* with a control character for each quoted dot */
+};
+
+struct names_table names_parse_table(struct arena *arena, const char *path);
+/* `*` also matches a quoted dot, which does not end a schema's name. */
+bool names_match_table(const char *pattern, struct names_table table);
+
 /* Returns the part that `*` matches, or the whole name if there is no single
  * `*`. */
 const char *names_starred(struct arena *arena, const char *pattern,

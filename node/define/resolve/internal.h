@@ -4,6 +4,7 @@
 #define NODE_DEFINE_RESOLVE_INTERNAL_H
 
 #include "connectors/interface/features.h"
+#include "node/define/common/names.h"
 #include "node/define/resolve/resolve.h"
 
 /* -- connection/access.c --------------------------------------------------- */
@@ -144,8 +145,8 @@ void resolve_table_id(struct compile *c, const Synod__Definition__Sync *old,
 		      Synod__Definition__Table *t);
 
 /* -- selection/excluded.c -------------------------------------------------- */
-/* Does `except` match this name, which comes from names_plain? */
-bool excluded_is_listed(const struct define_sync *s, const char *plain);
+/* Does `except` match this table? */
+bool excluded_is_listed(const struct define_sync *s, struct names_table table);
 /* Sets Sync.excluded of w->out from the active definition and the database. */
 void excluded_record(struct compile *c, const struct sync_work *w);
 /* Why a pattern must not take this table of the first side, or NULL. */

@@ -153,6 +153,23 @@ static void test_patterns_and_exceptions(void **state)
 	expect(TEXT("[{ p: sales.*, a: '*' }]"), "sales.item=item(id)");
 }
 
+static void test_wildcard_matches_a_quoted_dot(void **state)
+{
+	static const struct fake_column dotted[] = {
+		KEY("p", "public.\"log.2026\"", "id"),
+		KEY("p", "public.\"tmp.1\"", "id"),
+		KEY("p", "\"Log\".item", "id"),
+		KEY("a", "\"log.2026\"", "id"),
+		KEY("a", "\"tmp.1\"", "id"),
+		KEY("a", "\"Log\".item", "id"),
+		{.table = NULL},
+	};
+
+	fake_world.columns = dotted;
+	expect(TEXT("[public.*]\n    except: [tmp*]"),
+	       "public.\"log.2026\"=\"log.2026\"(id)");
+}
+
 static void test_one_table_has_settings_of_its_own(void **state)
 {
 	expect(TEXT("[all, { table: film, except: [fulltext] }]"),
@@ -596,6 +613,7 @@ int main(void)
 		TEST(test_tables_of_one_installation_are_left_out),
 		TEST(test_the_same_text_changes_nothing),
 		TEST(test_patterns_and_exceptions),
+		TEST(test_wildcard_matches_a_quoted_dot),
 		TEST(test_one_table_has_settings_of_its_own),
 		TEST(test_a_field_does_not_force_the_others),
 		TEST(test_a_column_that_is_not_there_is_told),

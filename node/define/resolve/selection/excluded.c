@@ -27,17 +27,19 @@ struct survey {
 	size_t n_lost;
 };
 
-bool excluded_is_listed(const struct define_sync *s, const char *plain)
+bool excluded_is_listed(const struct define_sync *s, struct names_table table)
 {
 	for (size_t i = 0; i < s->n_except; i++)
-		if (s->except[i].text && names_match(s->except[i].text, plain))
+		if (s->except[i].text &&
+		    names_match_table(s->except[i].text, table))
 			return true;
 	return false;
 }
 
 static bool is_excepted(const struct survey *s, const char *table)
 {
-	return excluded_is_listed(s->text, names_plain(s->c->arena, table));
+	return excluded_is_listed(s->text,
+				  names_parse_table(s->c->arena, table));
 }
 
 /* The entry of `tables` that matches the name, or NULL. */
@@ -309,14 +311,14 @@ const char *excluded_why(struct compile *c, const struct sync_work *w,
 	const struct connector_schema *t = compile_cached_schema(
 		compile_connection(c, w->text->members[0].text), table);
 
-	line_put(
-		&l,
-		"it %s the %s table %s under a new name; "
-		"list it in 'except' or in 'tables'",
-		t && t->is_id_stable ? "is" : "may be",
-		excluded_is_listed(w->text, names_plain(c->arena, x->listed_as))
-			? "excluded"
-			: "masked or filtered",
-		x->listed_as);
+	line_put(&l,
+		 "it %s the %s table %s under a new name; "
+		 "list it in 'except' or in 'tables'",
+		 t && t->is_id_stable ? "is" : "may be",
+		 excluded_is_listed(w->text,
+				    names_parse_table(c->arena, x->listed_as))
+			 ? "excluded"
+			 : "masked or filtered",
+		 x->listed_as);
 	return arena_strdup(c->arena, l.text);
 }

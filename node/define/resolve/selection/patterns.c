@@ -92,10 +92,10 @@ static void report_used_table(struct search *q, size_t side,
 static void take_candidate(struct search *q, size_t side, const char *name)
 {
 	const char *pattern = pattern_of(q->sync, q->item, side);
-	const char *plain = names_plain(q->c->arena, name);
+	const struct names_table table = names_parse_table(q->c->arena, name);
 
-	if (excluded_is_listed(q->sync, plain) ||
-	    (pattern && !names_match(pattern, plain)))
+	if (excluded_is_listed(q->sync, table) ||
+	    (pattern && !names_match_table(pattern, table)))
 		return;
 	const struct table_use *use =
 		resolve_find_use(q->c, q->sync, q->item, side, name);
@@ -107,8 +107,8 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	q->list[q->n++] =
 		(struct candidate){.side = side,
 				   .name = name,
-				   .plain = plain,
-				   .key = candidate_key(q, side, plain)};
+				   .plain = table.plain,
+				   .key = candidate_key(q, side, table.plain)};
 }
 
 /* -- pairing --------------------------------------------------------------- */
@@ -716,37 +716,40 @@ const struct define_table *resolve_table_names(struct compile *c,
 /* -- finding the entry of an active table ---------------------------------- */
 
 static bool means_table(const struct define_sync *s,
-			const struct define_table *t, const char *plain,
+			const struct define_table *t, struct names_table table,
 			struct arena *arena)
 {
 	const char *text = define_table_name(t, s->members[0].text, NULL);
 
 	if (t->is_all)
-		return !excluded_is_listed(s, plain);
+		return !excluded_is_listed(s, table);
 	if (!text)
 		return false;
-	if (names_match(text, plain) ||
+	if (names_match_table(text, table) ||
 	    (!t->is_pattern && strpbrk(text, "\"`") &&
-	     strcmp(names_plain(arena, text), plain) == 0))
-		return !t->is_pattern || !excluded_is_listed(s, plain);
+	     strcmp(names_plain(arena, text), table.plain) == 0))
+		return !t->is_pattern || !excluded_is_listed(s, table);
 	return !t->is_pattern && resolve_has_alike_names(s, t) &&
 	       strcmp(names_fold(arena, text, true),
-		      names_fold(arena, plain, true)) == 0;
+		      names_fold(arena, table.plain, true)) == 0;
 }
 
 /* Listed names, which may omit the schema, take precedence over patterns. */
 static const struct define_table *
 find_meant(const struct define_sync *s, const char *name, struct arena *arena)
 {
-	const char *plain = names_plain(arena, name);
-	const char *dot = strrchr(plain, '.');
+	const struct names_table table = names_parse_table(arena, name);
+	const char *dot = strrchr(table.masked, '.');
+	const size_t skipped = dot ? (size_t)(dot + 1 - table.masked) : 0;
+	const struct names_table bare = {table.plain + skipped,
+					 table.masked + skipped};
 
 	for (int turn = 0; turn < 2; turn++)
 		for (size_t i = 0; i < s->n_tables; i++)
 			if (s->tables[i].is_pattern == (turn == 1) &&
-			    (means_table(s, &s->tables[i], plain, arena) ||
+			    (means_table(s, &s->tables[i], table, arena) ||
 			     (turn == 0 && dot &&
-			      means_table(s, &s->tables[i], dot + 1, arena))))
+			      means_table(s, &s->tables[i], bare, arena))))
 				return &s->tables[i];
 	return NULL;
 }

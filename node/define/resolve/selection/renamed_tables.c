@@ -238,7 +238,8 @@ void rename_take_matched(struct compile *c, struct sync_work *w)
 				: NULL;
 
 		if (!entry || !entry->is_pattern ||
-		    excluded_is_listed(w->text, names_plain(c->arena, t->name)))
+		    excluded_is_listed(w->text,
+				       names_parse_table(c->arena, t->name)))
 			continue;
 		entry = pin_entry(c, w->text, entry, t);
 		compile_queue_table(c, w->text, entry);
