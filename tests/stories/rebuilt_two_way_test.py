@@ -42,7 +42,7 @@ class RebuiltTwoWay(SchemaStory):
         self.expect_equal(statement)
         self.expect_no_person()
 
-    def test_key_gets_another_type(self):
+    def test_short_key_gets_another_type(self):
         self.begin(ITEMS)
         self.deploy(POSTGRES_TEXT_KEY + "; DELETE FROM item WHERE id = '2'",
                     "INSERT INTO item VALUES (9, 'only b')")

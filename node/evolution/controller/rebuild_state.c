@@ -143,6 +143,8 @@ void controller_decide_rebuild(const struct schema_facts *f,
 			needs_pause(&r, pause) ? ACTION_PAUSE : ACTION_REBUILD;
 		d->is_poll = false;
 		d->due_us = due_us;
+		if (r.listed && pause)
+			d->waits_for = "its rebuild to begin";
 	}
 	name_state(t, &r, d);
 }

@@ -284,11 +284,8 @@ static void start_pause(struct schema_queue *q, struct queue_entry *entry)
 	body.is_paused = true;
 	body.code = ERR_SCHEMA;
 	(void)snprintf(
-		reason, sizeof reason,
-		"schema: %.63s: " SCHEMA_REBUILD_PAUSE
-		"; synodctl schema show %u",
-		catalog_name(runner_catalog(run), body.connection_id, "?"),
-		body.table_id);
+		reason, sizeof reason, "schema: %.63s: " SCHEMA_REBUILD_PAUSE,
+		catalog_name(runner_catalog(run), body.connection_id, "?"));
 	body.reason = reason;
 	body.time_us = clock_wall_us(&run->ground->clock);
 	codec_wrap(&command.base, &body.base);

@@ -1,4 +1,6 @@
 /* The schema controller: states, next actions and their deadlines. */
+#include <stdio.h>
+
 #include "cluster/core/command.h"
 #include "cluster/core/hold.h"
 #include "connectors/common/table/reshape.h"
@@ -685,6 +687,46 @@ static void test_refusal_leads_to_a_rebuild_but_a_lock_does_not(void **state)
 	assert_int_equal(measure_patience_ms(RESULT_RETRY), NEVER);
 }
 
+/* Repeats fruitless attempts until another action is due. */
+static struct schema_decision skip_attempts(struct rig *r,
+					    struct schema_subject *s)
+{
+	enum { ATTEMPTS_MAX = 100 };
+	struct schema_decision d = decide(r, s);
+
+	for (int i = 0; i < ATTEMPTS_MAX && d.action == ACTION_FOLLOW_SIDES;
+	     i++) {
+		end_attempt(r, s, d, RESULT_UNCHANGED);
+		d = decide(r, s);
+	}
+	return d;
+}
+
+static void test_bidirectional_side_is_paused_before_its_rebuild(void **state)
+{
+	struct schema_subject s = {.kind = SUBJECT_TABLE, .id = 1};
+	struct rig r;
+
+	open_rig(&r);
+	r.sync->is_two_way = true;
+	for (size_t i = 0; i < N_TABLES; i++) {
+		r.sync->tables[i]->sides[0]->is_target = true;
+		r.sync->tables[i]->sides[1]->is_source = true;
+	}
+	stop_capture_of_listed(&r);
+	struct schema_decision d = skip_attempts(&r, &s);
+
+	assert_int_equal(d.action, ACTION_PAUSE);
+	end_attempt(&r, &s, d, RESULT_CHANGED);
+	pause_table(&r, ERR_SCHEMA, catalog_bit(SOURCE) | catalog_bit(TARGET));
+	(void)snprintf(r.pause.reason, sizeof r.pause.reason, "%s",
+		       SCHEMA_REBUILD_PAUSE);
+	d = decide(&r, &s);
+	assert_int_equal(d.action, ACTION_REBUILD);
+	assert_string_equal(d.waits_for, "its rebuild to begin");
+	declare_free(&r.a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -701,6 +743,8 @@ int main(void)
 		cmocka_unit_test(test_idle_target_is_woken_by_its_capture),
 		cmocka_unit_test(
 			test_refusal_leads_to_a_rebuild_but_a_lock_does_not),
+		cmocka_unit_test(
+			test_bidirectional_side_is_paused_before_its_rebuild),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
