@@ -25,6 +25,7 @@ synod_module(synod_evolution
     drop_table.c
     evolution.c
     inspect.c
+    missing_tables.c
     new_tables.c
     rebase.c
     partitions.c

@@ -5,10 +5,9 @@
  *
  *   columns/      edits the table for one side's column or key change
  *   recompile.c   resolves the table again, where that edit is impossible
- *   new_tables.c  adds, renames and removes tables
+ *   new_tables.c  adds tables; missing_tables.c renames and removes them
  *   drop_table.c  repeats an approved DROP TABLE
- *   rebuild.c     replaces a mirror's table by a new copy, if nothing else
- * works
+ *   rebuild.c     replaces a mirror's table by a new copy, as a last resort
  *
  * A change is either followed at once, or pending until the other sides make it
  * too or an operator approves or rejects it. For example, under `schema:

@@ -1,33 +1,17 @@
-/* Updates the set of tables of a running sync: it adds new matches of its
- * patterns, follows renamed tables, and removes dropped ones. */
+/* Updates the set of tables of a running sync. It adds the new matches of its
+ * patterns, and builds the revision. */
 #include <stdio.h>
 #include <string.h>
 
 #include "cluster/core/definition.h"
 #include "connectors/interface/shape.h"
 #include "node/define/check/check.h"
-#include "node/evolution/internal.h"
+#include "node/evolution/join.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
 /* The tables of a side have changed, and another compilation has to follow. */
 enum { JOIN_AGAIN = 1 };
-
-struct join {
-	const struct define_env *env;
-	const struct evolve_request *ask;
-	struct evolution *out;
-	const Synod__Definition__Sync *was;
-	struct compile *c;
-	struct sync_work w;
-	/* These count active tables, which come first in the sync. */
-	size_t n_renamed, n_dropped;
-	struct define_env *next; /* for that compilation */
-	struct creations *created;
-	unsigned n_repairs; /* of the source; one is enough */
-	/* For each connection of the sync; see read_partitions. */
-	struct name_list *partitions;
-};
 
 /* -- starting from the active definition ----------------------------------- */
 
@@ -98,10 +82,8 @@ static void read_partitions(struct join *j)
 			join_list_partitions(j->c, s->connection_ids[i]);
 }
 
-/* The first connection on which the table is a partition of another table of
- * the sync; 0: none. */
-static uint32_t find_partition(const struct join *j,
-			       const Synod__Definition__Table *t)
+uint32_t join_find_partition(const struct join *j,
+			     const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; j->partitions && i < j->was->n_connection_ids; i++) {
 		const Synod__Definition__Side *side =
@@ -115,7 +97,7 @@ static uint32_t find_partition(const struct join *j,
 
 /* -- excluded tables ------------------------------------------------------- */
 
-static void leave_table_out(struct join *j, const char *table, const char *why)
+void join_exclude_table(struct join *j, const char *table, const char *why)
 {
 	struct arena *arena = &j->out->arena;
 	Synod__Definition__Sync *s = j->w.out;
@@ -154,10 +136,11 @@ static void drop_failed(struct join *j)
 	for (size_t i = n; i < s->n_tables; i++) {
 		const struct define_change *k = find_failed(j, s->tables[i]);
 		size_t len = k && k->table ? strlen(k->table) + 2 : 0;
-		const uint32_t partition_at = find_partition(j, s->tables[i]);
+		const uint32_t partition_at =
+			join_find_partition(j, s->tables[i]);
 
 		if (partition_at)
-			leave_table_out(
+			join_exclude_table(
 				j, s->tables[i]->name,
 				schema_text(
 					j->c->arena,
@@ -165,199 +148,10 @@ static void drop_failed(struct join *j)
 					lookup_connection_name(j->env->current,
 							       partition_at)));
 		else if (k) /* the text begins with "TABLE: " */
-			leave_table_out(j, s->tables[i]->name, k->text + len);
+			join_exclude_table(j, s->tables[i]->name,
+					   k->text + len);
 		else
 			s->tables[n++] = s->tables[i];
-	}
-	s->n_tables = n;
-}
-
-static bool is_listed(const struct compile_connection *k, const char *table)
-{
-	for (size_t i = 0; i < k->n_names; i++)
-		if (strcmp(k->names[i], table) == 0)
-			return true;
-	return false;
-}
-
-static bool has_name(struct join *j, struct compile_connection *k,
-		     const char *table)
-{
-	struct connector_schema schema;
-	struct err e = {0};
-
-	return k->is_down || is_listed(k, table) ||
-	       compile_describe(j->c, k, table, &schema, &e) != ERR_NOTFOUND;
-}
-
-/* A copy is swapped in before the definition says so. */
-static bool has_table(struct join *j, const Synod__Definition__Side *side)
-{
-	struct compile_connection *k =
-		compile_connection_of(j->c, side->connection_id);
-
-	return has_name(j, k, side->table) ||
-	       (side->replaces[0] && has_name(j, k, side->replaces));
-}
-
-static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
-{
-	size_t n = 0;
-
-	/* A target may never have had it. Its hold reports that. */
-	if (t->has_joined && !j->was->is_two_way && t->n_sides > 2 &&
-	    has_table(j, t->sides[0]))
-		return 0;
-	for (size_t i = 0; i < t->n_sides; i++) {
-		const struct connector *k =
-			compile_connection_of(j->c, t->sides[i]->connection_id)
-				->connector;
-		/* A target that creates its own tables follows its source. */
-		const bool takes =
-			k &&
-			(k->traits.takes_what_comes ||
-			 (k->traits.has_documents && !t->sides[i]->is_source));
-
-		n += !has_table(j, t->sides[takes ? 0 : i]);
-	}
-	return n;
-}
-
-/* -- tables that were renamed ---------------------------------------------- */
-static int rename_table(struct join *j, const struct rename *r, struct err *e)
-{
-	Synod__Definition__Table *t = rename_side(j->c, r, e);
-
-	if (!t)
-		return e->code;
-	for (size_t i = 0; i < j->w.out->n_tables; i++)
-		if (j->w.out->tables[i]->id == t->id)
-			j->w.out->tables[i] = t;
-	j->n_renamed++;
-	return 0;
-}
-
-/*
- * Does a capture report this table's renames and drops? If so, nothing may be
- * concluded from the catalog before it has.
- */
-static bool is_captured(const struct join *j, const Synod__Definition__Table *t,
-			const Synod__Definition__Side *side)
-{
-	return side->is_source &&
-	       capture_tables_has(&j->ask->captured, t->id) &&
-	       compile_connection_of(j->c, side->connection_id)
-			       ->connector->kind != NATIVE_NONE;
-}
-
-static bool is_missing(struct join *j, const Synod__Definition__Side *side)
-{
-	struct compile_connection *k =
-		compile_connection_of(j->c, side->connection_id);
-
-	return k->connector && !k->stand_in &&
-	       !k->connector->traits.takes_what_comes &&
-	       !k->connector->traits.has_documents &&
-	       compile_fetch_names(j->c, k) && !has_table(j, side);
-}
-
-static bool has_former(const Synod__Definition__Table *t)
-{
-	for (size_t i = 0; i < t->n_sides; i++)
-		if (t->sides[i]->former[0])
-			return true;
-	return false;
-}
-
-/*
- * Follows renames on the sides that are not captured. Returns false if a
- * captured table is missing: it may have been renamed, and must not join again
- * under its new name without its rules.
- */
-static bool follow_renamed(struct join *j, size_t place)
-{
-	bool is_settled = true;
-
-	for (size_t i = 0; i < j->was->tables[place]->n_sides; i++) {
-		struct rename r = {.table = j->w.out->tables[place]};
-		const Synod__Definition__Side *side = r.table->sides[i];
-		struct err e = {0};
-
-		if (is_captured(j, r.table, side)) {
-			is_settled &= !is_missing(j, side);
-		} else if (has_former(r.table) && is_missing(j, side)) {
-			r.connection_id = side->connection_id;
-			r.name = rename_find_partner(j->c, r.table, side);
-			if (r.name)
-				(void)rename_table(j, &r, &e);
-		}
-	}
-	return is_settled;
-}
-
-/* -- tables that are gone -------------------------------------------------- */
-
-/*
- * Was the table already missing on all sides at the previous check? It is then
- * assumed not to be in the middle of being re-created.
- */
-static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < j->was->n_left_out; i++)
-		n += strcmp(j->was->left_out[i]->table, t->name) == 0;
-	return n >= t->n_sides;
-}
-
-/*
- * Has the source dropped or attached the table, and have the targets finished
- * with it? A table that the file lists is removed only with
- * `missing_tables: wait`, because it could not join again otherwise.
- */
-static bool is_finished(const struct join *j, const Synod__Definition__Table *t,
-			bool is_gone)
-{
-	if (is_gone ? !capture_tables_has(&j->ask->dropped, t->id)
-		    : !capture_tables_has(&j->ask->stopped, t->id) ||
-			      !find_partition(j, t))
-		return false;
-	const struct define_table *entry =
-		resolve_find_entry(j->w.text, t, j->c->arena);
-
-	return entry && (entry->is_pattern || j->w.text->waits_for_tables);
-}
-
-/*
- * Reports the tables that a side no longer has. Such a table keeps its state,
- * unless no side has it or is_finished() holds.
- */
-static void report_missing_tables(struct join *j)
-{
-	Synod__Definition__Sync *s = j->w.out;
-	size_t n = 0;
-
-	for (size_t i = 0; i < s->n_tables; i++) {
-		const Synod__Definition__Table *t = s->tables[i];
-		size_t n_gone = i < j->was->n_tables ? count_gone(j, t) : 0;
-		/* A sync must keep at least one table. */
-		if (((n_gone == t->n_sides && was_gone(j, t)) ||
-		     is_finished(j, t, n_gone > 0)) &&
-		    j->was->takes_tables && s->n_tables - j->n_dropped > 1) {
-			j->n_dropped++;
-			continue;
-		}
-		for (size_t k = 0; k < t->n_sides && n_gone; k++) {
-			char why[LINE_MAX_BYTES];
-			if (has_table(j, t->sides[k]))
-				continue;
-			snprintf(why, sizeof why, "it no longer exists on %s",
-				 lookup_connection_name(
-					 j->env->current,
-					 t->sides[k]->connection_id));
-			leave_table_out(j, t->name, why);
-		}
-		s->tables[n++] = s->tables[i];
 	}
 	s->n_tables = n;
 }
@@ -398,7 +192,7 @@ static void describe_old(const struct join *j, struct line *l)
 		const Synod__Definition__Table *was = j->was->tables[i];
 		const Synod__Definition__Table *t =
 			lookup_table(j->w.out, was->id);
-		if (!t && find_partition(j, was))
+		if (!t && join_find_partition(j, was))
 			line_put_item(l, "%s has become a partition",
 				      was->name);
 		else if (!t)
@@ -521,7 +315,7 @@ static int join_tables(struct join *j, struct err *e)
 		resolve_register_sync(j->c, d->syncs[i]);
 	for (size_t i = 0;
 	     j->env->level >= LEVEL_COMPLETE_LOG && i < j->was->n_tables; i++)
-		is_settled &= follow_renamed(j, i);
+		is_settled &= join_follow_renamed(j, i);
 	j->out->is_unfinished = j->n_renamed || !is_settled;
 	if (j->n_renamed)
 		return settle_join(j, e);
@@ -560,7 +354,7 @@ static int join_tables(struct join *j, struct err *e)
 	drop_failed(j);
 	if (mark_for_recheck(j))
 		return JOIN_AGAIN;
-	report_missing_tables(j);
+	join_report_missing(j);
 	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
 	if (is_unchanged(j))
 		return 0;
@@ -589,7 +383,7 @@ int evolution_rename_table(const struct define_env *env,
 	j.w.out = copy_sync(&j);
 	out->needs_hold =
 		j.was->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
-	int rc = rename_table(&j, &r, e);
+	int rc = join_rename_table(&j, &r, e);
 
 	if (rc == 0)
 		rc = settle_join(&j, e);
