@@ -245,6 +245,27 @@ int pg_capture_look_published(struct capture_handle *h, const PGresult *members,
 	return kind != GAP_NONE ? err_set(e, ERR_GAP, "%s", why.text) : 0;
 }
 
+/* A table that is dropped or renamed during the start seems to have left the
+ * publication. The next start finds out what happened, and loses no change. */
+static int check_tables_exist(struct capture_handle *h, struct err *e)
+{
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const char *name = h->setup.tables[i].side->table;
+		struct schema_table now;
+		struct err why = {0};
+
+		arena_clear(&h->look_arena);
+		if (!h->schemas[i].is_dropped &&
+		    pg_schema_read(&h->side, name, &h->look_arena, &now,
+				   &why) == ERR_NOTFOUND)
+			return err_set(
+				e, ERR_BUSY,
+				"table %s was dropped or renamed while its capture was starting",
+				name);
+	}
+	return 0;
+}
+
 /* Whether it is still the same history only its anchor tells, when the server
  * has not heard from us of it: an older state of the server has not. */
 static int begin_again(struct capture_handle *h,
@@ -254,6 +275,8 @@ static int begin_again(struct capture_handle *h,
 	struct slot_state slot;
 
 	int kind = pg_capture_look_gap(h, &h->at, now, e);
+	if (kind == GAP_TABLES && check_tables_exist(h, e))
+		return ERR_BUSY;
 	if (kind)
 		return kind < 0 ? kind : ERR_GAP;
 	int error = pg_slot_look(&h->side, &h->options, &slot, e);
