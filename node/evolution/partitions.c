@@ -7,6 +7,19 @@
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
 
+/* A target repeats a rename, and swaps in a copy, before the definition says
+ * so. */
+static bool may_be_named(const Synod__Definition__Table *t,
+			 const Synod__Definition__Side *side, const char *name)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->former[0] &&
+		    strcmp(t->sides[i]->table, name) == 0)
+			return true;
+	return strcmp(side->table, name) == 0 ||
+	       strcmp(side->replaces, name) == 0;
+}
+
 static bool has_side_named(const Synod__Definition__Sync *s,
 			   uint32_t connection_id, const char *table)
 {
@@ -14,7 +27,7 @@ static bool has_side_named(const Synod__Definition__Sync *s,
 		const Synod__Definition__Side *side =
 			lookup_side(s->tables[i], connection_id);
 
-		if (side && strcmp(side->table, table) == 0)
+		if (side && may_be_named(s->tables[i], side, table))
 			return true;
 	}
 	return false;

@@ -235,6 +235,13 @@ class Deploys(SchemaStory):
         self.deploy("""ALTER TABLE visit ALTER n TYPE boolean USING n % 2 = 0;
             UPDATE visit SET page = 'start' WHERE page = 'home'; ALTER TABLE visit DROP n""")
 
+    def test_detach_after_a_rename_and_a_new_key(self):
+        self.begin(EVENTS, ONE_WAY + DROPS)
+        self.deploy("""ALTER TABLE event DROP CONSTRAINT event_pkey, ADD serial_no serial,
+            ADD PRIMARY KEY (serial_no, day); ALTER TABLE event RENAME TO entry;
+            ALTER TABLE entry DETACH PARTITION event_1""")
+        self.deploy("UPDATE event_1 SET day = 99")
+
     def test_partition_maintenance(self):
         """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)
