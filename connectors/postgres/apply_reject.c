@@ -28,15 +28,17 @@ static bool lacks_partition(const PGresult *r)
 }
 
 /* A domain's NOT NULL has the same SQLSTATE, but names no column. */
-static bool lacks_required(const struct apply_sending *s, const PGresult *r)
+static bool lacks_required(const PGresult *r)
 {
-	return s->op != APPLY_DELETE && pg_session_has_state(r, "23502") &&
+	return pg_session_has_state(r, "23502") &&
 	       PQresultErrorField(r, PG_DIAG_COLUMN_NAME);
 }
 
+/* ON DELETE SET NULL blocks a delete too, if the child's column is required. */
 static bool violates_reference(const struct apply_row *row, const PGresult *r)
 {
 	return pg_session_has_state(r, "23503") ||
+	       (lacks_required(r) && pg_apply_op_of(row) == APPLY_DELETE) ||
 	       (is_missed(r) && change_is_removal(&row->change));
 }
 
@@ -67,9 +69,8 @@ void pg_apply_explain(const struct apply_sending *s, const struct err *why,
 	else if (violates_reference(s->row, r))
 		out->code = s->op == APPLY_DELETE ? ERR_BUSY : ERR_NOTFOUND;
 	else
-		out->code = lacks_partition(r) || lacks_required(s, r)
-				    ? ERR_UNFIT
-				    : ERR_DATA;
+		out->code = lacks_partition(r) || lacks_required(r) ? ERR_UNFIT
+								    : ERR_DATA;
 	(void)snprintf(out->text, sizeof out->text, "%s",
 		       text_of_refusal(why, r, s->op));
 }

@@ -242,6 +242,12 @@ class Deploys(SchemaStory):
             ALTER TABLE entry DETACH PARTITION event_1""")
         self.deploy("UPDATE event_1 SET day = 99")
 
+    def test_truncate_reaches_a_required_reference(self):
+        self.begin("""CREATE TABLE team (id int PRIMARY KEY); INSERT INTO team VALUES (1), (2);
+            CREATE TABLE work (id int PRIMARY KEY, team int NOT NULL REFERENCES team ON DELETE SET NULL);
+            INSERT INTO work VALUES (1, 1), (2, 2)""", ONE_WAY + DROPS)
+        self.deploy("TRUNCATE team CASCADE")
+
     def test_partition_maintenance(self):
         """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)
