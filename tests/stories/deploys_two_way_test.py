@@ -290,7 +290,11 @@ class ReusedNames:
             "history", "--table", "task", "--key", "1").stdout, "its capture")
         self.replace_title(self.a)
         self.a.sql("COMMIT" if is_postgres(self.a) else "UNLOCK TABLES")
-        self.expect_notice("may have got values")
+        if is_postgres(self.a):  # Its column numbers show that the change is for the old column.
+            self.expect_rows("task", (1, "low", 0, None), (2, "high", 1, None), (3, "7", 2, None),
+                             (4, None, 3, None))
+        else:
+            self.expect_notice("may have got values")
 
     def test_replaced_column_without_a_mirror(self):
         self.begin(TASKS, TWO_WAY)
