@@ -391,7 +391,8 @@ class TypesAndViews(CodeStory):
         self.a.sql(TYPES)
         self.start("from: a, to: b, schema: evolve", "--create")
         self.wait_equal(lambda: dump_rows(self.b), dump_rows(self.a))
-        self.wait_equal(self.notes, "")
+        # The mirror records which types it follows before it adds an index.
+        wait_until(lambda: self.b.value("SELECT to_regclass('book_title')"), "the index")
         self.a.sql("""ALTER DOMAIN stars DROP CONSTRAINT few; ALTER TYPE place ADD ATTRIBUTE z int;
             INSERT INTO spot (n, at) VALUES (7, (1, 'a', 2))""")
         self.wait_equal(lambda: dump_rows(self.b), dump_rows(self.a))
