@@ -242,6 +242,23 @@ class Deploys(SchemaStory):
             ALTER TABLE entry DETACH PARTITION event_1""")
         self.deploy("UPDATE event_1 SET day = 99")
 
+    def begin_with_an_outdated_label(self, own_objects=""):
+        """The target is as if the source had renamed the label just after the type was copied."""
+        self.open(Postgres(self))
+        self.a.sql("""CREATE TYPE stage AS ENUM ('draft', 'paid');
+            CREATE TABLE bill (id int PRIMARY KEY, at stage); INSERT INTO bill VALUES (1, 'draft')""")
+        self.b.sql(f"CREATE TYPE stage AS ENUM ('draft', 'open'); {own_objects}")
+        self.start(ONE_WAY)
+
+    def test_label_is_renamed_before_the_first_comparison(self):
+        self.begin_with_an_outdated_label()
+        self.deploy("INSERT INTO bill VALUES (2, 'paid')")
+
+    def test_label_of_an_own_table_is_not_renamed(self):
+        self.begin_with_an_outdated_label("CREATE TABLE own AS SELECT 'open'::stage AS at")
+        wait_until(lambda: "table own uses it" in self.notes().replace("public.", ""), "the note")
+        self.assertEqual(self.b.value("SELECT at FROM own"), "open")
+
     def test_truncate_reaches_a_required_reference(self):
         self.begin("""CREATE TABLE team (id int PRIMARY KEY); INSERT INTO team VALUES (1), (2);
             CREATE TABLE work (id int PRIMARY KEY, team int NOT NULL REFERENCES team ON DELETE SET NULL);

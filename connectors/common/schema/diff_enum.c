@@ -107,6 +107,24 @@ void diff_watch_reuse(struct differ *d, const struct matching *m,
 			diff_add_id(d, &d->out->resync, d->q->x.tables[i].id);
 }
 
+/* The sync's tables that use the type. None, unless Synod created them all. */
+static struct name_list list_created_users(const struct differ *d,
+					   const struct schema_object *type)
+{
+	struct name_list tables = {0};
+
+	for (size_t i = 0; i < d->q->x.n_tables; i++) {
+		const struct table_pair *t = &d->q->x.tables[i];
+
+		if (!diff_uses_type(d, t, type->name))
+			continue;
+		if (!t->is_created)
+			return (struct name_list){0};
+		name_list_add(&tables, t->target, d->arena);
+	}
+	return tables;
+}
+
 bool diff_rename_labels(struct differ *d, const struct matching *m,
 			const struct schema_object *wanted,
 			const struct schema_object *found)
@@ -122,16 +140,26 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 
 	if (d->q->mode < DIFF_EVOLVE)
 		return true;
-	if (!is_shared) {
+	/* The baseline lacks a type that the source has changed between its
+	 * creation on the target and the first comparison. */
+	const struct name_list users = list_created_users(d, found);
+
+	if (!is_shared && !users.n) {
 		diff_add_note(d, wanted,
 			      "the target has its own under that name");
 		return true;
 	}
+	const struct ddl_change change =
+		writer_rename_labels(&m->target, found, names);
+
+	if (change.n && !is_shared)
+		change.statements[0].sql = writer_text(
+			&m->target, "%s %s",
+			writer_require_only_users(&m->target, found, users),
+			change.statements[0].sql);
 	pair_labels(d, wanted, found, names);
 	/* Rows with the old label must arrive before, and others after. */
-	diff_add_step(d, "alter", wanted,
-		      writer_rename_labels(&m->target, found, names),
-		      diff_time_between_rows(d));
+	diff_add_step(d, "alter", wanted, change, diff_time_between_rows(d));
 	return true;
 }
 

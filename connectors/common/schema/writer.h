@@ -53,6 +53,10 @@ struct ddl_change writer_attach(const struct ddl_writer *w,
 struct ddl_change writer_rename_labels(const struct ddl_writer *w,
 				       const struct schema_object *type,
 				       struct name_list names);
+/* SQL that fails if other objects than these tables and views use the type. */
+const char *writer_require_only_users(const struct ddl_writer *w,
+				      const struct schema_object *type,
+				      struct name_list tables);
 /* Creates a PostgreSQL enum type again, and converts the columns of these
  * tables, in one transaction. It fails if anything else uses the type, except
  * the tables' constraints, indexes and views. */

@@ -144,11 +144,41 @@ static const char save_columns[] =
 	"GROUP BY attrelid) || restores; ";
 /* clang-format on */
 
+/* The beginning of a block that fails if anything but these tables and views
+ * uses the type. */
+static const char *begin_block(const struct ddl_writer *w,
+			       const struct schema_object *type,
+			       struct name_list tables)
+{
+	const char *list = "";
+
+	for (size_t i = 0; i < tables.n; i++)
+		list = writer_text(w, "%s%s{'%s'}", list, i ? ", " : "",
+				   writer_path(w, tables.names[i]));
+	return writer_text(
+		w,
+		"DECLARE tables regclass[] := ARRAY[%s]::regclass[]; "
+		"types oid[] := (SELECT ARRAY[oid, typarray] FROM pg_type "
+		"WHERE oid = {'%s'}::regtype); views regclass[]; "
+		"drops text[]; restores text[]; "
+		"item text; drop_it text; restore_it text; BEGIN %s%s",
+		list, writer_path(w, type->name), find_views, check_dependents);
+}
+
+const char *writer_require_only_users(const struct ddl_writer *w,
+				      const struct schema_object *type,
+				      struct name_list tables)
+{
+	return writer_text(
+		w, "DO {'%s'};",
+		writer_text(w, "%sEND", begin_block(w, type, tables)));
+}
+
 struct ddl_change writer_replace_enum(const struct ddl_writer *w,
 				      const struct schema_object *type,
 				      struct name_list tables)
 {
-	const char *path = writer_path(w, type->name), *list = "";
+	const char *path = writer_path(w, type->name);
 	const char *old = writer_text(
 		w, "{%s}." WRITER_TEMPORARY_NAME,
 		writer_split(w->dialect, type->name, w->arena).schema);
@@ -159,21 +189,14 @@ struct ddl_change writer_replace_enum(const struct ddl_writer *w,
 	for (size_t i = 0; i < tables.n; i++) {
 		table.table = tables.names[i];
 		writer_put(&d, STATEMENT_COPYING, "SELECT");
-		list = writer_text(w, "%s%s{'%s'}", list, i ? ", " : "",
-				   writer_path(w, table.table));
 	}
 	const char *block = writer_text(
 		w,
-		"DECLARE tables regclass[] := ARRAY[%s]::regclass[]; "
-		"types oid[] := (SELECT ARRAY[oid, typarray] FROM pg_type "
-		"WHERE oid = {'%s'}::regtype); views regclass[]; "
-		"drops text[]; restores text[]; "
-		"item text; drop_it text; restore_it text; "
-		"BEGIN %s%s%s%s%s"
+		"%s%s%s%s"
 		"FOREACH item IN ARRAY drops || ARRAY[{'%s'}] || restores "
 		"LOOP EXECUTE item; END LOOP; DROP TYPE %s; END",
-		list, path, find_views, check_dependents, save_views,
-		save_constraints, save_columns,
+		begin_block(w, type, tables), save_views, save_constraints,
+		save_columns,
 		writer_text(w,
 			    "ALTER TYPE %s RENAME TO " WRITER_TEMPORARY_NAME
 			    "; %s",
