@@ -40,7 +40,13 @@ int my_capture_read_cascades(struct capture_handle *h, size_t i, struct err *e)
 	if (my_foreign_is_told(&h->side.flavour))
 		return 0;
 	int error = my_foreign_read(&spec, &h->schemas[i], found, e);
+	struct my_schema_table now;
 
+	/* The stream has yet to reach the table's drop or rename. */
+	if (error == ERR_SCHEMA &&
+	    my_schema_read(&h->side, h->setup.tables[i].side->table, &h->arena,
+			   &now, NULL) == ERR_NOTFOUND)
+		return 0;
 	/* A missing table may be the parent under a new name. The capture
 	 * starts again when the stream has reached that rename. */
 	if (has_missing_table(h))

@@ -242,6 +242,14 @@ class Deploys(SchemaStory):
             ALTER TABLE entry DETACH PARTITION event_1""")
         self.deploy("UPDATE event_1 SET day = 99")
 
+    def test_table_gets_a_cascade_and_is_dropped(self):
+        self.begin("CREATE TABLE loan (id int PRIMARY KEY, book_id bigint)", ONE_WAY + DROPS, Mariadb)
+        self.cluster.kill("n1")
+        self.a.sql("ALTER TABLE loan ADD FOREIGN KEY (book_id) REFERENCES book (id) ON DELETE CASCADE")
+        self.a.sql("DROP TABLE loan")
+        self.cluster.start("n1")
+        self.deploy("UPDATE book SET price = 2")
+
     def begin_with_an_outdated_label(self, own_objects=""):
         """The target is as if the source had renamed the label just after the type was copied."""
         self.open(Postgres(self))
