@@ -273,6 +273,17 @@ class Deploys(SchemaStory):
             INSERT INTO work VALUES (1, 1), (2, 2)""", ONE_WAY + DROPS)
         self.deploy("TRUNCATE team CASCADE")
 
+    def test_own_objects_of_a_partition_are_reported(self):
+        self.begin(EVENTS)
+        own = """ALTER TABLE event_1 ADD CONSTRAINT early CHECK (day < 20), ALTER day SET DEFAULT 10;
+            CREATE UNIQUE INDEX by_day ON event_1 (day)"""
+        self.a.sql(own)
+        for name in "constraint early", "default day", "index by_day":
+            wait_until(lambda text=name: f"partition {text} in public.event_1" in self.notes(), name)
+        self.b.sql(own)
+        self.a.sql("ALTER TABLE event ALTER day SET DEFAULT 0")
+        self.wait_equal(self.notes, "")
+
     def test_partition_maintenance(self):
         """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)

@@ -3,6 +3,7 @@
 
 #include "connectors/common/schema/diff_inner.h"
 #include "connectors/common/schema/rebuild.h"
+#include "connectors/common/schema/syntax.h"
 
 /* -- what a copy would lose ------------------------------------------------ */
 static bool has_entry(const struct differ *d, uint32_t table_id,
@@ -47,7 +48,9 @@ static bool is_own(const struct differ *d, const struct table_pair *t,
 	case OBJECT_FOREIGN_KEY:
 		return !has_entry(d, t->first_id, o);
 	case OBJECT_OTHER:
-		return !o->is_in_column;
+		/* The swap itself checks the partitions. */
+		return !o->is_in_column &&
+		       !syntax_skip(o->definition, "partition");
 	default:
 		return false;
 	}
