@@ -277,8 +277,11 @@ const char *writer_require_empty(const struct ddl_writer *w, const char *table)
 	const char *has_rows = writer_text(w, "EXISTS (SELECT 1 FROM %s)",
 					   writer_path(w, table));
 
+	/* With the default SQLSTATE, the message would be withheld. */
 	if (w->dialect == NATIVE_POSTGRES)
-		return writer_if(w, has_rows, "RAISE 'it is not empty'");
+		return writer_if(
+			w, has_rows,
+			"RAISE check_violation USING MESSAGE = 'it is not empty'");
 	/* The others cannot raise an error in plain SQL, so this overflows. */
 	return writer_text(w, "SELECT abs(-9223372036854775807 - %s);",
 			   has_rows);
