@@ -284,6 +284,32 @@ class Deploys(SchemaStory):
         self.a.sql("ALTER TABLE event ALTER day SET DEFAULT 0")
         self.wait_equal(self.notes, "")
 
+    def drop_before_an_insert(self, shape):
+        self.begin(EVENTS.replace("ALWAYS AS IDENTITY", "BY DEFAULT AS IDENTITY")
+                   + "CREATE TABLE rest PARTITION OF event DEFAULT", shape + DROPS)
+        self.cluster.kill("n1")
+        self.a.sql("DROP TABLE event_0")
+        self.a.sql("INSERT INTO event (id, day) VALUES (77, 7)")
+        reader = self.b.server.connect("b")
+        self.addCleanup(reader.close)
+        reader.run("BEGIN; SELECT FROM event_0")  # The drop waits until the row has arrived.
+        self.cluster.start("n1")
+        self.wait_equal(lambda: self.b.sql("SELECT id FROM event_0"), [("77",)])
+        wait_until(lambda: "gap_healed" in self.cluster.logs(), "the resynchronization")
+        reader.run("COMMIT")
+
+    def test_row_for_the_range_of_a_dropped_partition(self):
+        self.drop_before_an_insert(ONE_WAY)
+        self.deploy("SELECT 1")
+
+    def test_short_row_for_the_range_of_a_dropped_partition_two_way(self):
+        self.drop_before_an_insert(TWO_WAY)
+        wait_until(lambda: "it is not empty" in self.notes(), "the note")
+        self.b.sql("""BEGIN; ALTER TABLE event DETACH PARTITION event_0;
+            INSERT INTO event (id, day) SELECT id, day FROM event_0; DROP TABLE event_0; COMMIT""")
+        self.expect_equal("the move")
+        self.assertEqual(self.a.sql("SELECT id FROM rest"), [("77",)])
+
     def test_partition_maintenance(self):
         """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)

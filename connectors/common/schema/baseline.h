@@ -16,8 +16,8 @@ enum {
 	/* The table has been compared. The digest is 1 once it has
 	 * its indexes. */
 	BASELINE_TABLE = 100,
-	/* A foreign key of the target that changes rows; the digest
-	 * says how. */
+	/* A foreign key of the target that changes rows; the digest says how.
+	 * Or a partition whose drop may take current rows with it. */
 	BASELINE_CASCADE,
 	/* A NOT NULL by its field, which survives a rename of the column. */
 	BASELINE_FIELD,

@@ -227,14 +227,34 @@ static bool may_drop(const struct table_differ *x,
 		 x->m.target.dialect == NATIVE_SQLITE);
 }
 
-/* A partition that only has other bounds now still has its rows in
- * the source. */
+/* Could another partition of the source have taken over a dropped one's range?
+ * Its rows then reach the dropped one on the target. */
+static bool has_successor(const struct table_differ *x)
+{
+	for (const struct schema_object *o = x->m.wanted.begin;
+	     o != x->m.wanted.end; o++)
+		if (o->kind == OBJECT_PARTITION &&
+		    (syntax_skip(o->definition, "default") ||
+		     !x->m.found[o - x->m.wanted.begin]))
+			return true;
+	return false;
+}
+
+/* A partition that only has other bounds now still has its rows in the source.
+ * A successor's rows are resynchronized after the drop (watch_cascades), except
+ * on a bidirectional side, which would replicate their loss. */
 static void drop_partition(struct table_differ *x,
 			   const struct schema_object *o, bool is_in_source)
 {
 	struct ddl_change change = writer_drop(&x->m.target, o);
+	const bool may_have_rows = !is_in_source && has_successor(x);
+	struct baseline_entry mark = match_entry(&x->m, o, o);
 
-	if (change.n && (is_in_source || !x->d->q->allows_drops))
+	mark.kind = BASELINE_CASCADE;
+	if (may_have_rows && !x->d->q->first_key)
+		baseline_put(x->d->after, mark);
+	if (change.n && (is_in_source || !x->d->q->allows_drops ||
+			 (may_have_rows && x->d->q->first_key)))
 		change.statements[0].sql =
 			writer_text(&x->m.target, "LOCK TABLE %s; %s %s",
 				    writer_path(&x->m.target, o->name),
