@@ -254,14 +254,19 @@ static int check_tables_exist(struct capture_handle *h, struct err *e)
 		struct schema_table now;
 		struct err why = {0};
 
+		if (h->schemas[i].is_dropped)
+			continue;
 		arena_clear(&h->look_arena);
-		if (!h->schemas[i].is_dropped &&
-		    pg_schema_read(&h->side, name, &h->look_arena, &now,
-				   &why) == ERR_NOTFOUND)
+		const int error = pg_schema_read(&h->side, name, &h->look_arena,
+						 &now, &why);
+
+		if (error == ERR_NOTFOUND)
 			return err_set(
 				e, ERR_BUSY,
 				"table %s was dropped or renamed while its capture was starting",
 				name);
+		if (error)
+			return err_copy(e, &why);
 	}
 	return 0;
 }
@@ -275,11 +280,13 @@ static int begin_again(struct capture_handle *h,
 	struct slot_state slot;
 
 	int kind = pg_capture_look_gap(h, &h->at, now, e);
-	if (kind == GAP_TABLES && check_tables_exist(h, e))
-		return ERR_BUSY;
+	int error = kind == GAP_TABLES ? check_tables_exist(h, e) : 0;
+
+	if (error)
+		return error;
 	if (kind)
 		return kind < 0 ? kind : ERR_GAP;
-	int error = pg_slot_look(&h->side, &h->options, &slot, e);
+	error = pg_slot_look(&h->side, &h->options, &slot, e);
 	if (error)
 		return error;
 	if (h->at.timeline != now->timeline && h->at.lsn > now->branch_lsn)
