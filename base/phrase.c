@@ -53,3 +53,19 @@ bool phrase_matches(const char *pattern, const char *name)
 		pattern++;
 	return !*pattern;
 }
+
+bool phrase_is_name_byte(char c)
+{
+	return isalnum((unsigned char)c) || c == '_';
+}
+
+bool phrase_has_name(const char *text, const char *name)
+{
+	const size_t len = strlen(name);
+
+	for (const char *at = text; len && (at = strstr(at, name)); at++)
+		if ((at == text || !phrase_is_name_byte(at[-1])) &&
+		    !phrase_is_name_byte(at[len]))
+			return true;
+	return false;
+}

@@ -17,6 +17,11 @@ char *phrase_join(char *const *texts, size_t n, const char *between);
 /* A star stands for any characters but a dot. ASCII case is ignored. */
 bool phrase_matches(const char *pattern, const char *name);
 
+/* Is it a letter, a digit or an underscore? */
+bool phrase_is_name_byte(char c);
+/* Does the text contain the name, and not only as part of a longer one? */
+bool phrase_has_name(const char *text, const char *name);
+
 /* What follows a noun of which there are n. */
 static inline const char *phrase_s(uint64_t n)
 {

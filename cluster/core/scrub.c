@@ -146,11 +146,6 @@ bool scrub_event_has_reference(const char *type)
 	return strcmp(type, "reference_unknown") == 0;
 }
 
-static bool is_name_byte(char c)
-{
-	return isalnum((unsigned char)c) || c == '_';
-}
-
 /* -- what to remove -------------------------------------------------------- */
 static const char *find_ldap_name(const char *text)
 {
@@ -159,7 +154,7 @@ static const char *find_ldap_name(const char *text)
 	if (!at || !(strcasestr(at, ",dc=") || strcasestr(at, ",ou=") ||
 		     strcasestr(at, ",o=")))
 		return NULL;
-	while (at > text && is_name_byte(at[-1]))
+	while (at > text && phrase_is_name_byte(at[-1]))
 		at--;
 	return at;
 }
@@ -189,17 +184,6 @@ static const char *find_row_data(int code, const char *text)
 }
 
 /* -- the summary ----------------------------------------------------------- */
-static bool has_name(const char *text, const char *name)
-{
-	const size_t len = strlen(name);
-
-	for (const char *at = text; len && (at = strstr(at, name)); at++)
-		if ((at == text || !is_name_byte(at[-1])) &&
-		    !is_name_byte(at[len]))
-			return true;
-	return false;
-}
-
 /* Whether one of the leads is followed by the name, which may be qualified. */
 static bool is_named(const char *text, const char *const *leads,
 		     const char *name)
@@ -213,7 +197,7 @@ static bool is_named(const char *text, const char *const *leads,
 		at += strlen(*leads);
 		phrase_add(word, sizeof word, "%.*s", (int)strcspn(at, " ="),
 			   at);
-		if (has_name(word, name))
+		if (phrase_has_name(word, name))
 			return true;
 	}
 	return false;
@@ -282,7 +266,7 @@ static void add_constraint(const char *text, char *out)
 		if (at)
 			name = at + strlen(lead);
 	}
-	while (name && (is_name_byte(name[len]) || name[len] == '.'))
+	while (name && (phrase_is_name_byte(name[len]) || name[len] == '.'))
 		len++;
 	/* SQLite quotes the expression of a constraint that has no name. */
 	if (len &&

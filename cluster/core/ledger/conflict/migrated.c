@@ -1,9 +1,8 @@
 #include "cluster/core/ledger/conflict/migrated.h"
 
-#include <ctype.h>
 #include <stdio.h>
-#include <string.h>
 
+#include "base/phrase.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
@@ -34,22 +33,6 @@ static bool is_retyped(const Synod__Definition__Table *table, size_t field)
 	return false;
 }
 
-static bool is_name_byte(char c)
-{
-	return isalnum((unsigned char)c) || c == '_';
-}
-
-static bool names_column(const char *text, const char *column)
-{
-	const size_t n = strlen(column);
-
-	for (const char *at = text; n && (at = strstr(at, column)); at++)
-		if ((at == text || !is_name_byte(at[-1])) &&
-		    !is_name_byte(at[n]))
-			return true;
-	return false;
-}
-
 /* Does the change have a value of a column's old type, or lack a new column
  * that the error names? The definition does not know which are required. */
 static bool has_old_columns(const Synod__Definition__Table *table,
@@ -64,7 +47,7 @@ static bool has_old_columns(const Synod__Definition__Table *table,
 		if (v.state == VALUE_RAW && is_retyped(table, i))
 			return true;
 	for (size_t i = c->n_values; i < table->n_fields; i++)
-		if (names_column(error, side->columns[i]))
+		if (phrase_has_name(error, side->columns[i]))
 			return true;
 	return false;
 }
