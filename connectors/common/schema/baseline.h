@@ -18,7 +18,7 @@ enum {
 	BASELINE_TABLE = 100,
 	/* A foreign key of the target that changes rows; the digest says how.
 	 * Or a partition whose drop may take current rows with it. */
-	BASELINE_CASCADE,
+	BASELINE_CHANGES_ROWS,
 	/* A NOT NULL by its field, which survives a rename of the column. */
 	BASELINE_FIELD,
 	/* An enum label. The name is its OID in the source, and the digest its

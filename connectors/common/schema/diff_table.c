@@ -110,11 +110,12 @@ static bool claim_object(struct table_differ *x,
 
 /* The target drops a foreign key at another moment than the source. In between,
  * only one of them cascades. So too when it adds one, which matters unless the
- * source logs the cascaded changes. */
-static void watch_cascades(struct table_differ *x)
+ * source logs the cascaded changes. The table is then resynchronized, and so it
+ * is after the drop of a partition that drop_partition has marked. */
+static void watch_row_changes(struct table_differ *x)
 {
 	struct baseline_entry entry = {.table = x->t->first_id,
-				       .kind = BASELINE_CASCADE};
+				       .kind = BASELINE_CHANGES_ROWS};
 	bool has_changed = false;
 
 	for (const struct schema_object *o = x->m.target.table.begin;
@@ -123,7 +124,7 @@ static void watch_cascades(struct table_differ *x)
 
 		if (!changes_rows(o))
 			continue;
-		now.kind = BASELINE_CASCADE;
+		now.kind = BASELINE_CHANGES_ROWS;
 		now.digest =
 			(uint32_t)o->on_delete * FOREIGN_KEY__N + o->on_update;
 		baseline_put(x->d->after, now);
@@ -132,7 +133,7 @@ static void watch_cascades(struct table_differ *x)
 			       !baseline_get(x->d->before, &now);
 	}
 	while (baseline_next(x->d->before, &entry) &&
-	       entry.kind == BASELINE_CASCADE) {
+	       entry.kind == BASELINE_CHANGES_ROWS) {
 		struct baseline_entry now = entry;
 
 		has_changed |= !baseline_get(x->d->after, &now) ||
@@ -241,8 +242,8 @@ static bool has_successor(const struct table_differ *x)
 }
 
 /* A partition that only has other bounds now still has its rows in the source.
- * A successor's rows are resynchronized after the drop (watch_cascades), except
- * on a bidirectional side, which would replicate their loss. */
+ * A successor's rows are resynchronized after the drop (watch_row_changes),
+ * except on a bidirectional side, which would replicate their loss. */
 static void drop_partition(struct table_differ *x,
 			   const struct schema_object *o, bool is_in_source)
 {
@@ -250,7 +251,7 @@ static void drop_partition(struct table_differ *x,
 	const bool may_have_rows = !is_in_source && has_successor(x);
 	struct baseline_entry mark = match_entry(&x->m, o, o);
 
-	mark.kind = BASELINE_CASCADE;
+	mark.kind = BASELINE_CHANGES_ROWS;
 	if (may_have_rows && !x->d->q->first_key)
 		baseline_put(x->d->after, mark);
 	if (change.n && (is_in_source || !x->d->q->allows_drops ||
@@ -639,7 +640,7 @@ void diff_table(struct differ *d, const struct table_pair *t)
 		finish_dropped(&x, d->out->n_steps > n_steps);
 	finish_attached(&x);
 	diff_column_order(d, t, &x.m, x.is_new);
-	watch_cascades(&x);
+	watch_row_changes(&x);
 	mark.digest |= !x.lacks_index;
 	baseline_put(d->after, mark);
 }
