@@ -88,6 +88,7 @@ synod_module(synod_define
     resolve/selection/pairing_report.c
     resolve/selection/patterns.c
     resolve/selection/renamed_tables.c
+    resolve/selection/table_entries.c
     resolve/selection/table_sharing.c
     resolve/sync/backlog.c
     resolve/sync/batching.c

@@ -213,6 +213,8 @@ void pairing_add_unpaired(struct compile *c, const struct define_sync *s,
  * which comes from local_table_reason. The sync must have room for either. */
 void resolve_optional_table(struct compile *c, struct sync_work *w,
 			    const struct define_table *t, const char *single);
+
+/* -- selection/table_entries.c --------------------------------------------- */
 /* Returns the entry with each side's own table name, which can differ under
  * `names: alike`. */
 const struct define_table *resolve_table_names(struct compile *c,

@@ -307,6 +307,8 @@ void resolve_exclude_table(struct compile *c, Synod__Definition__Sync *s,
 			   const char *table, const char *why);
 bool resolve_has_alike_names(const struct define_sync *s,
 			     const struct define_table *t);
+
+/* -- selection/table_entries.c --------------------------------------------- */
 /* Returns the entry in `tables` that an active table belongs to, or NULL. */
 const struct define_table *resolve_find_entry(const struct define_sync *s,
 					      const Synod__Definition__Table *t,
