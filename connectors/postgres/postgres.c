@@ -9,6 +9,7 @@
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_speculate.h"
 #include "connectors/postgres/capture.h"
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/client.h"
 #include "connectors/postgres/foreign.h"
@@ -209,7 +210,9 @@ static int postgres_describe_all(const struct connector_target *t,
 	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = pg_schema_reuse_plans(&v.session, true, e);
+	error = pg_catalog_begin(&v.session, n, e);
+	if (!error)
+		error = pg_schema_reuse_plans(&v.session, true, e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
 		describe_table(&v.session, &looks[i], arena, &why);
@@ -217,6 +220,7 @@ static int postgres_describe_all(const struct connector_target *t,
 		if (error)
 			*e = why;
 	}
+	pg_catalog_end(&v.session);
 	return end_visit(&v, error);
 }
 
