@@ -172,6 +172,28 @@ class OutageMigrations(Story):
         self.wait_equal(lambda: b.sql("SELECT concat_ws(' ', secret, former, bio) FROM item"),
                         [("bio",)])
 
+    def test_reload_before_capture_reaches_a_swap_with_an_excluded_column(self):
+        a, b, cluster = self.replicate_and_stop(
+            Postgres(self).database, "from: a, to: b", "ALTER TABLE item REPLICA IDENTITY FULL")
+        for old, new in ("name", "spare"), ("secret", "name"), ("spare", "secret"):
+            a.sql(f"ALTER TABLE item RENAME {old} TO {new}")
+        for side in a, b:
+            side.sql("ALTER TABLE item ADD bio text")
+        a.sql("UPDATE item SET bio = 'first'")
+        obstacle = a.server.connect("a")
+        self.addCleanup(obstacle.close)
+        obstacle.run("BEGIN; LOCK synod.checkpoint")
+        cluster.start("n1")
+        cluster.wait_ready()
+        cluster.ctl(
+            "config", "apply", "--yes", "-f", "-",
+            stdin=f"synod: 1\nconnections:\n  a: {a.connection()}\n  b: {b.connection()}\nsyncs:\n"
+            "  s: { from: a, to: b, tables: [{ table: item, except: [secret], where: { a: zone > 0 } }] }")
+        obstacle.run("COMMIT")
+        a.sql("INSERT INTO item VALUES (2, 1, 'new', 'secret', 'last')")
+        self.wait_equal(lambda: b.sql("SELECT bio FROM item ORDER BY id"), [("first",), ("last",)])
+        self.assertNotIn("secret", str(b.sql("TABLE item")))
+
 
 if __name__ == "__main__":
     main()

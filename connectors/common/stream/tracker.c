@@ -5,6 +5,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 enum { ARENA_BYTES = 256 };
 
@@ -35,12 +36,29 @@ static void review_table(struct tracker *t, struct tracked_table *table)
 }
 
 /* -- the position ---------------------------------------------------------- */
-static bool supplies_all_fields(const struct layout *l)
+static bool hides_column(const struct layout *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		const struct layout_column *c = &l->columns[i];
+
+		if (c->field ? lookup_is_mapped(l->table->table, c->field - 1)
+			     : !c->column.is_generated &&
+				       layout_is_defined(l, c->column.name))
+			return true;
+	}
+	return false;
+}
+
+/* Otherwise the catalog's columns are paired with the fields by name. An
+ * excluded or masked one may have taken a field's name by then. */
+static bool is_usable(const struct layout *l)
 {
 	const Synod__Definition__Table *table = l->table->table;
+	const bool may_await = hides_column(l);
 
 	for (size_t i = 0; i < table->n_fields; i++)
-		if (!table->fields[i]->is_retired && !layout_find_field(l, i))
+		if (!table->fields[i]->is_retired && !layout_find_field(l, i) &&
+		    (table->fields[i]->is_key || !may_await))
 			return false;
 	return true;
 }
@@ -56,7 +74,7 @@ static void inherit_layout(const struct tracker *t, struct tracked_table *table)
 		    capture_is_paused(t->setup, at->id) ||
 		    !layout_read(&l, position_layout(at), &table->layout_arena))
 			continue;
-		table->is_restored = supplies_all_fields(&l);
+		table->is_restored = is_usable(&l);
 		if (table->is_restored)
 			table->layout = l;
 	}
