@@ -137,12 +137,13 @@ static void run_request(struct job *job)
 
 /* Moves the result onto the revisions that Synod has committed meanwhile. A
  * revision with another text is an operator's, and may change any rule. */
-static void rebase_work(struct evolve_work *w)
+static void rebase_work(struct job *job)
 {
+	struct evolve_work *w = (struct evolve_work *)job;
 	struct view *view = decided_view(&w->run->ground->machine.decided);
 	const uint32_t revision = catalog_revision(view->catalog);
 	const struct rebase r = {.base = w->current,
-				 .ours = w->evolution.definition,
+				 .ours = w->unmerged,
 				 .theirs = catalog_definition(view->catalog),
 				 .arena = &w->evolution.arena};
 	char *text = revision > w->base_revision && w->text
@@ -169,8 +170,10 @@ static void run_evolution(struct job *job)
 	fenced_job_run(w->view, s ? s->id : 0, run_request, job);
 	/* These two read and check whole tables, and are in no batch. */
 	if (!w->code && w->evolution.definition &&
-	    (w->ask.goal == EVOLVE_JOIN || w->ask.goal == EVOLVE_REBUILD))
-		rebase_work(w);
+	    (w->ask.goal == EVOLVE_JOIN || w->ask.goal == EVOLVE_REBUILD)) {
+		w->unmerged = w->evolution.definition;
+		rebase_work(job);
+	}
 }
 
 static Synod__Definition__Definition *
@@ -395,6 +398,15 @@ static void say_pending(const struct evolve_work *w)
 
 static void end_work(struct evolve_work *w, const struct err *e)
 {
+	/* Its statements have run, so it is merged for as long as that works.
+	 */
+	if (e && e->code == ERR_CHANGED && w->unmerged &&
+	    w->proposed_revision != w->base_revision) {
+		w->proposed_revision = w->base_revision;
+		w->job.run = rebase_work;
+		evolve_work_start(w, &w->run->ground->definer);
+		return;
+	}
 	for (const struct evolve_work *x = w; x && !e; x = x->earlier) {
 		if (x->evolution.definition || x->evolution.n_ddl)
 			evolve_work_say(x);

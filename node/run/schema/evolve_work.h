@@ -26,6 +26,10 @@ struct evolve_work {
 	struct evolution evolution;
 	int code;
 	struct err e;
+	/* Of a join or a rebuild: its definition before any merge with other
+	 * revisions, and the base revision of the last proposal. */
+	const Synod__Definition__Definition *unmerged;
+	uint32_t proposed_revision;
 	struct evolve_work *earlier; /* owned; see evolve_work_extend */
 	/* Called just before evolve_work_finish frees the work. e is NULL if
 	 * the result was committed or nothing had to change. */
