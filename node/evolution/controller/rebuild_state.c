@@ -1,6 +1,7 @@
 /* When the leader replaces a table of a mirror by a new copy. The target's
  * record lists the tables for which that is possible. */
 #include <stdio.h>
+#include <string.h>
 
 #include "node/evolution/controller/internal.h"
 #include "proto/rebuilt.h"
@@ -94,12 +95,17 @@ static int64_t find_retry_us(const struct schema_subject *s,
 }
 
 /* Until the revision, only a pause keeps the rows of a bidirectional side's
- * copy from the other side. */
+ * copy from the other side. Unlike a capture's pause, it must not end because
+ * the swapped table fits. */
 static bool needs_pause(const struct rebuild_facts *r,
 			const struct tasks_pause *pause)
 {
-	return r->listed && r->side->is_source &&
-	       !(pause && (pause->blind & catalog_bit(r->side->connection_id)));
+	if (!r->listed || !r->side->is_source)
+		return false;
+	return !pause ||
+	       !(pause->blind & catalog_bit(r->side->connection_id)) ||
+	       (pause->code == ERR_SCHEMA && !r->side->rebuild_failure[0] &&
+		!strstr(pause->reason, SCHEMA_REBUILD_PAUSE));
 }
 
 static void name_state(const struct catalog_table *t,

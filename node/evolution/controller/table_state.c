@@ -8,6 +8,7 @@
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/controller/internal.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 /* A privilege only shows when it is used, so an operator gets this much time to
  * grant it before the table is resumed. */
@@ -214,10 +215,14 @@ static bool may_end(const struct table_case *c)
 	if (p->code != ERR_SCHEMA)
 		return evolve_is_away(p) || p->code == ERR_PERMISSION;
 	/* The cause may be a state between two steps, such as a foreign key
-	 * whose parent has yet to join. A pause for a rebuild ends with that.
+	 * whose parent has yet to join. A pause for a rebuild ends with that,
+	 * unless it is refused.
 	 */
 	if (c->t->sync->mirrored_id && c->t->is_two_way)
-		return !strstr(p->reason, SCHEMA_REBUILD_PAUSE);
+		return !strstr(p->reason, SCHEMA_REBUILD_PAUSE) ||
+		       c->t->table
+			       ->sides[rebuilt_place(c->t->sync, c->t->table)]
+			       ->rebuild_failure[0];
 	return c->t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE &&
 	       (p->column[0] || (p->connection_id && !p->blind) ||
 		has_renamed_reference(catalog_side(c->t, p->connection_id)));
