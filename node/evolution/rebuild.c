@@ -139,10 +139,11 @@ static int run_change(const struct rebuild *r, struct ddl_change change,
 	return writer_run(r->target.connector, &r->target.target, &change, e);
 }
 
-static int drop_empty_copy(const struct rebuild *r, struct err *e)
+static int drop_empty_copy(const struct rebuild *r, const char *copy,
+			   struct err *e)
 {
 	struct connector_statement s = {
-		.sql = writer_drop_if_empty(&r->writer, r->copy, true)};
+		.sql = writer_drop_if_empty(&r->writer, copy, true)};
 
 	return run_change(r, (struct ddl_change){.statements = &s, .n = 1}, e);
 }
@@ -296,6 +297,7 @@ static void open_compilation(const struct rebuild *r,
 
 static int prepare_copy(struct rebuild *r, struct err *e)
 {
+	const Synod__Definition__Table *was = r->v->was;
 	const char *first = r->copy;
 
 	if (read_target(r, e))
@@ -309,8 +311,18 @@ static int prepare_copy(struct rebuild *r, struct err *e)
 				      r->kept.n);
 	}
 	name_copy(r);
-	if (name_list_has(r->model.tables, r->copy) && drop_empty_copy(r, e))
-		return e->code;
+	/* An attempt that has lost its revision may have had an earlier ID. */
+	for (size_t i = 0; i <= was->n_predecessor_ids; i++) {
+		const char *copy =
+			i < was->n_predecessor_ids
+				? rebuild_copy_name(&r->writer, r->table,
+						    was->predecessor_ids[i])
+				: r->copy;
+
+		if (name_list_has(r->model.tables, copy) &&
+		    drop_empty_copy(r, copy, e))
+			return e->code;
+	}
 	return r->v->sync->is_two_way
 		       ? run_change(r, rebuild_check_fill(&r->writer, r->table),
 				    e)
@@ -344,7 +356,7 @@ static int make_copy(struct rebuild *r, Synod__Definition__Table **out,
 								r->copy),
 					  e);
 	if (rc)
-		(void)drop_empty_copy(r, &(struct err){0});
+		(void)drop_empty_copy(r, r->copy, &(struct err){0});
 	return rc;
 }
 

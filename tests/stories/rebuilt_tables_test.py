@@ -213,6 +213,15 @@ class RebuiltTables(SchemaStory):
         self.wait_equal(lambda: self.b.sql('TABLE "Sales"."Item"'), [("x",)])
         self.expect_no_person()
 
+    def test_copy_of_an_interrupted_attempt_is_removed(self):
+        self.begin(ACCOUNTS)
+        tables = self.cluster.ctl("sync", "show", "s")["summary"]["tables"]
+        number = 1 + [table["name"] for table in tables].index("public.account")
+        self.b.sql(f"""ALTER INDEX account_pkey RENAME TO synod_kept_1;
+            CREATE TABLE synod_new_{number} (id int CONSTRAINT account_pkey PRIMARY KEY)""")
+        self.a.sql("CREATE INDEX ON account (visit)")
+        self.expect_finished("the rebuild")
+
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)
         self.b.sql("CREATE INDEX report ON account (visit)")

@@ -153,6 +153,29 @@ static bool has_structural_step(const struct differ *d,
 	return false;
 }
 
+/* An attempt that has lost its revision leaves an empty copy, which has taken
+ * the names of the table's indexes and partitions. Only another attempt removes
+ * it. */
+static void resume_rebuild(struct differ *d, const struct table_pair *t)
+{
+	const struct ddl_writer w = {.dialect = d->wanted.dialect,
+				     .arena = d->arena};
+	const struct name_list tables = d->q->x.target->tables;
+
+	if (d->q->may_rebuild && !t->is_dropped &&
+	    (name_list_has(tables, rebuild_copy_name(&w, t->target, t->id)) ||
+	     name_list_has(tables,
+			   rebuild_copy_name(&w, t->target, t->first_id))))
+		diff_add_structural_step(
+			d, "replace",
+			&(struct schema_object){.kind = OBJECT_TABLE,
+						.table = t->target,
+						.name = ""},
+			(struct ddl_change){
+				.obstacle = "its rebuild was interrupted"},
+			STEP_EARLY);
+}
+
 static void list_rebuild(struct differ *d, const struct table_pair *t)
 {
 	const struct object_span source =
@@ -201,9 +224,16 @@ static void plan_swap(struct differ *d, const struct table_pair *t)
 
 void diff_rebuilds(struct differ *d)
 {
+	const struct name_list tables = d->q->x.target->tables;
+	bool has_copies = false;
+
+	for (size_t i = 0; i < tables.n; i++)
+		has_copies |= rebuild_is_copy(tables.names[i]);
 	for (size_t i = 0; i < d->q->x.n_tables; i++) {
 		const struct table_pair *t = &d->q->x.tables[i];
 
+		if (has_copies)
+			resume_rebuild(d, t);
 		list_rebuild(d, t);
 		if (t->replaces && !t->is_dropped)
 			plan_swap(d, t);
