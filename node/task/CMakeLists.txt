@@ -134,6 +134,7 @@ synod_module(synod_task
     reconcile/drift/cause_cascade.c
     reconcile/drift/cause_replica.c
     reconcile/drift/cause_stranded.c
+    reconcile/drift/triggered.c
     reconcile/engine/answers.c
     reconcile/engine/barrier.c
     reconcile/engine/context.c

@@ -96,6 +96,33 @@ class RecreatedTables:
         self.expect_rows("session", (2, "edited"), (8, "added"))
         self.assertTrue(self.find_conflicts("edited"))
 
+    def test_rows_are_replaced_with_the_same_unique_values(self):
+        self.begin("CREATE TABLE seat (id int PRIMARY KEY, code int UNIQUE, guest varchar(20));"
+                   "INSERT INTO seat VALUES (1, 1, NULL)")
+        with self.outage():
+            self.a.sql("DELETE FROM seat; INSERT INTO seat VALUES (2, 1, NULL)")
+            self.b.sql("UPDATE seat SET guest = 'edited'")
+        self.expect_rows("seat", (2, 1, None))
+        self.assertTrue(self.find_conflicts("edited"))
+
+    def test_triggers_of_the_migrated_side(self):
+        """They fire for the other side's writes, and change the written row and other tables."""
+        self.begin(f"""{NOTES}; CREATE TABLE total (id int PRIMARY KEY, n int);
+            INSERT INTO total VALUES (1, 0), (2, 0)""")
+        body = """BEGIN UPDATE total SET n = n + 1 WHERE id = 1; DELETE FROM total WHERE id = 2;
+            INSERT INTO total VALUES (10 + NEW.id, 0);"""
+        trigger = "CREATE TRIGGER counted BEFORE UPDATE ON note FOR EACH ROW"
+        self.alter(f"""CREATE FUNCTION count_note() RETURNS trigger LANGUAGE plpgsql
+                       AS $$ {body} NEW.n := 99; RETURN NEW; END $$;
+                       {trigger} EXECUTE FUNCTION count_note()""",
+                   f"{trigger} {body} SET NEW.n = 99; END")
+        self.b.sql("UPDATE note SET subject = 'edited' WHERE id = 3")
+        rows = {"note": [("1", "one", "1"), ("2", "two", "2"), ("3", "edited", "99")],
+                "total": [("1", "1"), ("13", "0")]}
+        for side in self.a, self.b:
+            self.wait_equal(lambda s=side: {name: dump_rows(s)[name] for name in rows}, rows)
+        self.expect_no_person()
+
     def test_recreated_after_a_pause(self):
         self.begin(SESSIONS, TWO_WAY)
         self.a.sql("DROP TABLE session")

@@ -91,7 +91,10 @@ struct diff {
 	struct diff_rebuild *rebuilds;
 	size_t n_rebuilds;
 	struct diff_ids swapped; /* tables whose copy has taken their name */
-	size_t n_deferred;       /* late steps of tables that are not ready */
+	/* Tables of a bidirectional source that its triggers may change when
+	 * they fire for replicated rows. */
+	struct diff_ids triggered;
+	size_t n_deferred; /* late steps of tables that are not ready */
 	/* Tables that were skipped, because a catalog is ahead of the
 	 * definition. */
 	size_t n_unsettled;

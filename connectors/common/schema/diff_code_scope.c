@@ -287,6 +287,37 @@ static bool belongs_to_sync(const struct differ *d, const struct code_pair *p)
 	       d->q->x.takes_schemas;
 }
 
+/* A catalog does not know which tables a body writes, so each name in a trigger
+ * or a routine counts. */
+static bool is_triggered(const struct differ *d, const struct table_pair *t)
+{
+	const struct code_list *code = d->q->x.source->code;
+	const char *name =
+		writer_split(d->q->x.source->dialect, t->source, d->arena).name;
+
+	for (const struct code_object *c = code->objects;
+	     c != code->objects + code->n; c++)
+		if ((c->is_unguarded &&
+		     strcmp(c->base.table, t->source) == 0) ||
+		    ((c->is_unguarded || c->kind == CODE_ROUTINE) &&
+		     strcasestr(c->base.options, name)))
+			return true;
+	return false;
+}
+
+static void list_triggered(struct differ *d)
+{
+	const struct translation *x = &d->q->x;
+	bool has_unguarded = false;
+
+	for (size_t i = 0; d->q->first_key && i < x->source->code->n; i++)
+		has_unguarded |= d->code->pairs[i].is_in_scope &&
+				 d->code->pairs[i].source->is_unguarded;
+	for (size_t i = 0; has_unguarded && i < x->n_tables; i++)
+		if (is_triggered(d, &x->tables[i]))
+			diff_add_id(d, &d->out->triggered, x->tables[i].id);
+}
+
 void diff_code_choose(struct differ *d)
 {
 	struct code_plan *plan = d->code;
@@ -303,6 +334,7 @@ void diff_code_choose(struct differ *d)
 			plan->pairs[i].source->kind != CODE_ROUTINE &&
 			belongs_to_sync(d, &plan->pairs[i]);
 	include_routines(d);
+	list_triggered(d);
 	/* A comment comes after the object that it describes. */
 	for (size_t i = 0; i < n; i++) {
 		struct code_pair *p = &plan->pairs[i];

@@ -224,6 +224,12 @@ static void read_state(const struct kv *kv, void *arg)
 	struct state_reading *r = arg;
 
 	r->record = migration_read(kv, r->p->task_id);
+	r->p->keeps_triggered =
+		r->record && ledger_unreviewed_delivery(
+				     kv, r->p->sync,
+				     r->record->untriggered_index
+					     ? r->record->untriggered_index
+					     : UINT64_MAX);
 	for (size_t i = 0; i < r->p->request.x.n_tables; i++) {
 		struct table_pair *t = &r->p->tables[i];
 		const struct resync_replica copy = {
@@ -477,6 +483,8 @@ void migration_pass_inspect(struct migration_pass *p)
 	if (rc == 0)
 		rc = compare_schemas(p);
 	p->record.baseline = codec_lend(p->request.baseline);
+	if (p->keeps_triggered)
+		migration_record_keep_triggered(p, stored);
 	if (rc < 0 && rc != ERR_BUSY)
 		migration_record_note(
 			p, false,

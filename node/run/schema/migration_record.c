@@ -159,6 +159,8 @@ void migration_record_make(struct migration_pass *p)
 			   d->dropped.n + count_partitions(&p->target.model);
 	for (size_t i = 0; i < d->n_steps; i++)
 		record_step(p, &d->steps[i]);
+	r->triggered_ids = d->triggered.ids;
+	r->n_triggered_ids = d->triggered.n;
 	r->swapped_ids = d->swapped.ids;
 	r->n_swapped_ids = d->swapped.n;
 	r->rebuilds = arena_zero(&p->arena, d->n_rebuilds, sizeof(void *));
@@ -169,4 +171,31 @@ void migration_record_make(struct migration_pass *p)
 			p, false,
 			schema_text(&p->arena, "%s is not replicated: %s",
 				    d->notes[i].object, d->notes[i].why));
+}
+
+static bool is_triggered(const Synod__Command__Migration *r, uint32_t table_id)
+{
+	for (size_t i = 0; i < r->n_triggered_ids; i++)
+		if (r->triggered_ids[i] == table_id)
+			return true;
+	return false;
+}
+
+void migration_record_keep_triggered(struct migration_pass *p,
+				     const Synod__Command__Migration *stored)
+{
+	Synod__Command__Migration *r = &p->record;
+
+	r->triggered_ids =
+		arena_widen(&p->arena, r->triggered_ids, r->n_triggered_ids,
+			    stored->n_triggered_ids + 1, sizeof(uint32_t));
+	for (size_t i = 0; i < stored->n_triggered_ids; i++) {
+		if (is_triggered(r, stored->triggered_ids[i]))
+			continue;
+		r->triggered_ids[r->n_triggered_ids++] =
+			stored->triggered_ids[i];
+		r->untriggered_index = stored->untriggered_index
+					       ? stored->untriggered_index
+					       : p->index;
+	}
 }

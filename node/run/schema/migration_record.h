@@ -33,5 +33,8 @@ bool migration_is_due(const struct migration_attempt *a);
 void migration_record_make(struct migration_pass *p);
 void migration_record_note(struct migration_pass *p, bool is_failure,
 			   const char *text);
+/* Adds the stored record's tables whose triggers have gone since. */
+void migration_record_keep_triggered(struct migration_pass *p,
+				     const Synod__Command__Migration *stored);
 
 #endif

@@ -2,7 +2,10 @@
  * this side alone (docs/internals/design/review.md). The ledger says in which
  * tables. Only what this side has lost counts, and the other sides win. One
  * round reviews one sync. Sites that are unreachable or lagging are left out;
- * the review then stays due until it was made with all of them. */
+ * the review then stays due until it was made with all of them.
+ *
+ * The migrated side of a mirror has a second kind of round, for what its
+ * triggers have changed in Synod's own transactions (triggered.h). */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,6 +13,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/scrub.h"
 #include "node/task/peer_progress.h"
+#include "node/task/reconcile/drift/triggered.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/engine/fk_graph.h"
 #include "proto/level.h"
@@ -42,7 +46,9 @@ struct review {
 	bool is_incomplete; /* it has skipped rows or tables, and stays due */
 	struct cascade_risk *risks; /* one for each table of the capture */
 	enum fk_risk *verdicts;     /* likewise; NULL until the keys are read */
-	uint64_t watermark;         /* what must arrive first */
+	struct triggered
+		triggered;  /* its `sent` is 0 in a round for cascades */
+	uint64_t watermark; /* what must arrive first */
 	int64_t watermark_us;
 };
 
@@ -50,8 +56,10 @@ struct reviews {
 	struct review current;
 	size_t next_sync;      /* place in the definition */
 	uint64_t looked_index; /* what was decided at the last look for work */
-	int64_t rested_us;     /* by then it has made up for its reading */
+	/* By then each kind of round has made up for its reading. */
+	int64_t rested_us[2];
 	bool is_failure_reported;
+	bool was_for_cascades; /* the two kinds of rounds take turns */
 	struct partial_review *partials;
 	size_t n_partials;
 };
@@ -59,6 +67,11 @@ struct reviews {
 static struct review *review_of(const struct reconcile_job *j)
 {
 	return &((struct reviews *)j->data)->current;
+}
+
+static int64_t *rested_us_of(struct reviews *x)
+{
+	return &x->rested_us[x->current.triggered.sent != 0];
 }
 
 static bool is_reviewed(const struct reconcile_job *j,
@@ -164,7 +177,12 @@ static void read_review(const struct kv *kv, void *arg)
 	struct review *r = review_of(j);
 
 	r->last = ledger_reviewed(kv, r->sync->id, own_id);
-	if (!ledger_review_is_due(kv, r->sync, &r->last, &r->now))
+	const bool is_due =
+		ledger_review_is_due(kv, r->sync, &r->last, &r->now);
+
+	if (!is_due || ((struct reviews *)j->data)->was_for_cascades)
+		r->triggered = triggered_find(kv, c, r->sync);
+	if (!is_due && !r->triggered.sent)
 		return;
 	r->has_moved_silently =
 		ledger_has_moved_silently(kv, r->sync->id, own_id);
@@ -189,6 +207,7 @@ static void drop_review(struct review *r)
 {
 	free(r->risks);
 	free(r->verdicts);
+	free(r->triggered.is_listed);
 	*r = (struct review){0};
 }
 
@@ -201,10 +220,13 @@ static bool is_review_due(struct reconcile_job *j)
 	c->ports->state(c->ports->ctx, read_review, j);
 	if (!r->risks)
 		return false;
-	const bool is_calm = r->now.crossed <= x->looked_index;
+	const bool is_calm =
+		(r->triggered.sent ? r->triggered.sent : r->now.crossed) <=
+		x->looked_index;
 
 	r->sides &= c->ports->heard(c->ports->ctx, r->sync->id);
-	if (context_now(c) + (is_calm ? REVIEW_DEBT_US : 0) < x->rested_us ||
+	if (context_now(c) + (is_calm ? REVIEW_DEBT_US : 0) <
+		    *rested_us_of(x) ||
 	    !is_worthwhile(j) || !is_sync_running(j))
 		return false;
 	for (size_t i = 0; i < c->host.tables->n; i++) {
@@ -281,7 +303,8 @@ static bool begin_review(struct reconcile_job *j)
 			mem_zero(c->host.tables->n + 1, sizeof *r->verdicts);
 		fk_graph_assess(keys, r->risks, &r->last, r->verdicts);
 	}
-	if (r->verdicts[q->item.tag] == FK_SAFE)
+	if (r->triggered.sent ? !r->triggered.is_listed[q->item.tag]
+			      : r->verdicts[q->item.tag] == FK_SAFE)
 		return false;
 	/* The pause may have begun since the tables were listed. */
 	if (c->ports->is_paused(c->ports->ctx, r->sync->id,
@@ -290,13 +313,18 @@ static bool begin_review(struct reconcile_job *j)
 		return false;
 	}
 	q->without = ~r->sides;
-	q->winner = RECONCILE_OTHERS;
 	q->rules.still_us = REVIEW_STILL_US;
+	r->has_compared = true;
+	if (r->triggered.sent) {
+		q->winner = RECONCILE_THIS;
+		q->rules.is_parted = true;
+		return true;
+	}
+	q->winner = RECONCILE_OTHERS;
 	q->rules.refers = fk_graph_refers(keys, q->item.tag);
 	/* Other sides' writes to the old keys found no row here. */
 	q->rules.lacks_values =
 		r->has_moved_silently && r->verdicts[q->item.tag] == FK_REKEYED;
-	r->has_compared = true;
 	return true;
 }
 
@@ -368,11 +396,30 @@ static void skip_dead_letters(struct reconcile_job *j,
 	batch->n = n;
 }
 
+/* A row that this side lacks may have been lost to a cascade instead of a
+ * trigger, and is then restored by the other kind of round. */
+static void spare_cascaded(const struct kv *kv, void *arg)
+{
+	const struct review_batch *b = arg;
+	struct review *r = review_of(b->job);
+	const struct ledger_review last = ledger_reviewed(
+		kv, r->sync->id, context_connection(b->job->context));
+
+	if (!ledger_review_is_due(kv, r->sync, &last,
+				  &(struct ledger_review){0}))
+		return;
+	b->batch->n = 0;
+	r->is_incomplete = true;
+}
+
 static bool decide_review(struct reconcile_job *j,
 			  struct reconcile_batch *batch)
 {
 	const struct task_ports *p = j->context->ports;
 
+	if (review_of(j)->triggered.sent && batch->are_missing)
+		p->state(p->ctx, spare_cascaded,
+			 &(struct review_batch){j, batch});
 	if (j->compare)
 		p->state(p->ctx, skip_undone, &(struct review_batch){j, batch});
 	skip_dead_letters(j, batch);
@@ -385,13 +432,21 @@ static void end_review(struct reconcile_job *j, enum reconcile_outcome outcome)
 	const int64_t now_us = context_now(j->context);
 	struct err_subject about = {.n_rows = j->n_repaired};
 	struct reviews *x = j->data;
+	int64_t *rested_us = rested_us_of(x);
 
 	x->current.is_incomplete |= j->figures.n_moving != 0;
-	x->rested_us = (x->rested_us > now_us ? x->rested_us : now_us) +
-		       j->busy_us * LIMIT_REVIEW_SHARE;
+	*rested_us = (*rested_us > now_us ? *rested_us : now_us) +
+		     j->busy_us * LIMIT_REVIEW_SHARE;
 	if (j->n_repaired == 0)
 		return;
 	snprintf(about.table, sizeof about.table, "%s", table);
+	if (x->current.triggered.sent) {
+		task_event(
+			j->context->ports, "trigger_effects_sent", &about,
+			"%.63s: triggers changed rows of %.63s when Synod wrote there; they are sent to the other sides",
+			context_name(j->context), table);
+		return;
+	}
 	task_event(
 		j->context->ports, "rows_regained", &about,
 		"%.63s: a foreign key deleted or changed rows of %.63s on this side only; "
@@ -423,8 +478,9 @@ static void finish_review(struct reconcile_job *j)
 	body.task_id = c->spec->id;
 	body.epoch = c->spec->epoch;
 	body.sync_id = r->sync->id;
-	body.crossed = r->now.crossed;
-	body.gone = r->now.gone;
+	body.sent = r->triggered.sent;
+	body.crossed = body.sent ? 0 : r->now.crossed;
+	body.gone = body.sent ? 0 : r->now.gone;
 	context_propose(c, &body.base);
 }
 
@@ -445,6 +501,7 @@ static void end_review_round(struct reconcile_job *j)
 			context_name(j->context), r->sync->name,
 			SCRUB(j->context->spec->catalog, &j->error));
 	x->is_failure_reported = j->error.code != 0;
+	x->was_for_cascades = !r->triggered.sent;
 	if (j->n_left == 0 && !r->is_incomplete)
 		finish_review(j);
 	j->due_us = context_now(j->context) +

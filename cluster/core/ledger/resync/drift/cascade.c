@@ -21,6 +21,9 @@ enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
 static const enum slot GAP_LEFT = CROSSED;
 /* In the record of a table, the fourth slot has the last replay. */
 static const enum slot REPLAYED = SENT;
+/* In that of a sync, it has the last delivery to a mirror's migrated side whose
+ * triggers' effects have been reviewed. */
+static const enum slot DONE_SENT = SENT;
 
 static struct key table_key(uint32_t table_id)
 {
@@ -224,8 +227,9 @@ bool ledger_review(const struct ledger_world *w,
 	if (task_kind(c->task_id) != TASK_CAPTURE ||
 	    !tasks_is_owner(w->tasks, c->task_id, c->epoch) ||
 	    !catalog_sync(w->catalog, c->sync_id) || c->crossed >= w->index ||
-	    c->gone >= w->index)
+	    c->gone >= w->index || c->sent >= w->index)
 		return false;
+	raise_slot(w->kv, side_key(c->sync_id, 0), DONE_SENT, c->sent);
 	raise_slot(w->kv, side_key(c->sync_id, id), DONE_CROSSED, c->crossed);
 	raise_slot(w->kv, side_key(c->sync_id, id), DONE_GONE, c->gone);
 	return true;
@@ -306,6 +310,18 @@ bool ledger_review_is_due(const struct kv *kv,
 	}
 	*out = now;
 	return true;
+}
+
+uint64_t ledger_unreviewed_delivery(const struct kv *kv,
+				    const Synod__Definition__Sync *sync,
+				    uint64_t index)
+{
+	const uint64_t last =
+		read_slot(kv, side_key(sync->id, sync->mirrored_id), SENT);
+	const uint64_t sent = last < index ? last : index;
+
+	return sent > read_slot(kv, side_key(sync->id, 0), DONE_SENT) ? sent
+								      : 0;
 }
 
 connection_set ledger_lagging(const struct kv *kv,

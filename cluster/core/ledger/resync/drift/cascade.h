@@ -43,6 +43,11 @@ bool ledger_review_is_due(const struct kv *kv,
 			  const Synod__Definition__Sync *sync,
 			  const struct ledger_review *last,
 			  struct ledger_review *out);
+/* Returns the last entry that was sent to a mirror's migrated side, but at most
+ * `index`. 0: a review has covered what that side's triggers did for it. */
+uint64_t ledger_unreviewed_delivery(const struct kv *kv,
+				    const Synod__Definition__Sync *sync,
+				    uint64_t index);
 /* Returns the sides that have not confirmed all deliveries up to this entry. */
 connection_set ledger_lagging(const struct kv *kv,
 			      const Synod__Definition__Sync *sync,
