@@ -65,6 +65,15 @@ class RebuiltTwoWay(SchemaStory):
         self.assertTrue(self.is_journaled("only b"))
         self.write_on_both("INSERT INTO tag (name, rank) VALUES ('{}', 1)")
 
+    def test_update_of_a_made_up_key_is_reported(self):
+        self.begin("CREATE TABLE tag (id int PRIMARY KEY, name text); INSERT INTO tag VALUES (1, 'x')")
+        self.a.sql("ALTER TABLE tag ALTER id TYPE uuid USING md5(name)::uuid")
+
+        def is_reported():
+            self.b.sql("UPDATE tag SET name = random() WHERE length(id::text) > 9")
+            return "temporary key" in self.cluster.run("status").stdout
+        wait_until(is_reported, "the notice")
+
     def test_new_key_column(self):
         self.begin(ACCOUNTS)
         self.deploy(NEW_KEY, "INSERT INTO account VALUES ('only b')")

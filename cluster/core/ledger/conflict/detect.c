@@ -691,6 +691,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 {
 	cascade_note_change(t, c);
 	difference_note_change(t, r, c);
+	migrated_watch_keys(t, r, c);
 	/* Even a parked row supplies the columns that the winner lacks. */
 	if (is_parked_here(t, c) && !(c->is_read && is_head_short(t, r, c))) {
 		claim_parked(t, r, c);

@@ -6,7 +6,9 @@
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row/image.h"
+#include "cluster/core/loss.h"
 #include "cluster/core/migration.h"
 #include "proto/level.h"
 #include "proto/retype.h"
@@ -210,4 +212,27 @@ bool migrated_take(struct ledger_turn *t, struct row *r,
 		crown_row(t, r, c, &letter);
 	value_buf_free(&buf);
 	return has_lost;
+}
+
+/* -- made-up keys ---------------------------------------------------------- */
+void migrated_watch_keys(const struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c)
+{
+	const Synod__Definition__Side *side = catalog_side(t->table, c->maker);
+
+	if (!side || !side->rebuilt_digest || c->is_read ||
+	    image_is_delete(c->image) || arbitration_is_insert(t, c))
+		return;
+	const struct resync_precedence p =
+		precedence_of(t->w->kv, t->table->table->id);
+	const bool is_absent =
+		r->is_known && r->is_read && image_is_delete(r->image);
+
+	if (p.has_made_up_keys && (!p.is_done || is_absent))
+		(void)loss_raise(
+			t->w,
+			&(struct loss){.table_id = t->table->table->id,
+				       .time_us = t->time_us},
+			"a row was updated while the table's rebuild had given it a temporary key, "
+			"so it may now exist twice; delete the row with that key");
 }

@@ -29,6 +29,10 @@ bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
  * it has replaced the winner, and was saved. */
 bool migrated_take(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
+/* Raises a notice if the change may update a row under the key that a rebuild
+ * has made up for it. That adds a row to the migrated side. */
+void migrated_watch_keys(const struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c);
 /* Returns true if this side is the migrated one, and has given the field's
  * column another type. Its values then win a backfill. */
 bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,

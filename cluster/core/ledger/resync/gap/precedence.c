@@ -5,6 +5,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 #include "proto/rebuilt.h"
 #include "proto/resend.h"
 
@@ -12,9 +13,9 @@ static void save_precedence(const struct kv *kv, uint32_t table_id,
 			    struct resync_precedence x)
 {
 	struct key key = key_of_u32(KEY_PRECEDENCE, table_id);
-	const uint8_t v[] = {(uint8_t)x.connection_id, x.is_done};
+	const uint8_t v[] = {(uint8_t)x.connection_id, x.is_done, 1};
 
-	key_put(kv, key, (struct bytes){v, sizeof v});
+	key_put(kv, key, (struct bytes){v, sizeof v - !x.has_made_up_keys});
 }
 
 /* A side that lags in a key change goes first, but must not delete the rows
@@ -52,6 +53,29 @@ static uint32_t find_asked(const struct catalog_table *was,
 	return 0;
 }
 
+/* Any value can be cast to text. The earlier table may have the new key
+ * already, if the rebuilt side has yet to get it. */
+static bool has_made_up_keys(const struct catalog *before,
+			     const struct catalog_table *t)
+{
+	const Synod__Definition__Sync *sync = catalog_sync(before, t->sync->id);
+	const Synod__Definition__Table *was =
+		sync ? lookup_table_named(sync, t->table->name) : NULL;
+
+	for (size_t i = 0;
+	     was && i < t->table->n_fields && t->table->fields[i]->is_key;
+	     i++) {
+		const Synod__Definition__Field *key = t->table->fields[i];
+		const Synod__Definition__Field *old =
+			lookup_field(was, key->name);
+
+		if (!old || was->sides[rebuilt_place(sync, was)]->has_old_key ||
+		    (old->type != key->type && key->type != VALUE_TEXT))
+			return true;
+	}
+	return false;
+}
+
 void precedence_follow(const struct ledger_world *w,
 		       const struct catalog *before)
 {
@@ -67,7 +91,12 @@ void precedence_follow(const struct ledger_world *w,
 			   : NULL;
 		if (!was && !t->table->n_predecessor_ids &&
 		    rebuilt_from_own_rows(t->table))
-			grant_precedence(w, t, t->sync->mirrored_id);
+			save_precedence(
+				w->kv, t->table->id,
+				(struct resync_precedence){
+					.connection_id = t->sync->mirrored_id,
+					.has_made_up_keys =
+						has_made_up_keys(before, t)});
 		/* Uncaptured rows take precedence over a new column. */
 		if (!p || !p->blind)
 			grant_precedence(
@@ -81,10 +110,11 @@ void precedence_follow(const struct ledger_world *w,
 void precedence_end(const struct ledger_world *w, uint32_t table_id,
 		    uint32_t connection_id)
 {
-	if (precedence_of(w->kv, table_id).connection_id == connection_id)
-		save_precedence(w->kv, table_id,
-				(struct resync_precedence){connection_id,
-							   .is_done = true});
+	struct resync_precedence x = precedence_of(w->kv, table_id);
+
+	x.is_done = true;
+	if (x.connection_id == connection_id)
+		save_precedence(w->kv, table_id, x);
 }
 
 struct resync_precedence precedence_of(const struct kv *kv, uint32_t table_id)
@@ -93,6 +123,7 @@ struct resync_precedence precedence_of(const struct kv *kv, uint32_t table_id)
 
 	if (!key_get(kv, key_of_u32(KEY_PRECEDENCE, table_id), &v))
 		return (struct resync_precedence){0};
-	CHECK(v.len == 2);
-	return (struct resync_precedence){v.data[0], v.data[1] != 0};
+	CHECK(v.len == 2 || v.len == 3);
+	return (struct resync_precedence){v.data[0], v.data[1] != 0,
+					  v.len == 3};
 }

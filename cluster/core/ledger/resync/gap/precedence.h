@@ -17,6 +17,9 @@
 struct resync_precedence {
 	uint32_t connection_id; /* 0 if no side ever had precedence. */
 	bool is_done;           /* It does not apply to a later gap. */
+	/* The other side has been rebuilt, and its rows could not keep their
+	 * keys. They have made-up ones until this resynchronization arrives. */
+	bool has_made_up_keys;
 };
 struct resync_precedence precedence_of(const struct kv *kv, uint32_t table_id);
 
