@@ -229,7 +229,7 @@ static bool may_be_settled_here(const struct waiting_scan *r,
 	if (l->connection_id == here)
 		return r->spec->level >= LEVEL_DEPLOYS &&
 		       (is_old || l->code == ERR_UNFIT) &&
-		       migrated_explains(kv, table, l, r->wall_us);
+		       migrated_may_lose(kv, table, l, r->wall_us);
 	/* Its partition may have been dropped before the mirror had it. */
 	if (l->code == ERR_UNFIT && table->sync->allows_drops &&
 	    table->sync->mirrored_id == here)

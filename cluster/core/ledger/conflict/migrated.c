@@ -75,17 +75,25 @@ static bool is_structural(const struct catalog_table *table, int code)
 	return code == ERR_UNFIT || code == ERR_EXISTS || code == ERR_NOTFOUND;
 }
 
-bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
-		       const struct ledger_letter *letter, int64_t now_us)
+static bool is_candidate(const struct catalog_table *table,
+			 const struct ledger_letter *letter, int64_t now_us)
 {
 	if (!migrated_is_side(table, letter->connection_id) ||
 	    !table->is_current || !is_structural(table, letter->code) ||
 	    now_us - letter->time_us > MIGRATED_RECENT_US)
 		return false;
+	const enum change_op op = image_decode(letter->change).op;
+
+	return op != CHANGE_DELETE && op != CHANGE_UNREAD;
+}
+
+static bool is_explained(const struct kv *kv, const struct catalog_table *table,
+			 const struct ledger_letter *letter, int64_t now_us)
+{
+	if (!is_candidate(table, letter, now_us))
+		return false;
 	const struct change c = image_decode(letter->change);
 
-	if (c.op == CHANGE_DELETE || c.op == CHANGE_UNREAD)
-		return false;
 	if (has_old_columns(table->table,
 			    catalog_side(table, letter->connection_id), &c,
 			    letter->text))
@@ -97,6 +105,14 @@ bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
 						     connection_first(rest))))
 			return true;
 	return false;
+}
+
+bool migrated_may_lose(const struct kv *kv, const struct catalog_table *table,
+		       const struct ledger_letter *letter, int64_t now_us)
+{
+	return letter->code == ERR_EXISTS
+		       ? is_candidate(table, letter, now_us)
+		       : is_explained(kv, table, letter, now_us);
 }
 
 bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,
@@ -125,36 +141,50 @@ static bool is_ordinary_clash(const struct ledger_turn *t, const struct row *r,
 	return false;
 }
 
+/* Has the winner brought back a row that the migrated side had deleted? */
+static bool is_revived(const struct row *r, const struct ledger_claim *read)
+{
+	return image_is_delete(read->image) &&
+	       vvec_get(&r->vector, read->maker);
+}
+
 /* A later winner than the rejected one is queued after it, and is not even
  * tried while its parent row is missing. So the first error is held against the
- * winner's own values, which may fit. */
-static bool is_winner_rejected(const struct ledger_turn *t, const struct row *r,
-			       const struct ledger_letter *first)
+ * winner's own values, which may fit. False: the winner is yet to be tried. */
+static bool find_rejection(const struct ledger_turn *t, const struct row *r,
+			   struct ledger_letter *letter)
 {
-	const struct ledger_place end = {.connection_id = first->connection_id,
-					 .table_id = first->table_id,
-					 .key = first->key,
+	const struct ledger_place end = {.connection_id = letter->connection_id,
+					 .table_id = letter->table_id,
+					 .key = letter->key,
 					 .index = UINT64_MAX};
-	struct ledger_letter last, winner = *first;
+	struct ledger_letter last;
 
-	if (r->index <= first->index)
-		return migrated_explains(t->w->kv, t->table, first, t->time_us);
+	if (r->index <= letter->index)
+		return true;
 	const uint64_t id = ledger_last_letter(t->w->kv, &end);
 
 	if (!id)
 		return false;
 	letter_get(t->w->kv, id, &last);
-	winner.change = last.change;
+	letter->change = last.change;
 	return r->index <= last.index &&
-	       t->time_us - last.time_us >= MIGRATED_QUEUED_US &&
-	       migrated_explains(t->w->kv, t->table, &winner, t->time_us);
+	       t->time_us - last.time_us >= MIGRATED_QUEUED_US;
 }
 
+/* A data migration often replaces rows by others with the same unique values.
+ * An update that has won against such a delete needs no operator. */
 static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
-			    const struct ledger_letter *letter)
+			    const struct ledger_claim *read,
+			    struct ledger_letter letter)
 {
-	return !image_is_delete(r->image) && is_winner_rejected(t, r, letter) &&
-	       !is_ordinary_clash(t, r, letter);
+	if (image_is_delete(r->image) || !find_rejection(t, r, &letter))
+		return false;
+	if (is_revived(r, read))
+		return migrated_may_lose(t->w->kv, t->table, &letter,
+					 t->time_us);
+	return is_explained(t->w->kv, t->table, &letter, t->time_us) &&
+	       !is_ordinary_clash(t, r, &letter);
 }
 
 static void journal_loser(struct ledger_turn *t, const struct row *r,
@@ -206,7 +236,7 @@ bool migrated_take(struct ledger_turn *t, struct row *r,
 		ledger_parked(t->w->kv, c->maker, t->table->table->id,
 			      image_decode(c->image).key);
 	const bool has_lost = id && letter_find(t->w->kv, id, &buf, &letter) &&
-			      has_winner_lost(t, r, &letter);
+			      has_winner_lost(t, r, c, letter);
 
 	if (has_lost)
 		crown_row(t, r, c, &letter);

@@ -22,8 +22,9 @@ struct row;
 bool migrated_is_side(const struct catalog_table *table,
 		      uint32_t connection_id);
 /* Returns true if the migrated side has rejected the dead letter recently, and
- * a migration can explain that. Any thread may call it, with any kv. */
-bool migrated_explains(const struct kv *kv, const struct catalog_table *table,
+ * a migration or that side's own delete may explain that. Any thread may call
+ * it, with any kv. */
+bool migrated_may_lose(const struct kv *kv, const struct catalog_table *table,
 		       const struct ledger_letter *letter, int64_t now_us);
 /* Takes a row that was read on a side where its key is parked. Returns true if
  * it has replaced the winner, and was saved. */
