@@ -17,7 +17,7 @@ struct local_table {
 static const char migrations[] =
 	"it records which migrations have run on this database, "
 	"so syncing it would keep the other side from being migrated; "
-	"exclude it";
+	"exclude it, and run a data migration on one side only";
 static const char schedules[] =
 	"it coordinates the jobs of one application instance, "
 	"so syncing it would run jobs twice or not at all; "
