@@ -122,6 +122,10 @@ const struct schema_object *diff_find_own(const struct differ *d,
  * is_new: the table is compared for the first time. */
 void diff_column_order(struct differ *d, const struct table_pair *t,
 		       const struct matching *m, bool is_new);
+/* For a primary key that the target lacks. True: the sync treats the table as
+ * one without a key, and a structural step replaces it by one that has it. */
+bool diff_gain_key(struct differ *d, const struct table_pair *t,
+		   const struct schema_object *key);
 /* Lists the tables that a copy may replace, and plans the swaps. It comes last,
  * because the other steps use the copies' names. */
 void diff_rebuilds(struct differ *d);

@@ -133,6 +133,23 @@ void diff_column_order(struct differ *d, const struct table_pair *t,
 			diff_late_time(d, t->target));
 }
 
+/* -- a table that gets a key ----------------------------------------------- */
+/* Its updates would otherwise stay deletes and inserts, and one row would not
+ * supersede its earlier versions. */
+bool diff_gain_key(struct differ *d, const struct table_pair *t,
+		   const struct schema_object *key)
+{
+	if (!t->is_keyless || !d->q->may_rebuild || !t->is_created ||
+	    t->is_rebuild_refused || diff_find_own(d, t))
+		return false;
+	diff_add_structural_step(
+		d, "add", key,
+		(struct ddl_change){
+			.obstacle = "the table is replicated without a key"},
+		STEP_EARLY);
+	return true;
+}
+
 /* -- the tables that a copy may replace ------------------------------------ */
 static bool is_partition(const struct schema_model *m, const char *table)
 {

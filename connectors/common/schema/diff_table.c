@@ -451,7 +451,8 @@ static void add_object(struct table_differ *x, const struct schema_object *o)
 	    diff_late_time(x->d, o->parent) == STEP_LATE)
 		time = STEP_EARLY;
 	x->lacks_index |= o->kind == OBJECT_INDEX;
-	if (attach_partition(x, o))
+	if (attach_partition(x, o) ||
+	    (o->kind == OBJECT_PRIMARY_KEY && diff_gain_key(x->d, x->t, o)))
 		return;
 	record_shared(x, o, o);
 	add_step(x, "add", o, writer_add(&x->m.target, o), time);

@@ -57,6 +57,8 @@ const char *translation_why_unkept(const struct table_pair *t,
 		return "the table keeps rows that the source deletes";
 	if (parent && parent->is_filtered)
 		return "the referenced table is filtered";
+	if (parent && parent->is_keyless)
+		return "the referenced table is replicated without a key";
 	return translate_why_transformed(t, columns);
 }
 

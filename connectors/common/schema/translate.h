@@ -24,6 +24,7 @@ struct table_pair {
 	bool is_filtered;   /* the target gets only some rows */
 	bool keeps_deleted; /* it keeps rows that the source no longer has */
 	bool is_shared;     /* it also has the rows of other sources */
+	bool is_keyless;    /* an update arrives as a delete and an insert */
 	/* The target's table is a new copy that will take this name; or NULL.
 	 */
 	const char *replaces;
@@ -41,6 +42,7 @@ struct table_pair {
 	bool is_ready;
 	/* It is stopped, held or being altered, because of a schema change. */
 	bool is_waiting;
+	bool is_rebuild_refused; /* the last attempt has failed */
 };
 
 /* The name that the target's table has after any rebuild. */

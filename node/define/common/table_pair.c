@@ -4,6 +4,7 @@
 
 #include "connectors/common/table/reshape.h"
 #include "node/define/common/names.h"
+#include "proto/keyless.h"
 #include "proto/lookup.h"
 
 static bool has_expression(const Synod__Definition__Side *s, size_t field)
@@ -73,11 +74,13 @@ struct table_pair table_pair_of(const Synod__Definition__Table *t,
 		.keeps_deleted = !target->is_source &&
 				 (t->keeps_deleted || source->keeps_left),
 		.is_shared = target->n_constants > 0,
+		.is_keyless = keyless_is(t),
 		.replaces = target->replaces[0] ? target->replaces : NULL,
 		.id = t->id,
 		.first_id =
 			t->n_predecessor_ids ? t->predecessor_ids[0] : t->id,
 		.is_created = target->is_created,
+		.is_rebuild_refused = target->rebuild_failure[0] != 0,
 		.is_waiting = is_changing(source) || is_changing(target)};
 
 	out.is_ready = !out.is_waiting;
