@@ -26,7 +26,8 @@ synod_module(synod_connectors
     common/planner/isolate_deferred.c common/planner/isolate_scan.c common/planner/model.c common/planner/order.c
     common/planner/parts.c common/planner/plan.c common/planner/ready.c common/planner/rules.c common/planner/rules_certain.c
     common/planner/transition.c common/planner/waiting.c
-    common/schema/array_casts.c common/schema/diff_enum.c common/schema/diff_rebuild.c common/schema/rebuild.c
+    common/schema/array_casts.c common/schema/diff_enum.c common/schema/diff_partition.c common/schema/diff_rebuild.c
+    common/schema/rebuild.c
     common/schema/baseline.c common/schema/diff.c common/schema/diff_table.c common/schema/kept.c common/schema/match.c
     common/schema/model.c common/schema/syntax.c common/schema/translate.c common/schema/writer.c common/schema/writer_mysql.c
     common/schema/column_type.c common/schema/defaults.c common/schema/expression.c common/schema/expression_rules.c

@@ -14,8 +14,9 @@
 
 /* Every query returns these columns. $1 has the OIDs of the tables, $2 says
  * whether the other objects are wanted, $3 the counters, $4 the code, and $5
- * the composite types. The search path is empty, so all names come with their
- * schema. */
+ * the composite types. With $6 the tables are partitions, and what they inherit
+ * is left out. The search path is empty, so all names come with their schema.
+ */
 enum {
 	AT_TABLE,
 	AT_NAME,
@@ -80,6 +81,10 @@ enum {
 	"from pg_attribute a left join pg_attrdef d on adrelid = attrelid " \
 	"and adnum = attnum " \
 	"where attrelid = any ($1) and attnum > 0 and not attisdropped "
+#define IN_PARENT(what) \
+	"(select " what " from pg_inherits join pg_attribute p on p.attrelid " \
+	"= inhparent left join pg_attrdef on (adrelid, adnum) = (p.attrelid, " \
+	"p.attnum) where inhrelid = a.attrelid and p.attname = a.attname)"
 #define SEQUENCE_OPTIONS \
 	"format('INCREMENT BY %s MINVALUE %s MAXVALUE %s CACHE %s %sCYCLE', " \
 	"seqincrement, seqmin, seqmax, seqcache, case when not seqcycle then " \
@@ -222,8 +227,8 @@ static const struct {
 	 "user-defined' when attgenerated <> '' then " UNSAFE("adbin") " end "
 	 COLUMNS "order by attrelid, attnum"},
 	{OBJECT_NOT_NULL,
-	 "select attrelid::regclass, attname " COLUMNS "and attnotnull order "
-	 "by attrelid, attnum"},
+	 "select attrelid::regclass, attname " COLUMNS "and attnotnull and "
+	 "not ($6 and " IN_PARENT("attnotnull") ") order by attrelid, attnum"},
 	{OBJECT_DEFAULT,
 	 "select attrelid::regclass, attname, pg_get_expr(adbin, adrelid), "
 	 "null, null, null, null, " LIST("select refobjid::regclass from "
@@ -234,7 +239,9 @@ static const struct {
 	 "s.relname = substring(pg_get_expr(adbin, adrelid) from "
 	 "'^nextval.*[''.\"]([^''.\"]+)\"?''::text')::name") ", null, "
 	 UNSAFE("adbin") EXTENSION("pg_attrdef", "d.oid") " " COLUMNS "and "
-	 "adbin is not null and attgenerated = '' order by attrelid, attnum"},
+	 "attgenerated = '' and case when $6 then pg_get_expr(adbin, adrelid) "
+	 "is distinct from " IN_PARENT("pg_get_expr(adbin, adrelid)")
+	 " else adbin is not null end order by attrelid, attnum"},
 	{OBJECT_IDENTITY,
 	 "select attrelid::regclass, attname, case attidentity when 'a' then "
 	 "'ALWAYS' else 'BY DEFAULT' end, " SEQUENCE_OPTIONS " || ' START WITH "
@@ -256,7 +263,8 @@ static const struct {
 	 " from pg_index i join pg_class c on c.oid = indexrelid left join "
 	 "pg_constraint k on conrelid = indrelid and conindid = indexrelid and "
 	 "contype in ('p', 'u', 'x') "
-	 "where indrelid = any ($1) order by indexrelid"},
+	 "where indrelid = any ($1) and not ($6 and c.relispartition) order by "
+	 "indexrelid"},
 	{OBJECT_CHECK,
 	 "select conrelid::regclass, conname, pg_get_constraintdef(k.oid), "
 	 "null, nullif(confrelid, 0)::regclass, " NAMES("conrelid", "conkey")
@@ -264,7 +272,8 @@ static const struct {
 	 "= 'f' then 'f' end, case when not convalidated then 'i' end), "
 	 UNSAFE("conbin") EXTENSION("pg_constraint", "k.oid")
 	 " from pg_constraint k where conrelid = any ($1) and contype in ('c', "
-	 "'f') and conparentid = 0 order by k.oid"},
+	 "'f') and conparentid = 0 and not ($6 and coninhcount > 0) order by "
+	 "k.oid"},
 	{OBJECT_VIEW,
 	 "select null, c.oid::regclass, btrim(pg_get_viewdef(c.oid), ' ;'), "
 	 "'WITH (' || array_to_string(reloptions, ', ') || ')', (select "
@@ -291,22 +300,6 @@ static const struct {
 	 "not $4 and polrelid = any ($1) "
 	 "union select inhrelid, inhparent::regclass::text, 'inheritance from' "
 	 "from pg_inherits where inhrelid = any ($1) "
-	 /* What a partition has, and does not get from its parent. */
-	 "union select p.oid, format('%s in %s', own.name, t.relid), "
-	 "'partition ' || own.noun from pg_class p, pg_partition_tree(p.oid) t, "
-	 "lateral (select conname, 'constraint' from pg_constraint "
-	 "where conrelid = t.relid and coninhcount = 0 and conparentid = 0 "
-	 "and contype in ('c', 'f') "
-	 "union all select relname, 'index' from pg_index join pg_class i on "
-	 "i.oid = indexrelid where indrelid = t.relid and not relispartition "
-	 "and relname !~ '_synod_' "
-	 "union all select attname, 'default' from pg_attribute a join "
-	 "pg_attrdef on (adrelid, adnum) = (attrelid, attnum) "
-	 "where attrelid = t.relid and pg_get_expr(adbin, adrelid) is distinct "
-	 "from (select pg_get_expr(adbin, adrelid) from pg_attribute join "
-	 "pg_attrdef on (adrelid, adnum) = (attrelid, attnum) "
-	 "where attrelid = p.oid and attname = a.attname)) own (name, noun) "
-	 "where p.oid = any ($1) and p.relkind = 'p' and t.level > 0 "
 	 "union select null, c.oid::regclass::text, case relkind when 'm' then "
 	 "'materialized view' when 'f' then 'foreign table' else 'composite "
 	 "type' end from pg_class c "
@@ -473,50 +466,88 @@ static int list_tables(const struct object_request *request,
 	return 0;
 }
 
+/* Runs one of the queries for these tables, or for their partitions. */
+static int run_query(const struct object_request *request, size_t i,
+		     const char *oids, bool are_partitions,
+		     struct schema_model *out, struct err *e)
+{
+	const struct schema_query *q = request->query;
+	struct sql sql = {0};
+	PGresult *r = NULL;
+
+	/* This gives the parameters their types, also those that are unused. */
+	sql_add(&sql,
+		"with typed as (select $1::oid[], $2::bool, $3::bool, "
+		"$4::bool, $5::bool, $6::bool) %s",
+		queries[i].sql);
+	const int error = pg_session_call(
+		request->session,
+		&(struct session_call){sql.text,
+				       6,
+				       {oids, q->wants_others ? "t" : "f",
+					q->wants_counters ? "t" : "f",
+					q->wants_code ? "t" : "f",
+					q->wants_composites ? "t" : "f",
+					are_partitions ? "t" : "f"}},
+		&r, e);
+
+	for (int row = 0; !error && row < PQntuples(r); row++)
+		take_object(&(struct object_row){r, row, out->arena},
+			    queries[i].kind, out);
+	PQclear(r);
+	sql_free(&sql);
+	return error;
+}
+
+static int read_partitions(const struct object_request *request,
+			   const char *oids, struct schema_model *out,
+			   struct err *e)
+{
+	static const unsigned kinds =
+		1U << OBJECT_TABLE | 1U << OBJECT_NOT_NULL |
+		1U << OBJECT_DEFAULT | 1U << OBJECT_INDEX | 1U << OBJECT_CHECK;
+	const struct session_call call = {
+		"select array(select relid::oid from pg_partitioned_table, "
+		"pg_partition_tree(partrelid) where partrelid = any "
+		"($1::oid[]) and level > 0)",
+		1,
+		{oids}};
+	PGresult *r = NULL;
+	int error = pg_session_call(request->session, &call, &r, e);
+
+	out->partitions = arena_zero(out->arena, 1, sizeof *out);
+	out->partitions->arena = out->arena;
+	for (size_t i = 0; !error && strcmp(PQgetvalue(r, 0, 0), "{}") != 0 &&
+			   i < sizeof queries / sizeof *queries;
+	     i++)
+		if (kinds & 1U << queries[i].kind)
+			error = run_query(request, i, PQgetvalue(r, 0, 0), true,
+					  out->partitions, e);
+	PQclear(r);
+	return error;
+}
+
 static int read_objects(const struct object_request *request,
 			struct schema_model *out, struct err *e)
 {
 	struct session *s = request->session;
 	const struct schema_query *q = request->query;
-	struct sql oids = {0}, sql = {0};
+	struct sql oids = {0};
 	int error = list_tables(request, out, &oids, e);
 
 	for (size_t i = 0; !error && (q->tables.n || q->wants_others) &&
 			   i < sizeof queries / sizeof *queries;
-	     i++) {
-		PGresult *r = NULL;
-
-		if (q->wants_everything && queries[i].kind == OBJECT_OTHER) {
-			error = pg_inventory_read(s, oids.text,
-						  request->own_schema, out, e);
-			continue;
-		}
-		/* This gives the parameters their types, also those that are
-		 * unused. */
-		sql_clear(&sql);
-		sql_add(&sql,
-			"with typed as (select $1::oid[], $2::bool, $3::bool, "
-			"$4::bool, $5::bool) %s",
-			queries[i].sql);
-		error = pg_session_call(
-			s,
-			&(struct session_call){
-				sql.text,
-				5,
-				{oids.text, q->wants_others ? "t" : "f",
-				 q->wants_counters ? "t" : "f",
-				 q->wants_code ? "t" : "f",
-				 q->wants_composites ? "t" : "f"}},
-			&r, e);
-		for (int row = 0; !error && row < PQntuples(r); row++)
-			take_object(&(struct object_row){r, row, out->arena},
-				    queries[i].kind, out);
-		PQclear(r);
-	}
+	     i++)
+		error = q->wants_everything && queries[i].kind == OBJECT_OTHER
+				? pg_inventory_read(s, oids.text,
+						    request->own_schema, out, e)
+				: run_query(request, i, oids.text, false, out,
+					    e);
+	if (!error && q->wants_partitions)
+		error = read_partitions(request, oids.text, out, e);
 	if (!error && q->wants_code)
 		error = pg_code_read(s, request->own_schema, out, e);
 	sql_free(&oids);
-	sql_free(&sql);
 	return error;
 }
 
@@ -585,7 +616,8 @@ int pg_objects_read(struct session *s, const struct options *o,
 		digest = schema_digest(
 			&(struct schema_model){.objects = out->objects,
 					       .n = out->n,
-					       .code = out->code});
+					       .code = out->code,
+					       .partitions = out->partitions});
 		if (version == out->version || (!error && digest == previous))
 			return error ? err_copy(e, &why) : 0;
 	}

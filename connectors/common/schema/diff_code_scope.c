@@ -181,15 +181,29 @@ static const char *find_call_obstacle(const struct differ *d,
 	return NULL;
 }
 
+/* Returns a copy of the model. */
+static struct schema_model *obstruct_calls(const struct differ *d,
+					   const struct schema_model *m)
+{
+	struct schema_model *copy = arena_copy(d->arena, m, sizeof *m);
+
+	copy->objects =
+		arena_widen(d->arena, m->objects, m->n, 1, sizeof *m->objects);
+	for (size_t i = 0; i < m->n; i++)
+		if (!m->objects[i].obstacle)
+			copy->objects[i].obstacle =
+				find_call_obstacle(d, &m->objects[i]);
+	if (m->partitions)
+		copy->partitions = obstruct_calls(d, m->partitions);
+	return copy;
+}
+
 const struct schema_model *diff_code_begin(struct differ *d)
 {
 	const struct translation *x = &d->q->x;
 
 	if (!x->source->code || !x->target->code)
 		return x->source;
-	struct schema_model *source =
-		arena_copy(d->arena, x->source, sizeof *source);
-
 	d->code = arena_zero(d->arena, 1, sizeof *d->code);
 	d->code->is_allowed = d->q->allows_code &&
 			      schema_is_same_product(x->source, x->target);
@@ -204,13 +218,7 @@ const struct schema_model *diff_code_begin(struct differ *d)
 		    p->source->kind != CODE_POLICY)
 			p->obstacle = find_call_obstacle(d, &p->source->base);
 	}
-	source->objects = arena_widen(d->arena, source->objects, source->n, 1,
-				      sizeof *source->objects);
-	for (size_t i = 0; i < source->n; i++)
-		if (!source->objects[i].obstacle)
-			source->objects[i].obstacle =
-				find_call_obstacle(d, &source->objects[i]);
-	return source;
+	return obstruct_calls(d, x->source);
 }
 
 /* -- the scope ------------------------------------------------------------- */
@@ -263,8 +271,9 @@ static void include_routines(const struct differ *d)
 			plan->pairs[i].is_in_scope = name_list_has(
 				schemas,
 				find_schema(d, plan->pairs[i].source->path));
-	for (size_t i = 0; i < d->wanted.n; i++)
-		include_called(d, &d->wanted.objects[i]);
+	for (const struct schema_model *m = &d->wanted; m; m = m->partitions)
+		for (size_t i = 0; i < m->n; i++)
+			include_called(d, &m->objects[i]);
 	for (size_t i = 0; i < x->source->code->n; i++)
 		if (plan->pairs[i].is_in_scope &&
 		    plan->pairs[i].source->kind != CODE_COMMENT)

@@ -130,6 +130,11 @@ bool diff_gain_key(struct differ *d, const struct table_pair *t,
  * because the other steps use the copies' names. */
 void diff_rebuilds(struct differ *d);
 
+/* -- diff_partition.c ------------------------------------------------------ */
+/* has_steps: the plan alters the table itself. */
+void diff_partitions(struct differ *d, const struct table_pair *t,
+		     const struct matching *table, bool has_steps);
+
 /* -- diff_table.c ---------------------------------------------------------- */
 void diff_table(struct differ *d, const struct table_pair *t);
 

@@ -3,7 +3,6 @@
 
 #include "connectors/common/schema/diff_inner.h"
 #include "connectors/common/schema/rebuild.h"
-#include "connectors/common/schema/syntax.h"
 
 /* -- what a copy would lose ------------------------------------------------ */
 static bool has_entry(const struct differ *d, uint32_t table_id,
@@ -48,12 +47,28 @@ static bool is_own(const struct differ *d, const struct table_pair *t,
 	case OBJECT_FOREIGN_KEY:
 		return !has_entry(d, t->first_id, o);
 	case OBJECT_OTHER:
-		/* The swap itself checks the partitions. */
-		return !o->is_in_column &&
-		       !syntax_skip(o->definition, "partition");
+		return !o->is_in_column;
 	default:
 		return false;
 	}
+}
+
+/* Among a table's objects, and those of its partitions. */
+static const struct schema_object *find_own_object(const struct differ *d,
+						   const struct table_pair *t,
+						   struct object_span objects)
+{
+	const struct schema_model *partitions = d->q->x.target->partitions;
+	const struct schema_object *own = NULL;
+
+	for (const struct schema_object *o = objects.begin;
+	     !own && o != objects.end; o++)
+		if (is_own(d, t, o))
+			own = o;
+		else if (o->kind == OBJECT_PARTITION && partitions)
+			own = find_own_object(d, t,
+					      schema_span(partitions, o->name));
+	return own;
 }
 
 /* PostgreSQL cannot move a view to a copy whose columns have other types, and
@@ -61,12 +76,12 @@ static bool is_own(const struct differ *d, const struct table_pair *t,
 const struct schema_object *diff_find_own(const struct differ *d,
 					  const struct table_pair *t)
 {
-	const struct object_span table = schema_span(d->q->x.target, t->target);
 	const struct object_span others = schema_span(d->q->x.target, "");
+	const struct schema_object *own =
+		find_own_object(d, t, schema_span(d->q->x.target, t->target));
 
-	for (const struct schema_object *o = table.begin; o != table.end; o++)
-		if (is_own(d, t, o))
-			return o;
+	if (own)
+		return own;
 	for (const struct schema_object *o = others.begin;
 	     o != others.end && d->wanted.dialect == NATIVE_POSTGRES; o++)
 		if (o->kind == OBJECT_VIEW &&

@@ -640,6 +640,7 @@ void diff_table(struct differ *d, const struct table_pair *t)
 	if (x.m.wanted.begin == x.m.wanted.end && t->is_ready)
 		finish_dropped(&x, d->out->n_steps > n_steps);
 	finish_attached(&x);
+	diff_partitions(d, t, &x.m, d->out->n_steps > n_steps);
 	diff_column_order(d, t, &x.m, x.is_new);
 	watch_row_changes(&x);
 	mark.digest |= !x.lacks_index;

@@ -75,6 +75,8 @@ void schema_finish(struct schema_model *m)
 	for (size_t i = 0; i < m->n; i++)
 		m->objects[i].order = i;
 	qsort(m->objects, m->n, sizeof *m->objects, by_table_and_kind);
+	if (m->partitions)
+		schema_finish(m->partitions);
 }
 
 static struct schema_object *find_bound(const struct schema_model *m,
@@ -138,7 +140,8 @@ static uint64_t digest_names(struct name_list l, uint64_t digest)
 
 uint64_t schema_digest(const struct schema_model *m)
 {
-	uint64_t digest = digest_names(m->tables, 0);
+	uint64_t digest = digest_names(
+		m->tables, m->partitions ? schema_digest(m->partitions) : 0);
 
 	for (size_t i = 0; i < m->n; i++) {
 		const struct schema_object *o = &m->objects[i];

@@ -130,6 +130,10 @@ struct schema_model {
 	struct schema_object *objects;
 	size_t n;
 	struct code_list *code; /* NULL: it was not read */
+	/* PostgreSQL's partitions as tables, with only the indexes, constraints
+	 * and defaults that they do not inherit. A default with an empty
+	 * definition means that it lacks its parent's. NULL: not read. */
+	struct schema_model *partitions;
 };
 
 struct schema_query {
@@ -144,7 +148,8 @@ struct schema_query {
 	/* With wants_others: schema_model.code, and materialized views as
 	 * OBJECT_VIEW. A call of a user's routine is then no obstacle. */
 	bool wants_code;
-	uint64_t version; /* of an earlier result; or 0 */
+	bool wants_partitions; /* schema_model.partitions */
+	uint64_t version;      /* of an earlier result; or 0 */
 };
 
 /* Consecutive objects of a finished model. */

@@ -100,8 +100,7 @@ static const char check_dependents[] =
 			"AND coalesce(pg_partition_root(conrelid), conrelid) = ANY (synced))) "
 	"LOOP RAISE '% depends on the table', item " AS_DEPENDENCY "; END LOOP; ";
 
-/* An index of the table itself may be a mirrored one, unless it is newer than
- * the copy. The setup script's indexes only serve Synod. */
+/* An index may be a mirrored one, unless it is newer than the copy. The setup script's indexes only serve Synod. */
 static const char check_own_objects[] =
 	"FOR item IN SELECT pg_describe_object(class, id, 0) FROM ("
 		"SELECT tableoid, oid FROM pg_trigger WHERE tgrelid = ANY (tree) "
@@ -112,14 +111,14 @@ static const char check_own_objects[] =
 		"FROM pg_index JOIN pg_class c ON c.oid = indexrelid "
 		"WHERE indrelid = ANY (tree) AND NOT relispartition "
 		"AND relname !~ '^synod_kept_|_synod_[0-9a-f]{8}$' "
-		"AND (indrelid <> replaced OR successor IS NOT NULL)) own (class, id) "
+		"AND successor IS NOT NULL) own (class, id) "
 	"WHERE class <> ALL (ignored) "
 	"LOOP RAISE 'a copy would lose the target''s own %', item " AS_DEPENDENCY "; END LOOP; ";
 
 /* Synod no longer alters the old table once it has created the copy. */
 static const char check_newer_objects[] =
 	"FOR item IN SELECT pg_describe_object(tableoid, oid, 0) FROM pg_constraint "
-	"WHERE conrelid = replaced AND contype IN ('c', 'f') AND age(xmin) < " COPY_AGE
+	"WHERE conrelid = ANY (tree) AND contype IN ('c', 'f') AND age(xmin) < " COPY_AGE
 	"UNION ALL SELECT pg_describe_object('pg_class'::regclass, attrelid, attnum) "
 	"FROM pg_attribute WHERE attrelid = replaced AND attnum > 0 AND NOT attisdropped "
 	"AND age(xmin) < " COPY_AGE
@@ -142,6 +141,11 @@ static const char release_names[] =
 	"FROM pg_class WHERE relname <> 'synod_kept_' || oid AND oid <> replaced "
 	"AND (" IS_PART
 		"OR oid IN (SELECT indexrelid FROM pg_index WHERE indrelid = ANY (tree))) "
+	"LOOP EXECUTE item; END LOOP; ";
+
+static const char drop_foreign_keys[] =
+	"FOR item IN SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) "
+	"FROM pg_constraint WHERE conrelid = ANY (tree) AND contype = 'f' AND conparentid = 0 "
 	"LOOP EXECUTE item; END LOOP; ";
 
 static const char revoke_grants[] =
@@ -315,23 +319,21 @@ const char *rebuild_retire(const struct ddl_writer *w, struct name_list synced,
 	const char *table = w->table.begin->table;
 	struct sql s = {0};
 
+	if (w->dialect == NATIVE_POSTGRES)
+		return postgres_block(
+			w, table, synced,
+			writer_text(w, "%s%s%s%s%s%s",
+				    ignores_code ? ignore_code : "",
+				    check_dependents, check_own_objects,
+				    check_owner, drop_foreign_keys,
+				    release_names));
 	sql_add(&s, "%s",
-		w->dialect == NATIVE_POSTGRES
-			? postgres_block(
-				  w, table, synced,
-				  writer_text(w, "%s%s%s%s%s",
-					      ignores_code ? ignore_code : "",
-					      check_dependents,
-					      check_own_objects, check_owner,
-					      release_names))
-			: check_mysql_dependents(w, table, synced,
-						 ignores_code));
+		check_mysql_dependents(w, table, synced, ignores_code));
 	/* In MySQL, the name of a check is unique within its database. */
 	for (const struct schema_object *o = w->table.begin; o != w->table.end;
 	     o++)
 		if (o->kind == OBJECT_FOREIGN_KEY ||
-		    (o->kind == OBJECT_CHECK && !o->is_in_column &&
-		     w->dialect == NATIVE_MARIADB))
+		    (o->kind == OBJECT_CHECK && !o->is_in_column))
 			sql_add(&s, " %s;",
 				writer_drop(w, o).statements[0].sql);
 	return sql_finish(&s, w->arena);

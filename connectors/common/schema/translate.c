@@ -515,6 +515,44 @@ static void check_restriction(const struct translator *r,
 			o, "SQLite could not drop it when the source does");
 }
 
+/* Adds the result to r->out, as an object of that table. */
+static void add_translation(struct translator *r,
+			    const struct schema_object *of, const char *table)
+{
+	struct schema_model *out = r->out;
+	struct schema_object o = *of;
+
+	o.table = table;
+	o.origin = of;
+	if (!translate_object(r, of, &o))
+		return;
+	if (o.extension && r->is_same_product &&
+	    !name_list_has(r->x->target->extensions, o.extension))
+		translate_obstruct(
+			&o, schema_text(out->arena,
+					"the target lacks the extension %s",
+					o.extension));
+	if (schema_is_restriction(&o))
+		check_restriction(r, &o);
+	if (o.kind == OBJECT_GENERATED && !o.obstacle)
+		name_list_add(&r->generated, o.name, out->arena);
+	*schema_add(out, o.kind, "", "") = o;
+	if (o.kind == OBJECT_IDENTITY && !o.obstacle && o.is_rewritten &&
+	    out->dialect == NATIVE_MARIADB)
+		index_counter(r, &o);
+}
+
+static void translate_partition(struct translator r, const char *name)
+{
+	const struct object_span own =
+		schema_span(r.x->source->partitions, name);
+
+	r.out = r.out->partitions;
+	for (const struct schema_object *of = own.begin; of != own.end; of++)
+		if (of->kind != OBJECT_TABLE)
+			add_translation(&r, of, name);
+}
+
 static void translate_table(const struct translation *x,
 			    const struct table_pair *pair,
 			    struct schema_model *out)
@@ -528,29 +566,12 @@ static void translate_table(const struct translation *x,
 		.is_same_name = translation_keeps_name(pair)};
 
 	for (const struct schema_object *of = r.source.begin;
-	     of != r.source.end; of++) {
-		struct schema_object o = *of;
-
-		o.table = pair->target;
-		o.origin = of;
-		if (!translate_object(&r, of, &o))
-			continue;
-		if (o.extension && r.is_same_product &&
-		    !name_list_has(x->target->extensions, o.extension))
-			translate_obstruct(
-				&o,
-				schema_text(out->arena,
-					    "the target lacks the extension %s",
-					    o.extension));
-		if (schema_is_restriction(&o))
-			check_restriction(&r, &o);
-		if (o.kind == OBJECT_GENERATED && !o.obstacle)
-			name_list_add(&r.generated, o.name, out->arena);
-		*schema_add(out, o.kind, "", "") = o;
-		if (o.kind == OBJECT_IDENTITY && !o.obstacle &&
-		    o.is_rewritten && out->dialect == NATIVE_MARIADB)
-			index_counter(&r, &o);
-	}
+	     of != r.source.end; of++)
+		add_translation(&r, of, pair->target);
+	for (const struct schema_object *of = r.source.begin;
+	     out->partitions && of != r.source.end; of++)
+		if (of->kind == OBJECT_PARTITION && copies_partitions(&r))
+			translate_partition(r, of->name);
 }
 
 /* -- objects that belong to no table --------------------------------------- */
@@ -702,6 +723,12 @@ void translation_run(const struct translation *x, struct schema_model *out)
 {
 	out->dialect = x->target->dialect;
 	out->is_mysql = x->target->is_mysql;
+	if (x->source->partitions)
+		out->partitions = arena_copy(
+			out->arena,
+			&(struct schema_model){.arena = out->arena,
+					       .dialect = out->dialect},
+			sizeof *out);
 	for (size_t i = 0; i < x->n_tables; i++)
 		translate_table(x, &x->tables[i], out);
 	translate_others(x, out);

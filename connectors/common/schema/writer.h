@@ -44,10 +44,18 @@ struct ddl_change writer_drop(const struct ddl_writer *w,
 struct ddl_change writer_alter(const struct ddl_writer *w,
 			       const struct schema_object *from,
 			       const struct schema_object *to);
-/* Makes the table that has this partition's name that partition. Only for
- * PostgreSQL. */
+/* Makes the table that has this partition's name that partition. If its columns
+ * or rows prevent that, may_replace lets an empty partition take its place.
+ * Only for PostgreSQL. */
 struct ddl_change writer_attach(const struct ddl_writer *w,
-				const struct schema_object *partition);
+				const struct schema_object *partition,
+				bool may_replace);
+/* Renames an index of each of these PostgreSQL partitions, in one transaction.
+ * One may take another's name. */
+struct ddl_change writer_rename_indexes(const struct ddl_writer *w,
+					struct name_list partitions,
+					struct name_list from,
+					struct name_list to);
 /* Gives each label of a PostgreSQL enum type the name at its place in `names`,
  * in one transaction. */
 struct ddl_change writer_rename_labels(const struct ddl_writer *w,

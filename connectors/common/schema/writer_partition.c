@@ -86,17 +86,67 @@ void writer_add_partition(struct ddl_draft *d)
 			    create, parent, rest, create, move, parent, rest));
 }
 
+void writer_mark_partition(struct ddl_draft *d)
+{
+	if (d->w->first_key && d->o->kind == OBJECT_PARTITION)
+		d->change.statements[d->change.n - 1].partition = d->o->name;
+}
+
+void writer_add_partition(struct ddl_draft *d)
+{
+	writer_put(d, STATEMENT_BRIEF, "%s", create_and_fill(d));
+	writer_mark_partition(d);
+}
+
 struct ddl_change writer_attach(const struct ddl_writer *w,
-				const struct schema_object *partition)
+				const struct schema_object *partition,
+				bool may_replace)
 {
 	struct ddl_draft d = {.w = w, .o = partition};
+	const char *name = writer_path(w, partition->name);
+	const char *attach = writer_text(
+		w, "ALTER TABLE %s ATTACH PARTITION %s %s",
+		writer_path(w, partition->parent), name, partition->definition);
 
+	if (may_replace)
+		attach = writer_text(
+			w, "DO {'%s'}",
+			writer_text(
+				w,
+				"BEGIN %s; EXCEPTION WHEN integrity_constraint_violation "
+				"OR syntax_error_or_access_rule_violation THEN "
+				"DROP TABLE %s; %s END",
+				attach, name, create_and_fill(&d)));
 	/* The scan may take long. It locks the table and the default partition,
 	 * so their readers would queue behind a long wait for those locks. */
-	writer_put(&d, STATEMENT_ONLINE,
-		   "SET lock_timeout = 200; "
-		   "ALTER TABLE %s ATTACH PARTITION %s %s",
-		   writer_path(w, partition->parent),
-		   writer_path(w, partition->name), partition->definition);
+	writer_put(&d, STATEMENT_ONLINE, "SET lock_timeout = 200; %s", attach);
+	writer_mark_partition(&d);
+	return d.change;
+}
+
+struct ddl_change writer_rename_indexes(const struct ddl_writer *w,
+					struct name_list partitions,
+					struct name_list from,
+					struct name_list to)
+{
+	struct ddl_draft d = {.w = w, .o = w->table.begin};
+	struct sql s = {0};
+
+	if (!partitions.n)
+		return d.change;
+	for (size_t i = 0; i < 2 * partitions.n; i++) {
+		const size_t k = i % partitions.n;
+		const char *temporary =
+			schema_text(w->arena, WRITER_TEMPORARY_NAME "_%zu", k);
+
+		sql_add(&s, "%s",
+			writer_text(w, "ALTER INDEX {%s.%s} RENAME TO {%s}; ",
+				    writer_split(w->dialect,
+						 partitions.names[k], w->arena)
+					    .schema,
+				    i == k ? from.names[k] : temporary,
+				    i == k ? temporary : to.names[k]));
+	}
+	writer_put(&d, STATEMENT_BRIEF, "%s", sql_finish(&s, w->arena));
 	return d.change;
 }

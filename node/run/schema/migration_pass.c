@@ -268,7 +268,7 @@ int migration_pass_read(struct migration_pass *p, struct migration_end *end,
 	query.wants_composites =
 		p->request.alters_types && !query.wants_everything &&
 		p->source.connector->kind == p->target.connector->kind;
-	query.wants_code =
+	query.wants_code = query.wants_partitions =
 		query.wants_composites && p->request.mode == DIFF_MIRROR;
 	end->model = (struct schema_model){.arena = &p->arena};
 	const int rc = end->connector->alter.read(&end->target, &query,
