@@ -40,6 +40,9 @@ struct connector_statement {
 	const char *why; /* in the arena; NULL with 0 */
 	enum statement_mode mode;
 	const char *table; /* that it alters, unless it is STATEMENT_BRIEF */
+	/* A partition of `table` that it adds or drops on a bidirectional side,
+	 * whose capture must not take that for a change of rows; or NULL. */
+	const char *partition;
 	/* It is skipped, and gets the same result, if the previous one failed.
 	 */
 	bool needs_previous;

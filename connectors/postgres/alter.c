@@ -255,9 +255,9 @@ static int check_small(struct session *s, const char *table, struct err *e)
 				 REWRITE_MIB_MAX);
 }
 
-int pg_alter_statement(struct session *s,
-		       const struct connector_statement *statement,
-		       struct err *e)
+static int run_statement(struct session *s,
+			 const struct connector_statement *statement,
+			 struct err *e)
 {
 	if (statement->mode == STATEMENT_COPYING &&
 	    check_small(s, statement->table, e))
@@ -272,6 +272,27 @@ int pg_alter_statement(struct session *s,
 	if (!error)
 		error = pg_session_run_ddl(s, statement->sql, e);
 	s->silent_ms = CONNECTOR_CALL_MS;
+	return error;
+}
+
+int pg_alter_statement(struct session *s, const struct options *o,
+		       const struct connector_statement *statement,
+		       struct err *e)
+{
+	struct connector_statement labeled = *statement;
+	struct sql sql = {0};
+
+	if (statement->partition) {
+		pg_altered_toggle_partition(o, statement->table,
+					    statement->partition, &sql);
+		sql_add(&sql, "%s; ", statement->sql);
+		pg_altered_toggle_partition(o, statement->table,
+					    statement->partition, &sql);
+		labeled.sql = sql.text;
+	}
+	const int error = run_statement(s, &labeled, e);
+
+	sql_free(&sql);
 	return error;
 }
 

@@ -18,7 +18,7 @@ int pg_alter_run(struct session *s, const struct options *o,
 int pg_alter_ddl(struct session *s, const char *sql, struct err *e);
 
 /* Runs one statement of connector.alter.run, as its mode says. */
-int pg_alter_statement(struct session *s,
+int pg_alter_statement(struct session *s, const struct options *o,
 		       const struct connector_statement *statement,
 		       struct err *e);
 

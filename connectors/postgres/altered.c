@@ -57,6 +57,26 @@ void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 	add_columns(m, sql);
 }
 
+/* A row of our table inverts whether a partition counts as a leaf of its table
+ * (epoch) while it has that file (applied_index). */
+void pg_altered_toggle_partition(const struct options *o, const char *table,
+				 const char *partition, struct sql *sql)
+{
+	/* clang-format off */
+	pg_sql_add(sql,
+		"with leaf as ("
+			"select 'partition ' || relfilenode as cluster, oid::bigint as task, "
+				"{'%s'}::regclass::oid::bigint as epoch, relfilenode::bigint "
+			"from pg_partition_tree(to_regclass({'%s'})) join pg_class on oid = relid "
+			"where isleaf and {'%s'}::regclass in (select pg_partition_ancestors(oid))), "
+		"removed as (delete from {%s.%s} k using leaf "
+			"where (k.cluster, k.task) = (leaf.cluster, leaf.task) returning k.task) "
+		"insert into {%s.%s} select * from leaf where task not in (table removed); ",
+		table, partition, table, o->schema, CHECKPOINT_TABLE, o->schema,
+		CHECKPOINT_TABLE);
+	/* clang-format on */
+}
+
 /* -- the catalog ----------------------------------------------------------- */
 static void list_oids(const struct altered_spec *p, struct sql *list)
 {
@@ -204,8 +224,8 @@ static void take_altered_table(const PGresult *r, uint32_t oid,
 	}
 }
 
-static void leaves_of(const PGresult *r, uint32_t oid, struct arena *arena,
-		      struct altered_table *t)
+static void leaves_of(const PGresult *r, uint32_t oid, bool is_two_way,
+		      struct arena *arena, struct altered_table *t)
 {
 	int first = find_catalog_row(r, oid), end = first;
 
@@ -215,8 +235,12 @@ static void leaves_of(const PGresult *r, uint32_t oid, struct arena *arena,
 					       sizeof *t->leaves);
 	for (int i = first; i < end; i++) {
 		const uint64_t one[] = {number_at(r, i, 1), number_at(r, i, 2)};
+		const bool is_leaf = PQgetvalue(r, i, 4)[0] == 't';
+		const bool is_inverted =
+			is_two_way && PQgetvalue(r, i, 5)[0] == 't';
+
 		t->is_partitioned = true;
-		if (one[0]) /* else it has none */
+		if (is_leaf != is_inverted)
 			t->leaves[t->n_leaves++] = (struct altered_leaf){
 				.digest = digest64(one, sizeof one),
 				.is_empty = PQgetvalue(r, i, 3)[0] == 't'};
@@ -228,21 +252,32 @@ static int read_leaves(struct session *s, const struct altered_spec *p,
 		       struct arena *arena, struct altered_table *list,
 		       struct err *e)
 {
+	struct sql sql = {0};
 	PGresult *r;
 
-	int error = ask_of_tables(
-		s, p,
-		"select c.oid, l.oid, l.relfilenode, "
-		"coalesce(pg_relation_size(l.oid), 0) = 0 from "
-		"pg_class c left join lateral pg_partition_tree(c.oid) "
-		"x on x.isleaf left join pg_class l on l.oid = x.relid "
+	/* clang-format off */
+	pg_sql_add(&sql,
+		"select c.oid, x.* from pg_class c left join lateral ("
+			"select id, file, is_empty, is_leaf, is_inverted from ("
+				"select l.oid::bigint, l.relfilenode::bigint, "
+					"coalesce(pg_relation_size(l.oid), 0) = 0, true "
+				"from pg_partition_tree(c.oid) join pg_class l on l.oid = relid "
+				"where isleaf) a (id, file, is_empty, is_leaf) "
+			"full join (select task, applied_index, true from {%s.%s} "
+				"where cluster ~ '^partition ' and epoch = c.oid::bigint) "
+				"b (id, file, is_inverted) using (id, file)) x on true "
 		"where c.oid = any($1::oid[]) and c.relkind = 'p' "
-		"order by c.oid::bigint, l.oid::bigint desc",
-		&r, e);
+		"order by c.oid::bigint, id desc",
+		p->options->schema, CHECKPOINT_TABLE);
+	/* clang-format on */
+	const int error = ask_of_tables(s, p, sql.text, &r, e);
+
+	sql_free(&sql);
 	if (error)
 		return error;
 	for (size_t i = 0; i < p->n; i++)
-		leaves_of(r, p->tables[i].oid, arena, &list[i]);
+		leaves_of(r, p->tables[i].oid, p->planned[i].is_two_way, arena,
+			  &list[i]);
 	PQclear(r);
 	return 0;
 }

@@ -47,6 +47,7 @@ struct altered_spec {
 	const struct options *options;
 	const struct schema_table *tables;
 	size_t n;
+	const struct connector_table *planned; /* one for each of them */
 };
 /* One a table of the plan, in the arena. */
 int pg_altered_read(struct session *s, const struct altered_spec *p,
@@ -86,5 +87,9 @@ struct altered_label {
 struct sql;
 void pg_altered_before(const struct altered_label *m, struct sql *sql);
 void pg_altered_behind(const struct altered_label *m, struct sql *sql);
+/* SQL for before and after a statement of ours that adds or drops a partition,
+ * in its transaction. A bidirectional table's leaves then seem unchanged. */
+void pg_altered_toggle_partition(const struct options *o, const char *table,
+				 const char *partition, struct sql *sql);
 
 #endif

@@ -13,7 +13,8 @@ static struct altered_spec altered_of(const struct capture_handle *h)
 {
 	return (struct altered_spec){.options = &h->options,
 				     .tables = h->schemas,
-				     .n = h->setup.n_tables};
+				     .n = h->setup.n_tables,
+				     .planned = h->setup.tables};
 }
 
 struct position_shape pg_capture_shape(const struct capture_handle *h, size_t i)

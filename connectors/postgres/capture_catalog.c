@@ -97,7 +97,8 @@ int pg_capture_observe(struct capture_handle *h, size_t i,
 {
 	enum { TRIES = 5 };
 	struct schema_table schema = h->schemas[i];
-	const struct altered_spec spec = {&h->options, &h->schemas[i], 1};
+	const struct altered_spec spec = {&h->options, &h->schemas[i], 1,
+					  &h->setup.tables[i]};
 	uint64_t lsn = 0;
 	int rc = pg_capture_side(h, e);
 
@@ -305,7 +306,7 @@ static void apply_catalog(struct capture_handle *h, size_t i)
 int pg_capture_find_rewrites(struct capture_handle *h, struct err *e)
 {
 	const struct altered_spec spec = {&h->options, h->schemas,
-					  h->setup.n_tables};
+					  h->setup.n_tables, h->setup.tables};
 	struct altered_table *now = NULL, *again = NULL;
 
 	if (!h->has_two_way || !layout_is_reported(&h->setup))

@@ -211,8 +211,10 @@ static int is_filled(struct capture_handle *h, const struct schema_table *t,
 static int is_same_table(struct capture_handle *h, size_t i,
 			 const struct position_table *was, struct err *e)
 {
-	const struct altered_spec spec = {
-		.options = &h->options, .tables = &h->schemas[i], .n = 1};
+	const struct altered_spec spec = {.options = &h->options,
+					  .tables = &h->schemas[i],
+					  .n = 1,
+					  .planned = &h->setup.tables[i]};
 	struct altered_table *now;
 	int rc = pg_publication_took_out(&h->side, was->member, e);
 

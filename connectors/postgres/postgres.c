@@ -351,7 +351,7 @@ static int postgres_run(const struct connector_target *t,
 		struct err why = {0};
 		if (connector_skips(list, i))
 			continue;
-		pg_alter_statement(&v.session, &list[i], &why);
+		pg_alter_statement(&v.session, &v.options, &list[i], &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;

@@ -86,9 +86,13 @@ int join_check_created(struct compile *c, struct creations done,
 		       Synod__Definition__Sync *s, struct err *e);
 
 /* -- partitions.c ---------------------------------------------------------- */
+/* Each partition, and the sync's table that has it. */
+struct join_partitions {
+	struct name_list names, parents;
+};
 /* The partitions that the tables of c->only_sync have on this connection. */
-struct name_list join_list_partitions(struct compile *c,
-				      uint32_t connection_id);
+struct join_partitions join_list_partitions(struct compile *c,
+					    uint32_t connection_id);
 
 /* -- ddl.c ----------------------------------------------------------------- */
 /* Plans the statements for the other sides. ERR_SCHEMA: an operator has to

@@ -17,7 +17,7 @@ struct join {
 	struct creations *created;
 	unsigned n_repairs; /* of the source; one is enough */
 	/* For each connection of the sync; see read_partitions. */
-	struct name_list *partitions;
+	struct join_partitions *partitions;
 };
 
 /* -- new_tables.c ---------------------------------------------------------- */

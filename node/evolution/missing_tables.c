@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/common/table/reshape.h"
 #include "connectors/interface/shape.h"
 #include "node/evolution/join.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 static bool is_listed(const struct compile_connection *k, const char *table)
 {
@@ -158,11 +160,40 @@ static bool is_finished(const struct join *j, const Synod__Definition__Table *t,
 	return entry && (entry->is_pattern || j->w.text->waits_for_tables);
 }
 
+/* Until a bidirectional side had attached the table, the parent's changes did
+ * not reach those rows there. So the migrated side compares the parent again.
+ */
+static void compare_parent(struct join *j, const Synod__Definition__Table *t)
+{
+	Synod__Definition__Sync *s = j->w.out;
+	size_t k = 0;
+
+	while (s->connection_ids[k] != s->mirrored_id)
+		k++;
+	const size_t at = name_list_find(j->partitions[k].names,
+					 lookup_side(t, s->mirrored_id)->table);
+
+	for (size_t i = 0; at != SIZE_MAX && i < j->was->n_tables; i++) {
+		if (strcmp(lookup_side(s->tables[i], s->mirrored_id)->table,
+			   j->partitions[k].parents.names[at]) != 0)
+			continue;
+		s->tables[i] = reshape_copy(s->tables[i], j->c->arena);
+		resend_request_comparison(s->tables[i]->sides[k],
+					  j->env->level);
+	}
+}
+
 void join_report_missing(struct join *j)
 {
 	Synod__Definition__Sync *s = j->w.out;
 	size_t n = 0;
 
+	for (size_t i = 0;
+	     s->is_two_way && s->mirrored_id && j->partitions &&
+	     j->env->level >= LEVEL_DEPLOYS && i < j->was->n_tables;
+	     i++)
+		if (is_finished(j, s->tables[i], false))
+			compare_parent(j, s->tables[i]);
 	for (size_t i = 0; i < s->n_tables; i++) {
 		const Synod__Definition__Table *t = s->tables[i];
 		size_t n_gone = i < j->was->n_tables ? count_gone(j, t) : 0;

@@ -89,7 +89,7 @@ uint32_t join_find_partition(const struct join *j,
 		const Synod__Definition__Side *side =
 			lookup_side(t, j->was->connection_ids[i]);
 
-		if (side && name_list_has(j->partitions[i], side->table))
+		if (side && name_list_has(j->partitions[i].names, side->table))
 			return side->connection_id;
 	}
 	return 0;

@@ -34,27 +34,29 @@ static bool has_side_named(const Synod__Definition__Sync *s,
 }
 
 /* `path` is as from connector.partitions. Returns its last name if an earlier
- * one is a table of the sync, and otherwise NULL. */
+ * one, *parent, is a table of the sync, and otherwise NULL. */
 static const char *find_covered(struct compile *c, uint32_t connection_id,
-				const char *path)
+				const char *path, const char **parent)
 {
 	char *rest = arena_strdup(c->arena, path);
 	const char *name = strsep(&rest, "\n");
-	bool is_covered = false;
 
+	*parent = NULL;
 	while (rest && rest[0]) {
-		is_covered = is_covered ||
-			     has_side_named(c->only_sync, connection_id, name);
+		if (!*parent &&
+		    has_side_named(c->only_sync, connection_id, name))
+			*parent = name;
 		name = strsep(&rest, "\n");
 	}
-	return is_covered ? name : NULL;
+	return *parent ? name : NULL;
 }
 
-struct name_list join_list_partitions(struct compile *c, uint32_t connection_id)
+struct join_partitions join_list_partitions(struct compile *c,
+					    uint32_t connection_id)
 {
 	struct compile_connection *k = compile_connection_of(c, connection_id);
 	const struct connector_target target = compile_target(c, k);
-	struct name_list partitions = {0};
+	struct join_partitions partitions = {0};
 	const char **paths = NULL;
 	struct err e = {0};
 
@@ -65,10 +67,14 @@ struct name_list join_list_partitions(struct compile *c, uint32_t connection_id)
 	if (n < 0)
 		compile_mark_down(c, k, &e);
 	for (int i = 0; i < n; i++) {
-		const char *name = find_covered(c, connection_id, paths[i]);
+		const char *parent = NULL;
+		const char *name =
+			find_covered(c, connection_id, paths[i], &parent);
 
-		if (name)
-			name_list_add(&partitions, name, c->arena);
+		if (!name)
+			continue;
+		name_list_add(&partitions.names, name, c->arena);
+		name_list_add(&partitions.parents, parent, c->arena);
 	}
 	return partitions;
 }

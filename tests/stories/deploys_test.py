@@ -11,6 +11,7 @@ CREATE TABLE event_0 PARTITION OF event FOR VALUES FROM (0) TO (10);
 CREATE TABLE event_1 PARTITION OF event FOR VALUES FROM (10) TO (20);
 INSERT INTO event (day) SELECT generate_series(0, 19);
 """
+SHARED_EVENTS = EVENTS.replace("ALWAYS AS IDENTITY", "BY DEFAULT AS IDENTITY")
 FILL = """CREATE TABLE event_2 (LIKE event INCLUDING ALL EXCLUDING IDENTITY);
     INSERT INTO event_2 (id, day) VALUES (100, 21), (101, 22)"""
 ATTACH = "ALTER TABLE event ATTACH PARTITION event_2 FOR VALUES FROM (20) TO (30)"
@@ -200,13 +201,24 @@ class Deploys(SchemaStory):
         self.deploy("INSERT INTO event (day) VALUES (23); INSERT INTO event_0 (id, day) VALUES (7, 77)")
 
     def test_attach_two_way(self):
-        """The operator attaches it on the other side. The other tables are not delayed."""
-        self.begin(EVENTS.replace("ALWAYS AS IDENTITY", "BY DEFAULT AS IDENTITY") + FILL, TWO_WAY)
-        self.a.sql(f"{ATTACH}; UPDATE book SET price = 2")
+        """The deletes reach the other side while its parent does not have those rows."""
+        self.begin(SHARED_EVENTS + FILL, TWO_WAY)
+        reader = self.b.server.connect("b")
+        self.addCleanup(reader.close)
+        reader.run("BEGIN; SELECT FROM event_2")
+        self.a.sql(f"{ATTACH}; DELETE FROM event WHERE day > 20; UPDATE book SET price = 2")
         self.wait_equal(lambda: self.b.value("SELECT min(price) FROM book"), "2.00")
-        wait_until(lambda: "attach it here too" in self.notes(), "the note")
-        self.b.sql(ATTACH)
+        wait_until(lambda: "gap_healed" in self.cluster.logs(), "the resynchronization")
+        reader.run("COMMIT")
         self.deploy("INSERT INTO event (day) VALUES (23)")
+        self.assertEqual(self.a.sql("SELECT day FROM event_2"), [("23",)])
+
+    def test_partition_is_truncated_on_the_other_side(self):
+        self.begin(SHARED_EVENTS, TWO_WAY)
+        self.deploy("""CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
+            INSERT INTO event (day) VALUES (21)""")
+        self.b.sql("TRUNCATE event_2")
+        self.wait_equal(lambda: self.a.sql("TABLE event_2"), [])
 
     def test_detach_with_evolve(self):
         self.open(Postgres(self))
@@ -273,20 +285,68 @@ class Deploys(SchemaStory):
             INSERT INTO work VALUES (1, 1), (2, 2)""", ONE_WAY + DROPS)
         self.deploy("TRUNCATE team CASCADE")
 
-    def test_own_objects_of_a_partition_are_reported(self):
+    def test_short_own_objects_of_a_partition(self):
+        self.begin(EVENTS + "CREATE INDEX ON event (twice)", ONE_WAY + DROPS)
+        self.deploy("""ALTER TABLE event_1 ADD CONSTRAINT early CHECK (day < 20), ALTER day SET DEFAULT 10,
+                ALTER twice SET NOT NULL, ADD FOREIGN KEY (id) REFERENCES book NOT VALID;
+            CREATE UNIQUE INDEX by_day ON event_1 (day);
+            ALTER INDEX event_0_pkey RENAME TO spare; ALTER INDEX event_1_pkey RENAME TO event_0_pkey;
+            ALTER INDEX spare RENAME TO event_1_pkey""")
+        self.deploy("""ALTER TABLE event ALTER day SET DEFAULT 0; ALTER TABLE event_0 ALTER day DROP DEFAULT;
+            ALTER TABLE event_1 DROP CONSTRAINT event_1_id_fkey; DROP INDEX by_day;
+            INSERT INTO event (day) VALUES (10)""")
+
+    def test_partition_with_own_objects_is_attached_and_rebuilt(self):
+        self.begin(EVENTS, ONE_WAY + DROPS)
+        self.deploy(FILL + """; ALTER TABLE event_2 ADD CONSTRAINT late CHECK (day > 20);
+            CREATE INDEX by_twice ON event_2 (twice)""")
+        self.deploy(ATTACH + """; ALTER TABLE event_2 DROP CONSTRAINT late;
+            INSERT INTO event (day) VALUES (20)""")
+        self.deploy("ALTER TABLE event ALTER id DROP IDENTITY; ALTER TABLE event ALTER id TYPE text")
+
+    def test_column_is_dropped_just_after_an_attach(self):
+        self.begin(EVENTS + "ALTER TABLE event ADD memo text", ONE_WAY + DROPS)
+        self.deploy(FILL)
+        self.deploy(ATTACH + """; INSERT INTO event (day) VALUES (23);
+            ALTER TABLE event DROP memo, ADD note text; INSERT INTO event (day) VALUES (24)""")
+
+    def test_target_keeps_its_own_index_of_a_partition(self):
         self.begin(EVENTS)
-        own = """ALTER TABLE event_1 ADD CONSTRAINT early CHECK (day < 20), ALTER day SET DEFAULT 10;
-            CREATE UNIQUE INDEX by_day ON event_1 (day)"""
-        self.a.sql(own)
-        for name in "constraint early", "default day", "index by_day":
-            wait_until(lambda text=name: f"partition {text} in public.event_1" in self.notes(), name)
-        self.b.sql(own)
-        self.a.sql("ALTER TABLE event ALTER day SET DEFAULT 0")
-        self.wait_equal(self.notes, "")
+        self.b.sql("CREATE INDEX report ON event_1 (twice)")
+        self.a.sql("CREATE INDEX by_day ON event_1 (day)")
+        wait_until(lambda: self.b.value("SELECT to_regclass('by_day')"), "the source's index")
+        self.b.sql("DROP INDEX report")
+        self.deploy("SELECT 1")
+
+    def gain_a_key(self, server):
+        self.begin("""CREATE TABLE topic (id int, above int, name text);
+            INSERT INTO topic VALUES (1, NULL, 'a'), (2, 1, 'b')"""
+                   + "; ALTER TABLE topic REPLICA IDENTITY FULL" * (server is Postgres),
+                   ONE_WAY + DROPS, server)
+        self.deploy("""ALTER TABLE topic ADD PRIMARY KEY (id);
+            ALTER TABLE topic ADD CONSTRAINT above FOREIGN KEY (above) REFERENCES topic (id)""")
+        self.deploy("UPDATE topic SET name = 'c' WHERE id = 1")
+
+    def test_table_gets_its_first_key(self):
+        self.gain_a_key(Postgres)
+
+    def test_table_gets_its_first_key_in_mariadb(self):
+        self.gain_a_key(Mariadb)
+
+    def test_foreign_key_to_a_table_without_a_key(self):
+        """An update arrives as a delete and an insert, which must not cascade."""
+        self.begin("""CREATE TABLE topic (code int UNIQUE, name text); ALTER TABLE topic REPLICA IDENTITY FULL;
+            CREATE TABLE post (id int PRIMARY KEY, code int);
+            INSERT INTO topic VALUES (1, 'a'); INSERT INTO post VALUES (1, 1)""")
+        self.a.sql("""ALTER TABLE post ADD FOREIGN KEY (code) REFERENCES topic (code) ON DELETE CASCADE;
+            CREATE TABLE vote (id int PRIMARY KEY, code int REFERENCES topic (code) ON DELETE CASCADE);
+            INSERT INTO vote VALUES (1, 1)""")
+        wait_until(lambda: self.notes().count("is replicated without a key") == 2, "the notes")
+        self.a.sql("UPDATE topic SET name = 'b'")
+        self.wait_equal(lambda: dump_rows(self.b), dump_rows(self.a))
 
     def drop_before_an_insert(self, shape):
-        self.begin(EVENTS.replace("ALWAYS AS IDENTITY", "BY DEFAULT AS IDENTITY")
-                   + "CREATE TABLE rest PARTITION OF event DEFAULT", shape + DROPS)
+        self.begin(SHARED_EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", shape + DROPS)
         self.cluster.kill("n1")
         self.a.sql("DROP TABLE event_0")
         self.a.sql("INSERT INTO event (id, day) VALUES (77, 7)")
@@ -311,9 +371,16 @@ class Deploys(SchemaStory):
         self.assertEqual(self.a.sql("SELECT id FROM rest"), [("77",)])
 
     def test_partition_maintenance(self):
-        """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
         self.begin(EVENTS + "CREATE TABLE rest PARTITION OF event DEFAULT", ONE_WAY + DROPS)
-        for n in range(2, 32):
+        self.maintain_partitions(30)
+
+    def test_partition_maintenance_two_way(self):
+        self.begin(SHARED_EVENTS, TWO_WAY + DROPS)
+        self.maintain_partitions(8)
+
+    def maintain_partitions(self, n_rounds):
+        """Each round adds a partition in one of two ways, and detaches or drops the oldest."""
+        for n in range(2, 2 + n_rounds):
             bounds = f"FOR VALUES FROM ({n}0) TO ({n + 1}0)"
             add = self.random.choice([
                 f"CREATE TABLE event_{n} PARTITION OF event {bounds}",

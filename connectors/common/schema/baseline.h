@@ -17,7 +17,8 @@ enum {
 	 * its indexes. */
 	BASELINE_TABLE = 100,
 	/* A foreign key of the target that changes rows; the digest says how.
-	 * Or a partition whose drop may take current rows with it. */
+	 * Or a partition whose drop or replacement may take current rows with
+	 * it. */
 	BASELINE_CHANGES_ROWS,
 	/* A NOT NULL by its field, which survives a rename of the column. */
 	BASELINE_FIELD,

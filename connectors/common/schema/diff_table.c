@@ -108,10 +108,20 @@ static bool claim_object(struct table_differ *x,
 	return diff_keep_entry(x->d, &x->m, found) || is_shared;
 }
 
+/* The table is resynchronized once no plan marks this partition any more. */
+static void mark_changed_rows(struct table_differ *x,
+			      const struct schema_object *partition)
+{
+	struct baseline_entry mark = match_entry(&x->m, partition, partition);
+
+	mark.kind = BASELINE_CHANGES_ROWS;
+	baseline_put(x->d->after, mark);
+}
+
 /* The target drops a foreign key at another moment than the source. In between,
  * only one of them cascades. So too when it adds one, which matters unless the
  * source logs the cascaded changes. The table is then resynchronized, and so it
- * is after the drop of a partition that drop_partition has marked. */
+ * is after a step that mark_changed_rows has marked. */
 static void watch_row_changes(struct table_differ *x)
 {
 	struct baseline_entry entry = {.table = x->t->first_id,
@@ -243,17 +253,15 @@ static bool has_successor(const struct table_differ *x)
 
 /* A partition that only has other bounds now still has its rows in the source.
  * A successor's rows are resynchronized after the drop (watch_row_changes),
- * except on a bidirectional side, which would replicate their loss. */
+ * except on a bidirectional side, which therefore keeps them. */
 static void drop_partition(struct table_differ *x,
 			   const struct schema_object *o, bool is_in_source)
 {
 	struct ddl_change change = writer_drop(&x->m.target, o);
 	const bool may_have_rows = !is_in_source && has_successor(x);
-	struct baseline_entry mark = match_entry(&x->m, o, o);
 
-	mark.kind = BASELINE_CHANGES_ROWS;
 	if (may_have_rows && !x->d->q->first_key)
-		baseline_put(x->d->after, mark);
+		mark_changed_rows(x, o);
 	if (change.n && (is_in_source || !x->d->q->allows_drops ||
 			 (may_have_rows && x->d->q->first_key)))
 		change.statements[0].sql =
@@ -410,23 +418,30 @@ static bool is_wanted(const struct table_differ *x,
 }
 
 /* True: the partition is one of the sync's tables, so it exists already. The
- * resynchronization of its parent corrects its rows. On a bidirectional side,
- * that could revive the rows that the source has just deleted. */
+ * resynchronization of its parent corrects its rows. */
 static bool attach_partition(struct table_differ *x,
 			     const struct schema_object *o)
 {
+	const size_t place = diff_find_table(x->d, o->name);
+
 	if (o->kind != OBJECT_PARTITION ||
-	    x->m.target.dialect != NATIVE_POSTGRES ||
-	    diff_find_table(x->d, o->name) == SIZE_MAX ||
+	    x->m.target.dialect != NATIVE_POSTGRES || place == SIZE_MAX ||
 	    !name_list_has(x->d->q->x.target->tables, o->name))
 		return false;
-	if (x->d->q->first_key) {
+	if (x->d->q->first_key && !x->d->q->may_rebuild_waiting) {
 		diff_add_note(x->d, o,
 			      "it is a table on this side; attach it here too");
 		return true;
 	}
+	const struct table_pair *table = &x->d->q->x.tables[place];
+	const bool may_replace = x->d->q->may_rebuild && table->is_created &&
+				 !diff_find_own(x->d, table);
+
 	record_shared(x, o, o);
-	add_step(x, "attach", o, writer_attach(&x->m.target, o), STEP_EARLY);
+	if (may_replace)
+		mark_changed_rows(x, o);
+	add_step(x, "attach", o, writer_attach(&x->m.target, o, may_replace),
+		 STEP_EARLY);
 	return true;
 }
 

@@ -67,6 +67,8 @@ const char *writer_in_schema(const struct ddl_writer *w, const char *path,
 const char *writer_create_partition(const struct ddl_writer *w,
 				    const struct schema_object *o,
 				    const char *how);
+/* Marks the draft's last statement as one that adds or drops its partition. */
+void writer_mark_partition(struct ddl_draft *d);
 void writer_add_partition(struct ddl_draft *d);
 const char *writer_create_enum(const struct ddl_writer *w,
 			       const struct schema_object *o);

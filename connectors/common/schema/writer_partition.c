@@ -53,16 +53,14 @@ static const char *list_stored_columns(const struct ddl_writer *w)
 /* Rows that have arrived before their partition are in the default one, and are
  * moved, under a name for which guarded triggers do not fire. A bidirectional
  * side would capture that as its own change. */
-void writer_add_partition(struct ddl_draft *d)
+static const char *create_and_fill(const struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
 	const struct schema_object *fallback = find_default(d);
 	const char *create = writer_create_partition(w, d->o, "");
 
-	if (!fallback || w->first_key) {
-		writer_put(d, STATEMENT_BRIEF, "%s", create);
-		return;
-	}
+	if (!fallback || w->first_key)
+		return create;
 	const char *parent = writer_path(w, d->o->parent);
 	const char *rest = writer_path(w, fallback->name);
 	const char *columns = list_stored_columns(w);
@@ -76,8 +74,8 @@ void writer_add_partition(struct ddl_draft *d)
 			    "OVERRIDING SYSTEM VALUE SELECT %s FROM moved",
 			    parent, columns, columns));
 
-	writer_put(
-		d, STATEMENT_BRIEF, "DO {'%s'}",
+	return writer_text(
+		w, "DO {'%s'};",
 		writer_text(w,
 			    "BEGIN %s EXCEPTION WHEN check_violation THEN "
 			    "SET LOCAL application_name = 'synod:schema'; "

@@ -464,6 +464,7 @@ static void drop_object(struct ddl_draft *d)
 		writer_put(d, STATEMENT_BRIEF,
 			   "ALTER TABLE %s DROP CONSTRAINT IF EXISTS {%s}",
 			   d->table, o->name);
+	writer_mark_partition(d);
 }
 
 static void alter_constraint(struct ddl_draft *d,
