@@ -424,6 +424,9 @@ struct object_request {
 	struct session *session;
 	const struct schema_query *query;
 	const char *own_schema;
+	/* For run_query: the OIDs of the tables, or of their partitions. */
+	const char *oids;
+	bool are_partitions;
 };
 
 /* Lists all extensions and tables, and appends the OIDs of the wanted tables as
@@ -466,9 +469,7 @@ static int list_tables(const struct object_request *request,
 	return 0;
 }
 
-/* Runs one of the queries for these tables, or for their partitions. */
 static int run_query(const struct object_request *request, size_t i,
-		     const char *oids, bool are_partitions,
 		     struct schema_model *out, struct err *e)
 {
 	const struct schema_query *q = request->query;
@@ -484,11 +485,12 @@ static int run_query(const struct object_request *request, size_t i,
 		request->session,
 		&(struct session_call){sql.text,
 				       6,
-				       {oids, q->wants_others ? "t" : "f",
+				       {request->oids,
+					q->wants_others ? "t" : "f",
 					q->wants_counters ? "t" : "f",
 					q->wants_code ? "t" : "f",
 					q->wants_composites ? "t" : "f",
-					are_partitions ? "t" : "f"}},
+					request->are_partitions ? "t" : "f"}},
 		&r, e);
 
 	for (int row = 0; !error && row < PQntuples(r); row++)
@@ -499,9 +501,8 @@ static int run_query(const struct object_request *request, size_t i,
 	return error;
 }
 
-static int read_partitions(const struct object_request *request,
-			   const char *oids, struct schema_model *out,
-			   struct err *e)
+static int read_partitions(struct object_request request,
+			   struct schema_model *out, struct err *e)
 {
 	static const unsigned kinds =
 		1U << OBJECT_TABLE | 1U << OBJECT_NOT_NULL |
@@ -511,18 +512,19 @@ static int read_partitions(const struct object_request *request,
 		"pg_partition_tree(partrelid) where partrelid = any "
 		"($1::oid[]) and level > 0)",
 		1,
-		{oids}};
+		{request.oids}};
 	PGresult *r = NULL;
-	int error = pg_session_call(request->session, &call, &r, e);
+	int error = pg_session_call(request.session, &call, &r, e);
 
+	request.oids = error ? "{}" : PQgetvalue(r, 0, 0);
+	request.are_partitions = true;
 	out->partitions = arena_zero(out->arena, 1, sizeof *out);
 	out->partitions->arena = out->arena;
-	for (size_t i = 0; !error && strcmp(PQgetvalue(r, 0, 0), "{}") != 0 &&
+	for (size_t i = 0; !error && strcmp(request.oids, "{}") != 0 &&
 			   i < sizeof queries / sizeof *queries;
 	     i++)
 		if (kinds & 1U << queries[i].kind)
-			error = run_query(request, i, PQgetvalue(r, 0, 0), true,
-					  out->partitions, e);
+			error = run_query(&request, i, out->partitions, e);
 	PQclear(r);
 	return error;
 }
@@ -533,18 +535,19 @@ static int read_objects(const struct object_request *request,
 	struct session *s = request->session;
 	const struct schema_query *q = request->query;
 	struct sql oids = {0};
+	struct object_request tables = *request;
 	int error = list_tables(request, out, &oids, e);
 
+	tables.oids = oids.text;
 	for (size_t i = 0; !error && (q->tables.n || q->wants_others) &&
 			   i < sizeof queries / sizeof *queries;
 	     i++)
 		error = q->wants_everything && queries[i].kind == OBJECT_OTHER
 				? pg_inventory_read(s, oids.text,
 						    request->own_schema, out, e)
-				: run_query(request, i, oids.text, false, out,
-					    e);
+				: run_query(&tables, i, out, e);
 	if (!error && q->wants_partitions)
-		error = read_partitions(request, oids.text, out, e);
+		error = read_partitions(tables, out, e);
 	if (!error && q->wants_code)
 		error = pg_code_read(s, request->own_schema, out, e);
 	sql_free(&oids);
@@ -587,7 +590,8 @@ int pg_objects_read(struct session *s, const struct options *o,
 		    struct err *e)
 {
 	enum { ATTEMPTS = 5, MINOR_VERSIONS = 10000 };
-	const struct object_request request = {s, q, o->schema};
+	const struct object_request request = {
+		.session = s, .query = q, .own_schema = o->schema};
 	const int major = PQserverVersion(s->conn) / MINOR_VERSIONS;
 	uint64_t version = 0, digest = 0;
 	/* Less than deadlock_timeout, so that a migration is never

@@ -100,7 +100,8 @@ static const char check_dependents[] =
 			"AND coalesce(pg_partition_root(conrelid), conrelid) = ANY (synced))) "
 	"LOOP RAISE '% depends on the table', item " AS_DEPENDENCY "; END LOOP; ";
 
-/* An index may be a mirrored one, unless it is newer than the copy. The setup script's indexes only serve Synod. */
+/* An index may be a mirrored one, unless it is newer than the copy. The setup
+ * script's indexes only serve Synod. */
 static const char check_own_objects[] =
 	"FOR item IN SELECT pg_describe_object(class, id, 0) FROM ("
 		"SELECT tableoid, oid FROM pg_trigger WHERE tgrelid = ANY (tree) "
