@@ -502,7 +502,7 @@ static void end_review_round(struct reconcile_job *j)
 			SCRUB(j->context->spec->catalog, &j->error));
 	x->is_failure_reported = j->error.code != 0;
 	x->was_for_cascades = !r->triggered.sent;
-	if (j->n_left == 0 && !r->is_incomplete)
+	if (j->n_left == 0 && !r->is_incomplete && !r->triggered.is_partial)
 		finish_review(j);
 	j->due_us = context_now(j->context) +
 		    (j->error.code ? REVIEW_RETRY_US : REVIEW_REST_US);

@@ -22,7 +22,6 @@ struct triggered triggered_find(const struct kv *kv,
 		Synod__Command__Migration *record = migration_read(
 			kv, task_apply_id(sync->id, sync->connection_ids[i]));
 
-		/* Columns differ on purpose until their backfill has ended. */
 		is_migrating |= record && record->n_waiting;
 		for (size_t j = 0; record && j < record->n_triggered_ids; j++) {
 			const struct connector_table *t = task_tables_find(
@@ -30,8 +29,12 @@ struct triggered triggered_find(const struct kv *kv,
 
 			if (!t)
 				continue;
-			out.is_listed[t - tables->list] = has_any = true;
-			is_migrating |= backfill_is_running(kv, t->table->id);
+			/* Its columns differ on purpose meanwhile. */
+			if (backfill_is_running(kv, t->table->id))
+				out.is_partial = true;
+			else
+				out.is_listed[t - tables->list] = has_any =
+					true;
 		}
 		migration_record_free(record);
 	}

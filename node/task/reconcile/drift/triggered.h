@@ -10,6 +10,7 @@
 struct triggered {
 	uint64_t sent;   /* the last delivery that it covers; 0: none is due */
 	bool *is_listed; /* owned; one for each table of the capture */
+	bool is_partial; /* it leaves some out, and stays due */
 };
 
 /* Which tables of the sync have to be compared now. */
