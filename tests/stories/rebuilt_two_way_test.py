@@ -93,6 +93,24 @@ class RebuiltTwoWay(SchemaStory):
         self.assertTrue(self.is_journaled("only b"))
         self.write_on_both("INSERT INTO profile VALUES ('{}')")
 
+    def test_change_is_in_flight_when_its_key_is_dropped(self):
+        self.begin("""CREATE TABLE vote (id int PRIMARY KEY, voter int NOT NULL UNIQUE, name text);
+            INSERT INTO vote VALUES (1, 7, 'first')""")
+        self.a.sql("BEGIN; LOCK TABLE vote")
+        self.b.sql("UPDATE vote SET name = 'only b'")
+        wait_until(lambda: "lock timeout" in self.cluster.logs(), "the write to wait")
+        self.a.sql("ALTER TABLE vote DROP id, ADD PRIMARY KEY (voter); COMMIT")
+        self.expect_equal("the new key")
+        self.assertTrue(self.is_journaled("only b"))
+
+    def test_own_rows_collide_under_the_new_key(self):
+        self.begin("""CREATE TABLE total (id int PRIMARY KEY, site int NOT NULL, name text);
+            INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')""")
+        self.deploy("ALTER TABLE total DROP id, ADD PRIMARY KEY (site)",
+                    "UPDATE total SET site = 1, name = 'only b' WHERE id = 2")
+        self.assertEqual(self.a.sql("TABLE total ORDER BY 1"), [("1", "first"), ("2", "second")])
+        self.assertTrue(self.is_journaled("only b"))
+
     def test_referenced_table(self):
         self.begin(ACCOUNTS + """CREATE TABLE login (id int PRIMARY KEY, email text REFERENCES account);
             INSERT INTO login VALUES (1, 'e1')""")

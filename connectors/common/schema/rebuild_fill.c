@@ -40,11 +40,21 @@ static const char choose_values[] =
 			"EXCEPTION WHEN data_exception OR cannot_coerce "
 				"OR integrity_constraint_violation THEN NULL; END; "
 		"END LOOP; "
+		"cast_value := chosen; "
 		"IF c.is_key THEN chosen := format('coalesce(%s, (%s)::%s)', "
-			"coalesce(chosen, 'NULL'), c.made_up, c.type); END IF; "
+			"coalesce(chosen, 'NULL'), c.made_up, c.type); "
+			"key_values := key_values || coalesce(cast_value, 'NULL::int'); "
+			"last_key := cardinality(names) + 1; "
+			"spare := format('(%s)::%s', c.made_up, c.type); END IF; "
 		"CONTINUE WHEN chosen IS NULL; "
 		"names := names || c.name; expressions := expressions || chosen; "
 	"END LOOP; ";
+
+/* Rows that the new key does not distinguish get a made-up one too. */
+static const char separate_rows[] =
+	"expressions[last_key] := format('CASE row_number() OVER (PARTITION BY %s) "
+		"WHEN 1 THEN %s ELSE %s END', "
+		"array_to_string(key_values, ', '), expressions[last_key], spare); ";
 
 /* The mirror adds them again for the copy. */
 static const char drop_references[] =
@@ -98,10 +108,11 @@ struct ddl_change rebuild_fill_and_swap(const struct ddl_writer *w,
 	const char *block = writer_text(
 		w,
 		"DECLARE replaced regclass := {'%s'}; successor regclass := {'%s'}; "
-		"names text[]; expressions text[]; item text; chosen text; c record; "
-		"BEGIN SET LOCAL row_security = off; %s%s%s%s END",
+		"names text[] := ARRAY[]::text[]; expressions text[]; key_values text[]; last_key int; "
+		"item text; chosen text; cast_value text; spare text; c record; "
+		"BEGIN SET LOCAL row_security = off; %s%s%s%s%s END",
 		path, writer_path(w, copy), continue_counters, choose_values,
-		insert_rows, drop_references);
+		separate_rows, insert_rows, drop_references);
 
 	swap.statements[0].sql =
 		writer_text(w, "LOCK TABLE %s; DO {'%s'}; %s", path, block,
