@@ -2,6 +2,7 @@
 
 #include "connectors/common/stream/ddl_notice.h"
 #include "connectors/mysql/capture.h"
+#include "connectors/mysql/foreign.h"
 #include "connectors/mysql/statement.h"
 
 /* On some servers names have no case; a table too much is no harm. */
@@ -43,6 +44,17 @@ static int truncate_one(struct capture_handle *h, size_t i,
 	return 1;
 }
 
+/* Do the keys that were read after the first n_known have no unlogged cascade?
+ */
+static bool is_cascade_gone(const struct capture_handle *h, size_t n_known)
+{
+	for (size_t i = n_known; i < h->references.n; i++)
+		if (h->references.list[i].on_delete ||
+		    h->references.list[i].on_update)
+			return false;
+	return !my_foreign_is_told(&h->side.flavour);
+}
+
 static int take_alter(struct capture_handle *h, size_t i,
 		      const struct statement *s, struct err *e)
 {
@@ -53,15 +65,18 @@ static int take_alter(struct capture_handle *h, size_t i,
 				     "(CASCADE or SET NULL), whose changes are "
 				     "not in the binlog; change it to RESTRICT",
 				     h->setup.tables[i].side->table);
-	const int rc = my_capture_alter(h, i, s, e);
+	const size_t n_known = h->references.n;
+	int rc = my_capture_alter(h, i, s, e);
 
 	if (rc || !s->is_cascading)
 		return rc;
+	rc = my_capture_read_cascades(h, i, e);
 	/* The other sides get the key a moment later. A one-way target is
-	 * resynchronized at that time. */
-	if (h->setup.tables[i].is_two_way && !h->setup.tables[i].needs_ddl)
+	 * resynchronized at that time, unless the key is gone by now. */
+	if (h->setup.tables[i].is_two_way ? !h->setup.tables[i].needs_ddl
+					  : !rc && is_cascade_gone(h, n_known))
 		my_capture_miss_one(h, i, my_missed_altered);
-	return my_capture_read_cascades(h, i, e);
+	return rc;
 }
 
 /* An ALTER from before the table got its current name. */

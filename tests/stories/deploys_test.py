@@ -333,6 +333,20 @@ class Deploys(SchemaStory):
     def test_table_gets_its_first_key_in_mariadb(self):
         self.gain_a_key(Mariadb)
 
+    def test_unique_key_allows_null(self):
+        self.begin("CREATE TABLE tag (code int NOT NULL UNIQUE, n int); INSERT INTO tag VALUES (1, 1)",
+                   ONE_WAY + DROPS, Mariadb)
+        self.deploy("ALTER TABLE tag MODIFY code int; INSERT INTO tag VALUES (NULL, 2), (NULL, 2)")
+
+    def test_cascade_comes_and_goes_in_an_outage(self):
+        self.begin("CREATE TABLE loan (book_id bigint, n int); INSERT INTO loan VALUES (1, 1)",
+                   ONE_WAY + DROPS, Mariadb)
+        self.cluster.kill("n1")
+        self.a.sql("""ALTER TABLE loan ADD CONSTRAINT lent FOREIGN KEY (book_id) REFERENCES book (id)
+            ON DELETE SET NULL; DELETE FROM book WHERE id = 1; ALTER TABLE loan DROP FOREIGN KEY lent""")
+        self.cluster.start("n1")
+        self.deploy("UPDATE loan SET n = 2")
+
     def test_foreign_key_to_a_table_without_a_key(self):
         """An update arrives as a delete and an insert, which must not cascade."""
         self.begin("""CREATE TABLE topic (code int UNIQUE, name text); ALTER TABLE topic REPLICA IDENTITY FULL;

@@ -108,11 +108,11 @@ static bool claim_object(struct table_differ *x,
 	return diff_keep_entry(x->d, &x->m, found) || is_shared;
 }
 
-/* The table is resynchronized once no plan marks this partition any more. */
+/* The table is resynchronized once no plan marks this object any more. */
 static void mark_changed_rows(struct table_differ *x,
-			      const struct schema_object *partition)
+			      const struct schema_object *o)
 {
-	struct baseline_entry mark = match_entry(&x->m, partition, partition);
+	struct baseline_entry mark = match_entry(&x->m, o, o);
 
 	mark.kind = BASELINE_CHANGES_ROWS;
 	baseline_put(x->d->after, mark);
@@ -465,9 +465,13 @@ static void add_object(struct table_differ *x, const struct schema_object *o)
 	    x->m.target.dialect == NATIVE_MARIADB &&
 	    diff_late_time(x->d, o->parent) == STEP_LATE)
 		time = STEP_EARLY;
+	/* The source may drop it again before the target has it. */
+	if (changes_rows(o) && !x->is_new &&
+	    x->d->q->x.source->dialect == NATIVE_MARIADB)
+		mark_changed_rows(x, o);
 	x->lacks_index |= o->kind == OBJECT_INDEX;
 	if (attach_partition(x, o) ||
-	    (o->kind == OBJECT_PRIMARY_KEY && diff_gain_key(x->d, x->t, o)))
+	    (o->kind == OBJECT_PRIMARY_KEY && diff_gain_key(x->d, x->t)))
 		return;
 	record_shared(x, o, o);
 	add_step(x, "add", o, writer_add(&x->m.target, o), time);
