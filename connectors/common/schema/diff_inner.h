@@ -124,8 +124,9 @@ void diff_column_order(struct differ *d, const struct table_pair *t,
 		       const struct matching *m, bool is_new);
 /* For a primary key that the target lacks. True: the sync treats the table as
  * one without a key, and a structural step replaces it by one that has it. */
-bool diff_gain_key(struct differ *d, const struct table_pair *t,
-		   const struct schema_object *key);
+bool diff_gain_key(struct differ *d, const struct table_pair *t);
+/* Likewise, if the unique index that serves as its key now allows NULL. */
+void diff_lose_key(struct differ *d, const struct table_pair *t);
 /* Lists the tables that a copy may replace, and plans the swaps. It comes last,
  * because the other steps use the copies' names. */
 void diff_rebuilds(struct differ *d);

@@ -148,21 +148,44 @@ void diff_column_order(struct differ *d, const struct table_pair *t,
 			diff_late_time(d, t->target));
 }
 
-/* -- a table that gets a key ----------------------------------------------- */
-/* Its updates would otherwise stay deletes and inserts, and one row would not
- * supersede its earlier versions. */
-bool diff_gain_key(struct differ *d, const struct table_pair *t,
-		   const struct schema_object *key)
+/* -- a table that gains or loses its key ----------------------------------- */
+/* Only a new copy joins the sync with another kind of key. */
+static bool rebuild_for_key(struct differ *d, const struct table_pair *t,
+			    const char *why)
 {
-	if (!t->is_keyless || !d->q->may_rebuild || !t->is_created ||
-	    t->is_rebuild_refused || diff_find_own(d, t))
+	if (!d->q->may_rebuild || !t->is_created || t->is_rebuild_refused ||
+	    diff_find_own(d, t))
 		return false;
 	diff_add_structural_step(
-		d, "add", key,
-		(struct ddl_change){
-			.obstacle = "the table is replicated without a key"},
-		STEP_EARLY);
+		d, "follow the key of",
+		&(struct schema_object){
+			.kind = OBJECT_TABLE, .table = t->target, .name = ""},
+		(struct ddl_change){.obstacle = why}, STEP_EARLY);
 	return true;
+}
+
+/* Its updates would otherwise stay deletes and inserts, and one row would not
+ * supersede its earlier versions. */
+bool diff_gain_key(struct differ *d, const struct table_pair *t)
+{
+	return t->is_keyless &&
+	       rebuild_for_key(d, t, "it is replicated without a key");
+}
+
+void diff_lose_key(struct differ *d, const struct table_pair *t)
+{
+	const struct object_span source =
+		schema_span(d->q->x.source, t->source);
+
+	if (schema_find(source, OBJECT_PRIMARY_KEY, NULL))
+		return;
+	for (size_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].is_key &&
+		    schema_find_column(source, t->columns[i].source) &&
+		    !schema_find(source, OBJECT_NOT_NULL,
+				 t->columns[i].source) &&
+		    rebuild_for_key(d, t, "a key column now allows NULL"))
+			return;
 }
 
 /* -- the tables that a copy may replace ------------------------------------ */

@@ -660,6 +660,7 @@ void diff_table(struct differ *d, const struct table_pair *t)
 		finish_dropped(&x, d->out->n_steps > n_steps);
 	finish_attached(&x);
 	diff_partitions(d, t, &x.m, d->out->n_steps > n_steps);
+	diff_lose_key(d, t);
 	diff_column_order(d, t, &x.m, x.is_new);
 	watch_row_changes(&x);
 	mark.digest |= !x.lacks_index;
