@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "cluster/core/hold.h"
 #include "connectors/common/schema/rebuild.h"
+#include "connectors/common/table/lineage.h"
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/controller/internal.h"
 #include "proto/lookup.h"
@@ -33,15 +34,19 @@ static uint64_t digest_table(const Synod__Definition__Table *t)
 	return digest;
 }
 
-/* The targets that hold the table because its schema does not fit. */
-static uint64_t count_unfit(const struct tasks *tasks, uint32_t table_id)
+/* The targets that hold the table because its schema does not fit. A
+ * bidirectional mirror also rebuilds a table whose earlier key is gone. */
+static uint64_t count_unfit(const struct tasks *tasks,
+			    const struct catalog_table *t)
 {
+	const bool has_earlier = t->is_two_way && t->sync->mirrored_id;
 	uint64_t n = 0;
 
 	for (const struct hold *h = tasks->holds;
 	     h != tasks->holds + tasks->n_holds; h++)
-		n += h->table_id == table_id && h->code == ERR_SCHEMA &&
-		     hold_last(h)->is_held;
+		n += h->code == ERR_SCHEMA && hold_last(h)->is_held &&
+		     (h->table_id == t->table->id ||
+		      (has_earlier && lineage_succeeds(t->table, h->table_id)));
 	return n;
 }
 
@@ -161,8 +166,7 @@ static struct schema_subject note_facts(struct table_case *c)
 		c->d.is_poll ? catalog_revision(c->f->catalog) : 0);
 
 	c->d.facts = controller_mix(
-		controller_mix(definition,
-			       count_unfit(c->f->tasks, c->t->table->id)),
+		controller_mix(definition, count_unfit(c->f->tasks, c->t)),
 		c->pause ? (uint64_t)c->pause->time_us : 0);
 	return controller_recall(c->subject, c->d.facts, c->f->now_us);
 }
@@ -182,7 +186,7 @@ static void decide_columns(struct table_case *c)
 	struct reshaping_pending pending;
 	const bool is_pending =
 		reshaping_find_pending(c->t->table, NULL, &pending);
-	const bool is_held = count_unfit(c->f->tasks, c->t->table->id) > 0;
+	const bool is_held = count_unfit(c->f->tasks, c->t) > 0;
 
 	if (lacks_ddl(c->t))
 		set_state(c, SCHEMA_ALTERING, "ALTER TABLE on the other sides");

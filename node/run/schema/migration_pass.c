@@ -55,18 +55,23 @@ static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
 }
 
 /* A bidirectional side follows its columns in place, and a hold ends when it
- * has. After a key change, either direction can be held for good. */
+ * has. After a key change, either direction can be held for good, also under an
+ * earlier ID. */
 static bool is_stopped_two_way(const struct migration_pass *p,
 			       const Synod__Definition__Table *t,
 			       const struct tasks_pause *pause)
 {
 	for (size_t i = 0; (pause || t->n_predecessor_ids) && i < t->n_sides;
-	     i++)
-		if (is_stopped(&p->view->tasks,
-			       task_apply_id(p->sync->id,
-					     t->sides[i]->connection_id),
-			       t->id, pause))
-			return true;
+	     i++) {
+		const uint32_t task_id =
+			task_apply_id(p->sync->id, t->sides[i]->connection_id);
+
+		for (size_t j = 0; j <= t->n_predecessor_ids; j++)
+			if (is_stopped(&p->view->tasks, task_id,
+				       j ? t->predecessor_ids[j - 1] : t->id,
+				       pause))
+				return true;
+	}
 	return false;
 }
 
