@@ -230,12 +230,21 @@ bool capture_halt_waits(struct capture *c)
 			"the other sides did not get the schema change within %d s",
 			LIMIT_EVOLVE_MS / 1000);
 	pause_halted(c, table, &h->why, e.text);
-	capture_halt_forget(c);
+	h->table_id = 0;
 	return false;
 }
 
+/* Rows that were read do not count, because the load of a table without a key
+ * begins again after each halt. */
 void capture_halt_forget(struct capture *c)
 {
+	struct change_reader r;
+	struct change_txn txn;
+
 	c->halt.is_on = false;
-	c->halt.table_id = 0;
+	change_reader_init(&r, value_buf_view(&c->writer.buf));
+	while (c->halt.table_id && change_next_txn(&r, &txn) > 0)
+		if (txn.kind == TXN_LOCAL || txn.kind == TXN_SEGMENT ||
+		    txn.kind == TXN_ECHO)
+			c->halt.table_id = 0;
 }
