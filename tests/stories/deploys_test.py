@@ -200,6 +200,17 @@ class Deploys(SchemaStory):
         self.cluster.start("n1")
         self.deploy("INSERT INTO event (day) VALUES (23); INSERT INTO event_0 (id, day) VALUES (7, 77)")
 
+    def test_attach_while_a_key_change_is_followed(self):
+        self.begin(EVENTS + "ALTER TABLE event ADD n int NOT NULL DEFAULT 0", ONE_WAY + DROPS)
+        # The revision waits for this lock, so the capture restarts after the attach.
+        self.b.sql("BEGIN; LOCK TABLE event")
+        self.a.sql("ALTER TABLE event DROP CONSTRAINT event_pkey, ADD PRIMARY KEY (id, n, day), ADD m int")
+        self.a.sql("INSERT INTO event (day) VALUES (1)")
+        wait_until(lambda: self.a.sql("SELECT 1 FROM pg_locks WHERE NOT granted"), "the revision")
+        self.a.sql(f"{FILL}; {ATTACH}")
+        self.b.sql("COMMIT")
+        self.deploy("SELECT 1")
+
     def test_attach_two_way(self):
         """The deletes reach the other side while its parent does not have those rows."""
         self.begin(SHARED_EVENTS + FILL, TWO_WAY)

@@ -41,8 +41,9 @@ void align_successors(struct position_tables *p,
 		if (id == at->id)
 			continue;
 		at->id = id;
-		/* Both depend on the order of the fields. */
-		at->shape = (struct position_shape){0};
+		/* These depend on the order of the fields, but the partitions
+		 * do not. */
+		at->shape = (struct position_shape){.leaves = at->shape.leaves};
 		position_renew(at);
 	}
 }
