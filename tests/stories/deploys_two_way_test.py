@@ -416,6 +416,15 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
                 "SELECT concat(caption, '/', title) FROM task WHERE id = 1"), "edited/")
         self.expect_no_person()
 
+    def test_replaced_row_under_a_unique_expression(self):
+        self.begin("""CREATE TABLE seat (id int PRIMARY KEY, code text, guest text);
+            CREATE UNIQUE INDEX ON seat (lower(code)); INSERT INTO seat VALUES (1, 'a', NULL)""")
+        with self.outage():
+            self.a.sql("""DELETE FROM seat; ALTER TABLE seat ADD zone int NOT NULL;
+                INSERT INTO seat VALUES (2, 'A', NULL, 1)""")
+            self.b.sql("UPDATE seat SET guest = 'edited'")
+        self.expect_rows("seat", (2, "A", None, 1))
+
     def test_partitioned_tables(self):
         def partitioned(name):
             return f"""CREATE TABLE {name} (id int PRIMARY KEY, body text) PARTITION BY RANGE (id);

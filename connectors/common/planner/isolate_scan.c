@@ -85,8 +85,15 @@ static int reject_row(struct isolation *x, size_t place,
 					     &reject->existing, NULL, e);
 	else if (reject->code == ERR_BUSY)
 		rc = t->read(t->lookups.ctx, row, &reject->existing, e);
+	/* An index on an expression does not show the other row. Such a row is
+	 * retried where Synod has copied that index, because the side that has
+	 * accepted it can make the other row go. */
 	if (is_blocked && reject->existing.len == 0)
-		reject->code = ERR_DATA;
+		reject->code = reject->code == ERR_EXISTS &&
+					       row->table->is_two_way &&
+					       row->table->side->is_created
+				       ? ERR_UNFIT
+				       : ERR_DATA;
 	reject->row = place;
 	apply_rejects_add(x->rejects, reject);
 	set_state(x, place, ROW_DONE);
