@@ -131,7 +131,7 @@ static bool link_renamed(struct live_shape *l, size_t field)
 	for (size_t i = 0; i < l->shape->schema.n; i++) {
 		const struct connector_column *c = &l->shape->schema.columns[i];
 
-		if (l->shape->links[i].identity == SHAPE_KNOWN ||
+		if (l->shape->links[i].identity != SHAPE_UNKNOWN ||
 		    !is_renamed_elsewhere(l, field, c->name))
 			continue;
 		l->shape->links[i] = (struct shape_link){
@@ -140,6 +140,21 @@ static bool link_renamed(struct live_shape *l, size_t field)
 		return true;
 	}
 	return false;
+}
+
+void reshaping_link_repeated(struct reshaping *r, size_t side,
+			     struct capture_shape *shape)
+{
+	struct live_shape l = {r, &r->v->sides[side], r->t->sides[side], shape};
+	const uint32_t origin_id = mirror_origin_id(r->v->sync);
+
+	if (!origin_id || origin_id == l.side->connection_id)
+		return;
+	shape->links = arena_copy(r->arena, shape->links,
+				  shape->schema.n * sizeof *shape->links);
+	for (size_t i = 0; i < l.side->n_columns; i++)
+		if (!reshaping_is_linked(shape, l.side->columns[i]))
+			(void)link_renamed(&l, i);
 }
 
 static bool is_fed_elsewhere(const struct live_shape *l, size_t field)

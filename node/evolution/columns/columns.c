@@ -168,6 +168,7 @@ static int follow_report(struct reshaping *r, size_t side, struct err *e)
 	struct capture_shape shape = *r->v->ask->shape;
 
 	shape.schema = r->v->sides[side].schema;
+	reshaping_link_repeated(r, side, &shape);
 	const size_t assumed = reshaping_assume_rename(r, side, &shape);
 	const int rc = follow_side(r, side, &shape, e);
 

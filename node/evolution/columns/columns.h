@@ -82,6 +82,10 @@ void reshaping_describe(struct reshaping *r, size_t at);
  */
 const struct capture_shape *reshaping_live_shape(struct reshaping *r,
 						 size_t side);
+/* A side's stream cannot always identify a column that Synod has renamed there.
+ * Links such columns by the names that another side has given them. */
+void reshaping_link_repeated(struct reshaping *r, size_t side,
+			     struct capture_shape *shape);
 void reshaping_record_ids(struct reshaping *r, size_t side);
 
 /* -- columns/match.c ------------------------------------------------------- */
