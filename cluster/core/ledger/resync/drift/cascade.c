@@ -21,9 +21,9 @@ enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
 static const enum slot GAP_LEFT = CROSSED;
 /* In the record of a table, the fourth slot has the last replay. */
 static const enum slot REPLAYED = SENT;
-/* In that of a sync, it has the last delivery to a mirror's migrated side whose
- * triggers' effects have been reviewed. */
-static const enum slot DONE_SENT = SENT;
+/* In that of a sync, the fifth has the last delivery to a mirror's migrated
+ * side whose triggers' effects have been reviewed. */
+static const enum slot DONE_SENT = DONE_CROSSED;
 
 static struct key table_key(uint32_t table_id)
 {
