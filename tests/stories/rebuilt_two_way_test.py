@@ -51,6 +51,13 @@ class RebuiltTwoWay(SchemaStory):
         self.assertTrue(self.is_journaled("only b"))
         self.write_on_both("INSERT INTO item VALUES ('{0}', '{0}')")
 
+    def test_key_is_a_unique_index(self):
+        self.begin("""CREATE TABLE link (a int NOT NULL, b int NOT NULL);
+            CREATE UNIQUE INDEX pair ON link (a, b); ALTER TABLE link REPLICA IDENTITY FULL;
+            INSERT INTO link VALUES (1, 2)""")
+        self.deploy("ALTER TABLE link ALTER a TYPE text USING 'n' || a", "SELECT 1")
+        self.expect_finished()
+
     def test_key_is_recoded(self):
         self.begin("""CREATE TABLE tag (id serial PRIMARY KEY, name text UNIQUE, n serial);
             INSERT INTO tag (name) VALUES ('x'), ('y')""",

@@ -52,9 +52,11 @@ static const char choose_values[] =
 
 /* Rows that the new key does not distinguish get a made-up one too. */
 static const char separate_rows[] =
-	"expressions[last_key] := format('CASE row_number() OVER (PARTITION BY %s) "
-		"WHEN 1 THEN %s ELSE %s END', "
-		"array_to_string(key_values, ', '), expressions[last_key], spare); ";
+	"IF last_key IS NOT NULL THEN "
+		"expressions[last_key] := format('CASE row_number() OVER (PARTITION BY %s) "
+			"WHEN 1 THEN %s ELSE %s END', "
+			"array_to_string(key_values, ', '), expressions[last_key], spare); "
+	"END IF; ";
 
 /* The mirror adds them again for the copy. */
 static const char drop_references[] =
