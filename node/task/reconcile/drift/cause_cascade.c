@@ -46,20 +46,19 @@ struct review {
 	bool is_incomplete; /* it has skipped rows or tables, and stays due */
 	struct cascade_risk *risks; /* one for each table of the capture */
 	enum fk_risk *verdicts;     /* likewise; NULL until the keys are read */
-	struct triggered
-		triggered;  /* its `sent` is 0 in a round for cascades */
+	bool is_for_triggers;       /* otherwise the round is for cascades */
+	struct triggered triggered;
 	uint64_t watermark; /* what must arrive first */
 	int64_t watermark_us;
 };
 
 struct reviews {
 	struct review current;
-	size_t next_sync;      /* place in the definition */
+	size_t next_turn;
 	uint64_t looked_index; /* what was decided at the last look for work */
 	/* By then each kind of round has made up for its reading. */
 	int64_t rested_us[2];
 	bool is_failure_reported;
-	bool was_for_cascades; /* the two kinds of rounds take turns */
 	struct partial_review *partials;
 	size_t n_partials;
 };
@@ -180,9 +179,9 @@ static void read_review(const struct kv *kv, void *arg)
 	const bool is_due =
 		ledger_review_is_due(kv, r->sync, &r->last, &r->now);
 
-	if (!is_due || ((struct reviews *)j->data)->was_for_cascades)
+	if (r->is_for_triggers)
 		r->triggered = triggered_find(kv, c, r->sync);
-	if (!is_due && !r->triggered.sent)
+	if (r->is_for_triggers ? !r->triggered.sent : !is_due)
 		return;
 	r->has_moved_silently =
 		ledger_has_moved_silently(kv, r->sync->id, own_id);
@@ -248,9 +247,14 @@ static void choose_sync(struct reconcile_job *j)
 	struct reviews *x = j->data;
 	struct review *r = &x->current;
 
-	for (size_t i = 0; i < d->n_syncs && !r->sync; i++) {
-		r->sync = d->syncs[x->next_sync++ % d->n_syncs];
+	/* Each sync has a turn for cascades, and then one for triggers. */
+	for (size_t i = 0; i < 2 * d->n_syncs && !r->sync; i++) {
+		const size_t turn = x->next_turn++ % (2 * d->n_syncs);
+
+		r->sync = d->syncs[turn / 2];
+		r->is_for_triggers = turn % 2;
 		if (!r->sync->is_two_way ||
+		    (r->is_for_triggers && !r->sync->mirrored_id) ||
 		    !lookup_takes_part(r->sync,
 				       context_connection(j->context)) ||
 		    !is_review_due(j))
@@ -501,7 +505,6 @@ static void end_review_round(struct reconcile_job *j)
 			context_name(j->context), r->sync->name,
 			SCRUB(j->context->spec->catalog, &j->error));
 	x->is_failure_reported = j->error.code != 0;
-	x->was_for_cascades = !r->triggered.sent;
 	if (j->n_left == 0 && !r->is_incomplete && !r->triggered.is_partial)
 		finish_review(j);
 	j->due_us = context_now(j->context) +
