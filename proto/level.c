@@ -95,7 +95,7 @@ static const struct highest table[] = {
 	{COMMAND(key_index__step), {-1, -1, -1, -1, 4}},
 	{COMMAND(backlog), {-1, -1, -1, -1, 6}},
 	{COMMAND(backlog__step), {-1, -1, -1, -1, 2}},
-	{COMMAND(migration), {-1, -1, -1, -1, 8, 12}},
+	{COMMAND(migration), {-1, -1, -1, -1, 8, 13}},
 	{COMMAND(migration_rebuild), {-1, -1, -1, -1, -1, 3}},
 	{COMMAND(migration_note), {-1, -1, -1, -1, 2}},
 	{COMMAND(inbox), {-1, -1, 5, 5, 6}},

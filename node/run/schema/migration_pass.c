@@ -488,7 +488,7 @@ void migration_pass_inspect(struct migration_pass *p)
 	if (rc == 0)
 		rc = compare_schemas(p);
 	p->record.baseline = codec_lend(p->request.baseline);
-	if (p->keeps_triggered)
+	if (stored)
 		migration_record_keep_triggered(p, stored);
 	if (rc < 0 && rc != ERR_BUSY)
 		migration_record_note(

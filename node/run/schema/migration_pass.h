@@ -52,7 +52,8 @@ struct migration_pass {
 	int64_t retry_us;
 	Synod__Command__Migration record;
 	bool is_record_new;
-	/* The stored record has triggers whose effects await a review. */
+	/* The stored record has dropped triggers whose effects await a review.
+	 */
 	bool keeps_triggered;
 	size_t n_done; /* steps; reset by whoever reports them */
 	const struct diff_step *first_done;

@@ -190,12 +190,18 @@ void migration_record_keep_triggered(struct migration_pass *p,
 		arena_widen(&p->arena, r->triggered_ids, r->n_triggered_ids,
 			    stored->n_triggered_ids + 1, sizeof(uint32_t));
 	for (size_t i = 0; i < stored->n_triggered_ids; i++) {
-		if (is_triggered(r, stored->triggered_ids[i]))
+		const bool was_gone =
+			i + stored->n_untriggered >= stored->n_triggered_ids;
+		const uint64_t index =
+			was_gone ? stored->untriggered_index : p->index;
+
+		if (is_triggered(r, stored->triggered_ids[i]) ||
+		    (was_gone && !p->keeps_triggered))
 			continue;
 		r->triggered_ids[r->n_triggered_ids++] =
 			stored->triggered_ids[i];
-		r->untriggered_index = stored->untriggered_index
-					       ? stored->untriggered_index
-					       : p->index;
+		r->n_untriggered++;
+		if (r->untriggered_index < index)
+			r->untriggered_index = index;
 	}
 }
