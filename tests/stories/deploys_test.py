@@ -329,6 +329,24 @@ class Deploys(SchemaStory):
         self.b.sql("DROP INDEX report")
         self.deploy("SELECT 1")
 
+    def test_target_keeps_its_own_key_of_a_partition(self):
+        self.begin("""CREATE TABLE hit (id int NOT NULL, day int NOT NULL, UNIQUE (id, day))
+                PARTITION BY RANGE (day);
+            CREATE TABLE hit_0 PARTITION OF hit DEFAULT; ALTER TABLE hit REPLICA IDENTITY FULL;
+            ALTER TABLE hit_0 REPLICA IDENTITY FULL""")
+        self.b.sql("ALTER TABLE hit_0 ADD PRIMARY KEY (id)")
+        self.a.sql("CREATE INDEX by_day ON hit_0 (day)")
+        wait_until(lambda: self.b.value("SELECT to_regclass('by_day')"), "the source's index")
+        self.b.sql("ALTER TABLE hit_0 DROP CONSTRAINT hit_0_pkey")
+        self.deploy("SELECT 1")
+
+    def test_attached_table_is_not_replaced_without_drops(self):
+        self.begin(EVENTS + FILL)
+        self.b.sql("INSERT INTO event_2 (id, day) VALUES (99, 99)")
+        self.a.sql(ATTACH)
+        wait_until(lambda: "could not attach" in self.cluster.run("status").stdout, "the refusal")
+        self.assertEqual(self.b.value("SELECT count(*) FROM event_2 WHERE day = 99"), "1")
+
     def gain_a_key(self, server):
         self.begin("""CREATE TABLE topic (id int, above int, name text);
             INSERT INTO topic VALUES (1, NULL, 'a'), (2, 1, 'b')"""

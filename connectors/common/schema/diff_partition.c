@@ -14,6 +14,7 @@ struct partition_differ {
 	/* The table's own steps come first, because they reach its partitions.
 	 */
 	enum step_time late;
+	bool is_on_source; /* the partition, under whichever name */
 };
 
 static void add_step(const struct partition_differ *x, const char *verb,
@@ -96,7 +97,14 @@ static bool claim_object(const struct partition_differ *x,
 		return false;
 	if (i != SIZE_MAX)
 		entry.table = x->d->q->x.tables[i].first_id;
-	if (found->kind > OBJECT_PRIMARY_KEY && !awaits_parent(x, found) &&
+	/* The baseline omits these kinds for a table that Synod has created. */
+	const bool is_created =
+		i != SIZE_MAX
+			? found->kind <= OBJECT_PRIMARY_KEY &&
+				  x->d->q->x.tables[i].is_created
+			: found->kind < OBJECT_PRIMARY_KEY && x->t->is_created;
+
+	if (!is_created && !awaits_parent(x, found) &&
 	    !(i != SIZE_MAX && baseline_get(x->d->before, &entry)))
 		return false;
 	entry.table = x->m.table_id;
@@ -109,7 +117,10 @@ static void plan_drop(const struct partition_differ *x,
 {
 	const struct schema_object *wanted =
 		x->m.wanted_as[found - x->m.target.table.begin];
-	const bool is_early = schema_is_restriction(found) || found->is_unique;
+	/* A partition that the source lacks keeps what protects its rows. */
+	const bool is_early =
+		(schema_is_restriction(found) || found->is_unique) &&
+		(x->is_on_source || found->kind == OBJECT_FOREIGN_KEY);
 
 	if (found->kind == OBJECT_TABLE ||
 	    (wanted && match_is_equal(&x->m, wanted, found)))
@@ -168,6 +179,7 @@ static void diff_partition(struct partition_differ *x,
 		x->table->wanted_as[partition - x->table->target.table.begin];
 	const bool stays = wanted && strcmp(wanted->name, partition->name) == 0;
 
+	x->is_on_source = wanted != NULL;
 	x->m = *x->table;
 	x->m.target.table =
 		schema_span(x->d->q->x.target->partitions, partition->name);
