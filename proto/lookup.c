@@ -53,6 +53,24 @@ lookup_any_table(const Synod__Definition__Definition *d, uint32_t id)
 	return lookup_table(lookup_sync_of(d, id), id);
 }
 
+bool lookup_is_table_used(const Synod__Definition__Definition *d,
+			  const Synod__Definition__Sync *except,
+			  uint32_t connection_id, const char *table)
+{
+	for (size_t i = 0; i < d->n_syncs; i++) {
+		const Synod__Definition__Sync *sync = d->syncs[i];
+
+		for (size_t j = 0; sync != except && j < sync->n_tables; j++) {
+			const Synod__Definition__Side *s =
+				lookup_side(sync->tables[j], connection_id);
+
+			if (s && strcmp(s->table, table) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
 const Synod__Definition__Script *
 lookup_script(const Synod__Definition__Definition *d, const char *name)
 {

@@ -26,6 +26,10 @@ const Synod__Definition__Sync *
 lookup_sync_of(const Synod__Definition__Definition *d, uint32_t table_id);
 const Synod__Definition__Table *
 lookup_any_table(const Synod__Definition__Definition *d, uint32_t id);
+/* Whether a sync other than `except` (may be NULL) has that side's table. */
+bool lookup_is_table_used(const Synod__Definition__Definition *d,
+			  const Synod__Definition__Sync *except,
+			  uint32_t connection_id, const char *table);
 const Synod__Definition__Script *
 lookup_script(const Synod__Definition__Definition *d, const char *name);
 

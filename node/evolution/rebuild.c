@@ -63,22 +63,6 @@ static bool has_rules(const struct evolve *v)
 	return has_any;
 }
 
-static bool is_used_elsewhere(const struct rebuild *r)
-{
-	const Synod__Definition__Definition *d = r->env.current;
-
-	for (size_t i = 0; i < d->n_syncs; i++)
-		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
-			const Synod__Definition__Side *s =
-				lookup_side(d->syncs[i]->tables[j],
-					    r->target.was->connection_id);
-
-			if (s && strcmp(s->table, r->table) == 0)
-				return true;
-		}
-	return false;
-}
-
 static int find_obstacle(const struct rebuild *r, struct err *e)
 {
 	if (has_rules(r->v))
@@ -87,7 +71,8 @@ static int find_obstacle(const struct rebuild *r, struct err *e)
 			"the definition has rules for its rows or columns");
 	if (catalog_is_load_off(r->v->sync) && !r->v->was->has_joined)
 		return err_set(e, ERR_SCHEMA, "its sync has no initial load");
-	if (is_used_elsewhere(r))
+	if (lookup_is_table_used(r->env.current, NULL,
+				 r->target.was->connection_id, r->table))
 		return err_set(e, ERR_SCHEMA,
 			       "another sync uses it on the target");
 	return 0;

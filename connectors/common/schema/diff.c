@@ -47,6 +47,11 @@ static void append_step(struct differ *d, const struct schema_object *o,
 		writer_set_search_path(&d->others.target, o, &step.change);
 	const size_t table = diff_find_table(d, o->table);
 
+	/* Another sync must see the gap, and an older node reads no mark. */
+	if (!d->q->alters_types ||
+	    (table != SIZE_MAX && d->q->x.tables[table].is_used_elsewhere))
+		for (size_t i = 0; i < step.change.n; i++)
+			step.change.statements[i].partition = NULL;
 	step.object = schema_label(o, d->arena);
 	step.is_early = time == STEP_EARLY;
 	step.table_id = table == SIZE_MAX ? 0 : d->q->x.tables[table].id;

@@ -118,6 +118,8 @@ struct name_list diff_rename_others(struct differ *d, const struct matching *m);
  */
 const struct schema_object *diff_find_own(const struct differ *d,
 					  const struct table_pair *t);
+/* May the table be dropped, because a load would restore all that it has? */
+bool diff_is_replaceable(const struct differ *d, const struct table_pair *t);
 /* Adds a structural step if a migration has left the columns in another order.
  * is_new: the table is compared for the first time. */
 void diff_column_order(struct differ *d, const struct table_pair *t,

@@ -102,6 +102,13 @@ const struct schema_object *diff_find_own(const struct differ *d,
 	return diff_code_find_own(d, t);
 }
 
+bool diff_is_replaceable(const struct differ *d, const struct table_pair *t)
+{
+	return d->q->may_rebuild && d->q->allows_drops && t->is_created &&
+	       !t->keeps_deleted && !t->is_shared && !t->is_used_elsewhere &&
+	       !diff_find_own(d, t);
+}
+
 /* -- the order of the columns ---------------------------------------------- */
 static bool is_in_order(const struct matching *m)
 {

@@ -434,8 +434,7 @@ static bool attach_partition(struct table_differ *x,
 		return true;
 	}
 	const struct table_pair *table = &x->d->q->x.tables[place];
-	const bool may_replace = x->d->q->may_rebuild && table->is_created &&
-				 !diff_find_own(x->d, table);
+	const bool may_replace = diff_is_replaceable(x->d, table);
 
 	record_shared(x, o, o);
 	if (may_replace)

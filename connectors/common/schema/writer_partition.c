@@ -112,7 +112,8 @@ struct ddl_change writer_attach(const struct ddl_writer *w,
 			writer_text(
 				w,
 				"BEGIN %s; EXCEPTION WHEN integrity_constraint_violation "
-				"OR syntax_error_or_access_rule_violation THEN "
+				"OR datatype_mismatch OR collation_mismatch "
+				"OR invalid_table_definition OR invalid_object_definition THEN "
 				"DROP TABLE %s; %s END",
 				attach, name, create_and_fill(&d)));
 	/* The scan may take long. It locks the table and the default partition,

@@ -115,6 +115,9 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 		struct table_pair pair =
 			table_pair_of(t, source, target, &p->arena);
 
+		pair.is_used_elsewhere = lookup_is_table_used(
+			catalog_definition(p->view->catalog), p->sync,
+			target_id, target->table);
 		pair.is_dropped =
 			pause &&
 			(p->request.may_rebuild ? evolve_stops_capture(pause)
@@ -230,11 +233,9 @@ static void read_state(const struct kv *kv, void *arg)
 
 	r->record = migration_read(kv, r->p->task_id);
 	r->p->keeps_triggered =
-		r->record && ledger_unreviewed_delivery(
-				     kv, r->p->sync,
-				     r->record->untriggered_index
-					     ? r->record->untriggered_index
-					     : UINT64_MAX);
+		r->record &&
+		ledger_unreviewed_delivery(kv, r->p->sync,
+					   r->record->untriggered_index);
 	for (size_t i = 0; i < r->p->request.x.n_tables; i++) {
 		struct table_pair *t = &r->p->tables[i];
 		const struct resync_replica copy = {
