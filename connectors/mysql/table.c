@@ -62,6 +62,18 @@ static bool was_type(const Synod__Definition__Table *t, size_t field,
 	return was < field && !my_cell_refuses(&cell);
 }
 
+/* Under a provisional layout, the definition has the types of a later moment.
+ * The ALTER that gives the column its type has the table resynchronized. */
+static bool is_before_retype(const struct table_spec *spec, size_t table,
+			     size_t field)
+{
+	const struct tracked_table *tracked = &spec->tracker->tables[table];
+
+	return tracked->provisional_until && !tracked->is_pending &&
+	       layout_is_reported(spec->tracker->setup) &&
+	       !spec->tables[table].table->fields[field]->is_key;
+}
+
 static int match_field(const struct table *t, const struct table_spec *spec,
 		       struct table_use *use, size_t field, struct err *e)
 {
@@ -87,6 +99,12 @@ static int match_field(const struct table *t, const struct table_spec *spec,
 	const char *why = my_cell_refuses(cell);
 	if (why && was_type(planned->table, field, *cell))
 		return 0;
+	if (why && is_before_retype(spec, use->table, field)) {
+		use->match.places[field] = TRACKER_ABSENT;
+		use->match.has_lost = true;
+		cell->column = NULL;
+		return 0;
+	}
 	return why ? err_set_about(e, ERR_SCHEMA, path, name,
 				   "table %s: column %s: %s", path, name, why)
 		   : 0;

@@ -367,6 +367,17 @@ class Deploys(SchemaStory):
                    ONE_WAY + DROPS, Mariadb)
         self.deploy("ALTER TABLE tag MODIFY code int; INSERT INTO tag VALUES (NULL, 2), (NULL, 2)")
 
+    def test_new_table_is_retyped_in_an_outage(self):
+        self.begin("CREATE TABLE item (id int PRIMARY KEY)", ONE_WAY + DROPS, Mariadb)
+        self.cluster.kill("n1")
+        self.a.sql("""CREATE TABLE box (id int PRIMARY KEY, size text NOT NULL);
+            INSERT INTO box VALUES (1, 'small'), (2, 'big'); DELETE FROM box WHERE id = 2;
+            UPDATE box SET size = char_length(size); ALTER TABLE box MODIFY size int NOT NULL;
+            ALTER TABLE item ADD box_id int,
+                ADD FOREIGN KEY (box_id) REFERENCES box (id) ON DELETE CASCADE""")
+        self.cluster.start("n1")
+        self.deploy("INSERT INTO box VALUES (3, 3)")
+
     def test_cascade_comes_and_goes_in_an_outage(self):
         self.begin("CREATE TABLE loan (book_id bigint, n int); INSERT INTO loan VALUES (1, 1)",
                    ONE_WAY + DROPS, Mariadb)
