@@ -61,6 +61,8 @@ class Missing(SchemaStory):
         self.open_postgres()
         self.a.sql("ALTER DATABASE a SET search_path = public, api")
         self.start(ONE_WAY, "--create")
+        self.wait_equal(lambda: self.b.value("""SELECT convalidated FROM pg_constraint
+            WHERE conname = 'known' AND to_regclass('once') IS NOT NULL"""), "t")
         missing = self.cut_over(code=1)
         self.assertEqual({name for name, is_essential in missing.items() if is_essential}, {
             "the default of column price of public.item", "row-level security of public.item",
@@ -69,9 +71,8 @@ class Missing(SchemaStory):
             "schema api", "extension pgcrypto", "composite type public.pair", "function api.price()",
             "function api.price(integer)", "function public.stamp", "sequence api.invoice",
             "check constraint dear of public.item", "trigger two\nlines of public.item",
-            "unique index once on public.pay_1 of public.pay", "materialized view api.total",
-            "foreign key known on public.pay_1 of public.pay", "database setting search_path",
-            "comments", "grants"}, set(missing))
+            "materialized view api.total", "database setting search_path", "comments", "grants"},
+            set(missing))
         self.finish()
         self.assertEqual(self.cut_over(), {})
         self.assertEqual(self.b.value("SELECT nextval('api.invoice')"), "71")
@@ -88,11 +89,14 @@ class Missing(SchemaStory):
         self.a.sql("""SELECT lo_create(0); ALTER TABLE item FORCE ROW LEVEL SECURITY;
                       ALTER VIEW mixed SET (security_barrier)""")
         self.b.sql("""REFRESH MATERIALIZED VIEW api.total; ALTER POLICY own ON item USING (true);
-                      ALTER TABLE item ENABLE TRIGGER USER""")
+                      ALTER TABLE item ENABLE TRIGGER USER; DROP INDEX once;
+                      ALTER TABLE pay_1 DROP CONSTRAINT known""")
         self.assertEqual(self.cut_over(code=1), {
             "large objects": True, "forced row-level security of public.item": True,
             "policy own of public.item": True, "security_barrier of public.mixed": True,
-            "view public.mixed": False, "trigger two\nlines of public.item": False})
+            "view public.mixed": False, "trigger two\nlines of public.item": False,
+            "unique index once on public.pay_1 of public.pay": False,
+            "foreign key known on public.pay_1 of public.pay": False})
 
     def test_nothing_is_reversed_unless_the_target_is_ready(self):
         self.open(Postgres(self))
