@@ -130,7 +130,7 @@ syncs:
 
         The admin client's request for a group's offsets crashes the process
         while the coordinator is starting (librdkafka issue 5040)."""
-        from confluent_kafka import Consumer, TopicPartition
+        from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
         consumer = Consumer({"bootstrap.servers": self.broker.brokers,
                              "group.id": group, "enable.auto.commit": False,
                              "isolation.level": "read_uncommitted"})
@@ -142,6 +142,12 @@ syncs:
                 return None
             return sum(consumer.get_watermark_offsets(at, DEADLINE_S)[1] - at.offset
                        for at in offsets)
+        except KafkaException as error:
+            if error.args[0].code() not in (KafkaError.NOT_COORDINATOR,
+                                            KafkaError.COORDINATOR_NOT_AVAILABLE,
+                                            KafkaError.COORDINATOR_LOAD_IN_PROGRESS):
+                raise
+            return None
         finally:
             consumer.close()
 
