@@ -172,10 +172,11 @@ static bool rebuild_for_key(struct differ *d, const struct table_pair *t,
 }
 
 /* Its updates would otherwise stay deletes and inserts, and one row would not
- * supersede its earlier versions. */
+ * supersede its earlier versions. That is not worth a kept table whose drop an
+ * operator has to approve. */
 bool diff_gain_key(struct differ *d, const struct table_pair *t)
 {
-	return t->is_keyless &&
+	return t->is_keyless && d->q->allows_drops &&
 	       rebuild_for_key(d, t, "it is replicated without a key");
 }
 
