@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/session/heartbeat.h"
+#include "connectors/postgres/session_pool.h"
 #include "connectors/postgres/slot.h"
 
 int pg_capture_side(struct capture_handle *h, struct err *e)
@@ -23,7 +24,7 @@ int pg_capture_side(struct capture_handle *h, struct err *e)
 					  .kind = SESSION_PLAIN,
 					  .name = name,
 					  .is_local = true};
-	return pg_session_open(&h->side, &spec, e);
+	return pg_session_acquire(&h->side, &spec, e);
 }
 
 /* A standby decodes nothing (PostgreSQL 15), and its slots are not ours. */
@@ -139,7 +140,7 @@ void pg_capture_close(struct capture_handle *h)
 		return;
 	heartbeat_query_stop(h->heartbeat);
 	pg_stream_close(&h->stream);
-	pg_session_close(&h->side);
+	pg_session_release(&h->side);
 	wait_bell_close(&h->bell);
 	pg_relation_free_all(&h->relations);
 	tracker_close(&h->tracker);

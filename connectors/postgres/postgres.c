@@ -21,6 +21,7 @@
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/reader.h"
+#include "connectors/postgres/session_pool.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
@@ -35,14 +36,16 @@ struct visit {
 /* Gives back the result of the call. */
 static int end_visit(struct visit *v, int result)
 {
-	pg_session_close(&v->session);
+	pg_session_release(&v->session);
 	sql_free(&v->ddl_guard);
 	pg_options_clear(&v->options);
 	return result;
 }
 
-static int begin_visit(struct visit *v, const struct connector_target *t,
-		       struct err *e)
+static int open_visit(struct visit *v, const struct connector_target *t,
+		      int (*open)(struct session *, const struct session_spec *,
+				  struct err *),
+		      struct err *e)
 {
 	const struct session_spec spec = {
 		.options = &v->options, .kind = SESSION_PLAIN, .name = "synod"};
@@ -50,8 +53,21 @@ static int begin_visit(struct visit *v, const struct connector_target *t,
 	*v = (struct visit){0};
 	int error = pg_options_read(&v->options, t, e);
 	if (!error)
-		error = pg_session_open(&v->session, &spec, e);
+		error = open(&v->session, &spec, e);
 	return error ? end_visit(v, error) : 0;
+}
+
+static int begin_visit(struct visit *v, const struct connector_target *t,
+		       struct err *e)
+{
+	return open_visit(v, t, pg_session_acquire, e);
+}
+
+/* For a check of the login, or of the settings that a new session gets. */
+static int begin_fresh_visit(struct visit *v, const struct connector_target *t,
+			     struct err *e)
+{
+	return open_visit(v, t, pg_session_open, e);
 }
 
 static int postgres_test(const struct connector_target *t, char *text,
@@ -65,7 +81,7 @@ static int postgres_test(const struct connector_target *t, char *text,
 	struct visit v;
 	PGresult *r;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_fresh_visit(&v, t, e);
 	if (error)
 		return error;
 	error = pg_session_query(&v.session, query, &r, e);
@@ -83,7 +99,7 @@ static int postgres_identify(const struct connector_target *t, char *text,
 {
 	struct visit v;
 	PGresult *r = NULL;
-	int error = begin_visit(&v, t, e);
+	int error = begin_fresh_visit(&v, t, e);
 
 	if (error)
 		return error;
@@ -257,7 +273,7 @@ static int visit_to_check(const struct connector_target *t, struct preflight p,
 {
 	struct visit v;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_fresh_visit(&v, t, e);
 	if (error)
 		return error;
 	p.session = &v.session;
@@ -289,7 +305,7 @@ static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 {
 	struct visit v;
 
-	int error = begin_visit(&v, t, e);
+	int error = begin_fresh_visit(&v, t, e);
 	if (error)
 		return error;
 	if (task_kind(task_id) == TASK_APPLY) {

@@ -9,6 +9,7 @@
 #include "connectors/postgres/fetch.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/rows.h"
+#include "connectors/postgres/session_pool.h"
 #include "proto/keyless.h"
 
 enum {
@@ -50,7 +51,7 @@ static int log_in(struct reader_handle *h, struct err *e)
 	int error = wait_bell_open(&h->bell, e);
 
 	if (!error)
-		error = pg_session_open(h->session, &spec, e);
+		error = pg_session_acquire(h->session, &spec, e);
 	return error ? error : pg_session_run(h->session, plan_settings, e);
 }
 
@@ -138,7 +139,7 @@ void pg_reader_close(struct reader_handle *h)
 {
 	if (!h)
 		return;
-	pg_session_close(&h->own);
+	pg_session_release(&h->own);
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->behind);
 	value_buf_free(&h->key);

@@ -317,6 +317,17 @@ int pg_session_open_at(struct session *s, const struct session_spec *spec,
 	return error;
 }
 
+int pg_session_reset(struct session *s, struct err *e)
+{
+	s->silent_ms = CONNECTOR_QUICK_MS;
+	int error = pg_session_run(s, "reset role; reset all", e);
+
+	s->silent_ms = CONNECTOR_CALL_MS;
+	if (!error)
+		error = set_encoding(s, e);
+	return error ? error : set_newer(s, e);
+}
+
 void pg_session_close(struct session *s)
 {
 	if (s->conn)

@@ -38,6 +38,9 @@ struct session {
 	PGresult *deferred;
 	/* For pg_session_run_ddl(). It is borrowed, and may be NULL. */
 	const char *ddl_guard;
+	/* For session_pool.h. The key is 0 if it must not be reused. */
+	uint64_t pool_key;
+	int64_t opened_us;
 };
 
 /* name: what the server shows as application_name. */
@@ -67,6 +70,9 @@ struct session_host {
 int pg_session_open_at(struct session *s, const struct session_spec *spec,
 		       const struct session_host *at, struct err *e);
 void pg_session_close(struct session *s); /* zeroed: nothing to do */
+/* Gives an idle session the role and the settings of a new one. It fails
+ * quickly if the server does not answer. */
+int pg_session_reset(struct session *s, struct err *e);
 bool pg_session_is_open(const struct session *s);
 /* The timeline on which the server writes. Fails on a standby. */
 int pg_session_timeline(struct session *s, uint64_t *out, struct err *e);
