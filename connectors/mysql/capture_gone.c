@@ -60,6 +60,16 @@ void my_capture_let_others_win(struct capture_handle *h, size_t i)
 	h->is_news = true;
 }
 
+/* MariaDB lists the session's flags that were changed before the text. */
+static const char *skip_flags(const char *text)
+{
+	const char *end = strncmp(text, "set ", strlen("set "))
+				  ? NULL
+				  : strstr(text, "; ");
+
+	return end ? end + strlen("; ") : text;
+}
+
 /* The server shows a statement as "use `database`; text". */
 static struct bytes split_shown(const char *shown, struct bytes *database)
 {
@@ -67,7 +77,7 @@ static struct bytes split_shown(const char *shown, struct bytes *database)
 	const char *end = strncmp(shown, use, sizeof use - 1) == 0
 				  ? strstr(shown, behind)
 				  : NULL;
-	const char *text = end ? end + sizeof behind - 1 : shown;
+	const char *text = skip_flags(end ? end + sizeof behind - 1 : shown);
 
 	*database = (struct bytes){0};
 	if (end)
