@@ -259,6 +259,24 @@ static void alter_table(struct ddl_draft *d, const struct schema_object *from)
 					    : "REMOVE PARTITIONING");
 }
 
+/* MariaDB gives a default of the current time the precision of its column,
+ * except in SET DEFAULT. */
+static void redefine_column(struct ddl_draft *d)
+{
+	const struct schema_object *o = d->o;
+	const char *type = o->definition + strcspn(o->definition, " (");
+	const char *now =
+		syntax_after(o->definition, "default current_timestamp");
+	const char *digits = now ? syntax_take_group(&now, d->w->arena) : "";
+
+	writer_put(d, STATEMENT_ONLINE, "ALTER TABLE %s MODIFY {%s} %s%s",
+		   d->table, o->name, o->definition, column_position(d));
+	if (strlen(digits) > strlen("()") &&
+	    strncmp(type, digits, strlen(digits)) != 0)
+		writer_set_default(
+			d, writer_text(d->w, "current_timestamp%s", digits));
+}
+
 static void alter_object(struct ddl_draft *d, const struct schema_object *from)
 {
 	const struct schema_object *o = d->o;
@@ -269,9 +287,7 @@ static void alter_object(struct ddl_draft *d, const struct schema_object *from)
 		writer_put(d, STATEMENT_BRIEF, "ALTER SEQUENCE %s %s",
 			   writer_path(d->w, o->name), o->definition);
 	else if (o->kind == OBJECT_COLUMN)
-		writer_put(d, STATEMENT_ONLINE,
-			   "ALTER TABLE %s MODIFY {%s} %s%s", d->table, o->name,
-			   o->definition, column_position(d));
+		redefine_column(d);
 	else if (o->kind == OBJECT_PRIMARY_KEY)
 		writer_put(d, STATEMENT_ONLINE,
 			   "ALTER TABLE %s DROP PRIMARY KEY, ADD %s", d->table,
