@@ -446,6 +446,20 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
         self.expect_rows("task", (1, "low", "f", "t"), (2, "high", "f", "t"), (3, "7", "t", "t"),
                          (4, None, "t", "t"))
 
+    def test_column_returns_with_its_old_type(self):
+        self.begin(f"{TASKS}; ALTER TABLE task ADD pending boolean NOT NULL DEFAULT false")
+        with self.outage():
+            self.b.sql("ALTER TABLE task DROP pending, ADD state boolean")
+            self.a.sql("""CREATE TYPE state AS ENUM ('open', 'done');
+                ALTER TABLE task ALTER pending DROP DEFAULT;
+                ALTER TABLE task ALTER pending TYPE state
+                    USING CASE WHEN id < 3 THEN 'open' ELSE 'done' END::state;
+                ALTER TABLE task RENAME pending TO state""")
+        self.wait_equal(lambda: dump_schema(self.b), dump_schema(self.a), "the schema")
+        self.wait_equal(lambda: [side.sql("SELECT state FROM task ORDER BY id")
+                                 for side in (self.a, self.b)],
+                        [[("open",), ("open",), ("done",), ("done",)]] * 2)
+
     def test_converted_and_renamed(self):
         self.begin(f"{TASKS}; ALTER TABLE task ADD pending boolean NOT NULL DEFAULT false")
         with self.outage():

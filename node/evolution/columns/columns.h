@@ -172,6 +172,10 @@ int reshaping_follow_types(struct reshaping *r, size_t side,
  * `field` on all targets, so that none of them has to migrate first. */
 size_t reshaping_renew_field(struct reshaping *r, size_t side, size_t field,
 			     const struct connector_column *c);
+/* A bidirectional side of a mirror has the field's column again, but not with
+ * the migrated side's type. True: its values are cast until it is altered. */
+bool reshaping_rejoin_with_cast(struct reshaping *r, size_t side, size_t field,
+				const struct connector_column *c);
 /* Notes that the columns of the other sides have to be widened. */
 void reshaping_mark_narrow(struct reshaping *r, size_t side, size_t field);
 /* A one-way target whose column cannot take the field's values, or SIZE_MAX. */

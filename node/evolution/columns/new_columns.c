@@ -172,7 +172,8 @@ static bool join_field(struct reshaping *r, size_t side,
 		const char *why = s->connector->refuses(
 			c, (enum value_type)f->type, f->native);
 
-		if (!why || field != i) {
+		if (!why || field != i ||
+		    reshaping_rejoin_with_cast(r, side, i, c)) {
 			bind_column(r, side, field, c);
 			if (field != i)
 				reshaping_confirm_type(r, field);

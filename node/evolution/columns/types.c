@@ -264,6 +264,30 @@ size_t reshaping_renew_field(struct reshaping *r, size_t side, size_t field,
 	return next;
 }
 
+bool reshaping_rejoin_with_cast(struct reshaping *r, size_t side, size_t field,
+				const struct connector_column *c)
+{
+	Synod__Definition__Side *s = r->t->sides[side];
+	const Synod__Definition__Side *origin =
+		lookup_side(r->t, r->v->sync->mirrored_id);
+	Synod__Definition__Column *wanted =
+		origin ? lookup_altered(origin, field) : NULL;
+	Synod__Definition__Mapping cast;
+
+	if (r->v->env->level < LEVEL_DEPLOYS || !wanted || !wanted->type ||
+	    !origin->columns[field][0] || !s->is_source ||
+	    !lookup_altered(s, field) || r->t->fields[field]->is_key ||
+	    (reshape_mapping(s, field) && !is_cast(s, field)))
+		return false;
+	synod__definition__mapping__init(&cast);
+	cast.type = c->type;
+	cast.native = native_of_field(c);
+	cast.is_cast = true;
+	reshape_set_mapping(s, field, &cast, r->arena);
+	wanted->pending = COLUMN_PENDING(RETYPE);
+	return true;
+}
+
 size_t reshaping_find_unfit(const struct reshaping *r, size_t field)
 {
 	for (size_t i = 0; i < r->t->n_sides; i++) {
