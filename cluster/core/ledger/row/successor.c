@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/loss.h"
+#include "proto/level.h"
 
 enum { SEARCHED_RECORDS_MAX = 64 }; /* for one change */
 
@@ -230,7 +231,13 @@ void successor_report(const struct ledger_world *w, uint32_t table_id,
 {
 	const struct catalog_table *t = rekeyed_successor(w->catalog, table_id);
 
-	if (t && t->is_two_way)
+	if (!t || !t->is_two_way)
+		return;
+	/* A deploy must not need an operator unless rows do differ. */
+	if (w->level >= LEVEL_DEPLOYS && t->sync->mirrored_id &&
+	    !verification_settings_of(t->sync).is_off)
+		verification_suspect(w, t->table->id, time_us);
+	else
 		(void)loss_raise(
 			w,
 			&(struct loss){.table_id = t->table->id,

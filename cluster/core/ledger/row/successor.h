@@ -16,8 +16,8 @@ struct row *successor_load(struct ledger_turn *t, uint32_t source_id,
  * to that table, and appends the row's keys there, each with its length. */
 void successor_list_skipped(struct ledger_turn *t, uint32_t id,
 			    struct bytes key, struct value_buf *keys);
-/* Raises a notice that a row of the old table ID could not be followed. Does
- * nothing if it has no successor. */
+/* Raises a notice that a row of the old table ID could not be followed, or has
+ * a mirror's table verified. Does nothing if it has no successor. */
 void successor_report(const struct ledger_world *w, uint32_t table_id,
 		      int64_t time_us);
 
