@@ -41,7 +41,7 @@ static const struct highest table[] = {
 	{COMMAND(task_report__state), {3, 3, 3, 3, 3}},
 	{COMMAND(reach), {4, 4, 4, 4, 4}},
 	{COMMAND(drain), {3, 3, 4, 4, 4}},
-	{COMMAND(pause), {5, 6, 9, 10, 11}},
+	{COMMAND(pause), {5, 6, 9, 10, 11, 12}},
 	{COMMAND(hold), {-1, -1, -1, -1, 12}},
 	{COMMAND(hold__step), {-1, -1, -1, -1, 4}},
 	{COMMAND(purge), {-1, -1, -1, -1, 6}},

@@ -414,6 +414,7 @@ static bool store_pause(struct control_turn *t, const Synod__Command__Pause *in,
 		pause.reason = command_text(old->reason);
 		pause.column = command_text(old->column);
 		pause.has_column = old->has_column;
+		pause.is_for_rebuild = old->is_for_rebuild;
 	}
 	return tasks_take_pause(&t->c->tasks, t->kv, &pause);
 }

@@ -94,6 +94,7 @@ struct tasks_pause {
 	uint32_t connection_id;
 	char column[ERR_COLUMN_MAX]; /* "": not one alone */
 	bool has_column; /* it still exists; false: it is gone, or not said */
+	bool is_for_rebuild; /* it does not end because the table fits */
 };
 
 struct tasks {

@@ -213,6 +213,9 @@ static void pause_add(struct tasks *t, const struct tasks_pause *p)
 	t->n_pauses++;
 }
 
+/* It takes the place of the column's name, which cannot begin with a NUL. */
+static const uint8_t rebuild_mark[] = {0, 'R'};
+
 static void pause_put(const struct kv *kv, const struct tasks_pause *p)
 {
 	uint8_t buf[PAUSE_HEAD + TASK_TEXT_MAX + PAUSE_SUBJECT];
@@ -232,6 +235,10 @@ static void pause_put(const struct kv *kv, const struct tasks_pause *p)
 		if (p->has_column)
 			buf[len++] = 0;
 	}
+	if (p->is_for_rebuild) {
+		memcpy(buf + len, rebuild_mark, sizeof rebuild_mark);
+		len += sizeof rebuild_mark;
+	}
 	key_put(kv, key, (struct bytes){buf, len});
 }
 
@@ -245,6 +252,11 @@ static void pause_read(struct tasks_pause *p, struct bytes text)
 	memcpy(p->reason, text.data, len);
 	if (!end)
 		return;
+	p->is_for_rebuild =
+		text.len == len + PAUSE_CODE + sizeof rebuild_mark &&
+		memcmp(end + PAUSE_CODE, rebuild_mark, sizeof rebuild_mark) ==
+			0;
+	text.len -= p->is_for_rebuild ? sizeof rebuild_mark : 0;
 	p->has_column = text.len > len + PAUSE_CODE && !text.data[text.len - 1];
 	text.len -= p->has_column;
 	CHECK(text.len >= len + PAUSE_CODE &&
@@ -295,6 +307,7 @@ bool tasks_take_pause(struct tasks *t, const struct kv *kv,
 	if (c->code && strlen(c->column) < sizeof(p.column))
 		memcpy(p.column, c->column, strlen(c->column));
 	p.has_column = p.column[0] && c->has_column;
+	p.is_for_rebuild = c->code && !p.column[0] && c->is_for_rebuild;
 	p.blind = (old ? old->blind : 0) |
 		  (c->connection_id && !c->is_captured
 			   ? catalog_bit(c->connection_id)

@@ -159,9 +159,6 @@ void schema_note_attempt(struct schema_subject *s, struct schema_attempt a);
 const char *schema_state_name(enum schema_state state);
 
 /* -- rebuild_state.c ------------------------------------------------------- */
-/* The reason of an ACTION_PAUSE contains this text. */
-#define SCHEMA_REBUILD_PAUSE \
-	"the table cannot follow the migration in place, and has to be rebuilt"
 /* The request for ACTION_REBUILD. */
 struct evolve_request schema_request_rebuild(const struct schema_facts *f,
 					     uint32_t table_id);

@@ -1,7 +1,6 @@
 /* When the leader replaces a table of a mirror by a new copy. The target's
  * record lists the tables for which that is possible. */
 #include <stdio.h>
-#include <string.h>
 
 #include "node/evolution/controller/internal.h"
 #include "proto/rebuilt.h"
@@ -105,7 +104,7 @@ static bool needs_pause(const struct rebuild_facts *r,
 	return !pause ||
 	       !(pause->blind & catalog_bit(r->side->connection_id)) ||
 	       (pause->code == ERR_SCHEMA && !r->side->rebuild_failure[0] &&
-		!strstr(pause->reason, SCHEMA_REBUILD_PAUSE));
+		!pause->is_for_rebuild);
 }
 
 static void name_state(const struct catalog_table *t,

@@ -223,7 +223,7 @@ static bool may_end(const struct table_case *c)
 	 * unless it is refused.
 	 */
 	if (c->t->sync->mirrored_id && c->t->is_two_way)
-		return !strstr(p->reason, SCHEMA_REBUILD_PAUSE) ||
+		return !p->is_for_rebuild ||
 		       c->t->table
 			       ->sides[rebuilt_place(c->t->sync, c->t->table)]
 			       ->rebuild_failure[0];

@@ -283,8 +283,10 @@ static void start_pause(struct schema_queue *q, struct queue_entry *entry)
 				     ->connection_id;
 	body.is_paused = true;
 	body.code = ERR_SCHEMA;
+	body.is_for_rebuild = true;
 	(void)snprintf(
-		reason, sizeof reason, "schema: %.63s: " SCHEMA_REBUILD_PAUSE,
+		reason, sizeof reason,
+		"schema: %.63s: the table cannot follow the migration in place, and has to be rebuilt",
 		catalog_name(runner_catalog(run), body.connection_id, "?"));
 	body.reason = reason;
 	body.time_us = clock_wall_us(&run->ground->clock);

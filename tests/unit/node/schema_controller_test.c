@@ -719,8 +719,7 @@ static void test_bidirectional_side_is_paused_before_its_rebuild(void **state)
 	assert_int_equal(d.action, ACTION_PAUSE);
 	end_attempt(&r, &s, d, RESULT_CHANGED);
 	pause_table(&r, ERR_SCHEMA, catalog_bit(SOURCE) | catalog_bit(TARGET));
-	(void)snprintf(r.pause.reason, sizeof r.pause.reason, "%s",
-		       SCHEMA_REBUILD_PAUSE);
+	r.pause.is_for_rebuild = true;
 	d = decide(&r, &s);
 	assert_int_equal(d.action, ACTION_REBUILD);
 	assert_string_equal(d.waits_for, "its rebuild to begin");
