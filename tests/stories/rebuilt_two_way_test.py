@@ -81,6 +81,20 @@ class RebuiltTwoWay(SchemaStory):
             return "temporary key" in self.cluster.run("status").stdout
         wait_until(is_reported, "the notice")
 
+    def test_update_of_a_colliding_row_is_reported(self):
+        self.begin("""CREATE TABLE total (id int, site int, name text, PRIMARY KEY (id, site));
+            INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')""")
+        self.cluster.kill("n1")
+        self.a.sql("ALTER TABLE total DROP id, ADD PRIMARY KEY (site)")
+        self.b.sql("INSERT INTO total VALUES (3, 1, 'only b')")
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
+
+        def is_reported():
+            self.b.sql("UPDATE total SET name = random() WHERE site < 0")
+            return "temporary key" in self.cluster.run("status").stdout
+        wait_until(is_reported, "the notice")
+
     def test_new_key_column(self):
         self.begin(ACCOUNTS)
         self.deploy(NEW_KEY, "INSERT INTO account VALUES ('only b')")

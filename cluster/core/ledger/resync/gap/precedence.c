@@ -73,6 +73,16 @@ static bool has_made_up_keys(const struct catalog *before,
 		    (old->type != key->type && key->type != VALUE_TEXT))
 			return true;
 	}
+	/* Rows that the old key distinguished may collide under a shorter one.
+	 */
+	for (size_t i = 0; was && i < was->n_fields && was->fields[i]->is_key;
+	     i++) {
+		const Synod__Definition__Field *now =
+			lookup_field(t->table, was->fields[i]->name);
+
+		if (!now || !now->is_key)
+			return true;
+	}
 	return false;
 }
 
