@@ -25,4 +25,12 @@ static inline bool rebuilt_from_own_rows(const Synod__Definition__Table *t)
 	return false;
 }
 
+/* Is this the side that has such a copy? Its stream may still have changes of
+ * the table that was replaced, whose rows the copy already has. */
+static inline bool rebuilt_is_own_copy(const Synod__Definition__Table *t,
+				       const Synod__Definition__Side *side)
+{
+	return side->rebuilt_digest && rebuilt_from_own_rows(t);
+}
+
 #endif

@@ -43,6 +43,9 @@ struct connector_statement {
 	/* A partition of `table` that it adds or drops on a bidirectional side,
 	 * whose capture must not take that for a change of rows; or NULL. */
 	const char *partition;
+	/* In MariaDB and MySQL, SQL that runs first; or NULL. No other session
+	 * writes to `table` from then until `sql` has taken effect. */
+	const char *locked_sql;
 	/* It is skipped, and gets the same result, if the previous one failed.
 	 */
 	bool needs_previous;

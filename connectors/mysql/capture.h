@@ -349,6 +349,11 @@ void my_capture_date_copy(struct capture_handle *h, size_t i,
 			  struct bytes database);
 enum copy_order my_capture_place_batch(const struct capture_healing *table,
 				       struct bytes writers);
+/* If Synod has rebuilt table i on this side, and the stream has yet to reach
+ * the swap, the events with the table's name are ignored until then. */
+int my_capture_find_swap(struct capture_handle *h, size_t i, struct err *e);
+/* After a statement: it may have been such a swap. */
+void my_capture_pass_swaps(struct capture_handle *h);
 /* Checks whether the statement at hand gives a table the name that a renamed
  * one has left. ERR_SCHEMA reports it. */
 int my_capture_check_vacated(struct capture_handle *h, struct bytes text,

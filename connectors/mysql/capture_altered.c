@@ -63,6 +63,8 @@ int my_capture_track(struct capture_handle *h, struct err *e)
 		if (h->schemas[i].n == 0)
 			tracker_set_missing(&h->tracker, i, place);
 		rc = check_key(h, i, &h->schemas[i], e);
+		if (rc == 0 && h->schemas[i].n)
+			rc = my_capture_find_swap(h, i, e);
 	}
 	return rc;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/common/schema/rebuild.h"
 #include "connectors/common/stream/dropped.h"
 #include "connectors/common/table/lineage.h"
 #include "connectors/mysql/capture.h"
@@ -13,6 +14,7 @@
 #include "connectors/mysql/sql.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 enum {
 	/* The stream stands in front of it for so long. */
@@ -285,6 +287,48 @@ enum copy_order my_capture_place_batch(const struct capture_healing *table,
 
 	return value_read_varint(&in) <= table->copied_at ? COPY_IS_LATER
 							  : COPY_MAY_LACK;
+}
+
+/* -- Synod's own rebuilds -------------------------------------------------- */
+static bool find_last_swap(struct search *s, struct bytes text,
+			   struct bytes database)
+{
+	const struct statement statement = my_statement_read(text);
+	struct bytes at = statement.names;
+	struct statement_renamed r;
+
+	while (my_statement_next_renamed(&statement, &at, &r))
+		if (my_capture_is_named(&s->table, &r.to, database) &&
+		    rebuild_is_copy(
+			    copy_name(&s->h->schema_arena, r.from.name)))
+			s->created = s->place;
+	return false;
+}
+
+int my_capture_find_swap(struct capture_handle *h, size_t i, struct err *e)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	struct search s = {
+		.h = h, .take = find_last_swap, .table = h->names[i]};
+
+	/* A layout is stored only after the stream has passed the swap. */
+	if (h->tracker.tables[i].is_restored ||
+	    !rebuilt_is_own_copy(t->table, t->side))
+		return 0;
+	const int rc = search_binlog(&s, &h->at, e);
+
+	h->names[i].swapped_at = s.created;
+	return rc;
+}
+
+void my_capture_pass_swaps(struct capture_handle *h)
+{
+	uint64_t place = 0;
+
+	(void)my_position_order(h->now.file, h->now.pos, &place);
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (h->names[i].swapped_at < place)
+			h->names[i].swapped_at = 0;
 }
 
 /* -- what follows ---------------------------------------------------------- */

@@ -16,7 +16,7 @@ bool my_capture_is_named(const struct table_name *table,
 			 const struct statement_name *name,
 			 struct bytes database)
 {
-	return is_text(name->name, table->name) &&
+	return !table->swapped_at && is_text(name->name, table->name) &&
 	       is_text(name->database.len ? name->database : database,
 		       table->database);
 }
@@ -291,7 +291,9 @@ int my_capture_query(struct capture_handle *h, const struct load_room *room,
 		error = take_statement(h, &s, room, e);
 	if (!error)
 		error = my_capture_ddl_take(h, &s, text, e);
-	if (!error && h->txn.is_alone)
-		my_capture_commit(h, room->w);
-	return error;
+	if (error || !h->txn.is_alone)
+		return error;
+	my_capture_pass_swaps(h);
+	my_capture_commit(h, room->w);
+	return 0;
 }

@@ -11,6 +11,7 @@
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/sql.h"
+#include "proto/level.h"
 
 /* One that is being replaced may be away for a moment. No longer: whoever drops
  * a hundred would have the others wait for each. */
@@ -21,6 +22,23 @@ static bool has_missing_table(const struct capture_handle *h)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		if (h->schemas[i].n == 0)
+			return true;
+	return false;
+}
+
+/* A mirror's other sides have the same key, and repeat the cascades when the
+ * parent is resynchronized. */
+static bool awaits_parent(const struct capture_handle *h, size_t child,
+			  const struct foreign_key *key)
+{
+	const struct capture_setup *s = &h->setup;
+
+	if (s->level < LEVEL_DEPLOYS || !s->tables[child].is_two_way ||
+	    !s->tables[child].shares_cascades)
+		return false;
+	for (size_t i = 0; s->paused_names && i < s->n_paused; i++)
+		if (s->paused_names[i] &&
+		    strcmp(s->paused_names[i], key->parent_name) == 0)
 			return true;
 	return false;
 }
@@ -53,7 +71,8 @@ int my_capture_read_cascades(struct capture_handle *h, size_t i, struct err *e)
 		return error;
 	for (size_t j = from; j < found->n && !error; j++) {
 		const struct foreign_key *r = &found->list[j];
-		if (r->parent || (!r->on_delete && !r->on_update))
+		if (r->parent || (!r->on_delete && !r->on_update) ||
+		    awaits_parent(h, i, r))
 			continue;
 		error = err_set_about(e, ERR_SCHEMA, r->child_name, NULL,
 				      "table %s: the binlog omits the cascades "
@@ -145,8 +164,8 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 		.names = h->names,
 		.tracker = &h->tracker,
 		.n = n,
-		.checkpoint = {my_options_schema(&h->options),
-			       MY_CHECKPOINT_TABLE, NULL, 0},
+		.checkpoint = {.database = my_options_schema(&h->options),
+			       .name = MY_CHECKPOINT_TABLE},
 		.charsets = &h->charsets};
 	return my_capture_track(h, e);
 }

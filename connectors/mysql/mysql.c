@@ -19,6 +19,7 @@
 #include "connectors/mysql/reader.h"
 #include "connectors/mysql/schema.h"
 #include "connectors/mysql/sql.h"
+#include "connectors/mysql/swap.h"
 
 /* A session for one call. */
 struct visit {
@@ -316,14 +317,20 @@ static int mysql_alter(const struct connector_target *t,
 
 /* Each attempt waits a second for its lock; between two the application goes
  * on. */
-static void run_ddl(struct my_session *s,
+static void run_ddl(struct visit *v,
 		    const struct connector_statement *statement, struct err *e)
 {
 	enum { ATTEMPTS = 3, PAUSE_MS = 500 };
+	struct my_session *s = &v->session;
 
-	for (int i = 1;
-	     my_alter_statement(s, statement, e) == ERR_BUSY && i < ATTEMPTS;
-	     i++) {
+	for (int i = 1;; i++) {
+		const int rc =
+			statement->locked_sql
+				? my_swap_run(s, &v->options, statement, e)
+				: my_alter_statement(s, statement, e);
+
+		if (rc != ERR_BUSY || i == ATTEMPTS)
+			return;
 		*e = (struct err){0};
 		if (my_session_wait(s, PAUSE_MS, e) < 0)
 			return;
@@ -344,7 +351,7 @@ static int mysql_run(const struct connector_target *t,
 		struct err why = {0};
 		if (connector_skips(list, i))
 			continue;
-		run_ddl(&v.session, &list[i], &why);
+		run_ddl(&v, &list[i], &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;

@@ -147,7 +147,7 @@ static int begin_use(struct table *t, const struct table_spec *spec,
 
 static bool is_of(const struct binlog_map *m, const struct table_name *name)
 {
-	return is_name(m->database, name->database) &&
+	return !name->swapped_at && is_name(m->database, name->database) &&
 	       (is_name(m->table, name->name) ||
 		(name->former && is_name(m->table, name->former)));
 }

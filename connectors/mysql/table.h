@@ -47,7 +47,10 @@ struct table_spec {
 		const char *former;
 		uint64_t free_at; /* a binlog place after which no table had it
 				   */
-	} * names;                /* one a table */
+		/* The place of a RENAME that the stream has yet to reach,
+		 * before which the name is that of a replaced table; or 0. */
+		uint64_t swapped_at;
+	} * names; /* one a table */
 	const struct tracker *tracker;
 	size_t n;
 	struct table_name checkpoint;

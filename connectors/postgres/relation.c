@@ -218,14 +218,12 @@ static bool is_table(const struct schema_table *now,
 	return now->oid == m->relation || has_name(now, m);
 }
 
-/* A stream that lags still has changes of the table that a rebuild has
- * replaced. Its copy already has those rows. */
 static bool is_replaced(const struct connector_table *t,
 			const struct schema_table *now,
 			const struct pgoutput_message *m)
 {
-	return m->relation != now->oid && t->side->rebuilt_digest &&
-	       rebuilt_from_own_rows(t->table) && !now->is_dropped;
+	return m->relation != now->oid &&
+	       rebuilt_is_own_copy(t->table, t->side) && !now->is_dropped;
 }
 
 void pg_relation_take(struct relation_set *set,

@@ -31,6 +31,9 @@ struct rebuild {
 	struct creations created;
 	/* Of attempts that have swapped a copy in, and lost their revision. */
 	struct name_list kept;
+	/* The target's tables whose cascading foreign key the swap has dropped.
+	 */
+	struct name_list orphaned;
 };
 
 /* -- obstacles ------------------------------------------------------------- */
@@ -124,13 +127,22 @@ static int run_change(const struct rebuild *r, struct ddl_change change,
 	return writer_run(r->target.connector, &r->target.target, &change, e);
 }
 
-static int drop_empty_copy(const struct rebuild *r, const char *copy,
-			   struct err *e)
+/* A one-way copy with rows is being loaded under a revision that this node has
+ * yet to see. A bidirectional side's copy is never in the definition. */
+static int drop_unused_copy(const struct rebuild *r, const char *copy,
+			    struct err *e)
 {
 	struct connector_statement s = {
 		.sql = writer_drop_if_empty(&r->writer, copy, true)};
+	const struct schema_object table = {.kind = OBJECT_TABLE,
+					    .table = copy};
 
-	return run_change(r, (struct ddl_change){.statements = &s, .n = 1}, e);
+	return run_change(
+		r,
+		r->v->sync->is_two_way
+			? writer_drop(&r->writer, &table)
+			: (struct ddl_change){.statements = &s, .n = 1},
+		e);
 }
 
 /* If an earlier copy is still being loaded, the new one replaces that too. */
@@ -147,21 +159,31 @@ static int read_target(struct rebuild *r, struct err *e)
 					       &r->model, e);
 }
 
+/* The sync's tables on the target. */
+static struct name_list list_synced(const struct rebuild *r)
+{
+	struct name_list synced = {0};
+
+	name_list_add(&synced, r->table, r->writer.arena);
+	for (size_t i = 0; i < r->sync->n_tables; i++)
+		name_list_add(&synced,
+			      r->sync->tables[i]->sides[r->place]->table,
+			      r->writer.arena);
+	if (r->target.was->replaces[0])
+		name_list_add(&synced, r->target.was->table, r->writer.arena);
+	return synced;
+}
+
 static const char *write_preamble(const struct rebuild *r)
 {
 	const char *const retired[] = {r->table, r->target.was->replaces[0]
 							 ? r->target.was->table
 							 : r->copy};
 	struct ddl_writer w = r->writer;
-	struct name_list synced = {0};
+	const struct name_list synced = list_synced(r);
 	struct sql s;
 
 	sql_init(&s);
-	name_list_add(&synced, r->table, w.arena);
-	for (size_t i = 0; i < r->v->sync->n_tables; i++)
-		name_list_add(&synced,
-			      r->v->sync->tables[i]->sides[r->place]->table,
-			      w.arena);
 	for (size_t i = 0; i < sizeof retired / sizeof *retired; i++) {
 		w.table = schema_span(&r->model, retired[i]);
 		if (w.table.begin != w.table.end)
@@ -305,13 +327,49 @@ static int prepare_copy(struct rebuild *r, struct err *e)
 				: r->copy;
 
 		if (name_list_has(r->model.tables, copy) &&
-		    drop_empty_copy(r, copy, e))
+		    drop_unused_copy(r, copy, e))
 			return e->code;
 	}
 	return r->v->sync->is_two_way
 		       ? run_change(r, rebuild_check_fill(&r->writer, r->table),
 				    e)
 		       : 0;
+}
+
+static int fill_in_mysql(struct rebuild *r, enum rebuild_fill form,
+			 struct err *e)
+{
+	struct schema_model model = {.arena = r->writer.arena};
+	struct schema_query query = {.tables = list_synced(r)};
+
+	name_list_add(&query.tables, r->copy, model.arena);
+	if (r->target.connector->alter.read(&r->target.target, &query, &model,
+					    e))
+		return e->code;
+	for (const struct schema_object *o = model.objects;
+	     o != model.objects + model.n; o++)
+		if ((o->on_delete || o->on_update) &&
+		    strcmp(o->parent, r->table) == 0)
+			name_list_add(&r->orphaned, o->table, model.arena);
+	return run_change(
+		r, rebuild_fill_mysql(&model, r->table, r->copy, form), e);
+}
+
+static int fill_and_swap(struct rebuild *r, struct err *e)
+{
+	if (evolve_is_outdated(r->v))
+		return err_set(e, ERR_BUSY, "the definition may have changed");
+	if (r->writer.dialect == NATIVE_POSTGRES)
+		return run_change(
+			r, rebuild_fill_postgres(&r->writer, r->table, r->copy),
+			e);
+	for (enum rebuild_fill form = FILL_PLAIN;; form++) {
+		struct err why = {0};
+		const int rc = fill_in_mysql(r, form, &why);
+
+		if (!rc || evolve_is_transient(rc) || form + 1 == FILL__N)
+			return rc ? err_copy(e, &why) : 0;
+	}
 }
 
 static int make_copy(struct rebuild *r, Synod__Definition__Table **out,
@@ -332,16 +390,9 @@ static int make_copy(struct rebuild *r, Synod__Definition__Table **out,
 	rc = resolve_copy(r, &partial.c, out, e);
 	compile_partial_close(&partial);
 	if (rc == 0 && r->v->sync->is_two_way)
-		rc = evolve_is_outdated(r->v)
-			     ? err_set(e, ERR_BUSY,
-				       "the definition may have changed")
-			     : run_change(r,
-					  rebuild_fill_and_swap(&r->writer,
-								r->table,
-								r->copy),
-					  e);
+		rc = fill_and_swap(r, e);
 	if (rc)
-		(void)drop_empty_copy(r, r->copy, &(struct err){0});
+		(void)drop_unused_copy(r, r->copy, &(struct err){0});
 	return rc;
 }
 
@@ -376,6 +427,22 @@ static void begin_comparison(const struct rebuild *r,
 	resend_request_comparison(t->sides[1 - r->place], r->v->env->level);
 }
 
+/* The binlog has no cascades, and without the key the side repeats none of
+ * those that the paused table's changes have had. */
+static void compare_orphaned(const struct rebuild *r)
+{
+	const Synod__Definition__Definition *d = r->v->out->definition;
+
+	for (size_t i = 0; d && i < r->sync->n_tables; i++) {
+		const Synod__Definition__Table *t = r->sync->tables[i];
+
+		if (name_list_has(r->orphaned, t->sides[r->place]->table))
+			resend_request_comparison(
+				lookup_any_table(d, t->id)->sides[1 - r->place],
+				r->v->env->level);
+	}
+}
+
 static int make_revision(const struct rebuild *r, Synod__Definition__Table *t,
 			 struct err *e)
 {
@@ -400,7 +467,10 @@ static int make_revision(const struct rebuild *r, Synod__Definition__Table *t,
 	(void)snprintf(v->out->message, sizeof v->out->message,
 		       "%.150s: it is rebuilt on %.63s, because %s", t->name,
 		       r->target.connection->name, v->ask->reason);
-	return evolve_make_definition(v, t, e);
+	const int rc = evolve_make_definition(v, t, e);
+
+	compare_orphaned(r);
+	return rc;
 }
 
 static int record_failure(struct evolve *v, const struct err *why,

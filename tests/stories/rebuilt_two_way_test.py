@@ -1,20 +1,28 @@
 """A bidirectional mirror rebuilds a table from the side's own rows, and then lets the migrated side
 win. The judges are the servers' own dumps, and the conflict journal for the rows that lose."""
 
-from harness import Postgres, main, wait_until
-from mirror_test import DROPS, TWO_WAY, SchemaStory
-from rebuilt_tables_test import ACCOUNTS, ITEMS, NEW_KEY, POSTGRES_TEXT_KEY
+import subprocess
+
+from harness import Mariadb, Postgres, main, wait_until
+from harness.story import DEADLINE_S
+from mirror_test import DROPS, TWO_WAY, SchemaStory, is_postgres
+from rebuilt_tables_test import ACCOUNTS, ITEMS, MARIADB_TEXT_KEY, NEW_KEY, POSTGRES_TEXT_KEY
 
 
-class RebuiltTwoWay(SchemaStory):
+class RebuildStory(SchemaStory):
+    server = None
+
     def begin(self, schema, shape=TWO_WAY + DROPS):
-        self.open(Postgres(self))
+        # The key range of a MariaDB side is a setting of its server.
+        self.open(self.server(self), self.server(self) if self.server is Mariadb else None)
         self.a.sql(schema)
         self.start(shape)
         self.expect_equal()
 
     def kept_tables(self):
-        return self.b.sql("SELECT tablename FROM pg_tables WHERE tablename ~ '^synod_(old|new)'")
+        return [name for name, in self.b.sql("SELECT tablename FROM pg_tables" if is_postgres(self.b)
+                                             else "SHOW TABLES")
+                if name.startswith(("synod_old", "synod_new"))]
 
     def deploy(self, migration, write):
         """The other side writes while the node is down, so the write meets the migration."""
@@ -36,11 +44,14 @@ class RebuiltTwoWay(SchemaStory):
     def write_on_both(self, statement):
         self.a.sql(statement.format("from a"))
         self.b.sql(statement.format("from b"))
-        table = statement.split()[2]
-        self.wait_equal(lambda: self.a.sql(f"SELECT FROM {table} t WHERE t::text ~ 'from [ab]'"),
-                        self.a.sql("SELECT UNION ALL SELECT"))
+        query = f"SELECT * FROM {statement.split()[2]}"
+        self.wait_equal(lambda: sum("from " in str(row) for row in self.a.sql(query)), 2)
         self.expect_equal(statement)
         self.expect_no_person()
+
+
+class OnPostgres(RebuildStory):
+    server = Postgres
 
     def test_short_key_gets_another_type(self):
         self.begin(ITEMS)
@@ -148,6 +159,55 @@ class RebuiltTwoWay(SchemaStory):
         self.assertEqual(len(self.kept_tables()), 1)
         self.cluster.ctl("schema", "approve", str(self.pending()[0]["id"]), "-y")
         self.expect_finished()
+
+
+class OnMariadb(RebuildStory):
+    server = Mariadb
+    NONCES = """CREATE TABLE nonce (nonce char(36) PRIMARY KEY, note text);
+        INSERT INTO nonce VALUES ('x', 'first'), ('y', 'second')"""
+    OTHER_NONCES = """DROP TABLE nonce;
+        CREATE TABLE nonce (state varchar(50) PRIMARY KEY, nonce text NOT NULL, note text);
+        INSERT INTO nonce VALUES ('s', 'n', 'new')"""
+
+    def test_short_recreated_with_another_key(self):
+        self.begin(self.NONCES)
+        self.deploy(self.OTHER_NONCES, "INSERT INTO nonce VALUES ('z', 'only b')")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT * FROM nonce"), [("s", "n", "new")])
+        self.assertNotIn("gap_found task=b/", self.cluster.logs())
+        self.assertTrue(self.is_journaled("only b"))
+        self.write_on_both("INSERT INTO nonce VALUES ('{}', 'n', NULL)")
+
+    def test_key_gets_another_type(self):
+        self.begin(ITEMS)
+        self.deploy(MARIADB_TEXT_KEY + "; DELETE FROM item WHERE id = '2'",
+                    "INSERT INTO item (id, name) VALUES (9, 'only b')")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT id FROM item ORDER BY 1"), [("1",), ("abc",)])
+        self.assertEqual(self.a.sql("SELECT id FROM part ORDER BY 1"), [("1",), ("3",)])
+        self.assertTrue(self.is_journaled("only b"))
+        self.write_on_both("INSERT INTO item (id, name) VALUES ('{0}', '{0}')")
+
+    def test_own_rows_collide_under_the_new_key(self):
+        self.begin("""CREATE TABLE total (id int PRIMARY KEY, site int unsigned NOT NULL, name text);
+            INSERT INTO total VALUES (1, 1, 'first'), (2, 2, 'second')""")
+        self.deploy("ALTER TABLE total DROP id, ADD PRIMARY KEY (site)",
+                    "UPDATE total SET site = 1, name = 'only b' WHERE id = 2")
+        self.expect_finished()
+        self.assertEqual(self.a.sql("SELECT * FROM total ORDER BY 1"),
+                         [("1", "first"), ("2", "second")])
+        self.assertTrue(self.is_journaled("only b"))
+
+    def test_last_write_before_the_swap_is_journaled(self):
+        self.begin(f"{self.NONCES}; ALTER TABLE nonce ADD n int DEFAULT 0", TWO_WAY)
+        self.a.sql(self.OTHER_NONCES)
+        wait_until(lambda: "is paused" in self.cluster.run("status").stdout, "the pause")
+        # A writer is waiting whenever the table is locked, and fails once column n is gone.
+        subprocess.run(self.b.client, text=True, capture_output=True, timeout=DEADLINE_S, check=False,
+                       input="""DELIMITER //
+            LOOP UPDATE nonce SET n = n + 1, note = concat('<', n, '>') WHERE nonce = 'x'; END LOOP //""")
+        last = self.b.value(f"SELECT note FROM {self.kept_tables()[0]} WHERE nonce = 'x'")
+        wait_until(lambda: self.is_journaled(last), "the journal entry")
 
 
 if __name__ == "__main__":

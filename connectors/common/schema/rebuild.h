@@ -33,15 +33,28 @@ struct ddl_change rebuild_hide(const struct ddl_writer *w, const char *copy);
 struct ddl_change rebuild_swap(const struct ddl_writer *w, const char *table,
 			       const char *copy);
 
-/* -- rebuild_fill.c: a bidirectional side, only in PostgreSQL -------------- */
-/* Fails if rebuild_fill_and_swap would be refused. */
+/* -- a bidirectional side -------------------------------------------------- */
+/* Fails if the table could not be copied in this way. */
 struct ddl_change rebuild_check_fill(const struct ddl_writer *w,
 				     const char *table);
 /* As rebuild_swap, but the copy first gets the table's rows and counters. A
  * value that cannot be converted is left out, or in the key made up. If rows
  * then violate the copy's constraints, it loses all but its primary key. The
  * foreign keys that refer to the table are dropped. */
-struct ddl_change rebuild_fill_and_swap(const struct ddl_writer *w,
+struct ddl_change rebuild_fill_postgres(const struct ddl_writer *w,
 					const char *table, const char *copy);
+
+/* Each form accepts more rows than the previous one, and keeps less. */
+enum rebuild_fill {
+	FILL_PLAIN,
+	FILL_DISTINCT, /* a key that is NULL or a duplicate is made up */
+	FILL_NEW_KEYS, /* every key is */
+	FILL__N
+};
+/* The same for MariaDB and MySQL, where a value becomes the nearest one that
+ * fits. The model has both tables, and those that refer to the old one. */
+struct ddl_change rebuild_fill_mysql(const struct schema_model *target,
+				     const char *table, const char *copy,
+				     enum rebuild_fill form);
 
 #endif

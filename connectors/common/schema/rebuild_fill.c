@@ -83,13 +83,22 @@ static const char insert_rows[] =
 	"END; ";
 /* clang-format on */
 
-/* Such a publication would capture the copy's rows as this side's writes. */
+/* In PostgreSQL, such a publication would capture the copy's rows as this
+ * side's writes, and STATEMENT_COPYING checks the size. */
 struct ddl_change rebuild_check_fill(const struct ddl_writer *w,
 				     const char *table)
 {
 	struct ddl_draft d = {.w = w,
 			      .o = &(struct schema_object){.table = table}};
 
+	if (w->dialect == NATIVE_MARIADB) {
+		writer_put(
+			&d, STATEMENT_BRIEF,
+			"SET SESSION sql_mode = coalesce((SELECT 'it has more than 50000 rows' "
+			"FROM %s LIMIT 50000, 1), @@sql_mode)",
+			writer_path(w, table));
+		return d.change;
+	}
 	writer_put(
 		&d, STATEMENT_COPYING, "%s",
 		writer_if(w,
@@ -102,7 +111,7 @@ struct ddl_change rebuild_check_fill(const struct ddl_writer *w,
 	return d.change;
 }
 
-struct ddl_change rebuild_fill_and_swap(const struct ddl_writer *w,
+struct ddl_change rebuild_fill_postgres(const struct ddl_writer *w,
 					const char *table, const char *copy)
 {
 	const struct ddl_change swap = rebuild_swap(w, table, copy);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 enum { ARENA_BYTES = 256 };
 
@@ -83,10 +84,11 @@ static void inherit_layout(const struct tracker *t, struct tracked_table *table)
 static int restore_layout(struct tracker *t, struct tracked_table *table,
 			  struct err *e)
 {
+	const struct connector_table *defined = table->layout.table;
 	const struct position_table *at =
-		position_find(t->position, table->layout.table->table->id);
+		position_find(t->position, defined->table->id);
 
-	if (!at)
+	if (!at && !rebuilt_is_own_copy(defined->table, defined->side))
 		inherit_layout(t, table);
 	if (!at || !position_layout(at).len)
 		return 0;

@@ -187,7 +187,8 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 	}
 	const bool has_copies = run->ground->members.level >= LEVEL_DEPLOYS &&
 				p->sync->mirrored_id &&
-				p->sync->n_connection_ids == 2;
+				p->sync->n_connection_ids == 2 &&
+				p->target.connector->kind != NATIVE_SQLITE;
 
 	p->request = (struct diff_request){
 		.x = {.source = &p->source.model,
@@ -198,12 +199,10 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 		.mode = choose_mode(p->sync),
 		.allows_drops = p->sync->allows_drops,
 		.allows_code = p->sync->mirrors_code,
-		.alters_types = run->ground->members.level >= LEVEL_DEPLOYS,
-		.may_rebuild = has_copies && !p->sync->is_two_way &&
-			       p->target.connector->kind != NATIVE_SQLITE,
-		.may_rebuild_waiting =
-			has_copies &&
-			p->target.connector->kind == NATIVE_POSTGRES,
+		.has_level_deploys =
+			run->ground->members.level >= LEVEL_DEPLOYS,
+		.may_rebuild = has_copies && !p->sync->is_two_way,
+		.may_rebuild_waiting = has_copies,
 		.first_key =
 			p->sync->is_two_way
 				? numbers_first_key(task_connection(task_id))
