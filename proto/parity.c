@@ -17,7 +17,8 @@ enum parity_state parity_result_of(const Synod__Admin__TableVerification *v)
 		return PARITY_PENDING;
 	if (v->result != SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__COMPLETE)
 		return PARITY_UNVERIFIABLE;
-	return v->n_moving || v->n_unread ? PARITY_PARTIAL : PARITY_EQUAL;
+	return v->n_moving || v->n_unread || v->lacking[0] ? PARITY_PARTIAL
+							   : PARITY_EQUAL;
 }
 
 enum parity_state parity_state_of(const Synod__Admin__TableVerification *v)
@@ -59,6 +60,8 @@ const char *parity_reason(const Synod__Admin__TableVerification *v,
 	phrase_add(buf, cap, "%s", v->obstacle_text);
 	if (v->failure[0])
 		phrase_add(buf, cap, "%s%s", buf[0] ? "; " : "", v->failure);
+	if (v->lacking[0])
+		phrase_add(buf, cap, "%s%s", buf[0] ? "; " : "", v->lacking);
 	if (v->n_moving)
 		phrase_add(buf, cap,
 			   "%s%" PRIu64 " row%s changed too often to compare",

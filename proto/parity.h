@@ -16,7 +16,9 @@ enum parity_state {
 	PARITY_UNVERIFIABLE,
 	PARITY_NOT_SYNCED,
 	PARITY_PAUSED,
-	PARITY_PARTIAL, /* no difference, but rows or sides were skipped */
+	/* No row differs, but rows or sides were skipped, or a mirror lacks a
+	 * column or a unique constraint. */
+	PARITY_PARTIAL,
 	PARITY_PENDING, /* not verified yet */
 	PARITY_OFF,
 	PARITY_EQUAL,

@@ -1,7 +1,6 @@
 #include "node/diff/structure.h"
 
-#include "connectors/common/schema/match.h"
-#include "connectors/common/table/reshape.h"
+#include "connectors/common/schema/lacking.h"
 #include "node/define/common/table_pair.h"
 #include "node/task/reconcile/compare/compare.h"
 #include "proto/lookup.h"
@@ -95,64 +94,6 @@ struct structure *structure_read(const Synod__Definition__Sync *sync,
 	return s;
 }
 
-/* The columns that the definition excludes are not missed. */
-static const char *find_column(const struct mirror *m,
-			       const struct table_pair *pair,
-			       const Synod__Definition__Side *source)
-{
-	const struct object_span found = schema_span(&m->found, pair->target);
-
-	for (size_t i = 0; i < pair->n_columns; i++)
-		if (pair->columns[i].source[0] &&
-		    !schema_find_column(found, pair->columns[i].target))
-			return pair->columns[i].source;
-	for (size_t i = 0; i < source->n_altered; i++)
-		if (!source->altered[i]->field &&
-		    source->altered[i]->pending == COLUMN_PENDING(ADD))
-			return source->altered[i]->name;
-	return NULL;
-}
-
-/* A unique constraint counts unless the sync's filters or expressions would
- * violate it, and a generated column if the target can compute it. */
-static bool is_required(const struct table_pair *pair,
-			const struct schema_object *o)
-{
-	if (o->kind == OBJECT_GENERATED)
-		return !o->obstacle;
-	return o->kind == OBJECT_INDEX && o->is_unique && !o->is_invalid &&
-	       o->origin &&
-	       !translation_why_unkept(pair, o->origin->columns, NULL);
-}
-
-static const struct schema_object *find_object(const struct structure *s,
-					       const struct mirror *m,
-					       const struct table_pair *pair)
-{
-	struct map *no_baseline = map_new();
-	struct matching matching = {
-		.target = {m->found.dialect, s->arena,
-			   schema_span(&m->found, pair->target), 0},
-		.wanted = schema_span(&m->wanted, pair->target),
-		.baseline = no_baseline};
-	const struct schema_object *lacking = NULL;
-
-	match_run(&matching);
-	for (const struct schema_object *o = matching.wanted.begin;
-	     !lacking && o != matching.wanted.end; o++) {
-		const struct schema_object *found =
-			matching.found[o - matching.wanted.begin];
-
-		if (is_required(pair, o) &&
-		    (!found || found->is_invalid ||
-		     (o->kind == OBJECT_INDEX &&
-		      !match_is_equal(&matching, o, found))))
-			lacking = o;
-	}
-	map_free(no_baseline);
-	return lacking;
-}
-
 const char *structure_find_lacking(const struct structure *s,
 				   const Synod__Definition__Table *table)
 {
@@ -163,23 +104,13 @@ const char *structure_find_lacking(const struct structure *s,
 	     source && m < s->mirrors + s->n; m++) {
 		const struct table_pair *pair =
 			translation_find(&m->x, source->table);
-		const char *column = pair ? find_column(m, pair, source) : NULL;
-		const struct schema_object *o =
-			pair ? find_object(s, m, pair) : NULL;
+		const char *lacking = pair ? lacking_find(&m->found, &m->wanted,
+							  pair, s->arena)
+					   : NULL;
 
-		if (pair && pair->replaces)
-			return schema_text(
-				s->arena,
-				"%s lacks the new table %s, which is still being rebuilt",
-				m->connection->name, pair->replaces);
-		if (column)
-			return schema_text(s->arena, "%s lacks column %s of %s",
-					   m->connection->name, column,
-					   table->name);
-		if (o)
+		if (lacking)
 			return schema_text(s->arena, "%s lacks %s",
-					   m->connection->name,
-					   schema_label(o, s->arena));
+					   m->connection->name, lacking);
 	}
 	return s->failure ? s->failure : "";
 }

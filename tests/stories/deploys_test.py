@@ -458,6 +458,10 @@ class Deploys(SchemaStory):
         done = self.cluster.run("sync", "compare", "s", "-o", "table")
         return done.returncode, done.stderr
 
+    def verify(self):
+        done = self.cluster.run("reconcile", "run", "s", "-o", "table")
+        return done.returncode, done.stderr
+
     def test_short_comparison_includes_the_structure(self):
         self.begin("SELECT 1")
         self.assertEqual(self.compare()[0], 0)
@@ -466,8 +470,11 @@ class Deploys(SchemaStory):
         code, error = self.compare()
         self.assertEqual(code, 1, error)
         self.assertIn("b lacks unique index folded of public.author", error)
+        wait_until(lambda: "b lacks unique index folded" in self.verify()[1], "the verification")
+        self.assertNotEqual(self.verify()[0], 0)
         self.a.sql("DROP FUNCTION fold CASCADE")
         self.assertEqual(self.compare()[0], 0)
+        self.wait_equal(lambda: self.verify()[0], 0)
         # The lock keeps the mirror from adding the column.
         self.b.sql("BEGIN; LOCK TABLE book IN ACCESS SHARE MODE")
         self.a.sql("ALTER TABLE book ADD isbn text")

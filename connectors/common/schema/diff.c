@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/schema/diff_inner.h"
+#include "connectors/common/schema/lacking.h"
 #include "connectors/common/schema/syntax.h"
 
 static void *grow_list(struct differ *d, void *list, size_t n, size_t bytes)
@@ -48,7 +49,7 @@ static void append_step(struct differ *d, const struct schema_object *o,
 	const size_t table = diff_find_table(d, o->table);
 
 	/* Another sync must see the gap, and an older node reads no mark. */
-	if (!d->q->alters_types ||
+	if (!d->q->has_level_deploys ||
 	    (table != SIZE_MAX && d->q->x.tables[table].is_used_elsewhere))
 		for (size_t i = 0; i < step.change.n; i++)
 			step.change.statements[i].partition = NULL;
@@ -225,11 +226,27 @@ static void plan_rename(struct differ *d, const struct table_pair *t)
 		      STEP_LATE);
 }
 
+static void list_lack(struct differ *d, const struct table_pair *t)
+{
+	struct diff *out = d->out;
+	const char *object =
+		d->q->has_level_deploys && d->q->mode == DIFF_MIRROR &&
+				!t->is_dropped
+			? lacking_find(d->q->x.target, &d->wanted, t, d->arena)
+			: NULL;
+
+	if (!object)
+		return;
+	out->lacks = grow_list(d, out->lacks, out->n_lacks, sizeof *out->lacks);
+	out->lacks[out->n_lacks++] = (struct diff_lack){t->id, object};
+}
+
 static void plan_tables(struct differ *d)
 {
 	for (size_t i = 0; i < d->q->x.n_tables; i++) {
 		const struct table_pair *t = &d->q->x.tables[i];
 
+		list_lack(d, t);
 		if (d->is_settled[i])
 			diff_table(d, t);
 		if (!d->is_settled[i] || d->q->is_building)

@@ -34,10 +34,11 @@ struct diff_request {
 	enum diff_mode mode;
 	bool allows_drops; /* of tables and partitions that have rows */
 	bool allows_code;  /* the objects of code.h are copied */
-	bool alters_types; /* domains and composite types are followed */
-	bool is_urgent;    /* the target has rejected a row */
-	bool is_building;  /* late steps of an earlier plan are still running */
-	bool may_rebuild;  /* a new copy may replace a table (rebuild.h) */
+	/* All nodes have the feature version LEVEL_DEPLOYS (proto/level.h). */
+	bool has_level_deploys;
+	bool is_urgent;   /* the target has rejected a row */
+	bool is_building; /* late steps of an earlier plan are still running */
+	bool may_rebuild; /* a new copy may replace a table (rebuild.h) */
 	/* So it may on a bidirectional side, but only a table that is waiting.
 	 */
 	bool may_rebuild_waiting;
@@ -70,6 +71,12 @@ struct diff_note {
 	const char *object, *why;
 };
 
+/* What lacking_find has found for a table. */
+struct diff_lack {
+	uint32_t table_id;
+	const char *object;
+};
+
 struct diff_ids {
 	uint32_t *ids;
 	size_t n;
@@ -80,6 +87,8 @@ struct diff {
 	size_t n_steps;
 	struct diff_note *notes; /* differences that stay */
 	size_t n_notes;
+	struct diff_lack *lacks; /* only of a mirror */
+	size_t n_lacks;
 	/* It already lists what the steps add, and must be stored before late
 	 * ones run. The source may drop such an object at any time. */
 	struct bytes baseline;

@@ -175,7 +175,7 @@ static enum step_time choose_type_time(struct differ *d,
 bool diff_alter_type(struct differ *d, const struct schema_object *wanted,
 		     const struct schema_object *found)
 {
-	if (!d->q->alters_types || !wanted->definition ||
+	if (!d->q->has_level_deploys || !wanted->definition ||
 	    wanted->is_composite != found->is_composite ||
 	    strcmp(wanted->parent, found->parent) != 0)
 		return false;

@@ -28,6 +28,8 @@ struct table_pair {
 	/* The target's table is a new copy that will take this name; or NULL.
 	 */
 	const char *replaces;
+	/* A new column of the source that is not replicated yet; or NULL. */
+	const char *pending_column;
 
 	/* The rest is for diff.h. */
 	uint32_t id, first_id;    /* now, and before any change of its key */

@@ -5,6 +5,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/control.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "cluster/core/migration.h"
 #include "cluster/core/write_gate.h"
 #include "node/admin/overview/overview.h"
 #include "node/define/define.h"
@@ -137,6 +138,24 @@ static void note_outdated(const struct verification_table *t,
 		"the last result is outdated, and a new verification is due");
 }
 
+/* The entries are in the order of the sync's tables. */
+static void fill_lacks(const struct reading *r, const struct kv *kv,
+		       uint32_t target_id)
+{
+	Synod__Command__Migration *m =
+		migration_read(kv, task_apply_id(r->sync->id, target_id));
+
+	for (size_t i = 0; m && i < m->n_lacks; i++)
+		for (size_t j = 0; j < r->sync->n_tables; j++)
+			if (r->sync->tables[j]->id == m->lacks[i]->table_id)
+				r->out->tables[j]->lacking = overview_text(
+					r->o, "%s lacks %s",
+					catalog_name(r->o->view->catalog,
+						     target_id, ""),
+					m->lacks[i]->object);
+	migration_record_free(m);
+}
+
 static void read_verifications(const struct kv *kv, void *ctx)
 {
 	struct reading *r = ctx;
@@ -169,6 +188,9 @@ static void read_verifications(const struct kv *kv, void *ctx)
 		    due_us != INT64_MAX)
 			v->next_us = due_us > now_us ? due_us : now_us;
 	}
+	for (size_t i = 0;
+	     r->sync->mirrored_id && i < r->sync->n_connection_ids; i++)
+		fill_lacks(r, kv, r->sync->connection_ids[i]);
 }
 
 static void add_not_synced(struct reading *r,

@@ -226,7 +226,8 @@ static bool has_failed(const struct run *r,
 	if (v->obstacle == SYNOD__ADMIN__TABLE_VERIFICATION__OBSTACLE__LOCAL)
 		return r->c->options.table != NULL;
 	if (state == PARITY_PARTIAL)
-		return v->n_unread && !v->is_unread_write_only;
+		return v->lacking[0] ||
+		       (v->n_unread && !v->is_unread_write_only);
 	return state != PARITY_EQUAL;
 }
 

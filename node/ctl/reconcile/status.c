@@ -250,7 +250,8 @@ const struct ctl_command command_reconcile_status = {
 	.summary = "show the last verification of each table",
 	.detail =
 		"STATE is equal, differs, partial (no differences, "
-		"but rows or sides were skipped), pending (not verified yet), unverifiable, paused, "
+		"but rows or sides were skipped, or a mirror lacks a column or unique constraint), "
+		"pending (not verified yet), unverifiable, paused, "
 		"off or not_synced; "
 		"REASON explains it. "
 		"MISSING counts rows that are on the first side but not on another, "

@@ -101,6 +101,10 @@ struct table_pair table_pair_of(const Synod__Definition__Table *t,
 					       record->state ==
 						       COLUMN_STATE(EXPECTED)};
 	}
+	for (size_t i = 0; !out.pending_column && i < source->n_altered; i++)
+		if (!source->altered[i]->field &&
+		    source->altered[i]->pending == COLUMN_PENDING(ADD))
+			out.pending_column = source->altered[i]->name;
 	for (size_t i = 0; i < source->n_ignored; i++)
 		name_list_add(&out.ignored, source->ignored[i], arena);
 	if (source->former[0] && !out.is_shared)

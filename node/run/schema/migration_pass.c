@@ -271,7 +271,7 @@ int migration_pass_read(struct migration_pass *p, struct migration_end *end,
 			      &p->arena);
 	query.wants_others = true;
 	query.wants_composites =
-		p->request.alters_types && !query.wants_everything &&
+		p->request.has_level_deploys && !query.wants_everything &&
 		p->source.connector->kind == p->target.connector->kind;
 	query.wants_code = query.wants_partitions =
 		query.wants_composites && p->request.mode == DIFF_MIRROR;

@@ -132,6 +132,26 @@ static void record_rebuild(struct migration_pass *p,
 				    table_pair_final_name(t), why));
 }
 
+static void record_lacks(struct migration_pass *p)
+{
+	Synod__Command__Migration *r = &p->record;
+
+	r->lacks = arena_zero(&p->arena, p->diff.n_lacks, sizeof(void *));
+	for (; r->n_lacks < p->diff.n_lacks; r->n_lacks++) {
+		const struct diff_lack *found = &p->diff.lacks[r->n_lacks];
+		Synod__Command__MigrationLack lack;
+
+		synod__command__migration_lack__init(&lack);
+		lack.table_id = found->table_id;
+		lack.object =
+			command_text(r->n_lacks < MIGRATION_NOTES_MAX
+					     ? found->object
+					     : "a column or unique constraint");
+		r->lacks[r->n_lacks] =
+			arena_copy(&p->arena, &lack, sizeof lack);
+	}
+}
+
 /* A detached table can join once its partition is gone. */
 static size_t count_partitions(const struct schema_model *m)
 {
@@ -166,6 +186,7 @@ void migration_record_make(struct migration_pass *p)
 	r->rebuilds = arena_zero(&p->arena, d->n_rebuilds, sizeof(void *));
 	for (size_t i = 0; i < d->n_rebuilds; i++)
 		record_rebuild(p, &d->rebuilds[i]);
+	record_lacks(p);
 	for (size_t i = 0; i < d->n_notes; i++)
 		migration_record_note(
 			p, false,
