@@ -157,7 +157,8 @@ static bool is_referred(const struct ledger_letter *l,
 }
 
 /* Reads the chain of a waiting letter. False: a replay would be refused again,
- * because identical rows of a table without a key are left over. */
+ * because identical rows of a table without a key are left over. Or a TRUNCATE
+ * has emptied the chain, and the target still lacks a change that it keeps. */
 static bool read_chain(const struct waiting_scan *r, const struct kv *kv,
 		       const struct ledger_letter *l, struct value_buf *changes)
 {
@@ -168,6 +169,9 @@ static bool read_chain(const struct waiting_scan *r, const struct kv *kv,
 	end.wants_history = keyless_is(table->table);
 	changes->len = 0;
 	ledger_replay(kv, &end, changes);
+	if (changes->len == 0 &&
+	    (table->table->keeps_deleted || !takes_last_state(r->spec, l)))
+		return false;
 	return !end.wants_history || l->code != ERR_DATA ||
 	       keyless_surplus(value_buf_view(changes)) == 0;
 }

@@ -6,7 +6,8 @@
  *   ERR_RULE      another row that violates the same rule has come or changed
  *   ERR_REFERRED  the referring rows may be gone
  *
- * A rejected row that has since changed in its source is replayed too. The task
+ * A rejected row that has since changed in its source is replayed too, and so
+ * is one that a TRUNCATE has made obsolete, which writes nothing. The task
  * periodically asks the target which rows are ready, less often while it is
  * idle. Rows that refer to each other, or share a rule, are replayed in one
  * transaction. Those that look ready and fail again back off (retry_sample.h).
@@ -64,6 +65,8 @@ struct replay_scan {
 	size_t n_waiters, cap_waiters;
 	struct rule_violation *broken;
 	size_t n_broken, cap_broken;
+	uint64_t *obsolete; /* IDs of dead letters */
+	size_t n_obsolete, cap_obsolete;
 	size_t n_unfit, n_referred;
 	bool has_early, do_unfit_rest, do_referred_rest;
 	struct resync_check resync;
@@ -213,6 +216,11 @@ static void take_waiting(void *arg, const struct task_waiting *w)
 	if (w->rule) {
 		note_broken(l, w);
 		return;
+	}
+	if (!is_early && w->changes.len == 0) {
+		l->obsolete = mem_room(l->obsolete, l->n_obsolete,
+				       &l->cap_obsolete, sizeof *l->obsolete);
+		l->obsolete[l->n_obsolete++] = w->id;
 	}
 	if (is_early || !last_of_chain(w->changes, &change))
 		return;
@@ -433,9 +441,11 @@ static int send_ready(struct replay_scan *l)
 		n = find_broken(l, ids);
 	if (n)
 		propose_replay(l->a, ids, n);
+	else if (l->n_obsolete)
+		propose_replay(l->a, l->obsolete, l->n_obsolete);
 	free(places);
 	free(ids);
-	return n > 0;
+	return n > 0 || l->n_obsolete > 0;
 }
 
 /* Returns true if the last replay has been written, or rejected again. */
@@ -473,7 +483,8 @@ int auto_replay_step(struct apply *a, struct err *e)
 	arena_init(&l.arena, 4096);
 	w->replay.state = PROPOSAL_WANTED;
 	int rc = scan_waiting(&l, e);
-	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
+	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.n_obsolete > 0 ||
+		   l.has_early;
 	/* A value that the target cannot even look up must not stop the task.
 	 * Its column may be about to get another type. */
 	if (rc == ERR_DATA || rc == ERR_UNFIT) {
@@ -490,6 +501,7 @@ int auto_replay_step(struct apply *a, struct err *e)
 	free(l.rows);
 	free(l.waiters);
 	free(l.broken);
+	free(l.obsolete);
 	return rc;
 }
 
