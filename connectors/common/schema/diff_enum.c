@@ -159,7 +159,14 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 			change.statements[0].sql);
 	pair_labels(d, wanted, found, names);
 	/* Rows with the old label must arrive before, and others after. */
-	diff_add_step(d, "alter", wanted, change, diff_time_between_rows(d));
+	const enum step_time time = diff_time_between_rows(d);
+
+	diff_add_step(d, "alter", wanted, change, time);
+	/* The rows of a held table are overtaken by those of the others. */
+	for (size_t i = 0; time == STEP_EARLY && i < d->q->x.n_tables; i++)
+		if (d->q->x.tables[i].is_waiting &&
+		    diff_uses_type(d, &d->q->x.tables[i], found->name))
+			diff_add_id(d, &d->out->resync, d->q->x.tables[i].id);
 	return true;
 }
 
