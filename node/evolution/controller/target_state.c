@@ -25,6 +25,9 @@ enum {
 	ACTIVE_US = 60 * CONTROLLER_S,
 	/* The rest after a fruitless one is so many times its duration. */
 	REST_FACTOR = 10,
+	/* One may be slow only because of a lock or a busy moment, and the rest
+	 * after it must not delay the next migration by more than this. */
+	PROMPT_US = 2 * CONTROLLER_S,
 };
 
 uint32_t schema_source_of(const Synod__Definition__Sync *sync,
@@ -87,15 +90,23 @@ static int64_t choose_rest_us(const struct schema_subject *s,
 	return is_watched && s->can_rest ? WATCHED_REST_US : IDLE_REST_US;
 }
 
+/* The rest that limits the comparisons' share of the databases' time. */
+static int64_t find_share_us(const struct schema_subject *s, int64_t rest_us)
+{
+	const int64_t long_us = s->took_us * REST_FACTOR;
+
+	if (s->result != RESULT_UNCHANGED && s->result != RESULT_FAILED)
+		return s->took_us;
+	return rest_us <= ACTIVE_REST_US && long_us > PROMPT_US ? PROMPT_US
+								: long_us;
+}
+
 static int64_t find_comparison_due_us(const struct schema_subject *s,
 				      const struct task *capture,
 				      int64_t now_us)
 {
-	const bool has_failed = s->result == RESULT_FAILED;
 	const int64_t rest_us = choose_rest_us(s, capture);
-	const int64_t share_us = s->result == RESULT_UNCHANGED || has_failed
-					 ? s->took_us * REST_FACTOR
-					 : s->took_us;
+	const int64_t share_us = find_share_us(s, rest_us);
 
 	if (s->plan == PLAN_HAS_ROWS || s->result == RESULT_CONTINUE)
 		return now_us;

@@ -660,6 +660,26 @@ static void test_idle_target_is_woken_by_its_capture(void **state)
 	}
 }
 
+static void test_slow_comparison_does_not_delay_a_migration(void **state)
+{
+	enum { SLOW_MS = 3000, SHARE_MS = 10 * SLOW_MS, PROMPT_MS = 2000 };
+	struct schema_subject s = {.kind = SUBJECT_TARGET,
+				   .id = task_apply_id(SYNC, TARGET)};
+	struct rig r;
+
+	open_rig(&r);
+	expect_step(&r, &s, (struct step){ACTION_COMPARE, 0, RESULT_CHANGED});
+	r.now_us += 60000L * MS;
+	expect_step(&r, &s, (struct step){ACTION_COMPARE, 0, RESULT_UNCHANGED});
+	s.took_us = (int64_t)SLOW_MS * MS;
+	expect_step(&r, &s,
+		    (struct step){ACTION_COMPARE, SHARE_MS, RESULT_NONE});
+	s.is_announced = true;
+	expect_step(&r, &s,
+		    (struct step){ACTION_COMPARE, PROMPT_MS, RESULT_NONE});
+	declare_free(&r.a);
+}
+
 /* Returns how long a column is retried with this result before a rebuild. */
 static int64_t measure_patience_ms(enum schema_result result)
 {
@@ -740,6 +760,8 @@ int main(void)
 		cmocka_unit_test(test_report_does_not_wait_long_for_a_database),
 		cmocka_unit_test(test_next_action_of_a_target),
 		cmocka_unit_test(test_idle_target_is_woken_by_its_capture),
+		cmocka_unit_test(
+			test_slow_comparison_does_not_delay_a_migration),
 		cmocka_unit_test(
 			test_refusal_leads_to_a_rebuild_but_a_lock_does_not),
 		cmocka_unit_test(
