@@ -33,7 +33,7 @@ synod_module(synod_connectors
     common/schema/column_type.c common/schema/defaults.c common/schema/expression.c common/schema/expression_rules.c
     common/schema/literal.c common/schema/translate_key.c common/schema/translate_name.c
     common/schema/diff_rename.c common/schema/rebuild_fill.c common/schema/rebuild_fill_mysql.c
-    common/schema/lacking.c common/schema/writer_enum.c
+    common/schema/lacking.c common/schema/writer_column.c common/schema/writer_enum.c
     common/schema/writer_partition.c common/schema/writer_postgres.c common/schema/writer_sqlite.c
     common/schema/code.c common/schema/diff_code.c common/schema/diff_code_scope.c common/schema/diff_type.c common/schema/writer_view.c
     common/schema/counters.c common/schema/missing.c common/schema/missing_sql.c common/schema/missing_table.c

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/common/schema/writer_column.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/mysql/schema.h"
@@ -172,7 +173,7 @@ static bool is_unsupported(const struct my_session *s)
 }
 
 /* Writers wait while the table is copied. */
-static int check_small(struct work *w, const struct sql *sql, struct err *e)
+static int check_small(struct work *w, const char *sql, struct err *e)
 {
 	enum { COPY_ROWS_MAX = 50000 };
 	uint64_t n = 0;
@@ -189,11 +190,11 @@ static int check_small(struct work *w, const struct sql *sql, struct err *e)
 		"table %s: the schema change would block writes "
 		"while more than %d rows are copied; run it in a "
 		"maintenance window: %.200s",
-		w->table.path, COPY_ROWS_MAX, sql->text);
+		w->table.path, COPY_ROWS_MAX, sql);
 }
 
 /* In the gentlest way that the server has. tail: the end of the statement. */
-static int run_alter(struct work *w, const struct sql *sql, const char *tail,
+static int run_alter(struct work *w, const char *sql, const char *tail,
 		     struct err *e)
 {
 	static const char *const ways[] = {", ALGORITHM = INSTANT",
@@ -206,11 +207,10 @@ static int run_alter(struct work *w, const struct sql *sql, const char *tail,
 		if (error)
 			return error;
 		why = (struct err){0};
-		error = my_session_run_ddl(w->session,
-					   my_sql_print(&w->arena, "%s%s%s",
-							sql->text, ways[i],
-							tail),
-					   &why);
+		error = my_session_run_ddl(
+			w->session,
+			my_sql_print(&w->arena, "%s%s%s", sql, ways[i], tail),
+			&why);
 		if (!error || !is_unsupported(w->session))
 			break;
 	}
@@ -220,23 +220,27 @@ static int run_alter(struct work *w, const struct sql *sql, const char *tail,
 		       "the account lacks the ALTER privilege on table %s; "
 		       "grant it, or run: " ONLINE_MYSQL
 		       "; %.200s" ONLINE_MYSQL_UNLOCKED,
-		       w->table.path, sql->text);
+		       w->table.path, sql);
+}
+
+static const char *quote_table(struct work *w)
+{
+	return my_sql_print(&w->arena, "{%s.%s}", w->table.database,
+			    w->table.name);
 }
 
 static int add_new_column(struct work *w, struct err *e)
 {
-	const struct connector_alter *a = w->alter;
-	struct sql sql = {0};
+	const struct ddl_writer writer = {.dialect = NATIVE_MARIADB,
+					  .arena = &w->arena};
+	struct connector_alter a = *w->alter;
 
-	my_sql_add(&sql, "ALTER TABLE {%s.%s} ADD COLUMN %s{%s} %s NULL",
-		   w->table.database, w->table.name,
-		   my_flavour_if_missing(&w->session->flavour), a->column,
-		   full_type(w));
-	if (a->preset)
-		sql_add(&sql, " DEFAULT %s", a->preset);
-	int error = run_alter(w, &sql, "", e);
-	sql_free(&sql);
-	return error;
+	a.native = full_type(w);
+	return run_alter(
+		w,
+		writer_add_column(&writer, quote_table(w), &a,
+				  my_flavour_if_missing(&w->session->flavour)),
+		"", e);
 }
 
 /* -- a wider one -----------------------------------------------------------
@@ -310,36 +314,35 @@ static int show_create(struct work *w, const char **out, struct err *e)
 
 static int modify_column(struct work *w, const char *native, struct err *e)
 {
+	const struct ddl_writer writer = {.dialect = NATIVE_MARIADB,
+					  .arena = &w->arena};
+	const char *line =
+		my_sql_print(&w->arena, "\n  {%s} ", w->column->name);
+	struct connector_alter a = *w->alter;
 	const char *create = NULL;
-	struct sql sql = {0};
 	size_t len = 0;
 
-	int error = show_create(w, &create, e);
+	const int error = show_create(w, &create, e);
 	if (error)
 		return error;
-	my_sql_add(&sql, "\n  {%s} ", w->column->name);
-	const char *at = strstr(create, sql.text);
-	if (at) {
-		const char *rest = rest_of(at + sql.len, &len);
-		sql_clear(&sql);
-		my_sql_add(&sql, "ALTER TABLE {%s.%s} MODIFY COLUMN {%s} %s",
-			   w->table.database, w->table.name, w->column->name,
-			   native);
-		/* A default or a check may not suit another kind of type. */
-		if (w->alter->values == ALTER_WIDEN)
-			sql_put(&sql, rest, len);
-		else
-			sql_add(&sql,
-				w->column->is_nullable ? " NULL" : " NOT NULL");
-		error = run_alter(w, &sql, MY_STATEMENT_WIDENS, e);
-	} else {
-		error = err_set(e, ERR_SYSTEM,
-				"SHOW CREATE TABLE does not list column %s of "
-				"table %s; make the schema change manually",
-				w->column->name, w->table.path);
-	}
-	sql_free(&sql);
-	return error;
+	const char *at = strstr(create, line);
+	if (!at)
+		return err_set(e, ERR_SYSTEM,
+			       "SHOW CREATE TABLE does not list column %s of "
+			       "table %s; make the schema change manually",
+			       w->column->name, w->table.path);
+	const char *rest = rest_of(at + strlen(line), &len);
+	const char *attributes = w->column->is_nullable ? " NULL" : " NOT NULL";
+
+	/* A default or a check may not suit another kind of type. */
+	if (a.values == ALTER_WIDEN)
+		attributes = arena_text(&w->arena, rest, len);
+	a.column = w->column->name;
+	a.native = native;
+	return run_alter(
+		w,
+		writer_modify_column(&writer, quote_table(w), &a, attributes),
+		MY_STATEMENT_WIDENS, e);
 }
 
 static int widen_column(struct work *w, struct err *e)
@@ -387,26 +390,22 @@ int my_alter_statement(struct my_session *s,
 	struct work w = {
 		.session = s,
 		.alter = &(struct connector_alter){.values = ALTER_CAST}};
-	struct sql sql = {0};
+	const char *sql = statement->sql;
 
 	if (statement->mode == STATEMENT_BRIEF)
-		return my_session_run_ddl(s, statement->sql, e);
+		return my_session_run_ddl(s, sql, e);
 	arena_init(&w.arena, 4096);
-	sql_add(&sql, "%s", statement->sql);
 	int error = my_schema_read(s, statement->table, &w.arena, &w.table, e);
 
 	s->silent_ms = (int64_t)24 * CONNECTOR_LONG_CALL_MS;
 	if (!error && statement->mode == STATEMENT_COPYING)
-		error = check_small(&w, &sql, e)
-				? e->code
-				: my_session_run_ddl(s, sql.text, e);
+		error = check_small(&w, sql, e) ? e->code
+						: my_session_run_ddl(s, sql, e);
 	else if (!error)
 		error = run_alter(
-			&w, &sql,
-			strstr(sql.text, " MODIFY ") ? MY_STATEMENT_WIDENS : "",
-			e);
+			&w, sql,
+			strstr(sql, " MODIFY ") ? MY_STATEMENT_WIDENS : "", e);
 	s->silent_ms = CONNECTOR_CALL_MS;
-	sql_free(&sql);
 	arena_free(&w.arena);
 	return error;
 }

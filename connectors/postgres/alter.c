@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/common/schema/writer_column.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/postgres/altered.h"
 #include "connectors/postgres/checkpoint.h"
@@ -153,51 +154,15 @@ static bool is_literal(const char *text)
 		strcmp(text, "NULL") == 0);
 }
 
-static void alter_sql(const struct connector_alter *a,
-		      const struct schema_table *table, struct sql *sql)
-{
-	pg_sql_add(sql, "alter table {%s.%s}%s{%s}%s %s", table->schema,
-		   table->name,
-		   a->is_new ? " add column if not exists " : " alter column ",
-		   a->column, a->is_new ? "" : " type", a->native);
-	if (a->is_new && a->preset)
-		sql_add(sql, " default %s", a->preset);
-}
-
-enum conversion {
-	CONVERSION_DIRECT,
-	CONVERSION_WITHOUT_DEFAULT,
-	CONVERSION_THROUGH_TEXT,
-	CONVERSIONS
-};
-
-/* A cast to a text type would cut a long value, where an assignment refuses it.
- */
-static void put_conversion(const struct connector_alter *a,
-			   const struct schema_column *c, enum conversion way,
-			   struct sql *sql)
-{
-	const char *collation = strstr(a->native, " COLLATE ");
-	const int len = (int)(collation ? (size_t)(collation - a->native)
-					: strlen(a->native));
-
-	if (a->values == ALTER_CLEAR)
-		pg_sql_add(sql, " using null, alter {%s} drop not null",
-			   a->column);
-	else if (a->values == ALTER_CAST && strncmp(a->native, "char", 4) != 0)
-		pg_sql_add(sql, " using {%s}%s::%.*s", a->column,
-			   way == CONVERSION_THROUGH_TEXT ? "::text" : "", len,
-			   a->native);
-	if (c->preset && (way > CONVERSION_DIRECT || a->values == ALTER_CLEAR))
-		pg_sql_add(sql, ", alter {%s} drop default", a->column);
-}
-
 /* The server runs it as one transaction. Wider values are the same ones, and
  * what else looks at the table has to know that. */
 static int retype_column(struct session *s, const struct options *o,
 			 const struct connector_alter *a,
 			 const struct schema_table *table, struct err *e)
 {
+	struct arena arena;
+	const struct ddl_writer w = {.dialect = NATIVE_POSTGRES,
+				     .arena = &arena};
 	const struct schema_column *c = pg_schema_find(table, a->column);
 	struct err why = {0};
 
@@ -208,30 +173,33 @@ static int retype_column(struct session *s, const struct options *o,
 			"not exist; add it with ALTER TABLE",
 			table->path, a->column);
 	const struct altered_label label = {.options = o, .table = table->oid};
-	for (enum conversion way = CONVERSION_DIRECT; way < CONVERSIONS;
-	     way++) {
+	struct connector_alter change = *a;
+	int error = 0;
+
+	change.preset = c->preset;
+	arena_init(&arena, 1024);
+	const char *path = writer_path(&w, table->path);
+
+	for (enum column_conversion form = CONVERSION_DIRECT;
+	     form < CONVERSION__N; form++) {
 		struct sql sql = {0};
 
-		pg_sql_add(&sql,
-			   "lock table {%s.%s} in access exclusive mode; ",
-			   table->schema, table->name);
+		sql_add(&sql, "lock table %s in access exclusive mode; ", path);
 		pg_altered_before(&label, &sql);
-		alter_sql(a, table, &sql);
-		put_conversion(a, c, way, &sql);
+		sql_add(&sql, "%s",
+			writer_convert_column(&w, path, &change, form));
 		pg_altered_behind(&label, &sql);
 		why = (struct err){0};
-		const int error = pg_alter_ddl(s, sql.text, &why);
-
+		error = pg_alter_ddl(s, sql.text, &why);
 		sql_free(&sql);
-		if (!error)
-			return 0;
 		/* cannot_coerce; datatype_mismatch, for the default */
-		if (a->values != ALTER_CAST ||
+		if (!error || a->values != ALTER_CAST ||
 		    (strcmp(s->sqlstate, "42846") != 0 &&
 		     strcmp(s->sqlstate, "42804") != 0))
 			break;
 	}
-	return err_copy(e, &why);
+	arena_free(&arena);
+	return error ? err_copy(e, &why) : 0;
 }
 
 /* A rewrite that is bound to be canceled would block writers for nothing. */
@@ -330,7 +298,8 @@ int pg_alter_run(struct session *s, const struct options *o,
 {
 	struct schema_table now;
 	struct arena arena;
-	struct sql sql;
+	const struct ddl_writer w = {.dialect = NATIVE_POSTGRES,
+				     .arena = &arena};
 
 	if (!is_safe_type(a->native) || (a->preset && !is_literal(a->preset)))
 		return err_set(
@@ -341,18 +310,19 @@ int pg_alter_run(struct session *s, const struct options *o,
 			a->native, a->preset ? " default " : "",
 			a->preset ? a->preset : "");
 	arena_init(&arena, 4096);
-	sql_init(&sql);
 	int error = pg_schema_read(s, a->table, &arena, &now, e);
 	if (!error && !a->is_new)
 		error = pg_checkpoint_ensure(s, o, e);
 	if (!error && a->values != ALTER_WIDEN)
 		error = check_small(s, now.path, e);
 	if (!error && a->is_new)
-		alter_sql(a, &now, &sql);
-	if (!error)
-		error = a->is_new ? pg_alter_ddl(s, sql.text, e)
-				  : retype_column(s, o, a, &now, e);
-	sql_free(&sql);
+		error = pg_alter_ddl(
+			s,
+			writer_add_column(&w, writer_path(&w, now.path), a,
+					  "IF NOT EXISTS "),
+			e);
+	else if (!error)
+		error = retype_column(s, o, a, &now, e);
 	arena_free(&arena);
 	return error;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/common/schema/writer_column.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/table.h"
@@ -100,8 +101,8 @@ int sqlite_alter_type(const struct connector_column *other,
 /* -- the statement --------------------------------------------------------- */
 /* The literal as SQLite itself writes it: whatever else stands behind it in the
  * text does not get into the statement. */
-static int add_preset(struct sql *s, struct db *db,
-		      const struct connector_alter *a, struct err *e)
+static int quote_preset(struct db *db, struct connector_alter *a,
+			struct arena *arena, struct err *e)
 {
 	struct sql query = {0};
 	sqlite3_stmt *stmt = NULL;
@@ -112,8 +113,8 @@ static int add_preset(struct sql *s, struct db *db,
 	if (rc == 0)
 		rc = sqlite_db_step(db, stmt, &why);
 	if (rc == 1) {
-		sql_add(s, " DEFAULT %s",
-			(const char *)sqlite3_column_text(stmt, 0));
+		a->preset = arena_strdup(
+			arena, (const char *)sqlite3_column_text(stmt, 0));
 		rc = 0;
 	}
 	sqlite3_finalize(stmt);
@@ -129,21 +130,25 @@ static int add_preset(struct sql *s, struct db *db,
 static int add_new_column(struct db *db, const struct table *t,
 			  const struct connector_alter *a, struct err *e)
 {
-	struct sql s = {0};
-	int rc = 0;
+	struct arena arena;
+	const struct ddl_writer w = {.dialect = NATIVE_SQLITE, .arena = &arena};
+	struct connector_alter quoted = *a;
 
 	if (!is_safe_type(a->native))
 		return err_set(e, ERR_INVALID,
 			       "table \"%.128s\": Synod cannot add column "
 			       "\"%.64s\" with type %.64s; add it manually",
 			       t->name, a->column, a->native);
-	sqlite_sql_add(&s, "ALTER TABLE {%s} ADD COLUMN {%s} %s", t->name,
-		       a->column, a->native);
-	if (a->preset)
-		rc = add_preset(&s, db, a, e);
+	arena_init(&arena, 1024);
+	int rc = a->preset ? quote_preset(db, &quoted, &arena, e) : 0;
+
 	if (rc == 0)
-		rc = sqlite_db_exec(db, s.text, e);
-	sql_free(&s);
+		rc = sqlite_db_exec(
+			db,
+			writer_add_column(&w, writer_text(&w, "{%s}", t->name),
+					  &quoted, ""),
+			e);
+	arena_free(&arena);
 	return rc;
 }
 

@@ -62,8 +62,8 @@ int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
 	if ((!v->ask->is_look || change.obstacle) &&
 	    writer_run(s->connector, &s->target, &change, e))
 		return err_wrap(e, s->connection->name);
-	if (change.retype.column)
-		evolve_add_ddl(v, side, &change.retype);
+	if (change.column.column)
+		evolve_add_ddl(v, side, &change.column);
 	out->ddl = arena_widen(&out->arena, out->ddl, out->n_ddl, change.n,
 			       sizeof *out->ddl);
 	for (size_t i = 0; i < change.n; i++)
@@ -346,7 +346,8 @@ int evolve_alter(struct evolve *v, struct err *e)
 	for (size_t i = 0; i < v->out->n_ddl; i++) {
 		const struct evolve_ddl *d = &v->out->ddl[i];
 		const struct evolve_side *s = &v->sides[d->side];
-		if (s->connector->alter.column(&s->target, &d->alter, e))
+		if (writer_run(s->connector, &s->target,
+			       &(struct ddl_change){.column = d->alter}, e))
 			return err_wrap(e, s->connection->name);
 	}
 	return 0;

@@ -431,8 +431,8 @@ int writer_run(const struct connector *k, const struct connector_target *t,
 
 	if (c->obstacle)
 		return err_set(e, ERR_SCHEMA, "%s", c->obstacle);
-	if (c->retype.column)
-		return k->alter.column(t, &c->retype, e);
+	if (c->column.column)
+		return k->alter.column(t, &c->column, e);
 	if (c->n == 0)
 		return 0;
 	arena_init(&arena, 1024);

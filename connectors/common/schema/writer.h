@@ -28,9 +28,9 @@ struct ddl_change {
 	/* Runs after a failure, so that no half-built constraint
 	 * rejects rows. */
 	struct connector_statement cleanup;
-	/* In place of statements, if it has a column: for
-	 * connector.alter.column. */
-	struct connector_alter retype;
+	/* In place of statements, if it names one: a column that is added or
+	 * gets another type (writer_column.h). */
+	struct connector_alter column;
 	const char *obstacle; /* why the dialect cannot make it; or NULL */
 };
 
@@ -85,7 +85,7 @@ void writer_set_search_path(const struct ddl_writer *w,
 			    struct ddl_change *change);
 static inline bool writer_is_empty(const struct ddl_change *c)
 {
-	return !c->n && !c->retype.column && !c->obstacle;
+	return !c->n && !c->column.column && !c->obstacle;
 }
 
 /* Makes the change. The only function here that is not pure. */

@@ -549,7 +549,7 @@ static void alter_object(struct ddl_draft *d, const struct schema_object *from)
 			   "ALTER TABLE %s ALTER {%s} DROP EXPRESSION",
 			   d->table, o->name);
 	else if (o->kind == OBJECT_COLUMN)
-		d->change.retype =
+		d->change.column =
 			(struct connector_alter){.table = o->table,
 						 .column = o->name,
 						 .native = o->definition,

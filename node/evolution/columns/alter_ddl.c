@@ -11,6 +11,7 @@
 
 #include "cluster/core/write_gate.h"
 #include "connectors/common/schema/writer.h"
+#include "connectors/common/schema/writer_column.h"
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/capture_mask.h"
@@ -387,15 +388,6 @@ static void follow_renames(struct side_migration *m)
 }
 
 /* -- retyped columns ------------------------------------------------------- */
-/* Returns MariaDB's clause that puts a column where this one is. */
-static const char *place_of_column(const struct side_migration *m,
-				   const struct connector_column *c)
-{
-	return c == m->seen->schema.columns
-		       ? " FIRST"
-		       : writer_text(&m->writer, " AFTER {%s}", c[-1].name);
-}
-
 /*
  * Replaces a column with a new one of the wanted type, which a backfill fills.
  * The old column is dropped if that is allowed, and otherwise renamed. A source
@@ -408,25 +400,19 @@ static int replace_column(struct side_migration *m,
 	const struct schema_object spare =
 		column_object(m, choose_spare_name(m, c->name, "old"));
 	const struct ddl_writer *w = &m->writer;
-	struct ddl_change change = m->may_drop || m->side->is_source
-					   ? writer_drop(w, &from)
-					   : writer_alter(w, &from, &spare);
-	const char **sql = &change.statements[0].sql;
+	const struct ddl_change removal =
+		m->may_drop || m->side->is_source
+			? writer_drop(w, &from)
+			: writer_alter(w, &from, &spare);
+	const struct connector_alter empty = {
+		.table = from.table, .column = c->name, .native = type};
+	const char *previous = c == m->seen->schema.columns ? NULL : c[-1].name;
 	const int rc = make_nullable(m, c);
 
-	/*
-	 * Both steps must be atomic, or the field would stay with the old
-	 * column.
-	 */
-	if (w->dialect == NATIVE_MARIADB)
-		*sql = writer_text(w, "%s, ADD COLUMN {%s} %s NULL%s", *sql,
-				   c->name, type, place_of_column(m, c));
-	else
-		*sql = writer_text(
-			w,
-			"BEGIN; %s; ALTER TABLE %s ADD COLUMN {%s} %s; COMMIT",
-			*sql, writer_path(w, from.table), c->name, type);
-	return rc ? rc : run_change(m, change);
+	/* In two steps, the field would stay with the old column. */
+	return rc ? rc
+		  : run_change(m, writer_replace_column(w, removal, &empty,
+							previous));
 }
 
 /* May the side's column be emptied, and filled from the migrated side? */
@@ -456,7 +442,7 @@ static void follow_type(struct side_migration *m, size_t field)
 	const bool fits = !m->seen->connector->refuses(
 		c, (enum value_type)f->type, f->native);
 	const struct connector_column wanted = reshape_recorded_column(record);
-	struct ddl_change change = {.retype = {.table = m->side->table,
+	struct ddl_change change = {.column = {.table = m->side->table,
 					       .column = c->name,
 					       .values = ALTER_CAST}};
 	struct err e = {0};
@@ -470,7 +456,7 @@ static void follow_type(struct side_migration *m, size_t field)
 					&(struct evolve_new_column){
 						.column = &wanted,
 						.from = m->origin_at},
-					m->at, &change.retype.native, &e),
+					m->at, &change.column.native, &e),
 			&e))
 		return;
 	int rc = run_change(m, change);
@@ -481,13 +467,13 @@ static void follow_type(struct side_migration *m, size_t field)
 	    (is_mirror && rc == ERR_SCHEMA &&
 	     m->writer.dialect == NATIVE_POSTGRES))
 		return;
-	change.retype.values = ALTER_CLEAR;
+	change.column.values = ALTER_CLEAR;
 	if (rc == ERR_DATA && is_mirror &&
 	    m->writer.dialect == NATIVE_POSTGRES && !m->r->t->keeps_deleted)
 		rc = run_change(m, change);
 	else if (!m->side->is_source ||
 		 (rc == ERR_DATA && m->writer.dialect == NATIVE_MARIADB))
-		rc = replace_column(m, c, change.retype.native);
+		rc = replace_column(m, c, change.column.native);
 	if (rc == 0)
 		m->r->refusal.code = 0;
 	/* A source requests its backfill when its stream reports the change. */

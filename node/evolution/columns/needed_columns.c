@@ -202,8 +202,10 @@ static int run_statements(struct reshaping *r, size_t first)
 	for (size_t i = first; i < out->n_ddl && !r->v->ask->is_look; i++) {
 		const struct evolve_side *s = &r->v->sides[out->ddl[i].side];
 
-		if (!s->connector->alter.column(&s->target, &out->ddl[i].alter,
-						&e))
+		if (!writer_run(
+			    s->connector, &s->target,
+			    &(struct ddl_change){.column = out->ddl[i].alter},
+			    &e))
 			continue;
 		out->n_ddl = i;
 		evolve_note_failure(r->v, e.code);

@@ -296,7 +296,7 @@ static const char *text_of_step(const struct diff_step *s)
 	if (s->change.obstacle)
 		return s->change.obstacle;
 	return s->change.n ? s->change.statements[s->change.n - 1].sql
-			   : s->change.retype.native;
+			   : s->change.column.native;
 }
 
 struct migration_attempt migration_find_attempt(const struct migration_pass *p,
