@@ -118,7 +118,8 @@ static void note_failing_migrations(const struct preflight *p)
 	connector_find(
 		p->findings, false, NULL, NULL,
 		"while a table is replicated, a migration fails if it runs SET UNLOGGED, "
-		"or UPDATE or DELETE between dropping and adding the primary key; "
+		"or UPDATE or DELETE between dropping and adding the primary key, "
+		"or after making it DEFERRABLE; "
 		"for the latter, first give the table REPLICA IDENTITY FULL");
 	connector_find_label(p->findings, FINDING_NOTE);
 }

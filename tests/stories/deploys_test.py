@@ -447,7 +447,7 @@ class Deploys(SchemaStory):
     def test_plan_names_the_statements_that_fail(self):
         self.begin("CREATE TABLE vote (id int PRIMARY KEY, n int); INSERT INTO vote VALUES (1, 1)")
         plan = self.cluster.run("config", "plan", "-f", "-", "-o", "table", stdin=self.define(ONE_WAY))
-        self.assertRegex(plan.stdout, r"(?s)SET UNLOGGED.*primary key.*REPLICA IDENTITY FULL")
+        self.assertRegex(plan.stdout, r"(?s)SET UNLOGGED.*primary key.*DEFERRABLE.*REPLICA IDENTITY FULL")
         migration = """ALTER TABLE vote DROP CONSTRAINT vote_pkey; UPDATE vote SET n = 2;
             ALTER TABLE vote ADD PRIMARY KEY (id, n)"""
         for statement in "ALTER TABLE vote SET UNLOGGED", migration:
