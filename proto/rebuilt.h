@@ -1,16 +1,26 @@
-/* What a definition of level 6 says about the rebuilt tables of a mirror with
+/* What a definition of level 6 says about the rebuilt tables of a sync with
  * two sides (docs/internals/design/migrations.md). Pure; any thread. */
 #ifndef PROTO_REBUILT_H
 #define PROTO_REBUILT_H
 
 #include "proto/resend.h"
 
+/* Can the sync rebuild a table? One of its two sides must follow the other. */
+static inline bool rebuilt_is_possible(const Synod__Definition__Sync *sync)
+{
+	return sync->n_connection_ids == 2 &&
+	       (sync->mirrored_id ||
+		(sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+		 !sync->is_two_way));
+}
+
 /* The place of the side whose table a copy can replace. */
 static inline size_t rebuilt_place(const Synod__Definition__Sync *sync,
 				   const Synod__Definition__Table *t)
 {
 	return t->n_sides == 2 &&
-	       t->sides[0]->connection_id == sync->mirrored_id;
+	       (!sync->is_two_way ||
+		t->sides[0]->connection_id == sync->mirrored_id);
 }
 
 /* Has a bidirectional table begun with a copy of one side's own rows? It is

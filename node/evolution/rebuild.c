@@ -1,7 +1,7 @@
-/* Begins the rebuild of a table on the target of a mirror. The table joins its
- * sync again under a new ID. On a one-way target, an empty copy stands in for
- * it until it is loaded. A bidirectional side has writers, so its copy gets the
- * old table's rows and name at once, and is then resynchronized. Until the
+/* Begins the rebuild of a table on a side that follows another. The table joins
+ * its sync again under a new ID. On a one-way target, an empty copy stands in
+ * for it until it is loaded. A bidirectional side has writers, so its copy gets
+ * the old table's rows and name at once, and is then resynchronized. Until the
  * revision is committed, each attempt creates the copy again. */
 #include <stdio.h>
 #include <string.h>
@@ -260,7 +260,9 @@ static int check_copy(const struct rebuild *r, struct compile *c,
 			continue;
 		const bool is_repaired = define_set_replica_identities(
 			c->env,
-			lookup_connection(r->env.current, s->mirrored_id),
+			lookup_connection(
+				r->env.current,
+				t->sides[1 - r->place]->connection_id),
 			c->plan);
 
 		return err_set(e, is_repaired ? ERR_CHANGED : ERR_SCHEMA, "%s",

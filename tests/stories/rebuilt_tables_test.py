@@ -222,6 +222,17 @@ class RebuiltTables(SchemaStory):
         self.a.sql("CREATE INDEX ON account (visit)")
         self.expect_finished("the rebuild")
 
+    def test_evolve_keeps_the_old_table(self):
+        self.open(Mariadb(self), Postgres(self))
+        self.a.sql("CREATE TABLE tag (id int PRIMARY KEY); INSERT INTO tag VALUES (1), (2)")
+        self.start("from: a, to: b, schema: evolve", "--create")
+        self.wait_equal(lambda: self.b.value("SELECT count(*) FROM tag"), "2")
+        self.a.sql("ALTER TABLE tag MODIFY id varchar(9); INSERT INTO tag VALUES ('abc')")
+        self.wait_equal(lambda: dump_rows(self.b)["tag"], dump_rows(self.a)["tag"])
+        wait_until(self.pending, "the pending drop")
+        kept, = self.working_tables()
+        self.assertEqual(self.b.value(f"SELECT count(*) FROM {kept}"), "2")
+
     def test_own_index_prevents_it(self):
         self.begin(ACCOUNTS)
         self.b.sql("CREATE INDEX report ON account (visit)")

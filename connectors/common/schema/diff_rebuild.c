@@ -137,8 +137,8 @@ void diff_column_order(struct differ *d, const struct table_pair *t,
 	const struct schema_object *table =
 		schema_find(m->wanted, OBJECT_TABLE, NULL);
 
-	if (!d->q->may_rebuild || !t->is_created || !table ||
-	    d->q->x.source->dialect != NATIVE_POSTGRES ||
+	if (!d->q->may_rebuild || d->q->mode != DIFF_MIRROR || !t->is_created ||
+	    !table || d->q->x.source->dialect != NATIVE_POSTGRES ||
 	    m->target.dialect != NATIVE_POSTGRES)
 		return;
 	const bool is_equal = is_in_order(m);
@@ -160,8 +160,8 @@ void diff_column_order(struct differ *d, const struct table_pair *t,
 static bool rebuild_for_key(struct differ *d, const struct table_pair *t,
 			    const char *why)
 {
-	if (!d->q->may_rebuild || !t->is_created || t->is_rebuild_refused ||
-	    diff_find_own(d, t))
+	if (!d->q->may_rebuild || d->q->mode != DIFF_MIRROR || !t->is_created ||
+	    t->is_rebuild_refused || diff_find_own(d, t))
 		return false;
 	diff_add_structural_step(
 		d, "follow the key of",

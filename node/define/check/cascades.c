@@ -151,8 +151,8 @@ static void report_uncaptured_cascade(struct compile *c,
 }
 
 /* A one-way mirror adds a missing foreign key itself, and then resynchronizes
- * the table. See resolve/create/foreign_key_cycles.c. So does a bidirectional
- * one for the copy that is to replace a table. */
+ * the table. See resolve/create/foreign_key_cycles.c. So does any sync
+ * for the copy that is to replace a table. */
 static bool is_added_later(const struct compile *c,
 			   const struct compile_connection *k,
 			   const struct connector_table *child,
@@ -161,8 +161,9 @@ static bool is_added_later(const struct compile *c,
 	const Synod__Definition__Sync *s =
 		lookup_sync_of(c->out, key->child_id);
 
-	return s && s->mirrored_id &&
-	       (!s->is_two_way || rebuild_is_copy(child->side->table)) &&
+	return s &&
+	       ((s->mirrored_id && !s->is_two_way) ||
+		rebuild_is_copy(child->side->table)) &&
 	       child->side->is_created && k->connector->alter.read &&
 	       k->connector->kind != NATIVE_SQLITE &&
 	       compile_table_of(k, key->parent_id);

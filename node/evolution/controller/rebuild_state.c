@@ -1,4 +1,4 @@
-/* When the leader replaces a table of a mirror by a new copy. The target's
+/* When the leader replaces a table by a new copy. The target's
  * record lists the tables for which that is possible. */
 #include <stdio.h>
 
@@ -33,7 +33,8 @@ static struct rebuild_facts gather_facts(const struct schema_facts *f,
 		.side = t->table->sides[rebuilt_place(t->sync, t->table)]};
 	const Synod__Command__Migration *m = controller_find_record(
 		f, task_apply_id(t->sync->id, r.side->connection_id));
-	const bool may_rebuild = t->sync->mirrored_id && t->table->n_sides == 2;
+	const bool may_rebuild =
+		rebuilt_is_possible(t->sync) && t->table->n_sides == 2;
 
 	for (size_t i = 0; m && may_rebuild && i < m->n_rebuilds; i++)
 		if (m->rebuilds[i]->table_id == t->table->id)

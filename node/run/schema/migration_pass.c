@@ -24,6 +24,7 @@
 #include "proto/codec.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/rebuilt.h"
 
 enum {
 	EARLY_ROUNDS_MAX = 8,
@@ -186,8 +187,7 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 		return NULL;
 	}
 	const bool has_copies = run->ground->members.level >= LEVEL_DEPLOYS &&
-				p->sync->mirrored_id &&
-				p->sync->n_connection_ids == 2 &&
+				rebuilt_is_possible(p->sync) &&
 				p->target.connector->kind != NATIVE_SQLITE;
 
 	p->request = (struct diff_request){
@@ -406,7 +406,7 @@ void migration_pass_build(struct migration_pass *p)
 }
 
 /* -- the comparison -------------------------------------------------------- */
-/* No capture reports what becomes of a table after it has stopped, so a mirror
+/* No capture reports what becomes of a table after it has stopped, so a sync
  * that can rebuild it asks the catalog. */
 static void confirm_drops(struct migration_pass *p)
 {

@@ -115,7 +115,8 @@ static void record_rebuild(struct migration_pass *p,
 		why = side->rebuild_failure;
 	/* With a shape, the source may have returned to the same structure. */
 	else if (was_tried &&
-		 !lookup_side(table, p->sync->mirrored_id)->shape_digest)
+		 !lookup_side(table, p->source.target.connection->id)
+			  ->shape_digest)
 		return;
 	if (r->own)
 		why = schema_text(&p->arena,
