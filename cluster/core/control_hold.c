@@ -50,8 +50,8 @@ static void open_hold(struct hold *h, uint64_t index, int64_t time_us)
 }
 
 /* Nothing is released for a table that was removed, or in shadow mode. Nor for
- * a rebuilt bidirectional one, whose comparison journals what these changes
- * wrote. */
+ * a rebuilt one. Its copy is loaded, or its comparison journals what these
+ * changes wrote. */
 static void end_if_unwanted(struct control_turn *t, struct hold *h)
 {
 	const struct catalog *catalog = t->c->catalog;
@@ -60,8 +60,10 @@ static void end_if_unwanted(struct control_turn *t, struct hold *h)
 		catalog_sync(catalog, task_sync(h->task_id));
 	const Synod__Definition__Table *now =
 		lookup_table_named(sync, table->table->name);
-	const bool is_removed = !table->is_current && !table->successor_id &&
-				(!now || rebuilt_from_own_rows(now));
+	const bool is_removed =
+		!table->is_current && !table->successor_id &&
+		(!now || rebuilt_from_own_rows(now) ||
+		 now->sides[rebuilt_place(sync, now)]->replaces[0]);
 
 	if (!is_open(h) || (!is_removed && !sync_is_shadow(sync)))
 		return;

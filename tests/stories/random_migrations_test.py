@@ -183,7 +183,7 @@ class RandomMigrations(Story):
 
     def test_seeds_that_have_failed(self):
         self.check_postgres([204, 220, 224, 3174])
-        self.check_mariadb([208, 3253])
+        self.check_mariadb([208, 3253, 3365])
 
     def test_postgres(self):
         self.check_postgres(range(SEED, SEED + N_SEEDS))

@@ -35,11 +35,11 @@ static uint64_t digest_table(const Synod__Definition__Table *t)
 }
 
 /* The targets that hold the table because its schema does not fit. A
- * bidirectional mirror also rebuilds a table whose earlier key is gone. */
+ * table whose earlier key is gone may be rebuilt too. */
 static uint64_t count_unfit(const struct tasks *tasks,
 			    const struct catalog_table *t)
 {
-	const bool has_earlier = t->is_two_way && t->sync->mirrored_id;
+	const bool has_earlier = rebuilt_is_possible(t->sync);
 	uint64_t n = 0;
 
 	for (const struct hold *h = tasks->holds;

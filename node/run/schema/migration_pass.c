@@ -55,24 +55,30 @@ static bool is_stopped(const struct tasks *tasks, uint32_t task_id,
 			       hold_last(h)->is_held;
 }
 
+/* After a key change, a hold can last for good under an earlier ID. */
+static bool is_any_id_stopped(const struct tasks *tasks, uint32_t task_id,
+			      const Synod__Definition__Table *t,
+			      const struct tasks_pause *pause)
+{
+	for (size_t i = 0; i < t->n_predecessor_ids; i++)
+		if (is_stopped(tasks, task_id, t->predecessor_ids[i], pause))
+			return true;
+	return is_stopped(tasks, task_id, t->id, pause);
+}
+
 /* A bidirectional side follows its columns in place, and a hold ends when it
- * has. After a key change, either direction can be held for good, also under an
- * earlier ID. */
+ * has. After a key change, either direction can be held for good. */
 static bool is_stopped_two_way(const struct migration_pass *p,
 			       const Synod__Definition__Table *t,
 			       const struct tasks_pause *pause)
 {
 	for (size_t i = 0; (pause || t->n_predecessor_ids) && i < t->n_sides;
-	     i++) {
-		const uint32_t task_id =
-			task_apply_id(p->sync->id, t->sides[i]->connection_id);
-
-		for (size_t j = 0; j <= t->n_predecessor_ids; j++)
-			if (is_stopped(&p->view->tasks, task_id,
-				       j ? t->predecessor_ids[j - 1] : t->id,
-				       pause))
-				return true;
-	}
+	     i++)
+		if (is_any_id_stopped(&p->view->tasks,
+				      task_apply_id(p->sync->id,
+						    t->sides[i]->connection_id),
+				      t, pause))
+			return true;
 	return false;
 }
 
@@ -133,7 +139,8 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 					 !(holds_targets(tasks, t->id) &
 					   catalog_bit(target_id));
 		pair.is_ready &= !pair.replaces || !holds_former_table(p);
-		pair.is_waiting |= is_stopped(tasks, p->task_id, t->id, pause);
+		pair.is_waiting |=
+			is_any_id_stopped(tasks, p->task_id, t, pause);
 		if (p->sync->is_two_way)
 			pair.is_waiting = is_stopped_two_way(p, t, pause);
 		p->n_reshaping += reshaping_has_migration(p->sync, t);
