@@ -197,6 +197,10 @@ static void note_unread(struct control_turn *t, const struct catalog_table *old,
 	const struct ledger_world w = control_world(t);
 	struct loss notice = {.table_id = old->table->id, .time_us = time_us};
 
+	/* A mirror's migrated side has dropped the table first. */
+	const uint32_t migrated_id =
+		t->c->level >= LEVEL_DEPLOYS ? old->sync->mirrored_id : 0;
+
 	if (!p || p->code != PAUSE_MISSING_UNREAD ||
 	    lookup_table_named(sync, old->table->name))
 		return;
@@ -205,6 +209,7 @@ static void note_unread(struct control_turn *t, const struct catalog_table *old,
 
 		notice.connection_id = s->connection_id;
 		if (s->is_target && s->connection_id != p->connection_id &&
+		    s->connection_id != migrated_id &&
 		    !mirrors_drops(t->kv, old->sync, s->connection_id))
 			loss_raise(
 				&w, &notice,
