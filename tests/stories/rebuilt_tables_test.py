@@ -222,6 +222,12 @@ class RebuiltTables(SchemaStory):
         self.a.sql("CREATE INDEX ON account (visit)")
         self.expect_finished("the rebuild")
 
+    def test_view_joins_two_rebuilt_tables(self):
+        view = "CREATE VIEW parts AS SELECT part.id, name FROM part JOIN item ON item.id = item_id"
+        self.begin(ITEMS + view)
+        self.deploy(f"""BEGIN; DROP VIEW parts; ALTER TABLE part ALTER id TYPE text;
+            {POSTGRES_TEXT_KEY}; {view}; COMMIT""")
+
     def test_evolve_keeps_the_old_table(self):
         self.open(Mariadb(self), Postgres(self))
         self.a.sql("CREATE TABLE tag (id int PRIMARY KEY); INSERT INTO tag VALUES (1), (2)")

@@ -267,6 +267,41 @@ static void list_rebuild(struct differ *d, const struct table_pair *t)
 }
 
 /* -- the swap -------------------------------------------------------------- */
+/* A view moves to the copy with its text. That text may not fit if the source
+ * has changed it, or while another of its tables still has the old types. */
+static bool may_block_swap(const struct differ *d, const struct table_pair *t,
+			   const struct schema_object *view)
+{
+	const struct matching *m = &d->others;
+	const struct schema_object *wanted =
+		m->wanted_as[view - m->target.table.begin];
+
+	for (size_t i = 0; i < view->uses.n; i++) {
+		const size_t place = diff_find_table(d, view->uses.names[i]);
+		const struct table_pair *other =
+			place == SIZE_MAX ? t : &d->q->x.tables[place];
+
+		if (other != t && (other->replaces || other->is_waiting))
+			return true;
+	}
+	return wanted && !wanted->obstacle &&
+	       match_has_changed(m, wanted, view);
+}
+
+static void drop_blocking_views(struct differ *d, const struct table_pair *t)
+{
+	const struct object_span others = d->others.target.table;
+
+	if (d->q->mode != DIFF_MIRROR || d->wanted.dialect != NATIVE_POSTGRES ||
+	    diff_late_time(d, t->target) == STEP_DEFERRED)
+		return;
+	for (const struct schema_object *o = others.begin; o != others.end; o++)
+		if (o->kind == OBJECT_VIEW &&
+		    name_list_has(o->uses, t->replaces) &&
+		    may_block_swap(d, t, o))
+			diff_drop_view(d, o);
+}
+
 static void plan_swap(struct differ *d, const struct table_pair *t)
 {
 	const struct ddl_writer w = {.dialect = d->wanted.dialect,
@@ -275,14 +310,17 @@ static void plan_swap(struct differ *d, const struct table_pair *t)
 	const struct schema_object table = {
 		.kind = OBJECT_TABLE, .table = t->replaces, .name = ""};
 
-	if (name_list_has(tables, t->target))
+	if (name_list_has(tables, t->target)) {
+		drop_blocking_views(d, t);
 		diff_add_step(
 			d, "replace", &table,
 			diff_code_swap(
 				d, t, rebuild_swap(&w, t->replaces, t->target)),
 			diff_late_time(d, t->target));
-	else if (name_list_has(tables, rebuild_kept_name(t->target, d->arena)))
+	} else if (name_list_has(tables,
+				 rebuild_kept_name(t->target, d->arena))) {
 		diff_add_id(d, &d->out->swapped, t->id);
+	}
 }
 
 void diff_rebuilds(struct differ *d)
