@@ -222,6 +222,14 @@ class RebuiltTables(SchemaStory):
         self.a.sql("CREATE INDEX ON account (visit)")
         self.expect_finished("the rebuild")
 
+    def test_copy_of_a_dropped_table_is_removed(self):
+        self.begin(ACCOUNTS)
+        tables = self.cluster.ctl("sync", "show", "s")["summary"]["tables"]
+        number = 1 + [table["name"] for table in tables].index("public.account")
+        self.a.sql("DROP TABLE account")
+        self.b.sql(f"CREATE TABLE synod_new_{number} (id int)")
+        self.expect_finished("the drop")
+
     def test_view_joins_two_rebuilt_tables(self):
         view = "CREATE VIEW parts AS SELECT part.id, name FROM part JOIN item ON item.id = item_id"
         self.begin(ITEMS + view)

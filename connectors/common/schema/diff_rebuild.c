@@ -216,24 +216,42 @@ static bool has_structural_step(const struct differ *d,
 	return false;
 }
 
+static const char *find_unused_copy(const struct differ *d,
+				    const struct ddl_writer *w,
+				    const struct table_pair *t)
+{
+	const uint32_t ids[] = {t->id, t->first_id};
+
+	for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
+		const char *copy = rebuild_copy_name(w, t->target, ids[i]);
+
+		if (name_list_has(d->q->x.target->tables, copy))
+			return copy;
+	}
+	return NULL;
+}
+
 /* An attempt that has lost its revision leaves an empty copy, which has taken
- * the names of the table's indexes and partitions. Only another attempt removes
- * it. */
+ * the names of the table's indexes and partitions. Another attempt removes it,
+ * unless the source has dropped the table. */
 static void resume_rebuild(struct differ *d, const struct table_pair *t)
 {
 	const struct ddl_writer w = {.dialect = d->wanted.dialect,
 				     .arena = d->arena};
-	const struct name_list tables = d->q->x.target->tables;
+	const char *copy = find_unused_copy(d, &w, t);
+	const struct schema_object table = {.kind = OBJECT_TABLE,
+					    .table = t->is_dropped ? copy
+								   : t->target,
+					    .name = ""};
 
-	if (d->q->may_rebuild && !t->is_dropped &&
-	    (name_list_has(tables, rebuild_copy_name(&w, t->target, t->id)) ||
-	     name_list_has(tables,
-			   rebuild_copy_name(&w, t->target, t->first_id))))
+	if (copy && t->is_dropped)
+		diff_add_step(d, "drop", &table,
+			      diff_make_change(
+				      d, writer_drop_if_empty(&w, copy, false)),
+			      STEP_EARLY);
+	else if (copy && d->q->may_rebuild)
 		diff_add_structural_step(
-			d, "replace",
-			&(struct schema_object){.kind = OBJECT_TABLE,
-						.table = t->target,
-						.name = ""},
+			d, "replace", &table,
 			(struct ddl_change){
 				.obstacle = "its rebuild was interrupted"},
 			STEP_EARLY);
