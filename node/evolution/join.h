@@ -15,6 +15,9 @@ struct join {
 	size_t n_renamed, n_dropped;
 	struct define_env *next; /* for the next compilation */
 	struct creations *created;
+	bool needs_drop; /* of the tables that were created and have not joined
+			  */
+	bool has_recreated; /* those that failed a check; once is enough */
 	unsigned n_repairs; /* of the source; one is enough */
 	/* For each connection of the sync; see read_partitions. */
 	struct join_partitions *partitions;

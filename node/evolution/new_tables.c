@@ -284,8 +284,9 @@ static int create_tables(struct join *j, struct err *e)
 /*
  * The checks read the catalogs again, so one can fail because a migration has
  * just altered the source's table. Excluding it would leave an outdated copy
- * for good. Another compilation must first show that its columns are unchanged.
- * Returns true if one is needed, which is at most once for each table.
+ * for good. So it is first created again, and if it still fails, another
+ * compilation must show that its columns are unchanged. Returns true if either
+ * is needed.
  */
 static bool mark_for_recheck(struct join *j)
 {
@@ -299,6 +300,12 @@ static bool mark_for_recheck(struct join *j)
 			continue;
 		t->is_rechecked = true;
 		is_any = true;
+	}
+	if (is_any && !j->has_recreated) {
+		j->needs_drop = j->has_recreated = true;
+		*j->created = (struct creations){0};
+		j->next->n_created = 0;
+		j->next->creates = true;
 	}
 	return is_any;
 }
@@ -420,14 +427,16 @@ int evolution_add_tables(const struct define_text *d,
 		mirror_origin_id(j.was) && env->level >= LEVEL_COMPLETE_LOG;
 	int rc = JOIN_AGAIN;
 
-	for (bool is_first = true; rc == JOIN_AGAIN; is_first = false) {
+	for (j.needs_drop = true; rc == JOIN_AGAIN;) {
 		const struct define_env now = next;
+		const bool drops = j.needs_drop;
 
+		j.needs_drop = false;
 		j.env = &now;
 		compile_partial_open(&aside, d, &now, &out->arena);
 		rc = open_join(&j, text, e);
 		if (!rc)
-			rc = is_first && join_drop_unjoined(j.c, j.was)
+			rc = drops && join_drop_unjoined(j.c, j.was)
 				     ? JOIN_AGAIN
 				     : join_tables(&j, e);
 		compile_partial_close(&aside);

@@ -280,6 +280,24 @@ class Mirror(SchemaStory):
         self.expect_equal("the new table")
         self.expect_no_person()
 
+    def test_new_table_gets_a_cascade_while_it_is_checked(self):
+        def alter():
+            if "late" in list_tables(self.b) and not self.a.sql("SHOW INDEX FROM late WHERE non_unique"):
+                self.a.sql("""ALTER TABLE late ADD CONSTRAINT late_author FOREIGN KEY (author_id)
+                    REFERENCES author (id) ON DELETE CASCADE""")
+
+        self.open(Mariadb(self), Mariadb(self))
+        link = PreflightLink(self.sandbox, self.a.server.port, alter)
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.define(ONE_WAY).replace(
+            self.a.connection(), self.a.connection(port=link.port)))
+        self.expect_equal()
+        self.a.sql("CREATE TABLE late (id int PRIMARY KEY, author_id bigint)")
+        wait_until(lambda: self.a.sql("SHOW INDEX FROM late WHERE non_unique"), "the migration")
+        self.a.sql("INSERT INTO late VALUES (1, 2)")
+        self.expect_equal("the new table")
+        self.expect_no_person()
+
     def test_many_tables(self):
         """With so many, restarted tasks take the unchanged ones from the catalog cache."""
         self.open(Postgres(self))
