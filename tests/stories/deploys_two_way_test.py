@@ -96,6 +96,20 @@ class RecreatedTables:
         self.expect_rows("session", (2, "edited"), (8, "added"))
         self.assertTrue(self.find_conflicts("edited"))
 
+    def test_recreated_with_a_counter(self):
+        """The new table's first row has the key of a row that the other side updates."""
+        counter = "serial" if self.server is Postgres else "int AUTO_INCREMENT"
+        create = (f"CREATE TABLE ticket (id {counter} PRIMARY KEY, token varchar(20));"
+                  "INSERT INTO ticket (token) VALUES ('{}')").format
+        self.begin(create("old"))
+        with self.outage():
+            self.b.sql("UPDATE ticket SET token = 'edited'")
+            self.a.sql(f"DROP TABLE ticket; {create('new')}")
+        wait_until(lambda: self.find_conflicts("edited"), "the conflict")
+        wait_until(lambda: dump_rows(self.b) == dump_rows(self.a), "equal rows")
+        self.expect_no_person()
+        self.assertEqual(self.cluster.ctl("conflict", "list", "--open")["result"], [])
+
     def test_rows_are_replaced_with_the_same_unique_values(self):
         self.begin("CREATE TABLE seat (id int PRIMARY KEY, code int UNIQUE, guest varchar(20));"
                    "INSERT INTO seat VALUES (1, 1, NULL)")

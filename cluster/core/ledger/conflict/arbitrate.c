@@ -10,8 +10,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/definition.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/conflict/migrated.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/absent.h"
@@ -453,6 +455,33 @@ static bool is_provisional(const struct ledger_turn *t, const struct row *r)
 	return r->n_open && t->w->level >= LEVEL_STILL;
 }
 
+/* A mirror's migrated side has inserted a row without deleting the one that
+ * another side has just updated, so it has created the table again. Its counter
+ * then repeats the old keys, and that needs no operator. Returns true in that
+ * case. */
+static bool replaces_old_row(const struct ledger_turn *t, const struct row *r,
+			     const struct ledger_claim *c,
+			     const struct descent *d, struct merge_outcome *out)
+{
+	if (t->w->level < LEVEL_DEPLOYS ||
+	    !migrated_is_side(t->table, c->maker) ||
+	    !definition_is_numbered(t->table->table) || !d->is_insert ||
+	    !(vvec_get(&r->vector, c->maker) ||
+	      uncaptured_is_possible(t, c->maker)) ||
+	    r->is_insert || image_is_delete(r->image) ||
+	    image_is_delete(c->image) || is_provisional(t, r))
+		return false;
+	*out = (struct merge_outcome){
+		.verdict =
+			{.a_stamp_us = r->stamp_us,
+			 .rule = "migration",
+			 .reason =
+				 "the migrated side has given the key to a new row"},
+		.is_contested = true,
+		.result = c->image};
+	return true;
+}
+
 static void decide_fight(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c, const struct descent *d,
 			 struct merge_outcome *out)
@@ -524,7 +553,8 @@ void arbitration_head(struct ledger_turn *t, struct row *r,
 	struct merge_outcome out;
 	struct vvec vector;
 
-	if (!is_dismissed(t, r, c, &out))
+	if (!is_dismissed(t, r, c, &out) &&
+	    !replaces_old_row(t, r, c, &d, &out))
 		decide_fight(t, r, c, &d, &out);
 	stay_handed_over(t, r, c, base, &out);
 	claim_vector(t, r, c, &vector);
