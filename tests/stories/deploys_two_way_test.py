@@ -110,6 +110,15 @@ class RecreatedTables:
         self.expect_no_person()
         self.assertEqual(self.cluster.ctl("conflict", "list", "--open")["result"], [])
 
+    def test_rebuild_brings_back_a_deleted_row(self):
+        self.begin(SESSIONS)
+        with self.outage():
+            self.alter("ALTER TABLE session ALTER id TYPE text",
+                       "ALTER TABLE session MODIFY id varchar(9)")
+            self.b.sql("DELETE FROM session WHERE id = 2")
+        self.expect_rows("session", (1, "revoked"), (2, "revoked"), (3, "revoked"))
+        self.assertEqual(len(self.find_conflicts("may have been deleted there")), 1)
+
     def test_rows_are_replaced_with_the_same_unique_values(self):
         self.begin("CREATE TABLE seat (id int PRIMARY KEY, code int UNIQUE, guest varchar(20));"
                    "INSERT INTO seat VALUES (1, 1, NULL)")

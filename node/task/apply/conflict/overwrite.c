@@ -9,6 +9,8 @@
  *   works, or the target has called the row newer than the log.
  * - The source is being resynchronized. It may have made its change without the
  *   target's row, or may send a row that was deleted here.
+ * - The table was rebuilt from the target's own rows. A row that it lacks may
+ *   have been deleted from the table that was replaced.
  * - During the initial load, column rules may protect the target's row.
  * - An insert may meet a row that a cascade deleted only on the inserting side.
  *
@@ -30,6 +32,7 @@
 #include "node/task/apply/target/target.h"
 #include "node/task/reconcile/rules.h"
 #include "proto/level.h"
+#include "proto/rebuilt.h"
 #include "proto/resend.h"
 
 enum {
@@ -320,7 +323,8 @@ enum overwrite_risk overwrite_risk_of_row(struct overwrite_check *c,
 		row->index <= c->a->lost || may_revive(row) ||
 		is_blind_delete(c, row) || reuses_key(c->a, row) ||
 		(is_resynchronized_row(row) &&
-		 (follows_question(c->a, row) || do_gaps_overlap(c, row)));
+		 (follows_question(c->a, row) || do_gaps_overlap(c, row) ||
+		  rebuilt_is_own_copy(row->table->table, row->table->side)));
 
 	if (!is_known && risk <= RISK_UNPROVEN && overwrite_may_erase(c, row))
 		return RISK_LOADING;
