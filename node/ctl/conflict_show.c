@@ -48,13 +48,22 @@ static void put_version(struct output *o, const char *name,
 
 /* -- fields ---------------------------------------------------------------- */
 
+/* A column whose type has changed has several cells. The last one with a value
+ * stands for it. */
 static const Synod__Admin__Cell *find_cell(const Synod__Admin__Version *v,
 					   const char *name)
 {
-	for (size_t i = 0; i < v->n_cells; i++)
-		if (strcmp(v->cells[i]->name, name) == 0)
-			return v->cells[i];
-	return NULL;
+	const Synod__Admin__Cell *found = NULL;
+
+	for (size_t i = 0; i < v->n_cells; i++) {
+		const Synod__Admin__Cell *cell = v->cells[i];
+
+		if (strcmp(cell->name, name) == 0 &&
+		    (!found || found->is_absent ||
+		     !(cell->is_absent || cell->is_null)))
+			found = cell;
+	}
+	return found;
 }
 
 static const char *shown_value_of(const Synod__Admin__Version *v,
@@ -67,7 +76,7 @@ static const char *shown_value_of(const Synod__Admin__Version *v,
 static const char *cell_value(Synod__Admin__Cell *const *cells, size_t n,
 			      const char *name)
 {
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = n; i-- > 0;)
 		if (strcmp(cells[i]->name, name) == 0 && !cells[i]->is_absent)
 			return cells[i]->value;
 	return NULL;
@@ -151,9 +160,11 @@ static void put_field_row(struct output *o, const Synod__Admin__ConflictInfo *k,
 static void put_fields(struct output *o, const Synod__Admin__ConflictInfo *k)
 {
 	for (size_t i = 0; i < k->a->n_cells; i++)
-		put_field_row(o, k, k->a->cells[i]);
+		if (find_cell(k->a, k->a->cells[i]->name) == k->a->cells[i])
+			put_field_row(o, k, k->a->cells[i]);
 	for (size_t i = 0; i < k->b->n_cells; i++)
-		if (!find_cell(k->a, k->b->cells[i]->name))
+		if (!find_cell(k->a, k->b->cells[i]->name) &&
+		    find_cell(k->b, k->b->cells[i]->name) == k->b->cells[i])
 			put_field_row(o, k, k->b->cells[i]);
 }
 
