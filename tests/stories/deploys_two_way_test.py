@@ -283,6 +283,20 @@ class ConvertedColumns:
         self.assertTrue(self.find_conflicts("urgent"))
         self.assertTrue(self.find_conflicts("someday"))
 
+    def test_backfill_overtakes_a_rejected_value(self):
+        """That is a race, so several tables take part."""
+        names = [f"task{n}" for n in range(4)]
+        self.begin("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, n varchar(20));"
+                           f"INSERT INTO {name} VALUES (1, '10');" for name in names))
+        with self.outage():
+            for name in names:
+                self.alter(f"ALTER TABLE {name} ALTER n TYPE int USING n::int",
+                           f"ALTER TABLE {name} MODIFY n int")
+                self.b.sql(f"UPDATE {name} SET n = 'lost in {name}'")
+        for name in names:
+            self.expect_rows(name, (1, 10))
+            self.assertTrue(self.find_conflicts(f"lost in {name}"), name)
+
     @contextlib.contextmanager
     def writer(self):
         """The other side updates all titles all the time. Yields those that it has written."""

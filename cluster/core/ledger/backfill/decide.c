@@ -416,6 +416,14 @@ void cell_decide(struct cells *x, struct cell *c)
 		    !value_equal(&k.value, &chosen))
 			cell_journal(x, c, k.connection_id, k.value);
 	}
+	if (migrated_has_converted(x->t, c->owner_id, c->field))
+		migrated_note_converted(
+			x->t, x->r,
+			&(struct ledger_claim){
+				.maker = c->owner_id,
+				.ordinal = x->t->ordinal,
+				.stamp_us = x->t->time_us,
+				.image = encode_cell(x, c->field, c->value)});
 	cell_set(x, c, best.value, find_receivers(x, c, &best.value));
 }
 

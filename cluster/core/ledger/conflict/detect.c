@@ -697,6 +697,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 		claim_parked(t, r, c);
 		return;
 	}
+	migrated_note_converted(t, r, c);
 	if (r->is_known && proves_row(t, c))
 		row_outlived(r, c->maker);
 	row_note(r, ROW_UNSPARED, maker_bit(c->maker));

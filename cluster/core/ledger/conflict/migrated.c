@@ -7,6 +7,8 @@
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "cluster/core/ledger/row/absent.h"
+#include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/loss.h"
 #include "cluster/core/migration.h"
@@ -188,14 +190,14 @@ static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
 }
 
 static void journal_loser(struct ledger_turn *t, const struct row *r,
-			  const struct ledger_claim *c)
+			  const struct ledger_claim *c, const char *why)
 {
 	struct policy_verdict v = {.rule = "migration"};
 	struct vvec vector = {.n = 0};
 
-	(void)snprintf(v.reason, sizeof v.reason,
-		       "%.63s was migrated, and rejects the other version",
-		       catalog_name(t->w->catalog, c->maker, "a connection"));
+	(void)snprintf(v.reason, sizeof v.reason, "%.63s %s",
+		       catalog_name(t->w->catalog, c->maker, "a connection"),
+		       why);
 	vvec_raise(&vector, c->maker, t->w->index);
 	journal_add(
 		t, r, c,
@@ -210,7 +212,7 @@ static void crown_row(struct ledger_turn *t, struct row *r,
 
 	/* As a change, it overwrites the loser. */
 	c.is_read = c.is_own = false;
-	journal_loser(t, r, &c);
+	journal_loser(t, r, &c, "was migrated, and rejects the other version");
 	replay_withdraw(t, r, c.maker, letter->key);
 	verdict_crown(t, r, &c, verdict_audience(t, r, &c));
 	turn_save(t, r);
@@ -242,6 +244,44 @@ bool migrated_take(struct ledger_turn *t, struct row *r,
 		crown_row(t, r, c, &letter);
 	value_buf_free(&buf);
 	return has_lost;
+}
+
+/* -- converted values ------------------------------------------------------ */
+/* May another side have written the column under its former type? */
+static bool has_written_former(struct ledger_turn *t, const struct row *r,
+			       uint32_t field)
+{
+	struct credits credits;
+
+	credits_read(t, r, 0, &credits);
+	for (size_t i = 0; i < credits.n; i++)
+		if (retype_follow(t->table->table, credits.list[i].field) ==
+		    field)
+			return !migrated_is_side(t->table,
+						 credits.list[i].connection_id);
+	return credits.rest.connection_id &&
+	       !migrated_is_side(t->table, credits.rest.connection_id);
+}
+
+void migrated_note_converted(struct ledger_turn *t, const struct row *r,
+			     const struct ledger_claim *c)
+{
+	const Synod__Definition__Table *table = t->table->table;
+
+	if (!migrated_is_side(t->table, c->maker) || !r->is_known ||
+	    r->is_read || (r->has & catalog_bit(c->maker)) ||
+	    image_is_delete(r->image) || image_is_delete(c->image))
+		return;
+	for (uint32_t i = image_decode(r->image).n_values; i < table->n_fields;
+	     i++)
+		if (migrated_has_converted(t, c->maker, i) &&
+		    value_is_told(&absent_values(t, c->image)[i]) &&
+		    has_written_former(t, r, i)) {
+			journal_loser(
+				t, r, c,
+				"has changed the type of a column that the other version wrote");
+			return;
+		}
 }
 
 /* -- made-up keys ---------------------------------------------------------- */

@@ -38,5 +38,11 @@ void migrated_watch_keys(const struct ledger_turn *t, const struct row *r,
  * column another type. Its values then win a backfill. */
 bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,
 			    uint32_t field);
+/* Call this before the candidate's values can reach the winning version. It
+ * journals that version if such a converted value replaces one that it has
+ * written under the former type, and that the migrated side has yet to accept.
+ */
+void migrated_note_converted(struct ledger_turn *t, const struct row *r,
+			     const struct ledger_claim *c);
 
 #endif
