@@ -480,16 +480,26 @@ class Deploys(SchemaStory):
         self.a.sql("ALTER TABLE book ADD isbn text")
         wait_until(lambda: "isbn" in self.compare()[1], "the missing column")
 
-    def expect_equal_products(self, source, target):
-        self.open(source(self), target(self))
+    def test_generated_column_that_is_not_copied(self):
+        self.begin("SELECT 1")
+        self.a.sql("""CREATE FUNCTION twice(bigint) RETURNS bigint IMMUTABLE RETURN 2 * $1;
+            ALTER TABLE author ADD n bigint GENERATED ALWAYS AS (twice(id)) STORED""")
+        code, error = self.compare()
+        self.assertEqual(code, 1, error)
+        self.assertRegex(error, "b lacks .*column n of public.author")
+
+    def test_comparison_of_mariadb_with_postgres(self):
+        self.open(Mariadb(self), Postgres(self))
         self.start(ONE_WAY)
         self.wait_equal(lambda: self.compare()[0], 0)
 
-    def test_comparison_of_mariadb_with_postgres(self):
-        self.expect_equal_products(Mariadb, Postgres)
-
     def test_comparison_of_postgres_with_mariadb(self):
-        self.expect_equal_products(Postgres, Mariadb)
+        """The generated column's expression has no translation."""
+        self.open(Postgres(self), Mariadb(self))
+        self.start(ONE_WAY)
+        wait_until(lambda: "b lacks generated column gross" in self.compare()[1], "the column")
+        self.b.sql("ALTER TABLE book ADD gross decimal(9, 3) AS (price * 1.2)")
+        self.wait_equal(lambda: self.compare()[0], 0)
 
 
 if __name__ == "__main__":

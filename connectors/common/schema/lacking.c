@@ -13,15 +13,19 @@ static const char *find_column(struct object_span found,
 	return t->pending_column;
 }
 
-/* A unique constraint counts unless the sync's filters or expressions would
- * violate it, and a generated column if the target can compute it. */
-static bool is_required(const struct table_pair *t,
+/* An object counts unless the sync's filters or expressions rule it out. Any
+ * column may stand in for a generated one that Synod cannot create. */
+static bool is_required(struct object_span target, const struct table_pair *t,
 			const struct schema_object *o)
 {
-	if (o->kind == OBJECT_GENERATED)
-		return !o->obstacle;
-	return o->kind == OBJECT_INDEX && o->is_unique && !o->is_invalid &&
-	       o->origin &&
+	if (o->kind == OBJECT_GENERATED && !o->obstacle)
+		return true;
+	const bool is_missed = o->kind == OBJECT_GENERATED
+				       ? !schema_find_column(target, o->name)
+				       : o->kind == OBJECT_INDEX &&
+						 o->is_unique && !o->is_invalid;
+
+	return is_missed && o->origin &&
 	       !translation_why_unkept(t, o->origin->columns, NULL);
 }
 
@@ -37,9 +41,10 @@ static const struct schema_object *find_object(struct matching m,
 	     !lacking && o != m.wanted.end; o++) {
 		const struct schema_object *found = m.found[o - m.wanted.begin];
 
-		if (is_required(t, o) && (!found || found->is_invalid ||
-					  (o->kind == OBJECT_INDEX &&
-					   !match_is_equal(&m, o, found))))
+		if (is_required(m.target.table, t, o) &&
+		    (!found || found->is_invalid ||
+		     (o->kind == OBJECT_INDEX &&
+		      !match_is_equal(&m, o, found))))
 			lacking = o;
 	}
 	map_free(no_baseline);
