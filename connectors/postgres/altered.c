@@ -57,17 +57,26 @@ void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 	add_columns(m, sql);
 }
 
+/* The version of leaf `l` has its file in the low 32 bits. The others change
+ * when it is attached again, because its rows may have changed meanwhile. */
+/* clang-format off */
+#define LEAF_VERSION \
+	"(l.relfilenode::bigint + ((select sum(i.xmin::text::bigint)::bigint from pg_inherits i " \
+		"where inhrelid in (select pg_partition_ancestors(l.oid))) & 2147483647) * 4294967296)"
+/* clang-format on */
+
 /* A row of our table inverts whether a partition counts as a leaf of its table
- * (epoch) while it has that file (applied_index). */
+ * (epoch) while it has that version (applied_index). */
 void pg_altered_toggle_partition(const struct options *o, const char *table,
 				 const char *partition, struct sql *sql)
 {
 	/* clang-format off */
 	pg_sql_add(sql,
 		"with leaf as ("
-			"select 'partition ' || relfilenode as cluster, oid::bigint as task, "
-				"{'%s'}::regclass::oid::bigint as epoch, relfilenode::bigint "
-			"from pg_partition_tree(to_regclass({'%s'})) join pg_class on oid = relid "
+			"select 'partition ' || version as cluster, oid::bigint as task, "
+				"{'%s'}::regclass::oid::bigint as epoch, version "
+			"from pg_partition_tree(to_regclass({'%s'})) join pg_class l on oid = relid, "
+			"lateral (select " LEAF_VERSION ") v (version) "
 			"where isleaf and {'%s'}::regclass in (select pg_partition_ancestors(oid))), "
 		"removed as (delete from {%s.%s} k using leaf "
 			"where (k.cluster, k.task) = (leaf.cluster, leaf.task) returning k.task) "
@@ -105,8 +114,8 @@ int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 	static const char query[] =
 		"select coalesce(sum(a.xmin::text::bigint * a.attnum "
 		"+ c.relfilenode::bigint), 0) + (select "
-		"coalesce(sum(l.oid::bigint * 7 + "
-		"l.relfilenode::bigint), 0) from pg_class p, "
+		"coalesce(sum(l.oid::bigint * 7 + " LEAF_VERSION
+		" / 4294967296 + l.relfilenode::bigint), 0) from pg_class p, "
 		"pg_partition_tree(p.oid) x join pg_class l on l.oid "
 		"= x.relid where p.oid = any($1::oid[]) and p.relkind "
 		"= 'p' and x.isleaf) + (select coalesce(sum(indexrelid::bigint "
@@ -235,6 +244,7 @@ static void leaves_of(const PGresult *r, uint32_t oid, bool is_two_way,
 					       sizeof *t->leaves);
 	for (int i = first; i < end; i++) {
 		const uint64_t one[] = {number_at(r, i, 1), number_at(r, i, 2)};
+		const uint64_t file[] = {one[0], (uint32_t)one[1]};
 		const bool is_leaf = PQgetvalue(r, i, 4)[0] == 't';
 		const bool is_inverted =
 			is_two_way && PQgetvalue(r, i, 5)[0] == 't';
@@ -243,6 +253,7 @@ static void leaves_of(const PGresult *r, uint32_t oid, bool is_two_way,
 		if (is_leaf != is_inverted)
 			t->leaves[t->n_leaves++] = (struct altered_leaf){
 				.digest = digest64(one, sizeof one),
+				.file_digest = digest64(file, sizeof file),
 				.is_empty = PQgetvalue(r, i, 3)[0] == 't'};
 	}
 }
@@ -259,7 +270,7 @@ static int read_leaves(struct session *s, const struct altered_spec *p,
 	pg_sql_add(&sql,
 		"select c.oid, x.* from pg_class c left join lateral ("
 			"select id, file, is_empty, is_leaf, is_inverted from ("
-				"select l.oid::bigint, l.relfilenode::bigint, "
+				"select l.oid::bigint, " LEAF_VERSION ", "
 					"coalesce(pg_relation_size(l.oid), 0) = 0, true "
 				"from pg_partition_tree(c.oid) join pg_class l on l.oid = relid "
 				"where isleaf) a (id, file, is_empty, is_leaf) "
@@ -332,14 +343,17 @@ static uint64_t sum_of(const struct altered_table *t)
  * came or went with a partition, or with its TRUNCATE, it does not. */
 bool pg_altered_has_other_leaves(uint64_t was, const struct altered_table *now)
 {
-	uint64_t sum = sum_of(now);
+	uint64_t sum = sum_of(now), file_sum = now->is_partitioned;
 
-	for (size_t i = 0; was && i < now->n_leaves && sum != was; i++) {
-		if (!now->leaves[i].is_empty)
-			break;
+	for (size_t i = 0; i < now->n_leaves; i++)
+		file_sum += now->leaves[i].file_digest;
+	for (size_t i = 0; was && sum != was && file_sum != was; i++) {
+		if (i == now->n_leaves || !now->leaves[i].is_empty)
+			return true;
 		sum -= now->leaves[i].digest;
+		file_sum -= now->leaves[i].file_digest;
 	}
-	return was && sum != was;
+	return false;
 }
 
 struct position_shape pg_altered_shape(const struct altered_table *now,

@@ -22,7 +22,9 @@ struct altered_column {
 	const char *missing;
 };
 struct altered_leaf {
-	uint64_t digest; /* of the partition and of its file */
+	uint64_t digest;      /* of the partition and of its version */
+	uint64_t file_digest; /* what releases up to level 5 have stored instead
+			       */
 	bool is_empty;
 };
 /* A table as the catalog has it now. */

@@ -128,6 +128,15 @@ class Deploys(SchemaStory):
         self.assertEqual(self.b.value("SELECT has_table_privilege('public', 'n_glad', 'select')"), "t")
         self.deploy("INSERT INTO author (name) VALUES ('c'); UPDATE book SET moods = '{top}'")
 
+    def deploy_in_an_outage(self, migration):
+        name, = self.cluster.processes
+        self.cluster.kill(name)
+        self.a.sql(migration)
+        self.cluster.start(name)
+        self.cluster.wait_ready()
+        self.expect_equal(migration)
+        self.expect_no_person()
+
     def test_short_dropped_label(self):
         self.drop_a_label(ONE_WAY)
 
@@ -191,6 +200,18 @@ class Deploys(SchemaStory):
         self.assertNotIn("public.event_2", self.tables())
         self.deploy("ALTER TABLE event DETACH PARTITION event_2; DELETE FROM event_2 WHERE day = 22")
         self.deploy("UPDATE event_2 SET day = 99")
+
+    def check_edited_partition(self, schema, shape):
+        self.begin(schema, shape)
+        self.deploy_in_an_outage("""ALTER TABLE event DETACH PARTITION event_1;
+            DELETE FROM event_1 WHERE day = 11; UPDATE event_1 SET id = 99 WHERE day = 12;
+            ALTER TABLE event ATTACH PARTITION event_1 FOR VALUES FROM (10) TO (20)""")
+
+    def test_partition_is_edited_while_it_is_detached(self):
+        self.check_edited_partition(EVENTS, ONE_WAY)
+
+    def test_partition_is_edited_while_it_is_detached_two_way(self):
+        self.check_edited_partition(SHARED_EVENTS, TWO_WAY)
 
     def test_attach_while_the_node_is_down(self):
         self.begin(EVENTS + FILL, ONE_WAY + DROPS)
