@@ -137,6 +137,14 @@ class Deploys(SchemaStory):
         self.expect_equal(migration)
         self.expect_no_person()
 
+    def test_label_takes_the_earlier_name_of_a_new_one(self):
+        self.begin("SELECT 1")
+        self.deploy_in_an_outage("""BEGIN; ALTER TYPE mood ADD VALUE 'calm'; COMMIT;
+            UPDATE author SET mood = 'calm' WHERE id = 1;
+            ALTER TYPE mood RENAME VALUE 'calm' TO 'quiet';
+            ALTER TYPE mood RENAME VALUE 'low' TO 'calm';
+            INSERT INTO author (name, mood) VALUES ('c', 'calm')""")
+
     def test_short_dropped_label(self):
         self.drop_a_label(ONE_WAY)
 

@@ -79,16 +79,18 @@ static void pair_labels(struct differ *d, const struct schema_object *wanted,
 	}
 }
 
-/* Does the source use the old name of a renamed label for another label? */
-static bool reuses_name(const struct schema_object *wanted,
-			const struct schema_object *found,
-			struct name_list new_names)
+/* May two labels have had the same name, one after the other? The catalogs do
+ * not show the names in between, so any second change counts. */
+static bool may_reuse_name(const struct schema_object *wanted,
+			   const struct schema_object *found,
+			   struct name_list new_names)
 {
+	size_t n_renamed = 0;
+
 	for (size_t i = 0; i < new_names.n; i++)
-		if (strcmp(found->columns.names[i], new_names.names[i]) != 0 &&
-		    name_list_has(wanted->columns, found->columns.names[i]))
-			return true;
-	return false;
+		n_renamed += strcmp(found->columns.names[i],
+				    new_names.names[i]) != 0;
+	return n_renamed > 1 || (n_renamed && wanted->columns.n > new_names.n);
 }
 
 void diff_watch_reuse(struct differ *d, const struct matching *m,
@@ -131,7 +133,7 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 {
 	const struct name_list names = find_new_names(d, wanted, found);
 
-	diff_watch_reuse(d, m, found, reuses_name(wanted, found, names));
+	diff_watch_reuse(d, m, found, may_reuse_name(wanted, found, names));
 	if (name_list_equals(names, found->columns)) {
 		pair_labels(d, wanted, found, names);
 		return false;
