@@ -306,14 +306,16 @@ static int read_visibility(struct capture_handle *h, uint64_t *is_visible,
 
 /* With REPLICA IDENTITY FULL, rows from before the catalog's key may have had a
  * key that is gone, and the layout's key would merge them. A key that has only
- * gained columns is adopted early instead. */
-static bool may_hide_key(const struct draft *d)
+ * gained columns is adopted early instead. The same key may have been absent
+ * for a while. A bidirectional table always has that identity, so it needs a
+ * further sign: a description that nothing else explains. */
+static bool may_hide_key(const struct draft *d, bool is_two_way)
 {
 	size_t n_old = 0, n_kept = 0, n_now = 0;
 
 	if (!d->r->is_full || !layout_is_reported(&d->h->setup) ||
 	    !d->altered || !d->altered->key_by ||
-	    !is_newer(d, d->altered->key_by))
+	    is_older(d, d->altered->key_by))
 		return false;
 	for (size_t i = 0; i < d->catalog->n; i++)
 		n_now += d->catalog->columns[i].column.is_key;
@@ -325,8 +327,11 @@ static bool may_hide_key(const struct draft *d)
 		n_old += c->is_key;
 		n_kept += c->is_key && now && now->column.is_key;
 	}
-	return n_kept < n_old || (n_now == n_old && d->r->is_repeated &&
-				  is_described(d->r, d->was));
+	if (!is_two_way && n_kept == n_old && n_now == n_old)
+		return true;
+	return is_newer(d, d->altered->key_by) &&
+	       (n_kept < n_old || (n_now == n_old && d->r->is_repeated &&
+				   is_described(d->r, d->was)));
 }
 
 /* Returns as pg_capture_follow_relation does. */
@@ -353,7 +358,8 @@ static int follow_table(struct capture_handle *h, const struct relation *r,
 		rc = pg_capture_observe(h, i, &d.altered, e);
 	if (rc)
 		return rc;
-	if (may_hide_key(&d) && !capture_hand_over(&h->setup, i))
+	if (may_hide_key(&d, h->setup.tables[i].is_two_way) &&
+	    !capture_hand_over(&h->setup, i))
 		pg_capture_heal_one(h, i);
 	if (is_same && !tracked->is_catalog_due)
 		return 1;

@@ -145,6 +145,12 @@ class Deploys(SchemaStory):
             ALTER TYPE mood RENAME VALUE 'low' TO 'calm';
             INSERT INTO author (name, mood) VALUES ('c', 'calm')""")
 
+    def test_key_is_absent_for_a_while(self):
+        self.begin("CREATE TABLE item (id int PRIMARY KEY, n int); INSERT INTO item VALUES (1, 1)")
+        self.deploy_in_an_outage("""ALTER TABLE item REPLICA IDENTITY FULL, DROP CONSTRAINT item_pkey;
+            INSERT INTO item VALUES (1, 2); DELETE FROM item WHERE n = 1;
+            ALTER TABLE item ADD PRIMARY KEY (id), REPLICA IDENTITY DEFAULT""")
+
     def test_short_dropped_label(self):
         self.drop_a_label(ONE_WAY)
 
