@@ -145,6 +145,13 @@ class Deploys(SchemaStory):
             ALTER TYPE mood RENAME VALUE 'low' TO 'calm';
             INSERT INTO author (name, mood) VALUES ('c', 'calm')""")
 
+    def test_view_becomes_a_table_under_another_view(self):
+        total = "CREATE VIEW total AS SELECT count(*) FROM names"
+        self.begin(f"CREATE VIEW names AS SELECT id, name FROM author; {total}")
+        self.deploy(f"""BEGIN; DROP VIEW names CASCADE;
+            CREATE TABLE names AS SELECT id, name FROM author;
+            ALTER TABLE names ADD PRIMARY KEY (id); {total}; COMMIT""")
+
     def test_key_is_absent_for_a_while(self):
         self.begin("CREATE TABLE item (id int PRIMARY KEY, n int); INSERT INTO item VALUES (1, 1)")
         self.deploy_in_an_outage("""ALTER TABLE item REPLICA IDENTITY FULL, DROP CONSTRAINT item_pkey;

@@ -258,7 +258,8 @@ static void plan_tables(struct differ *d)
 }
 
 /* -- types, sequences and views -------------------------------------------- */
-static bool is_in_source(const struct differ *d, const struct schema_object *o)
+static const struct schema_object *find_in_source(const struct differ *d,
+						  const struct schema_object *o)
 {
 	const struct schema_model *source = d->q->x.source;
 
@@ -311,6 +312,15 @@ static bool must_drop_view(const struct matching *m,
 	       0;
 }
 
+/* Does the source still have the view, but without that name in it? */
+static bool stops_reading(const struct differ *d,
+			  const struct schema_object *view, const char *name)
+{
+	const struct schema_object *now = find_in_source(d, view);
+
+	return now && !name_list_has(now->uses, name);
+}
+
 /* The recursion is as deep as the views nest. */
 void diff_drop_view(struct differ *d, const struct schema_object *view)
 {
@@ -322,7 +332,7 @@ void diff_drop_view(struct differ *d, const struct schema_object *view)
 	    !diff_keep_entry(d, m, view))
 		return;
 	if (view->is_materialized && !diff_allows_code(d)) {
-		if (!is_in_source(d, view))
+		if (!find_in_source(d, view))
 			diff_add_note(d, view, DIFF_CODE_IS_DROPPED);
 		return;
 	}
@@ -332,7 +342,7 @@ void diff_drop_view(struct differ *d, const struct schema_object *view)
 	     o != m->target.table.end; o++)
 		if (o->kind == OBJECT_VIEW &&
 		    name_list_has(o->uses, view->name) &&
-		    !(wanted == NULL && is_in_source(d, o)))
+		    (wanted || !stops_reading(d, o, view->name)))
 			diff_drop_view(d, o);
 	diff_add_step(d, "drop", view,
 		      wanted ? writer_suspend_view(&m->target, view)
@@ -345,7 +355,7 @@ static bool is_abandoned(const struct differ *d, const struct schema_object *o)
 {
 	const struct matching *m = &d->others;
 
-	if (!writer_is_placeholder(&m->target, o, NULL) || is_in_source(d, o))
+	if (!writer_is_placeholder(&m->target, o, NULL) || find_in_source(d, o))
 		return false;
 	for (const struct schema_object *view = m->wanted.begin;
 	     view != m->wanted.end; view++)
@@ -444,7 +454,7 @@ static void drop_others(struct differ *d, struct matching *m)
 			m->wanted_as[--o - m->target.table.begin];
 		const bool is_gone = !wanted && o->kind != OBJECT_OTHER &&
 				     diff_keep_entry(d, m, o) &&
-				     !is_in_source(d, o);
+				     !find_in_source(d, o);
 
 		if (d->q->mode != DIFF_MIRROR)
 			continue;
