@@ -145,6 +145,12 @@ class Deploys(SchemaStory):
             ALTER TYPE mood RENAME VALUE 'low' TO 'calm';
             INSERT INTO author (name, mood) VALUES ('c', 'calm')""")
 
+    def test_tables_exchange_their_names(self):
+        self.begin("""CREATE TABLE blue (id int PRIMARY KEY, n int); INSERT INTO blue VALUES (1, 1);
+            CREATE TABLE green (LIKE blue INCLUDING ALL); INSERT INTO green VALUES (2, 2)""")
+        self.deploy("""BEGIN; ALTER TABLE blue RENAME TO old; ALTER TABLE green RENAME TO blue;
+            ALTER TABLE old RENAME TO green; COMMIT""")
+
     def test_view_becomes_a_table_under_another_view(self):
         total = "CREATE VIEW total AS SELECT count(*) FROM names"
         self.begin(f"CREATE VIEW names AS SELECT id, name FROM author; {total}")

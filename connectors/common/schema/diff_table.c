@@ -1,6 +1,8 @@
 /* The steps for the objects of one table. */
+#include <inttypes.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "connectors/common/schema/column_type.h"
 #include "connectors/common/schema/diff_inner.h"
 #include "connectors/common/schema/syntax.h"
@@ -529,6 +531,35 @@ static void replace_primary_key(struct table_differ *x,
 			 x->late);
 }
 
+static bool has_other_index(const struct schema_model *model,
+			    const struct schema_object *except,
+			    const char *name)
+{
+	for (const struct schema_object *o = model->objects;
+	     o != model->objects + model->n; o++)
+		if (o != except && strcmp(o->name, name) == 0 &&
+		    (o->kind == OBJECT_INDEX || o->kind == OBJECT_PRIMARY_KEY))
+			return true;
+	return false;
+}
+
+/* In PostgreSQL, the names of indexes are unique within a schema. If indexes
+ * have exchanged theirs, each first gets a temporary one. */
+static const char *choose_next_name(const struct table_differ *x,
+				    const struct schema_object *wanted,
+				    const struct schema_object *found)
+{
+	if (x->m.target.dialect != NATIVE_POSTGRES ||
+	    (found->kind != OBJECT_INDEX &&
+	     found->kind != OBJECT_PRIMARY_KEY) ||
+	    strcmp(wanted->name, found->name) == 0 ||
+	    !has_other_index(x->d->q->x.target, found, wanted->name) ||
+	    !has_other_index(&x->d->wanted, wanted, found->name))
+		return wanted->name;
+	return schema_text(x->d->arena, WRITER_TEMPORARY_NAME "_%016" PRIx64,
+			   digest64(found->name, strlen(found->name)));
+}
+
 static void alter_object(struct table_differ *x,
 			 const struct schema_object *wanted,
 			 const struct schema_object *found)
@@ -549,6 +580,8 @@ static void alter_object(struct table_differ *x,
 	    wanted->is_in_column || found->is_in_column ||
 	    !translation_keeps_name(x->t))
 		to.name = found->name;
+	else
+		to.name = choose_next_name(x, wanted, found);
 	const bool is_detached = wanted->is_constraint &&
 				 !found->is_constraint && !wanted->is_rewritten;
 	const bool is_renamed =
