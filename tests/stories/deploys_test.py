@@ -145,6 +145,16 @@ class Deploys(SchemaStory):
             ALTER TYPE mood RENAME VALUE 'low' TO 'calm';
             INSERT INTO author (name, mood) VALUES ('c', 'calm')""")
 
+    def test_domain_gets_another_base_type(self):
+        self.begin("""CREATE DOMAIN code AS varchar(5) CHECK (VALUE <> '');
+            CREATE TABLE item (id int PRIMARY KEY, code code, earlier code[]);
+            INSERT INTO item VALUES (1, 'a', '{b}')""")
+        self.deploy("""BEGIN; ALTER DOMAIN code RENAME TO old;
+            CREATE DOMAIN code AS varchar(50) CHECK (VALUE <> 'z');
+            ALTER TABLE item ALTER code TYPE code,
+                ALTER earlier TYPE code[] USING earlier::text[]::code[];
+            DROP DOMAIN old; COMMIT; INSERT INTO item VALUES (2, 'much longer', '{much longer}')""")
+
     def test_tables_exchange_their_names(self):
         self.begin("""CREATE TABLE blue (id int PRIMARY KEY, n int); INSERT INTO blue VALUES (1, 1);
             CREATE TABLE green (LIKE blue INCLUDING ALL); INSERT INTO green VALUES (2, 2)""")

@@ -198,7 +198,7 @@ bool diff_replace_enum(struct differ *d, const struct matching *m,
 	}
 	(void)diff_keep_entry(d, m, found);
 	diff_add_step(d, "replace", wanted,
-		      writer_replace_enum(&m->target, wanted, tables), time);
+		      writer_replace_type(&m->target, wanted, tables), time);
 	if (d->out->n_steps > n_steps)
 		d->out->steps[n_steps].is_optional = true;
 	return true;

@@ -77,6 +77,7 @@ static void compare_domains(struct type_differ *x)
 		match_has_changed(&x->d->others, wanted, found);
 	struct baseline_entry not_null = member_entry(x, "");
 
+	diff_watch_reuse(x->d, &x->d->others, found, false);
 	for (size_t i = 0; i < found->columns.n; i++) {
 		size_t place = 0;
 
@@ -172,13 +173,35 @@ static enum step_time choose_type_time(struct differ *d,
 	return STEP_LATE;
 }
 
+/* A domain's base type cannot be altered. Its rows may need the new one, and
+ * the cast may round or truncate, so the tables are then resynchronized. */
+static bool replace_domain(struct differ *d, const struct schema_object *wanted,
+			   const struct schema_object *found)
+{
+	struct name_list tables = {0};
+
+	if (d->q->mode != DIFF_MIRROR || d->q->first_key || wanted->obstacle ||
+	    wanted->is_composite || !diff_keep_entry(d, &d->others, found))
+		return false;
+	for (size_t i = 0; i < d->q->x.n_tables; i++)
+		if (diff_uses_type(d, &d->q->x.tables[i], found->name))
+			name_list_add(&tables, d->q->x.tables[i].target,
+				      d->arena);
+	diff_watch_reuse(d, &d->others, found, true);
+	diff_add_step(d, "replace", wanted,
+		      writer_replace_type(&d->others.target, wanted, tables),
+		      diff_time_between_rows(d));
+	return true;
+}
+
 bool diff_alter_type(struct differ *d, const struct schema_object *wanted,
 		     const struct schema_object *found)
 {
 	if (!d->q->has_level_deploys || !wanted->definition ||
-	    wanted->is_composite != found->is_composite ||
-	    strcmp(wanted->parent, found->parent) != 0)
+	    wanted->is_composite != found->is_composite)
 		return false;
+	if (strcmp(wanted->parent, found->parent) != 0)
+		return replace_domain(d, wanted, found);
 	if (match_is_equal(&d->others, wanted, found))
 		baseline_put(d->after, match_entry(&d->others, found, wanted));
 	else if (!diff_keep_entry(d, &d->others, found))

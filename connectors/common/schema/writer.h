@@ -65,10 +65,10 @@ struct ddl_change writer_rename_labels(const struct ddl_writer *w,
 const char *writer_require_only_users(const struct ddl_writer *w,
 				      const struct schema_object *type,
 				      struct name_list tables);
-/* Creates a PostgreSQL enum type again, and converts the columns of these
+/* Creates a PostgreSQL enum or domain again, and converts the columns of these
  * tables, in one transaction. It fails if anything else uses the type, except
  * the tables' constraints, indexes and views. */
-struct ddl_change writer_replace_enum(const struct ddl_writer *w,
+struct ddl_change writer_replace_type(const struct ddl_writer *w,
 				      const struct schema_object *type,
 				      struct name_list tables);
 /* Drops a view that is going to be added again. In PostgreSQL, a placeholder

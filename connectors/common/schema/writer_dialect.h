@@ -70,7 +70,7 @@ const char *writer_create_partition(const struct ddl_writer *w,
 /* Marks the draft's last statement as one that adds or drops its partition. */
 void writer_mark_partition(struct ddl_draft *d);
 void writer_add_partition(struct ddl_draft *d);
-const char *writer_create_enum(const struct ddl_writer *w,
+const char *writer_create_type(const struct ddl_writer *w,
 			       const struct schema_object *o);
 /* Adds the labels that `from` lacks. */
 void writer_alter_enum(struct ddl_draft *d, const struct schema_object *from);

@@ -1,13 +1,17 @@
-/* DDL for PostgreSQL's enum types. */
+/* DDL for PostgreSQL's enum types, and for the replacement of a type. */
 #include <string.h>
 
 #include "connectors/common/schema/writer_dialect.h"
 
-const char *writer_create_enum(const struct ddl_writer *w,
+const char *writer_create_type(const struct ddl_writer *w,
 			       const struct schema_object *o)
 {
 	struct sql s = {0};
 
+	if (o->kind == OBJECT_DOMAIN)
+		return writer_text(w, "CREATE %s %s AS %s",
+				   o->is_composite ? "TYPE" : "DOMAIN",
+				   writer_path(w, o->name), o->definition);
 	sql_add(&s, "CREATE TYPE %s AS ENUM (", writer_path(w, o->name));
 	for (size_t i = 0; i < o->columns.n; i++) {
 		sql_comma(&s, i);
@@ -174,7 +178,7 @@ const char *writer_require_only_users(const struct ddl_writer *w,
 		writer_text(w, "%sEND", begin_block(w, type, tables)));
 }
 
-struct ddl_change writer_replace_enum(const struct ddl_writer *w,
+struct ddl_change writer_replace_type(const struct ddl_writer *w,
 				      const struct schema_object *type,
 				      struct name_list tables)
 {
@@ -200,7 +204,7 @@ struct ddl_change writer_replace_enum(const struct ddl_writer *w,
 		writer_text(w,
 			    "ALTER TYPE %s RENAME TO " WRITER_TEMPORARY_NAME
 			    "; %s",
-			    path, writer_create_enum(w, type)),
+			    path, writer_create_type(w, type)),
 		old);
 
 	writer_put(&d, STATEMENT_BRIEF, "DO {'%s'}", block);

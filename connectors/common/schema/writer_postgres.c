@@ -356,12 +356,7 @@ static void add_type(struct ddl_draft *d)
 {
 	const struct ddl_writer *w = d->w;
 	const char *name = writer_path(w, d->o->name);
-	const char *create =
-		d->o->kind == OBJECT_DOMAIN
-			? writer_text(w, "CREATE %s %s AS %s",
-				      d->o->is_composite ? "TYPE" : "DOMAIN",
-				      name, d->o->definition)
-			: writer_create_enum(w, d->o);
+	const char *create = writer_create_type(w, d->o);
 
 	writer_put(
 		d, STATEMENT_BRIEF, "%s",
