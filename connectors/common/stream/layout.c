@@ -199,10 +199,24 @@ static void succeed_generated(const struct layout *was, struct layout_column *c)
 	c->column.initial = (struct bytes){0};
 }
 
+/* The catalog has used up column IDs, so a column that the definition has may
+ * have been added and dropped without the stream showing it. */
+static bool may_have_missed_column(const struct layout *was,
+				   const struct layout *next)
+{
+	for (size_t i = 0;
+	     next->last_id > was->last_id && i < was->table->table->n_fields;
+	     i++)
+		if (is_awaited(was, i))
+			return true;
+	return false;
+}
+
 void layout_succeed(const struct layout *was, struct layout *next,
 		    struct arena *arena)
 {
-	bool is_changed = !layout_is_same(was, next);
+	bool is_changed =
+		!layout_is_same(was, next) || may_have_missed_column(was, next);
 
 	for (size_t i = 0; i < next->n; i++) {
 		struct layout_column *c = &next->columns[i];

@@ -155,6 +155,23 @@ static void test_added_column_is_kept_until_the_stream_has_it(void **state)
 	}
 }
 
+/* Synod has added d and dropped it again. Only its ID shows in the catalog. */
+static void test_column_that_came_and_went_is_reported(void **state)
+{
+	struct layout l = make_pending(define_table("a b c d", NULL),
+				       "a=a b=b c=c secret=secret");
+	struct layout next = layout_begin(&l, l.n, &arena);
+
+	assert_false(layout_review(&l));
+	for (; next.n < l.n; next.n++) {
+		next.columns[next.n] = l.columns[next.n];
+		next.columns[next.n].previous = &l.columns[next.n];
+	}
+	next.last_id++;
+	layout_succeed(&l, &next, &arena);
+	expect_report(&next, "a=a b=b c=c secret=secret");
+}
+
 static void test_pending_change_survives_a_new_key(void **state)
 {
 	static const char *const changes[] = {"a=a b=b c=c secret=secret added",
@@ -209,6 +226,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
 			test_added_column_is_kept_until_the_stream_has_it),
+		cmocka_unit_test(test_column_that_came_and_went_is_reported),
 		cmocka_unit_test(test_pending_change_survives_a_new_key),
 		cmocka_unit_test(test_new_key_column_is_not_taken_for_dropped),
 		cmocka_unit_test(test_followed_change_is_not_reported_again),
