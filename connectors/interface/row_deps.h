@@ -57,6 +57,9 @@ struct row_deps_target {
 	int (*fit)(void *ctx, const struct apply_row *rows, size_t n,
 		   bool *is_fit, struct err *e);
 	size_t find_max; /* parents of one call of find; 0: any */
+	/* The system accepts an update that keeps a dangling reference, and
+	 * `find` can search the child's own table. */
+	bool keeps_orphans;
 };
 /* Appends a row that the system has, as `rival` gives it. */
 void row_deps_append_row(const Synod__Definition__Table *t,

@@ -128,7 +128,8 @@ int my_apply_lookups(struct apply_handle *h, struct row_deps_target *out,
 					is_row_there,
 					my_apply_find_rival,
 					my_apply_fit,
-					REFS_ASK_ROWS};
+					REFS_ASK_ROWS,
+					true};
 	return error;
 }
 

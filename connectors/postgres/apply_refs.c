@@ -148,7 +148,8 @@ int pg_apply_lookups(struct apply_handle *h, struct row_deps_target *out,
 					is_row_there,
 					pg_apply_find_rival,
 					pg_apply_fit,
-					REFS_ASK_ROWS};
+					REFS_ASK_ROWS,
+					true};
 	return error;
 }
 

@@ -141,7 +141,8 @@ int sqlite_orphans_lookups(struct apply_handle *h, struct row_deps_target *out,
 					is_row_there,
 					sqlite_find_rival,
 					find_fit,
-					0};
+					0,
+					false};
 	return rc;
 }
 

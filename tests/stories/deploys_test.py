@@ -348,6 +348,25 @@ class Deploys(SchemaStory):
         wait_until(lambda: "table own uses it" in self.notes().replace("public.", ""), "the note")
         self.assertEqual(self.b.value("SELECT at FROM own"), "open")
 
+    def check_updated_orphan(self, server, add_key):
+        """It is written together with a row whose parent only the target lacks."""
+        self.begin("CREATE TABLE team (id int PRIMARY KEY); INSERT INTO team VALUES (1);"
+                   "CREATE TABLE player (id int PRIMARY KEY, team_id int, n int);"
+                   "INSERT INTO player VALUES (1, 99, 0)", server=server)
+        self.deploy(add_key.format(
+            "ALTER TABLE player ADD CONSTRAINT of_team FOREIGN KEY (team_id) REFERENCES team (id)"))
+        self.b.sql("DELETE FROM team")
+        self.a.sql("BEGIN; UPDATE player SET n = 1; INSERT INTO player VALUES (2, 1, 0); COMMIT")
+        wait_until(self.cluster.dead_letters, "the waiting row")
+        self.b.sql("INSERT INTO team VALUES (1)")
+        self.expect_equal("the update")
+
+    def test_updated_orphan(self):
+        self.check_updated_orphan(Postgres, "{} NOT VALID")
+
+    def test_updated_orphan_in_mariadb(self):
+        self.check_updated_orphan(Mariadb, "SET foreign_key_checks = 0; {}")
+
     def test_truncate_reaches_a_required_reference(self):
         self.begin("""CREATE TABLE team (id int PRIMARY KEY); INSERT INTO team VALUES (1), (2);
             CREATE TABLE work (id int PRIMARY KEY, team int NOT NULL REFERENCES team ON DELETE SET NULL);

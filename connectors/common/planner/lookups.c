@@ -9,6 +9,7 @@
 #include "connectors/common/value/native_type.h"
 #include "connectors/common/value/text.h"
 #include "connectors/interface/row_deps.h"
+#include "proto/keyless.h"
 
 struct tie {
 	uint64_t name;
@@ -172,32 +173,107 @@ static int is_idle(const struct looking *l, const struct apply_row *row,
 	return may_be ? l->ask->there(l->ask->ctx, row, e) : 0;
 }
 
+static int find_all(const struct looking *l, const struct row_deps_key *key,
+		    struct row_deps_parent *list, size_t n, struct err *e)
+{
+	const size_t most = l->ask->find_max ? l->ask->find_max : n;
+	int error = 0;
+
+	for (size_t i = 0; i < n && !error; i += most)
+		error = l->ask->find(l->ask->ctx, key, list + i,
+				     n - i < most ? n - i : most, e);
+	return error;
+}
+
+static bool has_field(const struct row_deps_key *key, size_t field)
+{
+	for (size_t i = 0; i < key->n; i++)
+		if (key->fields[i] == field)
+			return true;
+	return false;
+}
+
+/* Makes a key by which a row refers to itself, with its primary key and the
+ * columns of a foreign key. Returns false if the row lacks one of them. */
+static bool make_own_key(const struct row_deps_key *key,
+			 const struct apply_row *row, struct row_deps_key *out)
+{
+	const struct connector_table *t = row->table;
+
+	*out = (struct row_deps_key){.child_id = key->child_id,
+				     .parent = t->side->table};
+	for (uint32_t i = 0; i < t->table->n_fields; i++) {
+		if (!t->table->fields[i]->is_key && !has_field(key, i))
+			continue;
+		if (out->n == ROW_DEPS_COLUMNS || !t->side->columns[i][0])
+			return false;
+		out->columns[out->n] = t->side->columns[i];
+		out->fields[out->n++] = i;
+	}
+	return !keyless_is(t->table) && row->change.op != CHANGE_MOVE &&
+	       name_of(out, out->fields, row);
+}
+
+/* A row can be an orphan in the target already, as in its source. The server
+ * does not check a reference that an update leaves alone, so that row need not
+ * wait. This sets is_exempt for each tie of such a row. */
+static int find_old_orphans(const struct looking *l,
+			    const struct row_deps_key *key, bool *is_exempt,
+			    struct err *e)
+{
+	struct row_deps_parent *list = mem_zero(l->ties.n + 1, sizeof *list);
+	size_t *places = mem_zero(l->ties.n + 1, sizeof *places);
+	struct row_deps_key own, next;
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->ties.n; i++) {
+		const struct apply_row *row = &l->rows[l->ties.list[i].row];
+
+		if (is_exempt[i] || !make_own_key(key, row, &next))
+			continue;
+		own = next;
+		places[n] = i;
+		list[n++].row = row;
+	}
+	const int error = n ? find_all(l, &own, list, n, e) : 0;
+
+	for (size_t i = 0; i < n; i++)
+		is_exempt[places[i]] = list[i].is_there;
+	free(places);
+	free(list);
+	return error;
+}
+
 /* Each parent is asked for once. */
 static int look_at_key(struct looking *l, const struct row_deps_key *key,
 		       size_t first, struct err *e)
 {
 	const struct tie *ties = l->ties.list;
 	struct row_deps_parent *list = mem_zero(l->ties.n + 1, sizeof *list);
+	bool *is_exempt = mem_zero(l->ties.n + 1, sizeof *is_exempt);
 	size_t n = 0;
 
 	for (size_t i = 0; i < l->ties.n; i++)
 		if (i == 0 || ties[i].name != ties[i - 1].name)
 			list[n++].row = &l->rows[ties[i].row];
-	size_t most = l->ask->find_max ? l->ask->find_max : n;
-	int error = 0;
-	for (size_t i = 0; i < n && !error; i += most)
-		error = l->ask->find(l->ask->ctx, key, list + i,
-				     n - i < most ? n - i : most, e);
-	for (size_t i = 0, at = 0; i < l->ties.n && !error; i++) {
+	int error = find_all(l, key, list, n, e);
+
+	for (size_t i = 0, at = 0; i < l->ties.n; i++) {
 		at += i && ties[i].name != ties[i - 1].name;
-		if (list[at].is_there)
-			continue;
-		int rc = is_idle(l, &l->rows[ties[i].row], e);
+		is_exempt[i] = list[at].is_there;
+	}
+	if (!error && l->ask->keeps_orphans)
+		error = find_old_orphans(l, key, is_exempt, e);
+	for (size_t i = 0; i < l->ties.n && !error; i++) {
+		const int rc =
+			is_exempt[i] ? 1 : is_idle(l, &l->rows[ties[i].row], e);
+
 		if (rc == 0)
 			row_deps_require(l->r, first + ties[i].row,
 					 ties[i].name, key);
 		error = rc < 0 ? rc : 0;
 	}
+	free(is_exempt);
 	free(list);
 	return error;
 }
