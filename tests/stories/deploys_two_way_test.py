@@ -436,7 +436,9 @@ class OnPostgres(RecreatedTables, RejectedVersions, ConvertedColumns, ReusedName
             self.a.sql("ALTER TABLE task DROP note; UPDATE task SET n = 0")
             wait_until(lambda: "- note" in self.cluster.logs(), "the drop")
         change, = wait_until(self.pending, "the drop to await its approval")
-        self.cluster.ctl("schema", "approve", change["id"], "--yes")
+        # It is refused if it meets the revision for the other side's report.
+        wait_until(lambda: self.cluster.run("schema", "approve", change["id"], "--yes").returncode == 0
+                   or not self.pending(), "the approval")
         self.expect_equal()
         self.expect_no_person()
 
