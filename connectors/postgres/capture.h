@@ -92,6 +92,7 @@ struct capture_handle {
 	struct arena schema_arena;
 	struct relation_set relations;
 	struct relation_spec spec;
+	uint32_t described_oid; /* by the last message; 0 after a change */
 	struct load load;
 	struct spans spans;
 	struct loader loader;
@@ -248,6 +249,9 @@ void pg_capture_pass(struct capture_handle *h, uint64_t lsn);
 /* As tracker_advance. */
 void pg_capture_advance(struct capture_handle *h, size_t i,
 			struct layout *next);
+/* Call it for each Relation message. It resynchronizes a one-way table if the
+ * next change is from one of its partitions that has gone since. */
+void pg_capture_check_partition(struct capture_handle *h, uint32_t oid);
 /* For layout_relation.id. */
 uint64_t pg_capture_relation_id(const struct capture_handle *h, uint32_t oid);
 /* Updates the layouts of the relation's tables, and matches it. 1: done; 0: the

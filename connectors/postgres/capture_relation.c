@@ -420,6 +420,41 @@ int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
 	return 1;
 }
 
+/* -- partitions ------------------------------------------------------------ */
+static bool is_partition(struct capture_handle *h, uint32_t oid)
+{
+	uint64_t n = 0;
+
+	return !pg_capture_side(h, NULL) &&
+	       !pg_session_numberf(&h->side, &n, NULL,
+				   "select count(*) from pg_class "
+				   "where oid = %" PRIu32 " and relispartition",
+				   oid) &&
+	       n > 0;
+}
+
+/* The stream describes a partition right after its table. One that came and
+ * went between two checks leaves no trace in the catalog, and a target may keep
+ * its rows in another partition. */
+void pg_capture_check_partition(struct capture_handle *h, uint32_t oid)
+{
+	const struct relation *parent =
+		pg_relation_find(&h->relations, h->described_oid);
+
+	h->described_oid = oid;
+	if (!parent || h->txn.is_repeated || !layout_is_reported(&h->setup))
+		return;
+	for (size_t i = 0; i < parent->n_uses; i++) {
+		const size_t table = parent->uses[i].table;
+
+		if (h->altered[table].is_partitioned &&
+		    !h->setup.tables[table].is_two_way && parent->oid != oid &&
+		    !is_partition(h, oid) &&
+		    !capture_hand_over(&h->setup, table))
+			pg_capture_heal_one(h, table);
+	}
+}
+
 /* -- enum labels ----------------------------------------------------------- */
 static bool is_unknown_label(const struct layout_column *c, struct bytes row,
 			     uint16_t place)

@@ -638,6 +638,7 @@ static int take_message(struct capture_handle *h,
 		break;
 	case PGOUTPUT_RELATION:
 		pg_relation_take(&h->relations, &h->spec, m);
+		pg_capture_check_partition(h, m->relation);
 		/* It is described again after an ALTER. */
 		h->looked_ms = 0;
 		break;
@@ -645,6 +646,7 @@ static int take_message(struct capture_handle *h,
 	case PGOUTPUT_UPDATE:
 	case PGOUTPUT_DELETE:
 	case PGOUTPUT_TRUNCATE:
+		h->described_oid = 0;
 		return take_counted_message(h, m, room, e);
 	case PGOUTPUT_MESSAGE:
 		return take_logical_message(h, m, room->w);

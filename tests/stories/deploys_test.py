@@ -310,6 +310,12 @@ class Deploys(SchemaStory):
         self.deploy("""CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
             INSERT INTO event (day) VALUES (21); DROP TABLE event_2""")
 
+    def test_partition_comes_and_goes_beside_a_default_one(self):
+        self.begin(EVENTS + "CREATE TABLE event_rest PARTITION OF event DEFAULT")
+        self.deploy_in_an_outage("""
+            CREATE TABLE event_2 PARTITION OF event FOR VALUES FROM (20) TO (30);
+            INSERT INTO event (day) VALUES (21); DROP TABLE event_2; UPDATE book SET price = 2""")
+
     def test_converted_column_without_a_key_is_dropped(self):
         self.begin("""CREATE TABLE visit (n int, page text); ALTER TABLE visit REPLICA IDENTITY FULL;
             INSERT INTO visit VALUES (1, 'home'), (2, 'help')""", ONE_WAY + DROPS)

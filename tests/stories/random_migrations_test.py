@@ -182,7 +182,7 @@ class RandomMigrations(Story):
         self.check_mariadb([11])
 
     def test_seeds_that_have_failed(self):
-        self.check_postgres([204, 220, 224, 3174])
+        self.check_postgres([204, 220, 224, 3174, 3310])
         self.check_mariadb([208, 3253, 3365])
 
     def test_postgres(self):
