@@ -1,5 +1,8 @@
 """A valid history of unique values reaches an equal target without dead letters."""
 
+import os
+import signal
+
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
 ITEMS, TRANSACTIONS, SPARE = 30, 600, 0
@@ -123,6 +126,42 @@ class UniqueSwaps(Story):
         src.sql("BEGIN; UPDATE item SET id = 3; UPDATE item SET id = 1, sold = 1; COMMIT")
         self.wait_equal(lambda: dst.sql("SELECT * FROM item"), [("1", "1", "1")])
         self.assertNotIn("duplicate key", (self.dir / f"{dst.server.name}.log").read_text())
+
+    def test_short_a_value_is_reused_while_its_row_is_loaded(self):
+        a, b = self.pair(Postgres(self))
+        for side in a, b:
+            side.sql("CREATE TABLE sale (id int PRIMARY KEY);"
+                     "CREATE TABLE item (id int PRIMARY KEY, code text UNIQUE);"
+                     "ALTER TABLE item REPLICA IDENTITY FULL; INSERT INTO item VALUES (1, 'x')")
+        a.sql("INSERT INTO sale VALUES (1)")
+        cluster = Cluster(self)
+        definition = (f"synod: 1\nconnections:\n  a: {a.connection()}\n  b: {b.connection()}\n"
+                      "syncs:\n  s: { between: [a, b], tables: [%s] }\n")
+        cluster.apply(definition % "sale")
+        self.wait_equal(lambda: b.value("SELECT count(*) FROM sale"), "1")
+        # The lock holds back a's row until the application has replaced it on b.
+        b.sql("CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS "
+              "'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';"
+              "CREATE TRIGGER wait BEFORE INSERT ON item EXECUTE FUNCTION wait();"
+              "SELECT pg_advisory_lock(1)")
+        a.sql("INSERT INTO item VALUES (3, 'y')")
+        cluster.apply(definition % "sale, item")
+        wait_until(lambda: b.sql("SELECT 1 FROM pg_locks WHERE NOT granted"), "the load")
+        sender = int(b.value("SELECT pid FROM pg_stat_activity "
+                             "WHERE backend_type = 'walsender' AND datname = 'dst'"))
+        log = self.dir / f"{b.server.name}.log"
+        os.kill(sender, signal.SIGSTOP)
+        try:
+            b.sql("DELETE FROM item WHERE id = 1; INSERT INTO item VALUES (2, 'x')")
+            b.sql("SELECT pg_advisory_unlock(1)")
+            wait_until(lambda: "duplicate key" in log.read_text() or b.sql(
+                "SELECT 1 FROM item WHERE id = 3"), "the write of the loaded rows")
+        finally:
+            os.kill(sender, signal.SIGCONT)
+        for side in a, b:
+            self.wait_equal(lambda db=side: db.sql("SELECT * FROM item ORDER BY id"),
+                            [("2", "x"), ("3", "y")])
+        self.assertNotIn("dead_letter", str(cluster.ctl("events")["result"]))
 
     def keep_children(self, action, statements):
         """Only the target enforces the foreign key, so the source keeps the children."""

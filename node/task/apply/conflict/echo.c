@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "node/task/apply/conflict/internal.h"
 #include "node/task/apply/target/target.h"
+#include "proto/codec.h"
 #include "proto/counter.h"
 #include "proto/echo_history.h"
 #include "proto/level.h"
@@ -182,21 +183,61 @@ static bool has_captured_counters(const struct apply *a)
 	return false;
 }
 
-void echo_expect_capture(struct apply *a)
+/* In a document store, an empty transaction has no echo. */
+static bool can_await_capture(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
+
+	return a->spec->connector->capture.leave_gap &&
+	       !apply_uses_adapter(a) &&
+	       !a->spec->connector->traits.has_documents && p->batch &&
+	       p->is_captured &&
+	       (!a->conflict->echo.has_timed_out || p->is_captured(p->ctx));
+}
+
+static void begin_wait(struct apply *a, unsigned n_echoes)
+{
 	struct apply_echo *echo = &a->conflict->echo;
 
-	/* In a document store, an empty transaction has no echo. */
-	if (!a->spec->connector->capture.leave_gap || apply_uses_adapter(a) ||
-	    a->spec->connector->traits.has_documents || !p->batch ||
-	    !p->is_captured || !has_captured_counters(a) ||
-	    (echo->has_timed_out && !p->is_captured(p->ctx)))
-		return;
-	echo->opened_wall_us = p->wall_us(p->ctx);
+	echo->opened_wall_us = a->ports->wall_us(a->ports->ctx);
 	echo->scanned_index = apply_decided(a);
 	echo->deadline_us = apply_now(a) + CAPTURE_WAIT_US;
 	echo->next_write_us = 0;
+	echo->n_awaited = n_echoes;
+}
+
+void echo_expect_capture(struct apply *a)
+{
+	if (can_await_capture(a) && has_captured_counters(a))
+		begin_wait(a, 0);
+}
+
+bool echo_catch_up(struct apply *a)
+{
+	const struct task_ports *p = a->ports;
+
+	if (!can_await_capture(a) || !p->seen || a->applied == 0)
+		return false;
+	/* The echo of the last write, if it is outstanding, looks the same. */
+	begin_wait(a, p->seen(p->ctx) >= a->applied ? 1 : 2);
+	return true;
+}
+
+static bool has_latest_echo(const struct apply *a, struct bytes changes)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	change_reader_init(&r, changes);
+	while (change_next_txn(&r, &txn) > 0) {
+		if (txn.kind == TXN_ECHO && txn.task_id == a->spec->id &&
+		    txn.applied_index >= a->applied)
+			return true;
+		while (change_next(&r, &c) > 0)
+			continue;
+	}
+	return false;
 }
 
 /* Opening the target updates the checkpoint, and that echo can precede the
@@ -210,6 +251,10 @@ static void check_batch(void *arg, const Synod__Command__Batch *batch)
 	    batch->is_behind_gap ||
 	    (echo->scanned_index < a->announcement.index &&
 	     batch->time_us < echo->opened_wall_us - CLOCK_SKEW_US))
+		return;
+	if (echo->n_awaited &&
+	    (!has_latest_echo(a, codec_bytes(batch->changes)) ||
+	     --echo->n_awaited))
 		return;
 	echo->deadline_us = 0;
 	echo->has_timed_out = false;

@@ -73,6 +73,7 @@ struct apply_echo {
 	int64_t deadline_us; /* 0: it is over */
 	int64_t opened_wall_us, next_write_us;
 	uint64_t scanned_index;
+	unsigned n_awaited; /* echoes that end it; 0: any batch does */
 	bool has_timed_out;
 };
 
@@ -84,6 +85,9 @@ struct conflict_stage {
 };
 
 void echo_free(struct apply_echo *echo);
+/* Makes echo_await_capture() wait until the log has everything that the target
+ * has committed by now. Returns false if that cannot be known. */
+bool echo_catch_up(struct apply *a);
 /* Forgets what was checked and reported for the current transaction. */
 void overwrite_free(struct overwrite *o);
 

@@ -111,6 +111,25 @@ void stale_read_exclude(struct apply *a)
 	free(p.deletes);
 }
 
+/* An application may just have deleted the row and reused its unique value. The
+ * next attempt excludes the row if the log has that delete by then. */
+static bool awaits_delete(struct apply *a, const struct apply_rejects *rejects)
+{
+	bool has_duplicate = false;
+
+	for (size_t i = 0; i < rejects->n; i++) {
+		const struct apply_reject *r = &rejects->list[i];
+
+		has_duplicate |= r->verdict == APPLY_REFUSED &&
+				 r->code == ERR_EXISTS &&
+				 apply_row_may_be_past(&a->sent[r->row]);
+	}
+	if (!has_duplicate || a->large.is_on || a->group.has_awaited_capture)
+		return false;
+	a->group.has_awaited_capture = true;
+	return echo_catch_up(a);
+}
+
 bool stale_read_retry(struct apply *a, const struct apply_rejects *rejects)
 {
 	bool has_any = false;
@@ -122,5 +141,5 @@ bool stale_read_retry(struct apply *a, const struct apply_rejects *rejects)
 			a->group.is_excluded[a->sent_row[r->row]] = has_any =
 				true;
 	}
-	return has_any;
+	return has_any || awaits_delete(a, rejects);
 }

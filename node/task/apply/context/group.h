@@ -40,8 +40,9 @@ struct group {
 	uint32_t txn_nth;
 
 	/* How far the group has come. */
-	bool is_prepared; /* its keys were looked up in the DLQ */
-	bool is_expanded; /* replays or a TRUNCATE have inserted rows */
+	bool is_prepared;         /* its keys were looked up in the DLQ */
+	bool is_expanded;         /* replays or a TRUNCATE have inserted rows */
+	bool has_awaited_capture; /* after a read row met a unique value */
 	size_t n_checked; /* rows that were checked for uncaptured writes */
 	uint64_t recorded_digest; /* of the rows that the journal has checked */
 	size_t orphans_at; /* n_complete when a row last lacked its parent */
