@@ -113,21 +113,10 @@ static int end_write(struct copier *c, int rc)
 }
 
 /* -- copying --------------------------------------------------------------- */
-/* The map has no read-ahead, so a large value would be read page by page. */
-static void prefetch(MDB_val value)
-{
-	const size_t page = (size_t)getpagesize();
-	const size_t offset = (uintptr_t)value.mv_data % page;
-
-	if (value.mv_size > 2 * page)
-		(void)madvise((char *)value.mv_data - offset,
-			      offset + value.mv_size, MADV_WILLNEED);
-}
-
 static int put_record(struct copier *c, MDB_val key, MDB_val value,
 		      unsigned flags)
 {
-	prefetch(value);
+	env_prefetch(value);
 	c->step_bytes += key.mv_size + value.mv_size;
 	return mdb_put(c->write, c->copy.dbi[DBI_RECORDS], &key, &value, flags);
 }

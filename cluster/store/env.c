@@ -559,6 +559,20 @@ void env_let_go(struct env *v)
 	env_release(&v->share, h);
 }
 
+void env_prefetch(MDB_val value)
+{
+	/* The kernel cuts a longer request down to the device's read-ahead. */
+	enum { STEP_BYTES = 128 << 10 };
+	const size_t page = (size_t)getpagesize();
+	const size_t offset = (uintptr_t)value.mv_data % page;
+	const size_t len = offset + value.mv_size;
+
+	for (size_t at = 0; len > 2 * page && at < len; at += STEP_BYTES)
+		(void)madvise((char *)value.mv_data - offset + at,
+			      len - at < STEP_BYTES ? len - at : STEP_BYTES,
+			      MADV_WILLNEED);
+}
+
 bool env_exceeds(const struct env *v, size_t used_bytes)
 {
 	return used_bytes >= v->quota_bytes / 100 * ENV_FULL_PERCENT;

@@ -91,6 +91,9 @@ size_t env_quota_most(const struct env *v);
 /* Is that much beyond ENV_FULL_PERCENT of the quota? Any thread. */
 bool env_exceeds(const struct env *v, size_t used_bytes);
 bool env_is_full(const struct env *v);
+/* Starts reading a large value from disk. The map has no read-ahead, so it
+ * would otherwise be read with one page fault for each page. */
+void env_prefetch(MDB_val value);
 /* Unmap what of the file was read; the page cache keeps it. Any thread, while
  * it is open; readers and the writer go on. */
 void env_let_go(struct env *v);

@@ -178,6 +178,8 @@ struct log_reader {
 	struct bytes rest;          /* of the run, behind the last entry read */
 	uint64_t first_index;       /* of this view */
 	uint64_t next_index;        /* where the cursor goes by itself */
+	uint64_t last_index;        /* of the log, at the beginning */
+	uint64_t ahead_index;       /* it reads ahead again from this entry */
 	int64_t since_us;
 	struct arena opened; /* payloads of a sealed log */
 };

@@ -6,12 +6,20 @@
 #include "base/log.h"
 #include "cluster/store/log_internal.h"
 
-enum { OPENED_BLOCK_BYTES = 32 << 10 };
+enum {
+	OPENED_BLOCK_BYTES = 32 << 10,
+	/* A reader that is so many entries behind may find none of them in the
+	 * page cache, and asks for so much in advance. */
+	BEHIND_ENTRIES = 64,
+	AHEAD_BYTES = 2 << 20,
+	AHEAD_RUNS = 256,
+};
 
 static void pin_intake(struct log_reader *r)
 {
 	struct log_store *s = r->store;
 	pthread_mutex_lock(&s->lock);
+	r->last_index = s->bounds.last_index;
 	if (s->intake.runs->n > 0) {
 		r->intake = s->intake.runs;
 		r->n_intake = r->intake->n;
@@ -115,6 +123,32 @@ static bool find_in_intake(struct log_reader *r, uint64_t index,
 	return true;
 }
 
+/* Runs lie anywhere in the file, so a second cursor finds the next ones. */
+static void read_ahead(struct log_reader *r, uint64_t index)
+{
+	uint8_t key[LOG_KEY_BYTES];
+	MDB_val k = {sizeof key, key}, v;
+	MDB_cursor *cursor;
+	size_t bytes = 0;
+
+	if (index < r->ahead_index || index + BEHIND_ENTRIES > r->last_index ||
+	    mdb_cursor_open(r->txn, r->store->env.dbi[LOG_DBI_LOG], &cursor))
+		return;
+	log_key_write(key, index + 1);
+	int rc = mdb_cursor_get(cursor, &k, &v, MDB_SET_RANGE);
+
+	for (size_t n = 0; rc == 0 && n < AHEAD_RUNS && bytes < AHEAD_BYTES;
+	     n++) {
+		if (n < AHEAD_RUNS / 2 && bytes < AHEAD_BYTES / 2)
+			(void)log_key_read((struct bytes){k.mv_data, k.mv_size},
+					   &r->ahead_index, NULL);
+		env_prefetch(v);
+		bytes += v.mv_size;
+		rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
+	}
+	mdb_cursor_close(cursor);
+}
+
 /* Put the run that should hold the index into r->rest: the last one that begins
  * at or before it. */
 static int find_run(struct log_reader *r, uint64_t index, uint64_t *first,
@@ -141,6 +175,7 @@ static int find_run(struct log_reader *r, uint64_t index, uint64_t *first,
 	if (*first > index)
 		return err_set(e, ERR_CORRUPT,
 			       "the log is out of order" LOG_ADVICE_CORRUPT);
+	env_prefetch(v);
 	r->rest = (struct bytes){v.mv_data, v.mv_size};
 	return 0;
 }
@@ -156,6 +191,9 @@ static bool next_run(struct log_reader *r, uint64_t index)
 	    log_key_read((struct bytes){k.mv_data, k.mv_size}, &first, NULL) ||
 	    first != index)
 		return false;
+	if (index > r->ahead_index)
+		env_prefetch(v);
+	read_ahead(r, index);
 	r->rest = (struct bytes){v.mv_data, v.mv_size};
 	return true;
 }
