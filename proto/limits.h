@@ -251,11 +251,14 @@ enum {
 /* Changes of one batch: capture closes it here, at the end of a transaction; a
  * larger one is cut into segments. */
 #define LIMIT_BATCH_BYTES ((size_t)256 << 10)
-/* Batches of one capture that are under way. Beyond: it waits. */
+/* Batches of one capture that are under way. Beyond: it waits. The bytes and
+ * changes are allowed once more for each LIMIT_CAPTURE_WINDOW_MS of a commit's
+ * round trip, the bytes up to LIMIT_WINDOW_BYTES. */
 #define LIMIT_CAPTURE_WINDOW_BYTES ((size_t)4 << 20)
 enum {
-	LIMIT_CAPTURE_WINDOW_COUNT = 32,
+	LIMIT_CAPTURE_WINDOW_COUNT = 64,
 	LIMIT_CAPTURE_WINDOW_CHANGES = 4096,
+	LIMIT_CAPTURE_WINDOW_MS = 10,
 	/* Small changes of one batch, about: where LIMIT_BATCH_BYTES would hold
 	 * more. */
 	LIMIT_BATCH_CHANGES = 1024,

@@ -12,13 +12,26 @@ void window_free(struct window *w)
 void window_clear(struct window *w)
 {
 	window_pop(w, w->n);
+	w->trip_us = 0; /* The leader may be another one now. */
+}
+
+/* Longer times include the wait for earlier batches, which a larger window
+ * would only increase. */
+void window_note_trip(struct window *w, int64_t took_us)
+{
+	if (took_us > 0 && (!w->trip_us || took_us < w->trip_us))
+		w->trip_us = took_us;
 }
 
 bool window_has_room(const struct window *w)
 {
+	const uint64_t scale =
+		1 + (uint64_t)w->trip_us / 1000 / LIMIT_CAPTURE_WINDOW_MS;
+
 	return w->n < LIMIT_CAPTURE_WINDOW_COUNT &&
-	       w->bytes < LIMIT_CAPTURE_WINDOW_BYTES &&
-	       w->n_changes < LIMIT_CAPTURE_WINDOW_CHANGES;
+	       w->bytes < LIMIT_WINDOW_BYTES &&
+	       w->bytes < scale * LIMIT_CAPTURE_WINDOW_BYTES &&
+	       w->n_changes < scale * LIMIT_CAPTURE_WINDOW_CHANGES;
 }
 
 struct flight *window_at(struct window *w, size_t i)

@@ -26,6 +26,7 @@ struct window {
 	uint64_t n_changes;
 	/* When the newest batch and the one before it were added. */
 	int64_t newest_us, previous_us;
+	int64_t trip_us; /* the shortest time of a commit; 0: none was seen */
 };
 
 enum { WINDOW_SPACING_US = 2000 };
@@ -33,6 +34,8 @@ enum { WINDOW_SPACING_US = 2000 };
 void window_free(struct window *w);
 /* Forget all of them. */
 void window_clear(struct window *w);
+/* A batch took so long from its proposal to the ledger. */
+void window_note_trip(struct window *w, int64_t took_us);
 bool window_has_room(const struct window *w);
 /* The new youngest one; its `to` is empty and keeps its memory. */
 struct flight *window_push(struct window *w, int64_t now_us);
