@@ -146,6 +146,10 @@ enum {
 	/* A mirror copies a table again if it cannot alter it in place
 	 * (docs/internals/design/migrations.md). */
 	LEVEL_DEPLOYS = 6,
+	/* The changes of a batch may be compressed. */
+	LEVEL_COMPRESSION = 6,
+	/* A sync may have `large_transactions`. */
+	LEVEL_SPLITS = 6,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

@@ -156,6 +156,20 @@ enum {
 /* Fill of the log's quota at which proposals are refused, in percent; what is
  * left is for elections, membership and the way down. */
 #define LIMIT_LOG_FULL_PERCENT 90
+/* Flow control (docs/internals/design/flow-control.md), in percent of a quota.
+ * From these levels on: bidirectional bulk work waits for its echoes (state);
+ * bulk work stops (log); a source with a large backlog waits (both); and an
+ * unfinished transaction is split (log). */
+enum {
+	LIMIT_BULK_STATE_PERCENT = 60,
+	LIMIT_BULK_LOG_PERCENT = 75,
+	LIMIT_TIGHT_PERCENT = 80,
+	LIMIT_SPLIT_PERCENT = 85,
+};
+/* How far bulk work reads ahead of a target that keeps advancing. A small quota
+ * lowers both. */
+#define LIMIT_BULK_WINDOW_BYTES_MIN ((uint64_t)4 << 20)
+#define LIMIT_BULK_WINDOW_BYTES_MAX ((uint64_t)256 << 20)
 /* Pages of the stores' files (and of our program) that a node holds in its map.
  * Beyond: let go, and got from the page cache when they are needed again. */
 #define LIMIT_MAPPED_BYTES ((size_t)48 << 20)
@@ -314,6 +328,9 @@ enum {
 	/* Likewise, when the comparison of a copy has just begun to wait for
 	   it. */
 	LIMIT_CHECKPOINT_HASTE_MS = 50,
+	/* Likewise, while it reads full batches, whose source may be waiting.
+	 */
+	LIMIT_CHECKPOINT_BULK_MS = 100,
 	/* Between two looks whether all sides of a sync have got a table that
 	 * its text means. */
 	LIMIT_JOIN_MS = 15000,

@@ -149,6 +149,8 @@ void state_demand(struct state_store *s);
 void state_point(struct state_store *s, struct state_point *out);
 /* As log_is_full, for the quota and the disk of the state. */
 bool state_is_full(struct state_store *s);
+/* The same for its disk alone. */
+bool state_lacks_disk(struct state_store *s);
 /* Bytes of the quota that are in use, and the quota. */
 void state_bytes(struct state_store *s, size_t *used, size_t *max);
 /* As log_keys and log_reseal. */

@@ -75,6 +75,15 @@ size_t state_quota_most(struct state_store *s)
 	return env_quota_most(&s->env);
 }
 
+bool state_lacks_disk(struct state_store *s)
+{
+	pthread_mutex_lock(&s->lock);
+	const bool is_short = s->is_short;
+
+	pthread_mutex_unlock(&s->lock);
+	return is_short;
+}
+
 bool state_is_full(struct state_store *s)
 {
 	pthread_mutex_lock(&s->lock);

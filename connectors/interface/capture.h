@@ -9,6 +9,13 @@ struct capture_handle;
 struct connector_exports; /* export.h */
 struct capture_shape;     /* shape.h */
 
+/* Whether rows may be read for a load or a resynchronization. */
+enum bulk_pace {
+	BULK_GO,
+	BULK_WAIT,   /* the targets are still writing earlier rows */
+	BULK_STOPPED /* they are paused or failing, perhaps for long */
+};
+
 /* The task provides these to its connector. They may be called only on the
  * task's thread, during a call of the handle. */
 struct capture_callbacks {
@@ -22,6 +29,8 @@ struct capture_callbacks {
 	/* Have the loads of the other sides arrived here? Of sides that have
 	 * connector state, too, only those listed before this one count. */
 	bool (*have_loads_arrived)(void *ctx, uint32_t table_id);
+	/* Is asked before each chunk of a load. May be NULL. */
+	enum bulk_pace (*pace)(void *ctx, uint32_t table_id);
 	/* What stands in the way, while the handle stays open and tries again
 	 * by itself; NULL: nothing any more. A text without a code is only a
 	 * warning. hint may be NULL. */

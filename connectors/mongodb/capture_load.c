@@ -180,8 +180,9 @@ int mongodb_capture_probe(struct capture_handle *h,
 bool mongodb_capture_has_reads(const struct capture_handle *h)
 {
 	return h->loader.lookup.table ||
-	       load_next_table(&h->at.tables, &h->setup, NULL) <
-		       h->setup.n_tables;
+	       (!loader_is_resting(&h->loader) &&
+		load_next_table(&h->at.tables, &h->setup, NULL) <
+			h->setup.n_tables);
 }
 
 static int step_loader(struct capture_handle *h, struct change_writer *w,

@@ -191,7 +191,8 @@ static int wait_for_more(struct capture_handle *h, int64_t wait_ms,
 			e, ERR_TIMEOUT,
 			"the server has not responded for %d s" ADVICE_RETRY,
 			CONNECTOR_CALL_MS / 1000);
-	if ((h->loader.table || h->loader.lookup.table) &&
+	if (((h->loader.table && !loader_is_resting(&h->loader)) ||
+	     h->loader.lookup.table) &&
 	    wait_ms > CAPTURE_LOAD_LOOK_MS)
 		wait_ms = CAPTURE_LOAD_LOOK_MS;
 	if (wait_ms > CAPTURE_TURN_MS)

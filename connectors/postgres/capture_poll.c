@@ -167,8 +167,8 @@ static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 				       "reconnects automatically");
 		wait_ms = CAPTURE_TURN_MS;
 	}
-	if ((h->loader.table || h->loader.lookup.table ||
-	     tracker_is_waiting(&h->tracker)) &&
+	if (((h->loader.table && !loader_is_resting(&h->loader)) ||
+	     h->loader.lookup.table || tracker_is_waiting(&h->tracker)) &&
 	    wait_ms > CAPTURE_LOAD_LOOK_MS)
 		wait_ms = CAPTURE_LOAD_LOOK_MS;
 	const int64_t turn_ms = h->stream.confirmed > h->stream.told

@@ -444,7 +444,8 @@ static int read_capture_head(struct capture_handle *h, struct err *e)
 
 static bool is_loading(const struct capture_handle *h)
 {
-	return load_next_table(&h->at.tables, &h->setup, NULL) < h->n_tables;
+	return !loader_is_resting(&h->loader) &&
+	       load_next_table(&h->at.tables, &h->setup, NULL) < h->n_tables;
 }
 
 /* Emits what must be read in the same transaction as the records. */

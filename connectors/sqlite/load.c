@@ -139,9 +139,15 @@ int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
 
 	if (rc <= 0)
 		return rc;
-	if (keyless_is(l->table->table))
+	/* The other tables' changes wait for such a load, so it does not wait
+	 * for a target that has stopped. */
+	if (keyless_is(l->table->table)) {
+		if (loader_pace(l) == BULK_WAIT)
+			return 0;
+		l->rest_us = 0;
 		return sqlite_keyless_step(h, captured_of(h, l->table),
 					   bytes_max, w, e);
+	}
 	struct position_table *at =
 		position_find(&h->next.tables, l->table->table->id);
 

@@ -16,9 +16,8 @@ enum {
 	 * that reports an error, and one that may just be slow. */
 	FAILING_US = 10 * 1000 * 1000,
 	STALLED_US = 300 * 1000 * 1000,
-	/* A store that has been this full for so long, which is enough for
-	 * retention to act, puts the slowest target at its limit. */
-	TIGHT_PERCENT = 80,
+	/* A store that has been at LIMIT_TIGHT_PERCENT for so long, which is
+	 * enough for retention to act, puts the slowest target at its limit. */
 	TIGHT_US = 3 * 1000 * 1000,
 	/* The largest key index is dropped when the state is this full. */
 	DROP_PERCENT = 70,
@@ -254,9 +253,9 @@ static void look_at_stores(struct look *l)
 
 	log_bounds(g->log, &l->log);
 	state_bytes(g->state, &l->state_used, &l->state_quota);
-	if (l->log.bytes_used < l->log.bytes_max / 100 * TIGHT_PERCENT)
+	if (l->log.bytes_used < l->log.bytes_max / 100 * LIMIT_TIGHT_PERCENT)
 		p->log_roomy_us = l->now_us;
-	if (l->state_used < l->state_quota / 100 * TIGHT_PERCENT)
+	if (l->state_used < l->state_quota / 100 * LIMIT_TIGHT_PERCENT)
 		p->state_roomy_us = l->now_us;
 	follow_tasks(p, &l->o.view->tasks);
 	state_read(g->state, read_pressure, l);

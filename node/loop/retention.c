@@ -7,6 +7,9 @@
 #include "proto/codec.h"
 
 enum { RETENTION_US = 5000, ARCHIVE_US = 200 * 1000, TRAILING_SHARE = 8 };
+/* Half of what the map of a store has beyond its quota (cluster/store/env.h).
+ */
+enum { OVERRUN_SHARE = 8, OVERRUN_BYTES = 32 << 20 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
@@ -148,6 +151,19 @@ static bool is_disk_full(struct node *n)
 		state_is_within_quota(n));
 }
 
+/* A full state is emptied by the echoes in further batches, so the captures
+ * decide which of them go on (node/task/capture/flow.c). The bound protects a
+ * leader whose quota is smaller than theirs. */
+static bool must_refuse_batches(struct node *n)
+{
+	size_t used = 0, max = 0;
+
+	state_bytes(n->ground.state, &used, &max);
+	return log_is_full(n->ground.log) ||
+	       state_lacks_disk(n->ground.state) ||
+	       used >= max + max / OVERRUN_SHARE + OVERRUN_BYTES;
+}
+
 /* Every apply task has looked through the log up to here. */
 static uint64_t low_index(struct node *n)
 {
@@ -229,8 +245,10 @@ void retention_turn(struct node *n)
 		say_full(n, is_full);
 	}
 	n->ground.is_full = is_full;
-	replica_set_full(n->ground.replica, is_full);
-	atomic_store(&n->run.runner.is_full, is_full);
+	const bool is_closed = is_full && must_refuse_batches(n);
+
+	replica_set_full(n->ground.replica, is_closed);
+	atomic_store(&n->run.runner.is_full, is_closed);
 	trim_archive(n, now_us);
 	uint64_t low = low_index(n);
 	/* A log that begins behind an image is made to reach back to what is

@@ -19,7 +19,9 @@ enum {
 	WINDOW_KEEP_US = 500 * 1000,
 	/* After a smaller read, the event loop's check of the mapped memory is
 	 * soon enough. */
-	WINDOW_MAPPED_BYTES = 16 << 10
+	WINDOW_MAPPED_BYTES = 16 << 10,
+	/* The source of a batch this large may be waiting for a checkpoint. */
+	BULK_BYTES = 12 << 10
 };
 #define WINDOW_BYTES ((size_t)1 << 20)
 
@@ -190,6 +192,8 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 		entry.changes_at =
 			retain_bytes(w, codec_bytes(v.batch.changes));
 		entry.changes_len = v.batch.changes.len;
+		if (entry.changes_len >= BULK_BYTES || v.batch.cargo.len)
+			t->bulk_index = entry.index;
 	}
 	if (entry.outcome_len)
 		retain_erasure(w, &entry, &v);

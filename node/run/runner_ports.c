@@ -378,6 +378,40 @@ static connection_set port_heard(void *ctx, uint32_t sync_id)
 	return heard;
 }
 
+/* -- flow control ---------------------------------------------------------- */
+static struct task_stores port_stores(void *ctx)
+{
+	struct runner_task *t = ctx;
+	struct log_bounds log;
+	size_t used = 0, quota = 0;
+
+	log_bounds(t->run->ground->log, &log);
+	state_bytes(t->run->ground->state, &used, &quota);
+	struct task_stores s = {.log = {log.bytes_used, log.bytes_max},
+				.state = {used, quota}};
+
+	s.is_awaited = t->capture &&
+		       (store_reaches(s.log, LIMIT_TIGHT_PERCENT) ||
+			store_reaches(s.state, LIMIT_TIGHT_PERCENT)) &&
+		       runner_is_awaited(t);
+	return s;
+}
+
+static void port_progress(void *ctx, uint32_t sync_id,
+			  struct sync_progress *out)
+{
+	struct runner_task *t = ctx;
+	struct view *view = decided_view(&t->run->ground->machine.decided);
+	struct progress_query q = {.tasks = &view->tasks,
+				   .catalog = view->catalog,
+				   .source_id = task_connection(t->id),
+				   .sync_id = sync_id,
+				   .out = out};
+
+	runner_state(t, peers_read_progress, &q);
+	view_unref(view);
+}
+
 /* -- what it says ---------------------------------------------------------- */
 static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
 {
@@ -649,6 +683,8 @@ struct task_ports runner_ports(struct runner_task *t)
 		.is_foreign = runner_is_foreign,
 		.seen = port_seen,
 		.is_log_pinned = runner_is_log_pinned,
+		.stores = port_stores,
+		.progress = port_progress,
 		.state = runner_state,
 		.erased_index = port_erased_index,
 		.heard = port_heard,

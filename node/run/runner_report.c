@@ -89,6 +89,15 @@ bool runner_is_log_pinned(void *ctx)
 	return bounds.bytes_used > bounds.bytes_max / 8 * 5;
 }
 
+/* Flow control then waits for every target, also for one without work. */
+static bool is_space_short(struct runner_task *t)
+{
+	const struct task_stores s = task_stores(&t->ports);
+
+	return runner_is_log_pinned(t) ||
+	       store_reaches(s.state, LIMIT_BULK_STATE_PERCENT);
+}
+
 /* A capture compares its tables, and waits until all that was on its way has
  * arrived. */
 static bool is_compared(struct runner_task *t)
@@ -183,7 +192,10 @@ static int64_t find_comparison(struct runner_task *t)
 static int64_t find_interval_us(struct runner_task *t, int64_t now_us)
 {
 	enum { HASTE_SHARE = 16 };
-	const int64_t usual_us = (int64_t)LIMIT_CHECKPOINT_MS * 1000;
+	const int64_t usual_us = (int64_t)(t->bulk_index > t->told_upto
+						   ? LIMIT_CHECKPOINT_BULK_MS
+						   : LIMIT_CHECKPOINT_MS) *
+				 1000;
 	const int64_t stamp_us = find_comparison(t);
 
 	if (stamp_us == 0)
@@ -313,8 +325,8 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 	if (now_us < t->checkpoint_us + interval_us && !is_awaited)
 		return;
 	t->checkpoint_us = now_us;
-	uint64_t worth = runner_is_log_pinned(t) || is_compared(t) ||
-					 is_backlog_waiting(t)
+	uint64_t worth = t->bulk_index > t->told_upto || is_space_short(t) ||
+					 is_compared(t) || is_backlog_waiting(t)
 				 ? 1
 				 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&

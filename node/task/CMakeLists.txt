@@ -72,6 +72,7 @@ synod_module(synod_task
     apply/gather/load_txn.c
     apply/gather/net.c
     apply/gather/net_batch.c
+    apply/gather/oversize.c
     apply/gather/piece.c
     apply/gather/schedule.c
     apply/read/erased.c
@@ -115,7 +116,9 @@ synod_module(synod_task
     capture/clock.c
     capture/ddl.c
     capture/connector_status.c
+    capture/flow.c
     capture/form.c
+    capture/lane.c
     capture/full.c
     reconcile/compare/canonical.c
     reconcile/compare/compare.c

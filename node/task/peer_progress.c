@@ -4,6 +4,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/row/skipped.h"
+#include "cluster/core/write_gate.h"
 #include "node/task/task.h"
 
 static bool is_running(const struct task *task)
@@ -52,6 +53,83 @@ uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
 			low = task->upto;
 	}
 	return low;
+}
+
+static bool is_failing(const struct task *task)
+{
+	return task && task->code && task->code != ERR_FULL &&
+	       !is_running(task);
+}
+
+static void lower_to(uint64_t *position, uint64_t index)
+{
+	if (index < *position)
+		*position = index;
+}
+
+/* An echo names the last entry with rows, so a side that has echoed all of its
+ * writes is as far as its task. */
+static uint64_t find_echoed(const struct kv *kv, const struct task *task)
+{
+	const uint64_t seen = ledger_seen(kv, task->id);
+
+	return seen >= task->applied && task->upto > seen ? task->upto : seen;
+}
+
+/* Returns the target's position for pacing, or UINT64_MAX if it has stopped. */
+static uint64_t add_target(const struct kv *kv, const struct progress_query *q,
+			   const struct task *task, bool has_echoes)
+{
+	const struct task *capture = tasks_find(
+		q->tasks, task_capture_id(task_connection(task->id)));
+	const bool is_captured = has_echoes && capture;
+	const uint64_t at = is_captured ? find_echoed(kv, task) : task->upto;
+	const bool is_stopped = is_failing(task) ||
+				(is_captured && is_failing(capture)) ||
+				tasks_is_paused(q->tasks, q->sync_id, 0);
+
+	lower_to(&q->out->written, task->upto);
+	if (is_captured)
+		lower_to(&q->out->echoed,
+			 holds_position(q->tasks, task->id, 0, at));
+	q->out->has_stopped |= is_stopped;
+	return is_stopped ? UINT64_MAX : at;
+}
+
+void peers_read_progress(const struct kv *kv, void *arg)
+{
+	const struct progress_query *q = arg;
+	const Synod__Definition__Sync *sync =
+		catalog_sync(q->catalog, q->sync_id);
+	const bool has_echoes =
+		sync && sync->is_two_way && !sync_is_shadow(sync);
+	struct sync_progress *out = q->out;
+
+	*out = (struct sync_progress){.written = UINT64_MAX,
+				      .retained = UINT64_MAX,
+				      .echoed = UINT64_MAX,
+				      .paced = UINT64_MAX};
+	for (size_t i = 0; i < q->tasks->n; i++) {
+		const struct task *task = &q->tasks->list[i];
+
+		if (task_kind(task->id) != TASK_APPLY ||
+		    task_sync(task->id) != q->sync_id)
+			continue;
+		if (has_echoes && task_connection(task->id) == q->source_id) {
+			out->owes_echo =
+				ledger_seen(kv, task->id) < task->applied;
+			continue;
+		}
+		lower_to(&out->retained, holds_position(q->tasks, task->id, 0,
+							task_low_index(task)));
+		lower_to(&out->paced, add_target(kv, q, task, has_echoes));
+	}
+	out->are_all_stopped = out->has_stopped && out->paced == UINT64_MAX;
+	if (out->are_all_stopped)
+		out->paced =
+			out->written < out->echoed ? out->written : out->echoed;
+	if (out->retained != UINT64_MAX)
+		out->retained_bytes = backlog_bytes_after(kv, out->retained);
 }
 
 struct holding_query {

@@ -15,6 +15,30 @@ uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
 bool peers_is_hindered(const struct tasks *tasks, const struct catalog *catalog,
 		       uint32_t self_id, uint32_t sync_id);
 
+/* How far the targets of a sync have taken the changes of one source. A
+ * position is UINT64_MAX if no target counts for it. */
+struct sync_progress {
+	uint64_t written;  /* by all targets */
+	uint64_t retained; /* later entries must stay in the log */
+	uint64_t echoed;   /* rows of later entries stay in the state */
+	/* Written, and in a bidirectional sync echoed, by the targets that are
+	 * working. If none is, all count. */
+	uint64_t paced;
+	uint64_t retained_bytes; /* of the log after `retained`, of all syncs */
+	bool has_stopped, are_all_stopped; /* paused or failing */
+	bool owes_echo; /* the source has yet to report a write to it */
+};
+
+struct progress_query {
+	const struct tasks *tasks;
+	const struct catalog *catalog;
+	uint32_t source_id, sync_id;
+	struct sync_progress *out;
+};
+
+/* A callback of task_ports.state, whose argument is a progress_query. */
+void peers_read_progress(const struct kv *kv, void *arg);
+
 struct task_ports;
 /* The targets for which the table is held or still catching up. The positions
  * above do not apply to the table there. */

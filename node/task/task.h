@@ -22,6 +22,7 @@
 #include "cluster/core/tasks.h"
 #include "connectors/interface/connector.h"
 #include "node/script/script.h"
+#include "node/task/stores.h"
 
 enum task_state {
 	TASK_STARTING,
@@ -152,6 +153,7 @@ struct task_stranded {
 };
 
 struct history_log;
+struct sync_progress; /* peer_progress.h */
 
 /* What the node does for a task. Called on the task's thread. */
 struct task_ports {
@@ -232,6 +234,11 @@ struct task_ports {
 	uint64_t (*seen)(void *ctx);
 	/* Retention wants to forget, and may not. NULL: nobody can tell. */
 	bool (*is_log_pinned)(void *ctx);
+	/* Both, or NULL: then there is no flow control. The second reads the
+	 * state, and tells how far the targets of a sync are. */
+	struct task_stores (*stores)(void *ctx);
+	void (*progress)(void *ctx, uint32_t sync_id,
+			 struct sync_progress *out);
 	/* The state, lent for the call. It may be a moment old: the entry up to
 	 * which it knows all. Any thread. NULL: nobody can tell. */
 	uint64_t (*state)(void *ctx,
@@ -360,6 +367,12 @@ static inline uint64_t task_row_digest(uint32_t table_id, struct bytes key)
 {
 	return digest64(key.data, key.len) +
 	       table_id * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+static inline struct task_stores task_stores(const struct task_ports *ports)
+{
+	return ports->stores ? ports->stores(ports->ctx)
+			     : (struct task_stores){0};
 }
 
 /* Has a capture read all rows of the table? As of this entry. */

@@ -8,7 +8,11 @@
 #include "connectors/common/table/row_filter.h"
 #include "proto/keyless.h"
 
-enum { LOADER_ARENA_BYTES = 64 << 10 };
+enum {
+	LOADER_ARENA_BYTES = 64 << 10,
+	WAIT_REST_US = 10 * 1000,
+	STOPPED_REST_US = 500 * 1000,
+};
 
 void loader_init(struct loader *l, const struct load_source *source,
 		 struct capture_handle *handle,
@@ -32,6 +36,7 @@ void loader_reset(struct loader *l)
 	loader_leave_table(l);
 	load_read_close(l, &l->answer);
 	key_lookup_clear(&l->lookup);
+	l->rest_us = 0;
 	free(l->order);
 	l->order = NULL;
 }
@@ -49,6 +54,31 @@ void loader_free(struct loader *l)
 void loader_figures(const struct loader *l, struct capture_figures *out)
 {
 	load_figures(&l->count, l->table, l->tables, l->setup, out);
+}
+
+/* -- flow control ---------------------------------------------------------- */
+static enum bulk_pace pace_of(const struct loader *l,
+			      const struct connector_table *t)
+{
+	const struct capture_callbacks *task = &l->setup->callbacks;
+
+	return task->pace ? task->pace(task->ctx, t->table->id) : BULK_GO;
+}
+
+enum bulk_pace loader_pace(struct loader *l)
+{
+	const enum bulk_pace pace = pace_of(l, l->table);
+
+	if (pace != BULK_GO)
+		l->rest_us =
+			connector_now_us() +
+			(pace == BULK_WAIT ? WAIT_REST_US : STOPPED_REST_US);
+	return pace;
+}
+
+bool loader_is_resting(const struct loader *l)
+{
+	return l->rest_us && connector_now_us() < l->rest_us;
 }
 
 /* -- choosing a table ------------------------------------------------------ */
@@ -83,19 +113,52 @@ void loader_enter_table(struct loader *l, const struct connector_table *t)
 	l->count.n_begun = l->count.n_loaded;
 }
 
-/* Returns the first table that needs a load, or NULL. Ordering the tables takes
- * catalog queries, so it waits until there is such a table. */
+static bool needs_load(const struct loader *l, const struct connector_table *t)
+{
+	const struct position_table *at =
+		position_find(l->tables, t->table->id);
+
+	return at && at->state == POSITION_LOADING && !t->is_load_put_off;
+}
+
+/* Returns the first table that needs a load and whose targets have not stopped,
+ * else any that needs one, or NULL. Ordering the tables takes catalog queries,
+ * so it waits until there is such a table. */
 static const struct connector_table *find_due_table(struct loader *l)
 {
 	const size_t n = l->setup->n_tables;
-	size_t place = load_next_table(l->tables, l->setup, l->order);
+	const struct connector_table *stopped = NULL;
 
-	if (place < n && !l->order && l->source->order) {
+	if (load_next_table(l->tables, l->setup, NULL) == n)
+		return NULL;
+	if (!l->order && l->source->order) {
 		l->order = mem_zero(n + 1, sizeof *l->order);
 		l->source->order(l->handle, l->order);
-		place = load_next_table(l->tables, l->setup, l->order);
 	}
-	return place < n ? &l->setup->tables[place] : NULL;
+	for (size_t i = 0; i < n; i++) {
+		const struct connector_table *t =
+			&l->setup->tables[l->order ? l->order[i] : i];
+
+		if (!needs_load(l, t))
+			continue;
+		if (pace_of(l, t) != BULK_STOPPED)
+			return t;
+		if (!stopped || t == l->table)
+			stopped = t;
+	}
+	return stopped;
+}
+
+/* An exact source keeps nothing between steps and may roll its position back,
+ * so the position decides. A table without a key would have to start over. */
+static bool keeps_table(const struct loader *l)
+{
+	if (!l->table)
+		return false;
+	if (load_read_is_exact(l))
+		return keyless_is(l->table->table) && needs_load(l, l->table);
+	return l->n_rereads || l->is_external || l->keyless.table ||
+	       pace_of(l, l->table) != BULK_STOPPED;
 }
 
 int loader_choose(struct loader *l, struct err *e)
@@ -104,11 +167,10 @@ int loader_choose(struct loader *l, struct err *e)
 
 	if (l->chunk.is_open)
 		return 1;
-	/* An exact source keeps nothing between steps and may roll its position
-	 * back, so the position alone decides. */
-	const struct connector_table *t = l->table && !load_read_is_exact(l)
-						  ? l->table
-						  : find_due_table(l);
+	if (loader_is_resting(l))
+		return 0;
+	const struct connector_table *t =
+		keeps_table(l) ? l->table : find_due_table(l);
 	int rc = t ? load_read_is_allowed(l, t, e) : 0;
 
 	if (rc <= 0 || t == l->table)
@@ -291,6 +353,8 @@ static int step_keyed_table(struct loader *l, struct position_table *at,
 	struct load_read *r = &l->chunk;
 	int rc = 1;
 
+	if (loader_is_idle(l) && loader_pace(l) != BULK_GO)
+		return 0;
 	if (!r->is_open) {
 		l->row.values = NULL;
 		rc = l->n_rereads ? open_rereads(l, e)
@@ -324,6 +388,9 @@ static int step_keyed_table(struct loader *l, struct position_table *at,
 static int step_keyless_table(struct loader *l, struct position_table *at,
 			      const struct load_room *room, struct err *e)
 {
+	if ((!l->keyless.table || l->keyless.snapshot.reader) &&
+	    loader_pace(l) != BULK_GO)
+		return 0;
 	if (!l->keyless.table) {
 		struct keyless_snapshot snapshot = {0};
 		const int rc = l->source->open_snapshot(l->handle, &l->chunk,

@@ -29,6 +29,9 @@
  *   read_keys    returns the updated row 13
  *   await, check 13 is emitted, and the position moves to 13
  *
+ * A chunk is read only when flow control allows it (capture_callbacks.pace). If
+ * the targets of a table have stopped, the tables of other syncs go first.
+ *
  * Call the step functions between source transactions, from one thread. */
 #ifndef CONNECTORS_COMMON_STREAM_LOADER_H
 #define CONNECTORS_COMMON_STREAM_LOADER_H
@@ -63,6 +66,7 @@ struct loader {
 	struct load_row *found; /* the requested keys, then equal ones */
 	size_t n_found, next_found;
 	struct value_buf scratch;
+	int64_t rest_us; /* flow control is not asked again before */
 };
 
 /* The driver borrows all arguments until loader_free. */
@@ -84,6 +88,11 @@ int loader_choose(struct loader *l, struct err *e);
  * Returns 1 if the position must be reported, even without rows; 0 if the load
  * waits; or an error, which leaves the writer and the position unchanged. */
 int loader_step(struct loader *l, const struct load_room *room, struct err *e);
+/* Asks flow control whether more rows of l->table may be read. loader_step does
+ * so itself. */
+enum bulk_pace loader_pace(struct loader *l);
+/* Returns true for a moment after a refusal, so that a poll can sleep. */
+bool loader_is_resting(const struct loader *l);
 /* Forgets the open chunk and the queued re-reads. */
 void loader_discard(struct loader *l);
 /* Also forgets the table, which is chosen again if it still needs a load. */

@@ -5,6 +5,9 @@ static const char *const actions[] = {[DEFINE_BACKLOG_RESYNC] = "resync",
 				      [DEFINE_BACKLOG_HOLD] = "hold",
 				      NULL};
 
+static const char *const transactions[] = {
+	[DEFINE_LARGE_WAIT] = "wait", [DEFINE_LARGE_SPLIT] = "split", NULL};
+
 const struct config_field define_backlog_fields[] = {
 	{.name = "limit",
 	 .kind = FIELD_SIZE,
@@ -23,5 +26,13 @@ const struct config_field define_backlog_fields[] = {
 		"an existing sync keeps its setting.",
 	 KEYED(define_backlog, at_limit, at_limit_key),
 	 .words = actions},
+	{.name = "large_transactions",
+	 .kind = FIELD_WORD,
+	 .doc = "What happens to a source transaction that does not fit in the change log or the state. "
+		"`wait`: its source waits for a higher limit, unless other syncs would then fill the log. "
+		"`split`: the targets commit it in several parts. "
+		"Default: `wait`.",
+	 KEYED(define_backlog, large, large_key),
+	 .words = transactions},
 	{0},
 };

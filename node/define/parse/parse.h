@@ -246,11 +246,12 @@ enum define_load { LOAD_MERGE, LOAD_NONE };
 enum define_base { BASE_IN_FLIGHT, BASE_KEEP };
 
 enum { DEFINE_BACKLOG_RESYNC, DEFINE_BACKLOG_HOLD };
+enum { DEFINE_LARGE_WAIT, DEFINE_LARGE_SPLIT };
 
 struct define_backlog {
 	int64_t limit;
-	int at_limit;
-	const struct yaml_node *limit_key, *at_limit_key;
+	int at_limit, large;
+	const struct yaml_node *limit_key, *at_limit_key, *large_key;
 };
 
 enum { DEFINE_SCHEMA_MIRROR = SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE + 1 };

@@ -11,8 +11,9 @@ const char *compare_backlog_text(struct define_plan *p,
 
 	if (s->backlog_limit)
 		config_value_put_size((int64_t)s->backlog_limit, limit);
-	return line_format(p, "%s at %s", s->skips_backlog ? "resync" : "hold",
-			   limit);
+	return line_format(
+		p, "%s at %s%s", s->skips_backlog ? "resync" : "hold", limit,
+		s->splits_transactions ? ", large transactions are split" : "");
 }
 
 const char *compare_batching_text(struct define_plan *p,

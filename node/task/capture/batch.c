@@ -209,7 +209,8 @@ bool capture_batch_send(struct capture *c)
 		forget_unsent(c);
 		return true;
 	}
-	int rc = bring_batch_cargo(c);
+	c->full_store = capture_flow_find_full(c);
+	int rc = c->full_store ? ERR_FULL : bring_batch_cargo(c);
 	if (rc == 0)
 		rc = c->ports->propose(c->ports->ctx, c->unsent, f->ticket);
 	if (rc == ERR_FULL)
@@ -219,6 +220,7 @@ bool capture_batch_send(struct capture *c)
 	c->is_full = false; /* here; what the leader says comes as its fate */
 	f->deadline_us = capture_now(c) + (int64_t)LIMIT_PROPOSAL_MS * 1000 +
 			 task_cargo_us(c->cargo.bytes);
+	capture_flow_sent(c);
 	forget_unsent(c);
 	return true;
 }

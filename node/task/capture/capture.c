@@ -35,6 +35,7 @@ static struct reconcile_context *new_reconciliation(struct capture *c)
 		.is_accepted = are_batches_accepted,
 		.reposition = capture_batch_reposition,
 		.report = report_reconciliation,
+		.pace = capture_flow_pace,
 	};
 
 	return reconcile_new(c->spec, c->ports, &host);
@@ -87,6 +88,7 @@ void capture_free(struct capture *c)
 	blob_unref(c->unsent);
 	cargo_list_free(&c->cargo);
 	window_free(&c->window);
+	capture_flow_free(&c->flow);
 	task_tables_free(&c->tables);
 	value_buf_free(&c->proposed);
 	value_buf_free(&c->position);
@@ -218,6 +220,8 @@ static void count_taken(struct capture *c, const struct flight *f)
 	if (f->n_changes)
 		c->ports->count(c->ports->ctx, &count);
 	capture_stall_taken(c);
+	capture_flow_accepted(c, f);
+	window_note_trip(&c->window, count.took_us);
 }
 
 static uint64_t read_ledger(struct capture *c)
@@ -336,6 +340,7 @@ static bool is_ledger_ready(struct capture *c)
 	if (decided < last || decided < c->spec->epoch)
 		return false;
 	window_clear(&c->window);
+	capture_flow_restart(c);
 	/* A gap belongs to the position at which it was found, which may name
 	 * its tables. If the ledger's has one too, the source reports it. */
 	if (c->is_gap && reconcile_can_resync(c->reconcile) &&
@@ -546,7 +551,7 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 	    wait_ms > CAPTURE_ADAPTER_POLL_MS)
 		wait_ms = CAPTURE_ADAPTER_POLL_MS;
 	if (wait_ms > CAPTURE_RECONCILE_POLL_MS &&
-	    reconcile_is_busy(c->reconcile))
+	    (reconcile_is_busy(c->reconcile) || capture_flow_is_waiting(c)))
 		wait_ms = CAPTURE_RECONCILE_POLL_MS;
 	change_writer_clear(&c->writer);
 	c->writer.is_apart_later = c->convert || c->translate;
@@ -622,7 +627,7 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 	if (settle_window(c, &e))
 		return handle_error(c, &e);
 	if (capture_full_is_long(c, &e))
-		return fail_and_retry(c, &e, capture_full_hint);
+		return fail_and_retry(c, &e, capture_full_hint(c->full_store));
 	if (c->is_torn && capture_refused_find(c, &e))
 		return fail_and_retry(c, &e, capture_refused_hint);
 	if (c->is_torn || !reconcile_is_started(c->reconcile))
@@ -644,6 +649,7 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 		return CAPTURE_POLL_MS * 1000;
 	capture_stall_step(c);
 	capture_refused_step(c);
+	capture_flow_step(c);
 	if (reconcile_step(c->reconcile, &e) || capture_spans_step(c, &e))
 		return handle_error(c, &e);
 	return poll_source(c, wait_ms);

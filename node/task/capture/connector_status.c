@@ -217,6 +217,7 @@ struct capture_callbacks capture_callbacks(struct capture *c)
 		.is_written = is_written,
 		.is_mapped = is_mapped,
 		.have_loads_arrived = have_loads_arrived,
+		.pace = capture_flow_pace,
 		.report = on_report,
 		.event = on_event,
 		.altered = on_altered,

@@ -3,10 +3,15 @@
  * read its log, and we would not even notice that it asks. */
 #include "node/task/capture/inner.h"
 
-const char capture_full_hint[] =
-	"synodctl sync lag  # shows which target is behind; fix that target, "
-	"or raise the log limit (synodctl limit set log SIZE); synodctl "
-	"status reports a full disk";
+const char *capture_full_hint(enum store_kind kind)
+{
+	return kind == STORE_STATE
+		       ? "synodctl sync lag  # shows which side is behind; fix that side, "
+			 "or raise the state limit (synodctl limit set state SIZE)"
+		       : "synodctl sync lag  # shows which target is behind; fix that target, "
+			 "or raise the log limit (synodctl limit set log SIZE); "
+			 "synodctl status reports a full disk";
+}
 
 void capture_full_note(struct capture *c, int code)
 {
@@ -21,9 +26,15 @@ bool capture_full_is_long(const struct capture *c, struct err *e)
 {
 	if (!c->is_full || capture_now(c) - c->full_since_us < CAPTURE_FULL_US)
 		return false;
-	err_set(e, ERR_FULL,
-		"the change log is full (limits.log or its disk); the source "
-		"is disconnected until space is available");
+	if (c->full_store)
+		err_set(e, ERR_FULL,
+			"the %s is nearly full; "
+			"the source keeps its changes, and is disconnected until space is available",
+			store_name(c->full_store));
+	else
+		err_set(e, ERR_FULL,
+			"the change log is full (limits.log or its disk); "
+			"the source is disconnected until space is available");
 	return true;
 }
 

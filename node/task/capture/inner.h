@@ -108,6 +108,19 @@ struct connector_status {
 	size_t n_loaded;
 };
 
+/* Flow control: capture/flow.c. */
+struct capture_flow {
+	struct sync_flow *syncs;
+	size_t n;
+	uint64_t start_index;      /* the log's end when this owner began */
+	struct task_stores stores; /* when a batch was last offered */
+	/* The store that had no room when bulk work last asked, when that was,
+	 * and when it last had room or was not wanted. */
+	enum store_kind short_store;
+	int64_t asked_us, roomy_us;
+	int64_t waited_us; /* when bulk work last waited for a working target */
+};
+
 enum {
 	CAPTURE_SPANS = 8,
 	/* A stamp further ahead of our clock is set back to it. */
@@ -159,6 +172,10 @@ struct capture {
 	 * 0: the last one did. */
 	bool is_full;
 	int64_t full_since_us;
+	/* Flow control holds the batch back for this store. STORE_NONE: the
+	 * node or the leader has refused it. */
+	enum store_kind full_store;
+	struct capture_flow flow;
 	struct capture_pause *pauses;
 	size_t n_pauses;
 	uint32_t checked_writer; /* the apply task of the latest foreign echo */
@@ -240,6 +257,22 @@ void capture_batch_drop_unsent(struct capture *c);
 /* False: they may. Said as an event when it changes. */
 bool capture_clock_is_off(struct capture *c);
 
+/* -- capture/flow.c: how much may be logged -------------------------------- */
+void capture_flow_free(struct capture_flow *f);
+/* Returns the store for which the youngest batch must wait, if any. */
+enum store_kind capture_flow_find_full(struct capture *c);
+/* After that, the batch was proposed. Its changes are still in the writer. */
+void capture_flow_sent(struct capture *c);
+void capture_flow_accepted(struct capture *c, const struct flight *f);
+/* No batch is in flight, and the source is about to start. */
+void capture_flow_restart(struct capture *c);
+/* Implements capture_callbacks.pace. */
+enum bulk_pace capture_flow_pace(void *capture, uint32_t table_id);
+/* Will bulk work want to go on in a moment? */
+bool capture_flow_is_waiting(const struct capture *c);
+/* Between two polls: reports bulk work that waits for space. */
+void capture_flow_step(struct capture *c);
+
 /* -- capture/form.c: one table in several syncs ---------------------------- */
 /* Of those that the source calls so, the next one that the error concerns;
  * behind NULL: the first, and there is one. */
@@ -252,7 +285,7 @@ capture_form_next(const struct capture *c, const char *table,
 void capture_full_note(struct capture *c, int code);
 /* For so long that the source should not be held meanwhile. e says it. */
 bool capture_full_is_long(const struct capture *c, struct err *e);
-extern const char capture_full_hint[];
+const char *capture_full_hint(enum store_kind kind);
 /* The source is closed. True: it may be opened; else wait_us from now. */
 bool capture_full_is_over(struct capture *c, int64_t *wait_us);
 

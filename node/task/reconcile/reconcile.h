@@ -51,6 +51,8 @@ struct reconcile_host {
 			   const struct bytes *tail);
 	/* Shows a problem in the task's status, or clears it if e is NULL. */
 	void (*report)(void *ctx, const struct err *e, const char *hint);
+	/* As capture_callbacks.pace. NULL: nothing has to wait. */
+	enum bulk_pace (*pace)(void *ctx, uint32_t table_id);
 };
 
 /* Can a source of this type list its keys and look up their rows? */

@@ -149,6 +149,11 @@ void resolve_backlog(struct compile *c, const struct sync_work *w)
 
 	w->out->backlog_limit = (uint64_t)b->limit;
 	w->out->has_no_key_index = !w->text->has_key_index;
+	w->out->splits_transactions = b->large == DEFINE_LARGE_SPLIT;
+	if (w->out->splits_transactions && c->env->level < LEVEL_SPLITS)
+		config_problem_add(
+			c->problems, b->large_key->place, PROBLEM_CONFLICT,
+			"'large_transactions' requires all nodes to be upgraded; finish the upgrade, or remove it");
 	if (w->out->is_two_way)
 		survey_sides(c, w, &s);
 	for (size_t i = 0; !w->out->is_two_way && i < w->out->n_tables; i++)

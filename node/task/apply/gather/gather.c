@@ -18,6 +18,7 @@ void gather_stage_open(struct apply *a)
 {
 	CHECK(net_current_phase(a) == NET_OFF);
 	a->gather->load = (struct load_txn){0};
+	a->gather->oversize = (struct oversize){0};
 	interval_begin(a);
 	schedule_begin(a);
 }
@@ -36,6 +37,7 @@ void gather_stage_free(struct apply *a)
 void gather_written(struct apply *a)
 {
 	load_txn_written(a);
+	oversize_clear(a);
 	interval_written(a);
 	net_written(a);
 }
@@ -194,7 +196,8 @@ int gather_group(struct apply *a, bool *has_more, struct err *e)
 	interval_find_end(a);
 	for (size_t i = 0; i < look_max(a) && !is_done(a); i++) {
 		rc = gate_next_entry(a, g->at, &entry, &upto, e);
-		if (rc == 0 && gate_cut_transaction(a, upto))
+		if (rc == 0 && (gate_cut_transaction(a, upto) ||
+				(g->open && oversize_step(a))))
 			return 0;
 		if (rc == 0) {
 			*has_more = false;

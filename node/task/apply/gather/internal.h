@@ -63,11 +63,19 @@ struct net {
 	unsigned n_failures;   /* batches in a row that an error interrupted */
 };
 
+/* An unfinished transaction while a store is nearly full. */
+struct oversize {
+	uint64_t heard_index; /* group.heard_index */
+	int64_t since_us;     /* it has not grown since then; or 0 */
+	bool is_reported;
+};
+
 struct gather_stage {
 	struct load_txn load;
 	struct write_interval interval;
 	struct schedule schedule;
 	struct net net;
+	struct oversize oversize;
 	/* Sources of segments that had left the sync when the target opened. */
 	connection_set removed;
 };
@@ -93,6 +101,13 @@ void piece_begin_scan(struct apply *a);
 void piece_end_scan(struct apply *a, uint64_t end);
 /* Reads the next piece into the group. Returns 1, or an error of the log. */
 int piece_read(struct apply *a, struct err *e);
+
+/* -- oversize.c ------------------------------------------------------------ */
+/* Call it at the end of the log. Returns true if it has split a transaction,
+ * and the group is to be read again. */
+bool oversize_step(struct apply *a);
+/* Withdraws its report. */
+void oversize_clear(struct apply *a);
 
 /* -- load_txn.c, interval.c ------------------------------------------------ */
 /* These set the end of the load or interval, once it is known. */

@@ -44,11 +44,22 @@ static uint64_t end_of_load(const struct apply *a)
 	return end;
 }
 
+/* Flow control would hold the rest of the load for ever. */
+static bool lacks_space(const struct apply *a)
+{
+	const struct task_stores s = task_stores(a->ports);
+
+	return store_reaches(s.log, LIMIT_BULK_LOG_PERCENT) ||
+	       (apply_sync(a) && apply_sync(a)->is_two_way &&
+		store_reaches(s.state, LIMIT_BULK_STATE_PERCENT));
+}
+
 void load_txn_find_end(struct apply *a)
 {
 	if (a->gather->load.state == LOAD_TXN_ON &&
 	    a->gather->load.end == UINT64_MAX)
-		a->gather->load.end = end_of_load(a);
+		a->gather->load.end =
+			lacks_space(a) ? apply_decided(a) : end_of_load(a);
 }
 
 static bool is_for_load(const struct apply *a,

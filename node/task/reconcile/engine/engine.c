@@ -306,10 +306,23 @@ static int step_compare(struct job *j, struct err *e)
 	return rc == BACKGROUND_PAUSED ? STEP_YES : rc ? STEP_FAILED : STEP_NO;
 }
 
+/* A stranded row is looked up to end a dead letter, which frees space. */
+static bool must_wait_for_targets(const struct reconcile_job *s)
+{
+	const struct reconcile_host *host = &s->context->host;
+
+	return host->pace && s->cause != &cause_stranded &&
+	       s->cause != &cause_verify && s->cause != &cause_key_index &&
+	       host->pace(host->ctx, s->request.item.table->table->id) !=
+		       BULK_GO;
+}
+
 static int step_decide(struct job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
+	if (must_wait_for_targets(s))
+		return STEP_WAIT;
 	j->batch.is_deferred = j->batch.are_missing && j->shared.has_children;
 	if (s->cause->decide && !s->cause->decide(s, &j->batch))
 		return STEP_WAIT;

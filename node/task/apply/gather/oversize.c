@@ -1,0 +1,117 @@
+/* A source transaction is written only when its end is in the log. If it fills
+ * the log or the state first, flow control holds its source, and the end never
+ * comes. The task then asks for a higher limit, or commits what it has read. */
+#include "cluster/core/backlog.h"
+#include "node/task/apply/gather/internal.h"
+
+enum { REPORT_US = 2 * 1000 * 1000 };
+
+struct pinned {
+	uint64_t index, bytes;
+};
+
+static void read_pinned(const struct kv *kv, void *arg)
+{
+	struct pinned *p = arg;
+
+	p->bytes = backlog_bytes_after(kv, p->index);
+}
+
+/* The log is freed from its beginning, so other sources would soon stop too. */
+static bool endangers_others(const struct apply *a, struct store_usage log)
+{
+	struct pinned p = {.index = a->upto};
+
+	if (!a->ports->state || !store_reaches(log, LIMIT_SPLIT_PERCENT))
+		return false;
+	a->ports->state(a->ports->ctx, read_pinned, &p);
+	return p.bytes >= log.quota / 2;
+}
+
+static enum store_kind find_tight_store(const struct apply *a,
+					const struct task_stores *s)
+{
+	if (store_reaches(s->log, LIMIT_TIGHT_PERCENT))
+		return STORE_LOG;
+	return apply_sync(a)->is_two_way &&
+			       store_reaches(s->state, LIMIT_TIGHT_PERCENT)
+		       ? STORE_STATE
+		       : STORE_NONE;
+}
+
+static const char *open_source(const struct apply *a)
+{
+	return catalog_name(a->spec->catalog, connection_first(a->group.open),
+			    "a former source");
+}
+
+static void report_oversize(struct apply *a, enum store_kind store)
+{
+	struct err e = {0};
+
+	err_set(&e, ERR_FULL,
+		"a transaction of %.63s does not fit in the %s, so that source is waiting; nothing is lost",
+		open_source(a), store_name(store));
+	task_report(
+		a->ports, &e,
+		store == STORE_LOG
+			? "synodctl limit set log SIZE  # or commit it in parts: "
+			  "set `backlog: { large_transactions: split }` in the sync"
+			: "synodctl limit set state SIZE  # or commit it in parts: "
+			  "set `backlog: { large_transactions: split }` in the sync");
+}
+
+static void split_oversize(struct apply *a, enum store_kind store)
+{
+	task_event(
+		a->ports, "transaction_split", NULL,
+		"a transaction of %.63s does not fit in the %s, and is committed in parts; no change is lost",
+		open_source(a), store_name(store));
+	a->cut_upto = a->group.at;
+	large_clear(a);
+}
+
+void oversize_clear(struct apply *a)
+{
+	struct oversize *o = &a->gather->oversize;
+
+	if (o->is_reported)
+		task_report(a->ports, NULL, NULL);
+	*o = (struct oversize){0};
+}
+
+bool oversize_step(struct apply *a)
+{
+	struct oversize *o = &a->gather->oversize;
+	const struct group *g = &a->group;
+	const struct task_stores stores = task_stores(a->ports);
+	const enum store_kind store =
+		g->open && !g->n_complete && !a->large.end && apply_sync(a)
+			? find_tight_store(a, &stores)
+			: STORE_NONE;
+
+	if (!store || o->heard_index != g->heard_index) {
+		oversize_clear(a);
+		o->heard_index = g->heard_index;
+	}
+	if (!store)
+		return false;
+	if (!o->since_us)
+		o->since_us = apply_now(a);
+	/* A source also waits while earlier transactions are being freed. */
+	if (apply_now(a) - o->since_us < REPORT_US)
+		return false;
+	if (apply_sync(a)->splits_transactions ||
+	    endangers_others(a, stores.log)) {
+		split_oversize(a, store);
+		oversize_clear(a);
+		return true;
+	}
+	/* The task is not stuck, and must not be skipped at its backlog limit.
+	 */
+	apply_note_progress(a);
+	if (!o->is_reported)
+		report_oversize(a, store);
+	o->is_reported = true;
+	return false;
+}

@@ -1,0 +1,321 @@
+/* Flow control of a capture (docs/internals/design/flow-control.md). Bulk work
+ * reads only as fast as the targets write. When the log or the state runs short
+ * of space, the sources that fill it wait, and the others go on. */
+#include <stdlib.h>
+
+#include "node/task/capture/inner.h"
+#include "node/task/capture/lane.h"
+#include "node/task/peer_progress.h"
+
+enum {
+	/* The record of a bidirectional row takes this, beside its values. */
+	ROW_STATE_BYTES = 200,
+	/* Shares of a quota: the largest window, the backlog of a source that
+	 * counts as light, and the smallest window. */
+	WINDOW_MAX_DIVISOR = 8,
+	LIGHT_DIVISOR = 16,
+	WINDOW_MIN_DIVISOR = 32,
+	GRAINS_PER_WINDOW = 16,
+	/* The progress of the targets is read this often while it is awaited,
+	 * and otherwise if the lane has so many marks. */
+	AWAITED_US = 20 * 1000,
+	ROUTINE_US = 250 * 1000,
+	ROUTINE_MARKS = 32,
+	DEADLOCK_US = 2 * 1000 * 1000,
+	REPORT_US = 5 * 1000 * 1000,
+};
+
+struct sync_flow {
+	uint32_t sync_id;
+	bool is_two_way;
+	struct lane lane;
+	struct sync_progress progress;
+	int64_t read_us; /* of that progress */
+	/* Earlier owners of the task logged at most so much, up to this entry.
+	 */
+	uint64_t inherited_bytes, inherited_index;
+};
+
+void capture_flow_free(struct capture_flow *f)
+{
+	for (size_t i = 0; i < f->n; i++)
+		lane_free(&f->syncs[i].lane);
+	free(f->syncs);
+}
+
+/* -- the backlog of one sync ----------------------------------------------- */
+static uint64_t least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static struct window_bounds bounds_of(const struct sync_flow *s,
+				      const struct task_stores *stores)
+{
+	const uint64_t quota =
+		s->is_two_way ? least(stores->log.quota, stores->state.quota)
+			      : stores->log.quota;
+
+	return (struct window_bounds){
+		least(LIMIT_BULK_WINDOW_BYTES_MIN, quota / WINDOW_MIN_DIVISOR),
+		least(LIMIT_BULK_WINDOW_BYTES_MAX, quota / WINDOW_MAX_DIVISOR)};
+}
+
+static void read_progress(struct capture *c, struct sync_flow *s,
+			  const struct task_stores *stores, int64_t age_us)
+{
+	const struct sync_progress *p = &s->progress;
+	const int64_t now_us = capture_now(c);
+
+	if (now_us - s->read_us < age_us)
+		return;
+	s->read_us = now_us;
+	c->ports->progress(c->ports->ctx, s->sync_id, &s->progress);
+	lane_pace(&s->lane, p->paced, bounds_of(s, stores), now_us);
+	lane_forget(&s->lane, least(p->retained, p->echoed));
+}
+
+static struct sync_flow *flow_of_sync(struct capture *c,
+				      const Synod__Definition__Sync *sync,
+				      const struct task_stores *stores)
+{
+	struct capture_flow *f = &c->flow;
+
+	for (size_t i = 0; i < f->n; i++)
+		if (f->syncs[i].sync_id == sync->id)
+			return &f->syncs[i];
+	f->syncs = mem_grow(f->syncs, (f->n + 1) * sizeof *f->syncs);
+	struct sync_flow *s = &f->syncs[f->n++];
+
+	*s = (struct sync_flow){.sync_id = sync->id,
+				.is_two_way = sync->is_two_way,
+				.inherited_index = f->start_index};
+	read_progress(c, s, stores, 0);
+	s->inherited_bytes = s->progress.retained_bytes;
+	return s;
+}
+
+static uint64_t backlog_after(const struct sync_flow *s, uint64_t index)
+{
+	return lane_bytes_after(&s->lane, index) +
+	       (index < s->inherited_index ? s->inherited_bytes : 0);
+}
+
+/* -- counting -------------------------------------------------------------- */
+static void count_table(struct capture *c, uint32_t table_id, uint64_t bytes,
+			uint64_t n_rows)
+{
+	const struct catalog_table *t =
+		catalog_table(c->spec->catalog, table_id);
+
+	if (!t)
+		return;
+	const struct task_stores *stores = &c->flow.stores;
+	struct sync_flow *s = flow_of_sync(c, t->sync, stores);
+
+	lane_add(&s->lane, window_at(&c->window, c->window.n - 1)->ticket,
+		 bytes + (s->is_two_way ? n_rows * ROW_STATE_BYTES : 0),
+		 bounds_of(s, stores).min / GRAINS_PER_WINDOW);
+	if (s->lane.n >= ROUTINE_MARKS)
+		read_progress(c, s, stores, ROUTINE_US);
+}
+
+void capture_flow_sent(struct capture *c)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change row;
+	uint32_t table_id = 0;
+	/* Large values are not looked up by row, and go to the first table. */
+	uint64_t bytes = c->cargo.bytes, n_rows = 0;
+
+	if (!c->ports->stores)
+		return;
+	change_reader_init(&r, value_buf_view(&c->writer.buf));
+	while (change_next_txn(&r, &txn) > 0) {
+		while (change_next(&r, &row) > 0) {
+			if (n_rows && row.table_id != table_id) {
+				count_table(c, table_id, bytes, n_rows);
+				bytes = n_rows = 0;
+			}
+			table_id = row.table_id;
+			bytes += row.whole.len;
+			n_rows++;
+		}
+	}
+	if (n_rows)
+		count_table(c, table_id, bytes, n_rows);
+}
+
+void capture_flow_accepted(struct capture *c, const struct flight *f)
+{
+	const uint64_t index = f->index ? f->index : capture_decided(c);
+
+	for (size_t i = 0; i < c->flow.n; i++)
+		lane_accept(&c->flow.syncs[i].lane, f->ticket, index);
+}
+
+void capture_flow_restart(struct capture *c)
+{
+	if (!c->flow.start_index)
+		c->flow.start_index = capture_decided(c);
+	for (size_t i = 0; i < c->flow.n; i++)
+		lane_withdraw(&c->flow.syncs[i].lane);
+}
+
+/* -- bulk work ------------------------------------------------------------- */
+/* An idle target reports its position rarely, so the inherited bytes count only
+ * if the targets have stopped. */
+static bool has_open_window(const struct sync_flow *s)
+{
+	const struct sync_progress *p = &s->progress;
+
+	return (p->are_all_stopped ? backlog_after(s, p->paced)
+				   : lane_bytes_after(&s->lane, p->paced)) <
+	       s->lane.window;
+}
+
+/* Returns the store that has no room for the sync's bulk work, if any. */
+static enum store_kind find_short_store(struct capture *c, struct sync_flow *s,
+					const struct task_stores *stores)
+{
+	if (store_reaches(stores->log, LIMIT_BULK_LOG_PERCENT))
+		return STORE_LOG;
+	if (!s->is_two_way ||
+	    !store_reaches(stores->state, LIMIT_BULK_STATE_PERCENT))
+		return STORE_NONE;
+	read_progress(c, s, stores, AWAITED_US);
+	return backlog_after(s, s->progress.echoed) < bounds_of(s, stores).min
+		       ? STORE_NONE
+		       : STORE_STATE;
+}
+
+enum bulk_pace capture_flow_pace(void *capture, uint32_t table_id)
+{
+	struct capture *c = capture;
+	struct capture_flow *f = &c->flow;
+	const struct catalog_table *t =
+		catalog_table(c->spec->catalog, table_id);
+
+	if (!c->ports->stores || !t)
+		return BULK_GO;
+	const struct task_stores stores = task_stores(c->ports);
+	struct sync_flow *s = flow_of_sync(c, t->sync, &stores);
+	const int64_t now_us = capture_now(c);
+
+	f->asked_us = now_us;
+	f->short_store = find_short_store(c, s, &stores);
+	if (!f->short_store)
+		f->roomy_us = now_us;
+	read_progress(c, s, &stores,
+		      has_open_window(s) ? ROUTINE_US : AWAITED_US);
+	if (!f->short_store && has_open_window(s))
+		return BULK_GO;
+	if (s->progress.are_all_stopped)
+		return BULK_STOPPED;
+	if (!f->short_store)
+		lane_widen(&s->lane, now_us);
+	f->waited_us = now_us;
+	return BULK_WAIT;
+}
+
+bool capture_flow_is_waiting(const struct capture *c)
+{
+	return c->flow.waited_us &&
+	       capture_now(c) - c->flow.waited_us < ROUTINE_US;
+}
+
+void capture_flow_step(struct capture *c)
+{
+	struct capture_flow *f = &c->flow;
+	const int code = c->connector_status.own.e.code;
+	const int64_t now_us = capture_now(c);
+	struct err e = {0};
+
+	if (!f->short_store || now_us - f->asked_us >= REPORT_US)
+		f->roomy_us = now_us;
+	if (now_us - f->roomy_us < REPORT_US) {
+		if (code == ERR_FULL)
+			capture_report(c, NULL, NULL);
+		return;
+	}
+	if (code)
+		return;
+	err_set(&e, ERR_FULL,
+		"a load or resynchronization is waiting for space in the %s; "
+		"other changes are still captured",
+		store_name(f->short_store));
+	capture_report(c, &e, capture_full_hint(f->short_store));
+}
+
+/* -- all changes ----------------------------------------------------------- */
+static bool is_light(const struct sync_flow *s, uint64_t index,
+		     struct store_usage store)
+{
+	return backlog_after(s, index) <= store.quota / LIGHT_DIVISOR;
+}
+
+/* Two sides that both wait would never reach their echoes, which follow their
+ * own changes in the stream. They may then use the rest of the quota. */
+static bool is_deadlocked(const struct capture *c, const struct sync_flow *s,
+			  const struct task_stores *stores)
+{
+	const struct sync_progress *p = &s->progress;
+
+	return p->owes_echo && !p->has_stopped &&
+	       stores->state.used < stores->state.quota &&
+	       capture_now(c) - s->lane.moved_us >= DEADLOCK_US &&
+	       lane_bytes_after(&s->lane, p->written) <
+		       bounds_of(s, stores).min;
+}
+
+/* A capture may be idle in a sync whose echoes it owes. */
+static void read_all_syncs(struct capture *c, const struct task_stores *stores)
+{
+	const Synod__Definition__Sync *last = NULL;
+
+	for (size_t i = 0; i < c->tables.n; i++) {
+		const Synod__Definition__Sync *sync =
+			catalog_table(c->spec->catalog,
+				      c->tables.list[i].table->id)
+				->sync;
+
+		if (sync != last)
+			read_progress(c, flow_of_sync(c, sync, stores), stores,
+				      AWAITED_US);
+		last = sync;
+	}
+}
+
+enum store_kind capture_flow_find_full(struct capture *c)
+{
+	const struct task_stores *stores = &c->flow.stores;
+	bool owes_echo = false;
+
+	c->flow.stores = task_stores(c->ports);
+	const bool is_log_tight =
+		store_reaches(stores->log, LIMIT_TIGHT_PERCENT);
+	const bool is_state_tight =
+		store_reaches(stores->state, LIMIT_TIGHT_PERCENT);
+
+	if ((!is_log_tight && !is_state_tight) || stores->is_awaited ||
+	    (c->writer.n_changes == 0 && c->writer.state_edits.len == 0))
+		return STORE_NONE;
+	read_all_syncs(c, stores);
+	for (size_t i = 0; i < c->flow.n; i++) {
+		const struct sync_flow *s = &c->flow.syncs[i];
+
+		if (is_log_tight &&
+		    !is_light(s, s->progress.retained, stores->log))
+			return STORE_LOG;
+		if (is_state_tight &&
+		    !is_light(s, s->progress.echoed, stores->state) &&
+		    !is_deadlocked(c, s, stores))
+			return STORE_STATE;
+		owes_echo |= s->progress.owes_echo;
+	}
+	return store_reaches(stores->state, LIMIT_LOG_FULL_PERCENT) &&
+			       !owes_echo
+		       ? STORE_STATE
+		       : STORE_NONE;
+}
