@@ -105,13 +105,13 @@ pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
 pkg_check_modules(CMARK REQUIRED IMPORTED_TARGET libcmark-gfm)
 pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
+pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(XML REQUIRED libxml-2.0)
 # Each of these brings one kind of connection, which is built when it is there.
 pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 pkg_check_modules(NATS IMPORTED_TARGET libnats)
 pkg_check_modules(LDAP IMPORTED_TARGET ldap)
 pkg_check_modules(MONGOC IMPORTED_TARGET libmongoc-1.0)
-pkg_check_modules(ZSTD IMPORTED_TARGET libzstd)
 find_program(PROTOC_C protoc-c REQUIRED)
 
 # Most of an unoptimized compilation is spent starting the compiler and reading

@@ -30,7 +30,7 @@ static const struct highest table[] = {
 	{COMMAND(expiry), {-1, -1, -1, -1, 7}},
 	{COMMAND(expiry__step), {-1, -1, -1, -1, 2}},
 	{COMMAND(assign), {7, 7, 8, 10, 10}},
-	{COMMAND(batch), {6, 9, 19, 23, 24}},
+	{COMMAND(batch), {6, 9, 19, 23, 24, 25}},
 	{COMMAND(snapshot_progress), {-1, -1, -1, 6, 6}},
 	{COMMAND(backfill), {-1, -1, -1, -1, 5}},
 	{COMMAND(snapshot), {-1, -1, -1, 10, 10}},

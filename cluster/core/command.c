@@ -1,11 +1,13 @@
 #include "cluster/core/command.h"
 
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/advice.h"
 #include "base/check.h"
 #include "proto/codec.h"
+#include "proto/compression.h"
 #include "proto/definition.pb-c.h"
 #include "proto/ids.h"
 #include "proto/level.h"
@@ -99,7 +101,12 @@ static bool append_lend(struct bytes in, struct bytes *value)
 
 /* -- a batch without a copy ------------------------------------------------ */
 enum { TAG_BATCH = 9 << 3 | 2 };
-enum { FIELD_ORIGINS = 16, FIELD_DELTA = 20, FIELD_REVISION = 24 };
+enum {
+	FIELD_ORIGINS = 16,
+	FIELD_DELTA = 20,
+	FIELD_REVISION = 24,
+	FIELD_COMPRESSED = 25
+};
 enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
 
 static bool wide_varint_get(struct bytes *in, uint64_t *out)
@@ -171,6 +178,8 @@ static bool batch_field(unsigned field, struct bytes *in,
 		return batch_bytes(in, &b->cargo);
 	case FIELD_DELTA:
 		return batch_bytes(in, &b->delta);
+	case FIELD_COMPRESSED:
+		return batch_bytes(in, &b->compressed);
 	default:
 		return batch_bytes(in, &b->origins);
 	}
@@ -196,6 +205,7 @@ static bool batch_lend(struct bytes in, Synod__Command__Batch *b)
 		const bool is_long =
 			(tag == (FIELD_ORIGINS << 3 | WIRE_BYTES) ||
 			 tag == (FIELD_DELTA << 3 | WIRE_BYTES) ||
+			 tag == (FIELD_COMPRESSED << 3 | WIRE_BYTES) ||
 			 tag == (FIELD_REVISION << 3 | WIRE_VARINT)) &&
 			in.len > 1 && in.data[1] == 1;
 
@@ -241,6 +251,23 @@ static int tree_open(struct bytes body, Synod__Command__Command **tree,
 	return 0;
 }
 
+/* Sets the batch's changes to new memory, which the caller frees. */
+static int expand_changes(Synod__Command__Batch *b, struct err *e)
+{
+	size_t len = 0;
+	uint8_t *changes =
+		b->changes.len ? NULL
+			       : compression_unpack(codec_bytes(b->compressed),
+						    LIMIT_ENTRY_BYTES, &len);
+
+	if (!changes)
+		return err_set(
+			e, ERR_CORRUPT,
+			"the changes of a batch cannot be decompressed" ADVICE_BUG);
+	b->changes = (ProtobufCBinaryData){len, changes};
+	return 0;
+}
+
 int command_open(struct bytes payload, struct bytes *value,
 		 Synod__Command__Command **command, struct err *e)
 {
@@ -250,16 +277,27 @@ int command_open(struct bytes payload, struct bytes *value,
 	*command = NULL;
 	if (rc || append_lend(body, value))
 		return rc;
-	return tree_open(body, command, e);
+	rc = tree_open(body, command, e);
+	if (rc ||
+	    (*command)->body_case != SYNOD__COMMAND__COMMAND__BODY_BATCH ||
+	    (*command)->batch->compressed.len == 0)
+		return rc;
+	rc = expand_changes((*command)->batch, e);
+	if (rc) {
+		synod__command__command__free_unpacked(*command, NULL);
+		*command = NULL;
+	}
+	return rc;
 }
 
-int command_view_open(struct command_view *v, struct bytes payload,
+int command_view_peek(struct command_view *v, struct bytes payload,
 		      struct err *e)
 {
 	struct bytes body;
 	int rc = body_open(payload, &body, e);
 
 	v->tree = NULL;
+	v->expanded = NULL;
 	if (rc)
 		return rc;
 	v->kind = COMMAND_APPEND;
@@ -283,8 +321,45 @@ int command_view_open(struct command_view *v, struct bytes payload,
 	return 0;
 }
 
+static bool is_compressed(const struct command_view *v)
+{
+	return v->kind == COMMAND_BATCH && v->batch.compressed.len;
+}
+
+size_t command_view_size(const struct command_view *v)
+{
+	return is_compressed(v)
+		       ? compression_size(codec_bytes(v->batch.compressed))
+		       : v->batch.changes.len;
+}
+
+int command_view_expand(struct command_view *v, struct err *e)
+{
+	if (!is_compressed(v))
+		return 0;
+	const int rc = expand_changes(&v->batch, e);
+
+	if (rc)
+		return rc;
+	v->expanded = v->batch.changes.data;
+	v->batch.compressed = (ProtobufCBinaryData){0};
+	return 0;
+}
+
+int command_view_open(struct command_view *v, struct bytes payload,
+		      struct err *e)
+{
+	int rc = command_view_peek(v, payload, e);
+
+	if (rc == 0 && (rc = command_view_expand(v, e)))
+		command_view_clear(v);
+	return rc;
+}
+
 void command_view_clear(struct command_view *v)
 {
+	free(v->expanded);
+	v->expanded = NULL;
 	if (v->tree)
 		synod__command__command__free_unpacked(v->tree, NULL);
 	v->tree = NULL;
@@ -336,7 +411,9 @@ uint32_t command_level_sealed(struct bytes sealed)
 	if (append_lend(body, &value))
 		return LEVEL_FIRST;
 	if (batch_lend(body, &batch))
-		return batch.revision ? LEVEL_COMPLETE_LOG : LEVEL_FIRST;
+		return batch.compressed.len ? LEVEL_COMPRESSION
+		       : batch.revision     ? LEVEL_COMPLETE_LOG
+					    : LEVEL_FIRST;
 	if (tree_open(body, &tree, NULL))
 		return LEVEL_BEYOND;
 	uint32_t level = command_level(tree);

@@ -48,12 +48,21 @@ struct command_view {
 	struct bytes value;            /* APPEND: lent by the payload */
 	Synod__Command__Batch batch;   /* BATCH: its bytes likewise */
 	Synod__Command__Command *tree; /* NULL, or what is behind the above */
+	uint8_t *expanded; /* NULL, or the changes of a compressed batch */
 };
 
 /* An append or a batch in another encoding than ours (fields in another order,
  * or there twice) is one all the same. Clear it unless it failed. */
 int command_view_open(struct command_view *v, struct bytes payload,
 		      struct err *e);
+/* As command_view_open, but a batch that is `compressed` has no changes yet. */
+int command_view_peek(struct command_view *v, struct bytes payload,
+		      struct err *e);
+/* After that: the size of a batch's changes, compressed or not. */
+size_t command_view_size(const struct command_view *v);
+/* Completes what command_view_peek has begun. The view must still be cleared
+ * after ERR_CORRUPT. */
+int command_view_expand(struct command_view *v, struct err *e);
 void command_view_clear(struct command_view *v);
 
 /* The lowest level that knows all of a command, see proto/level.h; of a sealed

@@ -50,6 +50,7 @@ void decided_clear(struct decided *d)
 {
 	drop_all(d);
 	free(d->outcomes);
+	free(d->readers);
 	pthread_cond_destroy(&d->saved);
 	pthread_mutex_destroy(&d->lock);
 	*d = (struct decided){0};
@@ -62,6 +63,7 @@ void decided_reset(struct decided *d, uint64_t index, struct view *view)
 	drop_all(d);
 	d->view = view;
 	d->low = d->durable = d->forgotten = index;
+	d->readers_from = d->readers_to = index;
 	d->n_refusals = 0;
 	pthread_mutex_unlock(&d->lock);
 	atomic_store(&d->index, index);
@@ -101,6 +103,22 @@ void decided_add(struct decided *d, uint64_t index, struct bytes outcome)
 	d->n++;
 	d->bytes += blob->len;
 	shrink_outcomes(d);
+	pthread_mutex_unlock(&d->lock);
+}
+
+void decided_note_readers(struct decided *d, uint64_t index, uint32_t readers)
+{
+	pthread_mutex_lock(&d->lock);
+	if (!d->readers)
+		d->readers = mem_alloc(DECIDED_READERS);
+	if (index != d->readers_to + 1)
+		d->readers_from = index - 1;
+	d->readers_to = index;
+	if (index - d->readers_from > DECIDED_READERS)
+		d->readers_from = index - DECIDED_READERS;
+	d->readers[index % DECIDED_READERS] = readers <= CATALOG_CONNECTIONS
+						      ? (uint8_t)readers
+						      : DECIDED_FOR_NONE;
 	pthread_mutex_unlock(&d->lock);
 }
 
@@ -192,6 +210,29 @@ bool decided_outcome(struct decided *d, uint64_t index, struct blob **out)
 	}
 	pthread_mutex_unlock(&d->lock);
 	return is_known;
+}
+
+uint64_t decided_skip(struct decided *d, uint64_t after, uint64_t limit,
+		      connection_set sources)
+{
+	enum { STEPS_MAX = 1 << 16 }; /* under one lock */
+
+	pthread_mutex_lock(&d->lock);
+	if (limit > d->readers_to)
+		limit = d->readers_to;
+	if (limit > after + STEPS_MAX)
+		limit = after + STEPS_MAX;
+	for (; after >= d->readers_from && after < limit; after++) {
+		const uint8_t readers =
+			d->readers[(after + 1) % DECIDED_READERS];
+
+		if (readers == DECIDED_FOR_ALL ||
+		    (readers != DECIDED_FOR_NONE &&
+		     (sources & catalog_bit(readers))))
+			break;
+	}
+	pthread_mutex_unlock(&d->lock);
+	return after;
 }
 
 struct blob *decided_position(struct decided *d, uint32_t task_id,

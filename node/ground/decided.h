@@ -21,6 +21,11 @@
 
 enum { DECIDED_REFUSALS = 64, DECIDED_TEXT_MAX = 256 };
 
+/* Which apply tasks may need an entry, besides those that read one source. */
+enum { DECIDED_FOR_ALL = 0, DECIDED_FOR_NONE = UINT8_MAX };
+/* This is remembered for so many entries, in one byte each. */
+enum { DECIDED_READERS = 1 << 20 };
+
 struct decided_outcome {
 	uint64_t index;
 	struct blob *blob;
@@ -48,6 +53,9 @@ struct decided {
 	struct decided_outcome *outcomes;
 	size_t head, n, cap, bytes, bytes_max;
 	uint64_t low, durable;
+	/* A ring by index, for the entries in (readers_from, readers_to]. */
+	uint8_t *readers;
+	uint64_t readers_from, readers_to;
 	struct decided_refusal refusals[DECIDED_REFUSALS];
 	size_t n_refusals;
 	uint64_t forgotten; /* up to this entry refusals may be missing */
@@ -65,6 +73,9 @@ void decided_clear(struct decided *d);
 void decided_reset(struct decided *d, uint64_t index, struct view *view);
 /* Each entry with an outcome, in order, before decided_publish shows it. */
 void decided_add(struct decided *d, uint64_t index, struct bytes outcome);
+/* Each entry, in order: the connection whose readers need it, or one of the
+ * two values above. */
+void decided_note_readers(struct decided *d, uint64_t index, uint32_t readers);
 /* By the entry at index. position.data NULL: the task has none. */
 void decided_set_position(struct decided *d, uint32_t task_id, uint64_t index,
 			  struct bytes position);
@@ -83,6 +94,10 @@ struct view *decided_view(struct decided *d);
  * *out is a reference, or NULL where there are no exceptions. False: read it
  * from the state. */
 bool decided_outcome(struct decided *d, uint64_t index, struct blob **out);
+/* Returns the last index up to which no entry after `after` concerns a reader
+ * of these sources, at most `limit`. That is `after` if nothing is known. */
+uint64_t decided_skip(struct decided *d, uint64_t after, uint64_t limit,
+		      connection_set sources);
 /* A reference, or NULL: never captured. It is that of *index, which may not be
  * published yet: whoever reads the log up to there has all that was captured up
  * to the position, and no more. */

@@ -6,6 +6,7 @@
 /* A client that appends on one node and then reads on another needs longer than
  * APPEND_DELAY_US to connect to it. */
 enum { TASK_DELAY_US = 20 * 1000, APPEND_DELAY_US = 2 * 1000 };
+enum { CHEAP_BYTES = 16 << 10 };
 
 /* A packed message begins with the tag of its first field, and a Command has
  * only one. Tags of fields above 15 take two bytes and match nothing here. */
@@ -39,4 +40,19 @@ bool routine_is_entry(const struct log_entry *entry)
 		       (struct bytes){entry->data + COMMAND_ID_BYTES,
 				      entry->len - COMMAND_ID_BYTES},
 		       false) > 0;
+}
+
+bool routine_is_cheap(const struct log_entry *entry)
+{
+	struct command_view v;
+
+	if (!routine_is_entry(entry) ||
+	    command_view_peek(&v, (struct bytes){entry->data, entry->len},
+			      NULL))
+		return false;
+	const bool is_cheap =
+		v.kind != COMMAND_BATCH || command_view_size(&v) <= CHEAP_BYTES;
+
+	command_view_clear(&v);
+	return is_cheap;
 }

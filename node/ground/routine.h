@@ -10,7 +10,8 @@
 
 /* For replica_config.max_delay_us. */
 int64_t routine_max_delay_us(struct bytes command, bool is_proposer);
-/* For state_machine.is_cheap. */
 bool routine_is_entry(const struct log_entry *entry);
+/* For state_machine.is_cheap. A small entry can hold many compressed rows. */
+bool routine_is_cheap(const struct log_entry *entry);
 
 #endif

@@ -25,6 +25,13 @@ bool machine_open_command(struct command_view *v, const struct log_entry *entry)
 				  NULL);
 }
 
+bool machine_peek_command(struct command_view *v, const struct log_entry *entry)
+{
+	return entry->type == LOG_COMMAND &&
+	       !command_view_peek(v, (struct bytes){entry->data, entry->len},
+				  NULL);
+}
+
 /* What only the outcome of an entry, and not its effect on the kv, shows. */
 static void show_batch(struct machine *m, const struct kv *kv, uint64_t index,
 		       const Synod__Command__Batch *batch)
@@ -94,15 +101,26 @@ static bool concerns_tasks(const Synod__Command__Command *c,
 	}
 }
 
-static void tell_listener(struct machine *m, const struct command_view *v,
+static void tell_batch(struct machine *m, struct command_view *v,
+		       struct bytes outcome)
+{
+	struct delivery_source batch = {
+		.source_id = task_connection(v->batch.task_id),
+		.changes.len = command_view_size(v),
+		.outcome = outcome};
+
+	if (batch.changes.len <= MACHINE_HEARD_BYTES) {
+		(void)command_view_expand(v, NULL);
+		batch.changes = codec_bytes(v->batch.changes);
+	}
+	m->hear(m->wake_ctx, &batch);
+}
+
+static void tell_listener(struct machine *m, struct command_view *v,
 			  struct bytes outcome)
 {
 	if (v->kind == COMMAND_BATCH)
-		m->hear(m->wake_ctx,
-			&(struct delivery_source){
-				.source_id = task_connection(v->batch.task_id),
-				.changes = codec_bytes(v->batch.changes),
-				.outcome = outcome});
+		tell_batch(m, v, outcome);
 	else if (v->kind == COMMAND_OTHER && concerns_tasks(v->tree, outcome))
 		m->hear(m->wake_ctx, NULL);
 }
@@ -116,6 +134,21 @@ static bool is_notable(const struct machine *m, uint64_t index,
 	       batch->is_behind_gap;
 }
 
+/* Returns the entry's value for decided_note_readers. */
+static uint32_t readers_of(const struct command_view *v, struct bytes outcome)
+{
+	if (outcome.len)
+		return DECIDED_FOR_ALL;
+	if (v->kind == COMMAND_BATCH)
+		return task_connection(v->batch.task_id);
+	/* An event can be the request for a batch. */
+	return v->kind == COMMAND_OTHER &&
+			       v->tree->body_case ==
+				       SYNOD__COMMAND__COMMAND__BODY_EVENT
+		       ? DECIDED_FOR_ALL
+		       : DECIDED_FOR_NONE;
+}
+
 static void show_entry(struct machine *m, const struct kv *kv,
 		       const struct log_entry *entry)
 {
@@ -124,8 +157,13 @@ static void show_entry(struct machine *m, const struct kv *kv,
 
 	if (outcome.len)
 		decided_add(&m->decided, entry->index, outcome);
-	if (!machine_open_command(&v, entry))
+	if (!machine_peek_command(&v, entry)) {
+		decided_note_readers(&m->decided, entry->index,
+				     DECIDED_FOR_NONE);
 		return;
+	}
+	decided_note_readers(&m->decided, entry->index,
+			     readers_of(&v, outcome));
 	m->is_awaited |= v.kind == COMMAND_BATCH
 				 ? is_notable(m, entry->index, &v.batch)
 				 : outcome.len > 0;
@@ -288,7 +326,7 @@ struct state_machine machine_hooks(struct machine *m)
 		.committed = on_committed,
 		.applied = on_applied,
 		.may_linger = may_linger,
-		.is_cheap = routine_is_entry,
+		.is_cheap = routine_is_cheap,
 		.read = key_hasher_read,
 	};
 }

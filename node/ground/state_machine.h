@@ -13,6 +13,8 @@
 #include "cluster/store/state.h"
 #include "node/ground/decided.h"
 
+enum { MACHINE_HEARD_BYTES = 4096 };
+
 struct machine {
 	struct control control; /* state thread */
 	unsigned pending;       /* changed by the open transaction, likewise */
@@ -28,7 +30,8 @@ struct machine {
 	/* Something was decided, bits of enum control_change. State thread. */
 	void (*wake)(void *ctx, unsigned changed);
 	/* Before that, of each command: the batch that it is, or NULL. Not of
-	 * what tasks say of themselves. NULL: nobody listens. */
+	 * what tasks say of themselves. NULL: nobody listens. Of changes above
+	 * MACHINE_HEARD_BYTES, only the length is given. */
 	void (*hear)(void *ctx, const struct delivery_source *batch);
 	void *wake_ctx;
 };
@@ -36,6 +39,9 @@ struct machine {
 /* False: the entry is no command, or none that can be read. Else the caller
  * clears the view. Any thread. */
 bool machine_open_command(struct command_view *v,
+			  const struct log_entry *entry);
+/* The same with command_view_peek. */
+bool machine_peek_command(struct command_view *v,
 			  const struct log_entry *entry);
 
 void machine_init(struct machine *m, void (*wake)(void *, unsigned), void *ctx);

@@ -66,15 +66,18 @@ static struct pending_entry describe_entry(struct running *run,
 	struct pending_entry entry = {.term = from->term};
 	struct command_view v;
 
-	if (!machine_open_command(&v, from))
+	if (!machine_peek_command(&v, from))
 		return entry;
 	if (v.kind == COMMAND_BATCH) {
+		const bool is_small =
+			command_view_size(&v) <= BATCH_BYTES_MAX &&
+			command_view_expand(&v, NULL) == 0;
 		const struct bytes changes = codec_bytes(v.batch.changes);
 
 		entry.source_id = task_connection(v.batch.task_id);
 		entry.time_us = v.batch.time_us;
 		entry.revision = v.batch.revision;
-		if (changes.len <= BATCH_BYTES_MAX)
+		if (is_small)
 			entry.sync_bits =
 				find_syncs(runner_catalog(run), changes);
 		if (entry.sync_bits)

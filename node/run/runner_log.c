@@ -125,6 +125,16 @@ static bool is_of_our_sync(const struct runner_task *t, uint32_t source_id)
 	return lookup_takes_part(sync, source_id);
 }
 
+static connection_set find_sources(const struct runner_task *t)
+{
+	connection_set sources = catalog_bit(task_connection(t->id));
+
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
+		if (is_of_our_sync(t, id))
+			sources |= catalog_bit(id);
+	return sources;
+}
+
 static bool is_batch_request(const struct runner_task *t,
 			     const struct command_view *v)
 {
@@ -158,7 +168,7 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 	struct runner_entry entry = {.index = from->index, .term = from->term};
 	struct command_view v;
 
-	if (!machine_open_command(&v, from))
+	if (!machine_peek_command(&v, from))
 		return;
 	entry.is_batch = v.kind == COMMAND_BATCH;
 	entry.is_replay =
@@ -188,7 +198,9 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 	}
 	/* Nothing else of it concerns the target. */
 	entry.is_batch &= is_wanted;
-	if (is_wanted && entry.is_batch) {
+	if (entry.is_batch) {
+		/* The ledger has refused what cannot be expanded. */
+		entry.is_batch = command_view_expand(&v, NULL) == 0;
 		entry.changes_at =
 			retain_bytes(w, codec_bytes(v.batch.changes));
 		entry.changes_len = v.batch.changes.len;
@@ -219,8 +231,10 @@ static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
 	struct runner_window *w = &t->window;
 	struct log_reader reader;
 	struct log_entry entry;
-	size_t read_bytes = 0;
+	size_t read_bytes = 0, n_read = 0;
 
+	if (!t->sources)
+		t->sources = find_sources(t);
 	w->from = w->to = after;
 	w->n = w->next = w->len = 0;
 	w->is_spent = false;
@@ -229,7 +243,16 @@ static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
 	if (rc)
 		return rc;
 	while (!rc && w->to < limit && w->n < WINDOW_ENTRIES &&
-	       w->len < WINDOW_BYTES && w->to - after < WINDOW_SCAN) {
+	       w->len < WINDOW_BYTES && n_read < WINDOW_SCAN) {
+		const uint64_t skipped =
+			decided_skip(&t->run->ground->machine.decided, w->to,
+				     limit, t->sources);
+
+		if (skipped > w->to) {
+			w->to = skipped;
+			continue;
+		}
+		n_read++;
 		rc = log_read(&reader, w->to + 1, &entry, e);
 		if (rc)
 			break;
@@ -374,7 +397,7 @@ bool runner_has_no_rows(struct runner_task *t, uint64_t index)
 	pthread_rwlock_rdlock(&t->run->runner.stores);
 	if (log_read_begin(t->run->ground->log, &reader, NULL) == 0) {
 		is_read = log_read(&reader, index, &entry, NULL) == 0;
-		if (is_read && machine_open_command(&v, &entry)) {
+		if (is_read && machine_peek_command(&v, &entry)) {
 			found.is_batch = v.kind == COMMAND_BATCH;
 			is_release = may_release_rows(t, &v);
 			command_view_clear(&v);

@@ -10,10 +10,11 @@ static void show_batch(const struct runner_task *t,
 {
 	struct command_view v;
 
-	if (!machine_open_command(&v, entry))
+	if (!machine_peek_command(&v, entry))
 		return;
 	if (v.kind == COMMAND_BATCH &&
-	    task_connection(v.batch.task_id) == task_connection(t->id))
+	    task_connection(v.batch.task_id) == task_connection(t->id) &&
+	    command_view_expand(&v, NULL) == 0)
 		take(arg, codec_bytes(v.batch.changes));
 	command_view_clear(&v);
 }

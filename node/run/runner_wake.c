@@ -20,12 +20,7 @@
 #include "cluster/core/outcome.h"
 #include "node/run/runner_task.h"
 
-enum {
-	/* A larger batch is not parsed here. It wakes every task of its source,
-	 * which costs little for each change. */
-	PARSE_BYTES_MAX = 4096,
-	SYNC_BUCKETS = 256
-};
+enum { SYNC_BUCKETS = 256 };
 
 /* What a batch contains, found in one pass for all tasks. */
 struct summary {
@@ -59,7 +54,9 @@ static void summarize(struct summary *s, const struct delivery_source *batch)
 	int rc;
 
 	s->is_known = true;
-	if (batch->changes.len + batch->outcome.len > PARSE_BYTES_MAX)
+	/* A larger batch wakes every task of its source, which costs little for
+	 * each change. */
+	if (batch->changes.len + batch->outcome.len > MACHINE_HEARD_BYTES)
 		return;
 	outcome_images(batch->outcome, note_outcome_change, s);
 	change_reader_init(&r, batch->changes);

@@ -5,6 +5,7 @@
 #include "cluster/core/command.h"
 #include "node/task/capture/inner.h"
 #include "proto/codec.h"
+#include "proto/compression.h"
 #include "proto/delta.h"
 #include "proto/level.h"
 
@@ -62,9 +63,27 @@ static void set_positions(const struct capture *c, struct bytes to,
 	batch->to = codec_lend(to);
 }
 
-/* tail: NULL, unless it leaves a gap. */
+/* Stores the changes in the shorter of their forms. Returns what backs the
+ * compressed one, or NULL. */
+static struct blob *set_changes(const struct capture *c,
+				Synod__Command__Batch *batch)
+{
+	const struct bytes changes = value_buf_view(&c->writer.buf);
+	struct blob *frame = c->spec->level >= LEVEL_COMPRESSION &&
+					     changes.len <= LIMIT_ENTRY_BYTES
+				     ? compression_pack(changes)
+				     : NULL;
+
+	if (frame)
+		batch->compressed = codec_lend(blob_bytes(frame));
+	else
+		batch->changes = codec_lend(changes);
+	return frame;
+}
+
+/* tail: NULL, unless it leaves a gap. Sets *bytes to the uncompressed size. */
 static struct blob *seal_batch(struct capture *c, struct bytes to,
-			       const struct bytes *tail)
+			       const struct bytes *tail, size_t *bytes)
 {
 	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
 	struct value_buf names = {0}, delta = {0};
@@ -74,7 +93,8 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	if (c->spec->level >= LEVEL_COMPLETE_LOG && c->writer.n_changes)
 		batch.revision = catalog_revision(c->spec->catalog);
 	set_positions(c, to, &delta, &batch);
-	batch.changes = codec_lend(value_buf_view(&c->writer.buf));
+	struct blob *frame = set_changes(c, &batch);
+
 	if (tail && c->spec->level >= LEVEL_TAIL) {
 		batch.is_behind_gap = true;
 		batch.tail = codec_lend(*tail);
@@ -101,6 +121,9 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 			      FINGERPRINT_BYTES);
 	batch.cargo = codec_lend(value_buf_view(&names));
 	struct blob *sealed = command_seal_body(&batch.base);
+
+	*bytes = sealed->len + (frame ? c->writer.buf.len - frame->len : 0);
+	blob_unref(frame);
 	value_buf_free(&names);
 	value_buf_free(&delta);
 	return sealed;
@@ -116,9 +139,9 @@ static void launch_batch(struct capture *c, const struct value_buf *to,
 	CHECK(!c->unsent);
 	struct flight *f = window_push(&c->window, capture_now(c));
 	cargo_list_join(&c->cargo, &c->writer.cargo);
-	c->unsent = seal_batch(c, value_buf_view(to), tail);
+	c->unsent = seal_batch(c, value_buf_view(to), tail, &f->bytes);
 	f->ticket = ++c->last_ticket;
-	f->bytes = c->unsent->len + c->cargo.bytes;
+	f->bytes += c->cargo.bytes;
 	if (c->large_us || f->bytes > TASK_LARGE_BYTES)
 		c->large_us = capture_now(c);
 	f->n_changes = c->writer.n_changes;

@@ -1,0 +1,57 @@
+#include "proto/compression.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+
+#include <zstd.h>
+#include <zstd_errors.h>
+
+enum {
+	PLAIN_BYTES_MIN = 1024,
+	SAVING_DIVISOR = 8, /* at least this part must be saved */
+	FASTEST_LEVEL = 1,
+};
+
+struct blob *compression_pack(struct bytes plain)
+{
+	if (plain.len < PLAIN_BYTES_MIN)
+		return NULL;
+	struct blob *frame = blob_new(plain.len - plain.len / SAVING_DIVISOR);
+	const size_t len = ZSTD_compress(frame->data, frame->len, plain.data,
+					 plain.len, FASTEST_LEVEL);
+
+	if (ZSTD_isError(len)) {
+		blob_unref(frame);
+		return NULL;
+	}
+	frame->len = len;
+	return frame;
+}
+
+size_t compression_size(struct bytes frame)
+{
+	const unsigned long long size =
+		ZSTD_getFrameContentSize(frame.data, frame.len);
+
+	return size <= UINT32_MAX ? (size_t)size : 0;
+}
+
+uint8_t *compression_unpack(struct bytes frame, size_t len_max, size_t *len)
+{
+	const size_t size = compression_size(frame);
+
+	if (size == 0 || size > len_max)
+		return NULL;
+	uint8_t *plain = mem_alloc(size);
+	const size_t got = ZSTD_decompress(plain, size, frame.data, frame.len);
+
+	/* All nodes must judge a frame alike, whatever memory they have. */
+	CHECK(ZSTD_getErrorCode(got) != ZSTD_error_memory_allocation);
+	if (got != size) {
+		free(plain);
+		return NULL;
+	}
+	*len = size;
+	return plain;
+}
