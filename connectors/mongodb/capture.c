@@ -185,7 +185,9 @@ int mongodb_capture_poll(struct capture_handle *h, size_t bytes_max,
 	int rc = watch_primary(h, e);
 
 	rc = rc ? rc
-		: take_turn(h, &(struct load_room){w, bytes_max}, wait_ms, e);
+		: take_turn(h,
+			    &(struct load_room){.w = w, .bytes_max = bytes_max},
+			    wait_ms, e);
 	h->is_failed = rc != 0;
 	if (rc)
 		return rc;

@@ -188,7 +188,7 @@ bool mongodb_capture_has_reads(const struct capture_handle *h)
 static int step_loader(struct capture_handle *h, struct change_writer *w,
 		       struct err *e)
 {
-	const struct load_room room = {w, SIZE_MAX};
+	const struct load_room room = {.w = w, .bytes_max = SIZE_MAX};
 	struct loader *l = &h->loader;
 
 	if (!l->lookup.table) {

@@ -82,6 +82,7 @@ static int drain_binlog(struct capture_handle *h, const struct load_room *room,
 		 * an ALTER. */
 		if (!h->txn.is_open &&
 		    (h->has_new_miss || h->stop.code || h->ddl.ends_batch ||
+		     (room->is_continuation && !h->at.cut_pos) ||
 		     change_writer_bytes(room->w) >= room->bytes_max))
 			return 0;
 		if (my_load_is_due(h))
@@ -238,7 +239,9 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct change_writer *w, struct value_buf *position,
 		    struct err *e)
 {
-	const struct load_room room = {.w = w, .bytes_max = bytes_max};
+	const struct load_room room = {.w = w,
+				       .bytes_max = bytes_max,
+				       .is_continuation = h->at.cut_pos != 0};
 
 	if (!h->is_streaming)
 		return err_set(

@@ -41,8 +41,9 @@ static int drain_stream(struct capture_handle *h, const struct load_room *room,
 
 	for (int i = 0; i < CAPTURE_TURN_FRAMES; i++) {
 		if (!h->txn.is_open &&
-		    change_writer_bytes(room->w) + h->messages.batch_bytes >=
-			    room->bytes_max)
+		    ((room->is_continuation && !h->at.cut_lsn) ||
+		     change_writer_bytes(room->w) + h->messages.batch_bytes >=
+			     room->bytes_max))
 			return DRAINED_FULL;
 		if (pg_load_is_due(h))
 			break;
@@ -298,7 +299,9 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct change_writer *w, struct value_buf *position,
 		    struct err *e)
 {
-	const struct load_room room = {.w = w, .bytes_max = bytes_max};
+	const struct load_room room = {.w = w,
+				       .bytes_max = bytes_max,
+				       .is_continuation = h->at.cut_lsn != 0};
 
 	if (!h->is_streaming)
 		return err_set(e, ERR_NETWORK,

@@ -133,7 +133,8 @@ const struct load_source sqlite_load_source = {
 int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
 		     struct change_writer *w, struct err *e)
 {
-	const struct load_room room = {w, bytes_max - change_writer_bytes(w)};
+	const struct load_room room = {
+		.w = w, .bytes_max = bytes_max - change_writer_bytes(w)};
 	struct loader *l = &h->loader;
 	int rc = loader_choose(l, e);
 

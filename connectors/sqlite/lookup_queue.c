@@ -127,7 +127,8 @@ int sqlite_lookup_read(struct capture_handle *h, size_t bytes_max,
 	while (h->lookup_next < h->lookups.len &&
 	       change_writer_bytes(w) < bytes_max) {
 		const struct load_room room = {
-			w, bytes_max - change_writer_bytes(w)};
+			.w = w,
+			.bytes_max = bytes_max - change_writer_bytes(w)};
 
 		l->lookup = peek_lookup(h);
 		const int rc = loader_lookup_step(l, &room, e);

@@ -30,6 +30,9 @@ uint32_t load_limit_max(const struct connector_table *t);
 struct load_room {
 	struct change_writer *w;
 	size_t bytes_max;
+	/* The batch continues a transaction, and must end with it. A target
+	 * commits only after a batch that leaves no transaction open. */
+	bool is_continuation;
 };
 /* Returns false if a change of this size must wait for the next batch. */
 bool load_has_room(const struct load_room *room, size_t size);

@@ -74,7 +74,7 @@ static void take_all(bool tells_places)
 	struct events s = {.tells_places = tells_places};
 	struct batches b = {0};
 	struct change_writer w;
-	const struct load_room room = {&w, BATCH_BYTES};
+	const struct load_room room = {.w = &w, .bytes_max = BATCH_BYTES};
 	size_t next = 0;
 
 	write_large(&s);
@@ -105,7 +105,7 @@ static void take_anew(bool tells_places)
 	struct events s = {.tells_places = tells_places};
 	struct batches b = {0};
 	struct change_writer w;
-	const struct load_room room = {&w, BATCH_BYTES};
+	const struct load_room room = {.w = &w, .bytes_max = BATCH_BYTES};
 	bool is_behind = false;
 
 	write_large(&s);
@@ -141,7 +141,7 @@ static void test_a_place_of_the_release_brings_all_of_it(void **state)
 	struct events s = {0};
 	struct batches b = {0};
 	struct change_writer w;
-	const struct load_room room = {&w, (size_t)1 << 20};
+	const struct load_room room = {.w = &w, .bytes_max = (size_t)1 << 20};
 	size_t next = 0;
 
 	events_gtid(&s, 1);
@@ -168,7 +168,7 @@ static int64_t stamp_of(int64_t commit_us, int64_t origin_us)
 {
 	struct events s = {.is_mysql = true, .tells_places = true};
 	struct change_writer w;
-	const struct load_room room = {&w, BATCH_BYTES};
+	const struct load_room room = {.w = &w, .bytes_max = BATCH_BYTES};
 	struct change_reader r;
 	struct change_txn txn;
 	size_t next = 0;
@@ -203,7 +203,7 @@ static bool misses(void (*odd)(struct events *s))
 	struct events s = {0};
 	struct batches b = {0};
 	struct change_writer w;
-	const struct load_room room = {&w, BATCH_BYTES};
+	const struct load_room room = {.w = &w, .bytes_max = BATCH_BYTES};
 	size_t next = 0;
 
 	events_gtid(&s, 1);
@@ -255,7 +255,7 @@ static void test_a_binlog_that_ends_within_a_transaction_is_a_gap(void **state)
 {
 	struct events s = {0};
 	struct change_writer w;
-	const struct load_room room = {&w, BATCH_BYTES};
+	const struct load_room room = {.w = &w, .bytes_max = BATCH_BYTES};
 	size_t next = 0;
 	struct err e = {0};
 

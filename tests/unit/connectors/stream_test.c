@@ -242,7 +242,7 @@ static const char *step_script(int rc)
 	static char text[32];
 	struct loader *l = &script.loader;
 	struct change_writer w;
-	const struct load_room room = {&w, script.bytes_max};
+	const struct load_room room = {.w = &w, .bytes_max = script.bytes_max};
 	struct change_reader r;
 	struct change_txn txn;
 	struct change c;
