@@ -22,7 +22,7 @@ static void judge_quota(struct health *h, const Synod__Admin__NodeStatus *s,
 	if (percent >= LIMIT_LOG_FULL_PERCENT)
 		health_add(h, HEALTH_CRITICAL, next,
 			   "the %s of %s is %" PRIu64
-			   " %% full: changes are refused",
+			   " %% full: changes that need space are refused",
 			   what, s->name, percent);
 	else if (percent >= LOG_WARN_PERCENT)
 		health_add(h, HEALTH_WARN, next,

@@ -260,7 +260,7 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 		return;
 	}
 	/* A full disk is one node's, and no target is to blame for it. */
-	if (o->admin->ground->is_full &&
+	if (atomic_load(&o->admin->run->runner.is_full) &&
 	    !o->admin->run->fitness.told.is_disk_full)
 		add_full(o, out);
 	for (size_t i = 0; i < out->n_tables && !out->problem[0]; i++) {

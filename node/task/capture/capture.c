@@ -339,8 +339,8 @@ static bool is_ledger_ready(struct capture *c)
 	uint64_t decided = read_ledger(c);
 	if (decided < last || decided < c->spec->epoch)
 		return false;
-	window_clear(&c->window);
 	capture_flow_restart(c);
+	window_clear(&c->window);
 	/* A gap belongs to the position at which it was found, which may name
 	 * its tables. If the ledger's has one too, the source reports it. */
 	if (c->is_gap && reconcile_can_resync(c->reconcile) &&

@@ -10,8 +10,10 @@
 enum {
 	/* The record of a bidirectional row takes this, beside its values. */
 	ROW_STATE_BYTES = 200,
-	/* Shares of a quota: the largest window, the backlog of a source that
-	 * counts as light, and the smallest window. */
+	/* Shares of a quota: a transaction that counts as large,
+	 * the largest window, the backlog of a source that counts as light, and
+	 * the smallest window. */
+	TRANSACTION_DIVISOR = 4,
 	WINDOW_MAX_DIVISOR = 8,
 	LIGHT_DIVISOR = 16,
 	WINDOW_MIN_DIVISOR = 32,
@@ -25,12 +27,20 @@ enum {
 	REPORT_US = 5 * 1000 * 1000,
 };
 
+/* A sync's use of one store. */
+struct share {
+	uint64_t freed;   /* the entries up to this one need no space */
+	int64_t moved_us; /* when that last advanced, or nothing followed it */
+	uint64_t held_bytes; /* the backlog when the source was first held */
+};
+
 struct sync_flow {
 	uint32_t sync_id;
 	bool is_two_way;
 	struct lane lane;
 	struct sync_progress progress;
 	int64_t read_us; /* of that progress */
+	struct share log, state;
 	/* Earlier owners of the task logged at most so much, up to this entry.
 	 */
 	uint64_t inherited_bytes, inherited_index;
@@ -61,6 +71,20 @@ static struct window_bounds bounds_of(const struct sync_flow *s,
 		least(LIMIT_BULK_WINDOW_BYTES_MAX, quota / WINDOW_MAX_DIVISOR)};
 }
 
+static uint64_t backlog_after(const struct sync_flow *s, uint64_t index)
+{
+	return lane_bytes_after(&s->lane, index) +
+	       (index < s->inherited_index ? s->inherited_bytes : 0);
+}
+
+static void note_freed(const struct sync_flow *s, struct share *share,
+		       uint64_t index)
+{
+	if (index != share->freed || backlog_after(s, index) == 0)
+		share->moved_us = s->read_us;
+	share->freed = index;
+}
+
 static void read_progress(struct capture *c, struct sync_flow *s,
 			  const struct task_stores *stores, int64_t age_us)
 {
@@ -71,6 +95,11 @@ static void read_progress(struct capture *c, struct sync_flow *s,
 		return;
 	s->read_us = now_us;
 	c->ports->progress(c->ports->ctx, s->sync_id, &s->progress);
+	if (p->echoed >= p->retained)
+		s->inherited_bytes =
+			least(s->inherited_bytes, p->retained_bytes);
+	note_freed(s, &s->log, p->retained);
+	note_freed(s, &s->state, p->echoed);
 	lane_pace(&s->lane, p->paced, bounds_of(s, stores), now_us);
 	lane_forget(&s->lane, least(p->retained, p->echoed));
 }
@@ -95,12 +124,6 @@ static struct sync_flow *flow_of_sync(struct capture *c,
 	return s;
 }
 
-static uint64_t backlog_after(const struct sync_flow *s, uint64_t index)
-{
-	return lane_bytes_after(&s->lane, index) +
-	       (index < s->inherited_index ? s->inherited_bytes : 0);
-}
-
 /* -- counting -------------------------------------------------------------- */
 static void count_table(struct capture *c, uint32_t table_id, uint64_t bytes,
 			uint64_t n_rows)
@@ -122,6 +145,7 @@ static void count_table(struct capture *c, uint32_t table_id, uint64_t bytes,
 
 void capture_flow_sent(struct capture *c)
 {
+	struct capture_flow *f = &c->flow;
 	struct change_reader r;
 	struct change_txn txn;
 	struct change row;
@@ -141,6 +165,11 @@ void capture_flow_sent(struct capture *c)
 			table_id = row.table_id;
 			bytes += row.whole.len;
 			n_rows++;
+			f->open_bytes += row.whole.len + ROW_STATE_BYTES;
+		}
+		if (txn.kind != TXN_SEGMENT) {
+			f->has_ended_transaction = true;
+			f->open_bytes = 0;
 		}
 	}
 	if (n_rows)
@@ -157,6 +186,9 @@ void capture_flow_accepted(struct capture *c, const struct flight *f)
 
 void capture_flow_restart(struct capture *c)
 {
+	/* The end of a transaction may have been in one of those batches. */
+	if (c->window.n && c->flow.open_bytes == 0)
+		c->flow.open_bytes = 1;
 	if (!c->flow.start_index)
 		c->flow.start_index = capture_decided(c);
 	for (size_t i = 0; i < c->flow.n; i++)
@@ -249,24 +281,52 @@ void capture_flow_step(struct capture *c)
 }
 
 /* -- all changes ----------------------------------------------------------- */
-static bool is_light(const struct sync_flow *s, uint64_t index,
-		     struct store_usage store)
+static bool is_standing_still(const struct capture *c,
+			      const struct sync_flow *s,
+			      const struct share *share)
 {
-	return backlog_after(s, index) <= store.quota / LIGHT_DIVISOR;
+	return !s->progress.has_stopped &&
+	       capture_now(c) - share->moved_us >= DEADLOCK_US;
+}
+
+/* A target writes nothing that follows the beginning of a transaction until it
+ * has the end. Only a transaction that is itself large must wait
+ * (apply/gather/oversize.c). */
+static bool is_in_small_transaction(const struct capture_flow *f,
+				    struct store_usage store)
+{
+	return f->has_ended_transaction && f->open_bytes &&
+	       f->open_bytes < store.quota / TRANSACTION_DIVISOR;
+}
+
+/* Targets that run and do not move may be waiting for what this source has yet
+ * to log, so it gets an allowance beyond the backlog at which it was held. */
+static bool is_held(const struct capture *c, const struct sync_flow *s,
+		    struct share *share, struct store_usage store)
+{
+	const uint64_t backlog = backlog_after(s, share->freed);
+
+	if (!store_reaches(store, LIMIT_TIGHT_PERCENT) ||
+	    backlog <= store.quota / LIGHT_DIVISOR) {
+		share->held_bytes = 0;
+		return false;
+	}
+	if (!share->held_bytes)
+		share->held_bytes = backlog;
+	return !is_standing_still(c, s, share) ||
+	       (backlog >=
+			share->held_bytes + store.quota / WINDOW_MIN_DIVISOR &&
+		!is_in_small_transaction(&c->flow, store));
 }
 
 /* Two sides that both wait would never reach their echoes, which follow their
- * own changes in the stream. They may then use the rest of the quota. */
-static bool is_deadlocked(const struct capture *c, const struct sync_flow *s,
-			  const struct task_stores *stores)
+ * own changes in the stream. They may then exceed the quota, as far as the
+ * node allows (node/loop/retention.c). */
+static bool must_reach_echo(const struct capture *c, const struct sync_flow *s,
+			    const struct task_stores *stores)
 {
-	const struct sync_progress *p = &s->progress;
-
-	return p->owes_echo && !p->has_stopped &&
-	       stores->state.used < stores->state.quota &&
-	       capture_now(c) - s->lane.moved_us >= DEADLOCK_US &&
-	       lane_bytes_after(&s->lane, p->written) <
-		       bounds_of(s, stores).min;
+	return s->progress.owes_echo && is_standing_still(c, s, &s->state) &&
+	       backlog_after(s, s->progress.written) < bounds_of(s, stores).min;
 }
 
 /* A capture may be idle in a sync whose echoes it owes. */
@@ -287,35 +347,40 @@ static void read_all_syncs(struct capture *c, const struct task_stores *stores)
 	}
 }
 
+static bool can_free_state(const struct capture *c, const struct sync_flow *s)
+{
+	return s->progress.owes_echo ||
+	       (s->is_two_way && is_standing_still(c, s, &s->state) &&
+		is_in_small_transaction(&c->flow, c->flow.stores.state));
+}
+
 enum store_kind capture_flow_find_full(struct capture *c)
 {
-	const struct task_stores *stores = &c->flow.stores;
-	bool owes_echo = false;
+	struct capture_flow *f = &c->flow;
+	const struct task_stores *stores = &f->stores;
+	bool frees_state = false;
+	bool needs_state = c->cargo.n || c->writer.state_edits.len;
 
-	c->flow.stores = task_stores(c->ports);
-	const bool is_log_tight =
-		store_reaches(stores->log, LIMIT_TIGHT_PERCENT);
-	const bool is_state_tight =
-		store_reaches(stores->state, LIMIT_TIGHT_PERCENT);
-
-	if ((!is_log_tight && !is_state_tight) || stores->is_awaited ||
+	f->stores = task_stores(c->ports);
+	if (stores->is_awaited ||
 	    (c->writer.n_changes == 0 && c->writer.state_edits.len == 0))
 		return STORE_NONE;
-	read_all_syncs(c, stores);
-	for (size_t i = 0; i < c->flow.n; i++) {
-		const struct sync_flow *s = &c->flow.syncs[i];
+	if (store_reaches(stores->log, LIMIT_TIGHT_PERCENT) ||
+	    store_reaches(stores->state, LIMIT_TIGHT_PERCENT))
+		read_all_syncs(c, stores);
+	for (size_t i = 0; i < f->n; i++) {
+		struct sync_flow *s = &f->syncs[i];
 
-		if (is_log_tight &&
-		    !is_light(s, s->progress.retained, stores->log))
+		if (is_held(c, s, &s->log, stores->log))
 			return STORE_LOG;
-		if (is_state_tight &&
-		    !is_light(s, s->progress.echoed, stores->state) &&
-		    !is_deadlocked(c, s, stores))
+		if (is_held(c, s, &s->state, stores->state) &&
+		    !must_reach_echo(c, s, stores))
 			return STORE_STATE;
-		owes_echo |= s->progress.owes_echo;
+		needs_state |= s->is_two_way;
+		frees_state |= can_free_state(c, s);
 	}
 	return store_reaches(stores->state, LIMIT_LOG_FULL_PERCENT) &&
-			       !owes_echo
+			       needs_state && !frees_state
 		       ? STORE_STATE
 		       : STORE_NONE;
 }

@@ -43,7 +43,10 @@ bool capture_full_is_long(const struct capture *c, struct err *e)
  * try can. */
 bool capture_full_is_over(struct capture *c, int64_t *wait_us)
 {
-	if (!c->is_full || !c->unsent || capture_batch_send(c))
+	/* Earlier batches that are not settled count as backlog until a
+	 * restart. */
+	if (!c->is_full || !c->unsent || c->window.n > 1 ||
+	    capture_batch_send(c))
 		return true;
 	*wait_us = CAPTURE_FULL_US;
 	return false;

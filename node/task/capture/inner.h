@@ -112,7 +112,11 @@ struct connector_status {
 struct capture_flow {
 	struct sync_flow *syncs;
 	size_t n;
-	uint64_t start_index;      /* the log's end when this owner began */
+	uint64_t start_index; /* the log's end when this owner began */
+	/* What is logged of an unfinished transaction. This is known only once
+	 * this owner has logged the end of one. */
+	uint64_t open_bytes;
+	bool has_ended_transaction;
 	struct task_stores stores; /* when a batch was last offered */
 	/* The store that had no room when bulk work last asked, when that was,
 	 * and when it last had room or was not wanted. */
@@ -264,7 +268,7 @@ enum store_kind capture_flow_find_full(struct capture *c);
 /* After that, the batch was proposed. Its changes are still in the writer. */
 void capture_flow_sent(struct capture *c);
 void capture_flow_accepted(struct capture *c, const struct flight *f);
-/* No batch is in flight, and the source is about to start. */
+/* The source is about to start again, without the batches of the window. */
 void capture_flow_restart(struct capture *c);
 /* Implements capture_callbacks.pace. */
 enum bulk_pace capture_flow_pace(void *capture, uint32_t table_id);

@@ -86,8 +86,8 @@ void lane_pace(struct lane *l, uint64_t index, struct window_bounds bounds,
 
 	if (l->window < bounds.min)
 		l->window = bounds.min;
-	if (taken > l->taken || taken == l->total || !l->moved_us)
-		l->moved_us = l->widened_us = now_us;
+	if (taken > l->taken || taken == l->total || !l->widened_us)
+		l->widened_us = now_us;
 	if (taken <= l->taken)
 		return;
 	const uint64_t wanted = bounds.min + 2 * (taken - l->period_taken);

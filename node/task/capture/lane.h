@@ -25,9 +25,9 @@ struct lane {
 	uint64_t window;
 	uint64_t taken; /* the total that the targets have reached */
 	uint64_t period_taken;
-	int64_t period_us;  /* when `taken` was period_taken */
-	int64_t moved_us;   /* when the targets last advanced, or were idle */
-	int64_t widened_us; /* likewise, or when the window was doubled */
+	int64_t period_us; /* when `taken` was period_taken */
+	/* When the targets last advanced or were idle, or the window grew. */
+	int64_t widened_us;
 };
 
 void lane_free(struct lane *l);

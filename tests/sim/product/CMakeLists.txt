@@ -4,6 +4,7 @@ synod_program(synod-sim-product
     breaker.c
     excuse.c
     graph.c
+    quota.c
     speculation.c
     migration/client.c
     migration/client_apply.c
@@ -77,6 +78,10 @@ sim_test(sim.product_speculate_reconcile LABEL sim
   COMMAND synod-sim-product --speculate --reconcile --seeds 450 --covered)
 sim_test(sim.product_speculate_night LABEL nightly
   COMMAND synod-sim-product --speculate --seeds 50000 --from 1000000 --covered)
+sim_test(sim.product_quota_smoke LABEL unit
+  COMMAND synod-sim-product --quota --seeds 32 --covered)
+sim_test(sim.product_quota LABEL sim
+  COMMAND synod-sim-product --quota --seeds 1000 --covered)
 sim_test(sim.product_graph_smoke LABEL unit
   COMMAND synod-sim-product --graph --seeds 15 --covered)
 # A forwarded change is older than the load that it follows.

@@ -10,6 +10,7 @@ struct capture_handle {
 	struct link link;
 	const struct connector_table *tables;
 	size_t n_tables;
+	struct capture_callbacks task;
 	uint64_t seq, offset;
 	uint64_t loaded; /* mask of table ids */
 	bool is_new;
@@ -32,6 +33,7 @@ int sim_capture_open(const struct capture_setup *s, struct capture_handle **out,
 	h->link = l;
 	h->tables = s->tables;
 	h->n_tables = s->n_tables;
+	h->task = s->callbacks;
 	*out = h;
 	return 0;
 }
@@ -144,6 +146,10 @@ static void read_table(struct capture_handle *h, struct change_writer *w)
 
 	while (!is_due(t) || h->loaded >> t->table->id & 1)
 		t++;
+	if (h->task.pace(h->task.ctx, t->table->id) != BULK_GO) {
+		h->link.w->counts.paced_loads++;
+		return;
+	}
 	h->loaded |= (uint64_t)1 << t->table->id;
 	struct map *rows = h->link.d->tables[world_physical(t->table->id)];
 	struct bytes key = {0}, values;

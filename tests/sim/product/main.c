@@ -30,6 +30,7 @@ static const char help[] =
 	"--speculate: apply tasks write before their entry is committed.\n"
 	"--graph: random syncs chain up to five databases.\n"
 	"--skip: bidirectional sides are skipped at the backlog limit.\n"
+	"--quota: the log and the state are tiny.\n"
 	"--veil: on the way, the state begins to hide the keys of rows.\n"
 	"--reconcile: faults make the sides differ, and they are repaired.\n"
 	"--fault: only those of the seeds that have this fault: none,\n"
@@ -55,7 +56,7 @@ struct args {
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_key_hasher;
 	bool reconciles, has_fault;
-	bool has_breaker, speculates, skips, is_graph;
+	bool has_breaker, speculates, skips, is_graph, has_quotas;
 	uint32_t ingredients; /* of --migrate */
 	enum fault fault;
 	enum promise promise;
@@ -99,6 +100,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_MODE_COUNTS(COUNT)
 	WORLD_MIGRATION_COUNTS(COUNT)
 	WORLD_MIRROR_COUNTS(COUNT)
+	WORLD_QUOTA_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 	COUNT(resynchronizations)
 	COUNT(skips)
@@ -119,6 +121,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->has_breaker = a->has_breaker && !a->reconciles && !a->ingredients;
 	w->speculates = a->speculates;
 	w->skips = a->skips;
+	w->has_quotas = a->has_quotas;
 	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	if (a->ingredients)
 		migration_run(w, a->ingredients);
@@ -160,6 +163,9 @@ static bool report_sum(const struct args *a, const struct sum *sum)
 	}
 	if (a->speculates) {
 		WORLD_SPECULATION_COUNTS(COUNT)
+	}
+	if (a->has_quotas) {
+		WORLD_QUOTA_COUNTS(COUNT)
 	}
 	if (a->skips) {
 		COUNT(skips)
@@ -210,6 +216,8 @@ static bool is_covered(const struct counts *c, const struct args *a)
 	}
 	if (a->skips) {
 		COVERED(skips)
+	} else if (a->has_quotas) {
+		WORLD_QUOTA_COUNTS(COVERED)
 	} else if (a->is_graph) {
 		COVERED(forwarded)
 		COVERED(parts)
@@ -310,6 +318,8 @@ static bool parse(int option, struct args *a)
 		return a->is_graph = true;
 	case 'k':
 		return a->skips = true;
+	case 'q':
+		return a->has_quotas = true;
 	case 'v':
 		return a->has_key_hasher = true;
 	case 'R':
@@ -342,6 +352,7 @@ int main(int argc, char **argv)
 		{"speculate", no_argument, NULL, 'S'},
 		{"graph", no_argument, NULL, 'g'},
 		{"skip", no_argument, NULL, 'k'},
+		{"quota", no_argument, NULL, 'q'},
 		{"veil", no_argument, NULL, 'v'},
 		{"reconcile", no_argument, NULL, 'R'},
 		{"fault", required_argument, NULL, 'F'},

@@ -10,6 +10,7 @@
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"
 #include "tests/sim/product/migration/migration.h"
+#include "tests/sim/product/quota.h"
 #include "tests/sim/product/reconcile/scenario.h"
 #include "tests/sim/product/speculation.h"
 
@@ -321,6 +322,8 @@ static struct task_ports *ports_of(struct runner *r)
 		p->state = port_state;
 	if (world_skips_time(r->w))
 		ports_equip(r, p);
+	if (r->w->has_quotas)
+		quota_equip(p);
 	return p;
 }
 
@@ -448,6 +451,7 @@ static void propose_hint(struct runner *r)
 	bool is_past = t && t->applied < r->revision_at &&
 		       t->upto < r->revision_at && cp.upto >= r->revision_at;
 	is_past |= t && t->upto < apply_awaited(r->apply);
+	is_past |= r->w->has_quotas && quota_awaits_checkpoint(r);
 	is_past |= skipped_is_resending(&r->m->kv, r->spec.id);
 	is_past |= t && r->w->migration &&
 		   migration_has(r->w->migration, WITH_CONSTRAINTS) &&

@@ -101,6 +101,8 @@ struct rules_off {
 	X(table_versions) X(purges)
 /* Those of the ingredients `constraints` and `joins`. */
 #define WORLD_MIRROR_COUNTS(X) X(constraints_built) X(tables_joined)
+/* Those of --quota. */
+#define WORLD_QUOTA_COUNTS(X) X(tight_logs) X(tight_states) X(paced_loads)
 /* Too rare for --covered. */
 #define WORLD_RARE_COUNTS(X) X(manual_repairs)
 /* clang-format on */
@@ -119,6 +121,7 @@ struct counts {
 	WORLD_MODE_COUNTS(COUNT)
 	WORLD_MIGRATION_COUNTS(COUNT)
 	WORLD_MIRROR_COUNTS(COUNT)
+	WORLD_QUOTA_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 	COUNT(resynchronizations) /* in a migration world, each is a violation
 				   */
@@ -269,6 +272,7 @@ struct world {
 	bool is_graph;    /* graph.c */
 	bool has_breaker; /* breaker.h */
 	bool skips;       /* bidirectional sides reach the backlog limit */
+	bool has_quotas;  /* quota.h */
 	bool speculates;  /* speculation.h */
 	struct breaker_events breakers[SYNC_BANK + 1];
 	struct api *api;

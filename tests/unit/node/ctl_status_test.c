@@ -381,17 +381,18 @@ static void test_each_sickness_has_its_sentence(void **state)
 	cluster_init(&c);
 	c.own[0].log_bytes = (uint64_t)58 * GIB;
 	assert_critical(&c, line,
-			"problem  the log of n1 is 90 % full: changes are "
-			"refused\n");
+			"problem  the log of n1 is 90 % full: changes that "
+			"need space are refused\n");
 	c.own[0].log_bytes = (uint64_t)50 * GIB;
 	assert_critical(&c, line, "problem  the log of n1 is 78 % full\n");
 	cluster_init(&c);
 	c.own[1].state_bytes = 95;
 	c.own[1].state_limit_bytes = 100;
-	assert_critical(&c, line,
-			"problem  the state of n2 is 95 % full: changes are "
-			"refused\nnext     synodctl limit list  # then "
-			"synodctl limit set state");
+	assert_critical(
+		&c, line,
+		"problem  the state of n2 is 95 % full: changes that "
+		"need space are refused\nnext     synodctl limit list  # then "
+		"synodctl limit set state");
 	cluster_init(&c);
 	c.own[1].time_us = 1;
 	c.own[1].tls_until_us = INT64_C(86400000000) * 12 + 5;

@@ -1,10 +1,13 @@
 /* A source transaction is written only when its end is in the log. If it fills
  * the log or the state first, flow control holds its source, and the end never
  * comes. The task then asks for a higher limit, or commits what it has read. */
+#include <stdio.h>
+
 #include "cluster/core/backlog.h"
 #include "node/task/apply/gather/internal.h"
 
-enum { REPORT_US = 2 * 1000 * 1000 };
+/* Longer than flow control needs to let a smaller transaction end. */
+enum { REPORT_US = 5 * 1000 * 1000 };
 
 struct pinned {
 	uint64_t index, bytes;
@@ -47,18 +50,18 @@ static const char *open_source(const struct apply *a)
 
 static void report_oversize(struct apply *a, enum store_kind store)
 {
+	char hint[TASK_TEXT_MAX];
 	struct err e = {0};
 
 	err_set(&e, ERR_FULL,
 		"a transaction of %.63s does not fit in the %s, so that source is waiting; nothing is lost",
 		open_source(a), store_name(store));
-	task_report(
-		a->ports, &e,
-		store == STORE_LOG
-			? "synodctl limit set log SIZE  # or commit it in parts: "
-			  "set `backlog: { large_transactions: split }` in the sync"
-			: "synodctl limit set state SIZE  # or commit it in parts: "
-			  "set `backlog: { large_transactions: split }` in the sync");
+	snprintf(
+		hint, sizeof hint,
+		"raise the limit (synodctl limit set %s SIZE), "
+		"or commit it in parts with `backlog: { large_transactions: split }` in the sync",
+		store == STORE_LOG ? "log" : "state");
+	task_report(a->ports, &e, hint);
 }
 
 static void split_oversize(struct apply *a, enum store_kind store)
