@@ -1,10 +1,10 @@
 """A column that is masked at capture never reaches a node's disk."""
 
 import hashlib
-import mmap
 import re
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from harness.disk import contains
 
 MARKER = "zq7marker"
 # It fails for some values, and puts them into its error message.
@@ -49,11 +49,8 @@ class CaptureMasks(Story):
             "all sides are equal", self.output("reconcile", "run", "s")) or True, "equal sides")
 
     def files_with(self, text):
-        def contains(path):
-            with path.open("rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
-                return data.find(text.encode()) >= 0
         return [str(path) for path in [*(self.dir / "n1").rglob("*"), self.dir / "n1.log"]
-                if path.is_file() and path.stat().st_size and contains(path)]
+                if path.is_file() and contains(path, text)]
 
     def assert_not_stored(self):
         self.cluster.kill("n1")

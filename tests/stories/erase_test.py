@@ -1,7 +1,6 @@
 """`synodctl erase`: the plan, the receipt, and the bytes that must be gone."""
 
 import json
-import mmap
 import os
 import shutil
 import subprocess
@@ -9,6 +8,7 @@ import tarfile
 
 from harness import BUILD, Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.cluster import SYNODCTL, SYNODD
+from harness.disk import contains
 from overwrite_api_test import TABLE, People
 from soak.lab.redis import Redis
 
@@ -19,10 +19,8 @@ PENDING = 7
 
 def has_marker(path):
     try:
-        with path.open("rb") as file, mmap.mmap(
-                file.fileno(), 0, access=mmap.ACCESS_READ) as data:
-            return data.find(MARKER.encode()) >= 0
-    except (FileNotFoundError, IsADirectoryError, ValueError):  # Or it is empty.
+        return contains(path, MARKER)
+    except (FileNotFoundError, IsADirectoryError):
         return False
 
 
@@ -164,6 +162,19 @@ class Erase(Story):
         self.assert_no_trace()
         a.sql("INSERT INTO person VALUES (9, 'new', '')")
         self.wait_equal(lambda: [ids(side) for side in (a, b, replica)], [[8, 9]] * 3)
+
+    def test_short_marker_in_a_compressed_batch(self):
+        a, b = self.databases("ab")
+        self.start([a, b], {"s": {"from": "a", "to": "b", "tables": ["person"]}})
+        # The other rows have each part of the marker, so it is never stored in one piece.
+        rows = [f"({n}, '{MARKER[:12]}{n}', '{n}{MARKER[9:]}')" for n in range(100, 400)]
+        a.sql(f"INSERT INTO person VALUES {', '.join(rows)}, (7, '{MARKER}', '')")
+        self.wait_equal(lambda: len(ids(b)), 301)
+        marked = self.marked_files("n1")
+        self.assertTrue(marked)
+        self.assertFalse(any(contains(path, MARKER, decompress=False) for path in marked))
+        self.erase("--table", "person", "--key", "7", "--within", "0s")
+        self.assert_no_trace()
 
     def test_key_is_the_marker(self):
         a, b = self.start_pair(

@@ -1,7 +1,7 @@
 """A purge on three nodes: state snapshots, restarts and continued replication."""
 
 from harness import Cluster, Sqlite, Story, main, wait_until
-from retention_test import contains
+from harness.disk import contains
 
 TABLES = "item", "idle", "first", "second"
 ITEMS = "SELECT id FROM item ORDER BY id"

@@ -2,19 +2,9 @@
 
 import link_commands_test
 from harness import Cluster, Sqlite, Story, main, wait_until
+from harness.disk import contains
 
 TABLE = "CREATE TABLE {} (id integer PRIMARY KEY, v text {});"
-
-
-def contains(path, marker):
-    with open(path, "rb") as file:
-        data = b""
-        while block := file.read(1 << 20):
-            data = data[-len(marker):] + block
-            # Most blocks are zeros, which the first test skips quickly.
-            if marker[:1].encode() in data and marker.encode() in data:
-                return True
-    return False
 
 
 class Retention(Story):

@@ -6,6 +6,8 @@
 #include "base/rng.h"
 #include "commands.h"
 #include "proto/codec.h"
+#include "proto/compression.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 /* An entry's payload: an id and a sealed command. */
@@ -328,6 +330,51 @@ static void test_view_agrees_with_protobuf_on_noise(void **state)
 	}
 }
 
+static void test_compressed_changes_are_expanded(void **state)
+{
+	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
+	Synod__Command__Command *tree;
+	uint8_t changes[5000], buf[512];
+	struct command_view v;
+	struct bytes value;
+
+	memset(changes, 'x', sizeof changes);
+	assert_null(compression_pack((struct bytes){changes, 1000}));
+	struct blob *frame =
+		compression_pack((struct bytes){changes, sizeof changes});
+
+	batch.compressed = codec_lend(blob_bytes(frame));
+	/* With this field, the batch is unpacked by protobuf-c. */
+	for (; batch.mend_id < 2; batch.mend_id++) {
+		struct blob *sealed = command_seal_body(&batch.base);
+		const struct bytes payload =
+			entry(sealed->data, sealed->len, buf);
+
+		assert_int_equal(command_level_sealed(blob_bytes(sealed)),
+				 LEVEL_COMPRESSION);
+		assert_int_equal(command_view_peek(&v, payload, NULL), 0);
+		assert_int_equal(command_view_size(&v), sizeof changes);
+		assert_int_equal(command_view_expand(&v, NULL), 0);
+		assert_int_equal(v.batch.changes.len, sizeof changes);
+		assert_memory_equal(v.batch.changes.data, changes,
+				    sizeof changes);
+		command_view_clear(&v);
+		assert_int_equal(command_open(payload, &value, &tree, NULL), 0);
+		assert_memory_equal(tree->batch->changes.data, changes,
+				    sizeof changes);
+		synod__command__command__free_unpacked(tree, NULL);
+		blob_unref(sealed);
+	}
+	batch.compressed.len--;
+	struct blob *cut = command_seal_body(&batch.base);
+
+	assert_int_equal(
+		command_view_open(&v, entry(cut->data, cut->len, buf), NULL),
+		ERR_CORRUPT);
+	blob_unref(cut);
+	blob_unref(frame);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -337,6 +384,7 @@ int main(void)
 		cmocka_unit_test(test_open_refuses_damage),
 		cmocka_unit_test(test_open_refuses_noise),
 		cmocka_unit_test(test_view_lends_a_batch),
+		cmocka_unit_test(test_compressed_changes_are_expanded),
 		cmocka_unit_test(test_view_understands_other_encodings),
 		cmocka_unit_test(test_view_opens_the_other_commands),
 		cmocka_unit_test(test_view_agrees_with_protobuf_on_noise),

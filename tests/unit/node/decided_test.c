@@ -194,11 +194,36 @@ static void test_a_wait_hurries_an_entry_that_comes_later(void **state)
 	decided_clear(&d);
 }
 
+static void test_other_sources_are_skipped(void **state)
+{
+	static const uint32_t readers[] = {2, DECIDED_FOR_NONE, 2, 1,
+					   2, DECIDED_FOR_ALL,  2};
+	const connection_set first = catalog_bit(1);
+	struct decided d;
+
+	decided_init(&d, 1000);
+	decided_reset(&d, 10, NULL);
+	for (uint64_t i = 0; i < 7; i++)
+		decided_note_readers(&d, 11 + i, readers[i]);
+	assert_int_equal(decided_skip(&d, 10, 100, first), 13);
+	assert_int_equal(decided_skip(&d, 10, 12, first), 12);
+	assert_int_equal(decided_skip(&d, 14, 100, first), 15);
+	assert_int_equal(decided_skip(&d, 16, 100, first), 17);
+	/* Nothing is known of earlier entries, or of overwritten ones. */
+	assert_int_equal(decided_skip(&d, 9, 100, first), 9);
+	for (uint64_t i = 18; i < 18 + DECIDED_READERS; i++)
+		decided_note_readers(&d, i, 2);
+	assert_int_equal(decided_skip(&d, 13, 100, first), 13);
+	assert_int_equal(decided_skip(&d, 17, 100, first), 100);
+	decided_clear(&d);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_outcomes_are_found_by_index),
 		cmocka_unit_test(test_only_what_is_durable_goes),
+		cmocka_unit_test(test_other_sources_are_skipped),
 		cmocka_unit_test(test_ring_grows_in_order),
 		cmocka_unit_test(test_position_is_the_newest),
 		cmocka_unit_test(test_refusals_are_told_by_index),
