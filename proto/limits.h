@@ -527,6 +527,7 @@ enum {
 	LIMIT_FEED_SILENCE_MS = 500,
 	/* No chunk of an image: asked again; beyond the second, given up until
 	 * it is offered again. */
+	LIMIT_IMAGE_WINDOW_CHUNKS = 12, /* requested and not yet written */
 	LIMIT_IMAGE_SILENCE_MS = 1000,
 	LIMIT_IMAGE_GIVE_UP_MS = 15000,
 	/* No answer to a request for older entries: the next peer is asked.

@@ -100,19 +100,59 @@ void replica_image_read(struct replica *r, uint64_t image_id, uint64_t offset,
 }
 
 /* -- follower -- */
-static void ask_for_piece(struct replica *r)
+static void ask_for_chunk(struct replica *r, uint64_t offset)
 {
 	struct image_client *c = &r->client;
 	Synod__Peer__ImageRequest q = SYNOD__PEER__IMAGE_REQUEST__INIT;
 
 	q.image_id = c->image.id;
-	q.offset = c->offset;
+	q.offset = offset;
 	send_message(r, c->from, true, &q.base);
+	c->asked = offset + c->chunk_bytes;
 	c->asked_us = replica_now(r);
+}
+
+/* The window starts with one chunk and grows with each that is written, so that
+ * a slow link is not flooded with repeated requests. */
+static void restart_window(struct replica *r)
+{
+	r->client.n_ahead = 0;
+	ask_for_chunk(r, r->client.offset);
+}
+
+static void fill_window(struct replica *r)
+{
+	struct image_client *c = &r->client;
+
+	if (c->asked < c->offset)
+		c->asked = c->offset;
+	while (c->chunk_bytes && c->asked < c->image.size &&
+	       c->asked <= c->offset + c->n_ahead * c->chunk_bytes)
+		ask_for_chunk(r, c->asked);
+}
+
+static void write_next_chunk(struct replica *r)
+{
+	struct image_client *c = &r->client;
+	struct blob *chunk = c->chunks[0];
+	const uint64_t offset = c->offset;
+
+	if (c->is_writing || !chunk)
+		return;
+	for (size_t i = 1; i < LIMIT_IMAGE_WINDOW_CHUNKS; i++)
+		c->chunks[i - 1] = c->chunks[i];
+	c->chunks[LIMIT_IMAGE_WINDOW_CHUNKS - 1] = NULL;
+	c->n_ahead += c->n_ahead < LIMIT_IMAGE_WINDOW_CHUNKS - 1;
+	c->offset += chunk->len;
+	c->is_writing = true;
+	c->moved_us = replica_now(r);
+	r->cfg.disk.image_write(r->cfg.disk.ctx, offset, chunk);
 }
 
 static void give_up_image(struct replica *r)
 {
+	for (size_t i = 0; i < LIMIT_IMAGE_WINDOW_CHUNKS; i++)
+		blob_unref(r->client.chunks[i]);
 	blob_unref(r->client.image.conf);
 	r->client = (struct image_client){0};
 }
@@ -206,7 +246,18 @@ void image_take_offer(struct replica *r, struct peer *p,
 	log_event(LOG_INFO, "image_fetch", "from=%llu index=%llu bytes=%llu",
 		  (unsigned long long)p->id, (unsigned long long)image.index,
 		  (unsigned long long)image.size);
-	ask_for_piece(r);
+	restart_window(r);
+}
+
+/* All chunks but the last have the same size. */
+static bool is_in_window(const struct image_client *c, uint64_t distance,
+			 size_t len)
+{
+	return c->chunk_bytes && distance % c->chunk_bytes == 0 &&
+	       distance / c->chunk_bytes < LIMIT_IMAGE_WINDOW_CHUNKS &&
+	       (len == c->chunk_bytes ||
+		(len < c->chunk_bytes &&
+		 c->offset + distance + len == c->image.size));
 }
 
 void image_take_chunk(struct replica *r, struct peer *p,
@@ -214,19 +265,27 @@ void image_take_chunk(struct replica *r, struct peer *p,
 {
 	struct image_client *c = &r->client;
 
-	if (!c->is_active || c->is_writing || c->is_installing ||
-	    c->from != p->id || c->image.id != m->image_id ||
-	    c->offset != m->offset)
+	if (!c->is_active || c->is_installing || c->from != p->id ||
+	    c->image.id != m->image_id || m->offset < c->offset ||
+	    m->offset >= c->image.size)
 		return;
-	if (m->data.len == 0 || m->data.len > c->image.size - c->offset) {
-		give_up_image(r); /* it is gone there: wait for another offer */
+	const uint64_t distance = m->offset - c->offset;
+
+	if (m->data.len == 0 || m->data.len > c->image.size - m->offset) {
+		/* It is gone there: wait for another offer. */
+		if (!c->is_writing)
+			give_up_image(r);
 		return;
 	}
-	c->is_writing = true;
-	c->moved_us = replica_now(r);
-	r->cfg.disk.image_write(r->cfg.disk.ctx, c->offset,
-				blob_copy(m->data.data, m->data.len));
-	c->offset += m->data.len;
+	if (distance == 0 && !c->chunk_bytes)
+		c->chunk_bytes = m->data.len;
+	if (!is_in_window(c, distance, m->data.len))
+		return;
+	struct blob **slot = &c->chunks[distance / c->chunk_bytes];
+
+	if (!*slot)
+		*slot = blob_copy(m->data.data, m->data.len);
+	write_next_chunk(r);
 }
 
 void replica_image_written(struct replica *r, uint64_t offset)
@@ -237,8 +296,6 @@ void replica_image_written(struct replica *r, uint64_t offset)
 		return;
 	c->is_writing = false;
 	c->is_whole = c->offset == c->image.size;
-	if (!c->is_whole)
-		c->asked_us = 0; /* the next chunk, in the next turn */
 }
 
 /* All is here. Not before our own writes are done: the install replaces the
@@ -260,7 +317,11 @@ void image_turn(struct replica *r)
 	struct image_client *c = &r->client;
 	int64_t now = replica_now(r);
 
-	if (!c->is_active || c->is_writing || c->is_installing)
+	if (!c->is_active || c->is_installing)
+		return;
+	write_next_chunk(r);
+	fill_window(r);
+	if (c->is_writing)
 		return;
 	if (c->is_whole) {
 		if (r->n_ops == 0)
@@ -268,7 +329,7 @@ void image_turn(struct replica *r)
 	} else if (now - c->moved_us > (int64_t)LIMIT_IMAGE_GIVE_UP_MS * 1000) {
 		give_up_image(r);
 	} else if (now - c->asked_us > (int64_t)LIMIT_IMAGE_SILENCE_MS * 1000) {
-		ask_for_piece(r);
+		restart_window(r);
 	}
 }
 

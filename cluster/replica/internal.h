@@ -217,7 +217,12 @@ struct image_server { /* leader */
 struct image_client { /* follower */
 	bool is_active, is_writing, is_whole, is_installing;
 	struct replica_image image;
-	uint64_t from, offset;
+	uint64_t from;
+	uint64_t offset, asked; /* of the next write, and of the next request */
+	size_t chunk_bytes;     /* as the sender's first chunk; 0 until then */
+	/* Those that have arrived, by their distance from offset. */
+	struct blob *chunks[LIMIT_IMAGE_WINDOW_CHUNKS];
+	size_t n_ahead; /* how many may be requested after the next one */
 	int64_t asked_us, moved_us;
 };
 
