@@ -293,10 +293,15 @@ static bool is_standing_still(const struct capture *c,
  * has the end. Only a transaction that is itself large must wait
  * (apply/gather/oversize.c). */
 static bool is_in_small_transaction(const struct capture_flow *f,
+				    const struct sync_flow *s,
 				    struct store_usage store)
 {
-	return f->has_ended_transaction && f->open_bytes &&
-	       f->open_bytes < store.quota / TRANSACTION_DIVISOR;
+	/* An earlier owner may have begun one. */
+	const uint64_t bytes =
+		f->open_bytes +
+		(f->has_ended_transaction ? 0 : s->inherited_bytes);
+
+	return bytes && bytes < store.quota / TRANSACTION_DIVISOR;
 }
 
 /* Targets that run and do not move may be waiting for what this source has yet
@@ -316,7 +321,7 @@ static bool is_held(const struct capture *c, const struct sync_flow *s,
 	return !is_standing_still(c, s, share) ||
 	       (backlog >=
 			share->held_bytes + store.quota / WINDOW_MIN_DIVISOR &&
-		!is_in_small_transaction(&c->flow, store));
+		!is_in_small_transaction(&c->flow, s, store));
 }
 
 /* Two sides that both wait would never reach their echoes, which follow their
@@ -351,7 +356,7 @@ static bool can_free_state(const struct capture *c, const struct sync_flow *s)
 {
 	return s->progress.owes_echo ||
 	       (s->is_two_way && is_standing_still(c, s, &s->state) &&
-		is_in_small_transaction(&c->flow, c->flow.stores.state));
+		is_in_small_transaction(&c->flow, s, c->flow.stores.state));
 }
 
 enum store_kind capture_flow_find_full(struct capture *c)
