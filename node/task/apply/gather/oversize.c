@@ -31,6 +31,15 @@ static bool endangers_others(const struct apply *a, struct store_usage log)
 	return p.bytes >= log.quota / 2;
 }
 
+/* Such a source reports a whole backlog as one transaction. */
+static bool source_joins_transactions(const struct apply *a)
+{
+	const struct connector *c = task_connector(
+		a->spec, a->ports, connection_first(a->group.open));
+
+	return c && c->traits.joins_txns;
+}
+
 static enum store_kind find_tight_store(const struct apply *a,
 					const struct task_stores *s)
 {
@@ -105,7 +114,7 @@ bool oversize_step(struct apply *a)
 	if (apply_now(a) - o->since_us < REPORT_US)
 		return false;
 	if (apply_sync(a)->splits_transactions ||
-	    endangers_others(a, stores.log)) {
+	    source_joins_transactions(a) || endangers_others(a, stores.log)) {
 		split_oversize(a, store);
 		oversize_clear(a);
 		return true;
