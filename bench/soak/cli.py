@@ -74,6 +74,8 @@ def parse(words: list[str]) -> argparse.Namespace:
         "pg=maria+pg:redis (chained)")
     add("--graphs", action="store_true",
         help="give each seed a random graph of chained syncs")
+    add("--tight", action="store_true", help="use the smallest log and state, "
+        "and write enough large transactions to fill them")
     add("--only", type=_labels, metavar="A,B",
         help="use only these steps or groups")
     add("--without", type=_labels, metavar="A,B",

@@ -16,6 +16,8 @@ from .programs import Programs
 from .run import Failure, NotYet, Run, Verdict
 
 NODES = ("n1", "n2", "n3")
+LIMITS = {"log": "4GiB", "state": "2GiB"}
+TIGHT_LIMITS = {"log": "16MiB", "state": "16MiB"}
 COMMAND_TIMEOUT_S = 600
 # This outlasts every fault. A request that synodctl has given up on could
 # otherwise take effect after a later one, such as a pause after its resume.
@@ -38,7 +40,7 @@ class Cluster:
                      if not name.startswith(("SYNOD", "PG", "MYSQL"))}
         self._env["XDG_CONFIG_HOME"] = str(sandbox.dir)
 
-    def create(self, with_links: bool) -> None:
+    def create(self, with_links: bool, is_tight: bool = False) -> None:
         """Starts the nodes. Links are needed only to partition them."""
         ports = {node: self._sandbox.port(2) for node in NODES}
         routes = {node: dict(ports) for node in NODES}
@@ -54,7 +56,7 @@ class Cluster:
                 "members": {peer: f"127.0.0.1:{port}"
                             for peer, port in routes[node].items()},
                 "admin": {"socket": f"{home}.sock"},
-                "limits": {"log": "4GiB", "state": "2GiB"}}, indent=2))
+                "limits": TIGHT_LIMITS if is_tight else LIMITS}, indent=2))
             self.start(node)
         self._run.retry("the nodes to start", self._check_started)
 

@@ -17,6 +17,7 @@ class Options:
 
     shape: Shape | None = None
     graphs: bool = False
+    tight: bool = False
     only: frozenset[str] = frozenset()
     without: frozenset[str] = frozenset()
     seconds: int = 20

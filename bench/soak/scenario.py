@@ -49,7 +49,11 @@ class Scenario:
         # partition go without, and test refused connections instead.
         if self._plan.includes(faults.partition_database):
             bed.add_links()
-        bed.cluster.create(with_links=self._plan.includes(faults.partition))
+        if self._plan.options.tight:
+            # The oracle expects every change, so no backlog may be skipped.
+            bed.definition.sync_options["backlog"] = {"at_limit": "hold"}
+        bed.cluster.create(self._plan.includes(faults.partition),
+                           self._plan.options.tight)
         self._run.start(self._watch_nodes)
         bed.cluster.leader()
         bed.apply_definition()
@@ -85,6 +89,9 @@ class Scenario:
         options, rng = self._plan.options, writer.random
         mix = (transactions.BIDIRECTIONAL_MIX
                if self._bed.shape.is_bidirectional else transactions.MIX)
+        # If two bidirectional sides had a large backlog, one would have to fit in the state.
+        if options.tight and writer is self._bed.writers[0]:
+            mix = {**mix, transactions.import_documents: sum(mix.values())}
         rate = options.rate / len(self._bed.writers)
         overtime = time.monotonic() + options.seconds * OVERTIME_FACTOR
         while not self._steps_done.is_set():

@@ -24,4 +24,8 @@ foreach(seed RANGE 1 8)
   soak_test(seed_${seed} it ${PROJECT_SOURCE_DIR}/bench/synod-soak ${seed}
     --verbose --without lost-positions)
 endforeach()
+foreach(seed RANGE 1 8)
+  soak_test(tight_${seed} it ${PROJECT_SOURCE_DIR}/bench/synod-soak ${seed}
+    --verbose --tight --without lost-positions)
+endforeach()
 synod_runs(it synodd synodctl)
