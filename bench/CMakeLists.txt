@@ -1,7 +1,7 @@
 # synod_fleet starts real nodes: for the bench, the chaos tests and the demo.
 synod_module(synod_fleet
-  SOURCES ask.c fleet.c fleet_links.c fleet_wait.c link.c ports.c process.c scratch.c
-    service.c work.c
+  SOURCES ask.c fleet.c fleet_links.c fleet_wait.c link.c ports.c process.c proxy.c
+    scratch.c service.c traffic.c work.c
   NEEDS synod_base synod_proto synod_wire)
 include(servers/launchers.cmake)
 
@@ -45,16 +45,17 @@ endif()
 synod_module(synod_bench_core
   SOURCES
     args.c args_option.c args_value.c args_workload.c database.c etcd.c etcd_message.c
-    figures.c grpc.c latency.c load.c load_etcd.c load_synod.c pace.c prober.c proxy.c
+    figures.c grpc.c latency.c load.c load_etcd.c load_synod.c pace.c prober.c
     relay.c relay_debezium.c relay_mariadb.c relay_pg.c relay_route.c relay_synod.c
-    registry_server.c result.c spread.c traffic.c watch.c workload.c workload_pgbench.c
+    registry_server.c result.c spread.c watch.c workload.c workload_pgbench.c
     workload_shop.c workload_sysbench.c workload_tpcc.c
   NEEDS synod_fleet synod_sides synod_pg_server synod_my_server synod_kafka_server
     PkgConfig::NGHTTP2 PkgConfig::JANSSON m)
 
 synod_program(synod-bench
   SOURCES
-    churn.c contest.c counts.c heat.c interrupt.c main.c mirror.c pair.c plot.c
+    churn.c contest.c counts.c heat.c interrupt.c logged_backlog.c main.c mirror.c
+    pair.c plot.c
     run_drain.c run_election.c run_failover.c
     run_fleet.c run_guard.c run_latency.c run_load.c run_log.c run_memory.c run_report.c
     run_catchup.c run_erase.c run_migrate.c

@@ -6,6 +6,7 @@
 #include "bench/args_option.h"
 #include "bench/args_workload.h"
 #include "bench/pair.h"
+#include "bench/workload.h"
 #include "cluster/wire/profile.h"
 
 static const struct {
@@ -229,6 +230,18 @@ static int args_check(const struct args *a, struct err *e)
 		return err_set(
 			e, ERR_INVALID,
 			"--vs chained is only for latency, without --workload");
+	if (a->has_rival && a->rival == RELAY_COLD && !a->is_in_log)
+		return err_set(e, ERR_INVALID,
+			       "--vs cold requires drain --in-log");
+	if (a->has_rival && !relay_is_synod(a->rival) &&
+	    (a->is_in_log || a->rival_synodd))
+		return err_set(
+			e, ERR_INVALID,
+			"--vs %s cannot be combined with --in-log or --vs-synodd",
+			relay_name(a->rival));
+	if (a->is_in_log && a->workload && a->workload->kind == SIDE_MARIADB)
+		return err_set(e, ERR_INVALID,
+			       "--in-log requires a workload on PostgreSQL");
 	if (a->has_rival && a->rival != RELAY_SYNOD &&
 	    a->rival != RELAY_ENCRYPTED &&
 	    (a->scenario == SCENARIO_EVENTS) !=

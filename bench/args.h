@@ -101,14 +101,15 @@ struct args {
 	const char *databases[2]; /* HOST:PORT/DATABASE/USER */
 	unsigned n_databases;
 	bool is_json;
-	const char *synodd;   /* borrowed from argv; NULL: look for it */
-	unsigned elections;   /* bit set of enum election_kind */
-	unsigned fails;       /* bit set of enum fail_kind */
-	bool is_from_mongodb; /* rather than from PostgreSQL */
-	uint64_t n_warm;      /* transactions that the broker has before */
-	unsigned deliveries;  /* bit set of enum delivery */
-	bool is_sqlite;       /* files instead of PostgreSQL */
-	bool is_mariadb;      /* MariaDB instead of PostgreSQL */
+	const char *synodd;       /* borrowed from argv; NULL: look for it */
+	const char *rival_synodd; /* likewise; NULL: the same */
+	unsigned elections;       /* bit set of enum election_kind */
+	unsigned fails;           /* bit set of enum fail_kind */
+	bool is_from_mongodb;     /* rather than from PostgreSQL */
+	uint64_t n_warm;          /* transactions that the broker has before */
+	unsigned deliveries;      /* bit set of enum delivery */
+	bool is_sqlite;           /* files instead of PostgreSQL */
+	bool is_mariadb;          /* MariaDB instead of PostgreSQL */
 	uint64_t bytes;
 	unsigned nodes;
 	uint64_t sizes_of_fleet[ARGS_LIST_MAX];
@@ -121,6 +122,7 @@ struct args {
 	unsigned n_tables;
 	uint64_t seed; /* 0: not given */
 	bool keep_files;
+	bool is_in_log;    /* where the backlog of drain waits */
 	bool wants_counts; /* see bench/counts.h */
 	bool wants_svg;
 	const char *input; /* NULL: stdin; borrowed */

@@ -96,7 +96,7 @@ static int set_rival(struct args *a, const char *value, struct err *e)
 	}
 	return err_set(
 		e, ERR_INVALID,
-		"--vs %s: expected native, pglogical, encrypted, chained or "
+		"--vs %s: expected native, pglogical, encrypted, distant, chained, cold or "
 		"synod (to measure the machine's noise); for events, "
 		"debezium, debezium-defaults or avro",
 		value);
@@ -255,6 +255,18 @@ static int set_output(struct args *a, const char *value, struct err *e)
 static int set_synodd(struct args *a, const char *value, struct err *e)
 {
 	a->synodd = value;
+	return 0;
+}
+
+static int set_rival_synodd(struct args *a, const char *value, struct err *e)
+{
+	a->rival_synodd = value;
+	return a->has_rival ? 0 : set_rival(a, relay_name(RELAY_SYNOD), e);
+}
+
+static int set_in_log(struct args *a, const char *value, struct err *e)
+{
+	a->is_in_log = true;
 	return 0;
 }
 
@@ -439,9 +451,14 @@ const struct option args_options[] = {
 	{"--vs", "etcd", IN(SCENARIO_LOG), set_vs,
 	 "same load against three etcd processes, runs alternate"},
 	{"--vs", "RELAY", IN_CONTESTS, set_rival,
-	 "native (CREATE SUBSCRIPTION, or a MariaDB replica), pglogical, or "
-	 "encrypted (synod with a key); for latency also chained (two hops); "
-	 "runs alternate"},
+	 "native (CREATE SUBSCRIPTION, or a MariaDB replica), pglogical, "
+	 "encrypted (synod with a key) or distant (nodes 80 ms apart); for "
+	 "latency also chained (two hops); with --in-log also cold (the log is "
+	 "not in the page cache); runs alternate"},
+	{"--vs-synodd", "PATH", IN_CONTESTS, set_rival_synodd,
+	 "compare with another daemon, such as an earlier release"},
+	{"--in-log", NULL, IN(SCENARIO_DRAIN), set_in_log,
+	 "the backlog waits in the change log, whose size is reported"},
 	{"--workload", "NAME", IN_CONTESTS, args_set_workload,
 	 "pgbench, shop or tpcc on PostgreSQL, or sysbench on MariaDB (one "
 	 "table)"},

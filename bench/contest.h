@@ -35,6 +35,7 @@ enum gauge {
 	GAUGE_ROUND_TRIPS, /* likewise */
 	GAUGE_TARGET_ERRORS,
 	GAUGE_REJECTED, /* rows that the target lacks, as expected */
+	GAUGE_LOG_MIB,  /* of a node, with the whole backlog */
 	GAUGE_COUNTS,   /* per commit; one for each enum count_kind */
 	GAUGE__N = GAUGE_COUNTS + COUNT__N
 };

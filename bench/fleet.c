@@ -99,7 +99,7 @@ int fleet_open(struct fleet **out, const struct fleet_config *cfg,
 	for (unsigned i = 0; i < cfg->n_nodes; i++)
 		if (node_plan(f, i, &why))
 			goto fail;
-	if (cfg->has_links && fleet_links_open(f, &why))
+	if ((cfg->has_links || cfg->rtt_ms) && fleet_links_open(f, &why))
 		goto fail;
 	for (unsigned i = 0; i < cfg->n_nodes; i++)
 		if (node_file_write(f, i, &why))

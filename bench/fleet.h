@@ -32,6 +32,7 @@ struct fleet_config {
 	const char *node_lines; /* more lines for each node file, or NULL */
 	bool keep_files;        /* leave the directory behind, say where */
 	bool has_links;         /* so that fleet_cut works; at most 5 nodes */
+	unsigned rtt_ms;        /* between the nodes, in place of links; or 0 */
 };
 
 /* Directory, ports and node files; starts nothing. */

@@ -157,7 +157,7 @@ static void receive_chunk(struct proxy *p, struct connection *c,
 	l->last = chunk;
 	l->n_bytes += len;
 	l->has_ended = len == 0;
-	if (sender == TRAFFIC_CLIENT)
+	if (sender == TRAFFIC_CLIENT && !p->spec.is_opaque)
 		traffic_read(&c->traffic, sender, (struct bytes){p->buf, len},
 			     &p->counts);
 }
@@ -183,7 +183,7 @@ static bool deliver_chunks(struct proxy *p, struct connection *c,
 			return false;
 		const size_t len = n > 0 ? (size_t)n : 0;
 
-		if (sender == TRAFFIC_SERVER)
+		if (sender == TRAFFIC_SERVER && !p->spec.is_opaque)
 			traffic_read(&c->traffic, sender,
 				     (struct bytes){rest, len}, &p->counts);
 		chunk->n_sent += len;
@@ -275,13 +275,16 @@ static void *proxy_main(void *ctx)
 /* -- the owner ------------------------------------------------------------- */
 static int open_sockets(struct proxy *p, struct err *e)
 {
-	struct sockaddr_in at = loopback_at(0);
+	struct sockaddr_in at = loopback_at(p->spec.port);
 	socklen_t len = sizeof at;
+	const int one = 1;
 
 	p->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	p->listener =
 		socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (p->wakeup < 0 || p->listener < 0 ||
+	    setsockopt(p->listener, SOL_SOCKET, SO_REUSEADDR, &one,
+		       sizeof one) ||
 	    bind(p->listener, (const struct sockaddr *)&at, sizeof at) ||
 	    listen(p->listener, CONNECTIONS_MAX) ||
 	    getsockname(p->listener, (struct sockaddr *)&at, &len))

@@ -1,4 +1,4 @@
-/* A TCP proxy in front of a database server on loopback. It delays the bytes in
+/* A TCP proxy in front of a server on loopback. It delays the bytes in
  * each direction by half of a round trip time without limiting the bandwidth,
  * counts the traffic, and can hold back replication streams. It has a thread of
  * its own, which sleeps until there is something to do. One thread calls it. */
@@ -15,11 +15,13 @@ struct proxy;
 
 struct proxy_spec {
 	uint16_t server_port; /* on 127.0.0.1 */
+	uint16_t port;        /* to listen on; 0: any free one */
+	bool is_opaque; /* the protocol is another, and nothing is counted */
 	enum traffic_protocol protocol;
 	int64_t rtt_us; /* may be 0 */
 };
 
-/* Listens on a free port of 127.0.0.1. */
+/* Listens on 127.0.0.1. */
 int proxy_open(struct proxy **out, const struct proxy_spec *spec,
 	       struct err *e);
 /* Drops all connections. NULL is allowed. */

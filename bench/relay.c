@@ -13,6 +13,7 @@
 
 enum { HOLD_TRIES = 2000 };
 
+#define SYNOD_DURABILITY "fsync on 2 of 3 nodes, then the source is confirmed"
 #define DEBEZIUM_DURABILITY                                                   \
 	"the broker has it, without fsync, then the source is confirmed; at " \
 	"least once"
@@ -21,9 +22,7 @@ static const struct {
 	const char *name, *durability, *conf;
 	const struct relay_calls *calls;
 } relays[RELAY__N] = {
-	[RELAY_SYNOD] = {"synod",
-			 "fsync on 2 of 3 nodes, then the source is confirmed",
-			 "", &relay_synod},
+	[RELAY_SYNOD] = {"synod", SYNOD_DURABILITY, "", &relay_synod},
 	[RELAY_NATIVE] = {"native",
 			  "flushed by the target, then the source is confirmed",
 			  "", &relay_native},
@@ -34,15 +33,12 @@ static const struct {
 		 "track_commit_timestamp = on\n"
 		 "pglogical.conflict_resolution = last_update_wins\n",
 		 &relay_pglogical},
-	[RELAY_ENCRYPTED] =
-		{"encrypted",
-		 "fsync on 2 of 3 nodes, then the source is confirmed", "",
-		 &relay_synod},
+	[RELAY_ENCRYPTED] = {"encrypted", SYNOD_DURABILITY, "", &relay_synod},
 	[RELAY_CHAINED] = {"chained", "fsync on 2 of 3 nodes in each hop", "",
 			   &relay_synod},
-	[RELAY_AVRO] = {"avro",
-			"fsync on 2 of 3 nodes, then the source is confirmed",
-			"", &relay_synod},
+	[RELAY_AVRO] = {"avro", SYNOD_DURABILITY, "", &relay_synod},
+	[RELAY_DISTANT] = {"distant", SYNOD_DURABILITY, "", &relay_synod},
+	[RELAY_COLD] = {"cold", SYNOD_DURABILITY, "", &relay_synod},
 	[RELAY_DEBEZIUM] = {"debezium", DEBEZIUM_DURABILITY, "",
 			    &relay_debezium},
 	[RELAY_DEBEZIUM_DEFAULTS] = {"debezium-defaults", DEBEZIUM_DURABILITY,

@@ -27,10 +27,15 @@ enum relay_kind {
 	RELAY_DEBEZIUM_DEFAULTS,
 	RELAY_AVRO,    /* Synod, writing Avro to Kafka in place of JSON */
 	RELAY_CHAINED, /* Synod, in two hops through a third database */
+	RELAY_DISTANT, /* Synod, with RELAY_DISTANT_MS between its nodes */
+	RELAY_COLD,    /* Synod, whose backlog is not in the page cache */
 	RELAY__N,
 };
 
-enum { RELAY_NODES = 3, RELAY_WAIT_MS = 600000 };
+enum { RELAY_NODES = 3, RELAY_WAIT_MS = 600000, RELAY_DISTANT_MS = 80 };
+
+/* The sync that writes to the second server. */
+#define RELAY_SYNC "pair"
 
 /* Must exist on MariaDB servers, with all privileges and no password. */
 #define RELAY_MARIADB_USER "synod"

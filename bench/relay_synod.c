@@ -17,6 +17,7 @@ static int open_fleet(struct relay *r, struct err *e)
 		.node_lines = r->spec.kind == RELAY_ENCRYPTED ? KEY_LINE
 			      : r->spec.kind == RELAY_AVRO    ? REGISTRY_LINE
 							      : NULL,
+		.rtt_ms = r->spec.kind == RELAY_DISTANT ? RELAY_DISTANT_MS : 0,
 		.keep_files = r->spec.keep_files};
 	unsigned leader;
 	int rc = fleet_open(&r->fleet, &cfg, e);
@@ -60,12 +61,12 @@ static int begin_chain(struct relay *r, struct err *e)
 	rc = rc ? rc : side_open(&middle.sides[1], &middle.links[1], e);
 	rc = rc ? rc : r->spec.create_tables(&middle, 1, r->spec.ctx, e);
 	side_hang_up(middle.links[1]);
-	(void)snprintf(text, sizeof text,
-		       "synod: 1\nconnections:\n%s%s%ssyncs:\n"
-		       "  first: { from: a, to: hop, tables: [item] }\n"
-		       "  pair: { from: hop, to: b, tables: [item] }\n",
-		       r->sides[0].yaml, r->sides[1].yaml,
-		       middle.sides[1].yaml);
+	(void)snprintf(
+		text, sizeof text,
+		"synod: 1\nconnections:\n%s%s%ssyncs:\n"
+		"  first: { from: a, to: hop, tables: [item] }\n"
+		"  " RELAY_SYNC ": { from: hop, to: b, tables: [item] }\n",
+		r->sides[0].yaml, r->sides[1].yaml, middle.sides[1].yaml);
 	return rc ? rc : work_define(r->fleet, text, e);
 }
 
@@ -102,7 +103,7 @@ static int begin_nodes(struct relay *r, struct err *e)
 			 r->spec.mongodb_port ? "" : "public.",
 			 r->n_more_tables ? ", 'public.item_*'" : "");
 	snprintf(text, sizeof(text),
-		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n"
+		 "synod: 1\nconnections:\n%s%ssyncs:\n  " RELAY_SYNC ":\n"
 		 "    %s\n    tables: %s\n",
 		 r->sides[0].yaml, r->sides[1].yaml,
 		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b",

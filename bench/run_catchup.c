@@ -154,24 +154,6 @@ static int open_source(struct catchup *c, struct err *e)
 	return side_run(c->link, "ANALYZE", e);
 }
 
-static int set_paused(struct target *t, bool is_paused, struct err *e)
-{
-	Synod__Admin__PauseRequest body;
-	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
-	Synod__Admin__Response *answer = NULL;
-	char name[] = "copy";
-
-	synod__admin__pause_request__init(&body);
-	body.sync = name;
-	body.is_paused = is_paused;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_PAUSE;
-	question.pause = &body;
-	const int rc = work_ask(t->fleet, &question, &answer, e);
-
-	answer_free(answer);
-	return rc;
-}
-
 /* Loaded, and then paused. */
 static int open_target(struct catchup *c, size_t way, struct err *e)
 {
@@ -201,7 +183,7 @@ static int open_target(struct catchup *c, size_t way, struct err *e)
 	    relay_wait_zero(t->link, missing, e) ||
 	    side_run(t->link, "VACUUM ANALYZE", e))
 		return e->code;
-	return set_paused(t, true, e);
+	return work_pause(t->fleet, "copy", true, e);
 }
 
 /* The customer with ID 0 comes last. Returns when both clusters have confirmed
@@ -257,7 +239,7 @@ static int measure(struct catchup *c, struct target *t, struct err *e)
 		return e->code;
 	const int64_t start_us = clock_mono_us(&clock);
 
-	if (set_paused(t, false, e) ||
+	if (work_pause(t->fleet, "copy", false, e) ||
 	    relay_wait_zero(t->link,
 			    "SELECT 1 - count(*) FROM customer WHERE id = 0",
 			    e))

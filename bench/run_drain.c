@@ -1,5 +1,5 @@
-/* synod-bench drain: changes that wait in the source, until the target is
- * equal. */
+/* synod-bench drain: changes that wait in the source or in the change log,
+ * until the target is equal. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "bench/churn.h"
 #include "bench/contest.h"
+#include "bench/logged_backlog.h"
 #include "bench/run.h"
 
 enum { MARK_LAST = 1 };
@@ -91,15 +92,19 @@ static int drain(struct heat *h, struct reading *out, struct err *e)
 	if (rc == 0)
 		rc = prepare_target(h, e);
 	if (rc == 0)
-		rc = relay_hold(&h->relay, e);
+		rc = args->is_in_log ? logged_backlog_begin(h, e)
+				     : relay_hold(&h->relay, e);
 	if (rc == 0)
 		rc = write_backlog(h, &n_changes, e);
 	if (rc == 0)
-		rc = heat_mark(h, 0, MARK_LAST, e);
+		rc = args->is_in_log ? logged_backlog_end(h, MARK_LAST, out, e)
+				     : heat_mark(h, 0, MARK_LAST, e);
 	if (rc == 0)
 		rc = heat_measure(h, e);
 	int64_t begin_us = clock_mono_us(&clock);
 	relay_go(&h->relay);
+	if (rc == 0 && args->is_in_log)
+		rc = logged_backlog_release(h, e);
 	if (rc == 0)
 		rc = heat_wait_mark(h, 1, MARK_LAST, e);
 	int64_t took_us = clock_mono_us(&clock) - begin_us;
@@ -147,6 +152,7 @@ static int run_case(struct contest *contest, uint64_t per_transaction,
 	add_option(k.row, "sessions", a->n_sessions);
 	add_option(k.row, "stall_every", a->stall_every);
 	add_option(k.row, "reject_every", a->reject_every);
+	add_option(k.row, "in_log", a->is_in_log);
 	return contest_run(contest, &k, e);
 }
 

@@ -111,17 +111,6 @@ static int start_erase_sync(struct erase_bench *b, const struct args *a,
 	return work_wait_running(b->fleet, e);
 }
 
-static int read_log_size(struct erase_bench *b, uint64_t *bytes, struct err *e)
-{
-	Synod__Admin__Response *answer = NULL;
-
-	if (fleet_status(b->fleet, 0, &answer, e))
-		return e->code;
-	*bytes = answer->status->self->log_bytes;
-	answer_free(answer);
-	return 0;
-}
-
 static int fill_change_log(struct erase_bench *b, struct err *e)
 {
 	char sql[256];
@@ -137,7 +126,8 @@ static int fill_change_log(struct erase_bench *b, struct err *e)
 		if (side_run(b->source, sql, e))
 			return e->code;
 	}
-	return probe_once(b, e) ? e->code : read_log_size(b, &b->log_bytes, e);
+	return probe_once(b, e) ? e->code
+				: work_log_bytes(b->fleet, &b->log_bytes, e);
 }
 
 /* The job ends when the target is verified and all nodes have purged. */
@@ -210,7 +200,7 @@ static int check_erasure(struct erase_bench *b, struct err *e)
 			       "the target has %" PRId64
 			       " rows instead of %" PRIu64,
 			       n_left, b->n_rows - b->n_keys);
-	return read_log_size(b, &b->log_bytes_after, e);
+	return work_log_bytes(b->fleet, &b->log_bytes_after, e);
 }
 
 static void report_erasure(const struct erase_bench *b, const struct args *a)

@@ -225,6 +225,34 @@ int work_move(struct fleet *f, const char *task, unsigned to, struct err *e)
 	return work_wait_running(f, e);
 }
 
+int work_pause(struct fleet *f, const char *sync, bool is_paused, struct err *e)
+{
+	Synod__Admin__PauseRequest body;
+	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
+	Synod__Admin__Response *answer = NULL;
+
+	synod__admin__pause_request__init(&body);
+	body.sync = text_of(sync);
+	body.is_paused = is_paused;
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_PAUSE;
+	question.pause = &body;
+	const int rc = work_ask(f, &question, &answer, e);
+
+	answer_free(answer);
+	return rc;
+}
+
+int work_log_bytes(struct fleet *f, uint64_t *out, struct err *e)
+{
+	Synod__Admin__Response *answer = NULL;
+
+	if (fleet_status(f, 0, &answer, e))
+		return e->code;
+	*out = answer->status->self->log_bytes;
+	answer_free(answer);
+	return 0;
+}
+
 int work_drain(struct fleet *f, unsigned i, bool is_drained, struct err *e)
 {
 	Synod__Admin__DrainRequest body;

@@ -18,6 +18,10 @@ int work_plan(struct fleet *f, const char *text, struct err *e);
 /* Every task runs and has loaded what there was. */
 int work_wait_running(struct fleet *f, struct err *e);
 int work_wait_running_for(struct fleet *f, int timeout_ms, struct err *e);
+int work_pause(struct fleet *f, const char *sync, bool is_paused,
+	       struct err *e);
+/* What the first node's change log uses of its quota. */
+int work_log_bytes(struct fleet *f, uint64_t *out, struct err *e);
 /* Entries of the conflict journal, of all syncs. */
 int work_conflicts(struct fleet *f, uint64_t *out, struct err *e);
 /* The place of the node that owns a task ("a/capture"). */
