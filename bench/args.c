@@ -216,8 +216,7 @@ void args_server_name(const struct args *a, unsigned i,
 		 at);
 }
 
-/* What fits no single option. */
-static int args_check(const struct args *a, struct err *e)
+static int check_rival(const struct args *a, struct err *e)
 {
 	if (a->scenario == SCENARIO_TWOWAY && a->has_rival &&
 	    a->rival == RELAY_NATIVE)
@@ -254,6 +253,14 @@ static int args_check(const struct args *a, struct err *e)
 	if (a->is_from_mongodb && a->has_rival && a->rival == RELAY_AVRO)
 		return err_set(e, ERR_INVALID,
 			       "--vs avro requires --source postgresql");
+	return 0;
+}
+
+/* What fits no single option. */
+static int args_check(const struct args *a, struct err *e)
+{
+	if (check_rival(a, e))
+		return e->code;
 	if (a->scenario == SCENARIO_EVENTS &&
 	    (a->n_rates != 1 || a->n_per_transaction != 1))
 		return err_set(
