@@ -69,7 +69,7 @@ groups:
         annotations:
           summary: >-
             the change log of {{ $labels.instance }} is
-            {{ $value | humanizePercentage }} full; capture stops at 90%
+            {{ $value | humanizePercentage }} full; sources wait from 80%
           runbook: synodctl sync lag
       - alert: SynodStateNearlyFull
         expr: synod_store_state_bytes / synod_store_state_limit_bytes > 0.75
@@ -78,7 +78,7 @@ groups:
         annotations:
           summary: >-
             the state store of {{ $labels.instance }} is
-            {{ $value | humanizePercentage }} full; changes are refused at 90%
+            {{ $value | humanizePercentage }} full; sources wait from 80%
           runbook: synodctl status
       - alert: SynodStoreFull
         expr: synod_store_full == 1 unless ignoring(store) synod_store_disk_full == 1

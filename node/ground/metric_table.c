@@ -355,7 +355,7 @@ const struct metric_info metric_table[] = {
 	 "1 if the disk has too little free space for the next preallocation, "
 	 "otherwise 0."},
 	{"synod_store_full", METRIC_GAUGE, "store",
-	 "1 if the store rejects changes because its quota or its disk is full, otherwise 0."},
+	 "1 if a source waits for space in the store, or the store rejects changes because its quota or its disk is full, otherwise 0."},
 	{"synod_store_log_bytes", METRIC_GAUGE, "",
 	 "Bytes of the change log's quota that are in use."},
 	{"synod_store_log_first_index", METRIC_GAUGE, "",

@@ -4,12 +4,15 @@
 #include "cluster/core/outcome_archive.h"
 #include "node/loop/purger.h"
 #include "node/node.h"
+#include "node/task/stores.h"
 #include "proto/codec.h"
 
 enum { RETENTION_US = 5000, ARCHIVE_US = 200 * 1000, TRAILING_SHARE = 8 };
 /* Half of what the map of a store has beyond its quota (cluster/store/env.h).
  */
 enum { OVERRUN_SHARE = 8, OVERRUN_BYTES = 32 << 20 };
+/* A source that waits again and again is reported once. */
+enum { HELD_US = 10 * 1000 * 1000 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
@@ -218,6 +221,62 @@ static void trim_archive(struct node *n, int64_t now_us)
 		(void)runner_tell(&n->run, &tidy.base);
 }
 
+static bool is_any_source_held(struct node *n)
+{
+	struct view *view = decided_view(&n->ground.machine.decided);
+	bool is_held = false;
+
+	for (size_t i = 0; i < view->tasks.n; i++) {
+		const struct task *t = &view->tasks.list[i];
+
+		is_held |=
+			task_kind(t->id) == TASK_CAPTURE &&
+			t->code == ERR_FULL &&
+			t->state != SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING;
+	}
+	view_unref(view);
+	return is_held;
+}
+
+/* Flow control stops a source before the store itself would refuse it. */
+static bool holds_sources(const struct node *n, struct store_usage store,
+			  bool was_full, int64_t now_us)
+{
+	return n->source_held_us && now_us - n->source_held_us < HELD_US &&
+	       store_reaches(store, was_full ? LIMIT_BULK_LOG_PERCENT
+					     : LIMIT_TIGHT_PERCENT);
+}
+
+static void report_full(struct node *n, const struct log_bounds *bounds,
+			int64_t now_us)
+{
+	const struct store_usage log = {bounds->bytes_used, bounds->bytes_max};
+	const bool was_full = n->is_log_full || n->is_state_full;
+	size_t used = 0, max = 0;
+
+	state_bytes(n->ground.state, &used, &max);
+	if (is_any_source_held(n))
+		n->source_held_us = now_us;
+	n->is_log_full = log_is_full(n->ground.log) ||
+			 holds_sources(n, log, n->is_log_full, now_us);
+	n->is_state_full = state_is_full(n->ground.state) ||
+			   holds_sources(n, (struct store_usage){used, max},
+					 n->is_state_full, now_us);
+	const bool is_full = n->is_log_full || n->is_state_full;
+
+	if (is_full == was_full)
+		return;
+	log_event(is_full ? LOG_WARN : LOG_INFO,
+		  is_full ? "store_full" : "store_has_room",
+		  "log_bytes=%zu log_limit_bytes=%zu%s", bounds->bytes_used,
+		  bounds->bytes_max,
+		  is_full ? " next=\"synodctl status  "
+			    "# capture waits until there is room; "
+			    "shows whether the disk or a quota is full\""
+			  : "");
+	say_full(n, is_full);
+}
+
 void retention_turn(struct node *n)
 {
 	struct log_bounds bounds;
@@ -232,18 +291,7 @@ void retention_turn(struct node *n)
 	bool is_full =
 		log_is_full(n->ground.log) || state_is_full(n->ground.state);
 	fitness_set_disk_full(&n->run, is_full && is_disk_full(n));
-	if (is_full != n->ground.is_full) {
-		log_event(
-			is_full ? LOG_WARN : LOG_INFO,
-			is_full ? "store_full" : "store_has_room",
-			"log_bytes=%zu log_limit_bytes=%zu%s",
-			bounds.bytes_used, bounds.bytes_max,
-			is_full ? " next=\"synodctl status  "
-				  "# capture waits until there is room; "
-				  "shows whether the disk or a quota is full\""
-				: "");
-		say_full(n, is_full);
-	}
+	report_full(n, &bounds, now_us);
 	n->ground.is_full = is_full;
 	const bool is_closed = is_full && must_refuse_batches(n);
 

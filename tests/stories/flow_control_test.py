@@ -125,10 +125,11 @@ class FlowControl(Story):
         for first in range(0, 3 * ROWS_PER_QUOTA, 1024):
             fill(source, first + 1, first + 1024)
         self.wait_same(source, target)
+        earlier = self.cluster.logs().count("event=store_full")
         target.sql("TRUNCATE t")
         self.check_neighbor()
         self.wait_same(source, target)
-        self.assertNotIn("store_full", self.events())
+        self.assertEqual(self.cluster.logs().count("event=store_full"), earlier)
 
     def test_both_sides_fill_the_state(self):
         a, b = self.pair(Postgres(self))
