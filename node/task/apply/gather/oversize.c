@@ -5,6 +5,7 @@
 
 #include "cluster/core/backlog.h"
 #include "node/task/apply/gather/internal.h"
+#include "node/task/apply/read/read.h"
 
 /* Longer than flow control needs to let a smaller transaction end. */
 enum { REPORT_US = 5 * 1000 * 1000 };
@@ -29,6 +30,13 @@ static bool endangers_others(const struct apply *a, struct store_usage log)
 		return false;
 	a->ports->state(a->ports->ctx, read_pinned, &p);
 	return p.bytes >= log.quota / 2;
+}
+
+/* Held changes have filled the store, and their release follows the beginning
+ * of the transaction. */
+static bool blocks_release(const struct apply *a)
+{
+	return holding_next_release(a, a->upto) <= a->group.at;
 }
 
 /* Such a source reports a whole backlog as one transaction. */
@@ -114,7 +122,8 @@ bool oversize_step(struct apply *a)
 	if (apply_now(a) - o->since_us < REPORT_US)
 		return false;
 	if (apply_sync(a)->splits_transactions ||
-	    source_joins_transactions(a) || endangers_others(a, stores.log)) {
+	    source_joins_transactions(a) || blocks_release(a) ||
+	    endangers_others(a, stores.log)) {
 		split_oversize(a, store);
 		oversize_clear(a);
 		return true;

@@ -20,7 +20,6 @@ enum {
 	ADVANCE_ENTRIES = 1024,
 	ADVANCE_ENTRIES_PINNED = 32,
 	PURGE_LOOK_US = 1000 * 1000,
-	STUCK_US = 10 * 1000 * 1000,
 };
 
 /* The arrays have one element for each hold. */
@@ -241,25 +240,6 @@ static void advance_idle_tables(struct release *r)
 	propose_chosen(r, SYNOD__COMMAND__HOLD__STEP__ADVANCE, a->upto);
 }
 
-/* If the backlog has filled the log within a transaction of another table, the
- * rest of it cannot be captured before the releases after it are written. */
-static void split_stuck_transaction(struct apply *a)
-{
-	const struct task_ports *p = a->ports;
-	const int64_t since_us = atomic_load(&a->stall.since_us);
-
-	if (!a->group.open || !since_us || apply_now(a) - since_us < STUCK_US ||
-	    holding_next_release(a, a->upto) > a->group.at ||
-	    !p->is_log_pinned || !p->is_log_pinned(p->ctx))
-		return;
-	task_event(
-		p, "transaction_split", NULL,
-		"a large transaction is written in parts, "
-		"because held changes have filled the change log before its end");
-	a->cut_upto = a->group.at;
-	large_clear(a);
-}
-
 int holding_release(struct apply *a, struct err *e)
 {
 	struct release r = {.a = a,
@@ -270,7 +250,6 @@ int holding_release(struct apply *a, struct err *e)
 
 	if (a->read->holding.end <= a->upto || a->large.end)
 		return 0;
-	split_stuck_transaction(a);
 	if (a->read->holding.end != UINT64_MAX || !holding_may_propose(a))
 		return 0;
 	r.is_blocked = mem_zero(2 * r.n, sizeof *r.is_blocked);

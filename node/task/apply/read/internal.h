@@ -82,8 +82,6 @@ static inline const struct hold *holding_find(const struct apply *a,
  * a refill would be forgotten, so this sets the cursor before them. */
 int holding_find_cursor(struct apply *a, struct held_table *t,
 			const uint64_t *floor, struct err *e);
-/* Returns UINT64_MAX if there is none. */
-uint64_t holding_next_release(const struct apply *a, uint64_t after);
 bool holding_is_skipped(struct apply *a, const struct task_entry *entry,
 			const struct change *c);
 /* Finds out what was held before apply.upto, or assumes the worst. */

@@ -103,6 +103,8 @@ bool holding_is_cut(const struct apply *a, uint64_t index);
 /* -- hold_release.c, hold_order.c ------------------------------------------ */
 /* Proposes the next release, if one is due. Errors are those of the log. */
 int holding_release(struct apply *a, struct err *e);
+/* Returns UINT64_MAX if there is none. */
+uint64_t holding_next_release(const struct apply *a, uint64_t after);
 /* Looks for changes that must not overtake held ones: in the group if `rejects`
  * is NULL, and otherwise among the rejects. After ERR_CLOSED, their tables are
  * held once the target has been reopened. Other errors are the target's. */
