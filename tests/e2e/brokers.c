@@ -119,8 +119,11 @@ void brokers_lose_much(struct rig *r, const struct broker *b)
 	brokers_wait(r, b, 4, 2);
 	for (; !is_log_to_shrink(s); last += STEP_ROWS) {
 		assert_true(last < (LOG_MIB << 20) / MANY_BYTES);
+		/* The log compresses these to MANY_BYTES. */
 		link_oncef(&r->a,
-			   "INSERT INTO item SELECT i, i, repeat('y', %d) "
+			   "INSERT INTO item SELECT i, i, "
+			   "(SELECT string_agg(md5(i || '.' || k), '') "
+			   "FROM generate_series(0, %d / 16) k) "
 			   "FROM generate_series(%d, %d) i",
 			   MANY_BYTES, last + 1, last + STEP_ROWS);
 		brokers_wait(r, b, (size_t)last + STEP_ROWS + 1,

@@ -99,11 +99,12 @@ void load_add_ballast(const struct side *s, int round)
 	for (int i = 0; i < LOAD_BALLAST_ROWS; i++)
 		link_mustf(
 			link,
-			s->kind == SIDE_SQLITE ? "INSERT INTO ballast VALUES "
-						 "(%d, hex(zeroblob(%d)))"
-					       : "INSERT INTO ballast VALUES "
-						 "(%d, repeat('00', %d))",
-			round * LOAD_BALLAST_ROWS + i, LOAD_BALLAST_BYTES / 2);
+			s->kind == SIDE_SQLITE
+				? "INSERT INTO ballast VALUES (%d, hex(randomblob(%d)))"
+				: "INSERT INTO ballast SELECT %d, "
+				  "string_agg(md5(random()::text), '') "
+				  "FROM generate_series(1, %d / 16)",
+			round * LOAD_BALLAST_ROWS + i, LOAD_BALLAST_BYTES);
 	side_hang_up(link);
 }
 

@@ -26,6 +26,7 @@ void load_put_rows(const struct side *s, unsigned n);
 
 /* A table "ballast", and one round of rows for it that no other round has: they
  * fill a log, which does not compress. */
+/* A row has so many random bytes, as hexadecimal digits. */
 enum { LOAD_BALLAST_ROWS = 60, LOAD_BALLAST_BYTES = 50000 };
 #define LOAD_BALLAST "SELECT id,length(body) FROM ballast ORDER BY id"
 void load_create_ballast(const struct side *s);

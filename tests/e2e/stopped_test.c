@@ -181,7 +181,9 @@ static void fill(struct rig *r)
 	for (int i = 0; i < BALLAST_ROWS; i += 60) {
 		link_mustf(a,
 			   "INSERT INTO item SELECT g, 'u' || g, NULL, 0, "
-			   "repeat('00', 25000) FROM generate_series(%d, %d) g",
+			   "(SELECT string_agg(md5(g || '.' || k), '') "
+			   "FROM generate_series(1, 3000) k) "
+			   "FROM generate_series(%d, %d) g",
 			   i + 1, i + 60);
 	}
 	side_hang_up(a);
@@ -202,11 +204,12 @@ static void test_a_full_log_does_not_keep_the_source_up(void **state)
 		     "    backlog: { at_limit: hold }\n");
 	rig_stop_postgres(&r, 1);
 	fill(&r);
-	acts_wait_view(&r.stage,
-		       &(struct acts_view){.sync = "pair",
-					   .state = "degraded",
-					   .problem = "the change log is full",
-					   .hint = "synodctl"});
+	acts_wait_view(
+		&r.stage,
+		&(struct acts_view){.sync = "pair",
+				    .state = "degraded",
+				    .problem = "the change log is nearly full",
+				    .hint = "synodctl"});
 	int64_t begin = stage_now_ms();
 	if (pg_server_stop(r.servers[0], &e))
 		stage_fail(&r.stage, "the source: %s", e.text);

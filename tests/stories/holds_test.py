@@ -280,11 +280,14 @@ class Holds(Story):
         self.start("from: a, to: b, backlog: { at_limit: hold }", "item, other, wide",
                    node_lines="limits: { log: 64MiB }")
         self.pause("item")
+        # The log compresses this to 10,000 bytes.
+        text = "(SELECT string_agg(md5(random() || '.' || i + k), '') " \
+               "FROM generate_series(1, 600) k)"
         for n in range(42):
-            self.a.sql(f"INSERT INTO item SELECT {n} * 100 + i, 0, repeat('x', 10000)"
+            self.a.sql(f"INSERT INTO item SELECT {n} * 100 + i, 0, {text}"
                        " FROM generate_series(1, 100) i")
         # The log fills up within this transaction, which the release must not wait for.
-        self.a.sql("INSERT INTO wide SELECT i, repeat('x', 10000) FROM generate_series(1, 2000) i")
+        self.a.sql(f"INSERT INTO wide SELECT i, {text} FROM generate_series(1, 2000) i")
         wait_until(lambda: "store_full" in self.cluster.run("events").stdout, "a full log")
         self.resume("item")
         self.finish(ITEMS)
