@@ -246,13 +246,27 @@ class Broker:
     def read(self, *topics):
         """Returns the committed records that the topics have now, ordered by
         topic, partition and offset. A missing topic has none."""
+        return sorted(self.stream(*topics), key=lambda record: record[:2])
+
+    def count_offsets(self, topic):
+        """Returns the offsets in use, which include transaction markers."""
+        known = self.admin.list_topics(timeout=DEADLINE_S).topics
+        if topic not in known or not known[topic].partitions:
+            return 0
+        ends = self.admin.list_offsets({
+            confluent_kafka.TopicPartition(topic, partition):
+                confluent_kafka.admin.OffsetSpec.latest()
+            for partition in known[topic].partitions})
+        return sum(end.result(DEADLINE_S).offset for end in ends.values())
+
+    def stream(self, *topics):
+        """Yields the records of `read`, in order only within a partition."""
         known = self.admin.list_topics(timeout=DEADLINE_S).topics
         unread = {(topic, partition) for topic in topics if topic in known
                   for partition in known[topic].partitions}
         consumer = confluent_kafka.Consumer({
             **self._client, "group.id": "story", "enable.auto.commit": False,
             "enable.partition.eof": True, "fetch.wait.max.ms": 10})
-        records = []
         try:
             consumer.assign([confluent_kafka.TopicPartition(
                 *pair, confluent_kafka.OFFSET_BEGINNING) for pair in unread])
@@ -264,12 +278,10 @@ class Broker:
                     assert error.name() == "_PARTITION_EOF", error
                     unread.discard(where)
                 else:
-                    records.append(Record(
-                        *where, message.key(), message.value(),
-                        message.headers() or [], message.timestamp()[1]))
+                    yield Record(*where, message.key(), message.value(),
+                                 message.headers() or [], message.timestamp()[1])
         finally:
             consumer.close()
-        return sorted(records, key=lambda record: record[:2])
 
     def wait_records(self, count, *topics, prefix=None):
         """Waits until the topics, or all whose names start with `prefix`, have
