@@ -95,7 +95,10 @@ syncs:
 
     def write_mib(self, count, wait=True):
         for _ in range(count):
-            self.src.sql(f"UPDATE bulk SET v = v + 1, pad = '{self.random.randbytes(8192).hex()}'")
+            # The log compresses each row to its random bytes.
+            pads = " ".join(f"WHEN {i} THEN '{self.random.randbytes(16384).hex()}'"
+                            for i in range(64))
+            self.src.sql(f"UPDATE bulk SET v = v + 1, pad = CASE id {pads} END")
             if wait:
                 wait_until(self.is_busy_current, "the capture of another sync")
 
