@@ -36,7 +36,7 @@ static const struct highest table[] = {
 	{COMMAND(snapshot), {-1, -1, -1, 10, 10}},
 	{COMMAND(snapshot__step), {-1, -1, -1, 4, 4}},
 	{COMMAND(snapshot__table), {-1, -1, -1, 3, 3}},
-	{COMMAND(checkpoint), {9, 9, 11, 11, 11}},
+	{COMMAND(checkpoint), {9, 9, 11, 11, 11, 13}},
 	{COMMAND(task_report), {8, 8, 8, 8, 8}},
 	{COMMAND(task_report__state), {3, 3, 3, 3, 3}},
 	{COMMAND(reach), {4, 4, 4, 4, 4}},

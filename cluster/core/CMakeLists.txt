@@ -1,6 +1,7 @@
 # Pure machines: no clock, no random numbers, no I/O, no threads.
 synod_module(synod_core
   SOURCES
+    activity.c
     admission.c
     audit.c
     backlog.c

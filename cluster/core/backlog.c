@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/core/activity.h"
 #include "cluster/core/backlog_side.h"
 #include "cluster/core/control_erasure.h"
 #include "cluster/core/control_internal.h"
@@ -87,12 +88,16 @@ static struct resync_replica copy_of(const struct catalog_table *table,
 					       task_connection(task_id)};
 }
 
+static struct key skip_key(struct resync_replica copy)
+{
+	return delivery_key(DELIVERY_SKIP, copy.table_id, copy.connection_id);
+}
+
 /* An earlier skip that is not made up for yet stays in force. */
 static void note_skip(const struct ledger_world *w, struct resync_replica copy,
 		      uint64_t since)
 {
-	const struct key k =
-		delivery_key(DELIVERY_SKIP, copy.table_id, copy.connection_id);
+	const struct key k = skip_key(copy);
 	const uint64_t earlier = delivery_key_get(w->kv, k);
 
 	CHECK(since > 0);
@@ -184,15 +189,56 @@ static void restart_task(struct control_turn *t, uint32_t task_id,
 	t->changed |= CONTROL_CHANGED_TASKS;
 }
 
+/* Returns false only if the skipped target lacks nothing of the table. */
+static bool is_missed(const struct kv *kv, struct resync_replica copy)
+{
+	return resync_replica_requested(kv, copy) ||
+	       activity_is_after(kv, copy.table_id,
+				 delivery_key_get(kv, skip_key(copy)));
+}
+
+/* A quiet table must be compared too if a missed change would have cascaded to
+ * it, or if the repair of its parent can. */
+static void spread_cascades(const struct ledger_world *w,
+			    const Synod__Command__Checkpoint *in)
+{
+	for (bool has_more = true; has_more;) {
+		has_more = false;
+		for (size_t i = 0; i + 1 < in->n_cascades; i += 2) {
+			const struct catalog_table *parent =
+				catalog_current(w->catalog, in->cascades[i]);
+			const struct catalog_table *child = catalog_current(
+				w->catalog, in->cascades[i + 1]);
+
+			if (!child || !is_written_by(child, in->task_id) ||
+			    is_missed(w->kv, copy_of(child, in->task_id)) ||
+			    (parent &&
+			     !is_missed(w->kv, copy_of(parent, in->task_id))))
+				continue;
+			activity_note(w, child->table->id);
+			has_more |=
+				is_missed(w->kv, copy_of(child, in->task_id));
+		}
+	}
+}
+
+/* With is_selective, the tables that have missed nothing are not compared. */
 static void resume_task(struct control_turn *t, uint32_t task_id,
-			int64_t time_us)
+			bool is_selective, int64_t time_us)
 {
 	const struct ledger_world w = control_world(t);
 	const struct catalog_table *table;
 
-	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++)
-		if (table->is_current && is_written_by(table, task_id))
-			resync_replica_request(&w, copy_of(table, task_id));
+	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++) {
+		const struct resync_replica copy = copy_of(table, task_id);
+
+		if (!table->is_current || !is_written_by(table, task_id))
+			continue;
+		if (is_selective && !is_missed(t->kv, copy))
+			key_del(t->kv, skip_key(copy));
+		else
+			resync_replica_request(&w, copy);
+	}
 	set_state(t->kv, task_id, BACKLOG_OK);
 	restart_task(t, task_id, time_us);
 }
@@ -203,8 +249,6 @@ static void release_log(struct control_turn *t)
 	key_index_tidy(t);
 }
 
-/* Skips all tables if the task itself is no further than in->low_index, and
- * otherwise its held tables that are not. False: there are none. */
 /* Call this before the task's position and holds change. */
 static void note_skipped_erasures(struct control_turn *t,
 				  const Synod__Command__Backlog *in,
@@ -222,6 +266,8 @@ static void note_skipped_erasures(struct control_turn *t,
 	}
 }
 
+/* Skips all tables if the task itself is no further than in->low_index, and
+ * otherwise its held tables that are not. False: there are none. */
 static bool skip_backlog(struct control_turn *t,
 			 const Synod__Command__Backlog *in)
 {
@@ -253,7 +299,10 @@ static bool skip_backlog(struct control_turn *t,
 				  copy.connection_id))
 			continue;
 		verification_outdate(&w, copy.table_id);
-		/* A comparison in progress must not count as this one. */
+		/* A comparison in progress must not count as this one, but it
+		 * remains due. */
+		if (resync_replica_requested(t->kv, copy))
+			activity_note(&w, copy.table_id);
 		if (is_whole)
 			resync_replica_cancel(&w, copy);
 		else
@@ -325,7 +374,7 @@ static bool take_step(struct control_turn *t, const Synod__Command__Backlog *in)
 			return false;
 		say_backlog(
 			t, in, "backlog_skipped",
-			"it was skipped, and its tables are resynchronized when they can be written again");
+			"it was skipped, and the tables that missed changes are resynchronized when they can be written again");
 		release_log(t);
 		return true;
 	}
@@ -342,14 +391,35 @@ void backlog_take(struct control_turn *t, const Synod__Command__Backlog *in)
 			"the request was ignored, and no action is needed");
 }
 
-/* A task announces itself after it has opened its target, and before it writes
- * anything. */
-void backlog_take_checkpoint(struct control_turn *t,
-			     const Synod__Command__Checkpoint *in)
+/* The target may lack changes from before its position in any table. */
+static void note_rewind(const struct ledger_world *w, uint32_t task_id)
 {
-	if (in->is_begin &&
-	    backlog_state_of(t->kv, in->task_id) == BACKLOG_SKIPPED) {
-		resume_task(t, in->task_id, in->time_us);
+	const struct catalog_table *table;
+
+	for (size_t i = 0; (table = catalog_at(w->catalog, i)); i++)
+		if (is_written_by(table, task_id))
+			activity_note(w, table->table->id);
+}
+
+/* A task announces itself after it has opened its target, and before it writes
+ * anything. An ordinary checkpoint can precede that, and show a rewind first.
+ */
+void backlog_take_checkpoint(struct control_turn *t,
+			     const Synod__Command__Checkpoint *in,
+			     bool is_rewound)
+{
+	const struct ledger_world w = control_world(t);
+	const bool is_skipped =
+		(in->is_begin || is_rewound) &&
+		backlog_state_of(t->kv, in->task_id) == BACKLOG_SKIPPED;
+	const bool is_selective = w.level >= LEVEL_ACTIVITY && in->has_cascades;
+
+	if (is_skipped && is_rewound)
+		note_rewind(&w, in->task_id);
+	if (is_skipped && in->is_begin) {
+		if (is_selective)
+			spread_cascades(&w, in);
+		resume_task(t, in->task_id, is_selective, in->time_us);
 		backlog_side_resume(t, in);
 	}
 	backlog_side_continue(t, in->task_id);
@@ -384,7 +454,7 @@ static void follow_skipped(struct control_turn *t, uint32_t task_id,
 	backlog_side_skip_task(t, task_id);
 	/* Such a task must read every entry from here on. */
 	if (sync_is_shadow(sync))
-		resume_task(t, task_id, time_us);
+		resume_task(t, task_id, false, time_us);
 }
 
 void backlog_follow(struct control_turn *t, int64_t time_us)

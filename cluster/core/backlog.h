@@ -33,9 +33,11 @@ uint64_t backlog_skipped_since(const struct kv *kv, uint32_t table_id,
 /* Before each entry, with the size of its payload. */
 void backlog_count(struct control_turn *t, size_t bytes);
 void backlog_take(struct control_turn *t, const Synod__Command__Backlog *in);
-/* After these commands were accepted. */
+/* After these commands were accepted. is_rewound: the target has lost writes
+ * that the task's previous checkpoint had. */
 void backlog_take_checkpoint(struct control_turn *t,
-			     const Synod__Command__Checkpoint *in);
+			     const Synod__Command__Checkpoint *in,
+			     bool is_rewound);
 void backlog_take_resynced(struct control_turn *t,
 			   const Synod__Command__Mended *in);
 /* This entry has put another definition in force. */

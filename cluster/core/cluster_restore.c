@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/activity.h"
 #include "cluster/core/audit.h"
 #include "cluster/core/bearer.h"
 #include "cluster/core/command.h"
@@ -170,6 +171,7 @@ void refounding_apply(struct control *c, const struct kv *kv,
 	resync_take_over(&c->ledger, &world, r->time_us);
 	out->n_letters = prune_dead_letters(&t, r);
 	skipped_forget(t.kv);
+	activity_note_sources(&world, ~(connection_set)0);
 	key_index_take_over(&t);
 	out->n_tokens = bearer_take_over(t.kv, r->time_us);
 	leave_log(&t);

@@ -5,6 +5,7 @@
 
 #include "base/advice.h"
 #include "base/phrase.h"
+#include "cluster/core/activity.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/key_index.h"
 #include "cluster/core/ledger/erasure/inner.h"
@@ -162,6 +163,7 @@ static void erase_page(struct control_turn *t, Synod__Command__ErasureRecord *r,
 			count_row(r, turn.table, arena);
 		key_index_erase(t, in->rows[i]->table_id,
 				codec_bytes(in->rows[i]->key));
+		activity_note(&w, in->rows[i]->table_id);
 		turn.ordinal++;
 		r->rows_index = t->index;
 	}

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "cluster/core/activity.h"
 #include "cluster/core/admission.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_hold.h"
@@ -163,8 +164,14 @@ void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 	if (t->c->level < LEVEL_HISTORY && in->level >= LEVEL_HISTORY)
 		outcome_archive_begin(t->kv, t->c->floor);
 	const bool had_holds = t->c->level >= LEVEL_COMPLETE_LOG;
+	const bool had_activity = t->c->level >= LEVEL_ACTIVITY;
 
 	t->c->level = in->level;
+	const struct ledger_world world = control_world(t);
+
+	/* Any earlier entry may concern any table. */
+	if (!had_activity)
+		activity_note_sources(&world, ~(connection_set)0);
 	if (!had_holds && in->level >= LEVEL_COMPLETE_LOG)
 		control_upgrade_pauses(t, in->time_us);
 	control_set_ceilings(t, 0);

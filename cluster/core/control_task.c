@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/activity.h"
 #include "cluster/core/backlog.h"
 #include "cluster/core/command.h"
 #include "cluster/core/connector_state.h"
@@ -35,6 +36,7 @@ static void reload_catalog(struct control_turn *t)
 	c->catalog = catalog_load(t->kv);
 	c->n_old_tables = catalog_old_tables(c->catalog);
 	struct ledger_world world = control_world(t);
+	activity_follow(&world, before);
 	ledger_follow(&c->ledger, &world);
 	ledger_part(&c->ledger, &world, before);
 	/* This must see the comparisons that were due before the revision. */
@@ -227,6 +229,9 @@ void control_take_assign(struct control_turn *t,
 void control_take_checkpoint(struct control_turn *t,
 			     const Synod__Command__Checkpoint *in)
 {
+	const struct task *task = tasks_find(&t->c->tasks, in->task_id);
+	const bool is_rewound = task && in->applied < task->applied;
+
 	/* Nobody can have looked through what is not there yet. */
 	if (in->upto > t->index ||
 	    !tasks_take_checkpoint(&t->c->tasks, t->kv, t->index, in)) {
@@ -246,7 +251,7 @@ void control_take_checkpoint(struct control_turn *t,
 	control_prune_holds(t, in->task_id);
 	control_forget(t);
 	/* Last, because moving the floor can clear the entry's outcome. */
-	backlog_take_checkpoint(t, in);
+	backlog_take_checkpoint(t, in, is_rewound);
 }
 
 /* From the assignment until its owner began, by two nodes' clocks; no more than

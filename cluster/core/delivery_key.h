@@ -6,15 +6,16 @@
 #include "cluster/core/key.h"
 
 enum delivery_record {
-	DELIVERY_INDEX = 'i',   /* table, 0 */
-	DELIVERY_REMOVAL = 'r', /* table, entry */
-	DELIVERY_GARBAGE = 'g', /* table, 0 */
-	DELIVERY_OFFSET = 'o',  /* 0, entry */
-	DELIVERY_BACKLOG = 'b', /* apply task, 0 */
-	DELIVERY_SKIP = 's',    /* table, connection */
-	DELIVERY_PATCH = 'f',   /* table, connection */
-	DELIVERY_PAGES = 'p',   /* apply task, 0 */
-	DELIVERY_QUEUE = 'w',   /* apply task, entry, and more */
+	DELIVERY_INDEX = 'i',    /* table, 0 */
+	DELIVERY_REMOVAL = 'r',  /* table, entry */
+	DELIVERY_GARBAGE = 'g',  /* table, 0 */
+	DELIVERY_OFFSET = 'o',   /* 0, entry */
+	DELIVERY_BACKLOG = 'b',  /* apply task, 0 */
+	DELIVERY_SKIP = 's',     /* table, connection */
+	DELIVERY_ACTIVITY = 'a', /* table, 0 */
+	DELIVERY_PATCH = 'f',    /* table, connection */
+	DELIVERY_PAGES = 'p',    /* apply task, 0 */
+	DELIVERY_QUEUE = 'w',    /* apply task, entry, and more */
 };
 
 struct delivery_key {

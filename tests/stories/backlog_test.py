@@ -1,6 +1,8 @@
 """A target that is down, paused or held does not fill the log, and ends equal."""
 
-from harness import Cluster, Postgres, Sqlite, Story, main, wait_until
+import re
+
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.consumer import Consumer
 
 SCHEMA = """
@@ -109,6 +111,67 @@ syncs:
         self.cluster.ctl("sync", "resume", "out", "--table", "item")
         self.finish()
         self.assertEqual([e["op"] for e in self.consumer.events("note")], list("rrrrrd"))
+
+    def compared(self):
+        """Returns the tables of the replica that were resynchronized."""
+        return sorted(set(re.findall(r"dst: table (\w+) was resynchronized", self.cluster.logs())))
+
+    def skip_after(self, change):
+        """First makes the state learn that the replica is well past the load of `note`.
+        A task reports its checkpoint before its first write."""
+        self.write_mib(1)
+        for value in 1, 2:
+            self.cluster.restart("n1")
+            self.src.sql(f"UPDATE item SET v = {value} WHERE id = 5")
+            self.wait_level()
+        self.cluster.ctl("sync", "pause", "out", "--yes")
+        change()
+        self.write_mib(3)
+        self.wait_states("skipped", "skipped")
+
+    def test_short_a_quiet_table_is_not_resynchronized(self):
+        self.start("backlog: { limit: 2MiB }")
+        self.skip_after(self.change_items)
+        self.cluster.ctl("sync", "resume", "out")
+        self.finish()
+        self.assertEqual(self.compared(), ["item"])
+
+    def test_a_table_that_changes_after_the_skip_is_resynchronized(self):
+        self.start("backlog: { limit: 2MiB }")
+        self.skip_after(self.change_items)
+        self.src.sql("DELETE FROM note WHERE id = 2")
+        self.write_mib(1)
+        self.cluster.ctl("sync", "resume", "out")
+        self.finish()
+        self.assertEqual(self.compared(), ["item", "note"])
+
+    def test_a_quiet_table_that_a_cascade_reaches_is_resynchronized(self):
+        """MariaDB does not log the delete of the child, and the parent ends as it was."""
+        self.start("backlog: { limit: 2MiB }", Mariadb(self).database("src"),
+                   Postgres(self).database("dst"), schema=SCHEMA + """;
+                   ALTER TABLE note ADD FOREIGN KEY (id) REFERENCES item (id) ON DELETE CASCADE""")
+        self.skip_after(lambda: self.src.sql(
+            "DELETE FROM item WHERE id = 1; INSERT INTO item VALUES (1, 0)"))
+        self.cluster.ctl("sync", "resume", "out")
+        self.wait_equal(lambda: self.dst.value("SELECT min(id) FROM note"), "2")
+        self.wait_states("ok", "ok")
+
+    def test_a_restored_replica_is_resynchronized_in_full(self):
+        self.start("backlog: { limit: 2MiB }")
+        backup = self.dir / "backup.db"
+        self.dst.sql(f"VACUUM INTO '{backup}'")
+        self.src.sql("DELETE FROM note WHERE id = 2")
+        self.wait_level()
+        self.skip_after(self.change_items)
+        self.cluster.kill("n1")
+        self.dst.disconnect()
+        for path in self.dir.glob("dst.db*"):
+            path.unlink()
+        backup.rename(self.dst.path)
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
+        self.cluster.ctl("sync", "resume", "out")
+        self.wait_level()
 
     def test_a_dead_broker_is_skipped_alone(self):
         self.start("backlog: { limit: 2MiB }", size=3)
@@ -376,6 +439,7 @@ syncs:
     def test_without_a_key_index_a_skip_raises_a_notice(self):
         self.start("backlog: { limit: 1MiB }\n    key_index: false")
         self.cluster.ctl("sync", "pause", "out", "--yes")
+        self.src.sql("DELETE FROM item WHERE id = 1; DELETE FROM note WHERE id = 1")
         self.write_mib(2)
         self.wait_states("skipped", "skipped")
         self.cluster.ctl("sync", "resume", "out")

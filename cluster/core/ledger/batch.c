@@ -2,7 +2,10 @@
  * rejected one has no effect, and is then processed change by change. Plain
  * one-way changes need only the validation, because the log entry already holds
  * their data and position. */
+#include <stdlib.h>
+
 #include "base/check.h"
+#include "cluster/core/activity.h"
 #include "cluster/core/depot.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/forwarded.h"
@@ -22,12 +25,30 @@
 #include "proto/level.h"
 #include "proto/omitted.h"
 
+enum { RECENT_TABLES = 64 };
+
 /* What the first walk found. */
 struct survey {
 	uint64_t n_changes, n_reads;
 	bool has_more; /* something to decide: the second walk */
 	bool has_moves;
+	/* The one-way tables. `recent` keeps most duplicates out of the list.
+	 */
+	uint32_t *table_ids, recent[RECENT_TABLES];
+	size_t n_tables, cap;
 };
+
+static void survey_table(struct survey *s, const struct catalog_table *table)
+{
+	const uint32_t id = table->table->id;
+
+	if (table->is_two_way || s->recent[id % RECENT_TABLES] == id)
+		return;
+	s->recent[id % RECENT_TABLES] = id;
+	s->table_ids = mem_room(s->table_ids, s->n_tables, &s->cap,
+				sizeof *s->table_ids);
+	s->table_ids[s->n_tables++] = id;
+}
 
 /* The table of a change; changes of one table mostly come together. */
 static const struct catalog_table *
@@ -64,6 +85,8 @@ static int survey_txn(const struct catalog *catalog, connection_set source,
 		/* The capture has to read it again, by the table's new key. */
 		if (table && table->successor_id)
 			return ERR_CHANGED;
+		if (table)
+			survey_table(s, table);
 		s->n_changes++;
 		s->n_reads += is_read(&c);
 		s->has_more |= !needs_no_verdict(table, source) ||
@@ -559,8 +582,19 @@ static void move_position(struct ledger *l, const struct ledger_world *w,
 		ledger_position_put(l, w->kv, c->task_id, to);
 }
 
+static void note_activity(const struct ledger_world *w,
+			  const Synod__Command__Batch *c,
+			  const struct survey *s)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		activity_note(w, s->table_ids[i]);
+	if (c->is_behind_gap)
+		activity_note_sources(w,
+				      catalog_bit(task_connection(c->task_id)));
+}
+
 static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
-			       const Synod__Command__Batch *c)
+			       const Synod__Command__Batch *c, struct survey *s)
 {
 	struct bytes changes = codec_bytes(c->changes);
 	uint32_t source_id = task_connection(c->task_id);
@@ -574,15 +608,15 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 				   .resyncing_ids = c->resyncing_ids,
 				   .n_resyncing = c->n_resyncing_ids,
 				   .omitted = codec_bytes(c->kept)};
-	struct survey s = {0};
 	struct bytes to = {0};
 
 	if (!is_next_batch(l, w, c, &to) || !omitted_list_check(turn.omitted) ||
 	    !are_state_edits_valid(w, c) ||
 	    !depot_has(w->kv, codec_bytes(c->cargo)) ||
-	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
+	    !survey_batch(w->catalog, catalog_bit(source_id), changes, s))
 		return false;
 	move_position(l, w, c, to);
+	note_activity(w, c, s);
 	/* A load that begins anew behind a gap tells what was missed, too. */
 	if (c->is_behind_gap || to.len == 0)
 		ledger_join_forget(w, 0, source_id);
@@ -593,11 +627,11 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 		omitted_report_blind_writes(&turn, changes);
 	}
 	resync_replica_take_altered(w, c);
-	if (s.n_changes)
+	if (s->n_changes)
 		repair_watch_batch(w, changes);
 	l->figures.n_batches++;
-	l->figures.n_changes += s.n_changes;
-	l->figures.n_reads += s.n_reads;
+	l->figures.n_changes += s->n_changes;
+	l->figures.n_reads += s->n_reads;
 	struct takeover_state takeover = takeover_state_of(w->kv);
 
 	turn.takeover = takeover.index ? &takeover : NULL;
@@ -607,9 +641,10 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 		takeover.replaying &= ~catalog_bit(source_id);
 	}
 	/* A row of a letter may be told now. */
-	if (s.has_more || takeover.awaiting_echo || (c->mend_id && s.n_reads) ||
-	    (s.has_moves && backfill_next_table(w->kv, 0)) ||
-	    (s.n_changes && l->figures.n_unread) ||
+	if (s->has_more || takeover.awaiting_echo ||
+	    (c->mend_id && s->n_reads) ||
+	    (s->has_moves && backfill_next_table(w->kv, 0)) ||
+	    (s->n_changes && l->figures.n_unread) ||
 	    (l->memory->has_erasures && erasure_is_in_batch(w->kv, changes))) {
 		take_all(&turn, c);
 		drain_syncs(&turn, source_id);
@@ -622,8 +657,11 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 bool ledger_batch(struct ledger *l, const struct ledger_world *w,
 		  const Synod__Command__Batch *c)
 {
+	struct survey survey = {0};
+
 	turn_begin(l, w);
-	bool is_taken = take_checked_batch(l, w, c);
+	bool is_taken = take_checked_batch(l, w, c, &survey);
+	free(survey.table_ids);
 	if (!is_taken) {
 		l->figures.n_refused++;
 		outcome_void(&l->outcome);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/activity.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/backfill/inner.h"
@@ -82,6 +83,7 @@ void turn_end(struct ledger *l, const struct ledger_world *w)
 
 	flush_waiters(l->memory, w);
 	repair_watch_outcome(w, outcome);
+	activity_note_outcome(w, outcome);
 	if (outcome.len)
 		key_put(w->kv, key_of_u64(KEY_OUTCOME, w->index), outcome);
 }

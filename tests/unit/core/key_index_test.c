@@ -6,6 +6,7 @@
 #include "base/rng.h"
 #include "cluster/core/backlog.h"
 #include "cluster/core/cluster_restore.h"
+#include "cluster/core/delivery_key.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/loss.h"
@@ -274,7 +275,8 @@ static void the_index_follows_a_model(void **state)
 static void put_outside_index(void *ctx, struct bytes key, struct bytes value)
 {
 	assert_true(key.data[0] != KEY_INDEXED_ROW &&
-		    key.data[0] != KEY_DELIVERY);
+		    (key.data[0] != KEY_DELIVERY ||
+		     key.data[1] == DELIVERY_ACTIVITY));
 	map_put(ctx, key, value);
 }
 

@@ -138,7 +138,12 @@ static bool is_replica_ready(struct reconcile_job *j,
 {
 	const struct reconcile_context *c = j->context;
 	const size_t n = has_returned(c, item) ? c->host.tables->n : 0;
+	const struct catalog_table *table =
+		catalog_table(c->spec->catalog, item->table->table->id);
 
+	/* A skipped target would not get the rows. */
+	if (peers_skipped(c->ports, table) & catalog_bit(item->replica_id))
+		return false;
 	for (size_t i = 0; i < n; i++) {
 		const struct reconcile_item other = {
 			.table = &c->host.tables->list[i],

@@ -161,6 +161,15 @@ static bool defer_targets(struct reconcile_job *j,
 	return deferral_commit(&x->deferral, j->context, t, targets);
 }
 
+/* A skipped target is compared only where the state knows of a reason, and this
+ * gap may be older than its position. A closed gate admits no request. */
+static connection_set targets_to_defer(const struct catalog_table *t,
+				       connection_set skipped,
+				       connection_set deferred)
+{
+	return write_gate_is_closed(t) ? deferred : skipped | deferred;
+}
+
 /* A request that waits for a failing target begins again without it. */
 static bool is_gap_valid(struct reconcile_job *j)
 {
@@ -202,11 +211,12 @@ static bool is_gap_ready(struct reconcile_job *j,
 	struct gap_turn turn = {.is_peek = true};
 	const connection_set deferred =
 		deferral_due(&((struct resync *)j->data)->deferral, c, t);
+	const connection_set skipped = peers_skipped(c->ports, t);
 
 	if (!context_is_loaded(c, item->table, 0) ||
-	    (peers_holding(c->ports, t->table->id) &
-	     ~(peers_skipped(c->ports, t) | deferred)) ||
-	    !defer_targets(j, item->table, deferred) ||
+	    (peers_holding(c->ports, t->table->id) & ~(skipped | deferred)) ||
+	    !defer_targets(j, item->table,
+			   targets_to_defer(t, skipped, deferred)) ||
 	    (item->table->side->origin && !is_state_current(j)))
 		return false;
 	if (is_left_alone(c, item->table) &&
@@ -247,9 +257,11 @@ static bool begin_gap(struct reconcile_job *j)
 	const bool is_two_way = q->item.table->is_two_way;
 	const uint32_t sync_id = context_sync_of(c, q->item.table);
 	const connection_set deferred = deferral_due(&x->deferral, c, t);
+	const connection_set skipped = peers_skipped(c->ports, t);
 
 	/* If either has changed since is_ready, it is listed again. */
-	if (!defer_targets(j, q->item.table, deferred) ||
+	if (!defer_targets(j, q->item.table,
+			   targets_to_defer(t, skipped, deferred)) ||
 	    !gap_turn_take(c, table, c->gap->begun_index, &x->turn))
 		return false;
 	x->is_settled &= !x->turn.is_behind && sync_id == x->sync_id &&
@@ -266,7 +278,7 @@ static bool begin_gap(struct reconcile_job *j)
 	x->missed.propose_us = 0;
 	x->is_flushed = false;
 	/* Its targets are compared when they are written again. */
-	q->without = peers_skipped(c->ports, t) | deferred;
+	q->without = skipped | deferred;
 	q->is_skipped = write_gate_is_closed(t) || q->without == t->targets;
 	q->is_skipped |= is_left_alone(c, q->item.table);
 	q->rules = (struct compare_spec){
