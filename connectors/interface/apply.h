@@ -183,10 +183,15 @@ struct apply_group {
 	/* What is too large for one call comes in several, one target
 	 * transaction all the same: the indices are equal in all of them. It
 	 * stays open behind a call whose group goes on; the next call of the
-	 * handle brings what follows. Any error undoes all of it. */
+	 * handle brings what follows. Any error undoes all of it, except as
+	 * may_undo_call allows. */
 	bool has_begun; /* a call before this one began it; a call that begins
 			   while one is open gives that one up */
 	bool goes_on;   /* the call after this one goes on with it */
+	/* Only with has_begun and traits.undoes_calls. If rows of this call are
+	 * rejected, the target may undo this call alone, and then sets
+	 * apply_rejects.is_still_open. */
+	bool may_undo_call;
 	/* It stands beside the checkpoint from this transaction on; empty:
 	 * nothing does. Only where apply.has_marks says so. */
 	struct bytes mark;
@@ -232,6 +237,9 @@ struct apply_referrers {
 struct apply_rejects {
 	struct apply_reject *list;
 	size_t n;
+	/* The transaction is open, and has exactly the rows of the earlier
+	 * calls. The caller continues it or rolls it back. */
+	bool is_still_open;
 };
 /* The list takes over what is `existing`. */
 void apply_rejects_add(struct apply_rejects *r,

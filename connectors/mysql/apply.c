@@ -378,6 +378,19 @@ static void undo_group(struct apply_handle *h)
 		my_session_close(&h->session);
 }
 
+/* Returns true if only the call was undone. Its savepoint may still be in the
+ * packet, and the server's one of that name would then undo the previous call
+ * too. */
+static bool undo_call(struct apply_handle *h)
+{
+	struct err why = {0};
+
+	return !h->session.is_broken &&
+	       !my_apply_run_begin(&(struct my_apply_writing){.h = h}, &why) &&
+	       !my_session_run(&h->session, "ROLLBACK TO SAVEPOINT synod_call",
+			       &why);
+}
+
 int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 		   struct apply_rejects *rejects, struct err *e)
 {
@@ -422,7 +435,10 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 		return 0;
 	if (error != ERR_DATA)
 		apply_rejects_clear(rejects);
-	undo_group(h);
+	h->is_in_txn = rejects->is_still_open =
+		rejects->n && g->may_undo_call && undo_call(h);
+	if (!h->is_in_txn)
+		undo_group(h);
 	return error;
 }
 

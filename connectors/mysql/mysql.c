@@ -414,6 +414,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.apply.is_referred = my_apply_is_referred,                     \
 		.apply.referrers = my_apply_referrers,                         \
 		.traits = {.has_transactions = true,                           \
+			   .undoes_calls = true,                               \
 			   .stores_checkpoint = true,                          \
 			   .tells_inserts = true,                              \
 			   .tells_generated = true},                           \

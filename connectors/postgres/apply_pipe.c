@@ -499,3 +499,16 @@ int pg_pipe_undo(struct writing *w, struct err *e)
 				      : "rollback; deallocate all",
 			      e);
 }
+
+int pg_pipe_reject(struct apply_handle *h, const struct apply_group *g,
+		   struct apply_rejects *rejects, struct err *e)
+{
+	const int error = pg_session_run(
+		&h->session,
+		g->may_undo_call ? "rollback to synod_call; release synod_call"
+				 : "rollback",
+		e);
+
+	rejects->is_still_open = !error && g->may_undo_call;
+	return error;
+}

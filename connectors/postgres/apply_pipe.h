@@ -88,5 +88,9 @@ int pg_pipe_send_prepared(struct writing *w, struct sent what, const char *sql,
 const char *pg_pipe_end(const struct writing *w);
 /* As if the call had not been. */
 int pg_pipe_undo(struct writing *w, struct err *e);
+/* Undoes a call that has rejected rows, and with it the earlier calls unless
+ * the group has may_undo_call. The call's savepoint must be the newest. */
+int pg_pipe_reject(struct apply_handle *h, const struct apply_group *g,
+		   struct apply_rejects *rejects, struct err *e);
 
 #endif

@@ -292,7 +292,7 @@ static int finish_call(struct apply_handle *h, const struct apply_group *g,
 	return error ? error : 1;
 }
 
-/* Returns as finish_call. After rejects, the transaction is rolled back. */
+/* Returns as finish_call. After rejects, the call is undone. */
 static int write_isolating(struct apply_handle *h,
 			   const struct isolate_request *request,
 			   struct apply_rejects *rejects, struct err *e)
@@ -306,7 +306,8 @@ static int write_isolating(struct apply_handle *h,
 		error = isolate_rejects(request, rejects, e);
 	if (error)
 		return error;
-	return rejects->n ? execute(h, "rollback", e) : finish_call(h, g, e);
+	return rejects->n ? pg_pipe_reject(h, g, rejects, e)
+			  : finish_call(h, g, e);
 }
 
 static int find_deferred(struct apply_handle *h,

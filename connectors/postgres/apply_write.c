@@ -49,7 +49,7 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 	if (error)
 		return error;
 	if (rejects->n) {
-		error = pg_session_run(&w->h->session, "rollback", e);
+		error = pg_pipe_reject(w->h, w->g, rejects, e);
 		return error ? error
 			     : err_set(e, ERR_DATA,
 				       "%zu rows already exist in the target "
@@ -246,7 +246,9 @@ static int check_call(struct writing *w, struct apply_rejects *rejects,
 
 	if (!error)
 		error = row_deps_reject_orphans(&ask, w->g, NULL, rejects, e);
-	if (!error && rejects->n && w->g->has_begun)
+	if (!error && rejects->n && w->g->may_undo_call)
+		rejects->is_still_open = true; /* Nothing was written. */
+	else if (!error && rejects->n && w->g->has_begun)
 		error = pg_session_run(&w->h->session, "rollback", e);
 	return error || !rejects->n ? error : apply_rejects_fail(rejects, e);
 }
@@ -400,7 +402,7 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	h->session.silent_ms = CONNECTOR_CALL_MS;
 	if (error == ERR_PERMISSION)
 		error = pg_apply_denied(h, e);
-	h->is_open = !error && g->goes_on;
+	h->is_open = error ? rejects->is_still_open : g->goes_on;
 	if (!error && !g->goes_on && h->has_marks)
 		pg_writers_add_own(&h->writers, &h->own);
 	/* Whatever is half done there ends with the connection. */

@@ -391,6 +391,7 @@ const struct connector connector_postgres = {
 	.type = "postgresql",
 	.kind = NATIVE_POSTGRES,
 	.traits = {.has_transactions = true,
+		   .undoes_calls = true,
 		   .stores_checkpoint = true,
 		   .tells_inserts = true,
 		   .tells_cascades = true},

@@ -270,6 +270,24 @@ static int begin_group(struct apply_handle *h, const struct apply_group *g,
 	return rc;
 }
 
+/* A trigger may have ended the whole transaction, and the savepoint with it. */
+static int write_undoable(struct apply_handle *h, const struct apply_group *g,
+			  struct apply_rejects *rejects, struct err *e)
+{
+	struct err why = {0};
+	int rc = sqlite_db_exec(h->db, "SAVEPOINT piece", e);
+
+	if (rc == 0)
+		rc = sqlite_group_write(h, g, rejects, e);
+	if (rc == 0)
+		return sqlite_db_exec(h->db, "RELEASE piece", e);
+	rejects->is_still_open =
+		rc == ERR_DATA && rejects->n &&
+		!sqlite_db_exec(h->db, "ROLLBACK TO piece; RELEASE piece",
+				&why);
+	return rc;
+}
+
 static int write_in_turn(struct apply_handle *h, const struct apply_group *g,
 			 struct apply_rejects *rejects, struct err *e)
 {
@@ -286,11 +304,12 @@ static int write_in_turn(struct apply_handle *h, const struct apply_group *g,
 		rc = sqlite_numbers_pass(h, g, e);
 	}
 	if (rc == 0)
-		rc = sqlite_group_write(h, g, rejects, e);
-	if (rc == 0 && g->goes_on) {
+		rc = g->may_undo_call ? write_undoable(h, g, rejects, e)
+				      : sqlite_group_write(h, g, rejects, e);
+	if (rc ? rejects->is_still_open : g->goes_on) {
 		if (!h->is_application) /* its transactions are short */
 			sqlite_db_let_in(h->db);
-		return 0;
+		return rc;
 	}
 	if (rc == 0)
 		rc = h->is_application ? tag_undo(h, "", e)

@@ -270,6 +270,7 @@ const struct connector connector_sqlite = {
 	.type = "sqlite",
 	.kind = NATIVE_SQLITE,
 	.traits = {.has_transactions = true,
+		   .undoes_calls = true,
 		   .stores_checkpoint = true,
 		   .tells_cascades = true,
 		   .joins_txns = true,

@@ -125,6 +125,9 @@ static struct apply_turn wait_for_dead_letters(struct apply *a)
 	if (dlq_check_capacity(a, "a row has the same key as a dead letter",
 			       &e))
 		return end_step(apply_fail(a, &e));
+	/* A net batch cannot start again as a large transaction. */
+	if (net_current_phase(a) == NET_OFF && target_await_dead_letters(a, &e))
+		return end_step(apply_fail(a, &e));
 	return end_step(APPLY_WAIT_US);
 }
 

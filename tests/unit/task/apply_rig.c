@@ -220,9 +220,22 @@ static int rig_apply_write(struct apply_handle *h, const struct apply_group *g,
 	r->n_asked++;
 	r->now_us += r->write_us;
 	int rc = write_rows(r, g, rejects, e);
-	if (rc)
+	rejects->is_still_open = rejects->n && g->may_undo_call;
+	if (rc && !rejects->is_still_open)
 		undo(r);
 	return rc;
+}
+
+static int rig_rollback(struct apply_handle *h, struct err *e)
+{
+	undo(h->rig);
+	return 0;
+}
+
+void rig_undo_calls(struct rig *r)
+{
+	r->connector.traits.undoes_calls = true;
+	r->connector.apply.rollback = rig_rollback;
 }
 
 static void rig_apply_close(struct apply_handle *h)

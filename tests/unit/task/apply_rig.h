@@ -112,6 +112,8 @@ struct rig {
 
 /* From now on the target cannot tell who wrote its rows. */
 void rig_latch(struct rig *r);
+/* From now on it keeps the earlier calls of a transaction if it rejects one. */
+void rig_undo_calls(struct rig *r);
 /* Of a sync of RIG_SOURCE and RIG_TARGET. */
 void rig_open(struct rig *r, uint32_t sync_id);
 void rig_close(struct rig *r);

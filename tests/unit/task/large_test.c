@@ -368,6 +368,80 @@ static void test_large_blocks_when_no_letter_is_taken(void **state)
 	assert_false(r->is_open);
 }
 
+/* -- a target that undoes one piece ---------------------------------------- */
+enum { IN_SECOND = PIECE * ROWS + 4, IN_THIRD = 2 * PIECE * ROWS + 4 };
+
+static void reject_second_piece(struct rig *r)
+{
+	rig_undo_calls(r);
+	segments(r, FIRST, LAST);
+	r->refused_key = IN_SECOND;
+	rig_steps(r, 5);
+	assert_int_equal(r->n_proposed, 1);
+	assert_int_equal(r->n_asked, 2);
+	assert_int_equal(r->n_staged, PIECE * ROWS);
+}
+
+static void commit_letter(struct rig *r, int64_t key)
+{
+	rig_park(r, key);
+	rig_fate(r, r->n_proposed - 1, r->decided + 1);
+}
+
+static void test_a_rejected_row_costs_its_piece(void **state)
+{
+	struct rig *r = *state;
+	const int64_t out[] = {IN_SECOND, IN_THIRD};
+
+	reject_second_piece(r);
+	r->refused_key = IN_THIRD;
+	commit_letter(r, IN_SECOND);
+	rig_steps(r, 5);
+	assert_int_equal(r->n_writes, 0);
+	commit_letter(r, IN_THIRD);
+	rig_steps(r, 5);
+	assert_int_equal(r->n_asked, 3 + 2);
+	assert_int_equal(r->n_writes, 1);
+	assert_int_equal(r->counted.n, TOTAL - 2);
+	assert_whole(r, 0, out, 2);
+}
+
+static void wait_seconds(struct rig *r, int n)
+{
+	for (int i = 0; i < n; i++) {
+		r->now_us += SECOND_US;
+		rig_step(r);
+	}
+}
+
+static void test_kept_pieces_do_not_time_out(void **state)
+{
+	struct rig *r = *state;
+
+	reject_second_piece(r);
+	wait_seconds(r, 8);
+	assert_int_equal(r->n_asked, 2 + 4);
+	assert_int_equal(r->last.n, 0);
+	assert_int_equal(r->n_staged, PIECE * ROWS);
+	commit_letter(r, IN_SECOND);
+	rig_steps(r, 5);
+	assert_int_equal(r->n_asked, 2 + 4 + 2);
+	assert_whole(r, 0, (const int64_t[]){IN_SECOND}, 1);
+}
+
+static void test_kept_pieces_are_given_up_without_a_quorum(void **state)
+{
+	struct rig *r = *state;
+
+	reject_second_piece(r);
+	wait_seconds(r, 11);
+	assert_false(r->is_open);
+	commit_letter(r, IN_SECOND);
+	rig_steps(r, 10);
+	assert_int_equal(r->n_writes, 1);
+	assert_whole(r, 0, (const int64_t[]){IN_SECOND}, 1);
+}
+
 /* Which row it is nobody can say: what was committed together is refused. */
 static void test_large_that_breaks_a_rule_is_refused_as_a_whole(void **state)
 {
@@ -483,6 +557,9 @@ int main(void)
 		TEST(test_large_goes_without_a_parked_key),
 		TEST(test_large_keeps_what_is_out_when_it_begins_again),
 		TEST(test_large_blocks_when_no_letter_is_taken),
+		TEST(test_a_rejected_row_costs_its_piece),
+		TEST(test_kept_pieces_do_not_time_out),
+		TEST(test_kept_pieces_are_given_up_without_a_quorum),
 		TEST(test_large_that_breaks_a_rule_is_refused_as_a_whole),
 	};
 

@@ -40,6 +40,21 @@ void large_rolled_back(struct apply *a)
 	a->large.looked = a->group.at;
 }
 
+void large_retry_piece(struct apply *a, const struct apply_rejects *rejects)
+{
+	if (a->large.has_begun && rejects->is_still_open)
+		a->large.looked = a->group.at;
+	else if (a->large.is_on)
+		large_rolled_back(a);
+}
+
+/* Translated references take several calls for one piece. */
+bool large_may_keep_pieces(const struct apply *a)
+{
+	return a->large.has_begun && !a->translate &&
+	       a->spec->connector->traits.undoes_calls;
+}
+
 bool large_check_pieces(struct apply *a)
 {
 	if (!a->large.is_on || a->large.is_checked)

@@ -6,10 +6,16 @@
  *   off ─more than a group─▶ scanning ─end found─▶ writing ─commit─▶ off
  *                                                   │   ▲
  *                                     rows rejected ▼   │ they are queued
- *                                                 rolled back
+ *                                       piece undone, or all rolled back
  *
- * If the target rejects a row of piece 3, it rolls back pieces 1 to 3. The row
- * becomes a dead letter, and the next pass excludes it by its place. */
+ * If the target rejects a row of piece 3, it undoes that piece and keeps pieces
+ * 1 and 2 uncommitted. The row becomes a dead letter, and piece 3 is written
+ * again without it. The dead letter may outlive the transaction, in which case
+ * the next owner finds it in the ledger and excludes the row too.
+ *
+ * Some targets cannot undo one piece, and some remedies concern the earlier
+ * pieces. Then all are rolled back, and the next pass excludes the dead letters
+ * by their places. */
 #ifndef NODE_TASK_APPLY_CONTEXT_LARGE_H
 #define NODE_TASK_APPLY_CONTEXT_LARGE_H
 
@@ -27,7 +33,11 @@ struct large {
 	uint64_t end;        /* its last entry; 0 while scanning */
 	bool has_begun;      /* the target holds uncommitted pieces */
 	bool is_rolled_back; /* the target has rolled them back */
-	bool is_checked;     /* constraints are checked after each piece */
+	int64_t called_us;   /* when the target last answered a write */
+	/* Since when it has been waiting for the next dead letter; or 0. */
+	int64_t waiting_us;
+	bool has_awaited_schema; /* the target had time for migrations */
+	bool is_checked;         /* constraints are checked after each piece */
 	/* No piece was to blame for a rejected commit, so all rows of the
 	 * source transaction become dead letters. If that does not help, so do
 	 * the other rows of the same entries. */
@@ -65,9 +75,16 @@ void large_free(struct large *l);
 void large_clear(struct apply *a);
 /* Starts writing the entries up to `end` in pieces, however few they are. */
 void large_start(struct apply *a, uint64_t end);
-/* Records that the target has rolled back. The next pass begins when the dead
+/* Gives up the pieces that were written. The next pass begins when the dead
  * letters of the current piece are committed. */
 void large_rolled_back(struct apply *a);
+/* Arranges for a rejected piece to be written again: alone if the target still
+ * has the earlier ones, and otherwise in a new pass. It does nothing for a
+ * small transaction. */
+void large_retry_piece(struct apply *a, const struct apply_rejects *rejects);
+/* Returns true if the target has uncommitted pieces that a rejection of the
+ * current one need not cost. */
+bool large_may_keep_pieces(const struct apply *a);
 
 /* The following handle a rejected commit that names no row, in this order. Each
  * returns true if the transaction is to be written again. */

@@ -206,7 +206,7 @@ bool dlq_commit(struct apply *a)
 	struct dlq_entries *l = &a->dlq->letters;
 	uint64_t decided = apply_decided(a);
 	int64_t now_us = apply_now(a);
-	const bool was_done = l->n_done == l->n;
+	const size_t n_done = l->n_done;
 	size_t n_sent = 0;
 
 	for (size_t i = 0; i < l->n; i++) {
@@ -224,7 +224,10 @@ bool dlq_commit(struct apply *a)
 			break;
 		n_sent += x->proposal.state == PROPOSAL_SENT;
 	}
-	if (!was_done && l->n_done == l->n && l->list[0].kind != DLQ_OVERWRITES)
+	if (l->n_done > n_done)
+		a->large.waiting_us = 0;
+	if (n_done < l->n && l->n_done == l->n &&
+	    l->list[0].kind != DLQ_OVERWRITES)
 		dlq_recheck_moves(a);
 	return l->n_done == l->n;
 }

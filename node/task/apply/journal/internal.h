@@ -215,7 +215,7 @@ struct recorder {
 	enum receipt_result result; /* the latest one of that action */
 	bool has_replaced;          /* it has journaled more than inserts */
 	int64_t held_us; /* until then, a full journal is not asked again */
-	int64_t warned_us, pinged_us;
+	int64_t warned_us;
 
 	/* The command in flight, which lives in the arena; token 0: none. */
 	Synod__Command__Repair command;

@@ -15,7 +15,6 @@ enum {
 	COMMAND_ROWS = 4000,
 	STEP_US = 100 * 1000,
 	RECEIPT_US = 2000, /* between two looks for a receipt */
-	PING_US = 2 * 1000 * 1000,
 	HELD_US = 60 * 1000 * 1000,
 	SURVEY_IDLE_US = 5 * 1000 * 1000,
 	SURVEY_AGE_US = 60 * 1000 * 1000
@@ -264,31 +263,11 @@ static int send_rows(struct apply *a, struct err *e)
 }
 
 /* -- a group --------------------------------------------------------------- */
-/* The target ends a transaction that stays idle. */
-static int keep_transaction_open(struct apply *a, struct err *e)
-{
-	const struct apply_group empty = {.from_index = a->applied,
-					  .to_index = a->group.complete_index,
-					  .has_begun = true,
-					  .goes_on = true,
-					  .writes_over = true};
-	struct apply_rejects rejects = {0};
-
-	if (!a->large.has_begun || apply_wants_events(a) ||
-	    apply_now(a) - a->recorder->pinged_us < PING_US)
-		return 0;
-	a->recorder->pinged_us = apply_now(a);
-	const int rc = target_write(a, &empty, &rejects, e);
-
-	apply_rejects_clear(&rejects);
-	return rc;
-}
-
 static int record_group(struct apply *a, int64_t *wait_us, struct err *e)
 {
 	struct recorder *r = a->recorder;
 	const int64_t end_us = apply_now(a) + STEP_US;
-	int rc = keep_transaction_open(a, e), has_more = 1;
+	int rc = target_keep_open(a, e), has_more = 1;
 
 	if (rc == 0 && r->command.token)
 		rc = send_rows(a, e);
@@ -438,7 +417,6 @@ int recorder_check(struct apply *a, size_t n, struct err *e)
 	if (truncate_narrow(a))
 		qsort(r->collector.writes, r->collector.n_writes,
 		      sizeof *r->collector.writes, by_table);
-	r->pinged_us = apply_now(a);
 	return record_group(a, &wait_us, e);
 }
 

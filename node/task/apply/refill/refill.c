@@ -604,8 +604,8 @@ static bool has_swept(const struct apply *a,
 	return false;
 }
 
-/* Each rejected delete would restart the whole large transaction, and a
- * deferred constraint would not even name the row. */
+/* On some targets each rejected delete would restart the whole large
+ * transaction, and a deferred constraint would not even name the row. */
 bool refill_separate_sweep(struct apply *a, const struct apply_rejects *rejects)
 {
 	struct refill_stage *r = a->refill;

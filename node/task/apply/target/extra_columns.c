@@ -104,6 +104,7 @@ int target_write(struct apply *a, const struct apply_group *g,
 			      : a->spec->connector->apply.write(
 					a->handle, &wide, rejects, e);
 	breaker_call_end(a);
+	a->large.called_us = apply_now(a);
 	if (wide.is_written && rc == ERR_DATA)
 		group_exclude_written(a, wide.is_written, g->n);
 	free(wide.is_written);

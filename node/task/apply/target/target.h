@@ -190,4 +190,15 @@ int heartbeat_step(struct apply *a, struct err *e);
 /* Shortens a wait so that the next heartbeat is on time. */
 int64_t heartbeat_wait_us(const struct apply *a, int64_t wait_us);
 
+/* -- open_txn.c ------------------------------------------------------------ */
+/* Keeps the uncommitted pieces of a large transaction from timing out. Call it
+ * at least once a second while the next piece waits. Errors are the target's.
+ */
+int target_keep_open(struct apply *a, struct err *e);
+/* Does the same while dead letters are pending. If none has been committed for
+ * too long, it rolls back, and the transaction starts again after them. */
+int target_await_dead_letters(struct apply *a, struct err *e);
+/* Ends the open transaction, if any, of a target with traits.undoes_calls. */
+int target_roll_back(struct apply *a, struct err *e);
+
 #endif

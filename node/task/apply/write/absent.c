@@ -144,7 +144,7 @@ bool absent_retry(struct apply *a, const struct apply_rejects *rejects)
 		return false;
 	for (size_t i = 0; i < rejects->n; i++)
 		is_retried |= learn_from(a, &rejects->list[i]);
-	if (is_retried && a->large.is_on)
-		large_rolled_back(a);
+	if (is_retried)
+		large_retry_piece(a, rejects);
 	return is_retried;
 }

@@ -110,6 +110,7 @@ static int take_success(struct apply *a, struct err *e)
 		group_pace(&a->group, attempt->group.n, attempt_us(a));
 	if (piece_has_next(a)) {
 		stall_note_work(&a->stall);
+		keyless_cascade_written(&a->write->cascades);
 		return piece_written(a, attempt->group.n, e);
 	}
 	write_end_group(a, attempt->group.n, attempt->from_us);
@@ -143,8 +144,22 @@ static bool has_stale_schema(struct apply *a,
 	return false;
 }
 
+/* Returns true if the target has to roll back, because its locks would block a
+ * migration. The wait covers all entries of the transaction, so that is
+ * necessary only once. */
+static bool blocks_migration(struct apply *a)
+{
+	const Synod__Definition__Sync *sync = apply_sync(a);
+	const bool has_awaited = a->large.has_awaited_schema;
+
+	a->large.has_awaited_schema = a->large.is_on;
+	return !has_awaited && large_may_keep_pieces(a) && sync &&
+	       sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE;
+}
+
 /* The source may have dropped the constraint, or added the label or partition.
- * Returns true if the target's schema has followed it meanwhile. */
+ * Returns true if the target's schema has followed it meanwhile, or if the
+ * session has failed. Both need a new session. */
 static bool follows_migration(struct apply *a,
 			      const struct apply_rejects *rejects)
 {
@@ -152,8 +167,16 @@ static bool follows_migration(struct apply *a,
 
 	for (size_t i = 0; i < rejects->n; i++)
 		is_refused |= rejects->list[i].verdict == APPLY_REFUSED;
-	return is_refused && a->ports->await_schema &&
-	       a->ports->await_schema(a->ports->ctx, a->group.complete_index,
+	if (!is_refused || !a->ports->await_schema)
+		return false;
+	if (blocks_migration(a) && rejects->is_still_open) {
+		struct err e = {0};
+
+		large_rolled_back(a);
+		if (target_roll_back(a, &e))
+			return true;
+	}
+	return a->ports->await_schema(a->ports->ctx, a->group.complete_index,
 				      &a->write->schema_generation);
 }
 
@@ -187,7 +210,7 @@ make_dead_letters(struct apply *a, const struct apply_rejects *rejects,
 	if (dlq_check_capacity(a, "the target rejected a row", e))
 		return write_fails();
 	if (a->large.is_on && !a->large.is_refused)
-		large_rolled_back(a);
+		large_retry_piece(a, rejects);
 	else if (!a->large.is_on && rejects->list[0].code != ERR_RULE)
 		pace_group(a, a->group.n_complete, took_us);
 	const int rc = truncate_expand(a, rejects, e);
@@ -290,8 +313,12 @@ struct write_result write_take_answer(struct apply *a, int code,
 				      struct apply_rejects *rejects,
 				      struct err *e)
 {
-	const struct write_result result = dispatch_answer(a, code, rejects, e);
+	struct write_result result = dispatch_answer(a, code, rejects, e);
 
+	/* A remedy has given up the pieces that the target had kept. */
+	if (result.action == WRITE_WAIT && rejects->is_still_open &&
+	    !a->large.has_begun && target_roll_back(a, e))
+		result = write_fails();
 	apply_rejects_clear(rejects);
 	return result;
 }

@@ -34,6 +34,7 @@ struct span_progress {
 /* What the earlier pieces of a large transaction have shown. */
 struct cascade_watch {
 	bool has_parent;         /* one had a change that may cascade */
+	bool is_sending_parent;  /* so has the current one */
 	struct table_keys *keys; /* of the keyless tables; NULL until needed */
 	bool is_unknown;         /* they could not be read */
 	struct arena arena;      /* exists while there are keys */
@@ -90,6 +91,8 @@ size_t keyless_cascade_reorder(struct apply *a, size_t n);
 /* Has a keyless table reloaded if such a change was in an earlier piece.
  * Returns false until the ledger has that request. */
 bool keyless_cascade_check(struct apply *a, size_t n);
+/* Records that the piece which was checked last is now an earlier one. */
+void keyless_cascade_written(struct cascade_watch *w);
 void keyless_cascade_clear(struct cascade_watch *w);
 /* In each run of changes to a keyless table, cancels an insert against a delete
  * of the same row, and puts the other deletes first. Returns the new count. */

@@ -239,6 +239,11 @@ bool keyless_cascade_check(struct apply *a, size_t n)
 				a, place, a->large.end,
 				"a large transaction may have cascaded twice into this table without a key");
 	}
-	w->has_parent |= has_parent && may_write;
+	w->is_sending_parent = has_parent;
 	return may_write;
+}
+
+void keyless_cascade_written(struct cascade_watch *w)
+{
+	w->has_parent |= w->is_sending_parent;
 }

@@ -68,6 +68,7 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		.to_index = g->complete_index,
 		.has_begun = a->large.has_begun,
 		.goes_on = piece_has_next(a) && !deletes_are_separate(a),
+		.may_undo_call = large_may_keep_pieces(a),
 		.is_checked = a->large.is_checked,
 		.mark = echo_mark(a),
 		.writes_over = g->writes_over || a->large.is_on,
@@ -186,8 +187,11 @@ static struct write_result transform_and_send(struct apply *a, struct err *e)
 		group->n = key_changes_join(a, group->n);
 	absent_avoid(a, group->n);
 	refill_skip_unchanged(a, group->n);
-	if (rc)
+	if (rc) {
+		/* The target has not seen this piece. */
+		rejects.is_still_open = group->may_undo_call;
 		return write_take_answer(a, rc, &rejects, e);
+	}
 	apply_rejects_clear(&rejects);
 	return send_attempt(a, e);
 }
