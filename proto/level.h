@@ -146,6 +146,8 @@ enum {
 	/* A mirror copies a table again if it cannot alter it in place
 	 * (docs/internals/design/migrations.md). */
 	LEVEL_DEPLOYS = 6,
+	/* Scheduled reading has a window, and records its progress and rest. */
+	LEVEL_READ_BUDGET = 6,
 	/* The changes of a batch may be compressed. */
 	LEVEL_COMPRESSION = 6,
 	/* A sync may have `large_transactions`. */

@@ -287,9 +287,6 @@ enum {
 	LIMIT_APPLY_GROUP_MS = 200,
 	/* An apply task that has not got on for so long says its phase. */
 	LIMIT_STUCK_MS = 5000,
-	/* A capture that has compared tables for what foreign keys took along
-	 * rests so many times as long as it has read. */
-	LIMIT_REVIEW_SHARE = 50,
 	/* An apply task looks so often whether its copies are what it left, for
 	 * so long at once, and rests so many times as long as it has looked. */
 	LIMIT_SIGHT_MS = 3000,
@@ -398,6 +395,12 @@ enum {
 
 /* Defaults of `reconcile`: every, and share in percent. */
 enum { LIMIT_RECONCILE_EVERY_S = 6 * 3600, LIMIT_RECONCILE_SHARE = 5 };
+/* Without `every`, a table waits a week for each minute that its last
+ * verification spent in queries, but at most this long. */
+enum {
+	LIMIT_RECONCILE_WAIT_FACTOR = 7 * 24 * 60,
+	LIMIT_RECONCILE_EVERY_MAX_S = 30 * 24 * 3600
+};
 enum {
 	/* Differences that one verification of a table lists, and their bytes.
 	 * Beyond: they are only counted. */

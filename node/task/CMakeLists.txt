@@ -135,9 +135,14 @@ synod_module(synod_task
     reconcile/compare/describe.c
     reconcile/compare/index_reader.c
     reconcile/compare/inventory.c
+    reconcile/compare/read_budget.c
+    reconcile/drift/cascade_checks.c
+    reconcile/drift/cascade_progress.c
+    reconcile/drift/cascade_trace.c
     reconcile/drift/cause_cascade.c
     reconcile/drift/cause_replica.c
     reconcile/drift/cause_stranded.c
+    reconcile/drift/explained.c
     reconcile/drift/triggered.c
     reconcile/engine/answers.c
     reconcile/engine/barrier.c

@@ -16,7 +16,6 @@ struct background {
 	pthread_cond_t wake;
 	int result;
 	struct err error;
-	int64_t busy_us;
 	bool is_stopping, has_exited;
 };
 
@@ -28,7 +27,6 @@ static int64_t background_now(const struct background *w)
 /* The lock is held, except during the step. Returns the time to wait. */
 static int64_t run_background_step(struct background *w)
 {
-	const int64_t begin_us = background_now(w);
 	struct err e = {0};
 	int64_t wait_us = 0;
 
@@ -37,7 +35,6 @@ static int64_t run_background_step(struct background *w)
 	thread_lock(&w->lock);
 	w->result = result;
 	w->error = e;
-	w->busy_us += background_now(w) - begin_us;
 	return wait_us;
 }
 
@@ -109,14 +106,6 @@ void background_resume(struct background *w)
 	w->result = BACKGROUND_RUNNING;
 	pthread_cond_broadcast(&w->wake);
 	thread_unlock(&w->lock);
-}
-
-int64_t background_busy_us(struct background *w)
-{
-	thread_lock(&w->lock);
-	const int64_t busy_us = w->busy_us;
-	thread_unlock(&w->lock);
-	return busy_us;
 }
 
 bool background_cancel(struct background *w)

@@ -35,8 +35,6 @@ int background_start(const struct background_spec *spec,
 /* The result of the last step. e is set if that is an error. */
 int background_poll(struct background *w, struct err *e);
 void background_resume(struct background *w);
-/* The time spent in steps, without the waits between them. */
-int64_t background_busy_us(struct background *w);
 /* Asks it to stop, without waiting. True: background_stop will not block. */
 bool background_cancel(struct background *w);
 /* Interrupts it, waits for its thread and frees it. NULL is allowed. */

@@ -41,7 +41,7 @@ syncs:
         conflicts: {default: queue}
     conflicts: {default: {prefer: a}, fields: {x: {script: first}}}
     initial: {load: merge, chunk: 10}
-    reconcile: {every: 1h, share: 10%}
+    reconcile: {every: 1h, share: 10%, window: "22:00-06:00"}
   one:
     from: a
     to: c

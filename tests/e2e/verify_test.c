@@ -176,7 +176,7 @@ static uint64_t wait_first_found(struct rig *r)
  * both. */
 static void test_next_owner_resumes_at_the_cursor(void **state)
 {
-	enum { N_ROWS = 60000 };
+	enum { N_ROWS = 100000 };
 	struct rig r;
 
 	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);

@@ -9,6 +9,7 @@
 #include "cluster/core/write_gate.h"
 #include "node/admin/overview/overview.h"
 #include "node/define/define.h"
+#include "proto/batching.h"
 #include "proto/flag.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -156,6 +157,17 @@ static void fill_lacks(const struct reading *r, const struct kv *kv,
 	migration_record_free(m);
 }
 
+/* A scheduled run waits for the window. */
+static int64_t find_start_us(const struct reading *r,
+			     const struct verification_table *t, int64_t due_us)
+{
+	const Synod__Definition__Batching *window = &r->settings.window;
+
+	return verification_is_requested(t) || batching_is_open(window, due_us)
+		       ? due_us
+		       : batching_next_us(window, due_us);
+}
+
 static void read_verifications(const struct kv *kv, void *ctx)
 {
 	struct reading *r = ctx;
@@ -186,7 +198,8 @@ static void read_verifications(const struct kv *kv, void *ctx)
 
 		if (v->obstacle == OBSTACLE(CLEAR) && !v->is_running &&
 		    due_us != INT64_MAX)
-			v->next_us = due_us > now_us ? due_us : now_us;
+			v->next_us = find_start_us(
+				r, &t, due_us > now_us ? due_us : now_us);
 	}
 	for (size_t i = 0;
 	     r->sync->mirrored_id && i < r->sync->n_connection_ids; i++)
@@ -210,6 +223,7 @@ overview_verification(struct overview *o, const Synod__Definition__Sync *sync)
 {
 	struct reading r = {o, sync, verification_settings_of(sync),
 			    overview_list(o, 0, sizeof *r.out)};
+	char window[BATCHING_WINDOW_TEXT];
 
 	synod__admin__sync_verification__init(r.out);
 	r.out->every_us =
@@ -219,6 +233,9 @@ overview_verification(struct overview *o, const Synod__Definition__Sync *sync)
 			     : r.settings.is_repair_automatic ? "auto"
 							      : "propose");
 	r.out->share_percent = r.settings.share_percent;
+	r.out->is_adaptive = r.settings.is_adaptive;
+	r.out->window = overview_text(
+		o, "%s", batching_window_text(&r.settings.window, window));
 	r.out->tables = overview_list(o, sync->n_tables + sync->n_left_out,
 				      sizeof r.out->tables[0]);
 	state_read(o->admin->ground->state, read_verifications, &r);

@@ -200,9 +200,12 @@ static void put_schedule(FILE *out, const Synod__Admin__SyncInfo *sync)
 	output_put_duration(v->every_us, every);
 	(void)fprintf(
 		out,
-		"sync     %s   %s%s   repair: %s   at most %u%% of a database's time\n",
+		"sync     %s   %s%s%s   repair: %s   at most %u%% of a database's time%s%s%s\n",
 		sync->name, v->every_us ? "every " : "reconcile: off",
-		v->every_us ? every : "", v->repair, v->share_percent);
+		v->every_us ? every : "",
+		v->every_us && v->is_adaptive ? " or longer" : "", v->repair,
+		v->share_percent, v->window[0] ? ", " : "", v->window,
+		v->window[0] ? " UTC" : "");
 }
 
 static void show_status(struct output *o, const struct reconcile_tables *t)

@@ -410,9 +410,11 @@ static const struct config_field reconcile_fields[] = {
 	 .words = switches},
 	{.name = "every",
 	 .kind = FIELD_DURATION,
-	 .doc = "The time from the end of one verification of a table to the start of the next.",
-	 .preset = "6h",
-	 .offset = offsetof(struct define_reconcile, every_ms),
+	 .doc = "The time from the end of one verification of a table to the start of the next. "
+		"Default: one week for each minute that the last one spent in queries, "
+		"from 6 hours to 30 days; "
+		"6 hours in a sync that was created before feature version 6.",
+	 KEYED(define_reconcile, every_ms, every_key),
 	 .min = 1000,
 	 .max = (int64_t)366 * 24 * 3600 * 1000},
 	{.name = "repair",
@@ -425,11 +427,17 @@ static const struct config_field reconcile_fields[] = {
 	 .words = repairs},
 	{.name = "share",
 	 .kind = FIELD_PERCENT,
-	 .doc = "The share of time that a scheduled verification may spend running queries in a database.",
+	 .doc = "The share of time that scheduled verifications and cascade checks together may spend running queries. "
+		"The syncs of a source share one budget.",
 	 .preset = "5%",
 	 .offset = offsetof(struct define_reconcile, share_percent),
 	 .min = 1,
 	 .max = 100},
+	{.name = "window",
+	 .kind = FIELD_TEXT,
+	 .doc = "The time of day, in UTC, in which scheduled full scans run, such as `22:00-06:00`. "
+		"An unfinished scan continues in the next window. Default: all day.",
+	 KEYED(define_reconcile, window, window_key)},
 	{0},
 };
 

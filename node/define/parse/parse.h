@@ -209,6 +209,8 @@ struct define_reconcile {
 	int is_off;
 	int64_t every_ms, share_percent;
 	int repair; /* the numbers of Reconcile.Repair */
+	const char *window;
+	const struct yaml_node *every_key, *window_key;
 };
 
 struct define_retry {

@@ -11,6 +11,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/define/plan/internal.h"
+#include "proto/batching.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -176,15 +177,17 @@ static const char *reconcile_text(struct compare *k,
 	declared.gate = NULL;
 	const struct verification_settings v =
 		verification_settings_of(&declared);
-	char every[CONFIG_VALUE_TEXT_MAX];
+	char every[CONFIG_VALUE_TEXT_MAX], window[BATCHING_WINDOW_TEXT];
 
 	if (v.is_off)
 		return "off";
 	config_value_put_duration((int64_t)v.every_s * 1000, every);
-	return line_format(k->plan, "every %s, repair %s, share %" PRIu32 "%%",
-			   every,
-			   repairs[s->reconcile ? s->reconcile->repair : 0],
-			   v.share_percent);
+	return line_format(
+		k->plan, "every %s%s, repair %s, share %" PRIu32 "%%%s%s",
+		every, v.is_adaptive ? " or longer" : "",
+		repairs[s->reconcile ? s->reconcile->repair : 0],
+		v.share_percent, v.window.window_s ? ", window " : "",
+		batching_window_text(&v.window, window));
 }
 
 static void compare_settings(struct compare *k,

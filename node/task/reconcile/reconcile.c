@@ -20,6 +20,7 @@ struct reconcile_context *reconcile_new(const struct task_spec *spec,
 	c->ports = ports;
 	c->host = *host;
 	c->command_index = UINT64_MAX;
+	read_budget_init(&c->budget);
 	c->verifier = verifier_new(c);
 	return c;
 }
@@ -29,6 +30,7 @@ void reconcile_free(struct reconcile_context *c)
 	CHECK(!c->handle);
 	CHECK(!c->engine);
 	verifier_free(c->verifier);
+	read_budget_clear(&c->budget);
 	free(c->rewound_ids);
 	free(c->resyncing_ids);
 	free(c);

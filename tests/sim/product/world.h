@@ -13,6 +13,7 @@
 #include "cluster/core/placement.h"
 #include "node/task/apply/apply.h"
 #include "node/task/capture/capture.h"
+#include "node/task/history/log.h"
 #include "tests/sim/product/excuse.h"
 
 enum {
@@ -205,6 +206,7 @@ struct runner {
 	int64_t due_us, hint_us;
 	int64_t cargo_us; /* its last piece is in the log */
 	uint64_t hinted;
+	struct history_log history;
 	struct breaker_watch breaker;
 	struct speculation_watch speculation;
 	/* Of the reconciliation worlds: no step before busy_until_us; the last

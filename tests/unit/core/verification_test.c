@@ -307,6 +307,25 @@ static void test_request_needs_a_run_that_began_after_it(void **state)
 	assert_int_equal(due_us_of(m), INT64_MAX);
 }
 
+static void test_the_default_interval_grows_with_the_reading(void **state)
+{
+	const int64_t hour_us = INT64_C(3600) * SECOND_US;
+	Synod__Definition__Sync sync = SYNOD__DEFINITION__SYNC__INIT;
+	struct verification_table t = {.result.read_us = SECOND_US};
+
+	sync.created_level = LEVEL_READ_BUDGET;
+	struct verification_settings s = verification_settings_of(&sync);
+
+	assert_int_equal(verification_interval_us(&t, &s), 6 * hour_us);
+	t.result.read_us = UINT64_C(60) * SECOND_US;
+	assert_int_equal(verification_interval_us(&t, &s), hour_us * 7 * 24);
+	t.result.read_us = UINT64_MAX;
+	assert_int_equal(verification_interval_us(&t, &s), hour_us * 30 * 24);
+	sync.created_level = LEVEL_READ_BUDGET - 1;
+	s = verification_settings_of(&sync);
+	assert_int_equal(verification_interval_us(&t, &s), 6 * hour_us);
+}
+
 static void test_problems_are_never_equal_and_back_off(void **state)
 {
 	struct machine *m = *state;
@@ -522,6 +541,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_result_stays_until_the_next_is_complete),
+		TEST(test_the_default_interval_grows_with_the_reading),
 		TEST(test_events_report_only_news),
 		TEST(test_repeated_and_fenced_reports_change_nothing),
 		TEST(test_list_is_bounded_and_the_count_exact),

@@ -100,6 +100,32 @@ static void test_reconcile_defaults_need_no_new_level(void **state)
 	fake_plan_clear(&a);
 }
 
+static void test_an_explicit_interval_and_a_window_are_recorded(void **state)
+{
+	struct fake_plan a, b;
+
+	fake_world.level = LEVEL_READ_BUDGET;
+	plan_next(&a, &b, TWO STOCK,
+		  TWO STOCK
+		  "    reconcile: { every: 6h, window: \"22:00-06:00\" }\n",
+		  false);
+	assert_contains(b.lines,
+			"every 6h or longer, repair propose, share 5%  ->  "
+			"every 6h, repair propose, share 5%, "
+			"window 22:00-06:00\n");
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+	assert_refused(TWO STOCK "    reconcile: { window: night }\n",
+		       "such as 22:00-06:00");
+	assert_refused(TWO "syncs:\n  s: { from: a, to: b, tables: [items], "
+			   "batch_window: \"06:00-07:00\", "
+			   "reconcile: { window: \"22:00-06:00\" } }\n",
+		       "does not overlap");
+	fake_world.level = LEVEL_READ_BUDGET - 1;
+	assert_refused(TWO STOCK "    reconcile: { window: \"22:00-06:00\" }\n",
+		       "requires all nodes to be upgraded");
+}
+
 static void test_bad_reconcile_is_refused(void **state)
 {
 	fake_world.level = LEVEL_RECONCILE;
@@ -490,6 +516,7 @@ int main(void)
 		TEST(test_same_text_changes_nothing),
 		TEST(test_reconcile_is_live_and_keeps_tables),
 		TEST(test_reconcile_defaults_need_no_new_level),
+		TEST(test_an_explicit_interval_and_a_window_are_recorded),
 		TEST(test_bad_reconcile_is_refused),
 		TEST(test_policy_is_live_and_keeps_ids),
 		TEST(test_a_side_that_tells_more_stays_the_same_table),

@@ -1,4 +1,5 @@
-foreach(test compare compare_range lane retry sample snapshot_page stream sweep window)
+foreach(test cascade_progress read_budget
+    compare compare_range lane retry sample snapshot_page stream sweep window)
   synod_test(task.${test} LABELS unit SOURCES ${test}_test.c NEEDS synod_task)
 endforeach()
 synod_spare(task.compare_range)

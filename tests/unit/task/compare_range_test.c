@@ -477,14 +477,41 @@ static void test_a_foreign_or_damaged_cursor_starts_again(void **state)
 /* -- pacing ---------------------------------------------------------------- */
 static void test_it_takes_its_share_of_time_in_short_calls(void **state)
 {
+	struct read_budget budget;
+
+	read_budget_init(&budget);
 	set_up(100000, 2);
 	w.row_us = 50;
-	w.spec.share_percent = 5;
+	w.spec.share = (struct read_share){&budget, READ_VERIFICATION, 5, 1, 0};
 	w.sides[1].values[60000] = 0;
 	run();
 	expect_exact_result();
+	w.now_us += read_budget_wait_us(&w.spec.share, w.now_us);
 	assert_in_range(w.busy_us * 1000 / w.now_us, 48, 50);
 	assert_in_range(w.longest_call_us, 50000, 200000);
+	assert_int_equal(figures().read_us, w.busy_us);
+	read_budget_clear(&budget);
+}
+
+static void test_turns_together_read_the_table_once(void **state)
+{
+	struct read_budget budget;
+	unsigned n_turns = 1;
+
+	read_budget_init(&budget);
+	set_up(100000, 2);
+	w.row_us = 50;
+	w.spec.share = (struct read_share){&budget, READ_CASCADES, 5, 1, 0};
+	w.spec.debt_us_max = 20000000;
+	w.sides[1].values[5] = w.sides[0].values[99990] = 0;
+	for (run(); figures().is_stopped; run()) {
+		w.now_us += read_budget_wait_us(&w.spec.share, w.now_us);
+		fail_over();
+		n_turns++;
+	}
+	expect_exact_result();
+	assert_in_range(n_turns, 5, 15);
+	read_budget_clear(&budget);
 }
 
 /* -- rows in flight -------------------------------------------------------- */
@@ -555,6 +582,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		CASE(test_equal_tables_are_compared_without_fetching_a_row),
+		CASE(test_turns_together_read_the_table_once),
 		CASE(test_only_ranges_that_differ_are_fetched),
 		CASE(test_checksums_resume_after_a_long_gap),
 		CASE(test_another_representation_is_no_difference),

@@ -7,6 +7,7 @@
 #include "connectors/common/table/origin.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"
+#include "proto/batching.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -39,12 +40,52 @@ static Synod__Definition__Refill *make_refill(struct compile *c,
 	return out;
 }
 
+static bool do_windows_overlap(const Synod__Definition__Batching *a,
+			       const Synod__Definition__Batching *b)
+{
+	const int64_t us_per_s = INT64_C(1000000);
+
+	return !b || batching_is_open(a, b->window_start_s * us_per_s) ||
+	       batching_is_open(b, a->window_start_s * us_per_s);
+}
+
+static Synod__Definition__Batching
+make_reconcile_window(struct compile *c, const struct define_reconcile *r,
+		      const Synod__Definition__Sync *sync)
+{
+	Synod__Definition__Batching window = SYNOD__DEFINITION__BATCHING__INIT;
+
+	if (!r->window_key)
+		return window;
+	if (c->env->level < LEVEL_READ_BUDGET)
+		config_problem_add(
+			c->problems, r->window_key->place, PROBLEM_CONFLICT,
+			"'window' requires all nodes to be upgraded; "
+			"finish the upgrade, or remove it");
+	else if (!r->window || !batching_parse_window(r->window, &window))
+		config_problem_add(
+			c->problems, r->window_key->place, PROBLEM_CONFLICT,
+			"'window' must be two different times of day in UTC, such as 22:00-06:00");
+	else if (!r->is_off && !do_windows_overlap(&window, sync->batching))
+		config_problem_add(
+			c->problems, r->window_key->place, PROBLEM_CONFLICT,
+			"'window' does not overlap 'batch_window', so no table would be verified; "
+			"change one of them");
+	return window;
+}
+
 /* Returns NULL for the defaults, so that the stored definition is unchanged. */
-static Synod__Definition__Reconcile *make_reconcile(struct compile *c,
-						    const struct define_sync *s)
+static Synod__Definition__Reconcile *
+make_reconcile(struct compile *c, const struct define_sync *s,
+	       const Synod__Definition__Sync *sync)
 {
 	const struct define_reconcile *r = &s->reconcile;
-	const uint32_t every_s = (uint32_t)((r->every_ms + 999) / 1000);
+	const uint32_t default_s = sync->created_level >= LEVEL_READ_BUDGET
+					   ? 0
+					   : LIMIT_RECONCILE_EVERY_S;
+	const uint32_t every_s =
+		r->every_key ? (uint32_t)((r->every_ms + 999) / 1000)
+			     : default_s;
 
 	if (s->reconcile_key && c->env->level < LEVEL_RECONCILE) {
 		config_problem_add(
@@ -58,9 +99,12 @@ static Synod__Definition__Reconcile *make_reconcile(struct compile *c,
 		line_add(c->plan, LINE_WARNING, of_sync(s->name),
 			 "with `load: none` the sides may differ on purpose, "
 			 "so `repair: auto` only reports differences");
+	const Synod__Definition__Batching window =
+		make_reconcile_window(c, r, sync);
+
 	if (!s->reconcile_key ||
-	    (!r->is_off && !r->repair && every_s == LIMIT_RECONCILE_EVERY_S &&
-	     r->share_percent == LIMIT_RECONCILE_SHARE))
+	    (!r->is_off && !r->repair && every_s == default_s &&
+	     !window.window_s && r->share_percent == LIMIT_RECONCILE_SHARE))
 		return NULL;
 	Synod__Definition__Reconcile *out = arena_alloc(c->arena, sizeof(*out));
 	synod__definition__reconcile__init(out);
@@ -68,6 +112,8 @@ static Synod__Definition__Reconcile *make_reconcile(struct compile *c,
 	out->every_s = every_s;
 	out->repair = (Synod__Definition__Reconcile__Repair)r->repair;
 	out->share_percent = (uint32_t)r->share_percent;
+	out->window_start_s = window.window_start_s;
+	out->window_s = window.window_s;
 	return out;
 }
 
@@ -189,9 +235,9 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	out->policy = resolve_policy(c, &s->conflicts, NULL);
 	out->initial = resolve_initial_load(c, s);
 	out->refill = s->is_two_way ? NULL : make_refill(c, &s->refill);
-	out->reconcile = make_reconcile(c, s);
 	resolve_breaker(c, s, out);
 	out->batching = resolve_batching(c, s);
+	out->reconcile = make_reconcile(c, s, out);
 	resolve_schema_mode(c, s, out);
 	out->keeps_base = resolve_keeps_base(c, s);
 	out->keeps_history = s->keeps_history;

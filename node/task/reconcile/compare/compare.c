@@ -52,7 +52,7 @@ static uint64_t fingerprint_sides(const struct compare *c)
 
 static void write_cursor(const struct compare *c, struct value_buf *out)
 {
-	if (!c->has_ranges)
+	if (!c->has_ranges || c->spec.keys.len)
 		return;
 	value_buf_varint(out, fingerprint_sides(c));
 	value_buf_varint(out, c->is_searched);
@@ -108,6 +108,7 @@ struct compare *compare_new(const struct compare_spec *spec)
 	CHECK(spec->n_sides >= 2);
 	c->spec = *spec;
 	c->spec.cursor = (struct bytes){0};
+	c->keys = value_reader(spec->keys);
 	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
 	c->readers = mem_zero(spec->n_sides, sizeof *c->readers);
 	c->rows.n_sides = c->batch.n_sides = spec->n_sides;
@@ -266,6 +267,36 @@ static void step_settle(struct compare *c, int64_t *wait_us)
 		c->phase = COMPARE_SEARCH;
 }
 
+/* Returns as compare_range_step does. */
+static int search_keys(struct compare *c, struct err *e)
+{
+	struct value_reader in = c->keys;
+
+	compare_set_reset(&c->rows);
+	while (in.at != in.end && c->rows.n < COMPARE_ROWS)
+		compare_set_add(&c->rows, value_read_bytes(&in));
+	CHECK(!in.is_bad);
+	const int rc = compare_look_up(c, NULL, c->rows.n, e);
+
+	if (rc)
+		return rc;
+	for (size_t i = 0; i < c->rows.n; i++)
+		compare_consider(c, i);
+	c->figures.n_read += c->rows.n * c->spec.n_sides;
+	c->keys = in;
+	return in.at != in.end;
+}
+
+static bool stops_to_rest(const struct compare *c)
+{
+	return c->spec.debt_us_max && c->has_ranges && !c->spec.keys.len;
+}
+
+static bool has_search_ended(const struct compare *c)
+{
+	return c->is_searched || c->figures.is_stopped;
+}
+
 static int step_search(struct compare *c, struct err *e)
 {
 	if (c->batch.n == 0) {
@@ -274,21 +305,29 @@ static int step_search(struct compare *c, struct err *e)
 		c->batch_us = compare_now_us(c);
 	}
 	if (!c->is_searched) {
-		const int rc = c->has_ranges ? compare_range_step(c, e)
-					     : compare_scan_step(c, e);
+		const uint64_t n_read = c->figures.n_read;
+		const int rc = c->spec.keys.len ? search_keys(c, e)
+			       : c->has_ranges  ? compare_range_step(c, e)
+						: compare_scan_step(c, e);
 
 		if (rc < 0)
 			return rc;
 		c->is_searched = rc == 0;
+		/* It stops only if it has got further than the last time. */
+		c->figures.is_stopped =
+			rc && stops_to_rest(c) && c->figures.n_read > n_read &&
+			read_budget_debt_us(
+				c->spec.share.budget, c->spec.share.kind,
+				compare_now_us(c)) >= c->spec.debt_us_max;
 	}
 	const bool is_old = c->spec.still_us && c->has_ranges &&
 			    compare_now_us(c) - c->batch_us >= BATCH_AGE_US;
 
 	if (c->batch.n &&
-	    (c->is_searched || is_old || compare_batch_is_full(c))) {
+	    (has_search_ended(c) || is_old || compare_batch_is_full(c))) {
 		compare_confirm_begin(c);
 		c->phase = COMPARE_CONFIRM;
-	} else if (c->is_searched) {
+	} else if (has_search_ended(c)) {
 		compare_close_sides(c);
 		c->phase = COMPARE_DONE;
 	}
@@ -322,23 +361,17 @@ static void step_give(struct compare *c)
 		return;
 	compare_set_reset(&c->batch);
 	c->next = 0;
-	c->phase = c->is_searched ? COMPARE_DONE : COMPARE_SEARCH;
+	c->phase = has_search_ended(c) ? COMPARE_DONE : COMPARE_SEARCH;
 }
 
 /* The scan of a table without a key has a transaction or a statement open
  * between two steps, which a pause would prolong. Its pauses are made up for
  * when the side is closed. */
-static void plan_pause(struct compare *c, int64_t start_us)
+static bool may_pause(const struct compare *c)
 {
-	const int64_t share = c->spec.share_percent, now_us = compare_now_us(c);
-
-	if (share == 0 || share >= 100)
-		return;
-	c->debt_us += (now_us - start_us) * (100 - share) / share;
-	if (c->is_keyless && c->readers[c->figures.side].handle)
-		return;
-	c->resume_us = now_us + c->debt_us;
-	c->debt_us = 0;
+	return (c->phase == COMPARE_SEARCH || c->phase == COMPARE_CONFIRM) &&
+	       !stops_to_rest(c) &&
+	       !(c->is_keyless && c->readers[c->figures.side].handle);
 }
 
 int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
@@ -346,11 +379,10 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 	const int64_t start_us = compare_now_us(c);
 	int rc = 0;
 
-	*wait_us = 0;
-	if (start_us < c->resume_us) {
-		*wait_us = c->resume_us - start_us;
+	*wait_us = may_pause(c) ? read_budget_wait_us(&c->spec.share, start_us)
+				: 0;
+	if (*wait_us)
 		return 1;
-	}
 	if (c->phase == COMPARE_DONE)
 		return 0;
 	if (c->phase == COMPARE_SETTLE)
@@ -361,10 +393,14 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 		rc = step_confirm(c, wait_us, e);
 	else
 		step_give(c);
+	const int64_t now_us = compare_now_us(c);
+
+	/* A query that fails has cost the database time, too. */
+	read_budget_charge(&c->spec.share, start_us, now_us);
+	c->figures.read_us += now_us - start_us;
 	if (rc < 0) {
 		compare_close_sides(c);
 		return rc;
 	}
-	plan_pause(c, start_us);
 	return 1;
 }

@@ -24,6 +24,7 @@
 #define NODE_TASK_RECONCILE_COMPARE_COMPARE_H
 
 #include "connectors/interface/connector.h"
+#include "node/task/reconcile/compare/read_budget.h"
 
 enum {
 	COMPARE_ROUNDS = 3,
@@ -99,9 +100,14 @@ struct compare_spec {
 	 * or not valid for these sides, the search starts at the first row.
 	 * compare_new only borrows it. */
 	struct bytes cursor;
-	/* The share of time during which a query may be running; the pauses
-	 * come back as *wait_us. 0: no pauses. */
-	uint32_t share_percent;
+	/* If not empty, only these rows are compared, and there is no cursor.
+	 * Each key is written by value_buf_bytes. */
+	struct bytes keys;
+	/* Its pauses come back as *wait_us. */
+	struct read_share share;
+	/* If not 0, a search that can be resumed makes no pauses. It ends early
+	 * instead, once its reader's debt has reached this. */
+	int64_t debt_us_max;
 };
 
 /* A row that differs. The sets hold the catalog_bit of connections. */
@@ -117,6 +123,8 @@ struct compare_figures {
 	uint64_t n_differing;        /* given out, or waiting to be */
 	uint64_t n_moving;           /* with still_us: they did not rest */
 	size_t side;                 /* that was read last */
+	int64_t read_us;             /* spent in steps since compare_new */
+	bool is_stopped; /* by debt_us_max; the cursor has the rest */
 };
 
 struct compare;

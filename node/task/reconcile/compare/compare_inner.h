@@ -70,7 +70,7 @@ struct compare {
 	enum compare_phase phase;
 	bool is_keyless, has_ranges, has_estimate, is_searched;
 	struct compare_figures figures;
-	int64_t debt_us, resume_us; /* pauses that are owed; the end of one */
+	struct value_reader keys; /* of spec.keys, not searched yet */
 	struct compare_ranges ranges;
 	struct compare_scan scan;
 	struct compare_set rows; /* of the current step */

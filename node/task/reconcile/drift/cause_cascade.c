@@ -4,6 +4,9 @@
  * round reviews one sync. Sites that are unreachable or lagging are left out;
  * the review then stays due until it was made with all of them.
  *
+ * A round compares the rows that a trace finds (cascade_trace.h). A table whose
+ * rows it cannot find is scanned instead, for a short turn in each round.
+ *
  * The migrated side of a mirror has a second kind of round, for what its
  * triggers have changed in Synod's own transactions (triggered.h). */
 #include <stdio.h>
@@ -13,9 +16,13 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/scrub.h"
 #include "node/task/peer_progress.h"
+#include "node/task/reconcile/drift/cascade_checks.h"
+#include "node/task/reconcile/drift/cascade_trace.h"
+#include "node/task/reconcile/drift/explained.h"
 #include "node/task/reconcile/drift/triggered.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/engine/fk_graph.h"
+#include "proto/batching.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -25,42 +32,56 @@ enum {
 	REVIEW_SETTLE_US = 10 * 1000 * 1000,
 	/* When no changes cross any more, this much rest may be postponed. */
 	REVIEW_DEBT_US = 600 * 1000 * 1000,
+	/* The rest that one round's scans may incur. The first round gets more,
+	 * so that most tables need only one. */
+	REVIEW_TURN_US = 60 * 1000 * 1000,
+	REVIEW_FIRST_TURN_US = 300 * 1000 * 1000,
 	REVIEW_STILL_US = 300 * 1000,
 	REVIEW_LOOK_US = 100 * 1000,
 };
 
-/* The last review of a sync that had to leave sites out. */
-struct partial_review {
-	uint32_t sync_id;
-	uint64_t crossed;
-	connection_set sides;
-};
+/* The index of an item. The first kind only has the foreign keys read. */
+enum review_item { ITEM_NONE, ITEM_KEYS, ITEM_SCAN, ITEM_TRIGGERS };
 
 struct review {
 	const Synod__Definition__Sync *sync; /* NULL: none is in progress */
-	struct ledger_review last, now;
-	connection_set heeded; /* the sides that count, with this one */
-	connection_set needed; /* those of them that cannot be left out */
-	connection_set sides;  /* those of them that are compared */
-	bool is_listed, has_moved_silently, has_compared;
-	bool is_incomplete; /* it has skipped rows or tables, and stays due */
-	struct cascade_risk *risks; /* one for each table of the capture */
-	enum fk_risk *verdicts;     /* likewise; NULL until the keys are read */
-	bool is_for_triggers;       /* otherwise the round is for cascades */
-	struct triggered triggered;
-	uint64_t watermark; /* what must arrive first */
+	bool is_for_triggers;   /* otherwise the round is for cascades */
+	connection_set heeded;  /* the sides that count, with this one */
+	connection_set needed;  /* those of them that cannot be left out */
+	connection_set lagging; /* those that the round has given up on */
+	connection_set sides;   /* those that are compared */
+	uint64_t watermark;     /* what must arrive first */
 	int64_t watermark_us;
+	bool is_listed, is_prepared;
+	bool is_incomplete; /* it has skipped rows or tables, and stays due */
+	struct triggered triggered;
+	bool spares_missing;
+
+	struct cascade_checks *checks;
+	struct cascade_outlook now;
+	struct cascade_progress progress; /* a copy, until the round ends */
+	bool has_moved_silently;
+	bool depends_on_sides; /* an absent site could change its result */
+	/* A follow-up must see all that was committed during the last trace. */
+	struct barrier barrier;
+	bool awaits_barrier, has_passed_barrier;
+	struct cascade_risk *risks; /* one for each table of the capture */
+	struct fk_assessment verdicts;
+	struct cascade_trace *trace; /* NULL: the round only scans */
+	size_t n_keyed;              /* ITEM_KEYS that are not finished */
+	/* The table with which it has begun a pass of scans; or NULL. */
+	const struct connector_table *first_scanned;
+	enum cascade_trace_gap first_gap;
+	int64_t turn_end_us; /* the debt that ends its scans; 0: none began */
+	bool is_scan_postponed;
 };
 
 struct reviews {
 	struct review current;
 	size_t next_turn;
 	uint64_t looked_index; /* what was decided at the last look for work */
-	/* By then each kind of round has made up for its reading. */
-	int64_t rested_us[2];
 	bool is_failure_reported;
-	struct partial_review *partials;
-	size_t n_partials;
+	struct cascade_checks *checks; /* a list, of the syncs seen so far */
 };
 
 static struct review *review_of(const struct reconcile_job *j)
@@ -68,9 +89,37 @@ static struct review *review_of(const struct reconcile_job *j)
 	return &((struct reviews *)j->data)->current;
 }
 
-static int64_t *rested_us_of(struct reviews *x)
+/* Each peer checks all the others, and a site and its hub check each other. */
+static struct read_share share_of(const struct reconcile_job *j)
 {
-	return &x->rested_us[x->current.triggered.sent != 0];
+	const struct review *r = review_of(j);
+	uint32_t n_readers = 0;
+
+	for (connection_set rest = r->needed; rest; rest &= rest - 1)
+		n_readers++;
+	return (struct read_share){
+		.budget = &j->context->budget,
+		.kind = r->is_for_triggers ? READ_TRIGGERS : READ_CASCADES,
+		.percent = verification_settings_of(r->sync).share_percent,
+		.n_readers = n_readers > 2 ? n_readers : 2,
+		/* A round for triggers cannot be resumed. If it paused, it
+		 * would hold up the checks for cascades. */
+		.credit_us = r->is_for_triggers ? INT64_MAX : REVIEW_DEBT_US};
+}
+
+static int64_t review_debt_us(const struct reconcile_job *j)
+{
+	return read_budget_debt_us(&j->context->budget, share_of(j).kind,
+				   context_now(j->context));
+}
+
+static bool is_window_open(const struct reconcile_job *j)
+{
+	const struct task_ports *p = j->context->ports;
+	const struct verification_settings settings =
+		verification_settings_of(review_of(j)->sync);
+
+	return batching_is_open(&settings.window, p->wall_us(p->ctx));
 }
 
 static bool is_reviewed(const struct reconcile_job *j,
@@ -132,27 +181,6 @@ static bool have_all_arrived(const struct reconcile_job *j, uint64_t index)
 	return arrived_sides(j, index) == review_of(j)->sides;
 }
 
-static struct partial_review *partial_of(const struct reviews *x)
-{
-	for (size_t i = 0; i < x->n_partials; i++)
-		if (x->partials[i].sync_id == x->current.sync->id)
-			return &x->partials[i];
-	return NULL;
-}
-
-/* Are its sides enough, and can they show more than they did last time? */
-static bool is_worthwhile(const struct reconcile_job *j)
-{
-	const struct review *r = review_of(j);
-	const struct partial_review *last = partial_of(j->data);
-
-	if ((r->needed & ~r->sides) ||
-	    r->sides == catalog_bit(context_connection(j->context)))
-		return false;
-	return !last || last->crossed != r->now.crossed ||
-	       (r->sides & ~last->sides);
-}
-
 /* A paused or unreachable side may lack rows for reasons other than a
  * cascade. */
 static bool is_sync_running(struct reconcile_job *j)
@@ -168,27 +196,12 @@ static bool is_sync_running(struct reconcile_job *j)
 }
 
 /* -- which sync ------------------------------------------------------------ */
-static void read_review(const struct kv *kv, void *arg)
+static void find_sides(struct reconcile_job *j)
 {
-	const struct reconcile_job *j = arg;
 	const struct reconcile_context *c = j->context;
 	const uint32_t own_id = context_connection(c);
 	struct review *r = review_of(j);
 
-	r->last = ledger_reviewed(kv, r->sync->id, own_id);
-	const bool is_due =
-		ledger_review_is_due(kv, r->sync, &r->last, &r->now);
-
-	if (r->is_for_triggers)
-		r->triggered = triggered_find(kv, c, r->sync);
-	if (r->is_for_triggers ? !r->triggered.sent : !is_due)
-		return;
-	r->has_moved_silently =
-		ledger_has_moved_silently(kv, r->sync->id, own_id);
-	r->risks = mem_zero(c->host.tables->n + 1, sizeof *r->risks);
-	for (size_t i = 0; i < c->host.tables->n; i++)
-		r->risks[i] =
-			cascade_risk_of(kv, c->host.tables->list[i].table->id);
 	for (size_t i = 0; i < r->sync->n_connection_ids; i++) {
 		const uint32_t id = r->sync->connection_ids[i];
 
@@ -199,34 +212,97 @@ static void read_review(const struct kv *kv, void *arg)
 		if (id == own_id || !definition_is_site(c->spec->catalog, id))
 			r->needed |= catalog_bit(id);
 	}
-	r->sides = r->heeded & ~find_returned(kv, j);
+	r->sides = r->heeded & ~r->lagging &
+		   c->ports->heard(c->ports->ctx, r->sync->id);
+}
+
+static void read_review(const struct kv *kv, void *arg)
+{
+	const struct reconcile_job *j = arg;
+	const struct reconcile_context *c = j->context;
+	struct review *r = review_of(j);
+	const struct cascade_progress *all = &r->checks->all;
+
+	if (r->is_for_triggers)
+		r->triggered = triggered_find(kv, c, r->sync);
+	else
+		cascade_checks_look(r->checks, kv, r->heeded, r->sides,
+				    &r->now);
+	if (r->is_for_triggers ? !r->triggered.sent
+			       : !cascade_checks_are_due(all, &r->now) &&
+					 !all->n_follow_ups && !all->n_scans)
+		return;
+	r->has_moved_silently = ledger_has_moved_silently(
+		kv, r->sync->id, context_connection(c));
+	r->risks = mem_zero(c->host.tables->n + 1, sizeof *r->risks);
+	for (size_t i = 0; i < c->host.tables->n; i++)
+		r->risks[i] =
+			cascade_risk_of(kv, c->host.tables->list[i].table->id);
+	r->sides &= ~find_returned(kv, j);
 }
 
 static void drop_review(struct review *r)
 {
+	cascade_trace_free(r->trace);
+	fk_assessment_clear(&r->verdicts);
+	cascade_progress_clear(&r->progress);
 	free(r->risks);
-	free(r->verdicts);
 	free(r->triggered.is_listed);
 	*r = (struct review){0};
 }
 
+static bool has_new_risks(const struct review *r)
+{
+	return !r->is_for_triggers &&
+	       cascade_checks_are_due(&r->progress, &r->now);
+}
+
+static bool needs_trace(const struct review *r)
+{
+	return has_new_risks(r) || r->progress.n_follow_ups;
+}
+
+/* Is there work for these sides, and does the budget allow it now? */
+static bool is_worthwhile(const struct reconcile_job *j)
+{
+	const struct reviews *x = j->data;
+	const struct review *r = &x->current;
+	const bool is_calm =
+		(r->is_for_triggers ? r->triggered.sent
+				    : r->now.review.crossed) <= x->looked_index;
+
+	if ((r->needed & ~r->sides) ||
+	    r->sides == catalog_bit(context_connection(j->context)))
+		return false;
+	if (r->is_for_triggers || needs_trace(r))
+		return review_debt_us(j) <= (is_calm ? REVIEW_DEBT_US : 0);
+	return r->progress.n_scans && is_window_open(j) &&
+	       review_debt_us(j) == 0;
+}
+
 static bool is_review_due(struct reconcile_job *j)
 {
-	const struct reconcile_context *c = j->context;
+	struct reconcile_context *c = j->context;
 	struct reviews *x = j->data;
 	struct review *r = &x->current;
 
-	c->ports->state(c->ports->ctx, read_review, j);
+	r->checks = cascade_checks_of(&x->checks, c, r->sync);
+	if (!r->checks)
+		return false;
+	find_sides(j);
+	const uint64_t index = c->ports->state(c->ports->ctx, read_review, j);
+
+	if (!r->is_for_triggers)
+		cascade_checks_settle(r->checks, index, &r->now);
 	if (!r->risks)
 		return false;
-	const bool is_calm =
-		(r->triggered.sent ? r->triggered.sent : r->now.crossed) <=
-		x->looked_index;
+	const struct cascade_progress *p =
+		cascade_checks_with(r->checks, r->sides);
 
-	r->sides &= c->ports->heard(c->ports->ctx, r->sync->id);
-	if (context_now(c) + (is_calm ? REVIEW_DEBT_US : 0) <
-		    *rested_us_of(x) ||
-	    !is_worthwhile(j) || !is_sync_running(j))
+	r->depends_on_sides = p != &r->checks->all;
+	if (!r->is_for_triggers)
+		cascade_progress_copy(&r->progress, p);
+	if (!is_worthwhile(j) || !is_sync_running(j))
 		return false;
 	for (size_t i = 0; i < c->host.tables->n; i++) {
 		const struct connector_table *t = &c->host.tables->list[i];
@@ -235,7 +311,14 @@ static bool is_review_due(struct reconcile_job *j)
 		    !context_is_loaded(c, t, ~r->sides))
 			return false;
 	}
-	r->watermark = context_decided(c);
+	r->awaits_barrier = r->progress.n_follow_ups && !has_new_risks(r) &&
+			    r->sync->n_tables;
+	if (r->awaits_barrier)
+		barrier_init(
+			&r->barrier,
+			catalog_table(c->spec->catalog, r->sync->tables[0]->id),
+			r->sides);
+	r->watermark = context_decided(c) > index ? context_decided(c) : index;
 	r->watermark_us = context_now(c);
 	return true;
 }
@@ -263,6 +346,58 @@ static void choose_sync(struct reconcile_job *j)
 	x->looked_index = context_decided(j->context);
 }
 
+static bool has_waited_enough(const struct reconcile_job *j)
+{
+	return context_now(j->context) - review_of(j)->watermark_us >
+	       REVIEW_SETTLE_US;
+}
+
+/* If the barrier is late, the round goes on, and another follow-up is made. */
+static void await_barrier(struct reconcile_job *j)
+{
+	struct review *r = review_of(j);
+
+	r->has_passed_barrier = barrier_has_passed(&r->barrier, r->watermark);
+	if (!r->has_passed_barrier && !has_waited_enough(j)) {
+		(void)barrier_step(&r->barrier, j->context);
+		return;
+	}
+	r->awaits_barrier = false;
+	r->watermark = context_decided(j->context);
+	r->watermark_us = context_now(j->context);
+}
+
+/* The work that is due depends on the sides, so it is determined again. */
+static void leave_out_sides(struct reconcile_job *j, connection_set sides)
+{
+	struct review *r = review_of(j);
+	const struct review next = {.sync = r->sync,
+				    .is_for_triggers = r->is_for_triggers,
+				    .lagging = r->lagging | sides};
+
+	drop_review(r);
+	*r = next;
+	if (!is_review_due(j))
+		drop_review(r);
+}
+
+/* A table that was begun without a load may differ on purpose. */
+static bool is_checked(const struct reconcile_job *j, size_t table)
+{
+	const struct connector_table *t = &j->context->host.tables->list[table];
+
+	return is_reviewed(j, t) && t->wants_load;
+}
+
+static void add_item(struct reconcile_job *j, size_t table,
+		     enum review_item kind)
+{
+	reconcile_add(j, (struct reconcile_item){
+				 .table = &j->context->host.tables->list[table],
+				 .tag = (uint32_t)table,
+				 .index = kind});
+}
+
 static void list_review(struct reconcile_job *j)
 {
 	const struct reconcile_context *c = j->context;
@@ -271,180 +406,274 @@ static void list_review(struct reconcile_job *j)
 	if (!r->sync && c->ports->state && reconcile_can_resync(c) &&
 	    c->spec->connector->describe_all)
 		choose_sync(j);
-	if (!r->sync)
+	if (r->awaits_barrier)
+		await_barrier(j);
+	if (!r->sync || r->awaits_barrier)
 		return;
-	const connection_set arrived = arrived_sides(j, r->watermark);
+	const connection_set late = r->sides & ~arrived_sides(j, r->watermark);
 
-	if (arrived != r->sides &&
-	    context_now(c) - r->watermark_us <= REVIEW_SETTLE_US)
+	if (late && has_waited_enough(j))
+		leave_out_sides(j, late);
+	if (late)
 		return;
-	r->sides = arrived;
-	if (!is_worthwhile(j) || !is_sync_running(j)) {
+	if (!is_sync_running(j)) {
 		drop_review(r);
 		return;
 	}
 	r->is_listed = true;
-	/* A table that was begun without a load may differ on purpose. */
-	for (uint32_t i = 0; i < c->host.tables->n; i++)
-		if (is_reviewed(j, &c->host.tables->list[i]) &&
-		    c->host.tables->list[i].wants_load)
-			reconcile_add(j,
-				      (struct reconcile_item){
-					      .table = &c->host.tables->list[i],
-					      .tag = i});
+	for (size_t i = 0; i < c->host.tables->n && !j->n_listed; i++)
+		if (is_checked(j, i))
+			add_item(j, i, ITEM_NONE);
+	if (j->n_listed)
+		return;
+	r->progress.n_scans = r->progress.n_follow_ups = 0;
+	r->is_prepared = true;
+}
+
+/* -- which rows ------------------------------------------------------------ */
+static int start_trace(struct reconcile_job *j)
+{
+	const struct reconcile_context *c = j->context;
+	struct review *r = review_of(j);
+	const struct cascade_progress *p = &r->progress;
+	const struct cascade_trace_spec spec = {
+		.context = c,
+		.graph = j->foreign_keys[true],
+		.risks = &r->verdicts,
+		.sides = r->sides,
+		.after = c->spec->level >= LEVEL_READ_BUDGET ? p->index : 0,
+		.upto = r->watermark,
+		.has_dead_letters = p->has_dead_letters,
+		.share = share_of(j)};
+
+	r->verdicts =
+		fk_graph_assess(spec.graph, r->risks,
+				p->n_follow_ups ? &p->followed : &p->covered);
+	for (size_t i = 0; i < c->host.tables->n; i++) {
+		if (!is_checked(j, i))
+			r->verdicts.tables[i] = FK_SAFE;
+		r->depends_on_sides |= r->verdicts.tables[i] != FK_SAFE;
+	}
+	return cascade_trace_start(&spec, &r->trace, &j->error);
+}
+
+static bool has_entries_left(const struct review *r)
+{
+	return r->trace && cascade_trace_index(r->trace) < r->watermark;
+}
+
+/* Other sides' writes to the old keys found no row here. */
+static bool may_lack_values(const struct review *r, size_t table)
+{
+	return r->has_moved_silently && r->verdicts.tables[table] == FK_REKEYED;
+}
+
+/* A table that no trace can reach is scanned once for each new risk, and not
+ * again for a follow-up or for each part of a long range of entries. */
+static void take_trace(struct reconcile_job *j)
+{
+	const struct task_tables *tables = j->context->host.tables;
+	struct review *r = review_of(j);
+	struct fk_assessment latest = fk_graph_assess(
+		j->foreign_keys[true], r->risks, &r->progress.covered);
+	struct cascade_scan *added = mem_zero(tables->n + 1, sizeof *added);
+	size_t n = 0;
+
+	for (size_t i = 0; i < tables->n; i++) {
+		const enum cascade_trace_gap gap =
+			cascade_trace_gap(r->trace, i);
+
+		if (r->verdicts.tables[i] == FK_SAFE)
+			continue;
+		if (!gap && cascade_trace_keys(r->trace, i).len) {
+			add_item(j, i, ITEM_KEYS);
+			r->n_keyed++;
+		}
+		if (!gap || (gap == TRACE_UNSUPPORTED &&
+			     (!has_new_risks(r) || has_entries_left(r) ||
+			      latest.tables[i] == FK_SAFE)))
+			continue;
+		if (n == 0 && r->progress.n_scans == 0) {
+			r->first_scanned = &tables->list[i];
+			r->first_gap = gap;
+		}
+		added[n++] = (struct cascade_scan){
+			.table_id = tables->list[i].table->id,
+			.lacks_values = may_lack_values(r, i)};
+	}
+	cascade_progress_add_scans(&r->progress, added, n);
+	fk_assessment_clear(&latest);
+	free(added);
+}
+
+static void list_scans(struct reconcile_job *j)
+{
+	const struct task_tables *tables = j->context->host.tables;
+	struct review *r = review_of(j);
+	struct cascade_progress *p = &r->progress;
+
+	/* A revision may have removed tables. */
+	for (size_t i = p->n_scans; i-- > 0;) {
+		const struct connector_table *t =
+			task_tables_find(tables, p->scans[i].table_id);
+
+		if (t && is_checked(j, (size_t)(t - tables->list)))
+			continue;
+		p->scans[i].is_in_next = false;
+		cascade_progress_end_scan(p, p->scans[i].table_id, false);
+	}
+	r->depends_on_sides |= p->n_scans != 0;
+	r->is_scan_postponed = !is_window_open(j);
+	for (size_t i = 0; i < tables->n && !r->is_scan_postponed; i++) {
+		const struct cascade_scan *s =
+			cascade_progress_scan(p, tables->list[i].table->id);
+
+		if (s && s->is_in_pass)
+			add_item(j, i, ITEM_SCAN);
+	}
+}
+
+static int prepare_review(struct reconcile_job *j)
+{
+	struct review *r = review_of(j);
+
+	for (size_t i = 0; r->is_for_triggers && i < j->context->host.tables->n;
+	     i++)
+		if (r->triggered.is_listed[i] && is_checked(j, i))
+			add_item(j, i, ITEM_TRIGGERS);
+	if (needs_trace(r)) {
+		int rc = r->trace ? 0 : start_trace(j);
+
+		if (rc == 0)
+			rc = cascade_trace_poll(r->trace, &j->error);
+		if (rc)
+			return rc;
+		take_trace(j);
+	}
+	list_scans(j);
+	r->is_prepared = true;
+	return 0;
 }
 
 /* -- each table ------------------------------------------------------------ */
+/* Only one scan at a time has a cursor, and that scan comes first. */
+static bool begin_scan(struct reconcile_job *j)
+{
+	struct reconcile_request *q = &j->request;
+	struct review *r = review_of(j);
+	const struct cascade_progress *p = &r->progress;
+	const uint32_t table_id = q->item.table->table->id;
+
+	if (p->cursor_table_id && p->cursor_table_id != table_id)
+		return false;
+	if (!r->turn_end_us) {
+		r->turn_end_us = review_debt_us(j) +
+				 (r->first_scanned ? REVIEW_FIRST_TURN_US
+						   : REVIEW_TURN_US);
+	} else if (review_debt_us(j) >= r->turn_end_us) {
+		r->is_scan_postponed = true;
+		return false;
+	}
+	q->rules.debt_us_max = r->turn_end_us;
+	q->rules.cursor = value_buf_view(&p->cursor);
+	q->rules.lacks_values =
+		cascade_progress_scan(p, table_id)->lacks_values;
+	return true;
+}
+
 static bool begin_review(struct reconcile_job *j)
 {
 	const struct reconcile_context *c = j->context;
-	const struct fk_graph *keys = j->foreign_keys[true];
 	struct reconcile_request *q = &j->request;
 	struct review *r = review_of(j);
 
-	if (!r->verdicts) {
-		r->verdicts =
-			mem_zero(c->host.tables->n + 1, sizeof *r->verdicts);
-		fk_graph_assess(keys, r->risks, &r->last, r->verdicts);
-	}
-	if (r->triggered.sent ? !r->triggered.is_listed[q->item.tag]
-			      : r->verdicts[q->item.tag] == FK_SAFE)
+	if (q->item.index == ITEM_NONE)
 		return false;
 	/* The pause may have begun since the tables were listed. */
 	if (c->ports->is_paused(c->ports->ctx, r->sync->id,
 				q->item.table->table->id)) {
-		r->is_incomplete = true;
+		r->is_incomplete |= r->is_for_triggers;
 		return false;
 	}
 	q->without = ~r->sides;
 	q->rules.still_us = REVIEW_STILL_US;
-	r->has_compared = true;
-	if (r->triggered.sent) {
+	q->rules.share = share_of(j);
+	if (q->item.index == ITEM_TRIGGERS) {
 		q->winner = RECONCILE_THIS;
 		q->rules.is_parted = true;
 		return true;
 	}
 	q->winner = RECONCILE_OTHERS;
-	q->rules.refers = fk_graph_refers(keys, q->item.tag);
-	/* Other sides' writes to the old keys found no row here. */
-	q->rules.lacks_values =
-		r->has_moved_silently && r->verdicts[q->item.tag] == FK_REKEYED;
+	q->rules.refers = fk_graph_refers(j->foreign_keys[true], q->item.tag);
+	if (q->item.index == ITEM_SCAN)
+		return begin_scan(j);
+	q->rules.keys = cascade_trace_keys(r->trace, q->item.tag);
+	q->rules.lacks_values = may_lack_values(r, q->item.tag);
 	return true;
-}
-
-/* True if an undo wrote the row, and it is still present or absent as the undo
- * left it, both on the side that was written and on this one. */
-static bool is_undone(const struct kv *kv, const struct reconcile_job *j,
-		      const struct compare_difference *d)
-{
-	const uint32_t own_id = context_connection(j->context);
-	const bool is_absent_here = !(d->present & catalog_bit(own_id));
-	struct ledger_place p = {.table_id = j->request.item.table->table->id,
-				 .key = d->key};
-	struct repair_row row;
-
-	for (connection_set s = review_of(j)->sides; s; s &= s - 1) {
-		p.connection_id = connection_first(s);
-		const bool is_absent =
-			!(d->present & catalog_bit(p.connection_id));
-
-		if (repair_undone_find(kv, &p, &row) &&
-		    image_is_delete(row.after) == is_absent &&
-		    (p.connection_id == own_id ||
-		     image_is_delete(row.before) == is_absent_here))
-			return true;
-	}
-	return false;
-}
-
-struct review_batch {
-	const struct reconcile_job *job;
-	struct reconcile_batch *batch;
-};
-
-static void skip_undone(const struct kv *kv, void *arg)
-{
-	const struct review_batch *b = arg;
-	const struct compare_difference *found =
-		compare_differences(b->job->compare);
-	size_t n = 0;
-
-	for (size_t i = 0; i < b->batch->n; i++)
-		if (!is_undone(kv, b->job, &found[i]))
-			b->batch->keys[n++] = b->batch->keys[i];
-	b->batch->n = n;
-}
-
-/* A row that waits as a dead letter differs for that reason. */
-static void skip_dead_letters(struct reconcile_job *j,
-			      struct reconcile_batch *batch)
-{
-	const struct task_ports *p = j->context->ports;
-	const Synod__Definition__Sync *sync = review_of(j)->sync;
-	size_t n = 0;
-
-	for (size_t i = 0; i < batch->n; i++) {
-		struct ledger_place end = {
-			.table_id = j->request.item.table->table->id,
-			.key = batch->keys[i],
-			.index = UINT64_MAX};
-		bool is_waiting = false;
-
-		for (size_t k = 0; k < sync->n_connection_ids; k++) {
-			end.connection_id = sync->connection_ids[k];
-			is_waiting |= p->parking(p->ctx, &end) == PARKING_WAITS;
-		}
-		if (!is_waiting)
-			batch->keys[n++] = batch->keys[i];
-	}
-	batch->n = n;
 }
 
 /* A row that this side lacks may have been lost to a cascade instead of a
  * trigger, and is then restored by the other kind of round. */
-static void spare_cascaded(const struct kv *kv, void *arg)
+static void read_pending_check(const struct kv *kv, void *arg)
 {
-	const struct review_batch *b = arg;
-	struct review *r = review_of(b->job);
+	const struct reconcile_job *j = arg;
+	struct review *r = review_of(j);
 	const struct ledger_review last = ledger_reviewed(
-		kv, r->sync->id, context_connection(b->job->context));
+		kv, r->sync->id, context_connection(j->context));
 
-	if (!ledger_review_is_due(kv, r->sync, &last,
-				  &(struct ledger_review){0}))
-		return;
-	b->batch->n = 0;
-	r->is_incomplete = true;
+	r->spares_missing = ledger_review_is_due(kv, r->sync, &last,
+						 &(struct ledger_review){0});
 }
 
 static bool decide_review(struct reconcile_job *j,
 			  struct reconcile_batch *batch)
 {
 	const struct task_ports *p = j->context->ports;
+	struct review *r = review_of(j);
 
-	if (review_of(j)->triggered.sent && batch->are_missing)
-		p->state(p->ctx, spare_cascaded,
-			 &(struct review_batch){j, batch});
-	if (j->compare)
-		p->state(p->ctx, skip_undone, &(struct review_batch){j, batch});
-	skip_dead_letters(j, batch);
+	if (r->is_for_triggers && batch->are_missing) {
+		p->state(p->ctx, read_pending_check, j);
+		r->is_incomplete |= r->spares_missing;
+		if (r->spares_missing)
+			batch->n = 0;
+	}
+	explained_skip(j, r->sides, batch);
 	return true;
+}
+
+/* The rows before the cursor are in the log by now, so it may be stored. */
+static void end_scan(struct reconcile_job *j)
+{
+	const uint32_t table_id = j->request.item.table->table->id;
+	struct review *r = review_of(j);
+
+	if (!j->figures.is_stopped) {
+		cascade_progress_end_scan(&r->progress, table_id,
+					  j->figures.n_moving != 0);
+		return;
+	}
+	r->is_scan_postponed = true;
+	r->progress.cursor_table_id = table_id;
+	r->progress.cursor.len = 0;
+	compare_cursor(j->compare, &r->progress.cursor);
 }
 
 static void end_review(struct reconcile_job *j, enum reconcile_outcome outcome)
 {
 	const char *table = j->request.item.table->side->table;
-	const int64_t now_us = context_now(j->context);
+	const bool is_finished = outcome == RECONCILE_FINISHED;
+	const bool is_complete = is_finished && j->figures.n_moving == 0;
 	struct err_subject about = {.n_rows = j->n_repaired};
-	struct reviews *x = j->data;
-	int64_t *rested_us = rested_us_of(x);
+	struct review *r = review_of(j);
 
-	x->current.is_incomplete |= j->figures.n_moving != 0;
-	*rested_us = (*rested_us > now_us ? *rested_us : now_us) +
-		     j->busy_us * LIMIT_REVIEW_SHARE;
+	if (j->request.item.index == ITEM_SCAN && is_finished)
+		end_scan(j);
+	r->n_keyed -= j->request.item.index == ITEM_KEYS && is_complete;
+	r->is_incomplete |= r->is_for_triggers && !is_complete;
 	if (j->n_repaired == 0)
 		return;
 	snprintf(about.table, sizeof about.table, "%s", table);
-	if (x->current.triggered.sent) {
+	if (r->is_for_triggers) {
 		task_event(
 			j->context->ports, "trigger_effects_sent", &about,
 			"%.63s: triggers changed rows of %.63s when Synod wrote there; they are sent to the other sides",
@@ -459,33 +688,62 @@ static void end_review(struct reconcile_job *j, enum reconcile_outcome outcome)
 }
 
 /* -- the end --------------------------------------------------------------- */
-/* If the command is lost, the review is made once more. */
+/* All rows of the trace have been compared. */
+static void pass_trace(struct review *r)
+{
+	struct cascade_progress *p = &r->progress;
+	const uint32_t n = r->trace ? cascade_trace_follow_ups(r->trace) : 0;
+	const uint64_t index =
+		r->trace ? cascade_trace_index(r->trace) : r->watermark;
+
+	if (has_new_risks(r) || has_entries_left(r)) {
+		if (p->n_follow_ups == 0)
+			p->followed = p->covered;
+		if (p->n_follow_ups < n)
+			p->n_follow_ups = n;
+	} else if (r->has_passed_barrier && p->n_follow_ups) {
+		p->n_follow_ups = n < p->n_follow_ups ? n : p->n_follow_ups - 1;
+	}
+	/* Without a table at risk, the result holds for absent sites too. */
+	cascade_checks_advance(p, &r->now,
+			       r->depends_on_sides ? r->now.settled
+						   : r->now.settled_by_all,
+			       index);
+	if (!has_entries_left(r))
+		cascade_checks_cover(p, &r->now);
+}
+
+static void report_postponed_scan(struct reconcile_job *j)
+{
+	const struct review *r = review_of(j);
+	struct err_subject about = {0};
+
+	snprintf(about.table, sizeof about.table, "%s",
+		 r->first_scanned->side->table);
+	task_event(
+		j->context->ports, "cascade_scan_pending", &about,
+		"%.40s: the cascade check must read all of %.63s, because %s; "
+		"it continues within reconcile.share and reconcile.window",
+		context_name(j->context), about.table,
+		cascade_trace_gap_text(r->first_gap));
+}
+
 static void finish_review(struct reconcile_job *j)
 {
-	Synod__Command__Review body = SYNOD__COMMAND__REVIEW__INIT;
-	struct reconcile_context *c = j->context;
-	struct reviews *x = j->data;
-	const struct review *r = &x->current;
-	struct partial_review *partial = partial_of(x);
+	struct review *r = review_of(j);
 
-	if (r->has_compared && r->sides != r->heeded) {
-		if (!partial) {
-			x->partials =
-				mem_grow(x->partials,
-					 (x->n_partials + 1) * sizeof *partial);
-			partial = &x->partials[x->n_partials++];
-		}
-		*partial = (struct partial_review){r->sync->id, r->now.crossed,
-						   r->sides};
+	if (r->is_for_triggers) {
+		if (!r->is_incomplete && !r->triggered.is_partial)
+			cascade_checks_save(r->checks, r->triggered.sent);
 		return;
 	}
-	body.task_id = c->spec->id;
-	body.epoch = c->spec->epoch;
-	body.sync_id = r->sync->id;
-	body.sent = r->triggered.sent;
-	body.crossed = body.sent ? 0 : r->now.crossed;
-	body.gone = body.sent ? 0 : r->now.gone;
-	context_propose(c, &body.base);
+	if (needs_trace(r) && r->n_keyed == 0)
+		pass_trace(r);
+	if (r->first_scanned && r->is_scan_postponed)
+		report_postponed_scan(j);
+	cascade_checks_keep(
+		r->checks, &r->progress,
+		r->depends_on_sides && r->sides != r->heeded ? r->sides : 0);
 }
 
 static void end_review_round(struct reconcile_job *j)
@@ -505,10 +763,14 @@ static void end_review_round(struct reconcile_job *j)
 			context_name(j->context), r->sync->name,
 			SCRUB(j->context->spec->catalog, &j->error));
 	x->is_failure_reported = j->error.code != 0;
-	if (j->n_left == 0 && !r->is_incomplete && !r->triggered.is_partial)
+	const bool has_more =
+		r->is_prepared && has_entries_left(r) && r->n_keyed == 0;
+
+	if (r->is_prepared)
 		finish_review(j);
-	j->due_us = context_now(j->context) +
-		    (j->error.code ? REVIEW_RETRY_US : REVIEW_REST_US);
+	j->due_us = context_now(j->context) + (j->error.code ? REVIEW_RETRY_US
+					       : has_more    ? REVIEW_LOOK_US
+							     : REVIEW_REST_US);
 	drop_review(r);
 }
 
@@ -517,7 +779,7 @@ static void clear_reviews(struct reconcile_job *j)
 	struct reviews *x = j->data;
 
 	drop_review(&x->current);
-	free(x->partials);
+	cascade_checks_free(x->checks);
 }
 
 const struct reconcile_cause cause_cascade = {
@@ -526,6 +788,7 @@ const struct reconcile_cause cause_cascade = {
 	.rest_us = RECONCILE_CHECK_US,
 	.needs_foreign_keys = true,
 	.list = list_review,
+	.prepare = prepare_review,
 	.begin = begin_review,
 	.is_valid = is_sync_running,
 	.has_arrived = have_all_arrived,

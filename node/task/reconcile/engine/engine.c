@@ -6,7 +6,9 @@
  *                         │    DECIDE ─────▲                          │
  *                         └───────────────────────────────────────────┘
  *
- * A request that fails or is cancelled goes to CHOOSE from any state. */
+ * PREPARE lies between RELATE and CHOOSE, for a cause that needs the foreign
+ * keys to complete its list. A request that fails or is cancelled goes to
+ * CHOOSE from any state. */
 #include "node/task/reconcile/engine/engine.h"
 
 #include <stdlib.h>
@@ -41,6 +43,7 @@ enum { N_CAUSES = sizeof causes / sizeof causes[0] };
 enum job_state {
 	JOB_IDLE,
 	JOB_RELATE,
+	JOB_PREPARE,
 	JOB_CHOOSE,
 	JOB_COMPARE,
 	JOB_DECIDE,
@@ -217,6 +220,14 @@ static int step_relate(struct job *j, struct err *e)
 	return end_round(j);
 }
 
+static int step_prepare(struct job *j, struct err *e)
+{
+	const struct reconcile_cause *cause = j->shared.cause;
+	const int rc = cause->prepare ? cause->prepare(&j->shared) : 0;
+
+	return rc > 0 ? STEP_WAIT : rc ? end_round(j) : STEP_YES;
+}
+
 /* -- requests -------------------------------------------------------------- */
 static void end_exclusion(const struct job *j)
 {
@@ -238,7 +249,6 @@ static void end_request(struct job *j, enum reconcile_outcome outcome)
 	s->request = (struct reconcile_request){0};
 	s->figures = (struct compare_figures){0};
 	s->cursor.len = s->n_repaired = 0;
-	s->busy_us = 0;
 }
 
 /* A table without a key is repaired as a whole: any key makes its capture load
@@ -476,7 +486,9 @@ static const struct {
 	/* Is a table due? */
 	[JOB_IDLE]    = {step_idle,    JOB_RELATE,  JOB__N},
 	/* Are the foreign keys known, or dispensable? */
-	[JOB_RELATE]  = {step_relate,  JOB_CHOOSE,  JOB_IDLE},
+	[JOB_RELATE]  = {step_relate,  JOB_PREPARE, JOB_IDLE},
+	/* Has the cause completed its list? */
+	[JOB_PREPARE] = {step_prepare, JOB_CHOOSE,  JOB_IDLE},
 	/* Can a table begin? */
 	[JOB_CHOOSE]  = {step_choose,  JOB_COMPARE, JOB_IDLE},
 	/* Are there more confirmed differences? */

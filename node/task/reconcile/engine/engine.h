@@ -104,6 +104,9 @@ struct reconcile_cause {
 
 	/* Starts a round: calls reconcile_add for each table that is due. */
 	void (*list)(struct reconcile_job *j);
+	/* Is called once the foreign keys are known, and again while it returns
+	 * 1. It may add items. An error, in j->error, ends the round. */
+	int (*prepare)(struct reconcile_job *j);
 	/* False: the item must wait, at most until the next round. */
 	bool (*is_ready)(struct reconcile_job *j,
 			 const struct reconcile_item *item);
@@ -156,11 +159,10 @@ struct reconcile_job {
 	/* The cause has seen all differences before this compare_cursor. */
 	struct value_buf cursor;
 	uint64_t n_repaired; /* rows that were looked up */
-	int64_t busy_us;     /* of the worker; known in end */
 };
 
-/* Adds an item to the round. Call it in cause.list, or in cause.end to repeat
- * an item in the same round. */
+/* Adds an item to the round. Call it in cause.list or cause.prepare, or in
+ * cause.end to repeat an item in the same round. */
 void reconcile_add(struct reconcile_job *j, struct reconcile_item item);
 /* Sends these rows too, as the source has them. Only cause.may_finish may call
  * it. Returns false if the call has to be repeated later. */

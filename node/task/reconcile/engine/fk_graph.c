@@ -5,17 +5,10 @@
 
 #include "node/task/table_keys.h"
 
-/* A foreign key, with the indexes of its tables in fk_graph.tables. */
-struct tie {
-	size_t child, parent;
-	enum foreign_key_action on_delete;
-	bool is_in_key; /* it is part of the child's primary key */
-};
-
 struct fk_graph {
 	const struct task_tables *tables;
 	bool is_two_way; /* which of them */
-	struct tie *ties;
+	struct fk_tie *ties;
 	size_t n;
 	/* Both arrays have one element per table. */
 	bool **refers;
@@ -23,6 +16,33 @@ struct fk_graph {
 };
 
 /* -- what the system says -------------------------------------------------- */
+/* Does the log's key of the parent have the very value that a child has? */
+static bool is_exact_reference(const Synod__Definition__Field *child,
+			       const Synod__Definition__Field *parent)
+{
+	return parent->is_key && child->type == parent->type &&
+	       !parent->collation[0] && !child->is_lossy && !parent->is_lossy &&
+	       !(child->padded_ids | child->padded_high_ids |
+		 parent->padded_ids | parent->padded_high_ids);
+}
+
+static void locate_references(struct fk_tie *tie, const struct foreign_key *r,
+			      const struct row_deps_key *key)
+{
+	Synod__Definition__Field *const *parents = r->parent->table->fields;
+
+	tie->is_traceable = !r->add_index && !r->is_collated;
+	tie->n = key->n;
+	for (size_t i = 0; i < key->n; i++) {
+		tie->fields[i] = key->fields[i];
+		tie->is_traceable &= is_exact_reference(
+			r->child->table->fields[key->fields[i]],
+			parents[key->parent_fields[i]]);
+		for (uint32_t k = 0; k < key->parent_fields[i]; k++)
+			tie->key_parts[i] += parents[k]->is_key != 0;
+	}
+}
+
 static void add_tie(struct fk_graph *f, struct foreign_key r)
 {
 	const struct connector_table *list = f->tables->list;
@@ -34,15 +54,16 @@ static void add_tie(struct fk_graph *f, struct foreign_key r)
 	r = foreign_key_as_logged(&r);
 	if (!foreign_key_to_deps(&r, &key) || !key.parent_id)
 		return;
-	struct tie tie = {.child = child,
-			  .parent = (size_t)(r.parent - list),
-			  .on_delete = r.on_delete};
+	struct fk_tie tie = {.child = child,
+			     .parent = (size_t)(r.parent - list),
+			     .on_delete = r.on_delete};
 	for (size_t i = 0; i < key.n; i++) {
 		bool is_key = r.child->table->fields[key.fields[i]]->is_key;
 		tie.is_in_key |= is_key;
 		/* Keys are compared as keys, by their collation. */
 		f->refers[child][key.fields[i]] = !is_key;
 	}
+	locate_references(&tie, &r, &key);
 	f->ties = mem_grow(f->ties, (f->n + 1) * sizeof *f->ties);
 	f->ties[f->n++] = tie;
 }
@@ -78,7 +99,7 @@ static void find_circles(struct fk_graph *f)
 	while (has_news) {
 		memset(is_referred, false, n);
 		for (size_t i = 0; i < f->n; i++) {
-			const struct tie *t = &f->ties[i];
+			const struct fk_tie *t = &f->ties[i];
 			is_referred[t->parent] |= t->child != t->parent &&
 						  f->has_circle[t->child];
 		}
@@ -125,6 +146,16 @@ void fk_graph_close(struct fk_graph *f)
 	free(f);
 }
 
+size_t fk_graph_count(const struct fk_graph *f)
+{
+	return f->n;
+}
+
+const struct fk_tie *fk_graph_tie(const struct fk_graph *f, size_t i)
+{
+	return &f->ties[i];
+}
+
 const bool *fk_graph_refers(const struct fk_graph *f, size_t table)
 {
 	return f->refers[table];
@@ -149,7 +180,7 @@ enum { CROSSED = 1, GONE = 2, MOVED = 4, TOUCHED = 8, REKEYED = 16 };
 /* Propagates a parent's risks to its child. References follow a key change
  * whatever the foreign key says, because Synod updates them if the database
  * does not. */
-static unsigned hand_down(const struct tie *tie, unsigned parent)
+static unsigned hand_down(const struct fk_tie *tie, unsigned parent)
 {
 	unsigned child = 0;
 
@@ -161,9 +192,13 @@ static unsigned hand_down(const struct tie *tie, unsigned parent)
 	return child ? child | (parent & CROSSED) : 0;
 }
 
-void fk_graph_assess(const struct fk_graph *f, const struct cascade_risk *risks,
-		     const struct ledger_review *last, enum fk_risk *out)
+struct fk_assessment fk_graph_assess(const struct fk_graph *f,
+				     const struct cascade_risk *risks,
+				     const struct ledger_review *last)
 {
+	const struct fk_assessment out = {
+		mem_zero(f->tables->n + 1, sizeof *out.tables),
+		mem_zero(f->n + 1, sizeof *out.may_cascade)};
 	size_t n = f->tables->n;
 	unsigned *facts = mem_zero(n + 1, sizeof *facts);
 	bool has_news = true;
@@ -173,12 +208,12 @@ void fk_graph_assess(const struct fk_graph *f, const struct cascade_risk *risks,
 			   (risks[i].gone > last->gone ? GONE : 0U) |
 			   (risks[i].moved > last->gone ? MOVED : 0U);
 	/* A replayed row may have crossed any earlier delete of a parent. */
-	for (const struct tie *t = f->ties; t && t < f->ties + f->n; t++)
+	for (const struct fk_tie *t = f->ties; t && t < f->ties + f->n; t++)
 		if (risks[t->child].replayed > last->crossed)
 			facts[t->child] |= hand_down(t, GONE);
 	while (has_news) {
 		has_news = false;
-		for (const struct tie *t = f->ties; t && t < f->ties + f->n;
+		for (const struct fk_tie *t = f->ties; t && t < f->ties + f->n;
 		     t++) {
 			unsigned more = hand_down(t, facts[t->parent]);
 			has_news |= (more & ~facts[t->child]) != 0;
@@ -186,9 +221,21 @@ void fk_graph_assess(const struct fk_graph *f, const struct cascade_risk *risks,
 		}
 	}
 	for (size_t i = 0; i < n; i++)
-		out[i] = !(facts[i] & TOUCHED) || !(facts[i] & CROSSED)
-				 ? FK_SAFE
-			 : facts[i] & REKEYED ? FK_REKEYED
-					      : FK_AT_RISK;
+		out.tables[i] = !(facts[i] & TOUCHED) || !(facts[i] & CROSSED)
+					? FK_SAFE
+				: facts[i] & REKEYED ? FK_REKEYED
+						     : FK_AT_RISK;
+	/* A parent that was lost earlier can return without its children. */
+	for (size_t i = 0; i < f->n; i++)
+		out.may_cascade[i] =
+			hand_down(&f->ties[i], facts[f->ties[i].parent] | GONE);
 	free(facts);
+	return out;
+}
+
+void fk_assessment_clear(struct fk_assessment *a)
+{
+	free(a->tables);
+	free(a->may_cascade);
+	*a = (struct fk_assessment){0};
 }

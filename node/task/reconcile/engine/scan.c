@@ -195,7 +195,6 @@ void scan_stop(struct scan *s)
 {
 	if (!s || !s->worker)
 		return;
-	s->job->busy_us = background_busy_us(s->worker);
 	background_stop(s->worker);
 	s->worker = NULL;
 }

@@ -19,6 +19,7 @@
 #include "node/task/reconcile/repair/repair_page.h"
 #include "node/task/reconcile/repair/restore_keys.h"
 #include "node/task/viewer/reason.h"
+#include "proto/batching.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 
@@ -148,9 +149,12 @@ static bool gather_due(struct reconcile_job *j, const struct kv *kv,
 		const enum repair_hold hold = repair_hold(kv, t);
 
 		report_hold(j, i, hold);
+		const int64_t wall_us = c->ports->wall_us(c->ports->ctx);
+
 		is_verifying |= !v.auto_repair_index &&
-				verification_due_us(&v, &settings) <=
-					c->ports->wall_us(c->ports->ctx);
+				verification_due_us(&v, &settings) <= wall_us &&
+				(verification_is_requested(&v) ||
+				 batching_is_open(&settings.window, wall_us));
 		if (!v.auto_repair_index || hold ||
 		    repair_table_is_running(&state) ||
 		    (command->sync_id && command->sync_id != t->sync->id))

@@ -7,6 +7,7 @@
 #include "node/task/reconcile/engine/engine.h"
 #include "node/task/reconcile/verify/verify.h"
 #include "node/task/viewer/reason.h"
+#include "proto/batching.h"
 #include "proto/level.h"
 
 enum {
@@ -18,7 +19,9 @@ enum {
 	/* Progress is reported for runs that take longer than the first, and at
 	 * most this often. */
 	PROGRESS_FIRST_US = 2 * US_PER_S,
-	PROGRESS_US = 15 * US_PER_S
+	PROGRESS_US = 15 * US_PER_S,
+	/* A rest of this length is reported even without progress. */
+	LONG_REST_US = 60 * US_PER_S
 };
 
 static struct verify_run *run_of(const struct reconcile_job *j)
@@ -56,8 +59,12 @@ static bool begin_run(struct reconcile_job *j)
 	q->rules.awaits_arrival = true;
 	q->rules.cursor = value_buf_view(&run->cursor);
 	if (!run->is_requested)
-		q->rules.share_percent =
-			verification_settings_of(t->sync).share_percent;
+		q->rules.share = (struct read_share){
+			.budget = &j->context->budget,
+			.kind = READ_VERIFICATION,
+			.percent =
+				verification_settings_of(t->sync).share_percent,
+			.n_readers = 1};
 	return true;
 }
 
@@ -118,6 +125,36 @@ static void follow_cursor(struct reconcile_job *j)
 	run->has_progress = true;
 }
 
+static int64_t find_rested_us(const struct reconcile_job *j)
+{
+	struct reconcile_context *c = j->context;
+
+	return c->ports->wall_us(c->ports->ctx) +
+	       read_budget_debt_us(&c->budget, READ_VERIFICATION,
+				   context_now(c));
+}
+
+static void add_times(const struct reconcile_job *j,
+		      Synod__Command__Verified__Table *report)
+{
+	struct verify_run *run = run_of(j);
+
+	if (j->context->spec->level < LEVEL_READ_BUDGET)
+		return;
+	report->read_us = run->read_us + (uint64_t)j->figures.read_us;
+	report->rested_us = run->rested_us = find_rested_us(j);
+}
+
+static bool has_unreported_rest(const struct reconcile_job *j)
+{
+	const struct reconcile_context *c = j->context;
+	const int64_t rested_us = find_rested_us(j);
+
+	return c->spec->level >= LEVEL_READ_BUDGET &&
+	       rested_us > run_of(j)->rested_us + LONG_REST_US &&
+	       rested_us > c->ports->wall_us(c->ports->ctx) + LONG_REST_US;
+}
+
 static void report_progress(struct reconcile_job *j)
 {
 	struct verifier *v = j->context->verifier;
@@ -127,6 +164,7 @@ static void report_progress(struct reconcile_job *j)
 	report->n_rows = j->figures.n_read / n_sides;
 	report->n_estimate = j->figures.n_estimate / n_sides;
 	report->n_moving = j->figures.n_moving;
+	add_times(j, report);
 	v->progress_us = context_now(j->context) + PROGRESS_US;
 	verify_outbox_step(v, true);
 }
@@ -142,9 +180,10 @@ static bool is_progress_due(const struct reconcile_job *j)
 {
 	const struct verifier *v = j->context->verifier;
 
-	return (v->run.has_progress || v->run.is_first) && has_run_long(j) &&
-	       context_now(j->context) >= v->progress_us && !v->outbox.sealed &&
-	       verify_outbox_has_room(&v->outbox);
+	return (v->run.has_progress || v->run.is_first ||
+		has_unreported_rest(j)) &&
+	       has_run_long(j) && context_now(j->context) >= v->progress_us &&
+	       !v->outbox.sealed && verify_outbox_has_room(&v->outbox);
 }
 
 /* An API catches up by listing its records, within its rate limit. */
@@ -159,6 +198,20 @@ static int64_t wait_max_us(const struct reconcile_job *j)
 	return run->is_requested ? REQUESTED_WAIT_US : SCHEDULED_WAIT_US;
 }
 
+/* A scan that cannot be resumed is finished, since it might otherwise start
+ * over in every window. */
+static bool must_await_window(const struct reconcile_job *j)
+{
+	const struct verify_run *run = run_of(j);
+	const struct task_ports *p = j->context->ports;
+	const struct verification_settings settings =
+		verification_settings_of(run->slot->table->sync);
+
+	return !run->is_requested &&
+	       (j->cursor.len || j->figures.n_read == 0) &&
+	       !batching_is_open(&settings.window, p->wall_us(p->ctx));
+}
+
 static bool continue_run(struct reconcile_job *j)
 {
 	struct verify_run *run = run_of(j);
@@ -169,6 +222,7 @@ static bool continue_run(struct reconcile_job *j)
 			j, run->barrier.behind, VERIFICATION_BEHIND,
 			"replication lags too far behind to distinguish differences from changes in flight");
 	follow_cursor(j);
+	run->is_cancelled |= must_await_window(j);
 	if (!run->is_cancelled && is_progress_due(j))
 		report_progress(j);
 	return !run->is_cancelled;
@@ -225,6 +279,7 @@ static void report_result(struct reconcile_job *j)
 
 	report->n_rows = compare_rows(j->compare, 0);
 	report->n_moving = j->figures.n_moving;
+	add_times(j, report);
 	v->run.slot->failed = (struct verify_sides){0};
 }
 

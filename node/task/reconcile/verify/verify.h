@@ -54,6 +54,8 @@ struct verify_run {
 	/* All so far, and those before the cursor. */
 	struct verify_counts found, settled;
 	bool has_progress; /* the cursor has moved since the last report */
+	uint64_t read_us;  /* spent in queries before it was resumed */
+	int64_t rested_us; /* as last reported */
 };
 
 struct verify_report;
@@ -71,6 +73,7 @@ struct verifier {
 	struct verify_slot *slots;
 	size_t n_slots, next;
 	int64_t look_us, progress_us;
+	bool has_restored_rest; /* of the task's former owner */
 	bool has_more; /* tables may be due that were not considered yet */
 	struct verify_run run;
 	struct verify_outbox outbox;

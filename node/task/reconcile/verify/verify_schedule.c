@@ -73,10 +73,13 @@ static int64_t verifier_wall_us(const struct verifier *v)
 	return v->context->ports->wall_us(v->context->ports->ctx);
 }
 
-static int64_t interval_us_of(const struct verify_slot *s)
+static int64_t interval_us_of(const struct verify_slot *s,
+			      const struct verification_table *t)
 {
-	return (int64_t)verification_settings_of(s->table->sync).every_s *
-	       US_PER_S;
+	const struct verification_settings settings =
+		verification_settings_of(s->table->sync);
+
+	return verification_interval_us(t, &settings);
 }
 
 /* -- which tables are due -------------------------------------------------- */
@@ -87,7 +90,7 @@ static enum verify_urgency find_urgency(const struct verifier *v,
 	const struct verification_settings settings =
 		verification_settings_of(s->table->sync);
 	const int64_t due_us = verification_due_us(t, &settings);
-	const int64_t every_us = interval_us_of(s);
+	const int64_t every_us = verification_interval_us(t, &settings);
 	int64_t early_us = v->outbox.n ? every_us / EARLY_FRACTION : 0;
 
 	if (flag_is_table_off(s->table->table))
@@ -96,6 +99,7 @@ static enum verify_urgency find_urgency(const struct verifier *v,
 		return VERIFY_REQUESTED;
 	/* A verification makes the targets write the changes that wait. */
 	if (due_us == INT64_MAX ||
+	    !batching_is_open(&settings.window, verifier_wall_us(v)) ||
 	    !batching_is_open(s->table->sync->batching, verifier_wall_us(v)))
 		return VERIFY_NOT_DUE;
 	/* A pause may end at any time, and checking for that reads no rows. */
@@ -121,6 +125,23 @@ static void check_run(struct verify_run *run,
 		(!run->is_requested && verification_is_requested(t));
 }
 
+/* The rest is no longer than the run has earned at the current share, whatever
+ * the former owner's clock said. */
+static void restore_rest(struct verifier *v, const struct verify_slot *s,
+			 const struct verification_table *t)
+{
+	const uint64_t read_us =
+		t->run.begun_index ? t->run.read_us : t->result.read_us;
+	const uint32_t share =
+		verification_settings_of(s->table->sync).share_percent;
+	const int64_t max_us = (int64_t)(read_us * (100 - share) / share);
+	const int64_t left_us = t->rested_us - verifier_wall_us(v);
+
+	read_budget_restore(&v->context->budget, READ_VERIFICATION,
+			    left_us < max_us ? left_us : max_us,
+			    context_now(v->context));
+}
+
 static void read_urgencies(const struct kv *kv, void *arg)
 {
 	struct verifier *v = arg;
@@ -135,6 +156,8 @@ static void read_urgencies(const struct kv *kv, void *arg)
 						    ? t.request_index
 						    : t.stale_index;
 
+		if (!v->has_restored_rest)
+			restore_rest(v, s, &t);
 		if (news_index > s->news_index)
 			s->retry_us = 0;
 		s->news_index = news_index;
@@ -183,8 +206,8 @@ static bool awaits_first_run(const struct verifier *v, struct candidate *k)
 	const struct verification_table *t = &k->record;
 	const int64_t now_us = context_now(v->context);
 	struct verify_slot *s = k->slot;
-	const int64_t delay_us = interval_us_of(s) < FIRST_DELAY_US
-					 ? interval_us_of(s)
+	const int64_t delay_us = interval_us_of(s, t) < FIRST_DELAY_US
+					 ? interval_us_of(s, t)
 					 : FIRST_DELAY_US;
 
 	if (k->is_requested || t->result.index || t->run.index ||
@@ -221,7 +244,7 @@ static bool brings_nothing_new(const struct verifier *v,
 	return !p->is_total && !t->run.index && !is_outdated(t) &&
 	       !(p->left_out & ~k->sides.left_out) &&
 	       verifier_wall_us(v) - t->result.updated_us <
-		       interval_us_of(k->slot);
+		       interval_us_of(k->slot, t);
 }
 
 static bool awaits_sides(const struct verifier *v, struct candidate *k)
@@ -254,6 +277,7 @@ static void resume_run(struct verifier *v, const struct candidate *k)
 	run->is_first = false;
 	run->begun_index = was->begun_index;
 	run->begun_us = was->begun_us;
+	run->read_us = was->read_us;
 	run->n_listed = was->n_listed;
 	run->listed_bytes = was->listed_bytes;
 	memcpy(run->found.n_differing, was->n_differing,
@@ -277,7 +301,8 @@ static void choose_run(struct verifier *v, const struct candidate *k)
 	run->begun_us = verifier_wall_us(v);
 	run->chosen_us = context_now(v->context);
 	run->differences.len = run->cursor.len = 0;
-	run->n_listed = run->listed_bytes = 0;
+	run->n_listed = run->listed_bytes = run->read_us = 0;
+	run->rested_us = run->begun_us;
 	run->found = run->settled = (struct verify_counts){0};
 	resume_run(v, k);
 }
@@ -395,7 +420,8 @@ int64_t verifier_step(struct verifier *v)
 	if (now_us >= v->look_us) {
 		v->look_us = now_us + LOOK_US +
 			     (int64_t)v->n_slots * LOOK_US_PER_TABLE;
-		p->state(p->ctx, read_urgencies, v);
+		v->has_restored_rest |= p->state(p->ctx, read_urgencies, v) >=
+					v->context->spec->epoch;
 		if (v->run.phase != VERIFY_IDLE && verifier_has_lost_side(v))
 			v->run.is_cancelled = true;
 		v->has_more = true;

@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "cluster/core/task_reached.h"
 #include "node/task/dlq_retryable.h"
+#include "node/task/history/log.h"
 #include "node/task/peer_progress.h"
 #include "tests/sim/product/migration/client.h"
 #include "tests/sim/product/reconcile/session.h"
@@ -132,6 +134,35 @@ static const struct connector *port_connector(void *ctx, const char *type)
 			       : session_connector(r->w, type);
 }
 
+static void history_bounds(void *ctx, struct history_bounds *out)
+{
+	const struct runner *r = ctx;
+
+	*out = (struct history_bounds){runner_floor(r) + 1, r->m->applied};
+}
+
+static int history_entries(void *ctx, uint64_t from, uint64_t to,
+			   struct history_page *page, struct err *e)
+{
+	const struct runner *r = ctx;
+	bool has_room = true;
+
+	if (from <= runner_floor(r))
+		return ERR_NOTFOUND;
+	CHECK(to <= r->m->applied);
+	for (uint64_t i = from; i <= to && has_room; i++) {
+		const struct entry *x = &r->w->log[i];
+		const struct history_entry entry = {
+			.index = i,
+			.payload = x->is_refused ? (struct bytes){0}
+						 : blob_bytes(x->payload),
+			.outcome = blob_bytes(x->outcome)};
+
+		has_room = history_page_add(page, &entry);
+	}
+	return 0;
+}
+
 void ports_equip(struct runner *r, struct task_ports *p)
 {
 	r->spec.connector = port_connector(r, r->spec.target.connection->type);
@@ -139,6 +170,9 @@ void ports_equip(struct runner *r, struct task_ports *p)
 	r->spec.rules_off = r->w->off.reconcile;
 	r->spec.scratch = r->w->scratch;
 	r->spec.refounded_index = r->w->origin.index;
+	r->history = (struct history_log){
+		.ctx = r, .bounds = history_bounds, .read = history_entries};
+	p->history = &r->history;
 	p->seen = port_seen;
 	p->waiting = port_waiting;
 	p->stranded = port_stranded;

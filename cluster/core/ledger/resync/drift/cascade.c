@@ -36,6 +36,14 @@ static struct key side_key(uint32_t sync_id, uint32_t connection_id)
 			  task_apply_id(sync_id, connection_id));
 }
 
+static struct key progress_key(uint32_t sync_id, uint32_t connection_id)
+{
+	struct key key = side_key(sync_id, connection_id);
+
+	key.data[key.len++] = 0;
+	return key;
+}
+
 static uint64_t read_slot(const struct kv *kv, struct key key, enum slot slot)
 {
 	struct bytes v;
@@ -210,7 +218,7 @@ void cascade_forget(const struct ledger_world *w)
 	struct bytes v;
 
 	ledger_forget_tables(w, KEY_CASCADE_OF_TABLE);
-	while (key_next(w->kv, &at, 5, &v)) {
+	while (key_next(w->kv, &at, 5, &v) || key_next(w->kv, &at, 6, &v)) {
 		uint32_t id = key_id(&at);
 		if (task_connection(id)
 			    ? !tasks_find(w->tasks, id)
@@ -232,6 +240,9 @@ bool ledger_review(const struct ledger_world *w,
 	raise_slot(w->kv, side_key(c->sync_id, 0), DONE_SENT, c->sent);
 	raise_slot(w->kv, side_key(c->sync_id, id), DONE_CROSSED, c->crossed);
 	raise_slot(w->kv, side_key(c->sync_id, id), DONE_GONE, c->gone);
+	if (c->progress.len)
+		key_put(w->kv, progress_key(c->sync_id, id),
+			(struct bytes){c->progress.data, c->progress.len});
 	return true;
 }
 
@@ -254,6 +265,16 @@ struct ledger_review ledger_reviewed(const struct kv *kv, uint32_t sync_id,
 	return (struct ledger_review){.crossed =
 					      read_slot(kv, key, DONE_CROSSED),
 				      .gone = read_slot(kv, key, DONE_GONE)};
+}
+
+struct bytes ledger_review_progress(const struct kv *kv, uint32_t sync_id,
+				    uint32_t connection_id)
+{
+	struct bytes v;
+
+	return key_get(kv, progress_key(sync_id, connection_id), &v)
+		       ? v
+		       : (struct bytes){0};
 }
 
 bool ledger_has_moved_silently(const struct kv *kv, uint32_t sync_id,
@@ -338,4 +359,34 @@ connection_set ledger_lagging(const struct kv *kv,
 			lagging |= catalog_bit(id);
 	}
 	return lagging;
+}
+
+uint64_t ledger_settled(const struct kv *kv,
+			const Synod__Definition__Sync *sync,
+			connection_set sides, uint64_t index)
+{
+	for (connection_set rest = sides & ledger_lagging(kv, sync, index);
+	     rest; rest &= rest - 1) {
+		const uint64_t seen = ledger_seen(
+			kv, task_apply_id(sync->id, connection_first(rest)));
+
+		if (seen < index)
+			index = seen;
+	}
+	return index;
+}
+
+uint64_t ledger_last_delivery(const struct kv *kv,
+			      const Synod__Definition__Sync *sync)
+{
+	uint64_t last = 0;
+
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		const uint64_t sent = read_slot(
+			kv, side_key(sync->id, sync->connection_ids[i]), SENT);
+
+		if (sent > last)
+			last = sent;
+	}
+	return last;
 }

@@ -53,13 +53,26 @@ connection_set ledger_lagging(const struct kv *kv,
 			      const Synod__Definition__Sync *sync,
 			      uint64_t index);
 
+/* Returns the last entry up to which these sides have confirmed all deliveries,
+ * but at most `index`. No later change of theirs can cross those entries. */
+uint64_t ledger_settled(const struct kv *kv,
+			const Synod__Definition__Sync *sync,
+			connection_set sides, uint64_t index);
+/* Returns the last entry that sent anything to a side of the sync. */
+uint64_t ledger_last_delivery(const struct kv *kv,
+			      const Synod__Definition__Sync *sync);
+/* Returns the connection's last Review.progress, lent by the kv. */
+struct bytes ledger_review_progress(const struct kv *kv, uint32_t sync_id,
+				    uint32_t connection_id);
+
 /* Returns true if this side and another have both lost their positions since
  * the table was last verified as equal. After a takeover all sides
  * resynchronize, so one lost position is enough. */
 bool ledger_do_gaps_overlap(const struct kv *kv, const struct catalog_table *t,
 			    uint32_t connection_id, uint64_t takeover_index);
 
-/* Records a finished review. Returns false if the command is rejected. */
+/* Records a review or its progress. Returns false if the command is rejected.
+ */
 bool ledger_review(const struct ledger_world *w,
 		   const Synod__Command__Review *c);
 

@@ -102,8 +102,17 @@ static void write_table(struct value_buf *buf,
 	write_run(buf, &t->run);
 	value_buf_bytes(buf, t->cursor);
 	write_problem(buf, &t->problem);
-	if (t->replayed_index)
+	/* A record of an older level keeps its bytes. */
+	const bool has_times =
+		t->result.read_us || t->run.read_us || t->rested_us;
+
+	if (t->replayed_index || has_times)
 		value_buf_varint(buf, t->replayed_index);
+	if (!has_times)
+		return;
+	value_buf_varint(buf, t->result.read_us);
+	value_buf_varint(buf, t->run.read_us);
+	value_buf_zigzag(buf, t->rested_us);
 }
 
 void verification_table_read(const struct kv *kv, uint32_t table_id,
@@ -137,6 +146,11 @@ void verification_table_read(const struct kv *kv, uint32_t table_id,
 	read_problem(&in, &out->problem);
 	if (in.at != in.end)
 		out->replayed_index = value_read_varint(&in);
+	if (in.at != in.end) {
+		out->result.read_us = value_read_varint(&in);
+		out->run.read_us = value_read_varint(&in);
+		out->rested_us = value_read_zigzag(&in);
+	}
 	CHECK(!in.is_bad);
 }
 

@@ -33,12 +33,19 @@ verification_settings_of(const Synod__Definition__Sync *sync)
 		SYNOD__DEFINITION__RECONCILE__INIT;
 	const Synod__Definition__Reconcile *r =
 		sync->reconcile ? sync->reconcile : &absent;
+	Synod__Definition__Batching window = SYNOD__DEFINITION__BATCHING__INIT;
 
+	window.window_start_s = r->window_start_s;
+	window.window_s = r->window_s;
 	return (struct verification_settings){
 		.is_off = r->is_off || sync_is_shadow(sync),
 		.every_s = r->every_s ? r->every_s : LIMIT_RECONCILE_EVERY_S,
 		.share_percent = r->share_percent ? r->share_percent
 						  : LIMIT_RECONCILE_SHARE,
+		/* An older sync does not record whether `every` was given. */
+		.is_adaptive =
+			!r->every_s && sync->created_level >= LEVEL_READ_BUDGET,
+		.window = window,
 		.is_repair_refused =
 			r->repair ==
 			SYNOD__DEFINITION__RECONCILE__REPAIR__NEVER,
@@ -88,11 +95,28 @@ const char *verification_kind_name(enum verification_kind kind)
 	return names[kind];
 }
 
+int64_t verification_interval_us(const struct verification_table *t,
+				 const struct verification_settings *settings)
+{
+	const int64_t every_us = (int64_t)settings->every_s * US_PER_S;
+	const uint64_t max_us =
+		(uint64_t)LIMIT_RECONCILE_EVERY_MAX_S * US_PER_S;
+
+	if (!settings->is_adaptive)
+		return every_us;
+	if (t->result.read_us >= max_us / LIMIT_RECONCILE_WAIT_FACTOR)
+		return (int64_t)max_us;
+	const int64_t wait_us =
+		(int64_t)t->result.read_us * LIMIT_RECONCILE_WAIT_FACTOR;
+
+	return wait_us > every_us ? wait_us : every_us;
+}
+
 static int64_t scheduled_us(const struct verification_table *t,
 			    const struct verification_settings *settings)
 {
 	const struct verification_problem *p = &t->problem;
-	const int64_t every_us = (int64_t)settings->every_s * US_PER_S;
+	const int64_t every_us = verification_interval_us(t, settings);
 
 	if (t->run.begun_index && t->run.updated_us > p->time_us)
 		return 0;
@@ -241,6 +265,8 @@ static void note_progress(struct record *r, const struct catalog_table *t,
 	run->n_differing[VERIFICATION_EXTRA] = in->n_extra;
 	run->n_differing[VERIFICATION_CHANGED] = in->n_changed;
 	run->n_moving = in->n_moving;
+	run->read_us = in->read_us;
+	r->table.rested_us = in->rested_us;
 	record_set_cursor(r, codec_bytes(in->cursor));
 	record_add_differences(r, codec_bytes(in->differences));
 }

@@ -17,6 +17,9 @@
 struct verification_settings {
 	bool is_off; /* no schedule; operators can still ask */
 	uint32_t every_s, share_percent;
+	bool is_adaptive; /* every_s is only the minimum: see below */
+	/* When scheduled full scans may run, for proto/batching.h. */
+	Synod__Definition__Batching window;
 	bool is_repair_refused; /* `repair: never` */
 	/* `repair: auto`, unless the sync was begun with `load: none`. */
 	bool is_repair_automatic;
@@ -66,6 +69,7 @@ struct verification_run {
 	uint64_t n_moving;               /* rows that kept changing */
 	uint64_t n_listed, listed_bytes; /* differences that are stored */
 	uint64_t digest;                 /* of those */
+	uint64_t read_us; /* spent in queries; 0 before level 6 */
 };
 
 /* What kept the last attempt from comparing all sides. */
@@ -100,6 +104,7 @@ struct verification_table {
 	 * is due. verification_note_repair ends that. */
 	uint64_t auto_repair_index;
 	uint64_t n_rows_verified, n_rows_repaired; /* of all runs and repairs */
+	int64_t rested_us;  /* Verified.Table.rested_us of the last report */
 	bool is_announced;  /* an event reported differences, none their end */
 	uint8_t generation; /* under which the result's differences are stored
 			     */
@@ -130,8 +135,13 @@ static inline bool verification_is_requested(const struct verification_table *t)
 	return t->request_index > t->answered_index;
 }
 
-/* The wall-clock time of the next run. INT64_MAX: none is scheduled; 0: as soon
- * as the sides allow it, which for a new table is shortly after its load. */
+/* The time from the end of a run to the start of the next. With is_adaptive, it
+ * grows with the time that the last run spent in queries. */
+int64_t verification_interval_us(const struct verification_table *t,
+				 const struct verification_settings *settings);
+/* The wall-clock time of the next run, whatever the window. INT64_MAX: none is
+ * scheduled; 0: as soon as the sides allow it, which for a new table is shortly
+ * after its load. */
 int64_t verification_due_us(const struct verification_table *t,
 			    const struct verification_settings *settings);
 
