@@ -44,10 +44,9 @@ static const char find_sql[] =
 	"c.relnamespace = k.relnamespace and c.relname = "
 	"substring(pg_get_expr(f.adbin, f.adrelid) from "
 	"'([^''.\"]+)\"?''::text')::name "
-	"union select k.ord, d.refobjid from k join pg_attrdef f on f.adrelid "
-	"= k.oid and f.adnum = k.attnum join pg_depend d on d.classid = "
-	"'pg_attrdef'::regclass and d.objid = f.oid and d.refclassid = "
-	"'pg_class'::regclass), loose as (select c.oid as id, c.relnamespace, "
+	"union select k.ord, u.refobjid from k join pg_attrdef d on d.adrelid "
+	"= k.oid and d.adnum = k.attnum " SCHEMA_DEFAULT_USES
+	"), loose as (select c.oid as id, c.relnamespace, "
 	"lower(c.relname) as name from pg_class c where c.relkind = 'S' and "
 	"exists (select from k where not is_filled) and not exists (select "
 	"from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = "

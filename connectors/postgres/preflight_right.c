@@ -50,9 +50,8 @@ static int check_sequences(struct asking *a, const char *oid,
 		"select quote_ident(n.nspname), format('SEQUENCE %I.%I', "
 		"n.nspname, s.relname), a.attname from pg_attrdef d join "
 		"pg_attribute a on a.attrelid = d.adrelid and a.attnum = "
-		"d.adnum join pg_depend x on x.classid = "
-		"'pg_attrdef'::regclass and x.objid = d.oid and x.refclassid = "
-		"'pg_class'::regclass join pg_class s on s.oid = x.refobjid "
+		"d.adnum " SCHEMA_DEFAULT_USES
+		"join pg_class s on s.oid = u.refobjid "
 		"and s.relkind = 'S' join pg_namespace n on n.oid = "
 		"s.relnamespace where d.adrelid = $1::oid and not "
 		"(has_sequence_privilege(s.oid, 'USAGE, UPDATE') and "

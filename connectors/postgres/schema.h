@@ -14,6 +14,14 @@
 	"'pg_constraint'::regclass::oid::bigint and refclassid = " \
 	"'pg_class'::regclass and refobjid "
 
+/* SQL that joins the relations which the pg_attrdef d uses, as u.refobjid.
+ * Without OFFSET 0, the planner may begin with pg_depend, and read all defaults
+ * of the database for each table. */
+#define SCHEMA_DEFAULT_USES                                                   \
+	"cross join lateral (select refobjid from pg_depend where classid = " \
+	"'pg_attrdef'::regclass and objid = d.oid and "                       \
+	"refclassid = 'pg_class'::regclass offset 0) u "
+
 /* SQL that joins the type of each row of `chain` as t. OFFSET 0 makes it an
  * index lookup; a plain join reads all types, of which each table has two. */
 #define SCHEMA_CHAIN_TYPE                                                  \
