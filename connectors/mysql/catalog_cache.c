@@ -12,7 +12,8 @@
 enum {
 	TABLES_MIN = 16,
 	TABLES_PER_REQUEST = 250,
-	CACHE_BYTES_MAX = 32 << 20,
+	/* A cache that cannot hold all tables of both sides never has a hit. */
+	CACHE_BYTES_MAX = 128 << 20,
 	ARENA_BYTES = 64 << 10,
 	NAME_BYTES = 260,
 };

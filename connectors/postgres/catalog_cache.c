@@ -10,7 +10,12 @@
 #include "base/map.h"
 #include "connectors/postgres/sql.h"
 
-enum { TABLES_MIN = 16, CACHE_BYTES_MAX = 32 << 20, OID_BYTES = 16 };
+enum {
+	TABLES_MIN = 16,
+	/* A cache that cannot hold all tables of both sides never has a hit. */
+	CACHE_BYTES_MAX = 128 << 20,
+	OID_BYTES = 16,
+};
 
 struct catalog_versions {
 	uint64_t scope; /* the server process, database, role and search path */
