@@ -148,7 +148,8 @@ enum {
 	LEVEL_DEPLOYS = 6,
 	/* Scheduled reading has a window, and records its progress and rest. */
 	LEVEL_READ_BUDGET = 6,
-	/* The changes of a batch may be compressed. */
+	/* The changes of a batch, a large definition and the column lists in a
+	 * position may be compressed. */
 	LEVEL_COMPRESSION = 6,
 	/* A sync may have `large_transactions`. */
 	LEVEL_SPLITS = 6,

@@ -109,6 +109,8 @@ void layout_write(const struct layout *l, struct value_buf *buf);
 bool layout_read(struct layout *l, struct bytes b, struct arena *arena);
 /* Was this stored layout written for a table of that name? */
 bool layout_is_of(struct bytes b, const char *table);
+/* The length of the part before the columns, which changes more often. */
+size_t layout_head_len(struct bytes b);
 /* Identifies the columns and the version. Never 0. */
 uint64_t layout_digest(const struct layout *l);
 

@@ -21,6 +21,7 @@ enum {
 };
 enum { STATE_CHANGED = 1, STATE_KEY_CHANGED = 2, STATE_UNCERTAIN = 4 };
 enum { COLUMNS_MAX = 1 << 15 }; /* more than any database allows */
+enum { HEAD_NUMBERS = 11 };     /* up to relation.first_row */
 
 static void write_text(struct value_buf *buf, const char *text)
 {
@@ -260,6 +261,17 @@ bool layout_is_of(struct bytes b, const char *table)
 	struct value_reader r = value_reader(b);
 
 	return value_read_varint(&r) == digest_text(table, 0);
+}
+
+size_t layout_head_len(struct bytes b)
+{
+	if (b.len == 0)
+		return 0;
+	struct value_reader r = value_reader(b);
+
+	for (size_t i = 0; i < HEAD_NUMBERS; i++)
+		(void)value_read_varint(&r);
+	return r.is_bad ? b.len : (size_t)(r.at - b.data);
 }
 
 uint64_t layout_digest(const struct layout *l)

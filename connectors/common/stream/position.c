@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/common/stream/layout.h"
+#include "proto/compression.h"
 #include "proto/limits.h"
 
 enum {
@@ -11,6 +13,14 @@ enum {
 	COUNT_INDEXED = 1 << 20,
 	/* Likewise, if each table is followed by its layout and copied_at. */
 	COUNT_LAYOUTS = 1 << 21,
+	/* Likewise, if the blocks have only the heads of the layouts, and the
+	 * column lists follow in groups. */
+	COUNT_GROUPS = 1 << 22,
+	/* Fewer tables are stored without groups. */
+	GROUPED_TABLES_MIN = 256,
+	GROUP_TABLES_MEAN = 64,
+	GROUP_TABLES_MAX = 256,
+	GROUP_BYTES_MAX = 64 << 20,
 };
 _Static_assert((int)LIMIT_TABLES < (int)COUNT_INDEXED, "counts stay distinct");
 
@@ -20,9 +30,18 @@ struct position_block {
 	struct value_buf bytes;
 };
 
+/* The column lists of consecutive tables. */
+struct position_group {
+	size_t first, n;
+	uint64_t n_layouts; /* their sum when `bytes` was made */
+	struct value_buf bytes;
+};
+
 struct position_cache {
 	const struct position_codec *codec;
 	bool has_layouts;
+	struct position_group *groups;
+	size_t n_groups, groups_cap;
 	struct position_block *blocks; /* none before the first write */
 	size_t n;
 };
@@ -31,7 +50,10 @@ static void clear_cache(struct position_cache *c)
 {
 	for (size_t i = 0; i < c->n; i++)
 		value_buf_free(&c->blocks[i].bytes);
+	for (size_t i = 0; i < c->n_groups; i++)
+		value_buf_free(&c->groups[i].bytes);
 	free(c->blocks);
+	free(c->groups);
 	*c = (struct position_cache){0};
 }
 
@@ -154,6 +176,127 @@ bool position_is_settled(const struct position_tables *p)
 	return true;
 }
 
+/* -- groups ---------------------------------------------------------------- */
+static bool has_groups(const struct position_tables *p)
+{
+	return p->is_compressed && p->is_indexed && p->has_layouts &&
+	       p->n >= GROUPED_TABLES_MIN;
+}
+
+/* The part of the layout that is stored in the table's block. */
+static struct bytes head_of(const struct position_tables *p,
+			    const struct position_table *t)
+{
+	const struct bytes layout = position_layout(t);
+
+	return (struct bytes){layout.data, has_groups(p)
+						   ? layout_head_len(layout)
+						   : layout.len};
+}
+
+/* The IDs decide where groups end. Adding or dropping a table then leaves the
+ * other groups as they are, which keeps the batch's delta small. */
+static void form_groups(const struct position_tables *p)
+{
+	struct position_cache *c = p->cache;
+	size_t first = 0;
+
+	for (size_t end = 1; end <= p->n; end++) {
+		if (end < p->n && end - first < GROUP_TABLES_MAX &&
+		    p->list[end - 1].id % GROUP_TABLES_MEAN)
+			continue;
+		c->groups = mem_room(c->groups, c->n_groups, &c->groups_cap,
+				     sizeof *c->groups);
+		c->groups[c->n_groups++] = (struct position_group){
+			.first = first, .n = end - first};
+		first = end;
+	}
+}
+
+static void encode_group(const struct position_tables *p,
+			 struct position_group *g)
+{
+	struct value_buf plain = {0};
+
+	for (size_t i = g->first; i < g->first + g->n; i++) {
+		const struct position_table *t = &p->list[i];
+		const size_t len = t->layout_len - head_of(p, t).len;
+
+		value_buf_varint(&plain, len);
+		if (len)
+			value_buf_put(&plain, t->layout + t->layout_len - len,
+				      len);
+	}
+	struct blob *frame = compression_pack(value_buf_view(&plain));
+
+	g->bytes.len = 0;
+	value_buf_varint(&g->bytes, 2 * g->n + (frame != NULL));
+	value_buf_bytes(&g->bytes,
+			frame ? blob_bytes(frame) : value_buf_view(&plain));
+	blob_unref(frame);
+	value_buf_free(&plain);
+}
+
+static void write_groups(const struct position_tables *p, struct value_buf *buf)
+{
+	for (size_t i = 0; i < p->cache->n_groups; i++) {
+		struct position_group *g = &p->cache->groups[i];
+		uint64_t n_layouts = 0;
+
+		for (size_t j = g->first; j < g->first + g->n; j++)
+			n_layouts += p->list[j].n_layouts;
+		if (g->bytes.len == 0 || g->n_layouts != n_layouts)
+			encode_group(p, g);
+		g->n_layouts = n_layouts;
+		value_buf_put(buf, g->bytes.data, g->bytes.len);
+	}
+}
+
+/* Appends the column lists to the layouts of n tables. */
+static bool read_columns(struct position_table *list, size_t n,
+			 struct bytes plain)
+{
+	struct value_reader r = value_reader(plain);
+
+	for (struct position_table *t = list; t < list + n; t++) {
+		const struct bytes columns = value_read_bytes(&r);
+
+		if (r.is_bad)
+			return false;
+		if (columns.len == 0)
+			continue;
+		t->layout = mem_grow(t->layout, t->layout_len + columns.len);
+		memcpy(t->layout + t->layout_len, columns.data, columns.len);
+		t->layout_len += (uint32_t)columns.len;
+	}
+	return r.at == r.end;
+}
+
+static int read_groups(struct position_tables *p, struct value_reader *r)
+{
+	for (size_t first = 0; first < p->n;) {
+		const uint64_t count = value_read_varint(r), n = count / 2;
+		struct bytes bytes = value_read_bytes(r);
+		uint8_t *plain = NULL;
+
+		if (r->is_bad || n == 0 || n > p->n - first)
+			return ERR_CORRUPT;
+		if (count % 2) {
+			plain = compression_unpack(bytes, GROUP_BYTES_MAX,
+						   &bytes.len);
+			bytes.data = plain;
+		}
+		const bool is_valid = bytes.data && bytes.len &&
+				      read_columns(&p->list[first], n, bytes);
+
+		free(plain);
+		if (!is_valid)
+			return ERR_CORRUPT;
+		first += n;
+	}
+	return 0;
+}
+
 /* -- blocks ---------------------------------------------------------------- */
 static size_t block_end(size_t n_tables, size_t first)
 {
@@ -186,7 +329,7 @@ static void encode_block(const struct position_tables *p, size_t first,
 
 		p->cache->codec->write(t, &b->bytes);
 		if (p->has_layouts) {
-			value_buf_bytes(&b->bytes, position_layout(t));
+			value_buf_bytes(&b->bytes, head_of(p, t));
 			value_buf_varint(&b->bytes, t->copied_at);
 		}
 		b->id_min = t->id < b->id_min ? t->id : b->id_min;
@@ -204,15 +347,19 @@ void position_write_tables(const struct position_tables *p,
 	struct position_cache *c = p->cache;
 
 	value_buf_varint(buf, p->n + (has_headers ? COUNT_INDEXED : 0) +
-				      (p->has_layouts ? COUNT_LAYOUTS : 0));
+				      (p->has_layouts ? COUNT_LAYOUTS : 0) +
+				      (has_groups(p) ? COUNT_GROUPS : 0));
 	if (p->n == 0)
 		return;
-	if (c->codec != codec || c->has_layouts != p->has_layouts) {
+	if (c->codec != codec || c->has_layouts != p->has_layouts ||
+	    (c->n_groups > 0) != has_groups(p)) {
 		clear_cache(c);
 		c->codec = codec;
 		c->has_layouts = p->has_layouts;
 		c->n = (p->n + BLOCK_TABLES - 1) / BLOCK_TABLES;
 		c->blocks = mem_zero(c->n, sizeof *c->blocks);
+		if (has_groups(p))
+			form_groups(p);
 	}
 	for (size_t i = 0; i < c->n; i++) {
 		struct position_block *b = &c->blocks[i];
@@ -226,6 +373,7 @@ void position_write_tables(const struct position_tables *p,
 		}
 		value_buf_put(buf, b->bytes.data, b->bytes.len);
 	}
+	write_groups(p, buf);
 }
 
 /* What a read is after. */
@@ -277,6 +425,10 @@ static int read_blocks(const struct reading *x, struct value_reader *r,
 		if (x->table_id && x->p->n)
 			return 0;
 	}
+	if (x->p->is_compressed && x->table_id)
+		return 0;
+	if (x->p->is_compressed && read_groups(x->p, r))
+		return ERR_CORRUPT;
 	return r->at == r->end ? 0 : ERR_CORRUPT;
 }
 
@@ -287,13 +439,18 @@ int position_read_tables(struct position_tables *p,
 	const struct reading x = {p, codec, table_id};
 	uint64_t n = value_read_varint(r);
 
+	p->is_compressed = n >= COUNT_GROUPS;
+	if (p->is_compressed)
+		n -= COUNT_GROUPS;
 	p->has_layouts = n >= COUNT_LAYOUTS;
 	if (p->has_layouts)
 		n -= COUNT_LAYOUTS;
 	p->is_indexed = n > COUNT_INDEXED + BLOCK_TABLES;
 	if (p->is_indexed)
 		n -= COUNT_INDEXED;
-	if (r->is_bad || n > LIMIT_TABLES)
+	if (r->is_bad || n > LIMIT_TABLES ||
+	    (p->is_compressed &&
+	     (!p->is_indexed || !p->has_layouts || n < GROUPED_TABLES_MIN)))
 		return ERR_CORRUPT;
 	return p->is_indexed ? read_blocks(&x, r, n) : read_run(&x, r, n);
 }

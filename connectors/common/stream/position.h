@@ -116,6 +116,9 @@ struct position_tables {
 	bool is_indexed;
 	/* Level 5: each table is stored with its layout. */
 	bool has_layouts;
+	/* Level 6, with both: the column lists of many layouts are compressed.
+	 */
+	bool is_compressed;
 	struct position_cache *cache;
 };
 void position_free(struct position_tables *p);
@@ -150,8 +153,8 @@ void position_write_tables(const struct position_tables *p,
 			   const struct position_codec *codec,
 			   struct value_buf *buf);
 /* Reads the rest of r into an empty p, which is to be freed in any case. If
- * table_id is not 0, keeps only that table, and need not validate the others.
- * 0 or ERR_CORRUPT. */
+ * table_id is not 0, keeps only that table, whose layout may be incomplete, and
+ * need not validate the others. 0 or ERR_CORRUPT. */
 int position_read_tables(struct position_tables *p,
 			 const struct position_codec *codec,
 			 struct value_reader *r, uint32_t table_id);

@@ -115,6 +115,7 @@ int tracker_open(struct tracker *t, const struct capture_setup *setup,
 		.tables = mem_zero(setup->n_tables + 1, sizeof *t->tables),
 		.n = setup->n_tables};
 	position->has_layouts = layout_is_reported(setup);
+	position->is_compressed = setup->level >= LEVEL_COMPRESSION;
 	for (size_t i = 0; i < t->n; i++) {
 		struct tracked_table *table = &t->tables[i];
 

@@ -1,6 +1,10 @@
 /* Reading one table of a position agrees with reading all of them. */
 #include "connectors/postgres/position.h"
 
+#include <stdio.h>
+
+#include "proto/delta.h"
+#include "proto/limits.h"
 #include "tests/unit/unit.h"
 
 enum { TABLES = 5, ID_STEP = 100 };
@@ -158,6 +162,106 @@ static void test_unordered_tables_survive_with_and_without_index(void **state)
 	}
 }
 
+/* Like a stored layout: 11 numbers, and then 40 columns. */
+static void set_layout(struct position_table *t, uint64_t horizon)
+{
+	struct value_buf buf = {0};
+	char name[32];
+
+	for (int i = 0; i < 11; i++)
+		value_buf_varint(&buf, i == 8 ? horizon : t->id);
+	for (uint32_t i = 0; i < 40; i++) {
+		(void)snprintf(name, sizeof name, "attribute_number_%u_%u", i,
+			       t->id % 7);
+		value_buf_bytes(&buf, bytes_of_text(name));
+	}
+	position_set_layout(t, value_buf_view(&buf));
+	value_buf_free(&buf);
+}
+
+static struct position make_large_position(uint32_t n)
+{
+	struct position p = {.tables = {.is_indexed = true,
+					.has_layouts = true,
+					.is_compressed = true}};
+
+	for (uint32_t id = 1; id <= n; id++) {
+		struct position_table *t =
+			position_add(&p.tables, id, POSITION_LOADED);
+
+		if (id % 100) /* the others have no layout yet */
+			set_layout(t, 1);
+	}
+	return p;
+}
+
+/* Writes p over `stored`, reads it back, and returns the size of the delta. */
+static size_t store_position(const struct position *p, struct value_buf *stored)
+{
+	struct value_buf next = {0}, delta = {0};
+	struct position q;
+
+	pg_position_write(p, &next);
+	delta_make(value_buf_view(stored), value_buf_view(&next), &delta);
+	value_buf_free(stored);
+	*stored = next;
+	assert_int_equal(pg_position_read(&q, value_buf_view(stored), NULL), 0);
+	assert_int_equal(q.tables.n, p->tables.n);
+	for (size_t i = 0; i < q.tables.n; i++)
+		assert_int_equal(
+			bytes_compare(position_layout(&q.tables.list[i]),
+				      position_layout(&p->tables.list[i])),
+			0);
+	pg_position_free(&q);
+	const size_t len = delta.len;
+
+	value_buf_free(&delta);
+	return len;
+}
+
+static void test_the_layouts_of_many_tables_are_compressed(void **state)
+{
+	struct position p = make_large_position(LIMIT_TABLES), q;
+	struct value_buf stored = {0};
+
+	(void)state;
+	store_position(&p, &stored);
+	assert_in_range(stored.len, 1, LIMIT_ENTRY_BYTES / 8);
+	assert_int_equal(pg_position_read_one(&q, value_buf_view(&stored), 77),
+			 0);
+	assert_int_equal(q.tables.list->id, 77);
+	pg_position_free(&q);
+
+	set_layout(&p.tables.list[1000], 2);
+	assert_in_range(store_position(&p, &stored), 1, 32);
+	set_layout(&p.tables.list[99], 1);
+	assert_in_range(store_position(&p, &stored), 1, 4096);
+	position_drop(&p.tables, 0);
+	assert_in_range(store_position(&p, &stored), 1, stored.len / 8);
+
+	p.tables.is_compressed = false;
+	store_position(&p, &stored);
+	assert_true(stored.len > LIMIT_ENTRY_BYTES / 2);
+	pg_position_free(&p);
+	value_buf_free(&stored);
+}
+
+static void test_truncated_groups_are_refused(void **state)
+{
+	struct position p = make_large_position(257), q;
+	struct value_buf stored = {0};
+
+	(void)state;
+	store_position(&p, &stored);
+	for (size_t len = 1; len < stored.len; len += 7)
+		assert_int_equal(
+			pg_position_read(&q, (struct bytes){stored.data, len},
+					 NULL),
+			ERR_CORRUPT);
+	pg_position_free(&p);
+	value_buf_free(&stored);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -166,6 +270,9 @@ int main(void)
 		cmocka_unit_test(test_a_commit_encodes_and_decodes_few_tables),
 		cmocka_unit_test(
 			test_unordered_tables_survive_with_and_without_index),
+		cmocka_unit_test(
+			test_the_layouts_of_many_tables_are_compressed),
+		cmocka_unit_test(test_truncated_groups_are_refused),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
