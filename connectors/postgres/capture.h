@@ -117,6 +117,9 @@ struct capture_handle {
 	 * one before it reads on. */
 	int64_t looked_ms;
 	enum capture_check check;
+	/* What the last check that read the catalog began with. 0: the next one
+	 * must read it. */
+	uint64_t check_stamp;
 	struct capture_version version;
 	struct capture_txn txn;
 	struct moved moved;

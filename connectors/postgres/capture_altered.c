@@ -215,6 +215,8 @@ int pg_capture_look_altered(struct capture_handle *h, const PGresult *summed,
 	arena_clear(&h->look_arena);
 	if (summed && sum == h->altered_sum)
 		advance_horizons(h, summed);
+	else
+		h->check_stamp = 0; /* in case the following reads fail */
 	if (!summed || sum == h->altered_sum ||
 	    pg_altered_read(&h->side, &spec, &h->look_arena, &now, NULL))
 		return 0;

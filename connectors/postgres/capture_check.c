@@ -10,6 +10,9 @@
  * target follows the schema, the catalog's version is then read, and a new one
  * makes the check due at once. An idle server gets no such query.
  *
+ * Those two queries are left out while no transaction has ended on the server
+ * and the stream has not advanced, for up to UNCHANGED_MS.
+ *
  * A check whose query fails finds nothing, and the next one asks again. */
 #include "connectors/postgres/capture.h"
 
@@ -25,6 +28,7 @@
 
 enum {
 	FIRST_CHECK_MS = 200,
+	UNCHANGED_MS = 60000,
 	/* Between two readings of the version: at least so long, and so many
 	 * times as long as the server needed for one. */
 	VERSION_REST_MS = 250,
@@ -50,6 +54,7 @@ static int look_clock(struct capture_handle *h, struct err *e)
 void pg_capture_begin_checks(struct capture_handle *h)
 {
 	h->check = CHECK_NONE;
+	h->check_stamp = 0;
 	h->looked_ms = h->started_ms - CAPTURE_LOOK_MS + FIRST_CHECK_MS;
 	h->version.is_wanted = ddl_notice_is_wanted(&h->setup);
 	h->version.is_due_again = true;
@@ -60,9 +65,21 @@ void pg_capture_begin_checks(struct capture_handle *h)
 	h->looked_ms = 0;
 }
 
+/* Remembers the stamp, and says whether the last check had the same. */
+static bool repeats_stamp(struct capture_handle *h, uint64_t stamp)
+{
+	const uint64_t inputs[] = {stamp, h->passed_lsn,
+				   (uint64_t)h->looked_ms / UNCHANGED_MS};
+	const uint64_t last = h->check_stamp;
+
+	h->check_stamp = stamp ? digest64(inputs, sizeof inputs) : 0;
+	return last && last == h->check_stamp;
+}
+
 static int begin_check(struct capture_handle *h, struct err *e)
 {
 	struct slot_state slot;
+	uint64_t stamp = 0;
 
 	h->check = CHECK_NONE;
 	h->looked_ms = wait_now_ms();
@@ -72,6 +89,8 @@ static int begin_check(struct capture_handle *h, struct err *e)
 		error = pg_slot_look(&h->side, &h->options, &slot, e);
 	if (!error)
 		error = look_clock(h, e);
+	if (!error)
+		error = pg_objects_read_stamp(&h->side, &stamp, e);
 	if (error) {
 		pg_session_close(&h->side); /* The next check reopens it. */
 		/* An interrupt is delivered once, and must reach the task. */
@@ -82,7 +101,7 @@ static int begin_check(struct capture_handle *h, struct err *e)
 			 h->setup.n_tables);
 	pg_partition_follow(&h->side, h->schemas, h->setup.n_tables);
 	error = pg_identity_look(&h->side, h->schemas, h->setup.n_tables, e);
-	if (error)
+	if (error || (repeats_stamp(h, stamp) && !h->is_heal_due))
 		return error;
 	(void)pg_publication_defer(&h->side, &h->options, NULL);
 	h->check = CHECK_PUBLICATION;
@@ -150,6 +169,8 @@ static int advance_check(struct capture_handle *h, const PGresult *r,
 			take_version(h, r);
 		return 0;
 	}
+	if (!r)
+		h->check_stamp = 0;
 	if (finished == CHECK_ALTERED)
 		return pg_capture_look_altered(h, r, e);
 	const int error = pg_capture_look_published(h, r, e);
@@ -187,6 +208,7 @@ int pg_capture_check(struct capture_handle *h, struct err *e)
 		/* The check discards the answer to a running query. */
 		h->version.is_due_again = true;
 		h->version.next_ms = 0;
+		h->check_stamp = 0;
 		const int error = begin_check(h, e);
 
 		return error ? error : take_results(h, true, e);

@@ -567,6 +567,25 @@ static int read_version(struct session *s, uint64_t *out, struct err *e)
 	return error;
 }
 
+/* A standby's snapshot does not list the transactions that are running. */
+int pg_objects_read_stamp(struct session *s, uint64_t *out, struct err *e)
+{
+	static const char query[] =
+		"select concat_ws(' ', pg_current_snapshot(), "
+		"extract(epoch from pg_postmaster_start_time())) "
+		"where not pg_is_in_recovery()";
+	PGresult *r = NULL;
+	const int error = pg_session_query(s, query, &r, e);
+
+	if (!error)
+		*out = PQntuples(r) ? digest64(PQgetvalue(r, 0, 0),
+					       (size_t)PQgetlength(r, 0, 0)) |
+					      1
+				    : 0;
+	PQclear(r);
+	return error;
+}
+
 int pg_objects_defer_version(struct session *s, struct err *e)
 {
 	struct sql sql = {0};
@@ -593,11 +612,15 @@ int pg_objects_read(struct session *s, const struct options *o,
 	const struct object_request request = {
 		.session = s, .query = q, .own_schema = o->schema};
 	const int major = PQserverVersion(s->conn) / MINOR_VERSIONS;
-	uint64_t version = 0, digest = 0;
+	uint64_t version = 0, digest = 0, stamp = 0;
+	int error = pg_objects_read_stamp(s, &stamp, e);
+
+	out->stamp = stamp;
+	if (error || (q->version && stamp && stamp == q->stamp))
+		return error ? error : 1;
 	/* Less than deadlock_timeout, so that a migration is never
 	 * the victim. */
-	int error = pg_session_run(s, "set lock_timeout = 500", e);
-
+	error = pg_session_run(s, "set lock_timeout = 500", e);
 	if (!error)
 		error = read_version(s, &version, e);
 	if (error || version == q->version)
@@ -609,7 +632,8 @@ int pg_objects_read(struct session *s, const struct options *o,
 		*out = (struct schema_model){.arena = out->arena,
 					     .dialect = NATIVE_POSTGRES,
 					     .major = (unsigned)major,
-					     .version = version};
+					     .version = version,
+					     .stamp = stamp};
 		error = read_objects(&request, out, &why);
 		if (error == ERR_BUSY || error == ERR_TIMEOUT ||
 		    error == ERR_NETWORK)

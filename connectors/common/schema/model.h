@@ -124,6 +124,9 @@ struct schema_model {
 	/* Of PostgreSQL, whose major versions print queries differently. */
 	unsigned major;
 	uint64_t version; /* changes with the catalog */
+	/* Costs less to read than the version, and stays the same only if that
+	 * does. It is also set if nothing else was read. 0: there is none. */
+	uint64_t stamp;
 	/* All tables, also those that were not read. */
 	struct name_list tables;
 	struct name_list extensions;
@@ -149,7 +152,8 @@ struct schema_query {
 	 * OBJECT_VIEW. A call of a user's routine is then no obstacle. */
 	bool wants_code;
 	bool wants_partitions; /* schema_model.partitions */
-	uint64_t version;      /* of an earlier result; or 0 */
+	/* Of an earlier result; or 0. */
+	uint64_t version, stamp;
 };
 
 /* Consecutive objects of a finished model. */

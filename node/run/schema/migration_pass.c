@@ -470,11 +470,14 @@ static int read_source(struct migration_pass *p)
 		p, &p->source,
 		(struct schema_query){.version = tables == p->inputs.tables
 							 ? p->inputs.version
-							 : 0});
+							 : 0,
+				      .stamp = p->inputs.stamp});
 
 	if (rc == 0)
-		p->inputs = (struct migration_inputs){p->source.model.version,
-						      tables};
+		p->inputs = (struct migration_inputs){
+			.version = p->source.model.version, .tables = tables};
+	if (rc >= 0)
+		p->inputs.stamp = p->source.model.stamp;
 	return rc;
 }
 

@@ -23,6 +23,7 @@ struct migration_inputs {
 	uint64_t version; /* of the source's catalog */
 	/* a digest of the revision, and of which tables are ready */
 	uint64_t tables;
+	uint64_t stamp; /* at which the source still had that version */
 };
 
 struct migration_pass {

@@ -253,7 +253,9 @@ static void on_compared(struct job *job)
 	const int64_t now_us = ground_now_us(p->run->ground);
 	const bool has_failed = p->e.code && p->e.code != ERR_BUSY;
 
-	if (!p->is_unchanged)
+	if (p->is_unchanged)
+		t->inputs.stamp = p->inputs.stamp;
+	else
 		take_comparison(t, p, now_us);
 	const bool is_checked =
 		t->is_settled ||
@@ -309,7 +311,8 @@ static void start_comparison(struct schema_queue *q, struct target *t)
 			(t->retry_us && connector_now_us() >= t->retry_us);
 	t->is_forced |= is_urgent && t->awaits_rejection;
 	p->inputs = (struct migration_inputs){
-		t->inputs.version, t->is_forced ? 0 : t->inputs.tables};
+		t->inputs.version, t->is_forced ? 0 : t->inputs.tables,
+		t->inputs.stamp};
 	if (t->is_forced)
 		t->full_due_us = now_us + FULL_PASS_US;
 	t->is_forced = false;
