@@ -135,8 +135,15 @@ static void budget_free(void *ctx, void *p)
 ProtobufCMessage *codec_unpack(const ProtobufCMessageDescriptor *type,
 			       struct bytes payload, struct err *e)
 {
+	return codec_unpack_up_to(type, payload, LIMIT_UNPACK_BYTES, e);
+}
+
+ProtobufCMessage *codec_unpack_up_to(const ProtobufCMessageDescriptor *type,
+				     struct bytes payload, size_t bytes_max,
+				     struct err *e)
+{
 	static const uint8_t nothing[1];
-	size_t left = LIMIT_UNPACK_BYTES;
+	size_t left = bytes_max;
 	ProtobufCAllocator budget = {budget_alloc, budget_free, &left};
 
 	ProtobufCMessage *message = protobuf_c_message_unpack(

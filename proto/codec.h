@@ -56,6 +56,10 @@ int codec_open(enum codec_kind kind, struct bytes frame, size_t len_max,
  * protobuf_c_message_free_unpacked(m, NULL). */
 ProtobufCMessage *codec_unpack(const ProtobufCMessageDescriptor *type,
 			       struct bytes payload, struct err *e);
+/* The same with another limit on memory. */
+ProtobufCMessage *codec_unpack_up_to(const ProtobufCMessageDescriptor *type,
+				     struct bytes payload, size_t bytes_max,
+				     struct err *e);
 
 static inline struct bytes codec_bytes(ProtobufCBinaryData b)
 {

@@ -11,15 +11,16 @@ enum {
 	PLAIN_BYTES_MIN = 1024,
 	SAVING_DIVISOR = 8, /* at least this part must be saved */
 	FASTEST_LEVEL = 1,
+	TIGHT_LEVEL = 7,
 };
 
-struct blob *compression_pack(struct bytes plain)
+static struct blob *pack_at_level(struct bytes plain, int level)
 {
 	if (plain.len < PLAIN_BYTES_MIN)
 		return NULL;
 	struct blob *frame = blob_new(plain.len - plain.len / SAVING_DIVISOR);
 	const size_t len = ZSTD_compress(frame->data, frame->len, plain.data,
-					 plain.len, FASTEST_LEVEL);
+					 plain.len, level);
 
 	if (ZSTD_isError(len)) {
 		blob_unref(frame);
@@ -27,6 +28,16 @@ struct blob *compression_pack(struct bytes plain)
 	}
 	frame->len = len;
 	return frame;
+}
+
+struct blob *compression_pack(struct bytes plain)
+{
+	return pack_at_level(plain, FASTEST_LEVEL);
+}
+
+struct blob *compression_pack_tight(struct bytes plain)
+{
+	return pack_at_level(plain, TIGHT_LEVEL);
 }
 
 size_t compression_size(struct bytes frame)

@@ -8,6 +8,9 @@
 /* Returns the frame, or NULL if it would save too little. Small inputs are not
  * even tried, so that they cost no time. */
 struct blob *compression_pack(struct bytes plain);
+/* The same with a frame that is about a fifth smaller, in five times the time.
+ */
+struct blob *compression_pack_tight(struct bytes plain);
 /* Returns the size of the content, or 0 if this is no such frame. */
 size_t compression_size(struct bytes frame);
 /* Returns the content, which the caller frees, and sets *len. Returns NULL if

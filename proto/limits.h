@@ -206,8 +206,14 @@ enum {
 	/* Secrets that the cluster keeps. Refused beyond. */
 	LIMIT_SECRETS = 1024,
 };
-/* A packed definition, and its text. Refused beyond. */
+/* A definition file, and a compiled definition that is stored uncompressed
+ * (proto/stored_definition.h). Refused beyond. */
 #define LIMIT_DEFINITION_BYTES ((size_t)1 << 20)
+/* A larger compiled definition: packed, compressed and unpacked. The compressed
+ * form shares one log entry with the file. Refused beyond. */
+#define LIMIT_COMPILED_BYTES ((size_t)64 << 20)
+#define LIMIT_COMPILED_STORED_BYTES ((size_t)3000 << 10)
+#define LIMIT_COMPILED_UNPACK_BYTES ((size_t)1 << 30)
 /* A text in memory, with all of its sites written out. Refused beyond. */
 #define LIMIT_SITES_BYTES ((size_t)64 << 20)
 

@@ -1,5 +1,7 @@
 #include "proto/unpack.h"
 
+#include "base/check.h"
+
 static void *allocate(void *arena, size_t size)
 {
 	return arena_alloc(arena, size);
@@ -16,4 +18,18 @@ void *unpack_into(struct arena *arena, const ProtobufCMessageDescriptor *type,
 
 	return protobuf_c_message_unpack(type, &allocator, packed.len,
 					 packed.data);
+}
+
+void *unpack_copy(struct arena *arena, const ProtobufCMessage *message)
+{
+	struct blob *packed =
+		blob_new(protobuf_c_message_get_packed_size(message));
+
+	protobuf_c_message_pack(message, packed->data);
+	void *copy =
+		unpack_into(arena, message->descriptor, blob_bytes(packed));
+
+	blob_unref(packed);
+	CHECK(copy);
+	return copy;
 }

@@ -10,5 +10,7 @@
 /* NULL: it is malformed. Unlike codec_unpack, it has no limit on memory. */
 void *unpack_into(struct arena *arena, const ProtobufCMessageDescriptor *type,
 		  struct bytes packed);
+/* Returns a deep copy of the message, in canonical form. */
+void *unpack_copy(struct arena *arena, const ProtobufCMessage *message);
 
 #endif

@@ -9,10 +9,13 @@
 #include "cluster/core/write_gate.h"
 #include "proto/comparison.h"
 #include "proto/lookup.h"
+#include "proto/stored_definition.h"
+
+enum { ARENA_BYTES_MIN = 4096 };
 
 struct catalog {
 	const Synod__Definition__Definition *d; /* NULL: nothing is declared */
-	Synod__Definition__Definition *owned;   /* the same, when it is ours */
+	struct arena arena;                     /* has it, when it is ours */
 	uint32_t revision;
 	const Synod__Definition__Connection
 		*connections[CATALOG_CONNECTIONS + 1];
@@ -154,19 +157,20 @@ struct catalog *catalog_load(const struct kv *kv)
 	struct revision_current now;
 	struct revision_old old;
 	size_t n = 0, n_old = count_old(kv);
+	const Synod__Definition__Definition *d = NULL;
 
 	if (revision_current(kv, &now)) {
 		c->revision = now.revision;
-		c->owned = synod__definition__definition__unpack(
-			NULL, now.definition.len, now.definition.data);
-		CHECK(c->owned); /* it was checked when it came */
-		n = catalog_count_tables(c->owned);
+		arena_init(&c->arena, ARENA_BYTES_MIN + now.definition.len / 4);
+		d = stored_definition_load(now.definition, &c->arena);
+		CHECK(d); /* it was checked when it came */
+		n = catalog_count_tables(d);
 		CHECK(n == now.n_born);
 	}
 	c->tables = mem_zero(n + n_old + 1, sizeof(*c->tables));
 	c->old = mem_zero(n_old + 1, sizeof(*c->old));
-	if (c->owned)
-		add_definition(c, c->owned, now.born);
+	if (d)
+		add_definition(c, d, now.born);
 	for (uint32_t id = 0; revision_next_old(kv, id, &old);
 	     id = old.table_id)
 		add_old(c, &old);
@@ -194,8 +198,7 @@ void catalog_free(struct catalog *c)
 		return;
 	for (size_t i = 0; i < c->n_old; i++)
 		synod__definition__sync__free_unpacked(c->old[i], NULL);
-	if (c->owned)
-		synod__definition__definition__free_unpacked(c->owned, NULL);
+	arena_free(&c->arena);
 	write_gates_free(c->gates);
 	topology_free(c->topology);
 	free(c->old);

@@ -12,6 +12,7 @@
 #include "proto/ids.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/stored_definition.h"
 
 /* Protobuf tags, field << 3 | wire type 2: Command.append and Append.value. */
 enum { TAG_APPEND = 3 << 3 | 2, TAG_VALUE = 1 << 3 | 2 };
@@ -376,16 +377,18 @@ static bool has_high_id(const Synod__Definition__Definition *d)
 
 static uint32_t definition_level(ProtobufCBinaryData packed)
 {
-	ProtobufCMessage *d =
-		codec_unpack(&synod__definition__definition__descriptor,
-			     codec_bytes(packed), NULL);
+	Synod__Definition__Definition *d =
+		stored_definition_unpack(codec_bytes(packed), NULL);
 	/* No definition at all is refused by every program alike. */
-	uint32_t level = d ? level_of(d) : LEVEL_FIRST;
+	uint32_t level = d ? level_of(&d->base) : LEVEL_FIRST;
 
-	if (d && level < LEVEL_SITES && has_high_id((const void *)d))
+	if (d && level < LEVEL_SITES && has_high_id(d))
 		level = LEVEL_SITES;
+	if (level < LEVEL_COMPRESSION &&
+	    stored_definition_is_compressed(codec_bytes(packed)))
+		level = LEVEL_COMPRESSION;
 	if (d)
-		protobuf_c_message_free_unpacked(d, NULL);
+		synod__definition__definition__free_unpacked(d, NULL);
 	return level;
 }
 

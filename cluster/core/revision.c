@@ -10,6 +10,7 @@
 #include "proto/codec.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/stored_definition.h"
 
 enum {
 	CURRENT_HEAD = 16,
@@ -282,7 +283,8 @@ static int check_frame(const struct catalog *before,
 			       "message; shorten them",
 			       LIMIT_NAME_BYTES, LIMIT_MESSAGE_BYTES);
 	if (c->text.len > LIMIT_DEFINITION_BYTES ||
-	    c->definition.len > LIMIT_DEFINITION_BYTES)
+	    c->definition.len >
+		    stored_definition_bytes_max(codec_bytes(c->definition)))
 		return err_set(e, ERR_LIMIT,
 			       "the definition is larger than %zu bytes; "
 			       "remove tables or scripts that are not needed",
@@ -302,19 +304,17 @@ int revision_take(const struct kv *kv, const struct catalog *before,
 	int rc = check_frame(before, c, e);
 	if (rc)
 		return rc;
-	ProtobufCMessage *m = codec_unpack(
-		&synod__definition__definition__descriptor, definition, e);
-	if (!m)
+	Synod__Definition__Definition *d =
+		stored_definition_unpack(definition, e);
+	if (!d)
 		return e->code;
-	const Synod__Definition__Definition *d =
-		(const Synod__Definition__Definition *)m;
 	rc = definition_check(before, d, e);
 	if (!rc) {
 		put_history(kv, before, index, c, d);
 		retain_dropped(kv, before, d, index);
 		put_current(kv, before, index, d, definition);
 	}
-	protobuf_c_message_free_unpacked(m, NULL);
+	synod__definition__definition__free_unpacked(d, NULL);
 	return rc;
 }
 

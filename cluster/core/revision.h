@@ -4,7 +4,7 @@
  * Keys and values:
  *   "d"            in force: u32 revision, u64 index, u32 n tables, n times the
  *                  u64 index that brought the table (in the order of the
- *                  definition), a packed synod.definition.Definition
+ *                  definition), the definition (proto/stored_definition.h)
  *   "o" u32 table  a table that a revision dropped: u32 that revision, u64 its
  *                  index, u64 the index that had brought the table, a packed
  *                  synod.definition.Sync with this table only

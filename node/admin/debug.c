@@ -7,6 +7,8 @@
 
 #include "base/log_recent.h"
 #include "node/admin/admin.h"
+#include "proto/codec.h"
+#include "proto/stored_definition.h"
 
 /* Patterns. A command, for one, may have a password in it. */
 static const char *const SETTINGS[] = {"synod",
@@ -123,16 +125,14 @@ static void admin_debug(struct admin *admin, struct door_request *request,
 	put_recent_log(log);
 	const int rc = fclose(settings) | fclose(log);
 	CHECK(rc == 0);
-	if (all) {
-		body.definition.data = mem_alloc(
-			protobuf_c_message_get_packed_size(&all->base) + 1);
-		body.definition.len = protobuf_c_message_pack(
-			&all->base, body.definition.data);
-	}
+	struct blob *stored = all ? stored_definition_pack(all) : NULL;
+
+	if (stored)
+		body.definition = codec_lend(blob_bytes(stored));
 	if (view)
 		view_unref(view);
 	admin_reply(request, &body.base);
-	free(body.definition.data);
+	blob_unref(stored);
 	free(body.settings);
 	free(body.log);
 }

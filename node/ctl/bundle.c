@@ -17,6 +17,7 @@
 #include "node/ctl/redact.h"
 #include "proto/codec.h"
 #include "proto/definition.pb-c.h"
+#include "proto/stored_definition.h"
 
 enum { BLOCK_BYTES = 512, EVENT_PAGES_MAX = 64, EVENTS_A_PAGE = 1000 };
 
@@ -166,15 +167,14 @@ static void put_node_debug(struct bundle *b)
 		return;
 	put_text_member(b, "settings.txt", r->debug->settings);
 	put_text_member(b, "log.txt", r->debug->log);
-	ProtobufCMessage *definition =
-		codec_unpack(&synod__definition__definition__descriptor,
-			     codec_bytes(r->debug->definition), NULL);
+	Synod__Definition__Definition *definition = stored_definition_unpack(
+		codec_bytes(r->debug->definition), NULL);
 	if (!definition) {
 		note_missing(b, "definition", err_name(ERR_CORRUPT));
 		return;
 	}
-	put_json_member(b, "definition.json", redact_json(definition));
-	protobuf_c_message_free_unpacked(definition, NULL);
+	put_json_member(b, "definition.json", redact_json(&definition->base));
+	synod__definition__definition__free_unpacked(definition, NULL);
 }
 
 static void put_node_members(struct bundle *b,

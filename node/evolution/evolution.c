@@ -8,6 +8,7 @@
 #include "node/evolution/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/unpack.h"
 #include "proto/withheld.h"
 
 int evolve_find_text(struct evolve *v, struct err *e)
@@ -56,25 +57,63 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	return s;
 }
 
+/* References follow a column of their parent that is renamed. */
+static bool has_references(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->n_references)
+			return true;
+	return false;
+}
+
+/* Returns a sync that owns t and the tables that may change with it. It shares
+ * the others, since a revision for many tables would otherwise hold a copy of
+ * the whole definition for each. */
+static Synod__Definition__Sync *
+copy_changing_tables(const Synod__Definition__Sync *from,
+		     const Synod__Definition__Table *t, struct arena *arena)
+{
+	Synod__Definition__Sync *s = arena_copy(arena, from, sizeof *s);
+
+	s->tables = arena_widen(arena, from->tables, from->n_tables, 1,
+				sizeof(void *));
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (s->tables[i] == t || has_references(s->tables[i]))
+			s->tables[i] = unpack_copy(arena, &s->tables[i]->base);
+	return s;
+}
+
 int evolve_make_definition(struct evolve *v, const Synod__Definition__Table *t,
 			   struct err *e)
 {
 	const Synod__Definition__Definition *current = v->env->current;
 	Synod__Definition__Definition d = *current;
+	struct arena *arena = &v->out->arena;
 
 	/* A request yields one definition, and uses at most one new ID. */
 	CHECK(!v->out->definition);
 	CHECK(!v->out->is_another || (t && t->id == current->next_table_id));
 	if (t && definition_same(&v->was->base, &t->base))
 		return 0;
-	d.syncs = arena_copy(&v->out->arena, current->syncs,
+	d.syncs = arena_copy(arena, current->syncs,
 			     current->n_syncs * sizeof(void *));
 	d.next_table_id += v->out->is_another;
 	for (size_t i = 0; i < d.n_syncs; i++)
 		if (d.syncs[i] == v->sync)
 			d.syncs[i] = sync_with(v, t);
-	return resolve_copy_validated(&v->out->arena, current, &d,
-				      &v->out->definition, e);
+	const struct resolve_base base = {current, v->env->level};
+
+	/* A rebuild goes on to change other tables of the result. */
+	if (v->out->is_another)
+		return resolve_copy_validated(arena, base, &d,
+					      &v->out->definition, e);
+	for (size_t i = 0; i < d.n_syncs; i++)
+		d.syncs[i] = copy_changing_tables(d.syncs[i], t, arena);
+	const int rc = resolve_validate(base, &d, e);
+
+	if (!rc)
+		v->out->definition = arena_copy(arena, &d, sizeof d);
+	return rc;
 }
 
 int evolve_refuse_rejection(struct err *e)

@@ -97,7 +97,7 @@ struct evolution {
 	struct evolve_ddl *ddl;
 	size_t n_ddl;
 	/* The definition to propose. NULL for a preview or if nothing
-	 * changes. */
+	 * changes. It may borrow from env->current. */
 	Synod__Definition__Definition *definition;
 	bool is_another; /* the table gets a new id, all of it is loaded */
 	bool is_partial; /* EVOLVE_FOLLOW: not all sides could be asked */

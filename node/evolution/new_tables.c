@@ -260,8 +260,9 @@ static int settle_join(struct join *j, struct err *e)
 		next.n_copies = 0;
 		resolve_returning_replicas(&whole);
 	}
-	return resolve_copy_validated(j->c->arena, current, &next,
-				      &j->out->definition, e);
+	return resolve_copy_validated(
+		j->c->arena, (struct resolve_base){current, j->c->env->level},
+		&next, &j->out->definition, e);
 }
 
 static int create_tables(struct join *j, struct err *e)

@@ -21,6 +21,8 @@
 #include "node/admin/overview/overview.h"
 #include "node/define/common/plan_line.h"
 #include "node/define/define.h"
+#include "proto/codec.h"
+#include "proto/stored_definition.h"
 
 /* Until a new cluster has an id. */
 enum { CLUSTER_WAIT_US = 3000 * 1000, CLUSTER_LOOK_MS = 10 };
@@ -402,12 +404,9 @@ static void propose_revision(struct admin *admin, struct plan_job *j)
 	Synod__Command__Revision revision;
 	struct err e = {0};
 	char message[64];
-	size_t len = synod__definition__definition__get_packed_size(
-		j->plan.definition);
-	uint8_t *packed = mem_alloc(len + 1);
+	struct blob *stored = stored_definition_pack(j->plan.definition);
 
 	synod__command__revision__init(&revision);
-	synod__definition__definition__pack(j->plan.definition, packed);
 	revision.base_revision = j->base_revision;
 	revision.author = j->wanted->author;
 	revision.purges = j->wanted->purge;
@@ -420,13 +419,12 @@ static void propose_revision(struct admin *admin, struct plan_job *j)
 	revision.time_us = clock_wall_us(&admin->ground->clock);
 	revision.text.data = (uint8_t *)j->wanted->text;
 	revision.text.len = strlen(j->wanted->text);
-	revision.definition.data = packed;
-	revision.definition.len = len;
+	revision.definition = codec_lend(blob_bytes(stored));
 	if (admin_propose(admin, &revision.base,
 			  (struct submission){hear_revision_fate, admin, j},
 			  &e))
 		refuse_plan(j, e.code, e.text, ground_propose_hint(e.code));
-	free(packed);
+	blob_unref(stored);
 }
 
 /* The next piece of an inventory; behind the last one, the revision. */

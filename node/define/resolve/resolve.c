@@ -8,6 +8,8 @@
 #include "node/define/resolve/internal.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
+#include "proto/stored_definition.h"
+#include "proto/unpack.h"
 
 /*
  * Rejects a sync outside the file that would lose a connection. That happens
@@ -49,41 +51,27 @@ static int by_sync_id(const void *a, const void *b)
 	return (x->id > y->id) - (x->id < y->id);
 }
 
-static void *from_arena(void *ctx, size_t size)
+int resolve_validate(struct resolve_base base,
+		     const Synod__Definition__Definition *next, struct err *e)
 {
-	return arena_alloc(ctx, size);
+	Synod__Definition__Definition none;
+
+	synod__definition__definition__init(&none);
+	struct catalog *before =
+		catalog_of(base.current ? base.current : &none);
+	const int rc = definition_check(before, next, e);
+
+	catalog_free(before);
+	return rc ? rc : stored_definition_check(next, base.level, e);
 }
 
-static void leave_in_arena(void *ctx, void *p)
-{
-	/* The memory is freed with the arena. */
-}
-
-int resolve_copy_validated(struct arena *arena,
-			   const Synod__Definition__Definition *current,
+int resolve_copy_validated(struct arena *arena, struct resolve_base base,
 			   const Synod__Definition__Definition *next,
 			   Synod__Definition__Definition **out, struct err *e)
 {
-	ProtobufCAllocator allocator = {from_arena, leave_in_arena, arena};
-	size_t len = synod__definition__definition__get_packed_size(next);
-	Synod__Definition__Definition none;
+	Synod__Definition__Definition *copy = unpack_copy(arena, &next->base);
+	const int rc = resolve_validate(base, copy, e);
 
-	if (len > LIMIT_DEFINITION_BYTES)
-		return err_set(
-			e, ERR_LIMIT,
-			"the definition has %zu bytes; the limit is %zu; "
-			"remove tables or scripts that are not needed",
-			len, LIMIT_DEFINITION_BYTES);
-	uint8_t *packed = arena_alloc(arena, len + 1);
-	synod__definition__definition__pack(next, packed);
-	Synod__Definition__Definition *copy =
-		synod__definition__definition__unpack(&allocator, len, packed);
-	CHECK(copy);
-
-	synod__definition__definition__init(&none);
-	struct catalog *before = catalog_of(current ? current : &none);
-	int rc = definition_check(before, copy, e);
-	catalog_free(before);
 	if (!rc)
 		*out = copy;
 	return rc;
@@ -152,8 +140,9 @@ int resolve_finish(struct compile *c, struct err *e)
 		      sizeof(d->connections[0]), by_connection_id);
 	if (d->n_syncs > 1)
 		qsort(d->syncs, d->n_syncs, sizeof(d->syncs[0]), by_sync_id);
-	const int rc = resolve_copy_validated(c->arena, c->env->current, d,
-					      &c->out, e);
+	const int rc = resolve_copy_validated(
+		c->arena, (struct resolve_base){c->env->current, c->env->level},
+		d, &c->out, e);
 
 	if (rc == 0 && !c->text->is_diff)
 		resolve_inventories(c);

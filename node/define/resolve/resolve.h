@@ -68,6 +68,8 @@ struct compile {
 	struct map *uses;              /* see selection/table_sharing.c */
 	/* The first ID of the new tables that patterns have matched, or 0. */
 	uint32_t first_matched_id;
+	/* Of all syncs: the tables that are listed, kept or matched so far. */
+	size_t n_selected;
 	struct Synod__Admin__TablePair *pair; /* being reported */
 	/* In a partial compilation, the sync of all tables, or NULL. */
 	const Synod__Definition__Sync *only_sync;
@@ -122,10 +124,16 @@ enum { COLUMN_NUMBER_BITS = 12 };
  * it has reported a problem in the file. An unreachable connection sets
  * c->is_broken instead, so that the others can still be checked. */
 bool resolve_definition(struct compile *c);
-/* Copies `next` into the arena in canonical form, if it is a valid successor of
- * `current`, which may be NULL. */
-int resolve_copy_validated(struct arena *arena,
-			   const Synod__Definition__Definition *current,
+/* What a new definition follows. */
+struct resolve_base {
+	const Synod__Definition__Definition *current; /* may be NULL */
+	uint32_t level;
+};
+/* Is `next` a valid successor that the cluster can store? */
+int resolve_validate(struct resolve_base base,
+		     const Synod__Definition__Definition *next, struct err *e);
+/* Copies it into the arena in canonical form, if it is. */
+int resolve_copy_validated(struct arena *arena, struct resolve_base base,
 			   const Synod__Definition__Definition *next,
 			   Synod__Definition__Definition **out, struct err *e);
 /* Sorts and validates c->out, and replaces it with a copy that borrows nothing.

@@ -18,9 +18,13 @@
 #include "node/run/schema/fenced_job.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
+#include "proto/stored_definition.h"
+#include "proto/unpack.h"
 #include "proto/withheld.h"
 
 /* -- on the worker --------------------------------------------------------- */
+enum { ARENA_BYTES = 64 << 10 };
+
 struct text_read {
 	uint32_t revision;
 	char *text; /* NULL: it is not kept */
@@ -153,9 +157,10 @@ static void rebase_work(struct job *job)
 		text && strcmp(text, w->text) == 0 ? rebase_definition(&r)
 						   : NULL;
 
-	if (merged && resolve_copy_validated(r.arena, r.theirs, merged,
-					     &w->evolution.definition,
-					     &(struct err){0}) == 0)
+	if (merged &&
+	    resolve_copy_validated(
+		    r.arena, (struct resolve_base){r.theirs, w->level}, merged,
+		    &w->evolution.definition, &(struct err){0}) == 0)
 		w->base_revision = revision;
 	free(text);
 	view_unref(view);
@@ -166,29 +171,18 @@ static void run_evolution(struct job *job)
 	struct evolve_work *w = (struct evolve_work *)job;
 	const Synod__Definition__Sync *s =
 		lookup_sync_of(w->current, w->ask.table_id);
-
-	fenced_job_run(w->view, s ? s->id : 0, run_request, job);
 	/* These two read and check whole tables, and are in no batch. */
-	if (!w->code && w->evolution.definition &&
-	    (w->ask.goal == EVOLVE_JOIN || w->ask.goal == EVOLVE_REBUILD)) {
+	const bool is_long =
+		w->ask.goal == EVOLVE_JOIN || w->ask.goal == EVOLVE_REBUILD;
+
+	/* They may also change other tables in place. */
+	if (is_long)
+		w->current = unpack_copy(&w->arena, &w->current->base);
+	fenced_job_run(w->view, s ? s->id : 0, run_request, job);
+	if (!w->code && w->evolution.definition && is_long) {
 		w->unmerged = w->evolution.definition;
 		rebase_work(job);
 	}
-}
-
-static Synod__Definition__Definition *
-copy_definition(const Synod__Definition__Definition *d)
-{
-	uint8_t *packed = mem_alloc(
-		synod__definition__definition__get_packed_size(d) + 1);
-	Synod__Definition__Definition *copy =
-		synod__definition__definition__unpack(
-			NULL, synod__definition__definition__pack(d, packed),
-			packed);
-
-	free(packed);
-	CHECK(copy);
-	return copy;
 }
 
 bool evolve_work_is_combinable(const struct evolve_work *w)
@@ -201,8 +195,10 @@ bool evolve_work_is_combinable(const struct evolve_work *w)
 bool evolve_work_extend(struct evolve_work *w, struct evolve_work *earlier)
 {
 	CHECK(w->base_revision == earlier->base_revision);
-	synod__definition__definition__free_unpacked(w->current, NULL);
-	w->current = copy_definition(earlier->evolution.definition);
+	CHECK(!w->lender);
+	w->lender = earlier;
+	earlier->n_borrowers++;
+	w->current = earlier->evolution.definition;
 	run_evolution(&w->job);
 	if (evolve_work_is_combinable(w))
 		w->earlier = earlier;
@@ -229,6 +225,7 @@ struct evolve_work *evolve_work_new(struct running *run,
 	if (catalog_revision(c) == 0)
 		return NULL;
 	struct evolve_work *w = mem_zero(1, sizeof(*w));
+	arena_init(&w->arena, ARENA_BYTES);
 	w->job.run = run_evolution;
 	w->run = run;
 	w->view = view_ref(run->runner.view);
@@ -242,23 +239,26 @@ struct evolve_work *evolve_work_new(struct running *run,
 	w->ask.ctx = w;
 	w->ask.revision = w->base_revision = catalog_revision(c);
 	w->level = run->ground->members.level;
-	w->current = copy_definition(catalog_definition(c));
+	w->current = catalog_definition(c);
 	ground_cluster_hex(run->ground, w->cluster);
 	return w;
 }
 
 void evolve_work_free(struct evolve_work *w)
 {
-	while (w) {
-		struct evolve_work *earlier = w->earlier;
-
-		synod__definition__definition__free_unpacked(w->current, NULL);
-		evolution_clear(&w->evolution);
-		view_unref(w->view);
-		free(w->text);
-		free(w);
-		w = earlier;
+	if (!w)
+		return;
+	if (w->n_borrowers) {
+		w->n_borrowers--; /* the last caller frees it */
+		return;
 	}
+	evolution_clear(&w->evolution);
+	arena_free(&w->arena);
+	evolve_work_free(w->earlier);
+	evolve_work_free(w->lender);
+	view_unref(w->view);
+	free(w->text);
+	free(w);
 }
 
 /* Each table also has an event, so those that do not fit are left out. */
@@ -290,9 +290,7 @@ int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 		return err_set(e, ERR_CHANGED,
 			       "another revision was applied concurrently; "
 			       "check synodctl config history, then try again");
-	size_t len = synod__definition__definition__get_packed_size(d);
-	uint8_t *packed = mem_alloc(len + 1);
-	synod__definition__definition__pack(d, packed);
+	struct blob *stored = stored_definition_pack(d);
 	synod__command__revision__init(&revision);
 	synod__command__command__init(&command);
 	revision.base_revision = w->base_revision;
@@ -302,11 +300,10 @@ int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 	revision.time_us = clock_wall_us(&run->ground->clock);
 	revision.text.data = (uint8_t *)w->text;
 	revision.text.len = w->text ? strlen(w->text) : 0;
-	revision.definition.data = packed;
-	revision.definition.len = len;
+	revision.definition = codec_lend(blob_bytes(stored));
 	codec_wrap(&command.base, &revision.base);
 	int rc = submissions_propose(run->ground, &command, r->submission, e);
-	free(packed);
+	blob_unref(stored);
 	return rc;
 }
 

@@ -19,7 +19,9 @@ struct evolve_work {
 	/* The state when the work was created. */
 	struct view *view;
 	uint32_t base_revision, level;
-	Synod__Definition__Definition *current;
+	const Synod__Definition__Definition
+		*current;   /* of `view` or `lender` */
+	struct arena arena; /* for a private copy of `current` */
 	char cluster[2 * CONTROL_ID_BYTES + 1];
 	char *text; /* in force, as written */
 	/* The result. */
@@ -31,13 +33,17 @@ struct evolve_work {
 	const Synod__Definition__Definition *unmerged;
 	uint32_t proposed_revision;
 	struct evolve_work *earlier; /* owned; see evolve_work_extend */
+	/* The work whose result is `current`, or NULL. A work is only freed
+	 * after those that have borrowed from it. */
+	struct evolve_work *lender;
+	size_t n_borrowers;
 	/* Called just before evolve_work_finish frees the work. e is NULL if
 	 * the result was committed or nothing had to change. */
 	void (*ended)(struct evolve_work *w, const struct err *e);
 	void *owner; /* for `ended` */
 };
-/* Copies the active definition, or returns NULL if there is none. Call it on
- * the event loop. */
+/* Starts from the active definition, or returns NULL if there is none. Call it
+ * on the event loop. */
 struct evolve_work *evolve_work_new(struct running *run,
 				    const struct evolve_request *ask);
 void evolve_work_free(struct evolve_work *w);

@@ -12,6 +12,7 @@
 #include "proto/codec.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
+#include "proto/stored_definition.h"
 
 enum { STORED_BLOCK_BYTES = 4096 };
 
@@ -202,18 +203,17 @@ static void add_older(struct lineage *l, struct form *f)
 Synod__Definition__Definition *
 history_open_revision(const struct history_entry *entry)
 {
-	ProtobufCMessage *m = NULL;
+	Synod__Definition__Definition *d = NULL;
 	struct command_view v;
 
 	if (!history_open_entry(entry, &v))
 		return NULL;
 	if (v.kind == COMMAND_OTHER &&
 	    v.tree->body_case == SYNOD__COMMAND__COMMAND__BODY_REVISION)
-		m = codec_unpack(&synod__definition__definition__descriptor,
-				 codec_bytes(v.tree->revision->definition),
-				 NULL);
+		d = stored_definition_unpack(
+			codec_bytes(v.tree->revision->definition), NULL);
 	command_view_clear(&v);
-	return (Synod__Definition__Definition *)m;
+	return d;
 }
 
 /* out->definition stays NULL if the entry is no longer retained. */

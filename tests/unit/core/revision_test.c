@@ -6,8 +6,11 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/definition.h"
 #include "declare.h"
+#include "proto/codec.h"
 #include "proto/level.h"
+#include "proto/stored_definition.h"
 #include "tests/unit/unit.h"
 
 struct world {
@@ -45,7 +48,7 @@ static int teardown(void **state)
 /* Put w->a in force. */
 static int give(struct world *w, uint32_t base, const char *text)
 {
-	struct blob *packed = declare_pack(&w->a);
+	struct blob *packed = stored_definition_pack(&w->a.d);
 	struct catalog *before = catalog_load(&w->kv);
 	Synod__Command__Revision c;
 
@@ -161,6 +164,57 @@ static void test_too_long_texts_are_refused(void **state)
 	c.author = command_text("ann");
 	assert_int_equal(revision_take(&w->kv, before, 1, &c, NULL), 0);
 	catalog_free(before);
+}
+
+static uint32_t level_of_definition(struct bytes stored)
+{
+	Synod__Command__Revision revision;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+
+	synod__command__revision__init(&revision);
+	revision.definition = codec_lend(stored);
+	codec_wrap(&command.base, &revision.base);
+	return command_level(&command);
+}
+
+static void test_the_most_tables_fit_with_40_columns(void **state)
+{
+	struct world *w = *state;
+	struct blob *stored = stored_definition_pack(&w->a.d);
+	char name[32];
+
+	assert_true(level_of_definition(blob_bytes(stored)) <
+		    LEVEL_COMPRESSION);
+	blob_unref(stored);
+	for (uint32_t id = 2; id <= LIMIT_TABLES; id++) {
+		(void)snprintf(name, sizeof name, "table_%u", id);
+		Synod__Definition__Table *t =
+			declare_table(&w->a, w->a.d.syncs[0], id, name);
+
+		while (t->n_fields < 40) {
+			(void)snprintf(name, sizeof name, "column_%zu_%u",
+				       t->n_fields, id % 50);
+			declare_field(&w->a, t, name);
+		}
+	}
+	assert_int_equal(
+		stored_definition_check(&w->a.d, LEVEL_COMPRESSION - 1, NULL),
+		ERR_LIMIT);
+	assert_int_equal(
+		stored_definition_check(&w->a.d, LEVEL_COMPRESSION, NULL), 0);
+	stored = stored_definition_pack(&w->a.d);
+	assert_int_equal(level_of_definition(blob_bytes(stored)),
+			 LEVEL_COMPRESSION);
+	assert_null(stored_definition_unpack(
+		(struct bytes){stored->data, stored->len - 1}, NULL));
+	blob_unref(stored);
+
+	assert_int_equal(give(w, 0, ""), 0);
+	struct catalog *c = catalog_load(&w->kv);
+
+	assert_true(
+		definition_same(&catalog_definition(c)->base, &w->a.d.base));
+	catalog_free(c);
 }
 
 static void test_the_oldest_revisions_go(void **state)
@@ -287,6 +341,7 @@ int main(void)
 		TEST(test_a_stale_base_is_refused),
 		TEST(test_a_bad_definition_changes_nothing),
 		TEST(test_too_long_texts_are_refused),
+		TEST(test_the_most_tables_fit_with_40_columns),
 		TEST(test_the_oldest_revisions_go),
 		TEST(test_an_old_text_stays_until_it_is_obsolete),
 		TEST(test_a_dropped_table_is_known_until_it_is_purged),

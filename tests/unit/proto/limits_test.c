@@ -19,6 +19,10 @@ static void test_limits_an_entry_fits_every_queue_it_passes(void **state)
 	assert_true(largest <= LIMIT_COMMIT_BYTES);
 	assert_true(largest <= LIMIT_APPLY_BYTES);
 	assert_true(largest <= LIMIT_APPLY_LAG_BYTES);
+	/* A revision has the file, the compiled definition and a message. */
+	assert_true(LIMIT_DEFINITION_BYTES + LIMIT_COMPILED_STORED_BYTES +
+			    (size_t)4 * LIMIT_MESSAGE_BYTES <=
+		    largest);
 }
 
 static void test_limits_a_frame_holds_an_entry_and_more(void **state)

@@ -2,10 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/catalog.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
+#include "proto/limits.h"
 #include "proto/lookup.h"
 
 /* A plan line lists about this many bytes of table names. */
@@ -572,6 +574,45 @@ static void report_none(struct compile *c, struct sync_work *w,
 		config_problem_note(c->problems, "%.400s", l.text);
 }
 
+/* Counts by name, since describing thousands of tables takes long, and a mirror
+ * would create them. Tables that the active sync leaves out do not count. */
+static bool check_room(struct compile *c, const struct sync_work *w,
+		       const struct define_table *item, const struct found *f)
+{
+	for (size_t i = 0; i < f->n; i++)
+		c->n_selected += !absent_find_left_out(
+			w->old, f->tables[i].called[0].text);
+	if (c->n_selected <= LIMIT_TABLES)
+		return true;
+	config_problem_add(
+		c->problems, item->node->place, PROBLEM_LIMIT,
+		"all syncs together would have %zu tables, and the limit is %d; "
+		"exclude some with 'except', or use a second cluster",
+		c->n_selected, LIMIT_TABLES);
+	return false;
+}
+
+/* A table that appears later must not keep the sync from being revised. */
+static void try_new_table(struct compile *c, struct sync_work *w,
+			  const struct define_table *t)
+{
+	const size_t n = catalog_count_tables(c->env->current) -
+			 c->only_sync->n_tables + w->out->n_tables +
+			 c->n_missing;
+	struct line why = {0};
+
+	if (n < LIMIT_TABLES) {
+		try_table(c, w, t);
+		return;
+	}
+	line_put(&why,
+		 "the cluster has reached its limit of %d tables; "
+		 "exclude this or another table with 'except'",
+		 LIMIT_TABLES);
+	resolve_exclude_table(c, w->out, t->called[0].text,
+			      arena_strdup(c->arena, why.text));
+}
+
 static void take_pattern(struct compile *c, struct sync_work *w,
 			 const struct define_table *item, bool is_last)
 {
@@ -579,6 +620,8 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 	struct found f;
 
 	search_tables(c, w->text, item, &f);
+	if (!c->only_sync && !check_room(c, w, item, &f))
+		return;
 	for (size_t i = 0; i < f.n; i++)
 		compile_queue_table(c, w->text, &f.tables[i]);
 	compile_fetch_queued(c);
@@ -587,7 +630,10 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 	s->left_out = arena_widen(c->arena, s->left_out, s->n_left_out,
 				  f.n + f.n_lone + 1, sizeof s->left_out[0]);
 	for (size_t i = 0; i < f.n; i++)
-		try_table(c, w, &f.tables[i]);
+		if (c->only_sync)
+			try_new_table(c, w, &f.tables[i]);
+		else
+			try_table(c, w, &f.tables[i]);
 	if (is_last && w->out->n_tables == 0 && !c->is_broken &&
 	    create_count_missing(c, w->text->name) == 0)
 		report_none(c, w, item, &f);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "cluster/core/catalog.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
 #include "node/define/common/lend.h"
@@ -332,6 +333,10 @@ void resolve_syncs(struct compile *c)
 		take_written_tables(c, &work[i], written[i]);
 	}
 	c->first_matched_id = c->out->next_table_id;
+	c->n_selected = catalog_count_tables(c->out);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		c->n_selected += work[i].out->n_tables +
+				 create_count_missing(c, d->syncs[i].name);
 	for (size_t i = 0; i < d->n_syncs; i++)
 		resolve_patterns(c, &work[i]);
 	for (size_t i = 0; i < d->n_syncs; i++)
