@@ -151,6 +151,8 @@ enum {
 	/* The changes of a batch, a large definition and the column lists in a
 	 * position may be compressed. */
 	LEVEL_COMPRESSION = 6,
+	/* A PostgreSQL connection may have `standby` and `capture_from`. */
+	LEVEL_STANDBY = 6,
 	/* A sync may have `large_transactions`. */
 	LEVEL_SPLITS = 6,
 	/* A skipped target resynchronizes only the tables that have changed. */

@@ -97,6 +97,11 @@ struct connector_read {
 	 * or adopted; otherwise NULL. Called before `next`, it adds the rows
 	 * that others have written with a key of the table. */
 	void (*include_foreign)(struct reader_handle *h);
+	/* Optional. Lets `next` and the checksums read the connection's
+	 * standby, if it has a usable one. They then see only what was
+	 * committed before this call. All other functions keep reading the
+	 * primary. */
+	void (*allow_standby)(struct reader_handle *h);
 	/* Optional. In any order; afterwards `next` must not be called. */
 	int (*find_by)(struct reader_handle *h,
 		       const struct reader_match *match,

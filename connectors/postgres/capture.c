@@ -27,7 +27,7 @@ int pg_capture_side(struct capture_handle *h, struct err *e)
 	return pg_session_acquire(&h->side, &spec, e);
 }
 
-/* A standby decodes nothing (PostgreSQL 15), and its slots are not ours. */
+/* The publication and the nudges need a primary, wherever the slot is. */
 static int check_server(struct capture_handle *h, struct err *e)
 {
 	PGresult *r;
@@ -41,8 +41,8 @@ static int check_server(struct capture_handle *h, struct err *e)
 	if (PQgetvalue(r, 0, 0)[0] == 't')
 		error = err_set(
 			e, ERR_BUSY,
-			"%s is currently a standby; changes can be captured "
-			"only from a primary; set host to the primary",
+			"%s is currently a standby; set host to the primary, "
+			"and name a standby in option standby",
 			h->options.host);
 	else if (strcmp(PQgetvalue(r, 0, 1), "logical") != 0)
 		error = err_set(
@@ -76,7 +76,7 @@ int pg_capture_open(const struct capture_setup *setup,
 	if (!error)
 		error = check_server(h, e);
 	if (!error)
-		error = pg_slot_free(&h->side, &h->options, setup->epoch, e);
+		error = pg_capture_free_slot(h, e);
 	if (error) {
 		pg_capture_close(h);
 		return error;
@@ -141,6 +141,7 @@ void pg_capture_close(struct capture_handle *h)
 	heartbeat_query_stop(h->heartbeat);
 	pg_stream_close(&h->stream);
 	pg_session_release(&h->side);
+	pg_standby_close(&h->standby.standby);
 	wait_bell_close(&h->bell);
 	pg_relation_free_all(&h->relations);
 	tracker_close(&h->tracker);
@@ -179,6 +180,8 @@ void pg_capture_figures(struct capture_handle *h, struct capture_figures *out)
 	loader_figures(&h->loader, &h->figures);
 	*out = h->figures;
 	pg_spans_figures(h, out);
+	if (h->options.captures_standby)
+		out->retained_bytes = h->standby.retained_bytes;
 	out->silent_ms = h->is_streaming ? wait_now_ms() - h->heard_ms : 0;
 }
 

@@ -10,6 +10,7 @@
  *   capture_gone.c     a table that was renamed or dropped
  *   capture_spans.c  a load whose rows targets read from the source
  *   capture_check.c  periodic checks of the slot and the catalog
+ *   capture_standby.c  the slot, which may be on a standby
  *   capture_message.c  logical decoding messages
  *   capture_poll.c   the loop over stream, load and clock
  *
@@ -20,6 +21,7 @@
 #include "connectors/common/stream/resync.h"
 #include "connectors/postgres/altered.h"
 #include "connectors/postgres/capture_spans.h"
+#include "connectors/postgres/capture_standby.h"
 #include "connectors/postgres/load.h"
 #include "connectors/postgres/moved.h"
 #include "connectors/postgres/position.h"
@@ -71,6 +73,7 @@ struct capture_handle {
 	struct options options;
 	struct wait_bell bell;
 	struct session side; /* everything that is not the stream */
+	struct capture_standby standby;
 	struct heartbeat_query *heartbeat; /* or NULL */
 	struct {
 		/* Packed; of the open transaction, until it ends or is cut. */

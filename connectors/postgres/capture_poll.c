@@ -72,7 +72,7 @@ void pg_capture_push(struct capture_handle *h, int64_t *since_ms)
 	pg_stream_ask(&h->stream);
 	h->asked_ms = ms;
 	if (ms - *since_ms > CAPTURE_NUDGE_MS) {
-		pg_load_nudge(&h->side);
+		(void)pg_load_nudge(&h->side, NULL);
 		*since_ms = ms;
 	}
 }
@@ -317,6 +317,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	if (n == 0)
 		n = pg_capture_check(h, e);
 	if (n == 0)
+		n = pg_capture_watch_standby(h, e);
+	if (n == 0)
 		n = pg_capture_report_drained(h, e);
 	if (n == 0)
 		n = pg_capture_prune_writers(h, e);
@@ -329,6 +331,10 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		n = describe_tables(h);
 	if (!n)
 		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
+	const int promoted = n > 0 ? pg_capture_check_promotion(h, e) : 0;
+
+	if (promoted)
+		n = promoted;
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		pg_session_close(&h->side);

@@ -119,9 +119,9 @@ static int find_past(struct capture_handle *h, const struct position *p,
 	int error =
 		pg_publication_look(&h->side, &spec, &h->schema_arena, &now, e);
 	if (!error)
-		error = pg_slot_look(&h->side, &h->options, &slot, e);
+		error = pg_capture_look_slot(h, &slot, e);
 	if (!error && slot.is_there && !slot.is_lost && !slot.is_foreign &&
-	    now.oid && now.oid == p->publication)
+	    !slot.is_synced && now.oid && now.oid == p->publication)
 		*lsn = slot.confirmed_lsn;
 	return error;
 }
@@ -132,7 +132,7 @@ static int take_over(struct capture_handle *h, struct position *p,
 	struct stream_identity now;
 	uint64_t lsn = 0;
 
-	int error = pg_slot_free(&h->side, &h->options, h->setup.epoch, e);
+	int error = pg_capture_free_slot(h, e);
 	if (!error)
 		error = pg_capture_identify(h, p, &now, e);
 	const int kind =

@@ -41,13 +41,13 @@ static void close_snapshot(struct spans *s)
 	free(s->snapshot);
 	s->snapshot = NULL;
 	pg_fetch_point_free(&s->point);
-	s->is_open = s->is_worn = s->is_all_told = false;
+	s->is_open = s->is_on_standby = s->is_worn = s->is_all_told = false;
 }
 
 /* It does not see all that it has to yet; the session serves for the next. */
 static void leave_snapshot(struct spans *s)
 {
-	if (pg_session_run(&s->session, "rollback", NULL))
+	if (s->is_on_standby || pg_session_run(&s->session, "rollback", NULL))
 		close_snapshot(s);
 }
 
@@ -67,9 +67,9 @@ void pg_spans_free(struct spans *s)
 	*s = (struct spans){0};
 }
 
-static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
+static int begin_snapshot(struct capture_handle *h, struct session *s,
+			  PGresult **r, struct err *e)
 {
-	struct session *s = &h->spans.session;
 	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
@@ -91,6 +91,41 @@ static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
 					r, e);
 }
 
+/* These two return 1 if h->spans.session has a snapshot now. */
+static int export_on_primary(struct capture_handle *h, PGresult **r,
+			     struct err *e)
+{
+	struct spans *s = &h->spans;
+	const int error = begin_snapshot(h, &s->session, r, e);
+
+	if (!error)
+		return 1;
+	close_snapshot(s);
+	if (error == ERR_CLOSED)
+		return error;
+	/* No session to spare: that is no reason to stop. */
+	s->is_on = h->loader.is_external = false;
+	return 0;
+}
+
+/* It takes over the session that has seen the standby pass the mark. */
+static int export_on_standby(struct capture_handle *h, PGresult **r,
+			     struct err *e)
+{
+	struct session *from = &h->load.standby.standby.session;
+	struct err why = {0};
+	const int rc = pg_load_check_standby(
+		h, begin_snapshot(h, from, r, &why), &why, e);
+
+	if (rc <= 0)
+		return rc;
+	close_snapshot(&h->spans);
+	h->spans.session = *from;
+	h->spans.is_on_standby = true;
+	*from = (struct session){0};
+	return 1;
+}
+
 /* 1: it is open; 0: not now, try again. */
 static int open_snapshot(struct capture_handle *h,
 			 const struct position_table *at, struct err *e)
@@ -101,15 +136,20 @@ static int open_snapshot(struct capture_handle *h,
 	if (wait_now_ms() - s->begun_ms < LOAD_RETRY_MS)
 		return 0;
 	s->begun_ms = s->touched_ms = s->pushed_ms = wait_now_ms();
-	int n = begin_snapshot(h, &r, e);
-	if (n && n != ERR_CLOSED) {
-		/* No session to spare: that is no reason to stop. */
-		close_snapshot(s);
-		s->is_on = h->loader.is_external = false;
-		return 0;
+	int n = pg_load_choose_server(h, e);
+
+	if (n == LOAD_ON_STANDBY)
+		n = export_on_standby(h, &r, e);
+	else if (n == LOAD_ON_PRIMARY)
+		n = export_on_primary(h, &r, e);
+	if (n <= 0) {
+		PQclear(r);
+		return n;
 	}
-	if (!n)
-		n = pg_fetch_judge(r, &h->side, &h->load.history, &s->point, e);
+	n = pg_fetch_judge(s->is_on_standby ? h->load.standby.passed.snapshot
+					    : pg_fetch_snapshot(r),
+			   &h->side, &h->load.history, &s->point, e);
+	pg_load_leave_standby(&h->load.standby);
 	const int error =
 		n > 0 ? pg_load_flush(&h->load, &h->side, &s->point, e) : 0;
 	if (error)
@@ -383,7 +423,8 @@ static int tell_span(struct capture_handle *h, struct position_table *at,
 					  .snapshot = text_of(s->snapshot),
 					  .after = span_of(&s->after),
 					  .upto = span_of(&told->upto),
-					  .without = span_of(&without)};
+					  .without = span_of(&without),
+					  .is_on_standby = s->is_on_standby};
 		write_span_change(w, at->id, &span);
 		s->is_burst = ++s->n < SPANS_AHEAD;
 		s->after.len = 0;
@@ -495,6 +536,12 @@ int pg_spans_step(struct capture_handle *h, struct position_table *at,
 {
 	int n = step_spans(h, at, w, e);
 
+	/* A standby may cancel a query or go away, and the load goes on. */
+	if (n < 0 && n != ERR_CLOSED && h->spans.is_on_standby && e) {
+		pg_standby_rest(&h->options, e);
+		begin_anew(h);
+		return 0;
+	}
 	/* Its session may stand in the middle of an answer. */
 	if (n == ERR_CLOSED && h->spans.is_open)
 		begin_anew(h);

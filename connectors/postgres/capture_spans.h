@@ -39,6 +39,7 @@ struct spans {
 	bool is_on;             /* the table at hand is loaded so */
 	struct session session; /* holds the snapshot */
 	bool is_open;           /* there is one */
+	bool is_on_standby;
 	char token[64];
 	char *snapshot;
 	struct fetch_point point;

@@ -166,25 +166,21 @@ static int begin_first(struct capture_handle *h,
 {
 	h->at.system_id = now->system_id;
 	h->at.timeline = now->timeline;
-	/* A slot of ours without a position is left over from a life that
-	 * nobody remembers. */
-	int error = pg_gap_drop_slot(&h->side, &h->options, e);
-	if (!error)
-		error = pg_slot_create(&h->side, &h->options, &h->at.lsn, e);
-	return error;
+	return pg_capture_create_slot(h, &h->at.lsn, e);
 }
 
 int pg_capture_look_gap(struct capture_handle *h, const struct position *at,
 			const struct stream_identity *now, struct err *e)
 {
 	const struct publication_spec spec = publication_of(h);
-	const struct gap_spec gap = {.at = at,
-				     .now = now,
-				     .publication = &spec,
-				     .tables = h->setup.tables,
-				     .arena = &h->schema_arena};
+	struct gap_spec gap = {.at = at,
+			       .now = now,
+			       .publication = &spec,
+			       .tables = h->setup.tables,
+			       .arena = &h->schema_arena};
+	const int error = pg_capture_slot_session(h, &gap.slot_session, e);
 
-	return pg_gap_look(&h->side, &gap, e);
+	return error ? error : pg_gap_look(&h->side, &gap, e);
 }
 
 /* One that is gone, or has another name, is no longer found in the publication
@@ -286,7 +282,7 @@ static int begin_again(struct capture_handle *h,
 		return error;
 	if (kind)
 		return kind < 0 ? kind : ERR_GAP;
-	error = pg_slot_look(&h->side, &h->options, &slot, e);
+	error = pg_capture_look_slot(h, &slot, e);
 	if (error)
 		return error;
 	if (h->at.timeline != now->timeline && h->at.lsn > now->branch_lsn)
@@ -304,7 +300,10 @@ int pg_capture_stream(struct capture_handle *h, const struct position *at,
 	char name[SLOT_NAME_BYTES];
 
 	pg_slot_reader_name(name, &h->options, h->setup.epoch);
-	const struct session_spec spec = {.options = &h->options,
+	const struct options o = h->options.captures_standby
+					 ? pg_options_of_standby(&h->options)
+					 : h->options; /* borrows */
+	const struct session_spec spec = {.options = &o,
 					  .bell = &h->bell,
 					  .kind = SESSION_REPLICATION,
 					  .name = name,
@@ -312,6 +311,8 @@ int pg_capture_stream(struct capture_handle *h, const struct position *at,
 	int error = pg_stream_open(&h->stream, &spec, now, e);
 	if (!error && at->lsn && at->system_id == now->system_id)
 		error = pg_stream_branch(&h->stream, at->timeline, now, e);
+	if (!error && h->options.captures_standby)
+		error = pg_capture_identify_standby(h, now, e);
 	return error;
 }
 
@@ -332,7 +333,7 @@ int pg_capture_refuse_former_primary(struct capture_handle *h,
 	/* The replication connection reports the timeline to any role. */
 	if (error != ERR_PERMISSION && (error || timeline >= at->timeline))
 		return error;
-	error = pg_slot_look(&h->side, &h->options, &slot, e);
+	error = pg_capture_look_slot(h, &slot, e);
 	if (error || !slot.is_there)
 		return error;
 	error = pg_capture_stream(h, at, &now, e);
@@ -353,6 +354,7 @@ int pg_capture_refuse_former_primary(struct capture_handle *h,
 static void reset_capture(struct capture_handle *h)
 {
 	pg_stream_close(&h->stream);
+	pg_load_leave_standby(&h->load.standby);
 	pg_relation_free_all(&h->relations);
 	pg_position_free(&h->at);
 	h->txn = (struct capture_txn){0};
@@ -381,7 +383,7 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = pg_capture_refuse_former_primary(h, &h->at, e);
 	if (!error)
-		error = pg_slot_free(&h->side, &h->options, h->setup.epoch, e);
+		error = pg_capture_free_slot(h, e);
 	/* A schema that is created later would outdate the whole cache. */
 	if (!error)
 		error = pg_checkpoint_ensure(&h->side, &h->options, e);
@@ -472,6 +474,7 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 		/* Broken or not: the next try begins with new connections. */
 		pg_stream_close(&h->stream);
 		pg_session_close(&h->side);
+		pg_standby_close(&h->standby.standby);
 		return error;
 	}
 	h->is_streaming = true;

@@ -741,15 +741,19 @@ void pg_fetch_point_free(struct fetch_point *p)
 	*p = (struct fetch_point){0};
 }
 
-int pg_fetch_judge(const PGresult *r, struct session *s,
+const char *pg_fetch_snapshot(const PGresult *r)
+{
+	return PQgetvalue(r, 0, FETCH_SNAPSHOT);
+}
+
+int pg_fetch_judge(const char *snapshot, struct session *s,
 		   const struct history *h, struct fetch_point *out,
 		   struct err *e)
 {
 	struct fetch_point p = {0};
 	PGresult *lsn;
 
-	if (!pg_history_snapshot_parse(PQgetvalue(r, 0, FETCH_SNAPSHOT),
-				       &p.snapshot))
+	if (!pg_history_snapshot_parse(snapshot, &p.snapshot))
 		return err_set(e, ERR_CORRUPT,
 			       "the server returned an invalid "
 			       "snapshot" ADVICE_RECURS);

@@ -134,9 +134,11 @@ struct fetch_point {
 	/* The stream cannot get there until the server flushes more WAL. */
 	bool is_unflushed;
 };
-/* Right behind the call that gave it. 1; 0: the history does not reach back so
- * far, read the rows again. */
-int pg_fetch_judge(const PGresult *r, struct session *s,
+/* The text of an answer's snapshot. */
+const char *pg_fetch_snapshot(const PGresult *r);
+/* Right behind the call that gave it, on the primary. 1; 0: the history does
+ * not reach back so far, read the rows again. */
+int pg_fetch_judge(const char *snapshot, struct session *s,
 		   const struct history *h, struct fetch_point *out,
 		   struct err *e);
 void pg_fetch_point_free(struct fetch_point *p);

@@ -50,6 +50,9 @@ static const char *why_lost(const struct slot_state *slot)
 	if (strcmp(slot->lost_for, "idle_timeout") == 0)
 		return "it was inactive for longer than "
 		       "idle_replication_slot_timeout";
+	if (strcmp(slot->lost_for, "rows_removed") == 0)
+		return "the primary removed catalog rows that it needed; set "
+		       "hot_standby_feedback and primary_slot_name on the standby";
 	if (slot->lost_for[0] && strcmp(slot->lost_for, "wal_removed") != 0)
 		return slot->lost_for;
 	return "it fell further behind than max_slot_wal_keep_size allows";
@@ -76,7 +79,12 @@ static int look_slot(struct session *s, const struct gap_spec *p, struct err *e)
 	int error = pg_slot_look(s, o, &slot, e);
 	if (error)
 		return error;
-	if (!slot.is_there && p->at->timeline != p->now->timeline)
+	if (slot.is_synced)
+		err_set(e, ERR_GAP,
+			"replication slot %s is on the primary, and cannot be "
+			"moved to the standby",
+			o->slot);
+	else if (!slot.is_there && p->at->timeline != p->now->timeline)
 		err_set(e, ERR_GAP,
 			"%s was promoted and has all captured changes, but "
 			"replication slot %s did not fail over; "
@@ -173,7 +181,7 @@ int pg_gap_look(struct session *s, const struct gap_spec *p, struct err *e)
 	}
 	kind = look_identity(PQhost(s->conn), p, e);
 	if (kind == GAP_NONE)
-		kind = look_slot(s, p, e);
+		kind = look_slot(p->slot_session ? p->slot_session : s, p, e);
 	if (kind == GAP_NONE)
 		kind = look_publication(s, p, e);
 	return kind;

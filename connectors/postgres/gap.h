@@ -24,6 +24,7 @@ struct gap_spec {
 	const struct publication_spec *publication;
 	const struct connector_table *tables; /* one a table of it */
 	struct arena *arena;
+	struct session *slot_session; /* NULL: the slot is on the primary */
 };
 /* A gap_kind or an error; what was lost is in e, as ERR_GAP. Changes nothing.
  * GAP_NONE: as far as it can be told before the stream is read. */

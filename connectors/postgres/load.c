@@ -77,6 +77,7 @@ static int may_read_table(struct capture_handle *h,
 static int begin_table_load(struct capture_handle *h,
 			    const struct connector_table *t, struct err *e)
 {
+	pg_load_forget_marks(&h->load.standby);
 	pg_spans_choose(h, position_find(&h->at.tables, t->table->id));
 	return 0;
 }
@@ -84,6 +85,12 @@ static int begin_table_load(struct capture_handle *h,
 /* -- reading --------------------------------------------------------------- */
 static const char nudge_sql[] =
 	"select pg_logical_emit_message(true, 'synod', '')";
+
+static bool is_session_broken(int error)
+{
+	return error == ERR_NETWORK || error == ERR_TIMEOUT ||
+	       error == ERR_CLOSED;
+}
 
 int pg_load_flush(struct load *l, struct session *s,
 		  const struct fetch_point *point, struct err *e)
@@ -94,16 +101,19 @@ int pg_load_flush(struct load *l, struct session *s,
 		return 0;
 	const int error = pg_session_run(s, nudge_sql, &why);
 
-	if (error == ERR_NETWORK || error == ERR_TIMEOUT || error == ERR_CLOSED)
+	if (is_session_broken(error))
 		return err_set(e, error, "%s", why.text);
 	l->is_flush_denied = error != 0;
 	return 0;
 }
 
-void pg_load_nudge(struct session *s)
+int pg_load_nudge(struct session *s, struct err *e)
 {
+	struct err why = {0};
+	const int error = pg_session_run(s, nudge_sql, &why);
+
 	/* If the source is read-only, the stream moves when others write. */
-	(void)pg_session_run(s, nudge_sql, NULL);
+	return is_session_broken(error) ? err_copy(e, &why) : 0;
 }
 
 /* Unless a table is being resynchronized, its history begins with the look-up,
@@ -118,15 +128,16 @@ static bool lacks_earlier_commit(struct capture_handle *h,
 }
 
 /* Relates a new result to the stream. Returns 0 if the history cannot decide
- * which of its rows are outdated. */
+ * which of its rows are outdated. `mark` replaces the result's own snapshot,
+ * unless it is NULL. */
 static int accept_result(struct capture_handle *h, struct load_read *r,
-			 struct err *e)
+			 const char *mark, struct err *e)
 {
 	struct load *l = &h->load;
 	struct load_result *result = &l->results[r->purpose];
 	const struct history_snapshot *snapshot = &result->point.snapshot;
-	int rc = pg_fetch_judge(result->rows, &h->side, &l->history,
-				&result->point, e);
+	int rc = pg_fetch_judge(mark ? mark : pg_fetch_snapshot(result->rows),
+				&h->side, &l->history, &result->point, e);
 
 	if (snapshot->xmax > l->newest_xid)
 		l->newest_xid = snapshot->xmax;
@@ -137,7 +148,7 @@ static int accept_result(struct capture_handle *h, struct load_read *r,
 	rc = pg_load_flush(l, &h->side, &result->point, e);
 	if (rc)
 		return rc;
-	uint64_t xmin = snapshot->xmin;
+	uint64_t xmin = pg_load_keep_marks(&l->standby, snapshot->xmin);
 
 	if (h->loader.is_external && l->retained_xmin < xmin)
 		xmin = l->retained_xmin;
@@ -158,11 +169,22 @@ static int select_chunk(struct capture_handle *h, struct load_read *r,
 	const struct fetch_from from = {.key = r->after,
 					.limit = (uint32_t)r->limit,
 					.arena = &r->arena};
-	int rc = pg_fetch_behind(&f, &h->side, &from,
-				 &h->load.results[r->purpose].rows, e);
+	struct load_standby *s = &h->load.standby;
+	PGresult **rows = &h->load.results[r->purpose].rows;
+	struct err why = {0};
+	int rc = pg_load_choose_server(h, e);
 
-	if (rc == 0)
-		rc = accept_result(h, r, e);
+	if (rc == LOAD_ON_STANDBY) {
+		rc = pg_fetch_behind(&f, &s->standby.session, &from, rows,
+				     &why);
+		rc = pg_load_check_standby(h, rc, &why, e);
+		if (rc > 0)
+			rc = accept_result(h, r, s->passed.snapshot, e);
+	} else if (rc == LOAD_ON_PRIMARY) {
+		rc = pg_fetch_behind(&f, &h->side, &from, rows, e);
+		if (rc == 0)
+			rc = accept_result(h, r, NULL, e);
+	}
 	r->is_last = r->n_rows < r->limit;
 	return rc;
 }
@@ -179,7 +201,7 @@ static int select_by_keys(struct capture_handle *h, struct load_read *r,
 				&h->load.results[r->purpose].rows, e);
 
 	if (rc == 0)
-		rc = accept_result(h, r, e);
+		rc = accept_result(h, r, NULL, e);
 	/* pg_load_step does the same for all errors of the load. */
 	return r->purpose == LOAD_LOOKUP ? pg_capture_excuse_read(h, &f, rc)
 					 : rc;
@@ -294,6 +316,7 @@ void pg_load_free(struct capture_handle *h)
 {
 	loader_free(&h->loader);
 	pg_fetch_point_free(&h->load.results[LOAD_INITIAL].point);
+	pg_load_leave_standby(&h->load.standby);
 	history_free(&h->load.history);
 	free(h->load.writers);
 }
@@ -368,6 +391,8 @@ static int step_initial_load(struct capture_handle *h,
 	int rc = l->chunk.is_open ? may_read_table(h, l->table, e)
 				  : loader_choose(l, e);
 
+	if (!l->table)
+		pg_load_leave_standby(&h->load.standby);
 	if (rc <= 0)
 		return rc;
 	rc = pg_capture_side(h, e);

@@ -9,6 +9,7 @@
 
 #include "connectors/common/stream/loader.h"
 #include "connectors/postgres/fetch.h"
+#include "connectors/postgres/load_standby.h"
 #include "connectors/postgres/position.h"
 #include "connectors/postgres/rows.h"
 
@@ -33,6 +34,7 @@ struct load {
 	/* The snapshot of the spans needs the history from this ID on. */
 	uint64_t retained_xmin;
 	bool is_flush_denied;
+	struct load_standby standby;
 	/* Transactions of the stream that may not be visible yet. */
 	struct load_writer *writers;
 	size_t n_writers, cap_writers;
@@ -53,8 +55,9 @@ bool pg_load_is_due(const struct capture_handle *h);
  * 1 if the batch must end here, 0, or an error. */
 int pg_load_step(struct capture_handle *h, const struct load_room *room,
 		 struct err *e);
-/* Writes to the WAL, so that the stream of an idle server moves on. */
-void pg_load_nudge(struct session *s);
+/* Writes to the WAL, so that the stream of an idle server moves on. Fails only
+ * if the session is broken. */
+int pg_load_nudge(struct session *s, struct err *e);
 /* Does that at once if the stream cannot reach the point otherwise: an idle
  * server does not flush WAL that no commit waits for. Fails only if the session
  * is broken. */

@@ -23,6 +23,7 @@ static const char *const binding_words[] = {"disable", "prefer", "require",
 					    NULL};
 static const char *const partitions_words[] = {"root", "tables", NULL};
 static const char *const messages_words[] = {"ignore", "capture", NULL};
+static const char *const server_words[] = {"primary", "standby", NULL};
 static const char *const commit_words[] = {
 	"auto", "on", "off", "local", "remote_write", "remote_apply", NULL};
 
@@ -39,6 +40,17 @@ const struct connector_option pg_options_list[] = {
 	 .preset = "5432",
 	 .is_number = true,
 	 .is_address = true},
+	{.name = "standby",
+	 .doc = "Physical standby that initial loads and verifications read "
+		"instead of the primary, as HOST or HOST:PORT. While it is down "
+		"or more than 10 s behind, they read the primary.",
+	 .level = LEVEL_STANDBY},
+	{.name = "capture_from",
+	 .doc = "Server that has the replication slot and decodes the WAL. The "
+		"default is primary; standby needs option standby and "
+		"PostgreSQL 16 or later. Changing it resynchronizes all tables.",
+	 .words = server_words,
+	 .level = LEVEL_STANDBY},
 	{.name = "database",
 	 .doc = "Name of the database.",
 	 .is_required = true,
@@ -206,6 +218,68 @@ static int read_sessions(struct options *o, const struct option_source *s,
 		       PARTS_MAX);
 }
 
+/* An IPv6 address has several colons, and needs brackets before a port. */
+static bool split_standby(struct options *o)
+{
+	const char *host = o->standby, *port = strchr(host, ':');
+	size_t len = port ? (size_t)(port - host) : strlen(host);
+
+	if (host[0] == '[') {
+		len = strcspn(++host, "]");
+		if (!host[len] || (host[len + 1] && host[len + 1] != ':'))
+			return false;
+		port = host[len + 1] ? host + len + 1 : NULL;
+	} else if (port && strchr(port + 1, ':')) {
+		len = strlen(host);
+		port = NULL;
+	}
+	port = port ? port + 1 : o->port;
+	const unsigned long number = strtoul(port, NULL, 10);
+
+	snprintf(o->standby_host, sizeof o->standby_host, "%.*s", (int)len,
+		 host);
+	snprintf(o->standby_port, sizeof o->standby_port, "%u",
+		 (unsigned)(uint16_t)number);
+	return len > 0 && !strpbrk(o->standby, ", ") &&
+	       !port[strspn(port, "0123456789")] && number >= 1 &&
+	       number <= UINT16_MAX;
+}
+
+static int read_standby(struct options *o, const struct option_source *s,
+			struct err *e)
+{
+	const char *from = option_find(s, "capture_from");
+	const int error =
+		option_copy(o->standby, sizeof o->standby, s, "standby", e);
+
+	if (error)
+		return error;
+	o->captures_standby = from && strcmp(from, "standby") == 0;
+	if (o->standby[0] && !split_standby(o))
+		return err_set(e, ERR_INVALID,
+			       "option standby must name one server; write "
+			       "HOST or HOST:PORT");
+	if (o->captures_standby && !o->standby[0])
+		return err_set(e, ERR_INVALID,
+			       "capture_from: standby requires option standby; "
+			       "add it, and keep the primary in option host");
+	if (o->captures_standby && o->after_slot[0])
+		return err_set(
+			e, ERR_INVALID,
+			"option after_slot cannot be used with "
+			"capture_from: standby; capture from the primary");
+	return 0;
+}
+
+struct options pg_options_of_standby(const struct options *o)
+{
+	struct options there = *o;
+
+	memcpy(there.host, o->standby_host, sizeof there.host);
+	memcpy(there.port, o->standby_port, sizeof there.port);
+	return there;
+}
+
 int pg_options_read(struct options *o, const struct connector_target *t,
 		    struct err *e)
 {
@@ -243,6 +317,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 				    "synchronous_commit", e);
 	if (!error)
 		error = read_after(o, &s, e);
+	if (!error)
+		error = read_standby(o, &s, e);
 	if (!error)
 		error = read_sessions(o, &s, e);
 	if (!error)

@@ -19,6 +19,10 @@ extern const struct connector_option pg_options_list[];
 
 struct options {
 	char host[OPTIONS_TEXT_MAX], port[8];
+	/* As it was written, or ""; and its two parts. */
+	char standby[OPTIONS_TEXT_MAX];
+	char standby_host[OPTIONS_TEXT_MAX], standby_port[8];
+	bool captures_standby;
 	char database[OPTIONS_NAME_MAX], user[OPTIONS_NAME_MAX];
 	struct sql_login login;
 	char sslmode[16], channel_binding[16], ca[OPTIONS_TEXT_MAX];
@@ -39,6 +43,8 @@ struct options {
 /* ERR_INVALID names the option; ERR_NOTFOUND the secret. */
 int pg_options_read(struct options *o, const struct connector_target *t,
 		    struct err *e);
+/* Returns a copy with the standby as its only host. It borrows the login. */
+struct options pg_options_of_standby(const struct options *o);
 void pg_options_clear(struct options *o);
 
 #endif

@@ -24,6 +24,7 @@
 #include "connectors/postgres/session_pool.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/postgres/standby.h"
 #include "connectors/postgres/types.h"
 
 /* A session for one call. */
@@ -300,6 +301,26 @@ static int postgres_check_new(const struct connector_target *t,
 	return visit_to_check(t, p, pg_preflight_new, e);
 }
 
+static int drop_slot(struct session *s, const struct options *o, struct err *e)
+{
+	const int error = pg_slot_free(s, o, UINT64_MAX, e);
+
+	return error ? error : pg_slot_drop(s, o, e);
+}
+
+static int drop_standby_slot(struct visit *v, struct err *e)
+{
+	const struct session_spec spec = {.options = &v->options,
+					  .name = "synod"};
+	struct standby s = {0};
+	int error = pg_standby_open_for_slot(&s, &spec, &v->session, e);
+
+	if (!error)
+		error = drop_slot(&s.session, &v->options, e);
+	pg_standby_close(&s);
+	return error;
+}
+
 static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 			   struct err *e)
 {
@@ -312,9 +333,9 @@ static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 		error = pg_checkpoint_forget(&v.session, &v.options, t->cluster,
 					     task_id, e);
 	} else {
-		error = pg_slot_free(&v.session, &v.options, UINT64_MAX, e);
-		if (!error)
-			error = pg_slot_drop(&v.session, &v.options, e);
+		error = drop_slot(&v.session, &v.options, e);
+		if (!error && v.options.captures_standby)
+			error = drop_standby_slot(&v, e);
 		if (!error)
 			error = pg_publication_drop(&v.session, &v.options, e);
 	}
@@ -474,6 +495,7 @@ const struct connector connector_postgres = {
 	.read.find = pg_reader_find,
 	.read.referrers = pg_reader_referrers,
 	.read.find_by = pg_reader_find_by,
+	.read.allow_standby = pg_reader_allow_standby,
 	.read.seek = pg_reader_seek,
 	.read.select = pg_reader_select,
 	.read.checksum_start = pg_reader_checksum_start,

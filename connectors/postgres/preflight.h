@@ -36,6 +36,10 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 int pg_preflight_zone(const struct preflight *p, const char **out,
 		      struct err *e);
 
+/* -- preflight_standby.c --------------------------------------------------- */
+int pg_preflight_standby(const struct preflight *p, bool is_source,
+			 struct err *e);
+
 /* -- preflight_publication.c ----------------------------------------------- */
 struct publication_spec;
 int pg_preflight_publication(const struct preflight *p,

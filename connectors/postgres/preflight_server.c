@@ -105,6 +105,8 @@ static void check_source_server(const struct preflight *p,
 				       ? "; only a superuser can grant it"
 				       : "; only an administrator who has it "
 					 "can grant it");
+	if (p->options->captures_standby)
+		return;
 	(void)snprintf(number, sizeof number, "%ld", s->slots);
 	if (!s->has_free_slot)
 		ask_for(p, s, "max_replication_slots", number,
@@ -268,8 +270,10 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 			p->findings, false, NULL, NULL,
 			"default_transaction_read_only is on for this database "
 			"or role; changes cannot be applied until it is off");
-	if (!is_source || out->is_too_old)
-		return 0;
+	if (!out->is_standby && !out->is_too_old)
+		error = pg_preflight_standby(p, is_source, e);
+	if (error || !is_source || out->is_too_old)
+		return error;
 	check_source_server(p, out);
 	error = check_keeping(p, out->provider, e);
 	if (!error)

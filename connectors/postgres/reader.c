@@ -10,6 +10,7 @@
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/session_pool.h"
+#include "connectors/postgres/standby.h"
 #include "proto/keyless.h"
 
 enum {
@@ -22,6 +23,9 @@ struct reader_handle {
 	struct wait_bell bell;
 	struct session own;
 	struct session *session; /* `own`, or a borrowed one */
+	/* While it is open, scans and checksums read it. */
+	struct standby standby;
+	bool wants_standby; /* it is opened by the next of those */
 	struct schema_table schema;
 	struct fetch fetch;
 	struct value_buf behind; /* key of the last row that was given */
@@ -40,14 +44,18 @@ struct reader_handle {
 static const char plan_settings[] =
 	"set enable_bitmapscan = off; set enable_seqscan = off";
 
+static struct session_spec reader_spec(const struct reader_handle *h)
+{
+	return (struct session_spec){.options = &h->options,
+				     .bell = &h->bell,
+				     .kind = SESSION_PLAIN,
+				     .name = "synod:compare",
+				     .is_local = true};
+}
+
 static int log_in(struct reader_handle *h, struct err *e)
 {
-	const struct session_spec spec = {.options = &h->options,
-					  .bell = &h->bell,
-					  .kind = SESSION_PLAIN,
-					  .name = "synod:compare",
-					  .is_local = true};
-
+	const struct session_spec spec = reader_spec(h);
 	int error = wait_bell_open(&h->bell, e);
 
 	if (!error)
@@ -55,12 +63,72 @@ static int log_in(struct reader_handle *h, struct err *e)
 	return error ? error : pg_session_run(h->session, plan_settings, e);
 }
 
+/* -- the standby ----------------------------------------------------------- */
+void pg_reader_allow_standby(struct reader_handle *h)
+{
+	h->wants_standby = h->options.standby[0] != 0;
+}
+
+static struct session *scan_session(struct reader_handle *h)
+{
+	return pg_session_is_open(&h->standby.session) ? &h->standby.session
+						       : h->session;
+}
+
+/* Call it with the result of a read. Returns true if that has failed on the
+ * standby, in which case the reader goes on with the primary. */
+static bool leave_failed_standby(struct reader_handle *h, int rc,
+				 const struct err *why)
+{
+	if (rc >= 0 || rc == ERR_CLOSED || scan_session(h) == h->session)
+		return false;
+	/* Any other error is about the table, and the primary has it, too. */
+	if (why && (rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_BUSY))
+		pg_standby_rest(&h->options, why);
+	pg_standby_close(&h->standby);
+	h->is_scanning = false;
+	return true;
+}
+
+/* Opens the standby if it is wanted and usable. */
+static int choose_scan_session(struct reader_handle *h, struct err *e)
+{
+	const struct session_spec spec = reader_spec(h);
+	const bool is_wanted = h->wants_standby;
+	struct err why = {0};
+	uint64_t mark = 0;
+
+	h->wants_standby = false;
+	if (!is_wanted || pg_standby_is_resting(&h->options, NULL))
+		return 0;
+	int error = pg_standby_mark(h->session, &mark, e);
+
+	if (error)
+		return error;
+	error = pg_standby_open(&h->standby, &spec, h->session, &why);
+	if (!error)
+		error = pg_standby_await(&h->standby, mark, STANDBY_LAG_MS,
+					 &why);
+	if (!error)
+		error = pg_session_run(&h->standby.session, plan_settings,
+				       &why);
+	if (!error)
+		return 0;
+	pg_standby_close(&h->standby);
+	if (error == ERR_CLOSED)
+		return err_copy(e, &why);
+	pg_standby_rest(&h->options, &why);
+	return 0;
+}
+
+/* -- tables ---------------------------------------------------------------- */
 static int end_scan(struct reader_handle *h, struct err *e)
 {
 	const bool was_scanning = h->is_scanning;
 
 	h->is_scanning = false;
-	return was_scanning ? pg_session_run(h->session, "rollback", e) : 0;
+	return was_scanning ? pg_session_run(scan_session(h), "rollback", e)
+			    : 0;
 }
 
 int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
@@ -70,6 +138,8 @@ int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
 
 	if (ended)
 		return ended;
+	pg_standby_close(&h->standby);
+	h->wants_standby = false;
 	arena_clear(&h->schema_arena);
 	h->fetch = (struct fetch){t, &h->schema};
 	h->limit = READER_ROWS_FIRST;
@@ -140,6 +210,7 @@ void pg_reader_close(struct reader_handle *h)
 	if (!h)
 		return;
 	pg_session_release(&h->own);
+	pg_standby_close(&h->standby);
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->behind);
 	value_buf_free(&h->key);
@@ -190,21 +261,23 @@ int pg_reader_snapshot(struct reader_handle *h, const struct history *history,
 		       struct fetch_point *out, struct err *e)
 {
 	PGresult *r = NULL;
-	int rc = pg_fetch_scan_begin(&h->fetch, h->session, &h->pages, &r, e);
+	int rc = pg_fetch_scan_begin(&h->fetch, scan_session(h), &h->pages, &r,
+				     e);
 
 	h->is_scanning = true;
 	if (rc == 0 && out)
-		rc = pg_fetch_judge(r, h->session, history, out, e);
+		rc = pg_fetch_judge(pg_fetch_snapshot(r), h->session, history,
+				    out, e);
 	PQclear(r);
 	return rc;
 }
 
 static int begin_range(struct reader_handle *h, struct err *e)
 {
-	const int rc = h->must_split
-			       ? pg_fetch_first_pages(&h->fetch, h->session,
-						      &h->pages, e)
-			       : 0;
+	const int rc =
+		h->must_split ? pg_fetch_first_pages(&h->fetch, scan_session(h),
+						     &h->pages, e)
+			      : 0;
 
 	h->must_split = false;
 	return rc ? rc : pg_reader_snapshot(h, NULL, NULL, e);
@@ -226,7 +299,7 @@ static int scan_next(struct reader_handle *h, uint32_t limit,
 	int n = h->is_scanning ? 0 : begin_range(h, e);
 
 	if (n == 0)
-		n = pg_fetch_scan(h->session, limit, &r, e);
+		n = pg_fetch_scan(scan_session(h), limit, &r, e);
 	if (n == 0)
 		n = pour_rows(h, r, sink, e);
 	PQclear(r);
@@ -243,11 +316,20 @@ int pg_reader_next(struct reader_handle *h, size_t max,
 					.limit = limit ? limit : 1,
 					.arena = &h->arena};
 	PGresult *r;
+	int n = choose_scan_session(h, e);
 
-	if (keyless_is(h->fetch.table->table))
-		return scan_next(h, from.limit, sink, e);
+	if (n)
+		return n;
+	/* Without a key, the scan cannot continue on another server. */
+	if (keyless_is(h->fetch.table->table)) {
+		n = scan_next(h, from.limit, sink, e);
+		(void)leave_failed_standby(h, n, e);
+		return n;
+	}
 	arena_clear(&h->arena);
-	int n = pg_fetch_behind(&h->fetch, h->session, &from, &r, e);
+	n = pg_fetch_behind(&h->fetch, scan_session(h), &from, &r, e);
+	if (leave_failed_standby(h, n, e))
+		n = pg_fetch_behind(&h->fetch, h->session, &from, &r, e);
 	if (n)
 		return n;
 	n = pour_rows(h, r, sink, e);
@@ -376,8 +458,14 @@ int pg_reader_select(struct reader_handle *h, struct reader_selection *range,
 int pg_reader_checksum_start(struct reader_handle *h,
 			     const struct reader_range *range, struct err *e)
 {
+	int error = choose_scan_session(h, e);
+
 	h->checksum_rows = range->max_rows;
-	return pg_fetch_checksum_start(&h->fetch, h->session, range, e);
+	if (!error)
+		error = pg_fetch_checksum_start(&h->fetch, scan_session(h),
+						range, e);
+	(void)leave_failed_standby(h, error, e);
+	return error;
 }
 
 int pg_reader_checksum_finish(struct reader_handle *h,
@@ -390,8 +478,9 @@ int pg_reader_checksum_finish(struct reader_handle *h,
 	arena_clear(&h->arena);
 	h->key.len = 0;
 	const int error =
-		pg_fetch_checksum_finish(&h->fetch, h->session, &sum, e);
+		pg_fetch_checksum_finish(&h->fetch, scan_session(h), &sum, e);
 
+	(void)leave_failed_standby(h, error, e);
 	if (!error)
 		*out = (struct reader_checksum){sum.n_rows, sum.sum,
 						value_buf_view(&h->key)};

@@ -32,6 +32,7 @@ int pg_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 		      const struct reader_sink *sink, struct err *e);
 int pg_reader_referrers(struct reader_handle *h,
 			const struct apply_referrers *to, struct err *e);
+void pg_reader_allow_standby(struct reader_handle *h);
 void pg_reader_seek(struct reader_handle *h, struct bytes after);
 int pg_reader_select(struct reader_handle *h, struct reader_selection *range,
 		     const struct reader_sink *sink, struct err *e);

@@ -6,9 +6,13 @@
 #include <string.h>
 
 #include "base/backoff.h"
+#include "connectors/postgres/load.h"
 
 /* The pause between two looks at a slot that is in use doubles up to this. */
 enum { SLOT_LOOK_MS_MAX = 8 };
+/* A slot on a standby needs up to three records of the running transactions. If
+ * nobody may ask for them, a primary that writes WAL logs one every 15 s. */
+enum { SLOT_STANDBY_MS = 60000, SLOT_STANDBY_ASK_MS = 500 };
 
 uint64_t pg_slot_lsn(const char *text)
 {
@@ -32,11 +36,14 @@ int pg_slot_look(struct session *s, const struct options *o,
 		"select coalesce(wal_status, '') = 'lost', plugin is "
 		"distinct from 'pgoutput' or database is distinct from "
 		"current_database(), "
-		"coalesce(confirmed_flush_lsn::text, '0/0'), case when "
-		"pg_is_in_recovery() then 0 else coalesce(greatest(0, "
-		"pg_wal_lsn_diff(pg_current_wal_insert_lsn(), restart_lsn)), "
-		"0) end, to_jsonb(s) ->> 'invalidation_reason', active from "
-		"pg_replication_slots s where slot_name = $1";
+		"coalesce(confirmed_flush_lsn::text, '0/0'), "
+		"coalesce(greatest(0, pg_wal_lsn_diff(case when "
+		"pg_is_in_recovery() then pg_last_wal_replay_lsn() else "
+		"pg_current_wal_insert_lsn() end, restart_lsn)), 0), "
+		"coalesce(j ->> 'invalidation_reason', case when j ->> "
+		"'conflicting' = 'true' then 'rows_removed' end), active, "
+		"pg_is_in_recovery() and j ->> 'synced' = 'true' from "
+		"pg_replication_slots s, to_jsonb(s) j where slot_name = $1";
 	PGresult *r;
 
 	int error = pg_session_query_with(s, query, o->slot, &r, e);
@@ -50,6 +57,7 @@ int pg_slot_look(struct session *s, const struct options *o,
 			 PQgetvalue(r, 0, 4));
 		out->is_foreign = PQgetvalue(r, 0, 1)[0] == 't';
 		out->is_active = PQgetvalue(r, 0, 5)[0] == 't';
+		out->is_synced = PQgetvalue(r, 0, 6)[0] == 't';
 		out->confirmed_lsn = pg_slot_lsn(PQgetvalue(r, 0, 2));
 		out->retained_bytes = strtoull(PQgetvalue(r, 0, 3), NULL, 10);
 	}
@@ -82,21 +90,71 @@ static int explain_creation(const struct session *s, const struct options *o,
 	return error;
 }
 
-int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
-		   struct err *e)
+static struct session_call creation_call(const struct session *s,
+					 const struct options *o)
 {
 	/* From 17 on a standby may keep it, too, and goes on from there. */
-	struct session_call call = {
+	return (struct session_call){
 		PQserverVersion(s->conn) >= 170000
 			? "select lsn from pg_create_logical_replication_slot("
-			  "$1, 'pgoutput', failover => true)"
+			  "$1, 'pgoutput', failover => not pg_is_in_recovery())"
 			: "select lsn from pg_create_logical_replication_slot("
 			  "$1, 'pgoutput')",
 		1,
 		{o->slot}};
+}
+
+int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
+		   struct err *e)
+{
+	const struct session_call call = creation_call(s, o);
 	PGresult *r;
 
 	int error = pg_session_call(s, &call, &r, e);
+	if (error)
+		return explain_creation(s, o, error, e);
+	*lsn = pg_slot_lsn(PQgetvalue(r, 0, 0));
+	PQclear(r);
+	return 0;
+}
+
+static int await_creation(struct session *s, struct session *primary,
+			  struct err *e)
+{
+	const int64_t end_ms = wait_now_ms() + SLOT_STANDBY_MS;
+	bool may_ask = true;
+	int rc = 0;
+
+	while (rc >= 0 && PQconsumeInput(s->conn) && PQisBusy(s->conn)) {
+		if (wait_now_ms() > end_ms)
+			return ERR_TIMEOUT;
+		rc = may_ask ? pg_session_run(
+				       primary,
+				       "select pg_log_standby_snapshot()", e)
+			     : 0;
+		may_ask &= rc != ERR_PERMISSION;
+		if (rc == 0 || rc == ERR_PERMISSION)
+			rc = pg_load_nudge(primary, e);
+		if (rc == 0)
+			rc = pg_session_wait(s, false, SLOT_STANDBY_ASK_MS, e);
+	}
+	return rc < 0 ? rc : 0;
+}
+
+int pg_slot_create_on_standby(struct session *s, struct session *primary,
+			      const struct options *o, uint64_t *lsn,
+			      struct err *e)
+{
+	const struct session_call call = creation_call(s, o);
+	PGresult *r = NULL;
+	int error = pg_session_start(s, &call, e);
+
+	if (!error)
+		error = await_creation(s, primary, e);
+	if (!error)
+		error = pg_session_finish(
+			s, "could not create a replication slot on the standby",
+			&r, e);
 	if (error)
 		return explain_creation(s, o, error, e);
 	*lsn = pg_slot_lsn(PQgetvalue(r, 0, 0));

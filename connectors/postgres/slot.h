@@ -12,8 +12,9 @@ enum {
 
 struct slot_state {
 	bool is_there, is_lost, is_active;
-	char lost_for[32]; /* as the server says it from 17 on; else "" */
+	char lost_for[32]; /* as the server says it from 17 on; or "" */
 	bool is_foreign;   /* another plugin or database */
+	bool is_synced; /* a standby's copy, which cannot be read or dropped */
 	uint64_t confirmed_lsn;
 	uint64_t retained_bytes; /* WAL that is kept because of it */
 };
@@ -23,6 +24,11 @@ int pg_slot_look(struct session *s, const struct options *o,
  */
 int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
 		   struct err *e);
+/* Likewise. A standby needs records of the running transactions for that, which
+ * the primary is asked to write. */
+int pg_slot_create_on_standby(struct session *s, struct session *primary,
+			      const struct options *o, uint64_t *lsn,
+			      struct err *e);
 /* Nothing there: nothing to do. It must be free. */
 int pg_slot_drop(struct session *s, const struct options *o, struct err *e);
 /* End whoever reads it, save a newer epoch of ours: ERR_FENCED. Returns when it

@@ -12,6 +12,8 @@ void pg_span_write(const struct span *s, struct value_buf *buf)
 	value_buf_bytes(buf, s->after);
 	value_buf_bytes(buf, s->upto);
 	value_buf_bytes(buf, s->without);
+	if (s->is_on_standby)
+		value_buf_varint(buf, 1);
 }
 
 int pg_span_read(struct span *out, struct bytes b, struct err *e)
@@ -26,7 +28,9 @@ int pg_span_read(struct span *out, struct bytes b, struct err *e)
 	out->after = value_read_bytes(&r);
 	out->upto = value_read_bytes(&r);
 	out->without = value_read_bytes(&r);
-	if (r.is_bad || r.at != r.end || run > UINT32_MAX)
+	out->is_on_standby = !r.is_bad && r.at != r.end;
+	if ((out->is_on_standby && value_read_varint(&r) != 1) || r.is_bad ||
+	    r.at != r.end || run > UINT32_MAX)
 		return err_set(
 			e, ERR_CORRUPT,
 			"invalid key range for the initial load" ADVICE_BUG);

@@ -3,7 +3,8 @@
  * to another PostgreSQL reads them from the source by itself (apply_span.c).
  *
  * Encoded, varint lengths: run, number, token, snapshot, key before it, its
- * last key, and the keys that are left out, each behind its length. Decodes
+ * last key, and the keys that are left out, each behind its length; then a 1
+ * if the snapshot is on the standby. Decodes
  * what a log has stored, and trusts no length of it. Pure; any thread. */
 #ifndef CONNECTORS_POSTGRES_SPAN_H
 #define CONNECTORS_POSTGRES_SPAN_H
@@ -20,6 +21,7 @@ struct span {
 	struct bytes upto;     /* empty: to the end */
 	/* Rows of which the log had something newer in front of it. */
 	struct bytes without;
+	bool is_on_standby; /* the snapshot is */
 };
 
 void pg_span_write(const struct span *s, struct value_buf *buf);

@@ -17,21 +17,29 @@ int pg_span_worker_assign(struct span_worker *w, const struct apply_span *s,
 	const uint32_t id = s->source.connection->id;
 
 	CHECK(!w->thread.is_running);
-	/* A new session gets the current password. */
-	if (w->connection_id != id || !pg_session_is_open(&w->from)) {
-		close_source(w);
-		const int error = pg_options_read(&w->options, &s->source, e);
+	const bool was_on_standby = w->copy.span.is_on_standby;
 
-		if (error)
-			return error;
-		w->connection_id = id;
-	}
 	w->index = s->to_index;
 	value_buf_set(&w->encoded, s->span);
 	w->copy = (struct span_copy){.from = &w->from,
 				     .target = target,
 				     .source_side = s->source_side};
-	return pg_span_read(&w->copy.span, value_buf_view(&w->encoded), e);
+	int error = pg_span_read(&w->copy.span, value_buf_view(&w->encoded), e);
+
+	if (!error && w->connection_id == id && pg_session_is_open(&w->from) &&
+	    w->copy.span.is_on_standby == was_on_standby)
+		return 0;
+	/* A new session gets the current password. */
+	close_source(w);
+	if (!error)
+		error = pg_options_read(&w->options, &s->source, e);
+	if (error)
+		return error;
+	w->connection_id = id;
+	/* If the option has been removed, the primary refuses the snapshot. */
+	if (w->copy.span.is_on_standby && w->options.standby[0])
+		w->options = pg_options_of_standby(&w->options);
+	return 0;
 }
 
 int pg_span_worker_connect(struct span_worker *w, const struct wait_bell *bell,

@@ -46,6 +46,14 @@ static void test_span_is_the_same_again(void **state)
 	assert_int_equal(s.after.len, 0);
 	assert_int_equal(bytes_compare(s.upto, sample.upto), 0);
 	assert_int_equal(bytes_compare(s.without, sample.without), 0);
+	assert_false(s.is_on_standby);
+
+	s = sample;
+	s.is_on_standby = true;
+	buf.len = 0;
+	pg_span_write(&s, &buf);
+	assert_int_equal(pg_span_read(&s, value_buf_view(&buf), NULL), 0);
+	assert_true(s.is_on_standby);
 	value_buf_free(&buf);
 }
 

@@ -41,6 +41,10 @@ int compare_open_side(struct compare *c, size_t side, struct err *e)
 	if (side > 0 && c->spec.includes_foreign &&
 	    s->connector->read.include_foreign)
 		s->connector->read.include_foreign(h);
+	/* A report confirms each candidate, and does so on the primary. */
+	if (c->spec.still_us && c->phase == COMPARE_SEARCH &&
+	    s->connector->read.allow_standby)
+		s->connector->read.allow_standby(h);
 	exchange_handle(c, side, h);
 	return 0;
 }
