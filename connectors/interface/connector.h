@@ -43,6 +43,7 @@ struct connector_links; /* interface/link.h */
 struct connector_sql;   /* interface/sql_client.h */
 struct contract_row;
 struct discovery;
+struct source_cost; /* interface/source_cost.h */
 
 struct connector_option {
 	const char *name; /* NULL ends the list */
@@ -220,6 +221,11 @@ struct connector {
 	void (*estimate)(const Synod__Definition__Connection *connection,
 			 const Synod__Definition__Definition *definition,
 			 struct connector_findings *out);
+	/* Completes what it costs the system to be a source. It reads only
+	 * statistics, and leaves out what it cannot read. NULL: the plan states
+	 * no cost. */
+	void (*measure)(const struct connector_target *t,
+			struct source_cost *cost);
 	/* Remove what was left there for us: of the capture (slot,
 	 * publication, triggers), or the checkpoint of an apply task. Safe to
 	 * repeat. */

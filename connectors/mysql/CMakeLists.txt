@@ -6,7 +6,7 @@ synod_module(synod_mysql
           preflight_table.c preflight_trigger.c
           apply.c apply_model.c apply_plan.c apply_sql.c apply_run.c apply_heir.c apply_read.c apply_reject.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_told.c apply_numbers.c
           apply_unchanged.c capture_keyless.c
-          code.c inventory.c objects.c look.c after.c
+          code.c inventory.c objects.c look.c measure.c after.c
           binlog_decode.c binlog_map.c binlog_rows.c cell.c cell_decimal.c cell_json.c json_spell.c cell_time.c
           charset.c collation.c gtid.c position.c history.c statement.c stream.c swap.c table.c
           rows.c clause.c reshape.c token.c alter.c alter_type.c fetch.c filter.c doubt.c load.c capture_resync.c capture_tail.c reader.c capture.c capture_start.c capture_place.c capture_source.c

@@ -13,6 +13,7 @@
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/client.h"
 #include "connectors/mysql/foreign.h"
+#include "connectors/mysql/measure.h"
 #include "connectors/mysql/objects.h"
 #include "connectors/mysql/preflight.h"
 #include "connectors/mysql/primary.h"
@@ -90,6 +91,16 @@ static int mysql_identify(const struct connector_target *t, char *text,
 				       "UUID_SHORT() >> 24, @@server_id, "
 				       "@@port, @@hostname, '\n', DATABASE())",
 				       text, cap, e));
+}
+
+static void mysql_measure(const struct connector_target *t,
+			  struct source_cost *cost)
+{
+	struct visit v = {0};
+	const bool is_open = cost->n_tables && !begin_visit(&v, t, NULL);
+
+	my_measure_source(is_open ? &v.session : NULL, &v.options, cost);
+	(void)end_visit(&v, 0);
 }
 
 static int mysql_round_trip(const struct connector_target *t, int64_t *us,
@@ -377,8 +388,9 @@ static int mysql_read_schema(const struct connector_target *t,
 		.describe = mysql_describe,                                    \
 		.describe_all = mysql_describe_all, .tables = mysql_tables,    \
 		.refuses = mysql_refuses, .check = mysql_check,                \
-		.forget = mysql_forget, .kind = NATIVE_MARIADB,                \
-		.identify = mysql_identify, .capture.forwards_echoes = true,   \
+		.measure = mysql_measure, .forget = mysql_forget,              \
+		.kind = NATIVE_MARIADB, .identify = mysql_identify,            \
+		.capture.forwards_echoes = true,                               \
 		.capture.open = my_capture_open,                               \
 		.capture.start = my_capture_start,                             \
 		.capture.poll = my_capture_poll,                               \

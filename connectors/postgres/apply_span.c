@@ -24,7 +24,7 @@
 
 enum {
 	WORKERS_MIN = 2,
-	WORKERS_MAX = 4,
+	WORKERS_MAX = SPAN_WORKERS_MAX,
 	/* How often the log is checked for a span while a worker is idle. */
 	LOOK_AHEAD_MS = 5,
 	LOOK_BUSY_MS = 250,

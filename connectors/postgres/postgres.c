@@ -14,6 +14,7 @@
 #include "connectors/postgres/client.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/identity.h"
+#include "connectors/postgres/measure.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/objects.h"
 #include "connectors/postgres/own_type.h"
@@ -301,6 +302,18 @@ static int postgres_check_new(const struct connector_target *t,
 	return visit_to_check(t, p, pg_preflight_new, e);
 }
 
+static void postgres_measure(const struct connector_target *t,
+			     struct source_cost *cost)
+{
+	struct visit v = {0};
+	const bool is_open = cost->n_tables && !begin_visit(&v, t, NULL);
+
+	if (!is_open)
+		(void)pg_options_read(&v.options, t, NULL);
+	pg_measure_source(is_open ? &v.session : NULL, &v.options, cost);
+	(void)end_visit(&v, 0);
+}
+
 static int drop_slot(struct session *s, const struct options *o, struct err *e)
 {
 	const int error = pg_slot_free(s, o, UINT64_MAX, e);
@@ -436,6 +449,7 @@ const struct connector connector_postgres = {
 	.tables = postgres_tables,
 	.refuses = pg_types_refuses,
 	.check = postgres_check,
+	.measure = postgres_measure,
 	.forget = postgres_forget,
 	.identify = postgres_identify,
 	.partitions = postgres_partitions,

@@ -12,6 +12,9 @@
 #include "connectors/interface/connector.h"
 #include "connectors/postgres/sql.h"
 
+/* A target copies at most so many spans at once, each on its own sessions. */
+enum { SPAN_WORKERS_MAX = 4 };
+
 struct span {
 	uint32_t run;          /* position_table.run of then */
 	uint64_t number;       /* n_steps of the position that tells it */

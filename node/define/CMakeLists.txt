@@ -12,6 +12,7 @@ synod_module(synod_define
     check/shadow_preflight.c
     check/shared_tables.c
     check/single_writer.c
+    check/source_costs.c
     check/unsupported_tables.c
     common/db_url.c
     common/names.c

@@ -24,8 +24,10 @@ static int run_stages(struct compile *c, struct err *e)
 	if (rc)
 		return rc;
 	c->plan->definition = c->out;
-	if (replicates)
-		plan_compare(c);
+	if (!replicates)
+		return 0;
+	plan_compare(c);
+	check_source_costs(c);
 	return 0;
 }
 

@@ -295,6 +295,8 @@ class Capture(StandbyStory):
 
     def test_short_the_slot_is_on_the_standby(self):
         self.start_servers(recovery_min_apply_delay="200ms")
+        self.assertIn("sessions: 1 for capture and 2 on the standby",
+                      self.plan(self.definition(capture_from="standby")))
         finish = self.start_writer()
         self.capture()
         self.wait_loaded()

@@ -117,6 +117,12 @@ static bool is_superseded(struct replicate *r,
 		target_schema_creates(r, table));
 }
 
+/* In a bidirectional sync, both databases are sources. */
+static void show_cost(struct replicate *r, const Synod__Admin__DefineChange *d)
+{
+	replicate_say(r, "  %s cost %s", strrchr(d->what, ' ') + 1, d->text);
+}
+
 void replicate_show_findings(struct replicate *r,
 			     const Synod__Admin__DefineResponse *plan)
 {
@@ -138,6 +144,10 @@ void replicate_show_findings(struct replicate *r,
 		if (is_superseded(r, d) || replicate_is_setup_step(r, d) ||
 		    replicate_grants_membership(r, plan, d))
 			continue;
+		if (strcmp(d->class_name, "estimate") == 0) {
+			show_cost(r, d);
+			continue;
+		}
 		const char *similar = count_similar(r, plan, i);
 
 		if (!similar)

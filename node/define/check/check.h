@@ -18,6 +18,9 @@ void check_definition(struct compile *c);
 /* Runs only the checks that contact the databases. This is enough for tables
  * that are added to a running sync. */
 void check_databases(struct compile *c);
+/* States what the new and changed syncs will cost their sources. The definition
+ * must be final. */
+void check_source_costs(struct compile *c);
 
 /* -- shadow_preflight.c
  * --------------------------------------------------------- */

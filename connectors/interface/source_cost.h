@@ -1,0 +1,36 @@
+/* What it costs a database to be a source, for the plan. The planner lists the
+ * tables, and connector.measure fills in the rest. */
+#ifndef CONNECTORS_INTERFACE_SOURCE_COST_H
+#define CONNECTORS_INTERFACE_SOURCE_COST_H
+
+#include "connectors/interface/target.h"
+
+struct table_cost {
+	const struct connector_table *table;
+
+	/* These come from the database's statistics. */
+	uint64_t bytes; /* without indexes */
+	/* The table has REPLICA IDENTITY FULL, or will get it. The two numbers
+	 * are needed only then. */
+	bool logs_old_rows;
+	uint64_t n_rows;
+	uint64_t large_bytes; /* the part that is stored outside of the rows */
+};
+
+struct source_cost {
+	/* With no tables, the database is not contacted. */
+	struct table_cost *tables;
+	size_t n_tables;
+
+	bool is_measured; /* the tables have their statistics */
+	/* A capture always has so many, on the primary and on the standby. */
+	unsigned n_sessions, n_standby_sessions;
+	unsigned n_apply_sessions; /* at most, without parallel apply */
+	/* A target of the same product copies a load on up to so many. */
+	unsigned n_copy_sessions;
+	bool reads_standby; /* for loads and verifications */
+	/* A constant sentence about the database's own log. */
+	const char *log_text;
+};
+
+#endif
