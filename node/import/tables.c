@@ -6,7 +6,8 @@
 
 #include "node/define/common/names.h"
 
-enum { NAMES_MAX = 2048 };
+/* A list stops at one name beyond the limit, which marks it as too long. */
+enum { NAMES_LIMIT = 2048, NAMES_MAX = NAMES_LIMIT + 1 };
 
 static const struct table_name everything = {"*", "*", "*"};
 
@@ -116,8 +117,8 @@ struct table_names import_names(struct translation *t, struct import_option *o,
 	names.is_incomplete |= names.n == NAMES_MAX;
 	if (names.n == NAMES_MAX)
 		import_mark(t, o, IMPORT_UNSUPPORTED,
-			    "it lists %d or more names; use patterns",
-			    NAMES_MAX);
+			    "it lists more than %d names; use patterns",
+			    NAMES_LIMIT);
 	return names;
 }
 
@@ -224,8 +225,8 @@ static void select_included(struct translation *t, struct table_selection *s,
 	if (s->included.n == NAMES_MAX)
 		import_mark(t, of_tables ? of_tables : of_schemas,
 			    IMPORT_UNSUPPORTED,
-			    "it selects %d or more names; use patterns",
-			    NAMES_MAX);
+			    "it selects more than %d names; use patterns",
+			    NAMES_LIMIT);
 }
 
 static void select_excluded(struct translation *t, struct table_selection *s,
