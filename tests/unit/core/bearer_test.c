@@ -105,6 +105,22 @@ static void test_a_user_displaces_only_own_sessions(void **state)
 	assert_true(is_stored(m, 100));
 }
 
+static void test_the_oldest_session_ends_beyond_the_limit(void **state)
+{
+	struct machine *m = *state;
+	char name[32];
+
+	for (unsigned i = 1; i <= BEARER_SESSIONS_MAX; i++) {
+		(void)snprintf(name, sizeof name, "user%u@example.com", i);
+		assert_int_equal(create(m, i, name, true, i), 0);
+	}
+	assert_true(is_stored(m, 1));
+	assert_int_equal(create(m, 5000, "alice", true, 5000), 0);
+	assert_false(is_stored(m, 1));
+	assert_true(is_stored(m, 2));
+	assert_true(is_stored(m, 5000));
+}
+
 static void test_tokens_beyond_the_limit_are_rejected(void **state)
 {
 	struct machine *m = *state;
@@ -254,6 +270,7 @@ int main(void)
 		TEST(test_a_name_is_free_again_after_expiry),
 		TEST(test_tokens_and_sessions_have_separate_names),
 		TEST(test_a_user_displaces_only_own_sessions),
+		TEST(test_the_oldest_session_ends_beyond_the_limit),
 		TEST(test_tokens_beyond_the_limit_are_rejected),
 		TEST(test_a_restore_ends_sessions_and_keeps_tokens),
 		TEST(test_a_leaver_loses_a_long_chain_with_a_gap),

@@ -167,6 +167,17 @@ static const char *repeat(const char *start, const char *part, size_t n)
 	return (const char *)value_buf_end(&buf, &arena).data;
 }
 
+static void test_the_largest_value_is_converted(void **state)
+{
+	const char *text =
+		repeat("Chapter", " of text", RICHTEXT_BYTES_MAX / 8 - 1);
+
+	assert_int_equal(strlen(text), RICHTEXT_BYTES_MAX);
+	assert_true(strstr(convert(RICHTEXT_TEXT, RICHTEXT_ADF, text), text));
+	assert_true(
+		strstr(convert(RICHTEXT_MARKDOWN, RICHTEXT_HTML, text), text));
+}
+
 static void test_extreme_input_is_bounded(void **state)
 {
 	static const char *const costly[] = {"> ", "- ", "![[]()", "a <!--",
@@ -207,6 +218,7 @@ int main(void)
 		cmocka_unit_test(test_adf_follows_the_schema),
 		cmocka_unit_test(test_html_of_mail_is_read),
 		cmocka_unit_test(test_html_has_no_active_content),
+		cmocka_unit_test(test_the_largest_value_is_converted),
 		cmocka_unit_test(test_extreme_input_is_bounded),
 	};
 

@@ -617,6 +617,10 @@ static void test_capture_says_when_the_sources_clock_is_off(void **state)
 	r->host_ahead_us = 10 * SECOND_US;
 	assert_true(is_off(r, 0));
 	assert_false(is_off(r, -10 * SECOND_US));
+
+	r->host_ahead_us = 0;
+	assert_false(is_off(r, LIMIT_CLOCK_MS * INT64_C(1000)));
+	assert_true(is_off(r, LIMIT_CLOCK_MS * INT64_C(1000) + 1));
 }
 
 /* -- rows that targets read by themselves ---------------------------------- */
