@@ -15,20 +15,13 @@ TESTS = catalog.registered(Path(sys.argv[1]))
 TIERS = catalog.first_tiers(TESTS)
 
 
-def rows(text):
-    """Yields the cells of each table row, without the headers."""
-    for body in re.findall(r"^\|[-:|]+\n((?:\|.*\n)+)", text, re.M):
-        for line in body.splitlines():
-            yield [cell.strip() for cell in line.strip("|").split("|")]
-
-
 def section(title):
     return README.split(f"\n## {title}\n")[1].split("\n## ")[0]
 
 
 def required_claims():
     yield from re.findall(r"^- \*\*(.+?)\.\*\*", section("Guarantees"), re.M)
-    for cells in rows(section("Supported systems")):
+    for cells in manual.table_rows(section("Supported systems")):
         names = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", cells[0])
         for name in re.split(r"[,;()]|\b(?:and others|or|from|to)\b", names):
             if name.strip():
@@ -37,7 +30,7 @@ def required_claims():
 
 def check():
     covered = set()
-    for claims, tests in rows(manual.read(PAGE)):
+    for claims, tests in manual.table_rows(manual.read(PAGE)):
         for claim in claims.split(", "):
             covered.add(claim)
             if claim not in " ".join(README.split()):

@@ -56,6 +56,13 @@ def prose(text):
     return blank_out(CODE_SPAN, blank_out(FENCE, text))
 
 
+def table_rows(text):
+    """Yields the cells of each table row, without the headers."""
+    for body in re.findall(r"^\|[-:|]+\n((?:\|.*\n)+)", text, re.M):
+        for line in body.splitlines():
+            yield [cell.strip() for cell in line.strip("|").split("|")]
+
+
 def output_of(*argv):
     """The JSON that a program prints."""
     return json.loads(subprocess.run(argv, check=True, stdout=subprocess.PIPE).stdout)
