@@ -29,6 +29,8 @@ struct source {
 	/* Of the new and changed syncs, the most frequent verification and the
 	 * largest share. The interval is 0 if none of them is verified. */
 	uint32_t every_s, share_percent;
+	bool is_adaptive; /* large tables are then verified less often */
+	bool has_all_day; /* one of them has no window */
 	bool is_written, has_copying_target;
 	struct table_total loaded, verified;
 };
@@ -71,8 +73,11 @@ static void note_sync(struct source *s, const Synod__Definition__Sync *sync)
 				->connector == s->k->connector;
 	if (v.is_off)
 		return;
-	if (!s->every_s || v.every_s < s->every_s)
+	if (!s->every_s || v.every_s < s->every_s) {
 		s->every_s = v.every_s;
+		s->is_adaptive = v.is_adaptive;
+	}
+	s->has_all_day |= v.window.window_s == 0;
 	if (v.share_percent > s->share_percent)
 		s->share_percent = v.share_percent;
 }
@@ -204,8 +209,10 @@ static void report_scans(const struct source *s)
 		put_total(&l, s, &s->verified);
 		line_put(&l, " every ");
 		put_interval(&l, s->every_s);
-		line_put(&l, ", for at most %u%% of the time (reconcile.share)",
-			 s->share_percent);
+		line_put(&l,
+			 "%s, for at most %u%% of the time (reconcile.share)%s",
+			 s->is_adaptive ? " or longer" : "", s->share_percent,
+			 s->has_all_day ? "" : ", within reconcile.window");
 	} else {
 		line_put(&l, "scheduled verification is off");
 	}
