@@ -119,7 +119,8 @@ static int fill_change_log(struct erase_bench *b, struct err *e)
 		/* clang-format off */
 		(void)snprintf(sql, sizeof sql,
 			"INSERT INTO person "
-			"SELECT n, repeat(md5(n::text), 32) "
+			"SELECT n, (SELECT string_agg(md5(n || '.' || k), '') "
+			"FROM generate_series(1, 32) k) "
 			"FROM generate_series(%" PRIu64 ", least(%" PRIu64 ", %" PRIu64 ") - 1) AS n",
 			at, at + ERASE_FILL_ROWS, b->n_rows);
 		/* clang-format on */
