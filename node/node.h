@@ -92,10 +92,7 @@ struct node {
 	int64_t busy_us;     /* when it last had more to do than heartbeats */
 	uint64_t busy_index; /* the end of the log at that time */
 	int64_t housekeeping_us, retention_us, archive_us; /* not before */
-	/* When a source last waited for space, and the stores that are reported
-	 * as full (node/loop/retention.c). */
-	int64_t source_held_us;
-	bool is_log_full, is_state_full;
+	int64_t source_held_us; /* when a source last waited for space */
 	int64_t watchdog_us, watchdog_next_us; /* 0: no watchdog */
 	bool has_config, has_mailbox;
 	bool is_closing; /* node_close has begun */

@@ -132,9 +132,9 @@ static void look_at_stores(struct node *n)
 	log_bounds(n->ground.log, &bounds);
 	state_bytes(n->ground.state, &used, &max);
 	stores[QUOTA_LOG].bytes = bounds.bytes_used;
-	stores[QUOTA_LOG].is_full = n->is_log_full;
+	stores[QUOTA_LOG].is_full = n->ground.is_log_full;
 	stores[QUOTA_STATE].bytes = used;
-	stores[QUOTA_STATE].is_full = n->is_state_full;
+	stores[QUOTA_STATE].is_full = n->ground.is_state_full;
 }
 
 static void look_at_certificates(struct node *n)

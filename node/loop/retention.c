@@ -251,18 +251,20 @@ static void report_full(struct node *n, const struct log_bounds *bounds,
 			int64_t now_us)
 {
 	const struct store_usage log = {bounds->bytes_used, bounds->bytes_max};
-	const bool was_full = n->is_log_full || n->is_state_full;
+	const bool was_full = n->ground.is_log_full || n->ground.is_state_full;
 	size_t used = 0, max = 0;
 
 	state_bytes(n->ground.state, &used, &max);
 	if (is_any_source_held(n))
 		n->source_held_us = now_us;
-	n->is_log_full = log_is_full(n->ground.log) ||
-			 holds_sources(n, log, n->is_log_full, now_us);
-	n->is_state_full = state_is_full(n->ground.state) ||
-			   holds_sources(n, (struct store_usage){used, max},
-					 n->is_state_full, now_us);
-	const bool is_full = n->is_log_full || n->is_state_full;
+	n->ground.is_log_full =
+		log_is_full(n->ground.log) ||
+		holds_sources(n, log, n->ground.is_log_full, now_us);
+	n->ground.is_state_full =
+		state_is_full(n->ground.state) ||
+		holds_sources(n, (struct store_usage){used, max},
+			      n->ground.is_state_full, now_us);
+	const bool is_full = n->ground.is_log_full || n->ground.is_state_full;
 
 	if (is_full == was_full)
 		return;

@@ -98,13 +98,12 @@ static void test_a_full_log_waits_for_a_target(void **state)
 	rig_stop_postgres(&l.rig, 1);
 	for (int i = 0; i < BALLAST_ROUNDS; i++)
 		load_add_ballast(&l.rig.a, i);
-	acts_wait_view(
-		&l.rig.stage,
-		&(struct acts_view){.sync = "pair",
-				    .state = "degraded",
-				    .problem = "the change log is nearly full",
-				    .hint = "synodctl connection test "
-					    "b"});
+	acts_wait_view(&l.rig.stage,
+		       &(struct acts_view){.sync = "pair",
+					   .state = "degraded",
+					   .problem = "the change log is full",
+					   .hint = "synodctl connection test "
+						   "b"});
 	/* The source goes on in any case. */
 	load_add_ballast(&l.rig.a, BALLAST_ROUNDS);
 	rig_start_postgres(&l.rig, 1);

@@ -204,12 +204,11 @@ static void test_a_full_log_does_not_keep_the_source_up(void **state)
 		     "    backlog: { at_limit: hold }\n");
 	rig_stop_postgres(&r, 1);
 	fill(&r);
-	acts_wait_view(
-		&r.stage,
-		&(struct acts_view){.sync = "pair",
-				    .state = "degraded",
-				    .problem = "the change log is nearly full",
-				    .hint = "synodctl"});
+	acts_wait_view(&r.stage,
+		       &(struct acts_view){.sync = "pair",
+					   .state = "degraded",
+					   .problem = "the change log is full",
+					   .hint = "synodctl"});
 	int64_t begin = stage_now_ms();
 	if (pg_server_stop(r.servers[0], &e))
 		stage_fail(&r.stage, "the source: %s", e.text);

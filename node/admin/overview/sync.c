@@ -155,6 +155,17 @@ static const struct task *slowest_apply(const struct tasks *tasks)
 	return NULL;
 }
 
+/* Until the log refuses everything, the syncs of other sources still run. */
+static bool waits_for_log(const struct overview *o,
+			  const Synod__Admin__SyncInfo *sync)
+{
+	struct running *run = o->admin->run;
+
+	return run->ground->is_log_full &&
+	       (atomic_load(&run->runner.is_full) ||
+		strcmp(sync->state, "running") != 0);
+}
+
 /* Captures wait, and one target is to blame, maybe of another sync. */
 static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 {
@@ -260,8 +271,7 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 		return;
 	}
 	/* A full disk is one node's, and no target is to blame for it. */
-	if (atomic_load(&o->admin->run->runner.is_full) &&
-	    !o->admin->run->fitness.told.is_disk_full)
+	if (waits_for_log(o, out) && !o->admin->run->fitness.told.is_disk_full)
 		add_full(o, out);
 	for (size_t i = 0; i < out->n_tables && !out->problem[0]; i++) {
 		const Synod__Admin__TableInfo *t = out->tables[i];
