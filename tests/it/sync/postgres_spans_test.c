@@ -311,8 +311,12 @@ static void test_spans_notice_rows_that_were_written_anew(void **state)
 static void test_spans_are_done_without_where_no_session_is_left(void **state)
 {
 	open_flow("spare", "id bigint primary key, a text", 10);
-	postgres_rig_super(&flow.source,
-			   "alter role role_spare connection limit 1");
+	/* The session that described the table is still in the pool. */
+	postgres_rig_super(
+		&flow.source,
+		"select pg_terminate_backend(pid, 60000) "
+		"from pg_stat_activity where usename = 'role_spare'; "
+		"alter role role_spare connection limit 1");
 	start();
 	load_all();
 	assert_int_equal(flow.n_spans, 0);
