@@ -310,9 +310,10 @@ static void test_request_needs_a_run_that_began_after_it(void **state)
 static void test_the_default_interval_grows_with_the_reading(void **state)
 {
 	const int64_t hour_us = INT64_C(3600) * SECOND_US;
-	Synod__Definition__Sync sync = SYNOD__DEFINITION__SYNC__INIT;
+	Synod__Definition__Sync sync;
 	struct verification_table t = {.result.read_us = SECOND_US};
 
+	synod__definition__sync__init(&sync);
 	sync.created_level = LEVEL_READ_BUDGET;
 	struct verification_settings s = verification_settings_of(&sync);
 
