@@ -2,6 +2,7 @@
  * after a gap, and the load driver. */
 #include <string.h>
 
+#include "connectors/common/stream/keyless.h"
 #include "connectors/common/stream/loader.h"
 #include "connectors/common/stream/resync.h"
 #include "connectors/common/stream/rows.h"
@@ -336,6 +337,39 @@ static void test_lookup_repeats_partial_rows(void **state)
 	assert_int_equal(script.at->resync, POSITION_IN_SYNC);
 }
 
+static void test_a_keyless_load_defers_512_mib_of_changes(void **state)
+{
+	enum { ROW_BYTES = 64 << 10, N_ROWS = (512 << 20) / ROW_BYTES };
+	/* The key counts, too, and so do 32 bytes for each value. */
+	static const uint8_t key[16], text[ROW_BYTES - sizeof key - 32];
+	const struct value note = {.state = VALUE_SET,
+				   .type = VALUE_BYTES,
+				   .bytes = {text, sizeof text}};
+	const struct change_row row = {.op = CHANGE_DELETE,
+				       .table_id = TABLE,
+				       .key = {key, sizeof key},
+				       .values = &note,
+				       .n_values = 1};
+	struct keyless_load l = {0};
+	struct change_writer w;
+	struct err e = {0};
+
+	change_writer_init(&w);
+	keyless_load_begin(&l, &planned, &(struct keyless_snapshot){0});
+	for (size_t i = 0; i < N_ROWS; i++)
+		assert_int_equal(keyless_load_add(&l, &w, &row, false, &e), 0);
+	assert_int_equal(l.deferred.n, N_ROWS);
+	assert_int_equal(keyless_load_add(&l, &w, &row, true, &e), 0);
+	assert_int_equal(keyless_load_add(&l, &w, &row, false, &e), ERR_LIMIT);
+	assert_non_null(strstr(e.text, "more than 512 MiB"));
+
+	keyless_load_clear(&l);
+	keyless_load_begin(&l, &planned, &(struct keyless_snapshot){0});
+	assert_int_equal(keyless_load_add(&l, &w, &row, false, &e), 0);
+	keyless_load_clear(&l);
+	change_writer_free(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -355,6 +389,7 @@ int main(void)
 		cmocka_unit_test(test_once_the_others_win_they_go_on_winning),
 		cmocka_unit_test(test_one_way_tells_history_where_it_is_wanted),
 		cmocka_unit_test(test_chunks_grow_by_steps_and_shrink_at_once),
+		cmocka_unit_test(test_a_keyless_load_defers_512_mib_of_changes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

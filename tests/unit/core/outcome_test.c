@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/outcome_archive.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -381,6 +382,32 @@ static void test_outcome_refuses_what_is_none(void **state)
 	teardown(&r);
 }
 
+static void test_the_archive_keeps_the_newest_256_mib(void **state)
+{
+	enum { RECORD_BYTES = 64 << 10, N = (256 << 20) / RECORD_BYTES };
+	/* Each record counts 32 bytes for the store. */
+	static const uint8_t data[RECORD_BYTES - 32];
+	const struct bytes outcome = {data, sizeof data};
+	struct map *map = map_new();
+	const struct kv kv = kv_mem(map);
+	struct outcome_archive archive;
+
+	outcome_archive_begin(&kv, 0);
+	for (uint64_t index = 1; index <= N; index++)
+		outcome_archive_add(&kv, index, outcome);
+	assert_true(outcome_archive_get(&kv, &archive));
+	assert_int_equal(archive.floor, 0);
+	assert_int_equal(outcome_archive_read(&kv, 1).len, outcome.len);
+
+	outcome_archive_add(&kv, N + 1, (struct bytes){data, 1});
+	assert_true(outcome_archive_get(&kv, &archive));
+	assert_int_equal(archive.floor, 1);
+	assert_int_equal(outcome_archive_read(&kv, 1).len, 0);
+	assert_int_equal(outcome_archive_read(&kv, 2).len, outcome.len);
+	assert_int_equal(outcome_archive_read(&kv, N + 1).len, 1);
+	map_free(map);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -398,6 +425,7 @@ int main(void)
 		cmocka_unit_test(test_outcome_of_many_exceptions),
 		cmocka_unit_test(test_delivery_shows_that_a_part_goes_on),
 		cmocka_unit_test(test_outcome_refuses_what_is_none),
+		cmocka_unit_test(test_the_archive_keeps_the_newest_256_mib),
 	};
 	return cmocka_run_group_tests_name("outcome", tests, NULL, NULL);
 }
