@@ -1,5 +1,6 @@
 """The documented limits of single connectors, and of the import of a Debezium connector."""
 
+import base64
 import hmac
 import json
 import subprocess
@@ -7,9 +8,11 @@ import urllib.error
 import urllib.request
 
 from absent_test import FIELDS, LISTED, WRITTEN, People
-from harness import Cluster, Mariadb, MockApi, Response, Sqlite, main, route, wait_until
+from harness import (Cluster, Mariadb, MockApi, Postgres, Response, Sqlite, main, route,
+                     wait_until)
 from harness.cluster import SYNODCTL
-from harness.limits import MIB, LimitStory, definition
+from harness.kafka import KafkaStory
+from harness.limits import MIB, LimitStory, definition, series
 from slapd import ADMIN, PASSWORD, PEOPLE, Slapd
 from soak.lab.server import launcher
 
@@ -174,6 +177,111 @@ class Connectors(LimitStory):
         commit("too-large", 10_000, 257)
         self.wait_count(b, "scan", 16 * 512)
         self.assertIn("gap", self.cluster.run("events").stdout)
+
+    def remember_files(self, n_tables, n_files):
+        def deliver(day):
+            (self.dir / "new").write_text(f"id,total\n{day},{day}\n")
+            (self.dir / "new").rename(inbox / f"t0-{day:04}.csv")
+
+        def append(day, key):
+            with open(inbox / f"t0-{day:04}.csv", "a", encoding="utf-8") as file:
+                file.write(f"{key},0\n")
+
+        inbox, db = self.dir / "inbox", Sqlite(self, "db")
+        inbox.mkdir()
+        names = [f"t{i}" for i in range(n_tables)]
+        for name in names:
+            db.sql(f"CREATE TABLE {name} (id integer PRIMARY KEY, total integer)")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition(
+            {"inbox": {"type": "files", "path": str(inbox), "settle": "50ms"}, "db": db},
+            s={"from": "inbox", "to": "db",
+               "tables": [{"inbox": f"{name}-*.csv", "db": name} for name in names]}))
+        for day in range(1, n_files + 1):
+            deliver(day)
+        self.wait_count(db, "t0", n_files)
+        append(1, -1)
+        self.wait_count(db, "t0", n_files + 1)
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+        # The appended row has made file 1 new again, so file 2 is forgotten.
+        deliver(n_files + 1)
+        self.wait_count(db, "t0", n_files + 2)
+        append(2, -2)
+        self.wait_letters(1, f"older than the last {n_files} files read")
+        self.wait_count(db, "t0", n_files + 2)
+        (inbox / "t0-copy.csv").write_bytes((inbox / "t0-0002.csv").read_bytes())
+        self.wait_count(db, "t0 WHERE id = -2", 1)
+
+    def test_files_that_a_table_remembers(self):
+        self.remember_files(7, 1024)
+
+    def test_files_that_each_of_many_tables_remembers(self):
+        self.remember_files(600, 16)
+
+
+class Kafka(KafkaStory, LimitStory):
+    def start(self, source=None, **options):
+        self.db = Postgres(self).database("app")
+        self.db.sql("CREATE TABLE orders (id integer PRIMARY KEY, tenant integer)")
+        self.cluster = Cluster(self)
+        self.define(source, **options)
+
+    def define(self, source=None, **options):
+        self.cluster.apply(definition(
+            {"db": {**self.db.options(), **(source or {})},
+             "events": json.loads(self.broker.connection(prefix="shop", **options))},
+            s={"from": "db", "to": "events", "tables": ["orders"]}))
+
+    def test_logical_decoding_message(self):
+        def emit(prefix, size):
+            """The prefix counts towards the size."""
+            content = self.random.randbytes(size).hex()[:size - len(prefix)]
+            self.db.sql(f"SELECT pg_logical_emit_message(true, '{prefix}', '{content}')")
+            return content.encode()
+
+        def wait_contents(count):
+            return [base64.b64decode(json.loads(record.value)["message"]["content"])
+                    for record in self.broker.wait_records(count, "shop.message")]
+
+        source, topic = {"logical_messages": "capture"}, "{prefix}.message"
+        self.broker.create_topic("shop.message", config={"max.message.bytes": 4 * MIB})
+        self.start(source, message_topic=topic)
+        sent = [emit("invoice", 2 * MIB)]
+        self.assertTrue(wait_contents(1) == sent)
+        emit("scan", 2 * MIB + 1)
+        sent.append(emit("invoice", 100))
+        wait_until(lambda: f"{2 * MIB + 1} bytes" in self.cluster.run("status").stdout, "the error")
+        self.assertEqual(len(self.broker.read("shop.message")), 1)
+        self.define(source, message_topic=topic, message_exclude="scan")
+        self.assertTrue(wait_contents(2) == sent)
+
+    def test_routed_topics(self):
+        def write(first, n_tenants):
+            self.db.sql(f"INSERT INTO orders SELECT i, i - {first} FROM {series(n_tenants, first)}")
+            sent.extend((f"tenant.{i}", first + i) for i in range(n_tenants))
+            wait_until(lambda: self.broker.count_offsets(f"tenant.{n_tenants - 1}"),
+                       "the last topic", timeout=900)
+            records = self.broker.wait_records(len(sent), prefix="tenant.")
+            self.assertEqual(
+                [(record.topic, json.loads(record.value)["after"]["id"]) for record in records],
+                sorted(sent))
+
+        def producer_epoch():
+            """The broker raises it whenever the task connects."""
+            return max(int.from_bytes(record.value[10:12], "big")
+                       for record in self.broker.read("__transaction_state"))
+
+        sent = []
+        self.start(routes={"expression": "'tenant.' .. row.tenant"})
+        write(0, 1)
+        epoch = producer_epoch()
+        write(10_000, 999)
+        write(20_000, 1000)
+        self.assertEqual(producer_epoch(), epoch)
+        write(30_000, 1)
+        self.assertGreater(producer_epoch(), epoch)
+        self.assertEqual(self.cluster.dead_letters(), [])
 
 
 class Import(LimitStory):

@@ -1,11 +1,71 @@
 """Queues, journals and results that are filled to their documented limits."""
 
-from harness import Cluster, Sqlite, main, wait_until
+import os
+import socket
+import subprocess
+
+from harness import Cluster, Postgres, Sqlite, main, wait_until
+from harness.cluster import SYNODCTL
 from harness.limits import MIB, LimitStory, definition, series
+from harness.story import DEADLINE_S
 from rest import JSON_LINES, PAGE, Rest
 
 ONE_WAY = {"from": "a", "to": "b"}
 NOW = "SELECT strftime('%Y-%m-%dT%H:%M:%fZ', 'now')"
+
+HISTORY_REQUEST = b"\xda\x04"  # The tag of Request.history in proto/admin.proto.
+
+
+def read_frame(stream):
+    head = stream.read(9)
+    assert len(head) == 9, "the connection was closed"
+    return head + stream.read(int.from_bytes(head[1:], "big"))
+
+
+class SlowPlan:
+    """Runs `config plan --replay` through a relay, which stops when the node has
+    opened the scan and the command asks for its first part."""
+
+    def __init__(self, story, name):
+        listener, node = socket.socket(socket.AF_UNIX), socket.socket(socket.AF_UNIX)
+        listener.bind(str(story.dir / f"{name}.sock"))
+        listener.listen()
+        listener.settimeout(DEADLINE_S)
+        node.connect(str(story.dir / "n1.sock"))
+        self.process = story.spawn(
+            name, [SYNODCTL, "config", "plan", "-f", story.dir / "planned.json", "--replay", "1h"],
+            env={**os.environ, "SYNODCTL_ENDPOINT": f"ipc://{listener.getsockname()}",
+                 "SYNODCTL_CONTEXT": "", "XDG_CONFIG_HOME": story.dir})
+        with listener:
+            client = listener.accept()[0]
+        for end in client, node:
+            end.settimeout(DEADLINE_S)
+        with client, node:
+            self.client, self.node = client.makefile("rwb"), node.makefile("rwb")
+        for end in self.client, self.node:
+            story.addCleanup(end.close)
+        self._send(self.node, self.client.read(8))
+        self._send(self.client, self.node.read(8))
+        # The message follows the length (9 bytes), the number (4) and the header (16).
+        while not (request := read_frame(self.client))[29:].startswith(HISTORY_REQUEST):
+            self._pass_on(request)
+        self.held = request
+
+    @staticmethod
+    def _send(stream, data):
+        stream.write(data)
+        stream.flush()
+
+    def _pass_on(self, request):
+        self._send(self.node, request)
+        self._send(self.client, read_frame(self.node))
+
+    def finish(self):
+        """Returns the exit code."""
+        self._pass_on(self.held)
+        while self.client.peek():
+            self._pass_on(read_frame(self.client))
+        return self.process.wait(DEADLINE_S)
 
 
 class Queues(LimitStory):
@@ -158,6 +218,120 @@ class Queues(LimitStory):
         done = erase(keys.ljust(7 * MIB, "\n"))
         self.assertEqual(done.returncode, 0, done.stderr)
         self.wait_count(self.b, "orders", 1)
+
+    def test_concurrent_history_commands(self):
+        def history():
+            return self.cluster.run("history", "--table", "orders", "--key", 1)
+
+        self.start(ONE_WAY)
+        self.insert(1000)
+        self.wait_count(self.b, "orders", 1000)
+        planned = self.dir / "planned.json"
+        planned.write_text(definition({"a": self.a, "b": self.b}, s={
+            **ONE_WAY, "tables": [{"table": "orders", "where": {"a": "total > 10"}}]}))
+        plans = [SlowPlan(self, f"plan{i}") for i in range(3)]
+        self.assertIn("Please deliver order 1", history().stdout)
+        plans.append(SlowPlan(self, "plan3"))
+        self.assert_refused(history(), "4 scans of the change log are already running")
+        self.assert_refused(self.cluster.run("config", "plan", "-f", planned, "--replay", "1h"),
+                            "4 scans of the change log are already running")
+        self.assertEqual([plan.finish() for plan in plans], [0] * 4)
+        self.assertIn("Please deliver order 1", history().stdout)
+
+    def test_dead_letters_that_alerts_count(self):
+        def wait_alert(text):
+            wait_until(lambda: text in self.cluster.run("events").stdout, text)
+
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for table in "orders", "refunds":
+            a.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, total integer)")
+            b.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, total integer CHECK (total > 0))")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition(
+            {"a": a, "b": b}, orders={**ONE_WAY, "tables": ["orders"]},
+            refunds={**ONE_WAY, "tables": ["refunds"],
+                     "alerts": {"dlq_warn": 1, "dlq_crit": 2, "fire_after": "0s"}}))
+        a.sql(f"INSERT INTO orders SELECT i, -i FROM {series(9999)}")
+        self.wait_equal(self.n_letters, 9999)
+        a.sql("INSERT INTO refunds VALUES (1, -1), (2, -2)")
+        self.wait_equal(self.n_letters, 10_001)
+        wait_alert("the dead-letter queue has 1 change")
+        self.assertNotIn("has 2 changes", self.cluster.run("events").stdout)
+        self.cluster.ctl("dlq", "discard", 1, "--yes")
+        wait_alert("the dead-letter queue has 2 changes")
+
+    def test_rows_with_digests_in_a_backup(self):
+        def caveat(name):
+            done = self.cluster.ctl("backup", "create", self.dir / name, timeout=900)
+            text = done["result"][0]["caveat"]
+            if "took more than 60 s" in (text or ""):
+                self.skipTest("this machine cannot read the rows within the minute")
+            return text
+
+        # Each row takes two of the 8,388,608 digests, and the table takes one.
+        n_rows = (4 << 20) - 1
+        self.a, self.b = Sqlite(self, "a"), Sqlite(self, "b")
+        for db in self.a, self.b:
+            db.sql("CREATE TABLE orders (id integer PRIMARY KEY, total integer, note text);"
+                   f"INSERT INTO orders SELECT i, i % 997, 'Order ' || i FROM {series(n_rows)}")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition({"a": self.a, "b": self.b}, s={
+            "between": ["a", "b"], "tables": ["orders"], "initial": {"load": "none"},
+            "reconcile": "off"}))
+        self.assertIsNone(caveat("complete"))
+        self.assertGreater((self.dir / "complete").stat().st_size, 16 * n_rows)
+        self.insert(1, n_rows + 1)
+        self.wait_count(self.b, f"orders WHERE id > {n_rows}", 1)
+        self.assertIn("the limit of a row inventory", caveat("incomplete"))
+        self.cluster.ctl("backup", "verify", self.dir / "incomplete")
+
+
+class Standby(LimitStory):
+    N_ROWS = 10_000
+
+    def restart_server(self, command):
+        self.server.crash()
+        self.a.disconnect()
+        subprocess.run(["sh", "-ec", command], cwd=self.server.home, check=True)
+        self.server.start()
+
+    def promote_without(self, n_changes):
+        """Promotes a standby that lacks that many changes, of which the last deletes row 1."""
+        self.server = Postgres(self)
+        self.a, self.b = self.server.database("a"), Sqlite(self, "b")
+        for db in self.a, self.b:
+            db.sql("CREATE TABLE stock (id integer PRIMARY KEY, sold integer)")
+        self.a.sql(f"INSERT INTO stock SELECT i, 0 FROM {series(self.N_ROWS)}")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition({"a": self.a, "b": self.b},
+                                      s={"between": ["a", "b"], "tables": ["stock"]}))
+        self.wait_count(self.b, "stock", self.N_ROWS)
+        self.restart_server("cp -a data standby; touch standby/standby.signal")
+        for left in range(n_changes - 1, 0, -self.N_ROWS):
+            self.a.sql(f"UPDATE stock SET sold = sold + 1 WHERE id <= {left}")
+        self.a.sql("DELETE FROM stock WHERE id = 1")
+        self.wait_count(self.b, "stock", self.N_ROWS - 1)
+        self.sold = self.b.value("SELECT sum(sold) FROM stock")
+
+        self.cluster.kill("n1")
+        self.restart_server("rm -r data; mv standby data")
+        self.a.sql("SELECT pg_promote()")
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_healed" in self.cluster.run("events").stdout, "the repair")
+        return self.cluster.run("events").stdout
+
+    def wait_rows(self, count):
+        for db in self.a, self.b:
+            self.wait_count(db, "stock", count)
+            self.wait_equal(lambda: db.value("SELECT sum(sold) FROM stock"), self.sold)
+
+    def test_standby_that_lacks_a_million_changes(self):
+        self.assertIn("a standby took over", self.promote_without(1_000_000))
+        self.wait_rows(self.N_ROWS - 1)
+
+    def test_standby_that_lacks_more_counts_as_restored(self):
+        self.assertNotIn("a standby took over", self.promote_without(1_000_001))
+        self.wait_rows(self.N_ROWS)
 
 
 if __name__ == "__main__":
