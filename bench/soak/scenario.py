@@ -89,7 +89,7 @@ class Scenario:
         options, rng = self._plan.options, writer.random
         mix = (transactions.BIDIRECTIONAL_MIX
                if self._bed.shape.is_bidirectional else transactions.MIX)
-        # If two bidirectional sides had a large backlog, one would have to fit in the state.
+        # Large backlogs on two bidirectional sides would not fit in the state.
         if options.tight and writer is self._bed.writers[0]:
             mix = {**mix, transactions.import_documents: sum(mix.values())}
         rate = options.rate / len(self._bed.writers)
