@@ -369,11 +369,18 @@ int pg_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 		      const struct reader_sink *sink, struct err *e)
 {
 	PGresult *r = NULL;
-	int rc = pg_fetch_matching(&h->fetch, h->session, match, &r, e);
+	/* Before version 18, only a bitmap scan uses an index for an OR. */
+	const bool has_or = match->n_tuples > 1;
+	int rc = has_or ? pg_session_run(h->session,
+					 "set enable_bitmapscan = on", e)
+			: 0;
 
-	if (rc)
-		return rc;
-	rc = pour_rows(h, r, sink, e);
+	if (rc == 0)
+		rc = pg_fetch_matching(&h->fetch, h->session, match, &r, e);
+	if (rc == 0 && has_or)
+		rc = pg_session_run(h->session, plan_settings, e);
+	if (rc == 0)
+		rc = pour_rows(h, r, sink, e);
 	PQclear(r);
 	return rc < 0 ? rc : 0;
 }

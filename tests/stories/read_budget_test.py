@@ -34,10 +34,10 @@ class SlowLink(Link):
 
 
 class ReadBudget(Story):
-    def start(self, n_lines, settings, referenced="id", size=1):
+    def start(self, n_lines, settings, referenced="id", size=1, **postgres):
         """Shop N has sale N, with five lines. The other lines belong to sale 0."""
         server = Mariadb(self, userstat=1)
-        self.a, self.b = server.database("a"), Postgres(self).database("b")
+        self.a, self.b = server.database("a"), Postgres(self, **postgres).database("b")
         self.link = SlowLink(self.sandbox, server.port)
         for side in self.a, self.b:
             side.sql(f"""
@@ -122,6 +122,20 @@ syncs:
         n_read = self.count_check(lambda: self.a.sql("UPDATE sale SET note = 1 WHERE id = 0"))
         print(f"a check read {n_read} of 5000 lines")
         self.assertLess(n_read, 500)
+
+    def test_postgresql_finds_the_children_of_several_keys_by_index(self):
+        self.start(5000, "off", session_preload_libraries="auto_explain",
+                   **{"auto_explain.log_min_duration": 0})
+        self.pass_initial_load()
+
+        def cross_another():
+            self.shop += 1
+            self.a.sql(f"DELETE FROM shop WHERE id = {self.shop}")
+            self.b.sql(f"UPDATE sale SET shop = 0 WHERE id = {self.shop}")
+        self.count_check(cross_another)
+        plans = next(self.dir.glob("postgresql*.log")).read_text()
+        self.assertRegex(plans, r"(Recheck Cond: .*sale = \d+\) OR|Index Cond: .*sale = ANY)")
+        self.assertNotRegex(plans, r"Filter: .*sale = \d+\) OR")
 
     def test_the_place_in_the_log_survives_a_failover(self):
         self.start(5000, "off", size=3)
