@@ -7,7 +7,8 @@ const char *capture_full_hint(enum store_kind kind)
 {
 	return kind == STORE_STATE
 		       ? "synodctl sync lag  # shows which side is behind; fix that side, "
-			 "or raise the state limit (synodctl limit set state SIZE)"
+			 "or raise the state limit (synodctl limit set state SIZE), "
+			 "which also covers conflicts and the repair journal"
 		       : "synodctl sync lag  # shows which target is behind; fix that target, "
 			 "or raise the log limit (synodctl limit set log SIZE); "
 			 "synodctl status reports a full disk";
@@ -20,6 +21,14 @@ void capture_full_note(struct capture *c, int code)
 	c->is_full = code == ERR_FULL;
 	if (c->is_full && !c->full_since_us)
 		c->full_since_us = capture_now(c);
+	if (!c->is_full || c->full_store)
+		return;
+	/* The node has refused the batch, and does not say for which store. */
+	const struct task_stores s = task_stores(c->ports);
+
+	if (store_reaches(s.state, LIMIT_LOG_FULL_PERCENT) &&
+	    !store_reaches(s.log, LIMIT_LOG_FULL_PERCENT))
+		c->full_store = STORE_STATE;
 }
 
 bool capture_full_is_long(const struct capture *c, struct err *e)
