@@ -402,6 +402,8 @@ void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in)
 	key_index_tidy(t);
 	if (in->trims_archive)
 		outcome_archive_trim(t->kv, 0);
+	if (in->journal_bytes)
+		repair_journal_set_limit(t->kv, in->journal_bytes);
 	if (in->log_from)
 		table_versions_prune(t->kv, in->log_from < t->c->floor
 						    ? in->log_from

@@ -131,6 +131,35 @@ class FlowControl(Story):
         self.wait_same(source, target)
         self.assertEqual(self.cluster.logs().count("event=store_full"), earlier)
 
+    def differing_pair(self):
+        source, target = self.pair(Postgres(self))
+        for side in source, target:
+            fill(side, 1, 2 * ROWS_PER_QUOTA)
+        target.sql("UPDATE t SET n = -1; ANALYZE t")
+        return source, target
+
+    def test_load_overwrites_more_than_the_state(self):
+        source, target = self.differing_pair()
+        self.start("state", (), {})
+        self.definition["connections"].update(a=source.options(), b=target.options())
+        self.definition["syncs"]["s"] = {"from": "a", "to": "b", "tables": ["t"]}
+        wait_until(lambda: "holds only the first 4 MiB" in
+                   self.cluster.plan(json.dumps(self.definition)).stdout, "the plan's warning")
+        self.apply()
+        self.wait_same(source, target)
+        self.assertNotIn("store_full", self.events())
+
+    def test_repair_overwrites_more_than_the_state(self):
+        source, target = self.differing_pair()
+        self.start("state", (source, target),
+                   {"s": {"from": "a", "to": "b", "initial": {"load": "none"}}})
+        self.cluster.wait_running()
+        # Each repair stops where it could no longer be undone.
+        wait_until(lambda: self.cluster.run("reconcile", "repair", "s", "--yes").returncode == 0,
+                   "the last repair", 900)
+        self.wait_same(source, target)
+        self.check_neighbor()
+
     def test_both_sides_fill_the_state(self):
         a, b = self.pair(Postgres(self))
         self.start("state", (a, b), {"s": {"between": ["a", "b"],

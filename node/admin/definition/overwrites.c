@@ -24,6 +24,7 @@ struct overwrites {
 	struct catalog *before, *after;
 	struct impact_counter *counter;
 	uint64_t journal_bytes; /* of the entries that exist */
+	uint64_t journal_limit;
 	const char *cluster;
 	uint32_t resumed_id; /* a table; 0: a revision is planned */
 	int64_t budget_us, dependents_us; /* in all; left for foreign keys */
@@ -304,7 +305,7 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 {
 	const struct line_subject what = of_sync(t->sync->name);
 	const char *name = t->connection->name;
-	const int limit_mib = LIMIT_REPAIR_JOURNAL_BYTES >> 20;
+	const int limit_mib = (int)(o->journal_limit >> 20);
 
 	if (o->level < LEVEL_JOURNAL)
 		line_add(
@@ -312,7 +313,7 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 			"the repair journal cannot keep the old rows of %s until all nodes are upgraded; "
 			"back them up first",
 			name);
-	else if (t->bytes > LIMIT_REPAIR_JOURNAL_BYTES)
+	else if (t->bytes > o->journal_limit)
 		line_add(
 			o->plan, LINE_IRREVERSIBLE, what,
 			"the old rows of %s need up to %" PRIu64
@@ -331,7 +332,7 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 			 "to put them back, see synodctl reconcile journal",
 			 name);
 	if (o->level >= LEVEL_JOURNAL && o->journal_bytes &&
-	    o->journal_bytes + t->bytes > LIMIT_REPAIR_JOURNAL_BYTES)
+	    o->journal_bytes + t->bytes > o->journal_limit)
 		line_add(
 			o->plan, LINE_WARNING, what,
 			"the old rows of %s will evict the oldest entries of the repair journal, "
@@ -342,7 +343,10 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 
 static void read_journal_bytes(const struct kv *kv, void *ctx)
 {
-	*(uint64_t *)ctx = repair_journal_bytes(kv);
+	struct overwrites *o = ctx;
+
+	o->journal_bytes = repair_journal_bytes(kv);
+	o->journal_limit = repair_journal_limit(kv);
 }
 
 static void report_target(struct overwrites *o, struct target_total *total)
@@ -428,7 +432,7 @@ void overwrites_report(struct admin *admin, const struct define_env *env,
 			       .budget_us = PLAN_BUDGET_US,
 			       .has_backlog = has_backlog};
 
-	state_read(admin->ground->state, read_journal_bytes, &o.journal_bytes);
+	state_read(admin->ground->state, read_journal_bytes, &o);
 	report_definition(&o, env, plan->definition);
 }
 

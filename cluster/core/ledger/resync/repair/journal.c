@@ -18,10 +18,10 @@ enum {
 	ROW_OVERHEAD_BYTES = 64, /* counted for each row besides its images */
 	EVICT_ROWS_MAX = 10000,  /* for one new repair */
 	/*
-	 * This much may be used beyond the limit, so that a journal full of
+	 * This share may be used beyond the limit, so that a journal full of
 	 * protected entries does not stop every small automatic action.
 	 */
-	RESERVE_BYTES = 16 << 20
+	RESERVE_DIVISOR = 16
 };
 /* An entry is protected from automatic actions for this long after its end. */
 #define PROTECTED_US (INT64_C(7) * 24 * 3600 * 1000 * 1000)
@@ -350,6 +350,7 @@ void repair_journal_put_table(const struct kv *kv, uint32_t table_id,
 /* -- retention ------------------------------------------------------------- */
 struct journal_usage {
 	uint64_t n_repairs, bytes;
+	uint64_t limit; /* of the bytes */
 };
 
 static struct journal_usage read_usage(const struct kv *kv)
@@ -357,10 +358,18 @@ static struct journal_usage read_usage(const struct kv *kv)
 	struct bytes value;
 
 	if (!key_get(kv, key_table(KEY_REPAIR), &value))
-		return (struct journal_usage){0};
-	CHECK(value.len == 16);
-	return (struct journal_usage){get_u64(value.data),
-				      get_u64(value.data + 8)};
+		return (struct journal_usage){
+			.limit = LIMIT_REPAIR_JOURNAL_BYTES};
+	CHECK(value.len == 16 || value.len == 24);
+	return (struct journal_usage){
+		get_u64(value.data), get_u64(value.data + 8),
+		value.len == 24 ? get_u64(value.data + 16)
+				: LIMIT_REPAIR_JOURNAL_BYTES};
+}
+
+uint64_t repair_journal_limit(const struct kv *kv)
+{
+	return read_usage(kv).limit;
 }
 
 uint64_t repair_journal_bytes(const struct kv *kv)
@@ -370,11 +379,14 @@ uint64_t repair_journal_bytes(const struct kv *kv)
 
 static void write_usage(const struct kv *kv, const struct journal_usage *u)
 {
-	uint8_t value[16];
+	uint8_t value[24];
+	/* Earlier levels know only the default limit, and do not store it. */
+	const size_t len = u->limit == LIMIT_REPAIR_JOURNAL_BYTES ? 16 : 24;
 
 	put_u64(value, u->n_repairs);
 	put_u64(value + 8, u->bytes);
-	key_put(kv, key_table(KEY_REPAIR), (struct bytes){value, sizeof value});
+	put_u64(value + 16, u->limit);
+	key_put(kv, key_table(KEY_REPAIR), (struct bytes){value, len});
 }
 
 static uint64_t size_of_repair_row(const struct repair_row *row)
@@ -439,6 +451,16 @@ static bool is_protected_from(const struct kv *kv,
 	       r->ended_us > writer->started_us - PROTECTED_US;
 }
 
+void repair_journal_set_limit(const struct kv *kv, uint64_t bytes)
+{
+	struct journal_usage u = read_usage(kv);
+
+	u.limit = bytes < LIMIT_REPAIR_JOURNAL_BYTES
+			  ? bytes
+			  : LIMIT_REPAIR_JOURNAL_BYTES;
+	write_usage(kv, &u);
+}
+
 struct eviction {
 	const struct repair_record *writer; /* that needs the room; or NULL */
 	bool spares_protected, has_spared;
@@ -491,14 +513,14 @@ bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 	const uint64_t size = size_of_repair_row(row);
 	struct eviction x = {.writer = r, .spares_protected = true};
 
-	while (!r->has_reserve && u.bytes + size > LIMIT_REPAIR_JOURNAL_BYTES)
+	while (!r->has_reserve && u.bytes + size > u.limit)
 		if (!shrink_oldest(kv, &u, &x)) {
 			r->has_reserve = x.has_spared;
 			break;
 		}
 	bool has_room =
-		u.bytes + size <= (uint64_t)LIMIT_REPAIR_JOURNAL_BYTES +
-					  (r->has_reserve ? RESERVE_BYTES : 0);
+		u.bytes + size <=
+		u.limit + (r->has_reserve ? u.limit / RESERVE_DIVISOR : 0);
 
 	/* An undo ignores the limit, so that it is always possible. */
 	has_room |= r->undo_id != 0;

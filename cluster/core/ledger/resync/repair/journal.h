@@ -139,6 +139,9 @@ struct repair_table repair_journal_table(const struct kv *kv,
 struct bytes repair_journal_layout(const struct kv *kv, uint64_t id,
 				   uint32_t table_id);
 uint64_t repair_journal_bytes(const struct kv *kv);
+/* The limit of those bytes. A lower one takes effect when rows are added. */
+uint64_t repair_journal_limit(const struct kv *kv);
+void repair_journal_set_limit(const struct kv *kv, uint64_t bytes);
 enum repair_action repair_row_action(const struct repair_row *row);
 
 /* -- for the ledger -------------------------------------------------------- */
