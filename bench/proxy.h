@@ -1,4 +1,4 @@
-/* A TCP proxy in front of a server on loopback. It delays the bytes in
+/* A TCP proxy for a server on loopback. It delays the bytes in
  * each direction by half of a round trip time without limiting the bandwidth,
  * counts the traffic, and can hold back replication streams. It has a thread of
  * its own, which sleeps until there is something to do. One thread calls it. */
