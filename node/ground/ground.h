@@ -80,7 +80,7 @@ struct ground {
 	struct keystore keystore;
 	struct external_secrets *external_secrets; /* the runner owns it */
 	struct stats stats;
-	bool is_full; /* as the replica was told */
+	bool is_full; /* the log or the state is at its limit */
 	/* As operators are told: also while a source waits for space in it. */
 	bool is_log_full, is_state_full;
 	bool has_new_events; /* in the state, since the last look */

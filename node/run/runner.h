@@ -59,7 +59,7 @@ struct runner {
 	_Atomic size_t queue_bytes; /* with those in the mailbox */
 	_Atomic size_t cargo_bytes; /* likewise, of large values */
 	size_t n_cargo;             /* in the queue */
-	atomic_bool is_full;        /* the log: captures wait */
+	atomic_bool is_full;        /* the node refuses batches */
 	/* Those without a fate: by place, which is in their tag. */
 	struct runner_flight *flights;
 	size_t n_flights, free_flight;
