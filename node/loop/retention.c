@@ -275,7 +275,8 @@ static bool holds_sources(const struct node *n, struct store_usage store,
 static void report_full(struct node *n, const struct log_bounds *bounds,
 			int64_t now_us)
 {
-	const struct store_usage log = {bounds->bytes_used, bounds->bytes_max};
+	const struct store_usage log = {.used = bounds->bytes_used,
+					.quota = bounds->bytes_max};
 	const bool was_full = n->ground.is_log_full || n->ground.is_state_full;
 	size_t used = 0, max = 0;
 
@@ -287,7 +288,8 @@ static void report_full(struct node *n, const struct log_bounds *bounds,
 		holds_sources(n, log, n->ground.is_log_full, now_us);
 	n->ground.is_state_full =
 		state_is_full(n->ground.state) ||
-		holds_sources(n, (struct store_usage){used, max},
+		holds_sources(n,
+			      (struct store_usage){.used = used, .quota = max},
 			      n->ground.is_state_full, now_us);
 	const bool is_full = n->ground.is_log_full || n->ground.is_state_full;
 

@@ -383,12 +383,16 @@ static struct task_stores port_stores(void *ctx)
 {
 	struct runner_task *t = ctx;
 	struct log_bounds log;
+	struct state_point point;
 	size_t used = 0, quota = 0;
 
 	log_bounds(t->run->ground->log, &log);
+	state_point(t->run->ground->state, &point);
+	blob_unref(point.conf);
 	state_bytes(t->run->ground->state, &used, &quota);
-	struct task_stores s = {.log = {log.bytes_used, log.bytes_max},
-				.state = {used, quota}};
+	struct task_stores s = {
+		.log = {log.bytes_used, log.bytes_max, log.last_index},
+		.state = {used, quota, point.index}};
 
 	s.is_awaited = t->capture &&
 		       (store_reaches(s.log, LIMIT_TIGHT_PERCENT) ||

@@ -14,6 +14,7 @@ static inline const char *store_name(enum store_kind kind)
 
 struct store_usage {
 	uint64_t used, quota; /* in bytes; quota 0: there is none */
+	uint64_t index;       /* the last entry that `used` includes */
 };
 
 struct task_stores {

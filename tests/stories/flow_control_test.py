@@ -33,11 +33,13 @@ class FlowControl(Story):
         self.neighbors = Sqlite(self, "near"), Sqlite(self, "far")
         for side in self.neighbors:
             side.sql("CREATE TABLE u (id integer PRIMARY KEY)")
+        direction = ({"between": ["near", "far"]} if store == "state"
+                     else {"from": "near", "to": "far"})
         self.definition = {
             "synod": 1,
             "connections": {d.name: d.options() for d in (*databases, *self.neighbors)},
             "syncs": {name: {"tables": ["t"], "reconcile": "off", **sync} for name, sync in {
-                **syncs, "other": {"from": "near", "to": "far", "tables": ["u"]}}.items()}}
+                **syncs, "other": {**direction, "tables": ["u"]}}.items()}}
         self.cluster = Cluster(self, node_lines=f"limits: {{ {store}: {QUOTA_MIB}MiB }}")
         self.apply()
 

@@ -233,6 +233,8 @@ bool capture_batch_send(struct capture *c)
 		return true;
 	}
 	c->full_store = capture_flow_find_full(c);
+	if (!c->full_store && capture_flow_may_overshoot(c))
+		return false;
 	int rc = c->full_store ? ERR_FULL : bring_batch_cargo(c);
 	if (rc == 0)
 		rc = c->ports->propose(c->ports->ctx, c->unsent, f->ticket);

@@ -17,6 +17,9 @@ enum {
 	WINDOW_MAX_DIVISOR = 8,
 	LIGHT_DIVISOR = 16,
 	WINDOW_MIN_DIVISOR = 32,
+	/* Rows of a few kilobytes take twice their size in a store. */
+	STORE_OVERHEAD = 2,
+	UNMEASURED_DIVISOR = 128,
 	GRAINS_PER_WINDOW = 16,
 	/* The progress of the targets is read this often while it is awaited,
 	 * and otherwise if the lane has so many marks. */
@@ -31,7 +34,8 @@ enum {
 struct share {
 	uint64_t freed;   /* the entries up to this one need no space */
 	int64_t moved_us; /* when that last advanced, or nothing followed it */
-	uint64_t held_bytes; /* the backlog when the source was first held */
+	uint64_t moved_bytes; /* the use of the store at that time */
+	uint64_t held_bytes;  /* the backlog when the source was first held */
 };
 
 struct sync_flow {
@@ -78,11 +82,33 @@ static uint64_t backlog_after(const struct sync_flow *s, uint64_t index)
 }
 
 static void note_freed(const struct sync_flow *s, struct share *share,
-		       uint64_t index)
+		       uint64_t index, struct store_usage store)
 {
-	if (index != share->freed || backlog_after(s, index) == 0)
+	if (index != share->freed || backlog_after(s, index) == 0) {
 		share->moved_us = s->read_us;
+		share->moved_bytes = store.used;
+	}
 	share->freed = index;
+}
+
+static bool is_standing_still(const struct capture *c,
+			      const struct sync_flow *s,
+			      const struct share *share)
+{
+	return !s->progress.has_stopped &&
+	       capture_now(c) - share->moved_us >= DEADLOCK_US;
+}
+
+/* A backlog overstates the use of the state if the ledger has dropped its rows.
+ * No echo follows such rows, so waiting for one could last forever. */
+static bool is_backlog_harmless(const struct capture *c,
+				const struct sync_flow *s,
+				const struct task_stores *stores)
+{
+	return is_standing_still(c, s, &s->state) &&
+	       stores->state.used <
+		       s->state.moved_bytes +
+			       stores->state.quota / WINDOW_MIN_DIVISOR;
 }
 
 static void read_progress(struct capture *c, struct sync_flow *s,
@@ -98,8 +124,8 @@ static void read_progress(struct capture *c, struct sync_flow *s,
 	if (p->echoed >= p->retained)
 		s->inherited_bytes =
 			least(s->inherited_bytes, p->retained_bytes);
-	note_freed(s, &s->log, p->retained);
-	note_freed(s, &s->state, p->echoed);
+	note_freed(s, &s->log, p->retained, stores->log);
+	note_freed(s, &s->state, p->echoed, stores->state);
 	lane_pace(&s->lane, p->paced, bounds_of(s, stores), now_us);
 	lane_forget(&s->lane, least(p->retained, p->echoed));
 }
@@ -217,9 +243,10 @@ static enum store_kind find_short_store(struct capture *c, struct sync_flow *s,
 	    !store_reaches(stores->state, LIMIT_BULK_STATE_PERCENT))
 		return STORE_NONE;
 	read_progress(c, s, stores, AWAITED_US);
-	return backlog_after(s, s->progress.echoed) < bounds_of(s, stores).min
-		       ? STORE_NONE
-		       : STORE_STATE;
+	if (backlog_after(s, s->progress.echoed) < bounds_of(s, stores).min ||
+	    is_backlog_harmless(c, s, stores))
+		return STORE_NONE;
+	return STORE_STATE;
 }
 
 enum bulk_pace capture_flow_pace(void *capture, uint32_t table_id)
@@ -281,14 +308,6 @@ void capture_flow_step(struct capture *c)
 }
 
 /* -- all changes ----------------------------------------------------------- */
-static bool is_standing_still(const struct capture *c,
-			      const struct sync_flow *s,
-			      const struct share *share)
-{
-	return !s->progress.has_stopped &&
-	       capture_now(c) - share->moved_us >= DEADLOCK_US;
-}
-
 /* A target writes nothing that follows the beginning of a transaction until it
  * has the end. Only a transaction that is itself large must wait
  * (apply/gather/oversize.c). */
@@ -379,7 +398,8 @@ enum store_kind capture_flow_find_full(struct capture *c)
 		if (is_held(c, s, &s->log, stores->log))
 			return STORE_LOG;
 		if (is_held(c, s, &s->state, stores->state) &&
-		    !must_reach_echo(c, s, stores))
+		    !must_reach_echo(c, s, stores) &&
+		    !is_backlog_harmless(c, s, stores))
 			return STORE_STATE;
 		needs_state |= s->is_two_way;
 		frees_state |= can_free_state(c, s);
@@ -388,4 +408,27 @@ enum store_kind capture_flow_find_full(struct capture *c)
 			       needs_state && !frees_state
 		       ? STORE_STATE
 		       : STORE_NONE;
+}
+
+static bool may_overshoot(const struct sync_flow *s, struct store_usage store)
+{
+	const uint64_t unmeasured = lane_bytes_after(&s->lane, store.index);
+
+	store.used += STORE_OVERHEAD * unmeasured;
+	return unmeasured > store.quota / UNMEASURED_DIVISOR &&
+	       store_reaches(store, LIMIT_TIGHT_PERCENT);
+}
+
+bool capture_flow_may_overshoot(const struct capture *c)
+{
+	const struct capture_flow *f = &c->flow;
+
+	for (size_t i = 0; i < f->n; i++) {
+		const struct sync_flow *s = &f->syncs[i];
+
+		if (may_overshoot(s, f->stores.log) ||
+		    (s->is_two_way && may_overshoot(s, f->stores.state)))
+			return true;
+	}
+	return false;
 }

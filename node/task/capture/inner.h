@@ -265,6 +265,9 @@ bool capture_clock_is_off(struct capture *c);
 void capture_flow_free(struct capture_flow *f);
 /* Returns the store for which the youngest batch must wait, if any. */
 enum store_kind capture_flow_find_full(struct capture *c);
+/* Call this next. The use of a store lags behind the proposals, so near its
+ * quota the batch must wait until the earlier ones have been measured. */
+bool capture_flow_may_overshoot(const struct capture *c);
 /* After that, the batch was proposed. Its changes are still in the writer. */
 void capture_flow_sent(struct capture *c);
 void capture_flow_accepted(struct capture *c, const struct flight *f);

@@ -21,9 +21,10 @@ static struct task_stores measure_stores(void *ctx)
 	struct world *w = r->w;
 	const struct task_stores s = {
 		.log = {count_retained_batches(r->m),
-			(uint64_t)LOG_UNIT_BYTES << w->seed % 4},
+			(uint64_t)LOG_UNIT_BYTES << w->seed % 4, r->m->applied},
 		.state = {r->m->control.ledger.figures.n_rows * ROW_BYTES,
-			  (uint64_t)STATE_UNIT_BYTES << w->seed / 4 % 4}};
+			  (uint64_t)STATE_UNIT_BYTES << w->seed / 4 % 4,
+			  r->m->applied}};
 
 	w->counts.tight_logs += store_reaches(s.log, LIMIT_TIGHT_PERCENT);
 	w->counts.tight_states += store_reaches(s.state, LIMIT_TIGHT_PERCENT);
