@@ -64,6 +64,7 @@ synod_module(synod_node
     loop/reload.c
     loop/purger.c
     loop/retention.c
+    loop/state_retention.c
     loop/cert_reload.c
     loop/encryption_keys.c
     loop/stand_in.c

@@ -27,6 +27,7 @@
 #include "node/loop/peers.h"
 #include "node/loop/port_snapshot.h"
 #include "node/loop/resource_monitor.h"
+#include "node/loop/state_retention.h"
 #include "node/loop/webhook_ingest.h"
 
 /* Completion of what start.c gave to the log; Raft counts its own from 1. */
@@ -91,7 +92,8 @@ struct node {
 	bool is_handing_over;
 	int64_t busy_us;     /* when it last had more to do than heartbeats */
 	uint64_t busy_index; /* the end of the log at that time */
-	int64_t housekeeping_us, retention_us, archive_us; /* not before */
+	int64_t housekeeping_us, retention_us; /* not before */
+	struct state_retention state_retention;
 	int64_t source_held_us; /* when a source last waited for space */
 	int64_t watchdog_us, watchdog_next_us; /* 0: no watchdog */
 	bool has_config, has_mailbox;

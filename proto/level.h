@@ -153,7 +153,7 @@ enum {
 	LEVEL_COMPRESSION = 6,
 	/* A PostgreSQL connection may have `standby` and `capture_from`. */
 	LEVEL_STANDBY = 6,
-	/* The limit of the repair journal follows the state's quota. */
+	/* Both journals and the floor follow the state's quota. */
 	LEVEL_JOURNAL_LIMIT = 6,
 	/* A sync may have `large_transactions`. */
 	LEVEL_SPLITS = 6,

@@ -149,6 +149,10 @@ const struct err *control_refusal(const struct control *c);
  * them any more, it would write what had lost. Every task that goes by its hint
  * or by its target's checkpoint begins behind it. */
 uint64_t control_floor(const struct kv *kv);
+/* Returns the lowest floor at which the outcomes up to the entry `low` fit in
+ * this size, or 0 if they fit already. */
+uint64_t control_find_fitting_floor(const struct kv *kv, uint64_t low,
+				    uint64_t bytes);
 
 /* See proto/level.h. */
 uint32_t control_level(const struct kv *kv);

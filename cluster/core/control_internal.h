@@ -135,6 +135,8 @@ void control_move_key_hasher(struct control_turn *t);
 void control_move_floor(struct control_turn *t);
 /* Advances it to an entry that no apply task needs, without any slack. */
 void control_raise_floor(struct control_turn *t, uint64_t floor);
+/* Advances it to this entry, or to the slowest apply task if that is lower. */
+void control_shorten_slack(struct control_turn *t, uint64_t floor);
 /* What no target reads any more is let go of. */
 void control_forget(struct control_turn *t);
 

@@ -12,6 +12,7 @@
 #include "cluster/core/expiry/removal.h"
 #include "cluster/core/key_index.h"
 #include "cluster/core/ledger/backfill/backfill.h"
+#include "cluster/core/ledger/conflict/expire.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/outcome_archive.h"
 #include "cluster/core/snapshot.h"
@@ -404,6 +405,10 @@ void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in)
 		outcome_archive_trim(t->kv, 0);
 	if (in->journal_bytes)
 		repair_journal_set_limit(t->kv, in->journal_bytes);
+	if (in->conflicts_kept)
+		journal_trim(&t->c->ledger, t->kv, in->conflicts_kept);
+	if (in->floor)
+		control_shorten_slack(t, in->floor);
 	if (in->log_from)
 		table_versions_prune(t->kv, in->log_from < t->c->floor
 						    ? in->log_from

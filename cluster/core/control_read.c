@@ -54,6 +54,30 @@ uint64_t control_floor(const struct kv *kv)
 	return get_u64(v.data);
 }
 
+static bool next_outcome(const struct kv *kv, struct key *at, uint64_t last,
+			 struct bytes *outcome)
+{
+	return key_next(kv, at, 1 + sizeof last, outcome) &&
+	       get_u64_be(at->data + 1) <= last;
+}
+
+uint64_t control_find_fitting_floor(const struct kv *kv, uint64_t low,
+				    uint64_t bytes)
+{
+	struct key at = key_table(KEY_OUTCOME);
+	struct bytes outcome;
+	uint64_t total = 0, floor = 0;
+
+	while (next_outcome(kv, &at, low, &outcome))
+		total += outcome.len;
+	at = key_table(KEY_OUTCOME);
+	while (total > bytes && next_outcome(kv, &at, low, &outcome)) {
+		total -= outcome.len;
+		floor = get_u64_be(at.data + 1);
+	}
+	return floor;
+}
+
 uint32_t control_level(const struct kv *kv)
 {
 	struct bytes v;

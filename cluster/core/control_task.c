@@ -71,6 +71,14 @@ void control_move_floor(struct control_turn *t)
 	}
 }
 
+void control_shorten_slack(struct control_turn *t, uint64_t floor)
+{
+	const uint64_t low = tasks_low_index(&t->c->tasks);
+
+	if (floor < t->index)
+		control_raise_floor(t, floor < low ? floor : low);
+}
+
 void control_raise_floor(struct control_turn *t, uint64_t floor)
 {
 	struct control *c = t->c;

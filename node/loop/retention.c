@@ -1,20 +1,16 @@
 #include "node/loop/retention.h"
 
 #include "base/log.h"
-#include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/outcome_archive.h"
 #include "node/loop/purger.h"
+#include "node/loop/state_retention.h"
 #include "node/node.h"
 #include "node/task/stores.h"
 #include "proto/codec.h"
 
-enum { RETENTION_US = 5000, ARCHIVE_US = 200 * 1000, TRAILING_SHARE = 8 };
+enum { RETENTION_US = 5000, TRAILING_SHARE = 8 };
 /* Half of what the map of a store has beyond its quota (cluster/store/env.h).
  */
 enum { OVERRUN_SHARE = 8, OVERRUN_BYTES = 32 << 20 };
-/* Rows of a few kilobytes take twice their size in the state, so the repair
- * journal can then fill about half of it. */
-enum { JOURNAL_DIVISOR = 4 };
 /* A source that waits again and again is reported once. */
 enum { HELD_US = 10 * 1000 * 1000 };
 
@@ -201,51 +197,6 @@ static uint64_t first_needed(struct node *n, uint64_t low,
 	return (low > purged ? low : purged) + 1;
 }
 
-static void read_archive(const struct kv *kv, void *ctx)
-{
-	(void)outcome_archive_get(kv, ctx);
-}
-
-static void read_journal_limit(const struct kv *kv, void *ctx)
-{
-	*(uint64_t *)ctx = repair_journal_limit(kv);
-}
-
-static void limit_journal(struct node *n, uint64_t state_quota)
-{
-	Synod__Command__Tidy tidy = SYNOD__COMMAND__TIDY__INIT;
-	uint64_t limit = 0;
-
-	if (n->ground.view.state != REPLICA_LEADER ||
-	    n->ground.members.level < LEVEL_JOURNAL_LIMIT)
-		return;
-	state_read(n->ground.state, read_journal_limit, &limit);
-	tidy.journal_bytes = smaller(state_quota / JOURNAL_DIVISOR,
-				     LIMIT_REPAIR_JOURNAL_BYTES);
-	if (tidy.journal_bytes != limit)
-		(void)runner_tell(&n->run, &tidy.base);
-}
-
-/* Like the log, the state keeps history only within half of its quota. Quotas
- * differ between nodes, so the ledger cannot decide that by itself. */
-static void trim_state(struct node *n, int64_t now_us)
-{
-	Synod__Command__Tidy tidy = SYNOD__COMMAND__TIDY__INIT;
-	struct outcome_archive archive = {0};
-	size_t used = 0, max = 0;
-
-	if (now_us < n->archive_us)
-		return;
-	n->archive_us = now_us + ARCHIVE_US;
-	state_bytes(n->ground.state, &used, &max);
-	limit_journal(n, max);
-	if (used > max / 2 && n->ground.view.leader_id)
-		state_read(n->ground.state, read_archive, &archive);
-	tidy.trims_archive = true;
-	if (archive.bytes)
-		(void)runner_tell(&n->run, &tidy.base);
-}
-
 static bool is_any_source_held(struct node *n)
 {
 	struct view *view = decided_view(&n->ground.machine.decided);
@@ -326,8 +277,9 @@ void retention_turn(struct node *n)
 
 	replica_set_full(n->ground.replica, is_closed);
 	atomic_store(&n->run.runner.is_full, is_closed);
-	trim_state(n, now_us);
-	uint64_t low = low_index(n);
+	const uint64_t low = low_index(n);
+
+	state_retention_turn(n, low, now_us);
 	/* A log that begins behind an image is made to reach back to what is
 	 * still read: so it is on as many disks as before. */
 	replica_need_log(n->ground.replica, first_needed(n, low, &bounds),

@@ -151,6 +151,16 @@ class FlowControl(Story):
         self.wait_same(source, target)
         self.assertNotIn("store_full", self.events())
 
+    def test_short_load_finds_more_conflicts_than_the_state_holds(self):
+        a, b = self.pair(Postgres(self))
+        for side in a, b:
+            fill(side, 1, ROWS_PER_QUOTA)
+        b.sql("UPDATE t SET n = -1")
+        self.start("state", (a, b), {"s": {"between": ["a", "b"]}})
+        self.wait_same(a, b)
+        self.assertIn("conflicts_trimmed", self.events())
+        self.assertTrue(self.cluster.ctl("conflict", "list", "s")["result"])
+
     def test_repair_overwrites_more_than_the_state(self):
         source, target = self.differing_pair()
         self.start("state", (source, target),
@@ -161,6 +171,7 @@ class FlowControl(Story):
                    "the last repair", 900)
         self.wait_same(source, target)
         self.check_neighbor()
+        self.assertNotIn("store_full", self.events())
 
     def test_both_sides_fill_the_state(self):
         a, b = self.pair(Postgres(self))

@@ -48,6 +48,8 @@ struct ledger_counts {
 	uint64_t n_emptied;       /* records of tables */
 	uint64_t letter_bytes;
 };
+/* Returns the counts as they were last flushed. */
+struct ledger_counts ledger_read_counts(const struct kv *kv);
 
 /* Large: each row has room for a long list of deliveries a side. */
 struct ledger_memory {

@@ -56,6 +56,15 @@ void ledger_figures(const struct kv *kv, struct ledger_figures *out)
 	read_figures(kv, out, &m);
 }
 
+struct ledger_counts ledger_read_counts(const struct kv *kv)
+{
+	struct ledger_figures figures = {0};
+	struct ledger_counts counts = {0};
+
+	read_figures(kv, &figures, &counts);
+	return counts;
+}
+
 void ledger_flush(struct ledger *l, const struct kv *kv)
 {
 	uint64_t *list[N_FIGURES];

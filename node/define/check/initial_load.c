@@ -180,7 +180,7 @@ static void report_first_load(struct compile *c,
 	else
 		line_put(
 			&l,
-			"the last %d losing rows are recorded: synodctl conflict list %s --kind initial",
+			"at most the last %d losing rows are recorded: synodctl conflict list %s --kind initial",
 			LIMIT_CONFLICTS, s->name);
 	line_add(c->plan, LINE_FIRST_LOAD, of_sync(s->name), "%s", l.text);
 }

@@ -309,6 +309,30 @@ static void test_the_floor_follows_the_slowest(void **state)
 	assert_int_equal(control_floor(&w->m->kv), at - CONTROL_SLACK);
 }
 
+static void test_a_shorter_slack_stops_at_the_slowest(void **state)
+{
+	struct world *w = *state;
+	Synod__Command__Tidy tidy = SYNOD__COMMAND__TIDY__INIT;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	uint64_t epochs[2];
+
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_TIDY;
+	command.tidy = &tidy;
+	assign_apply_tasks(w, epochs);
+	w->m->control.level = LEVEL_JOURNAL_LIMIT;
+	pass_entries(w, 100);
+	const uint64_t at = last_index(w);
+
+	entry_checkpoint(w->m, APPLY_PARIS, epochs[1], at);
+	entry_checkpoint(w->m, APPLY_BERLIN, epochs[0], at - 10);
+	tidy.floor = at - 20;
+	machine_command(w->m, &command);
+	assert_int_equal(control_floor(&w->m->kv), at - 20);
+	tidy.floor = at;
+	machine_command(w->m, &command);
+	assert_int_equal(control_floor(&w->m->kv), at - 10);
+}
+
 static void test_a_dropped_table_goes_when_all_are_beyond(void **state)
 {
 	struct world *w = *state;
@@ -411,6 +435,7 @@ int main(void)
 		TEST(test_a_pause_says_what_it_is_about),
 		TEST(test_a_checkpoint_cannot_be_ahead_of_the_log),
 		TEST(test_the_floor_follows_the_slowest),
+		TEST(test_a_shorter_slack_stops_at_the_slowest),
 		TEST(test_a_dropped_table_goes_when_all_are_beyond),
 		TEST(test_a_batch_moves_its_position),
 		TEST(test_a_restart_anywhere_changes_nothing),

@@ -112,7 +112,8 @@ static void test_the_plan_says_whose_rows_win_at_first(void **state)
 		 "both sides have rows; where rows with the same key differ, "
 		 "the row of a wins, but its empty columns get the other row's "
 		 "values; "
-		 "the last 100000 losing rows are recorded: synodctl conflict "
+		 "at most the last 100000 losing rows are recorded: "
+		 "synodctl conflict "
 		 "list s --kind initial"},
 		{TEXT(", conflicts: { default: { prefer: b } }"),
 		 "row of b wins, but its empty columns get the other row's "

@@ -282,6 +282,38 @@ void journal_expire(struct ledger *l, const struct kv *kv,
 	l->is_dirty = true;
 }
 
+uint32_t journal_count_fitting(const struct kv *kv, uint64_t bytes)
+{
+	enum { SAMPLES = 128 };
+	const struct ledger_counts counts = ledger_read_counts(kv);
+	const uint64_t step =
+		(counts.last_conflict_id + 1 - counts.low_conflict_id) /
+			SAMPLES +
+		1;
+	struct key at = key_of_u64(KEY_CONFLICT, counts.low_conflict_id);
+	uint64_t n = 0, total = 0;
+	struct bytes value;
+
+	for (; key_seek(kv, &at, false, at.len, &value); n++) {
+		total += value.len;
+		at = key_of_u64(KEY_CONFLICT, get_u64_be(at.data + 1) + step);
+	}
+	const uint64_t fitting = total ? bytes * n / total + 1 : UINT64_MAX;
+
+	return fitting < counts.n_decided ? (uint32_t)fitting : 0;
+}
+
+void journal_trim(struct ledger *l, const struct kv *kv, uint32_t n_kept)
+{
+	enum { TRIM_MAX = 4096 };
+
+	memory_load(l, kv);
+	for (int i = 0; i < TRIM_MAX && l->memory->counts.n_decided > n_kept;
+	     i++)
+		drop_oldest_conflict(l, kv);
+	l->is_dirty = true;
+}
+
 void ledger_forget_large(struct ledger *l, const struct kv *kv)
 {
 	enum { LOOK_MAX = 16 };

@@ -634,8 +634,7 @@ void repair_journal_trim(const struct kv *kv)
 {
 	struct journal_usage u = read_usage(kv);
 
-	for (int i = 0;
-	     i < EVICT_ROWS_MAX && u.bytes > LIMIT_REPAIR_JOURNAL_BYTES; i++)
+	for (int i = 0; i < EVICT_ROWS_MAX && u.bytes > u.limit; i++)
 		if (!shrink_oldest(kv, &u, &(struct eviction){0}))
 			break;
 	write_usage(kv, &u);
