@@ -618,12 +618,27 @@ static bool is_nowhere(struct ledger_turn *t, struct row *r,
 	       is_refused_by_all(t, r, false);
 }
 
+/* A row that was read can lose its parent before it is delivered. If the side
+ * that read it has lost it too, every side must report whether it has a row, as
+ * for a captured change. */
+static void note_lost_read(const struct ledger_turn *t, struct row *r,
+			   const struct ledger_claim *c)
+{
+	if (t->w->level < LEVEL_READ_BUDGET || !r->is_known || !r->is_read ||
+	    r->maker != c->maker || image_is_delete(r->image) ||
+	    !image_is_delete(c->image) || !is_refused_by_all(t, r, true))
+		return;
+	row_confirm(r);
+	row_note(r, ROW_UNJUDGED, r->judged);
+}
+
 static void claim_parked(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c)
 {
 	struct ledger_claim there = *c;
 
 	t->l->figures.n_reads_dropped++;
+	note_lost_read(t, r, c);
 	if (!is_nowhere(t, r, c)) {
 		if (migrated_take(t, r, c))
 			return;

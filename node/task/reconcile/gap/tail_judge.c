@@ -52,14 +52,15 @@ static void take_rival(void *arg, const Synod__Command__Batch *b)
 		}
 }
 
-/* Emits the tail's version of the row, which the standby's writer has not
- * seen. */
+/* Emits the tail's version of the row, unless the standby's writer has seen it.
+ * tail_again() does not resend a row that another side has also changed. */
 static void add_rival(struct telling *x, const struct change *c)
 {
 	const struct task_ports *p = x->tail->ports;
 
 	x->rival = tail_row_of(x->tail, c->table_id, c->key);
-	if (x->rival.index && !x->tail->is_seen)
+	if (x->rival.index &&
+	    (!x->tail->is_seen || (x->rival.facts & ROW_REDONE)))
 		(void)p->batch(p->ctx, x->rival.index, take_rival, x);
 }
 
@@ -114,8 +115,9 @@ static enum verdict judge_row(const struct tail *t, const struct change *c,
 		return is_there && (facts & ROW_GONE) && !t->places[0].is_old
 			       ? IS_DELETED
 			       : IS_LOST;
-	/* As a lost row it is journaled where it comes back. */
-	if (is_there && (row.facts & ROW_GONE))
+	/* The row or its table was deleted. As a lost row it is journaled where
+	 * it comes back. */
+	if (is_there && (facts & ROW_GONE))
 		return IS_LOST;
 	return is_there && row.index && !(facts & ROW_WAS_THERE) &&
 			       (table & TABLE_NUMBERED)
