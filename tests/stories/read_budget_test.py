@@ -175,6 +175,29 @@ syncs:
         self.define("off")
         self.wait_restored()
 
+    def test_short_status_names_the_window_that_a_table_waits_for(self):
+        self.start(10, "off")
+        times = closed_window()
+        self.define(f"{{ every: 1s, {times} }}")
+        self.wait_equal(lambda: self.state("s", "line")["reason"],
+                        "waiting for reconcile.window, " + times.split('"')[1] + " UTC")
+        self.define("{ every: 1s }")
+        self.wait_equal(lambda: self.state("s", "line")["reason"], None)
+
+    def test_short_validate_rejects_a_bad_window(self):
+        self.cluster = Cluster(self)
+        path = self.dir / "windows.yaml"
+        for settings, message in (
+                ("reconcile: { window: night }", "'window' must be two different times"),
+                ("batch_window: 25:00-06:00", "'batch_window' must be two different times"),
+                ("batch_window: 06:00-07:00, reconcile: { window: 22:00-06:00 }",
+                 "does not overlap")):
+            path.write_text(
+                f"synod: 1\nsyncs:\n  s: {{ from: a, to: b, tables: [t], {settings} }}\n")
+            result = self.cluster.run("config", "validate", "-f", str(path))
+            self.assertEqual(result.returncode, 2)
+            self.assertIn(message, result.stdout + result.stderr)
+
     def test_only_scans_wait_for_the_window(self):
         self.start(5000, "off")
         self.pass_initial_load()

@@ -168,6 +168,17 @@ static int64_t find_start_us(const struct reading *r,
 		       : batching_next_us(window, due_us);
 }
 
+/* A run that the end of the window has interrupted is due as well. */
+static void note_window(const struct reading *r, int64_t now_us,
+			Synod__Admin__TableVerification *v)
+{
+	if (v->obstacle == OBSTACLE(CLEAR) && !v->is_requested &&
+	    !batching_is_open(&r->settings.window, now_us))
+		v->obstacle_text = overview_text(
+			r->o, "waiting for reconcile.window, %s UTC",
+			r->out->window);
+}
+
 static void read_verifications(const struct kv *kv, void *ctx)
 {
 	struct reading *r = ctx;
@@ -200,6 +211,8 @@ static void read_verifications(const struct kv *kv, void *ctx)
 		    due_us != INT64_MAX)
 			v->next_us = find_start_us(
 				r, &t, due_us > now_us ? due_us : now_us);
+		if (due_us <= now_us)
+			note_window(r, now_us, v);
 	}
 	for (size_t i = 0;
 	     r->sync->mirrored_id && i < r->sync->n_connection_ids; i++)

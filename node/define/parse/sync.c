@@ -8,6 +8,7 @@
 #include "node/config/nearest.h"
 #include "node/define/common/names.h"
 #include "node/define/parse/internal.h"
+#include "proto/batching.h"
 #include "proto/limits.h"
 
 struct check {
@@ -336,6 +337,48 @@ static void check_script(struct check *c, const struct define_script *s)
 		parse_expression(c->problems, node, &source);
 }
 
+/* Returns true if the key is there and has a valid window. */
+static bool read_window(struct check *c, const struct yaml_node *key,
+			const char *text, Synod__Definition__Batching *out)
+{
+	if (!key)
+		return false;
+	if (text && batching_parse_window(text, out))
+		return true;
+	config_problem_add(
+		c->problems, key->place, PROBLEM_CONFLICT,
+		"'%s' must be two different times of day in UTC, such as 22:00-06:00",
+		key->text);
+	return false;
+}
+
+static bool do_windows_overlap(const Synod__Definition__Batching *a,
+			       const Synod__Definition__Batching *b)
+{
+	const int64_t us_per_s = INT64_C(1000000);
+
+	return batching_is_open(a, b->window_start_s * us_per_s) ||
+	       batching_is_open(b, a->window_start_s * us_per_s);
+}
+
+static void check_windows(struct check *c, const struct define_sync *s)
+{
+	const struct define_reconcile *r = &s->reconcile;
+	Synod__Definition__Batching batch = SYNOD__DEFINITION__BATCHING__INIT;
+	Synod__Definition__Batching scan = SYNOD__DEFINITION__BATCHING__INIT;
+	const bool has_batch_window =
+		s->batch_window &&
+		read_window(c, s->batch_window_key, s->batch_window, &batch);
+
+	if (read_window(c, r->window_key, r->window, &scan) &&
+	    has_batch_window && !r->is_off &&
+	    !do_windows_overlap(&scan, &batch))
+		config_problem_add(
+			c->problems, r->window_key->place, PROBLEM_CONFLICT,
+			"'window' does not overlap 'batch_window', so no table would be verified; "
+			"change one of them");
+}
+
 static void check_sync(struct check *c, struct define_sync *s)
 {
 	check_members(c, s);
@@ -347,6 +390,7 @@ static void check_sync(struct check *c, struct define_sync *s)
 	parse_deletes(s, c->problems);
 	parse_sync_flags(s, c->problems);
 	parse_breaker(s, c->problems);
+	check_windows(c, s);
 	if (s->initial.authority)
 		parse_member(c->problems, s, s->initial.authority,
 			     s->initial.authority_key->value->place);

@@ -1,5 +1,6 @@
 /* Resolves `batch_every` and `batch_window`. */
 #include "proto/batching.h"
+#include "base/check.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 
@@ -40,13 +41,8 @@ Synod__Definition__Batching *resolve_batching(struct compile *c,
 				   name);
 		return NULL;
 	}
-	if (s->batch_window && !batching_parse_window(s->batch_window, &b)) {
-		config_problem_add(
-			c->problems, s->batch_window_key->place,
-			PROBLEM_CONFLICT,
-			"'batch_window' must be two different times of day in UTC, such as 22:00-06:00");
-		return NULL;
-	}
+	if (s->batch_window)
+		CHECK(batching_parse_window(s->batch_window, &b));
 	if (s->breaker.fallback.key)
 		line_add(
 			c->plan, LINE_WARNING, of_sync(s->name),

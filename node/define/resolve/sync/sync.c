@@ -41,18 +41,8 @@ static Synod__Definition__Refill *make_refill(struct compile *c,
 	return out;
 }
 
-static bool do_windows_overlap(const Synod__Definition__Batching *a,
-			       const Synod__Definition__Batching *b)
-{
-	const int64_t us_per_s = INT64_C(1000000);
-
-	return !b || batching_is_open(a, b->window_start_s * us_per_s) ||
-	       batching_is_open(b, a->window_start_s * us_per_s);
-}
-
 static Synod__Definition__Batching
-make_reconcile_window(struct compile *c, const struct define_reconcile *r,
-		      const Synod__Definition__Sync *sync)
+make_reconcile_window(struct compile *c, const struct define_reconcile *r)
 {
 	Synod__Definition__Batching window = SYNOD__DEFINITION__BATCHING__INIT;
 
@@ -63,15 +53,8 @@ make_reconcile_window(struct compile *c, const struct define_reconcile *r,
 			c->problems, r->window_key->place, PROBLEM_CONFLICT,
 			"'window' requires all nodes to be upgraded; "
 			"finish the upgrade, or remove it");
-	else if (!r->window || !batching_parse_window(r->window, &window))
-		config_problem_add(
-			c->problems, r->window_key->place, PROBLEM_CONFLICT,
-			"'window' must be two different times of day in UTC, such as 22:00-06:00");
-	else if (!r->is_off && !do_windows_overlap(&window, sync->batching))
-		config_problem_add(
-			c->problems, r->window_key->place, PROBLEM_CONFLICT,
-			"'window' does not overlap 'batch_window', so no table would be verified; "
-			"change one of them");
+	else
+		CHECK(batching_parse_window(r->window, &window));
 	return window;
 }
 
@@ -100,8 +83,7 @@ make_reconcile(struct compile *c, const struct define_sync *s,
 		line_add(c->plan, LINE_WARNING, of_sync(s->name),
 			 "with `load: none` the sides may differ on purpose, "
 			 "so `repair: auto` only reports differences");
-	const Synod__Definition__Batching window =
-		make_reconcile_window(c, r, sync);
+	const Synod__Definition__Batching window = make_reconcile_window(c, r);
 
 	if (!s->reconcile_key ||
 	    (!r->is_off && !r->repair && every_s == default_s &&
