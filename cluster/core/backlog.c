@@ -359,7 +359,7 @@ static bool take_step(struct control_turn *t, const Synod__Command__Backlog *in)
 		say_backlog(
 			t, in, "backlog_warning",
 			may_skip
-				? "it is skipped at the limit, unless the target makes progress"
+				? "at the limit it is skipped only if the target is failing, paused or stuck"
 				: "all capture stops if it fills the log");
 		return true;
 	case SYNOD__COMMAND__BACKLOG__STEP__CLEAR:

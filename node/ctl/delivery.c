@@ -33,23 +33,46 @@ static void judge_notices(struct health *h, const Synod__Admin__SyncInfo *sync)
 		   first->text, more);
 }
 
-static void judge_backlog(struct health *h, const char *sync,
+/* Such a task keeps running (node/task/apply/gather/oversize.c). */
+static bool awaits_large_transaction(const Synod__Admin__SyncInfo *sync,
+				     const char *target)
+{
+	for (size_t i = 0; i < sync->n_tasks; i++) {
+		const Synod__Admin__TaskInfo *t = sync->tasks[i];
+
+		if (strcmp(t->kind, "apply") == 0 &&
+		    strcmp(t->connection, target) == 0)
+			return t->code == ERR_FULL &&
+			       strcmp(t->state, "running") == 0;
+	}
+	return false;
+}
+
+static const char *limit_effect(const Synod__Admin__SyncInfo *sync,
+				const Synod__Admin__BacklogInfo *b)
+{
+	if (awaits_large_transaction(sync, b->target))
+		return "it is a transaction that does not fit, and nothing is skipped while that waits";
+	if (strcmp(b->at_limit, "hold") == 0)
+		return "all capture stops if it fills the log";
+	return "at the limit it is skipped only if the target is failing, paused or stuck";
+}
+
+static void judge_backlog(struct health *h, const Synod__Admin__SyncInfo *info,
 			  const Synod__Admin__BacklogInfo *b)
 {
+	const char *sync = info->name;
 	char next[HEALTH_NEXT_MAX] = "";
 	char bytes[OUTPUT_TEXT_MAX], limit[OUTPUT_TEXT_MAX];
 
 	phrase_add(next, sizeof next, "synodctl sync show %s", SHELL_Q(sync));
 	h->harm = HEALTH_HARM_RISK;
 	if (strcmp(b->state, "warning") == 0)
-		health_add(
-			h, HEALTH_WARN, next,
-			"%s: the backlog of %s is %s (limit %s); %s", sync,
-			b->target, shown(COLUMN_BYTES, b->bytes, bytes),
-			shown(COLUMN_BYTES, b->limit, limit),
-			strcmp(b->at_limit, "hold") == 0
-				? "all capture stops if it fills the log"
-				: "it is skipped at the limit, unless the target makes progress");
+		health_add(h, HEALTH_WARN, next,
+			   "%s: the backlog of %s is %s (limit %s); %s", sync,
+			   b->target, shown(COLUMN_BYTES, b->bytes, bytes),
+			   shown(COLUMN_BYTES, b->limit, limit),
+			   limit_effect(info, b));
 	else if (strcmp(b->state, "ok") != 0)
 		health_add(
 			h, HEALTH_WARN, next,
@@ -148,7 +171,7 @@ void delivery_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 	if (sync->n_losses)
 		judge_notices(h, sync);
 	for (size_t i = 0; i < sync->n_backlogs; i++)
-		judge_backlog(h, sync->name, sync->backlogs[i]);
+		judge_backlog(h, sync, sync->backlogs[i]);
 	judge_indexes(h, sync);
 	judge_schema(h, sync, true);
 	judge_schema(h, sync, false);

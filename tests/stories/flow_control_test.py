@@ -206,8 +206,17 @@ class FlowControl(Story):
         self.assertEqual(target.value("SELECT count(*) FROM t"), "0")
         return source, target
 
+    def backlog_warning(self):
+        status = self.cluster.run("status").stdout
+        return "the backlog of b" in status and status
+
+    def splits(self):
+        return str(self.cluster.ctl("events", "--type", "transaction_split")["result"])
+
     def test_short_a_higher_limit_keeps_a_transaction_whole(self):
         source, target = self.oversize("log", {"from": "a", "to": "b"})
+        status = wait_until(self.backlog_warning, "the backlog warning")
+        self.assertIn("nothing is skipped while that waits", status)
         self.cluster.ctl("limit", "set", "log", "256MiB", "--yes")
         wait_until(lambda: target.value("SELECT count(*) FROM t") != "0", "the transaction")
         self.assertEqual(summary(target), summary(source))
@@ -218,7 +227,7 @@ class FlowControl(Story):
         self.definition["syncs"]["s"]["backlog"] = {"large_transactions": "split"}
         self.apply()
         self.wait_same(source, target)
-        self.assertIn("transaction_split", self.events())
+        self.assertIn("the sync has `large_transactions: split`", self.splits())
         self.assertFalse(self.events() & {"backlog_skipped", "dead_letter"})
 
     def test_split_in_the_log(self):
@@ -236,7 +245,8 @@ class FlowControl(Story):
             self.check_neighbor()
             return summary(target) == summary(source)
         wait_until(write_next_door, "the transaction", 600)
-        self.assertIn("transaction_split", self.events())
+        self.assertIn("the log is 85% full and every other sync would stop; no change is lost",
+                      self.splits())
 
 
 if __name__ == "__main__":

@@ -81,12 +81,29 @@ static void report_oversize(struct apply *a, enum store_kind store)
 	task_report(a->ports, &e, hint);
 }
 
-static void split_oversize(struct apply *a, enum store_kind store)
+/* Returns why the transaction is committed in parts, or NULL if it waits. */
+static const char *find_split_reason(const struct apply *a,
+				     struct store_usage log)
+{
+	_Static_assert(LIMIT_SPLIT_PERCENT == 85, "the message names it");
+	if (apply_sync(a)->splits_transactions)
+		return "the sync has `large_transactions: split`";
+	if (source_joins_transactions(a))
+		return "this source reports its whole backlog as one transaction";
+	if (blocks_release(a))
+		return "it cannot wait, because it blocks the release of held changes that fill the store";
+	if (endangers_others(a, log))
+		return "it cannot wait, because the log is 85% full and every other sync would stop";
+	return NULL;
+}
+
+static void split_oversize(struct apply *a, enum store_kind store,
+			   const char *reason)
 {
 	task_event(
 		a->ports, "transaction_split", NULL,
-		"a transaction of %.63s does not fit in the %s, and is committed in parts; no change is lost",
-		open_source(a), store_name(store));
+		"a transaction of %.63s does not fit in the %s, and is committed in parts: %s; no change is lost",
+		open_source(a), store_name(store), reason);
 	a->cut_upto = a->group.at;
 	large_clear(a);
 }
@@ -121,10 +138,10 @@ bool oversize_step(struct apply *a)
 	/* A source also waits while earlier transactions are being freed. */
 	if (apply_now(a) - o->since_us < REPORT_US)
 		return false;
-	if (apply_sync(a)->splits_transactions ||
-	    source_joins_transactions(a) || blocks_release(a) ||
-	    endangers_others(a, stores.log)) {
-		split_oversize(a, store);
+	const char *reason = find_split_reason(a, stores.log);
+
+	if (reason) {
+		split_oversize(a, store, reason);
 		oversize_clear(a);
 		return true;
 	}
