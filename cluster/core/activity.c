@@ -1,19 +1,16 @@
 #include "cluster/core/activity.h"
 
-#include "base/check.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/delivery_key.h"
 #include "cluster/core/outcome.h"
 #include "proto/level.h"
 
-enum { RECORD_BYTES = 8 + 8 };
-
 bool activity_is_after(const struct kv *kv, uint32_t table_id, uint64_t index)
 {
-	const uint64_t bound = delivery_key_get(
+	const uint64_t last = delivery_key_get(
 		kv, delivery_key(DELIVERY_ACTIVITY, table_id, 0));
 
-	return bound == 0 || bound > index;
+	return last == 0 || last > index;
 }
 
 static bool is_tracked(const struct catalog_table *table)
@@ -21,31 +18,13 @@ static bool is_tracked(const struct catalog_table *table)
 	return table && !table->is_two_way;
 }
 
-/* The lead doubles whenever a table changes again soon after its bound. */
 void activity_note(const struct ledger_world *w, uint32_t table_id)
 {
-	const struct key k = delivery_key(DELIVERY_ACTIVITY, table_id, 0);
-	uint8_t record[RECORD_BYTES];
-	uint64_t lead = 0;
-	struct bytes v;
-
-	if (w->level < LEVEL_ACTIVITY ||
-	    !is_tracked(catalog_current(w->catalog, table_id)))
-		return;
-	if (key_get(w->kv, k, &v)) {
-		CHECK(v.len == RECORD_BYTES);
-		const uint64_t bound = get_u64(v.data);
-
-		if (w->index <= bound)
-			return;
-		if (w->index - bound <= ACTIVITY_LEAD_MAX)
-			lead = 2 * get_u64(v.data + 8) + 1;
-	}
-	if (lead >= ACTIVITY_LEAD_MAX)
-		lead = ACTIVITY_LEAD_MAX - 1;
-	put_u64(record, w->index + lead);
-	put_u64(record + 8, lead);
-	key_put(w->kv, k, (struct bytes){record, sizeof record});
+	if (w->level >= LEVEL_ACTIVITY &&
+	    is_tracked(catalog_current(w->catalog, table_id)))
+		delivery_key_put(w->kv,
+				 delivery_key(DELIVERY_ACTIVITY, table_id, 0),
+				 w->index);
 }
 
 struct outcome_walk {

@@ -1,19 +1,12 @@
-/* Activity: for each one-way table, an entry after which the log has nothing
- * for it. A target that was skipped at its backlog limit needs no comparison of
- * a table that has been quiet since its position (backlog.h).
- *
- * The entry is an upper bound. It is exact for a table that seldom changes. The
- * bound of a busy table is set ahead of the log, so that most of its batches
- * write nothing.
+/* Activity: for each one-way table, the last entry that concerns it. A target
+ * that was skipped at its backlog limit needs no comparison of a table that has
+ * been quiet since its position (backlog.h).
  *
  * Level 6; below that, nothing is recorded. Deterministic. */
 #ifndef CLUSTER_CORE_ACTIVITY_H
 #define CLUSTER_CORE_ACTIVITY_H
 
 #include "cluster/core/ledger/ledger.h"
-
-/* A bound is less than this many entries after the table's last change. */
-enum { ACTIVITY_LEAD_MAX = 1024 };
 
 /* Returns false only if no entry after `index` concerns the table. */
 bool activity_is_after(const struct kv *kv, uint32_t table_id, uint64_t index);

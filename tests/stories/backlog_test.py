@@ -116,13 +116,13 @@ syncs:
         """Returns the tables of the replica that were resynchronized."""
         return sorted(set(re.findall(r"dst: table (\w+) was resynchronized", self.cluster.logs())))
 
-    def skip_after(self, change):
-        """First makes the state learn that the replica is well past the load of `note`.
+    def skip_after(self, change, table="item"):
+        """First makes the state learn that the replica is well past the other table's changes.
         A task reports its checkpoint before its first write."""
         self.write_mib(1)
         for value in 1, 2:
             self.cluster.restart("n1")
-            self.src.sql(f"UPDATE item SET v = {value} WHERE id = 5")
+            self.src.sql(f"UPDATE {table} SET v = {value} WHERE id = 5")
             self.wait_level()
         self.cluster.ctl("sync", "pause", "out", "--yes")
         change()
@@ -155,6 +155,18 @@ syncs:
         self.cluster.ctl("sync", "resume", "out")
         self.wait_equal(lambda: self.dst.value("SELECT min(id) FROM note"), "2")
         self.wait_states("ok", "ok")
+
+    def test_a_parent_that_was_busy_is_not_resynchronized_with_its_child(self):
+        self.start("backlog: { limit: 2MiB }", schema=SCHEMA.replace(
+            "note (id integer PRIMARY KEY",
+            "note (id integer PRIMARY KEY REFERENCES item (id) ON DELETE CASCADE"))
+        for value in range(64):
+            self.src.sql(f"UPDATE item SET v = {value}")
+            self.wait_level()
+        self.skip_after(lambda: self.src.sql("DELETE FROM note WHERE id = 2"), "note")
+        self.cluster.ctl("sync", "resume", "out")
+        self.finish()
+        self.wait_equal(self.compared, ["note"])
 
     def test_a_restored_replica_is_resynchronized_in_full(self):
         self.start("backlog: { limit: 2MiB }")

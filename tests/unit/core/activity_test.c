@@ -206,16 +206,16 @@ static void changes_before_and_after_the_skip_count(void **state)
 	assert_int_equal(resume(m), ONLY_A | ONLY_C);
 }
 
-static void a_change_within_the_lead_counts(void **state)
+static void a_table_that_was_busy_before_the_position_is_spared(void **state)
 {
 	struct machine *m = *state;
 
-	for (int i = 0; i < 100; i++) {
-		capture(m, ONLY_A, false);
-		assert_true(activity_is_after(&m->kv, A, m->next_index - 2));
-	}
-	assert_false(activity_is_after(&m->kv, A,
-				       m->next_index + ACTIVITY_LEAD_MAX));
+	for (int i = 0; i < 100; i++)
+		capture(m, ALL, false);
+	catch_up(m);
+	capture(m, ONLY_B, false);
+	skip_target(m);
+	assert_int_equal(resume(m), ONLY_B);
 }
 
 static void a_second_skip_keeps_what_the_first_has_missed(void **state)
@@ -421,15 +421,14 @@ static void count_write(void *ctx, struct bytes key, struct bytes value)
 	map_put(ctx, key, value);
 }
 
-static void a_busy_table_is_seldom_written(void **state)
+static void a_batch_writes_once_for_each_of_its_tables(void **state)
 {
-	enum { DOUBLINGS = 10, ROUNDS = 4 };
 	struct machine *m = *state;
 
 	m->kv.put = count_write;
-	for (int i = 0; i < ROUNDS * ACTIVITY_LEAD_MAX; i++)
-		capture(m, ALL, false);
-	assert_in_range(n_writes, N_TABLES, N_TABLES * (DOUBLINGS + ROUNDS));
+	capture(m, ONLY_A | ONLY_C, false);
+	capture(m, 0, false);
+	assert_int_equal(n_writes, 2);
 }
 
 #define CASE(name) \
@@ -442,7 +441,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		CASE(changes_before_and_after_the_skip_count),
-		CASE(a_change_within_the_lead_counts),
+		CASE(a_table_that_was_busy_before_the_position_is_spared),
 		CASE(a_second_skip_keeps_what_the_first_has_missed),
 		CASE(requested_comparisons_remain_due),
 		CASE(a_held_table_counts_from_its_own_position),
@@ -458,7 +457,7 @@ int main(void)
 		CASE(a_restore_counts_before_the_announcement_too),
 		UPGRADE_CASE(entries_from_before_the_upgrade_compare_all),
 		UPGRADE_CASE(a_table_that_is_quiet_since_the_upgrade_is_spared),
-		CASE(a_busy_table_is_seldom_written),
+		CASE(a_batch_writes_once_for_each_of_its_tables),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
