@@ -33,6 +33,7 @@ static void suspect_child(struct capture_handle *h, size_t i)
 	    !is_late(h->columns[i].read_ms))
 		return;
 	t->is_missed = true;
+	t->is_cascaded = h->setup.level >= LEVEL_DEPLOYS;
 	h->columns[i].missed = my_missed_cascaded;
 	h->is_news = true;
 	h->given_ms = 0;

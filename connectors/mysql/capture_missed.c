@@ -26,7 +26,8 @@ const char my_missed_prepared[] =
 	"prepared long ago, is very large, or was logged as statements";
 const char my_missed_another[] = "another table has taken its name";
 const char my_missed_cascaded[] =
-	"a foreign key cascade changed its rows during the initial load";
+	"a foreign key cascade may have changed its rows during the initial load, "
+	"so it is compared as a precaution";
 
 void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why)
 {
@@ -40,6 +41,7 @@ void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why)
 		h->has_new_miss |=
 			!t->is_missed && h->setup.tables[i].is_two_way;
 		t->is_missed = true;
+		t->is_cascaded = false;
 		h->columns[i].missed = why;
 	}
 	if (t->state == POSITION_LOADING) {
@@ -59,14 +61,22 @@ void my_capture_miss(struct capture_handle *h)
 		my_capture_miss_one(h, i, my_missed_told);
 }
 
+/* Returns NULL if the reason was lost in a restart. */
+static const char *missed_reason(const struct capture_handle *h,
+				 const struct position_table *t)
+{
+	const size_t i = align_place(&h->setup, t->id);
+
+	if (t->is_cascaded)
+		return my_missed_cascaded;
+	return i < h->setup.n_tables ? h->columns[i].missed : NULL;
+}
+
 static bool has_to_wait(struct capture_handle *h,
 			const struct position_table *t)
 {
-	size_t i = align_place(&h->setup, t->id);
-
 	return t->state == POSITION_LOADING ||
-	       (i < h->setup.n_tables &&
-		h->columns[i].missed == my_missed_cascaded &&
+	       (missed_reason(h, t) == my_missed_cascaded &&
 		my_capture_may_cascade(h));
 }
 
@@ -98,7 +108,7 @@ int my_capture_missed(struct capture_handle *h, struct err *e)
 		return 0;
 	size_t i = align_place(&h->setup, t->id);
 	bool is_known = i < h->setup.n_tables;
-	const char *why = is_known ? h->columns[i].missed : NULL;
+	const char *why = missed_reason(h, t);
 	return err_set(e, ERR_GAP,
 		       "some changes to %s are not in the binlog: %s",
 		       is_known ? h->setup.tables[i].side->table : "a table",

@@ -39,6 +39,9 @@ static void write_gtid(const struct binlog_gtid *g, struct value_buf *buf)
 	value_buf_varint(buf, g->seq);
 }
 
+/* What a position stores about the changes that a table has missed. */
+enum { MISSED_NOTHING, MISSED_CHANGES, MISSED_CASCADE };
+
 /* The ways to heal are numbered on behind POSITION_LOADED. */
 static int read_position_table(struct value_reader *r,
 			       struct position_tables *p)
@@ -47,17 +50,18 @@ static int read_position_table(struct value_reader *r,
 	uint64_t state = value_read_varint(r);
 	uint64_t load = value_read_varint(r);
 	struct bytes key = value_read_bytes(r);
-	uint64_t is_missed = value_read_varint(r);
+	uint64_t missed = value_read_varint(r);
 
 	if (r->is_bad || state >= POSITION_LOADED + POSITION_RESYNC__N ||
-	    is_missed > 1)
+	    missed > MISSED_CASCADE)
 		return ERR_CORRUPT;
 	uint64_t heal = state > POSITION_LOADED ? state - POSITION_LOADED : 0;
 	struct position_table *t =
 		position_add(p, id, (enum position_state)(state - heal));
 	t->resync = (enum position_resync)heal;
 	position_set_counters(t, load);
-	t->is_missed = is_missed;
+	t->is_missed = missed != MISSED_NOTHING;
+	t->is_cascaded = missed == MISSED_CASCADE;
 	if (key.len)
 		position_reach(t, key);
 	return 0;
@@ -71,7 +75,8 @@ static void write_position_table(const struct position_table *t,
 	value_buf_varint(buf, (uint64_t)t->state + t->resync);
 	value_buf_varint(buf, position_counters(t));
 	value_buf_bytes(buf, (struct bytes){t->key, t->key_len});
-	value_buf_varint(buf, t->is_missed);
+	value_buf_varint(buf, t->is_missed && t->is_cascaded ? MISSED_CASCADE
+							     : t->is_missed);
 }
 
 static const struct position_codec table_codec = {write_position_table,
@@ -166,6 +171,7 @@ void my_position_fold(struct position *p)
 		if (t->state == POSITION_LOADING) {
 			t->resync = POSITION_IN_SYNC;
 			t->is_missed = true;
+			t->is_cascaded = false;
 		} else {
 			t->state = POSITION_LOADED;
 		}

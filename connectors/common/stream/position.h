@@ -60,6 +60,9 @@ struct position_table {
 	/* The stream did not tell changes of it, and nothing has compared it
 	 * since: it heals next, or behind its load. */
 	bool is_missed;
+	/* Level 6, with is_missed: only a cascade during its load is suspected.
+	 */
+	bool is_cascaded;
 	bool is_incomplete; /* level 5: as in capture_healing */
 	/* Counts look-ups, re-reads and spans, which must change the position
 	 * even if the source is idle. */

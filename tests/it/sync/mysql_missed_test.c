@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/level.h"
 #include "tests/unit/applicable.h"
 
 static struct rig rig;
@@ -178,11 +179,13 @@ static void test_missed_changes_heal_behind_a_load(void **state)
 
 /* Rows that a load has read go with their parent, and nothing tells of it. They
  * may be on their way to where that is there again. */
-static void test_rows_that_go_behind_a_load_are_missed(void **state)
+static void cascade_after_load(const char *database, uint32_t level,
+			       const char *error)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
 		not_applicable("the server logs cascades");
-	rig_open(&rig, "cascades");
+	rig_open(&rig, database);
+	rig.level = level;
 	rig_run(&rig,
 		"create table t(id int primary key); create table child(id int "
 		"primary key, t int, foreign key (t) references t (id) on "
@@ -207,11 +210,23 @@ static void test_rows_that_go_behind_a_load_are_missed(void **state)
 	/* It waits for more of them, and a new start for nothing. */
 	rig_stop(&rig);
 	rig_start(&rig, 11);
-	rig_await_error(&rig, ERR_GAP,
-			"changes to child are not in the binlog");
+	rig_await_error(&rig, ERR_GAP, error);
 	assert_false(rig_leave_gap(&rig, 12));
 	assert_int_equal(rig_healing(&rig), 2);
 	rig_close(&rig);
+}
+
+static void test_rows_that_go_behind_a_load_are_missed(void **state)
+{
+	cascade_after_load("cascades", 0,
+			   "changes to child are not in the binlog");
+}
+
+static void test_a_restart_remembers_the_cascade(void **state)
+{
+	cascade_after_load("remembered", LEVEL_DEPLOYS,
+			   "changes to child are not in the binlog: "
+			   "a foreign key cascade may have changed its rows");
 }
 
 /* People change it when they add a replica. The binlog is the one that it was,
@@ -243,6 +258,7 @@ int main(void)
 			test_missed_changes_pause_what_was_never_loaded),
 		cmocka_unit_test(test_missed_changes_heal_behind_a_load),
 		cmocka_unit_test(test_rows_that_go_behind_a_load_are_missed),
+		cmocka_unit_test(test_a_restart_remembers_the_cascade),
 		cmocka_unit_test(
 			test_nothing_is_missed_under_another_server_id),
 	};
