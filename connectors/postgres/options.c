@@ -30,7 +30,7 @@ static const char *const commit_words[] = {
 const struct connector_option pg_options_list[] = {
 	{.name = "host",
 	 .doc = "Host name or IP address of the server, or the directory of "
-		"its Unix socket. To follow a failover, list several hosts, as "
+		"its Unix socket, without a port. To follow a failover, list several hosts, as "
 		"in 'db1,db2'; Synod uses the primary.",
 	 .preset = "127.0.0.1",
 	 .is_address = true},
@@ -218,6 +218,31 @@ static int read_sessions(struct options *o, const struct option_source *s,
 		       PARTS_MAX);
 }
 
+/* libpq would take HOST:PORT for a host name. A directory may have a colon, and
+ * an IPv6 address has several. */
+static int check_hosts(const char *host, struct err *e)
+{
+	for (; *host; host += *host == ',') {
+		const char *end = host + strcspn(host, ",");
+		const bool is_bracketed = host[0] == '[';
+		const char *colon =
+			host + strcspn(host, is_bracketed ? "]," : ":,");
+
+		colon += is_bracketed && colon < end;
+		if (!strchr("/@", host[0]) && *colon == ':' &&
+		    colon + 1 < end &&
+		    colon + 1 + strspn(colon + 1, "0123456789") == end)
+			return err_set(e, ERR_INVALID,
+				       "option host cannot include a port; "
+				       "write `host: %.*s` and `port: %.*s`",
+				       (int)(colon - host - 2 * is_bracketed),
+				       host + is_bracketed,
+				       (int)(end - colon - 1), colon + 1);
+		host = end;
+	}
+	return 0;
+}
+
 /* An IPv6 address has several colons, and needs brackets before a port. */
 static bool split_standby(struct options *o)
 {
@@ -287,6 +312,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 
 	*o = (struct options){0};
 	int error = option_copy(o->host, sizeof o->host, &s, "host", e);
+	if (!error)
+		error = check_hosts(o->host, e);
 	if (!error)
 		error = option_copy(o->port, sizeof o->port, &s, "port", e);
 	if (!error)

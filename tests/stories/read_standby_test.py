@@ -5,7 +5,7 @@ import json
 import random
 import threading
 
-from harness import Cluster, Postgres, SqlError, Story, main, wait_until
+from harness import Cluster, Postgres, SqlError, Sqlite, Story, main, wait_until
 from harness.search import installation
 from soak.lab.server import run_setup
 
@@ -414,6 +414,22 @@ class Capture(StandbyStory):
         self.start_servers(hot_standby_feedback="off")
         self.assertRegex(self.plan(self.definition(capture_from="standby")),
                          "check failed: .* hot_standby_feedback is off")
+
+
+class HostOption(Story):
+    def test_short_a_port_in_host_is_explained(self):
+        a, b = Postgres(self).database("a"), Sqlite(self, "b")
+        for side in a, b:
+            side.sql("CREATE TABLE t (id integer PRIMARY KEY)")
+        cluster, path, port = Cluster(self), self.dir / "port.yaml", a.options()["port"]
+        for host, bare in ((f"127.0.0.1:{port}", "127.0.0.1"), (f"[::1]:{port}", "::1"),
+                           (f"127.0.0.1,localhost:{port}", "localhost")):
+            path.write_text(json.dumps({
+                "synod": 1, "connections": {"a": {**a.options(), "host": host}, "b": b.options()},
+                "syncs": {"s": {"from": "a", "to": "b", "tables": ["t"]}}}))
+            result = cluster.run("config", "plan", "-f", str(path))
+            self.assertNotEqual(result.returncode, 0)
+            self.assertIn(f"write `host: {bare}` and `port: {port}`", result.stdout + result.stderr)
 
 
 if __name__ == "__main__":
