@@ -52,6 +52,7 @@ enum apply_op {
 	APPLY_READ,      /* insert, or leave what is there */
 	APPLY_READ_OVER, /* insert, or write over what differs */
 	APPLY_SELECT,    /* what is there; of CHANGE_ABSENT: nothing is */
+	APPLY_DIGEST,    /* a hash of what is there */
 	APPLY_WRITER,    /* who wrote it */
 	APPLY_KNOWN,     /* fails if the log does not have that */
 	APPLY_UNBOUND,   /* fails if its DELETE would take others along */

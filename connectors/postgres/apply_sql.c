@@ -356,6 +356,21 @@ static void select_writer(const struct apply_target *t, struct sql *out)
 	where_key(t, 0, out);
 }
 
+static void select_row(const struct apply_target *t, struct sql *out)
+{
+	pg_apply_select_sql(t, out);
+	put_rows(t, " from ", out);
+	where_key(t, 0, out);
+}
+
+/* The server computes it, so that a large row is not transferred. */
+static void select_digest(const struct apply_target *t, struct sql *out)
+{
+	sql_add(out, "select hashtextextended(row(r.*)::text, 0) from (");
+	select_row(t, out);
+	sql_add(out, ") r");
+}
+
 void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		  const uint8_t *fields, struct sql *out)
 {
@@ -394,9 +409,10 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		truncate_table(t, out);
 		break;
 	case APPLY_SELECT:
-		pg_apply_select_sql(t, out);
-		put_rows(t, " from ", out);
-		where_key(t, 0, out);
+		select_row(t, out);
+		break;
+	case APPLY_DIGEST:
+		select_digest(t, out);
 		break;
 	case APPLY_LOOK:
 	case APPLY_MUST:

@@ -107,15 +107,21 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 int pg_apply_find(struct apply_handle *h, const struct apply_row *row,
 		  uint64_t *digest, struct err *e)
 {
-	struct value_buf there = {0};
+	PGresult *r = NULL;
 
 	arena_clear(&h->arena);
-	int rc = pg_apply_compare(h, row, &there, e);
+	const int error = pg_apply_run(
+		&(struct apply_sending){h, row, APPLY_DIGEST}, &r, e);
+
 	h->at_work = NULL;
-	if (rc >= 0)
-		*digest = rc ? digest64(there.data, there.len) | 1 : 0;
-	value_buf_free(&there);
-	return rc < 0 ? rc : 0;
+	if (!error && PQntuples(r) == 0)
+		*digest = 0;
+	else if (!error)
+		*digest = digest64(PQgetvalue(r, 0, 0),
+				   (size_t)PQgetlength(r, 0, 0)) |
+			  1;
+	PQclear(r);
+	return error;
 }
 
 int pg_apply_count(struct apply_handle *h, size_t table, uint64_t *n,

@@ -11,6 +11,7 @@ enum {
 	FIRST_USER_OID = 16384,
 	/* The size to which libpq's input buffer is grown. */
 	READ_BYTES = 128 << 10,
+	SLICE_BYTES = 1 << 20,
 };
 /* Which rows of the span a COPY reads, by whether the target has their key. */
 enum span_part { PART_ALL, PART_MISSING, PART_EXISTING };
@@ -292,6 +293,22 @@ static int read_rows(struct span_copy *x, struct err *e)
 	return 0;
 }
 
+/* COPY needs no message for each row, so a large one is sent in slices. It
+ * would otherwise be copied whole into two more buffers. */
+static int relay_row(struct span_copy *x, struct bytes row, struct err *e)
+{
+	int error = 0;
+
+	for (size_t at = 0; at < row.len && !error; at += SLICE_BYTES) {
+		const size_t left = row.len - at;
+
+		value_buf_put(&x->to->copy, row.data + at,
+			      left < SLICE_BYTES ? left : SLICE_BYTES);
+		error = pg_apply_copy_put(x->to, false, e);
+	}
+	return error;
+}
+
 static int relay_rows(struct span_copy *x, struct err *e)
 {
 	struct session *from = x->from;
@@ -306,10 +323,10 @@ static int relay_rows(struct span_copy *x, struct err *e)
 			error = read_rows(x, e);
 		if (n <= 0)
 			continue;
-		value_buf_put(&x->to->copy, row, (size_t)n);
 		x->buffered_bytes += (size_t)n;
+		error = relay_row(
+			x, (struct bytes){(const uint8_t *)row, (size_t)n}, e);
 		PQfreemem(row);
-		error = pg_apply_copy_put(x->to, false, e);
 		x->has_target_failed = error != 0;
 	}
 	return error ? error : end_copy(x, e);

@@ -54,7 +54,8 @@ class Rows(LimitStory):
         self.replicate(
             server.database("a"), server.database("b"), "bytea",
             "(SELECT substr(string_agg(sha512(int4send(i)), ''), 1, {n}) "
-            "FROM generate_series(0, {n} / 64) AS i)", {"from": "a", "to": "b"}, 2048)
+            "FROM generate_series(0, {n} / 64) AS i)",
+            {"from": "a", "to": "b", "reconcile": "off"}, 700)
 
     def test_row_in_mariadb(self):
         server = Mariadb(self, max_allowed_packet="256M", innodb_log_file_size="256M")

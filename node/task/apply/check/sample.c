@@ -281,12 +281,18 @@ static int choose_anchor(struct value_buf *anchor, struct apply *a,
 	const struct connector_read *read = &a->spec->connector->read;
 	const struct connector_table *table = &a->tables.list[place];
 	const struct reader_sink sink = {anchor, take_anchor};
+	struct reader_selection first = {.max_rows = ANCHOR_CANDIDATES,
+					 .max_matches = ANCHOR_CANDIDATES};
 	struct err e = {0};
 	uint64_t digest = 0;
 	int rc = *reader ? read->turn(*reader, table, &e)
 			 : read->open(&a->spec->target, table, reader, &e);
+	/* Only the key is needed, and `select` omits the other values. */
 	if (rc == 0)
-		rc = read->next(*reader, ANCHOR_CANDIDATES, &sink, &e);
+		rc = read->select && !keyless_is(table->table)
+			     ? read->select(*reader, &first, &sink, &e)
+			     : read->next(*reader, ANCHOR_CANDIDATES, &sink,
+					  &e);
 	if (rc < 0 || !read->turn) {
 		read->close(*reader);
 		*reader = NULL;
