@@ -17,6 +17,9 @@ struct restored {
 	uint64_t looked;  /* the log was searched for that report up to here */
 	uint64_t sought;  /* the same for restored_skip_log() */
 	int64_t asked_us; /* when a broker was last flushed */
+	/* The last write that check_unconfirmed() saw, and its next check. */
+	uint64_t unconfirmed;
+	int64_t check_us;
 };
 
 enum {
@@ -103,6 +106,9 @@ struct check_stage {
 /* These are the parts of check_stage_open(). */
 bool monitor_open(struct apply *a, uint64_t applied);
 void restored_open(struct apply *a, uint64_t applied);
+/* Returns ERR_CLOSED if the database was replaced or restored, or an error of
+ * the session. */
+int monitor_check_checkpoint(struct apply *a, struct err *e);
 void monitor_free(struct monitor *x);
 /* May another session go on with these observations? */
 bool monitor_may_continue(const struct apply *a, const struct monitor *x);

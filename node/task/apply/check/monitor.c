@@ -578,8 +578,7 @@ static int inspect_table(struct inspection *l, size_t at, struct err *e)
 	return 0;
 }
 
-/* Returns ERR_CLOSED if the database was replaced or restored. */
-static int inspect_checkpoint(struct apply *a, struct err *e)
+int monitor_check_checkpoint(struct apply *a, struct err *e)
 {
 	struct err why = {0};
 	uint64_t applied = 0;
@@ -655,7 +654,7 @@ static int inspect_replica(struct apply *a, struct err *e)
 	if (l.is_first)
 		a->ports->state(a->ports->ctx, monitor_read_reported, a);
 	else if (x->next == 0)
-		rc = inspect_checkpoint(a, e);
+		rc = monitor_check_checkpoint(a, e);
 	if (l.is_first && x->continues)
 		rc = inspect_unknown(&l, e);
 	const bool skips_round = l.is_first && x->continues && !x->has_loss;

@@ -12,6 +12,7 @@
 
 enum { CAPTURE_REPORT_US = 30 * 1000 * 1000 }; /* for the target's capture */
 enum { BROKER_FLUSH_US = 2 * 1000 * 1000 };
+enum { UNCONFIRMED_US = 1000 * 1000 };
 
 static uint64_t max_of(uint64_t a, uint64_t b)
 {
@@ -110,13 +111,43 @@ static int flush_broker(struct apply *a, struct err *e)
 	return rc && rc != ERR_BUSY ? err_copy(e, &why) : 0;
 }
 
+/* A standby may take over without our last writes. If their echo had not been
+ * captured, its stream continues without a gap, and an idle task would not
+ * notice. The monitor does this for a one-way target. */
+static int check_unconfirmed(struct apply *a, struct err *e)
+{
+	const Synod__Definition__Sync *sync = apply_sync(a);
+	const struct task_ports *p = a->ports;
+	struct restored *o = &a->check->restored;
+
+	if (!sync || !sync->is_two_way || !p->seen ||
+	    !a->spec->connector->apply.checkpoint || a->group.is_prepared ||
+	    a->large.is_on)
+		return 0;
+	if (o->unconfirmed != a->applied) {
+		o->unconfirmed = a->applied;
+		o->check_us = apply_now(a) + UNCONFIRMED_US;
+	}
+	if (apply_now(a) < o->check_us)
+		return 0;
+	if (p->seen(p->ctx) >= a->applied) {
+		o->check_us = INT64_MAX;
+		return 0;
+	}
+	o->check_us = apply_now(a) + UNCONFIRMED_US;
+	return monitor_check_checkpoint(a, e);
+}
+
 int restored_step(struct apply *a, struct err *e)
 {
 	const struct task_ports *p = a->ports;
 	struct restored *o = &a->check->restored;
 
-	if (!o->until_us || p->now_us(p->ctx) > o->until_us)
-		return flush_broker(a, e);
+	if (!o->until_us || p->now_us(p->ctx) > o->until_us) {
+		const int rc = flush_broker(a, e);
+
+		return rc ? rc : check_unconfirmed(a, e);
+	}
 	while (o->until_us && o->looked < p->decided(p->ctx))
 		(void)p->batch(p->ctx, ++o->looked, take_gap, a);
 	return o->until_us ? 1 : reopen_after_gap(a, o->looked, e);
