@@ -538,7 +538,7 @@ int pg_spans_step(struct capture_handle *h, struct position_table *at,
 
 	/* A standby may cancel a query or go away, and the load goes on. */
 	if (n < 0 && n != ERR_CLOSED && h->spans.is_on_standby && e) {
-		pg_standby_rest(&h->options, e);
+		standby_rest(&h->options.standby, e);
 		begin_anew(h);
 		return 0;
 	}

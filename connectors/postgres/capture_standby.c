@@ -60,7 +60,7 @@ static int drop_slot_on_standby(struct capture_handle *h, struct err *e)
 	struct standby s = {0};
 	struct err why = {0};
 
-	if (!h->options.standby[0] ||
+	if (!h->options.standby.text[0] ||
 	    PQserverVersion(h->side.conn) < STANDBY_DECODING_VERSION)
 		return 0;
 	int error = open_slot_standby(h, &s, &why);
@@ -129,7 +129,7 @@ int pg_capture_identify_standby(struct capture_handle *h,
 			"standby %.200s is on timeline %" PRIu32
 			", but the primary is on timeline %" PRIu64
 			"; check that it follows the primary in option host",
-			h->options.standby, now->timeline, timeline);
+			h->options.standby.text, now->timeline, timeline);
 	c->was_in_recovery = c->standby.is_in_recovery;
 	c->retained_bytes = slot.retained_bytes;
 	/* The stream follows a standby onto a new timeline, so a position may
@@ -157,7 +157,7 @@ int pg_capture_check_promotion(struct capture_handle *h, struct err *e)
 		return error;
 	return err_set(e, ERR_NETWORK,
 		       "standby %.200s was promoted" ADVICE_RETRY,
-		       h->options.standby);
+		       h->options.standby.text);
 }
 
 /* -- watching -------------------------------------------------------------- */
@@ -210,27 +210,21 @@ static int check_standby(struct capture_handle *h, struct err *e)
 static void report_standby(struct capture_handle *h)
 {
 	const struct capture_callbacks *task = &h->setup.callbacks;
-	struct err why = {0}, warning = {0};
-	const char *effect = NULL;
+	struct err why = {0};
 
-	if (h->standby.is_behind) {
-		(void)pg_standby_fail_behind(&h->options, STANDBY_LAG_MS, &why);
-		effect = "changes are captured late";
-	} else if (pg_standby_is_resting(&h->options, &why)) {
-		effect = "loads and verifications read the primary";
+	if (!h->standby.is_behind) {
+		standby_report_rest(&h->options.standby, task,
+				    &h->standby.has_warned);
+		return;
 	}
-	if (effect)
-		(void)snprintf(warning.text, sizeof warning.text, "%s: %.400s",
-			       effect, why.text);
-	if (task->report && (effect || h->standby.has_warned))
-		task->report(task->ctx, effect ? &warning : NULL,
-			     "check the standby; capture continues");
-	h->standby.has_warned = effect != NULL;
+	(void)pg_standby_fail_behind(&h->options, STANDBY_LAG_MS, &why);
+	standby_warn(task, "changes are captured late", &why);
+	h->standby.has_warned = true;
 }
 
 int pg_capture_watch_standby(struct capture_handle *h, struct err *e)
 {
-	if (!h->options.standby[0])
+	if (!h->options.standby.text[0])
 		return 0;
 	/* A query on h->side would wait for the periodic check. */
 	const bool is_due =

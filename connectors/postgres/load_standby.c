@@ -98,7 +98,7 @@ static int give_up_standby(struct capture_handle *h, int error,
 	pg_load_leave_standby(&h->load.standby);
 	if (error == ERR_CLOSED)
 		return err_set(e, error, "%s", why->text);
-	pg_standby_rest(&h->options, why);
+	standby_rest(&h->options.standby, why);
 	return 0;
 }
 
@@ -107,8 +107,7 @@ int pg_load_choose_server(struct capture_handle *h, struct err *e)
 	struct load_standby *s = &h->load.standby;
 	struct err why = {0};
 
-	if (!h->options.standby[0] ||
-	    pg_standby_is_resting(&h->options, NULL)) {
+	if (!standby_is_available(&h->options.standby)) {
 		pg_load_leave_standby(s);
 		return LOAD_ON_PRIMARY;
 	}

@@ -28,8 +28,6 @@ struct load_standby {
 	int64_t waiting_ms; /* since when there is no usable mark, or 0 */
 };
 
-enum load_server { LOAD_ON_NEITHER, LOAD_ON_PRIMARY, LOAD_ON_STANDBY };
-
 /* Returns where the next rows are to be read, or an error. LOAD_ON_NEITHER
  * means to ask again soon. With LOAD_ON_STANDBY, read on the session of
  * h->load.standby, and judge the rows by its `passed` snapshot. */

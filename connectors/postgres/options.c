@@ -243,48 +243,16 @@ static int check_hosts(const char *host, struct err *e)
 	return 0;
 }
 
-/* An IPv6 address has several colons, and needs brackets before a port. */
-static bool split_standby(struct options *o)
-{
-	const char *host = o->standby, *port = strchr(host, ':');
-	size_t len = port ? (size_t)(port - host) : strlen(host);
-
-	if (host[0] == '[') {
-		len = strcspn(++host, "]");
-		if (!host[len] || (host[len + 1] && host[len + 1] != ':'))
-			return false;
-		port = host[len + 1] ? host + len + 1 : NULL;
-	} else if (port && strchr(port + 1, ':')) {
-		len = strlen(host);
-		port = NULL;
-	}
-	port = port ? port + 1 : o->port;
-	const unsigned long number = strtoul(port, NULL, 10);
-
-	snprintf(o->standby_host, sizeof o->standby_host, "%.*s", (int)len,
-		 host);
-	snprintf(o->standby_port, sizeof o->standby_port, "%u",
-		 (unsigned)(uint16_t)number);
-	return len > 0 && !strpbrk(o->standby, ", ") &&
-	       !port[strspn(port, "0123456789")] && number >= 1 &&
-	       number <= UINT16_MAX;
-}
-
 static int read_standby(struct options *o, const struct option_source *s,
 			struct err *e)
 {
 	const char *from = option_find(s, "capture_from");
-	const int error =
-		option_copy(o->standby, sizeof o->standby, s, "standby", e);
+	const int error = standby_option_read(&o->standby, s, e);
 
 	if (error)
 		return error;
 	o->captures_standby = from && strcmp(from, "standby") == 0;
-	if (o->standby[0] && !split_standby(o))
-		return err_set(e, ERR_INVALID,
-			       "option standby must name one server; write "
-			       "HOST or HOST:PORT");
-	if (o->captures_standby && !o->standby[0])
+	if (o->captures_standby && !o->standby.text[0])
 		return err_set(e, ERR_INVALID,
 			       "capture_from: standby requires option standby; "
 			       "add it, and keep the primary in option host");
@@ -300,8 +268,8 @@ struct options pg_options_of_standby(const struct options *o)
 {
 	struct options there = *o;
 
-	memcpy(there.host, o->standby_host, sizeof there.host);
-	memcpy(there.port, o->standby_port, sizeof there.port);
+	snprintf(there.host, sizeof there.host, "%s", o->standby.host);
+	snprintf(there.port, sizeof there.port, "%u", o->standby.port);
 	return there;
 }
 

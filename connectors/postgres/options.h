@@ -5,6 +5,7 @@
 #define CONNECTORS_POSTGRES_OPTIONS_H
 
 #include "connectors/common/session/login.h"
+#include "connectors/common/session/standby.h"
 
 enum {
 	/* PostgreSQL cuts longer identifiers (NAMEDATALEN - 1). */
@@ -19,9 +20,7 @@ extern const struct connector_option pg_options_list[];
 
 struct options {
 	char host[OPTIONS_TEXT_MAX], port[8];
-	/* As it was written, or ""; and its two parts. */
-	char standby[OPTIONS_TEXT_MAX];
-	char standby_host[OPTIONS_TEXT_MAX], standby_port[8];
+	struct standby_option standby;
 	bool captures_standby;
 	char database[OPTIONS_NAME_MAX], user[OPTIONS_NAME_MAX];
 	struct sql_login login;

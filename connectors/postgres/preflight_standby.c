@@ -16,7 +16,7 @@ static void ask_on_standby(const struct preflight *p, bool is_fatal,
 			   const char *problem)
 {
 	connector_find(p->findings, is_fatal, NULL, NULL, "standby %.200s: %s",
-		       p->options->standby, problem);
+		       p->options->standby.text, problem);
 }
 
 static void check_decoding(const struct preflight *p, const PGresult *r)
@@ -140,7 +140,7 @@ int pg_preflight_standby(const struct preflight *p, bool is_source,
 	struct standby s = {0};
 	struct err why = {0};
 
-	if (!p->options->standby[0])
+	if (!p->options->standby.text[0])
 		return 0;
 	int error = is_captured ? pg_standby_open_for_slot(&s, &spec,
 							   p->session, &why)
@@ -157,11 +157,8 @@ int pg_preflight_standby(const struct preflight *p, bool is_source,
 
 	pg_standby_close(&s);
 	if (error)
-		connector_find(
-			p->findings, is_captured, NULL, NULL, "%s%s",
-			is_captured
-				? ""
-				: "loads and verifications will read the primary: ",
-			why.text);
+		connector_find(p->findings, is_captured, NULL, NULL, "%s%s",
+			       is_captured ? "" : STANDBY_PLAN_FALLBACK,
+			       why.text);
 	return needs_snapshots ? check_snapshot_privilege(p, e) : 0;
 }

@@ -66,7 +66,7 @@ static int log_in(struct reader_handle *h, struct err *e)
 /* -- the standby ----------------------------------------------------------- */
 void pg_reader_allow_standby(struct reader_handle *h)
 {
-	h->wants_standby = h->options.standby[0] != 0;
+	h->wants_standby = true;
 }
 
 static struct session *scan_session(struct reader_handle *h)
@@ -84,7 +84,7 @@ static bool leave_failed_standby(struct reader_handle *h, int rc,
 		return false;
 	/* Any other error is about the table, and the primary has it, too. */
 	if (why && (rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_BUSY))
-		pg_standby_rest(&h->options, why);
+		standby_rest(&h->options.standby, why);
 	pg_standby_close(&h->standby);
 	h->is_scanning = false;
 	return true;
@@ -99,7 +99,7 @@ static int choose_scan_session(struct reader_handle *h, struct err *e)
 	uint64_t mark = 0;
 
 	h->wants_standby = false;
-	if (!is_wanted || pg_standby_is_resting(&h->options, NULL))
+	if (!is_wanted || !standby_is_available(&h->options.standby))
 		return 0;
 	int error = pg_standby_mark(h->session, &mark, e);
 
@@ -117,7 +117,7 @@ static int choose_scan_session(struct reader_handle *h, struct err *e)
 	pg_standby_close(&h->standby);
 	if (error == ERR_CLOSED)
 		return err_copy(e, &why);
-	pg_standby_rest(&h->options, &why);
+	standby_rest(&h->options.standby, &why);
 	return 0;
 }
 

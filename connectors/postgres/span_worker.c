@@ -37,7 +37,7 @@ int pg_span_worker_assign(struct span_worker *w, const struct apply_span *s,
 		return error;
 	w->connection_id = id;
 	/* If the option has been removed, the primary refuses the snapshot. */
-	if (w->copy.span.is_on_standby && w->options.standby[0])
+	if (w->copy.span.is_on_standby && w->options.standby.text[0])
 		w->options = pg_options_of_standby(&w->options);
 	return 0;
 }

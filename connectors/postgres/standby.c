@@ -2,21 +2,11 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/backoff.h"
 #include "base/digest.h"
-#include "base/log.h"
-#include "base/thread.h"
 #include "connectors/postgres/load.h"
 #include "connectors/postgres/slot.h"
-
-enum {
-	/* The pause between two looks at the replay doubles up to this. */
-	STANDBY_LOOK_MS_MAX = 100,
-	/* Beyond, the rest that would end first is cut short. */
-	STANDBY_RESTS_MAX = 32,
-};
 
 /* -- which server it is ---------------------------------------------------- */
 struct server_identity {
@@ -57,7 +47,7 @@ static int fail_not_standby(const struct options *o, struct err *e)
 		e, ERR_BUSY,
 		"standby %.200s is not in recovery; if it was promoted, "
 		"list it in option host; otherwise correct option standby",
-		o->standby);
+		o->standby.text);
 }
 
 int pg_standby_look(struct standby *s, struct err *e)
@@ -79,13 +69,13 @@ int pg_standby_look(struct standby *s, struct err *e)
 			e, ERR_BUSY,
 			"standby %.200s is not in recovery; "
 			"name a standby of the primary in option standby",
-			s->options->standby);
+			s->options->standby.text);
 	if (timeline != s->timeline)
 		return err_set(e, ERR_BUSY,
 			       "standby %.200s is on timeline %" PRIu64
 			       ", but the primary is on timeline %" PRIu64
 			       "; check that it follows the primary",
-			       s->options->standby, timeline, s->timeline);
+			       s->options->standby.text, timeline, s->timeline);
 	return 0;
 }
 
@@ -118,7 +108,7 @@ static int connect_standby(struct standby *s, const struct session_spec *spec,
 			"cluster (system identifier %" PRIu64
 			", expected %" PRIu64
 			"); name a physical standby of the primary in option standby",
-			spec->options->standby, theirs.system_id,
+			spec->options->standby.text, theirs.system_id,
 			ours.system_id);
 	*is_primary = theirs.instance == ours.instance;
 	return pg_standby_look(s, e);
@@ -189,7 +179,7 @@ int pg_standby_fail_behind(const struct options *o, int64_t wait_ms,
 	return err_set(e, ERR_BUSY,
 		       "standby %.200s is more than %d s behind the primary; "
 		       "see pg_stat_replication on the primary",
-		       o->standby, (int)(wait_ms / 1000));
+		       o->standby.text, (int)(wait_ms / 1000));
 }
 
 int pg_standby_await(struct standby *s, uint64_t lsn, int64_t wait_ms,
@@ -209,68 +199,4 @@ int pg_standby_await(struct standby *s, uint64_t lsn, int64_t wait_ms,
 		if (rc < 0)
 			return rc;
 	}
-}
-
-/* -- resting --------------------------------------------------------------- */
-struct standby_rest {
-	uint64_t key;
-	int64_t until_ms;
-	struct err why;
-};
-
-static pthread_mutex_t rests_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct standby_rest rests[STANDBY_RESTS_MAX]; /* under rests_lock */
-
-static uint64_t rest_key(const struct options *o)
-{
-	const char *const texts[] = {o->standby, o->host, o->port, o->database,
-				     o->user};
-	uint64_t key = 0;
-
-	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		key = digest64_seed(texts[i], strlen(texts[i]) + 1, key);
-	return key;
-}
-
-/* Returns the entry with this key, or else the one to replace. */
-static struct standby_rest *find_rest(uint64_t key)
-{
-	struct standby_rest *oldest = &rests[0];
-
-	for (size_t i = 0; i < STANDBY_RESTS_MAX; i++) {
-		if (rests[i].key == key)
-			return &rests[i];
-		if (rests[i].until_ms < oldest->until_ms)
-			oldest = &rests[i];
-	}
-	return oldest;
-}
-
-void pg_standby_rest(const struct options *o, const struct err *why)
-{
-	const uint64_t key = rest_key(o);
-
-	log_event(
-		LOG_WARN, "standby_unusable",
-		"standby=%s database=%s error=%s next=\"reading the primary instead\"",
-		LOG_Q(o->standby), LOG_Q(o->database), LOG_Q(why->text));
-	thread_lock(&rests_lock);
-	*find_rest(key) = (struct standby_rest){
-		key, wait_now_ms() + STANDBY_REST_MS, *why};
-	thread_unlock(&rests_lock);
-}
-
-bool pg_standby_is_resting(const struct options *o, struct err *why)
-{
-	const uint64_t key = rest_key(o);
-
-	thread_lock(&rests_lock);
-	const struct standby_rest *rest = find_rest(key);
-	const bool is_resting =
-		rest->key == key && wait_now_ms() < rest->until_ms;
-
-	if (is_resting && why)
-		*why = rest->why;
-	thread_unlock(&rests_lock);
-	return is_resting;
 }

@@ -5,21 +5,14 @@
  * has replayed the WAL up to a mark, a read there sees every transaction that
  * was visible on the primary at that mark.
  *
- * When a standby fails a reader, all readers of this process use the primary
- * for STANDBY_REST_MS. Those two functions may be called from any thread; a
- * struct standby belongs to one. */
+ * A struct standby belongs to one thread. */
 #ifndef CONNECTORS_POSTGRES_STANDBY_H
 #define CONNECTORS_POSTGRES_STANDBY_H
 
 #include "connectors/postgres/session.h"
 
-enum {
-	/* A standby that needs longer to replay a mark is too far behind. */
-	STANDBY_LAG_MS = 10000,
-	STANDBY_REST_MS = 60000,
-	/* The first version that decodes on a standby. */
-	STANDBY_DECODING_VERSION = 160000,
-};
+/* The first version that decodes on a standby. */
+enum { STANDBY_DECODING_VERSION = 160000 };
 
 struct standby {
 	struct session session;
@@ -52,10 +45,5 @@ int pg_standby_await(struct standby *s, uint64_t lsn, int64_t wait_ms,
 /* Returns that ERR_BUSY. */
 int pg_standby_fail_behind(const struct options *o, int64_t wait_ms,
 			   struct err *e);
-
-/* Logs why the standby cannot be read, and begins its rest. */
-void pg_standby_rest(const struct options *o, const struct err *why);
-/* why may be NULL. */
-bool pg_standby_is_resting(const struct options *o, struct err *why);
 
 #endif
