@@ -17,6 +17,7 @@
  *   capture_poll.c   the loop over stream, load and clock
  *   capture_resync.c  continuing after a lost position, and ending a resync
  *   load.c           reads for initial loads and key look-ups
+ *   load_standby.c   those of them that go to a replica
  *
  * One thread, save my_capture_interrupt. */
 #ifndef CONNECTORS_MYSQL_CAPTURE_H

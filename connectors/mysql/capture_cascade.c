@@ -53,6 +53,7 @@ static void follow_cascades(struct capture_handle *h, size_t i, bool *is_seen)
 			if (!foreign_keys_is_same_table(r->child,
 							&tables[child]))
 				continue;
+			my_load_outdate_marks(h, child);
 			suspect_child(h, child);
 			if (!is_seen[child])
 				follow_cascades(h, child, is_seen);
@@ -67,7 +68,8 @@ bool my_capture_may_cascade(const struct capture_handle *h)
 
 void my_capture_cascade(struct capture_handle *h, size_t i)
 {
-	if (h->references.n == 0 || !my_capture_may_cascade(h))
+	if (h->references.n == 0 ||
+	    (!my_capture_may_cascade(h) && !h->loader.table))
 		return;
 	bool *is_seen = arena_alloc(&h->arena, h->setup.n_tables);
 	memset(is_seen, 0, h->setup.n_tables);

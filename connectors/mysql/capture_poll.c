@@ -248,6 +248,8 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 			e, ERR_NETWORK,
 			"the binlog stream was interrupted" ADVICE_RETRY);
 	heartbeat_query_report(h->heartbeat, &h->setup.callbacks);
+	standby_report_rest(&h->options.standby, &h->setup.callbacks,
+			    &h->load.standby.has_warned);
 	/* The position remembers what was missed, and not why it stopped. */
 	int n = h->stop.code ? 0 : my_capture_missed(h, e);
 	if (n < 0)

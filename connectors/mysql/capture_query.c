@@ -114,6 +114,7 @@ static int take_renamed(struct capture_handle *h, size_t i,
 			is_same = comes && is_itself(h, i, &r);
 			is_another = comes && !is_same;
 			is_away = !comes;
+			my_load_outdate_marks(h, i);
 		}
 	}
 	/* Rows of before were not told, and what the other sides made of them
@@ -131,6 +132,7 @@ static int take_name(struct capture_handle *h, size_t i,
 		     const struct statement *s, const struct load_room *room,
 		     struct err *e)
 {
+	my_load_outdate_marks(h, i);
 	switch (s->kind) {
 	case STATEMENT_TRUNCATE:
 		truncate_one(h, i, room->w);

@@ -450,6 +450,9 @@ static int take_binlog_row(struct capture_handle *h,
 			my_capture_note(h, t->table->id, out.old_key);
 		if (is_moved || cells.op == BINLOG_DELETE)
 			my_capture_cascade(h, table->uses[i].table);
+		if (out.n && (out.list[out.n - 1].op == CHANGE_PATCH ||
+			      out.list[out.n - 1].op == CHANGE_MOVE))
+			my_load_outdate_marks(h, table->uses[i].table);
 		if (h->txn.is_echo &&
 		    !echo_is_forwarded(&t->echoes, h->txn.echo_task))
 			continue;

@@ -51,6 +51,14 @@ const char *my_flavour_replicas(const struct my_flavour *f)
 						     : "SHOW SLAVE HOSTS";
 }
 
+const char *my_flavour_replica_status(const struct my_flavour *f)
+{
+	if (f->is_mariadb)
+		return "SHOW ALL SLAVES STATUS";
+	return f->version >= 80022 ? "SHOW REPLICA STATUS"
+				   : "SHOW SLAVE STATUS";
+}
+
 /* Newer servers have collations whose number only the first view tells. */
 const char *my_flavour_charsets(const struct my_flavour *f)
 {

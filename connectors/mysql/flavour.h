@@ -22,6 +22,8 @@ bool my_flavour_has_places(const struct my_flavour *f);
 /* Where its binlog is: file and offset. Who reads it: id and host. */
 const char *my_flavour_place(const struct my_flavour *f);
 const char *my_flavour_replicas(const struct my_flavour *f);
+/* Returns the statement that lists the sources from which it replicates. */
+const char *my_flavour_replica_status(const struct my_flavour *f);
 /* Which character set has which number: a query. */
 const char *my_flavour_charsets(const struct my_flavour *f);
 /* The oldest that can be used, and written to: is it that? oldest: for people.

@@ -61,6 +61,7 @@ static int begin_table_load(struct capture_handle *h,
 			    const struct connector_table *t, struct err *e)
 {
 	h->load.held_ms = 0;
+	my_load_forget_marks(&h->load.standby);
 	return 0;
 }
 
@@ -92,7 +93,22 @@ static void prune_load_history(struct load *l, uint64_t place)
 	for (size_t i = 0; i < LOAD_PURPOSE__N; i++)
 		if (l->results[i].rows && l->results[i].from < place)
 			place = l->results[i].from;
-	my_history_prune(&l->history, place);
+	my_history_prune(&l->history, my_load_keep_marks(&l->standby, place));
+}
+
+/* Returns 1 with *out, 0 to be called again soon, or an error. */
+static int fetch_result(struct capture_handle *h, const struct load_read *r,
+			const char *sql, struct fetch_rows *out, struct err *e)
+{
+	int rc = r->n_keys ? LOAD_ON_PRIMARY : my_load_choose_server(h, e);
+
+	h->load.results[r->purpose].is_from_standby = rc == LOAD_ON_STANDBY;
+	if (rc == LOAD_ON_STANDBY)
+		return my_load_fetch_standby(h, sql, out, e);
+	if (rc != LOAD_ON_PRIMARY)
+		return rc;
+	rc = my_fetch_at(&h->side, sql, out, e);
+	return rc ? rc : 1;
 }
 
 /* Returns 0 if the history cannot decide which of the rows are outdated. */
@@ -102,10 +118,10 @@ static int run_select(struct capture_handle *h, struct load_read *r,
 	struct load *l = &h->load;
 	struct load_result *result = &l->results[r->purpose];
 	struct fetch_rows rows;
-	const int error = my_fetch_at(&h->side, sql, &rows, e);
+	const int rc = fetch_result(h, r, sql, &rows, e);
 
-	if (error)
-		return error;
+	if (rc <= 0)
+		return rc;
 	my_doubt_find(&result->doubt, &result->fetch, &rows);
 	result->from = rows.from;
 	result->to = rows.to;
@@ -202,6 +218,7 @@ static void release_result(struct capture_handle *h, const struct load_read *r)
 
 	mysql_free_result(result->rows);
 	result->rows = NULL;
+	result->is_from_standby = false;
 	my_doubt_clear(&result->doubt);
 }
 
@@ -223,6 +240,8 @@ static enum load_progress await_stream(struct capture_handle *h,
 
 	if (!has_passed_result(h, result))
 		return LOAD_WAIT;
+	if (result->is_from_standby && !my_load_accept_standby(h, result->from))
+		return LOAD_RETRY;
 	const int rc = my_doubt_settle(&result->doubt, &l->history,
 				       r->table->table->id);
 
@@ -284,6 +303,7 @@ void my_load_init(struct capture_handle *h)
 void my_load_free(struct capture_handle *h)
 {
 	loader_free(&h->loader);
+	my_load_leave_standby(&h->load.standby);
 	for (size_t i = 0; i < LOAD_PURPOSE__N; i++)
 		arena_free(&h->load.results[i].arena);
 	history_free(&h->load.history);
@@ -292,6 +312,7 @@ void my_load_free(struct capture_handle *h)
 void my_load_start(struct capture_handle *h)
 {
 	loader_reset(&h->loader);
+	my_load_leave_standby(&h->load.standby);
 	h->load.written_place = 0;
 	history_free(&h->load.history);
 	history_init(&h->load.history, 0);
@@ -320,6 +341,8 @@ int my_load_step(struct capture_handle *h, const struct load_room *room,
 	/* The last step of a table clears l->table. */
 	const struct connector_table *t = l->table;
 
+	if (!t)
+		my_load_leave_standby(&h->load.standby);
 	if (rc > 0)
 		rc = loader_step(l, room, e);
 	if (rc <= 0)

@@ -10,11 +10,13 @@
 
 #include "connectors/common/stream/loader.h"
 #include "connectors/mysql/doubt.h"
+#include "connectors/mysql/load_standby.h"
 
 struct load_result {
 	MYSQL_RES *rows; /* NULL for the snapshot of a table without a key */
 	/* The rows contain all changes before `from`, and none after `to`. */
 	uint64_t from, to;
+	bool is_from_standby;
 	struct doubt doubt;
 	struct fetch fetch;
 	struct arena arena; /* of `fetch` */
@@ -23,6 +25,7 @@ struct load_result {
 struct load {
 	struct load_result results[LOAD_PURPOSE__N];
 	struct history history;
+	struct load_standby standby;
 	int64_t held_ms; /* since when writers block the load, or 0 */
 	/* These two concern tables without a key. */
 	uint64_t written_place; /* of the last change of such a table */

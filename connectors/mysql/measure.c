@@ -53,6 +53,7 @@ void my_measure_source(struct my_session *s, const struct my_options *o,
 
 	cost->n_sessions = 2;
 	cost->n_apply_sessions = 1;
+	cost->reads_standby = o->standby.text[0] != 0;
 	cost->log_text =
 		"binary log: binlog_row_image = FULL logs the whole old and new row of each update";
 	if (!s)

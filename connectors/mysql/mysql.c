@@ -419,6 +419,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.read.seek = my_reader_seek, .read.select = my_reader_select,  \
 		.read.checksum_start = my_reader_checksum_start,               \
 		.read.checksum_finish = my_reader_checksum_finish,             \
+		.read.allow_standby = my_reader_allow_standby,                 \
 		.read.estimate = my_reader_estimate,                           \
 		.read.interrupt = my_reader_interrupt,                         \
 		.read.close = my_reader_close, .apply.open = my_apply_open,    \

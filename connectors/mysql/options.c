@@ -28,6 +28,11 @@ const struct connector_option my_options_list[] = {
 	 .preset = "3306",
 	 .is_number = true,
 	 .is_address = true},
+	{.name = "standby",
+	 .doc = "Read-only replica that initial loads and verifications read "
+		"instead of the primary, as HOST or HOST:PORT. While it is "
+		"down or more than 10 s behind, they read the primary.",
+	 .level = LEVEL_STANDBY},
 	{.name = "database",
 	 .doc = "Name of the database.",
 	 .is_required = true,
@@ -165,6 +170,8 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 	if (!error)
 		error = read_after(o, &s, e);
 	if (!error)
+		error = standby_option_read(&o->standby, &s, e);
+	if (!error)
 		error = heartbeat_query_check(&s, e);
 	if (!error)
 		error = sql_login_read(&o->login, &s, e);
@@ -199,6 +206,15 @@ bool my_options_host(const struct my_options *o, size_t i,
 		out->port = (unsigned)strtoul(colon + 1, NULL, 10);
 	}
 	return true;
+}
+
+struct my_options my_options_of_standby(const struct my_options *o)
+{
+	struct my_options there = *o;
+
+	snprintf(there.host, sizeof there.host, "%s", o->standby.host);
+	there.port = o->standby.port;
+	return there;
 }
 
 const char *my_options_schema(const struct my_options *o)

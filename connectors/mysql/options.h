@@ -4,6 +4,7 @@
 #define CONNECTORS_MYSQL_OPTIONS_H
 
 #include "connectors/common/session/login.h"
+#include "connectors/common/session/standby.h"
 
 enum {
 	/* The longest identifier of the server, in bytes: 64 characters. */
@@ -31,6 +32,7 @@ struct my_options {
 	char host[MY_OPTIONS_TEXT_MAX];
 	bool is_chosen; /* among several, for it was the primary */
 	unsigned port;
+	struct standby_option standby;
 	char database[MY_OPTIONS_NAME_MAX], user[MY_OPTIONS_NAME_MAX];
 	char schema[MY_OPTIONS_NAME_MAX]; /* "": see my_options_schema */
 	struct sql_login login;
@@ -50,6 +52,8 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
  * are not so many. */
 bool my_options_host(const struct my_options *o, size_t i,
 		     struct my_options *out);
+/* Returns a copy with the standby as its only host. It borrows the login. */
+struct my_options my_options_of_standby(const struct my_options *o);
 /* The database in which our own table stands. */
 const char *my_options_schema(const struct my_options *o);
 void my_options_clear(struct my_options *o);

@@ -22,6 +22,8 @@ int my_preflight_check(const struct my_preflight *p, struct err *e)
 {
 	int error = my_preflight_server(p, e);
 
+	if (!error)
+		my_preflight_standby(p);
 	for (size_t i = 0; i < p->n && !error; i++)
 		if (!connector_is_only_read(&p->tables[i]))
 			error = my_preflight_table(p, &p->tables[i], e);

@@ -44,6 +44,9 @@ int my_preflight_may(const struct my_preflight *p, const char *privilege,
 bool my_preflight_is_granted(MYSQL_RES *grants, const char *privilege,
 			     const struct my_schema_table *t);
 
+/* preflight_standby.c: warns if the replica cannot be read. */
+void my_preflight_standby(const struct my_preflight *p);
+
 /* preflight_table.c: one table of the plan. */
 int my_preflight_table(const struct my_preflight *p,
 		       const struct connector_table *planned, struct err *e);

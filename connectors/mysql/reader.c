@@ -13,6 +13,7 @@
 #include "connectors/mysql/filter.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/primary.h"
+#include "connectors/mysql/standby.h"
 #include "proto/keyless.h"
 
 enum {
@@ -29,6 +30,9 @@ struct reader_handle {
 	struct my_session own;
 	struct my_session *session; /* `own`, or a borrowed one */
 	bool is_locking;            /* within my_reader_find_locked */
+	/* While it is open, scans and checksums read it. */
+	struct my_standby standby;
+	bool wants_standby; /* it is opened by the next of those */
 	struct my_schema_table schema;
 	struct fetch fetch;
 	struct value_buf at;   /* key of the last row */
@@ -39,6 +43,75 @@ struct reader_handle {
 	struct arena arena, row_arena;
 };
 
+static struct my_session_spec reader_spec(const struct reader_handle *h)
+{
+	return (struct my_session_spec){.options = &h->options,
+					.bell = &h->bell,
+					.name = "synod:compare"};
+}
+
+/* -- the standby ----------------------------------------------------------- */
+void my_reader_allow_standby(struct reader_handle *h)
+{
+	h->wants_standby = true;
+}
+
+static struct my_session *scan_session(struct reader_handle *h)
+{
+	return my_session_is_open(&h->standby.session) ? &h->standby.session
+						       : h->session;
+}
+
+/* Call it with the result of a read. Returns true if that has failed on the
+ * standby, in which case the reader goes on with the primary. */
+static bool leave_failed_standby(struct reader_handle *h, int rc,
+				 struct err *why)
+{
+	if (rc >= 0 || rc == ERR_CLOSED || scan_session(h) == h->session)
+		return false;
+	if (why)
+		(void)err_wrap(why, "standby");
+	/* Any other error is about the table, and the primary has it, too. */
+	if (why && (rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_BUSY ||
+		    rc == ERR_PERMISSION))
+		standby_rest(&h->options.standby, why);
+	my_session_abandon(&h->standby.session, h->scan);
+	h->scan = NULL;
+	my_standby_close(&h->standby);
+	return true;
+}
+
+/* Opens the standby if it is wanted and usable. */
+static int choose_scan_session(struct reader_handle *h, struct err *e)
+{
+	const struct my_session_spec spec = reader_spec(h);
+	const bool is_wanted = h->wants_standby;
+	struct my_standby *s = &h->standby;
+
+	h->wants_standby = false;
+	if (!is_wanted || !standby_is_available(&h->options.standby))
+		return 0;
+	struct err why = {0};
+
+	if (my_standby_open(s, &spec, h->session, &why) ||
+	    my_standby_await(s, STANDBY_LAG_MS, &why) ||
+	    my_standby_check_table(s, h->fetch.table, &why))
+		return my_standby_give_up(s, &why, e);
+	return 0;
+}
+
+/* Runs a query of a scan, on the primary if the standby fails. */
+static int query_scan(struct reader_handle *h, const char *sql, MYSQL_RES **out,
+		      struct err *e)
+{
+	const int error = my_session_query(scan_session(h), sql, out, e);
+
+	return leave_failed_standby(h, error, e)
+		       ? my_session_query(h->session, sql, out, e)
+		       : error;
+}
+
+/* -- tables and rows ------------------------------------------------------- */
 int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		   struct err *e)
 {
@@ -46,6 +119,8 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		return err_set(e, ERR_BUSY,
 			       "a table is still being read, so the next one "
 			       "cannot start" ADVICE_RECURS);
+	my_standby_close(&h->standby);
+	h->wants_standby = false;
 	arena_clear(&h->arena);
 	h->limit = READER_ROWS_FIRST;
 	h->at.len = 0;
@@ -98,9 +173,7 @@ int my_reader_open(const struct connector_target *t,
 		   struct reader_handle **out, struct err *e)
 {
 	struct reader_handle *h = new_reader(NULL);
-	const struct my_session_spec spec = {.options = &h->options,
-					     .bell = &h->bell,
-					     .name = "synod:compare"};
+	const struct my_session_spec spec = reader_spec(h);
 
 	int error = my_options_read(&h->options, t, e);
 	if (!error)
@@ -121,7 +194,11 @@ void my_reader_close(struct reader_handle *h)
 {
 	if (!h)
 		return;
-	my_session_abandon(&h->own, h->scan);
+	my_session_abandon(my_session_is_open(&h->standby.session)
+				   ? &h->standby.session
+				   : &h->own,
+			   h->scan);
+	my_standby_close(&h->standby);
 	my_session_close(&h->own);
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->at);
@@ -201,15 +278,16 @@ int my_reader_snapshot(struct reader_handle *h, struct fetch_place *out,
 /* The server waits while the change log takes the rows. */
 static int begin_scan(struct reader_handle *h, struct err *e)
 {
+	struct my_session *session = scan_session(h);
 	struct sql sql = {0};
-	int error = my_session_run(h->session,
+	int error = my_session_run(session,
 				   "SET SESSION net_write_timeout = 600", e);
 
 	my_fetch_select(&h->fetch, &sql);
 	if (!error)
-		error = my_session_send(h->session, sql.text, sql.len, e);
+		error = my_session_send(session, sql.text, sql.len, e);
 	sql_free(&sql);
-	return error ? error : my_session_use(h->session, &h->scan, e);
+	return error ? error : my_session_use(session, &h->scan, e);
 }
 
 static int scan_next(struct reader_handle *h, size_t max,
@@ -221,7 +299,7 @@ static int scan_next(struct reader_handle *h, size_t max,
 
 	for (size_t n = 0; rc >= 0 && n < max && bytes < LOAD_CHUNK_BYTES;
 	     n++) {
-		rc = my_session_fetch(h->session, h->scan, &row, e);
+		rc = my_session_fetch(scan_session(h), h->scan, &row, e);
 		if (rc <= 0)
 			break;
 		const int64_t len = pour_row(h, h->scan, row, sink, e);
@@ -242,16 +320,23 @@ int my_reader_next(struct reader_handle *h, size_t max,
 	size_t limit = max && max < h->limit ? max : h->limit;
 	struct sql sql = {0};
 	MYSQL_RES *r;
+	int rc = choose_scan_session(h, e);
 
-	if (keyless_is(h->fetch.table->table))
-		return scan_next(h, max ? max : READER_ROWS_MAX, sink, e);
+	if (rc)
+		return rc;
+	/* Without a key, the scan cannot continue on another server. */
+	if (keyless_is(h->fetch.table->table)) {
+		rc = scan_next(h, max ? max : READER_ROWS_MAX, sink, e);
+		(void)leave_failed_standby(h, rc, e);
+		return rc;
+	}
 	my_fetch_select(&h->fetch, &sql);
 	int error = my_fetch_behind(
 		&h->fetch, (struct bytes){h->at.data, h->at.len}, &sql, e);
 	my_fetch_order(&h->fetch, &sql);
 	sql_add(&sql, " LIMIT %zu", limit);
 	if (!error)
-		error = my_session_query(h->session, sql.text, &r, e);
+		error = query_scan(h, sql.text, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;
@@ -375,7 +460,9 @@ static int find_last_key(struct reader_handle *h,
 	my_fetch_order(&h->fetch, &sql);
 	sql_add(&sql, " LIMIT %zu, 1", range->max_rows - 1);
 	if (!error)
-		error = my_session_query(h->session, sql.text, &r, e);
+		error = is_filtered
+				? my_session_query(h->session, sql.text, &r, e)
+				: query_scan(h, sql.text, &r, e);
 	sql_free(&sql);
 	arena_clear(&h->row_arena);
 	struct value *values =
@@ -451,16 +538,19 @@ int my_reader_checksum_start(struct reader_handle *h,
 			     const struct reader_range *range, struct err *e)
 {
 	struct sql sql = {0};
-	int error = find_last_key(h, range, false, e);
+	int error = choose_scan_session(h, e);
 
+	if (!error)
+		error = find_last_key(h, range, false, e);
 	sql_add(&sql, "DO 0; ");
 	my_fetch_select_checksum(&h->fetch, range->seed, &sql);
 	if (!error)
 		error = my_fetch_between(&h->fetch, range->after,
 					 value_buf_view(&h->key), &sql, e);
 	if (!error)
-		error = my_session_send(h->session, sql.text, sql.len, e);
+		error = my_session_send(scan_session(h), sql.text, sql.len, e);
 	sql_free(&sql);
+	(void)leave_failed_standby(h, error, e);
 	return error;
 }
 
@@ -468,10 +558,11 @@ int my_reader_checksum_finish(struct reader_handle *h,
 			      struct reader_checksum *out, struct err *e)
 {
 	MYSQL_RES *r = NULL;
-	int rc = my_session_next(h->session, e);
+	int rc = my_session_next(scan_session(h), e);
 
 	if (rc > 0)
-		rc = my_session_store(h->session, &r, e);
+		rc = my_session_store(scan_session(h), &r, e);
+	(void)leave_failed_standby(h, rc, e);
 	MYSQL_ROW row = r ? mysql_fetch_row(r) : NULL;
 	const char *sum = row && row[1] ? row[1] : "";
 

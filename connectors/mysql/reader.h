@@ -23,6 +23,7 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 struct fetch_place;
 int my_reader_snapshot(struct reader_handle *h, struct fetch_place *out,
 		       struct err *e);
+void my_reader_allow_standby(struct reader_handle *h);
 int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e);
 int my_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,

@@ -4,10 +4,12 @@ import os
 import socket
 import subprocess
 
-from harness import Cluster, Postgres, Sqlite, main, wait_until
+from harness import Cluster, Mariadb, Postgres, Sqlite, main, wait_until
 from harness.cluster import SYNODCTL
 from harness.limits import MIB, LimitStory, definition, series
+from harness.replicas import catch_up, follow, promote, start_server
 from harness.story import DEADLINE_S
+from harness.systems import Mysql
 from rest import JSON_LINES, PAGE, Rest
 
 ONE_WAY = {"from": "a", "to": "b"}
@@ -295,18 +297,31 @@ class Standby(LimitStory):
         subprocess.run(["sh", "-ec", command], cwd=self.server.home, check=True)
         self.server.start()
 
+    def start_primary(self):
+        """Sets self.a, and returns its connection."""
+        self.server = Postgres(self)
+        self.a = self.server.database("a")
+        return self.a
+
+    def detach_standby(self):
+        self.restart_server("cp -a data standby; touch standby/standby.signal")
+
+    def promote_standby(self):
+        self.restart_server("rm -r data; mv standby data")
+        self.a.sql("SELECT pg_promote()")
+
     def promote_without(self, n_changes):
         """Promotes a standby that lacks that many changes, of which the last deletes row 1."""
-        self.server = Postgres(self)
-        self.a, self.b = self.server.database("a"), Sqlite(self, "b")
+        connection, self.b = self.start_primary(), Sqlite(self, "b")
         for db in self.a, self.b:
             db.sql("CREATE TABLE stock (id integer PRIMARY KEY, sold integer)")
-        self.a.sql(f"INSERT INTO stock SELECT i, 0 FROM {series(self.N_ROWS)}")
+        self.a.sql("INSERT INTO stock VALUES " +
+                   ",".join(f"({i}, 0)" for i in range(1, self.N_ROWS + 1)))
         self.cluster = Cluster(self)
-        self.cluster.apply(definition({"a": self.a, "b": self.b},
+        self.cluster.apply(definition({"a": connection, "b": self.b},
                                       s={"between": ["a", "b"], "tables": ["stock"]}))
         self.wait_count(self.b, "stock", self.N_ROWS)
-        self.restart_server("cp -a data standby; touch standby/standby.signal")
+        self.detach_standby()
         for left in range(n_changes - 1, 0, -self.N_ROWS):
             self.a.sql(f"UPDATE stock SET sold = sold + 1 WHERE id <= {left}")
         self.a.sql("DELETE FROM stock WHERE id = 1")
@@ -314,8 +329,7 @@ class Standby(LimitStory):
         self.sold = self.b.value("SELECT sum(sold) FROM stock")
 
         self.cluster.kill("n1")
-        self.restart_server("rm -r data; mv standby data")
-        self.a.sql("SELECT pg_promote()")
+        self.promote_standby()
         self.cluster.start("n1")
         wait_until(lambda: "gap_healed" in self.cluster.run("events").stdout, "the repair")
         return self.cluster.run("events").stdout
@@ -332,6 +346,31 @@ class Standby(LimitStory):
     def test_standby_that_lacks_more_counts_as_restored(self):
         self.assertNotIn("a standby took over", self.promote_without(1_000_001))
         self.wait_rows(self.N_ROWS)
+
+
+class MariadbReplica(Standby):
+    SERVER = Mariadb
+
+    def start_primary(self):
+        self.server, self.replica = (start_server(self, self.SERVER) for _ in range(2))
+        self.a = self.server.database("a")
+        follow(self.replica, self.server)
+        return {**self.a.options(),
+                "host": f"127.0.0.1:{self.server.port},127.0.0.1:{self.replica.port}"}
+
+    def detach_standby(self):
+        catch_up(self.replica, self.server)
+        self.replica.admin.sql("STOP REPLICA")
+
+    def promote_standby(self):
+        self.server.crash()
+        promote(self.replica)
+        self.a = self.replica.admin
+        self.a.sql("USE a")
+
+
+class MysqlReplica(MariadbReplica):
+    SERVER = Mysql
 
 
 if __name__ == "__main__":
