@@ -60,7 +60,7 @@ static int on_item(pcre2_callout_block *block, void *ctx)
 	s->match_at = at;
 	if (++s->matched > LIMIT_SCRIPT_STEPS)
 		return PCRE2_ERROR_MATCHLIMIT;
-	return script_is_late(s) ? PCRE2_ERROR_MATCHLIMIT : 0;
+	return script_is_late(s) ? PCRE2_ERROR_CALLOUT : 0;
 }
 
 void script_pattern_init(struct script *s)
@@ -110,6 +110,8 @@ _Noreturn static void fail_pattern(lua_State *L, const char *what, int rc)
 	char text[160];
 	if (rc == PCRE2_ERROR_MATCHLIMIT || rc == PCRE2_ERROR_DEPTHLIMIT)
 		script_over(L, "the pattern exceeded the step limit");
+	if (rc == PCRE2_ERROR_CALLOUT)
+		script_over(L, "the pattern exceeded the CPU time limit");
 	if (rc == PCRE2_ERROR_HEAPLIMIT || rc == PCRE2_ERROR_NOMEMORY ||
 	    rc == PCRE2_ERROR_HEAP_FAILED) {
 		script_of(L)->is_full = true;

@@ -1,6 +1,7 @@
 /* What a text does to last, to grow or to get out: each ends with an error that
  * names it, soon, and the next one runs as if nothing had been. */
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/time.h>
@@ -126,6 +127,41 @@ static void test_limit_patterns(void **state)
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
 		assert_stopped(*state, texts[i], &v, ERR_LIMIT);
 	free(text);
+}
+
+/* Repeats the call in a longer and longer loop. The thread's clock can only
+ * overstate what a call has used, so a busy machine cannot fail this test. */
+static void assert_stopped_after_its_time(struct fixture *f, const char *call)
+{
+	enum { LEN = 400000, TURNS_MAX = 1000 };
+	char *note = mem_zero(1, LEN + 1);
+	char text[128];
+	double took_ms = 0;
+	int n = 0, rc = 0;
+
+	memset(note, 'a', LEN);
+	const struct value v = value_of_text(VALUE_TEXT, note);
+
+	while (rc == 0 && n < TURNS_MAX) {
+		n += 1 + n / 20;
+		(void)snprintf(text, sizeof text,
+			       "for i = 1, %d do local x = %s end return ''", n,
+			       call);
+		const double begin_ms = used_ms();
+
+		rc = fixture_body(f, text, &v, VALUE_TEXT);
+		took_ms = used_ms() - begin_ms;
+	}
+	assert_int_equal(rc, ERR_LIMIT);
+	assert_non_null(strstr(f->e.text, "exceeded the CPU time limit"));
+	assert_true(took_ms >= LIMIT_SCRIPT_CPU_MS);
+	free(note);
+}
+
+static void test_limit_a_call_gets_all_of_its_cpu_time(void **state)
+{
+	assert_stopped_after_its_time(*state, "len(v)");
+	assert_stopped_after_its_time(*state, "re.match(v, '^a*+[bc]')");
 }
 
 static void test_limit_results(void **state)
@@ -368,6 +404,7 @@ int main(void)
 		TEST(test_limit_depth),
 		TEST(test_limit_a_long_text_is_told_by_its_size),
 		TEST(test_limit_patterns),
+		TEST(test_limit_a_call_gets_all_of_its_cpu_time),
 		TEST(test_limit_results),
 		TEST(test_limit_there_is_no_way_out),
 		TEST(test_limit_no_address_is_told),
