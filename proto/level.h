@@ -155,6 +155,8 @@ enum {
 	LEVEL_STANDBY = 6,
 	/* Both journals and the floor follow the state's quota. */
 	LEVEL_JOURNAL_LIMIT = 6,
+	/* A full dead-letter queue accepts the changes that let it empty. */
+	LEVEL_DLQ_RESERVE = 6,
 	/* A sync may have `large_transactions`. */
 	LEVEL_SPLITS = 6,
 	/* A skipped target resynchronizes only the tables that have changed. */

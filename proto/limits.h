@@ -393,6 +393,9 @@ enum {
 	LIMIT_CONFLICTS = 100000,
 	/* Chains: beyond it the apply task blocks instead of parking more. */
 	LIMIT_LETTERS = 100000,
+	/* The changes that let the queue empty may fill it to this multiple of
+	 * its limits. Beyond that, the apply task blocks at them too. */
+	LIMIT_LETTERS_RESERVE_FACTOR = 3,
 	/* Deliveries of one row to one connection that are known by number.
 	 * They take two to four bytes each, written anew with each change of
 	 * the row. Beyond: a conflict may be journaled that is none. */

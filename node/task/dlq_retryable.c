@@ -78,21 +78,29 @@ static bool repeats_clear(const struct task_spec *spec,
 	return true;
 }
 
+/* Returns true if the later change may remove the reason for the rejection. */
+static bool may_correct(const struct task_spec *spec,
+			const struct ledger_letter *first, struct bytes later)
+{
+	const enum change_op op = change_op_of(later);
+
+	return op != CHANGE_PATCH && op != CHANGE_MOVE &&
+	       (first->code == ERR_DATA || first->code == ERR_EXISTS ||
+		first->code == ERR_UNFIT) &&
+	       change_op_of(first->change) != CHANGE_UNREAD &&
+	       !repeats_delete(first, op) && !repeats_clear(spec, first, later);
+}
+
 /* Of a row that was refused and has been changed since: it may be good now. The
  * letter that its chain begins with takes the place of l. */
 static bool is_corrected(const struct task_spec *spec, const struct kv *kv,
 			 struct ledger_letter *l)
 {
-	enum change_op op = change_op_of(l->change);
 	const struct bytes later = l->change;
 	uint64_t id = l->behind_id;
 
-	return id && op != CHANGE_PATCH && op != CHANGE_MOVE &&
-	       ledger_next_letter(kv, id, l) && l->id == id &&
-	       (l->code == ERR_DATA || l->code == ERR_EXISTS ||
-		l->code == ERR_UNFIT) &&
-	       change_op_of(l->change) != CHANGE_UNREAD &&
-	       !repeats_delete(l, op) && !repeats_clear(spec, l, later);
+	return id && ledger_next_letter(kv, id, l) && l->id == id &&
+	       may_correct(spec, l, later);
 }
 
 /* A target that wants each change would be sent the refused one again. */
@@ -105,6 +113,32 @@ static bool takes_last_state(const struct task_spec *spec,
 		table ? catalog_side(table, l->connection_id) : NULL;
 
 	return !side || !apply_replays_history(spec->connector, side);
+}
+
+uint64_t waiting_find_corrected(const struct task_spec *spec,
+				const struct kv *kv,
+				const struct ledger_place *place,
+				struct bytes change)
+{
+	const struct catalog_table *table =
+		catalog_table(spec->catalog, place->table_id);
+	const uint64_t id = ledger_parked(kv, place->connection_id,
+					  place->table_id, place->key);
+	struct ledger_letter first;
+
+	if (!id || !table || !table->is_current ||
+	    ledger_parking(kv, place) != PARKING_WAITS ||
+	    !ledger_next_letter(kv, id, &first))
+		return 0;
+	/* Without a key, only a delete can cancel a rejected row. */
+	if (keyless_is(table->table) && !is_removal(change_op_of(change)))
+		return 0;
+	return held_kind_of(first.code, first.text) == HELD_NONE &&
+			       takes_last_state(spec, &first) &&
+			       may_correct(spec, &first, change) &&
+			       is_parked(kv, &first)
+		       ? id
+		       : 0;
 }
 
 /* One that is being replayed is on its way. */

@@ -18,5 +18,11 @@ struct waiting_scan {
  * limited number of letters. The first sets from_id to 0 after the last one. */
 void waiting_read(const struct kv *kv, void *ctx);
 void waiting_read_stranded(const struct kv *kv, void *ctx);
+/* Returns the ID of the dead letter that would be replayed automatically if the
+ * change at this place were queued after it, or 0. */
+uint64_t waiting_find_corrected(const struct task_spec *spec,
+				const struct kv *kv,
+				const struct ledger_place *place,
+				struct bytes change);
 
 #endif

@@ -90,13 +90,15 @@ class Queues(LimitStory):
     def n_letters(self):
         return len(self.cluster.run("dlq", "list", "--all", "-o", "name").stdout.split())
 
-    def test_dead_letters(self):
-        self.start(ONE_WAY, ", CHECK (total > 0)")
+    def fill_queue(self, sync):
+        self.start(sync, ", CHECK (total > 0)")
         self.insert(100_000, total="-i")
         self.insert(1, 200_000)
         self.wait_count(self.b, "orders", 1)
         self.assertEqual(self.n_letters(), 100_000)
 
+    def test_dead_letters(self):
+        self.fill_queue(ONE_WAY)
         self.insert(2, 300_000, total="i - 300000")
         self.wait_full()
         self.assertEqual(self.n_letters(), 100_000)
@@ -105,6 +107,38 @@ class Queues(LimitStory):
         self.cluster.ctl("dlq", "discard", "--all", "--yes")
         self.a.sql("UPDATE orders SET total = 1 WHERE total <= 0")
         self.wait_count(self.b, "orders", 100_003)
+
+    def test_corrections_empty_a_full_queue(self):
+        self.fill_queue(ONE_WAY)
+        self.a.sql("UPDATE orders SET total = id")
+        self.wait_count(self.b, "orders WHERE total = id", 100_001)
+        self.wait_equal(self.n_letters, 0)
+
+    def correct_after_the_stop(self, sync):
+        """In the log, the corrections follow rows for which the queue has no room."""
+        self.fill_queue(sync)
+        self.insert(20_000, 300_000, total="-i")
+        self.wait_full()
+        self.a.sql("UPDATE orders SET total = id WHERE id > 10")
+        self.wait_count(self.b, "orders WHERE total = id", 119_991)
+        self.wait_equal(self.n_letters, 10)
+
+    def test_corrections_release_a_stopped_replica(self):
+        self.correct_after_the_stop(ONE_WAY)
+
+    def test_corrections_release_a_stopped_bidirectional_side(self):
+        self.correct_after_the_stop({"between": ["a", "b"]})
+
+    def test_full_queue_is_rejected_again(self):
+        def first_id():
+            return int(self.cluster.run("dlq", "list", "-n", 1, "-o", "name").stdout)
+
+        self.fill_queue(ONE_WAY)
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
+        self.insert(1, 200_001)
+        self.wait_count(self.b, "orders", 2)
+        wait_until(lambda: first_id() > 100_000, "the new dead letters")
+        self.wait_equal(self.n_letters, 100_000)
 
     def test_bytes_of_dead_letters(self):
         self.start(ONE_WAY, ", CHECK (total > 0)", "blob")

@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "commands.h"
 #include "ledger_pair.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -572,6 +573,61 @@ static void test_letter_bytes_are_bounded(void **state)
 	assert_int_equal(r->ledger.memory->counts.letter_bytes, 0);
 }
 
+/* Pretends that other dead letters take this multiple of the limit. */
+static void fill_queue(struct rig *r, uint64_t factor)
+{
+	r->ledger.memory->counts.letter_bytes += factor * LIMIT_LETTERS_BYTES;
+}
+
+static void test_letter_joins_its_chain_in_a_full_queue(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = copy(r, CHANGE_PUT, 7);
+	const uint64_t second = copy(r, CHANGE_PUT, 8);
+	const uint64_t third = copy(r, CHANGE_PUT, 9);
+
+	assert_true(letter(r, first, RIG_COPY, 7, ERR_DATA));
+	fill_queue(r, 1);
+	r->level = LEVEL_DLQ_RESERVE - 1;
+	assert_false(letter(r, second, RIG_COPY, 8, 0));
+	r->level = LEVEL_DLQ_RESERVE;
+	assert_true(letter(r, second, RIG_COPY, 8, 0));
+	fill_queue(r, LIMIT_LETTERS_RESERVE_FACTOR - 1);
+	assert_false(letter(r, third, RIG_COPY, 9, 0));
+}
+
+static void test_letter_of_a_replay_always_fits(void **state)
+{
+	struct rig *r = *state;
+
+	assert_true(letter(r, copy(r, CHANGE_PUT, 7), RIG_COPY, 7, ERR_DATA));
+	fill_queue(r, LIMIT_LETTERS_RESERVE_FACTOR);
+	assert_true(release(r, 1, true));
+	assert_true(letter(r, r->index, RIG_COPY, 7, ERR_DATA));
+}
+
+static void test_letter_of_a_bidirectional_replay_always_fits(void **state)
+{
+	struct rig *r = *state;
+
+	assert_true(letter(r, put(r, WEST, 7, 100), RIG_PAIR, 7, ERR_DATA));
+	fill_queue(r, LIMIT_LETTERS_RESERVE_FACTOR);
+	assert_true(release(r, 1, true));
+	assert_true(letter(r, r->index, RIG_PAIR, 7, ERR_DATA));
+}
+
+static void test_letter_of_a_new_row_does_not_fit_after_a_discard(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = copy(r, CHANGE_PUT, 7);
+	const uint64_t second = copy(r, CHANGE_PUT, 8);
+
+	assert_true(letter(r, first, RIG_COPY, 7, ERR_DATA));
+	fill_queue(r, 1);
+	assert_true(release(r, 1, false));
+	assert_false(letter(r, second, RIG_COPY, 8, ERR_DATA));
+}
+
 /* -- what is declared ------------------------------------------------------ */
 static void test_letter_goes_with_its_sync(void **state)
 {
@@ -634,6 +690,11 @@ int main(void)
 		LETTER_TEST(test_letter_of_what_was_passed_comes_too_late),
 		LETTER_TEST(test_letter_of_who_had_the_task_before_is_void),
 		LETTER_TEST(test_letter_bytes_are_bounded),
+		LETTER_TEST(test_letter_joins_its_chain_in_a_full_queue),
+		LETTER_TEST(test_letter_of_a_replay_always_fits),
+		LETTER_TEST(test_letter_of_a_bidirectional_replay_always_fits),
+		LETTER_TEST(
+			test_letter_of_a_new_row_does_not_fit_after_a_discard),
 		LETTER_TEST(test_letter_goes_with_its_sync),
 		LETTER_TEST(test_letter_on_its_way_goes_with_its_table),
 	};

@@ -164,10 +164,52 @@ static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,
 }
 
 /* Limits the queue's size too, because a count alone would not bound memory. */
-static bool has_room_for_letter(const struct ledger *l, uint64_t len)
+static bool fits_limits(const struct ledger *l, uint64_t len, uint64_t factor)
 {
-	return l->figures.n_letters < LIMIT_LETTERS &&
-	       l->memory->counts.letter_bytes + len < LIMIT_LETTERS_BYTES;
+	return l->figures.n_letters < factor * LIMIT_LETTERS &&
+	       l->memory->counts.letter_bytes + len <
+		       factor * LIMIT_LETTERS_BYTES;
+}
+
+/* Returns true if a one-way replay of the task is at `index` or later. One
+ * chain of each entry is enough to tell a replay from a discard. */
+static bool has_replay_from(const struct kv *kv, uint32_t task_id,
+			    uint64_t index)
+{
+	for (;; index++) {
+		struct chain_key key = {0};
+		struct chain c;
+
+		if (!chain_passed(kv, task_id, UINT64_MAX, &index, &key))
+			return false;
+		if (chain_read(kv, &key, &c) && c.replay_at == index)
+			return true;
+	}
+}
+
+/* A full queue must accept what lets it empty. A correction at the source has
+ * to join its chain before the chain is replayed, and a one-way chain is
+ * deleted only after the task has passed all changes before its replay. */
+static bool has_room_for_letter(const struct ledger *l,
+				const struct ledger_world *w,
+				const Synod__Command__DeadLetter *c,
+				const struct chain *chain)
+{
+	const struct bytes whole = codec_bytes(c->change);
+	const struct bytes origin = codec_bytes(c->origin);
+	const uint64_t len =
+		whole.len + origin.len + ledger_cargo_of_letter(whole, origin);
+
+	if (fits_limits(l, len, 1))
+		return true;
+	if (w->level < LEVEL_DLQ_RESERVE)
+		return false;
+	/* A replay that is rejected again replaces the chain. */
+	if (c->index == chain->replay_at || c->index == chain->stubs_upto)
+		return true;
+	return fits_limits(l, len, LIMIT_LETTERS_RESERVE_FACTOR) &&
+	       (chain->first_id ||
+		has_replay_from(w->kv, c->task_id, c->index));
 }
 
 /* A dead letter must come from the task's current owner, belong to its sync,
@@ -190,9 +232,6 @@ static bool is_letter_valid(const struct ledger *l,
 	    task->epoch != c->epoch || task->begun_index != c->begun_index ||
 	    c->index > w->index || change_decode(whole, change) ||
 	    !origin_read_kept(&reader, origin, &kept) ||
-	    !has_room_for_letter(
-		    l, whole.len + origin.len +
-			       ledger_cargo_of_letter(whole, origin)) ||
 	    !ledger_cargo_is_there(w->kv, existing))
 		return false;
 	const struct catalog_table *table =
@@ -272,6 +311,8 @@ static bool dead_letter(struct ledger *l, const struct ledger_world *w,
 		chain_of(place.connection_id, place.table_id, place.key);
 	struct chain_key link = chain_link(&key, c->index, c->ordinal);
 	chain_read(w->kv, &key, &chain);
+	if (!has_room_for_letter(l, w, c, &chain))
+		return false;
 	bool is_first = chain.first_id == 0;
 	uint64_t first_index = chain.first_index;
 	uint64_t id = ++l->memory->counts.last_letter_id;

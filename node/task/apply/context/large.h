@@ -20,8 +20,10 @@
 #define NODE_TASK_APPLY_CONTEXT_LARGE_H
 
 #include "node/task/apply/context/group.h"
+#include "proto/limits.h"
 
 enum { LARGE_MISSING_MAX = 256, LARGE_REQUIRED_MAX = 64 };
+enum { LARGE_EXCLUSIONS_MAX = LIMIT_LETTERS * LIMIT_LETTERS_RESERVE_FACTOR };
 
 struct large_exclusion {
 	uint64_t index; /* of the entry */
@@ -47,7 +49,7 @@ struct large {
 	enum { LARGE_UNCHECKED, LARGE_CHECKING, LARGE_CHECKED } check;
 
 	uint64_t looked; /* keys up to this entry were looked up in the DLQ */
-	/* Its dead letters, at most LIMIT_LETTERS. */
+	/* Its dead letters, at most LARGE_EXCLUSIONS_MAX. */
 	struct large_exclusion *exclusions;
 	size_t n_exclusions, cap;
 	bool is_sorted;

@@ -25,7 +25,9 @@
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/convert.h"
+#include "node/task/dlq_retryable.h"
 #include "proto/keyless.h"
+#include "proto/level.h"
 
 enum {
 	WAIT_US_MIN = 50 * 1000,
@@ -42,6 +44,10 @@ enum {
 	REFERRED_HASTE = 10,
 	/* Each row of an attempt costs a log entry, so it adds to the delay. */
 	REFERRED_US_EACH = 20 * 1000,
+	/* One search for corrections reads about this much of the log. Each
+	 * read counts, even if it finds no changes. */
+	LOOK_AHEAD_BYTES = 64 << 20,
+	LOOK_AHEAD_READ_BYTES = 1024,
 };
 
 /* A dead letter that violates a multi-row rule. */
@@ -503,6 +509,73 @@ int auto_replay_step(struct apply *a, struct err *e)
 	free(l.broken);
 	free(l.obsolete);
 	return rc;
+}
+
+/* -- corrections that a full queue keeps the task from reaching ------------ */
+struct look_ahead {
+	const struct apply *a;
+	struct task_entry entry;
+	uint64_t *ids; /* room for LIMIT_APPLY_LOAD_ROWS */
+	size_t n;
+};
+
+static void find_corrections(const struct kv *kv, void *arg)
+{
+	struct look_ahead *l = arg;
+	struct delivery_reader r;
+	struct delivery d;
+
+	/* An unreadable entry is reported when the task reaches it. */
+	if (group_deliveries(l->a, &l->entry, &r) < 0)
+		return;
+	while (l->n < LIMIT_APPLY_LOAD_ROWS && delivery_next(&r, &d) > 0) {
+		const struct ledger_place place = {
+			.connection_id = apply_connection(l->a),
+			.table_id = d.change.table_id,
+			.key = d.change.key,
+			.index = l->entry.index,
+			.ordinal = d.ordinal};
+
+		if (!place.key.len)
+			continue;
+		l->ids[l->n] = waiting_find_corrected(l->a->spec, kv, &place,
+						      d.change.whole);
+		l->n += l->ids[l->n] != 0;
+	}
+}
+
+void auto_replay_look_ahead(struct apply *a)
+{
+	uint64_t *looked = &a->dlq->looked_ahead;
+	uint64_t at = *looked > a->upto ? *looked : a->upto;
+	size_t n_bytes = 0;
+
+	if (a->spec->level < LEVEL_DLQ_RESERVE || !a->ports->state ||
+	    !a->spec->connector->apply.refer)
+		return;
+	struct look_ahead l = {
+		.a = a, .ids = mem_zero(LIMIT_APPLY_LOAD_ROWS, sizeof *l.ids)};
+
+	while (l.n < LIMIT_APPLY_LOAD_ROWS && n_bytes < LOOK_AHEAD_BYTES) {
+		struct err e = {0};
+		uint64_t upto = at;
+		const int rc = a->ports->next_entry(a->ports->ctx, at, &l.entry,
+						    &upto, &e);
+
+		if (rc < 0 || (rc == 0 && upto <= at))
+			break;
+		at = rc ? l.entry.index : upto;
+		n_bytes +=
+			LOOK_AHEAD_READ_BYTES + (rc ? l.entry.changes.len : 0);
+		if (rc)
+			a->ports->state(a->ports->ctx, find_corrections, &l);
+		/* The proposal may be lost, so its entries are read again. */
+		if (l.n == 0)
+			*looked = at;
+	}
+	if (l.n)
+		propose_replay(a, l.ids, l.n);
+	free(l.ids);
 }
 
 int64_t auto_replay_wait_us(const struct apply *a, int64_t wait_us)

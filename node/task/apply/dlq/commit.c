@@ -188,6 +188,7 @@ static void conclude_letter(struct apply *a, struct dlq_entry *l)
 	if (where != PARKING_TAKEN)
 		return;
 	a->dlq->letters.n_ignored = 0;
+	a->dlq->looked_ahead = 0;
 	apply_note_progress(a);
 	a->group.is_excluded[l->row] =
 		!l->is_written && !move_can_split(a, row);

@@ -61,6 +61,7 @@ int dlq_check_capacity(struct apply *a, const char *why, struct err *e)
 	if (a->dlq->letters.n_ignored < IGNORED_ATTEMPTS_MAX)
 		return 0;
 	a->dlq->letters.n_ignored = 0;
+	auto_replay_look_ahead(a);
 	*e = (struct err){0};
 	return err_set(e, ERR_LIMIT,
 		       "%s, but the dead-letter queue accepts no more entries; "

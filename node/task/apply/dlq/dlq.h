@@ -29,7 +29,8 @@ bool dlq_is_pending(const struct apply *a);
 /* Returns true if there have been any since dlq_clear(). */
 bool dlq_has_proposals(const struct apply *a);
 /* Returns ERR_LIMIT, with a message that begins with `why`, if the ledger has
- * ignored several attempts in a row. The count then starts again. */
+ * ignored several attempts in a row. The count then starts again, and the
+ * dead letters that later entries correct are replayed to make room. */
 int dlq_check_capacity(struct apply *a, const char *why, struct err *e);
 /* Records that a transaction with n rows was committed. */
 void dlq_written(struct apply *a, uint64_t n);

@@ -59,6 +59,8 @@ struct auto_replay {
 struct dlq_stage {
 	struct dlq_entries letters;
 	struct auto_replay auto_replay;
+	/* No entry up to this one corrects a row of the full queue. */
+	uint64_t looked_ahead;
 };
 
 /* -- dead_letter.c --------------------------------------------------------- */
@@ -83,6 +85,9 @@ void auto_replay_begin(struct auto_replay *w);
 void auto_replay_schedule(struct apply *a);
 /* Records a write, which may have removed a reference that blocked a delete. */
 void auto_replay_note_write(struct apply *a);
+/* Proposes to replay the dead letters whose rows are corrected later in the
+ * log. A full queue then has room for the changes before that replay. */
+void auto_replay_look_ahead(struct apply *a);
 /* Caches the answer for one pass over many rows. Set only `a`. */
 struct resync_check {
 	const struct apply *a;

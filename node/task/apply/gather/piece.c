@@ -62,7 +62,7 @@ static bool is_excluded(struct large *l, const struct large_exclusion *row)
 
 static bool add_exclusion(struct large *l, const struct large_exclusion *row)
 {
-	if (l->n_exclusions == LIMIT_LETTERS)
+	if (l->n_exclusions == LARGE_EXCLUSIONS_MAX)
 		return false;
 	l->exclusions = mem_room(l->exclusions, l->n_exclusions, &l->cap,
 				 sizeof *l->exclusions);
@@ -118,7 +118,8 @@ static int record_exclusions(struct apply *a, struct err *e)
 				"more than %d rows of one transaction were rejected, including rows of table %.60s; "
 				"fix the cause (see the target's error log and the quality rules), "
 				"and the transaction is retried",
-				LIMIT_LETTERS, g->rows[i].table->side->table);
+				LARGE_EXCLUSIONS_MAX,
+				g->rows[i].table->side->table);
 	}
 	return 0;
 }
