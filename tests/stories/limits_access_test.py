@@ -1,10 +1,12 @@
 """Secrets, certificates, keys, tokens and API operations at their documented limits."""
 
 import contextlib
+from concurrent import futures
 
-from harness import Cluster, main, wait_until
-from harness.limits import LimitStory
+from harness import Cluster, Postgres, Sqlite, main, wait_until
+from harness.limits import LimitStory, definition
 from rest import PAGE, Rest
+from soak.lab.link import Link
 
 
 class Access(LimitStory):
@@ -62,6 +64,24 @@ class Access(LimitStory):
             self.assertEqual(status(viewer), 200)
             api.call("secret.list")
         wait_until(lambda: status() == 200, "room for another stream")
+
+    def test_api_operations_that_are_short(self):
+        api = self.start()
+        viewer = api.rows("token.create", name="grafana")[0]["token"]
+        server = Postgres(self)
+        a, b, link = server.database("a"), Sqlite(self, "b"), Link(self.sandbox, server.port)
+        for db in a, b:
+            db.sql("CREATE TABLE item (id integer PRIMARY KEY)")
+        self.cluster.apply(definition({"a": {**a.options(), "port": link.port}, "b": b},
+                                      s={"from": "a", "to": "b", "tables": ["item"]}))
+        with futures.ThreadPoolExecutor(5) as pool, link.cut():
+            calls = [pool.submit(api.send, "connection.schema", name="a") for _ in range(5)]
+            self.assertEqual(next(futures.as_completed(calls)).result()[0], 503)
+            api.call("connection.list", token=viewer)
+            with api.start("events", follow=True) as stream:
+                self.assertEqual(stream.status, 200)
+            self.assertEqual(sum(call.done() for call in calls), 1)
+        self.assertEqual(sorted(call.result()[0] for call in calls), [200] * 4 + [503])
 
     def test_encryption_keys(self):
         def restart(count):

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import Cluster, Mariadb, Postgres, Sqlite, main, wait_until
+from harness import Cluster, Mariadb, Postgres, SqlError, Sqlite, main, wait_until
 from harness.limits import MIB, LimitStory, definition
 
 ITEM = "(id integer PRIMARY KEY, name text, price integer)"
@@ -103,6 +103,22 @@ class Columns(LimitStory):
 
     def test_columns_of_a_mariadb_replica(self):
         self.replicate_and_repair(*self.pair(Mariadb(self)), 1017)
+
+    def test_one_more_column_than_innodb_allows(self):
+        a, b = Postgres(self).database("a"), Mariadb(self).database("b")
+        with self.assertRaisesRegex(SqlError, "Too many columns"):
+            self.create(b, 1018)
+        self.create(a, 1018)
+        self.insert(a, 1)
+        self.cluster = Cluster(self)
+
+        def apply(table):
+            return self.cluster.run("config", "apply", "-f", "-", "-y", "--create", stdin=definition(
+                {"a": a, "b": b}, s={"from": "a", "to": "b", "tables": [table]}))
+        self.assert_refused(apply("survey"), "could not create the table.*Too many columns")
+        done = apply({"table": "survey", "except": self.columns[0]})
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.wait_equal(lambda: b.sql(f"SELECT {self.columns[-1]} FROM survey"), [("1017",)])
 
     def test_one_more_column_must_be_excluded(self):
         a, b = Sqlite(self, "a"), Sqlite(self, "b")

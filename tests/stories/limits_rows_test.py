@@ -6,12 +6,16 @@ import hashlib
 import json
 import re
 import sqlite3
+import sys
 import zipfile
 from pathlib import Path
 
 import content_test
-from harness import Cluster, Mariadb, Postgres, Sqlite, main, wait_until
+from harness import BUILD, Cluster, Mariadb, Postgres, Sqlite, main, wait_until
 from harness.limits import MIB, LimitStory, definition
+
+sys.path.append(str(BUILD.parent / "writers"))
+DUCKDB = BUILD.parent / "duckdb/lib/libduckdb.so"
 
 
 class Rows(LimitStory):
@@ -94,8 +98,11 @@ class Files(LimitStory):
         self.db = Sqlite(self, "db")
         self.db.sql("CREATE TABLE item (id integer PRIMARY KEY, name text)")
         self.cluster = Cluster(self)
+        self.start()
+
+    def start(self, **options):
         self.cluster.apply(definition(
-            {"inbox": {"type": "files", "path": str(self.inbox), "settle": "50ms"},
+            {"inbox": {"type": "files", "path": str(self.inbox), "settle": "50ms", **options},
              "db": self.db},
             s={"from": "inbox", "to": "db", "tables": [{"inbox": "*", "db": "item"}]}))
 
@@ -146,39 +153,95 @@ class Files(LimitStory):
         self.wait_letter("expands")
         self.wait_count(self.db, "item", 300)
 
+    def write_workbook(self, name, rows, strings, compression=zipfile.ZIP_STORED):
+        """Each row is a key and the index of a shared string."""
+        main_ns = 'xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"'
+        relation = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
+
+        def relations(**targets):
+            return ('<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/'
+                    'relationships">' + "".join(
+                        f'<Relationship Id="{kind}" Type="{relation}/{kind}" Target="{path}"/>'
+                        for kind, path in targets.items()) + "</Relationships>")
+        with zipfile.ZipFile(self.dir / name, "w", compression) as book:
+            book.writestr("_rels/.rels", relations(officeDocument="xl/workbook.xml"))
+            book.writestr("xl/_rels/workbook.xml.rels", relations(
+                worksheet="sheet.xml", sharedStrings="sharedStrings.xml"))
+            book.writestr("xl/workbook.xml", (
+                f'<workbook {main_ns} xmlns:r="{relation}"><sheets><sheet name="Items" '
+                'sheetId="1" r:id="worksheet"/></sheets></workbook>'))
+            book.writestr("xl/sheet.xml", (
+                f'<worksheet {main_ns}><sheetData><row><c t="str"><v>id</v></c>'
+                '<c t="str"><v>name</v></c></row>' + "".join(
+                    f'<row><c><v>{key}</v></c><c t="s"><v>{index}</v></c></row>'
+                    for key, index in rows) + "</sheetData></worksheet>"))
+            with book.open("xl/sharedStrings.xml", "w") as part:
+                part.write(f"<sst {main_ns}>".encode())
+                for text in strings:
+                    part.write(b"<si><t>%s</t></si>" % text)
+                part.write(b"</sst>")
+
     def test_shared_strings_of_a_workbook(self):
         def deliver(name, key, n_strings):
             """Each string takes 16 KiB, including the 4 bytes of its offset."""
-            main_ns = 'xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"'
-            relation = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
-
-            def relations(**targets):
-                return ('<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/'
-                        'relationships">' + "".join(
-                            f'<Relationship Id="{kind}" Type="{relation}/{kind}" Target="{path}"/>'
-                            for kind, path in targets.items()) + "</Relationships>")
-            with zipfile.ZipFile(self.dir / name, "w") as book:
-                book.writestr("_rels/.rels", relations(officeDocument="xl/workbook.xml"))
-                book.writestr("xl/_rels/workbook.xml.rels", relations(
-                    worksheet="sheet.xml", sharedStrings="sharedStrings.xml"))
-                book.writestr("xl/workbook.xml", (
-                    f'<workbook {main_ns} xmlns:r="{relation}"><sheets><sheet name="Items" '
-                    'sheetId="1" r:id="worksheet"/></sheets></workbook>'))
-                book.writestr("xl/sheet.xml", (
-                    f'<worksheet {main_ns}><sheetData><row><c t="str"><v>id</v></c>'
-                    f'<c t="str"><v>name</v></c></row><row><c><v>{key}</v></c>'
-                    f'<c t="s"><v>{n_strings - 1}</v></c></row></sheetData></worksheet>'))
-                with book.open("xl/sharedStrings.xml", "w") as part:
-                    part.write(f"<sst {main_ns}>".encode())
-                    for i in range(n_strings):
-                        part.write(b"<si><t>%s</t></si>" % (b"note %05d" % i * 1638))
-                    part.write(b"</sst>")
+            self.write_workbook(name, [(key, n_strings - 1)],
+                                (b"note %05d" % i * 1638 for i in range(n_strings)))
             self.deliver(name)
         deliver("a.xlsx", 1, 16_384)
         self.wait_equal(lambda: self.db.value("SELECT substr(name, 1, 10) FROM item"),
                         "note 16383")
         deliver("b.xlsx", 2, 16_385)
         self.wait_letter("shared strings exceed 256 MiB")
+
+    def test_cells_of_a_workbook(self):
+        n_rows, file_bytes = 600, 12_000
+        terms = b"Delivery within 30 days. " * 21_000
+
+        def deliver(name, first, excess):
+            """The last row makes up the limit + excess. Each cell counts one more byte."""
+            rest = (256 * MIB + 5000 * file_bytes + excess - len("id,name,")
+                    - n_rows * len("1000,,") - (n_rows - 1) * len(terms))
+            spread, rest = divmod(rest - len(terms), n_rows)
+            text = terms + b"." * spread
+            self.write_workbook(
+                name, [(first + i, int(i == n_rows - 1)) for i in range(n_rows)],
+                [text, text + b"." * rest], zipfile.ZIP_DEFLATED)
+            path = self.dir / name
+            padding = file_bytes - path.stat().st_size
+            with zipfile.ZipFile(path, "a") as book:
+                book.comment = b" " * padding
+            self.assertEqual(path.stat().st_size, file_bytes)
+            self.deliver(name)
+        deliver("a.xlsx", 1000, 0)
+        self.wait_count(self.db, "item", n_rows)
+        deliver("b.xlsx", 2000, 1)
+        self.wait_letter("expands to more than 313 MiB")
+        self.wait_count(self.db, "item", n_rows)
+
+    def test_memory_for_parquet(self):
+        if not (BUILD.parent / "writers/complete").exists() or not DUCKDB.exists():
+            self.skipTest("build/writers or build/duckdb is missing")
+        import pyarrow as pa
+        import pyarrow.parquet as pq
+
+        def deliver(name, first, page_mib):
+            """Writes the names as one page, which DuckDB unpacks into a buffer
+            whose size is a power of two."""
+            keys = range(first, first + page_mib * 16)
+            names = pa.array(((self.random.randbytes(32).hex() * 1024)[4:] for _ in keys),
+                             pa.string())
+            pq.write_table(pa.table({"id": keys, "name": names}), self.dir / name,
+                           compression="zstd", use_dictionary=False, write_statistics=False,
+                           data_page_size=2000 * MIB)
+            self.deliver(name)
+            return names[-1].as_py()
+        self.start(library=str(DUCKDB))
+        last = deliver("a.parquet", 1, 511)
+        self.wait_equal(lambda: self.db.value("SELECT name FROM item WHERE id = 8176") == last,
+                        True)
+        deliver("b.parquet", 20_000, 513)
+        self.wait_letter("more than 1 GiB of memory")
+        self.wait_count(self.db, "item", 8176)
 
 
 class Expressions(LimitStory):
@@ -210,6 +273,13 @@ class Expressions(LimitStory):
             "x" * 4800, "x" * 5500)
         self.assertEqual(result, "4800")
         self.assertIn("instruction limit", self.letter)
+
+    def test_short_regex_steps_of_an_expression(self):
+        # The search takes two steps at each digit, and one more for the match.
+        digits = "4006381333" * 10_000
+        result = self.transform("re.match(v, '[0-9][a-z]')", digits[1:] + "g", digits + "g")
+        self.assertEqual(result, "3g")
+        self.assertIn("step limit", self.letter)
 
 
 if __name__ == "__main__":
