@@ -199,7 +199,7 @@ class History(Work):
         self.a.sql("UPDATE item SET price = 11")
         b.sql("UPDATE item SET price = 12")
         self.cluster.start("n1")
-        self.wait_count(self.a, "item WHERE price = 12", 1)
+        self.wait_equal(lambda: len({db.value("SELECT price FROM item") for db in (self.a, b)}), 1)
         # Tasks keep the decisions of the last 4,096 entries for themselves.
         for _ in range(5):
             self.cluster.ctl("log", "append", *range(1000))

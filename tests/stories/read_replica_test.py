@@ -358,9 +358,8 @@ class Cases:
         self.cluster.apply(self.definition())
         self.wait_same()
         with self.held_replica():
-            self.shop.sql("UPDATE item SET n = 1 WHERE id = 5")
-            self.wait_same()
-            self.copy.sql("UPDATE item SET n = 0 WHERE id = 5")
+            self.shop.sql("CREATE TABLE later (id integer); SET sql_log_bin = 0;"
+                          "UPDATE item SET n = 1 WHERE id = 5; SET sql_log_bin = 1")
             self.assertEqual(self.verify(), 6)
             self.wait_status(FALLBACK)
 
