@@ -117,7 +117,7 @@ static void test_the_plan_says_whose_rows_win_at_first(void **state)
 		 "list s --kind initial"},
 		{TEXT(", conflicts: { default: { prefer: b } }"),
 		 "row of b wins, but its empty columns get the other row's "
-		 "values; the last"},
+		 "values; at most the last"},
 		{TEXT(", conflicts: { fields: { state: { authority: b } } }"),
 		 "differ, column rules resolve customer.state; in the other "
 		 "columns the row of a wins"},
