@@ -361,6 +361,8 @@ class Standby(LimitStory):
         self.a.sql("DELETE FROM stock WHERE id = 1")
         self.wait_count(self.b, "stock", self.N_ROWS - 1)
         self.sold = self.b.value("SELECT sum(sold) FROM stock")
+        # Until its echo is captured, the delete is in flight and is sent again.
+        self.cluster.ctl("reconcile", "run", "s")
 
         self.cluster.kill("n1")
         self.promote_standby()
