@@ -20,6 +20,7 @@
 #include "connectors/mysql/reader.h"
 #include "connectors/mysql/schema.h"
 #include "connectors/mysql/sql.h"
+#include "connectors/mysql/standby.h"
 #include "connectors/mysql/swap.h"
 
 /* A session for one call. */
@@ -155,9 +156,28 @@ static void read_ties(struct my_session *s, const struct my_schema_table *t,
 	value_buf_free(&made_by);
 }
 
-static int describe_table(struct my_session *s, struct connector_look *l,
+/* This reads rows, so it uses the standby if there is a usable one. */
+static void find_orphans(struct visit *v, const struct my_schema_table *t,
+			 struct arena *arena, struct connector_schema *out)
+{
+	const struct my_session_spec spec = {.options = &v->options,
+					     .name = "synod"};
+	struct my_standby s = {0};
+	struct err why = {0};
+	const bool has_standby =
+		standby_is_available(&v->options.standby) &&
+		my_standby_open(&s, &spec, &v->session, &why) == 0 &&
+		my_standby_await(&s, CONNECTOR_QUICK_MS, &why) == 0;
+
+	my_foreign_verify(has_standby ? &s.session : &v->session, t, arena,
+			  out);
+	my_standby_close(&s);
+}
+
+static int describe_table(struct visit *v, struct connector_look *l,
 			  struct arena *arena, struct err *e)
 {
+	struct my_session *s = &v->session;
 	struct connector_schema *out = &l->schema;
 	struct my_schema_table table;
 
@@ -167,7 +187,7 @@ static int describe_table(struct my_session *s, struct connector_look *l,
 	if (error)
 		return error;
 	if (l->wants_orphans)
-		my_foreign_verify(s, &table, arena, out);
+		find_orphans(v, &table, arena, out);
 	struct my_number_source source;
 	int rc = my_numbers_source(s, &table, &source, e);
 	if (rc < 0)
@@ -196,7 +216,7 @@ static int mysql_describe(const struct connector_target *t, const char *name,
 	if (error)
 		return error;
 	struct connector_look look = {.name = name};
-	error = describe_table(&v.session, &look, arena, e);
+	error = describe_table(&v, &look, arena, e);
 	if (!error)
 		*out = look.schema;
 	return end_visit(&v, error);
@@ -213,7 +233,7 @@ static int mysql_describe_all(const struct connector_target *t,
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		describe_table(&v.session, &looks[i], arena, &why);
+		describe_table(&v, &looks[i], arena, &why);
 		error = connector_looked(&looks[i], arena, &why);
 		if (error)
 			*e = why;

@@ -142,7 +142,7 @@ class Cases:
 
     def load_under_writers(self, **settings):
         self.start_servers(**settings)
-        self.assertRegex(self.plan(), "scans of the standby: the initial load reads 2 tables")
+        self.assertRegex(self.plan(), "scans of the standby, while it is usable: the initial load reads 2 tables")
         finish = self.start_writer()
         self.cluster.apply(self.definition({"initial": {"chunk": 100}}))
         self.wait_loaded()
@@ -293,6 +293,17 @@ class Cases:
         self.cluster.apply(self.definition())
         self.wait_same()
         self.wait_status("errant transaction")
+
+    def test_the_plan_looks_for_orphans_on_the_replica(self):
+        self.start_servers()
+        self.shop.sql("CREATE TABLE child (id integer PRIMARY KEY, still_id integer, "
+                      "FOREIGN KEY (still_id) REFERENCES still (id));"
+                      "INSERT INTO child SELECT id, id FROM still")
+        catch_up(self.replica, self.primary)
+        self.cluster.run("config", "plan", "--create", "-f", "-",
+                         stdin=self.definition({"tables": ["still", "child"]}))
+        wait_until(lambda: self.rows_read(self.replica, "child") >= self.n_still, "the search")
+        self.assertLess(self.rows_read(self.primary, "child"), self.n_still / 5)
 
     def test_a_replica_of_another_server(self):
         """On MariaDB, that server even has the same server_id."""

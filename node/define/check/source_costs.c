@@ -197,8 +197,9 @@ static void report_scans(const struct source *s)
 {
 	struct line l = {0};
 
-	line_put(&l,
-		 "scans%s: ", s->cost.reads_standby ? " of the standby" : "");
+	line_put(&l, "scans%s: ",
+		 s->cost.reads_standby ? " of the standby, while it is usable"
+				       : "");
 	if (s->loaded.n) {
 		line_put(&l, "the initial load reads ");
 		put_total(&l, s, &s->loaded);
