@@ -31,8 +31,8 @@ void *overview_list(struct overview *o, size_t n, size_t size)
 }
 
 /* -- what the ledger knows ------------------------------------------------- */
-/* Enough for a screen; beyond it the count stops. */
-enum { COUNT_MAX = LIMIT_LETTERS_COUNTED };
+/* Enough for a screen; beyond it the counts are estimated. */
+enum { COUNT_MAX = LIMIT_LETTERS_COUNTED, SAMPLE_SIZE = 1000 };
 
 static size_t place_of_sync(const struct overview *o, uint32_t sync_id)
 {
@@ -79,30 +79,57 @@ static bool has_bad_text(const struct ledger_letter *l)
 	return has;
 }
 
-/* Rows that wait for others are no work for a person. What is not looked at is
- * mostly like the last one: a load that brings them. */
+static size_t place_of_letter(const struct overview *o,
+			      const struct ledger_letter *l)
+{
+	const struct catalog_table *t =
+		catalog_table(o->view->catalog, l->table_id);
+
+	return t ? place_of_sync(o, t->sync->id) : o->all->n_syncs;
+}
+
+/* Divides the n dead letters from this ID on among the syncs, as a sample of
+ * them is divided. */
+static void estimate_letters(const struct kv *kv, struct overview *o,
+			     uint64_t from, uint64_t n)
+{
+	struct ledger_letter *l = arena_alloc(o->arena, sizeof(*l));
+	uint64_t **counts = overview_list(o, COUNT_MAX, sizeof *counts);
+	const int64_t now_us = clock_wall_us(&o->admin->ground->clock);
+	size_t n_sampled = 0;
+
+	for (; n_sampled < COUNT_MAX && ledger_next_letter(kv, from, l);
+	     from = l->id + 1 + n / SAMPLE_SIZE)
+		counts[n_sampled++] =
+			(ledger_letter_waits(kv, l, now_us) ? o->waiting
+							    : o->letters) +
+			place_of_letter(o, l);
+	for (size_t i = 0; i < n_sampled; i++)
+		*counts[i] += n / n_sampled + (i < n % n_sampled);
+}
+
+/* Rows that wait for others are no work for a person. */
 static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 {
 	struct ledger_letter *l = arena_alloc(o->arena, sizeof(*l));
 	int64_t now_us = clock_wall_us(&o->admin->ground->clock);
-	bool is_one = o->all->n_syncs == 1, waits = false;
+	bool is_one = o->all->n_syncs == 1;
 	uint64_t from = 1;
 
 	for (int i = 0; i < COUNT_MAX && n && ledger_next_letter(kv, from, l);
 	     i++, n--) {
-		const struct catalog_table *t =
-			catalog_table(o->view->catalog, l->table_id);
-		size_t at = t ? place_of_sync(o, t->sync->id) : o->all->n_syncs;
+		const size_t at = place_of_letter(o, l);
+		const bool waits = ledger_letter_waits(kv, l, now_us);
+
 		from = l->id + 1;
-		waits = ledger_letter_waits(kv, l, now_us);
 		(waits ? o->waiting : o->letters)[is_one ? 0 : at]++;
 		o->unread[at] += change_op_of(l->change) == CHANGE_UNREAD;
 		o->bad_texts[at] += !waits && has_bad_text(l);
 		o->held[at * HELD__N + letter_held_kind(kv, l)]++;
 		take_place(o, l, at);
 	}
-	if (is_one)
-		(waits ? o->waiting : o->letters)[0] += n;
+	if (n)
+		estimate_letters(kv, o, from, n);
 }
 
 static void make_counts(struct overview *o)
