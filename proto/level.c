@@ -51,7 +51,7 @@ static const struct highest table[] = {
 	{COMMAND(difference), {8, 8, 8, 9, 10}},
 	{COMMAND(difference__origin), {2, 2, 2, 4, 5}},
 	{COMMAND(letters), {4, 4, 4, 4, 4}},
-	{COMMAND(tidy), {0, 0, 0, 1, 3, 6}},
+	{COMMAND(tidy), {0, 0, 0, 1, 3, 7}},
 	{COMMAND(level), {-1, 2, 2, 2, 2}},
 	{COMMAND(audit), {-1, -1, 12, 12, 12}},
 	{COMMAND(revoke), {-1, -1, 5, 5, 5}},

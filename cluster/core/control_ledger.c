@@ -239,7 +239,9 @@ void control_take_letter(struct control_turn *t,
 		world.level >= LEVEL_WAITS;
 	if (is_milestone(before, now) && !is_quiet)
 		control_say(t, &note, "%s: %" PRIu64 " dead letter%s (%s)",
-			    name, now, now == 1 ? "" : "s", err_name(in->code));
+			    name, now, now == 1 ? "" : "s",
+			    in->code ? err_name(in->code)
+				     : "a later change of a rejected row");
 }
 
 void control_take_difference(struct control_turn *t,
@@ -403,6 +405,8 @@ void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in)
 	key_index_tidy(t);
 	if (in->trims_archive)
 		outcome_archive_trim(t->kv, 0);
+	if (in->letter_bytes)
+		ledger_set_letter_limit(t->kv, in->letter_bytes);
 	if (in->journal_bytes)
 		repair_journal_set_limit(t->kv, in->journal_bytes);
 	if (in->conflicts_kept)

@@ -119,6 +119,9 @@ static void say_full(struct node *n, bool is_full)
 	if (n->run.fitness.told.is_disk_full)
 		why = "the node's disk is full; "
 		      "free some space (see synodctl status)";
+	else if (!n->ground.is_log_full)
+		why = "capture is waiting: the cluster state has reached "
+		      "limits.state (see synodctl status)";
 	runner_say(&n->run, is_full ? "store_full" : "store_has_room",
 		   is_full ? why : "capture has resumed");
 }

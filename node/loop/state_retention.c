@@ -12,8 +12,10 @@
 
 enum { TURN_US = 200 * 1000, REPORT_US = 30 * 60 * 1000 * 1000 };
 /* Rows of a few kilobytes take twice their size in the state, so the two
- * journals can fill about three quarters of it. */
-enum { REPAIRS_DIVISOR = 4, CONFLICTS_DIVISOR = 8, SLACK_DIVISOR = 32 };
+ * journals can fill about three quarters of it. So can the dead-letter queue
+ * with its reserve. */
+enum { REPAIRS_DIVISOR = 4, CONFLICTS_DIVISOR = 8, LETTERS_DIVISOR = 8 };
+enum { SLACK_DIVISOR = 32 };
 
 struct survey {
 	uint64_t quota;
@@ -36,6 +38,11 @@ static void survey_state(const struct kv *kv, void *ctx)
 		limit = LIMIT_REPAIR_JOURNAL_BYTES;
 	if (limit != repair_journal_limit(kv))
 		s->tidy.journal_bytes = limit;
+	limit = s->quota / LETTERS_DIVISOR;
+	if (limit > LIMIT_LETTERS_BYTES)
+		limit = LIMIT_LETTERS_BYTES;
+	if (limit != ledger_letter_limit(kv))
+		s->tidy.letter_bytes = limit;
 	if (!s->is_half_full)
 		return;
 	s->tidy.conflicts_kept =
@@ -81,6 +88,6 @@ void state_retention_turn(struct node *n, uint64_t low_index, int64_t now_us)
 	if (s.tidy.conflicts_kept)
 		report_conflicts(n, s.tidy.conflicts_kept, now_us);
 	if (s.tidy.trims_archive || s.tidy.journal_bytes ||
-	    s.tidy.conflicts_kept || s.tidy.floor)
+	    s.tidy.letter_bytes || s.tidy.conflicts_kept || s.tidy.floor)
 		(void)runner_tell(&n->run, &s.tidy.base);
 }

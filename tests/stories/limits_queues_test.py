@@ -129,6 +129,34 @@ class Queues(LimitStory):
     def test_corrections_release_a_stopped_bidirectional_side(self):
         self.correct_after_the_stop({"between": ["a", "b"]})
 
+    def test_dead_letters_leave_room_in_a_small_state(self):
+        self.start(ONE_WAY, ", CHECK (total > 0)")
+        self.cluster.ctl("limit", "set", "state", "16MiB", "--yes")
+        self.insert(60_000, total="-i")
+        self.wait_full()
+        self.assertIn(self.n_letters(), range(4000, 8000))
+        self.a.sql("UPDATE orders SET total = id")
+        wait_until(lambda: self.n_letters() > 12_000, "the reserve")
+        self.cluster.ctl("limit", "set", "state", "256MiB", "--yes")
+        self.wait_count(self.b, "orders WHERE total = id", 60_000)
+        self.wait_equal(self.n_letters, 0)
+        self.assertNotIn("store_full", self.cluster.logs())
+
+    def test_status_counts_the_dead_letters_of_each_sync(self):
+        def counts():
+            return [sync["letters"] for sync in self.cluster.ctl("sync", "list")["result"]]
+
+        self.start(ONE_WAY, ", CHECK (total > 0)")
+        self.insert(12_000, total="-i")
+        self.wait_equal(self.n_letters, 12_000)
+        c = Sqlite(self, "c")
+        c.sql("CREATE TABLE orders (id integer PRIMARY KEY, total integer CHECK (total > 0), note text)")
+        self.cluster.apply(definition({"a": self.a, "c": c},
+                                      t={"from": "a", "to": "c", "tables": ["orders"]}))
+        self.wait_equal(self.n_letters, 24_000)
+        self.assertEqual(sum(counts()), 24_000)
+        self.assertAlmostEqual(counts()[1], 12_000, delta=50)
+
     def test_full_queue_is_rejected_again(self):
         def first_id():
             return int(self.cluster.run("dlq", "list", "-n", 1, "-o", "name").stdout)

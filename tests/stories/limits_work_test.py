@@ -168,16 +168,14 @@ class AutoIncrement(Work):
 
 
 class History(Work):
-    def state_percent(self):
-        return 100 * self.metric("synod_store_state_bytes") / (32 * MIB)
-
     def fill_state(self, percent):
-        """Adds dead letters, which are stored in the state."""
-        while self.state_percent() < percent:
+        """Adds dead letters, which are stored in the state, and then lowers its quota."""
+        while (used := self.metric("synod_store_state_bytes")) < 10 * MIB:
             self.a.sql("INSERT INTO scan VALUES (NULL, randomblob(200000))")
             count = int(self.a.value("SELECT count(*) FROM scan"))
             self.wait_equal(lambda: len(self.cluster.run(
                 "dlq", "list", "--all", "-o", "name").stdout.split()), count)
+        self.cluster.ctl("limit", "set", "state", f"{round(used / 1024 * 100 / percent)}KiB", "--yes")
 
     def test_conflict_decisions_in_a_half_full_state(self):
         def history():
@@ -190,7 +188,7 @@ class History(Work):
         self.a.sql("CREATE TABLE scan (id integer PRIMARY KEY, body blob);"
                    "INSERT INTO item VALUES (1, 10)")
         c.sql("CREATE TABLE scan (id integer PRIMARY KEY, body blob CHECK (length(body) < 100))")
-        self.cluster = Cluster(self, node_lines="limits: { state: 32MiB }")
+        self.cluster = Cluster(self)
         self.cluster.apply(definition(
             {"a": self.a, "b": b, "c": c}, s={"between": ["a", "b"], "tables": ["item"]},
             scans={"from": "a", "to": "c", "tables": ["scan"]}))
@@ -209,9 +207,8 @@ class History(Work):
         self.assertEqual(history(), events)
 
         self.fill_state(47)
-        self.assertLess(self.state_percent(), 50)
         self.assertEqual(history(), events)
-        self.fill_state(51)
+        self.fill_state(53)
         self.wait_equal(history, ["conflict", "update"])
         self.assertIn("reaches back to", self.cluster.run(
             "history", "--table", "item", "--key", 1).stderr)

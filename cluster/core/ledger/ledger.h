@@ -220,6 +220,9 @@ struct ledger_letter {
 };
 bool ledger_next_letter(const struct kv *kv, uint64_t from,
 			struct ledger_letter *out);
+/* The bytes of the state that the queue may take, apart from its reserve. */
+uint64_t ledger_letter_limit(const struct kv *kv);
+void ledger_set_letter_limit(const struct kv *kv, uint64_t bytes);
 /* ledger_letter_waits() returns true if the dead letter, or the one that blocks
  * it, lacks a parent row and is still too recent to alert an operator. */
 enum { LEDGER_WAITS_S = 600 };

@@ -17,6 +17,8 @@
 #include "proto/level.h"
 
 enum { RECORD_FORMAT = 1 };
+/* What the keys and the chain of a dead letter take in the state. */
+enum { LETTER_OVERHEAD_BYTES = 256 };
 
 /* -- readers --------------------------------------------------------------- */
 uint64_t letter_parked_at(const struct kv *kv, uint32_t connection_id,
@@ -163,12 +165,49 @@ static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,
 	letter_put(l, kv, &letter);
 }
 
-/* Limits the queue's size too, because a count alone would not bound memory. */
-static bool fits_limits(const struct ledger *l, uint64_t len, uint64_t factor)
+static struct key key_of_letter_limit(void)
 {
-	return l->figures.n_letters < factor * LIMIT_LETTERS &&
-	       l->memory->counts.letter_bytes + len <
-		       factor * LIMIT_LETTERS_BYTES;
+	struct key key = key_table(KEY_QUOTA);
+
+	key.data[key.len++] = KEY_LETTER;
+	return key;
+}
+
+uint64_t ledger_letter_limit(const struct kv *kv)
+{
+	struct bytes value;
+
+	if (!key_get(kv, key_of_letter_limit(), &value))
+		return LIMIT_LETTERS_BYTES;
+	CHECK(value.len == 8);
+	return get_u64(value.data);
+}
+
+void ledger_set_letter_limit(const struct kv *kv, uint64_t bytes)
+{
+	uint8_t value[8];
+
+	put_u64(value, bytes);
+	if (bytes < LIMIT_LETTERS_BYTES)
+		key_put(kv, key_of_letter_limit(),
+			(struct bytes){value, sizeof value});
+	else
+		key_del(kv, key_of_letter_limit());
+}
+
+/* Limits the queue's size too, because a count alone would not bound memory.
+ * One dead letter may exceed a small state's share, so that any row fits. */
+static bool fits_limits(const struct ledger *l, const struct kv *kv,
+			uint64_t len, uint64_t factor)
+{
+	const uint64_t n = l->figures.n_letters;
+	const uint64_t bytes = l->memory->counts.letter_bytes;
+	const uint64_t share = ledger_letter_limit(kv);
+
+	return n < factor * LIMIT_LETTERS &&
+	       bytes + len < factor * LIMIT_LETTERS_BYTES &&
+	       (share == LIMIT_LETTERS_BYTES ||
+		bytes + n * LETTER_OVERHEAD_BYTES < factor * share);
 }
 
 /* Returns true if a one-way replay of the task is at `index` or later. One
@@ -200,14 +239,14 @@ static bool has_room_for_letter(const struct ledger *l,
 	const uint64_t len =
 		whole.len + origin.len + ledger_cargo_of_letter(whole, origin);
 
-	if (fits_limits(l, len, 1))
+	if (fits_limits(l, w->kv, len, 1))
 		return true;
 	if (w->level < LEVEL_DLQ_RESERVE)
 		return false;
 	/* A replay that is rejected again replaces the chain. */
 	if (c->index == chain->replay_at || c->index == chain->stubs_upto)
 		return true;
-	return fits_limits(l, len, LIMIT_LETTERS_RESERVE_FACTOR) &&
+	return fits_limits(l, w->kv, len, LIMIT_LETTERS_RESERVE_FACTOR) &&
 	       (chain->first_id ||
 		has_replay_from(w->kv, c->task_id, c->index));
 }

@@ -63,10 +63,12 @@ int dlq_check_capacity(struct apply *a, const char *why, struct err *e)
 	a->dlq->letters.n_ignored = 0;
 	auto_replay_look_ahead(a);
 	*e = (struct err){0};
-	return err_set(e, ERR_LIMIT,
-		       "%s, but the dead-letter queue accepts no more entries; "
-		       "replay or discard some (synodctl dlq list)",
-		       why);
+	return err_set(
+		e, ERR_LIMIT,
+		"%s, but the dead-letter queue accepts no more entries; "
+		"correct their rows at the source, replay or discard some (synodctl dlq list), "
+		"or raise limits.state if they take an eighth of it",
+		why);
 }
 
 void dlq_written(struct apply *a, uint64_t n)
