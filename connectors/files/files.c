@@ -109,8 +109,8 @@ const struct connector connector_files = {
 	.forget = files_forget,
 	.capture = DROP_CAPTURE,
 	.apply = {.open = lake_open,
-		  .write = lake_write,
-		  .period_us = lake_period_us,
+		  .submit = lake_write,
+		  .pacing.period_us = lake_period_us,
 		  .interrupt = lake_interrupt,
 		  .close = lake_close},
 };

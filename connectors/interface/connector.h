@@ -103,7 +103,7 @@ struct connector_traits {
 	 * an outcome of its own, apply_group.is_written. */
 	bool has_transactions;
 	/* It can undo one call of a transaction and keep the earlier ones
-	 * (apply_group.may_undo_call). It has apply.rollback. */
+	 * (apply_group.may_undo_call). It has apply.abort. */
 	bool undoes_calls;
 	/* The checkpoint stands in the target, which refuses an older owner.
 	 * Without: it stands in our log, a moment late, and what was written

@@ -71,7 +71,7 @@ struct connector_read {
 		    const struct connector_table *table, struct err *e);
 	/* A reader of another table on the session of h, for `find` only. It
 	 * is closed before h, and interrupted with it. A connector supports
-	 * Side.references if it has this and apply.open_reader. */
+	 * Side.references if it has this and apply.sql.open_reader. */
 	int (*open_beside)(struct reader_handle *h,
 			   const struct connector_table *table,
 			   struct reader_handle **out, struct err *e);
@@ -106,7 +106,7 @@ struct connector_read {
 	int (*find_by)(struct reader_handle *h,
 		       const struct reader_match *match,
 		       const struct reader_sink *sink, struct err *e);
-	/* Optional, with find_by. As apply.referrers. */
+	/* Optional, with find_by. As apply.references.list_foreign_keys. */
 	int (*referrers)(struct reader_handle *h,
 			 const struct apply_referrers *to, struct err *e);
 	/* `next` continues after this key, which the table had at some time;

@@ -1,7 +1,8 @@
 /* Dependencies between rows that wait to be written, by the target's foreign
  * keys. A row is ready if each of its parents is in the target, or is itself
- * among the ready rows. apply.refer fills in the dependencies, and the write
- * planner (connectors/common/planner/) implements these functions.
+ * among the ready rows. apply.references.list_dependencies fills in the
+ * dependencies, and the write planner (connectors/common/planner/) implements
+ * these functions.
  *
  * A reference is matched to its parent by a *name*: a digest of the table, the
  * columns and the values. A collision only causes a row to be tried too early.

@@ -191,7 +191,7 @@ const struct connector connector_kinesis = {
 	.check = kinesis_check,
 	.forget = kinesis_forget,
 	.apply = {.open = kinesis_open,
-		  .write = kinesis_write,
+		  .submit = kinesis_write,
 		  .interrupt = kinesis_interrupt,
 		  .close = kinesis_close},
 };

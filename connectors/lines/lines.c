@@ -166,7 +166,7 @@ const struct connector connector_lines = {
 		    .interrupt = lines_capture_interrupt,
 		    .close = lines_capture_close},
 	.apply = {.open = lines_apply_open,
-		  .write = lines_apply_write,
+		  .submit = lines_apply_write,
 		  .interrupt = lines_apply_interrupt,
 		  .close = lines_apply_close},
 };

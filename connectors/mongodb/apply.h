@@ -32,17 +32,18 @@ int mongodb_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 int mongodb_apply_is_referred(struct apply_handle *h,
 			      const struct connector_table *t, struct err *e);
 
-#define MONGODB_APPLY                                                     \
-	{                                                                 \
-		.open = mongodb_apply_open, .write = mongodb_apply_write, \
-		.has_marks = mongodb_apply_has_marks,                     \
-		.refer = mongodb_apply_refer,                             \
-		.is_referred = mongodb_apply_is_referred,                 \
-		.checkpoint = mongodb_apply_checkpoint,                   \
-		.look = mongodb_apply_look, .find = mongodb_apply_find,   \
-		.count = mongodb_apply_count,                             \
-		.interrupt = mongodb_apply_interrupt,                     \
-		.close = mongodb_apply_close                              \
+#define MONGODB_APPLY                                                      \
+	{                                                                  \
+		.open = mongodb_apply_open, .submit = mongodb_apply_write, \
+		.local_changes.has_marks = mongodb_apply_has_marks,        \
+		.references.list_dependencies = mongodb_apply_refer,       \
+		.references.is_referenced = mongodb_apply_is_referred,     \
+		.monitor.checkpoint = mongodb_apply_checkpoint,            \
+		.monitor.look = mongodb_apply_look,                        \
+		.monitor.find = mongodb_apply_find,                        \
+		.monitor.count = mongodb_apply_count,                      \
+		.interrupt = mongodb_apply_interrupt,                      \
+		.close = mongodb_apply_close                               \
 	}
 
 #endif

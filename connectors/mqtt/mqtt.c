@@ -235,9 +235,9 @@ const struct connector connector_mqtt = {
 		    .interrupt = mqtt_capture_interrupt,
 		    .close = mqtt_capture_close},
 	.apply = {.open = mqtt_apply_open,
-		  .write = mqtt_apply_write,
-		  .flush = mqtt_apply_flush,
-		  .unsynced_us = mqtt_apply_unsynced_us,
+		  .submit = mqtt_apply_write,
+		  .durability.flush = mqtt_apply_flush,
+		  .durability.unsynced_us = mqtt_apply_unsynced_us,
 		  .interrupt = mqtt_apply_interrupt,
 		  .close = mqtt_apply_close},
 };

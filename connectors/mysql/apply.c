@@ -425,12 +425,12 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 		begin_call(h, g);
 		error = write_call_rows(&w, e);
 	}
-	if (!error && g->waits)
+	if (!error && apply_awaits_commit(g))
 		error = my_apply_told_begin(h, e);
 	else if (!error && !g->goes_on)
 		error = end_transaction(h, "COMMIT", e);
 	h->session.silent_ms = CONNECTOR_CALL_MS;
-	h->is_in_txn = !error && (g->goes_on || g->waits);
+	h->is_in_txn = !error && (g->goes_on || apply_awaits_commit(g));
 	if (!error)
 		return 0;
 	if (error != ERR_DATA)

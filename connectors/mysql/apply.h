@@ -134,7 +134,7 @@ struct my_apply_failure {
 	struct err why;
 };
 
-/* One call of apply.write. */
+/* One call of apply.submit. */
 struct my_apply_writing {
 	struct apply_handle *h;
 	const struct apply_group *g;

@@ -39,7 +39,7 @@ const char *my_foreign_path(const char *home, const char *database,
  * foreign_key_checks. It reads the rows. */
 void my_foreign_verify(struct my_session *s, const struct my_schema_table *t,
 		       struct arena *arena, struct connector_schema *of);
-/* As apply.referrers. */
+/* As apply.references.list_foreign_keys. */
 int my_foreign_referrers(struct my_session *s, const char *home,
 			 const struct apply_referrers *to, struct err *e);
 

@@ -432,8 +432,8 @@ static int mysql_read_schema(const struct connector_target *t,
 		.read.next = my_reader_next, .read.find = my_reader_find,      \
 		.read.find_locked = my_reader_find_locked,                     \
 		.read.open_beside = my_reader_open_beside,                     \
-		.apply.open_reader = my_apply_open_reader,                     \
-		.apply.rollback = my_apply_rollback,                           \
+		.apply.sql.open_reader = my_apply_open_reader,                 \
+		.apply.abort = my_apply_rollback,                              \
 		.read.referrers = my_reader_referrers,                         \
 		.read.find_by = my_reader_find_by,                             \
 		.read.seek = my_reader_seek, .read.select = my_reader_select,  \
@@ -443,9 +443,10 @@ static int mysql_read_schema(const struct connector_target *t,
 		.read.estimate = my_reader_estimate,                           \
 		.read.interrupt = my_reader_interrupt,                         \
 		.read.close = my_reader_close, .apply.open = my_apply_open,    \
-		.apply.write = my_apply_write, .apply.refer = my_apply_refer,  \
-		.apply.is_referred = my_apply_is_referred,                     \
-		.apply.referrers = my_apply_referrers,                         \
+		.apply.submit = my_apply_write,                                \
+		.apply.references.list_dependencies = my_apply_refer,          \
+		.apply.references.is_referenced = my_apply_is_referred,        \
+		.apply.references.list_foreign_keys = my_apply_referrers,      \
 		.traits = {.has_transactions = true,                           \
 			   .undoes_calls = true,                               \
 			   .stores_checkpoint = true,                          \
@@ -454,14 +455,16 @@ static int mysql_read_schema(const struct connector_target *t,
 		.meters = {[METER_SLOW_TRIGGERS] = true,                       \
 			   [METER_SLOW_PLAN_FAILED] = true,                    \
 			   [METER_SLOW_REJECTED_ROW] = true},                  \
-		.apply.has_marks = my_apply_has_marks,                         \
-		.apply.list_checkpoints = my_apply_list_checkpoints,           \
-		.apply.is_told = my_apply_is_told,                             \
-		.apply.checkpoint = my_apply_checkpoint,                       \
-		.apply.look = my_apply_look, .apply.find = my_apply_find,      \
-		.apply.count = my_apply_count,                                 \
-		.apply.run = my_apply_statement,                               \
-		.apply.numbers = my_apply_numbers,                             \
+		.apply.local_changes.has_marks = my_apply_has_marks,           \
+		.apply.local_changes.list_checkpoints =                        \
+			my_apply_list_checkpoints,                             \
+		.apply.local_changes.is_captured = my_apply_is_told,           \
+		.apply.monitor.checkpoint = my_apply_checkpoint,               \
+		.apply.monitor.look = my_apply_look,                           \
+		.apply.monitor.find = my_apply_find,                           \
+		.apply.monitor.count = my_apply_count,                         \
+		.apply.sql.run = my_apply_statement,                           \
+		.apply.sql.check_key_ranges = my_apply_numbers,                \
 		.apply.commit = my_apply_commit,                               \
 		.apply.interrupt = my_apply_interrupt,                         \
 		.apply.close = my_apply_close, .alter.check = mysql_check_new, \

@@ -184,8 +184,8 @@ struct apply_handle {
 
 int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		  uint64_t *applied_index, struct err *e);
-int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
-		   struct apply_rejects *rejects, struct err *e);
+int pg_apply_submit(struct apply_handle *h, const struct apply_group *g,
+		    struct apply_rejects *rejects, struct err *e);
 int pg_apply_flush(struct apply_handle *h, struct err *e);
 int pg_apply_numbers(struct apply_handle *h, struct err *e);
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e);
@@ -201,7 +201,8 @@ int pg_apply_list_checkpoints(struct apply_handle *h, struct value_buf *out,
 			      struct err *e);
 int pg_ahead_send(struct apply_handle *h, const struct apply_group *g,
 		  struct err *e);
-int pg_ahead_confirm(struct apply_handle *h, struct err *e);
+int pg_ahead_poll(struct apply_handle *h, int wait_ms, bool *is_written,
+		  struct apply_rejects *rejects, struct err *e);
 void pg_apply_learn(struct apply_handle *h, struct bytes writers);
 void pg_apply_interrupt(struct apply_handle *h);
 void pg_apply_close(struct apply_handle *h);
@@ -233,7 +234,7 @@ int pg_apply_read_model(struct apply_handle *h, struct err *e);
 /* -- apply_write.c --------------------------------------------------------- */
 /* Arms the watchdog if the group needs it. */
 void pg_apply_arm_for(struct apply_handle *h, const struct apply_group *g);
-/* The part of pg_apply_write that writes the group on the handle's session. */
+/* The part of pg_apply_submit that writes the group on the handle's session. */
 int pg_apply_write_serial(struct apply_handle *h, const struct apply_group *g,
 			  struct apply_rejects *rejects, struct err *e);
 /* Is the session of no use any more? */

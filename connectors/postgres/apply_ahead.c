@@ -1,5 +1,5 @@
-/* Groups that are sent before the previous one is confirmed: apply.send and
- * apply.confirm. Both are in one pipeline. An error leaves the first one's
+/* Pipelined groups (SUBMIT_PIPELINE), which are sent before the previous one is
+ * confirmed. Both are in one pipeline. An error leaves the first one's
  * transaction aborted or its checkpoint unmoved, and either stops the second.
  */
 #include "base/check.h"
@@ -16,7 +16,7 @@ static bool is_row_simple(const struct apply_row *row)
 		op == APPLY_DELETE_ONE);
 }
 
-/* pg_apply_write would ask the server nothing before it sends these rows. */
+/* pg_apply_submit would ask the server nothing before it sends these rows. */
 static bool may_send(const struct apply_handle *h, const struct apply_group *g)
 {
 	/* Any group may move a checkpoint of 0, even after a failed commit. */
@@ -26,9 +26,9 @@ static bool may_send(const struct apply_handle *h, const struct apply_group *g)
 	if (h->n_ahead && h->ahead[0]->unsent.code)
 		return false;
 	if (!pg_session_is_open(&h->session) || h->is_open || h->has_marks ||
-	    h->setup.is_application || h->is_model_suspect || g->waits ||
-	    g->is_checked || h->n_calls < h->no_ahead.from ||
-	    pg_apply_has_many_statements(h) || pg_parallel_may_split(h))
+	    h->setup.is_application || h->is_model_suspect || g->is_checked ||
+	    h->n_calls < h->no_ahead.from || pg_apply_has_many_statements(h) ||
+	    pg_parallel_may_split(h))
 		return false;
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		if (pg_screen_is_watched(h, &h->targets[i]))
@@ -61,7 +61,7 @@ int pg_ahead_send(struct apply_handle *h, const struct apply_group *g,
 {
 	CHECK(h->n_ahead < 2 && apply_is_one_call(g));
 	if (!may_send(h, g))
-		return 1;
+		return APPLY_DECLINED;
 	h->n_calls++;
 	pg_apply_arm_for(h, g);
 	h->session.silent_ms = apply_group_silent_ms(g);
@@ -77,7 +77,7 @@ int pg_ahead_send(struct apply_handle *h, const struct apply_group *g,
 	if (h->n_ahead)
 		h->ahead[0]->is_followed = true;
 	h->ahead[h->n_ahead++] = w;
-	return 0;
+	return APPLY_PENDING;
 }
 
 static int give_up(struct apply_handle *h, struct writing *w, struct err *e)
@@ -93,7 +93,8 @@ static int give_up(struct apply_handle *h, struct writing *w, struct err *e)
 	return error ? error : pg_pipe_undo(w, e);
 }
 
-int pg_ahead_confirm(struct apply_handle *h, struct err *e)
+int pg_ahead_poll(struct apply_handle *h, int wait_ms, bool *is_written,
+		  struct apply_rejects *rejects, struct err *e)
 {
 	CHECK(h->n_ahead > 0);
 	struct writing *w = h->ahead[0];
@@ -111,9 +112,9 @@ int pg_ahead_confirm(struct apply_handle *h, struct err *e)
 		return error;
 	}
 	if (w->code)
-		return 1;
+		return APPLY_DECLINED;
 	pg_parallel_count_serial(h);
 	if (w->plan.has_triggers)
 		meter_add(h->setup.target.meters, METER_SLOW_TRIGGERS, 1);
-	return 0;
+	return APPLY_DONE;
 }

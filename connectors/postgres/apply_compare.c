@@ -133,7 +133,7 @@ static int take_lookup(struct comparison *c, const struct lookup *lookup,
 	return 0;
 }
 
-/* An error leaves the pipeline open, for which pg_apply_write disconnects. */
+/* An error leaves the pipeline open, for which pg_apply_submit disconnects. */
 static int run_lookups(struct comparison *c, struct err *e)
 {
 	struct apply_handle *h = c->h;

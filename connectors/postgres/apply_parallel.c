@@ -307,8 +307,8 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 	struct parallel *p = h->parallel;
 	struct parallel_group x = {.group = g};
 
-	if (g->n < PACE_ROWS_MIN || !apply_is_one_call(g) || g->waits ||
-	    g->rows[0].change.op == CHANGE_READ)
+	if (g->n < PACE_ROWS_MIN || !apply_is_one_call(g) ||
+	    apply_awaits_commit(g) || g->rows[0].change.op == CHANGE_READ)
 		return pg_apply_write_serial(h, g, rejects, e);
 	if (!pace_is_large(&p->pace, g->n))
 		return write_serially(h, g, rejects, e);

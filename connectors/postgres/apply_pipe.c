@@ -99,7 +99,8 @@ static int send_begin(struct writing *w, struct err *e)
 
 const char *pg_pipe_end(const struct writing *w)
 {
-	if (w->share == SHARE_OPEN || w->share == SHARE_FIRST || w->g->waits)
+	if (w->share == SHARE_OPEN || w->share == SHARE_FIRST ||
+	    apply_awaits_commit(w->g))
 		return NULL;
 	if (!w->g->goes_on)
 		return "commit";

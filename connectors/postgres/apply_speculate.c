@@ -1,8 +1,8 @@
-/* Speculative transactions (apply.speculate): the pipeline of an ordinary write
- * without its COMMIT, which is sent later. No reply is awaited in between, so a
- * distant server adds neither a round trip nor time under the row locks. A
- * statement that fails aborts the transaction, and the server then treats the
- * COMMIT as a ROLLBACK. */
+/* Speculative transactions (SUBMIT_SPECULATE): the pipeline of an ordinary
+ * write without its COMMIT, which is sent later. No reply is awaited in
+ * between, so a distant server adds neither a round trip nor time under the row
+ * locks. A statement that fails aborts the transaction, and the server then
+ * treats the COMMIT as a ROLLBACK. */
 #include "connectors/postgres/apply_speculate.h"
 
 #include <inttypes.h>
@@ -180,13 +180,12 @@ int pg_speculate_begin(struct apply_handle *h, const struct apply_group *g,
 {
 	CHECK(!h->speculative && apply_is_one_call(g));
 	if (!may_speculate(h, g))
-		return 1;
+		return APPLY_DECLINED;
 	arena_clear(&h->arena);
 	struct speculative *s = arena_zero(&h->arena, 1, sizeof *s);
 
 	s->group = *g;
 	s->group.rows = arena_copy(&h->arena, g->rows, g->n * sizeof *g->rows);
-	s->group.waits = true;
 	s->writing = (struct writing){.h = h,
 				      .g = &s->group,
 				      .way = WAY_SETS,
@@ -198,11 +197,12 @@ int pg_speculate_begin(struct apply_handle *h, const struct apply_group *g,
 		error = pg_pipe_plan(&s->writing, e);
 	if (!error)
 		error = pg_pipe_send(&s->writing, e);
-	if (error)
+	if (error) {
 		pg_session_close(&h->session);
-	else
-		h->speculative = s;
-	return error;
+		return error;
+	}
+	h->speculative = s;
+	return APPLY_PENDING;
 }
 
 /* -- the end --------------------------------------------------------------- */
@@ -225,7 +225,7 @@ static int recover(struct writing *w, struct err *e)
 	return pg_session_run(&h->session, "deallocate all", e);
 }
 
-/* 1: the transaction had failed, and is rolled back. */
+/* Returns APPLY_DECLINED if the transaction had failed, and is rolled back. */
 static int end_transaction(struct apply_handle *h, bool commits, struct err *e)
 {
 	struct speculative *s = h->speculative;
@@ -241,7 +241,7 @@ static int end_transaction(struct apply_handle *h, bool commits, struct err *e)
 	if (!error && w->code)
 		error = recover(w, e);
 	if (!error)
-		return w->code != 0;
+		return w->code ? APPLY_DECLINED : APPLY_DONE;
 	pg_session_close(&h->session);
 	/* This thread may have been delayed at any point before its send. The
 	 * server's reason is often lost with the connection. */

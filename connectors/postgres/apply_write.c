@@ -8,6 +8,7 @@
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_pipe.h"
+#include "connectors/postgres/apply_speculate.h"
 
 /* -- the end --------------------------------------------------------------- */
 /* A deferred constraint does not hold at the end of several calls: its row may
@@ -372,8 +373,8 @@ void pg_apply_arm_for(struct apply_handle *h, const struct apply_group *g)
 					(int)(bytes / SLOW_BYTES_PER_S));
 }
 
-int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
-		   struct apply_rejects *rejects, struct err *e)
+static int write_group(struct apply_handle *h, const struct apply_group *g,
+		       struct apply_rejects *rejects, struct err *e)
 {
 	*rejects = (struct apply_rejects){0};
 	if (!pg_session_is_open(&h->session))
@@ -412,4 +413,14 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	     PQtransactionStatus(h->session.conn) > PQTRANS_IDLE))
 		pg_session_close(&h->session);
 	return error;
+}
+
+int pg_apply_submit(struct apply_handle *h, const struct apply_group *g,
+		    struct apply_rejects *rejects, struct err *e)
+{
+	if (g->mode == SUBMIT_PIPELINE)
+		return pg_ahead_send(h, g, e);
+	if (g->mode == SUBMIT_SPECULATE)
+		return pg_speculate_begin(h, g, e);
+	return write_group(h, g, rejects, e);
 }

@@ -26,7 +26,7 @@ int pg_foreign_unique(struct session *s, uint32_t oid,
 /* connector_schema.keys of one table. */
 int pg_foreign_describe(struct session *s, uint32_t oid, struct arena *arena,
 			struct connector_schema *out, struct err *e);
-/* As apply.referrers. */
+/* As apply.references.list_foreign_keys. */
 int pg_foreign_referrers(struct session *s, const struct apply_referrers *to,
 			 struct err *e);
 

@@ -190,11 +190,11 @@ static int search_forget(const struct connector_target *t, uint32_t task_id,
 		.forget = search_forget, .identify = search_identify,         \
 		.destination = search_destination,                            \
 		.apply = {.open = search_apply_open,                          \
-			  .write = search_apply_write,                        \
-			  .refer = search_apply_refer,                        \
-			  .checkpoint = search_apply_checkpoint,              \
-			  .look = search_apply_look,                          \
-			  .flush = search_apply_flush,                        \
+			  .submit = search_apply_write,                       \
+			  .references.list_dependencies = search_apply_refer, \
+			  .monitor.checkpoint = search_apply_checkpoint,      \
+			  .monitor.look = search_apply_look,                  \
+			  .durability.flush = search_apply_flush,             \
 			  .interrupt = search_apply_interrupt,                \
 			  .close = search_apply_close},                       \
 		.read = {.open = search_reader_open,                          \

@@ -28,7 +28,7 @@ int sqlite_foreign_describe(struct db *db, const struct table *t,
 /* Sets is_violated and is_collated of these keys. It reads the rows. */
 void sqlite_foreign_verify(struct db *db, struct arena *arena,
 			   struct connector_schema *of);
-/* As apply.referrers. */
+/* As apply.references.list_foreign_keys. */
 int sqlite_foreign_referrers(struct db *db, const struct apply_referrers *to,
 			     struct err *e);
 

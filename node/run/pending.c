@@ -148,7 +148,7 @@ void pending_announce(struct running *run)
 			continue;
 		for (struct runner_task *t = run->runner.list; t; t = t->next)
 			if (task_kind(t->id) == TASK_APPLY &&
-			    t->spec.connector->apply.speculate &&
+			    t->spec.connector->apply.can_speculate &&
 			    has_rows_for(&p->entries[i], t->id))
 				runner_task_wake(t);
 	}

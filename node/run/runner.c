@@ -234,8 +234,8 @@ static void go_on_behind(const struct runner *r, struct task_spec *spec)
 	const struct runner_left *was = &r->ended[spec->id % RUNNER_HANDED];
 
 	if (spec->connector->traits.stores_checkpoint ||
-	    (spec->connector->apply.flush &&
-	     !spec->connector->apply.unsynced_us) ||
+	    (spec->connector->apply.durability.flush &&
+	     !spec->connector->apply.durability.unsynced_us) ||
 	    was->id != spec->id || was->epoch != spec->epoch ||
 	    was->upto <= spec->hint_upto)
 		return;

@@ -136,7 +136,7 @@ static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 	m->first_us = step_series(s, "transform", label);
 	m->second_us = step_series(s, "apply", label);
 	add_rules(s, t);
-	if (t->spec.connector->apply.speculate)
+	if (t->spec.connector->apply.can_speculate)
 		add_speculation(s, m, label);
 	m->replicated_us =
 		stats_series(s, "synod_replicated_time_seconds", label);

@@ -74,5 +74,7 @@ int table_keys_list(const struct task_spec *spec, struct apply_handle *target,
 	const struct connector_apply *apply = &spec->connector->apply;
 	const struct apply_referrers sink = {out, add_listed_key};
 
-	return apply->referrers ? apply->referrers(target, &sink, e) : 0;
+	return apply->references.list_foreign_keys
+		       ? apply->references.list_foreign_keys(target, &sink, e)
+		       : 0;
 }

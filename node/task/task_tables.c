@@ -80,7 +80,7 @@ static bool may_span(const struct task_spec *spec,
 	const Synod__Definition__Table *t = table->table;
 	size_t n_sources = 0;
 
-	if (!spec->connector->apply.span || table->is_two_way ||
+	if (!spec->connector->apply.spans.copy || table->is_two_way ||
 	    write_gate_is_closed(table) || spec->level < LEVEL_SPANS ||
 	    t->n_quality || flag_has_any(t) || table->sync->keeps_history)
 		return false;

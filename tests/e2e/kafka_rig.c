@@ -140,7 +140,8 @@ int kafka_rig_write(struct kafka_rig *r, struct kafka_rows rows)
 		list[g.n++].index = g.to_index;
 	}
 	apply_rejects_clear(&r->rejects);
-	int rc = connector_kafka.apply.write(r->handle, &g, &r->rejects, &r->e);
+	int rc =
+		connector_kafka.apply.submit(r->handle, &g, &r->rejects, &r->e);
 	r->applied += rc == 0 && !rows.goes_on;
 	arena_free(&arena);
 	return noted(r, rc);

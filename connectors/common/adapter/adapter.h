@@ -70,8 +70,8 @@ int adapter_apply_write(struct apply_handle *h, const struct apply_group *g,
 			struct apply_rejects *rejects, struct err *e);
 int adapter_apply_await(struct apply_handle *h, int wait_ms, bool *is_written,
 			struct apply_rejects *rejects, struct err *e);
-/* Implements apply.refer. The connector passes the handle's target and a
- * service, of which only the tables are used. */
+/* Implements apply.references.list_dependencies. The connector passes the
+ * handle's target and a service, of which only the tables are used. */
 void adapter_apply_refer(const struct connector_target *t,
 			 const struct service *service,
 			 const struct apply_row *rows, size_t n,
@@ -97,34 +97,34 @@ void adapter_reader_close(struct reader_handle *h);
 extern const struct connector_links adapter_links;
 
 /* Initializes the capture, apply and read functions of a struct connector. */
-#define ADAPTER_GROUPS(capture_open, reader_open, apply_refer)      \
-	.capture = {.open = (capture_open),                         \
-		    .start = adapter_start,                         \
-		    .poll = adapter_poll,                           \
-		    .confirm = adapter_confirm,                     \
-		    .catch_up = adapter_catch_up,                   \
-		    .leave_gap = adapter_leave_gap,                 \
-		    .healing = adapter_healing,                     \
-		    .probe = adapter_probe,                         \
-		    .has_loaded = adapter_has_loaded,               \
-		    .owes = adapter_owes,                           \
-		    .figures = adapter_figures,                     \
-		    .interrupt = adapter_interrupt,                 \
-		    .close = adapter_close},                        \
-	.apply = {.open = adapter_apply_open,                       \
-		  .write = adapter_apply_write,                     \
-		  .await = adapter_apply_await,                     \
-		  .refer = (apply_refer),                           \
-		  .has_marks = adapter_apply_has_marks,             \
-		  .interrupt = adapter_apply_interrupt,             \
-		  .close = adapter_apply_close},                    \
-	.read = {.open = (reader_open),                             \
-		 .next = adapter_reader_next,                       \
-		 .find = adapter_reader_find,                       \
-		 .include_foreign = adapter_reader_include_foreign, \
-		 .normalize = adapter_reader_normalize,             \
-		 .estimate = adapter_reader_estimate,               \
-		 .interrupt = adapter_reader_interrupt,             \
+#define ADAPTER_GROUPS(capture_open, reader_open, apply_refer)        \
+	.capture = {.open = (capture_open),                           \
+		    .start = adapter_start,                           \
+		    .poll = adapter_poll,                             \
+		    .confirm = adapter_confirm,                       \
+		    .catch_up = adapter_catch_up,                     \
+		    .leave_gap = adapter_leave_gap,                   \
+		    .healing = adapter_healing,                       \
+		    .probe = adapter_probe,                           \
+		    .has_loaded = adapter_has_loaded,                 \
+		    .owes = adapter_owes,                             \
+		    .figures = adapter_figures,                       \
+		    .interrupt = adapter_interrupt,                   \
+		    .close = adapter_close},                          \
+	.apply = {.open = adapter_apply_open,                         \
+		  .submit = adapter_apply_write,                      \
+		  .poll = adapter_apply_await,                        \
+		  .references.list_dependencies = (apply_refer),      \
+		  .local_changes.has_marks = adapter_apply_has_marks, \
+		  .interrupt = adapter_apply_interrupt,               \
+		  .close = adapter_apply_close},                      \
+	.read = {.open = (reader_open),                               \
+		 .next = adapter_reader_next,                         \
+		 .find = adapter_reader_find,                         \
+		 .include_foreign = adapter_reader_include_foreign,   \
+		 .normalize = adapter_reader_normalize,               \
+		 .estimate = adapter_reader_estimate,                 \
+		 .interrupt = adapter_reader_interrupt,               \
 		 .close = adapter_reader_close}
 
 #endif

@@ -40,7 +40,7 @@ int adapter_apply_write(struct apply_handle *h, const struct apply_group *g,
 	CHECK(!h->job);
 	h->job = adapter_job_of_group(&h->origin, g);
 	job_queue_put(h->queue, h->job);
-	return 1;
+	return APPLY_PENDING;
 }
 
 int adapter_apply_await(struct apply_handle *h, int wait_ms, bool *is_written,

@@ -189,7 +189,7 @@ void adapter_job_free(struct job *job);
 struct bytes adapter_job_keep(struct job *job, struct bytes b);
 struct value *adapter_job_keep_values(struct job *job,
 				      const struct value *values, size_t n);
-/* Returns the job's result in the form of apply.write. */
+/* Returns the job's result in the form of apply.submit. */
 int adapter_job_result(const struct job *job, bool *is_written,
 		       struct apply_rejects *rejects, struct err *e);
 

@@ -18,7 +18,7 @@ struct serializer *serializer_new(const struct option_source *options,
 				  struct registry *registry,
 				  struct event_maker *maker);
 void serializer_free(struct serializer *s); /* NULL is allowed */
-/* As apply.needs_newest. s may be NULL. */
+/* As apply.events.needs_newest. s may be NULL. */
 bool serializer_needs_newest(struct serializer *s, const struct apply_row *row);
 
 /* The subject and the Avro schema for such a datum, whose `json` is not used.

@@ -225,7 +225,8 @@ int event_meta_heartbeat(struct event_meta *x, struct meta_sink sink,
 	return meta_send(x, &d, e);
 }
 
-/* -- a call of apply.write ------------------------------------------------- */
+/* -- a call of apply.submit -------------------------------------------------
+ */
 void event_meta_begin(struct event_meta *x, const struct apply_group *g)
 {
 	if (!x)

@@ -5,9 +5,9 @@
  * The first three have places between those of the rows, which follow from the
  * log alone. So a target that skips the places it already has gets each of them
  * exactly once. It must be given whole source transactions, in one call of
- * apply.write or in a series (traits.has_transactions).
+ * apply.submit or in a series (traits.has_transactions).
  *
- * For each call of apply.write:
+ * For each call of apply.submit:
  *
  *   event_meta_begin
  *   each attempt:  event_meta_rewind
@@ -103,7 +103,7 @@ int event_meta_accept(struct event_meta *x, const struct apply_row *row,
 		      const struct event_messages *made, struct err *e);
 /* Sends what follows the last row. */
 int event_meta_end(struct event_meta *x, struct err *e);
-/* Between two calls of apply.write. */
+/* Between two calls of apply.submit. */
 int event_meta_heartbeat(struct event_meta *x, struct meta_sink sink,
 			 struct err *e);
 

@@ -34,7 +34,7 @@ struct parcel_sink {
 	int (*send)(void *ctx, struct parcel *p, struct err *e);
 };
 
-/* As apply.write. */
+/* As apply.submit. */
 int parcel_write(struct event_maker *m, const struct parcel_sink *sink,
 		 const struct apply_group *g, struct apply_rejects *rejects,
 		 struct err *e);

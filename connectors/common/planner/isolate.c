@@ -210,7 +210,7 @@ static int clear_reference(struct isolation *x, size_t place,
 	b.group.rows = &patch;
 	b.group.n = 1;
 	b.group.has_begun = b.group.goes_on = b.group.writes_over = true;
-	b.group.waits = false;
+	b.group.mode = SUBMIT_COMMIT;
 	const int rc = x->target->write(x->target->lookups.ctx, &b, e);
 
 	x->n_changes += rc == 0;

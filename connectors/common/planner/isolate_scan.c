@@ -113,7 +113,7 @@ static struct isolate_batch make_batch(const struct isolation *x)
 	b.group.rows = x->batch_rows;
 	b.group.n = x->n_places;
 	b.group.has_begun = b.group.goes_on = b.group.writes_over = true;
-	b.group.waits = false;
+	b.group.mode = SUBMIT_COMMIT;
 	return b;
 }
 

@@ -412,7 +412,8 @@ bool apply_settle(struct apply *a)
 		(flight != FLIGHT_NONE && flight != FLIGHT_ASYNC);
 	struct err e = {0};
 
-	if (!a->spec->connector->apply.flush || a->settled == a->applied)
+	if (!a->spec->connector->apply.durability.flush ||
+	    a->settled == a->applied)
 		return true;
 	/* A flush would end the open transaction. */
 	if (!a->handle || is_in_transaction || durability_flush(a, &e))

@@ -62,7 +62,7 @@ int64_t mode_leave_period(struct apply *a)
 
 	/* The flush comes first, because the task never returns to this
 	 * period. */
-	if (a->handle && a->spec->connector->apply.flush &&
+	if (a->handle && a->spec->connector->apply.durability.flush &&
 	    durability_flush(a, &e))
 		return apply_fail(a, &e);
 	refill_abandon(a);

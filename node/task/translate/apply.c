@@ -11,7 +11,7 @@ static int open_reader(void *ctx, const struct connector_table *table,
 {
 	const struct translate_apply *t = ctx;
 
-	return t->k->apply.open_reader(*t->handle, table, out, e);
+	return t->k->apply.sql.open_reader(*t->handle, table, out, e);
 }
 
 static void add_source(struct translate_apply *t,
@@ -123,7 +123,7 @@ int translate_look_up(struct translate_apply *t, const struct apply_row *rows,
 
 	if (rc != ERR_DATA)
 		return rc;
-	rc = t->k->apply.rollback(*t->handle, e);
+	rc = t->k->apply.abort(*t->handle, e);
 	if (rc == 0)
 		rc = parents_fetch(&t->parents, PARENTS_SINGLY, e);
 	return rc ? rc : 1;
@@ -221,7 +221,7 @@ int translate_refer(struct translate_apply *t, const struct apply_row *rows,
 
 	for (size_t i = 0; i < n; i++)
 		raw[i] = without_missing(t, &rows[i]);
-	rc = t->k->apply.refer(*t->handle, raw, n, r, e);
+	rc = t->k->apply.references.list_dependencies(*t->handle, raw, n, r, e);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		translate_tie(t, &rows[i], r, first + i);
 	return rc;
@@ -237,7 +237,9 @@ int translate_find(struct translate_apply *t, const struct apply_row *row,
 		return rc;
 	translate_row_of(t, row, &x);
 	*digest = 0;
-	return x.is_void ? 0 : t->k->apply.find(*t->handle, &x.row, digest, e);
+	return x.is_void ? 0
+			 : t->k->apply.monitor.find(*t->handle, &x.row, digest,
+						    e);
 }
 
 /* -- rows of the target ---------------------------------------------------- */

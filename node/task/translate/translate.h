@@ -58,7 +58,8 @@ struct translate_apply *translate_apply_new(const struct connector *k,
 void translate_apply_stop(struct translate_apply *t);
 /* After it is closed. Accepts NULL. */
 void translate_apply_free(struct translate_apply *t);
-/* As apply.write, apply.refer and apply.find. */
+/* As apply.submit, apply.references.list_dependencies and apply.monitor.find.
+ */
 int translate_write(struct translate_apply *t, const struct apply_group *g,
 		    struct apply_rejects *rejects, struct err *e);
 int translate_refer(struct translate_apply *t, const struct apply_row *rows,

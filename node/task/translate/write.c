@@ -325,12 +325,13 @@ static int send_wave(struct waves *w, struct apply_rejects *rejects,
 	g.n = w->n;
 	g.has_begun |= w->n_calls > 0;
 	g.goes_on |= w->n_left > 0;
-	g.waits &= w->n_left == 0;
+	if (w->n_left)
+		g.mode = SUBMIT_COMMIT;
 	/* What an earlier wave wrote would pass for a concurrent change. */
 	g.writes_over |= w->n_calls > 0;
 	w->n_calls++;
 	w->may_delete_early = false;
-	const int rc = w->t->k->apply.write(*w->t->handle, &g, rejects, e);
+	const int rc = w->t->k->apply.submit(*w->t->handle, &g, rejects, e);
 
 	for (size_t i = 0; i < rejects->n; i++)
 		rejects->list[i].row = w->places[rejects->list[i].row];
@@ -373,7 +374,7 @@ static int attempt_group(struct waves *w, struct apply_rejects *rejects,
 			    .places = w->places};
 	memset(w->items, 0, g->n * sizeof *w->items);
 	/* The parents of a transaction that was given up must not be found. */
-	int rc = g->has_begun ? 0 : t->k->apply.rollback(*t->handle, e);
+	int rc = g->has_begun ? 0 : t->k->apply.abort(*t->handle, e);
 
 	if (rc == 0)
 		rc = translate_look_up(t, g->rows, g->n, e);
@@ -387,7 +388,7 @@ static int attempt_group(struct waves *w, struct apply_rejects *rejects,
 	rc = rejects->n ? 0 : send_waves(w, rejects, e);
 	if (rc || rejects->n == 0)
 		return rc;
-	rc = t->k->apply.rollback(*t->handle, e);
+	rc = t->k->apply.abort(*t->handle, e);
 	return rc ? rc
 		  : err_set(e, ERR_DATA,
 			    "%zu rows wait as dead letters for the rows that they reference; "

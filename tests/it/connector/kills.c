@@ -105,7 +105,7 @@ static void run_apply(uint64_t epoch)
 			g.group.to_index = end;
 			g.group.has_begun = i > sink.applied;
 			g.group.goes_on = i + 1 < end;
-			die_of(rig_kind.connector->apply.write(
+			die_of(rig_kind.connector->apply.submit(
 				       sink.apply, &g.group, &suite_rejects,
 				       &sink.why),
 			       &sink.why);

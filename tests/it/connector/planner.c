@@ -69,8 +69,8 @@ static void write_history(struct world *w, size_t n_rows)
 	g.rows = rows;
 	g.from_index = sink.applied;
 	g.to_index += sink.applied;
-	sink_must(rig_kind.connector->apply.write(sink.apply, &g, &sink.rejects,
-						  &sink.why));
+	sink_must(rig_kind.connector->apply.submit(sink.apply, &g,
+						   &sink.rejects, &sink.why));
 	sink.applied = g.to_index;
 }
 

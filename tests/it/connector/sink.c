@@ -65,9 +65,9 @@ static int write_group(struct apply_handle *h, struct rig_group *g,
 	for (size_t i = 0; i < g->group.n; i++)
 		g->rows[i].is_there =
 			sink.are_there && g->rows[i].change.op == CHANGE_PUT;
-	int error = rig_kind.connector->apply.write(h, &g->group, rejects,
-						    &sink.why);
-	if (!error && !g->group.goes_on && !g->group.waits)
+	int error = rig_kind.connector->apply.submit(h, &g->group, rejects,
+						     &sink.why);
+	if (!error && !g->group.goes_on && !apply_awaits_commit(&g->group))
 		sink.applied++;
 	free(g->rows);
 	return error;
@@ -192,7 +192,7 @@ int sink_write_piece(struct apply_handle *h, struct change_writer *w,
 		  &g);
 	g.group.has_begun = piece == SINK_NEXT || piece == SINK_LAST;
 	g.group.goes_on = piece == SINK_FIRST || piece == SINK_NEXT;
-	g.group.waits = piece == SINK_WAITING;
+	g.group.mode = piece == SINK_WAITING ? SUBMIT_PREPARE : SUBMIT_COMMIT;
 	int error = write_group(h, &g, rejects);
 	change_writer_free(w);
 	return error;

@@ -407,8 +407,8 @@ static void *blocked_run(void *ctx)
 	rig_group(&sink.target, (struct bytes){w.buf.data, w.buf.len}, true,
 		  &g);
 	g.group.to_index = 1;
-	b->error = connector_mariadb.apply.write(b->handle, &g.group, &rejects,
-						 &b->why);
+	b->error = connector_mariadb.apply.submit(b->handle, &g.group, &rejects,
+						  &b->why);
 	free(g.rows);
 	change_writer_free(&w);
 	return NULL;

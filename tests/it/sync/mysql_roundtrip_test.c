@@ -60,7 +60,7 @@ static int write_changes(struct bytes changes, bool is_authority,
 	g.group.from_index = applied;
 	g.group.to_index = applied + 1;
 	int error =
-		connector_mariadb.apply.write(apply, &g.group, rejects, &why);
+		connector_mariadb.apply.submit(apply, &g.group, rejects, &why);
 	if (!error)
 		applied++;
 	free(g.rows);

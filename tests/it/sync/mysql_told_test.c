@@ -43,7 +43,7 @@ static struct value_buf position_now(void)
 
 static int is_told(const struct value_buf *position)
 {
-	return connector_mariadb.apply.is_told(
+	return connector_mariadb.apply.local_changes.is_captured(
 		sink.apply, (struct bytes){position->data, position->len},
 		&sink.why);
 }

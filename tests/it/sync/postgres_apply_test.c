@@ -320,7 +320,8 @@ static void test_apply_keeps_what_was_flushed(void **state)
 	sink_open("flushed", "");
 	for (int64_t id = 1; id <= 20; id++)
 		write_one(id);
-	sink_must(connector_postgres.apply.flush(sink.apply, &sink.why));
+	sink_must(connector_postgres.apply.durability.flush(sink.apply,
+							    &sink.why));
 	for (int64_t id = 21; id <= 40; id++)
 		write_one(id);
 	crash(11);
@@ -329,7 +330,8 @@ static void test_apply_keeps_what_was_flushed(void **state)
 	snprintf(n, sizeof n, "%d", (int)sink.applied);
 	sink_expect("select count(*) from t", n);
 	write_one(41);
-	sink_must(connector_postgres.apply.flush(sink.apply, &sink.why));
+	sink_must(connector_postgres.apply.durability.flush(sink.apply,
+							    &sink.why));
 	sink_close();
 }
 

@@ -19,7 +19,8 @@ static void open_watching(const char *name)
 			      "generate_series(1, 100) i");
 	rig_start(&sink.target, 1);
 	sink_reopen(11);
-	assert_true(connector_postgres.apply.has_marks(sink.apply));
+	assert_true(
+		connector_postgres.apply.local_changes.has_marks(sink.apply));
 }
 
 static void close_watching(void)
@@ -37,7 +38,7 @@ static void learn(size_t n_lines)
 
 	rig_wait(r, n_lines);
 	rig_clear(r);
-	connector_postgres.apply.learn(
+	connector_postgres.apply.local_changes.learn(
 		sink.apply, (struct bytes){r->writers.data, r->writers.len});
 	r->writers.len = 0;
 }
@@ -247,12 +248,14 @@ static void test_an_older_checkpoint_gets_marks(void **state)
 	rig_run(&sink.target, "alter table synod.checkpoint drop column mark");
 	sink.may_mark = false;
 	sink_must(sink_open_apply(12, &sink.apply));
-	assert_false(connector_postgres.apply.has_marks(sink.apply));
+	assert_false(
+		connector_postgres.apply.local_changes.has_marks(sink.apply));
 	expect_written(CHANGE_PUT, 1, 1);
 	connector_postgres.apply.close(sink.apply);
 	sink.may_mark = true;
 	sink_must(sink_open_apply(13, &sink.apply));
-	assert_true(connector_postgres.apply.has_marks(sink.apply));
+	assert_true(
+		connector_postgres.apply.local_changes.has_marks(sink.apply));
 	expect_written(CHANGE_PUT, 1, 1);
 	learn(2);
 	close_watching();

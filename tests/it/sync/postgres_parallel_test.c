@@ -114,8 +114,8 @@ static void *run(void *ctx)
 	struct call *c = ctx;
 
 	apply_rejects_clear(&sink.rejects);
-	c->error = connector_postgres.apply.write(sink.apply, &c->group.group,
-						  &sink.rejects, &sink.why);
+	c->error = connector_postgres.apply.submit(sink.apply, &c->group.group,
+						   &sink.rejects, &sink.why);
 	if (!c->error)
 		sink.applied = c->group.group.to_index;
 	free(c->group.rows);

@@ -416,7 +416,7 @@ static void test_sets_find_invalid_rows_without_writing_others(void **state)
 	sink_close();
 }
 
-/* Rows from `first` on, one of which has the text; returns as apply.send. */
+/* Rows from `first` on, one of which has the text; returns as apply.submit. */
 static int send_ahead(uint64_t from_index, int first, const char *text)
 {
 	struct change_writer w;
@@ -429,11 +429,19 @@ static int send_ahead(uint64_t from_index, int first, const char *text)
 	rig_group(&sink.target, value_buf_view(&w.buf), false, &g);
 	g.group.from_index = from_index;
 	g.group.to_index = from_index + 1;
-	const int rc = pg_ahead_send(sink.apply, &g.group, &sink.why);
+	g.group.mode = SUBMIT_PIPELINE;
+	const int rc = pg_apply_submit(sink.apply, &g.group,
+				       &(struct apply_rejects){0}, &sink.why);
 
 	free(g.rows);
 	change_writer_free(&w);
 	return rc;
+}
+
+static int poll_ahead(void)
+{
+	return pg_ahead_poll(sink.apply, 0, NULL, &(struct apply_rejects){0},
+			     &sink.why);
 }
 
 static void test_sets_never_commit_after_a_failed_group(void **state)
@@ -450,18 +458,19 @@ static void test_sets_never_commit_after_a_failed_group(void **state)
 		"check (a <> 'bad') references word initially deferred)");
 	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
-	assert_int_equal(send_ahead(0, 0, "good"), 1);
+	assert_int_equal(send_ahead(0, 0, "good"), APPLY_DECLINED);
 	rig_run(&sink.target, "update synod.checkpoint set applied_index = 1");
-	assert_int_equal(send_ahead(1, 0, "good"), 0);
-	assert_int_equal(send_ahead(2, 100, "good"), 0);
-	assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 0);
-	assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 0);
+	assert_int_equal(send_ahead(1, 0, "good"), APPLY_PENDING);
+	assert_int_equal(send_ahead(2, 100, "good"), APPLY_PENDING);
+	assert_int_equal(poll_ahead(), APPLY_DONE);
+	assert_int_equal(poll_ahead(), APPLY_DONE);
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		sink_reopen(11 + i);
-		assert_int_equal(send_ahead(3, 200, texts[i]), 0);
-		assert_int_equal(send_ahead(4, 300, "good"), i == 2);
-		assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 1);
-		assert_int_equal(send_ahead(3, 200, "good"), 1);
+		assert_int_equal(send_ahead(3, 200, texts[i]), APPLY_PENDING);
+		assert_int_equal(send_ahead(4, 300, "good"),
+				 i == 2 ? APPLY_DECLINED : APPLY_PENDING);
+		assert_int_equal(poll_ahead(), APPLY_DECLINED);
+		assert_int_equal(send_ahead(3, 200, "good"), APPLY_DECLINED);
 		sink_expect("select count(*) from t", "96");
 		sink_expect_checkpoint("3");
 	}

@@ -126,7 +126,8 @@ static int write_span(struct apply_handle *h)
 	uint64_t n = 0;
 
 	assert_true(find_span(NULL, sink.applied, &s));
-	const int rc = connector_postgres.apply.span(h, &s, &n, &sink.why);
+	const int rc =
+		connector_postgres.apply.spans.copy(h, &s, &n, &sink.why);
 
 	sink.applied += rc == 0;
 	load.n_copied += n;
@@ -173,7 +174,7 @@ static void test_next_span_is_in_progress_but_not_visible(void **state)
 	sink_expect_checkpoint("1");
 	sink_expect("select count(*) = max(id) and max(id) < 25000 from t",
 		    "t");
-	connector_postgres.apply.end_spans(sink.apply);
+	connector_postgres.apply.spans.end(sink.apply);
 	await_writers("f");
 	write_rest();
 	assert_int_equal(load.n_copied, 70000);

@@ -157,7 +157,8 @@ static void write_span(void)
 
 	assert_int_equal(connector_postgres.capture.span(position(), 1, s.span),
 			 SPAN_OFFERED);
-	int rc = connector_postgres.apply.span(sink.apply, &s, &n, &sink.why);
+	int rc = connector_postgres.apply.spans.copy(sink.apply, &s, &n,
+						     &sink.why);
 	flow.span.len = 0;
 	if (rc < 0)
 		sink_must(rc);
@@ -229,7 +230,7 @@ static void test_spans_bring_rows_past_the_log(void **state)
 	assert_int_equal(flow.n_copied, 200000);
 	must_be_equal();
 	/* Nobody stays there. */
-	connector_postgres.apply.end_spans(sink.apply);
+	connector_postgres.apply.spans.end(sink.apply);
 	while (strcmp(rig_text(&flow.source,
 			       "select count(*) from pg_stat_activity "
 			       "where application_name = "
@@ -384,9 +385,9 @@ static void test_spans_are_tried_again_behind_a_lock(void **state)
 	PQclear(PQexec(c, "begin"));
 	PQclear(PQexec(c, "lock table t"));
 	const struct apply_span s = span_at_hand();
-	assert_int_equal(
-		connector_postgres.apply.span(sink.apply, &s, &n, &sink.why),
-		ERR_BUSY);
+	assert_int_equal(connector_postgres.apply.spans.copy(sink.apply, &s, &n,
+							     &sink.why),
+			 ERR_BUSY);
 	PQfinish(c);
 	sink_reopen(11);
 	write_span();

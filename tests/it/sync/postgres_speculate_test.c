@@ -25,7 +25,9 @@ static int speculate(struct change_writer *w)
 	rig_group(&sink.target, value_buf_view(&w->buf), true, &g);
 	g.group.from_index = sink.applied;
 	g.group.to_index = sink.applied + 1;
-	const int rc = target()->speculate(sink.apply, &g.group, &sink.why);
+	g.group.mode = SUBMIT_SPECULATE;
+	const int rc = target()->submit(sink.apply, &g.group,
+					&(struct apply_rejects){0}, &sink.why);
 
 	free(g.rows);
 	change_writer_free(w);
@@ -51,7 +53,7 @@ static int commit(void)
 
 static void roll_back(void)
 {
-	sink_must(target()->rollback(sink.apply, &sink.why));
+	sink_must(target()->abort(sink.apply, &sink.why));
 }
 
 static void write_row(int64_t id, const char *a)
@@ -71,13 +73,16 @@ static void test_rows_appear_with_the_commit(void **state)
 			  " check (a <> 'bad')");
 		rig_run(&sink.target,
 			"alter table t add b timestamptz default now()");
-		sink_must(speculate_row(CHANGE_PUT, 1, "first"));
+		assert_int_equal(speculate_row(CHANGE_PUT, 1, "first"),
+				 APPLY_PENDING);
 		sink_expect_rows("");
 		sink_must(commit());
 		/* Its own row is not taken for an application's. */
-		sink_must(speculate_row(CHANGE_PUT, 1, "second"));
+		assert_int_equal(speculate_row(CHANGE_PUT, 1, "second"),
+				 APPLY_PENDING);
 		sink_must(commit());
-		sink_must(speculate_row(CHANGE_DELETE, 1, NULL));
+		assert_int_equal(speculate_row(CHANGE_DELETE, 1, NULL),
+				 APPLY_PENDING);
 		roll_back();
 		sink_expect_rows("1=second");
 		sink_expect_checkpoint("2");
@@ -98,12 +103,12 @@ static void test_a_row_that_fails_takes_the_others_along(void **state)
 		sink_begin(&w);
 		sink_add(&w, CHANGE_PUT, 1, "good");
 		sink_add_text(&w, CHANGE_PUT, 2, bad[i]);
-		sink_must(speculate(&w));
-		assert_int_equal(commit(), 1);
+		assert_int_equal(speculate(&w), APPLY_PENDING);
+		assert_int_equal(commit(), APPLY_DECLINED);
 		sink_expect_rows("");
 		sink_expect_checkpoint("0");
 	}
-	sink_must(speculate_row(CHANGE_PUT, 3, "good"));
+	assert_int_equal(speculate_row(CHANGE_PUT, 3, "good"), APPLY_PENDING);
 	sink_must(commit());
 	sink_expect_rows("3=good");
 	sink_close();
@@ -113,8 +118,8 @@ static void test_a_former_owner_commits_nothing(void **state)
 {
 	sink_open("fenced", "");
 	rig_run(&sink.target, "update synod.checkpoint set epoch = 11");
-	sink_must(speculate_row(CHANGE_PUT, 1, "stale"));
-	assert_int_equal(commit(), 1);
+	assert_int_equal(speculate_row(CHANGE_PUT, 1, "stale"), APPLY_PENDING);
+	assert_int_equal(commit(), APPLY_DECLINED);
 	sink_expect_rows("");
 	sink_close();
 }
@@ -128,7 +133,7 @@ static void test_the_replies_are_not_awaited(void **state)
 
 	rig_run_in(&sink.target, application,
 		   "begin; select from t for update");
-	sink_must(speculate_row(CHANGE_PUT, 1, "new"));
+	assert_int_equal(speculate_row(CHANGE_PUT, 1, "new"), APPLY_PENDING);
 	rig_run_in(&sink.target, application, "commit");
 	rig_kind.hang_up(application);
 	sink_must(commit());
@@ -142,7 +147,7 @@ static void test_the_server_releases_the_locks_of_a_frozen_node(void **state)
 
 	sink_open("frozen", "");
 	rig_run(&sink.target, "insert into t values (1, 'old')");
-	sink_must(speculate_row(CHANGE_PUT, 1, "new"));
+	assert_int_equal(speculate_row(CHANGE_PUT, 1, "new"), APPLY_PENDING);
 	while (rig_text(&sink.target, "select xmax <> 0 from t")[0] != 't')
 		assert_true(rig_now_ms() < until_ms);
 	/* Less than the timeout that the session has otherwise. */
@@ -164,7 +169,7 @@ static void test_a_session_that_ends_during_the_commit_is_no_error(void **state)
 		"plpgsql as 'begin perform pg_sleep(0.3); return "
 		"pg_terminate_backend(pg_backend_pid()); end'; alter table t "
 		"add check (quit(a))");
-	sink_must(speculate_row(CHANGE_PUT, 1, "late"));
+	assert_int_equal(speculate_row(CHANGE_PUT, 1, "late"), APPLY_PENDING);
 	assert_int_equal(commit(), ERR_CLOSED);
 	sink_expect_rows("");
 	sink_close();
@@ -176,16 +181,18 @@ static void test_known_side_effects_are_declined(void **state)
 	rig_run(&sink.target, "create table child(id bigint references t on "
 			      "delete cascade)");
 	sink_reopen(10);
-	assert_int_equal(speculate_row(CHANGE_DELETE, 1, NULL), 1);
-	sink_must(speculate_row(CHANGE_PUT, 1, "parent"));
+	assert_int_equal(speculate_row(CHANGE_DELETE, 1, NULL), APPLY_DECLINED);
+	assert_int_equal(speculate_row(CHANGE_PUT, 1, "parent"), APPLY_PENDING);
 	sink_must(commit());
 	rig_run(&sink.target, "alter table t add n serial");
 	sink_reopen(10);
-	assert_int_equal(speculate_row(CHANGE_PUT, 2, "numbered"), 1);
+	assert_int_equal(speculate_row(CHANGE_PUT, 2, "numbered"),
+			 APPLY_DECLINED);
 	rig_run(&sink.target, "alter table t drop n");
 	rig_run(&sink.target, TRIGGER);
 	sink_reopen(10);
-	assert_int_equal(speculate_row(CHANGE_PUT, 2, "watched"), 1);
+	assert_int_equal(speculate_row(CHANGE_PUT, 2, "watched"),
+			 APPLY_DECLINED);
 	sink_close();
 }
 
@@ -208,14 +215,17 @@ static void test_later_side_effects_stop_the_rows(void **state)
 
 	for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
 		sink_open(changes[i][0], "");
-		sink_must(speculate_row(CHANGE_PUT, 1, "before"));
+		assert_int_equal(speculate_row(CHANGE_PUT, 1, "before"),
+				 APPLY_PENDING);
 		sink_must(commit());
 		rig_run(&sink.target, changes[i][1]);
 		sink.apply->targets[0].guard_due_us = connector_now_us();
-		sink_must(speculate_row(CHANGE_PUT, 2, "after"));
+		assert_int_equal(speculate_row(CHANGE_PUT, 2, "after"),
+				 APPLY_PENDING);
 		roll_back();
 		sink_expect("select is_called from s", "f");
-		assert_int_equal(speculate_row(CHANGE_PUT, 2, "after"), 1);
+		assert_int_equal(speculate_row(CHANGE_PUT, 2, "after"),
+				 APPLY_DECLINED);
 		write_row(2, "ordinary");
 		sink_close();
 	}

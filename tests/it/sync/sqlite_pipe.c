@@ -280,7 +280,7 @@ static int apply_loop(struct pipe_files *p, struct apply_handle *h,
 					    .n = g.n,
 					    .from_index = applied,
 					    .to_index = to};
-		int rc = connector_sqlite.apply.write(h, &group, &rejects, e);
+		int rc = connector_sqlite.apply.submit(h, &group, &rejects, e);
 		if (rc && rc != ERR_BUSY)
 			return rc;
 		if (rc == 0)

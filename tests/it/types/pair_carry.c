@@ -255,8 +255,8 @@ static void apply(struct pair *p, struct apply_row *rows, size_t n)
 					      .n = n,
 					      .from_index = p->applied,
 					      .to_index = p->applied + 1};
-		rc = p->ends[1].connector->apply.write(p->apply, &g, &rejects,
-						       &e);
+		rc = p->ends[1].connector->apply.submit(p->apply, &g, &rejects,
+							&e);
 		if (rc && rc != ERR_DATA && rc != ERR_BUSY)
 			must(rc, &e);
 		assert_true(rc != ERR_DATA || rejects.n);

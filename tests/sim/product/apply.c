@@ -290,6 +290,8 @@ int sim_apply_write(struct apply_handle *h, const struct apply_group *g,
 
 	if (rc)
 		return rc;
+	if (g->mode == SUBMIT_SPECULATE)
+		return speculations_begin(l->runner, g);
 	speculations_writing(l->runner);
 	breakers_writing(l->runner);
 	bool is_ours = cp->epoch == l->epoch &&
@@ -325,13 +327,6 @@ int sim_apply_write(struct apply_handle *h, const struct apply_group *g,
 		return 0;
 	l->w->counts.lost_commits++;
 	return err_set(e, ERR_NETWORK, "broke behind the commit");
-}
-
-int sim_apply_speculate(struct apply_handle *h, const struct apply_group *g,
-			struct err *e)
-{
-	return link_check(&h->link, e) ? e->code
-				       : speculations_begin(h->link.runner, g);
 }
 
 int sim_apply_commit(struct apply_handle *h, struct err *e)

@@ -40,8 +40,6 @@ int sim_apply_open(const struct apply_setup *s, struct apply_handle **out,
 		   uint64_t *applied, struct err *e);
 int sim_apply_write(struct apply_handle *h, const struct apply_group *g,
 		    struct apply_rejects *rejects, struct err *e);
-int sim_apply_speculate(struct apply_handle *h, const struct apply_group *g,
-			struct err *e);
 int sim_apply_commit(struct apply_handle *h, struct err *e);
 int sim_apply_rollback(struct apply_handle *h, struct err *e);
 bool sim_apply_has_marks(const struct apply_handle *h);

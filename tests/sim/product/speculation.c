@@ -180,13 +180,14 @@ int speculations_begin(struct runner *r, const struct apply_group *g)
 
 	speculations_writing(r);
 	if (world_chance(r->w, 0.02))
-		return 1;
+		return APPLY_DECLINED;
 	s->is_open = true;
 	s->begun_us = clock_of(r);
 	s->group = *g;
+	s->group.mode = SUBMIT_COMMIT;
 	world_trace(r->w, "task %u speculates on entry %" PRIu64, r->spec.id,
 		    g->to_index);
-	return 0;
+	return APPLY_PENDING;
 }
 
 /* NULL: the transaction may be committed. */
@@ -219,10 +220,10 @@ int speculations_commit(struct runner *r, struct apply_handle *h, struct err *e)
 	if (clock_of(r) - s->begun_us > TARGET_IDLE_US)
 		return err_set(e, ERR_CLOSED, "the target ended the session");
 	const int rc =
-		r->spec.connector->apply.write(h, &s->group, &rejects, e);
+		r->spec.connector->apply.submit(h, &s->group, &rejects, e);
 
 	apply_rejects_clear(&rejects);
-	return rc == ERR_DATA || rc == ERR_FENCED ? 1 : rc;
+	return rc == ERR_DATA || rc == ERR_FENCED ? APPLY_DECLINED : rc;
 }
 
 void speculations_roll_back(struct runner *r)

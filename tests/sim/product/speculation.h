@@ -24,7 +24,7 @@ void speculations_counted(struct runner *r, const struct task_count *c);
 void speculations_stepped(struct runner *r, int64_t wait_us);
 
 /* -- the target ------------------------------------------------------------ */
-/* As apply.speculate, apply.commit and apply.rollback. */
+/* As apply.submit with SUBMIT_SPECULATE, apply.commit and apply.abort. */
 int speculations_begin(struct runner *r, const struct apply_group *g);
 int speculations_commit(struct runner *r, struct apply_handle *h,
 			struct err *e);

@@ -112,7 +112,7 @@ static int write_row(struct owner *o, struct apply_row row)
 				      .from_index = o->applied,
 				      .to_index = o->applied + 1};
 	struct apply_rejects rejects = {0};
-	const int rc = kind->apply.write(o->handle, &g, &rejects, &e);
+	const int rc = kind->apply.submit(o->handle, &g, &rejects, &e);
 
 	value_buf_free(&key);
 	o->applied += rc == 0;

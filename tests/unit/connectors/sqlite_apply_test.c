@@ -28,7 +28,7 @@ static int write_rows(struct apply_handle *h, const struct rows *r,
 	struct apply_group g = {
 		.rows = r->list, .n = r->n, .from_index = from, .to_index = to};
 	struct err e = {0};
-	int rc = connector_sqlite.apply.write(h, &g, out, &e);
+	int rc = connector_sqlite.apply.submit(h, &g, out, &e);
 
 	if (rc && rc != ERR_DATA && rc != ERR_FENCED && rc != ERR_BUSY)
 		fail_msg("%s", e.text);
@@ -166,7 +166,7 @@ static int write_call(struct apply_handle *h, const struct rows *r,
 				.has_begun = call->has_begun,
 				.goes_on = call->goes_on};
 
-	return connector_sqlite.apply.write(h, &g, out, e);
+	return connector_sqlite.apply.submit(h, &g, out, e);
 }
 
 static const struct call FIRST = {false, true}, LAST = {true, false};
@@ -282,10 +282,10 @@ static void test_apply_interrupt_ends_the_wait(void **state)
 
 	fixture_exec(&f, "BEGIN IMMEDIATE");
 	connector_sqlite.apply.interrupt(h);
-	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e),
+	assert_int_equal(connector_sqlite.apply.submit(h, &g, &rejects, &e),
 			 ERR_CLOSED);
 	fixture_exec(&f, "COMMIT");
-	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e), 0);
+	assert_int_equal(connector_sqlite.apply.submit(h, &g, &rejects, &e), 0);
 	end(&f, h);
 }
 
@@ -306,13 +306,13 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	expect_written(h, &r, 0, 1);
 	fixture_exec(&f, "INSERT INTO p(code) VALUES ('a')");
 	assert_int_equal(fixture_number(&f, "SELECT max(id) FROM p"), 8);
-	assert_int_equal(connector_sqlite.apply.numbers(h, &e), 1);
+	assert_int_equal(connector_sqlite.apply.sql.check_key_ranges(h, &e), 1);
 	r.n = 0;
 	person(&f, &r, CHANGE_PUT, 1050000001, "of a side that counts so, too");
 	expect_written(h, &r, 1, 2);
 	fixture_exec(&f, "INSERT INTO p(code) VALUES ('b')");
 	assert_true(fixture_number(&f, "SELECT max(id) FROM p") > 1050000011);
-	assert_int_equal(connector_sqlite.apply.numbers(h, &e), 0);
+	assert_int_equal(connector_sqlite.apply.sql.check_key_ranges(h, &e), 0);
 	/* A row that is here moves nothing; one that is new does, also when it
 	 * was changed before its load has come. */
 	int64_t last = fixture_number(&f, "SELECT max(id) FROM p");

@@ -81,7 +81,7 @@ static void test_check_odd_names_work_throughout(void **state)
 	struct apply_rejects rejects = {0};
 	struct err e = {0};
 	struct apply_handle *a = fixture_apply(&f, 1, NULL);
-	assert_int_equal(connector_sqlite.apply.write(a, &g, &rejects, &e), 0);
+	assert_int_equal(connector_sqlite.apply.submit(a, &g, &rejects, &e), 0);
 	assert_string_equal(fixture_poll(&f, h, 1000), "@69:1");
 	connector_sqlite.apply.close(a);
 	fixture_end(&f, h);

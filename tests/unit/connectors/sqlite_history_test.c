@@ -261,7 +261,7 @@ static int write_to(struct apply_handle *a, uint64_t from, uint64_t to,
 	struct apply_group g = {.from_index = from, .to_index = to};
 	struct apply_rejects rejects;
 
-	return connector_sqlite.apply.write(a, &g, &rejects, e);
+	return connector_sqlite.apply.submit(a, &g, &rejects, e);
 }
 
 /* It is read anew and goes on from there; a newer owner it is not. */

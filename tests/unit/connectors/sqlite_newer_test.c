@@ -20,7 +20,8 @@ static void learn(struct pair *p)
 {
 	const struct value_buf *w = &p->f.writer.writers;
 
-	connector_sqlite.apply.learn(p->apply, (struct bytes){w->data, w->len});
+	connector_sqlite.apply.local_changes.learn(
+		p->apply, (struct bytes){w->data, w->len});
 }
 
 static void begin(struct pair *p)
@@ -66,7 +67,7 @@ static int write_both(struct pair *p, struct apply_group *g,
 	g->n = 2;
 	g->from_index = p->applied;
 	g->to_index = p->applied + 1;
-	int rc = connector_sqlite.apply.write(p->apply, g, rejects, &e);
+	int rc = connector_sqlite.apply.submit(p->apply, g, rejects, &e);
 	if (rc && rc != ERR_DATA)
 		fail_msg("%s", e.text);
 	p->applied += rc == 0;
@@ -113,7 +114,7 @@ static void test_marks_come_with_the_echo(void **state)
 
 	begin(&p);
 	assert_int_equal(write_both(&p, &(struct apply_group){0}, &rejects), 0);
-	assert_true(connector_sqlite.apply.has_marks(p.apply));
+	assert_true(connector_sqlite.apply.local_changes.has_marks(p.apply));
 	mark_begin(&mark, p.applied + 1);
 	mark_add(&mark, 1, (struct bytes){(const uint8_t *)"k\0", 2});
 	struct apply_group g = {.mark = {mark.data, mark.len}};

@@ -192,7 +192,7 @@ static void test_heal_tells_how_far_the_checkpoints_are(void **state)
 	connector_sqlite.apply.close(a);
 	put_back(&f);
 	a = fixture_apply(&f, 2, NULL);
-	assert_int_equal(connector_sqlite.apply.write(a, &g, &rejects, &e), 0);
+	assert_int_equal(connector_sqlite.apply.submit(a, &g, &rejects, &e), 0);
 	connector_sqlite.apply.close(a);
 	h = fixture_capture_open(&f, 2);
 	(void)heal_leave(&f, h, &is_rewound);

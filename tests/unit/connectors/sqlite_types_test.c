@@ -123,7 +123,7 @@ static void round_trip(struct fixture *f, struct connector_table *t,
 		rows[g.n] = fixture_row(f, t, CHANGE_PUT, v[g.n]);
 	}
 	struct apply_handle *a = fixture_apply(f, 1, NULL);
-	if (connector_sqlite.apply.write(a, &g, &rejects, &e))
+	if (connector_sqlite.apply.submit(a, &g, &rejects, &e))
 		fail_msg("%s into %s: %s", s->native,
 			 fixture_def(t)->fields[1]->native, e.text);
 	connector_sqlite.apply.close(a);
@@ -424,8 +424,8 @@ static void test_types_dynamic_columns_keep_everything(void **state)
 						    .n = 1,
 						    .from_index = at,
 						    .to_index = at + 1};
-			if (connector_sqlite.apply.write(a, &group, &rejects,
-							 &e))
+			if (connector_sqlite.apply.submit(a, &group, &rejects,
+							  &e))
 				fail_msg("%s", e.text);
 			at++;
 		}

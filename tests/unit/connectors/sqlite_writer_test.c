@@ -47,7 +47,7 @@ static int write_group(struct apply_handle *h, const struct apply_group *g)
 {
 	struct apply_rejects rejects = {0};
 	struct err e = {0};
-	int rc = connector_sqlite.apply.write(h, g, &rejects, &e);
+	int rc = connector_sqlite.apply.submit(h, g, &rejects, &e);
 
 	apply_rejects_clear(&rejects);
 	return rc;
@@ -190,11 +190,13 @@ static void test_an_idle_task_does_not_fail_for_a_long_one(void **state)
 	f.tables[0].is_two_way = true;
 	fixture_def(&f.tables[0])->fields[0]->is_counted = true;
 	struct apply_handle *large = open_task(&f, 1), *idle = open_task(&f, 2);
-	assert_int_equal(connector_sqlite.apply.numbers(idle, &e), 1);
+	assert_int_equal(connector_sqlite.apply.sql.check_key_ranges(idle, &e),
+			 1);
 
 	assert_int_equal(write_first(&f, large, 1, true), 0);
 
-	assert_int_equal(connector_sqlite.apply.numbers(idle, &e), 1);
+	assert_int_equal(connector_sqlite.apply.sql.check_key_ranges(idle, &e),
+			 1);
 	connector_sqlite.apply.close(idle);
 	connector_sqlite.apply.close(large);
 	fixture_close(&f);

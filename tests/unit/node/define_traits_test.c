@@ -111,7 +111,7 @@ static void test_groups_of_each_kind_are_whole(void **state)
 				 connector_flaw(connectors_at(i)));
 	c.alter.run = NULL;
 	assert_string_equal(connector_flaw(&c), "alter");
-	c.apply.count = NULL;
+	c.apply.monitor.count = NULL;
 	assert_string_equal(connector_flaw(&c), "traces");
 	c.read = (struct connector_read){0};
 	assert_string_equal(connector_flaw(&c), "healing");

@@ -167,8 +167,8 @@ static void stage_rows(struct rig *r, const struct apply_group *g)
 			r->written_bytes = g->rows[i].values[1].bytes.len;
 	}
 	r->n_staged += g->n;
-	r->is_open = g->goes_on || g->waits;
-	r->is_waiting = g->waits;
+	r->is_open = g->goes_on || apply_awaits_commit(g);
+	r->is_waiting = apply_awaits_commit(g);
 	r->last = *g;
 	if (!r->is_open)
 		end_txn(r);
@@ -235,7 +235,7 @@ static int rig_rollback(struct apply_handle *h, struct err *e)
 void rig_undo_calls(struct rig *r)
 {
 	r->connector.traits.undoes_calls = true;
-	r->connector.apply.rollback = rig_rollback;
+	r->connector.apply.abort = rig_rollback;
 }
 
 static void rig_apply_close(struct apply_handle *h)
@@ -267,7 +267,7 @@ static int rig_commit(struct apply_handle *h, struct err *e)
 
 void rig_latch(struct rig *r)
 {
-	r->connector.apply.is_told = rig_is_told;
+	r->connector.apply.local_changes.is_captured = rig_is_told;
 	r->connector.apply.commit = rig_commit;
 	rig_restart(r);
 }
@@ -275,9 +275,9 @@ void rig_latch(struct rig *r)
 static const struct connector rig_connector = {
 	.type = "rig",
 	.traits = {.has_transactions = true, .stores_checkpoint = true},
-	.apply.has_marks = rig_has_marks,
+	.apply.local_changes.has_marks = rig_has_marks,
 	.apply.open = rig_apply_open,
-	.apply.write = rig_apply_write,
+	.apply.submit = rig_apply_write,
 	.apply.close = rig_apply_close,
 };
 

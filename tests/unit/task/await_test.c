@@ -40,7 +40,7 @@ static int take_group(struct apply_handle *h, const struct apply_group *g,
 	adapter.group = *g;
 	adapter.rig->n_asked++;
 	value_buf_set(&adapter.rig->mark, g->mark);
-	return 1;
+	return APPLY_PENDING;
 }
 
 static int await_group(struct apply_handle *h, int wait_ms, bool *is_written,
@@ -90,8 +90,8 @@ static int use_adapter(struct rig *r)
 	r->spec.level = LEVEL_NOW;
 	r->connector.traits = (struct connector_traits){
 		.uses_adapter = true, .stores_checkpoint = true};
-	r->connector.apply.write = take_group;
-	r->connector.apply.await = await_group;
+	r->connector.apply.submit = take_group;
+	r->connector.apply.poll = await_group;
 	rig_restart(r);
 	return 0;
 }

@@ -45,7 +45,7 @@ static uint64_t end_of_first_group(struct rig *r, size_t n_sessions)
 	int64_t keys[ENTRY_ROWS];
 
 	n_target_sessions = n_sessions;
-	r->connector.apply.count_sessions = count_sessions;
+	r->connector.apply.pacing.count_sessions = count_sessions;
 	for (int64_t i = 0; i < ENTRIES; i++) {
 		for (int64_t j = 0; j < ENTRY_ROWS; j++)
 			keys[j] = 1 + i * ENTRY_ROWS + j;
@@ -83,11 +83,11 @@ static int write_partially(struct apply_handle *h, const struct apply_group *g,
 
 	partial.n_counted = partial.rig->counted.n;
 	if (partial.rig->n_writes)
-		return partial.whole.write(h, g, rejects, e);
+		return partial.whole.submit(h, g, rejects, e);
 	assert_int_equal(g->n, 3);
 	part.n = 2;
 	part.to_index = g->rows[1].index;
-	assert_int_equal(partial.whole.write(h, &part, rejects, e), 0);
+	assert_int_equal(partial.whole.submit(h, &part, rejects, e), 0);
 	return err_set(e, ERR_CLOSED, "only a part was committed");
 }
 
@@ -96,7 +96,7 @@ static void test_a_committed_part_is_counted(void **state)
 	struct rig *r = partial.rig = *state;
 
 	partial.whole = r->connector.apply;
-	r->connector.apply.write = write_partially;
+	r->connector.apply.submit = write_partially;
 	for (int64_t key = 1; key <= 3; key++)
 		add_change(r, 2 + (uint64_t)key, CHANGE_PUT, key);
 	rig_steps(r, 10);

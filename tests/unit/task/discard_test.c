@@ -132,7 +132,7 @@ static bool rejects_before_revision_5(struct apply_handle *h,
 
 static void test_rejected_versions_are_tracked_per_table(void **state)
 {
-	const struct connector k = {.apply.needs_newest =
+	const struct connector k = {.apply.events.needs_newest =
 					    rejects_before_revision_5};
 	const struct task_spec spec = {.connector = &k};
 	const Synod__Definition__Table defined[] = {{.id = 1}, {.id = 2}};

@@ -46,7 +46,7 @@ static Synod__Definition__Table *set_flags(struct rig *r, uint32_t rows_off,
 
 	t->off_percent = rows_off;
 	t->fields[1]->off_percent = names_off;
-	r->connector.apply.write = record_rows;
+	r->connector.apply.submit = record_rows;
 	written[0] = '\0';
 	rig_restart(r);
 	return t;

@@ -31,7 +31,7 @@ static void test_numbers_are_looked_after(void **state)
 	static struct rig r;
 
 	rig_open(&r, RIG_TWO_WAY);
-	r.connector.apply.numbers = look;
+	r.connector.apply.sql.check_key_ranges = look;
 	unparted.n = 2;
 	unparted.table = "item";
 	wait_a_moment(&r);

@@ -69,7 +69,7 @@ static void test_row_changed_before_a_reconnect_stays(void **state)
 {
 	struct rig *r = *state;
 
-	r->connector.apply.learn = ignore_writers;
+	r->connector.apply.local_changes.learn = ignore_writers;
 	rig_steps(r, 5);
 	r->write_code = ERR_CLOSED;
 	r->overtaken_key = 2;

@@ -186,7 +186,7 @@ static void test_row_whose_new_key_has_to_wait_leaves_the_old_one(void **state)
 	struct change_writer w;
 	const struct moved to = {1, 9, true};
 
-	r->connector.apply.is_referred = is_referred;
+	r->connector.apply.references.is_referenced = is_referred;
 	r->spec.level = LEVEL_NOW;
 	r->orphan_key = 9;
 	r->parent_key = 77;
@@ -311,7 +311,7 @@ static void test_row_with_others_moves_at_once(void **state)
 	char *own_type = source->type;
 
 	source->type = command_text("mariadb");
-	r->connector.apply.is_referred = is_bound;
+	r->connector.apply.references.is_referenced = is_bound;
 	r->overtaken_key = 1;
 	r->decided = 9;
 	move(r, list, 1);

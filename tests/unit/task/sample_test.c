@@ -81,7 +81,7 @@ static void put(struct rig *r, uint8_t key, uint64_t value)
 static void begin(struct rig *r)
 {
 	static const struct connector connector = {
-		.apply = {.find = find, .count = count}};
+		.apply = {.monitor.find = find, .monitor.count = count}};
 	static Synod__Definition__Table table = {.id = 1};
 
 	*r = (struct rig){.spec = {.connector = &connector},

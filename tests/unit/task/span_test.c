@@ -74,8 +74,8 @@ static int setup(void **state)
 	*state = r;
 	rig_open(r, RIG_ONE_WAY);
 	r->connector.capture.span = span_state;
-	r->connector.apply.span = apply_span;
-	r->connector.apply.end_spans = end_spans;
+	r->connector.apply.spans.copy = apply_span;
+	r->connector.apply.spans.end = end_spans;
 	r->ports.position = position;
 	span.state = SPAN_OFFERED;
 	span.is_refused = false;

@@ -37,22 +37,22 @@ static void count(void *ctx, const struct task_count *c)
 	fake.ports.count(ctx, c);
 }
 
-static int speculate(struct apply_handle *h, const struct apply_group *g,
-		     struct err *e)
+static int submit(struct apply_handle *h, const struct apply_group *g,
+		  struct apply_rejects *rejects, struct err *e)
 {
-	struct apply_rejects rejects = {0};
-	struct apply_group open = *g;
+	const int rc = fake.target.submit(h, g, rejects, e);
 
-	open.waits = true;
+	if (g->mode != SUBMIT_SPECULATE)
+		return rc;
 	fake.n_begun++;
-	fake.has_failed = fake.target.write(h, &open, &rejects, e) != 0;
-	apply_rejects_clear(&rejects);
-	return 0;
+	fake.has_failed = rc != APPLY_DONE;
+	apply_rejects_clear(rejects);
+	return APPLY_PENDING;
 }
 
 static int commit(struct apply_handle *h, struct err *e)
 {
-	return fake.has_failed ? 1 : fake.target.commit(h, e);
+	return fake.has_failed ? APPLY_DECLINED : fake.target.commit(h, e);
 }
 
 static int rollback(struct apply_handle *h, struct err *e)
@@ -78,11 +78,12 @@ static int setup(void **state)
 	fake.rig = r;
 	fake.ports = r->ports;
 	fake.target = r->connector.apply;
-	r->connector.apply.is_told = NULL;
-	r->connector.apply.speculate = speculate;
+	r->connector.apply.local_changes.is_captured = NULL;
+	r->connector.apply.submit = submit;
+	r->connector.apply.can_speculate = true;
 	r->connector.apply.commit = commit;
-	r->connector.apply.rollback = rollback;
-	r->connector.apply.numbers = check_numbers;
+	r->connector.apply.abort = rollback;
+	r->connector.apply.sql.check_key_ranges = check_numbers;
 	r->ports.pending_batch = pending_batch;
 	r->ports.count = count;
 	rig_steps(r, 3);

@@ -78,7 +78,7 @@ static int setup(void **state)
 	rig_open(r, RIG_ONE_WAY);
 	r->spec.level = LEVEL_NOW;
 	r->ports.waiting = rig_waiting;
-	r->connector.apply.refer = refer;
+	r->connector.apply.references.list_dependencies = refer;
 	rig_restart(r);
 	*state = r;
 	return 0;

@@ -146,7 +146,7 @@ static const struct connector fake = {
 	.capture.interrupt = fake_capture_interrupt,
 	.capture.close = fake_capture_close,
 	.apply.open = fake_apply_open,
-	.apply.write = fake_apply_write,
+	.apply.submit = fake_apply_write,
 	.apply.interrupt = fake_apply_interrupt,
 	.apply.close = fake_apply_close,
 };

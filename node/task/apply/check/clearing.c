@@ -60,7 +60,7 @@ int clearing_step(struct apply *a, size_t place, bool *is_done,
 	int rc = 0;
 
 	if ((*is_done && !*must_repeat) || t->side->n_cleared == 0 ||
-	    !k->apply.run ||
+	    !k->apply.sql.run ||
 	    !is_clearing_due(a, catalog_table(a->spec->catalog, t->table->id)))
 		return 0;
 	arena_init(&arena, 1024);
@@ -68,7 +68,7 @@ int clearing_step(struct apply *a, size_t place, bool *is_done,
 		const char *sql = create_emptying(k, t->side->table,
 						  t->side->cleared[i], &arena);
 
-		rc = k->apply.run(a->handle, sql, e);
+		rc = k->apply.sql.run(a->handle, sql, e);
 		if (rc == ERR_SCHEMA) /* The column was dropped. */
 			rc = 0;
 		else if (rc)
@@ -93,7 +93,8 @@ bool clearing_is_kept_row(const struct apply *a,
 	const struct connector *k = a->spec->connector;
 
 	return c->op == CHANGE_ABSENT && t && t->table->keeps_deleted &&
-	       t->side->n_cleared && !flag_has_any(t->table) && !k->apply.run &&
+	       t->side->n_cleared && !flag_has_any(t->table) &&
+	       !k->apply.sql.run &&
 	       (!k->traits.takes_what_comes || k->traits.replaces_rows) &&
 	       !unmapped_id_of(c->key).len;
 }

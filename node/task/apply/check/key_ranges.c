@@ -32,10 +32,11 @@ int sequences_step(struct apply *a, struct err *e)
 	const int64_t least_us = is_resyncing ? SEQUENCES_GAP_US : SEQUENCES_US;
 	bool is_behind =
 		!is_resyncing && apply_decided(a) > a->upto + SEQUENCES_BACKLOG;
-	if (!c->apply.numbers || (!is_resyncing && apply_defers_checks(a)) ||
+	if (!c->apply.sql.check_key_ranges ||
+	    (!is_resyncing && apply_defers_checks(a)) ||
 	    from_us < l->due_us + (is_behind ? SEQUENCES_BUSY_US : 0))
 		return 0;
-	int n = c->apply.numbers(a->handle, &why);
+	int n = c->apply.sql.check_key_ranges(a->handle, &why);
 	int64_t now_us = apply_now(a);
 	int64_t rest_us = (now_us - from_us) * SEQUENCES_SHARE;
 	l->due_us = now_us + (rest_us > least_us ? rest_us : least_us);

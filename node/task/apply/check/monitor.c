@@ -33,11 +33,11 @@ struct inspection {
 	bool is_replaced;             /* a table has been replaced */
 };
 
-/* A connector without apply.find has no first and last key and no sample. It
- * changes the stamp when it knows that a table may be wrong. */
+/* A connector without apply.monitor.find has no first and last key and no
+ * sample. It changes the stamp when it knows that a table may be wrong. */
 static bool has_only_stamps(const struct apply *a)
 {
-	return !a->spec->connector->apply.find;
+	return !a->spec->connector->apply.monitor.find;
 }
 
 /* -- the tables ------------------------------------------------------------ */
@@ -277,7 +277,7 @@ bool monitor_skip_log(struct apply *a)
 bool monitor_open(struct apply *a, uint64_t applied)
 {
 	const Synod__Definition__Sync *sync = apply_sync(a);
-	const bool can_look = a->spec->connector->apply.look != NULL;
+	const bool can_look = a->spec->connector->apply.monitor.look != NULL;
 	struct monitor *x = &a->check->monitor;
 
 	/* Flags need monitor_resynchronize even if the target has no `look`. */
@@ -559,7 +559,8 @@ static int inspect_table(struct inspection *l, size_t at, struct err *e)
 	struct apply_sight sight;
 	struct err why = {0};
 
-	int rc = a->spec->connector->apply.look(a->handle, at, &sight, &why);
+	int rc = a->spec->connector->apply.monitor.look(a->handle, at, &sight,
+							&why);
 	if (rc == 0)
 		judge_observation(l, at, &sight);
 	if (rc == 0 && !l->is_first)
@@ -582,8 +583,8 @@ int monitor_check_checkpoint(struct apply *a, struct err *e)
 {
 	struct err why = {0};
 	uint64_t applied = 0;
-	int rc =
-		a->spec->connector->apply.checkpoint(a->handle, &applied, &why);
+	int rc = a->spec->connector->apply.monitor.checkpoint(a->handle,
+							      &applied, &why);
 
 	if (is_of_session(rc))
 		return err_set(e, rc, "%s", why.text);

@@ -24,10 +24,11 @@ static uint64_t max_of(uint64_t a, uint64_t b)
 static void report_restore(struct apply *a, uint64_t applied)
 {
 	const struct connector_apply *target = &a->spec->connector->apply;
-	const uint64_t had =
-		max_of(max_of(a->lost, a->spec->hint_applied),
-		       target->flush && !target->unsynced_us ? a->settled
-							     : a->applied);
+	const uint64_t had = max_of(
+		max_of(a->lost, a->spec->hint_applied),
+		target->durability.flush && !target->durability.unsynced_us
+			? a->settled
+			: a->applied);
 
 	/* The monitor reports a replica that was re-created. */
 	if (applied >= had || a->check->restored.reported == had ||
@@ -66,7 +67,8 @@ void restored_open(struct apply *a, uint64_t applied)
 	o->until_us = 0;
 	o->looked = max_of(a->lost, a->spec->refounded_index);
 	if (is_older && o->gap_index < a->lost && a->ports->batch &&
-	    a->spec->connector->apply.learn && a->spec->level >= LEVEL_TAIL)
+	    a->spec->connector->apply.local_changes.learn &&
+	    a->spec->level >= LEVEL_TAIL)
 		o->until_us = apply_now(a) + CAPTURE_REPORT_US;
 }
 
@@ -102,8 +104,9 @@ static int flush_broker(struct apply *a, struct err *e)
 	struct err why = {0};
 
 	if (!c->traits.wants_events ||
-	    (!c->traits.stores_checkpoint && !c->apply.unsynced_us) ||
-	    !c->apply.flush || a->large.has_begun ||
+	    (!c->traits.stores_checkpoint &&
+	     !c->apply.durability.unsynced_us) ||
+	    !c->apply.durability.flush || a->large.has_begun ||
 	    apply_now(a) < a->check->restored.asked_us + BROKER_FLUSH_US)
 		return 0;
 	a->check->restored.asked_us = apply_now(a);
@@ -121,8 +124,8 @@ static int check_unconfirmed(struct apply *a, struct err *e)
 	struct restored *o = &a->check->restored;
 
 	if (!sync || !sync->is_two_way || !p->seen ||
-	    !a->spec->connector->apply.checkpoint || a->group.is_prepared ||
-	    a->large.is_on)
+	    !a->spec->connector->apply.monitor.checkpoint ||
+	    a->group.is_prepared || a->large.is_on)
 		return 0;
 	if (o->unconfirmed != a->applied) {
 		o->unconfirmed = a->applied;

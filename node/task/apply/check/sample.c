@@ -146,8 +146,8 @@ static int read_row_digest(struct apply *a, size_t place,
 	const struct apply_row *wide = target_widen_rows(a, &row, 1);
 
 	return a->translate ? translate_find(a->translate, wide, digest, &e)
-			    : a->spec->connector->apply.find(a->handle, wide,
-							     digest, &e);
+			    : a->spec->connector->apply.monitor.find(
+				      a->handle, wide, digest, &e);
 }
 
 static int read_recent_rows(struct sample *s, struct apply *a, size_t place,
@@ -220,8 +220,8 @@ static int check_row_count(struct sample *s, struct apply *a, size_t place)
 	if (!s->wants_count || s->n_counted >= LIMIT_COUNT_ROWS ||
 	    now_us < s->counted_us + (int64_t)s->n_counted * row_us)
 		return SAMPLE_INTACT;
-	const int rc =
-		a->spec->connector->apply.count(a->handle, place, &n, &e);
+	const int rc = a->spec->connector->apply.monitor.count(a->handle, place,
+							       &n, &e);
 	if (rc)
 		return rc;
 	const bool has_lost = n < s->n_least;
@@ -240,7 +240,8 @@ bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
 	struct err e = {0};
 	uint64_t n = 0;
 
-	return a->spec->connector->apply.count(a->handle, place, &n, &e) == 0 &&
+	return a->spec->connector->apply.monitor.count(a->handle, place, &n,
+						       &e) == 0 &&
 	       is_less_than_half(s, n);
 }
 

@@ -46,8 +46,8 @@ bool commit_barrier_is_needed(const struct apply *a)
 {
 	const struct group *g = &a->group;
 
-	if (!a->spec->connector->apply.is_told || !a->ports->told ||
-	    !omit_is_on(a) || is_capture_stalled(a))
+	if (!a->spec->connector->apply.local_changes.is_captured ||
+	    !a->ports->told || !omit_is_on(a) || is_capture_stalled(a))
 		return false;
 	for (size_t i = 0; i < g->n_complete; i++)
 		if (!g->is_excluded[i] && omit_may(a, &g->rows[i]))
@@ -145,7 +145,7 @@ static int has_capture_caught_up(struct apply *a, uint64_t *upto, struct err *e)
 	struct value_buf position = {0};
 
 	*upto = task_position(a->ports, apply_connection(a), &position);
-	int rc = a->spec->connector->apply.is_told(
+	int rc = a->spec->connector->apply.local_changes.is_captured(
 		a->handle, value_buf_view(&position), e);
 	uint64_t heard = digest64(position.data, position.len);
 	value_buf_free(&position);

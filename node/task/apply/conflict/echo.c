@@ -47,7 +47,8 @@ static void note_blind_write(struct apply *a, struct blind_write write)
 static bool detects_local_changes(const struct apply *a)
 {
 	return a->conflict->overwrite.has_read_rows ||
-	       (a->spec->connector->apply.learn && omit_is_on(a)) ||
+	       (a->spec->connector->apply.local_changes.learn &&
+		omit_is_on(a)) ||
 	       (!a->conflict->barrier.is_blind && commit_barrier_is_needed(a));
 }
 
@@ -98,9 +99,11 @@ int echo_open(struct apply *a, uint64_t applied, struct err *e)
 	echo_free(&a->conflict->echo);
 	a->conflict->echo.blind_index = 0;
 	if (a->spec->level < LEVEL_COMPLETE_LOG || !a->ports->seen ||
-	    !target->list_checkpoints || !target->has_marks(a->handle))
+	    !target->local_changes.list_checkpoints ||
+	    !target->local_changes.has_marks(a->handle))
 		return 0;
-	const int rc = target->list_checkpoints(a->handle, &list, e);
+	const int rc =
+		target->local_changes.list_checkpoints(a->handle, &list, e);
 	struct bytes rows =
 		omitted_list_rows(value_buf_view(&list), a->spec->id, applied);
 

@@ -59,8 +59,9 @@ bool omit_is_on(const struct apply *a)
 {
 	const struct connector *c = a->spec->connector;
 
-	return !a->group.writes_over && !a->large.is_on && c->apply.has_marks &&
-	       c->apply.has_marks(a->handle);
+	return !a->group.writes_over && !a->large.is_on &&
+	       c->apply.local_changes.has_marks &&
+	       c->apply.local_changes.has_marks(a->handle);
 }
 
 /* -- rows that should be there --------------------------------------------- */
@@ -183,7 +184,7 @@ static bool omit_row(struct apply *a, const struct apply_row *row,
 static bool is_behind_log(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
-	bool is_late = !a->spec->connector->apply.learn ||
+	bool is_late = !a->spec->connector->apply.local_changes.learn ||
 		       a->group.complete_index < a->announcement.index ||
 		       p->now_us(p->ctx) - a->caught_up_us > OMIT_LATE_US;
 

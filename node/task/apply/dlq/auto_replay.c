@@ -281,10 +281,12 @@ static int scan_waiting(struct replay_scan *l, struct err *e)
 		const struct apply_row *rows =
 			target_widen_rows(a, l->rows, l->n);
 
-		rc = a->translate ? translate_refer(a->translate, rows, l->n,
-						    l->refs, e)
-				  : a->spec->connector->apply.refer(
-					    a->handle, rows, l->n, l->refs, e);
+		rc = a->translate
+			     ? translate_refer(a->translate, rows, l->n,
+					       l->refs, e)
+			     : a->spec->connector->apply.references
+				       .list_dependencies(a->handle, rows, l->n,
+							  l->refs, e);
 	}
 	return rc;
 }
@@ -468,7 +470,8 @@ int auto_replay_step(struct apply *a, struct err *e)
 	struct auto_replay *w = &a->dlq->auto_replay;
 	int64_t from_us = apply_now(a);
 
-	if (!w->is_on || !a->ports->waiting || !a->spec->connector->apply.refer)
+	if (!w->is_on || !a->ports->waiting ||
+	    !a->spec->connector->apply.references.list_dependencies)
 		return 0;
 	const bool is_settled = is_passed(a);
 
@@ -551,7 +554,7 @@ void auto_replay_look_ahead(struct apply *a)
 	size_t n_bytes = 0;
 
 	if (a->spec->level < LEVEL_DLQ_RESERVE || !a->ports->state ||
-	    !a->spec->connector->apply.refer)
+	    !a->spec->connector->apply.references.list_dependencies)
 		return;
 	struct look_ahead l = {
 		.a = a, .ids = mem_zero(LIMIT_APPLY_LOAD_ROWS, sizeof *l.ids)};
@@ -583,7 +586,8 @@ int64_t auto_replay_wait_us(const struct apply *a, int64_t wait_us)
 	int64_t left_us = a->dlq->auto_replay.due_us - apply_now(a);
 
 	/* A scan that never runs would stay due, and cause a busy loop. */
-	if (!a->dlq->auto_replay.is_on || !a->spec->connector->apply.refer ||
+	if (!a->dlq->auto_replay.is_on ||
+	    !a->spec->connector->apply.references.list_dependencies ||
 	    left_us >= wait_us)
 		return wait_us;
 	return left_us > 0 ? left_us : 0;

@@ -394,8 +394,10 @@ static bool can_split_key_change(struct apply *a, const struct apply_reject *r)
 	struct err e = {0};
 
 	return r->code == ERR_NOTFOUND && row->change.op == CHANGE_MOVE &&
-	       row->change.is_key_changed && c->apply.is_referred &&
-	       c->apply.is_referred(a->handle, row->table, &e) == 0;
+	       row->change.is_key_changed &&
+	       c->apply.references.is_referenced &&
+	       c->apply.references.is_referenced(a->handle, row->table, &e) ==
+		       0;
 }
 
 /* Returns true for a delete that was attempted although it is already queued

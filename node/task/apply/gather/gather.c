@@ -103,8 +103,8 @@ static bool lacks_entries(const struct apply *a)
 	const struct connector_apply *target = &a->spec->connector->apply;
 	const struct group *g = &a->group;
 
-	return target->count_sessions && a->handle &&
-	       g->n_ends < target->count_sessions(a->handle) &&
+	return target->pacing.count_sessions && a->handle &&
+	       g->n_ends < target->pacing.count_sessions(a->handle) &&
 	       g->n_changes == g->n && group_bytes(g) < LIMIT_APPLY_GROUP_BYTES;
 }
 
@@ -152,9 +152,9 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
 	if (restored_check_entry(a, entry, e))
 		return e->code;
 	/* After a gap, the IDs of earlier writers may have been reused. */
-	if (entry->writers.len && c->apply.learn &&
+	if (entry->writers.len && c->apply.local_changes.learn &&
 	    entry->index > restored_gap_index(a))
-		c->apply.learn(a->handle, entry->writers);
+		c->apply.local_changes.learn(a->handle, entry->writers);
 	int n = gather_add_entry(a, entry, e);
 
 	if (n < 0)

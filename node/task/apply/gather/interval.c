@@ -1,6 +1,6 @@
-/* Some targets are written only at intervals (apply.period_us). The group does
- * not end before the interval does, and is then one transaction, a large one if
- * necessary. */
+/* Some targets are written only at intervals (apply.pacing.period_us). The
+ * group does not end before the interval does, and is then one transaction, a
+ * large one if necessary. */
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/internal.h"
 
@@ -19,7 +19,8 @@ void interval_begin(struct apply *a)
 	struct write_interval *p = &a->gather->interval;
 
 	*p = (struct write_interval){
-		.every_us = k->period_us ? k->period_us(a->handle) : 0,
+		.every_us = k->pacing.period_us ? k->pacing.period_us(a->handle)
+						: 0,
 		.written_us = p->written_us,
 		.off_upto = p->off_upto};
 }

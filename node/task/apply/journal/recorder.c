@@ -50,7 +50,7 @@ void recorder_open(struct apply *a)
 	free(r->scope.tables);
 	r->scope.tables = mem_zero(a->tables.n + 1, sizeof *r->scope.tables);
 	r->adopts = k->read.find_adopted && option_find(&options, "match");
-	r->is_direct = k->apply.open_reader && !a->translate &&
+	r->is_direct = k->apply.sql.open_reader && !a->translate &&
 		       target_wide_tables(a) == a->tables.list;
 }
 
@@ -369,7 +369,8 @@ static int prepare_survey(struct apply *a, struct err *e)
 	if (r->survey.tables || (!r->collector.n_writes && !is_expected))
 		return 0;
 	r->needs_survey =
-		a->large.has_begun && a->spec->connector->apply.referrers;
+		a->large.has_begun &&
+		a->spec->connector->apply.references.list_foreign_keys;
 	if (r->needs_survey)
 		return err_set(
 			e, ERR_CLOSED,

@@ -29,7 +29,7 @@ int recorder_step(struct apply *a, int64_t *wait_us, struct err *e);
  * Returns as recorder_step. */
 int recorder_check(struct apply *a, size_t n, struct err *e);
 /* An API is not read by the recorder. Its connector reads each record before
- * the write anyway, and offers those that it replaces (apply.await). These two
+ * the write anyway, and offers those that it replaces (apply.poll). These two
  * collect the offers and journal them. recorder_send returns as recorder_step,
  * and may be called again after ERR_LIMIT. */
 int recorder_take(struct apply *a, const struct apply_rejects *offers,

@@ -245,8 +245,8 @@ static int look_for_rows(struct apply *a, size_t place, bool *has_rows,
 	struct reader_handle *h = NULL;
 	int rc = 0;
 
-	if (k->apply.look && k->apply.find) {
-		rc = k->apply.look(a->handle, place, &sight, e);
+	if (k->apply.monitor.look && k->apply.monitor.find) {
+		rc = k->apply.monitor.look(a->handle, place, &sight, e);
 		*has_rows = sight.first != 0;
 		return rc;
 	}

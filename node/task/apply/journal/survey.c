@@ -54,8 +54,8 @@ int survey_open_reader(struct apply *a, const struct survey_table *t,
 		return k->read.turn(s->reader, &t->read, e);
 	survey_close_reader(a);
 	s->is_reader_inside = is_inside;
-	return is_inside ? k->apply.open_reader(a->handle, &t->read, &s->reader,
-						e)
+	return is_inside ? k->apply.sql.open_reader(a->handle, &t->read,
+						    &s->reader, e)
 			 : k->read.open(&a->spec->target, &t->read, &s->reader,
 					e);
 }

@@ -357,8 +357,8 @@ static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 		return 0;
 	}
 	/* The release would repeat rows that the target has, under new IDs. */
-	if (t->code && target->has_partial_group &&
-	    target->has_partial_group(a->handle))
+	if (t->code && target->durability.has_partial_group &&
+	    target->durability.has_partial_group(a->handle))
 		return 0;
 	/* A hold cannot begin where the log no longer reaches. */
 	if (holding_next_entry(a, a->upto, &entry, &upto, e) < 0)

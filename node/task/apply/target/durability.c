@@ -1,7 +1,7 @@
 /* Some targets acknowledge a write at once and sync their files later. The
  * write counts as applied, so that nothing waits for their disks. But the log
- * retains it until a flush, apply.unsynced_us later, has shown that it is still
- * there. */
+ * retains it until a flush, apply.durability.unsynced_us later, has shown that
+ * it is still there. */
 #include <string.h>
 
 #include "node/task/apply/target/internal.h"
@@ -24,7 +24,7 @@ uint64_t durability_open(struct apply *a, uint64_t applied)
 	const uint64_t start = a->spec->start_index;
 	struct durability *s = &a->target->durability;
 
-	if (!a->spec->connector->apply.unsynced_us)
+	if (!a->spec->connector->apply.durability.unsynced_us)
 		return applied;
 	while (s->n && s->coming[s->n - 1].applied > applied)
 		s->n--;
@@ -57,10 +57,10 @@ static void note_flush(struct apply *a, int64_t unsynced_us)
 int durability_flush(struct apply *a, struct err *e)
 {
 	const struct connector_apply *target = &a->spec->connector->apply;
-	const int rc = target->flush(a->handle, e);
+	const int rc = target->durability.flush(a->handle, e);
 
-	if (rc == 0 && target->unsynced_us)
-		note_flush(a, target->unsynced_us(a->handle));
+	if (rc == 0 && target->durability.unsynced_us)
+		note_flush(a, target->durability.unsynced_us(a->handle));
 	return rc;
 }
 
@@ -68,7 +68,7 @@ void durability_position(const struct apply *a, uint64_t *applied,
 			 uint64_t *upto)
 {
 	const struct durable_point *known = &a->target->durability.known;
-	const bool is_all = !a->spec->connector->apply.unsynced_us ||
+	const bool is_all = !a->spec->connector->apply.durability.unsynced_us ||
 			    known->applied == a->applied;
 
 	*applied = is_all ? 0 : known->applied;

@@ -17,7 +17,7 @@ static int add_cleared_columns(struct apply *a, struct err *e)
 	struct connector_table *list = NULL;
 
 	/* A connector that manages the schema reads Side.cleared itself. */
-	if (k->apply.run || k->traits.takes_what_comes)
+	if (k->apply.sql.run || k->traits.takes_what_comes)
 		return 0;
 	for (size_t i = 0; i < a->tables.n; i++) {
 		const struct connector_table *t = &a->tables.list[i];
@@ -101,7 +101,7 @@ int target_write(struct apply *a, const struct apply_group *g,
 		wide.is_written = mem_zero(g->n + 1, sizeof *wide.is_written);
 	breaker_call_begin(a);
 	int rc = a->translate ? translate_write(a->translate, &wide, rejects, e)
-			      : a->spec->connector->apply.write(
+			      : a->spec->connector->apply.submit(
 					a->handle, &wide, rejects, e);
 	breaker_call_end(a);
 	a->large.called_us = apply_now(a);
@@ -109,6 +109,21 @@ int target_write(struct apply *a, const struct apply_group *g,
 		group_exclude_written(a, wide.is_written, g->n);
 	free(wide.is_written);
 	target_narrow_rejects(a, rejects);
+	return rc;
+}
+
+int target_send(struct apply *a, const struct apply_group *g,
+		enum submit_mode mode, struct err *e)
+{
+	struct apply_group wide = *g;
+	struct apply_rejects rejects = {0};
+
+	wide.mode = mode;
+	wide.rows = target_widen_rows(a, g->rows, g->n);
+	const int rc =
+		a->spec->connector->apply.submit(a->handle, &wide, &rejects, e);
+
+	CHECK(rc != APPLY_DONE && rejects.n == 0);
 	return rc;
 }
 

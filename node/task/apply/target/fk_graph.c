@@ -148,6 +148,7 @@ bool target_is_referenced(const struct apply *a, const struct apply_row *row)
 	const struct connector *c = a->spec->connector;
 	struct err e = {0};
 
-	return c->apply.is_referred &&
-	       c->apply.is_referred(a->handle, row->table, &e) != 0;
+	return c->apply.references.is_referenced &&
+	       c->apply.references.is_referenced(a->handle, row->table, &e) !=
+		       0;
 }

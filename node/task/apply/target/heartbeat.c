@@ -8,8 +8,9 @@ static int64_t interval_us(const struct apply *a)
 {
 	const struct connector_apply *target = &a->spec->connector->apply;
 
-	return target->heartbeat && a->handle ? target->heartbeat_us(a->handle)
-					      : 0;
+	return target->events.heartbeat && a->handle
+		       ? target->events.heartbeat_us(a->handle)
+		       : 0;
 }
 
 static bool are_sources_captured(const struct apply *a)
@@ -38,7 +39,7 @@ int heartbeat_step(struct apply *a, struct err *e)
 		a->target->heartbeat_due_us = apply_now(a) + APPLY_BUSY_US;
 		return 0;
 	}
-	const int rc = a->spec->connector->apply.heartbeat(a->handle, e);
+	const int rc = a->spec->connector->apply.events.heartbeat(a->handle, e);
 
 	if (rc == 0)
 		a->target->heartbeat_due_us = apply_now(a) + every_us;

@@ -29,7 +29,7 @@ int target_keep_open(struct apply *a, struct err *e)
 
 int target_roll_back(struct apply *a, struct err *e)
 {
-	return a->spec->connector->apply.rollback(a->handle, e);
+	return a->spec->connector->apply.abort(a->handle, e);
 }
 
 int target_await_dead_letters(struct apply *a, struct err *e)

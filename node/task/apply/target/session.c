@@ -181,7 +181,7 @@ static int leave_old_log(struct apply *a, uint64_t *applied, struct err *e)
 	 * index. */
 	if (a->applied > group.to_index || a->lost > group.to_index)
 		return 0;
-	int rc = k->apply.write(a->handle, &group, &rejects, e);
+	int rc = k->apply.submit(a->handle, &group, &rejects, e);
 	apply_rejects_clear(&rejects);
 	if (rc == 0)
 		*applied = group.to_index;
@@ -223,7 +223,7 @@ int target_stage_open(struct apply *a, const struct apply_setup *setup,
 	/* Without a checkpoint in the target, the one in the log counts. A
 	 * target that can lose its newest writes knows better how much it
 	 * has. */
-	if (!k->traits.stores_checkpoint && !k->apply.unsynced_us)
+	if (!k->traits.stores_checkpoint && !k->apply.durability.unsynced_us)
 		*applied = a->applied;
 	set_handle(a, h);
 	if (a->ports->seen)

@@ -96,7 +96,7 @@ bool durability_is_uncertain(const struct apply *a);
 /* Takes the checkpoint of a target that was opened. Returns the entry up to
  * which nothing after that checkpoint is known to concern it. */
 uint64_t durability_open(struct apply *a, uint64_t applied);
-/* Calls apply.flush. No transaction may be open. */
+/* Calls apply.durability.flush. No transaction may be open. */
 int durability_flush(struct apply *a, struct err *e);
 /* Implements apply_safe(). */
 void durability_position(const struct apply *a, uint64_t *applied,
@@ -176,16 +176,20 @@ const struct connector_table *target_wide_tables(const struct apply *a);
 /* Returns the rows with those columns. They are valid until the next call. */
 const struct apply_row *
 target_widen_rows(struct apply *a, const struct apply_row *rows, size_t n);
-/* Calls apply.write. Neither the rows nor the rejects have those columns. */
+/* Calls apply.submit. Neither the rows nor the rejects have those columns. */
 int target_write(struct apply *a, const struct apply_group *g,
 		 struct apply_rejects *rejects, struct err *e);
+/* Submits a speculative or pipelined group. Returns APPLY_PENDING,
+ * APPLY_DECLINED or an error. */
+int target_send(struct apply *a, const struct apply_group *g,
+		enum submit_mode mode, struct err *e);
 /* These remove all of those columns, or only the cleared ones, from rejects of
  * that write which arrive later. */
 void target_narrow_rejects(struct apply *a, struct apply_rejects *rejects);
 void target_narrow_cleared(struct apply *a, struct apply_rejects *rejects);
 
 /* -- heartbeat.c ----------------------------------------------------------- */
-/* Sends a heartbeat if one is due. Errors are those of apply.write. */
+/* Sends a heartbeat if one is due. Errors are those of apply.submit. */
 int heartbeat_step(struct apply *a, struct err *e);
 /* Shortens a wait so that the next heartbeat is on time. */
 int64_t heartbeat_wait_us(const struct apply *a, int64_t wait_us);

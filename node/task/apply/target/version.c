@@ -367,8 +367,8 @@ bool version_try_newest(struct apply *a, uint32_t table_id)
 	const struct connector_apply *target = &a->spec->connector->apply;
 	const struct connector_table *asked = NULL;
 
-	for (size_t i = 0;
-	     a->handle && target->needs_newest && i < a->group.n_complete;
+	for (size_t i = 0; a->handle && target->events.needs_newest &&
+			   i < a->group.n_complete;
 	     i++) {
 		const struct apply_row *row = &a->group.rows[i];
 
@@ -376,8 +376,8 @@ bool version_try_newest(struct apply *a, uint32_t table_id)
 		    row->version == asked || is_rejected(a, row))
 			continue;
 		asked = row->version;
-		if (target->needs_newest(a->handle,
-					 target_widen_rows(a, row, 1))) {
+		if (target->events.needs_newest(a->handle,
+						target_widen_rows(a, row, 1))) {
 			add_rejected(a, table_id, row->revision);
 			return true;
 		}

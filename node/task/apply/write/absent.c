@@ -140,7 +140,7 @@ bool absent_retry(struct apply *a, const struct apply_rejects *rejects)
 	bool is_retried = false;
 
 	if (a->spec->level < LEVEL_COMPLETE_LOG || a->large.is_refused ||
-	    !a->spec->connector->apply.referrers)
+	    !a->spec->connector->apply.references.list_foreign_keys)
 		return false;
 	for (size_t i = 0; i < rejects->n; i++)
 		is_retried |= learn_from(a, &rejects->list[i]);

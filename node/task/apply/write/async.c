@@ -1,4 +1,4 @@
-/* Polls a connector that writes a group in the background (apply.await). Such a
+/* Polls a connector that writes a group in the background (apply.poll). Such a
  * target has no transactions, so rows that it has written stay written,
  * whatever happens to the others. */
 #include <stdlib.h>
@@ -19,7 +19,7 @@ static void simplify_codes(const struct apply *a, struct apply_rejects *rejects)
 
 		r->is_remembered = false;
 		if (r->code == ERR_RULE ||
-		    (!a->spec->connector->apply.refer &&
+		    (!a->spec->connector->apply.references.list_dependencies &&
 		     (r->code == ERR_NOTFOUND || r->code == ERR_BUSY)))
 			r->code = ERR_DATA;
 	}
@@ -63,7 +63,7 @@ static int poll_connector(struct apply *a, struct apply_rejects *rejects,
 {
 	const size_t n = a->write->attempt.group.n;
 	bool *is_written = mem_zero(n + 1, sizeof *is_written);
-	int rc = a->spec->connector->apply.await(
+	int rc = a->spec->connector->apply.poll(
 		a->handle, a->spec->is_inline ? 0 : AWAIT_MS, is_written,
 		rejects, e);
 

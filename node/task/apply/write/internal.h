@@ -112,7 +112,7 @@ void absent_avoid(struct apply *a, size_t n);
 
 /* -- groups in flight ------------------------------------------------------ */
 struct write_result async_step(struct apply *a, struct err *e);
-/* Sends the latest attempt without waiting. Returns like apply.send. */
+/* Sends the latest attempt without waiting. Returns like target_send(). */
 int pipeline_begin(struct apply *a, struct err *e);
 /* Confirms one group, after it has sent the next one if it can. */
 struct write_result pipeline_step(struct apply *a, struct err *e);

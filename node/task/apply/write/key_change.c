@@ -140,7 +140,8 @@ static bool may_release_value(struct puts *x, size_t at, size_t last)
 	const size_t table = place_of_table(x, at);
 
 	if (last <= at + 2 || refill_has_open_table(a) ||
-	    !a->spec->connector->apply.referrers || table >= a->tables.n ||
+	    !a->spec->connector->apply.references.list_foreign_keys ||
+	    table >= a->tables.n ||
 	    (constraints_of_table(a, table).is_known &&
 	     !affects_unique_values(a, table)))
 		return false;

@@ -225,7 +225,8 @@ bool keyless_cascade_check(struct apply *a, size_t n)
 
 	if (!a->large.has_begun)
 		keyless_cascade_clear(w);
-	if (!a->large.is_on || !a->spec->connector->apply.referrers)
+	if (!a->large.is_on ||
+	    !a->spec->connector->apply.references.list_foreign_keys)
 		return true;
 	for (size_t i = 0; i < n; i++) {
 		const struct apply_row *row = &a->sent[i];

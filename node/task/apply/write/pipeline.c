@@ -11,6 +11,7 @@
  * task's thread. */
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/digest_set.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/gather/gather.h"
@@ -30,7 +31,7 @@ enum {
 
 static bool may_pipeline(const struct apply *a)
 {
-	return a->spec->connector->apply.send && plain_is_task(a) &&
+	return a->spec->connector->apply.can_pipeline && plain_is_task(a) &&
 	       !apply_sync(a)->is_two_way && !a->large.is_on &&
 	       !schedule_has_fallback(a) && !a->tables.n_behind &&
 	       refill_allows_pipeline(a);
@@ -39,11 +40,8 @@ static bool may_pipeline(const struct apply *a)
 static int send_group(struct apply *a, const struct apply_group *group,
 		      struct err *e)
 {
-	struct apply_group wide = *group;
-
-	wide.rows = target_widen_rows(a, group->rows, group->n);
 	breaker_call_begin(a);
-	const int rc = a->spec->connector->apply.send(a->handle, &wide, e);
+	const int rc = target_send(a, group, SUBMIT_PIPELINE, e);
 
 	breaker_call_end(a);
 	return rc;
@@ -55,7 +53,7 @@ int pipeline_begin(struct apply *a, struct err *e)
 
 	if (!group_is_full(&a->group) || a->group.n_replayed ||
 	    !may_pipeline(a))
-		return 1;
+		return APPLY_DECLINED;
 	a->write->pipeline.until_us = attempt->from_us + PIPELINE_US;
 	return send_group(a, &attempt->group, e);
 }
@@ -139,17 +137,17 @@ static bool read_next_group(struct apply *a, uint64_t after)
 }
 
 /*
- * Returns like apply.send. After 0, the group that was sent is pipeline.other.
+ * Returns like target_send(). A group that is pending is in pipeline.other.
  */
 static int send_next_group(struct apply *a, struct apply_group *out,
 			   struct err *e)
 {
 	const uint64_t after = a->group.complete_index;
-	int rc = 1;
+	int rc = APPLY_DECLINED;
 
 	if (apply_now(a) >= a->write->pipeline.until_us ||
 	    !group_is_full(&a->group))
-		return 1;
+		return APPLY_DECLINED;
 	swap_groups(a);
 	if (read_next_group(a, after) && write_prepare_plain(a, out)) {
 		out->from_index = after;
@@ -162,10 +160,14 @@ static int send_next_group(struct apply *a, struct apply_group *out,
 /* -- the phase ------------------------------------------------------------- */
 static int confirm_group(struct apply *a, struct err *e)
 {
+	struct apply_rejects rejects = {0};
+
 	breaker_call_begin(a);
-	const int rc = a->spec->connector->apply.confirm(a->handle, e);
+	const int rc = a->spec->connector->apply.poll(
+		a->handle, CONNECTOR_CALL_MS, NULL, &rejects, e);
 
 	breaker_call_end(a);
+	CHECK(rc != APPLY_PENDING && rejects.n == 0);
 	return rc;
 }
 
@@ -173,18 +175,18 @@ struct write_result pipeline_step(struct apply *a, struct err *e)
 {
 	struct write_stage *w = a->write;
 	struct apply_group next = {0};
-	const int unsent = send_next_group(a, &next, e);
-	const int rc = unsent < 0 ? unsent : confirm_group(a, e);
+	const int sent = send_next_group(a, &next, e);
+	const int rc = sent < 0 ? sent : confirm_group(a, e);
 
-	if (rc || unsent)
+	if (rc != APPLY_DONE || sent != APPLY_PENDING)
 		w->flight = FLIGHT_NONE;
 	if (rc < 0) {
 		/* The target may still commit the next group. */
-		if (unsent <= 0)
+		if (sent != APPLY_DECLINED)
 			monitor_sending(a, &next);
 		return write_fails();
 	}
-	if (rc == 0)
+	if (rc == APPLY_DONE)
 		write_end_group(a, w->attempt.group.n, w->attempt.from_us);
 	if (w->flight == FLIGHT_PIPELINED) {
 		swap_groups(a);

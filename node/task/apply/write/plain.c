@@ -14,11 +14,11 @@ bool plain_is_task(const struct apply *a)
 	const Synod__Definition__Sync *sync = apply_sync(a);
 
 	return sync && !sync->has_sites && !a->translate &&
-	       !a->spec->connector->apply.is_told && !a->group.open &&
-	       !holding_is_active(a) && gate_period(a)->end == UINT64_MAX &&
-	       gather_is_streaming(a) && refill_is_idle(a) &&
-	       breaker_is_healthy(a) && !target_has_warning(a) &&
-	       a->write->spans.ahead <= a->applied;
+	       !a->spec->connector->apply.local_changes.is_captured &&
+	       !a->group.open && !holding_is_active(a) &&
+	       gate_period(a)->end == UINT64_MAX && gather_is_streaming(a) &&
+	       refill_is_idle(a) && breaker_is_healthy(a) &&
+	       !target_has_warning(a) && a->write->spans.ahead <= a->applied;
 }
 
 /* The ledger decides where the rows of a filtered table go. Expressions are

@@ -42,8 +42,8 @@ static void end_spans(struct apply *a)
 {
 	const struct connector *c = a->spec->connector;
 
-	if (a->handle && a->write->spans.is_open && c->apply.end_spans)
-		c->apply.end_spans(a->handle);
+	if (a->handle && a->write->spans.is_open && c->apply.spans.end)
+		c->apply.spans.end(a->handle);
 	a->write->spans.is_open = false;
 	a->write->spans.ahead = 0;
 }
@@ -202,7 +202,8 @@ static int copy_span(struct apply *a, const struct apply_row *row, uint64_t *n,
 	span.to_index = a->group.complete_index;
 	span.next = find_next_span;
 	span.ctx = a;
-	const int rc = a->spec->connector->apply.span(a->handle, &span, n, e);
+	const int rc =
+		a->spec->connector->apply.spans.copy(a->handle, &span, n, e);
 
 	a->write->spans.is_open = true;
 	a->write->spans.used_us = apply_now(a);

@@ -56,7 +56,7 @@ static int reconnect(struct err *e)
 		       "no action is needed");
 }
 
-/* Sends the entry's rows. The result is as for apply.speculate. */
+/* Sends the entry's rows. Returns like target_send(). */
 static int send_entry(struct apply *a, const struct task_entry *entry)
 {
 	struct err e = {0};
@@ -66,11 +66,8 @@ static int send_entry(struct apply *a, const struct task_entry *entry)
 	    refill_delete_count(a) >= LIMIT_REFILL_ROWS_MIN ||
 	    a->group.n_complete != a->group.n || !plain_is_group(a) ||
 	    !write_prepare_plain(a, &a->write->attempt.group))
-		return 1;
-	struct apply_group wide = a->write->attempt.group;
-
-	wide.rows = target_widen_rows(a, wide.rows, wide.n);
-	return a->spec->connector->apply.speculate(a->handle, &wide, &e);
+		return APPLY_DECLINED;
+	return target_send(a, &a->write->attempt.group, SUBMIT_SPECULATE, &e);
 }
 
 static bool find_entry(struct apply *a, struct task_entry *out)
@@ -78,7 +75,7 @@ static bool find_entry(struct apply *a, struct task_entry *out)
 	const struct task_ports *p = a->ports;
 	const struct speculation *s = &a->write->speculation;
 
-	return a->spec->connector->apply.speculate && p->pending_batch &&
+	return a->spec->connector->apply.can_speculate && p->pending_batch &&
 	       apply_now(a) >= s->resume_us && plain_is_task(a) &&
 	       refill_allows_speculation(a) &&
 	       (!p->has_lease || p->has_lease(p->ctx)) &&
@@ -106,7 +103,7 @@ struct write_result speculation_begin(struct apply *a, int64_t wait_us,
 		reconnect(e);
 		return write_fails();
 	}
-	if (rc > 0) {
+	if (rc == APPLY_DECLINED) {
 		drop_group(a);
 		if (++s->n_declined % DECLINED_MAX == 0)
 			s->resume_us = apply_now(a) + DECLINED_PAUSE_US;
@@ -143,7 +140,7 @@ static enum decision read_decision(struct apply *a)
 static int roll_back(struct apply *a, enum task_speculation result,
 		     struct err *e)
 {
-	const int rc = a->spec->connector->apply.rollback(a->handle, e);
+	const int rc = a->spec->connector->apply.abort(a->handle, e);
 
 	end_without_commit(a, result);
 	return rc ? reconnect(e) : 0;

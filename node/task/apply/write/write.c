@@ -72,7 +72,8 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		.is_checked = a->large.is_checked,
 		.mark = echo_mark(a),
 		.writes_over = g->writes_over || a->large.is_on,
-		.waits = commit_barrier_is_needed(a),
+		.mode = commit_barrier_is_needed(a) ? SUBMIT_PREPARE
+						    : SUBMIT_COMMIT,
 	};
 	g->n_replayed = 0;
 	for (size_t i = 0; i < g->n_complete; i++) {
@@ -135,18 +136,18 @@ static struct write_result send_attempt(struct apply *a, struct err *e)
 	 * first. */
 	monitor_sending(a, group);
 	rc = pipeline_begin(a, e);
-	if (rc == 0) {
+	if (rc == APPLY_PENDING) {
 		w->flight = FLIGHT_PIPELINED;
 		return write_waits(0);
 	}
-	if (rc > 0)
+	if (rc == APPLY_DECLINED)
 		rc = target_write(a, group, &rejects, e);
-	if (rc > 0) {
-		CHECK(a->spec->connector->apply.await);
+	if (rc == APPLY_PENDING) {
+		CHECK(a->spec->connector->apply.poll);
 		w->flight = FLIGHT_ASYNC;
 		return write_waits(0);
 	}
-	if (rc == 0 && group->waits) {
+	if (rc == APPLY_DONE && group->mode == SUBMIT_PREPARE) {
 		commit_barrier_begin(a, w->attempt.from_us);
 		w->flight = FLIGHT_BARRIER;
 		return write_waits(0);

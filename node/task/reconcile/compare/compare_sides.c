@@ -103,7 +103,7 @@ static bool checks_cleared(const struct asker *a, const struct connector *k,
 	if (!side->n_cleared || keyless_is(a->table) ||
 	    flag_has_any(a->table) || sync_is_shadow(sync))
 		return false;
-	return !k->apply.run || (!a->only_id && sync->created_level);
+	return !k->apply.sql.run || (!a->only_id && sync->created_level);
 }
 
 /* In all else it is like the first one. */

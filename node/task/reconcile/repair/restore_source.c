@@ -83,7 +83,7 @@ int restore_source_open(const struct repair_spec *spec,
 					  .is_application = true};
 	uint64_t unused;
 
-	if (!spec->spec->connector->apply.open_reader)
+	if (!spec->spec->connector->apply.sql.open_reader)
 		return err_set(
 			e, ERR_REFUSED,
 			"its source %s is of type %s, "
@@ -103,7 +103,7 @@ int restore_source_open(const struct repair_spec *spec,
 	arena_init(&s->arena, 65536);
 	if (find_generated(s, e) || k->open(&setup, &s->handle, &unused, e) ||
 	    (!keyless_is(side->table->table) &&
-	     k->open_reader(s->handle, side->table, &s->inside, e))) {
+	     k->sql.open_reader(s->handle, side->table, &s->inside, e))) {
 		restore_source_close(s);
 		return err_wrap(e, name);
 	}
@@ -412,7 +412,7 @@ static int send_source_group(struct restore_source *s,
 {
 	struct apply_rejects rejects = {0};
 	const int rc =
-		s->side->connector->apply.write(s->handle, g, &rejects, e);
+		s->side->connector->apply.submit(s->handle, g, &rejects, e);
 
 	for (size_t i = 0; rc == ERR_DATA && i < rejects.n; i++)
 		take_source_reject(s, &rejects.list[i]);
@@ -464,9 +464,8 @@ static int try_source_write(struct restore_source *s,
 	if (rc && rc != ERR_DATA)
 		return rc;
 	if (drop_decided_rows(s))
-		return s->side->connector->apply.rollback(s->handle, e)
-			       ? e->code
-			       : 1;
+		return s->side->connector->apply.abort(s->handle, e) ? e->code
+								     : 1;
 	if (rc == 0)
 		rc = send_source_group(s, &commit, e);
 	return rc == ERR_DATA && drop_decided_rows(s) ? 1 : rc;
@@ -482,7 +481,7 @@ static int write_source_rows(struct restore_source *s,
 	while (rc > 0 && s->n)
 		rc = try_source_write(s, reader, e);
 	if (rc < 0) {
-		(void)s->side->connector->apply.rollback(s->handle, NULL);
+		(void)s->side->connector->apply.abort(s->handle, NULL);
 		return err_wrap(e, s->side->target.connection->name);
 	}
 	for (size_t i = 0; i < s->n; i++)

@@ -101,7 +101,7 @@ static bool is_being_cleared(const struct kv *kv, const struct marked_sides *m,
 		m->context->spec, m->context->ports, side->connection_id);
 	const struct resync_replica copy = {t->id, side->connection_id, 0};
 
-	return k && k->apply.run &&
+	return k && k->apply.sql.run &&
 	       !resync_replica_observation(kv, copy).is_cleared;
 }
 

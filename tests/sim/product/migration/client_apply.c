@@ -319,10 +319,10 @@ static void close_sink(struct apply_handle *handle)
 void client_equip_apply(struct connector_apply *a)
 {
 	a->open = open_sink;
-	a->write = write_group;
-	a->has_partial_group = has_partial_group;
-	a->has_marks = has_marks;
-	a->learn = learn_writers;
+	a->submit = write_group;
+	a->durability.has_partial_group = has_partial_group;
+	a->local_changes.has_marks = has_marks;
+	a->local_changes.learn = learn_writers;
 	a->interrupt = interrupt_sink;
 	a->close = close_sink;
 }

@@ -165,11 +165,14 @@ static int write_group(struct apply_handle *handle, const struct apply_group *g,
 	return rc ? rc : session_check(&h->session, e);
 }
 
-static int speculate(struct apply_handle *handle, const struct apply_group *g,
-		     struct err *e)
+static int submit_group(struct apply_handle *handle,
+			const struct apply_group *g,
+			struct apply_rejects *rejects, struct err *e)
 {
 	struct session *s = &((struct target *)handle)->session;
 
+	if (g->mode != SUBMIT_SPECULATE)
+		return write_group(handle, g, rejects, e);
 	return session_check(s, e) ? e->code : speculations_begin(s->runner, g);
 }
 
@@ -288,19 +291,19 @@ static void close_target(struct apply_handle *handle)
 void target_equip(struct connector_apply *a)
 {
 	a->open = open_target;
-	a->write = write_group;
-	a->speculate = speculate;
+	a->submit = submit_group;
+	a->can_speculate = true;
 	a->commit = commit_speculation;
-	a->rollback = roll_back;
-	a->refer = refer_rows;
-	a->is_referred = is_referred;
-	a->referrers = list_referrers;
-	a->checkpoint = read_checkpoint;
-	a->look = look_at_table;
-	a->find = find_digest;
-	a->count = count_rows;
-	a->has_marks = has_marks;
-	a->learn = learn_writers;
+	a->abort = roll_back;
+	a->references.list_dependencies = refer_rows;
+	a->references.is_referenced = is_referred;
+	a->references.list_foreign_keys = list_referrers;
+	a->monitor.checkpoint = read_checkpoint;
+	a->monitor.look = look_at_table;
+	a->monitor.find = find_digest;
+	a->monitor.count = count_rows;
+	a->local_changes.has_marks = has_marks;
+	a->local_changes.learn = learn_writers;
 	a->interrupt = interrupt_target;
 	a->close = close_target;
 }
