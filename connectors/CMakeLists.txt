@@ -18,6 +18,7 @@ synod_module(synod_connectors
     common/table/row_filter.c
     common/constraint/check_constraint.c common/constraint/foreign_key.c
     common/constraint/key_cache.c common/constraint/key_ranges.c
+    common/constraint/replica_mode.c
     common/constraint/slice.c common/constraint/trigger.c
     common/constraint/unique.c
     common/planner/dependencies.c common/planner/effects.c common/planner/graph.c common/planner/isolate.c

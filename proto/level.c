@@ -73,7 +73,7 @@ static const struct highest table[] = {
 	{COMMAND(verified), {-1, -1, -1, 4, 4}},
 	{COMMAND(verified__step), {-1, -1, -1, 2, 2}},
 	{COMMAND(verified__obstacle), {-1, -1, -1, 4, 4}},
-	{COMMAND(verified__table), {-1, -1, -1, 18, 18, 20}},
+	{COMMAND(verified__table), {-1, -1, -1, 18, 18, 21}},
 	{COMMAND(repair), {-1, -1, -1, 23, 28}},
 	{COMMAND(repair__step), {-1, -1, -1, 4, 7}},
 	{COMMAND(repair__layout), {-1, -1, -1, -1, 2}},
@@ -143,7 +143,7 @@ static const struct highest table[] = {
 	{DEFINITION(write_gate), {-1, -1, -1, 2, 2}},
 	{DEFINITION(gate_flag), {-1, -1, -1, 3, 3}},
 	{DEFINITION(batching), {-1, -1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 22, 31, 33}},
+	{DEFINITION(sync), {8, 9, 15, 22, 31, 34}},
 	{DEFINITION(excluded), {-1, -1, -1, -1, 4}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2, 2}},
 };

@@ -157,6 +157,8 @@ enum {
 	LEVEL_JOURNAL_LIMIT = 6,
 	/* A full dead-letter queue accepts the changes that let it empty. */
 	LEVEL_DLQ_RESERVE = 6,
+	/* A sync may have `apply_mode: replica`. */
+	LEVEL_REPLICA_MODE = 6,
 	/* A sync may have `large_transactions`. */
 	LEVEL_SPLITS = 6,
 	/* A skipped target resynchronizes only the tables that have changed. */

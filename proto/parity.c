@@ -17,8 +17,9 @@ enum parity_state parity_result_of(const Synod__Admin__TableVerification *v)
 		return PARITY_PENDING;
 	if (v->result != SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__COMPLETE)
 		return PARITY_UNVERIFIABLE;
-	return v->n_moving || v->n_unread || v->lacking[0] ? PARITY_PARTIAL
-							   : PARITY_EQUAL;
+	return v->n_moving || v->n_unread || v->lacking[0] || v->violation[0]
+		       ? PARITY_PARTIAL
+		       : PARITY_EQUAL;
 }
 
 enum parity_state parity_state_of(const Synod__Admin__TableVerification *v)
@@ -62,6 +63,8 @@ const char *parity_reason(const Synod__Admin__TableVerification *v,
 		phrase_add(buf, cap, "%s%s", buf[0] ? "; " : "", v->failure);
 	if (v->lacking[0])
 		phrase_add(buf, cap, "%s%s", buf[0] ? "; " : "", v->lacking);
+	if (v->violation[0])
+		phrase_add(buf, cap, "%s%s", buf[0] ? "; " : "", v->violation);
 	if (v->n_moving)
 		phrase_add(buf, cap,
 			   "%s%" PRIu64 " row%s changed too often to compare",

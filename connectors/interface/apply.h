@@ -57,6 +57,10 @@ struct apply_setup {
 	 * fails with ERR_PERMISSION and names the grant. This needs
 	 * apply_sql.open_reader. */
 	bool is_application;
+	/* With traits.has_replica_mode: the rows include the effects of the
+	 * source's foreign keys and triggers. The target acts as if it had no
+	 * foreign keys, and skips triggers if it can. */
+	bool is_replica_mode;
 
 	/* The connector may call these during its own calls. Each may be
 	 * NULL. */

@@ -105,6 +105,9 @@ struct connector_traits {
 	/* It can undo one call of a transaction and keep the earlier ones
 	 * (apply_group.may_undo_call). It has apply.abort. */
 	bool undoes_calls;
+	/* It can skip foreign key checks and cascades
+	 * (apply_setup.is_replica_mode). It has read.check_keys. */
+	bool has_replica_mode;
 	/* The checkpoint stands in the target, which refuses an older owner.
 	 * Without: it stands in our log, a moment late, and what was written
 	 * in that moment is written again behind a failure. */

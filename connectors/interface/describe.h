@@ -149,7 +149,15 @@ enum finding_label {
 	/* It only matters if the table's source does not send old rows. */
 	FINDING_NEEDS_OLD_ROW = 512,
 	/* It only matters if all tables of the connection were checked. */
-	FINDING_ALL_TABLES = 1024
+	FINDING_ALL_TABLES = 1024,
+	/* It only matters with `apply_mode: checked`. */
+	FINDING_IF_CHECKED = 2048,
+	/* It only matters with `apply_mode: replica`, and speaks against it. */
+	FINDING_IF_REPLICA = 4096,
+	/* It is the plan's note on a sync's apply mode. */
+	FINDING_APPLY_MODE = 8192,
+	/* With that: the mode is `checked`, but replica mode would be safe. */
+	FINDING_REPLICA_IS_SAFE = 16384
 };
 struct connector_findings {
 	struct arena *arena; /* the caller's: every text lives there */

@@ -59,6 +59,16 @@ struct reader_selection {
 	struct bytes last;
 };
 
+/* A part of a table whose foreign keys are validated. */
+struct reader_key_check {
+	struct bytes after; /* `last` of the previous part; empty: the first */
+	size_t max_rows;
+	/* The call sets the rest, and lends it until the next call. */
+	struct bytes last; /* empty at the end of the table */
+	const char *name;  /* of a foreign key that a row violates, or NULL */
+	const char *parent;
+};
+
 struct connector_read {
 	/* A session of its own that reads a table, in the order of its key. */
 	int (*open)(const struct connector_target *t,
@@ -130,6 +140,10 @@ struct connector_read {
 			      const struct reader_range *range, struct err *e);
 	int (*checksum_finish)(struct reader_handle *h,
 			       struct reader_checksum *out, struct err *e);
+	/* With traits.has_replica_mode. It skips foreign keys that the system
+	 * knows to be invalid, and those whose parent it may not read. */
+	int (*check_keys)(struct reader_handle *h,
+			  struct reader_key_check *check, struct err *e);
 	/* Optional. The values that another side has for the row become what
 	 * this system made of them when they were written, as far as that is
 	 * known without asking it. Absent ones stay; new ones live in the

@@ -84,6 +84,9 @@ static int dial_target(struct apply_handle *h, struct err *e)
 			"SET SESSION %s; SELECT @@max_allowed_packet",
 			my_flavour_writer(&h->session.flavour));
 	h->packet_max = (size_t)packet_max;
+	if (!error && h->setup.is_replica_mode)
+		error = my_session_run(&h->session, my_apply_reset_checks(h),
+				       e);
 	return error;
 }
 

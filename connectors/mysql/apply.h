@@ -144,6 +144,13 @@ struct my_apply_writing {
 	bool is_row_by_row; /* no statement has several rows */
 };
 
+/* Returns the statement that sets foreign_key_checks as the task wants them. */
+static inline const char *my_apply_reset_checks(const struct apply_handle *h)
+{
+	return h->setup.is_replica_mode ? "SET SESSION foreign_key_checks = 0"
+					: "SET SESSION foreign_key_checks = 1";
+}
+
 int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		  uint64_t *applied_index, struct err *e);
 int my_apply_write(struct apply_handle *h, const struct apply_group *g,

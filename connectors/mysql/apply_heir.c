@@ -248,7 +248,9 @@ int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 			       .row = row,
 			       .old = is_rename ? c->old_key : c->key,
 			       .now = is_rename ? c->key : c->heir};
-	int error = t->heirs.is_read ? 0 : read_references(w->h, t, e);
+	int error = t->heirs.is_read || w->h->setup.is_replica_mode
+			    ? 0
+			    : read_references(w->h, t, e);
 
 	if (!error)
 		error = ask_for_heir(&x, e);

@@ -87,7 +87,6 @@ static struct model_facts state_facts(const struct my_apply_target *t,
 		.table = t->table,
 		.is_exact = is_exact,
 		.has_exact_key = !t->has_folds && !keyless_is(table),
-		.has_unknown_children = true,
 		/* The server ends a deadlock at once, and usually by rolling
 		 * back the application, whose transaction is smaller. */
 		.needs_lock_order = true};
@@ -198,11 +197,14 @@ static int read_table(struct reading *x, struct my_apply_target *t,
 		return error;
 	t->constraints = digest_constraints(&x->declaration);
 	t->checked_us = connector_now_us();
-	my_foreign_parse(&spec, &t->schema,
-			 (const char *)x->declaration.statement.data, &x->keys);
+	if (!h->setup.is_replica_mode)
+		my_foreign_parse(&spec, &t->schema,
+				 (const char *)x->declaration.statement.data,
+				 &x->keys);
 	for (size_t i = 0; i < t->schema.n_uniques; i++)
 		add_index(t, &t->schema.uniques[i], &x->keys);
 	*facts = state_facts(t, &h->schema_arena);
+	facts->has_unknown_children = !h->setup.is_replica_mode;
 	facts->has_triggers =
 		x->declaration.n_triggers > 0 ||
 		!my_preflight_is_granted(x->grants, x->trigger_privilege,

@@ -57,13 +57,10 @@ static int pass_to(struct apply_handle *h, struct my_apply_target *t,
 				       ? "the connection was lost"
 				       : "the server is busy or holds a "
 					 "conflicting lock");
-	return my_session_run(&h->session,
-			      h->is_in_txn
-				      ? "ROLLBACK TO SAVEPOINT synod_numbers;"
-					"SET SESSION foreign_key_checks = 1"
-				      : "ROLLBACK;"
-					"SET SESSION foreign_key_checks = 1",
-			      e);
+	return my_session_runf(&h->session, e, "ROLLBACK%s;%s",
+			       h->is_in_txn ? " TO SAVEPOINT synod_numbers"
+					    : "",
+			       my_apply_reset_checks(h));
 }
 
 int my_apply_numbers_pass(struct apply_handle *h, const struct apply_group *g,

@@ -31,7 +31,9 @@ static int read_table_keys(void *ctx, size_t i, struct foreign_keys *out,
 					     .tables = h->setup.tables,
 					     .n = h->setup.n_tables};
 	const struct my_apply_target *t = &h->targets[i];
-	int error = my_foreign_read(&spec, &t->schema, out, e);
+	int error = h->setup.is_replica_mode
+			    ? 0
+			    : my_foreign_read(&spec, &t->schema, out, e);
 
 	if (!error && t->schema.n_uniques > 1)
 		error = my_foreign_unique(&h->session, &t->schema, t->table,
@@ -156,7 +158,10 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e)
 {
-	return my_foreign_referrers(&h->session, h->options.database, to, e);
+	return h->setup.is_replica_mode
+		       ? 0
+		       : my_foreign_referrers(&h->session, h->options.database,
+					      to, e);
 }
 
 int my_apply_is_referred(struct apply_handle *h,
@@ -167,7 +172,7 @@ int my_apply_is_referred(struct apply_handle *h,
 	uint64_t n;
 
 	int error = my_apply_target_of(h, &row, &target, e);
-	if (error)
+	if (error || h->setup.is_replica_mode)
 		return error;
 	error = my_session_numberf(&h->session, &n, e,
 				   "SELECT COUNT(*) FROM "

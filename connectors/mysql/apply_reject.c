@@ -215,8 +215,8 @@ static int write_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
 	for (size_t i = 0; i < batch->differing.n; i++)
 		batch->differing.list[i].row =
 			places[batch->differing.list[i].row];
-	const int error = execute(h, "SET SESSION foreign_key_checks = 1",
-				  rc < 0 ? NULL : e);
+	const int error =
+		execute(h, my_apply_reset_checks(h), rc < 0 ? NULL : e);
 
 	return rc >= 0 && error ? error : rc;
 }

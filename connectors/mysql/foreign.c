@@ -205,35 +205,50 @@ int my_foreign_describe(struct my_session *s, const struct my_schema_table *t,
 	return error;
 }
 
-/* As far as two seconds reach: a plan does not read a large table to its end.
- * No table gets an alias itself. If MariaDB first opens a table under one, the
+/* No table gets an alias itself. If MariaDB first opens a table under one, the
  * application's next rename of a column with a CHECK fails. */
-static bool has_orphan(struct my_session *s, const struct my_schema_table *t,
-		       const struct foreign_key *r, struct arena *arena)
+bool my_foreign_add_violation(const struct my_schema_table *t,
+			      const struct foreign_key *r, struct arena *arena,
+			      struct sql *sql)
 {
 	struct sql_path parent;
-	struct sql sql = {0};
-	uint64_t found = 0;
 
 	if (!sql_parse_path(r->parent_name, '`', arena, &parent))
 		return false;
+	for (size_t i = 0; i < r->n; i++)
+		my_sql_add(sql, " {%s.%s}.{%s} IS NOT NULL AND", t->database,
+			   t->name, r->columns[i]);
+	my_sql_add(
+		sql,
+		" NOT EXISTS (SELECT 1 FROM (SELECT * FROM {%s.%s}) _synod_parent",
+		parent.schema ? parent.schema : t->database, parent.name);
+	for (size_t i = 0; i < r->n; i++)
+		my_sql_add(sql, " %s _synod_parent.{%s} = {%s.%s}.{%s}",
+			   i ? "AND" : "WHERE", r->parent_columns[i],
+			   t->database, t->name, r->columns[i]);
+	sql_add(sql, ")");
+	return true;
+}
+
+/* It gives up after two seconds, so that a plan does not read a large table. */
+static bool has_orphan(struct my_session *s, const struct my_schema_table *t,
+		       const struct foreign_key *r, struct arena *arena)
+{
+	struct sql sql = {0};
+	uint64_t found = 0;
+
 	my_sql_add(
 		&sql,
 		"/*M! SET STATEMENT max_statement_time = 2 FOR */ SELECT /*+ "
-		"MAX_EXECUTION_TIME(2000) */ 1 FROM (SELECT * FROM {%s.%s}) c "
-		"WHERE",
+		"MAX_EXECUTION_TIME(2000) */ 1 FROM {%s.%s} WHERE",
 		t->database, t->name);
-	for (size_t i = 0; i < r->n; i++)
-		my_sql_add(&sql, " c.{%s} IS NOT NULL AND", r->columns[i]);
-	my_sql_add(&sql, " NOT EXISTS (SELECT 1 FROM (SELECT * FROM {%s.%s}) p",
-		   parent.schema ? parent.schema : t->database, parent.name);
-	for (size_t i = 0; i < r->n; i++)
-		my_sql_add(&sql, " %s p.{%s} = c.{%s}", i ? "AND" : "WHERE",
-			   r->parent_columns[i], r->columns[i]);
-	sql_add(&sql, ") LIMIT 1");
-	int error = my_session_number(s, sql.text, &found, NULL);
+	if (my_foreign_add_violation(t, r, arena, &sql)) {
+		sql_add(&sql, " LIMIT 1");
+		if (my_session_number(s, sql.text, &found, NULL))
+			found = 0;
+	}
 	sql_free(&sql);
-	return !error && found;
+	return found;
 }
 
 void my_foreign_verify(struct my_session *s, const struct my_schema_table *t,

@@ -39,6 +39,12 @@ const char *my_foreign_path(const char *home, const char *database,
  * foreign_key_checks. It reads the rows. */
 void my_foreign_verify(struct my_session *s, const struct my_schema_table *t,
 		       struct arena *arena, struct connector_schema *of);
+/* Adds a condition that holds for the table's rows that violate the key.
+ * Returns false, and adds nothing, if the parent's name is malformed. */
+struct sql;
+bool my_foreign_add_violation(const struct my_schema_table *t,
+			      const struct foreign_key *r, struct arena *arena,
+			      struct sql *sql);
 /* As apply.references.list_foreign_keys. */
 int my_foreign_referrers(struct my_session *s, const char *home,
 			 const struct apply_referrers *to, struct err *e);

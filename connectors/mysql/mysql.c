@@ -435,6 +435,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.apply.sql.open_reader = my_apply_open_reader,                 \
 		.apply.abort = my_apply_rollback,                              \
 		.read.referrers = my_reader_referrers,                         \
+		.read.check_keys = my_reader_check_keys,                       \
 		.read.find_by = my_reader_find_by,                             \
 		.read.seek = my_reader_seek, .read.select = my_reader_select,  \
 		.read.checksum_start = my_reader_checksum_start,               \
@@ -449,6 +450,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.apply.references.list_foreign_keys = my_apply_referrers,      \
 		.traits = {.has_transactions = true,                           \
 			   .undoes_calls = true,                               \
+			   .has_replica_mode = true,                           \
 			   .stores_checkpoint = true,                          \
 			   .tells_inserts = true,                              \
 			   .tells_generated = true},                           \

@@ -35,6 +35,8 @@ struct reader_handle {
 	bool wants_standby; /* it is opened by the next of those */
 	struct my_schema_table schema;
 	struct fetch fetch;
+	struct foreign_keys
+		foreign_keys;  /* without an arena until they are read */
 	struct value_buf at;   /* key of the last row */
 	struct value_buf key;  /* of the row at hand */
 	struct value_buf last; /* of the range of my_reader_select */
@@ -121,6 +123,7 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 			       "cannot start" ADVICE_RECURS);
 	my_standby_close(&h->standby);
 	h->wants_standby = false;
+	h->foreign_keys = (struct foreign_keys){0};
 	arena_clear(&h->arena);
 	h->limit = READER_ROWS_FIRST;
 	h->at.len = 0;
@@ -531,6 +534,68 @@ int my_reader_select(struct reader_handle *h, struct reader_selection *range,
 	}
 	range->last = value_buf_view(rc > 0 ? &h->at : &h->last);
 	return rc < 0 ? rc : 0;
+}
+
+/* Searches the rows after check->after, up to h->key. */
+static int find_violation(struct reader_handle *h,
+			  const struct foreign_key *key,
+			  struct reader_key_check *check, struct err *e)
+{
+	struct sql sql = {0};
+	struct err why = {0};
+	MYSQL_RES *r = NULL;
+
+	my_fetch_select_key(&h->fetch, &sql);
+	const size_t len = sql.len;
+	int error =
+		keyless_is(h->fetch.table->table)
+			? 0
+			: my_fetch_between(&h->fetch, check->after,
+					   value_buf_view(&h->key), &sql, &why);
+
+	sql_add(&sql, sql.len > len ? " AND" : " WHERE");
+	if (!error &&
+	    my_foreign_add_violation(&h->schema, key, &h->row_arena, &sql)) {
+		sql_add(&sql, " LIMIT 1");
+		error = my_session_query(h->session, sql.text, &r, &why);
+	}
+	if (r && mysql_num_rows(r) > 0) {
+		check->name = key->name;
+		check->parent = key->parent_name;
+	}
+	mysql_free_result(r);
+	sql_free(&sql);
+	return error && error != ERR_PERMISSION ? err_copy(e, &why) : 0;
+}
+
+/* A table without a key is checked in one statement for each foreign key. */
+int my_reader_check_keys(struct reader_handle *h,
+			 struct reader_key_check *check, struct err *e)
+{
+	const struct my_foreign_spec spec = {.session = h->session,
+					     .home = h->options.database};
+	const struct reader_range range = {.after = check->after,
+					   .max_rows = check->max_rows};
+	const int64_t silent_ms = h->session->silent_ms;
+	struct foreign_keys *keys = &h->foreign_keys;
+	int error = 0;
+
+	if (!keys->arena) {
+		keys->arena = &h->arena;
+		error = my_foreign_read(&spec, &h->schema, keys, e);
+	}
+	if (error || keys->n == 0)
+		return error;
+	h->key.len = 0;
+	if (keyless_is(h->fetch.table->table))
+		h->session->silent_ms = CONNECTOR_LONG_CALL_MS;
+	else
+		error = find_last_key(h, &range, false, e);
+	for (size_t i = 0; !error && !check->name && i < keys->n; i++)
+		error = find_violation(h, &keys->list[i], check, e);
+	h->session->silent_ms = silent_ms;
+	check->last = value_buf_view(&h->key);
+	return error;
 }
 
 /* The server answers DO at once, and goes on with the checksum. */

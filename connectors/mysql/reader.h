@@ -33,6 +33,8 @@ int my_reader_find_locked(struct reader_handle *h, const struct bytes *keys,
 			  struct err *e);
 int my_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 		      const struct reader_sink *sink, struct err *e);
+int my_reader_check_keys(struct reader_handle *h,
+			 struct reader_key_check *check, struct err *e);
 int my_reader_referrers(struct reader_handle *h,
 			const struct apply_referrers *to, struct err *e);
 void my_reader_seek(struct reader_handle *h, struct bytes after);

@@ -17,6 +17,7 @@
 #include "connectors/postgres/key.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
+#include "connectors/postgres/replica_mode.h"
 #include "proto/keyless.h"
 
 /* -- opening --------------------------------------------------------------- */
@@ -40,6 +41,8 @@ static int dial_target(struct apply_handle *h, struct err *e)
 	int error = pg_session_open(&h->session, &spec, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
+	if (!error && h->setup.is_replica_mode)
+		error = pg_replica_mode_enter(&h->session, h->options.user, e);
 	/* The server gives up on a result that we do not take. */
 	return error ? error
 		     : pg_session_runf(&h->session, e,
@@ -130,6 +133,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 				   &h->schema_arena, &t->schema, e);
 	if (error == ERR_NOTFOUND)
 		return connector_table_gone(t->table, e);
+	if (h->setup.is_replica_mode)
+		pg_replica_mode_hide_keys(&t->schema);
 	if (!error)
 		error = pg_schema_match(&t->schema, t->table, e);
 	if (!error)

@@ -14,7 +14,7 @@
 /* clang-format off */
 #define GUARD_HAS_SIDE_EFFECTS(oids, is_delete_known) \
 	"((select count(*) > 0 from pg_catalog.pg_trigger " \
-		"where tgrelid = any(" oids ") and tgenabled in ('O', 'A') " \
+		"where tgrelid = any(" oids ") and tgenabled in " SCHEMA_FIRING " " \
 		"and (not tgisinternal or (select " \
 		"confdeltype in ('c', 'n', 'd') and not " is_delete_known \
 		" or confupdtype in ('c', 'n', 'd') and not exists (" \

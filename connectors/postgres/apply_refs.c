@@ -25,9 +25,10 @@ static int read_table_keys(void *ctx, size_t i, struct foreign_keys *out,
 					  .n = h->setup.n_tables,
 					  .name = t->table->side->table};
 
-	if (!t->schema.refers && !t->schema.has_unique)
-		return 0;
-	int error = pg_foreign_read(&sets, t->schema.oid, out, e);
+	int error = t->schema.refers
+			    ? pg_foreign_read(&sets, t->schema.oid, out, e)
+			    : 0;
+
 	if (!error && t->schema.has_unique)
 		error = pg_foreign_unique(&h->session, t->schema.oid, t->table,
 					  out, e);
@@ -188,7 +189,9 @@ int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e)
 {
 	CHECK(h->n_ahead == 0);
-	return pg_foreign_referrers(&h->session, to, e);
+	return h->setup.is_replica_mode
+		       ? 0
+		       : pg_foreign_referrers(&h->session, to, e);
 }
 
 /* -- rows that refer to each other ----------------------------------------- */

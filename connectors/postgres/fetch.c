@@ -22,19 +22,7 @@ enum { FETCH_RANGE_PAGES = 512 }; /* of all partitions together */
 /* -- statements ------------------------------------------------------------ */
 /* Names are those of the table, r: a name alone may also be that of a column of
  * the answer. */
-static void add_key_columns(const struct fetch *f, struct sql *sql)
-{
-	const Synod__Definition__Table *t = f->table->table;
-	size_t n = 0;
-
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (t->fields[i]->is_key) {
-			sql_comma(sql, n++);
-			pg_sql_add(sql, "r.{%s}", f->table->side->columns[i]);
-		}
-}
-
-static void add_from(const struct fetch *f, struct sql *sql)
+void pg_fetch_add_from(const struct fetch *f, struct sql *sql)
 {
 	sql_add(sql, " from ");
 	pg_schema_rows(f->schema, sql);
@@ -52,7 +40,7 @@ static void add_fields(const struct fetch *f, struct sql *sql)
 		if (!t->fields[i]->is_retired)
 			pg_sql_name(sql, f->table->side->columns[i]);
 	}
-	add_from(f, sql);
+	pg_fetch_add_from(f, sql);
 }
 
 /* An answer without a row names its snapshot, too. */
@@ -116,13 +104,13 @@ static void add_order(const struct fetch *f, int n_keys, struct sql *sql)
 
 	if (n_keys) {
 		sql_add(sql, "%s (", begin);
-		add_key_columns(f, sql);
+		pg_fetch_add_key_columns(f, sql);
 		sql_add(sql, ") > (");
 		add_key_params(f, n_keys, sql);
 		sql_add(sql, ")");
 	}
 	sql_add(sql, " order by ");
-	add_key_columns(f, sql);
+	pg_fetch_add_key_columns(f, sql);
 }
 
 static void add_behind(const struct fetch *f, int n_keys, uint32_t limit,
@@ -140,7 +128,7 @@ static int these_sql(const struct fetch *f, bool wants_writer, struct sql *sql)
 
 	add_select(f, wants_writer, sql);
 	sql_add(sql, " where (");
-	add_key_columns(f, sql);
+	pg_fetch_add_key_columns(f, sql);
 	sql_add(sql, ") in (select ");
 	for (size_t i = 0; i < t->n_fields; i++) {
 		if (!t->fields[i]->is_key)
@@ -211,9 +199,8 @@ static int call_in_path(struct session *s, const struct session_call *call,
 	return undone;
 }
 
-static int run_fetch(const struct fetch *f, struct session *s,
-		     const struct session_call *call, PGresult **out,
-		     struct err *e)
+int pg_fetch_run(const struct fetch *f, struct session *s,
+		 const struct session_call *call, PGresult **out, struct err *e)
 {
 	int error = needs_path(f) ? call_in_path(s, call, out, e)
 				  : pg_session_call(s, call, out, e);
@@ -265,7 +252,7 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	add_fields(f, &sql);
 	add_behind(f, call.n, from->limit, &sql);
 	call.sql = sql.text;
-	error = run_fetch(f, s, &call, &r, e);
+	error = pg_fetch_run(f, s, &call, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;
@@ -278,7 +265,7 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	add_behind(f, call.n, from->limit, &sql);
 	sql_add(&sql, ") t on true");
 	call.sql = sql.text;
-	error = run_fetch(f, s, &call, out, e);
+	error = pg_fetch_run(f, s, &call, out, e);
 	sql_free(&sql);
 	return error;
 }
@@ -321,7 +308,7 @@ int pg_fetch_first_pages(const struct fetch *f, struct session *s,
 }
 
 /* Before version 14 only a list of ctids avoids a scan of the whole table. */
-static void add_pages(const struct fetch_pages *p, struct sql *sql)
+void pg_fetch_add_pages(const struct fetch_pages *p, struct sql *sql)
 {
 	if (p->has_tid_range_scan)
 		sql_add(sql,
@@ -355,7 +342,7 @@ int pg_fetch_scan_begin(const struct fetch *f, struct session *s,
 		pages->n ? "set local enable_seqscan = off; " : "");
 	add_fields(f, &sql);
 	if (pages->n)
-		add_pages(pages, &sql);
+		pg_fetch_add_pages(pages, &sql);
 	const int error = pg_session_run(s, sql.text, e);
 	sql_free(&sql);
 	return error ? error
@@ -388,7 +375,7 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 	call.sql = sql.text;
 	take_params(&texts, &call);
 	if (!error)
-		error = run_fetch(f, s, &call, out, e);
+		error = pg_fetch_run(f, s, &call, out, e);
 	sql_free(&sql);
 	return error;
 }
@@ -427,29 +414,6 @@ int pg_fetch_matching(const struct fetch *f, struct session *s,
 	return error;
 }
 
-/* As literals, because two keys may have more columns than a call has
- * parameters. */
-static int add_key_bound(const struct fetch *f, const char *op,
-			 const struct fetch_from *key, struct sql *sql,
-			 struct err *e)
-{
-	struct fetch_texts texts = {.n = 0};
-	const int error =
-		key->key.len
-			? pg_fetch_key_texts(key->key, key->arena, &texts, e)
-			: 0;
-
-	if (error || texts.n == 0)
-		return error;
-	sql_add(sql, " and (");
-	add_key_columns(f, sql);
-	sql_add(sql, ") %s (", op);
-	for (size_t i = 0; i < texts.n; i++)
-		pg_sql_add(sql, "%s{'%s'}", i ? ", " : "", texts.list[i]);
-	sql_add(sql, ")");
-	return 0;
-}
-
 int pg_fetch_range(const struct fetch *f, struct session *s,
 		   const struct fetch_range *range, PGresult **out,
 		   struct err *e)
@@ -466,23 +430,23 @@ int pg_fetch_range(const struct fetch *f, struct session *s,
 			pg_sql_add(&sql, ", r.{%s}", t->side->columns[i]);
 		else
 			sql_add(&sql, ", null");
-	add_from(f, &sql);
+	pg_fetch_add_from(f, &sql);
 	const char *begin = add_keyed(f, &sql);
 
 	sql_add(&sql, "%s ", begin);
 	pg_filter_add(f, range->wants_end, &sql);
-	int error = add_key_bound(f, ">", from, &sql, e);
+	int error = pg_fetch_add_key_bound(f, ">", from, &sql, e);
 
 	if (!error)
-		error = add_key_bound(f, "<=", &last, &sql, e);
+		error = pg_fetch_add_key_bound(f, "<=", &last, &sql, e);
 	sql_add(&sql, " order by ");
-	add_key_columns(f, &sql);
+	pg_fetch_add_key_columns(f, &sql);
 	sql_add(&sql, " offset %u limit %u",
 		range->wants_end ? from->limit - 1 : 0,
 		range->wants_end ? 1 : from->limit);
 	if (!error)
-		error = run_fetch(f, s, &(struct session_call){.sql = sql.text},
-				  out, e);
+		error = pg_fetch_run(
+			f, s, &(struct session_call){.sql = sql.text}, out, e);
 	sql_free(&sql);
 	return error;
 }
@@ -529,13 +493,13 @@ static void add_dense_bound(const struct fetch *f, bool has_key, uint32_t limit,
 			    struct sql *sql)
 {
 	sql_add(sql, " where ");
-	add_key_columns(f, sql);
+	pg_fetch_add_key_columns(f, sql);
 	sql_add(sql, " > (select least(%" PRIu32 " + ", limit - 1);
 	if (has_key) {
 		sql_add(sql, "$1::numeric, %" PRId64 ")::bigint", INT64_MAX);
 	} else {
 		sql_add(sql, "min(");
-		add_key_columns(f, sql);
+		pg_fetch_add_key_columns(f, sql);
 		sql_add(sql, ")::numeric, %" PRId64 ")::bigint from ",
 			INT64_MAX);
 		pg_schema_rows(f->schema, sql);
@@ -556,7 +520,7 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 	if (error)
 		return error;
 	sql_add(&sql, "select ");
-	add_key_columns(f, &sql);
+	pg_fetch_add_key_columns(f, &sql);
 	sql_add(&sql, " from ");
 	pg_schema_rows(f->schema, &sql);
 	sql_add(&sql, " as r");
@@ -567,7 +531,7 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 		sql_add(&sql, " offset %u limit 1", from->limit - 1);
 	}
 	call.sql = sql.text;
-	error = run_fetch(f, s, &call, &r, e);
+	error = pg_fetch_run(f, s, &call, &r, e);
 	sql_free(&sql);
 	if (!error && PQntuples(r) > 0)
 		error = take_bound_key(f, r, from->arena, out, e);

@@ -111,6 +111,21 @@ int pg_fetch_key_texts(struct bytes key, struct arena *arena,
 int pg_fetch_key_arrays(const struct fetch_keys *keys, size_t n_columns,
 			struct fetch_texts *out, struct err *e);
 
+/* -- parts of a statement, in which the table is called r ------------------ */
+struct sql;
+void pg_fetch_add_from(const struct fetch *f, struct sql *sql);
+/* Adds " where ...". */
+void pg_fetch_add_pages(const struct fetch_pages *p, struct sql *sql);
+void pg_fetch_add_key_columns(const struct fetch *f, struct sql *sql);
+/* Adds " and (KEY) op (...)", unless the key is empty. */
+int pg_fetch_add_key_bound(const struct fetch *f, const char *op,
+			   const struct fetch_from *key, struct sql *sql,
+			   struct err *e);
+/* Runs it with the search path that the key's operators need. */
+int pg_fetch_run(const struct fetch *f, struct session *s,
+		 const struct session_call *call, PGresult **out,
+		 struct err *e);
+
 /* -- an answer ------------------------------------------------------------- */
 int pg_fetch_count(const PGresult *r); /* of its rows */
 /* About what its rows take. */

@@ -1,10 +1,11 @@
-/* Encoded keys as the text parameters of a fetch. */
+/* Encoded keys as the parameters and conditions of a fetch. */
 #include "connectors/postgres/fetch.h"
 
 #include <string.h>
 
 #include "base/advice.h"
 #include "connectors/common/value/text.h"
+#include "connectors/postgres/sql.h"
 
 static int key_values(struct bytes key, struct value values[FETCH_KEYS_MAX],
 		      struct err *e)
@@ -106,4 +107,39 @@ int pg_fetch_key_arrays(const struct fetch_keys *keys, size_t n_columns,
 	}
 	out->n = n_columns;
 	return error;
+}
+
+void pg_fetch_add_key_columns(const struct fetch *f, struct sql *sql)
+{
+	const Synod__Definition__Table *t = f->table->table;
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (t->fields[i]->is_key) {
+			sql_comma(sql, n++);
+			pg_sql_add(sql, "r.{%s}", f->table->side->columns[i]);
+		}
+}
+
+/* As literals, because two keys may have more columns than a call has
+ * parameters. */
+int pg_fetch_add_key_bound(const struct fetch *f, const char *op,
+			   const struct fetch_from *key, struct sql *sql,
+			   struct err *e)
+{
+	struct fetch_texts texts = {.n = 0};
+	const int error =
+		key->key.len
+			? pg_fetch_key_texts(key->key, key->arena, &texts, e)
+			: 0;
+
+	if (error || texts.n == 0)
+		return error;
+	sql_add(sql, " and (");
+	pg_fetch_add_key_columns(f, sql);
+	sql_add(sql, ") %s (", op);
+	for (size_t i = 0; i < texts.n; i++)
+		pg_sql_add(sql, "%s{'%s'}", i ? ", " : "", texts.list[i]);
+	sql_add(sql, ")");
+	return 0;
 }

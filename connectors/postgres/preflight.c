@@ -15,6 +15,7 @@
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/publication.h"
+#include "connectors/postgres/replica_mode.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 #include "proto/keyless.h"
@@ -687,6 +688,8 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		error = pg_preflight_numbers(p, numbered, n_numbered, e);
 	if (!error)
 		error = pg_preflight_ranges(p, e);
+	if (!error)
+		error = pg_replica_mode_check(p, e);
 	if (!error)
 		error = pg_preflight_ddl(p, false, e);
 	if (!error && spec.n && !server.is_too_old)

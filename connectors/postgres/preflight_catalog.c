@@ -1,9 +1,11 @@
 /* What the catalog knows of a table beyond its columns. */
 #include <string.h>
 
+#include "connectors/common/constraint/replica_mode.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/preflight.h"
+#include "connectors/postgres/replica_mode.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/watch.h"
 
@@ -207,6 +209,22 @@ static void tell_watcher(const struct preflight *p,
 	}
 }
 
+static void check_watcher(const struct preflight *p,
+			  const struct schema_table *t,
+			  const struct connector_table *planned,
+			  const struct watcher *w)
+{
+	const size_t from = p->findings->n;
+
+	if (!w->is_guarded)
+		tell_watcher(p, t, w);
+	if (!replica_mode_may_apply(planned))
+		return;
+	if (p->findings->n > from && !w->is_always)
+		connector_find_label(p->findings, FINDING_IF_CHECKED);
+	pg_replica_mode_check_watcher(p, t, w);
+}
+
 int pg_preflight_numbers(const struct preflight *p,
 			 const struct pg_numbers_place *places, size_t n,
 			 struct err *e)
@@ -334,8 +352,7 @@ int pg_preflight_catalog(const struct preflight *p,
 	check_identity(p, t, planned);
 	error = pg_watch_read(p->session, &place, &watch, e);
 	for (size_t i = 0; !error && i < watch.n; i++)
-		if (!watch.list[i].is_guarded)
-			tell_watcher(p, t, &watch.list[i]);
+		check_watcher(p, t, planned, &watch.list[i]);
 	if (!error)
 		error = pg_preflight_rights(p, t, planned, e);
 	return error ? error : check_unsynced(p, &watch, &place, e);

@@ -8,8 +8,10 @@
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/fetch.h"
 #include "connectors/postgres/foreign.h"
+#include "connectors/postgres/orphans.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/session_pool.h"
+#include "connectors/postgres/sql.h"
 #include "connectors/postgres/standby.h"
 #include "proto/keyless.h"
 
@@ -36,6 +38,7 @@ struct reader_handle {
 	bool is_scanning;     /* a table without a key, in a transaction */
 	bool must_split;      /* its scan is to be split into ranges */
 	struct fetch_pages pages;
+	struct orphan_keys orphan_keys;
 	struct arena schema_arena, arena;
 };
 
@@ -146,6 +149,7 @@ int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
 	h->behind.len = 0;
 	h->must_split = false;
 	h->pages = (struct fetch_pages){0};
+	h->orphan_keys = (struct orphan_keys){0};
 	int error = pg_schema_read(h->session, t->side->table, &h->schema_arena,
 				   &h->schema, e);
 	if (error == ERR_NOTFOUND)
@@ -460,6 +464,68 @@ int pg_reader_select(struct reader_handle *h, struct reader_selection *range,
 	}
 	range->last = value_buf_view(rc > 0 ? &h->behind : &h->last);
 	return rc < 0 ? rc : 0;
+}
+
+/* Both write the condition for the rows after h->behind, and set h->last. */
+static int choose_key_range(struct reader_handle *h, size_t n_rows,
+			    struct sql *where, struct err *e)
+{
+	int error = find_range_end(h, n_rows, e);
+	const struct fetch_from after = {value_buf_view(&h->behind),
+					 .arena = &h->arena};
+	const struct fetch_from last = {value_buf_view(&h->last),
+					.arena = &h->arena};
+
+	sql_add(where, " where true");
+	if (!error)
+		error = pg_fetch_add_key_bound(&h->fetch, ">", &after, where,
+					       e);
+	return error ? error
+		     : pg_fetch_add_key_bound(&h->fetch, "<=", &last, where, e);
+}
+
+static int choose_page_range(struct reader_handle *h, struct sql *where,
+			     struct err *e)
+{
+	struct value_reader after = value_reader(value_buf_view(&h->behind));
+	struct fetch_pages pages = {0};
+	const int error =
+		pg_fetch_first_pages(&h->fetch, h->session, &pages, e);
+
+	h->last.len = 0;
+	if (error || pages.n == 0) {
+		sql_add(where, " where true");
+		return error;
+	}
+	pages.first = h->behind.len ? value_read_varint(&after) : 0;
+	pg_fetch_add_pages(&pages, where);
+	if (pages.first + pages.n < pages.n_total)
+		value_buf_varint(&h->last, pages.first + pages.n);
+	return 0;
+}
+
+int pg_reader_check_keys(struct reader_handle *h,
+			 struct reader_key_check *check, struct err *e)
+{
+	struct orphan_keys *keys = &h->orphan_keys;
+	struct sql where = {0};
+	int error = keys->list
+			    ? 0
+			    : pg_orphans_read_keys(&h->fetch, h->session,
+						   &h->schema_arena, keys, e);
+
+	if (error || keys->n == 0)
+		return error;
+	value_buf_set(&h->behind, check->after);
+	error = keyless_is(h->fetch.table->table)
+			? choose_page_range(h, &where, e)
+			: choose_key_range(h, check->max_rows, &where, e);
+	if (!error)
+		error = pg_orphans_find(keys, where.text,
+					check, e);
+	sql_free(&where);
+	check->last = value_buf_view(&h->last);
+	return error;
 }
 
 int pg_reader_checksum_start(struct reader_handle *h,

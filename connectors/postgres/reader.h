@@ -30,6 +30,8 @@ int pg_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 		   const struct reader_sink *sink, struct err *e);
 int pg_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 		      const struct reader_sink *sink, struct err *e);
+int pg_reader_check_keys(struct reader_handle *h,
+			 struct reader_key_check *check, struct err *e);
 int pg_reader_referrers(struct reader_handle *h,
 			const struct apply_referrers *to, struct err *e);
 void pg_reader_allow_standby(struct reader_handle *h);

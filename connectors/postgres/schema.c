@@ -94,7 +94,8 @@ static const char table_sql[] =
 	"(select count(*) > 0 from " PART_INDEXES "where "
 	"(i.indisunique or i.indisexclusion) and not i.indisprimary), "
 	"(select count(*) > 0 from pg_trigger where tgrelid = any(part.oids) "
-	"and not tgisinternal and tgenabled in ('O', 'A')) or (select count(*) "
+	"and not tgisinternal and tgenabled in " SCHEMA_FIRING
+	") or (select count(*) "
 	"> 0 from "
 	"pg_rewrite where ev_class = any(part.oids)), "
 	"exists (select from referrer where confdeltype in ('c', 'n', 'd')), "
@@ -104,7 +105,7 @@ static const char table_sql[] =
 	"i.indkey::int2[])), c.relkind = 'r' and exists (select from "
 	"pg_inherits where inhparent = c.oid), "
 	"exists (select from pg_rewrite where ev_class = c.oid and ev_type in "
-	"('2', '3', '4') and ev_enabled in ('O', 'A')) "
+	"('2', '3', '4') and ev_enabled in " SCHEMA_FIRING ") "
 	"from c join pg_namespace n on n.oid = c.relnamespace, part";
 
 /* In brackets; NULL where the type is no enum. */

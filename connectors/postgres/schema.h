@@ -62,6 +62,11 @@ enum schema_key {
 	SCHEMA_KEY_NONE
 };
 
+/* The values of tgenabled and ev_enabled that fire in this session. */
+#define SCHEMA_FIRING                                                        \
+	"('A', case pg_catalog.current_setting('session_replication_role') " \
+	"when 'replica' then 'R' else 'O' end::\"char\")"
+
 struct schema_table {
 	uint32_t oid;
 	const char *schema, *name;

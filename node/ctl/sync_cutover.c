@@ -15,6 +15,7 @@
 #include "node/ctl/config_plan.h"
 #include "node/ctl/finish_file.h"
 #include "node/ctl/reconcile/compare_view.h"
+#include "node/ctl/reconcile/reconcile.h"
 
 #define ACTION(name) SYNOD__ADMIN__CUTOVER_REQUEST__ACTION__##name
 
@@ -136,6 +137,9 @@ static int verify(struct cutover *x)
 			rc = ctl_error(x->c, ERR_REFUSED, hint,
 				       "table %s differs in %" PRIu64 " row%s",
 				       t->name, n, phrase_s(n));
+		else if (t->violation[0])
+			rc = reconcile_fail_violation(x->c, t->name,
+						      t->violation);
 	}
 	if (rc == 0)
 		ctl_note(x->c, "all replicated tables are equal");
@@ -175,6 +179,11 @@ static bool reverse_text(const struct cutover *x, char **text)
 	const char *const sync[] = {"syncs", x->body.sync, NULL};
 	const char *const initial[] = {"syncs", x->body.sync, "initial", NULL};
 
+	/* Replica mode may be neither safe nor allowed in the other direction.
+	 */
+	if (strstr(*text, "apply_mode") &&
+	    !config_splice_set(text, sync, "apply_mode", "checked"))
+		return false;
 	return config_splice_set(text, initial, "load", "none") &&
 	       config_splice_set(text, sync, "from",
 				 x->result->cutover->target) &&

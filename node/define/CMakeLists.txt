@@ -9,6 +9,7 @@ synod_module(synod_define
     check/masks.c
     check/missing_tables.c
     check/net_batches.c
+    check/replica_mode.c
     check/shadow_preflight.c
     check/shared_tables.c
     check/single_writer.c
@@ -91,6 +92,7 @@ synod_module(synod_define
     resolve/selection/renamed_tables.c
     resolve/selection/table_entries.c
     resolve/selection/table_sharing.c
+    resolve/sync/apply_mode.c
     resolve/sync/backlog.c
     resolve/sync/batching.c
     resolve/sync/before_images.c

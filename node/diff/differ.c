@@ -150,6 +150,7 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		.now_us = differ_now_us,
 		.alike = sides->alike ? differ_alike : NULL,
 		.still_us = d->still_us ? d->still_us : DIFFER_STILL_US,
+		.checks_keys = table->sync->is_replica_mode,
 	};
 	set_compare(t, compare_new(&spec));
 }
@@ -334,6 +335,8 @@ int differ_step(void *differ, int64_t *wait_us, struct err *e)
 	t->due_us = differ_now_us(t) + (rc < 0 ? RETRY_US : pause_us);
 	if (rc == 0) {
 		count_rows(d, t);
+		t->result->out.violation =
+			arena_strdup(&d->arena, compare_violation(t->compare));
 	} else if (differ_is_error_of_table(rc)) {
 		t->result->out.problem = arena_strdup(&d->arena, e->text);
 		t->result->out.n_differing = t->result->out.n_moving = 0;

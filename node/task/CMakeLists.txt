@@ -127,6 +127,7 @@ synod_module(synod_task
     reconcile/compare/compare_keyless.c
     reconcile/compare/compare_part.c
     reconcile/compare/compare_range.c
+    reconcile/compare/compare_keys.c
     reconcile/compare/compare_read.c
     reconcile/compare/compare_row.c
     reconcile/compare/compare_scan.c

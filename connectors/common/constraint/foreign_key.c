@@ -474,13 +474,20 @@ void foreign_keys_check(const struct foreign_keys *r, bool is_hidden,
 {
 	for (size_t i = 0; i < r->n; i++) {
 		const struct foreign_key *one = &r->list[i];
-		if (!one->child) {
-			check_stranger(one, out);
-			continue;
+
+		if (one->child) {
+			check_actions(one, is_hidden, out);
+			check_parent(one, out);
 		}
-		check_actions(one, is_hidden, out);
-		check_parent(one, out);
-		check_part(one, out);
-		check_index(one, out);
+		const size_t from = out->n;
+
+		if (one->child) {
+			check_part(one, out);
+			check_index(one, out);
+		} else {
+			check_stranger(one, out);
+		}
+		for (size_t j = from; j < out->n; j++)
+			out->list[j].labels |= FINDING_IF_CHECKED;
 	}
 }

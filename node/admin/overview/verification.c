@@ -200,6 +200,8 @@ static void read_verifications(const struct kv *kv, void *ctx)
 		}
 		verification_table_read(kv, table->id, &t);
 		fill_result(&t, v);
+		if (r->sync->is_replica_mode)
+			v->violation = arena_strdup(r->o->arena, t.violation);
 		fill_obstacle(r, table, &t.problem, v);
 		fill_hold(r, kv, table, v);
 		note_outdated(&t, v);

@@ -3,6 +3,7 @@
  * (diff_poller.h) are shared. This file has only the command's columns and
  * notes, on which scripts depend. */
 #include "node/ctl/reconcile/compare_view.h"
+#include "node/ctl/reconcile/reconcile.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -85,7 +86,9 @@ static void put_compared_table(struct output *o,
 		cell_filled((const char *)rows.data),
 		cell_number(t->n_differing),
 		cell_some(t->n_moving),
-		cell_filled(t->problem[0] ? t->problem : t->lacking),
+		cell_filled(t->problem[0]   ? t->problem
+			    : t->lacking[0] ? t->lacking
+					    : t->violation),
 	};
 	output_row(o, cells);
 	value_buf_free(&rows);
@@ -261,6 +264,10 @@ static int conclude_comparison(struct ctl *c,
 			c, ERR_SCHEMA,
 			"synodctl status  # shows the schema changes in progress and those that failed",
 			"the tables are not equal: %s", lacking);
+	for (size_t i = 0; i < r->n_tables; i++)
+		if (r->tables[i]->violation[0])
+			return reconcile_fail_violation(
+				c, r->tables[i]->name, r->tables[i]->violation);
 	if (n_moving)
 		return ctl_pending(
 			c, "synodctl sync lag",

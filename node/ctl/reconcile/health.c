@@ -35,6 +35,34 @@ static struct reconcile_tables sorted_tables(const Synod__Admin__SyncInfo *sync)
 	return t;
 }
 
+static const char violation_advice[] =
+	"add the parents or delete the rows on the source, or drop the foreign key on the target";
+
+int reconcile_fail_violation(struct ctl *c, const char *table, const char *text)
+{
+	return ctl_error(c, ERR_REFUSED, violation_advice, "table %s: %s",
+			 table, text);
+}
+
+static void judge_foreign_keys(struct health *h,
+			       const Synod__Admin__SyncInfo *sync,
+			       const struct reconcile_tables *t)
+{
+	char next[HEALTH_NEXT_MAX] = "";
+
+	phrase_add(next, sizeof next, "synodctl reconcile run %s",
+		   SHELL_Q(sync->name));
+	for (size_t i = 0, n = 0; i < t->n && n < NAMED_MAX; i++) {
+		const Synod__Admin__TableVerification *v = t->list[i].state;
+
+		if (!v->violation[0])
+			continue;
+		health_add(h, HEALTH_WARN, next, "%.63s: table %.80s: %.300s",
+			   sync->name, v->table, v->violation);
+		n++;
+	}
+}
+
 void reconcile_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 {
 	struct reconcile_tables t = sorted_tables(sync);
@@ -48,6 +76,7 @@ void reconcile_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 			phrase_add(names, sizeof names, "%s%.80s",
 				   n ? ", " : "", t.list[n].state->table);
 	}
+	judge_foreign_keys(h, sync, &t);
 	free(t.list);
 	if (n == 0)
 		return;

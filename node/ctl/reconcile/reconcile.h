@@ -75,6 +75,9 @@ void reconcile_judge(struct health *h, const Synod__Admin__SyncInfo *sync);
  * Returns whether rows differ. */
 bool reconcile_describe(const Synod__Admin__SyncInfo *sync, int64_t now_us,
 			char *buf, size_t cap);
+/* Fails the command because the table violates a foreign key. */
+int reconcile_fail_violation(struct ctl *c, const char *table,
+			     const char *text);
 /* Appends "240 equal, 2 pending". */
 void reconcile_count_states(const struct reconcile_table *list, size_t n,
 			    char *buf, size_t cap);

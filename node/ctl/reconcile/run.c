@@ -268,6 +268,10 @@ static int judge_run(struct run *r, const struct reconcile_report *report)
 		return EXIT_DIFFERENT;
 	}
 	for (size_t i = 0; i < t->n; i++) {
+		if (t->list[i].state->violation[0])
+			return reconcile_fail_violation(
+				r->c, t->list[i].state->table,
+				t->list[i].state->violation);
 		if (has_failed(r, t->list[i].state))
 			return fail_table(r, t->list[i].state);
 		n_moving += t->list[i].state->n_moving;

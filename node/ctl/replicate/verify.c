@@ -89,7 +89,8 @@ static uint64_t show_comparison(struct replicate *r,
 			   (struct cell[N_OF(columns)]){
 				   cell_text(t->name), cell_text(state),
 				   cell_number(n), cell_number(t->n_differing),
-				   cell_filled(t->problem)});
+				   cell_filled(t->problem[0] ? t->problem
+							     : t->violation)});
 		n_rows += n;
 		n_differing += t->n_differing;
 		n_moving += t->n_moving;

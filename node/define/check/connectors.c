@@ -184,6 +184,7 @@ void check_connectors(struct compile *c)
 		check_missing_tables(c, &c->connections[i], &found[i]);
 	for (size_t i = 0; i < n; i++)
 		take_findings(c, i, found);
+	check_apply_modes(c, found);
 	for (size_t i = 0; i < n; i++)
 		add_estimate(c, &c->connections[i]);
 }

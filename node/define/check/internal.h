@@ -34,6 +34,15 @@ void check_missing_tables(struct compile *c, struct compile_connection *k,
 /* -- net_batches.c --------------------------------------------------------- */
 void check_net_batches(struct compile *c);
 
+/* -- replica_mode.c -------------------------------------------------------- */
+/* Drops or hides the findings that do not matter in their sync's apply mode. */
+void check_filter_by_apply_mode(const struct mode_check *m,
+				struct connector_findings *found);
+/* Says which apply mode each sync has, and what speaks against replica mode.
+ * `found` has an entry for each connection. */
+void check_apply_modes(struct compile *c,
+		       const struct connector_findings *found);
+
 /* -- shared_tables.c ------------------------------------------------------- */
 /* Calls connector.check for all tables of k, which has at least one. */
 int check_in_rounds(struct compile *c, const struct compile_connection *k,

@@ -4,7 +4,7 @@
 
 #include "base/shell.h"
 #include "cluster/core/write_gate.h"
-#include "node/define/check/check.h"
+#include "node/define/check/internal.h"
 #include "proto/lookup.h"
 
 /*
@@ -121,19 +121,29 @@ static bool refuse_switch(const struct mode_check *m,
 	return s != NULL;
 }
 
+static int run_check(const struct mode_check *m,
+		     const struct connector_table *tables,
+		     struct connector_findings *out, struct err *e)
+{
+	const int rc = m->check(m->ctx, tables, out, e);
+
+	check_filter_by_apply_mode(m, out);
+	return rc;
+}
+
 int mode_check_tables(const struct mode_check *m,
 		      struct connector_findings *out, struct err *e)
 {
 	const struct connector_table *read = only_read_tables(m, out->arena);
 	struct connector_findings live = {.arena = out->arena};
 	struct err why = {0};
-	const int rc = m->check(m->ctx, read ? read : m->tables, out, e);
+	const int rc = run_check(m, read ? read : m->tables, out, e);
 	const size_t n = out->n;
 	bool is_refused = false;
 
 	if (rc || !read)
 		return rc;
-	if (m->check(m->ctx, m->tables, &live, &why))
+	if (run_check(m, m->tables, &live, &why))
 		connector_find(&live, true, NULL, NULL,
 			       "the write checks could not be completed: %s",
 			       why.text);

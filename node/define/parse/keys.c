@@ -19,6 +19,7 @@ static const char *const names[] = {"same", "alike", NULL};
 static const char *const schemas[] = {"follow", "evolve", "pause", "mirror",
 				      NULL};
 static const char *const schema_drops[] = {"approve", "allow", NULL};
+static const char *const apply_modes[] = {"checked", "replica", NULL};
 static const char *const schema_code[] = {"report", "allow", NULL};
 
 /* The item of a list of plain names. */
@@ -621,6 +622,14 @@ static const struct config_field sync_fields[] = {
 	 .preset = "report",
 	 KEYED(define_sync, schema_code, schema_code_key),
 	 .words = schema_code},
+	{.name = "apply_mode",
+	 .kind = FIELD_WORD,
+	 .doc = "One-way syncs only. "
+		"Whether PostgreSQL, MySQL and MariaDB targets repeat the source's foreign key checks and cascades (`checked`), "
+		"or skip them, and in PostgreSQL also triggers (`replica`).",
+	 .preset = "checked",
+	 KEYED(define_sync, apply_mode, apply_mode_key),
+	 .words = apply_modes},
 	{.name = "deletes",
 	 .kind = FIELD_WORD,
 	 .doc = "One-way syncs only. "

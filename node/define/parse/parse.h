@@ -282,6 +282,8 @@ struct define_sync {
 	int base; /* enum define_base */
 	const struct yaml_node *base_key;
 	bool keeps_history;
+	int apply_mode; /* 1: replica */
+	const struct yaml_node *apply_mode_key;
 	bool has_key_index;
 	struct define_backlog backlog;
 	int64_t batch_every_ms;

@@ -216,6 +216,9 @@ static void compare_settings(struct compare *k,
 	compare_breaker(k, was, s, what);
 	compare_setting(k, what, "backlog", compare_backlog_text(k->plan, was),
 			compare_backlog_text(k->plan, s));
+	compare_setting(k, what, "apply_mode",
+			was->is_replica_mode ? "replica" : "checked",
+			s->is_replica_mode ? "replica" : "checked");
 	compare_setting(k, what, "key_index",
 			was->has_no_key_index ? "false" : "true",
 			s->has_no_key_index ? "false" : "true");

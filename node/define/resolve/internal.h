@@ -247,6 +247,10 @@ const struct table_use *resolve_find_use(struct compile *c,
 					 const struct define_table *pattern,
 					 size_t side, const char *table);
 
+/* -- sync/apply_mode.c ----------------------------------------------------- */
+void resolve_apply_mode(struct compile *c, const struct define_sync *s,
+			Synod__Definition__Sync *out);
+
 /* -- sync/backlog.c -------------------------------------------------------- */
 /* Call this after the sync's tables are resolved. */
 void resolve_backlog(struct compile *c, const struct sync_work *w);

@@ -224,6 +224,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	resolve_schema_mode(c, s, out);
 	out->keeps_base = resolve_keeps_base(c, s);
 	out->keeps_history = s->keeps_history;
+	resolve_apply_mode(c, s, out);
 	resolve_shadow_mode(c, s, out);
 	*w = (struct sync_work){.text = s, .old = old, .out = out};
 }

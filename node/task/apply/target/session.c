@@ -145,6 +145,16 @@ int target_compile(struct apply *a, struct err *e)
 		  : quality_new(a->spec, t->list, t->n, &a->target->quality, e);
 }
 
+bool target_is_replica_mode(const struct apply *a)
+{
+	const struct task_spec *spec = a->spec;
+	const Synod__Definition__Sync *sync =
+		catalog_sync(spec->catalog, task_sync(spec->id));
+
+	return sync && sync->is_replica_mode &&
+	       spec->connector->traits.has_replica_mode;
+}
+
 int target_prepare(struct apply *a, struct apply_setup *setup, struct err *e)
 {
 	CHECK(!a->handle);
@@ -157,6 +167,7 @@ int target_prepare(struct apply *a, struct apply_setup *setup, struct err *e)
 	setup->epoch = a->spec->epoch;
 	setup->known_index = a->applied;
 	setup->may_mark = a->spec->level >= LEVEL_OMITTED;
+	setup->is_replica_mode = target_is_replica_mode(a);
 	setup->ctx = a;
 	setup->is_slow = report_slow;
 	setup->report_loss = report_loss;

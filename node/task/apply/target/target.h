@@ -26,6 +26,8 @@ int target_compile(struct apply *a, struct err *e);
 /* Prepares apply.tables for writing, and fills in *setup, except for the fields
  * is_behind_gap and writer. */
 int target_prepare(struct apply *a, struct apply_setup *setup, struct err *e);
+/* See apply_setup.is_replica_mode. */
+bool target_is_replica_mode(const struct apply *a);
 /* Connects, fences out former owners, and returns the checkpoint in
  * *applied. */
 int target_stage_open(struct apply *a, const struct apply_setup *setup,

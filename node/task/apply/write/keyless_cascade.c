@@ -13,6 +13,7 @@
  * Synod moves the references itself. If the parent was in an earlier piece of a
  * large transaction, it is too late, and the table is reloaded. */
 #include "node/task/apply/check/check.h"
+#include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
 #include "node/task/table_keys.h"
 #include "proto/keyless.h"
@@ -226,7 +227,8 @@ bool keyless_cascade_check(struct apply *a, size_t n)
 	if (!a->large.has_begun)
 		keyless_cascade_clear(w);
 	if (!a->large.is_on ||
-	    !a->spec->connector->apply.references.list_foreign_keys)
+	    !a->spec->connector->apply.references.list_foreign_keys ||
+	    target_is_replica_mode(a))
 		return true;
 	for (size_t i = 0; i < n; i++) {
 		const struct apply_row *row = &a->sent[i];

@@ -63,6 +63,10 @@ static void write_cursor(const struct compare *c, struct value_buf *out)
 		value_buf_varint(out, c->readers[i].n_rows);
 		value_buf_bytes(out, value_buf_view(&c->readers[i].position));
 	}
+	if (c->key_check.side && !c->key_check.violation[0]) {
+		value_buf_varint(out, c->key_check.side);
+		value_buf_bytes(out, value_buf_view(&c->key_check.position));
+	}
 }
 
 static void read_cursor(struct compare *c, struct bytes cursor)
@@ -79,8 +83,13 @@ static void read_cursor(struct compare *c, struct bytes cursor)
 		c->readers[i].n_rows = value_read_varint(&in);
 		value_buf_set(&c->readers[i].position, value_read_bytes(&in));
 	}
+	if (!in.is_bad && in.at != in.end) {
+		c->key_check.side = (size_t)value_read_varint(&in);
+		value_buf_set(&c->key_check.position, value_read_bytes(&in));
+	}
 	if (!in.is_bad && in.at == in.end)
 		return;
+	c->key_check.side = c->key_check.position.len = 0;
 	c->is_searched = false;
 	c->figures = (struct compare_figures){0};
 	for (size_t i = 0; i < c->spec.n_sides; i++)
@@ -137,6 +146,7 @@ void compare_free(struct compare *c)
 	}
 	spool_close(c->scan.spool);
 	value_buf_free(&c->scan.records);
+	value_buf_free(&c->key_check.position);
 	value_buf_free(&c->row_buf);
 	value_buf_free(&c->batch_cursor);
 	compare_set_clear(&c->rows);
@@ -297,6 +307,12 @@ static bool has_search_ended(const struct compare *c)
 	return c->is_searched || c->figures.is_stopped;
 }
 
+static enum compare_phase phase_after_search(const struct compare *c)
+{
+	return c->spec.checks_keys && c->is_searched ? COMPARE_KEYS
+						     : COMPARE_DONE;
+}
+
 static int step_search(struct compare *c, struct err *e)
 {
 	if (c->batch.n == 0) {
@@ -329,7 +345,7 @@ static int step_search(struct compare *c, struct err *e)
 		c->phase = COMPARE_CONFIRM;
 	} else if (has_search_ended(c)) {
 		compare_close_sides(c);
-		c->phase = COMPARE_DONE;
+		c->phase = phase_after_search(c);
 	}
 	return 0;
 }
@@ -361,7 +377,18 @@ static void step_give(struct compare *c)
 		return;
 	compare_set_reset(&c->batch);
 	c->next = 0;
-	c->phase = has_search_ended(c) ? COMPARE_DONE : COMPARE_SEARCH;
+	c->phase = has_search_ended(c) ? phase_after_search(c) : COMPARE_SEARCH;
+}
+
+static int step_keys(struct compare *c, struct err *e)
+{
+	const int rc = compare_keys_step(c, e);
+
+	if (rc == 0) {
+		compare_close_sides(c);
+		c->phase = COMPARE_DONE;
+	}
+	return rc;
 }
 
 /* The scan of a table without a key has a transaction or a statement open
@@ -369,6 +396,8 @@ static void step_give(struct compare *c)
  * when the side is closed. */
 static bool may_pause(const struct compare *c)
 {
+	if (c->phase == COMPARE_KEYS)
+		return true;
 	return (c->phase == COMPARE_SEARCH || c->phase == COMPARE_CONFIRM) &&
 	       !stops_to_rest(c) &&
 	       !(c->is_keyless && c->readers[c->figures.side].handle);
@@ -391,6 +420,8 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 		rc = step_search(c, e);
 	else if (c->phase == COMPARE_CONFIRM)
 		rc = step_confirm(c, wait_us, e);
+	else if (c->phase == COMPARE_KEYS)
+		rc = step_keys(c, e);
 	else
 		step_give(c);
 	const int64_t now_us = compare_now_us(c);

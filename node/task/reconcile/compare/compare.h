@@ -9,6 +9,8 @@
  *    arrived, and drop those that are now equal.
  * 4. Give: the caller takes the rest, and the search continues.
  *
+ * With checks_keys, it then validates the foreign keys of the targets.
+ *
  * For example, a replica has lost row 3, and an application updates row 5
  * during the search. Both rows become candidates. Once the update has arrived,
  * row 5 is equal and is dropped, so compare_take() returns only key 3.
@@ -83,6 +85,8 @@ struct compare_spec {
 	 * its filter (Side.holds) then also count as missing from the first
 	 * side. */
 	bool is_of_copy;
+	/* The targets were written in replica mode (compare_violation). */
+	bool checks_keys;
 	/* If not NULL, flags each foreign key field. Only rows and references
 	 * that the first side has lost then count (compare_is_lost). */
 	const bool *refers;
@@ -151,6 +155,8 @@ bool compare_were_missing(const struct compare *c);
 void compare_figures_of(const struct compare *c, struct compare_figures *out);
 /* Rows of a side that take part, as they were read one after the other. */
 uint64_t compare_rows(const struct compare *c, size_t side);
+/* After the last step: describes a violated foreign key, or is "". */
+const char *compare_violation(const struct compare *c);
 /* Make the call that blocks return. */
 void compare_interrupt(struct compare *c);
 

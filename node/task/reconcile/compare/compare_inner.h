@@ -4,7 +4,8 @@
  *   compare_read.c     the readers of the sides, and look-ups by key
  *   compare_range.c    finds candidates range by range
  *   compare_scan.c     finds them by a full scan, where a side has no ranges
- *   compare_confirm.c  tells differences from rows in flight */
+ *   compare_confirm.c  tells differences from rows in flight
+ *   compare_keys.c     validates the foreign keys of targets in replica mode */
 #ifndef NODE_TASK_RECONCILE_COMPARE_COMPARE_INNER_H
 #define NODE_TASK_RECONCILE_COMPARE_COMPARE_INNER_H
 
@@ -21,6 +22,7 @@ enum compare_phase {
 	COMPARE_SEARCH,
 	COMPARE_CONFIRM,
 	COMPARE_GIVE,
+	COMPARE_KEYS,
 	COMPARE_DONE
 };
 
@@ -63,6 +65,12 @@ struct compare_scan {
 	struct err err;
 };
 
+struct compare_key_check {
+	size_t side; /* 0 before it begins */
+	struct value_buf position;
+	char violation[CONNECTOR_TEXT_MAX];
+};
+
 struct compare {
 	struct compare_spec spec;
 	pthread_mutex_t lock;
@@ -73,6 +81,7 @@ struct compare {
 	struct value_reader keys; /* of spec.keys, not searched yet */
 	struct compare_ranges ranges;
 	struct compare_scan scan;
+	struct compare_key_check key_check;
 	struct compare_set rows; /* of the current step */
 	struct value_buf row_buf;
 
@@ -133,6 +142,10 @@ void compare_range_init(struct compare *c);
  * on; 0: that was the last part. After an error the step can be repeated. */
 int compare_range_step(struct compare *c, struct err *e);
 int compare_scan_step(struct compare *c, struct err *e);
+
+/* -- compare_keys.c -------------------------------------------------------- */
+/* Returns 1 to go on, and 0 at the end or at the first violation. */
+int compare_keys_step(struct compare *c, struct err *e);
 
 /* -- compare_confirm.c ----------------------------------------------------- */
 /* Adds this row of c->rows to the batch if it differs. */

@@ -42,6 +42,20 @@ static void list_chosen(struct reconcile_job *j)
 		reconcile_add(j, (struct reconcile_item){.table = table});
 }
 
+/* While other tables are loaded, a row's parent may not have arrived yet. */
+static bool has_loaded_all(struct verifier *v)
+{
+	const struct reconcile_context *c = v->context;
+	const struct connector_capture *capture = &c->spec->connector->capture;
+
+	while (v->n_loaded < v->n_slots &&
+	       (!capture->has_loaded ||
+		capture->has_loaded(value_buf_view(c->host.proposed),
+				    v->slots[v->n_loaded].table->table->id)))
+		v->n_loaded++;
+	return v->n_loaded == v->n_slots;
+}
+
 static bool begin_run(struct reconcile_job *j)
 {
 	struct verify_run *run = run_of(j);
@@ -57,6 +71,8 @@ static bool begin_run(struct reconcile_job *j)
 	q->without = run->sides.left_out;
 	q->rules.still_us = STILL_US;
 	q->rules.awaits_arrival = true;
+	q->rules.checks_keys = t->sync->is_replica_mode &&
+			       has_loaded_all(j->context->verifier);
 	q->rules.cursor = value_buf_view(&run->cursor);
 	if (!run->is_requested)
 		q->rules.share = (struct read_share){
@@ -277,6 +293,7 @@ static void report_result(struct reconcile_job *j)
 	struct verifier *v = j->context->verifier;
 	Synod__Command__Verified__Table *report = verify_report_run(v, true);
 
+	verify_report_violation(v, compare_violation(j->compare));
 	report->n_rows = compare_rows(j->compare, 0);
 	report->n_moving = j->figures.n_moving;
 	add_times(j, report);

@@ -72,6 +72,7 @@ struct verifier {
 	struct reconcile_context *context;
 	struct verify_slot *slots;
 	size_t n_slots, next;
+	size_t n_loaded; /* the tables of so many first slots are loaded */
 	int64_t look_us, progress_us;
 	bool has_restored_rest; /* of the task's former owner */
 	bool has_more; /* tables may be due that were not considered yet */
@@ -95,6 +96,8 @@ bool verifier_has_lost_side(const struct verifier *v);
  * caller fills in the row counts before the next verify_outbox_step. */
 Synod__Command__Verified__Table *verify_report_run(struct verifier *v,
 						   bool is_complete);
+/* Adds Verified.Table.violation to that report. */
+void verify_report_violation(struct verifier *v, const char *text);
 /* Reports that the table cannot be verified, as of entry `index`. */
 void verify_report_problem(struct verifier *v, struct verify_slot *slot,
 			   const struct verify_sides *sides, uint64_t index);

@@ -2,6 +2,7 @@
  * entry is in flight at a time. It is repeated until the state shows it, which
  * is safe because each report names the version of the record that it follows.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,7 +28,7 @@ struct verify_report {
 	bool is_awaited;
 	struct value_buf cursor, differences;
 	uint32_t left_out_ids[CATALOG_CONNECTIONS + 1];
-	char reason[TASK_TEXT_MAX];
+	char reason[TASK_TEXT_MAX], violation[TASK_TEXT_MAX];
 };
 
 static struct verify_report *add_report(struct verifier *v,
@@ -106,6 +107,16 @@ Synod__Command__Verified__Table *verify_report_run(struct verifier *v,
 		r->news = (uint64_t)run->slot->table->sync->id * 2 + differs;
 	run->is_first = run->has_progress = false;
 	return body;
+}
+
+void verify_report_violation(struct verifier *v, const char *text)
+{
+	struct verify_report *r = v->outbox.list[v->outbox.n - 1];
+
+	if (!text[0])
+		return;
+	(void)snprintf(r->violation, sizeof r->violation, "%s", text);
+	r->body.violation = r->violation;
 }
 
 void verify_report_problem(struct verifier *v, struct verify_slot *slot,

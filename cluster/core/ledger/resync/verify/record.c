@@ -103,8 +103,8 @@ static void write_table(struct value_buf *buf,
 	value_buf_bytes(buf, t->cursor);
 	write_problem(buf, &t->problem);
 	/* A record of an older level keeps its bytes. */
-	const bool has_times =
-		t->result.read_us || t->run.read_us || t->rested_us;
+	const bool has_times = t->result.read_us || t->run.read_us ||
+			       t->rested_us || t->violation[0];
 
 	if (t->replayed_index || has_times)
 		value_buf_varint(buf, t->replayed_index);
@@ -113,6 +113,8 @@ static void write_table(struct value_buf *buf,
 	value_buf_varint(buf, t->result.read_us);
 	value_buf_varint(buf, t->run.read_us);
 	value_buf_zigzag(buf, t->rested_us);
+	if (t->violation[0])
+		value_buf_bytes(buf, bytes_of_text(t->violation));
 }
 
 void verification_table_read(const struct kv *kv, uint32_t table_id,
@@ -151,6 +153,8 @@ void verification_table_read(const struct kv *kv, uint32_t table_id,
 		out->run.read_us = value_read_varint(&in);
 		out->rested_us = value_read_zigzag(&in);
 	}
+	if (in.at != in.end)
+		read_text(&in, out->violation, sizeof out->violation);
 	CHECK(!in.is_bad);
 }
 

@@ -358,17 +358,25 @@ static void take_report(const struct ledger_world *w,
 		record_close(&r);
 		return;
 	}
+	/* The parents may only be held, or be waiting as dead letters. */
+	const bool may_pass =
+		in->violation[0] && (!r.table.violation[0] ||
+				     r.table.n_suspicions < SUSPECT_DOUBLINGS);
+
 	r.table.version = w->index;
 	if (in->step != SYNOD__COMMAND__VERIFIED__STEP__ABANDONED)
 		note_progress(&r, t, in);
 	if (in->step != SYNOD__COMMAND__VERIFIED__STEP__PROGRESS)
 		note_attempt(&r, t, in);
-	if (in->step == SYNOD__COMMAND__VERIFIED__STEP__COMPLETE)
+	if (in->step == SYNOD__COMMAND__VERIFIED__STEP__COMPLETE) {
 		finish_run(&r, t, news);
+		copy_text(r.table.violation, sizeof r.table.violation,
+			  in->violation);
+	}
 	const bool may_be_outdated =
 		in->step == SYNOD__COMMAND__VERIFIED__STEP__COMPLETE &&
-		verification_n_differing(&r.table.result) &&
-		r.table.replayed_index > in->begun_index;
+		(may_pass || (verification_n_differing(&r.table.result) &&
+			      r.table.replayed_index > in->begun_index));
 
 	record_save(&r);
 	if (may_be_outdated)

@@ -104,7 +104,8 @@ struct verification_table {
 	 * is due. verification_note_repair ends that. */
 	uint64_t auto_repair_index;
 	uint64_t n_rows_verified, n_rows_repaired; /* of all runs and repairs */
-	int64_t rested_us;  /* Verified.Table.rested_us of the last report */
+	int64_t rested_us; /* Verified.Table.rested_us of the last report */
+	char violation[TASK_TEXT_MAX]; /* of a foreign key, with the result */
 	bool is_announced;  /* an event reported differences, none their end */
 	uint8_t generation; /* under which the result's differences are stored
 			     */

@@ -1,0 +1,29 @@
+/* Finds rows that violate a foreign key, which replica mode does not prevent.
+ */
+#ifndef CONNECTORS_POSTGRES_ORPHANS_H
+#define CONNECTORS_POSTGRES_ORPHANS_H
+
+#include "connectors/postgres/fetch.h"
+
+struct orphan_key {
+	const char *name, *parent;
+	const char *condition; /* true for a row r that violates it */
+};
+
+struct orphan_keys {
+	const struct fetch *fetch; /* their table; borrowed, like the session */
+	struct session *session;
+	struct orphan_key *list; /* NULL until they are read */
+	size_t n;
+};
+
+/* Reads the valid foreign keys of the table whose parents the role may read. */
+int pg_orphans_read_keys(const struct fetch *f, struct session *s,
+			 struct arena *arena, struct orphan_keys *out,
+			 struct err *e);
+/* Sets check->name and parent if a row that meets `where`, a whole clause,
+ * violates one of the keys. */
+int pg_orphans_find(const struct orphan_keys *keys, const char *where,
+		    struct reader_key_check *check, struct err *e);
+
+#endif

@@ -1,0 +1,125 @@
+#include "connectors/postgres/replica_mode.h"
+
+#include <string.h>
+
+#include "connectors/common/constraint/replica_mode.h"
+#include "connectors/postgres/foreign.h"
+#include "connectors/postgres/sql.h"
+
+enum { GRANT_SET_VERSION = 150000 };
+
+/* A role that has this setting as its default needs no privilege. */
+#define SET_REPLICA_ROLE(is_local)                                               \
+	"pg_catalog.set_config('session_replication_role', 'replica', " is_local \
+	") where pg_catalog.current_setting("                                    \
+	"'session_replication_role') <> 'replica'"
+
+/* A superuser has to run it. */
+static const char *write_grant(const struct session *s, const char *user,
+			       struct arena *arena)
+{
+	if (PQserverVersion(s->conn) < GRANT_SET_VERSION)
+		return NULL;
+	return pg_sql_print(
+		arena,
+		"GRANT SET ON PARAMETER session_replication_role TO {%s};",
+		user);
+}
+
+int pg_replica_mode_enter(struct session *s, const char *user, struct err *e)
+{
+	struct err why = {0};
+	struct arena arena;
+
+	if (!pg_session_run(s, "select " SET_REPLICA_ROLE("false"), &why))
+		return 0;
+	if (why.code != ERR_PERMISSION)
+		return err_copy(e, &why);
+	arena_init(&arena, 256);
+	const char *grant = write_grant(s, user, &arena);
+	const int error = err_set(
+		e, ERR_PERMISSION,
+		"role %s may not set session_replication_role, which `apply_mode: replica` needs; "
+		"remove that setting, or %s%s",
+		user, grant ? "run: " : "use a superuser", grant ? grant : "");
+
+	arena_free(&arena);
+	return error;
+}
+
+void pg_replica_mode_hide_keys(struct schema_table *t)
+{
+	t->refers = t->is_referenced = false;
+	t->has_delete_action = t->has_update_action = false;
+}
+
+/* -- the plan -------------------------------------------------------------- */
+/* Managed services allow the setting without any privilege in the catalog, so
+ * it has to be tried. The handler keeps a refusal out of the server's log. */
+static int check_privilege(const struct preflight *p, struct err *e)
+{
+	struct session *s = p->session;
+	struct err why = {0};
+	uint64_t is_allowed = 0;
+	int error = pg_session_run(
+		s,
+		"begin read only; do $$begin perform " SET_REPLICA_ROLE(
+			"true") "; "
+				"exception when insufficient_privilege then null; end$$",
+		&why);
+
+	if (!error)
+		error = pg_session_number(
+			s,
+			"select (pg_catalog.current_setting('session_replication_role') = 'replica')::int",
+			&is_allowed, &why);
+	if (!pg_session_is_open(s))
+		return err_copy(e, &why);
+	error = pg_session_run(s, "rollback", e);
+	if (error || is_allowed)
+		return error;
+	const char *grant =
+		write_grant(s, p->options->user, p->findings->arena);
+
+	connector_find(p->findings, true, NULL, grant,
+		       "role %s may not set session_replication_role%s",
+		       p->options->user,
+		       grant ? ""
+			     : " (before PostgreSQL 15, only a superuser may)");
+	connector_find_label(p->findings, FINDING_IF_REPLICA | FINDING_CHOICE);
+	return 0;
+}
+
+int pg_replica_mode_check(const struct preflight *p, struct err *e)
+{
+	struct replica_mode_check c = {p->tables, p->n, p->findings};
+	const struct apply_referrers to = {&c, replica_mode_take_key};
+
+	if (!replica_mode_is_relevant(&c))
+		return 0;
+	const int error = check_privilege(p, e);
+
+	return error ? error : pg_foreign_referrers(p->session, &to, e);
+}
+
+void pg_replica_mode_check_watcher(const struct preflight *p,
+				   const struct schema_table *t,
+				   const struct watcher *w)
+{
+	char text[TRIGGER_TEXT_MAX];
+
+	/* With that condition, it skips replicated rows in either mode. */
+	if (w->is_always || !trigger_must_run(w->look.kind) ||
+	    strstr(w->definition, "synod:"))
+		return;
+	connector_find(
+		p->findings, false, t->path,
+		pg_sql_print(p->findings->arena,
+			     "ALTER TABLE {%s.%s} ENABLE ALWAYS %s {%s};",
+			     t->schema, t->name,
+			     w->is_rule ? "RULE" : "TRIGGER", w->name),
+		"%s %s %s, and does not fire in replica mode",
+		w->is_rule ? "rule" : "trigger", w->name,
+		trigger_text(&w->look, text));
+	connector_find_label(p->findings, FINDING_IF_REPLICA | FINDING_CHOICE);
+}
