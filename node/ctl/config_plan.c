@@ -472,3 +472,20 @@ const struct result_member config_apply_summary[] = {
 	CONFIG_PLAN_SUMMARY,
 	{0},
 };
+
+const Synod__Admin__DefineChange *
+config_plan_find_mode_note(const Synod__Admin__DefineResponse *plan,
+			   const char *sync)
+{
+	static const char prefix[] = "sync ";
+
+	for (size_t i = 0; i < plan->n_changes; i++) {
+		const Synod__Admin__DefineChange *d = plan->changes[i];
+
+		if ((d->marks & FINDING_APPLY_MODE) &&
+		    strncmp(d->what, prefix, sizeof prefix - 1) == 0 &&
+		    strcmp(d->what + sizeof prefix - 1, sync) == 0)
+			return d;
+	}
+	return NULL;
+}

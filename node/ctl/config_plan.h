@@ -92,4 +92,9 @@ extern const struct result_member config_apply_summary[];
 extern const struct shape shape_plan_change, shape_replay_example,
 	shape_replay_table, shape_retested_conflict;
 
+/* Returns the plan's note on the apply mode of a new sync, or NULL. */
+const Synod__Admin__DefineChange *
+config_plan_find_mode_note(const Synod__Admin__DefineResponse *plan,
+			   const char *sync);
+
 #endif

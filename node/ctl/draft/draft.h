@@ -75,7 +75,8 @@ struct draft {
 	size_t n_texts;
 	struct draft_side sides[DRAFT_SIDES];
 	bool is_two_way;
-	bool counts_rows; /* in draft_look */
+	bool is_replica_mode; /* set by draft_write */
+	bool counts_rows;     /* in draft_look */
 	bool is_alone; /* what is in force is not written, and so not planned */
 	const char *name;
 	/* Whose rows win at first: with a journal, or without; or NULL. */

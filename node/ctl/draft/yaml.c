@@ -301,6 +301,8 @@ static struct config_combine *combine_with(struct draft *d, const char *tables)
 		 d->is_two_way ? "]," : ",");
 	if (d->authority)
 		put_text(out, " initial: { authority: ", d->authority, " },");
+	if (d->is_replica_mode && !tables)
+		(void)fputs(" apply_mode: replica,", out);
 	(void)fprintf(out, " tables: %s", tables ? tables : "[");
 	for (size_t i = 0; !tables && i < d->n_tables; i++)
 		if (d->tables[i].is_ticked)
@@ -426,6 +428,26 @@ static struct config_combine *combine_ticked(struct draft *d)
 	return m;
 }
 
+static void write_ticked(struct draft *d)
+{
+	struct config_combine *m = combine_ticked(d);
+	const char *around = d->n_texts ? d->texts[0] : empty;
+
+	if (!d->is_alone)
+		(void)take_in_force(d, m);
+	free(d->wanted.file.text);
+	d->wanted.file.text = splice_new(d, m, d->is_alone ? alone : around);
+}
+
+static bool allows_replica_mode(const struct draft *d,
+				const Synod__Admin__Response *response)
+{
+	const Synod__Admin__DefineChange *note =
+		config_plan_find_mode_note(response->define, d->name);
+
+	return note && (note->marks & FINDING_REPLICA_IS_SAFE);
+}
+
 int draft_write(struct draft *d)
 {
 	size_t n_ticked = 0;
@@ -445,13 +467,19 @@ int draft_write(struct draft *d)
 			d->c,
 			"no table is selected; "
 			"tables that are missing on a side or would lose data must be named explicitly");
-	struct config_combine *m = combine_ticked(d);
-	const char *around = d->n_texts ? d->texts[0] : empty;
-	if (!d->is_alone)
-		(void)take_in_force(d, m);
-	d->wanted.file.text = splice_new(d, m, d->is_alone ? alone : around);
-	return has_left_out || (d->wanted.creates && d->now.all->n_syncs &&
-				!d->is_alone)
-		       ? try_written(d)
-		       : 0;
+	/* The look has planned all tables, and a part of them may be unsafe. */
+	const bool may_be_replica = allows_replica_mode(d, d->look);
+
+	d->is_replica_mode = false;
+	write_ticked(d);
+	if (!has_left_out && !may_be_replica &&
+	    !(d->wanted.creates && d->now.all->n_syncs && !d->is_alone))
+		return 0;
+	const int rc = try_written(d);
+
+	d->is_replica_mode = rc == 0 && may_be_replica &&
+			     allows_replica_mode(d, d->c->response);
+	if (d->is_replica_mode)
+		write_ticked(d);
+	return rc;
 }

@@ -383,6 +383,8 @@ char *replicate_definition(struct replicate *r)
 		      is_two_way ? "    schema_from: source\n" : "");
 	if (target_schema_mirrors_code(r))
 		(void)fputs("    schema_code: allow\n", out);
+	if (r->is_replica_mode)
+		(void)fputs("    apply_mode: replica\n", out);
 	put_tables(r, &d);
 	CHECK(fclose(out) == 0);
 	char *copy = arena_strdup(&r->arena, d.text);

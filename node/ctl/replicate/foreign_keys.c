@@ -76,6 +76,11 @@ int target_schema_find_orphans(struct target_schema *s)
 	return rc;
 }
 
+bool target_schema_has_orphans(const struct replicate *r)
+{
+	return json_object_size(json_object_get(r->state, ORPHANS)) > 0;
+}
+
 void target_schema_show_orphans(struct replicate *r, const char *prefix)
 {
 	json_t *orphans = replicate_state_object(r, ORPHANS);

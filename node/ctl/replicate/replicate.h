@@ -75,6 +75,7 @@ struct replicate {
 	enum replicate_phase phase;
 	json_t *state;
 	bool has_sync;
+	bool is_replica_mode;  /* the definition gets `apply_mode: replica` */
 	bool is_interrupted;   /* an earlier run has begun the removal */
 	bool is_node_shared;   /* it has peers, or another process started it */
 	bool is_progress_open; /* the terminal's last line will be redrawn */

@@ -141,7 +141,9 @@ void replicate_show_findings(struct replicate *r,
 		const Synod__Admin__DefineChange *d = plan->changes[i];
 		const bool is_warning = d->mark[0] == '!';
 
-		if (is_superseded(r, d) || replicate_is_setup_step(r, d) ||
+		/* The mode is chosen later, when the tables exist. */
+		if ((d->marks & FINDING_APPLY_MODE) || is_superseded(r, d) ||
+		    replicate_is_setup_step(r, d) ||
 		    replicate_grants_membership(r, plan, d))
 			continue;
 		if (strcmp(d->class_name, "estimate") == 0) {

@@ -393,6 +393,30 @@ static int create_tables(struct setup *s)
 	return rc;
 }
 
+/* The plan has now seen the target's tables. MySQL cannot mark a foreign key as
+ * not validated, so one that the source violates would block the cutover. */
+static void choose_apply_mode(struct setup *s)
+{
+	struct replicate *r = s->r;
+	const Synod__Admin__DefineChange *note =
+		config_plan_find_mode_note(s->response->define, REPLICATE_SYNC);
+
+	if (!note || r->is_replica_mode)
+		return;
+	if (!(note->marks & FINDING_REPLICA_IS_SAFE)) {
+		replicate_say(r, "Using %s.", note->text);
+		return;
+	}
+	r->is_replica_mode =
+		r->sides[REPLICATE_TARGET].url.kind->kind == NATIVE_POSTGRES ||
+		!target_schema_has_orphans(r);
+	replicate_say(
+		r, "Using %s.",
+		r->is_replica_mode
+			? "replica mode: the target does not repeat the source's foreign key checks and cascades"
+			: "checked mode, because the source has rows that violate a foreign key");
+}
+
 /* Acts on the latest plan, and gets the next one. */
 static int run_round(struct setup *s)
 {
@@ -405,6 +429,8 @@ static int run_round(struct setup *s)
 		return rc;
 	if (!s->has_tables && (!s->error || steps.n_changes == 0))
 		return create_tables(s);
+	if (steps.n_changes == 0)
+		choose_apply_mode(s);
 	return request(s, steps.n_changes ? ACTION(PLAN) : ACTION(APPLY));
 }
 

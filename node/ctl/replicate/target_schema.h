@@ -72,5 +72,6 @@ int target_schema_show(struct target_schema *s);
 int target_schema_check_tables(const struct target_schema *s,
 			       bool is_rehearsal);
 void target_schema_show_orphans(struct replicate *r, const char *prefix);
+bool target_schema_has_orphans(const struct replicate *r);
 
 #endif

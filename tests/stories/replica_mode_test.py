@@ -1,0 +1,280 @@
+"""With `apply_mode: replica`, a target repeats no foreign key check, cascade or trigger."""
+
+import json
+from pathlib import Path
+
+from harness import Cluster, Mariadb, Postgres, SqlError, Sqlite, main, wait_until
+from harness.limits import LimitStory, definition, series
+from harness.replicate import ReplicateStory, kind, url
+
+TABLES = """
+    CREATE TABLE team (id integer PRIMARY KEY, name varchar(20) NOT NULL UNIQUE, lead_id integer);
+    CREATE TABLE person (id integer PRIMARY KEY, team_id integer NOT NULL, boss_id integer,
+        FOREIGN KEY (team_id) REFERENCES team (id) ON DELETE CASCADE ON UPDATE CASCADE,
+        FOREIGN KEY (boss_id) REFERENCES person (id) ON DELETE SET NULL);
+    CREATE TABLE seat (team_id integer, number integer, PRIMARY KEY (team_id, number),
+        FOREIGN KEY (team_id) REFERENCES team (id) ON DELETE CASCADE ON UPDATE CASCADE);
+    CREATE TABLE visit (team_id integer, page varchar(20),
+        FOREIGN KEY (team_id) REFERENCES team (id) ON DELETE CASCADE ON UPDATE CASCADE)"""
+CYCLE = "ALTER TABLE team ADD FOREIGN KEY (lead_id) REFERENCES person (id) ON DELETE SET NULL"
+NAMES = ["team", "person", "seat", "visit"]
+GRANT = "GRANT SET ON PARAMETER session_replication_role TO"
+
+
+def create(db):
+    db.sql(TABLES)
+    if kind(db) == "sqlite":
+        db.sql("PRAGMA foreign_keys = ON")
+        db.session_setup = "PRAGMA foreign_keys = ON"
+    else:
+        db.sql(CYCLE)
+    if kind(db) == "postgresql":
+        db.sql("ALTER TABLE visit REPLICA IDENTITY FULL")
+    return db
+
+
+def add_team(db, key):
+    db.sql(f"INSERT INTO team VALUES ({key}, 'team {key}', NULL);"
+           f"INSERT INTO person VALUES ({key}1, {key}, NULL), ({key}2, {key}, {key}1);"
+           f"INSERT INTO seat VALUES ({key}, 1), ({key}, 2);"
+           f"INSERT INTO visit VALUES ({key}, 'home'), ({key}, 'home');"
+           f"UPDATE team SET lead_id = {key}1 WHERE id = {key}")
+
+
+def rows(db):
+    return [sorted(db.sql(f"SELECT * FROM {table}"), key=repr) for table in NAMES]
+
+
+def add_trigger(db, name, statement):
+    db.sql(f"CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS $$ "
+           f"BEGIN {statement}; RETURN new; END $$;"
+           f"CREATE TRIGGER {name} BEFORE INSERT OR UPDATE ON team "
+           f"FOR EACH ROW EXECUTE FUNCTION {name}()")
+
+
+def add_role(db):
+    """Returns the options of a connection that has no special privileges."""
+    db.sql(f"CREATE ROLE plain LOGIN; ALTER DATABASE {db.name} OWNER TO plain;"
+           "GRANT ALL ON ALL TABLES IN SCHEMA public TO plain")
+    return {**db.options(), "user": "plain"}
+
+
+class ReplicaMode(LimitStory, ReplicateStory):
+    def start_pair(self):
+        server = Postgres(self)
+        self.a, self.b = create(server.database("a")), create(server.database("b"))
+        self.cluster = Cluster(self)
+
+    def text(self, target=None, **sync):
+        return definition({"a": self.a, "b": target or self.b}, s={
+            "from": "a", "to": "b", "tables": NAMES, "apply_mode": "replica", **sync})
+
+    def plan(self, text):
+        done = self.cluster.run("config", "plan", "-f", "-", "-o", "json", stdin=text)
+        return "\n".join(f"{line['class']}: {line['text']} {line.get('repair') or ''}"
+                         for line in json.loads(done.stdout)["result"])
+
+    def wait_same(self):
+        self.wait_equal(lambda: rows(self.b), rows(self.a))
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+    def write_at_random(self, n_steps):
+        """Many of the statements cascade, or change keys that other rows reference."""
+        for _ in range(n_steps):
+            key, other = self.random.sample(range(1, 12), 2)
+            try:
+                self.random.choice([
+                    lambda k=key: add_team(self.a, k),
+                    lambda k=key: self.a.sql(f"DELETE FROM team WHERE id = {k}"),
+                    lambda k=key: self.a.sql(f"DELETE FROM person WHERE id = {k}1"),
+                    lambda k=key, o=other: self.a.sql(f"UPDATE team SET id = {o} WHERE id = {k}"),
+                    lambda k=key, o=other: self.a.sql(
+                        f"UPDATE person SET team_id = {o}, boss_id = {o}2 WHERE id = {k}1"),
+                    lambda k=key: self.a.sql(
+                        f"BEGIN; DELETE FROM team WHERE id = {k};"
+                        f"INSERT INTO team VALUES ({k}, 'again {k}', NULL); COMMIT"),
+                ])()
+            except SqlError:
+                pass  # The source has refused the statement.
+
+    def follow_cascades(self):
+        for key in 1, 2, 3:
+            add_team(self.a, key)
+        self.cluster.apply(self.text())
+        self.write_at_random(150)
+        self.wait_same()
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.write_at_random(400)
+        self.cluster.ctl("sync", "resume", "s")
+        self.cluster.restart("n1")
+        self.wait_same()
+        self.cluster.ctl("sync", "compare", "s")
+
+    def test_short_cascades_and_triggers_act_once(self):
+        self.start_pair()
+        for db in self.a, self.b:
+            add_trigger(db, "stamp", "new.name := left(new.name, 12) || '!'")
+        plan = self.plan(self.text())
+        self.assertIn("replica mode: b skips its foreign key checks, cascades and triggers", plan)
+        self.assertNotIn("trigger stamp", plan)
+        self.follow_cascades()
+
+    def test_cascades_into_mariadb(self):
+        self.a = create(Postgres(self).database("a"))
+        self.b = create(Mariadb(self).database("b"))
+        self.cluster = Cluster(self)
+        self.follow_cascades()
+
+    def test_cascades_from_sqlite(self):
+        self.a, self.b = create(Sqlite(self, "a")), Postgres(self).database("b")
+        self.b.sql(TABLES)
+        self.cluster = Cluster(self)
+        self.follow_cascades()
+
+    def test_mode_can_be_changed(self):
+        def insert_and_read(key):
+            self.a.sql(f"INSERT INTO team VALUES ({key}, 't{key}', NULL)")
+            return wait_until(lambda: self.b.value(f"SELECT name FROM team WHERE id = {key}"), "it")
+
+        self.start_pair()
+        add_trigger(self.b, "stamp", "new.name := new.name || '!'")
+        for key, mode, mark in (1, "checked", "!"), (2, "replica", ""), (3, "checked", "!"):
+            self.cluster.apply(self.text(apply_mode=mode, reconcile="off"))
+            self.assertEqual(insert_and_read(key), f"t{key}{mark}")
+
+    def test_trigger_for_replicas_sees_each_change(self):
+        self.start_pair()
+        self.b.sql("CREATE TABLE audit (name text)")
+        add_trigger(self.b, "record", "INSERT INTO audit VALUES (new.name)")
+        self.assertRegex(self.plan(self.text()),
+                         "trigger record writes data that is not replicated .* does not fire in "
+                         "replica mode .*ENABLE ALWAYS TRIGGER")
+        self.b.sql("ALTER TABLE team ENABLE REPLICA TRIGGER record")
+        self.cluster.apply(self.text())
+        self.a.sql("INSERT INTO team VALUES (1, '0', NULL)")
+        self.wait_same()
+        self.a.sql("UPDATE team SET name = name::integer + 1;" * 50)
+        self.wait_equal(lambda: self.b.value("SELECT count(DISTINCT name) FROM audit"), "51")
+
+    def test_short_plan_names_obstacles(self):
+        self.start_pair()
+        self.assertIn("`apply_mode: replica` would skip them, and is safe here",
+                      self.plan(self.text(apply_mode="checked")))
+        filtered = [{"table": "team", "where": {"a": "id > 5"}}, *NAMES[1:]]
+        for tables, why in ((NAMES[:-1], "public.visit is not in this sync"),
+                            (filtered, "public.team does not get all of the source's changes")):
+            self.assertRegex(self.plan(self.text(tables=tables, apply_mode="checked")),
+                             f"checked mode: .* does not fit, because .*{why}")
+            self.assertIn(f"{why}, so replica mode can leave rows without a parent",
+                          self.plan(self.text(tables=tables)))
+
+        plain = add_role(self.b)
+        self.assertRegex(self.plan(self.text(plain, apply_mode="checked")),
+                         "does not fit, because role plain may not set session_replication_role")
+        self.assert_rejected(self.text(plain), GRANT)
+        self.assertNotIn("permission denied", Path(f"{self.b.server.home}.log").read_text())
+        self.assert_rejected(
+            definition({"a": self.a, "b": self.b},
+                       s={"between": ["a", "b"], "tables": ["team"], "apply_mode": "replica"}),
+            "only for one-way syncs")
+        self.assert_rejected(self.text(create(Sqlite(self, "c"))),
+                             "only PostgreSQL, MySQL and MariaDB targets have it")
+
+    def test_source_that_does_not_log_cascades(self):
+        self.a = create(Mariadb(self).database("a"))
+        self.b = create(Postgres(self).database("b"))
+        self.cluster = Cluster(self)
+        self.assert_rejected(self.text(), "not possible, because a does not log cascades")
+
+    def test_revoked_privilege_stops_the_target(self):
+        self.start_pair()
+        plain = add_role(self.b)
+        self.b.sql(f"{GRANT} plain")
+        self.cluster.apply(self.text(plain))
+        self.b.sql("REVOKE SET ON PARAMETER session_replication_role FROM plain")
+        self.cluster.restart("n1")
+        add_team(self.a, 1)
+        wait_until(lambda: GRANT in " ".join(self.cluster.run("status").stdout.split()), "advice")
+        self.b.sql(f"{GRANT} plain")
+        self.wait_same()
+
+    def check_violation(self, table, row):
+        """Only the target has the foreign key, and the row is in the table's last part."""
+        self.a.sql(f"INSERT INTO {table} VALUES {row}")
+        self.wait_count(self.b, f"{table} WHERE team_id = 7", 1)
+        message = f"table public.{table}: on b, rows violate foreign key {table}_team.*team"
+        for command in ("reconcile", "run", "s"), ("sync", "compare", "s"), \
+                       ("sync", "cutover", "s", "--yes"):
+            self.assert_refused(self.cluster.run(*command, cwd=self.dir), message)
+        self.assertRegex(" ".join(self.cluster.run("status").stdout.split()), message)
+        self.a.sql(f"DELETE FROM {table} WHERE team_id = 7")
+        self.wait_count(self.b, f"{table} WHERE team_id = 7", 0)
+        self.cluster.ctl("reconcile", "run", "s")
+        self.assertNotIn("violate", self.cluster.run("status").stdout)
+
+    def validate_keys(self, a, b):
+        self.a, self.b = a, b
+        for db in a, b:
+            db.sql("CREATE TABLE team (id integer PRIMARY KEY);"
+                   "CREATE TABLE person (id integer PRIMARY KEY, team_id integer);"
+                   "CREATE TABLE visit (team_id integer, page varchar(900))")
+        for table in "person", "visit":
+            b.sql(f"ALTER TABLE {table} ADD CONSTRAINT {table}_team "
+                  "FOREIGN KEY (team_id) REFERENCES team (id)")
+        a.sql("ALTER TABLE visit REPLICA IDENTITY FULL; INSERT INTO team VALUES (1);"
+              f"INSERT INTO person SELECT i, nullif(i % 2, 0) FROM {series(25_000)};"
+              f"INSERT INTO visit SELECT 1, rpad(i::text, 900, 'x') FROM {series(12_000)}")
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.text(tables=["team", "person", "visit"]))
+        self.check_violation("person", "(30000, 7)")
+        self.check_violation("visit", "(7, rpad('last', 900, 'x'))")
+        self.cluster.ctl("sync", "cutover", "s", "--yes", cwd=self.dir)
+
+    def test_postgres_keys_are_validated(self):
+        server = Postgres(self)
+        self.validate_keys(server.database("a"), server.database("b"))
+
+    def test_mariadb_keys_are_validated(self):
+        self.validate_keys(Postgres(self).database("a"), Mariadb(self).database("b"))
+
+    def test_reversed_sync_is_checked(self):
+        self.a = create(Postgres(self).database("a"))
+        self.b = create(Mariadb(self).database("b"))
+        self.cluster = Cluster(self)
+        add_team(self.a, 1)
+        self.cluster.apply(self.text(tables=NAMES[:-1]))
+        self.cluster.ctl("sync", "cutover", "s", "--reverse", "--yes", cwd=self.dir)
+        self.b.sql("DELETE FROM team")
+        self.wait_count(self.a, "person", 0)
+
+    def test_config_new_writes_it_where_it_is_safe(self):
+        def has_mode(target, *args):
+            done = self.cluster.run("config", "new", "--from", url(self.a) + "?sslmode=disable",
+                                    "--to", target + "?sslmode=disable", *args)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return "apply_mode: replica" in done.stdout
+
+        self.start_pair()
+        add_role(self.b)
+        self.assertTrue(has_mode(url(self.b), *NAMES))
+        self.assertFalse(has_mode(url(self.b), "team", "person"))
+        self.assertFalse(has_mode(url(self.b), "--both-ways", *NAMES[:-1]))
+        self.assertFalse(has_mode(url(self.b, "plain"), *NAMES))
+
+    def test_replicate_uses_it_where_it_is_safe(self):
+        server = Postgres(self)
+        self.a = create(server.database("a"))
+        add_team(self.a, 1)
+        for name, login, mode in ("b", None, "replica mode"), ("c", "plain", "checked mode"):
+            self.b = server.database(name)
+            if login:
+                add_role(self.b)
+            process = self.start(url(self.a), url(self.b, login))
+            self.assertIn(f"Using {mode}", self.logs[process].read_text())
+            self.write_at_random(100)
+            self.wait_equal(lambda: rows(self.b), rows(self.a))
+            self.stop(process)
+
+
+if __name__ == "__main__":
+    main()
