@@ -17,6 +17,7 @@ class Definition:
     tables: dict[str, list[str]]
     connections: dict[str, dict[str, object]] = field(default_factory=dict)
     sync_options: dict[str, object] = field(default_factory=dict)
+    prefers_replica_mode: bool = False
 
     def render(self) -> str:
         """Returns JSON, which is also YAML."""
@@ -38,4 +39,6 @@ class Definition:
         else:
             sync["from"] = shape.sources[0]
             sync["to"] = shape.targets
+            if self.prefers_replica_mode and shape.allows_replica_mode:
+                sync["apply_mode"] = "replica"
         return sync

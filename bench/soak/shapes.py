@@ -79,6 +79,12 @@ class Shape:
         return len(self.sources) > 1
 
     @property
+    def allows_replica_mode(self) -> bool:
+        return (SIDE_TYPES[self.sources[0]] is not MariadbSide
+                and any(SIDE_TYPES[name].SERVER for name in self.targets
+                        if name != STREAM))
+
+    @property
     def syncs(self) -> tuple["Shape", ...]:
         return self.chain or (self,)
 

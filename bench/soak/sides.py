@@ -71,6 +71,7 @@ class PostgresSide(Side):
     def _prepare(self) -> None:
         self.db.session_setup = f"SET lock_timeout = '{LOCK_TIMEOUT_S}s'"
         self.db.sql("CREATE ROLE synod LOGIN REPLICATION;"
+                    "GRANT SET ON PARAMETER session_replication_role TO synod;"
                     "ALTER DATABASE shop OWNER TO synod")
 
     def create_table(self, table: Table, log_old_rows: bool) -> None:

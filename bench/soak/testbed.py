@@ -13,7 +13,7 @@ from .lab.server import Server
 from .lab.sql import Rows
 from .oracle.exemptions import Exemptions
 from .run import NotYet, Run
-from .shapes import SIDE_TYPES, STREAM, Shape
+from .shapes import SHAPES, SIDE_TYPES, STREAM, Shape
 from .sides import MariadbSide, Side
 from .workload.model import script
 from .workload.record import COMMON_ROWS, Record, Transaction
@@ -84,6 +84,8 @@ class Testbed:
         definition = Definition(
             self.shape, {name: [] for name in self.record.schema},
             {side.name: side.connection() for side in self.sides})
+        # The seeds take the shapes in turn, and then again in the other mode.
+        definition.prefers_replica_mode = self.run.seed // len(SHAPES) % 2 == 1
         # Later definitions add this table and this column.
         del definition.tables["coupon"]
         definition.tables["customer"] = ["phone"]
