@@ -47,7 +47,7 @@ synod_module(synod_bench_core
     args.c args_option.c args_value.c args_workload.c database.c etcd.c etcd_message.c
     figures.c grpc.c latency.c load.c load_etcd.c load_synod.c pace.c prober.c
     relay.c relay_debezium.c relay_mariadb.c relay_pg.c relay_route.c relay_synod.c
-    registry_server.c result.c spread.c watch.c workload.c workload_pgbench.c
+    registry_server.c result.c spread.c watch.c workload.c workload_forum.c workload_pgbench.c
     workload_shop.c workload_sysbench.c workload_tpcc.c
   NEEDS synod_fleet synod_sides synod_pg_server synod_my_server synod_kafka_server
     PkgConfig::NGHTTP2 PkgConfig::JANSSON m)

@@ -122,6 +122,7 @@ struct args {
 	unsigned n_tables;
 	uint64_t seed; /* 0: not given */
 	bool keep_files;
+	bool is_replica_mode;
 	bool is_in_log;    /* where the backlog of drain waits */
 	bool wants_counts; /* see bench/counts.h */
 	bool wants_svg;

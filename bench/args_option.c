@@ -264,6 +264,12 @@ static int set_rival_synodd(struct args *a, const char *value, struct err *e)
 	return a->has_rival ? 0 : set_rival(a, relay_name(RELAY_SYNOD), e);
 }
 
+static int set_replica_mode(struct args *a, const char *value, struct err *e)
+{
+	a->is_replica_mode = true;
+	return 0;
+}
+
 static int set_in_log(struct args *a, const char *value, struct err *e)
 {
 	a->is_in_log = true;
@@ -457,10 +463,13 @@ const struct option args_options[] = {
 	 "not in the page cache); runs alternate"},
 	{"--vs-synodd", "PATH", IN_CONTESTS, set_rival_synodd,
 	 "compare with another daemon, such as an earlier release"},
+	{"--replica-mode", NULL, IN(SCENARIO_DRAIN) | IN(SCENARIO_LATENCY),
+	 set_replica_mode,
+	 "the sync has `apply_mode: replica`, except in the runs of --vs"},
 	{"--in-log", NULL, IN(SCENARIO_DRAIN), set_in_log,
 	 "the backlog waits in the change log, whose size is reported"},
 	{"--workload", "NAME", IN_CONTESTS, args_set_workload,
-	 "pgbench, shop or tpcc on PostgreSQL, or sysbench on MariaDB (one "
+	 "forum, pgbench, shop or tpcc on PostgreSQL, or sysbench on MariaDB (one "
 	 "table)"},
 	{"--rtt", "MS", IN_CONTESTS, args_set_rtt,
 	 "round trip time between the two sites, in milliseconds (0)"},

@@ -12,7 +12,7 @@ int args_set_workload(struct args *a, const char *value, struct err *e)
 		return 0;
 	return err_set(
 		e, ERR_INVALID,
-		"--workload %s: expected pgbench, shop, tpcc or sysbench",
+		"--workload %s: expected forum, pgbench, shop, tpcc or sysbench",
 		value);
 }
 

@@ -163,6 +163,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 						      : a->synodd,
 		.keep_files = c->args->keep_files,
 		.is_two_way = k->is_two_way,
+		.is_replica_mode = a->is_replica_mode && !is_rival,
 		.tables = a->workload ? a->workload->tables : NULL,
 		.create_tables = create_tables,
 		.ctx = &h,
@@ -249,6 +250,10 @@ static void report_setting(const struct args *a, const struct contest_case *k,
 				    json_string(a->workload->name));
 		json_object_set_new(k->row, "rows",
 				    json_integer((json_int_t)a->n_rows));
+	}
+	if (a->is_replica_mode) {
+		(void)fputs(", replica mode", out);
+		json_object_set_new(k->row, "replica_mode", json_true());
 	}
 	if (a->rtt_ms) {
 		fprintf(out, ", round trip %" PRIu64 " ms", a->rtt_ms);

@@ -68,6 +68,7 @@ struct relay_spec {
 	const char *synodd; /* NULL: beside this program */
 	bool keep_files;
 	bool is_two_way; /* not RELAY_NATIVE: it would send changes back */
+	bool is_replica_mode;
 	const char *const *tables; /* ends with NULL; if NULL, only "item" */
 	/* relay_open calls it for each side, once that side's link is open. */
 	int (*create_tables)(struct relay *r, int side, void *ctx,

@@ -104,10 +104,11 @@ static int begin_nodes(struct relay *r, struct err *e)
 			 r->n_more_tables ? ", 'public.item_*'" : "");
 	snprintf(text, sizeof(text),
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  " RELAY_SYNC ":\n"
-		 "    %s\n    tables: %s\n",
+		 "    %s\n    tables: %s\n%s",
 		 r->sides[0].yaml, r->sides[1].yaml,
 		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b",
-		 tables);
+		 tables,
+		 r->spec.is_replica_mode ? "    apply_mode: replica\n" : "");
 	return work_define(r->fleet, text, e);
 }
 

@@ -17,8 +17,8 @@ static const char pick_script[] =
 const struct workload *workload_find(const char *name)
 {
 	static const struct workload *const all[] = {
-		&workload_pgbench, &workload_shop, &workload_tpcc,
-		&workload_sysbench, NULL};
+		&workload_forum, &workload_pgbench,  &workload_shop,
+		&workload_tpcc,  &workload_sysbench, NULL};
 
 	for (const struct workload *const *w = all; *w; w++)
 		if (strcmp((*w)->name, name) == 0)

@@ -41,8 +41,8 @@ struct workload {
 	} rejects;
 };
 
-extern const struct workload workload_pgbench, workload_shop, workload_tpcc,
-	workload_sysbench;
+extern const struct workload workload_forum, workload_pgbench, workload_shop,
+	workload_tpcc, workload_sysbench;
 
 /* NULL if there is none of that name. */
 const struct workload *workload_find(const char *name);
