@@ -510,7 +510,12 @@ static int run_job(struct job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
-	if (!j->is_cancelled && s->request.item.table && s->cause->is_valid)
+	/* After the last probe, the position no longer lists the table, and the
+	 * request could not be repeated. */
+	const bool is_final = s->request.ends_gap && j->state > JOB_FLUSH;
+
+	if (!j->is_cancelled && !is_final && s->request.item.table &&
+	    s->cause->is_valid)
 		j->is_cancelled = !s->cause->is_valid(s);
 	if (j->is_cancelled) {
 		/* A worker that is still connecting cannot be interrupted. */
