@@ -18,7 +18,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 47, 57}},
+	{COMMAND(command), {19, 20, 36, 47, 57, 58}},
 	{COMMAND(append), {1, 1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4, 4}},
@@ -30,7 +30,7 @@ static const struct highest table[] = {
 	{COMMAND(expiry), {-1, -1, -1, -1, 7}},
 	{COMMAND(expiry__step), {-1, -1, -1, -1, 2}},
 	{COMMAND(assign), {7, 7, 8, 10, 10}},
-	{COMMAND(batch), {6, 9, 19, 23, 24, 25}},
+	{COMMAND(batch), {6, 9, 19, 23, 24, 26}},
 	{COMMAND(snapshot_progress), {-1, -1, -1, 6, 6}},
 	{COMMAND(backfill), {-1, -1, -1, -1, 5}},
 	{COMMAND(snapshot), {-1, -1, -1, 10, 10}},
@@ -41,7 +41,9 @@ static const struct highest table[] = {
 	{COMMAND(task_report__state), {3, 3, 3, 3, 3}},
 	{COMMAND(reach), {4, 4, 4, 4, 4}},
 	{COMMAND(drain), {3, 3, 4, 4, 4}},
-	{COMMAND(pause), {5, 6, 9, 10, 11, 12}},
+	{COMMAND(pause), {5, 6, 9, 10, 11, 14}},
+	{COMMAND(recovery), {-1, -1, -1, -1, -1, 11}},
+	{COMMAND(recovery__step), {-1, -1, -1, -1, -1, 2}},
 	{COMMAND(hold), {-1, -1, -1, -1, 12}},
 	{COMMAND(hold__step), {-1, -1, -1, -1, 4}},
 	{COMMAND(purge), {-1, -1, -1, -1, 6}},
@@ -143,7 +145,7 @@ static const struct highest table[] = {
 	{DEFINITION(write_gate), {-1, -1, -1, 2, 2}},
 	{DEFINITION(gate_flag), {-1, -1, -1, 3, 3}},
 	{DEFINITION(batching), {-1, -1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 22, 31, 34}},
+	{DEFINITION(sync), {8, 9, 15, 22, 31, 35}},
 	{DEFINITION(excluded), {-1, -1, -1, -1, 4}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2, 2}},
 };

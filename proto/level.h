@@ -159,6 +159,8 @@ enum {
 	LEVEL_DLQ_RESERVE = 6,
 	/* A sync may have `apply_mode: replica`. */
 	LEVEL_REPLICA_MODE = 6,
+	/* A sync may have `recovery: ask`. */
+	LEVEL_RECOVERY = 6,
 	/* A sync may have `large_transactions`. */
 	LEVEL_SPLITS = 6,
 	/* A skipped target resynchronizes only the tables that have changed. */

@@ -46,6 +46,7 @@ synod_module(synod_core
     placement.c
     proximity.c
     purge.c purge_status.c
+    gap_decision.c
     held_export.c
     hold.c
     quota.c

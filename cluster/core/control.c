@@ -18,6 +18,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/expiry/expiry.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/held_export.h"
 #include "cluster/core/key.h"
 #include "cluster/core/key_index.h"
@@ -147,6 +148,9 @@ static bool take_delivery(struct control_turn *t,
 		return true;
 	case SYNOD__COMMAND__COMMAND__BODY_MIGRATION:
 		migration_take(t, in->migration);
+		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_RECOVERY:
+		gap_decision_take(t, in->recovery);
 		return true;
 	default:
 		return false;

@@ -62,8 +62,14 @@ void control_event_put(struct control_turn *t,
 
 	CHECK(event_fits(event));
 	size_t len = synod__command__event__pack(event, buf);
+	/* One batch can pause several syncs, and only its last event stays. */
+	const bool is_replaced =
+		t->c->level >= LEVEL_RECOVERY && key_get(kv, key, &value);
+
 	key_put(kv, key, (struct bytes){buf, len});
 	t->changed |= CONTROL_CHANGED_EVENTS;
+	if (is_replaced)
+		return;
 	s->n_events_retained++;
 	if (s->n_events_retained <= LIMIT_EVENTS)
 		return;

@@ -10,6 +10,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/expiry/removal.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/key_index.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/conflict/expire.h"
@@ -154,6 +155,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 		depot_release(depot, t->kv, in->task_id);
 		say_conflicts(t, was.n_conflicts_open, in->time_us);
 		say_unread(t, was.n_letters, in);
+		gap_decision_take_batch(t, in);
 	}
 	if (t->c->has_erasures)
 		control_screen_batch(t, in);

@@ -13,6 +13,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/expiry/removal.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key_index.h"
 #include "cluster/core/ledger/erasure/erasure.h"
@@ -162,6 +163,7 @@ void control_take_revision(struct control_turn *t,
 	control_follow_alerts(t);
 	snapshot_follow(t, in->time_us);
 	key_index_follow(t);
+	gap_decision_follow(t);
 	backlog_follow(t, in->time_us);
 	removal_take_revision(t, in);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
@@ -441,6 +443,8 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 			     : tasks_is_paused(&t->c->tasks, in->sync_id, 0);
 	const bool was_blind = old && old->blind;
 
+	if (!in->table_id && !gap_decision_take_pause(t, in))
+		return;
 	if (!tasks_may_pause(t->c->catalog, in->sync_id, in->table_id) ||
 	    !store_pause(t, in, old)) {
 		control_refuse(t, ERR_NOTFOUND,
@@ -467,9 +471,13 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	if (in->connection_id)
 		note.about.connection =
 			catalog_name(t->c->catalog, in->connection_id, "?");
-	control_say(t, &note, "%s%s%s%s%s%s%s", note.about.sync,
+	control_say(t, &note, "%s%s%s%s%s%s%s%s%s", note.about.sync,
 		    table ? ", table " : "", table ? table->table->name : "",
 		    in->author[0] ? " by " : "", in->author,
 		    in->reason[0] ? ": " : "",
-		    SCRUB_TEXT(t->c->catalog, in->code, in->reason));
+		    SCRUB_TEXT(t->c->catalog, in->code, in->reason),
+		    in->merges      ? ": the sides are merged"
+		    : in->winner_id ? ": the winner is "
+				    : "",
+		    catalog_name(t->c->catalog, in->winner_id, ""));
 }

@@ -95,6 +95,7 @@ enum key_letter {
 	KEY_CHAIN_PASSED = 'u',
 	KEY_UNREAD = 'U',
 	KEY_HELD_EXPORT = '#',
+	KEY_GAP_DECISION = '"',
 	KEY_SNAPSHOT = '$',
 	KEY_BACKFILL = ',', /* of a table, or of a single row */
 	KEY_BACKFILL_CELLS = ';',

@@ -172,6 +172,8 @@ struct capture_probe {
 	/* What others have of them counts, whatever the table's state: they
 	 * are given as TXN_RESTORE. */
 	bool are_lost;
+	/* They are given as TXN_HEAL even if the table is rewound. */
+	bool are_newest;
 	/* Not 0, capture_past.writer: those are that nobody wrote behind it. */
 	uint64_t writer;
 };

@@ -9,7 +9,7 @@
 /* An entry of h->lookups is either a key or the end of a resync. */
 struct queued_key {
 	uint32_t table_id;
-	bool is_last, is_lost;
+	bool is_last, is_lost, is_newest;
 	struct bytes key;
 };
 
@@ -19,6 +19,7 @@ static void push_queued_key(struct capture_handle *h,
 	value_buf_varint(&h->lookups, q->table_id);
 	value_buf_varint(&h->lookups, q->is_last);
 	value_buf_varint(&h->lookups, q->is_lost);
+	value_buf_varint(&h->lookups, q->is_newest);
 	value_buf_bytes(&h->lookups, q->key);
 }
 
@@ -32,6 +33,7 @@ static struct queued_key read_queued_key(const struct capture_handle *h,
 
 	q.is_last = value_read_varint(&r);
 	q.is_lost = value_read_varint(&r);
+	q.is_newest = value_read_varint(&r);
 	q.key = value_read_bytes(&r);
 	*offset = (size_t)(r.at - h->lookups.data);
 	return q;
@@ -84,10 +86,11 @@ int sqlite_lookup_add(struct capture_handle *h,
 	    (probe->n || probe->is_last ? LIMIT_PROBE_BYTES : 1))
 		return key_lookup_busy(e);
 	for (size_t i = 0; i < probe->n; i++)
-		push_queued_key(h,
-				&(struct queued_key){.table_id = id,
-						     .is_lost = probe->are_lost,
-						     .key = probe->keys[i]});
+		push_queued_key(
+			h, &(struct queued_key){.table_id = id,
+						.is_lost = probe->are_lost,
+						.is_newest = probe->are_newest,
+						.key = probe->keys[i]});
 	if (probe->is_last)
 		push_queued_key(h, &(struct queued_key){.table_id = id,
 							.is_last = true});
@@ -105,13 +108,15 @@ static struct key_lookup peek_lookup(const struct capture_handle *h)
 		.table = &h->setup.tables[align_place(&h->setup, at->id)],
 		.is_last = first.is_last,
 		.is_rewound =
-			first.is_lost || at->resync == POSITION_RESTORING};
+			first.is_lost ||
+			(at->resync == POSITION_RESTORING && !first.is_newest)};
 
 	for (offset = h->lookup_next; offset < h->lookups.len;) {
 		const struct queued_key q = read_queued_key(h, &offset);
 
 		if (q.is_last || q.table_id != first.table_id ||
-		    q.is_lost != first.is_lost)
+		    q.is_lost != first.is_lost ||
+		    q.is_newest != first.is_newest)
 			break;
 		k.keys = mem_room(k.keys, k.n, &cap, sizeof *k.keys);
 		k.keys[k.n++] = q.key;

@@ -49,6 +49,32 @@ static bool refuse_resume(struct door_request *request,
 	return true;
 }
 
+/* Adds an operator's decision on a recovery, which the state machine checks.
+ * Returns false after a refusal. */
+static bool add_decision(struct admin *admin, struct door_request *request,
+			 const Synod__Admin__PauseRequest *in,
+			 Synod__Command__Pause *body)
+{
+	if (!in->winner[0] && !in->merges)
+		return true;
+	if (in->is_paused || in->table[0] ||
+	    admin->ground->members.level < LEVEL_RECOVERY) {
+		admin_refuse(
+			request, ERR_INVALID,
+			"--winner and --merge only resume a whole sync that waits for a decision on its recovery",
+			"synodctl status");
+		return false;
+	}
+	const Synod__Definition__Connection *winner =
+		in->winner[0]
+			? admin_find_connection(admin, request, in->winner)
+			: NULL;
+
+	body->winner_id = winner ? winner->id : 0;
+	body->merges = in->merges;
+	return winner || !in->winner[0];
+}
+
 static void admin_pause(struct admin *admin, struct door_request *request,
 			const Synod__Admin__Request *asked)
 {
@@ -66,6 +92,8 @@ static void admin_pause(struct admin *admin, struct door_request *request,
 	    !(table = admin_find_table(sync, request, in->table)))
 		return;
 	if (table && !in->is_paused && refuse_resume(request, table))
+		return;
+	if (!add_decision(admin, request, in, &body))
 		return;
 	body.sync_id = sync->id;
 	body.table_id = table ? table->id : 0;
@@ -94,7 +122,7 @@ const struct request_type request_pause = {
 		   .fields = "sync table reason"},
 		  {.role = ROLE_OPERATOR,
 		   .audit = AUDIT_BEFORE,
-		   .fields = "sync table",
+		   .fields = "sync table winner merges",
 		   .name = "resume"}},
 };
 

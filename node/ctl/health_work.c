@@ -226,6 +226,22 @@ static const char *describe_failure(const Synod__Admin__TaskInfo *t,
 		       : "is blocked until you fix the cause";
 }
 
+/* Its resynchronization has not begun, and the sync says why. */
+static bool awaits_recovery(const struct overview *o,
+			    const Synod__Admin__TaskInfo *t)
+{
+	const Synod__Admin__ConnectionInfo *k =
+		overview_connection(o, t->connection);
+
+	for (size_t i = 0; k && i < k->n_syncs; i++) {
+		const Synod__Admin__SyncInfo *s = overview_sync(o, k->syncs[i]);
+
+		if (s && s->awaits_recovery)
+			return strcmp(t->state, "gap") != 0;
+	}
+	return false;
+}
+
 static void judge_task(struct health *h, const struct overview *o,
 		       const Synod__Admin__TaskInfo *t)
 {
@@ -257,7 +273,8 @@ static void judge_task(struct health *h, const struct overview *o,
 		add_stall(h, o, t, HEALTH_WARN);
 	else if (strcmp(t->state, "running") == 0 && t->problem[0])
 		judge_running(h, o, t, next);
-	judge_progress(h, t);
+	if (!awaits_recovery(o, t))
+		judge_progress(h, t);
 }
 
 static bool is_blocked_by(const Synod__Admin__TaskInfo *t, int code)
@@ -563,10 +580,11 @@ static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
 	char next[HEALTH_NEXT_MAX];
 	health_about(h, "sync %s", s->name);
 	if (strcmp(s->state, "paused") == 0) {
-		h->harm = HEALTH_HARM_WAIT;
+		h->harm = s->awaits_recovery ? HEALTH_HARM_FLOW
+					     : HEALTH_HARM_WAIT;
 		snprintf(next, sizeof next, "synodctl sync resume %s",
 			 SHELL_Q(s->name));
-		health_add(h, HEALTH_WARN, next,
+		health_add(h, HEALTH_WARN, s->awaits_recovery ? s->hint : next,
 			   "%.63s is %.360s; its changes are queued in the "
 			   "change log",
 			   s->name, s->problem[0] ? s->problem : "paused");

@@ -85,9 +85,11 @@ struct ctl_options {
 	bool is_prune, is_purge, is_create, is_reverse;
 	bool is_once, is_remove;    /* replicate */
 	const char *table, *reason; /* sync pause, resume */
-	const char *pick, *sync;    /* conflict resolve; dlq replay --all */
-	const char *types;          /* events */
-	const char *kind;           /* conflict list */
+	const char *winner;         /* sync resume */
+	bool is_merge;
+	const char *pick, *sync; /* conflict resolve; dlq replay --all */
+	const char *types;       /* events */
+	const char *kind;        /* conflict list */
 	const char *state, *rule, *row;
 	int64_t replay_ms;              /* config plan */
 	int64_t since_ms;               /* 0: whenever */

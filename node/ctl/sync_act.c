@@ -17,6 +17,8 @@ static int set_pause(struct ctl *c, bool is_paused)
 	body.table = ctl_text(table);
 	body.is_paused = is_paused;
 	body.reason = ctl_text(c->options.reason);
+	body.winner = ctl_text(c->options.winner);
+	body.merges = c->options.is_merge;
 	snprintf(name, sizeof name, "%.64s%s%.255s", c->args[0],
 		 table ? "/" : "", table ? table : "");
 	return act_run(c, &body.base, name, is_paused ? "paused" : "resumed");
@@ -58,6 +60,9 @@ static int run_pause(struct ctl *c)
 
 static int run_resume(struct ctl *c)
 {
+	if (c->options.winner && c->options.is_merge)
+		return ctl_usage(
+			c, "specify either --winner or --merge, not both");
 	if (c->options.table)
 		act_preview_resume(c, c->args[0], c->options.table);
 	return set_pause(c, false);
@@ -72,7 +77,15 @@ static const struct ctl_flag pause_flags[] = {
 	{0},
 };
 
-static const struct ctl_flag resume_flags[] = {OPTION_TABLE, {0}};
+static const struct ctl_flag resume_flags[] = {
+	OPTION_TABLE,
+	OPTION_TEXT("winner", 0, "CONNECTION", winner,
+		    "decide a recovery: make all sides equal to this one"),
+	OPTION_SWITCH(
+		"merge", 0, is_merge,
+		"decide a bidirectional recovery: keep the rows of all sides, as `recovery: auto` does"),
+	{0},
+};
 
 const struct ctl_command command_sync_pause = {
 	.noun = "sync",
@@ -105,8 +118,13 @@ const struct ctl_command command_sync_resume = {
 	.verb = "resume",
 	.args = "NAME",
 	.summary = "resume a paused sync or table",
+	.detail =
+		"A sync with `recovery: ask` pauses when a source has gone back in time, "
+		"or when two sides have lost their positions. "
+		"It then needs --winner or --merge.",
 	.flags = resume_flags,
 	.examples = {"synodctl sync resume stock",
+		     "synodctl sync resume stock --winner paris",
 		     "synodctl sync resume stock --table items"},
 	.risk = RISK_SAFE,
 	.args_max = 1,

@@ -155,6 +155,8 @@ synod_module(synod_task
     reconcile/engine/scan.c
     reconcile/export/cause_export.c
     reconcile/export/cause_first_export.c
+    reconcile/gap/ambiguity.c
+    reconcile/gap/cause_decision.c
     reconcile/gap/cause_gap.c
     reconcile/gap/completion.c
     reconcile/gap/dead_letter_keys.c

@@ -2,6 +2,7 @@
 
 #include "cluster/core/backlog.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "cluster/core/write_gate.h"
@@ -280,4 +281,25 @@ bool peers_is_hindered(const struct tasks *tasks, const struct catalog *catalog,
 			return true;
 	}
 	return false;
+}
+
+struct decision_wait {
+	uint32_t sync_id;
+	bool is_awaited;
+};
+
+static void read_decision_wait(const struct tasks *tasks, void *arg)
+{
+	struct decision_wait *w = arg;
+
+	w->is_awaited = gap_decision_is_awaited(tasks, w->sync_id);
+}
+
+bool peers_await_decision(const struct task_ports *ports, uint32_t sync_id)
+{
+	struct decision_wait w = {.sync_id = sync_id};
+
+	if (ports->tasks)
+		ports->tasks(ports->ctx, read_decision_wait, &w);
+	return w.is_awaited;
 }

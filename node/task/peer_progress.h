@@ -54,6 +54,8 @@ connection_set peers_skipped(const struct task_ports *ports,
 /* The targets of a one-way table that an error keeps from writing it. */
 connection_set peers_failing(const struct task_ports *ports,
 			     const struct catalog_table *table);
+/* Is the sync paused until an operator decides its recovery? */
+bool peers_await_decision(const struct task_ports *ports, uint32_t sync_id);
 /* Has the table arrived up to this entry at all targets but the skipped and the
  * ignored ones? */
 bool peers_have_table(const struct task_ports *ports,

@@ -36,7 +36,8 @@ int key_lookup_check(const struct position_tables *p,
 		return err_set(
 			e, ERR_INVALID,
 			"the table is not being resynchronized, so its rows cannot be re-read" ADVICE_RECURS);
-	*is_rewound = probe->are_lost || at->resync == POSITION_RESTORING;
+	*is_rewound = probe->are_lost ||
+		      (at->resync == POSITION_RESTORING && !probe->are_newest);
 	return 0;
 }
 

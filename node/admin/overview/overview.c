@@ -273,6 +273,7 @@ static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
 			&o->admin->ground->members, tasks->drained[i]));
 	body->retention = overview_retention(o);
 	body->revision = catalog_revision(o->view->catalog);
+	body->level = o->admin->ground->members.level;
 	body->revision_author = o->revision.author;
 	body->revision_time_us = o->revision.time_us;
 	body->decided_index =

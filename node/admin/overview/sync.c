@@ -3,6 +3,7 @@
 #include "base/phrase.h"
 #include "base/shell.h"
 #include "cluster/core/command.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview/hold.h"
@@ -251,16 +252,49 @@ static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
 			n, one, n == 1 ? "is" : "are");
 }
 
+/* The command that can be pasted is the one that discards the least. */
+static char *decision_hint(struct overview *o, uint32_t sync_id)
+{
+	const struct catalog *catalog = o->view->catalog;
+	const Synod__Definition__Sync *sync = catalog_sync(catalog, sync_id);
+	const char *first = catalog_name(catalog, sync->connection_ids[0], "");
+
+	if (!sync->is_two_way)
+		return overview_text(
+			o,
+			"synodctl sync resume %s --winner %s  "
+			"# the targets lose their newer rows; to list them: synodctl sync compare %s",
+			SHELL_Q(sync->name), SHELL_Q(first),
+			SHELL_Q(sync->name));
+	return overview_text(
+		o,
+		"synodctl sync resume %s --merge  "
+		"# or --winner %s, or --winner %s; to list the rows: synodctl sync compare %s",
+		SHELL_Q(sync->name), SHELL_Q(first),
+		SHELL_Q(catalog_name(catalog, sync->connection_ids[1], "")),
+		SHELL_Q(sync->name));
+}
+
+static void add_pause(struct overview *o, const char *reason,
+		      Synod__Admin__SyncInfo *out)
+{
+	out->state = command_text("paused");
+	out->problem =
+		overview_text(o, "paused%s%s", reason[0] ? ": " : "", reason);
+	out->awaits_recovery =
+		gap_decision_is_awaited(&o->view->tasks, out->id);
+	out->hint = out->awaits_recovery
+			    ? decision_hint(o, out->id)
+			    : overview_text(o, "synodctl sync resume %s",
+					    SHELL_Q(out->name));
+}
+
 static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 {
 	const char *pause = overview_pause(o, out->id, 0);
 
 	if (pause) {
-		out->state = command_text("paused");
-		out->problem = overview_text(o, "paused%s%s",
-					     pause[0] ? ": " : "", pause);
-		out->hint = overview_text(o, "synodctl sync resume %s",
-					  SHELL_Q(out->name));
+		add_pause(o, pause, out);
 		return;
 	}
 	if (overview_is_halted(o)) {

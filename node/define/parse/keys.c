@@ -20,6 +20,7 @@ static const char *const schemas[] = {"follow", "evolve", "pause", "mirror",
 				      NULL};
 static const char *const schema_drops[] = {"approve", "allow", NULL};
 static const char *const apply_modes[] = {"checked", "replica", NULL};
+static const char *const recoveries[] = {"auto", "ask", NULL};
 static const char *const schema_code[] = {"report", "allow", NULL};
 
 /* The item of a list of plain names. */
@@ -565,6 +566,13 @@ static const struct config_field sync_fields[] = {
 	 .doc = "The limit on the changes that wait in the change log for each target.",
 	 .offset = offsetof(struct define_sync, backlog),
 	 .fields = define_backlog_fields},
+	{.name = "recovery",
+	 .kind = FIELD_WORD,
+	 .doc = "When a source has gone back in time, or two sides have lost their positions: "
+		"whether fixed rules choose the winner (`auto`), or the sync pauses until you do (`ask`).",
+	 .preset = "auto",
+	 KEYED(define_sync, recovery, recovery_key),
+	 .words = recoveries},
 	{.name = "key_index",
 	 .kind = FIELD_BOOL,
 	 .doc = "Keeps the keys of tables that go to a broker or to files in the replicated state, "

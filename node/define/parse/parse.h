@@ -285,6 +285,8 @@ struct define_sync {
 	int apply_mode; /* 1: replica */
 	const struct yaml_node *apply_mode_key;
 	bool has_key_index;
+	int recovery; /* 1: ask */
+	const struct yaml_node *recovery_key;
 	struct define_backlog backlog;
 	int64_t batch_every_ms;
 	const char *batch_window;

@@ -214,6 +214,9 @@ static void compare_settings(struct compare *k,
 			compare_batching_text(k->plan, was->batching),
 			compare_batching_text(k->plan, s->batching));
 	compare_breaker(k, was, s, what);
+	compare_setting(k, what, "recovery",
+			was->asks_recovery ? "ask" : "auto",
+			s->asks_recovery ? "ask" : "auto");
 	compare_setting(k, what, "backlog", compare_backlog_text(k->plan, was),
 			compare_backlog_text(k->plan, s));
 	compare_setting(k, what, "apply_mode",

@@ -191,6 +191,16 @@ bool resolve_add_table(struct compile *c, struct sync_work *w,
 	return true;
 }
 
+static bool resolve_recovery(struct compile *c, const struct define_sync *s)
+{
+	if (s->recovery && c->env->level < LEVEL_RECOVERY)
+		define_report_conflict(
+			c->problems, s->recovery_key,
+			"'recovery: ask' requires all nodes to be upgraded",
+			"finish the upgrade, or remove the setting");
+	return s->recovery;
+}
+
 static void begin_sync(struct compile *c, const struct define_sync *s,
 		       struct sync_work *w)
 {
@@ -222,6 +232,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	out->batching = resolve_batching(c, s);
 	out->reconcile = make_reconcile(c, s, out);
 	resolve_schema_mode(c, s, out);
+	out->asks_recovery = resolve_recovery(c, s);
 	out->keeps_base = resolve_keeps_base(c, s);
 	out->keeps_history = s->keeps_history;
 	resolve_apply_mode(c, s, out);

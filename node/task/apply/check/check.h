@@ -33,7 +33,8 @@ struct apply_setup restored_setup(const struct apply *a);
 uint64_t restored_gap_index(const struct apply *a);
 /* Returns 1 while nothing may be written, or ERR_CLOSED to reopen. */
 int restored_step(struct apply *a, struct err *e);
-/* Returns ERR_CLOSED if the entry reports a new gap. */
+/* Returns ERR_CLOSED if the entry reports a new gap, or if the sync waits for a
+ * decision on one. */
 int restored_check_entry(struct apply *a, const struct task_entry *entry,
 			 struct err *e);
 /* Call it if the log no longer has what the target lacks. Returns true if the

@@ -20,6 +20,7 @@ struct restored {
 	/* The last write that check_unconfirmed() saw, and its next check. */
 	uint64_t unconfirmed;
 	int64_t check_us;
+	bool may_be_winner; /* the sync's decision has yet to be read */
 };
 
 enum {

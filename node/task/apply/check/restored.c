@@ -1,11 +1,14 @@
 /* A target that was restored, or replaced by a standby, gets the changes after
  * its checkpoint again before it is compared with the other sides. Writes that
- * applications have made to the standby meanwhile are kept. */
+ * applications have made to the standby meanwhile are kept. With `recovery:
+ * ask` it gets nothing until an operator has decided which side wins. */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cluster/core/gap_decision.h"
 #include "node/task/apply/check/internal.h"
 #include "node/task/apply/target/target.h"
+#include "node/task/peer_progress.h"
 #include "node/task/reconcile/gap/tail.h"
 #include "proto/codec.h"
 #include "proto/level.h"
@@ -17,6 +20,18 @@ enum { UNCONFIRMED_US = 1000 * 1000 };
 static uint64_t max_of(uint64_t a, uint64_t b)
 {
 	return a > b ? a : b;
+}
+
+static bool asks_operator(const struct apply *a)
+{
+	return apply_sync(a) && apply_sync(a)->asks_recovery;
+}
+
+/* The node stops the task a moment after the pause, which may be too late. */
+static bool awaits_operator(const struct apply *a)
+{
+	return asks_operator(a) &&
+	       peers_await_decision(a->ports, task_sync(a->spec->id));
 }
 
 /* Any crash may lose unflushed writes, so that is not reported, unless the
@@ -66,8 +81,10 @@ void restored_open(struct apply *a, uint64_t applied)
 	o->writer = 0; /* It does not apply to the next server. */
 	o->until_us = 0;
 	o->looked = max_of(a->lost, a->spec->refounded_index);
+	o->may_be_winner = is_older && a->ports->state;
 	if (is_older && o->gap_index < a->lost && a->ports->batch &&
-	    a->spec->connector->apply.local_changes.learn &&
+	    (a->spec->connector->apply.local_changes.learn ||
+	     asks_operator(a)) &&
 	    a->spec->level >= LEVEL_TAIL)
 		o->until_us = apply_now(a) + CAPTURE_REPORT_US;
 }
@@ -141,14 +158,67 @@ static int check_unconfirmed(struct apply *a, struct err *e)
 	return monitor_check_checkpoint(a, e);
 }
 
+struct decision_read {
+	uint32_t sync_id;
+	struct gap_decision decision;
+};
+
+static void read_decision(const struct kv *kv, void *arg)
+{
+	struct decision_read *r = arg;
+
+	r->decision = gap_decision_of(kv, r->sync_id);
+}
+
+/* A restored side that was named as the winner is meant to stay as it is, so it
+ * does not get the changes again that the restore has undone. Returns 1 while
+ * the state lacks the decision. */
+static int skip_undone_changes(struct apply *a, struct err *e)
+{
+	struct decision_read r = {.sync_id = task_sync(a->spec->id)};
+
+	if (!a->check->restored.may_be_winner || a->upto >= a->lost)
+		return 0;
+	a->ports->state(a->ports->ctx, read_decision, &r);
+	if (r.decision.state == GAP_DECISION_WAITING)
+		return 1;
+	a->check->restored.may_be_winner = false;
+	if (r.decision.winner_id != apply_connection(a) ||
+	    r.decision.id < a->lost)
+		return 0;
+	a->upto = a->lost;
+	return err_set(
+		e, ERR_CLOSED,
+		"reconnecting because the restored target was named as the winner; "
+		"no action is needed");
+}
+
+/* A capture that cannot run has had no chance to report the restore. */
+static void extend_deadline(const struct tasks *tasks, void *arg)
+{
+	struct apply *a = arg;
+	const struct task *capture =
+		tasks_find(tasks, task_capture_id(apply_connection(a)));
+
+	if (capture &&
+	    capture->state != SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING)
+		a->check->restored.until_us = apply_now(a) + CAPTURE_REPORT_US;
+}
+
 int restored_step(struct apply *a, struct err *e)
 {
 	const struct task_ports *p = a->ports;
 	struct restored *o = &a->check->restored;
 
+	if (awaits_operator(a))
+		return 1;
+	if (o->until_us && asks_operator(a) && p->tasks)
+		p->tasks(p->ctx, extend_deadline, a);
 	if (!o->until_us || p->now_us(p->ctx) > o->until_us) {
-		const int rc = flush_broker(a, e);
+		int rc = skip_undone_changes(a, e);
 
+		o->until_us = 0;
+		rc = rc ? rc : flush_broker(a, e);
 		return rc ? rc : check_unconfirmed(a, e);
 	}
 	while (o->until_us && o->looked < p->decided(p->ctx))
@@ -200,6 +270,11 @@ bool restored_skip_log(struct apply *a)
 int restored_check_entry(struct apply *a, const struct task_entry *entry,
 			 struct err *e)
 {
+	if (awaits_operator(a))
+		return err_set(
+			e, ERR_CLOSED,
+			"disconnecting because the sync's recovery needs a decision; "
+			"see synodctl status");
 	return entry->is_own_gap && entry->index > a->check->restored.gap_index
 		       ? reopen_after_gap(a, entry->index, e)
 		       : 0;

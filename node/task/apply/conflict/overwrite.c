@@ -24,6 +24,7 @@
 #include "base/digest.h"
 #include "base/endian.h"
 #include "base/map.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/apply/dlq/dlq.h"
@@ -218,6 +219,9 @@ static void read_overlap(const struct kv *kv, void *arg)
 	c->do_gaps_overlap = ledger_do_gaps_overlap(
 		kv, catalog_table(spec->catalog, c->overlap_table_id),
 		apply_connection(c->a), spec->refounded_index);
+	/* A winner that an operator has named can undo deletes too. */
+	c->do_gaps_overlap |= gap_decision_of(kv, task_sync(spec->id)).state ==
+			      GAP_DECISION_SENDING;
 }
 
 /* A resynchronization reports no deletes while another side has a gap too. So

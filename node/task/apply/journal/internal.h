@@ -53,6 +53,9 @@ struct scope {
 	bool has_gap;
 	int64_t resolving_us;
 	bool is_resolving_load;
+	/* An operator has let a rewound source win. Until it is resynchronized,
+	 * any of its changes can replace a row that only this replica has. */
+	bool follows_rewind;
 };
 
 /* Reads the baselines. Those that the state lacks are added to the command. */

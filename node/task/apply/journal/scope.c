@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/endian.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/revision.h"
 #include "node/script/bucket.h"
@@ -322,6 +323,21 @@ static int find_baseline(struct apply *a, size_t place,
 	return 0;
 }
 
+static bool has_source_gap(const struct apply *a)
+{
+	return task_has_gap(a->spec, a->ports, 0,
+			    catalog_bit(apply_sync(a)->connection_ids[0]));
+}
+
+static void read_rewind(const struct kv *kv, void *arg)
+{
+	const struct apply *a = arg;
+
+	a->recorder->scope.follows_rewind =
+		gap_decision_of(kv, apply_sync(a)->id).state !=
+		GAP_DECISION_NONE;
+}
+
 int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 {
 	struct recorder *r = a->recorder;
@@ -329,6 +345,8 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 	r->scope.has_gap |= apply_sync(a)->is_two_way &&
 			    task_has_gap(a->spec, a->ports, 0,
 					 catalog_bit(apply_connection(a)));
+	if (!apply_sync(a)->is_two_way && has_source_gap(a))
+		(void)a->ports->state(a->ports->ctx, read_rewind, a);
 	if (!loses_to_loads(a))
 		return 0;
 	r->scope.retry_us = 0;
@@ -384,9 +402,11 @@ void scope_refresh(struct apply *a)
 {
 	struct scope *s = &a->recorder->scope;
 
-	if ((!s->n_guarded && !s->has_gap) || apply_now(a) < s->refresh_us)
+	if ((!s->n_guarded && !s->has_gap && !s->follows_rewind) ||
+	    apply_now(a) < s->refresh_us)
 		return;
 	s->refresh_us = apply_now(a) + REFRESH_US;
+	s->follows_rewind = s->follows_rewind && has_source_gap(a);
 	if (s->has_gap) {
 		s->has_gap = task_has_gap(a->spec, a->ports, 0,
 					  catalog_bit(apply_connection(a)));
@@ -500,6 +520,8 @@ bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
 	const struct scope_table *t = &s->tables[place];
 	const uint32_t id = a->tables.list[place].table->id;
 
+	if (s->follows_rewind)
+		return true;
 	if (t->is_guarded && (!t->first_bucket || !key.len ||
 			      (t->first_bucket < FLAG_BUCKETS &&
 			       bucket_of_key(key) >= t->first_bucket)))
@@ -668,7 +690,8 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 				       is_planned(kv, v.stale_index)};
 	if (row->table->is_two_way
 		    ? s->is_resolving_load || !scope_covers_row(a, row)
-		    : !is_resync(a, row))
+		    : !is_resync(a, row) &&
+			      (!s->follows_rewind || row->kind == TXN_LOAD))
 		return action;
 	action.cause = REPAIR_CAUSE_RESYNC;
 	action.is_confirmed = false;

@@ -25,6 +25,7 @@ struct reconcile_context {
 	uint32_t *rewound_ids, *resyncing_ids;
 	size_t n_rewound, n_resyncing;
 	int64_t rewound_us, resynced_us;
+	bool is_leaving_rewind; /* The batch being sealed leaves such a gap. */
 
 	/* These are set while the context is attached. */
 	struct capture_handle *handle;

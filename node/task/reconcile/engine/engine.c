@@ -33,10 +33,12 @@ enum {
 	HURRIED_US = 50 * 1000,
 };
 
-/* While the first has work, the others are suspended. */
+/* During a gap, all but the first GAP_CAUSES are suspended. */
+enum { GAP_CAUSES = 2 };
 static const struct reconcile_cause *const causes[] = {
-	&cause_gap,       &cause_stranded, &cause_cascade,     &cause_replica,
-	&cause_repair,    &cause_export,   &cause_verify,      &cause_snapshot,
+	&cause_gap,       &cause_decision, &cause_stranded,
+	&cause_cascade,   &cause_replica,  &cause_repair,
+	&cause_export,    &cause_verify,   &cause_snapshot,
 	&cause_key_index, &cause_backfill, &cause_first_export};
 enum { N_CAUSES = sizeof causes / sizeof causes[0] };
 
@@ -402,6 +404,7 @@ static int step_repair(struct job *j, struct err *e)
 		.keys = j->batch.keys,
 		.n = j->batch.n,
 		.are_lost = do_others_win && job_obeys(j, RECONCILE_WINNER),
+		.are_newest = q->ignores_rewind,
 		.writer = q->writer};
 	const int rc = probe_keys(j, &probe, e);
 
@@ -582,7 +585,8 @@ int engine_step(struct engine *r, struct err *e)
 	int rc = 0;
 
 	for (size_t i = 0; i < N_CAUSES && rc == 0; i++)
-		if (c->spec->level >= causes[i]->level && (i == 0 || !c->gap))
+		if (c->spec->level >= causes[i]->level &&
+		    (i < GAP_CAUSES || !c->gap))
 			rc = run_job(&r->jobs[i], e);
 	return rc;
 }

@@ -67,6 +67,7 @@ struct reconcile_request {
 	bool is_skipped;     /* nothing is compared or repaired */
 	bool ends_gap;       /* as capture_probe.is_last */
 	bool awaits_arrival; /* finished only when the targets have the rows */
+	bool ignores_rewind; /* as capture_probe.are_newest */
 	bool is_uncounted;   /* not in the metric of resynchronized rows */
 	/* From its first key until its last answer, no other job has rows
 	 * looked up. */
@@ -135,8 +136,8 @@ struct reconcile_cause {
 	 * request in progress is dropped without end. */
 	void (*clear)(struct reconcile_job *j);
 };
-extern const struct reconcile_cause cause_gap, cause_replica, cause_cascade,
-	cause_stranded, cause_repair, cause_export, cause_verify,
+extern const struct reconcile_cause cause_gap, cause_decision, cause_replica,
+	cause_cascade, cause_stranded, cause_repair, cause_export, cause_verify,
 	cause_key_index, cause_backfill, cause_snapshot, cause_first_export;
 
 /* -- what a cause sees ----------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include "cluster/core/write_gate.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/missed.h"
+#include "node/task/reconcile/gap/ambiguity.h"
 #include "node/task/reconcile/gap/dead_letter_keys.h"
 #include "node/task/reconcile/gap/deferral.h"
 #include "node/task/reconcile/gap/gap.h"
@@ -39,6 +40,8 @@ struct resync {
 	uint32_t sync_id;
 	connection_set deferred; /* of the last request */
 	struct deferral deferral;
+	struct ambiguity ambiguity;
+	bool is_winner_reported; /* the status says that it waits for one */
 	struct missed missed;
 	struct parked_keys parked;
 	uint64_t state_index; /* up to which the state was known */
@@ -170,12 +173,14 @@ static connection_set targets_to_defer(const struct catalog_table *t,
 	return write_gate_is_closed(t) ? deferred : skipped | deferred;
 }
 
-/* A request that waits for a failing target begins again without it. */
+/* A request that waits for a failing target begins again without it. One whose
+ * sync waits for an operator begins again after the decision. */
 static bool is_gap_valid(struct reconcile_job *j)
 {
 	struct resync *x = j->data;
 
-	return !(deferral_due(&x->deferral, j->context, requested_table(j)) &
+	return !peers_await_decision(j->context->ports, x->sync_id) &&
+	       !(deferral_due(&x->deferral, j->context, requested_table(j)) &
 		 ~j->request.without);
 }
 
@@ -202,6 +207,28 @@ static bool is_state_current(struct reconcile_job *j)
 	return !p->state || x->state_index >= x->missed.index;
 }
 
+/* An operator's decision comes first, and then the rows of its winner. */
+static bool awaits_decision(struct reconcile_job *j,
+			    const struct catalog_table *t)
+{
+	const enum gap_decision_state state =
+		ambiguity_state(j->context, t->sync->id);
+	struct resync *x = j->data;
+	struct err e = {0};
+
+	if (state != GAP_DECISION_WAITING && state != GAP_DECISION_SENDING)
+		return false;
+	x->is_settled &= x->sync_id != t->sync->id;
+	if (state == GAP_DECISION_SENDING && !x->is_winner_reported) {
+		x->is_winner_reported = true;
+		err_set(&e, ERR_GAP,
+			"changes were missed: the winner of sync %s is sending its rows",
+			t->sync->name);
+		context_report(j->context, &e, "synodctl gap list");
+	}
+	return true;
+}
+
 static bool is_gap_ready(struct reconcile_job *j,
 			 const struct reconcile_item *item)
 {
@@ -213,7 +240,7 @@ static bool is_gap_ready(struct reconcile_job *j,
 		deferral_due(&((struct resync *)j->data)->deferral, c, t);
 	const connection_set skipped = peers_skipped(c->ports, t);
 
-	if (!context_is_loaded(c, item->table, 0) ||
+	if (awaits_decision(j, t) || !context_is_loaded(c, item->table, 0) ||
 	    (peers_holding(c->ports, t->table->id) & ~(skipped | deferred)) ||
 	    !defer_targets(j, item->table,
 			   targets_to_defer(t, skipped, deferred)) ||
@@ -291,6 +318,7 @@ static bool begin_gap(struct reconcile_job *j)
 		.leaves_lacking = x->turn.has_followers && !table->is_rewound &&
 				  !q->item.table->table->keeps_deleted,
 		.contested = &x->turn.contested};
+	ambiguity_init(&x->ambiguity, t, q->without);
 	parked_clear(&x->parked);
 	parked_collect(&x->parked, j);
 	return true;
@@ -377,6 +405,17 @@ static bool report_double_gap(struct reconcile_job *j)
 		       "see synodctl conflict list --all");
 }
 
+/* Returns true once no operator has to be asked. A side that has precedence or
+ * an inventory follows the rules of a migration or a takeover instead. */
+static bool is_unambiguous(struct reconcile_job *j)
+{
+	struct resync *x = j->data;
+
+	return j->request.winner == RECONCILE_OTHERS || x->turn.is_first ||
+	       inventory_count(&x->turn.inventory) ||
+	       ambiguity_rule_out(&x->ambiguity, j->context);
+}
+
 /* A row that is missing here may instead be new on a side that also has a gap.
  */
 static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
@@ -385,7 +424,8 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	const struct connector_table *t = j->request.item.table;
 	const struct resync *x = j->data;
 
-	if (batch->n && (!report_untracked(j) || !report_double_gap(j)))
+	if (batch->n && (!is_unambiguous(j) || !report_untracked(j) ||
+			 !report_double_gap(j)))
 		return false;
 	if (batch->are_missing && is_unloaded(c, t))
 		return keep_extra_rows(j, batch);

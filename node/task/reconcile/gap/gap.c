@@ -90,12 +90,25 @@ static bool has_two_way_table(const struct reconcile_context *c)
 	return false;
 }
 
+static bool has_asking_sync(const struct reconcile_context *c)
+{
+	for (size_t i = 0; i < c->host.tables->n; i++)
+		if (catalog_table(c->spec->catalog,
+				  c->host.tables->list[i].table->id)
+			    ->sync->asks_recovery)
+			return true;
+	return false;
+}
+
 /* The source of a copy is right in any case. */
 static const char *who_wins(const struct reconcile_context *c, bool is_rewound)
 {
 	if (!is_rewound)
 		return GAP_GOES_ON
 			"this side wins unless another side has changed the row since";
+	if (has_asking_sync(c))
+		return GAP_GOES_ON
+			"syncs with `recovery: ask` wait for a decision, because this database was restored or replaced";
 	if (has_two_way_table(c))
 		return GAP_GOES_ON
 			"the other sides win, because this database was restored or replaced";
@@ -149,7 +162,9 @@ static int leave_all(struct reconcile_context *c, struct value_buf *to,
 	change_writer_clear(c->host.writer);
 	if (!is_rewound)
 		recover_echoes(c);
+	c->is_leaving_rewind = is_rewound;
 	c->host.reposition(c->host.ctx, to, &(struct bytes){0});
+	c->is_leaving_rewind = false;
 	c->rewound_us = rewound_us;
 	announce_gap_left(c, who_wins(c, is_rewound));
 	return 0;
@@ -220,6 +235,8 @@ static bool may_lack_rows(const struct reconcile_context *c)
 void gap_label_batch(const struct reconcile_context *c,
 		     Synod__Command__Batch *batch)
 {
+	batch->is_rewound =
+		c->is_leaving_rewind && c->spec->level >= LEVEL_RECOVERY;
 	if (may_lack_rows(c) && c->spec->level >= LEVEL_SITES) {
 		batch->restoring_ids = c->rewound_ids;
 		batch->n_restoring_ids = c->n_rewound;

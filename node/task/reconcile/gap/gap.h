@@ -5,6 +5,8 @@
  *   gap.c         Leaves the gap, and tracks the tables that remain.
  *   cause_gap.c   Resynchronizes one table, as a cause of the engine.
  *   turn.c        Orders several sides that resynchronize the same table.
+ *   ambiguity.h   Waits for an operator where the winner is not certain.
+ *   cause_decision.c  Counts the differences for that, and sends the winner.
  *   takeover.c    Resumes a source in a cluster that started from a backup.
  *   completion.c  Tells the ledger that this side has finished a table.
  *   tail.h        Finds the transactions that a promoted standby lacks.
@@ -40,6 +42,9 @@ void gap_label_batch(const struct reconcile_context *c,
 		     Synod__Command__Batch *batch);
 /* Reports the finished tables for which the ledger still waits. */
 void gap_report_completed(struct reconcile_context *c);
+/* Completes the command with the task and the time. It can be lost. */
+void gap_propose_recovery(struct reconcile_context *c,
+			  Synod__Command__Recovery *body);
 
 /* -- several sides of one table -------------------------------------------- */
 /* The caller sets is_peek, and clears both inventories afterward. */
@@ -67,6 +72,10 @@ bool gap_takeover_turn(const struct reconcile_context *c,
 /* Returns true if another side has yet to resynchronize the table too. */
 bool gap_turn_is_shared(const struct reconcile_context *c,
 			const Synod__Definition__Table *t);
+/* Returns true if another side could still be unaware of a gap of its own. */
+bool gap_turn_may_be_unnoticed(const struct reconcile_context *c,
+			       const Synod__Definition__Table *t,
+			       int64_t waited_ms);
 
 enum gap_missing {
 	MISSING_DELETED,

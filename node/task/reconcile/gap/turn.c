@@ -101,23 +101,31 @@ bool gap_turn_is_shared(const struct reconcile_context *c,
 	return any_owes(c, t, ~catalog_bit(context_connection(c)));
 }
 
+bool gap_turn_may_be_unnoticed(const struct reconcile_context *c,
+			       const Synod__Definition__Table *t,
+			       int64_t waited_ms)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const uint32_t id = t->sides[i]->connection_id;
+		const struct connector *k =
+			task_connector(c->spec, c->ports, id);
+
+		if (k && id != context_connection(c) &&
+		    waited_ms < k->capture.gap_unnoticed_ms)
+			return true;
+	}
+	return false;
+}
+
 enum gap_missing gap_turn_missing(const struct reconcile_context *c,
 				  const struct gap_turn *turn,
 				  const Synod__Definition__Table *t,
 				  int64_t waited_ms)
 {
-	const uint32_t id = context_connection(c);
-
 	if (turn->is_first || inventory_count(&turn->inventory))
 		return MISSING_DELETED;
 	if (gap_turn_is_shared(c, t))
 		return MISSING_UNDECIDED;
-	for (size_t i = 0; i < t->n_sides; i++) {
-		const struct connector *k = task_connector(
-			c->spec, c->ports, t->sides[i]->connection_id);
-		if (k && t->sides[i]->connection_id != id &&
-		    waited_ms < k->capture.gap_unnoticed_ms)
-			return MISSING_EARLY;
-	}
-	return MISSING_DELETED;
+	return gap_turn_may_be_unnoticed(c, t, waited_ms) ? MISSING_EARLY
+							  : MISSING_DELETED;
 }
