@@ -10,6 +10,7 @@
 #include "node/config/combine.h"
 #include "node/config/scalar.h"
 #include "node/ctl/draft/draft.h"
+#include "proto/level.h"
 
 /* -- what is in force ------------------------------------------------------ */
 
@@ -299,6 +300,8 @@ static struct config_combine *combine_with(struct draft *d, const char *tables)
 		 ",");
 	put_text(out, d->is_two_way ? " " : " to: ", d->sides[1].name,
 		 d->is_two_way ? "]," : ",");
+	if (d->now.all->level >= LEVEL_RECOVERY)
+		(void)fputs(" recovery: ask,", out);
 	if (d->authority)
 		put_text(out, " initial: { authority: ", d->authority, " },");
 	if (d->is_replica_mode && !tables)

@@ -381,6 +381,8 @@ char *replicate_definition(struct replicate *r)
 		      is_two_way ? "    between: [source, target]\n"
 				 : "    from: source\n    to: target\n",
 		      is_two_way ? "    schema_from: source\n" : "");
+	if (r->can_ask && !r->c->options.is_once)
+		(void)fputs("    recovery: ask\n", out);
 	if (target_schema_mirrors_code(r))
 		(void)fputs("    schema_code: allow\n", out);
 	if (r->is_replica_mode)

@@ -17,6 +17,7 @@
 #include "node/ctl/overview.h"
 #include "node/ctl/replicate/replicate.h"
 #include "node/ctl/stop.h"
+#include "proto/level.h"
 
 enum {
 	POLL_MS = 20,
@@ -288,6 +289,8 @@ static bool is_node_ready(struct replicate *r, uint64_t *last_index)
 			(void)snprintf(r->cluster_id, sizeof r->cluster_id,
 				       "%s", s->cluster_id);
 			r->is_node_shared = !node_pid || s->n_nodes > 1;
+			r->can_ask = !r->is_node_shared ||
+				     o.all->level >= LEVEL_RECOVERY;
 			r->has_sync = overview_sync(&o, REPLICATE_SYNC);
 		}
 	}

@@ -77,6 +77,7 @@ struct replicate {
 	bool has_sync;
 	bool is_replica_mode;  /* the definition gets `apply_mode: replica` */
 	bool is_interrupted;   /* an earlier run has begun the removal */
+	bool can_ask;          /* the cluster knows `recovery: ask` */
 	bool is_node_shared;   /* it has peers, or another process started it */
 	bool is_progress_open; /* the terminal's last line will be redrawn */
 	int64_t progress_due_us;

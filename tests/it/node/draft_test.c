@@ -207,9 +207,10 @@ static void test_what_is_in_force_stays(void **state)
 		0);
 	operator_expect("synod: 1\nsyncs:\n  # Ask Ann.\n  second:  { from: a, "
 			"to: b, tables: [tw*] }\n  a-b:\n");
-	operator_expect("  a-b-2:\n    between: [a, b]\n    tables:\n      - "
-			"table: all\n        conflicts:\n          fields:\n   "
-			"         p.q: { authority: b }\n");
+	operator_expect(
+		"  a-b-2:\n    between: [a, b]\n    recovery: ask\n"
+		"    tables:\n      - table: all\n        conflicts:\n          fields:\n   "
+		"         p.q: { authority: b }\n");
 	apply_seen(f);
 	assert_int_equal(operator_run(f, 0, "config history -n 1"), 0);
 	operator_expect("\t+a-b-2\t");
