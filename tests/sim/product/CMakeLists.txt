@@ -21,6 +21,7 @@ synod_program(synod-sim-product
     migration/writers.c
     reconcile/alarm.c
     reconcile/backup.c
+    reconcile/decision.c
     reconcile/declaration.c
     reconcile/fault.c
     reconcile/modes.c
@@ -97,6 +98,8 @@ sim_test(sim.product_api_veil LABEL unit
   COMMAND synod-sim-product --api --veil --seeds 10)
 sim_test(sim.product_reconcile LABEL unit
   COMMAND synod-sim-product --reconcile --seeds 450 --covered)
+sim_test(sim.product_ask LABEL sim
+  COMMAND synod-sim-product --reconcile --ask --seeds 450 --covered)
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)

@@ -33,6 +33,7 @@ static const char help[] =
 	"--quota: the log and the state are tiny.\n"
 	"--veil: on the way, the state begins to hide the keys of rows.\n"
 	"--reconcile: faults make the sides differ, and they are repaired.\n"
+	"--ask: with --reconcile, an operator decides ambiguous recoveries.\n"
 	"--fault: only those of the seeds that have this fault: none,\n"
 	"  position, restore, standby, unseen, truncate, swap, cluster, "
 	"mixed.\n"
@@ -55,7 +56,7 @@ struct args {
 	uint64_t from, seeds, ceiling_percent;
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_key_hasher;
-	bool reconciles, has_fault;
+	bool reconciles, has_fault, asks;
 	bool has_breaker, speculates, skips, is_graph, has_quotas;
 	uint32_t ingredients; /* of --migrate */
 	enum fault fault;
@@ -94,6 +95,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_BREAKER_COUNTS(COUNT)
 	WORLD_SPECULATION_COUNTS(COUNT)
+	WORLD_ASK_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
@@ -121,6 +123,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->has_breaker = a->has_breaker && !a->reconciles && !a->ingredients;
 	w->speculates = a->speculates;
 	w->skips = a->skips;
+	w->asks = a->asks;
 	w->has_quotas = a->has_quotas;
 	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	if (a->ingredients)
@@ -170,6 +173,9 @@ static bool report_sum(const struct args *a, const struct sum *sum)
 	if (a->skips) {
 		COUNT(skips)
 	}
+	if (a->asks) {
+		WORLD_ASK_COUNTS(COUNT)
+	}
 	if (a->reconciles) {
 		WORLD_RECONCILE_COUNTS(COUNT)
 		WORLD_RARE_COUNTS(COUNT)
@@ -216,6 +222,8 @@ static bool is_covered(const struct counts *c, const struct args *a)
 	}
 	if (a->skips) {
 		COVERED(skips)
+	} else if (a->asks) {
+		WORLD_ASK_COUNTS(COVERED)
 	} else if (a->has_quotas) {
 		WORLD_QUOTA_COUNTS(COVERED)
 	} else if (a->is_graph) {
@@ -318,6 +326,8 @@ static bool parse(int option, struct args *a)
 		return a->is_graph = true;
 	case 'k':
 		return a->skips = true;
+	case 'A':
+		return a->asks = true;
 	case 'q':
 		return a->has_quotas = true;
 	case 'v':
@@ -352,6 +362,7 @@ int main(int argc, char **argv)
 		{"speculate", no_argument, NULL, 'S'},
 		{"graph", no_argument, NULL, 'g'},
 		{"skip", no_argument, NULL, 'k'},
+		{"ask", no_argument, NULL, 'A'},
 		{"quota", no_argument, NULL, 'q'},
 		{"veil", no_argument, NULL, 'v'},
 		{"reconcile", no_argument, NULL, 'R'},

@@ -102,6 +102,8 @@ struct rules_off {
 	X(table_versions) X(purges)
 /* Those of the ingredients `constraints` and `joins`. */
 #define WORLD_MIRROR_COUNTS(X) X(constraints_built) X(tables_joined)
+/* Those of --ask. */
+#define WORLD_ASK_COUNTS(X) X(named_winners) X(merged_sides) X(double_gaps)
 /* Those of --quota. */
 #define WORLD_QUOTA_COUNTS(X) X(tight_logs) X(tight_states) X(paced_loads)
 /* Too rare for --covered. */
@@ -114,6 +116,7 @@ struct counts {
 	WORLD_API_COUNTS(COUNT)
 	WORLD_BREAKER_COUNTS(COUNT)
 	WORLD_SPECULATION_COUNTS(COUNT)
+	WORLD_ASK_COUNTS(COUNT)
 	COUNT(skips)
 	COUNT(forwarded)
 	WORLD_RECONCILE_COUNTS(COUNT)
@@ -275,6 +278,7 @@ struct world {
 	bool has_breaker; /* breaker.h */
 	bool skips;       /* bidirectional sides reach the backlog limit */
 	bool has_quotas;  /* quota.h */
+	bool asks;        /* reconcile/decision.h */
 	bool speculates;  /* speculation.h */
 	struct breaker_events breakers[SYNC_BANK + 1];
 	struct api *api;

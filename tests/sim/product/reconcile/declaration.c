@@ -49,6 +49,7 @@ static void declare_family(struct world *w, struct declare *a,
 	if (s->promise != PROMISE_PLANNED)
 		sync->reconcile->repair =
 			SYNOD__DEFINITION__RECONCILE__REPAIR__AUTO;
+	sync->asks_recovery = w->asks;
 	if (s->promise == PROMISE_SWITCHED)
 		modes_declare(w, sync);
 	if (is_two_way)

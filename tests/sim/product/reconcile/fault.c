@@ -91,6 +91,10 @@ int64_t fault_inject(struct world *w, enum fault fault)
 	switch (fault) {
 	case FAULT_POSITION:
 		lose_position(s, w->now_us + down_us);
+		if (w->asks && world_chance(w, 0.6))
+			lose_position(
+				&sc->servers[s->id % sc->n_servers + 1],
+				w->now_us + rng_range(&w->rng, 1, 8 * down_us));
 		break;
 	case FAULT_RESTORE:
 	case FAULT_STANDBY:

@@ -137,6 +137,7 @@ static void note_overwritten(const struct server *s, uint32_t table_id,
 void oracle_applied(const struct server *s, const struct transaction *t,
 		    const struct apply_group *g)
 {
+	decision_applied(s, g);
 	for (uint32_t id = 1; id <= WORLD_TABLES; id++) {
 		for (uint32_t key = 1; key <= SERVER_KEYS; key++) {
 			const struct tuple *was = &s->now.rows[id][key];
@@ -203,7 +204,8 @@ static void check_healed(struct world *w, uint32_t server_id,
 	const uint32_t key = server_key_number(c->key);
 
 	if (!scenario_is_two_way(c->table_id) ||
-	    w->scenario->servers[server_id].has_had_gap)
+	    w->scenario->servers[server_id].has_had_gap ||
+	    (w->scenario->decisions.winners & catalog_bit(server_id)))
 		return;
 	if (w->scenario->oracle.was_refused[c->table_id][key])
 		excuse_use(w, EXCUSE_REJECTED_ROW_RESENT, c->table_id, key);

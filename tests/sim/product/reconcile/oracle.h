@@ -7,7 +7,8 @@
  *   revived a row that a user deleted from a two-way table exists only if the
  *           journal says that it came back;
  *   alarm   no verification reports a row without a cause (alarm.h);
- *   overruled  only a side that had a gap imposes its rows on the others;
+ *   overruled  only a side that had a gap, or that an operator has named,
+ *           imposes its rows on the others;
  *   order   a resynchronization deletes children before their parents.
  *
  * The journal must also have the rows that users wrote on a replica. Restoring

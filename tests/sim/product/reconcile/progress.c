@@ -80,6 +80,8 @@ const char *progress_pending(struct world *w)
 	const char *what = NULL;
 
 	ledger_figures(&m->kv, &figures);
+	if (w->asks && tasks->n_pauses)
+		return "a sync is paused";
 	if (figures.n_letters)
 		return "a dead letter is left";
 	if (figures.n_conflicts_open)
@@ -178,6 +180,7 @@ void progress_resolve(struct world *w)
 	struct ledger_figures figures;
 	struct ledger_conflict c;
 
+	decision_make(w);
 	ledger_figures(kv, &figures);
 	for (uint64_t id = 1;
 	     figures.n_conflicts_open && ledger_next_conflict(kv, id, &c);

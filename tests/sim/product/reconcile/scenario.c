@@ -40,6 +40,7 @@ void scenario_decided(struct member *m, uint64_t index)
 		trace_entry(m, index);
 	oracle_decided(m, index);
 	cutover_decided(m, index);
+	decision_decided(m, index);
 	promise_decided(m->w, index);
 	if (m->w->scenario->promise == PROMISE_SWITCHED)
 		modes_decided(m, index);
@@ -132,6 +133,8 @@ static void run_users(struct world *w, int64_t min_ms, int64_t max_ms)
 
 		scenario_pass_time(w, pause_us);
 		users_write(w);
+		if (w->asks && world_chance(w, 0.2))
+			decision_make(w);
 		if (s->has_outages &&
 		    world_chance(w, 0.4 * (double)pause_us / SECOND_US))
 			cause_outage(w);

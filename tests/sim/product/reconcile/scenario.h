@@ -6,6 +6,7 @@
 #define TESTS_SIM_PRODUCT_RECONCILE_SCENARIO_H
 
 #include "tests/sim/product/reconcile/alarm.h"
+#include "tests/sim/product/reconcile/decision.h"
 #include "tests/sim/product/reconcile/flags.h"
 #include "tests/sim/product/reconcile/modes.h"
 #include "tests/sim/product/reconcile/oracle.h"
@@ -54,6 +55,7 @@ struct scenario {
 	struct oracle oracle;
 	struct alarm_row alarms[WORLD_TABLES + 1][SERVER_KEYS + 1];
 	struct cutover cutover;
+	struct decision_watch decisions;
 	struct modes modes;
 	/* Of each row: the last incremental snapshot that has sent it. */
 	uint64_t snapshot_ids[WORLD_TABLES + 1][SERVER_KEYS + 1];

@@ -1,0 +1,342 @@
+"""`recovery: ask`: a recovery without a certain winner waits for an operator."""
+
+import json
+import shutil
+import subprocess
+
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from harness.replicate import ReplicateStory, url
+from lost_position_test import drop_slot, drop_triggers, purge_binlog
+
+SCHEMA = """CREATE TABLE t (id int PRIMARY KEY, v varchar(20));
+CREATE TABLE child (id int PRIMARY KEY, t_id int, FOREIGN KEY (t_id) REFERENCES t (id))"""
+ORIGINAL = "1 old, 2 old, 3 old, 4 old | 1>1, 2>2"
+
+
+def rows(side):
+    return " | ".join(
+        ", ".join(glue.join(row) for row in side.sql(f"SELECT * FROM {table} ORDER BY id"))
+        for table, glue in (("t", " "), ("child", ">")))
+
+
+def lose_position(side):
+    {"postgresql": drop_slot, "mariadb": purge_binlog,
+     "sqlite": drop_triggers}[side.options()["type"]](side)
+
+
+class Backup:
+    """A physical copy of a side, without replication slots."""
+
+    def __init__(self, story, side):
+        self.side, self.path = side, story.dir / "backup"
+        if isinstance(side, Sqlite):
+            side.sql(f"VACUUM INTO '{self.path}'")
+            return
+        self.stop()
+        subprocess.run(["cp", "-a", side.server.home, self.path], check=True)
+        for slot in self.path.glob("**/pg_replslot/*"):
+            shutil.rmtree(slot)
+        side.server.start()
+        if side.server.TYPE == "postgresql":
+            side.sql("SELECT pg_switch_wal()")  # The restored server must not catch up.
+
+    def stop(self):
+        self.side.disconnect()
+        self.side.server.admin.disconnect()
+        self.side.server.crash()
+
+    def restore(self):
+        if isinstance(self.side, Sqlite):
+            self.side.disconnect()
+            subprocess.run(self.side.client, input=f".restore {self.path}", text=True, check=True)
+            return
+        if self.side.server.TYPE == "mariadb":  # Its start time must identify the process.
+            wait_until(lambda: int(self.side.sql("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1)
+        self.stop()
+        shutil.rmtree(self.side.server.home)
+        self.path.rename(self.side.server.home)
+        self.side.server.start()
+
+
+class RecoveryStory(Story):
+    def database(self, kind, name):
+        side = Sqlite(self, name) if kind is Sqlite else kind(self).database(name)
+        side.sql(SCHEMA)
+        return side
+
+    def begin(self, kinds, direction="between: [a, b]", size=1):
+        self.a, self.b = self.database(kinds[0], "a"), self.database(kinds[1], "b")
+        self.a.sql("INSERT INTO t VALUES (1, 'old'), (2, 'old'), (3, 'old'), (4, 'old');"
+                   "INSERT INTO child VALUES (1, 1), (2, 2)")
+        self.cluster = Cluster(self, size)
+        self.cluster.apply(f"""synod: 1
+connections: {{ a: {self.a.connection()}, b: {self.b.connection()} }}
+syncs:
+  s: {{ {direction}, tables: [t, child], recovery: ask }}
+""")
+        self.expect(ORIGINAL)
+
+    def expect(self, expected):
+        for side in self.a, self.b:
+            self.wait_equal(lambda side=side: rows(side), expected, side.name)
+
+    def wait_for(self, text, *command):
+        def find():
+            output = " ".join(self.cluster.run(*command, "-o", "table").stdout.split())
+            self.assertIn(text, output)
+            return output
+        return wait_until(find, text)
+
+    def wait_for_events(self, name, n):
+        wait_until(lambda: self.cluster.run("events", "-n", "999").stdout.count(name) >= n, name)
+
+    def stop_cluster(self):
+        for name in self.cluster.names:
+            self.cluster.kill(name)
+
+    def start_cluster(self):
+        for name in self.cluster.names:
+            self.cluster.start(name)
+        self.cluster.wait_ready()
+
+    def kill_leader(self):
+        nodes = self.cluster.run("node", "list", "-o", "tsv").stdout.splitlines()
+        self.cluster.restart(next(line.split()[0] for line in nodes if "\tleader" in line))
+
+    def refuse(self, text, *flags):
+        done = self.cluster.run("sync", "resume", "s", *flags)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(text, done.stderr)
+
+    def decide(self, choice, n_gaps):
+        """The decision is all that survives the next moment."""
+        self.cluster.ctl("sync", "resume", "s",
+                         *(["--merge"] if choice == "merge" else ["--winner", choice]))
+        self.kill_leader()
+        self.wait_for_events("gap_healed", n_gaps)
+
+    def assert_journaled(self, *values):
+        wait_until(lambda: all(f'"{value}"' in self.cluster.run("conflict", "export").stdout
+                               for value in values), f"{values} in the journal")
+
+    def assert_replicates(self, *sources):
+        for i, side in enumerate(sources):
+            side.sql(f"INSERT INTO t VALUES ({90 + i}, 'next')")
+        for side in self.a, self.b:
+            self.wait_equal(lambda side=side: side.value("SELECT count(*) FROM t WHERE id >= 90"),
+                            str(len(sources)), side.name)
+        self.assertEqual(rows(self.a), rows(self.b))
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+
+class RestoredSource(RecoveryStory):
+    NEWER = "1 newer, 3 old, 4 old, 5 newer, 6 newer | 1>1, 3>5"
+
+    def restore(self, kinds, size=1):
+        self.begin(kinds, "from: a, to: b", size)
+        backup = Backup(self, self.a)
+        self.a.sql("UPDATE t SET v = 'newer' WHERE id = 1; DELETE FROM child WHERE id = 2;"
+                   "DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (5, 'newer'), (6, 'newer');"
+                   "INSERT INTO child VALUES (3, 5)")
+        self.expect(self.NEWER)
+        backup.restore()
+        status = self.wait_for(
+            "a has gone back in time; 6 rows differ (3 missing in a, 2 only there, 1 changed)",
+            "status")
+        self.assertIn("synodctl sync resume s --winner a", status)
+        self.assertNotIn("resynchronizing", status)
+
+    def check(self, kinds, size=1):
+        self.restore(kinds, size)
+        self.a.sql("INSERT INTO t VALUES (5, 'reused')")
+        self.wait_for("reused", "log", "rows")
+        self.kill_leader()
+        self.stop_cluster()
+        self.start_cluster()
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        for flags in [], ["--merge"], ["--winner", "b"]:
+            self.refuse("copy the rows that you need back", *flags)
+        self.wait_for("6 rows differ", "status")
+        compared = json.loads(self.cluster.run("sync", "compare", "s", "-o", "json").stdout)
+        self.assertIn("id=6", str(compared))
+        self.assertEqual(rows(self.b), self.NEWER)
+
+        self.a.sql("INSERT INTO t VALUES (6, 'newer')")  # The operator saves one row.
+        self.decide("a", 1)
+        self.expect("1 old, 2 old, 3 old, 4 old, 5 reused, 6 newer | 1>1, 2>2")
+        self.assert_replicates(self.a)
+        self.refuse("is not waiting", "--winner", "a")
+        entries = self.cluster.run("reconcile", "journal", "-o", "name").stdout.split()
+        journal = "".join(self.cluster.run("reconcile", "journal", entry, "-o", "tsv").stdout
+                          for entry in entries)
+        self.assertRegex(journal, r"id=1\t.*newer")
+        self.assertRegex(journal, r"id=5\t.*newer")
+
+    def test_postgres_with_three_nodes(self):
+        self.check((Postgres, Mariadb), size=3)
+
+    def test_mariadb(self):
+        self.check((Mariadb, Postgres))
+
+    def test_another_sync_of_the_source_recovers_by_itself(self):
+        a, b, c = (self.database(Sqlite, name) for name in "abc")
+        a.sql("INSERT INTO t VALUES (1, 'old')")
+        self.cluster = Cluster(self)
+        self.cluster.apply(f"""synod: 1
+connections: {{ a: {a.connection()}, b: {b.connection()}, c: {c.connection()} }}
+syncs:
+  s: {{ from: a, to: b, tables: [t], recovery: ask }}
+  automatic: {{ from: a, to: c, tables: [t] }}
+""")
+        self.wait_equal(lambda: rows(b) + rows(c), "1 old | " * 2)
+        backup = Backup(self, a)
+        a.sql("UPDATE t SET v = 'newer'")
+        self.wait_equal(lambda: rows(b) + rows(c), "1 newer | " * 2)
+        self.stop_cluster()
+        backup.restore()
+        self.start_cluster()
+        self.wait_for("1 row differs", "status")
+        self.wait_equal(lambda: rows(c), "1 old | ")
+        self.assertEqual(rows(b), "1 newer | ")
+
+
+class RestoredSide(RecoveryStory):
+    """Both sides write after a's backup, and again while the sync waits."""
+
+    NEWER = "1 by a, 3 by b, 5 new at a, 6 new at b | 1>1, 3>6"
+    QUEUED = "7 queued, 8 queued"
+
+    def check(self, kinds, choice):
+        self.begin(kinds)
+        backup = Backup(self, self.a)
+        self.a.sql("UPDATE t SET v = 'by a' WHERE id = 1; DELETE FROM t WHERE id = 4;"
+                   "INSERT INTO t VALUES (5, 'new at a')")
+        self.b.sql("UPDATE t SET v = 'by b' WHERE id = 3; DELETE FROM child WHERE id = 2;"
+                   "DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (6, 'new at b');"
+                   "INSERT INTO child VALUES (3, 6)")
+        self.expect(self.NEWER)
+        self.cluster.ctl("reconcile", "run", "s")  # It waits for the echoes.
+        self.stop_cluster()
+        backup.restore()
+        self.start_cluster()
+        status = self.wait_for(
+            "a has gone back in time; 8 rows differ (3 missing in a, 3 only there, 2 changed)",
+            "status")
+        self.assertIn("synodctl sync resume s --merge # or --winner a, or --winner b", status)
+        self.a.sql("INSERT INTO t VALUES (7, 'queued')")
+        self.b.sql("INSERT INTO t VALUES (8, 'queued')")
+        self.kill_leader()
+        self.refuse("specify either --winner CONNECTION or --merge")
+        self.assertEqual(rows(self.a), ORIGINAL.replace(" |", ", 7 queued |"))
+        self.assertEqual(rows(self.b), self.NEWER.replace(" |", ", 8 queued |"))
+
+        self.decide(choice, 1)
+        expected = {"a": ORIGINAL, "b": self.NEWER,
+                    "merge": self.NEWER.replace("5 new", "4 old, 5 new")}[choice]
+        self.expect(expected.replace(" |", f", {self.QUEUED} |"))
+        self.assert_journaled(*(["by a", "by b", "new at a", "new at b"] if choice == "a"
+                                else ["old"]))
+        self.assert_replicates(self.a, self.b)
+
+    def test_short_restored_sqlite_wins(self):
+        self.check((Sqlite, Sqlite), "a")
+
+    def test_restored_postgres_wins(self):
+        self.check((Postgres, Mariadb), "a")
+
+    def test_restored_postgres_loses(self):
+        self.check((Postgres, Mariadb), "b")
+
+    def test_restored_postgres_is_merged(self):
+        self.check((Postgres, Mariadb), "merge")
+
+    def test_restored_mariadb_wins(self):
+        self.check((Mariadb, Postgres), "a")
+
+    def test_restored_mariadb_loses(self):
+        self.check((Mariadb, Postgres), "b")
+
+
+class LostPositions(RecoveryStory):
+    AT_A = "1 by a, 2 old, 3 by a, 5 new at a | 1>1, 2>2, 3>5"
+    AT_B = "1 old, 3 by b, 4 old, 6 new at b | 1>1, 4>6"
+
+    def write_in_gap(self, side):
+        if isinstance(side, Sqlite):
+            lose_position(side)
+        side.sql(f"UPDATE t SET v = 'by {side.name}' WHERE id = 3;" + (
+            "UPDATE t SET v = 'by a' WHERE id = 1; DELETE FROM t WHERE id = 4;"
+            "INSERT INTO t VALUES (5, 'new at a'); INSERT INTO child VALUES (3, 5)"
+            if side is self.a else
+            "DELETE FROM child WHERE id = 2; DELETE FROM t WHERE id = 2;"
+            "INSERT INTO t VALUES (6, 'new at b'); INSERT INTO child VALUES (4, 6)"))
+        if not isinstance(side, Sqlite):
+            lose_position(side)
+
+    def lose_both(self, kinds, size=1):
+        self.begin(kinds, size=size)
+        self.stop_cluster()
+        self.write_in_gap(self.a)
+        self.write_in_gap(self.b)
+        self.start_cluster()
+        self.assertIn("has uncaptured writes", self.wait_for("9 rows differ", "status"))
+        self.kill_leader()
+        self.wait_for("9 rows differ", "status")
+        self.assertEqual((rows(self.a), rows(self.b)), (self.AT_A, self.AT_B))
+
+    def check_winner(self, kinds, winner, size=1):
+        self.lose_both(kinds, size)
+        self.decide(winner, 2)
+        self.expect(self.AT_A if winner == "a" else self.AT_B)
+        loser = "b" if winner == "a" else "a"
+        self.assert_journaled(f"by {loser}", f"new at {loser}")
+        self.assert_replicates(self.a, self.b)
+        wait_until(lambda: self.cluster.run("status", "--exit-code").returncode == 0, "health")
+
+    def test_short_second_side_wins(self):
+        self.check_winner((Sqlite, Sqlite), "b")
+
+    def test_postgres_wins_with_three_nodes(self):
+        self.check_winner((Postgres, Mariadb), "a", size=3)
+
+    def test_mariadb_wins_and_a_plain_lost_slot_does_not_wait(self):
+        self.check_winner((Postgres, Mariadb), "b")
+        self.stop_cluster()
+        self.a.sql("DELETE FROM t WHERE id >= 90; UPDATE t SET v = 'in the gap' WHERE id = 3")
+        lose_position(self.a)
+        self.start_cluster()
+        self.expect(self.AT_B.replace("by b", "in the gap"))
+        self.wait_for_events("gap_healed", 3)
+        self.assertEqual(self.cluster.run("events", "-n", "999").stdout.count("sync_paused"), 1)
+
+    def test_a_merge_keeps_the_rows_of_both_sides(self):
+        self.lose_both((Postgres, Mariadb))
+        self.decide("merge", 2)
+        wait_until(lambda: rows(self.a) == rows(self.b), "equal sides")
+        self.assertRegex(rows(self.a), "5 new at a, 6 new at b .*3>5, 4>6")
+        self.assert_journaled("by a", "by b")
+        self.assert_replicates(self.a, self.b)
+
+
+class Generated(ReplicateStory):
+    def test_replicate_asks(self):
+        source, target = Sqlite(self, "source"), Sqlite(self, "target")
+        source.sql("CREATE TABLE t (id int PRIMARY KEY)")
+        self.start(url(source), url(target))
+        socket = self.data_directories()[0] / "admin.sock"
+        self.assertIn("recovery: ask",
+                      self.ctl("config", "export", "--endpoint", f"ipc://{socket}").stdout)
+
+    def test_config_new_asks(self):
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for side in a, b:
+            side.sql("CREATE TABLE t (id int PRIMARY KEY)")
+        cluster = Cluster(self)
+        cluster.apply(f"synod: 1\nconnections: {{ a: {a.connection()}, b: {b.connection()} }}\n",
+                      wait=False)
+        done = cluster.run("config", "new", "--from", "a", "--to", "b", "t")
+        self.assertIn("recovery: ask", done.stdout, done.stderr)
+
+
+if __name__ == "__main__":
+    main()
