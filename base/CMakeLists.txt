@@ -1,7 +1,7 @@
 synod_module(synod_base
   SOURCES
     advice.c arena.c base64.c bytes.c check.c circuit.c clock.c digest.c err.c
-    budget.c cgroup.c cpus.c csv_input.c digest_set.c fault.c fingerprint.c secret_file.c
+    budget.c cgroup.c cpus.c csv_input.c digest_entry.c digest_set.c fault.c fingerprint.c secret_file.c
     histogram.c kv.c log.c log_json.c log_quote.c log_recent.c mailbox.c map.c
     metrics.c metrics_expose.c phrase.c progress.c rng.c shell.c siphash.c
     dynlib.c subprocess.c thread.c wakeup.c

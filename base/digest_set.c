@@ -32,6 +32,19 @@ static uint64_t *find_slot(const struct digest_set *s, uint64_t digest)
 	return &s->slots[at];
 }
 
+void digest_set_make_room(struct digest_set *s)
+{
+	struct digest_set old = *s;
+
+	if (s->n < s->n_max)
+		return;
+	digest_set_init(s, 2 * old.n_max + 1);
+	for (size_t i = 0; i <= old.mask; i++)
+		if (old.slots[i])
+			digest_set_add(s, old.slots[i]);
+	digest_set_free(&old);
+}
+
 void digest_set_add(struct digest_set *s, uint64_t digest)
 {
 	uint64_t *slot = find_slot(s, digest);

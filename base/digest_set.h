@@ -15,6 +15,8 @@ struct digest_set {
 
 void digest_set_init(struct digest_set *s, size_t n_max);
 void digest_set_free(struct digest_set *s);
+/* Raises n_max if the set is full, for a caller that cannot know the number. */
+void digest_set_make_room(struct digest_set *s);
 void digest_set_add(struct digest_set *s, uint64_t digest);
 bool digest_set_has(const struct digest_set *s, uint64_t digest);
 

@@ -3,6 +3,7 @@
 #ifndef NODE_TASK_APPLY_CONTEXT_ROW_H
 #define NODE_TASK_APPLY_CONTEXT_ROW_H
 
+#include "base/digest_entry.h"
 #include "cluster/core/outcome.h"
 #include "node/task/task.h"
 
@@ -77,17 +78,5 @@ static inline uint32_t apply_row_log_ordinal(const struct apply_row *row)
 {
 	return row->held_index ? row->held_ordinal : row->ordinal;
 }
-
-/* An element of an index that finds rows by apply_row_digest(). */
-struct digest_entry {
-	uint64_t digest;
-	size_t row;
-};
-
-/* Sorts by digest, and then by row. */
-void digest_entries_sort(struct digest_entry *list, size_t n);
-/* Returns the first element whose digest is not smaller, or n. */
-size_t digest_entries_find(const struct digest_entry *list, size_t n,
-			   uint64_t digest);
 
 #endif
