@@ -79,9 +79,9 @@ struct connector_read {
 	 * has a session of its own. */
 	int (*turn)(struct reader_handle *h,
 		    const struct connector_table *table, struct err *e);
-	/* A reader of another table on the session of h, for `find` only. It
-	 * is closed before h, and interrupted with it. A connector supports
-	 * Side.references if it has this and apply.sql.open_reader. */
+	/* A reader of another table on the session of h, for `find` and
+	 * `find_by` only. It is closed before h, and interrupted with it.
+	 * Side.references needs this and apply.sql.open_reader. */
 	int (*open_beside)(struct reader_handle *h,
 			   const struct connector_table *table,
 			   struct reader_handle **out, struct err *e);

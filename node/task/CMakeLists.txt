@@ -24,7 +24,7 @@ synod_module(synod_task
     apply/apply.c
     apply/dry_run.c
     apply/journal/census.c
-    apply/journal/collect.c
+    apply/journal/collector.c
     apply/journal/recorder.c
     apply/journal/scope.c
     apply/journal/survey.c
@@ -40,7 +40,6 @@ synod_module(synod_task
     apply/check/sample.c
     apply/check/key_ranges.c
     apply/check/suspicion.c
-    apply/conflict/cascade.c
     apply/conflict/commit_barrier.c
     apply/conflict/conflict.c
     apply/conflict/echo.c
@@ -121,6 +120,10 @@ synod_module(synod_task
     capture/form.c
     capture/lane.c
     capture/full.c
+    cascade/cascade_graph.c
+    cascade/cascade_read.c
+    cascade/cascade_walk.c
+    cascade/reader_cache.c
     reconcile/compare/canonical.c
     reconcile/compare/compare.c
     reconcile/compare/compare_confirm.c

@@ -68,11 +68,16 @@ static void add_listed_key(void *ctx, const char *child, const char *parent,
 					: FOREIGN_KEY_NO_ACTION};
 }
 
+struct apply_referrers table_keys_sink(struct foreign_keys *out)
+{
+	return (struct apply_referrers){out, add_listed_key};
+}
+
 int table_keys_list(const struct task_spec *spec, struct apply_handle *target,
 		    struct foreign_keys *out, struct err *e)
 {
 	const struct connector_apply *apply = &spec->connector->apply;
-	const struct apply_referrers sink = {out, add_listed_key};
+	const struct apply_referrers sink = table_keys_sink(out);
 
 	return apply->references.list_foreign_keys
 		       ? apply->references.list_foreign_keys(target, &sink, e)

@@ -32,5 +32,7 @@ int table_keys_read(const struct table_keys_request *request,
  * names are set, and on_delete, where CASCADE stands for any action. */
 int table_keys_list(const struct task_spec *spec, struct apply_handle *target,
 		    struct foreign_keys *out, struct err *e);
+/* Returns a sink that adds to `out` in the same way, for another session. */
+struct apply_referrers table_keys_sink(struct foreign_keys *out);
 
 #endif

@@ -9,7 +9,7 @@
 #include "cluster/core/write_gate.h"
 #include "node/admin/admin.h"
 #include "node/define/common/plan_line.h"
-#include "node/diff/dependents.h"
+#include "node/diff/cascade_count.h"
 #include "node/diff/impact.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -36,7 +36,7 @@ struct overwrites {
 struct target_total {
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Connection *connection;
-	struct dependents *dependents;
+	struct cascade_count *dependents;
 	bool is_journaled, is_unbounded, keeps_extra;
 	uint64_t bytes;
 };
@@ -182,7 +182,7 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 	if (is_resolved_by_rules(r) && !found.is_compared)
 		return;
 	if (rc == 0 && !is_resolved_by_rules(r))
-		dependents_add(total->dependents, r, &found);
+		cascade_count_add(total->dependents, r, &found);
 	if (rc == 0 && !found.is_partial &&
 	    found.n_overwritten + found.n_deleted == 0)
 		return;
@@ -253,7 +253,7 @@ static void report_api_table(struct overwrites *o,
 
 /* -- one target ------------------------------------------------------------ */
 static void report_dependent(struct overwrites *o, struct target_total *total,
-			     const struct dependent_count *c)
+			     const struct cascade_total *c)
 {
 	const uint64_t n = c->n_deleted + c->n_changed;
 	const struct line_counts counts = {.sync = total->sync->name,
@@ -288,16 +288,16 @@ static void report_dependent(struct overwrites *o, struct target_total *total,
 static void report_dependents(struct overwrites *o, struct target_total *total)
 {
 	const int64_t begun_us = thread_now_us();
-	const struct dependent_count *c;
+	const struct cascade_total *c;
 	struct err e = {0};
 
-	if (dependents_count(total->dependents, o->dependents_us, &e))
+	if (cascade_count_run(total->dependents, o->dependents_us, &e))
 		line_add(
 			o->plan, LINE_WARNING, of_sync(total->sync->name),
 			"the counts omit what the foreign keys of %s delete or change: %s",
 			total->connection->name, SCRUB(o->after, &e));
 	o->dependents_us -= thread_now_us() - begun_us;
-	for (size_t at = 0; (c = dependents_next(total->dependents, &at));)
+	for (size_t at = 0; (c = cascade_count_next(total->dependents, &at));)
 		report_dependent(o, total, c);
 }
 
@@ -388,13 +388,13 @@ static void report_sync(struct overwrites *o,
 			o->admin,
 			catalog_connection(o->after, sync->connection_ids[i]),
 			o->cluster);
-		struct target_total total = {.sync = sync,
-					     .connection = target.connection,
-					     .dependents =
-						     dependents_new(&target)};
+		struct target_total total = {
+			.sync = sync,
+			.connection = target.connection,
+			.dependents = cascade_count_new(&target)};
 
 		report_target(o, &total);
-		dependents_free(total.dependents);
+		cascade_count_free(total.dependents);
 	}
 }
 

@@ -51,8 +51,9 @@ static void close_stages(struct apply *a)
 {
 	struct apply_handle *h = target_detach(a);
 
-	/* The recorder's reader may use the session, so it is closed first. */
+	/* Readers may use the session, so they are closed first. */
 	recorder_close(a);
+	conflict_stage_close(a);
 	target_stage_close(a, h);
 	refill_stage_close(a);
 	read_stage_close(a);

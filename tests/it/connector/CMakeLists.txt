@@ -28,6 +28,14 @@ endforeach()
 synod_test(connector.sqlite LABELS unit
   NEEDS test_suite synod_sqlite_rig)
 
+# The cascade walk, compared with what each database then does.
+foreach(kind postgres mysql)
+  synod_test(cascade.${kind} LABELS it SOURCES cascade_test.c
+    NEEDS synod_task synod_${kind}_rig)
+endforeach()
+synod_test(cascade.sqlite LABELS unit SOURCES cascade_test.c
+  NEEDS synod_task synod_sqlite_rig)
+
 # Other versions: all of it by night, and in `full` what reads their streams.
 foreach(version 13 14 16 17 18)
   synod_test_postgres(connector.postgres${version}_nightly

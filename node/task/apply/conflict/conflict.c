@@ -11,13 +11,17 @@ void conflict_stage_new(struct apply *a)
 	a->conflict = mem_zero(1, sizeof *a->conflict);
 }
 
+void conflict_stage_close(struct apply *a)
+{
+	overwrite_close_indirect(a);
+}
+
 void conflict_stage_free(struct apply *a)
 {
 	struct conflict_stage *s = a->conflict;
 
 	echo_free(&s->echo);
 	overwrite_free(&s->overwrite);
-	free(s->overwrite.cascades.keys);
 	map_free(s->overwrite.replayed);
 	free(s->omits);
 	free(s);

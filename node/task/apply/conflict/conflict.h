@@ -20,6 +20,8 @@
 #include "node/task/apply/context/context.h"
 
 void conflict_stage_new(struct apply *a);
+/* Closes its readers. Call it before the target is closed. */
+void conflict_stage_close(struct apply *a);
 void conflict_stage_free(struct apply *a);
 /* Excludes the rows of which the log has a newer change from the target. */
 void conflict_omit_known(struct apply *a);

@@ -17,14 +17,6 @@ struct omit {
 	uint64_t newer_index, next_index;
 };
 
-/* The target's foreign keys that delete rows. */
-struct cascades {
-	struct row_deps_key *keys;
-	size_t n;
-	uint64_t announced; /* they were read at this opening of the target */
-	int64_t expires_us;
-};
-
 struct overwrite {
 	uint64_t announced; /* the entry at which the target was opened */
 	uint64_t opened_at; /* an echo beyond it shows that the capture works */
@@ -44,7 +36,9 @@ struct overwrite {
 	uint64_t truncate_index; /* the last TRUNCATE that waited for an echo */
 	int64_t truncate_us;     /* the end of that wait */
 	bool has_read_rows;      /* the last check covered all tables */
-	struct cascades cascades;
+	struct indirect *indirect; /* overwrite_indirect.c; may be NULL */
+	/* The rows and bytes that it has reported for the transaction. */
+	size_t n_indirect, indirect_bytes;
 	/* Rows that a replay has written, with their next change; or NULL. */
 	struct map *replayed;
 	/* Hash buckets of columns in which no backfill is running. */
@@ -90,6 +84,9 @@ void echo_free(struct apply_echo *echo);
 bool echo_catch_up(struct apply *a);
 /* Forgets what was checked and reported for the current transaction. */
 void overwrite_free(struct overwrite *o);
+/* Ends the search for rows that a TRUNCATE or a cascade removes, and forgets
+ * the foreign keys. */
+void overwrite_close_indirect(struct apply *a);
 
 /* These are the parts of conflict_omit_known() and conflict_retry(). */
 void stale_read_exclude(struct apply *a);

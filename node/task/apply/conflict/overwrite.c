@@ -51,6 +51,7 @@ void overwrite_free(struct overwrite *o)
 	map_free(o->reported);
 	o->written = o->suspects = o->reported = NULL;
 	o->n_rounds = 0;
+	o->n_indirect = o->indirect_bytes = 0;
 }
 
 /* -- which tables ---------------------------------------------------------- */
@@ -661,10 +662,8 @@ static int check_group(struct apply *a, struct err *e)
 		choose_rows(&c);
 	if (c.n && reconcile_obeys(a->spec, RECONCILE_JOURNAL_REPLACED))
 		rc = read_rows(&c, e);
-	if (rc == 0 && c.has_truncate)
-		rc = overwrite_report_truncates(&c, e);
 	if (rc == 0 && l->check != LARGE_CHECKED)
-		rc = overwrite_report_cascades(&c, e);
+		rc = overwrite_begin_indirect(&c, e);
 	g->n_checked = g->n_complete;
 	value_buf_free(&c.position);
 	free(c.risks);
@@ -726,19 +725,20 @@ int overwrite_step(struct apply *a, struct err *e)
 {
 	if (a->large.check == LARGE_CHECKED || !overwrite_is_supported(a))
 		return 0;
-	if (is_check_due(a)) {
-		int rc = check_group(a, e);
+	const bool is_resumed = overwrite_has_indirect(a);
+	int rc = !is_resumed && is_check_due(a) ? check_group(a, e) : 0;
 
-		if (rc)
-			return rc;
-		if (dlq_has_proposals(a)) {
-			a->conflict->overwrite.n_rounds++;
-			dlq_commit(a);
-			return 1;
-		}
+	if (rc == 0)
+		rc = overwrite_report_indirect(a, e);
+	if (rc)
+		return rc;
+	if (dlq_has_proposals(a) || overwrite_has_indirect(a)) {
+		a->conflict->overwrite.n_rounds += !is_resumed;
+		dlq_commit(a);
+		return 1;
 	}
 	if (a->large.check != LARGE_CHECKING)
 		return 0;
-	int rc = pass_piece(a, e);
+	rc = pass_piece(a, e);
 	return rc ? rc : 1;
 }

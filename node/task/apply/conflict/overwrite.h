@@ -24,9 +24,8 @@ struct overwrite_check {
 	struct value_buf position; /* of the target's capture */
 	/* One for each table, then one each for overwrite_may_erase. */
 	enum overwrite_risk *risks;
-	enum overwrite_risk any_risk; /* for rows that a foreign key deletes */
-	struct apply_row *probes;     /* ask what the target has under a key */
-	size_t *rows; /* of each probe, its place in the group */
+	struct apply_row *probes; /* ask what the target has under a key */
+	size_t *rows;             /* of each probe, its place in the group */
 	size_t n;
 	/* This is set for a probe if an earlier TRUNCATE reports its row,
 	 * provided that the row exists. */
@@ -102,11 +101,13 @@ bool overwrite_may_erase_any(const struct overwrite_check *c);
 /* A TRUNCATE of a captured table whose own log will not list the rows. */
 bool overwrite_is_unlogged_truncate(const struct apply *a,
 				    const struct apply_row *row);
-/*
- * Both fail only on a transient error. If rows cannot be read for another
- * reason, an event reports that.
- */
-int overwrite_report_truncates(struct overwrite_check *c, struct err *e);
-int overwrite_report_cascades(struct overwrite_check *c, struct err *e);
+/* Starts the search for the rows that the checked ones remove by a TRUNCATE or
+ * a cascade, if any of them may be at risk. It fails only on a transient error.
+ * If rows cannot be read for another reason, an event reports that. */
+int overwrite_begin_indirect(struct overwrite_check *c, struct err *e);
+/* Returns true while that search is unfinished for the current group. */
+bool overwrite_has_indirect(struct apply *a);
+/* Continues it, and reports a limited number of rows. It fails likewise. */
+int overwrite_report_indirect(struct apply *a, struct err *e);
 
 #endif

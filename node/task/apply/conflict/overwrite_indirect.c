@@ -1,44 +1,154 @@
-/* Rows that a group removes without naming them, by a TRUNCATE or by a foreign
- * key's cascade, while the target's capture may have missed writes. They are
- * read and reported first, as overwrite.c does for the rows of a change. */
-#include "base/map.h"
+/*
+ * Reports the rows that a group removes without naming them, by a TRUNCATE or
+ * by a foreign key's cascade, while the target's capture may have missed
+ * writes. overwrite.c does the same for the rows that a change names.
+ *
+ * A cascade walk finds them. It continues over as many steps of the task as it
+ * needs, and the ledger takes each step's reports before the next one reads
+ * more. The group is written after the last.
+ */
+#include <stdlib.h>
+
+#include "base/check.h"
 #include "cluster/core/scrub.h"
-#include "node/task/apply/conflict/cascade.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "node/task/apply/dlq/dlq.h"
+#include "node/task/cascade/cascade_walk.h"
+#include "node/task/convert.h"
 #include "node/task/reconcile/rules.h"
+#include "node/task/table_keys.h"
 #include "proto/level.h"
+
+enum {
+	STEP_REPORTS = 2000,
+	STEP_BYTES = 4 << 20,
+	STEP_US = 100 * 1000,
+	/* The reports of one transaction may fill this fraction of a store. */
+	QUOTA_DIVISOR = 8,
+	REPORT_BYTES = 128, /* about what a report takes besides its row */
+	GRAPH_US = 60 * 1000 * 1000, /* lifetime of the cached foreign keys */
+};
 
 static const connection_set ALL_SIDES = ~(connection_set)0;
 
-static void report_taken(struct apply *a, const struct apply_row *row,
-			 const struct overwritten *report)
-{
-	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
+/* A delete or a TRUNCATE of the group. */
+struct removal {
+	size_t row;
+	enum overwrite_risk risk;
+};
 
-	if (overwrite_note_report(a, row, report))
-		dlq_report_overwrite(a, (size_t)(row - a->group.rows),
-				     NTH_FIRST +
-					     a->conflict->overwrite.n_taken++ %
-						     NTH_FIRST,
-				     report, a->conflict->overwrite.read_index);
+struct indirect {
+	struct cascade_graph graph;
+	int64_t expires_us; /* of its edges; 0 if they were not read */
+	struct reader_cache readers;
+	uint64_t bytes_max; /* of the reports of one transaction */
+
+	/* The rest is set during a walk, which is for this many rows. */
+	struct cascade_walk *walk;
+	size_t n_checked;
+	struct cascade_write *writes;
+	struct removal *removals; /* one for each write */
+	size_t n_writes;
+	/* For each replicated table, the least risk of a row that a cascade
+	 * deletes there. */
+	enum overwrite_risk *risks;
+	bool has_warned;
+};
+
+static void end_walk(struct indirect *x)
+{
+	cascade_walk_free(x->walk);
+	reader_cache_close(&x->readers);
+	free(x->writes);
+	free(x->removals);
+	free(x->risks);
+	x->walk = NULL;
+	x->writes = NULL;
+	x->removals = NULL;
+	x->risks = NULL;
+	x->n_writes = 0;
+	x->has_warned = false;
 }
 
-static bool is_passing(int rc)
+void overwrite_close_indirect(struct apply *a)
+{
+	struct indirect *x = a->conflict->overwrite.indirect;
+
+	if (!x)
+		return;
+	end_walk(x);
+	cascade_graph_clear(&x->graph);
+	free(x);
+	a->conflict->overwrite.indirect = NULL;
+}
+
+bool overwrite_has_indirect(struct apply *a)
+{
+	struct indirect *x = a->conflict->overwrite.indirect;
+
+	/* The group may have been discarded, and its keys with it. */
+	if (x && x->walk && x->n_checked != a->group.n_checked)
+		end_walk(x);
+	return x && x->walk;
+}
+
+/* -- warnings -------------------------------------------------------------- */
+static bool is_transient(int rc)
 {
 	return rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_CLOSED;
 }
 
-static void warn_of_truncate(struct apply *a, const struct apply_row *row)
+static void warn_of_cascade(struct apply *a, const char *why)
 {
+	task_event(
+		a->ports, "cascade_unverified", NULL,
+		"%.64s: deleting rows during a resynchronization; "
+		"rows that a foreign key deletes with them are not all in the conflict journal, "
+		"so keep your latest backup: %.80s",
+		catalog_name(a->spec->catalog, apply_connection(a), ""), why);
+}
+
+/* Says once for each walk that rows like this one are not reported. */
+static void warn_of_row(struct apply *a, const struct cascade_row *row,
+			const char *why)
+{
+	struct indirect *x = a->conflict->overwrite.indirect;
+	bool is_truncate = false, is_at_risk = false;
+
+	for (size_t i = 0; !row->edge && i < x->n_writes; i++) {
+		if (x->writes[i].kind != CASCADE_TRUNCATE ||
+		    x->writes[i].table != row->table)
+			continue;
+		is_truncate = true;
+		is_at_risk |= x->removals[i].risk != RISK_NONE;
+	}
+	/* A mere suspicion is too common for a warning. */
+	if (x->has_warned || (is_truncate && !is_at_risk))
+		return;
+	x->has_warned = true;
+	if (!is_truncate) {
+		warn_of_cascade(a, why);
+		return;
+	}
 	task_event(
 		a->ports, "truncate_unverified", NULL,
 		"%.64s: applying a TRUNCATE to table %.64s while its capture may have missed writes; "
-		"the table is too large for the conflict journal, "
-		"so only a backup has rows from such writes; "
-		"keep your latest backup of that table",
+		"its rows are not all in the conflict journal, "
+		"so keep your latest backup: %.80s",
 		catalog_name(a->spec->catalog, apply_connection(a), ""),
-		row->table->side->table);
+		x->graph.looks[row->table].name, why);
+}
+
+/* -- which writes ---------------------------------------------------------- */
+static enum overwrite_risk higher_risk(enum overwrite_risk a,
+				       enum overwrite_risk b)
+{
+	return a > b ? a : b;
+}
+
+static bool is_captured_table(const struct connector_table *t)
+{
+	return t->is_two_way && t->side->is_source;
 }
 
 /*
@@ -51,8 +161,7 @@ static enum overwrite_risk risk_of_truncate(struct overwrite_check *c,
 	const struct task_ports *p = c->a->ports;
 	const enum overwrite_risk risk = overwrite_risk_of_row(c, row);
 
-	if (risk != RISK_NONE || !row->table->is_two_way ||
-	    !row->table->side->is_source)
+	if (risk != RISK_NONE || !is_captured_table(row->table))
 		return risk;
 	return p->is_captured(p->ctx) ? RISK_NONE : RISK_UNPROVEN;
 }
@@ -69,77 +178,28 @@ bool overwrite_is_unlogged_truncate(const struct apply *a,
 		 catalog_bit(apply_connection(a)));
 }
 
-/* Only a small table is read. A row that the target has called newer may be the
- * only sign of a capture that hangs, but is too common for a warning. */
-static int report_truncate(struct overwrite_check *c, size_t at, struct err *e)
+/* A row that the target has called newer may be the only sign of a capture that
+ * hangs. */
+static bool is_risky_truncate(struct overwrite_check *c,
+			      const struct apply_row *row)
 {
-	struct apply *a = c->a;
-	const struct apply_row *row = &a->group.rows[at];
+	if (!overwrite_is_unlogged_truncate(c->a, row))
+		return false;
 	const enum overwrite_risk risk = risk_of_truncate(c, row);
-	struct overwritten report = {.origin = overwrite_origin_of_risk(risk)};
-	struct bytes key = {0};
-	struct err why = {0};
-	const bool is_suspected = risk == RISK_NONE && row->table->is_two_way &&
-				  a->conflict->overwrite.suspects;
 
-	if ((risk < RISK_UNPROVEN && !is_suspected) ||
-	    !overwrite_is_unlogged_truncate(a, row))
-		return 0;
-	struct map *rows = map_new();
-	const int rc = truncate_read_rows(a, row->table, rows, &why);
-
-	while (rc == 0 &&
-	       map_seek(rows, key, key.len > 0, &key, &report.existing))
-		report_taken(a, row, &report);
-	map_free(rows);
-	if (is_passing(rc))
-		return err_copy(e, &why);
-	if (rc && !is_suspected)
-		warn_of_truncate(a, row);
-	return 0;
+	return risk >= RISK_UNPROVEN ||
+	       (risk == RISK_NONE && row->table->is_two_way &&
+		c->a->conflict->overwrite.suspects);
 }
 
-int overwrite_report_truncates(struct overwrite_check *c, struct err *e)
+/* A key change is not a delete, because the referencing rows follow the new
+ * key.
+ */
+static bool is_delete(const struct apply_row *row)
 {
-	const struct group *g = &c->a->group;
-	int rc = 0;
+	const struct change *c = &row->change;
 
-	for (size_t i = c->first; i < g->n_complete && rc == 0; i++)
-		if (!g->is_excluded[i] &&
-		    g->rows[i].change.op == CHANGE_TRUNCATE)
-			rc = report_truncate(c, i, e);
-	return rc;
-}
-
-static enum overwrite_risk risk_of_child(struct overwrite_check *c,
-					 const struct apply_row *deleted,
-					 uint32_t table_id)
-{
-	const enum overwrite_risk parent = overwrite_risk_of_row(c, deleted);
-	const enum overwrite_risk child = overwrite_risk_of(c, table_id);
-	const enum overwrite_risk most = parent > child ? parent : child;
-
-	return most > c->any_risk ? most : c->any_risk;
-}
-
-static bool is_child_wanted(void *ctx, const struct apply_row *deleted,
-			    const struct connector_table *child)
-{
-	return child->is_two_way && child->side->is_source &&
-	       risk_of_child(ctx, deleted, child->table->id) >= RISK_UNPROVEN;
-}
-
-static void report_child(void *ctx, const struct apply_row *deleted,
-			 const struct change *child)
-{
-	struct overwrite_check *c = ctx;
-	const enum overwrite_risk risk =
-		risk_of_child(c, deleted, child->table_id);
-
-	report_taken(c->a, deleted,
-		     &(struct overwritten){
-			     .existing = child->whole,
-			     .origin = overwrite_origin_of_risk(risk)});
+	return c->op == CHANGE_DELETE && c->key.len && !c->heir.len;
 }
 
 /*
@@ -179,35 +239,265 @@ static bool has_risky_delete(struct overwrite_check *c)
 		i++;
 	if (i == g->n_complete)
 		return false;
-	const bool is_replayed = g->rows[i].index <= c->a->lost;
-
-	if (!is_replayed && !may_have_risk(c))
-		return false;
-	c->any_risk = find_any_risk(c->a);
-	return is_replayed || c->any_risk != RISK_NONE ||
-	       overwrite_has_any_risk(c);
+	return g->rows[i].index <= c->a->lost ||
+	       (may_have_risk(c) && (find_any_risk(c->a) != RISK_NONE ||
+				     overwrite_has_any_risk(c)));
 }
 
-int overwrite_report_cascades(struct overwrite_check *c, struct err *e)
+static bool has_risky_truncate(struct overwrite_check *c)
 {
-	const struct cascade_sink sink = {c, is_child_wanted, report_child};
-	struct apply *a = c->a;
+	const struct group *g = &c->a->group;
+
+	for (size_t i = c->first; c->has_truncate && i < g->n_complete; i++)
+		if (!g->is_excluded[i] && is_risky_truncate(c, &g->rows[i]))
+			return true;
+	return false;
+}
+
+/* Returns the highest risk of the writes. */
+static enum overwrite_risk list_writes(struct overwrite_check *c,
+				       struct indirect *x)
+{
+	const struct task_tables *tables = &c->a->tables;
+	const struct group *g = &c->a->group;
+	enum overwrite_risk most = RISK_NONE;
+
+	x->writes = mem_zero(g->n_complete, sizeof *x->writes);
+	x->removals = mem_zero(g->n_complete, sizeof *x->removals);
+	for (size_t i = c->first; i < g->n_complete; i++) {
+		const struct apply_row *row = &g->rows[i];
+		const struct connector_table *t =
+			task_tables_find(tables, row->change.table_id);
+
+		if (!t || g->is_excluded[i] ||
+		    !(is_delete(row) || is_risky_truncate(c, row)))
+			continue;
+		const enum overwrite_risk risk =
+			is_delete(row) ? overwrite_risk_of_row(c, row)
+				       : risk_of_truncate(c, row);
+
+		x->removals[x->n_writes] = (struct removal){i, risk};
+		x->writes[x->n_writes++] = (struct cascade_write){
+			is_delete(row) ? CASCADE_DELETE : CASCADE_TRUNCATE,
+			(size_t)(t - tables->list), row->change.key};
+		most = higher_risk(most, risk);
+	}
+	return most;
+}
+
+/* -- starting a walk ------------------------------------------------------- */
+/* If the foreign keys cannot be read, the graph has no edges. */
+static int refresh_graph(struct apply *a, struct indirect *x, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	struct cascade_graph *g = &x->graph;
 	struct err why = {0};
 
-	if (a->spec->level < LEVEL_RECONCILE || !has_risky_delete(c) ||
+	if (apply_now(a) < x->expires_us)
+		return 0;
+	cascade_graph_clear(g);
+	cascade_graph_init(g, a->tables.list, a->tables.n);
+	if (a->spec->level < LEVEL_RECONCILE || !k->read.find_by ||
 	    !reconcile_obeys(a->spec, RECONCILE_JOURNAL_CASCADES))
 		return 0;
-	const int rc = cascade_read(a, c->first, &sink, &why);
+	int rc = table_keys_list(a->spec, a->handle, &g->names, &why);
 
-	if (is_passing(rc))
+	if (rc == 0)
+		rc = cascade_graph_describe(g, k, &a->spec->target, &why);
+	if (is_transient(rc))
 		return err_copy(e, &why);
-	if (rc)
-		task_event(
-			a->ports, "cascade_unverified", NULL,
-			"%.64s: deleting rows during a resynchronization; "
-			"rows that a foreign key deletes with them are not all in the conflict journal, "
-			"so keep your latest backup: %.80s",
-			catalog_name(a->spec->catalog, apply_connection(a), ""),
-			SCRUB(a->spec->catalog, &why));
+	if (rc) {
+		warn_of_cascade(a, SCRUB(a->spec->catalog, &why));
+		return 0;
+	}
+	cascade_graph_link(g);
+	x->expires_us = apply_now(a) + GRAPH_US;
+	return 0;
+}
+
+static void start_walk(struct overwrite_check *c, struct indirect *x)
+{
+	const struct task_tables *tables = &c->a->tables;
+	const enum overwrite_risk most = list_writes(c, x);
+	const enum overwrite_risk any = find_any_risk(c->a);
+	bool *is_wanted = mem_zero(x->graph.n_tables + 1, sizeof *is_wanted);
+
+	x->risks = mem_zero(tables->n + 1, sizeof *x->risks);
+	for (size_t i = 0; i < x->graph.edges.n; i++) {
+		const size_t child = x->graph.edges.list[i].child;
+
+		if (child >= tables->n ||
+		    !is_captured_table(&tables->list[child]))
+			continue;
+		x->risks[child] = higher_risk(
+			any,
+			overwrite_risk_of(c, tables->list[child].table->id));
+		is_wanted[child] =
+			higher_risk(most, x->risks[child]) >= RISK_UNPROVEN;
+	}
+	x->n_checked = c->a->group.n_complete;
+	x->walk = cascade_walk_new(
+		&(struct cascade_setup){.graph = &x->graph,
+					.readers = &x->readers,
+					.writes = x->writes,
+					.n_writes = x->n_writes,
+					.is_wanted = is_wanted,
+					.only_deletes = true,
+					.wants_causes = true});
+	free(is_wanted);
+}
+
+/* More rows would only evict the earlier ones from the conflict journal. The
+ * log and the state hold the reports until the transaction's echo arrives,
+ * which a full store would prevent. */
+static bool is_journal_full(const struct overwrite *o)
+{
+	return o->n_indirect > LIMIT_CONFLICTS ||
+	       (o->indirect && o->indirect_bytes > o->indirect->bytes_max);
+}
+
+static uint64_t find_bytes_max(const struct apply *a)
+{
+	const struct task_stores s = task_stores(a->ports);
+	const uint64_t quota =
+		s.log.quota < s.state.quota ? s.log.quota : s.state.quota;
+
+	return quota ? quota / QUOTA_DIVISOR : UINT64_MAX;
+}
+
+int overwrite_begin_indirect(struct overwrite_check *c, struct err *e)
+{
+	struct apply *a = c->a;
+	struct overwrite *o = &a->conflict->overwrite;
+
+	CHECK(!o->indirect || !o->indirect->walk);
+	if (is_journal_full(o) ||
+	    !(has_risky_truncate(c) || has_risky_delete(c)))
+		return 0;
+	if (!o->indirect) {
+		o->indirect = mem_zero(1, sizeof *o->indirect);
+		o->indirect->readers =
+			(struct reader_cache){.connector = a->spec->connector,
+					      .target = &a->spec->target};
+	}
+	if (refresh_graph(a, o->indirect, e))
+		return e->code;
+	o->indirect->bytes_max = find_bytes_max(a);
+	start_walk(c, o->indirect);
+	return 0;
+}
+
+/* -- reporting ------------------------------------------------------------- */
+/* Encodes the row as a READ in the form of the log. A value that cannot be read
+ * is left out. */
+static int encode_row(struct apply *a, const struct cascade_row *row,
+		      struct value_buf *out, struct err *e)
+{
+	const uint32_t n = row->before.n_values;
+	struct value *values = mem_zero(n + 1, sizeof *values);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (row->before.values[i].state != VALUE_UNREAD)
+			values[i] = row->before.values[i];
+	change_encode(out,
+		      &(struct change_row){
+			      .op = CHANGE_READ,
+			      .table_id = a->tables.list[row->table].table->id,
+			      .key = row->before.key,
+			      .values = values,
+			      .n_values = n});
+	free(values);
+	return convert_change(a->convert, out, e);
+}
+
+/* Returns RISK_UNKNOWN if the row is not to be reported. Other tables are read
+ * only because a cascade passes through them. */
+static enum overwrite_risk risk_of_removed(const struct apply *a,
+					   const struct cascade_row *row)
+{
+	const struct indirect *x = a->conflict->overwrite.indirect;
+	const enum overwrite_risk cause = x->removals[row->write].risk;
+
+	if (!row->before.values || row->table >= a->tables.n)
+		return RISK_UNKNOWN;
+	if (!row->edge)
+		return cause;
+	const enum overwrite_risk risk =
+		higher_risk(cause, x->risks[row->table]);
+
+	return row->before.is_in && risk >= RISK_UNPROVEN &&
+			       is_captured_table(&a->tables.list[row->table])
+		       ? risk
+		       : RISK_UNKNOWN;
+}
+
+static void report_existing(struct apply *a, const struct cascade_row *row,
+			    const struct overwritten *report)
+{
+	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
+	struct overwrite *o = &a->conflict->overwrite;
+	const size_t cause = o->indirect->removals[row->write].row;
+
+	if (!overwrite_note_report(a, &a->group.rows[cause], report))
+		return;
+	o->n_indirect++;
+	o->indirect_bytes += report->existing.len + REPORT_BYTES;
+	if (is_journal_full(o))
+		warn_of_row(a, row, "they are more than the journal can hold");
+	else
+		dlq_report_overwrite(a, cause,
+				     NTH_FIRST + o->n_taken++ % NTH_FIRST,
+				     report, o->read_index);
+}
+
+static void report_row(struct apply *a, const struct cascade_row *row)
+{
+	const enum overwrite_risk risk = risk_of_removed(a, row);
+	struct value_buf buf = {0};
+	struct err why = {0};
+
+	if (risk == RISK_UNKNOWN)
+		return;
+	if (encode_row(a, row, &buf, &why))
+		warn_of_row(a, row, SCRUB(a->spec->catalog, &why));
+	else
+		report_existing(
+			a, row,
+			&(struct overwritten){
+				.existing = value_buf_view(&buf),
+				.origin = overwrite_origin_of_risk(risk)});
+	value_buf_free(&buf);
+}
+
+int overwrite_report_indirect(struct apply *a, struct err *e)
+{
+	const struct overwrite *o = &a->conflict->overwrite;
+	struct indirect *x = o->indirect;
+
+	if (!overwrite_has_indirect(a))
+		return 0;
+	const size_t n_end = o->n_indirect + STEP_REPORTS;
+	const size_t end_bytes = o->indirect_bytes + STEP_BYTES;
+	const int64_t end_us = apply_now(a) + STEP_US;
+
+	do {
+		struct cascade_row row;
+		struct err why = {0};
+		const int rc = cascade_walk_next(x->walk, &row, &why);
+
+		if (is_transient(rc))
+			return err_copy(e, &why);
+		if (rc < 0) {
+			warn_of_row(a, &row, SCRUB(a->spec->catalog, &why));
+			cascade_walk_skip(x->walk);
+		}
+		if (rc == CASCADE_ROW)
+			report_row(a, &row);
+		if (rc == CASCADE_END || is_journal_full(o))
+			end_walk(x);
+	} while (x->walk && o->n_indirect < n_end &&
+		 o->indirect_bytes < end_bytes && apply_now(a) < end_us);
+	if (x->walk)
+		stall_note_work(&a->stall);
 	return 0;
 }

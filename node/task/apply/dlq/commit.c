@@ -68,10 +68,14 @@ static bool encode_cascaded(const struct apply_row *row,
 			    const struct dlq_entry *l, struct value_buf *out)
 {
 	struct change c;
+	const bool is_truncate = row->change.op == CHANGE_TRUNCATE;
 
-	if (row->change.op != CHANGE_DELETE ||
-	    change_decode(value_buf_view(&l->existing), &c) ||
-	    task_row_digest(c.table_id, c.key) == apply_row_digest(row))
+	if ((row->change.op != CHANGE_DELETE && !is_truncate) ||
+	    change_decode(value_buf_view(&l->existing), &c))
+		return false;
+	if (is_truncate ? c.table_id == row->change.table_id
+			: task_row_digest(c.table_id, c.key) ==
+				  apply_row_digest(row))
 		return false;
 	change_encode(out, &(struct change_row){.op = CHANGE_ABSENT,
 						.table_id = c.table_id,

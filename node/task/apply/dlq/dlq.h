@@ -80,11 +80,6 @@ bool move_is_linked(const struct apply *a, const struct apply_row *row);
 size_t move_find_arrival(const struct apply *a, size_t at);
 
 /* -- truncate.c ------------------------------------------------------------ */
-struct map;
-/* Reads the target's rows into the map, each as a READ under its key. Returns
- * ERR_LIMIT if there are more than about a thousand. */
-int truncate_read_rows(struct apply *a, const struct connector_table *table,
-		       struct map *rows, struct err *e);
 /* Replaces a rejected TRUNCATE by a delete of each row. Returns 1 if the group
  * is to be written again, and 0 if there is no TRUNCATE that can be
  * replaced. */

@@ -15,8 +15,6 @@ struct reading {
 	struct apply *a;
 	uint32_t table_id;
 	struct map *keys;
-	bool keeps_values;
-	size_t max;
 	struct err why; /* the first conversion error */
 };
 
@@ -35,8 +33,7 @@ static void take_target_key(void *ctx, const struct reader_row *row)
 						   .n_values = row->n_values});
 	if (convert_change(x->a->convert, &there, &x->why) == 0 &&
 	    change_decode(value_buf_view(&there), &c) == 0)
-		map_put(x->keys, c.key,
-			x->keeps_values ? c.whole : (struct bytes){0});
+		map_put(x->keys, c.key, (struct bytes){0});
 	value_buf_free(&there);
 }
 
@@ -52,7 +49,8 @@ static int read_target_keys(struct reading *x,
 		return rc;
 	do
 		rc = spec->connector->read.next(h, READ_ROWS, &sink, e);
-	while (rc > 0 && !x->why.code && map_count(x->keys) <= x->max);
+	while (rc > 0 && !x->why.code &&
+	       map_count(x->keys) <= LIMIT_EMPTIED_ROWS);
 	spec->connector->read.close(h);
 	if (rc >= 0 && x->why.code)
 		return err_set(e, x->why.code, "%s", x->why.text);
@@ -66,18 +64,6 @@ static int read_target_keys(struct reading *x,
 			"delete the referencing rows",
 			table->side->table, LIMIT_EMPTIED_ROWS),
 		table->side->table, NULL);
-}
-
-int truncate_read_rows(struct apply *a, const struct connector_table *table,
-		       struct map *rows, struct err *e)
-{
-	struct reading x = {.a = a,
-			    .table_id = table->table->id,
-			    .keys = rows,
-			    .keeps_values = true,
-			    .max = READ_ROWS};
-
-	return read_target_keys(&x, table, e);
 }
 
 /* Adds the keys that the group writes before the TRUNCATE, and removes those
@@ -126,10 +112,8 @@ static int put_delete(struct apply *a, const struct apply_row *whole,
 static int expand_truncate(struct apply *a, size_t at, struct err *e)
 {
 	const struct apply_row whole = a->group.rows[at];
-	struct reading x = {.a = a,
-			    .table_id = whole.change.table_id,
-			    .keys = map_new(),
-			    .max = LIMIT_EMPTIED_ROWS};
+	struct reading x = {
+		.a = a, .table_id = whole.change.table_id, .keys = map_new()};
 	struct bytes key = {0}, none;
 	int rc = read_target_keys(&x, whole.table, e);
 

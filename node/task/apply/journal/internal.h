@@ -4,8 +4,8 @@
 
 #include "base/map.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "connectors/common/constraint/foreign_key.h"
 #include "node/task/apply/context/context.h"
+#include "node/task/cascade/cascade_walk.h"
 #include "node/task/journal/layout.h"
 
 /* -- scope.c --------------------------------------------------------------- */
@@ -90,43 +90,24 @@ bool scope_has_digest(const struct map *set, uint64_t digest);
 /* -- survey.c -------------------------------------------------------------- */
 struct survey_table {
 	struct connector_table layout;
-	struct connector_table read; /* what its reader is opened with */
-	struct bytes packed;         /* of the layout; empty until it is sent */
-	uint32_t n_written;          /* leading fields that Synod writes */
-	uint32_t n_updated; /* with those that the database then sets */
-	/* By the current group: directly, and also through cascades. */
-	bool is_truncated, is_emptied;
-};
-
-/* A foreign key that deletes or changes rows when their parent is deleted, or
- * when its referenced values change. */
-struct survey_edge {
-	struct row_deps_key key;
-	struct survey_table *parent, *child;
-	bool is_cascade, is_on_update;
-	/* The referenced values of such parents, from `at` on. */
-	struct value_buf queue;
-	size_t at;
+	struct bytes packed; /* of the layout; empty until it is sent */
+	uint32_t n_written;  /* leading fields that Synod writes */
+	uint32_t n_updated;  /* with those that the database then sets */
 };
 
 struct survey {
-	/* The task's tables, then those that refer to them. NULL: not read. */
+	struct cascade_graph graph;
+	/* These have an element for each table of the graph, and are NULL until
+	 * it is read. The flags say whether the current group empties the
+	 * table: directly, or also through cascades. */
 	struct survey_table *tables;
-	struct survey_edge *edges;
-	size_t n_tables, n_edges, cap_edges;
-	struct reader_handle *reader;
-	const struct survey_table *reader_table;
-	bool is_reader_inside; /* on the session of the task */
+	bool *is_truncated, *is_emptied;
+	struct reader_cache readers;
 	int64_t read_us, used_us;
-	struct arena arena;
 };
 
 int survey_read(struct apply *a, struct err *e);
 void survey_clear(struct apply *a);
-/* Makes survey.reader a reader of this table. */
-int survey_open_reader(struct apply *a, const struct survey_table *t,
-		       struct err *e);
-void survey_close_reader(struct apply *a);
 /* Reports that rows of this table are replaced without being journaled. */
 void survey_warn(struct apply *a, const char *table, const char *why);
 
@@ -147,7 +128,7 @@ bool census_step(struct census *c);
 /* Removes one row with this digest. False: there is none. */
 bool census_take(struct census *c, uint64_t digest);
 
-/* -- collect.c ------------------------------------------------------------- */
+/* -- collector.c ----------------------------------------------------------- */
 /* A row on its way to the journal. */
 struct collected {
 	struct survey_table *table;
@@ -156,24 +137,16 @@ struct collected {
 };
 
 struct collector {
-	/* The writes to check, ordered by table, from `at` on. */
+	/* The writes to check, ordered by table. */
 	struct apply_row *writes;
-	size_t n_writes, cap_writes, at;
-	size_t n_keys_max; /* of one read */
+	size_t n_writes, cap_writes;
 	struct arena keys; /* of the writes that stand for a TRUNCATE */
-	/* The group's rows, and each row with each edge that has reached it. */
-	struct map *visited;
-	struct map *copies; /* of rows without a key: how many were seen */
 
-	/* A whole table is being read, for a TRUNCATE or for this edge. */
-	struct survey_table *scanned;
-	struct survey_edge *edge;
-	struct value_buf parent; /* the edge's current values */
-	struct census *census;
-
-	struct layout_row *found; /* by the last read, in `scratch` */
-	size_t n_found, cap_found;
-	struct arena scratch;
+	struct cascade_walk *walk;    /* NULL before the first step */
+	struct cascade_write *walked; /* one for each write */
+	struct census *census;        /* of the table that is being truncated */
+	struct map *copies;   /* of rows without a key: how many were seen */
+	struct arena scratch; /* for the current row */
 
 	/* False: the rows are only ordinary deletes and their cascades. */
 	bool has_foreign_rows;
@@ -182,14 +155,15 @@ struct collector {
 	struct arena images; /* of these rows */
 };
 
-/* Reads the target once. 1: there is more to do; 0: all writes are checked. */
-int collect_step(struct apply *a, struct err *e);
+/* Examines one row, or reads the target once. Returns 1 if there is more to do,
+ * and 0 when all writes are checked. */
+int collector_step(struct apply *a, struct err *e);
 /* Collects a record that an API is about to replace by this write. */
-void collect_offer(struct apply *a, const struct apply_row *write,
-		   struct bytes offer);
-void collect_drop_rows(struct collector *c);
+void collector_offer(struct apply *a, const struct apply_row *write,
+		     struct bytes offer);
+void collector_drop_rows(struct collector *c);
 /* Ends the work on the group, and frees its memory. */
-void collect_clear(struct apply *a);
+void collector_clear(struct apply *a);
 
 /* -- truncate.c ------------------------------------------------------------ */
 enum { CASCADED_ORDINAL = SWEPT_ORDINAL - 1 };
@@ -201,7 +175,7 @@ enum { CASCADED_ORDINAL = SWEPT_ORDINAL - 1 };
 bool truncate_narrow(struct apply *a);
 /* For such a delete. False: the row is not affected. Otherwise *after is the
  * row with its references cleared, or NULL if it is deleted. */
-bool truncate_reaches(struct recorder *r, const struct survey_table *t,
+bool truncate_reaches(struct recorder *r, size_t table,
 		      const struct layout_row *row, struct value **after);
 
 /* -- recorder.c ------------------------------------------------------------ */

@@ -61,7 +61,7 @@ void recorder_close(struct apply *a)
 	if (!r)
 		return;
 	end_command(r);
-	collect_clear(a);
+	collector_clear(a);
 	survey_clear(a);
 	r->n_sent = 0;
 	r->has_baselines = false;
@@ -173,7 +173,8 @@ static size_t add_layout(struct apply *a, struct survey_table *t)
 
 	if (!t->packed.len)
 		t->packed = layout_pack(&t->layout, a->spec->target.connection,
-					apply_sync(a)->name, &r->survey.arena);
+					apply_sync(a)->name,
+					&r->survey.graph.arena);
 	synod__command__repair__layout__init(out);
 	out->table_id = t->layout.table->id;
 	out->definition = codec_lend(t->packed);
@@ -196,7 +197,8 @@ static void begin_record(struct apply *a)
 	c->is_confirmed = r->action.is_confirmed;
 	c->is_direct = r->is_direct;
 	c->rows = arena_zero(&r->arena, n, sizeof(void *));
-	c->layouts = arena_zero(&r->arena, r->survey.n_tables, sizeof(void *));
+	c->layouts =
+		arena_zero(&r->arena, r->survey.graph.n_tables, sizeof(void *));
 	while (c->n_rows < n && c->n_rows < COMMAND_ROWS &&
 	       bytes + r->cargo.bytes < COMMAND_BYTES) {
 		struct collected *x = &r->collector.rows[r->n_sent + c->n_rows];
@@ -257,7 +259,7 @@ static int send_rows(struct apply *a, struct err *e)
 		end_command(r);
 		stall_note_work(&a->stall);
 	}
-	collect_drop_rows(&r->collector);
+	collector_drop_rows(&r->collector);
 	r->n_sent = 0;
 	return 0;
 }
@@ -277,7 +279,7 @@ static int record_group(struct apply *a, int64_t *wait_us, struct err *e)
 			*wait_us = 0;
 			return 1;
 		}
-		has_more = collect_step(a, e);
+		has_more = collector_step(a, e);
 		if (has_more < 0)
 			return has_more;
 		if (!has_more && !r->collector.has_foreign_rows)
@@ -286,7 +288,7 @@ static int record_group(struct apply *a, int64_t *wait_us, struct err *e)
 			rc = send_rows(a, e);
 	}
 	if (rc == 0)
-		collect_clear(a);
+		collector_clear(a);
 	r->survey.used_us = apply_now(a);
 	return rc;
 }
@@ -441,7 +443,7 @@ int recorder_take(struct apply *a, const struct apply_rejects *offers,
 	const int rc = a->recorder->survey.tables ? 0 : survey_read(a, e);
 
 	for (size_t i = 0; rc == 0 && i < n; i++)
-		collect_offer(
+		collector_offer(
 			a, &writes[i],
 			value_buf_view(&offers->list[writes[i].nth].existing));
 	free(writes);

@@ -5,8 +5,8 @@
  *
  *   recorder.c  the steps, and the commands for the change log
  *   scope.c     which writes are checked, and the action that they belong to
- *   survey.c    the target's tables, foreign keys and reader
- *   collect.c   reads the rows that those writes replace
+ *   survey.c    the target's tables and foreign keys
+ *   collector.c makes journal rows of what a cascade walk finds
  *   census.c    the source's rows of a table without a key
  *
  * Every function does nothing for a target that cannot be read back. */

@@ -587,25 +587,18 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 
 void scope_follow_edges(struct apply *a)
 {
-	const struct survey *s = &a->recorder->survey;
+	const struct cascade_graph *g = &a->recorder->survey.graph;
 	struct scope_table *tables = a->recorder->scope.tables;
-	bool *reaches = mem_zero(s->n_tables + 1, sizeof *reaches);
+	bool *reaches = mem_zero(g->n_tables + 1, sizeof *reaches);
 
-	for (bool has_grown = true; has_grown;) {
-		has_grown = false;
-		for (size_t i = 0; i < s->n_edges; i++) {
-			const size_t child =
-				(size_t)(s->edges[i].child - s->tables);
-			const size_t parent =
-				(size_t)(s->edges[i].parent - s->tables);
-			const bool is_exposed = child < a->tables.n &&
-						(tables[child].is_guarded ||
-						 tables[child].has_suspects);
+	for (size_t i = 0; i < g->edges.n; i++) {
+		const struct cascade_edge *edge = &g->edges.list[i];
 
-			if (!reaches[parent] && (is_exposed || reaches[child]))
-				has_grown = reaches[parent] = true;
-		}
+		reaches[edge->parent] |= edge->child < a->tables.n &&
+					 (tables[edge->child].is_guarded ||
+					  tables[edge->child].has_suspects);
 	}
+	cascade_graph_add_ancestors(g, reaches);
 	for (size_t i = 0; i < a->tables.n; i++)
 		tables[i].has_safe_deletes = !reaches[i];
 	free(reaches);

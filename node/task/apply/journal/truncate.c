@@ -1,36 +1,22 @@
 /* A verification has listed the rows that Synod may not have written. For a
  * TRUNCATE only these are read, so its cost does not grow with the table. */
+#include <string.h>
+
 #include "node/task/apply/journal/internal.h"
 
-static bool is_fired(const struct survey_edge *edge,
-		     const struct survey_table *child)
+static bool is_fired(const struct survey *s, const struct cascade_edge *edge,
+		     size_t child)
 {
-	return edge->child == child && edge->parent->is_emptied &&
+	return edge->child == child && s->is_emptied[edge->parent] &&
 	       !edge->is_on_update;
 }
 
-static bool is_affected(const struct survey *s, const struct survey_table *t)
+static bool is_affected(const struct survey *s, size_t table)
 {
-	for (size_t i = 0; i < s->n_edges; i++)
-		if (is_fired(&s->edges[i], t))
+	for (size_t i = 0; i < s->graph.edges.n; i++)
+		if (is_fired(s, &s->graph.edges.list[i], table))
 			return true;
-	return t->is_truncated;
-}
-
-static void follow_cascades(struct survey *s)
-{
-	for (size_t i = 0; i < s->n_tables; i++)
-		s->tables[i].is_emptied = s->tables[i].is_truncated;
-	for (bool has_grown = true; has_grown;) {
-		has_grown = false;
-		for (size_t i = 0; i < s->n_edges; i++) {
-			const struct survey_edge *edge = &s->edges[i];
-
-			if (edge->is_cascade && edge->parent->is_emptied &&
-			    !edge->child->is_emptied)
-				has_grown = edge->child->is_emptied = true;
-		}
-	}
+	return s->is_truncated[table];
 }
 
 static bool is_narrowable(const struct apply *a, const struct apply_row *write)
@@ -47,11 +33,10 @@ static void add_suspects(struct apply *a, const struct apply_row *first)
 	struct bytes at = {0}, key;
 
 	while ((table = scope_next_suspect(a, &at, &key))) {
-		const struct survey_table *t =
-			&s->tables[table - a->tables.list];
+		const size_t place = (size_t)(table - a->tables.list);
 		struct apply_row write = *first;
 
-		if (!is_affected(s, t))
+		if (!is_affected(s, place))
 			continue;
 		write.table = table;
 		write.change = (struct change){
@@ -59,8 +44,8 @@ static void add_suspects(struct apply *a, const struct apply_row *first)
 			.table_id = table->table->id,
 			.key = {arena_copy(&c->keys, key.data, key.len),
 				key.len}};
-		write.ordinal =
-			t->is_truncated ? first->ordinal : CASCADED_ORDINAL;
+		write.ordinal = s->is_truncated[place] ? first->ordinal
+						       : CASCADED_ORDINAL;
 		c->writes = mem_room(c->writes, c->n_writes, &c->cap_writes,
 				     sizeof write);
 		c->writes[c->n_writes++] = write;
@@ -74,23 +59,24 @@ bool truncate_narrow(struct apply *a)
 	struct apply_row first = {0};
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->n_tables; i++)
-		s->tables[i].is_truncated = false;
+	memset(s->is_truncated, 0, s->graph.n_tables * sizeof(bool));
 	for (size_t i = 0; i < c->n_writes; i++) {
 		const struct apply_row *write = &c->writes[i];
 
 		if (!is_narrowable(a, write))
 			continue;
-		s->tables[write->table - a->tables.list].is_truncated = true;
+		s->is_truncated[write->table - a->tables.list] = true;
 		if (!first.table || write->nth < first.nth)
 			first = *write;
 	}
 	if (!first.table)
 		return false;
-	follow_cascades(s);
+	memcpy(s->is_emptied, s->is_truncated,
+	       s->graph.n_tables * sizeof(bool));
+	cascade_graph_add_deleted(&s->graph, s->is_emptied);
 	for (size_t i = 0; i < a->tables.n; i++)
 		if (a->recorder->scope.tables[i].is_guarded &&
-		    is_affected(s, &s->tables[i]))
+		    is_affected(s, i))
 			return false;
 	for (size_t i = 0; i < c->n_writes; i++)
 		if (!is_narrowable(a, &c->writes[i]))
@@ -112,16 +98,18 @@ static bool has_parent(const struct row_deps_key *key,
 
 /* A table that a cascade reaches counts as emptied, so a row whose parent
  * survives there is journaled without need. */
-bool truncate_reaches(struct recorder *r, const struct survey_table *t,
+bool truncate_reaches(struct recorder *r, size_t table,
 		      const struct layout_row *row, struct value **after)
 {
 	*after = NULL;
-	for (size_t i = 0; row->values && i < r->survey.n_edges; i++) {
-		const struct survey_edge *edge = &r->survey.edges[i];
+	for (size_t i = 0; row->values && i < r->survey.graph.edges.n; i++) {
+		const struct cascade_edge *edge =
+			&r->survey.graph.edges.list[i];
 
-		if (!is_fired(edge, t) || !has_parent(&edge->key, row))
+		if (!is_fired(&r->survey, edge, table) ||
+		    !has_parent(&edge->key, row))
 			continue;
-		if (edge->is_cascade) {
+		if (cascade_edge_deletes(edge)) {
 			*after = NULL;
 			return true;
 		}
