@@ -103,6 +103,8 @@ static struct apply_turn phase_check(struct apply *a)
 {
 	struct err e = {0};
 	int64_t wait_us = APPLY_WAIT_US;
+
+	overwrite_close_idle_readers(a);
 	int rc = overwrite_repeat_echo(a, &e);
 
 	if (rc == 0)

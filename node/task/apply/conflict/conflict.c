@@ -14,6 +14,7 @@ void conflict_stage_new(struct apply *a)
 void conflict_stage_close(struct apply *a)
 {
 	overwrite_close_indirect(a);
+	overwrite_close_readers(a);
 }
 
 void conflict_stage_free(struct apply *a)

@@ -60,6 +60,10 @@ void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects);
  * echo, this writes an empty transaction to cause another. */
 int overwrite_repeat_echo(struct apply *a, struct err *e);
 
+/* -- overwrite_read.c ------------------------------------------------------ */
+/* Closes the readers of overwrite_step() if it has not needed them lately. */
+void overwrite_close_idle_readers(struct apply *a);
+
 /* -- omit.c ---------------------------------------------------------------- */
 /* Clears apply_row.is_there where a missing row would not prove a local delete.
  * The rows are those about to be written, in order. */

@@ -36,7 +36,8 @@ struct overwrite {
 	uint64_t truncate_index; /* the last TRUNCATE that waited for an echo */
 	int64_t truncate_us;     /* the end of that wait */
 	bool has_read_rows;      /* the last check covered all tables */
-	struct indirect *indirect; /* overwrite_indirect.c; may be NULL */
+	struct row_readers *readers; /* overwrite_read.c; may be NULL */
+	struct indirect *indirect;   /* overwrite_indirect.c; may be NULL */
 	/* The rows and bytes that it has reported for the transaction. */
 	size_t n_indirect, indirect_bytes;
 	/* Rows that a replay has written, with their next change; or NULL. */
@@ -87,6 +88,7 @@ void overwrite_free(struct overwrite *o);
 /* Ends the search for rows that a TRUNCATE or a cascade removes, and forgets
  * the foreign keys. */
 void overwrite_close_indirect(struct apply *a);
+void overwrite_close_readers(struct apply *a);
 
 /* These are the parts of conflict_omit_known() and conflict_retry(). */
 void stale_read_exclude(struct apply *a);

@@ -394,8 +394,8 @@ static void choose_rows(struct overwrite_check *c)
 
 		if (!overwrite_choose_columns(c, i, &is_hidden) && !is_risky)
 			continue;
-		if (!c->probes) {
-			c->probes = mem_zero(g->n_complete, sizeof *c->probes);
+		if (!c->rows) {
+			c->found = mem_zero(g->n_complete, sizeof *c->found);
 			c->rows = mem_zero(g->n_complete, sizeof *c->rows);
 			c->is_truncated = mem_zero(g->n_complete,
 						   sizeof *c->is_truncated);
@@ -407,15 +407,7 @@ static void choose_rows(struct overwrite_check *c)
 		c->is_for_backfill[c->n] = !is_risky;
 		c->is_truncated[c->n] =
 			was_truncated(&c->a->conflict->overwrite, id);
-		c->rows[c->n] = i;
-		c->probes[c->n++] =
-			(struct apply_row){.table = row->table,
-					   .index = row->index,
-					   .ordinal = row->ordinal,
-					   .change = {.op = CHANGE_ABSENT,
-						      .table_id = id,
-						      .key = row->change.key},
-					   .values = row->values};
+		c->rows[c->n++] = i;
 	}
 }
 
@@ -505,9 +497,10 @@ bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 }
 
 /*
- * Returns a flag for each probe, in an array that the caller frees: does the
- * log have a change that the target made after this one was sent? That may have
- * created the row, so an insert or a delete no longer explains its absence.
+ * Returns a flag for each chosen row, in an array that the caller frees: does
+ * the log have a change that the target made after this one was sent? That may
+ * have created the row, so an insert or a delete no longer explains its
+ * absence.
  */
 static bool *find_overtaken(struct overwrite_check *c)
 {
@@ -553,20 +546,16 @@ origin_of_report(struct overwrite_check *c, const struct apply_row *row,
  * Reports the unexpected rows. They are numbered by their position in the
  * entry, because several deliveries may share an ordinal.
  */
-static void report_rows(struct overwrite_check *c,
-			const struct apply_rejects *rejects)
+static void report_rows(struct overwrite_check *c)
 {
 	struct apply *a = c->a;
 	const struct group *g = &a->group;
-	const struct apply_reject **found = mem_zero(c->n, sizeof(void *));
+	const struct overwrite_found **found = mem_zero(c->n, sizeof(void *));
 	bool *is_overtaken = find_overtaken(c);
-	bool are_all_read = true;
 	size_t first = 0;
 
-	for (size_t i = 0; i < rejects->n; i++) {
-		found[rejects->list[i].row] = &rejects->list[i];
-		are_all_read &= rejects->list[i].verdict == APPLY_DIFFERS;
-	}
+	for (size_t i = 0; i < c->n; i++)
+		found[i] = c->found[i].existing.len ? &c->found[i] : NULL;
 	for (size_t i = 0; i < c->n; i++) {
 		struct apply_row *row = &g->rows[c->rows[i]];
 		const bool is_unexplained = !is_at_risk(c, c->rows[i]);
@@ -579,9 +568,7 @@ static void report_rows(struct overwrite_check *c,
 
 		while (g->rows[first].index != row->index)
 			first++;
-		const bool is_read =
-			found[i] ? found[i]->verdict == APPLY_DIFFERS
-				 : are_all_read;
+		const bool is_read = c->found[i].is_read;
 		const bool may_be_deleted =
 			!found[i] && is_overtaken[i] && may_hide_delete(c, row);
 
@@ -608,24 +595,14 @@ static void report_rows(struct overwrite_check *c,
 	free(found);
 }
 
-/* A transaction of probes alone writes nothing, and the checkpoint stays. */
 static int read_rows(struct overwrite_check *c, struct err *e)
 {
-	struct apply *a = c->a;
-	const struct apply_group probes = {.rows = c->probes,
-					   .n = c->n,
-					   .from_index = a->applied,
-					   .to_index = a->applied,
-					   .writes_over = true};
-	struct apply_rejects rejects = {0};
+	const int rc = overwrite_read_rows(c, e);
 
-	int rc = target_write(a, &probes, &rejects, e);
-	if (rc == 0 || (rc == ERR_DATA && rejects.n)) {
-		transform_rejects(a, &rejects);
-		report_rows(c, &rejects);
-		rc = 0;
-	}
-	apply_rejects_clear(&rejects);
+	if (rc == 0)
+		report_rows(c);
+	for (size_t i = 0; i < c->n; i++)
+		value_buf_free(&c->found[i].existing);
 	return rc;
 }
 
@@ -667,7 +644,7 @@ static int check_group(struct apply *a, struct err *e)
 	g->n_checked = g->n_complete;
 	value_buf_free(&c.position);
 	free(c.risks);
-	free(c.probes);
+	free(c.found);
 	free(c.rows);
 	free(c.is_truncated);
 	free(c.is_for_backfill);

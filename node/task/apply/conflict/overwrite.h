@@ -16,6 +16,13 @@ enum overwrite_risk {
 	RISK_GAP       /* the capture has one */
 };
 
+/* What the target has under the key of a row of the group. */
+struct overwrite_found {
+	bool is_read; /* false: that is unknown */
+	/* A READ in the form of the log, or empty if there is no row. */
+	struct value_buf existing;
+};
+
 /* One check of the rows of a group. */
 struct overwrite_check {
 	struct apply *a;
@@ -24,15 +31,15 @@ struct overwrite_check {
 	struct value_buf position; /* of the target's capture */
 	/* One for each table, then one each for overwrite_may_erase. */
 	enum overwrite_risk *risks;
-	struct apply_row *probes; /* ask what the target has under a key */
-	size_t *rows;             /* of each probe, its place in the group */
+	size_t *rows; /* the places in the group of the rows to read */
+	struct overwrite_found *found; /* one for each of them */
 	size_t n;
-	/* This is set for a probe if an earlier TRUNCATE reports its row,
-	 * provided that the row exists. */
+	/* This is set for such a row if an earlier TRUNCATE reports it,
+	 * provided that it exists. */
 	bool *is_truncated;
-	/* This is set for a probe if only a backfill puts its row at risk. */
+	/* This is set for such a row if only a backfill puts it at risk. */
 	bool *is_for_backfill;
-	/* For each probe, the fields that its report leaves out, or NULL. */
+	/* For each such row, the fields that its report leaves out, or NULL. */
 	bool **is_hidden;
 	/* The last answer of ledger_do_gaps_overlap(), and its table. */
 	uint32_t overlap_table_id;
@@ -96,6 +103,15 @@ bool overwrite_may_erase(struct overwrite_check *c,
 			 const struct apply_row *row);
 /* Returns true if that may apply to any piece of a large transaction. */
 bool overwrite_may_erase_any(const struct overwrite_check *c);
+
+/* -- overwrite_read.c ------------------------------------------------------ */
+/* Fills c->found. Errors are the target's. */
+int overwrite_read_rows(struct overwrite_check *c, struct err *e);
+
+static inline bool overwrite_is_transient(int code)
+{
+	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_CLOSED;
+}
 
 /* -- overwrite_indirect.c -------------------------------------------------- */
 /* A TRUNCATE of a captured table whose own log will not list the rows. */

@@ -93,11 +93,6 @@ bool overwrite_has_indirect(struct apply *a)
 }
 
 /* -- warnings -------------------------------------------------------------- */
-static bool is_transient(int rc)
-{
-	return rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_CLOSED;
-}
-
 static void warn_of_cascade(struct apply *a, const char *why)
 {
 	task_event(
@@ -304,7 +299,7 @@ static int refresh_graph(struct apply *a, struct indirect *x, struct err *e)
 
 	if (rc == 0)
 		rc = cascade_graph_describe(g, k, &a->spec->target, &why);
-	if (is_transient(rc))
+	if (overwrite_is_transient(rc))
 		return err_copy(e, &why);
 	if (rc) {
 		warn_of_cascade(a, SCRUB(a->spec->catalog, &why));
@@ -485,7 +480,7 @@ int overwrite_report_indirect(struct apply *a, struct err *e)
 		struct err why = {0};
 		const int rc = cascade_walk_next(x->walk, &row, &why);
 
-		if (is_transient(rc))
+		if (overwrite_is_transient(rc))
 			return err_copy(e, &why);
 		if (rc < 0) {
 			warn_of_row(a, &row, SCRUB(a->spec->catalog, &why));
