@@ -80,7 +80,6 @@ void apply_free(struct apply *a)
 	target_stage_free(a);
 	free(a->driver);
 
-	large_free(&a->large);
 	group_free(&a->group);
 	task_tables_free(&a->tables);
 	free(a->sent);

@@ -6,18 +6,9 @@
 #include "base/check.h"
 #include "node/task/apply/context/context.h"
 
-void large_free(struct large *l)
-{
-	free(l->exclusions);
-	*l = (struct large){0};
-}
-
 void large_clear(struct apply *a)
 {
-	struct large *l = &a->large;
-
-	*l = (struct large){
-		.exclusions = l->exclusions, .cap = l->cap, .is_sorted = true};
+	a->large = (struct large){.serial = a->large.serial + 1};
 	stall_note_restart(&a->stall);
 	group_begin(&a->group, a->upto);
 }

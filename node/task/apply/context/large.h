@@ -20,17 +20,12 @@
 #define NODE_TASK_APPLY_CONTEXT_LARGE_H
 
 #include "node/task/apply/context/group.h"
-#include "proto/limits.h"
-
-enum { LARGE_MISSING_MAX = 256, LARGE_REQUIRED_MAX = 64 };
-enum { LARGE_EXCLUSIONS_MAX = LIMIT_LETTERS * LIMIT_LETTERS_RESERVE_FACTOR };
-
-struct large_exclusion {
-	uint64_t index; /* of the entry */
-	uint32_t nth;   /* among that entry's rows for this target */
-};
 
 struct large {
+	/* This changes with every large_clear(). A stage keeps it beside what
+	 * it has learned about the transaction, which must outlive the group.
+	 */
+	uint64_t serial;
 	bool is_on;
 	uint64_t end;        /* its last entry; 0 while scanning */
 	bool has_begun;      /* the target holds uncommitted pieces */
@@ -38,8 +33,7 @@ struct large {
 	int64_t called_us;   /* when the target last answered a write */
 	/* Since when it has been waiting for the next dead letter; or 0. */
 	int64_t waiting_us;
-	bool has_awaited_schema; /* the target had time for migrations */
-	bool is_checked;         /* constraints are checked after each piece */
+	bool is_checked; /* constraints are checked after each piece */
 	/* No piece was to blame for a rejected commit, so all rows of the
 	 * source transaction become dead letters. If that does not help, so do
 	 * the other rows of the same entries. */
@@ -49,30 +43,12 @@ struct large {
 	enum { LARGE_UNCHECKED, LARGE_CHECKING, LARGE_CHECKED } check;
 
 	uint64_t looked; /* keys up to this entry were looked up in the DLQ */
-	/* Its dead letters, at most LARGE_EXCLUSIONS_MAX. */
-	struct large_exclusion *exclusions;
-	size_t n_exclusions, cap;
-	bool is_sorted;
 
 	/* Totals of the pieces that were written. */
 	uint64_t n_bytes, n_rows, n_replayed;
 	int64_t stamp_us, from_us, reported_us;
-
-	/* What rejections have shown. This must outlive the group, and applies
-	 * to small transactions too. First, deletes of rows that are inserted
-	 * again were written, and one was rejected (write/key_change.c). */
-	bool has_optional_deletes, omits_optional_deletes;
-	/* Second, an absent value was rejected (write/absent.c). The target
-	 * lacks the `missing` rows, and nothing can fill the `required`
-	 * columns. */
-	bool avoids_absent;
-	uint64_t missing[LARGE_MISSING_MAX];
-	size_t n_missing;
-	uint64_t required[LARGE_REQUIRED_MAX];
-	size_t n_required;
 };
 
-void large_free(struct large *l);
 /* Forgets the transaction, large or not. Reading resumes after apply.upto. */
 void large_clear(struct apply *a);
 /* Starts writing the entries up to `end` in pieces, however few they are. */

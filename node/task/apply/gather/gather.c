@@ -31,6 +31,7 @@ void gather_stage_close(struct apply *a)
 
 void gather_stage_free(struct apply *a)
 {
+	free(a->gather->exclusions.list);
 	free(a->gather);
 }
 

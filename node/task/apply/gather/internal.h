@@ -70,7 +70,21 @@ struct oversize {
 	bool is_reported;
 };
 
+struct exclusion {
+	uint64_t index; /* of the entry */
+	uint32_t nth;   /* among that entry's rows for this target */
+};
+
+/* The rows of a large transaction that have become dead letters. */
+struct exclusions {
+	uint64_t serial; /* large.serial */
+	struct exclusion *list;
+	size_t n, cap;
+	bool is_sorted;
+};
+
 struct gather_stage {
+	struct exclusions exclusions; /* piece.c */
 	struct load_txn load;
 	struct write_interval interval;
 	struct schedule schedule;

@@ -10,7 +10,10 @@
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 
-enum { PROGRESS_REPORT_US = 1000 * 1000 };
+enum {
+	PROGRESS_REPORT_US = 1000 * 1000,
+	EXCLUSIONS_MAX = LIMIT_LETTERS * LIMIT_LETTERS_RESERVE_FACTOR,
+};
 
 /* Empties the group, but remembers its unfinished source transactions. */
 static void next_piece(struct group *g)
@@ -39,61 +42,68 @@ void piece_end_scan(struct apply *a, uint64_t end)
 }
 
 /* -- rows that are left out ------------------------------------------------ */
+static struct exclusions *exclusions_of(struct apply *a)
+{
+	struct exclusions *l = &a->gather->exclusions;
+
+	if (l->serial != a->large.serial) {
+		l->serial = a->large.serial;
+		l->n = 0;
+		l->is_sorted = true;
+	}
+	return l;
+}
+
 static int by_place(const void *a, const void *b)
 {
-	const struct large_exclusion *x = a, *y = b;
+	const struct exclusion *x = a, *y = b;
 
 	if (x->index != y->index)
 		return x->index < y->index ? -1 : 1;
 	return x->nth < y->nth ? -1 : x->nth > y->nth;
 }
 
-static bool is_excluded(struct large *l, const struct large_exclusion *row)
+static bool is_excluded(struct exclusions *l, const struct exclusion *row)
 {
-	if (l->n_exclusions == 0)
+	if (l->n == 0)
 		return false;
 	if (!l->is_sorted)
-		qsort(l->exclusions, l->n_exclusions, sizeof *l->exclusions,
-		      by_place);
+		qsort(l->list, l->n, sizeof *l->list, by_place);
 	l->is_sorted = true;
-	return bsearch(row, l->exclusions, l->n_exclusions, sizeof *row,
-		       by_place);
+	return bsearch(row, l->list, l->n, sizeof *row, by_place);
 }
 
-static bool add_exclusion(struct large *l, const struct large_exclusion *row)
+static bool add_exclusion(struct exclusions *l, const struct exclusion *row)
 {
-	if (l->n_exclusions == LARGE_EXCLUSIONS_MAX)
+	if (l->n == EXCLUSIONS_MAX)
 		return false;
-	l->exclusions = mem_room(l->exclusions, l->n_exclusions, &l->cap,
-				 sizeof *l->exclusions);
-	if (l->n_exclusions &&
-	    by_place(&l->exclusions[l->n_exclusions - 1], row) > 0)
+	l->list = mem_room(l->list, l->n, &l->cap, sizeof *l->list);
+	if (l->n && by_place(&l->list[l->n - 1], row) > 0)
 		l->is_sorted = false;
-	l->exclusions[l->n_exclusions++] = *row;
+	l->list[l->n++] = *row;
 	return true;
 }
 
 /* A piece holds whole entries, so a row has the same place in every pass. */
-static struct large_exclusion
-place_in_piece(const struct group *g, size_t row,
-	       const struct large_exclusion *before)
+static struct exclusion place_in_piece(const struct group *g, size_t row,
+				       const struct exclusion *before)
 {
 	const struct apply_row *r = &g->rows[row];
 	uint64_t index = r->ordinal == SWEPT_ORDINAL ? 0 : r->index;
 	bool is_next = row > 0 && before->index == index;
 
-	return (struct large_exclusion){index, is_next ? before->nth + 1 : 0};
+	return (struct exclusion){index, is_next ? before->nth + 1 : 0};
 }
 
 static void exclude_dead_letters(struct apply *a)
 {
 	struct group *g = &a->group;
-	struct large_exclusion at = {0};
+	struct exclusion at = {0};
 
 	for (size_t i = 0; i < g->n; i++) {
 		at = place_in_piece(g, i, &at);
 		if (g->rows[i].kind)
-			g->is_excluded[i] = is_excluded(&a->large, &at);
+			g->is_excluded[i] = is_excluded(exclusions_of(a), &at);
 	}
 }
 
@@ -103,14 +113,14 @@ static void exclude_dead_letters(struct apply *a)
 static int record_exclusions(struct apply *a, struct err *e)
 {
 	struct group *g = &a->group;
-	struct large *l = &a->large;
-	struct large_exclusion at = {0};
-	size_t n = l->n_exclusions;
+	struct exclusions *l = exclusions_of(a);
+	struct exclusion at = {0};
+	size_t n = l->n;
 
 	for (size_t i = 0; i < g->n; i++) {
 		at = place_in_piece(g, i, &at);
 		if (!g->is_excluded[i] || !g->rows[i].kind ||
-		    (n && bsearch(&at, l->exclusions, n, sizeof at, by_place)))
+		    (n && bsearch(&at, l->list, n, sizeof at, by_place)))
 			continue;
 		if (!add_exclusion(l, &at))
 			return err_set(
@@ -118,8 +128,7 @@ static int record_exclusions(struct apply *a, struct err *e)
 				"more than %d rows of one transaction were rejected, including rows of table %.60s; "
 				"fix the cause (see the target's error log and the quality rules), "
 				"and the transaction is retried",
-				LARGE_EXCLUSIONS_MAX,
-				g->rows[i].table->side->table);
+				EXCLUSIONS_MAX, g->rows[i].table->side->table);
 	}
 	return 0;
 }

@@ -43,12 +43,13 @@ static uint64_t column_id(const struct apply_row *row, size_t field)
 	return (uint64_t)row->change.table_id << 32U | field;
 }
 
-static bool lacks_required(const struct large *l, const struct apply_row *row)
+static bool lacks_required(const struct remedies *known,
+			   const struct apply_row *row)
 {
-	for (size_t i = 0; i < l->n_required; i++) {
-		const size_t field = (uint32_t)l->required[i];
+	for (size_t i = 0; i < known->n_required; i++) {
+		const size_t field = (uint32_t)known->required[i];
 
-		if (l->required[i] == column_id(row, field) &&
+		if (known->required[i] == column_id(row, field) &&
 		    field < row->table->table->n_fields &&
 		    apply_row_lacks(row, field))
 			return true;
@@ -64,19 +65,20 @@ static bool is_upsert(const struct apply_row *row)
 }
 
 /* Records a required column that the error names. Returns true if it is new. */
-static bool learn_required(struct large *l, const struct apply_row *row,
+static bool learn_required(struct remedies *known, const struct apply_row *row,
 			   const char *error)
 {
 	const Synod__Definition__Side *side = row->table->side;
 
-	if (!is_upsert(row) || l->n_required == LARGE_REQUIRED_MAX ||
-	    lacks_required(l, row))
+	if (!is_upsert(row) || known->n_required == REMEDY_REQUIRED_MAX ||
+	    lacks_required(known, row))
 		return false;
 	for (uint32_t i = 0; i < row->table->table->n_fields; i++)
 		if (apply_row_lacks(row, i) &&
 		    names_column(error, side->columns[i]) &&
 		    backfill_initial(side, i).state != VALUE_SET) {
-			l->required[l->n_required++] = column_id(row, i);
+			known->required[known->n_required++] =
+				column_id(row, i);
 			return true;
 		}
 	return false;
@@ -84,10 +86,10 @@ static bool learn_required(struct large *l, const struct apply_row *row,
 
 static bool is_new_row(const struct apply *a, const struct apply_row *row)
 {
-	for (size_t i = 0; i < a->large.n_missing; i++)
-		if (a->large.missing[i] == apply_row_digest(row))
+	for (size_t i = 0; i < write_remedies(a)->n_missing; i++)
+		if (write_remedies(a)->missing[i] == apply_row_digest(row))
 			return true;
-	if (is_upsert(row) && lacks_required(&a->large, row))
+	if (is_upsert(row) && lacks_required(write_remedies(a), row))
 		return false;
 	if (row->change.op == CHANGE_READ)
 		return row->kind == TXN_LOAD || !row->is_authority;
@@ -98,7 +100,7 @@ static bool is_new_row(const struct apply *a, const struct apply_row *row)
 
 void absent_avoid(struct apply *a, size_t n)
 {
-	for (size_t i = 0; a->large.avoids_absent && i < n; i++) {
+	for (size_t i = 0; write_remedies(a)->avoids_absent && i < n; i++) {
 		struct apply_row *row = &a->sent[i];
 
 		if (!lacks_column(row, NULL))
@@ -114,24 +116,24 @@ void absent_avoid(struct apply *a, size_t n)
 static bool learn_from(struct apply *a, const struct apply_reject *r)
 {
 	const struct apply_row *sent = &a->sent[r->row];
-	struct large *l = &a->large;
+	struct remedies *known = write_remedies(a);
 
 	if (r->verdict != APPLY_REFUSED)
 		return false;
-	if (learn_required(l, sent, r->text)) {
-		l->avoids_absent = true;
+	if (learn_required(known, sent, r->text)) {
+		known->avoids_absent = true;
 		return true;
 	}
-	if (!l->avoids_absent) {
-		l->avoids_absent = lacks_column(sent, r->text);
-		return l->avoids_absent;
+	if (!known->avoids_absent) {
+		known->avoids_absent = lacks_column(sent, r->text);
+		return known->avoids_absent;
 	}
 	if (sent->change.op != CHANGE_PATCH ||
-	    l->n_missing == LARGE_MISSING_MAX ||
+	    known->n_missing == REMEDY_MISSING_MAX ||
 	    !lacks_column(&a->group.rows[a->sent_row[r->row]], NULL) ||
 	    !strstr(r->text, "the row to update does not exist"))
 		return false;
-	l->missing[l->n_missing++] = apply_row_digest(sent);
+	known->missing[known->n_missing++] = apply_row_digest(sent);
 	return true;
 }
 

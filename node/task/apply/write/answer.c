@@ -150,9 +150,9 @@ static bool has_stale_schema(struct apply *a,
 static bool blocks_migration(struct apply *a)
 {
 	const Synod__Definition__Sync *sync = apply_sync(a);
-	const bool has_awaited = a->large.has_awaited_schema;
+	const bool has_awaited = write_remedies(a)->has_awaited_schema;
 
-	a->large.has_awaited_schema = a->large.is_on;
+	write_remedies(a)->has_awaited_schema = a->large.is_on;
 	return !has_awaited && large_may_keep_pieces(a) && sync &&
 	       sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE;
 }
@@ -187,18 +187,18 @@ static bool follows_migration(struct apply *a,
 static bool omit_optional_deletes(struct apply *a,
 				  const struct apply_rejects *rejects)
 {
-	struct large *l = &a->large;
+	struct remedies *r = write_remedies(a);
 
-	if (!l->has_optional_deletes || l->omits_optional_deletes ||
-	    l->is_refused)
+	if (!r->has_optional_deletes || r->omits_optional_deletes ||
+	    a->large.is_refused)
 		return false;
 	for (size_t i = 0; i < rejects->n; i++)
-		l->omits_optional_deletes |=
+		r->omits_optional_deletes |=
 			a->sent[rejects->list[i].row].change.op ==
 			CHANGE_DELETE;
-	if (l->omits_optional_deletes && l->is_on)
+	if (r->omits_optional_deletes && a->large.is_on)
 		large_rolled_back(a);
-	return l->omits_optional_deletes;
+	return r->omits_optional_deletes;
 }
 
 /* The group is written again when the ledger has these dead letters. */

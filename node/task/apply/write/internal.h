@@ -40,7 +40,26 @@ struct cascade_watch {
 	struct arena arena;      /* exists while there are keys */
 };
 
+enum { REMEDY_MISSING_MAX = 256, REMEDY_REQUIRED_MAX = 64 };
+
+/* What rejections have shown about the current transaction, large or small. */
+struct remedies {
+	uint64_t serial;         /* large.serial */
+	bool has_awaited_schema; /* the target had time for migrations */
+	/* Deletes of rows that are inserted again were written, and one was
+	 * rejected (key_change.c). */
+	bool has_optional_deletes, omits_optional_deletes;
+	/* An absent value was rejected (absent.c). The target lacks the
+	 * `missing` rows, and nothing can fill the `required` columns. */
+	bool avoids_absent;
+	uint64_t missing[REMEDY_MISSING_MAX];
+	size_t n_missing;
+	uint64_t required[REMEDY_REQUIRED_MAX];
+	size_t n_required;
+};
+
 struct write_stage {
+	struct remedies remedies; /* use write_remedies() */
 	enum write_flight flight;
 	struct write_attempt attempt; /* the latest, which may be in flight */
 	struct err obstacle;          /* reported for an asynchronous write */
@@ -52,6 +71,16 @@ struct write_stage {
 	uint64_t schema_generation; /* for task_ports.await_schema */
 	int64_t large_us;           /* the last write since a large one, or 0 */
 };
+
+/* Returns those of the current transaction. */
+static inline struct remedies *write_remedies(const struct apply *a)
+{
+	struct remedies *r = &a->write->remedies;
+
+	if (r->serial != a->large.serial)
+		*r = (struct remedies){.serial = a->large.serial};
+	return r;
+}
 
 static inline struct write_result write_waits(int64_t wait_us)
 {

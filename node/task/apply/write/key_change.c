@@ -207,10 +207,11 @@ static bool is_reinserted(struct puts *x, size_t at)
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
 	size_t last = last_put(x, c->table_id, c->key);
-	if (!c->is_key_changed && !x->a->large.omits_optional_deletes &&
+	if (!c->is_key_changed &&
+	    !write_remedies(x->a)->omits_optional_deletes &&
 	    may_release_value(x, at, last) &&
 	    constraints_of_table(x->a, place_of_table(x, at)).needs_deletes) {
-		x->a->large.has_optional_deletes = true;
+		write_remedies(x->a)->has_optional_deletes = true;
 		return false;
 	}
 	/* The row under its new key would collide with the one left behind. */
