@@ -366,10 +366,21 @@ static int64_t step_by_state(struct apply *a)
 	return wait_us ? wait_us : run_from(a, APPLY_OPEN);
 }
 
+static void assert_stages(const struct apply *a)
+{
+	read_stage_assert(a);
+	gather_stage_assert(a);
+	refill_stage_assert(a);
+	dlq_stage_assert(a);
+	write_stage_assert(a);
+}
+
 int64_t apply_step(struct apply *a, int wait_ms)
 {
 	int64_t wait_us = step_by_state(a);
 
+	if (a->driver->state == TASK_RUNNING && !a->dry_run)
+		assert_stages(a);
 	/* A dry run before the cut-over says nothing about writes. */
 	if (a->driver->state != TASK_ENDED && !gate_is_shadow(a))
 		wait_us = breaker_step(a, wait_us);

@@ -34,6 +34,20 @@ void dlq_stage_free(struct apply *a)
 	free(a->dlq);
 }
 
+void dlq_stage_assert(const struct apply *a)
+{
+	const struct dlq_entries *l = &a->dlq->letters;
+	size_t n_done = 0;
+
+	for (size_t i = 0; i < l->n; i++) {
+		const bool is_done = l->list[i].proposal.state == PROPOSAL_DONE;
+
+		CHECK(is_done || l->list[i].row < a->group.n_complete);
+		n_done += is_done;
+	}
+	CHECK(n_done == l->n_done);
+}
+
 void dlq_clear(struct apply *a)
 {
 	struct dlq_entries *l = &a->dlq->letters;

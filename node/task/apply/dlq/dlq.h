@@ -5,6 +5,10 @@
  *
  *   in the group ─rejected, or its key is queued─▶ proposed ─decided─▶ excluded
  *
+ * Invariants between two steps of a running task:
+ *  1. The stage is pending exactly while a proposal is undecided.
+ *  2. The row of such a proposal is still in the group.
+ *
  * For example, the target rejects order 7 because its customer is missing.
  * dlq_take_rejects() notes that, dlq_commit() commits the dead letter, and the
  * group is written without the row. When order 7 changes again,
@@ -22,6 +26,8 @@ void dlq_stage_new(struct apply *a);
 void dlq_stage_open(struct apply *a);
 void dlq_stage_fate(struct apply *a, const struct task_fate *fate);
 void dlq_stage_free(struct apply *a);
+/* Aborts if an invariant does not hold. */
+void dlq_stage_assert(const struct apply *a);
 /* Forgets the proposals for the current group. */
 void dlq_clear(struct apply *a);
 /* Returns true if there are proposals that the ledger has not decided. */

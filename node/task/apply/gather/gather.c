@@ -35,6 +35,18 @@ void gather_stage_free(struct apply *a)
 	free(a->gather);
 }
 
+void gather_stage_assert(const struct apply *a)
+{
+	const struct large *l = &a->large;
+	const struct net *net = &a->gather->net;
+
+	CHECK(a->group.n_complete <= a->group.n);
+	CHECK(l->is_on || !l->end);
+	CHECK(l->is_on || !l->has_begun);
+	CHECK(!l->has_begun || !l->is_rolled_back);
+	CHECK((net->batch != NULL) == (net->phase != NET_OFF));
+}
+
 void gather_written(struct apply *a)
 {
 	load_txn_written(a);

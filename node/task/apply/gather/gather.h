@@ -6,6 +6,12 @@
  *     │         └─too large─▶ scanning for the end ─▶ one piece at a time
  *     └─a batch is scheduled─▶ waiting ─due─▶ merging ───────▲
  *
+ * Invariants between two steps of a running task:
+ *  1. The complete transactions are a prefix of the group's rows.
+ *  2. Only a large transaction has an end, or pieces in the target. It has no
+ *     pieces there once it is rolled back.
+ *  3. A net batch exists exactly while one is read or written.
+ *
  * For example, entries 41 and 42 have complete transactions, and 43 has the
  * first segment of another. gather_group() reads all three and reaches the end
  * of the log. It returns the rows of 41 and 42, and reads 43 again for the next
@@ -21,6 +27,8 @@ void gather_stage_new(struct apply *a);
 void gather_stage_open(struct apply *a);
 void gather_stage_close(struct apply *a);
 void gather_stage_free(struct apply *a);
+/* Aborts if an invariant does not hold. */
+void gather_stage_assert(const struct apply *a);
 
 /* Reads the log into the group. Returns 1 if group.n_complete rows, possibly
  * none, are ready to be written, and 0 if nothing is due or complete. *has_more

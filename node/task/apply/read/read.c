@@ -26,6 +26,16 @@ void read_stage_close(struct apply *a)
 	flags_end(&a->read->flags);
 }
 
+void read_stage_assert(const struct apply *a)
+{
+	const struct read_stage *s = a->read;
+
+	for (size_t i = 1; i < s->holding.n; i++)
+		CHECK(s->holding.tables[i - 1].id < s->holding.tables[i].id);
+	CHECK(s->gate.cut_from <= s->gate.period.end);
+	CHECK(!s->flags.tables || s->flags.n == a->tables.n);
+}
+
 void read_stage_fate(struct apply *a, const struct task_fate *fate)
 {
 	proposal_fate(&a->read->holding.proposal, fate);

@@ -5,6 +5,12 @@
  *
  *   flowing ─table error or pause─▶ held ─resumed─▶ releasing ─▶ flowing
  *
+ * Invariants between two steps of a running task:
+ *  1. The stage has at most one record for each held table, in the order of
+ *     their IDs.
+ *  2. A transaction that the write gate cuts has begun within the period.
+ *  3. If flags are used, they cover the tables that the target was opened with.
+ *
  * For example, entry 41 fails because a privilege on `orders` is missing.
  * holding_take_error() has the target reopened without that table, and
  * holding_step() commits a hold from entry 40 on. Entries 41 to 90 are then
@@ -24,6 +30,8 @@ void read_stage_open(struct apply *a);
 void read_stage_close(struct apply *a);
 void read_stage_fate(struct apply *a, const struct task_fate *fate);
 void read_stage_free(struct apply *a);
+/* Aborts if an invariant does not hold. */
+void read_stage_assert(const struct apply *a);
 
 /* -- gate.c ---------------------------------------------------------------- */
 /* Returns the entry's period, joined with its neighbors of the same mode. */

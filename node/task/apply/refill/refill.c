@@ -32,6 +32,23 @@ void refill_stage_free(struct apply *a)
 	free(a->refill);
 }
 
+void refill_stage_assert(const struct apply *a)
+{
+	const struct refill_stage *r = a->refill;
+	size_t n_open = 0;
+
+	for (size_t i = 0; r->n_open && i < r->n; i++) {
+		const struct refill_table *t = &r->tables[i];
+
+		CHECK(!t->sweep || (r->has_floor && r->floor <= t->floor));
+		n_open += t->sweep != NULL;
+	}
+	CHECK(n_open == r->n_open);
+	CHECK(!r->is_decided || r->phase == REFILL_READY);
+	CHECK(r->is_decided || !r->n_order);
+	CHECK(!r->reader || r->phase == REFILL_READING_TARGET);
+}
+
 void refill_enter_period(struct apply *a)
 {
 	struct refill_stage *r = a->refill;

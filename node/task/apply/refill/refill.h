@@ -8,6 +8,12 @@
  *
  *   ready ─▶ count changes ─▶ read the target's keys ─▶ record keys ─▶ ready
  *
+ * Invariants between two steps of a running task:
+ *  1. While a table is open, there is a floor, and it is not later than the
+ *     progress from before that table was opened.
+ *  2. Only a window that is completely scanned is written or has a sweep.
+ *  3. The target is read only in the phase for that.
+ *
  * For example, a replica has rows 1, 2 and 3, to which a local table refers.
  * Entry 50 truncates the table: it is opened, and nothing is deleted. Entry 51
  * inserts 1 and 2, which overwrite only what differs. After a pause, the sweep
@@ -27,6 +33,8 @@ void refill_stage_open(struct apply *a);
 /* Forgets everything except the floor. */
 void refill_stage_close(struct apply *a);
 void refill_stage_free(struct apply *a);
+/* Aborts if an invariant does not hold. */
+void refill_stage_assert(const struct apply *a);
 
 /* -- status.c -------------------------------------------------------------- */
 /* Returns false for a target that gets every delete at once. */

@@ -39,6 +39,16 @@ void write_stage_free(struct apply *a)
 	free(a->write);
 }
 
+void write_stage_assert(const struct apply *a)
+{
+	const enum write_flight flight = a->write->flight;
+
+	CHECK(flight == FLIGHT_NONE || a->handle);
+	CHECK(flight == FLIGHT_NONE || !dlq_is_pending(a));
+	CHECK(flight != FLIGHT_SPECULATIVE || !a->large.is_on);
+	CHECK(flight != FLIGHT_PIPELINED || !a->large.is_on);
+}
+
 enum write_flight write_in_flight(const struct apply *a)
 {
 	return a->write->flight;

@@ -4,6 +4,12 @@
  *
  *   none ─send─▶ in flight ─commit, rollback or error─▶ none
  *
+ * Invariants between two steps of a running task:
+ *  1. A group is in flight only on an open target.
+ *  2. Nothing is in flight while a dead letter is undecided, because the
+ *     checkpoint would pass its row.
+ *  3. A speculative or pipelined group is not part of a large transaction.
+ *
  * For example, with a backlog write_send_group() sends entries 41 to 60 and
  * returns in FLIGHT_PIPELINED. write_continue() sends 61 to 80, gets the
  * confirmation of the first group, and sets apply.applied to 60. The next call
@@ -40,6 +46,8 @@ void write_stage_new(struct apply *a);
 /* Forgets the group in flight. The next checkpoint shows what became of it. */
 void write_stage_close(struct apply *a);
 void write_stage_free(struct apply *a);
+/* Aborts if an invariant does not hold. */
+void write_stage_assert(const struct apply *a);
 
 enum write_flight write_in_flight(const struct apply *a);
 /* Makes one attempt to write the group. Nothing may be in flight. */
