@@ -19,6 +19,20 @@ static int setup(void **state)
 	return 0;
 }
 
+/* Unlike SQLite, PostgreSQL distinguishes an update from an insert. */
+static int setup_postgres(void **state)
+{
+	static char type[] = "postgresql";
+	struct rig *r = calloc(1, sizeof(*r));
+
+	rig_init(r, 2);
+	for (size_t i = 0; i < r->declare.d.n_connections; i++)
+		r->declare.d.connections[i]->type = type;
+	rig_start(r);
+	*state = r;
+	return 0;
+}
+
 /* 0: it is not there. */
 static struct rig_row row_or_none(int64_t uid)
 {
@@ -137,6 +151,19 @@ static void test_heal_gives_way_to_a_change(void **state)
 	echo(r, EAST, i);
 	assert_int_equal(sent_op(r, r->index, EAST), 0);
 	assert_int_equal(figures(r).n_conflicts, 0);
+}
+
+/* The update proves that the row is not new, so West may have deleted it. */
+static void test_a_delete_that_a_late_update_undoes_is_journaled(void **state)
+{
+	struct rig *r = *state;
+	uint64_t i = found(r, TXN_HEAL, 0);
+
+	assert_true(differs(r, i, 0, 8));
+	put(r, EAST, 8, 100);
+	echo(r, EAST, i);
+	assert_int_equal(sent_op(r, r->index, EAST), 0);
+	assert_journal(r, "gap", "replaced");
 }
 
 static void test_heal_does_not_delete_what_is_on_its_way_there(void **state)
@@ -398,6 +425,9 @@ int main(void)
 		TEST(test_heal_wins_over_what_nobody_changed),
 		TEST(test_heal_deletes_what_went_in_the_gap),
 		TEST(test_heal_gives_way_to_a_change),
+		cmocka_unit_test_setup_teardown(
+			test_a_delete_that_a_late_update_undoes_is_journaled,
+			setup_postgres, pair_teardown),
 		TEST(test_heal_does_not_delete_what_is_on_its_way_there),
 		TEST(test_heal_of_who_has_the_head_is_a_change),
 		TEST(test_a_row_that_only_got_a_column_is_no_change),

@@ -129,11 +129,25 @@ static void journal_overtaken(struct ledger_turn *t, const struct row *r,
 				       .rule = "replaced",
 				       .time_us = t->time_us};
 	snprintf(j.c.reason, sizeof j.c.reason,
-		 "%.63s changed the row while a restored side, "
-		 "which had another version, was resynchronized",
+		 d->origin == ORIGIN_RESTORE
+			 ? "%.63s changed the row while a restored side, "
+			   "which had another version, was resynchronized"
+			 : "%.63s changed the row while another side, "
+			   "which may have deleted it, was resynchronized",
 		 catalog_name(t->w->catalog, r->maker, "a connection"));
 	journal_insert(t, &j);
 	value_buf_free(&buf);
+}
+
+/* May what a side has read be a write that it never reported? A missing row may
+ * have been deleted during the gap, also on a side that was not restored. That
+ * needs a target whose updates prove that the row is not new. */
+static bool may_be_own_write(const struct ledger_turn *t, uint32_t target_id,
+			     const struct difference *d)
+{
+	return d->origin == ORIGIN_RESTORE ||
+	       (t->w->level >= LEVEL_READ_BUDGET && image_is_delete(d->came) &&
+		catalog_tells_inserts(t->w->catalog, target_id));
 }
 
 static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
@@ -179,7 +193,7 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		if (!image_is_same(r->image, d->existing)) {
 			if (vvec_get(&r->vector, target_id) < d->index)
 				journal_replaced(t, r, target_id, d);
-		} else if (d->origin == ORIGIN_RESTORE && !r->is_insert &&
+		} else if (may_be_own_write(t, target_id, d) && !r->is_insert &&
 			   r->maker == target_id) {
 			journal_overtaken(t, r, target_id, d);
 		}
