@@ -13,7 +13,8 @@ synod_module(synod_connectors
     common/types/column_default.c common/types/contract.c
     common/types/contract_print.c common/types/contract_table.c
     common/types/limit.c common/types/limit_check.c common/types/limit_compare.c
-    common/table/before_image.c common/table/lineage.c common/table/mapping.c
+    common/table/before_image.c common/table/expected.c
+    common/table/lineage.c common/table/mapping.c
     common/table/origin.c common/table/recovery.c common/table/reshape.c
     common/table/row_filter.c
     common/constraint/check_constraint.c common/constraint/foreign_key.c

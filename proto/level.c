@@ -51,7 +51,7 @@ static const struct highest table[] = {
 	{COMMAND(resolve), {5, 9, 10, 10, 10}},
 	{COMMAND(dead_letter), {9, 10, 11, 11, 12}},
 	{COMMAND(difference), {8, 8, 8, 9, 10}},
-	{COMMAND(difference__origin), {2, 2, 2, 4, 5}},
+	{COMMAND(difference__origin), {2, 2, 2, 4, 5, 6}},
 	{COMMAND(letters), {4, 4, 4, 4, 4}},
 	{COMMAND(tidy), {0, 0, 0, 1, 3, 7}},
 	{COMMAND(level), {-1, 2, 2, 2, 2}},

@@ -153,6 +153,8 @@ enum {
 	LEVEL_COMPRESSION = 6,
 	/* A PostgreSQL connection may have `standby` and `capture_from`. */
 	LEVEL_STANDBY = 6,
+	/* A write that left no trace is journaled before it is overwritten. */
+	LEVEL_GUARDED_WRITES = 6,
 	/* Both journals and the floor follow the state's quota. */
 	LEVEL_JOURNAL_LIMIT = 6,
 	/* A full dead-letter queue accepts the changes that let it empty. */

@@ -172,7 +172,9 @@ enum apply_verdict {
 	 * CHANGE_ABSENT. */
 	APPLY_DIFFERS,
 	/* An application has changed the row, and the log lacks that change. */
-	APPLY_NEWER
+	APPLY_NEWER,
+	/* The target's row differs from apply_row.expected. */
+	APPLY_UNEXPECTED
 };
 
 #define APPLY_REMOVAL_WAITS \

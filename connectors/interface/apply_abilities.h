@@ -114,6 +114,15 @@ struct apply_monitor {
 /* A result of apply_local_changes.is_captured. */
 enum { APPLY_CANNOT_TELL = 2 };
 
+/* How the target changes a table's rows by itself while it writes a group. */
+enum apply_side_effects {
+	APPLY_EFFECTS_NONE,
+	/* A foreign key passes on deletes and key changes of other rows. */
+	APPLY_EFFECTS_CASCADES,
+	/* The table may have triggers, for example. */
+	APPLY_EFFECTS_UNKNOWN
+};
+
 /* Protects the changes that applications make on a bidirectional target until
  * they are captured (docs/internals/design/versions.md). A target has `learn`
  * if its rows show who wrote them, and otherwise may have `is_captured`. */
@@ -134,6 +143,13 @@ struct apply_local_changes {
 	 * were locked, 0 if it has not, or APPLY_CANNOT_TELL. */
 	int (*is_captured)(struct apply_handle *h, struct bytes position,
 			   struct err *e);
+	/* A target that has this function checks apply_row.expected. It answers
+	 * from its cached schema. */
+	enum apply_side_effects (*side_effects)(const struct apply_handle *h,
+						uint32_t table_id);
+	/* No write can evade the test behind APPLY_NEWER, so a write needs no
+	 * guard while that test is in effect. */
+	bool sees_all_writers;
 };
 
 /* A range of rows that the target reads directly from the source. */

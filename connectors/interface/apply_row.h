@@ -27,6 +27,13 @@
 
 #include "connectors/interface/target.h"
 
+/* What a guarded write expects the target to have under its key. */
+struct apply_expected {
+	/* One for each field, of which only those that value_is_told() are
+	 * compared. NULL means that there is no row. */
+	const struct value *values;
+};
+
 struct apply_row {
 	const struct connector_table *table;
 	struct change change;
@@ -77,6 +84,12 @@ struct apply_row {
 	/* This key change may be rejected as APPLY_NEWER if an application has
 	 * just changed the old row. */
 	bool may_stay;
+
+	/* -- for a target with apply_local_changes.side_effects -- */
+	/* If this is not NULL, the target locks the row before it writes any of
+	 * the group, and rejects it as APPLY_UNEXPECTED if it differs. Only the
+	 * first change of a row in a group of one call has it. */
+	const struct apply_expected *expected;
 
 	/* -- for apply_references.list_dependencies -- */
 	bool lacks_value; /* another row had one of its unique values */

@@ -5,7 +5,7 @@ synod_module(synod_mysql
           preflight.c preflight_server.c preflight_account.c preflight_grant.c
           preflight_table.c preflight_trigger.c
           apply.c apply_model.c apply_plan.c apply_sql.c apply_run.c apply_heir.c apply_read.c apply_reject.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_told.c apply_numbers.c
-          apply_unchanged.c capture_keyless.c
+          apply_unchanged.c apply_lock.c capture_keyless.c
           code.c inventory.c objects.c look.c measure.c after.c
           binlog_decode.c binlog_map.c binlog_rows.c cell.c cell_decimal.c cell_json.c json_spell.c cell_time.c
           charset.c collation.c gtid.c position.c history.c statement.c stream.c swap.c table.c

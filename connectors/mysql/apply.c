@@ -341,8 +341,19 @@ static int explain_failure(const struct my_apply_writing *w, int error,
 static int write_call_rows(struct my_apply_writing *w, struct err *e)
 {
 	const struct meter_board *meters = w->h->setup.target.meters;
+	struct expected_misses misses = {0};
+
+	w->misses = &misses;
 	int error = my_apply_run_planned(w, e);
 
+	w->misses = NULL;
+	if (expected_has_misses(&misses) && (!error || error == ERR_DATA)) {
+		/* A new trigger could explain the rows. */
+		error = my_apply_check_model(w->h, w->g, e);
+		if (!error)
+			return expected_reject(&misses, w->g, w->rejects, e);
+	}
+	expected_clear(&misses);
 	/* Which rows it is, or none when they are written one by one: in
 	 * another order than that of a list, say. */
 	if (error == ERR_DATA && w->failure.code == ERR_DATA &&

@@ -3,6 +3,7 @@
  *   apply.c         open (the fence), close, and how a group is written
  *   apply_model.c   the constraints, for the planner
  *   apply_plan.c    a group in the planned order
+ *   apply_lock.c    locking rows before they are written, and checking them
  *   apply_sql.c     the statements
  *   apply_run.c     runs of rows as packets of statements
  *   apply_heir.c    rows that get another key, with what refers to them
@@ -19,6 +20,7 @@
 #define CONNECTORS_MYSQL_APPLY_H
 
 #include "connectors/common/constraint/key_cache.h"
+#include "connectors/common/table/expected.h"
 #include "connectors/common/types/limit.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/gtid.h"
@@ -89,6 +91,9 @@ struct my_apply_sent {
 	bool may_warn;
 	bool may_skip;       /* it may meet no row, and warn of none */
 	unsigned n_warnings; /* that are due */
+	/* The statement returns those of these guarded rows that exist. */
+	const struct apply_row *const *guarded;
+	size_t n_guarded;
 };
 
 struct my_apply_told {
@@ -142,6 +147,8 @@ struct my_apply_writing {
 	struct my_apply_failure failure;
 	bool has_triggers;  /* they have kept many rows in log order */
 	bool is_row_by_row; /* no statement has several rows */
+	/* If this is NULL, the rows' expectations are not checked. */
+	struct expected_misses *misses;
 };
 
 /* Returns the statement that sets foreign_key_checks as the task wants them. */
@@ -180,6 +187,18 @@ int my_apply_read_model(struct apply_handle *h, struct err *e);
  * and the handle must be reopened. */
 int my_apply_check_model(struct apply_handle *h, const struct apply_group *g,
 			 struct err *e);
+enum apply_side_effects my_apply_side_effects(const struct apply_handle *h,
+					      uint32_t table_id);
+
+/* -- apply_lock.c ---------------------------------------------------------- */
+struct plan;
+/* Adds the statements that lock the plan's rows before any is written. */
+int my_apply_lock(struct my_apply_writing *w, const struct plan *plan,
+		  struct err *e);
+/* Takes the result at hand, which is that of a statement with guarded rows. An
+ * error is that of the statement or of the connection. */
+int my_apply_lock_check(struct my_apply_writing *w,
+			const struct my_apply_sent *s, struct err *e);
 
 /* -- apply_plan.c ---------------------------------------------------------- */
 /* Before a call begins: my_apply_check_model, if its plan will rely on that. */

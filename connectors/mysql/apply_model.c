@@ -277,3 +277,9 @@ int my_apply_check_model(struct apply_handle *h, const struct apply_group *g,
 	}
 	return 0;
 }
+
+enum apply_side_effects my_apply_side_effects(const struct apply_handle *h,
+					      uint32_t table_id)
+{
+	return model_side_effects(h->model, table_id);
+}

@@ -101,6 +101,8 @@ static int take_results(struct my_apply_writing *w, struct err *e)
 			if (error > 0)
 				error = 0;
 		}
+		if (!error && h->sent[i].n_guarded)
+			error = my_apply_lock_check(w, &h->sent[i], &why);
 		if (error && h->session.is_broken)
 			return err_set(e, error, "%s", why.text);
 		if (error) { /* what follows was not run */

@@ -461,6 +461,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.apply.local_changes.list_checkpoints =                        \
 			my_apply_list_checkpoints,                             \
 		.apply.local_changes.is_captured = my_apply_is_told,           \
+		.apply.local_changes.side_effects = my_apply_side_effects,     \
 		.apply.monitor.checkpoint = my_apply_checkpoint,               \
 		.apply.monitor.look = my_apply_look,                           \
 		.apply.monitor.find = my_apply_find,                           \

@@ -52,6 +52,7 @@ enum apply_op {
 	APPLY_READ,      /* insert, or leave what is there */
 	APPLY_READ_OVER, /* insert, or write over what differs */
 	APPLY_SELECT,    /* what is there; of CHANGE_ABSENT: nothing is */
+	APPLY_EXPECT,    /* the same, and locks it for a guarded write */
 	APPLY_DIGEST,    /* a hash of what is there */
 	APPLY_WRITER,    /* who wrote it */
 	APPLY_KNOWN,     /* fails if the log does not have that */
@@ -230,6 +231,8 @@ void pg_apply_close_extra(struct apply_handle *extra);
 void pg_apply_choose_forms(struct apply_target *t);
 /* Sets h->model. After an error, the previous one stays. */
 int pg_apply_read_model(struct apply_handle *h, struct err *e);
+enum apply_side_effects pg_apply_side_effects(const struct apply_handle *h,
+					      uint32_t table_id);
 
 /* -- apply_write.c --------------------------------------------------------- */
 /* Arms the watchdog if the group needs it. */

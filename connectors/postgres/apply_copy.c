@@ -228,3 +228,17 @@ int pg_apply_copy(struct apply_handle *h, const struct apply_set *s,
 	sql_free(&sql);
 	return error;
 }
+
+void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
+			struct sql *out)
+{
+	sql_add(out, "select 1 / (true");
+	for (size_t i = 0; i < t->table->table->n_fields; i++)
+		if (fields[i])
+			pg_sql_add(
+				out,
+				" and pg_catalog.pg_typeof((s.x).{%s})::oid = %u",
+				t->table->side->columns[i], t->columns[i]->oid);
+	pg_sql_add(out, ")::int from (select null::{%s.%s} as x) s",
+		   t->schema.schema, t->schema.name);
+}

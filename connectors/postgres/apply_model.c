@@ -240,3 +240,9 @@ int pg_apply_read_model(struct apply_handle *h, struct err *e)
 	arena_free(&scratch);
 	return error;
 }
+
+enum apply_side_effects pg_apply_side_effects(const struct apply_handle *h,
+					      uint32_t table_id)
+{
+	return model_side_effects(h->model, table_id);
+}

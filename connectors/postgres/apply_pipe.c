@@ -153,6 +153,24 @@ static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 	}
 }
 
+/* A value that cannot be read is left to the write. */
+static void take_check(struct writing *w, const struct apply_row *row,
+		       const PGresult *r)
+{
+	struct apply_target *t = NULL;
+	struct value *found = NULL;
+	struct err why = {0};
+
+	if (PQntuples(r)) {
+		found = arena_zero(&w->h->arena, row->table->table->n_fields,
+				   sizeof *found);
+		if (pg_apply_target_of(w->h, row, &t, &why) ||
+		    pg_apply_read_row(w->h, t, r, found, &why))
+			return;
+	}
+	expected_check(w->misses, row, found);
+}
+
 static void take_own(struct apply_handle *h, const PGresult *r)
 {
 	if (!h->has_marks || PQntuples(r) != 1)
@@ -222,6 +240,8 @@ static int take_result(struct writing *w, const struct sent *s, struct err *e)
 	ExecStatusType status = PQresultStatus(r);
 	if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK)
 		take_reads(w, s, r);
+	if (status == PGRES_TUPLES_OK && s->is_check)
+		take_check(w, s->row, r);
 	if (status == PGRES_TUPLES_OK && s->step == STEP_CHECKPOINT)
 		take_own(w->h, r);
 	if (status == PGRES_TUPLES_OK && s->step == STEP_SUBTXN)
@@ -377,16 +397,52 @@ static int send_set(struct writing *w, const struct apply_set *s, struct err *e)
 	return error ? error : pg_session_flush(&w->h->session, e);
 }
 
+/* Locks and reads a guarded row. The commit then waits for the result. */
+static int send_check(struct writing *w, const struct apply_row *row,
+		      struct err *e)
+{
+	const struct apply_sending s = {w->h, row, APPLY_EXPECT};
+	unsigned n = 0;
+
+	if (!w->misses || !row->expected)
+		return 0;
+	w->has_read = true;
+	int error = pg_apply_send(&s, &n, e);
+	note_sent(w,
+		  (struct sent){.step = STEP_ROW, .row = row, .is_check = true},
+		  n);
+	if (!error && w->n_sent % APPLY_FLUSH_ROWS < n)
+		error = pg_session_flush(&w->h->session, e);
+	return error;
+}
+
+/* The checks take their locks in the order in which the writes would. */
+static int send_sets(struct writing *w, struct err *e)
+{
+	const struct apply_set *sets = w->plan.sets;
+	size_t first = 0;
+	int error = 0;
+
+	while (!error && first < w->plan.n && sets[first].op == APPLY_LOCK)
+		error = send_set(w, &sets[first++], e);
+	for (size_t i = first; i < w->plan.n; i++)
+		for (size_t j = 0; j < sets[i].n && !error; j++)
+			error = send_check(w, sets[i].rows[j], e);
+	for (size_t i = first; i < w->plan.n && !error && !w->code; i++)
+		error = send_set(w, &sets[i], e);
+	return error;
+}
+
 static int send_rows(struct writing *w, struct err *e)
 {
 	int error = 0;
 
 	if (w->way != WAY_ROWS)
-		for (size_t i = 0; i < w->plan.n && !error && !w->code; i++)
-			error = send_set(w, &w->plan.sets[i], e);
-	else
-		for (size_t i = 0; i < w->g->n && !error; i++)
-			error = send_row(w, &w->g->rows[i], e);
+		return send_sets(w, e);
+	for (size_t i = 0; i < w->g->n && !error; i++)
+		error = send_check(w, &w->g->rows[i], e);
+	for (size_t i = 0; i < w->g->n && !error; i++)
+		error = send_row(w, &w->g->rows[i], e);
 	return error;
 }
 
@@ -422,6 +478,8 @@ static void begin_sending(struct writing *w)
 	w->n_sent = w->n_taken = 0;
 	w->has_read = w->is_missing = w->is_newer = w->is_reference = false;
 	w->is_invalid = false;
+	if (w->misses)
+		expected_clear(w->misses);
 	w->code = 0;
 	w->unsent = (struct err){0};
 }

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_APPLY_PIPE_H
 #define CONNECTORS_POSTGRES_APPLY_PIPE_H
 
+#include "connectors/common/table/expected.h"
 #include "connectors/postgres/apply_plan.h"
 
 /* What was sent, in order, and so what the results are of. */
@@ -20,6 +21,7 @@ struct sent {
 	enum step step;
 	const struct apply_row *row; /* STEP_ROW */
 	const struct apply_set *set; /* STEP_SET, STEP_TYPES */
+	bool is_check;               /* the STEP_ROW is an APPLY_EXPECT */
 };
 
 /* Each does what the one before it does; what that was refused for, it may be
@@ -50,6 +52,8 @@ struct writing {
 	/* The parameters of pg_guard_sql, which then follows the rows; or NULL.
 	 */
 	const struct apply_params *guard;
+	/* If this is NULL, the rows' expectations are not checked. */
+	struct expected_misses *misses;
 	struct sent *sent;
 	size_t n_sent, n_taken; /* results of the latter are here */
 	bool *has_met;          /* a READ or ABSENT met a row */

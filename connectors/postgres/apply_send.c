@@ -162,18 +162,19 @@ static int add_field(struct collecting *c, size_t i, const struct value *v,
 static bool takes_values(enum apply_op op)
 {
 	return op != APPLY_DELETE && op != APPLY_TRUNCATE &&
-	       op != APPLY_SELECT && op != APPLY_DIGEST && op != APPLY_WRITER &&
-	       op != APPLY_KNOWN && op != APPLY_UNBOUND && op != APPLY_LOOK &&
-	       op != APPLY_MUST && op != APPLY_LOCK && !pg_apply_has_heir(op);
+	       op != APPLY_SELECT && op != APPLY_EXPECT && op != APPLY_DIGEST &&
+	       op != APPLY_WRITER && op != APPLY_KNOWN && op != APPLY_UNBOUND &&
+	       op != APPLY_LOOK && op != APPLY_MUST && op != APPLY_LOCK &&
+	       !pg_apply_has_heir(op);
 }
 
 static bool takes_key(enum apply_op op)
 {
 	return pg_apply_is_patch(op) || op == APPLY_DELETE ||
 	       pg_apply_is_move(op) || op == APPLY_SELECT ||
-	       op == APPLY_DIGEST || op == APPLY_WRITER || op == APPLY_KNOWN ||
-	       op == APPLY_YIELD || op == APPLY_UNBOUND || op == APPLY_LOOK ||
-	       op == APPLY_MUST;
+	       op == APPLY_EXPECT || op == APPLY_DIGEST || op == APPLY_WRITER ||
+	       op == APPLY_KNOWN || op == APPLY_YIELD || op == APPLY_UNBOUND ||
+	       op == APPLY_LOOK || op == APPLY_MUST;
 }
 
 bool pg_apply_writes(const struct apply_row *row, enum apply_op op,

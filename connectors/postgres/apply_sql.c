@@ -371,6 +371,22 @@ static void select_digest(const struct apply_target *t, struct sql *out)
 	sql_add(out, ") r");
 }
 
+static void lock_known(const struct apply_target *t, struct sql *out)
+{
+	put_rows(t, "select from ", out);
+	where_key(t, 0, out);
+	known_writer(t, " and", "", out);
+	sql_add(out, " for update");
+}
+
+static void check_unbound(const struct apply_target *t, struct sql *out)
+{
+	put_rows(t, "select 1 / (count(*) = 0)::int from ", out);
+	sql_add(out, " p");
+	where_key(t, 0, out);
+	sql_add(out, " and (%s)", t->heirs.bound);
+}
+
 void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		  const uint8_t *fields, struct sql *out)
 {
@@ -411,6 +427,10 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 	case APPLY_SELECT:
 		select_row(t, out);
 		break;
+	case APPLY_EXPECT:
+		select_row(t, out);
+		sql_add(out, " for no key update");
+		break;
 	case APPLY_DIGEST:
 		select_digest(t, out);
 		break;
@@ -425,16 +445,10 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		put_yield(t, fields, out);
 		break;
 	case APPLY_KNOWN:
-		put_rows(t, "select from ", out);
-		where_key(t, 0, out);
-		known_writer(t, " and", "", out);
-		sql_add(out, " for update");
+		lock_known(t, out);
 		break;
 	case APPLY_UNBOUND:
-		put_rows(t, "select 1 / (count(*) = 0)::int from ", out);
-		sql_add(out, " p");
-		where_key(t, 0, out);
-		sql_add(out, " and (%s)", t->heirs.bound);
+		check_unbound(t, out);
 		break;
 	case APPLY_WRITER:
 		select_writer(t, out);
@@ -477,20 +491,6 @@ void pg_apply_over_sql(const struct apply_target *t, const uint8_t *fields,
 	sql_add(out, "select * from %s", from);
 	on_conflict(t, out);
 	or_update(t, fields, true, out);
-}
-
-void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
-			struct sql *out)
-{
-	sql_add(out, "select 1 / (true");
-	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (fields[i])
-			pg_sql_add(
-				out,
-				" and pg_catalog.pg_typeof((s.x).{%s})::oid = %u",
-				column_name(t, i), t->columns[i]->oid);
-	pg_sql_add(out, ")::int from (select null::{%s.%s} as x) s",
-		   t->schema.schema, t->schema.name);
 }
 
 struct set_sql {

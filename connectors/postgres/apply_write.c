@@ -268,6 +268,16 @@ static void count_slow_path(const struct writing *w, int error)
 	}
 }
 
+/* The rows' locks were held from the check to here, or to a failure. */
+static int reject_unexpected(struct writing *w, struct apply_rejects *rejects,
+			     struct err *e)
+{
+	const int error = w->code ? pg_pipe_undo(w, e)
+				  : pg_pipe_reject(w->h, w->g, rejects, e);
+
+	return error ? error : expected_reject(w->misses, w->g, rejects, e);
+}
+
 static int write_call(struct writing *w, struct apply_rejects *rejects,
 		      struct err *e)
 {
@@ -284,6 +294,8 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 	while (!error && w->code && (w->is_newer || is_worth_another(w)))
 		error = w->is_newer ? look_for_newer(w, &over, rejects, e)
 				    : try_simpler(w, rejects, e);
+	if (!error && expected_has_misses(w->misses))
+		return reject_unexpected(w, rejects, e);
 	if (!error && w->code)
 		error = explain_failure(w, rejects, e);
 	else if (!error && w->has_read)
@@ -295,7 +307,13 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 int pg_apply_write_serial(struct apply_handle *h, const struct apply_group *g,
 			  struct apply_rejects *rejects, struct err *e)
 {
-	return write_call(&(struct writing){.h = h, .g = g}, rejects, e);
+	struct expected_misses misses = {0};
+	const int error =
+		write_call(&(struct writing){.h = h, .g = g, .misses = &misses},
+			   rejects, e);
+
+	expected_clear(&misses);
+	return error;
 }
 
 int pg_apply_rollback(struct apply_handle *h, struct err *e)

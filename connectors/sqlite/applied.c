@@ -451,6 +451,45 @@ int sqlite_applied_there(struct apply_handle *h, const struct apply_row *row,
 	return rc || x.t->n_key == 0 ? rc : look_up(&x, &existing, e);
 }
 
+static void check_expected(const struct writing *x, sqlite3_stmt *stmt,
+			   struct expected_misses *misses)
+{
+	arena_clear(&x->h->row);
+	struct value *found = arena_alloc(&x->h->row, x->t->n * sizeof(*found));
+
+	for (uint32_t i = 0; x->row->expected->values && i < x->t->n; i++) {
+		const struct types_cell cell = {stmt, (int)i, &x->t->fields[i]};
+		struct err why;
+
+		if (value_is_told(&x->row->expected->values[i]) &&
+		    sqlite_types_read(&cell, &x->h->row, &found[i], &why))
+			return;
+	}
+	expected_check(misses, x->row, found);
+}
+
+int sqlite_applied_expect(struct apply_handle *h, const struct apply_row *row,
+			  struct expected_misses *misses, struct err *e)
+{
+	struct apply_reject unused;
+	struct writing x = {0};
+	sqlite3_stmt *stmt = NULL;
+	int rc = begin_row(&x, h, row, e);
+
+	x.why = &unused;
+	if (rc == 0)
+		rc = get_statement(&x, STATEMENT_READ, &stmt, e);
+	if (rc || bind_key(&x, stmt, row->change.key, x.t->n + 1))
+		return rc;
+	rc = sqlite_db_step(h->db, stmt, e);
+	if (rc > 0)
+		check_expected(&x, stmt, misses);
+	else if (rc == 0)
+		expected_check(misses, row, NULL);
+	(void)sqlite3_reset(stmt);
+	return rc < 0 ? rc : 0;
+}
+
 int sqlite_applied_yield(struct apply_handle *h, const struct apply_row *row,
 			 struct err *e)
 {

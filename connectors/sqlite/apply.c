@@ -152,6 +152,9 @@ static int set_up_apply(struct apply_handle *h, uint64_t *applied_index,
 		rc = sqlite_checkpoint_take(h, applied_index, e);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
 		rc = open_table(h, &h->tables[i], e);
+	/* The task asks for side effects before its first write. */
+	if (rc == 0 && h->n_tables && h->setup_tables->is_two_way)
+		rc = sqlite_plan_refresh_model(h, e);
 	if (rc == 0)
 		rc = sqlite_db_commit(h->db, e);
 	if (rc)
@@ -226,6 +229,23 @@ void sqlite_apply_interrupt(struct apply_handle *h)
 }
 
 /* -- writing --------------------------------------------------------------- */
+/* The file has one writer, so the rows cannot change before the commit. */
+static int check_guarded_rows(struct apply_handle *h,
+			      const struct apply_group *g,
+			      struct apply_rejects *rejects, struct err *e)
+{
+	struct expected_misses misses = {0};
+	int rc = 0;
+
+	for (size_t i = 0; i < g->n && rc == 0; i++)
+		if (g->rows[i].expected)
+			rc = sqlite_applied_expect(h, &g->rows[i], &misses, e);
+	if (rc == 0 && expected_has_misses(&misses))
+		return expected_reject(&misses, g, rejects, e);
+	expected_clear(&misses);
+	return rc;
+}
+
 /* Makes the transaction Synod's own, which no trigger captures. */
 static int claim_group(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e)
@@ -236,6 +256,11 @@ static int claim_group(struct apply_handle *h, const struct apply_group *g,
 		rc = sqlite_newer_find(h, g, rejects, e);
 	if (rc == 0)
 		rc = sqlite_watch_triggers(h, e);
+	if (rc == 0 && h->model && h->capture.id &&
+	    h->model_version != h->watched.version)
+		rc = sqlite_plan_refresh_model(h, e);
+	if (rc == 0)
+		rc = check_guarded_rows(h, g, rejects, e);
 	if (rc == 0)
 		rc = sqlite_newer_mark(h, g, e);
 	return rc ? rc : set_applying(h, h->tag, e);

@@ -19,6 +19,7 @@
 #include "connectors/common/constraint/key_cache.h"
 #include "connectors/common/constraint/key_ranges.h"
 #include "connectors/common/sql/sql.h"
+#include "connectors/common/table/expected.h"
 #include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/types.h"
 #include "connectors/sqlite/writer.h"
@@ -111,6 +112,10 @@ int sqlite_applied_row(struct apply_handle *h, const struct apply_row *row,
 /* What the target has of the row itself into why->existing. */
 int sqlite_applied_there(struct apply_handle *h, const struct apply_row *row,
 			 struct apply_reject *why, struct err *e);
+/* Compares the target's row with row->expected. A key or a value that cannot be
+ * converted is left to the write. */
+int sqlite_applied_expect(struct apply_handle *h, const struct apply_row *row,
+			  struct expected_misses *misses, struct err *e);
 /* As row_deps_target.rival; ctx is the handle. */
 int sqlite_find_rival(void *ctx, const struct row_deps_key *key,
 		      const struct apply_row *row, struct value_buf *out,
@@ -137,6 +142,8 @@ int sqlite_plan_write(struct apply_handle *h, const struct apply_group *g,
 		      struct err *e);
 /* Sets h->model. Within the transaction, which keeps the schema as it is. */
 int sqlite_plan_refresh_model(struct apply_handle *h, struct err *e);
+enum apply_side_effects sqlite_plan_side_effects(const struct apply_handle *h,
+						 uint32_t table_id);
 /* Do all foreign keys hold in the open transaction? In group.c. */
 bool sqlite_group_is_clean(const struct apply_handle *h);
 

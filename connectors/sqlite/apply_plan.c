@@ -177,6 +177,12 @@ int sqlite_plan_refresh_model(struct apply_handle *h, struct err *e)
 	return read_model(h, e);
 }
 
+enum apply_side_effects sqlite_plan_side_effects(const struct apply_handle *h,
+						 uint32_t table_id)
+{
+	return model_side_effects(h->model, table_id);
+}
+
 /* -- writing --------------------------------------------------------------- */
 /* 1: all rows are written; 0: one was rejected. */
 static int write_rows(struct apply_handle *h, const struct plan *plan,

@@ -315,6 +315,7 @@ const struct connector connector_sqlite = {
 	.apply.sql.run = sqlite_apply_run,
 	.apply.local_changes.has_marks = sqlite_newer_has_marks,
 	.apply.local_changes.learn = sqlite_newer_learn,
+	.apply.local_changes.side_effects = sqlite_plan_side_effects,
 	.apply.interrupt = sqlite_apply_interrupt,
 	.apply.close = sqlite_apply_close,
 	.read.open = sqlite_reader_open,

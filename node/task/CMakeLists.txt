@@ -43,6 +43,7 @@ synod_module(synod_task
     apply/conflict/commit_barrier.c
     apply/conflict/conflict.c
     apply/conflict/echo.c
+    apply/conflict/guard.c
     apply/conflict/omit.c
     apply/conflict/overwrite.c
     apply/conflict/overwrite_backfill.c

@@ -190,11 +190,13 @@ syncs:
                    "the question")
 
     def test_a_write_that_was_overwritten_unseen_is_reported(self):
+        """A REPLACE has no old row, and beside a rejected row it awaits no capture."""
         a, b = Mariadb(self).database("a"), Sqlite(self, "b")
         link = StreamLink(self.sandbox, a.server.port)
         for side in a, b:
             side.sql("CREATE TABLE busy (id int PRIMARY KEY, v int)")
             side.sql("CREATE TABLE quiet (id int PRIMARY KEY, v int)")
+        a.sql("ALTER TABLE busy ADD CHECK (v >= 0)")
         cluster = Cluster(self)
         cluster.apply(f"""synod: 1
 connections: {{ a: {a.connection(port=link.port)}, b: {b.connection()} }}
@@ -212,7 +214,8 @@ syncs:
             replicate(a, b, "busy", value)
         link.swallows_stream = True
         a.sql("UPDATE busy SET v = 10")
-        replicate(b, a, "busy", 20)
+        b.sql("REPLACE INTO busy VALUES (1, 20), (2, -1)")
+        self.wait_equal(lambda: a.value("SELECT v FROM busy"), "20", a.name)
         cluster.kill("n1")
         purge_binlog(a)
         link.swallows_stream = False

@@ -319,3 +319,21 @@ const struct model *model_build(const struct model_facts *facts, size_t n,
 	map_free(b.places);
 	return m;
 }
+
+enum apply_side_effects model_side_effects(const struct model *m,
+					   uint32_t table_id)
+{
+	const struct model_table *t = m ? model_find(m, table_id) : NULL;
+	enum apply_side_effects effects = APPLY_EFFECTS_NONE;
+
+	if (!t || t->facts.has_triggers)
+		return APPLY_EFFECTS_UNKNOWN;
+	for (const struct model_reference *r = t->references; r; r = r->next) {
+		/* An ordinary update of the parent can start this cascade. */
+		if (r->acts_on_update && r->index->is_followed)
+			return APPLY_EFFECTS_UNKNOWN;
+		if (r->acts_on_delete || r->acts_on_update)
+			effects = APPLY_EFFECTS_CASCADES;
+	}
+	return effects;
+}

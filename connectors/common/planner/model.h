@@ -95,5 +95,8 @@ const struct model *model_build(const struct model_facts *facts, size_t n,
 				struct arena *arena);
 /* By the ID of its definition; NULL: the model does not have it. */
 const struct model_table *model_find(const struct model *m, uint32_t table_id);
+/* For apply_local_changes.side_effects. The model may be NULL. */
+enum apply_side_effects model_side_effects(const struct model *m,
+					   uint32_t table_id);
 
 #endif

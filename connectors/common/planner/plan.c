@@ -79,11 +79,16 @@ static const struct apply_row *merge_rows(struct arena *arena,
 					  const struct apply_row *first,
 					  const struct apply_row *second)
 {
-	if (first->change.op == CHANGE_DELETE ||
-	    second->change.op == CHANGE_DELETE)
+	const bool has_delete = first->change.op == CHANGE_DELETE ||
+				second->change.op == CHANGE_DELETE;
+
+	if (has_delete && !first->expected)
 		return second;
 	struct apply_row *row = arena_copy(arena, second, sizeof *second);
 
+	row->expected = first->expected;
+	if (has_delete)
+		return row;
 	merge_values(arena, first, row);
 	row->change.op = (enum change_op)item->op;
 	row->change.is_early &= first->change.is_early;
@@ -301,6 +306,19 @@ static void add_lock(struct arena *arena, const struct locked *updates,
 		.table = updates->table, .rows = rows, .n = n};
 }
 
+static bool is_update(const struct apply_row *row)
+{
+	return row->is_update || row->change.op == CHANGE_PATCH;
+}
+
+bool plan_is_locked(const struct plan *plan, const struct apply_row *row)
+{
+	for (size_t i = 0; i < plan->n_locks && is_update(row); i++)
+		if (plan->locks[i].rows[0]->table == row->table)
+			return true;
+	return false;
+}
+
 static void fill_locks(struct arena *arena, struct plan *out)
 {
 	struct locked *updates =
@@ -314,8 +332,7 @@ static void fill_locks(struct arena *arena, struct plan *out)
 			const struct apply_row *row = s->rows[j];
 
 			if (!s->table->facts.needs_lock_order ||
-			    s->table->is_keyless ||
-			    !(row->is_update || row->change.op == CHANGE_PATCH))
+			    s->table->is_keyless || !is_update(row))
 				continue;
 			updates[n] = (struct locked){s->table, row, n};
 			n++;

@@ -62,5 +62,7 @@ struct plan_request {
 /* Errors as of plan_find_table. */
 int plan_make(const struct plan_request *request, struct arena *arena,
 	      struct plan *out, struct err *e);
+/* Is this row of the plan among its locks? */
+bool plan_is_locked(const struct plan *plan, const struct apply_row *row);
 
 #endif

@@ -1,5 +1,5 @@
 # The rig: what is the same for all kinds, and a library for each kind.
-add_library(test_rig OBJECT alter.c rig.c rig_capture.c sink.c)
+add_library(test_rig OBJECT alter.c guard.c rig.c rig_capture.c sink.c)
 target_link_libraries(test_rig
   PUBLIC synod_connectors PkgConfig::CMOCKA PRIVATE synod_strict)
 

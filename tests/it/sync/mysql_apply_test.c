@@ -1,5 +1,6 @@
 /* The MariaDB connector writes: all or nothing, and which rows stand in the
  * way. */
+#include "tests/it/connector/guard.h"
 #include "tests/it/connector/mysql_rig.h"
 #include "tests/it/connector/sink.h"
 
@@ -483,6 +484,7 @@ static void test_apply_ends_nobody_of_another_account(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_guarded_writes_find_unexpected_rows),
 		cmocka_unit_test(
 			test_apply_sees_triggers_without_the_privilege),
 		cmocka_unit_test(test_apply_ends_nobody_of_another_account),

@@ -1,6 +1,7 @@
 /* The PostgreSQL connector does not write over what somebody has just changed
  * and the log does not have; and what an apply task keeps for that comes back
  * with the capture. */
+#include "tests/it/connector/guard.h"
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"
 
@@ -264,6 +265,7 @@ static void test_an_older_checkpoint_gets_marks(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_guarded_writes_find_unexpected_rows),
 		cmocka_unit_test(test_rows_changed_just_now_are_told),
 		cmocka_unit_test(test_rows_deleted_just_now_are_told),
 		cmocka_unit_test(test_rows_that_the_log_has_are_written),

@@ -522,6 +522,33 @@ static void test_a_row_that_is_missing_without_cause_is_journaled(void **state)
 	assert_int_equal(first_conflict(r).kind, CONFLICT_GAP);
 }
 
+#define UNEXPECTED SYNOD__COMMAND__DIFFERENCE__ORIGIN__UNEXPECTED
+
+static void test_a_write_without_a_trace_is_journaled(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t index = put_update(r, WEST, &TWO(7, 7), TWO(8, 7), 100);
+
+	east_reports_as(r, index, TWO(7, 9), UNEXPECTED);
+	assert_int_equal(figures(r).n_conflicts, 0);
+	echo(r, EAST, index);
+	assert_journal_keeps(r, TWO(7, 9));
+}
+
+static void test_a_captured_write_explains_an_unexpected_row(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t index = put_update(r, WEST, &TWO(7, 7), TWO(8, 7), 100);
+
+	east_reports_as(r, index, TWO(9, 7), UNEXPECTED);
+	put_update(r, EAST, &TWO(7, 7), TWO(9, 7), 200);
+	put_update(r, EAST, &TWO(9, 7), TWO(10, 7), 300);
+	const uint64_t before = figures(r).n_conflicts;
+
+	echo(r, EAST, index);
+	assert_int_equal(figures(r).n_conflicts, before);
+}
+
 static void test_an_older_level_decides_as_it_did(void **state)
 {
 	struct rig *r = *state;
@@ -566,6 +593,8 @@ int main(void)
 		TEST(test_a_delete_that_is_never_captured_is_journaled),
 		TEST(test_a_captured_delete_explains_a_missing_row),
 		TEST(test_a_row_that_is_missing_without_cause_is_journaled),
+		TEST(test_a_write_without_a_trace_is_journaled),
+		TEST(test_a_captured_write_explains_an_unexpected_row),
 		TEST(test_an_older_level_decides_as_it_did),
 	};
 

@@ -80,7 +80,9 @@ enum policy_origin {
 	/* Only in a report that waits: the target lacked an updated row. */
 	ORIGIN_MISSING,
 	/* Likewise: the row has just been linked to an existing record. */
-	ORIGIN_LINK
+	ORIGIN_LINK,
+	/* Likewise: the target's row was not the one that a change expected. */
+	ORIGIN_UNEXPECTED
 };
 struct policy_read {
 	uint32_t connection_id;

@@ -42,6 +42,12 @@ static bool is_capture_stalled(const struct apply *a)
 	return digest == a->conflict->barrier.heard;
 }
 
+bool commit_barrier_is_stalled(const struct apply *a)
+{
+	return apply_now(a) - a->conflict->barrier.heard_us >= BARRIER_US &&
+	       is_capture_stalled(a);
+}
+
 bool commit_barrier_is_needed(const struct apply *a)
 {
 	const struct group *g = &a->group;
@@ -151,7 +157,8 @@ static int has_capture_caught_up(struct apply *a, uint64_t *upto, struct err *e)
 	value_buf_free(&position);
 	if (heard != l->heard) {
 		l->heard = heard;
-		l->until_us = apply_now(a) +
+		l->heard_us = apply_now(a);
+		l->until_us = l->heard_us +
 			      (l->is_missed ? BARRIER_RETRY_US : BARRIER_US);
 		if (l->until_us > l->from_us + BARRIER_US_MAX)
 			l->until_us = l->from_us + BARRIER_US_MAX;

@@ -25,8 +25,9 @@ void conflict_stage_close(struct apply *a);
 void conflict_stage_free(struct apply *a);
 /* Excludes the rows of which the log has a newer change from the target. */
 void conflict_omit_known(struct apply *a);
-/* Handles the rows that the target has called newer. Returns true if the group
- * is to be written again. It may remove those rows from the rejects. */
+/* Handles the rows that the target has called newer or unexpected. Returns true
+ * if the group is to be written again. It may remove those rows from the
+ * rejects. */
 bool conflict_retry(struct apply *a, struct apply_rejects *rejects);
 
 /* -- echo.c ---------------------------------------------------------------- */
@@ -46,6 +47,10 @@ bool echo_can_be_captured(struct apply *a);
  * next call. */
 struct bytes echo_mark(struct apply *a);
 
+/* -- guard.c --------------------------------------------------------------- */
+/* Sets apply_row.expected in the group's rows for the next attempt. */
+void guard_expect(struct apply *a);
+
 /* -- overwrite.c ----------------------------------------------------------- */
 /* Reads and reports the rows that may hold uncaptured writes. Returns 0 when
  * the group may be written, and 1 if not in this step. */
@@ -54,7 +59,8 @@ int overwrite_step(struct apply *a, struct err *e);
 bool overwrite_has_risk(struct apply *a);
 /* Returns true if a TRUNCATE in the group must wait for an echo. */
 bool overwrite_awaits_echo(struct apply *a);
-/* Has the rows that the target called newer read before the next attempt. */
+/* Has the rows that the target called newer or unexpected read before the next
+ * attempt. */
 void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects);
 /* A report waits for the echo of its change. If a gap may have swallowed that
  * echo, this writes an empty transaction to cause another. */

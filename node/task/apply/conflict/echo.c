@@ -46,10 +46,18 @@ static void note_blind_write(struct apply *a, struct blind_write write)
  * commit waits for the capture. */
 static bool detects_local_changes(const struct apply *a)
 {
-	return a->conflict->overwrite.has_read_rows ||
+	return (a->conflict->overwrite.has_read_rows &&
+		!guard_has_given_up(a)) ||
 	       (a->spec->connector->apply.local_changes.learn &&
 		omit_is_on(a)) ||
 	       (!a->conflict->barrier.is_blind && commit_barrier_is_needed(a));
+}
+
+/* A missing row cannot be locked, so an insert can come between its check and
+ * its write. */
+static bool is_locked_and_checked(const struct apply_row *row)
+{
+	return row->expected && row->expected->values;
 }
 
 static void note_blind_writes(struct apply *a)
@@ -68,7 +76,8 @@ static void note_blind_writes(struct apply *a)
 		const struct change *c = &g->rows[i].change;
 
 		if (g->is_excluded[i] || c->table_id == write.table_id ||
-		    c->op == CHANGE_READ || c->op == CHANGE_ABSENT)
+		    c->op == CHANGE_READ || c->op == CHANGE_ABSENT ||
+		    is_locked_and_checked(&g->rows[i]))
 			continue;
 		write.table_id = c->table_id;
 		note_blind_write(a, write);

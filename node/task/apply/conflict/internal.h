@@ -4,7 +4,10 @@
 
 #include "node/task/apply/conflict/conflict.h"
 
-enum { OMIT_ROWS = 256 };
+enum {
+	OMIT_ROWS = 256,
+	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
+};
 
 /* A row that was omitted lately. */
 struct omit {
@@ -24,6 +27,12 @@ struct overwrite {
 	uint64_t gap_index; /* no echo is missing because of this gap */
 	uint64_t read_index; /* it was decided before the last check */
 	int64_t looked_us, echoed_us, repeated_us;
+	/* Transactions since the last echo, when the first of them was noticed,
+	 * and the checkpoint after the last. */
+	unsigned n_unechoed;
+	int64_t unechoed_us;
+	uint64_t counted_index;
+	bool is_stalled; /* the capture has stopped without reporting it */
 	/* These sets cover the current transaction, and may be NULL. `written`
 	 * has its rows so far, and their columns under backfill. `suspects` has
 	 * the rows that the target has called newer. `reported` has the row
@@ -47,11 +56,20 @@ struct overwrite {
 	int64_t backfill_us; /* when to read them from the state again */
 };
 
+/* This covers the current transaction. */
+struct guard {
+	struct arena arena; /* holds the expectations of one attempt */
+	/* What the last check found under each row digest, or NULL. */
+	struct map *read;
+	unsigned n_failures; /* attempts that met an unexpected row */
+};
+
 struct commit_barrier {
 	int64_t from_us, until_us;
-	uint64_t heard;  /* the digest of the capture's position */
-	uint64_t looked; /* newer changes up to this entry are omitted */
-	bool is_missed;  /* the last wait timed out */
+	int64_t heard_us; /* the position has been the same since then */
+	uint64_t heard;   /* the digest of the capture's position */
+	uint64_t looked;  /* newer changes up to this entry are omitted */
+	bool is_missed;   /* the last wait timed out */
 	/* The last wait timed out, or the target could not compare
 	 * positions. */
 	bool is_blind;
@@ -75,6 +93,7 @@ struct apply_echo {
 struct conflict_stage {
 	struct omit *omits; /* a cache of OMIT_ROWS by digest, or NULL */
 	struct overwrite overwrite;
+	struct guard guard;
 	struct commit_barrier barrier;
 	struct apply_echo echo;
 };
@@ -90,10 +109,28 @@ void overwrite_free(struct overwrite *o);
 void overwrite_close_indirect(struct apply *a);
 void overwrite_close_readers(struct apply *a);
 
+/* Returns true if a wait has timed out, and the capture has not moved since. */
+bool commit_barrier_is_stalled(const struct apply *a);
+
+/* Forgets what was read for the current transaction, and its failures. */
+void guard_reset(struct guard *guard);
+/* Makes the next attempt expect this row, which is empty if it is missing. */
+void guard_note_read(struct apply *a, const struct apply_row *row,
+		     struct bytes existing);
+/* Returns true if the group's rows have changed too often to be guarded. */
+bool guard_has_given_up(const struct apply *a);
+/* May the row make a foreign key change other rows? */
+bool guard_may_cascade(const struct apply_row *row);
+/* Returns true if the target should have the row that this change was made
+ * from, but has `existing`. follows_delete: an earlier row may cascade. */
+bool guard_is_unexpected(struct apply *a, const struct apply_row *row,
+			 struct bytes existing, bool follows_delete);
+
 /* These are the parts of conflict_omit_known() and conflict_retry(). */
 void stale_read_exclude(struct apply *a);
 void omit_known(struct apply *a);
 bool stale_read_retry(struct apply *a, const struct apply_rejects *rejects);
+bool guard_retry(struct apply *a, const struct apply_rejects *rejects);
 bool omit_retry(struct apply *a, const struct apply_rejects *rejects);
 bool omit_retry_adapter(struct apply *a, struct apply_rejects *rejects);
 

@@ -265,12 +265,12 @@ void omit_known(struct apply *a)
 
 bool omit_is_remembered(const struct apply *a, const struct apply_row *row)
 {
+	if (!a->conflict->omits)
+		return false;
 	const uint64_t digest = apply_row_digest(row);
-	const struct omit *k = a->conflict->omits
-				       ? &a->conflict->omits[digest % OMIT_ROWS]
-				       : NULL;
+	const struct omit *k = &a->conflict->omits[digest % OMIT_ROWS];
 
-	return k && k->digest == digest &&
+	return k->digest == digest &&
 	       (apply_now(a) - k->last_us <= OMIT_REST_US ||
 		(k->newer_index && !k->next_index));
 }

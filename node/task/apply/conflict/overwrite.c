@@ -6,7 +6,7 @@
  * usual. A row is read first in these cases:
  *
  * - The table is being resynchronized, the capture has not yet shown that it
- *   works, or the target has called the row newer than the log.
+ *   works, or the target has called the row newer or unexpected (guard.c).
  * - The source is being resynchronized. It may have made its change without the
  *   target's row, or may send a row that was deleted here.
  * - The table was rebuilt from the target's own rows. A row that it lacks may
@@ -37,8 +37,6 @@
 #include "proto/resend.h"
 
 enum {
-
-	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
 	OVERWRITE_REPLAYED_MAX = 100000, /* then all of them are forgotten */
 	/* For this long after an omission, the target may lack that version. */
 	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
@@ -189,7 +187,8 @@ void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects)
 	if (rejects->n == 0 || a->large.is_on || !overwrite_is_supported(a))
 		return;
 	for (size_t i = 0; i < rejects->n; i++) {
-		if (rejects->list[i].verdict != APPLY_NEWER)
+		if (rejects->list[i].verdict != APPLY_NEWER &&
+		    rejects->list[i].verdict != APPLY_UNEXPECTED)
 			continue;
 		(void)overwrite_add_digest(
 			&a->conflict->overwrite.suspects,
@@ -388,6 +387,8 @@ static void choose_rows(struct overwrite_check *c)
 		const struct apply_row *row = &g->rows[i];
 		const uint32_t id = row->change.table_id;
 
+		if (!c->first_delete && guard_may_cascade(row))
+			c->first_delete = row;
 		track_replay(c->a, row);
 		const bool is_risky = is_chosen(c, i);
 		bool *is_hidden = NULL;
@@ -535,11 +536,18 @@ static bool may_hide_delete(struct overwrite_check *c,
 
 static Synod__Command__Difference__Origin
 origin_of_report(struct overwrite_check *c, const struct apply_row *row,
-		 bool is_unexplained)
+		 struct bytes existing, bool is_unexplained)
 {
-	if (is_unexplained && !row->is_there)
+	if (is_unexplained && !existing.len && !row->is_there)
 		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__MISSING;
-	return overwrite_origin_of_risk(overwrite_risk_of_row(c, row));
+	const enum overwrite_risk risk = overwrite_risk_of_row(c, row);
+
+	if ((risk == RISK_NONE || risk == RISK_UNPROVEN) && !is_unexplained &&
+	    !c->has_truncate && existing.len &&
+	    guard_is_unexpected(c->a, row, existing,
+				c->first_delete && c->first_delete < row))
+		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__UNEXPECTED;
+	return overwrite_origin_of_risk(risk);
 }
 
 /*
@@ -562,9 +570,7 @@ static void report_rows(struct overwrite_check *c)
 		struct overwritten report = {
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
-					 : (struct bytes){0},
-			.origin = origin_of_report(
-				c, row, is_unexplained && !found[i])};
+					 : (struct bytes){0}};
 
 		while (g->rows[first].index != row->index)
 			first++;
@@ -572,6 +578,8 @@ static void report_rows(struct overwrite_check *c)
 		const bool may_be_deleted =
 			!found[i] && is_overtaken[i] && may_hide_delete(c, row);
 
+		if (is_read)
+			guard_note_read(a, row, report.existing);
 		/* A target may call a row newer that nobody has changed, so
 		 * without another risk only a missing row counts. */
 		if (((found[i] && is_unexplained) || c->is_for_backfill[i]) &&
@@ -581,6 +589,8 @@ static void report_rows(struct overwrite_check *c)
 		if (!may_be_deleted && (c->is_truncated[i] ||
 					is_expected(a, row, report.existing)))
 			continue;
+		report.origin = origin_of_report(c, row, report.existing,
+						 is_unexplained);
 		if (found[i] && c->is_hidden[i])
 			report.existing = overwrite_hide_columns(
 				a, row, report.existing, c->is_hidden[i]);
@@ -620,8 +630,10 @@ static int check_group(struct apply *a, struct err *e)
 	task_position(a->ports, apply_connection(a), &c.position);
 	a->conflict->overwrite.read_index = apply_decided(a);
 	a->conflict->overwrite.has_read_rows = c.is_capture_unproven;
-	if (g->n_checked == 0 && l->check != LARGE_CHECKING)
+	if (g->n_checked == 0 && l->check != LARGE_CHECKING) {
 		overwrite_free(&a->conflict->overwrite);
+		guard_reset(&a->conflict->guard);
+	}
 	if (l->is_on) {
 		c.first = g->n_checked;
 	} else {

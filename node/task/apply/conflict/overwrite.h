@@ -28,6 +28,8 @@ struct overwrite_check {
 	struct apply *a;
 	size_t first; /* row of the group that is checked */
 	bool is_capture_unproven, has_truncate, has_backfill;
+	/* The first row that may cascade, or NULL. */
+	const struct apply_row *first_delete;
 	struct value_buf position; /* of the target's capture */
 	/* One for each table, then one each for overwrite_may_erase. */
 	enum overwrite_risk *risks;

@@ -11,7 +11,26 @@ enum {
 	 */
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
+	/* A target remembers a limited number of uncaptured transactions. So a
+	 * capture counts as stalled after this many without an echo, unless
+	 * they were written so quickly that the state may not show it yet. */
+	OVERWRITE_UNECHOED = 200,
+	OVERWRITE_UNECHOED_US = 200 * 1000,
 };
+
+/* Call this before `seen` is stored. */
+static bool are_echoes_overdue(struct apply *a, uint64_t seen)
+{
+	struct overwrite *o = &a->conflict->overwrite;
+
+	if (seen != o->seen || seen >= a->applied)
+		o->n_unechoed = 0;
+	else if (a->applied != o->counted_index && o->n_unechoed++ == 0)
+		o->unechoed_us = apply_now(a);
+	o->counted_index = a->applied;
+	return o->n_unechoed >= OVERWRITE_UNECHOED &&
+	       apply_now(a) - o->unechoed_us >= OVERWRITE_UNECHOED_US;
+}
 
 bool overwrite_is_capture_unproven(struct apply *a)
 {
@@ -26,11 +45,13 @@ bool overwrite_is_capture_unproven(struct apply *a)
 	}
 	if (seen != o->seen && now_us - o->looked_us < OVERWRITE_ECHO_US)
 		o->echoed_us = now_us;
+	o->is_stalled =
+		are_echoes_overdue(a, seen) || commit_barrier_is_stalled(a);
 	o->seen = seen;
 	o->looked_us = now_us;
 	/* With writes_over the target reports no row as newer, so a problem of
 	 * its capture counts at once. */
-	return seen <= o->opened_at ||
+	return seen <= o->opened_at || o->is_stalled ||
 	       ((a->group.writes_over ||
 		 now_us - o->echoed_us >= OVERWRITE_ECHO_US) &&
 		!p->is_captured(p->ctx));

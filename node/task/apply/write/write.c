@@ -226,6 +226,7 @@ struct write_result write_send_group(struct apply *a, struct err *e)
 	if (rc > 0)
 		return write_waits(dlq_has_proposals(a) ? APPLY_WAIT_US : 0);
 	conflict_omit_known(a);
+	guard_expect(a);
 	fill_sent(a, &attempt->group);
 	if (!flags_filter(a, &attempt->group.n, monitor_resynchronize) ||
 	    !keyless_cascade_check(a, attempt->group.n))

@@ -314,6 +314,11 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 		return;
 	}
 	struct row *r = verdict_load(t, came.key);
+
+	if (!is_possible && d->origin == ORIGIN_UNEXPECTED) {
+		uncaptured_take_untraced(t, r, &found);
+		return;
+	}
 	const bool is_change = r->is_known && !r->is_read;
 	const bool is_new_row = is_offer && r->is_known && r->is_insert &&
 				image_is_delete(d->existing);

@@ -177,13 +177,14 @@ static void note_task_gap(struct ledger_turn *t, uint32_t task_id)
 	while (next_waiting(t->w->kv, &at, UINT64_MAX, &value)) {
 		const uint32_t ordinal = key_get_u32(key_bytes(&at), 13);
 		const uint8_t origin = value.data[value.len - 1];
+		const bool had_no_gap =
+			origin == ORIGIN_HEAL || origin == ORIGIN_UNEXPECTED;
 
 		if ((ordinal & OVERWRITTEN_BIT) && origin != ORIGIN_LOAD &&
 		    origin != ORIGIN_EDIT) {
 			value_buf_set(buf, value);
-			buf->data[buf->len - 1] = origin == ORIGIN_HEAL
-							  ? ORIGIN_RESTORE
-							  : ORIGIN_EDIT;
+			buf->data[buf->len - 1] =
+				had_no_gap ? ORIGIN_RESTORE : ORIGIN_EDIT;
 			key_put(t->w->kv, at, value_buf_view(buf));
 		}
 		at = waiting_key(task_id, get_u64_be(at.data + 5), ordinal + 1);
@@ -298,6 +299,17 @@ static struct key choose_key(const struct ledger_world *w,
 	return key;
 }
 
+static bool is_origin_valid(const Synod__Command__Difference *c)
+{
+	const unsigned origin = (unsigned)c->origin;
+
+	if (origin <= ORIGIN_RESTORE)
+		return true;
+	return c->is_overwritten
+		       ? origin == ORIGIN_MISSING || origin == ORIGIN_UNEXPECTED
+		       : origin == ORIGIN_LINK;
+}
+
 static bool take_difference(struct ledger *l, const struct ledger_world *w,
 			    const Synod__Command__Difference *c)
 {
@@ -316,11 +328,8 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	    !tasks_is_owner(w->tasks, c->task_id, c->epoch) ||
 	    !is_row(existing, c->is_overwritten ? read : row, &table, w) ||
 	    !is_row(came, c->is_overwritten ? change : read, &table, w) ||
-	    ((unsigned)c->origin > ORIGIN_RESTORE &&
-	     (unsigned)c->origin !=
-		     (c->is_overwritten ? ORIGIN_MISSING : ORIGIN_LINK)) ||
-	    !are_of_one_row(came, existing) || c->index > w->index ||
-	    !ledger_cargo_is_there(w->kv, existing) ||
+	    !is_origin_valid(c) || !are_of_one_row(came, existing) ||
+	    c->index > w->index || !ledger_cargo_is_there(w->kv, existing) ||
 	    table->sync->id != task_sync(c->task_id) ||
 	    !(table->targets & catalog_bit(target_id)))
 		return false;

@@ -299,7 +299,7 @@ static struct change change_between(struct ledger_turn *t, struct bytes from,
 }
 
 /* -- resolving ------------------------------------------------------------- */
-static void record_overwritten(struct ledger_turn *t, struct row *r,
+static void record_overwritten(struct ledger_turn *t, const struct row *r,
 			       const struct ledger_claim *c)
 {
 	const struct policy_verdict verdict = {
@@ -445,6 +445,35 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 		batch_claim(t, r, &claim);
 	send_winner(t, r, found);
 	return true;
+}
+
+void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
+			      const struct uncaptured_row *found)
+{
+	const uint32_t id = found->connection_id;
+	const struct ledger_claim claim = {.maker = id,
+					   .ordinal = t->ordinal,
+					   .stamp_us = UNCAPTURED_STAMP_US,
+					   .is_uncaptured = true,
+					   .is_reported = true,
+					   .image = found->image};
+
+	/* A load, a backfill or a captured change of the side may explain the
+	 * row. If it is missing, the write replaces no data. */
+	if (!r->is_known || r->is_read || row_is_edit(r) ||
+	    vvec_get(&r->vector, id) || !image_is_row(found->image) ||
+	    is_outdated(t, id) ||
+	    backfill_is_running(t->w->kv, t->table->table->id))
+		return;
+	const struct bytes expected = expected_row(t, r, found);
+
+	if (!expected.len || are_equal(t, expected, found->image))
+		return;
+	/* An increment can make a counter equal to a version in flight. */
+	if (!is_known_version(t, r, found->image) ||
+	    (image_is_row(expected) &&
+	     do_counters_differ(t, expected, found->image) && r->vector.n == 1))
+		record_overwritten(t, r, &claim);
 }
 
 bool uncaptured_widen(struct ledger_turn *t, struct row *r,

@@ -59,6 +59,11 @@ bool uncaptured_precedes_read(struct ledger_turn *t, const struct row *r,
 /* Returns true if the row became a candidate, and was resolved and saved. */
 bool uncaptured_take(struct ledger_turn *t, struct row *r,
 		     const struct uncaptured_row *found);
+/* For a side whose capture knows of no missed writes. Journals the row if only
+ * a write that left no trace in the side's log explains it. Such a write may
+ * have been hidden from replication on purpose, so it is not merged. */
+void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
+			      const struct uncaptured_row *found);
 /* A captured update may be made on top of an uncaptured one. Then *out is the
  * same update with both of them as its changed columns, and the result is true.
  * It lives in the arena of the row. */
