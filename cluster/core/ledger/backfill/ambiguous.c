@@ -54,6 +54,13 @@ static bool has_rejoined(const struct side_revision *s, size_t field,
 static bool is_name_taken(const struct side_revision *s, size_t field,
 			  const char *name)
 {
+	const Synod__Definition__Column *was = lookup_altered(s->was, field);
+
+	/* The field had the name only by assumption, while delivery was paused.
+	 */
+	if (was && !was->has_uncaptured &&
+	    was->pending == SYNOD__DEFINITION__COLUMN__PENDING__ADD_OR_RENAME)
+		return false;
 	if (!s->was->columns[field][0] &&
 	    (lookup_is_synced(s->was, name) || lookup_is_ignored(s->was, name)))
 		return false;
