@@ -146,7 +146,8 @@ static bool may_be_own_write(const struct ledger_turn *t, uint32_t target_id,
 			     const struct difference *d)
 {
 	return d->origin == ORIGIN_RESTORE ||
-	       (t->w->level >= LEVEL_READ_BUDGET && image_is_delete(d->came) &&
+	       (t->w->level >= LEVEL_GUARDED_WRITES &&
+		image_is_delete(d->came) &&
 		catalog_tells_inserts(t->w->catalog, target_id));
 }
 
