@@ -189,6 +189,28 @@ syncs:
         wait_until(lambda: "cannot tell" in cluster.run("schema", "pending").stdout,
                    "the question")
 
+    def test_a_mirror_drops_the_old_column_once_the_new_one_is_approved(self):
+        a, b = Mariadb(self).database("a"), Postgres(self).database("b")
+        a.sql("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)")
+        redis = Redis(self.sandbox)
+        cluster = Cluster(self)
+        cluster.apply(json.dumps({
+            "synod": 1,
+            "connections": {"a": a.options(), "b": b.options(),
+                            "out": {"type": "redis", "host": "127.0.0.1", "port": redis.port}},
+            "syncs": {"s": {"from": "a", "to": ["b", "out"], "tables": ["t"],
+                            "schema": "mirror", "schema_drops": "allow"}}}), "--create")
+        self.wait_equal(lambda: b.sql("SELECT * FROM t"), [("1", "1")])
+        cluster.kill("n1")
+        a.sql("ALTER TABLE t RENAME COLUMN n TO m; UPDATE t SET m = 2")
+        purge_binlog(a)
+        cluster.start("n1")
+        wait_until(lambda: "cannot tell" in cluster.run("schema", "pending").stdout,
+                   "the question")
+        for change in cluster.run("schema", "pending", "-o", "name").stdout.split():
+            cluster.run("schema", "approve", change, "--yes")
+        self.wait_equal(lambda: b.sql("SELECT * FROM t"), [("1", "2")])
+
     def test_a_write_that_was_overwritten_unseen_is_reported(self):
         """A REPLACE has no old row, and beside a rejected row it awaits no capture."""
         a, b = Mariadb(self).database("a"), Sqlite(self, "b")

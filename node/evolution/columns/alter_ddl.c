@@ -238,21 +238,15 @@ static bool is_name_wanted(const struct side_migration *m, const char *name)
 			  lookup_is_ignored(origin, name));
 }
 
-/* The origin has added a column under a dropped one's name. That gets a field
- * of its own at once, and the other sides' columns are marked as leftovers. */
-static void retire_replaced(struct reshaping *r, size_t origin_at, size_t field)
+bool reshaping_retire_to_leftovers(struct reshaping *r, size_t field)
 {
-	const Synod__Definition__Side *origin = r->t->sides[origin_at];
 	const char **names = arena_zero(r->arena, r->t->n_sides, sizeof *names);
 
-	if (!is_dropped_on(origin, field) ||
-	    !reshape_find_ignored(origin, lookup_altered(origin, field)->name))
-		return;
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		const Synod__Definition__Side *s = r->t->sides[i];
 
 		if (s->n_constants || reshape_is_needed(r->t, s, field))
-			return;
+			return false;
 		if (s->columns[field][0] && !is_expected(s, field) &&
 		    r->v->sides[i].connector->alter.read)
 			names[i] = s->columns[field];
@@ -263,6 +257,18 @@ static void retire_replaced(struct reshaping *r, size_t origin_at, size_t field)
 			reshape_record_ignored(r->t->sides[i], names[i],
 					       r->arena)
 				->state = COLUMN_STATE(DROPPED);
+	return true;
+}
+
+/* The origin has added a column under a dropped one's name. That gets a field
+ * of its own at once. */
+static void retire_replaced(struct reshaping *r, size_t origin_at, size_t field)
+{
+	const Synod__Definition__Side *origin = r->t->sides[origin_at];
+
+	if (is_dropped_on(origin, field) &&
+	    reshape_find_ignored(origin, lookup_altered(origin, field)->name))
+		(void)reshaping_retire_to_leftovers(r, field);
 }
 
 static void remove_leftover(struct side_migration *m,

@@ -89,10 +89,17 @@ void reshaping_approve_field(struct reshaping *r, size_t field)
 		    is_field_pending(s, field, COLUMN_PENDING(RETYPE)))
 			reshaping_mark_narrow(r, i, field);
 	}
-	if (is_dropped && !is_needed)
-		reshape_retire(r->t, field, r->arena);
-	else
+	const Synod__Definition__Side *origin =
+		lookup_side(r->t, r->v->sync->mirrored_id);
+	/* While a question was open, the mirror has repeated no drop. */
+	const bool must_drop =
+		origin && r->v->sync->allows_drops &&
+		is_field_pending(origin, field, COLUMN_PENDING(DROP));
+
+	if (!is_dropped || is_needed)
 		approve_rename(r, field);
+	else if (!must_drop || !reshaping_retire_to_leftovers(r, field))
+		reshape_retire(r->t, field, r->arena);
 }
 
 static void reject_column(struct reshaping *r, Synod__Definition__Column *c)

@@ -62,6 +62,9 @@ int reshaping_migrate(struct reshaping *r, struct err *e);
 /* Is it what remains of a column that the migrated side has replaced by a new
  * one of the same name, or has withdrawn? The record may be NULL. */
 bool reshaping_is_leftover(const Synod__Definition__Column *record);
+/* Retires the field, and marks the columns that the sides still have for it as
+ * leftovers. Returns false, and changes nothing, if a side needs its column. */
+bool reshaping_retire_to_leftovers(struct reshaping *r, size_t field);
 
 /* -- columns/approval.c ---------------------------------------------------- */
 /* Whether the sync has `schema: pause`. */
