@@ -6,6 +6,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/write_gate.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/value.h"
 
@@ -159,6 +160,12 @@ static bool asks_operator(const Synod__Definition__Sync *sync)
 	return sync->asks_recovery && !sync_is_shadow(sync);
 }
 
+bool gap_decision_is_rewind(const Synod__Command__Batch *batch)
+{
+	return batch->is_behind_gap &&
+	       (batch->is_rewound || batch->n_restoring_ids || batch->tail.len);
+}
+
 /* A bidirectional standby gets exactly the changes back that it lacks, so only
  * a one-way one is ambiguous. */
 void gap_decision_take_batch(struct control_turn *t,
@@ -180,6 +187,12 @@ void gap_decision_take_batch(struct control_turn *t,
 		if (is_unfinished(&x) || (is_rewound && asks_operator(sync))) {
 			add_gap(&x, t->index, id, is_rewound);
 			pause_sync(t, sync->id, &x, NULL, in->time_us);
+		} else if (!sync->is_two_way && gap_decision_is_rewind(in) &&
+			   t->c->level >= LEVEL_RECOVERY) {
+			add_gap(&x, t->index, id, true);
+			x.state = GAP_DECISION_DECIDED;
+			x.winner_id = id;
+			save_decision(t->kv, sync->id, &x);
 		} else if (x.state == GAP_DECISION_DECIDED) {
 			key_del(t->kv, key_of_u32(KEY_GAP_DECISION, sync->id));
 		}

@@ -8,6 +8,9 @@
  *    │                     ▼                                    │
  *    └──a plain gap──── DECIDED ◀───────────────────────────────┘
  *
+ * A one-way sync that does not ask goes to DECIDED at once when its source is
+ * rewound, so that a restarted apply task knows what kind of gap it follows.
+ *
  * For example, berlin is restored from a backup. Entry 40 leaves the gap and
  * pauses the sync, and berlin's capture reports the differing rows in entry 42.
  * An operator resumes the sync in entry 90 and names paris. The capture of
@@ -44,6 +47,10 @@ struct gap_decision {
 struct gap_decision gap_decision_of(const struct kv *kv, uint32_t sync_id);
 /* Returns true in the state WAITING. */
 bool gap_decision_is_awaited(const struct tasks *tasks, uint32_t sync_id);
+
+/* Returns true if the batch leaves a gap, and its source may lack changes that
+ * its replicas have. */
+bool gap_decision_is_rewind(const Synod__Command__Batch *batch);
 
 struct control_turn;
 

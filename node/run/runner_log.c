@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "cluster/core/command.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/outcome.h"
 #include "node/run/runner_task.h"
@@ -29,6 +30,7 @@ struct runner_entry {
 	uint64_t index, term;
 	uint32_t source_id, revision;
 	bool is_batch, is_replay, is_automatic, is_own_gap, is_batch_request;
+	bool is_rewind, is_after_rewind;
 	int64_t time_us;
 	size_t changes_at, changes_len, outcome_at, outcome_len;
 	size_t writers_at, writers_len, origins_at, origins_len;
@@ -184,6 +186,8 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 	if (entry.is_batch) {
 		entry.source_id = task_connection(v.batch.task_id);
 		entry.revision = v.batch.revision;
+		entry.is_rewind = gap_decision_is_rewind(&v.batch);
+		entry.is_after_rewind = v.batch.n_restoring_ids > 0;
 	}
 	bool is_wanted = entry.outcome_len ||
 			 (entry.is_batch && is_of_our_sync(t, entry.source_id));
@@ -288,6 +292,8 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 		.is_replay = entry->is_replay,
 		.is_automatic = entry->is_automatic,
 		.is_own_gap = entry->is_own_gap,
+		.is_rewind = entry->is_rewind,
+		.is_after_rewind = entry->is_after_rewind,
 		.is_batch_request = entry->is_batch_request,
 		.time_us = entry->time_us,
 		.source_id = entry->source_id,

@@ -80,6 +80,10 @@ struct task_entry {
 	/* Of a batch of the task's own connection: Batch.writers. */
 	struct bytes writers;
 	bool is_own_gap; /* likewise Batch.is_behind_gap */
+	/* With this batch, the source resumes after it has gone back in time:
+	 * it was restored, or is a standby that lacks changes. */
+	bool is_rewind;
+	bool is_after_rewind; /* it has Batch.restoring_ids */
 	int64_t time_us; /* of a batch or a replay, by its proposer; or 0 */
 	bool is_batch_request; /* synodctl sync batch, for the task's sync */
 	/* Set by node/task/apply/read/hold_release.c, not by the port. A

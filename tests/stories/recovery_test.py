@@ -1,10 +1,12 @@
-"""`recovery: ask`: a recovery without a certain winner waits for an operator."""
+"""A recovery without a certain winner waits for an operator, or journals what it replaces."""
 
+import itertools
 import json
 import shutil
 import subprocess
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from harness.replicas import catch_up, follow, promote, start_server
 from harness.replicate import ReplicateStory, url
 from lost_position_test import drop_slot, drop_triggers, purge_binlog
 
@@ -65,19 +67,25 @@ class RecoveryStory(Story):
         return side
 
     def begin(self, kinds, direction="between: [a, b]", size=1):
-        self.a, self.b = self.database(kinds[0], "a"), self.database(kinds[1], "b")
+        self.sides = [self.database(kind, name) for kind, name in zip(kinds, "abc")]
+        self.define(f"{direction}, recovery: ask", size)
+
+    def define(self, keys, size=1, **source_options):
+        self.a, self.b = self.sides[:2]
         self.a.sql("INSERT INTO t VALUES (1, 'old'), (2, 'old'), (3, 'old'), (4, 'old');"
                    "INSERT INTO child VALUES (1, 1), (2, 2)")
+        connections = {side.name: side.options() for side in self.sides}
+        connections["a"].update(source_options)
         self.cluster = Cluster(self, size)
         self.cluster.apply(f"""synod: 1
-connections: {{ a: {self.a.connection()}, b: {self.b.connection()} }}
+connections: {json.dumps(connections)}
 syncs:
-  s: {{ {direction}, tables: [t, child], recovery: ask }}
+  s: {{ {keys}, tables: [t, child] }}
 """)
         self.expect(ORIGINAL)
 
     def expect(self, expected):
-        for side in self.a, self.b:
+        for side in self.sides:
             self.wait_equal(lambda side=side: rows(side), expected, side.name)
 
     def wait_for(self, text, *command):
@@ -119,13 +127,18 @@ syncs:
         wait_until(lambda: all(f'"{value}"' in self.cluster.run("conflict", "export").stdout
                                for value in values), f"{values} in the journal")
 
+    def repair_journal(self):
+        entries = self.cluster.run("reconcile", "journal", "-o", "name").stdout.split()
+        return "".join(self.cluster.run("reconcile", "journal", entry, "-o", "tsv").stdout
+                       for entry in entries)
+
     def assert_replicates(self, *sources):
         for i, side in enumerate(sources):
             side.sql(f"INSERT INTO t VALUES ({90 + i}, 'next')")
-        for side in self.a, self.b:
+        for side in self.sides:
             self.wait_equal(lambda side=side: side.value("SELECT count(*) FROM t WHERE id >= 90"),
                             str(len(sources)), side.name)
-        self.assertEqual(rows(self.a), rows(self.b))
+        self.expect(rows(self.a))
         self.assertEqual(self.cluster.dead_letters(), [])
 
 
@@ -166,9 +179,7 @@ class RestoredSource(RecoveryStory):
         self.expect("1 old, 2 old, 3 old, 4 old, 5 reused, 6 newer | 1>1, 2>2")
         self.assert_replicates(self.a)
         self.refuse("is not waiting", "--winner", "a")
-        entries = self.cluster.run("reconcile", "journal", "-o", "name").stdout.split()
-        journal = "".join(self.cluster.run("reconcile", "journal", entry, "-o", "tsv").stdout
-                          for entry in entries)
+        journal = self.repair_journal()
         self.assertRegex(journal, r"id=1\t.*newer")
         self.assertRegex(journal, r"id=5\t.*newer")
 
@@ -198,6 +209,121 @@ syncs:
         self.wait_for("1 row differs", "status")
         self.wait_equal(lambda: rows(c), "1 old | ")
         self.assertEqual(rows(b), "1 newer | ")
+
+
+class OverwrittenReplica(RecoveryStory):
+    """A one-way source goes back in time, and then changes rows that are newer on its replica."""
+
+    NEWER = "1 newer, 2 old, 3 newer, 4 newer, 5 newer | 1>1, 2>2"
+    FINAL = "1 later, 2 old, 4 old, 5 reused | 1>1, 2>2"
+
+    def write_newer_rows(self):
+        self.a.sql("UPDATE t SET v = 'newer' WHERE id IN (1, 3, 4);"
+                   "INSERT INTO t VALUES (5, 'newer')")
+        self.expect(self.NEWER)
+
+    def write_later_rows(self):
+        self.a.sql("UPDATE t SET v = 'later' WHERE id = 1; DELETE FROM t WHERE id = 3;"
+                   "INSERT INTO t VALUES (5, 'reused')")
+
+    def assert_nothing_is_lost(self):
+        self.expect(self.FINAL)
+        for key in 1, 3, 4, 5:
+            self.assertRegex(self.repair_journal(), rf"id={key}\t.*newer")
+        self.assert_replicates(self.a)
+
+    def restore_postgres(self):
+        self.sides = [self.database(Postgres, "a"), self.database(Postgres, "b")]
+        self.define("from: a, to: b")
+        backup = Backup(self, self.a)
+        self.write_newer_rows()
+        return backup
+
+    def test_restored_postgres(self):
+        """A lock keeps the comparison from reading the replica before the changes arrive."""
+        backup = self.restore_postgres()
+        self.b.sql("BEGIN; LOCK TABLE t")
+        backup.restore()
+        self.wait_for_events("gap_left", 1)
+        self.write_later_rows()
+        self.wait_for("reused", "log", "rows")
+        self.b.sql("COMMIT")
+        self.assert_nothing_is_lost()
+
+        self.wait_for_events("gap_healed", 1)
+        keys = itertools.count(100)
+
+        def is_journaling_over():
+            key = next(keys)
+            self.a.sql(f"INSERT INTO t VALUES ({key}, 'probe')")
+            wait_until(lambda: "probe" in rows(self.b), "the insert")
+            self.a.sql(f"DELETE FROM t WHERE id = {key}")
+            wait_until(lambda: "probe" not in rows(self.b), "the delete")
+            return f"id={key}\t" not in self.repair_journal()
+        wait_until(is_journaling_over, "a change that is not journaled")
+
+    def test_restored_postgres_with_a_restart(self):
+        backup = self.restore_postgres()
+        self.b.sql("BEGIN; LOCK TABLE t")
+        backup.restore()
+        self.wait_for_events("gap_left", 1)
+        self.write_later_rows()
+        self.wait_for("reused", "log", "rows")
+        self.stop_cluster()
+        self.b.sql("COMMIT")
+        self.start_cluster()
+        self.assert_nothing_is_lost()
+
+    def promote_postgres(self, keys):
+        self.sides = [self.database(Postgres, "a"), self.database(Postgres, "b")]
+        self.define(keys)
+        standby = Backup(self, self.a)
+        (standby.path / "data/standby.signal").touch()
+        self.write_newer_rows()
+        self.stop_cluster()
+        standby.restore()
+        self.a.sql("SELECT pg_promote()")
+
+    def promote_mariadb(self, keys):
+        primary, standby = start_server(self, Mariadb), start_server(self, Mariadb)
+        self.sides = [primary.database("a"), self.database(Postgres, "b")]
+        self.sides[0].sql(SCHEMA)
+        follow(standby, primary)
+        self.define(keys, host=f"127.0.0.1:{primary.port},127.0.0.1:{standby.port}")
+        catch_up(standby, primary)
+        standby.admin.sql("STOP REPLICA")
+        self.write_newer_rows()
+        self.stop_cluster()
+        primary.crash()
+        promote(standby)
+        self.a = self.sides[0] = standby.admin
+        self.a.sql("USE a")
+
+    def check_standby_waits(self):
+        self.start_cluster()
+        self.wait_for("a has gone back in time; 4 rows differ (1 missing in a, 0 only there, "
+                      "3 changed)", "status")
+        self.write_later_rows()
+        self.wait_for("reused", "log", "rows")
+        self.kill_leader()
+        self.refuse("copy the rows that you need back", "--merge")
+        self.assertEqual(rows(self.b), self.NEWER)
+        self.decide("a", 1)
+        self.assert_nothing_is_lost()
+
+    def test_postgres_standby_waits(self):
+        self.promote_postgres("from: a, to: b, recovery: ask")
+        self.check_standby_waits()
+
+    def test_mariadb_standby_waits(self):
+        self.promote_mariadb("from: a, to: b, recovery: ask")
+        self.check_standby_waits()
+
+    def test_mariadb_standby_recovers_by_itself(self):
+        self.promote_mariadb("from: a, to: b")
+        self.write_later_rows()
+        self.start_cluster()
+        self.assert_nothing_is_lost()
 
 
 class RestoredSide(RecoveryStory):

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/gap_decision.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/resync/verify/barrier.h"
 #include "cluster/core/ledger/row/skipped.h"
@@ -111,6 +112,9 @@ static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 			bool is_own =
 				out->source_id == task_connection(r->spec.id);
 			out->is_own_gap = is_own && x->view.batch.is_behind_gap;
+			out->is_rewind = gap_decision_is_rewind(&x->view.batch);
+			out->is_after_rewind =
+				x->view.batch.n_restoring_ids > 0;
 			if (is_own)
 				out->writers = (struct bytes){
 					x->view.batch.writers.data,

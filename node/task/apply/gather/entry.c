@@ -261,6 +261,7 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	int n = 0;
 	int rc = group_deliveries(a, entry, &r);
 
+	recorder_see_entry(a, entry);
 	origin_reader_init(&origins, entry->origins);
 	if (rc == 0 && stores_rows && !r.is_void)
 		rc = ddl_take(a, entry, true);

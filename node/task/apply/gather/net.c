@@ -15,6 +15,7 @@
 #include "connectors/interface/features.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/gather/internal.h"
+#include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 
@@ -181,6 +182,7 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 			 ? 1
 			 : group_deliveries(a, entry, &r);
 
+	recorder_see_entry(a, entry);
 	while (rc == 0 && (rc = holding_next_delivery(a, entry, &r, &d)) > 0)
 		rc = take_change(a, entry, &d);
 	if (rc < 0)

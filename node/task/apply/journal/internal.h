@@ -53,9 +53,10 @@ struct scope {
 	bool has_gap;
 	int64_t resolving_us;
 	bool is_resolving_load;
-	/* An operator has let a rewound source win. Until it is resynchronized,
-	 * any of its changes can replace a row that only this replica has. */
-	bool follows_rewind;
+	/* Up to this entry, any change of a rewound source can replace a row
+	 * that only this replica has. It is UINT64_MAX until the
+	 * resynchronization has ended, and 0 if no rewind is known. */
+	uint64_t rewind_end_index;
 };
 
 /* Reads the baselines. Those that the state lacks are added to the command. */

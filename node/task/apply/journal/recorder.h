@@ -36,6 +36,8 @@ int recorder_take(struct apply *a, const struct apply_rejects *offers,
 		  struct err *e);
 int recorder_send(struct apply *a, struct err *e);
 
+/* Call it for each entry of the log before its changes are read. */
+void recorder_see_entry(struct apply *a, const struct task_entry *entry);
 /* A delivery becomes a row of the group. */
 void recorder_see(struct apply *a, const struct delivery *d);
 /* Would the target be read before this row is written? */

@@ -323,19 +323,58 @@ static int find_baseline(struct apply *a, size_t place,
 	return 0;
 }
 
+/* A paused table does not count, because it may wait indefinitely. */
 static bool has_source_gap(const struct apply *a)
 {
-	return task_has_gap(a->spec, a->ports, 0,
-			    catalog_bit(apply_sync(a)->connection_ids[0]));
+	const Synod__Definition__Sync *sync = apply_sync(a);
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const uint32_t id = a->tables.list[i].table->id;
+
+		if (task_has_gap(a->spec, a->ports, id,
+				 catalog_bit(sync->connection_ids[0])) &&
+		    !a->ports->is_paused(a->ports->ctx, sync->id, id))
+			return true;
+	}
+	return false;
 }
+
+struct rewind_read {
+	const struct apply *a;
+	bool is_recorded;
+	bool is_deferred; /* this replica has yet to be compared alone */
+};
 
 static void read_rewind(const struct kv *kv, void *arg)
 {
-	const struct apply *a = arg;
+	struct rewind_read *r = arg;
+	const struct apply *a = r->a;
 
-	a->recorder->scope.follows_rewind =
-		gap_decision_of(kv, apply_sync(a)->id).state !=
-		GAP_DECISION_NONE;
+	r->is_recorded = gap_decision_of(kv, apply_sync(a)->id).state !=
+			 GAP_DECISION_NONE;
+	for (size_t i = 0; i < a->tables.n; i++)
+		r->is_deferred |=
+			resync_index(kv, a, a->tables.list[i].table->id) != 0;
+}
+
+/* The log may still have changes from before the end of the resynchronization,
+ * so that end is noted as an entry. */
+static void refresh_rewind(struct apply *a)
+{
+	uint64_t *end_index = &a->recorder->scope.rewind_end_index;
+	const bool has_gap = has_source_gap(a);
+	struct rewind_read r = {.a = a};
+
+	(void)a->ports->state(a->ports->ctx, read_rewind, &r);
+	if (has_gap && r.is_recorded)
+		*end_index = UINT64_MAX;
+	else if (!has_gap && !r.is_deferred && *end_index == UINT64_MAX)
+		*end_index = apply_decided(a);
+}
+
+static bool follows_rewind(const struct apply *a)
+{
+	return a->upto < a->recorder->scope.rewind_end_index;
 }
 
 int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
@@ -345,8 +384,8 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 	r->scope.has_gap |= apply_sync(a)->is_two_way &&
 			    task_has_gap(a->spec, a->ports, 0,
 					 catalog_bit(apply_connection(a)));
-	if (!apply_sync(a)->is_two_way && has_source_gap(a))
-		(void)a->ports->state(a->ports->ctx, read_rewind, a);
+	if (!apply_sync(a)->is_two_way)
+		refresh_rewind(a);
 	if (!loses_to_loads(a))
 		return 0;
 	r->scope.retry_us = 0;
@@ -402,11 +441,12 @@ void scope_refresh(struct apply *a)
 {
 	struct scope *s = &a->recorder->scope;
 
-	if ((!s->n_guarded && !s->has_gap && !s->follows_rewind) ||
+	if ((!s->n_guarded && !s->has_gap && !follows_rewind(a)) ||
 	    apply_now(a) < s->refresh_us)
 		return;
 	s->refresh_us = apply_now(a) + REFRESH_US;
-	s->follows_rewind = s->follows_rewind && has_source_gap(a);
+	if (follows_rewind(a))
+		refresh_rewind(a);
 	if (s->has_gap) {
 		s->has_gap = task_has_gap(a->spec, a->ports, 0,
 					  catalog_bit(apply_connection(a)));
@@ -435,6 +475,20 @@ void scope_refresh(struct apply *a)
 }
 
 /* -- rows ------------------------------------------------------------------ */
+/* A task that has started after the rewind learns of it from any later batch.
+ * Others ignore those, because they continue while another sync of the source
+ * is resynchronized. */
+void recorder_see_entry(struct apply *a, const struct task_entry *entry)
+{
+	if (!a->recorder || apply_sync(a)->is_two_way)
+		return;
+	struct scope *s = &a->recorder->scope;
+
+	if (entry->is_rewind ||
+	    (entry->is_after_rewind && !s->rewind_end_index))
+		s->rewind_end_index = UINT64_MAX;
+}
+
 /* A bidirectional side is overwritten not by the rows that were compared, but
  * by the resolutions that follow them. */
 void recorder_see(struct apply *a, const struct delivery *d)
@@ -520,7 +574,7 @@ bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
 	const struct scope_table *t = &s->tables[place];
 	const uint32_t id = a->tables.list[place].table->id;
 
-	if (s->follows_rewind)
+	if (follows_rewind(a))
 		return true;
 	if (t->is_guarded && (!t->first_bucket || !key.len ||
 			      (t->first_bucket < FLAG_BUCKETS &&
@@ -684,7 +738,7 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	if (row->table->is_two_way
 		    ? s->is_resolving_load || !scope_covers_row(a, row)
 		    : !is_resync(a, row) &&
-			      (!s->follows_rewind || row->kind == TXN_LOAD))
+			      (!follows_rewind(a) || row->kind == TXN_LOAD))
 		return action;
 	action.cause = REPAIR_CAUSE_RESYNC;
 	action.is_confirmed = false;
