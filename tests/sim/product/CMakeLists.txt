@@ -103,6 +103,9 @@ sim_test(sim.product_ask LABEL sim
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
+sim_test(sim.product_ask_seeds LABEL unit
+  COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+    ${here}/reconcile/ask_seeds.txt --reconcile --ask)
 # A skip can leave stale values in columns that other sides lack (limits.md).
 set(same_columns all,-one-way,-add,-drop,-readd,-evolve)
 sim_test(sim.product_skip_smoke LABEL unit

@@ -306,6 +306,12 @@ bool monitor_open(struct apply *a, uint64_t applied)
 	x->applied = applied;
 	if (applied == 0 && a->applied > 0 && !x->skip_to)
 		compare_instead(a, "the database was re-created");
+	/* The log does not have what the former cluster wrote. */
+	if (applied < a->spec->refounded_index &&
+	    a->applied >= a->spec->refounded_index && !x->skip_to)
+		compare_instead(
+			a,
+			"the database was restored to a state before the cluster was restored");
 	/* The log does not have what others wrote before the cut-over. */
 	const uint64_t switched =
 		write_gate_at(a->spec->catalog, sync->id, a->applied).from;

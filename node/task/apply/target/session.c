@@ -192,6 +192,12 @@ static int leave_old_log(struct apply *a, uint64_t *applied, struct err *e)
 	 * index. */
 	if (a->applied > group.to_index || a->lost > group.to_index)
 		return 0;
+	/* So is a replica that has applied nothing since this step, if it can
+	 * be resynchronized. */
+	if (a->applied == group.to_index && k->apply.monitor.look &&
+	    apply_sync(a) && !apply_sync(a)->is_two_way &&
+	    !catalog_is_load_off(apply_sync(a)))
+		return 0;
 	int rc = k->apply.submit(a->handle, &group, &rejects, e);
 	apply_rejects_clear(&rejects);
 	if (rc == 0)
