@@ -444,6 +444,64 @@ class LostPositions(RecoveryStory):
         self.assert_replicates(self.a, self.b)
 
 
+class ThreeSides(RecoveryStory):
+    """Every side writes after a's backup, and again while the sync waits."""
+
+    NEWER = "1 by a, 2 by b, 3 by c, 5 new at c | 1>1, 2>2, 3>5"
+
+    def begin_three(self):
+        self.begin((Postgres, Mariadb, Sqlite), "between: [a, b, c]")
+        self.c = self.sides[2]
+
+    def check_restore(self, choice, expected, *journaled):
+        self.begin_three()
+        backup = Backup(self, self.a)
+        for key, side in enumerate(self.sides, 1):
+            side.sql(f"UPDATE t SET v = 'by {side.name}' WHERE id = {key}")
+        self.a.sql("DELETE FROM t WHERE id = 4")
+        self.c.sql("INSERT INTO t VALUES (5, 'new at c'); INSERT INTO child VALUES (3, 5)")
+        self.expect(self.NEWER)
+        self.cluster.ctl("reconcile", "run", "s")  # It waits for the echoes.
+        self.stop_cluster()
+        backup.restore()
+        self.start_cluster()
+        self.wait_for("a has gone back in time; 6 rows differ", "status")
+        for key, side in enumerate(self.sides, 7):
+            side.sql(f"INSERT INTO t VALUES ({key}, 'queued')")
+        self.kill_leader()
+        self.assertEqual([rows(side) for side in self.sides],
+                         [state.replace(" |", f", {key} queued |") for key, state
+                          in enumerate((ORIGINAL, self.NEWER, self.NEWER), 7)])
+        self.decide(choice, 1)
+        self.expect(expected.replace(" |", ", 7 queued, 8 queued, 9 queued |"))
+        self.assert_journaled(*journaled)
+        self.assert_replicates(*self.sides)
+
+    def test_the_restored_side_wins(self):
+        self.check_restore("a", ORIGINAL, "by a", "by b", "by c", "new at c")
+
+    def test_another_side_wins(self):
+        self.check_restore("c", self.NEWER, "old")
+
+    def test_the_sides_are_merged(self):
+        self.check_restore("merge", self.NEWER.replace("5 new", "4 old, 5 new"), "old")
+
+    def test_the_only_side_without_a_gap_wins(self):
+        self.begin_three()
+        self.stop_cluster()
+        for key, side in enumerate((self.a, self.b), 3):
+            side.sql(f"UPDATE t SET v = 'by {side.name}' WHERE id = {key};"
+                     f"INSERT INTO t VALUES ({key + 2}, 'new at {side.name}')")
+            lose_position(side)
+        self.start_cluster()
+        self.assertIn("has uncaptured writes", self.wait_for("rows differ", "status"))
+        self.assertEqual(rows(self.c), ORIGINAL)
+        self.decide("c", 2)
+        self.expect(ORIGINAL)
+        self.assert_journaled("by a", "by b", "new at a", "new at b")
+        self.assert_replicates(*self.sides)
+
+
 class Generated(ReplicateStory):
     def test_replicate_asks(self):
         source, target = Sqlite(self, "source"), Sqlite(self, "target")
