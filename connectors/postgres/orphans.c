@@ -43,7 +43,8 @@ int pg_orphans_read_keys(const struct fetch *f, struct session *s,
 
 	if (error)
 		return error;
-	*out = (struct orphan_keys){.fetch = f, .session = s, .n = (size_t)PQntuples(r)};
+	*out = (struct orphan_keys){
+		.fetch = f, .session = s, .n = (size_t)PQntuples(r)};
 	out->list = arena_zero(arena, out->n + 1, sizeof *out->list);
 	for (int i = 0; i < PQntuples(r); i++)
 		out->list[i] = (struct orphan_key){
@@ -67,8 +68,9 @@ int pg_orphans_find(const struct orphan_keys *keys, const char *where,
 	sql_add(&sql, " end)");
 	pg_fetch_add_from(keys->fetch, &sql);
 	sql_add(&sql, "%s", where);
-	const int error = pg_fetch_run(
-		keys->fetch, keys->session, &(struct session_call){.sql = sql.text}, &r, e);
+	const int error =
+		pg_fetch_run(keys->fetch, keys->session,
+			     &(struct session_call){.sql = sql.text}, &r, e);
 
 	sql_free(&sql);
 	if (error)

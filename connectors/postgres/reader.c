@@ -521,8 +521,7 @@ int pg_reader_check_keys(struct reader_handle *h,
 			? choose_page_range(h, &where, e)
 			: choose_key_range(h, check->max_rows, &where, e);
 	if (!error)
-		error = pg_orphans_find(keys, where.text,
-					check, e);
+		error = pg_orphans_find(keys, where.text, check, e);
 	sql_free(&where);
 	check->last = value_buf_view(&h->last);
 	return error;
