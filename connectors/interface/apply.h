@@ -7,9 +7,9 @@
  * A group takes the target's checkpoint from from_index to to_index. By default
  * submit commits it before it returns. The other modes leave it in flight:
  *
- *            ┌─ submit ─▶ APPLY_DONE, committed ──────────────────────────┐
- *   idle ────┼─ submit ─▶ APPLY_PENDING ─ poll ... poll ─▶ APPLY_DONE ────┼─▶
- * idle └─ submit ─▶ open transaction ─ commit or abort ─────────────┘
+ *   submit ─▶ APPLY_DONE                                      (committed)
+ *   submit ─▶ APPLY_PENDING ─▶ poll ... poll ─▶ APPLY_DONE    (committed)
+ *   submit ─▶ open transaction ─▶ commit or abort
  *
  * Invariants:
  *  1. A target with traits.has_transactions writes all rows of a group or none.

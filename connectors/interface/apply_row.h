@@ -34,6 +34,8 @@ struct apply_expected {
 	const struct value *values;
 };
 
+struct row_notes;
+
 struct apply_row {
 	const struct connector_table *table;
 	struct change change;
@@ -100,15 +102,7 @@ struct apply_row {
 	 * Synod has written it. */
 	bool wants_replaced;
 
-	/* -- the task's own notes, which connectors do not read -- */
-	/* A held change is written at the index of its release. This is its own
-	 * place in the log, and 0 for other rows. */
-	uint64_t held_index;
-	uint32_t held_ordinal;
-	struct bytes told_old; /* change_origin.old */
-	bool tells_rest; /* the source also logs the cascades of this DELETE */
-	bool is_apart;   /* this DELETE does not wait for its new key */
-	bool is_written; /* a target without transactions already has the row */
+	const struct row_notes *notes; /* is private to the task */
 };
 
 /* Returns the table that describes the row's values. */

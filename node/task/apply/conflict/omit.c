@@ -140,7 +140,8 @@ static bool has_only_changes(const struct apply *a, const struct apply_row *row,
 			continue;
 		if (r->change.op == CHANGE_TRUNCATE)
 			return false;
-		if (apply_is_same_row(r, row) && !(is_newer && r->is_written) &&
+		if (apply_is_same_row(r, row) &&
+		    !(is_newer && g->attempts[i].is_written) &&
 		    (g->is_excluded[i] || !is_change(r)))
 			return false;
 	}
@@ -170,7 +171,7 @@ static bool omit_row(struct apply *a, const struct apply_row *row,
 	mark_add(&g->mark, row->change.table_id, row->change.key);
 	for (size_t i = 0; i < g->n_complete; i++) {
 		if (!apply_is_same_row(&g->rows[i], row) ||
-		    g->rows[i].is_written)
+		    g->attempts[i].is_written)
 			continue;
 		g->is_excluded[i] = true;
 		g->omitted[g->n_omitted++] = i;
@@ -210,7 +211,7 @@ static void find_separable_key_changes(struct apply *a)
 				(i + 1 == g->n_complete ||
 				 !apply_is_key_change(row, row + 1) ||
 				 apply_row_is_complete(row + 1));
-		if (!row->may_stay || row->tells_rest)
+		if (!row->may_stay || apply_row_notes(row).has_logged_cascades)
 			continue;
 		if (asked != row->table)
 			was_referred = target_is_referenced(a, row);
@@ -243,8 +244,9 @@ void omit_known(struct apply *a)
 		const struct apply_row *row = &g->rows[i];
 		/* A key change cascades to the children, and restoring the row
 		 * would not restore them. */
-		bool is_asked = omit_may(a, row) &&
-				(is_late || row->may_stay || row->held_index);
+		bool is_asked =
+			omit_may(a, row) && (is_late || row->may_stay ||
+					     apply_row_notes(row).held_index);
 		if (g->is_excluded[i] || !is_asked)
 			continue;
 		places[n] = apply_place(a, row, row->change.key);

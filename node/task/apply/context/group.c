@@ -23,6 +23,7 @@ void group_free(struct group *g)
 	arena_free(&g->arena);
 	free(g->rows);
 	free(g->is_excluded);
+	free(g->attempts);
 	value_buf_free(&g->mark);
 	*g = (struct group){0};
 }
@@ -36,6 +37,7 @@ void group_begin(struct group *g, uint64_t after)
 		.mark = g->mark,
 		.rows = g->rows,
 		.is_excluded = g->is_excluded,
+		.attempts = g->attempts,
 		.cap = g->cap,
 		.rows_max = g->rows_max,
 		.at = after,
@@ -51,12 +53,14 @@ static void reserve_rows(struct group *g, size_t n)
 	g->rows = mem_grow(g->rows, g->cap * sizeof *g->rows);
 	g->is_excluded =
 		mem_grow(g->is_excluded, g->cap * sizeof *g->is_excluded);
+	g->attempts = mem_grow(g->attempts, g->cap * sizeof *g->attempts);
 }
 
 struct apply_row *group_push(struct group *g)
 {
 	reserve_rows(g, 1);
 	g->is_excluded[g->n] = false;
+	g->attempts[g->n] = (struct row_attempts){0};
 	return &g->rows[g->n++];
 }
 
@@ -67,6 +71,9 @@ void group_make_room(struct group *g, size_t at, size_t n)
 	memmove(g->rows + at + n, g->rows + at, (g->n - at) * sizeof(*g->rows));
 	memmove(g->is_excluded + at + n, g->is_excluded + at,
 		(g->n - at) * sizeof(*g->is_excluded));
+	memmove(g->attempts + at + n, g->attempts + at,
+		(g->n - at) * sizeof(*g->attempts));
+	memset(g->attempts + at, 0, n * sizeof(*g->attempts));
 	g->n = g->n_complete = g->n + n;
 	if (!g->omitted)
 		return;
@@ -104,7 +111,7 @@ bool group_is_full(const struct group *g)
 static bool is_written_later(const struct group *g, size_t at)
 {
 	for (size_t i = at + 1; i < g->n_complete; i++)
-		if (g->rows[i].is_written &&
+		if (g->attempts[i].is_written &&
 		    apply_is_same_row(&g->rows[i], &g->rows[at]))
 			return true;
 	return false;
@@ -119,7 +126,7 @@ void group_exclude_written(struct apply *a, const bool *is_written, size_t n)
 		const size_t at = a->sent_row[i];
 
 		is_sent[at] = true;
-		g->rows[at].is_written = is_written[i];
+		g->attempts[at].is_written = is_written[i];
 		g->is_excluded[at] |= is_written[i];
 		g->n_written += is_written[i];
 	}
@@ -127,7 +134,7 @@ void group_exclude_written(struct apply *a, const bool *is_written, size_t n)
 	 * Otherwise the next attempt would overwrite that later one. */
 	for (size_t i = 0; i < g->n_complete; i++)
 		if (!is_sent[i] && !g->is_excluded[i] && is_written_later(g, i))
-			g->is_excluded[i] = g->rows[i].is_written = true;
+			g->is_excluded[i] = g->attempts[i].is_written = true;
 	free(is_sent);
 }
 

@@ -10,10 +10,17 @@
 
 struct apply;
 
+/* What earlier attempts to write the group have shown about a row. */
+struct row_attempts {
+	bool is_written; /* a target without transactions already has it */
+	bool is_apart;   /* this DELETE does not wait for its new key */
+};
+
 struct group {
 	struct arena arena; /* holds what the rows point to */
 	struct apply_row *rows;
 	bool *is_excluded; /* for each row: it is not sent to the target */
+	struct row_attempts *attempts; /* for each row */
 	size_t n, cap;
 	size_t rows_max;  /* this many rows make it full; see group_pace() */
 	size_t n_changes; /* rows other than CHANGE_READ */

@@ -317,3 +317,9 @@ const char *apply_key_text(const struct apply_row *row, struct bytes key,
 	}
 	return out;
 }
+
+void apply_row_set_notes(struct apply *a, struct apply_row *row,
+			 const struct row_notes *notes)
+{
+	row->notes = arena_copy(&a->group.arena, notes, sizeof *notes);
+}

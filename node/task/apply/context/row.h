@@ -12,6 +12,26 @@ struct apply;
 /* A refill's deletes sort after every change of their entry. */
 enum { SWEPT_ORDINAL = INT32_MAX };
 
+/* What the task knows about a row, and connectors do not need. Copies of a row
+ * share their notes, so they are replaced and never changed. */
+struct row_notes {
+	/* A held change is written at the index of its release. This is its own
+	 * place in the log. The index is 0 for other rows. */
+	uint64_t held_index;
+	uint32_t held_ordinal;
+	bool has_logged_cascades; /* its source logs their effects too */
+	struct bytes old;         /* change_origin.old */
+};
+
+static inline struct row_notes apply_row_notes(const struct apply_row *row)
+{
+	return row->notes ? *row->notes : (struct row_notes){0};
+}
+
+/* Copies the notes into the group's arena. */
+void apply_row_set_notes(struct apply *a, struct apply_row *row,
+			 const struct row_notes *notes);
+
 /* Decodes the change. The row, with the large values that it refers to, is
  * copied into the group's arena. Returns ERR_CORRUPT or ERR_NOTFOUND. */
 int apply_row_decode(struct apply *a, const struct connector_table *table,
@@ -71,12 +91,16 @@ static inline bool apply_is_first_half(const struct apply_row *row)
 /* The ledger knows a released row by the place at which it was held. */
 static inline uint64_t apply_row_log_index(const struct apply_row *row)
 {
-	return row->held_index ? row->held_index : row->index;
+	const struct row_notes notes = apply_row_notes(row);
+
+	return notes.held_index ? notes.held_index : row->index;
 }
 
 static inline uint32_t apply_row_log_ordinal(const struct apply_row *row)
 {
-	return row->held_index ? row->held_ordinal : row->ordinal;
+	const struct row_notes notes = apply_row_notes(row);
+
+	return notes.held_index ? notes.held_ordinal : row->ordinal;
 }
 
 #endif

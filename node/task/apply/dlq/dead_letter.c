@@ -476,8 +476,8 @@ void dlq_take_rejects(struct apply *a, const struct apply_rejects *rejects)
 			skip_truncate(a, row, r->text);
 			continue;
 		}
-		a->group.rows[row].is_apart |= can_split_key_change(a, r);
-		if (has[row] || a->group.rows[row].is_apart)
+		a->group.attempts[row].is_apart |= can_split_key_change(a, r);
+		if (has[row] || a->group.attempts[row].is_apart)
 			continue;
 		if (!differs && (is_lost(a, &a->group.rows[row]) ||
 				 has_failed_again(a, &a->group.rows[row]))) {

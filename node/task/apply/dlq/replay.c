@@ -40,6 +40,7 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 {
 	struct group *g = &a->group;
 	const struct apply_row stand_in = g->rows[at];
+	const struct row_notes held = apply_row_notes(&stand_in);
 	struct value_reader in = value_reader(list);
 
 	*n = 0;
@@ -56,9 +57,12 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 				e, ERR_CORRUPT,
 				"could not read the dead letters replayed at log entry %llu" ADVICE_BUG,
 				(unsigned long long)stand_in.index);
+		struct row_notes notes = apply_row_notes(&row);
+
+		notes.held_index = held.held_index;
+		notes.held_ordinal = held.held_ordinal + (uint32_t)*n;
+		apply_row_set_notes(a, &row, &notes);
 		row.index = stand_in.index;
-		row.held_index = stand_in.held_index;
-		row.held_ordinal = stand_in.held_ordinal + (uint32_t)*n;
 		row.ordinal = stand_in.ordinal + (uint32_t)(*n)++;
 		row.is_interposed = stand_in.is_interposed;
 		row.is_replay = stand_in.is_replay;

@@ -74,13 +74,13 @@ static void add_written(struct reading *x, size_t at)
 
 	for (size_t i = 0; i < at; i++) {
 		const struct change *c = &g->rows[i].change;
-		if ((!g->is_excluded[i] || g->rows[i].is_written) &&
+		if ((!g->is_excluded[i] || g->attempts[i].is_written) &&
 		    c->table_id == x->table_id && c->key.len)
 			map_put(x->keys, c->key, (struct bytes){0});
 	}
 	for (size_t i = at + 1; i < g->n_complete; i++) {
 		const struct change *c = &g->rows[i].change;
-		if (g->rows[i].is_written && c->table_id == x->table_id)
+		if (g->attempts[i].is_written && c->table_id == x->table_id)
 			map_delete(x->keys, c->key);
 	}
 }
@@ -90,6 +90,7 @@ static int put_delete(struct apply *a, const struct apply_row *whole,
 		      struct bytes key, size_t at, struct err *e)
 {
 	struct group *g = &a->group;
+	const struct row_notes held = apply_row_notes(whole);
 	struct value_buf buf = {0};
 	struct change c;
 
@@ -102,8 +103,10 @@ static int put_delete(struct apply *a, const struct apply_row *whole,
 	value_buf_free(&buf);
 	g->rows[at].index = whole->index;
 	g->rows[at].ordinal = whole->ordinal;
-	g->rows[at].held_index = whole->held_index;
-	g->rows[at].held_ordinal = whole->held_ordinal;
+	apply_row_set_notes(
+		a, &g->rows[at],
+		&(struct row_notes){.held_index = held.held_index,
+				    .held_ordinal = held.held_ordinal});
 	g->rows[at].kind = whole->kind;
 	g->is_excluded[at] = false;
 	return rc;

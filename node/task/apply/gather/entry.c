@@ -134,6 +134,20 @@ static void absent_fill_insert(struct apply *a, struct apply_row *row,
 				       row->change.n_values);
 }
 
+static void add_notes(struct apply *a, const struct task_entry *entry,
+		      const struct delivery *d, struct apply_row *row)
+{
+	const struct row_notes notes = {
+		.held_index = entry->held_index,
+		.held_ordinal = d->ordinal,
+		.has_logged_cascades = entry->is_batch && !d->is_decided &&
+				       catalog_tells_cascades(a->spec->catalog,
+							      entry->source_id),
+	};
+
+	apply_row_set_notes(a, row, &notes);
+}
+
 static int take_delivery(struct apply *a, const struct task_entry *entry,
 			 const struct delivery *d,
 			 struct origin_reader *origins, struct err *e)
@@ -150,8 +164,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	recorder_see(a, d);
 	row.index = entry->index;
 	row.ordinal = entry->first_ordinal + d->ordinal;
-	row.held_index = entry->held_index;
-	row.held_ordinal = d->ordinal;
+	add_notes(a, entry, d, &row);
 	row.kind = d->kind;
 	row.commit_us = d->stamp_us;
 	find_txn(a, entry, d, &row);
@@ -164,9 +177,6 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	absent_fill_insert(a, &row, entry->source_id);
 	/* A conflict resolution may bring a deleted row back. */
 	row.is_there = row.is_update && !d->is_decided;
-	row.tells_rest =
-		entry->is_batch && !d->is_decided &&
-		catalog_tells_cascades(a->spec->catalog, entry->source_id);
 	g->sources |= entry->is_batch ? catalog_bit(entry->source_id) : 0;
 	g->n_changes += row.change.op != CHANGE_READ;
 	if (d->stamp_us > g->stamp_us)

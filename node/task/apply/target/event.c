@@ -58,7 +58,7 @@ static int take_old(struct apply *a, struct apply_row *row, struct err *e)
 {
 	const Synod__Definition__Table *t = row->table->table;
 	const struct change *c = &row->change;
-	const struct bytes told = row->told_old;
+	const struct bytes told = apply_row_notes(row).old;
 
 	if (!told.len && !c->has_before && c->op != CHANGE_DELETE)
 		return 0;
@@ -89,9 +89,12 @@ static int event_fill(struct apply *a, const struct change_origin *origin,
 		      struct apply_row *row, struct err *e)
 {
 	if (origin) {
+		struct row_notes notes = apply_row_notes(row);
+
 		row->origin = keep_place(&a->group, &origin->place);
-		row->told_old = keep_text(&a->group.arena, origin->old,
-					  (struct bytes){0});
+		notes.old = keep_text(&a->group.arena, origin->old,
+				      (struct bytes){0});
+		apply_row_set_notes(a, row, &notes);
 	}
 	return take_old(a, row, e);
 }
@@ -100,7 +103,7 @@ static int event_fill(struct apply *a, const struct change_origin *origin,
 void event_save_origin(const struct apply_row *row, struct value_buf *out)
 {
 	const bool is_heal = row->kind == TXN_HEAL || row->kind == TXN_RESTORE;
-	struct change_origin origin = {.old = row->told_old};
+	struct change_origin origin = {.old = apply_row_notes(row).old};
 
 	if (row->origin)
 		origin.place = *row->origin;

@@ -203,7 +203,7 @@ static bool is_reinserted(struct puts *x, size_t at)
 
 	if (c->op != CHANGE_DELETE || c->is_erasure ||
 	    keyless_is(row->table->table) ||
-	    (!row->tells_rest &&
+	    (!apply_row_notes(row).has_logged_cascades &&
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
 	size_t last = last_put(x, c->table_id, c->key);
@@ -225,7 +225,8 @@ static bool is_reinserted(struct puts *x, size_t at)
 	       last_put(x->moves, c->table_id, c->key) <= at &&
 	       !(c->is_key_changed &&
 		 x->a->sent[last - 1].change.is_key_changed) &&
-	       (row->tells_rest || has_no_cascade(x->a, row->table));
+	       (apply_row_notes(row).has_logged_cascades ||
+		has_no_cascade(x->a, row->table));
 }
 
 /* Sets the values of the new key, which may be a foreign key too. */
@@ -263,7 +264,8 @@ static bool join_halves(struct puts *x, struct apply_row *sent, size_t n)
 		struct bytes heir = {0};
 
 		bool is_back = is_reinserted(x, i);
-		if (apply_is_first_half(&sent[i]) && !sent[i].is_apart &&
+		if (apply_is_first_half(&sent[i]) &&
+		    !x->a->group.attempts[x->a->sent_row[i]].is_apart &&
 		    !is_back)
 			heir = find_new_key(x, i);
 		has_pair |= heir.len || is_back || is_kept_delete(&sent[i]);

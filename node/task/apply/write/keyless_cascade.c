@@ -33,8 +33,9 @@ static bool is_keyless(const struct apply_row *row)
 
 static bool may_cascade(const struct apply_row *row)
 {
-	return row->tells_rest && !is_keyless(row) && !row->is_insert &&
-	       !row->change.is_insert && row->change.op != CHANGE_READ &&
+	return apply_row_notes(row).has_logged_cascades && !is_keyless(row) &&
+	       !row->is_insert && !row->change.is_insert &&
+	       row->change.op != CHANGE_READ &&
 	       row->change.op != CHANGE_TRUNCATE;
 }
 
@@ -42,7 +43,7 @@ static bool may_cascade(const struct apply_row *row)
  * target's cascade gives the row, and must keep its place. */
 static bool is_movable(const struct apply_row *row)
 {
-	return row->tells_rest && is_keyless(row) &&
+	return apply_row_notes(row).has_logged_cascades && is_keyless(row) &&
 	       row->change.op == CHANGE_DELETE;
 }
 

@@ -8,6 +8,7 @@
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/resync/verify/barrier.h"
 #include "cluster/core/task_reached.h"
+#include "node/task/apply/context/row.h"
 #include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/place.h"
 
@@ -53,7 +54,7 @@ void targets_check_row(const struct site *s, const struct apply_row *row)
 {
 	const uint32_t table = site_table_of(row->change.table_id);
 	const uint32_t n = s->tables[table].n_constraints;
-	const uint64_t index = row->held_index ? row->held_index : row->index;
+	const uint64_t index = apply_row_log_index(row);
 
 	if (s->id != 1 && n && !row->is_replay &&
 	    index <= s->w->migration->constraints[table][n - 1].index)
