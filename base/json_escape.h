@@ -23,6 +23,28 @@ static inline bool json_needs_escape(uint32_t c)
 	return c < ' ' || c == '"' || c == '\\';
 }
 
+/* Returns how many of the first bytes need no escape. It tests eight at a time,
+ * because documents consist mostly of such runs. */
+static inline size_t json_plain_len(const uint8_t *text, size_t len)
+{
+	const uint64_t ones = UINT64_MAX / 0xff;
+	size_t n = 0;
+
+	for (uint64_t w; len - n >= sizeof w; n += sizeof w) {
+		memcpy(&w, text + n, sizeof w);
+		/* An ASCII byte borrows if it is below what is subtracted. */
+		const uint64_t borrows = (w - ones * ' ') |
+					 ((w ^ ones * '"') - ones) |
+					 ((w ^ ones * '\\') - ones);
+
+		if (borrows & ~w & ones * 0x80)
+			break;
+	}
+	while (n < len && !json_needs_escape(text[n]))
+		n++;
+	return n;
+}
+
 /* Writes the escape of a UTF-16 code unit and a NUL; returns its length. */
 static inline size_t json_escape(uint16_t unit, enum json_style style,
 				 char out[JSON_ESCAPE_MAX])

@@ -14,21 +14,18 @@ enum { EXPONENT_DIGITS_MAX = 12, NUMBER_BYTES_MAX = 400, DOUBLE_DIGITS = 17 };
 /* -- strings --------------------------------------------------------------- */
 void json_quote(struct value_buf *buf, struct bytes text, enum json_style style)
 {
-	size_t from = 0;
-
 	value_buf_put(buf, "\"", 1);
-	for (size_t i = 0; i < text.len; i++) {
+	for (size_t at = 0; at < text.len; at++) {
+		const size_t n = json_plain_len(text.data + at, text.len - at);
 		char escape[JSON_ESCAPE_MAX];
 
-		if (!json_needs_escape(text.data[i]))
-			continue;
-		value_buf_put(buf, text.data + from, i - from);
-		value_buf_put(buf, escape,
-			      json_escape(text.data[i], style, escape));
-		from = i + 1;
+		value_buf_put(buf, text.data + at, n);
+		at += n;
+		if (at < text.len)
+			value_buf_put(
+				buf, escape,
+				json_escape(text.data[at], style, escape));
 	}
-	if (from < text.len)
-		value_buf_put(buf, text.data + from, text.len - from);
 	value_buf_put(buf, "\"", 1);
 }
 
@@ -90,11 +87,11 @@ bool json_unquote(struct bytes quoted, struct value_buf *buf)
 	bool is_good = text_scan_is(&s, '"');
 
 	while (is_good) {
-		const uint8_t *from = s.at;
+		const size_t n = json_plain_len(s.at, s.left);
 
-		for (; s.left && !json_needs_escape(*s.at); s.left--)
-			s.at++;
-		value_buf_put(buf, from, (size_t)(s.at - from));
+		value_buf_put(buf, s.at, n);
+		s.at += n;
+		s.left -= n;
 		if (text_scan_is(&s, '"'))
 			return true;
 		is_good = text_scan_is(&s, '\\') && read_escape(&s, buf);

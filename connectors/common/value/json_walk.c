@@ -20,14 +20,18 @@ static bool skip_text(struct text_scan *s)
 {
 	if (!text_scan_is(s, '"'))
 		return false;
-	while (!text_scan_is(s, '"')) {
-		(void)text_scan_is(s, '\\');
+	for (;;) {
+		const size_t n = json_plain_len(s->at, s->left);
+
+		s->at += n;
+		s->left -= n;
+		if (!text_scan_is(s, '\\'))
+			return text_scan_is(s, '"');
 		if (text_scan_is_end(s) || *s->at < 0x20)
 			return false;
 		s->at++;
 		s->left--;
 	}
-	return true;
 }
 
 static bool skip_number(struct text_scan *s)

@@ -221,6 +221,23 @@ static void test_json_compares_by_meaning(void **state)
 			fail_msg("%s was taken", bad[i]);
 }
 
+static void test_json_scan_stops_at_every_escape(void **state)
+{
+	static const uint8_t fillers[] = {' ', '#', ']', 0x7f, 0x80, 0xff};
+	uint8_t text[19];
+
+	for (size_t f = 0; f < sizeof fillers; f++)
+		for (size_t at = 0; at < sizeof text; at++)
+			for (unsigned c = 0; c <= UINT8_MAX; c++) {
+				memset(text, fillers[f], sizeof text);
+				text[at] = (uint8_t)c;
+				assert_int_equal(
+					json_plain_len(text, sizeof text),
+					json_needs_escape(c) ? at
+							     : sizeof text);
+			}
+}
+
 static void test_json_in_doubles_keeps_doubles(void **state)
 {
 	static const struct {
@@ -290,6 +307,7 @@ int main(void)
 		cmocka_unit_test(test_limit_refuses_what_would_change),
 		cmocka_unit_test(test_limit_keys_are_the_same_bytes),
 		cmocka_unit_test(test_json_compares_by_meaning),
+		cmocka_unit_test(test_json_scan_stops_at_every_escape),
 		cmocka_unit_test(test_json_in_doubles_keeps_doubles),
 		cmocka_unit_test(test_native_takes_names_apart),
 		cmocka_unit_test(
