@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "connectors/common/constraint/foreign_key.h"
 
 static const char cluster[] = "0123456789abcdef0123456789abcdef";
 
@@ -276,15 +277,27 @@ void rig_group(struct rig *r, struct bytes changes, bool is_authority,
 }
 
 /* -- preflight ------------------------------------------------------------- */
+static bool is_about_replica_mode(const struct connector_finding *f)
+{
+	struct foreign_key_fact key;
+
+	return (f->labels & FINDING_IF_REPLICA) ||
+	       (f->fact && !foreign_key_fact_read(f->fact, &key));
+}
+
 size_t rig_preflight(struct rig *r)
 {
 	struct err e;
-	size_t n = 0;
+	size_t n = 0, n_kept = 0;
 
 	r->findings = (struct connector_findings){.arena = &r->arena};
 	rig_must(rig_kind.connector->check(&r->target, r->tables, r->n_tables,
 					   &r->findings, &e),
 		 &e);
+	for (size_t i = 0; i < r->findings.n; i++)
+		if (!is_about_replica_mode(&r->findings.list[i]))
+			r->findings.list[n_kept++] = r->findings.list[i];
+	r->findings.n = n_kept;
 	for (size_t i = 0; i < r->findings.n; i++)
 		n += r->findings.list[i].is_fatal;
 	return n;

@@ -179,7 +179,8 @@ struct connector_table *rig_open_with(struct rig *r, const char *database,
 int rig_tear_down(void **state);
 
 /* -- preflight ------------------------------------------------------------- */
-/* Check the connection with its tables. How many findings are fatal. */
+/* Checks the connection with its tables, and keeps the findings that matter in
+ * checked mode. Returns how many of them are fatal. */
 size_t rig_preflight(struct rig *r);
 /* The first finding of it that has this in its text, or NULL; one that there
  * must be. */
