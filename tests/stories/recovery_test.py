@@ -274,6 +274,22 @@ class OverwrittenReplica(RecoveryStory):
         self.start_cluster()
         self.assert_nothing_is_lost()
 
+    def test_restored_postgres_with_paused_tables(self):
+        """The pause follows the rewind, so the held changes do not show it."""
+        backup = self.restore_postgres()
+        self.b.sql("BEGIN; LOCK TABLE t")
+        backup.restore()
+        self.wait_for_events("gap_left", 1)
+        for table in "t", "child":
+            self.cluster.ctl("sync", "pause", "s", "--table", table, "--yes")
+        self.b.sql("COMMIT")
+        self.write_later_rows()
+        self.wait_for("reused", "log", "rows")
+        self.cluster.ctl("sync", "resume", "s", "--table", "t", "--yes")
+        self.wait_equal(lambda: self.b.value("SELECT v FROM t WHERE id = 5"), "reused")
+        self.cluster.ctl("sync", "resume", "s", "--table", "child", "--yes")
+        self.assert_nothing_is_lost()
+
     def promote_postgres(self, keys):
         self.sides = [self.database(Postgres, "a"), self.database(Postgres, "b")]
         self.define(keys)

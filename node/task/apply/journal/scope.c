@@ -323,7 +323,8 @@ static int find_baseline(struct apply *a, size_t place,
 	return 0;
 }
 
-/* A paused table does not count, because it may wait indefinitely. */
+/* A paused table does not count, because it may wait indefinitely. Resuming it
+ * restarts the task, and scope_begin() then finds its gap. */
 static bool has_source_gap(const struct apply *a)
 {
 	const Synod__Definition__Sync *sync = apply_sync(a);
