@@ -102,6 +102,30 @@ syncs:
         self.start_with_link(Postgres(self).database("a"))
         self.overwrite_and_lose(drop_slot, forget_writers)
 
+    def test_a_small_write_is_guarded_without_marks(self):
+        """An idle task would send such a write speculatively."""
+        self.start_with_link(Postgres(self).database("a"))
+        self.cluster.kill("n1")
+        table = self.a.value("SELECT attrelid::regclass FROM pg_attribute WHERE attname = 'mark'")
+        self.a.sql(f"ALTER TABLE {table} DROP mark;"
+                   "CREATE FUNCTION deny() RETURNS event_trigger LANGUAGE plpgsql AS"
+                   " $$ BEGIN RAISE insufficient_privilege; END $$;"
+                   "CREATE EVENT TRIGGER deny ON ddl_command_start WHEN TAG IN ('ALTER TABLE')"
+                   " EXECUTE FUNCTION deny()")
+        self.cluster.start("n1")
+        self.settle()
+        self.link.swallows_stream = True
+        self.a.sql("UPDATE t SET n = n + 1, of_a = 1 WHERE id <= 5")
+        for key in range(1, 6):
+            self.b.sql(f"UPDATE t SET n = n + 100, of_b = 1 WHERE id = {key}")
+            wait_until(lambda key=key: self.a.value(f"SELECT of_b FROM t WHERE id = {key}") == "1")
+        self.cluster.kill("n1")
+        drop_slot(self.a)
+        self.link.swallows_stream = False
+        self.cluster.start("n1")
+        for key in range(1, 6):
+            self.expect(key, "101 1 1")
+
     # -- writes that leave no trace --
 
     def check_untraced(self, a, b, write):

@@ -48,6 +48,9 @@ bool echo_can_be_captured(struct apply *a);
 struct bytes echo_mark(struct apply *a);
 
 /* -- guard.c --------------------------------------------------------------- */
+/* Returns true if nothing but guards would protect the target's own writes from
+ * this group. */
+bool guard_is_needed(const struct apply *a);
 /* Sets apply_row.expected in the group's rows for the next attempt. */
 void guard_expect(struct apply *a);
 

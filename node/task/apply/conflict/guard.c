@@ -56,7 +56,7 @@ static bool is_left_to_barrier(const struct apply *a)
 	       a->group.n_complete > GUARD_BARRIER_ROWS;
 }
 
-static bool is_needed(const struct apply *a)
+bool guard_is_needed(const struct apply *a)
 {
 	if (!is_supported(a) || guard_has_given_up(a))
 		return false;
@@ -208,7 +208,7 @@ void guard_note_read(struct apply *a, const struct apply_row *row,
 	struct guard *guard = &a->conflict->guard;
 	const uint64_t digest = apply_row_digest(row);
 
-	if (!is_needed(a))
+	if (!guard_is_needed(a))
 		return;
 	if (!guard->read)
 		guard->read = map_new();
@@ -243,7 +243,7 @@ void guard_expect(struct apply *a)
 	for (size_t i = 0; i < g->n_complete; i++)
 		g->rows[i].expected = NULL;
 	arena_clear(arena);
-	if (!is_needed(a))
+	if (!guard_is_needed(a))
 		return;
 	struct guard_table *tables = arena_zero(
 		arena, a->tables.n + a->tables.n_behind, sizeof *tables);

@@ -91,5 +91,5 @@ bool plain_is_group(struct apply *a)
 	for (size_t i = 0; i < a->group.n; i++)
 		if (!is_row_free(a, &a->group.rows[i]))
 			return false;
-	return !overwrite_has_risk(a);
+	return !guard_is_needed(a) && !overwrite_has_risk(a);
 }
