@@ -19,7 +19,9 @@ static const char references_sql[] =
 	"where c.contype = 'f' and c.confrelid = $1::oid and c.conparentid = 0 "
 	"order by c.oid, k.at";
 
-/* heir_table.bound. A row that refers to itself binds nothing. */
+/* heir_table.bound. A row that refers to itself binds nothing. A key without an
+ * action is left to the server, unless replica mode has turned its check off.
+ */
 static const char bound_sql[] =
 	"select string_agg(pg_catalog.format('exists (select from %s%I.%I c where (%s) = "
 	"(%s)%s)', case when r.relkind <> 'p' then 'only ' end, n.nspname, "
@@ -34,8 +36,9 @@ static const char bound_sql[] =
 	"can_see from unnest(c.conkey, c.confkey) as k(x, y) join pg_attribute "
 	"a on a.attrelid = c.conrelid and a.attnum = x join pg_attribute f on "
 	"f.attrelid = c.confrelid and f.attnum = y) s where c.contype = 'f' "
-	"and c.confrelid = $1::oid and c.conparentid = 0 and c.confdeltype in "
-	"('c', 'n', 'd') and can_see and has_schema_privilege(n.oid, 'USAGE')";
+	"and c.confrelid = $1::oid and c.conparentid = 0 and (c.confdeltype in "
+	"('c', 'n', 'd') or pg_catalog.current_setting('session_replication_role') = 'replica') "
+	"and can_see and has_schema_privilege(n.oid, 'USAGE')";
 
 enum reference_column {
 	COLUMN_ID,

@@ -27,8 +27,9 @@ struct heir_table {
 	const char **equals; /* the equality operator of each key column */
 	const struct heir_reference *list;
 	size_t n;
-	/* A condition: deleting the row p would delete or change others, as far
-	 * as our role sees them. NULL: no foreign key does that. */
+	/* A condition: deleting the row p would delete, change or orphan
+	 * others, as far as our role sees them. NULL: no foreign key does that.
+	 */
 	const char *bound;
 	bool has_rules; /* then only the server can */
 	bool is_always; /* a column of the key takes no UPDATE */

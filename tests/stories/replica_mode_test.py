@@ -1,6 +1,7 @@
 """With `apply_mode: replica`, a target repeats no foreign key check, cascade or trigger."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import Cluster, Mariadb, Postgres, SqlError, Sqlite, main, wait_until
@@ -179,6 +180,33 @@ class ReplicaMode(LimitStory, ReplicateStory):
             "only for one-way syncs")
         self.assert_rejected(self.text(create(Sqlite(self, "c"))),
                              "only PostgreSQL, MySQL and MariaDB targets have it")
+
+    def start_with_keys(self, b, action):
+        """Only the target has the table `note`."""
+        self.a, self.b = Postgres(self).database("a"), b
+        for db in self.a, self.b:
+            db.sql("CREATE TABLE team (id integer PRIMARY KEY);"
+                   "CREATE TABLE person (id integer PRIMARY KEY, team_id integer,"
+                   f" FOREIGN KEY (team_id) REFERENCES team (id) ON DELETE {action})")
+        self.a.sql("INSERT INTO team VALUES (1), (2)")
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.text(tables=["team", "person"]))
+        self.wait_count(self.b, "team", 2)
+        self.b.sql("CREATE TABLE note (id integer PRIMARY KEY, team_id integer, CONSTRAINT "
+                   f"note_team FOREIGN KEY (team_id) REFERENCES team (id) ON DELETE {action})")
+
+    def test_repair_keeps_a_referenced_row(self):
+        self.start_with_keys(Postgres(self).database("b"), "NO ACTION")
+        self.b.sql("INSERT INTO team VALUES (7), (8); INSERT INTO note VALUES (1, 7);"
+                   "INSERT INTO person VALUES (1, 8)")
+        self.cluster.run("reconcile", "run", "s")
+        with ThreadPoolExecutor() as pool:
+            pool.submit(self.cluster.run, "reconcile", "repair", "s", "--yes")
+            self.wait_count(self.b, "team WHERE id = 8", 0)
+            self.wait_equal(lambda: len(self.cluster.dead_letters()), 1)
+            self.assertEqual(self.b.sql("SELECT id FROM team WHERE id > 2"), [("7",)])
+            self.b.sql("DELETE FROM note")
+            self.wait_count(self.b, "team", 2)
 
     def test_source_that_does_not_log_cascades(self):
         self.a = create(Mariadb(self).database("a"))
