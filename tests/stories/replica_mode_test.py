@@ -208,6 +208,32 @@ class ReplicaMode(LimitStory, ReplicateStory):
             self.b.sql("DELETE FROM note")
             self.wait_count(self.b, "team", 2)
 
+    def test_plan_and_journal_follow_no_cascades(self):
+        self.start_with_keys(Postgres(self).database("b"), "CASCADE")
+        self.a.sql("INSERT INTO person VALUES (1, 1)")
+        self.wait_count(self.b, "person", 1)
+        tables = ["team", "person"]
+        self.cluster.apply(self.text(tables=tables, mode="shadow"))
+        self.b.sql("INSERT INTO team VALUES (7); INSERT INTO note VALUES (1, 7)")
+        self.assertIn("foreign keys in b will delete 1 row",
+                      self.plan(self.text(tables=tables, apply_mode="checked")))
+        self.assertNotIn("foreign keys in b", self.plan(self.text(tables=tables)))
+
+        self.cluster.apply(self.text(tables=["team"]))
+        self.wait_count(self.b, "team", 2)
+        self.b.sql("CREATE TABLE t (id integer PRIMARY KEY); CREATE TABLE u (id integer PRIMARY "
+                   "KEY, t_id integer REFERENCES t ON DELETE CASCADE);"
+                   "INSERT INTO t VALUES (1); INSERT INTO u VALUES (55, 1)")
+        self.a.sql("CREATE TABLE t (id integer PRIMARY KEY); INSERT INTO t VALUES (1), (2);"
+                   "CREATE TABLE u (id integer PRIMARY KEY, t_id integer)")
+        self.cluster.apply(self.text(tables=["team", "t", "u"], reconcile="off"))
+        self.wait_count(self.b, "t", 2)
+        self.a.sql("DELETE FROM t")
+        self.wait_count(self.b, "t", 0)
+        self.wait_count(self.b, "u", 1)
+        for entry in self.cluster.run("reconcile", "journal", "-o", "name").stdout.split():
+            self.assertNotIn("id=55", self.cluster.run("reconcile", "journal", entry).stdout)
+
     def test_source_that_does_not_log_cascades(self):
         self.a = create(Mariadb(self).database("a"))
         self.b = create(Postgres(self).database("b"))

@@ -2,6 +2,12 @@
 
 #include <string.h>
 
+bool replica_mode_is_on(const Synod__Definition__Sync *sync,
+			const struct connector *k)
+{
+	return sync && k && sync->is_replica_mode && k->traits.has_replica_mode;
+}
+
 bool replica_mode_may_apply(const struct connector_table *t)
 {
 	return t->side->is_target && !t->is_two_way;

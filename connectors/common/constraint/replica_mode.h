@@ -15,6 +15,9 @@ struct replica_mode_check {
 	struct connector_findings *findings;
 };
 
+/* Does the sync write this connector's targets in replica mode? */
+bool replica_mode_is_on(const Synod__Definition__Sync *sync,
+			const struct connector *k);
 /* Could the table be written in replica mode? */
 bool replica_mode_may_apply(const struct connector_table *t);
 /* Could any of them? */

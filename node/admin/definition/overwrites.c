@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/scrub.h"
 #include "cluster/core/write_gate.h"
+#include "connectors/common/constraint/replica_mode.h"
 #include "node/admin/admin.h"
 #include "node/define/common/plan_line.h"
 #include "node/diff/cascade_count.h"
@@ -370,7 +371,8 @@ static void report_target(struct overwrites *o, struct target_total *total)
 		else
 			report_table(o, &r, total);
 	}
-	report_dependents(o, total);
+	if (!replica_mode_is_on(total->sync, k))
+		report_dependents(o, total);
 	if (total->keeps_extra)
 		line_add(
 			o->plan, LINE_NOTE, of_sync(total->sync->name),

@@ -5,6 +5,7 @@
 #include "node/task/apply/context/context.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/apply/refill/refill.h"
+#include "node/task/apply/target/target.h"
 #include "node/task/table_keys.h"
 #include "node/task/viewer/viewer.h"
 
@@ -86,7 +87,8 @@ int survey_read(struct apply *a, struct err *e)
 		lay_out_synced(a, i);
 	for (size_t i = g->n_synced; i < g->n_tables; i++)
 		lay_out_other(a, i);
-	cascade_graph_link(g);
+	if (!target_is_replica_mode(a))
+		cascade_graph_link(g);
 	scope_follow_edges(a);
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "cluster/core/loss.h"
+#include "connectors/common/constraint/replica_mode.h"
 #include "node/task/apply/target/internal.h"
 #include "proto/level.h"
 
@@ -147,12 +148,7 @@ int target_compile(struct apply *a, struct err *e)
 
 bool target_is_replica_mode(const struct apply *a)
 {
-	const struct task_spec *spec = a->spec;
-	const Synod__Definition__Sync *sync =
-		catalog_sync(spec->catalog, task_sync(spec->id));
-
-	return sync && sync->is_replica_mode &&
-	       spec->connector->traits.has_replica_mode;
+	return replica_mode_is_on(apply_sync(a), a->spec->connector);
 }
 
 int target_prepare(struct apply *a, struct apply_setup *setup, struct err *e)
