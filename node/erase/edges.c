@@ -1,4 +1,5 @@
 /* How the rows of one table lead to those of another. */
+#include "connectors/common/constraint/replica_mode.h"
 #include "connectors/common/constraint/slice.h"
 #include "node/erase/inner.h"
 
@@ -190,6 +191,24 @@ static bool add_foreign_key(const struct erase_side *parent,
 	return true;
 }
 
+static bool skips_actions(const struct erase_side *s)
+{
+	return s->side->is_target &&
+	       replica_mode_is_on(s->table->entry->sync,
+				  task_connector(&s->w->spec, &s->w->ports,
+						 s->side->connection_id));
+}
+
+static const char *advice_for(const struct erase_side *s,
+			      const struct foreign_key *r)
+{
+	if (!r->on_delete)
+		return "delete its rows first";
+	return skips_actions(s) ? "replica mode skips its ON DELETE action, "
+				  "so delete or change the rows that remain"
+				: "its ON DELETE action applies";
+}
+
 static void add_referrer(const struct erase_side *s,
 			 const struct foreign_key *r)
 {
@@ -197,8 +216,11 @@ static void add_referrer(const struct erase_side *s,
 	struct erase_side child;
 	bool is_followed = false;
 
-	/* With SET NULL or SET DEFAULT, a row outlives its parent by design. */
-	if (r->on_delete > FOREIGN_KEY_CASCADE)
+	/* With SET NULL or SET DEFAULT, a row outlives its parent by design. It
+	 * keeps the erased key if neither a side nor a sync clears that. */
+	if (r->on_delete > FOREIGN_KEY_CASCADE &&
+	    (!skips_actions(s) ||
+	     next_use(s, r->child_name, &(size_t){0}, &child)))
 		return;
 	for (size_t at = 0; next_use(s, r->child_name, &at, &child);) {
 		const bool is_added = add_foreign_key(s, &child, *r);
@@ -212,9 +234,7 @@ static void add_referrer(const struct erase_side *s,
 	if (!is_followed)
 		add_gap(s, r->child_name,
 			erase_text(s->w, "references %s, but %s; %s",
-				   s->side->table, why,
-				   r->on_delete ? "its ON DELETE action applies"
-						: "delete its rows first"));
+				   s->side->table, why, advice_for(s, r)));
 }
 
 void erase_add_edges(struct erase_work *w, struct erase_table *t)

@@ -208,6 +208,13 @@ class ReplicaMode(LimitStory, ReplicateStory):
             self.b.sql("DELETE FROM note")
             self.wait_count(self.b, "team", 2)
 
+    def test_erasure_names_the_rows_that_remain(self):
+        self.start_with_keys(Postgres(self).database("b"), "CASCADE")
+        self.b.sql("CREATE TABLE mention (team_id integer REFERENCES team ON DELETE SET NULL)")
+        report = self.cluster.run("erase", "--table", "team", "--key", "id=1", "--dry-run",
+                                  "-o", "json").stdout
+        self.assertEqual(report.count("replica mode skips its ON DELETE action"), 2, report)
+
     def test_plan_and_journal_follow_no_cascades(self):
         self.start_with_keys(Postgres(self).database("b"), "CASCADE")
         self.a.sql("INSERT INTO person VALUES (1, 1)")
