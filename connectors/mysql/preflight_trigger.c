@@ -3,7 +3,9 @@
  * trigger can ask. Which of them should, connectors/common/constraint/trigger.h
  * knows. */
 #include <string.h>
+#include <strings.h>
 
+#include "connectors/common/constraint/replica_mode.h"
 #include "connectors/common/constraint/trigger.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/mysql/code.h"
@@ -133,6 +135,28 @@ static void note_repeated_firing(const struct my_preflight *p,
 	connector_find_label(p->findings, FINDING_NOTE);
 }
 
+/* foreign_key_checks also applies to the statements of a trigger. One that
+ * begins with the condition, as after guard_trigger_sql, runs none of them. */
+static void check_replica_mode(const struct my_preflight *p,
+			       const struct connector_table *planned,
+			       const struct trigger_look *look, MYSQL_ROW row)
+{
+	const char *guard =
+		my_sql_print(p->findings->arena, "IF %s THEN",
+			     my_flavour_unlabelled(&p->session->flavour));
+	char text[TRIGGER_TEXT_MAX];
+
+	if (!replica_mode_may_apply(planned) || !trigger_must_run(look->kind) ||
+	    (row[TRIGGER_BODY] &&
+	     strncasecmp(row[TRIGGER_BODY], guard, strlen(guard)) == 0))
+		return;
+	connector_find(
+		p->findings, false, planned->side->table, NULL,
+		"trigger %s %s, and in replica mode " REPLICA_MODE_UNCHECKED,
+		row[TRIGGER_NAME], trigger_text(look, text));
+	connector_find_label(p->findings, FINDING_IF_REPLICA);
+}
+
 /* MariaDB lists triggers to any account that may write their table, but shows
  * their statements only with the TRIGGER privilege. */
 static void tell_of_hidden_trigger(const struct my_preflight *p,
@@ -178,13 +202,17 @@ int my_preflight_triggers(const struct my_preflight *p,
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
-		if (!row[TRIGGER_BODY] || !row[TRIGGER_DEFINER]) {
+		const bool is_hidden =
+			!row[TRIGGER_BODY] || !row[TRIGGER_DEFINER];
+		const struct trigger_look look =
+			is_hidden ? trigger_look_unsure("it is hidden")
+				  : trigger_look(&place, row[TRIGGER_BODY]);
+
+		check_replica_mode(p, planned, &look, row);
+		if (is_hidden) {
 			tell_of_hidden_trigger(p, t, row[TRIGGER_NAME]);
 			continue;
 		}
-		const struct trigger_look look =
-			trigger_look(&place, row[TRIGGER_BODY]);
-
 		note_filled_columns(&place, row, t);
 		if (strcasestr(row[TRIGGER_BODY], asked))
 			continue;

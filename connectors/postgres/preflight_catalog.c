@@ -216,7 +216,7 @@ static void check_watcher(const struct preflight *p,
 {
 	const size_t from = p->findings->n;
 
-	if (!w->is_guarded)
+	if (!w->is_guarded && pg_watch_is_ordinary(w))
 		tell_watcher(p, t, w);
 	if (!replica_mode_may_apply(planned))
 		return;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/common/constraint/replica_mode.h"
+#include "connectors/common/schema/model.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/sql.h"
 
@@ -106,20 +107,43 @@ void pg_replica_mode_check_watcher(const struct preflight *p,
 				   const struct schema_table *t,
 				   const struct watcher *w)
 {
+	struct arena *arena = p->findings->arena;
+	const char *schema =
+		w->is_of_partition ? w->partition_schema : t->schema;
+	const char *table = w->is_of_partition ? w->partition : t->name;
 	char text[TRIGGER_TEXT_MAX];
 
 	/* With that condition, it skips replicated rows in either mode. */
-	if (w->is_always || !trigger_must_run(w->look.kind) ||
-	    strstr(w->definition, "synod:"))
+	if (strstr(w->definition, "synod:") ||
+	    (!w->is_replica_only && !trigger_must_run(w->look.kind)))
 		return;
-	connector_find(
-		p->findings, false, t->path,
-		pg_sql_print(p->findings->arena,
-			     "ALTER TABLE {%s.%s} ENABLE ALWAYS %s {%s};",
-			     t->schema, t->name,
-			     w->is_rule ? "RULE" : "TRIGGER", w->name),
-		"%s %s %s, and does not fire in replica mode",
-		w->is_rule ? "rule" : "trigger", w->name,
-		trigger_text(&w->look, text));
+	const char *name = schema_text(
+		arena, "%s %s%s%s", w->is_rule ? "rule" : "trigger", w->name,
+		w->is_of_partition ? " of partition " : "",
+		w->is_of_partition ? pg_sql_path(arena, schema, table) : "");
+
+	trigger_text(&w->look, text);
+	if (w->is_replica_only)
+		connector_find(
+			p->findings, false, t->path, NULL,
+			"%s fires only in replica mode, and then " REPLICA_MODE_UNCHECKED
+			"; it %s",
+			name, text);
+	else if (w->is_always)
+		connector_find(
+			p->findings, false, t->path, NULL,
+			"%s %s, and in replica mode " REPLICA_MODE_UNCHECKED,
+			name, text);
+	else
+		connector_find(
+			p->findings, false, t->path,
+			pg_sql_print(
+				arena,
+				"ALTER TABLE {%s.%s} ENABLE ALWAYS %s {%s};",
+				schema, table, w->is_rule ? "RULE" : "TRIGGER",
+				w->name),
+			"%s %s, and does not fire in replica mode (with ENABLE ALWAYS it fires, but " REPLICA_MODE_UNCHECKED
+			")",
+			name, text);
 	connector_find_label(p->findings, FINDING_IF_REPLICA | FINDING_CHOICE);
 }

@@ -14,7 +14,8 @@ void pg_replica_mode_hide_keys(struct schema_table *t);
 
 /* Reports the foreign keys and a missing privilege. */
 int pg_replica_mode_check(const struct preflight *p, struct err *e);
-/* Reports a trigger or rule that replicated rows need, and would not fire. */
+/* Reports a trigger or rule that replica mode would stop, start, or run without
+ * foreign keys. */
 void pg_replica_mode_check_watcher(const struct preflight *p,
 				   const struct schema_table *t,
 				   const struct watcher *w);

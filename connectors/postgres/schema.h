@@ -62,6 +62,11 @@ enum schema_key {
 	SCHEMA_KEY_NONE
 };
 
+/* An array of the OIDs of table $1 and of its partitions. */
+#define SCHEMA_TREE                                                      \
+	"array(select $1::oid union select relid::oid from pg_class x, " \
+	"pg_partition_tree(x.oid) where x.oid = $1::oid and x.relkind = 'p')"
+
 /* The values of tgenabled and ev_enabled that fire in this session. */
 #define SCHEMA_FIRING                                                        \
 	"('A', case pg_catalog.current_setting('session_replication_role') " \

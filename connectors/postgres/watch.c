@@ -19,19 +19,34 @@ enum {
 	COLUMN_FUNCTION,
 	COLUMN_BODY,
 	COLUMN_ARGUMENT,
+	COLUMN_PARTITION_SCHEMA,
+	COLUMN_PARTITION,
 	COLUMN_DEFINITION
 };
 
-/* The first argument of a trigger; they end with zeros. */
+/* The first argument of a trigger; they end with zeros. Of a partition, only
+ * row triggers fire. One that it inherits is listed if it is enabled
+ * differently, and is marked as internal before version 15. */
+/* clang-format off */
 static const char watchers_sql[] =
 	"select tgname, false, tgenabled, tgtype, lanname, proname, prosrc, "
-	"split_part(encode(tgargs, 'escape'), '\\000', 1), "
-	"pg_get_triggerdef(t.oid) from pg_trigger t join pg_proc p on p.oid = "
-	"tgfoid join pg_language l on l.oid = prolang where tgrelid = $1::oid "
-	"and not tgisinternal and tgenabled in ('O', 'A') union all select "
-	"rulename, true, ev_enabled, 0, '', '', '', '', pg_get_ruledef(r.oid) "
-	"from pg_rewrite r where ev_class = $1::oid and ev_type in ('2', '3', "
-	"'4') and ev_enabled in ('O', 'A') order by 2, 1";
+		"split_part(encode(tgargs, 'escape'), '\\000', 1), "
+		"case when tgrelid <> $1::oid then nspname end, relname, "
+		"pg_get_triggerdef(t.oid) "
+	"from pg_trigger t join pg_proc p on p.oid = tgfoid "
+	"join pg_language l on l.oid = prolang "
+	"join pg_class c on c.oid = tgrelid "
+	"join pg_namespace n on n.oid = relnamespace "
+	"where tgrelid = any(" SCHEMA_TREE ") and tgenabled <> 'D' and "
+		"case when tgrelid = $1::oid then not tgisinternal "
+		"when tgparentid = 0 then not tgisinternal and tgtype & 1 = 1 "
+		"else tgconstraint = 0 and tgenabled <> (select q.tgenabled "
+			"from pg_trigger q where q.oid = t.tgparentid) end "
+	"union all select rulename, true, ev_enabled, 0, '', '', '', '', null, '', "
+		"pg_get_ruledef(r.oid) "
+	"from pg_rewrite r where ev_class = $1::oid and "
+		"ev_type in ('2', '3', '4') and ev_enabled <> 'D' order by 2, 1";
+/* clang-format on */
 
 /* Functions of the server and of its own extensions that set the column that
  * they are told. */
@@ -107,6 +122,10 @@ int pg_watch_read(struct session *s, const struct watch_place *p,
 				strstr(text[COLUMN_DEFINITION], "synod:") ||
 				strstr(text[COLUMN_BODY], "synod:"),
 			.is_always = text[COLUMN_ENABLED][0] == 'A',
+			.is_replica_only = text[COLUMN_ENABLED][0] == 'R',
+			.is_of_partition = text[COLUMN_PARTITION_SCHEMA][0],
+			.partition_schema = text[COLUMN_PARTITION_SCHEMA],
+			.partition = text[COLUMN_PARTITION],
 			.definition = text[COLUMN_DEFINITION],
 			.function = text[COLUMN_FUNCTION],
 			.body = text[COLUMN_BODY],
@@ -128,7 +147,7 @@ bool pg_watch_fills(const struct watch_place *p, const struct watch *w,
 		const struct watcher *x = &w->list[i];
 		const struct trigger_place place = place_of(p, x);
 
-		if (!x->is_before)
+		if (!x->is_before || !pg_watch_is_ordinary(x))
 			continue;
 		if (sets_argument(x)
 			    ? strcmp(x->argument, column) == 0

@@ -16,7 +16,11 @@ struct watcher {
 	bool is_rule;
 	/* It asks already whether the row arrives. */
 	bool is_guarded;
-	bool is_always; /* it runs where others rest */
+	bool is_always;       /* it runs where others rest */
+	bool is_replica_only; /* ENABLE REPLICA */
+	/* Only this partition of the table has it, or has enabled it so. */
+	bool is_of_partition;
+	const char *partition_schema, *partition;
 	struct trigger_look look;
 	const char *definition; /* as the server writes it */
 	/* Of a trigger: what fills columns before the row is there. */
@@ -27,6 +31,12 @@ struct watch {
 	const struct watcher *list;
 	size_t n;
 };
+
+/* Does it fire for the whole table in an ordinary session? */
+static inline bool pg_watch_is_ordinary(const struct watcher *w)
+{
+	return !w->is_replica_only && !w->is_of_partition;
+}
 
 /* planned: the table; tables: all that are synced with the connection, as far
  * as the caller knows them. All of it lives in the arena. */

@@ -181,6 +181,50 @@ class ReplicaMode(LimitStory, ReplicateStory):
         self.assert_rejected(self.text(create(Sqlite(self, "c"))),
                              "only PostgreSQL, MySQL and MariaDB targets have it")
 
+    def assert_obstacle(self, why, **sync):
+        self.assertRegex(self.plan(self.text(apply_mode="checked", **sync)),
+                         f"does not fit, because .*{why}")
+        self.assertRegex(self.plan(self.text(**sync)), f"warning: .*{why}")
+
+    def assert_safe(self, **sync):
+        self.assertIn("is safe here", self.plan(self.text(apply_mode="checked", **sync)))
+
+    def test_trigger_that_still_fires_is_an_obstacle(self):
+        self.start_pair()
+        self.b.sql("CREATE TABLE audit (name text)")
+        add_trigger(self.b, "record", "DELETE FROM audit")
+        self.b.sql("ALTER TABLE team ENABLE ALWAYS TRIGGER record")
+        self.assert_obstacle("trigger record writes .* without foreign key checks and cascades")
+        self.b = create(Mariadb(self).database("b"))
+        self.b.sql("CREATE TABLE audit (name text); CREATE TRIGGER stamp BEFORE INSERT ON team "
+                   "FOR EACH ROW SET NEW.name = 'x'")
+        self.assert_safe()
+        self.b.sql("CREATE TRIGGER record AFTER INSERT ON team FOR EACH ROW DELETE FROM audit")
+        self.assert_obstacle("trigger record writes .* without foreign key checks and cascades")
+
+    def test_trigger_that_starts_to_fire_is_an_obstacle(self):
+        self.start_pair()
+        add_trigger(self.b, "stamp", "new.name := 'x'")
+        self.assert_safe()
+        self.b.sql("ALTER TABLE team ENABLE REPLICA TRIGGER stamp")
+        self.assert_obstacle("trigger stamp fires only in replica mode")
+        self.b.sql("DROP TRIGGER stamp ON team;"
+                   "CREATE RULE keep AS ON DELETE TO seat DO INSTEAD NOTHING;"
+                   "ALTER TABLE seat ENABLE REPLICA RULE keep")
+        self.assert_obstacle("rule keep fires only in replica mode")
+
+    def test_trigger_of_a_partition_is_an_obstacle(self):
+        self.start_pair()
+        self.a.sql("CREATE TABLE log (id integer PRIMARY KEY)")
+        self.b.sql("CREATE TABLE log (id integer PRIMARY KEY) PARTITION BY RANGE (id);"
+                   "CREATE TABLE rest PARTITION OF log DEFAULT; CREATE TABLE audit (name text)")
+        add_trigger(self.b, "record", "DELETE FROM audit")
+        self.assert_safe(tables=["log"])
+        self.b.sql("CREATE TRIGGER own AFTER INSERT ON rest FOR EACH ROW EXECUTE FUNCTION record()")
+        self.assert_obstacle("trigger own of partition public.rest .* does not fire",
+                             tables=["log"])
+        self.assertRegex(self.plan(self.text(tables=["log"])), 'rest"? ENABLE ALWAYS TRIGGER')
+
     def start_with_keys(self, b, action):
         """Only the target has the table `note`."""
         self.a, self.b = Postgres(self).database("a"), b

@@ -9,6 +9,10 @@
  * text is the parent. */
 #define REPLICA_MODE_FACT_KEY "foreign key"
 
+/* What a finding says of a trigger that fires in replica mode. */
+#define REPLICA_MODE_UNCHECKED \
+	"runs its statements without foreign key checks and cascades"
+
 struct replica_mode_check {
 	const struct connector_table *tables;
 	size_t n;
