@@ -347,6 +347,8 @@ int pg_preflight_catalog(const struct preflight *p,
 		error = check_inherited(p, t, e);
 	if (!error)
 		error = check_foreign_keys(p, t, planned, e);
+	if (!error)
+		error = pg_replica_mode_check_constraints(p, t, planned, e);
 	if (error || !planned->side->is_target)
 		return error;
 	check_identity(p, t, planned);

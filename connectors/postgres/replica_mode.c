@@ -6,6 +6,7 @@
 #include "connectors/common/schema/model.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/sql.h"
+#include "proto/lookup.h"
 
 enum { GRANT_SET_VERSION = 150000 };
 
@@ -146,4 +147,85 @@ void pg_replica_mode_check_watcher(const struct preflight *p,
 			")",
 			name, text);
 	connector_find_label(p->findings, FINDING_IF_REPLICA | FINDING_CHOICE);
+}
+
+/* -- deferrable constraints ------------------------------------------------ */
+/* A constraint that only a partition has holds within that partition's bounds.
+ */
+/* clang-format off */
+static const char constraints_sql[] =
+	"select condeferrable, regexp_replace(pg_get_constraintdef(k.oid), "
+		"' DEFERRABLE( INITIALLY DEFERRED)?$', '') || "
+		"case when conrelid = $1::oid then '' else ' of the partition ' || "
+		"pg_get_expr(relpartbound, conrelid) end "
+	"from pg_constraint k join pg_class c on c.oid = conrelid "
+	"where conrelid = any(" SCHEMA_TREE ") and contype in ('u', 'x') and "
+		"(conparentid = 0 or conrelid = $1::oid) order by 2";
+/* clang-format on */
+
+static const char *find_column(const struct schema_table *t,
+			       const struct token *word)
+{
+	for (size_t i = 0; token_is_name(word) && i < t->n; i++) {
+		const char *name = t->columns[i].name;
+
+		if (token_is_same(word, &(struct token){TOKEN_WORD, name,
+							strlen(name)}))
+			return name;
+	}
+	return NULL;
+}
+
+/* Replaces the columns by their fields, because the sides may name them
+ * differently. */
+static const char *write_signature(const struct schema_table *t,
+				   const struct connector_table *planned,
+				   const char *definition, struct arena *arena)
+{
+	struct sql s = {0};
+
+	for (struct token word = token_read(definition); word.kind != TOKEN_END;
+	     word = token_read(word.at + word.len)) {
+		const char *column = find_column(t, &word);
+		uint32_t field = 0;
+
+		if (!column) {
+			sql_add(&s, "%.*s ", (int)word.len, word.at);
+		} else if (foreign_keys_field(planned, column, &field) &&
+			   !lookup_is_mapped(planned->table, field)) {
+			sql_add(&s, "$%u ", (unsigned)field);
+		} else {
+			sql_free(&s);
+			return "";
+		}
+	}
+	return sql_finish(&s, arena);
+}
+
+int pg_replica_mode_check_constraints(const struct preflight *p,
+				      const struct schema_table *t,
+				      const struct connector_table *planned,
+				      struct err *e)
+{
+	struct connector_findings *out = p->findings;
+	PGresult *r = NULL;
+
+	if (planned->is_two_way || !t->has_unique)
+		return 0;
+	const int error =
+		pg_session_look(p->session, constraints_sql, t->oid, &r, e);
+
+	for (int i = 0; !error && i < PQntuples(r); i++) {
+		const char *definition = PQgetvalue(r, i, 1);
+
+		connector_find(out, false, t->path, NULL, "%s", definition);
+		out->list[out->n - 1].fact = schema_text(
+			out->arena, "%s%s",
+			PQgetvalue(r, i, 0)[0] == 't'
+				? REPLICA_MODE_FACT_DEFERRABLE
+				: REPLICA_MODE_FACT_IMMEDIATE,
+			write_signature(t, planned, definition, out->arena));
+	}
+	PQclear(r);
+	return error;
 }

@@ -19,5 +19,10 @@ int pg_replica_mode_check(const struct preflight *p, struct err *e);
 void pg_replica_mode_check_watcher(const struct preflight *p,
 				   const struct schema_table *t,
 				   const struct watcher *w);
+/* Reports the unique and exclusion constraints of a source or a target. */
+int pg_replica_mode_check_constraints(const struct preflight *p,
+				      const struct schema_table *t,
+				      const struct connector_table *planned,
+				      struct err *e);
 
 #endif

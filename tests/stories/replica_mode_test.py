@@ -225,6 +225,21 @@ class ReplicaMode(LimitStory, ReplicateStory):
                              tables=["log"])
         self.assertRegex(self.plan(self.text(tables=["log"])), 'rest"? ENABLE ALWAYS TRIGGER')
 
+    def test_deferrable_constraint_must_hold_on_the_source(self):
+        self.start_pair()
+        for constraint, columns in (("UNIQUE (team_id, boss_id)", "team_id, boss_id"),
+                                    ("EXCLUDE (boss_id WITH =)", "boss_id WITH =")):
+            self.b.sql(f"ALTER TABLE person ADD {constraint} DEFERRABLE INITIALLY DEFERRED")
+            self.assert_obstacle(f"public.person: .*deferrable constraint .*{columns}")
+            self.a.sql(f"ALTER TABLE person ADD {constraint} DEFERRABLE")
+            self.assert_safe()
+        self.assertNotIn("deferrable", self.plan(self.text()))
+        for db in self.a, self.b:
+            db.sql("CREATE TABLE tag (id integer PRIMARY KEY, a text UNIQUE DEFERRABLE, b text)")
+        self.assert_safe(tables=[{"table": "tag", "except": ["b"]}])
+        for keys in {"except": ["a"]}, {"deletes": "keep"}:
+            self.assert_obstacle("deferrable constraint UNIQUE", tables=[{"table": "tag", **keys}])
+
     def start_with_keys(self, b, action):
         """Only the target has the table `note`."""
         self.a, self.b = Postgres(self).database("a"), b

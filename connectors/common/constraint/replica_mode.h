@@ -9,6 +9,12 @@
  * text is the parent. */
 #define REPLICA_MODE_FACT_KEY "foreign key"
 
+/* A unique or exclusion constraint, whose definition is the finding's text. The
+ * fact goes on with a signature that is equal on two sides if the constraints
+ * accept the same rows. That is empty if a column is not copied as it is. */
+#define REPLICA_MODE_FACT_IMMEDIATE "immediate constraint "
+#define REPLICA_MODE_FACT_DEFERRABLE "deferrable constraint "
+
 /* What a finding says of a trigger that fires in replica mode. */
 #define REPLICA_MODE_UNCHECKED \
 	"runs its statements without foreign key checks and cascades"

@@ -59,7 +59,8 @@ struct mode_survey {
 	const Synod__Definition__Sync *sync;
 	const struct compile_connection *target;
 	struct map *places; /* from a table's name there to its place in sync */
-	const char *obstacle; /* the first one, or NULL */
+	const char *obstacle;                       /* the first one, or NULL */
+	const struct connector_findings *of_source; /* NULL if it has none */
 };
 
 /* Does the target get all rows of the table, and all deletes? */
@@ -118,6 +119,64 @@ static void survey_key(struct mode_survey *s, const char *child,
 	}
 }
 
+/* Returns the rest of a fact that has this prefix, and otherwise NULL. */
+static const char *read_fact(const struct connector_finding *f,
+			     const char *prefix)
+{
+	const size_t len = strlen(prefix);
+
+	return f->fact && strncmp(f->fact, prefix, len) == 0 ? f->fact + len
+							     : NULL;
+}
+
+/* Does the source enforce this constraint for all rows that the target has? */
+static bool is_enforced_by_source(const struct mode_survey *s,
+				  const Synod__Definition__Table *t,
+				  const char *signature)
+{
+	const Synod__Definition__Side *target =
+		lookup_side(t, s->target->definition->id);
+
+	if (!signature || !signature[0] || t->keeps_deleted ||
+	    t->sides[0]->keeps_left || target->n_constants ||
+	    target->n_references || flag_has_any(t))
+		return false;
+	for (size_t i = 0; s->of_source && i < s->of_source->n; i++) {
+		const struct connector_finding *f = &s->of_source->list[i];
+		const char *own = read_fact(f, REPLICA_MODE_FACT_IMMEDIATE);
+
+		own = own ? own : read_fact(f, REPLICA_MODE_FACT_DEFERRABLE);
+		if (own && strcmp(own, signature) == 0 &&
+		    strcmp(f->table, t->sides[0]->table) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void survey_constraint(struct mode_survey *s,
+			      const struct connector_finding *f)
+{
+	const Synod__Definition__Table *t = find_table(s, f->table);
+
+	if (!t || is_enforced_by_source(
+			  s, t, read_fact(f, REPLICA_MODE_FACT_DEFERRABLE)))
+		return;
+	const char *text = line_format(
+		s->c->plan,
+		"%s: the source does not enforce the deferrable constraint %s",
+		f->table, f->text);
+
+	s->obstacle = s->obstacle ? s->obstacle : text;
+	if (s->sync->is_replica_mode)
+		line_add(
+			s->c->plan, LINE_WARNING,
+			of_connection(s->target->definition->name),
+			"%s, and replica mode does not check it; "
+			"make it NOT DEFERRABLE, or remove `apply_mode: replica`",
+			text)
+			->table = f->table;
+}
+
 static void survey_target(struct mode_survey *s,
 			  const struct connector_findings *found)
 {
@@ -135,6 +194,8 @@ static void survey_target(struct mode_survey *s,
 
 		if (f->fact && strcmp(f->fact, REPLICA_MODE_FACT_KEY) == 0)
 			survey_key(s, f->table, f->text);
+		else if (read_fact(f, REPLICA_MODE_FACT_DEFERRABLE))
+			survey_constraint(s, f);
 		else if ((f->labels & FINDING_IF_REPLICA) && !s->obstacle &&
 			 (!f->table || find_table(s, f->table)))
 			s->obstacle = line_format(
@@ -192,7 +253,13 @@ static void check_apply_mode(struct compile *c,
 
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		const struct compile_connection *k = &c->connections[i];
-		struct mode_survey s = {c, sync, k, NULL, obstacle};
+		struct mode_survey s = {
+			c,
+			sync,
+			k,
+			NULL,
+			obstacle,
+			source ? &found[source - c->connections] : NULL};
 
 		if (k == source || !k->connector ||
 		    !k->connector->traits.has_replica_mode ||
