@@ -63,6 +63,10 @@ struct reader_selection {
 struct reader_key_check {
 	struct bytes after; /* `last` of the previous part; empty: the first */
 	size_t max_rows;
+	/* If not NULL, only the foreign keys to this table are validated, and
+	 * the call fails with ERR_PERMISSION if it may not read their columns.
+	 */
+	const char *only_parent;
 	/* The call sets the rest, and lends it until the next call. */
 	struct bytes last; /* empty at the end of the table */
 	const char *name;  /* of a foreign key that a row violates, or NULL */
@@ -140,8 +144,9 @@ struct connector_read {
 			      const struct reader_range *range, struct err *e);
 	int (*checksum_finish)(struct reader_handle *h,
 			       struct reader_checksum *out, struct err *e);
-	/* With traits.has_replica_mode. It skips foreign keys that the system
-	 * knows to be invalid, and those whose parent it may not read. */
+	/* With traits.has_replica_mode, like referrers and open_beside, whose
+	 * readers may call it. It skips foreign keys that the system knows to
+	 * be invalid, and those whose parent it may not read. */
 	int (*check_keys)(struct reader_handle *h,
 			  struct reader_key_check *check, struct err *e);
 	/* Optional. The values that another side has for the row become what

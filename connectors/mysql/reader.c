@@ -168,7 +168,13 @@ int my_reader_open_beside(struct reader_handle *h,
 			  const struct connector_table *table,
 			  struct reader_handle **out, struct err *e)
 {
-	return my_reader_open_on(h->session, table, out, e);
+	const int error = my_reader_open_on(h->session, table, out, e);
+
+	/* The names of parents are relative to it. */
+	if (!error)
+		memcpy((*out)->options.database, h->options.database,
+		       sizeof h->options.database);
+	return error;
 }
 
 int my_reader_open(const struct connector_target *t,
@@ -565,7 +571,9 @@ static int find_violation(struct reader_handle *h,
 	}
 	mysql_free_result(r);
 	sql_free(&sql);
-	return error && error != ERR_PERMISSION ? err_copy(e, &why) : 0;
+	return error && (error != ERR_PERMISSION || check->only_parent)
+		       ? err_copy(e, &why)
+		       : 0;
 }
 
 /* A table without a key is checked in one statement for each foreign key. */
@@ -592,7 +600,9 @@ int my_reader_check_keys(struct reader_handle *h,
 	else
 		error = find_last_key(h, &range, false, e);
 	for (size_t i = 0; !error && !check->name && i < keys->n; i++)
-		error = find_violation(h, &keys->list[i], check, e);
+		if (!check->only_parent ||
+		    strcmp(keys->list[i].parent_name, check->only_parent) == 0)
+			error = find_violation(h, &keys->list[i], check, e);
 	h->session->silent_ms = silent_ms;
 	check->last = value_buf_view(&h->key);
 	return error;

@@ -1,6 +1,7 @@
 #include "connectors/postgres/orphans.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "connectors/postgres/sql.h"
 
@@ -12,7 +13,8 @@ static const char keys_sql[] =
 	"select c.conname, n.nspname, p.relname, format("
 		"'%s and not exists (select from %s%I.%I p where %s offset 0)', "
 		"k.is_set, case when p.relkind <> 'p' then 'only ' end, "
-		"n.nspname, p.relname, k.is_equal) "
+		"n.nspname, p.relname, k.is_equal), k.may_read and "
+		"has_schema_privilege(n.oid, 'usage') and not row_security_active(p.oid) "
 	"from pg_constraint c join pg_class p on p.oid = c.confrelid "
 	"join pg_namespace n on n.oid = p.relnamespace, lateral (select "
 		"string_agg(format('r.%I is not null', a.attname), ' and ') as is_set, "
@@ -29,9 +31,8 @@ static const char keys_sql[] =
 		"join pg_operator o on o.oid = op) k "
 	"where c.conrelid = $1::oid and c.contype = 'f' and c.convalidated and "
 		"not exists (select from pg_constraint q where "
-			"q.oid = c.conparentid and q.conrelid = c.conrelid) and "
-		"k.may_read and has_schema_privilege(n.oid, 'usage') and "
-		"not row_security_active(p.oid) order by c.conname";
+			"q.oid = c.conparentid and q.conrelid = c.conrelid) "
+	"order by c.conname";
 /* clang-format on */
 
 int pg_orphans_read_keys(const struct fetch *f, struct session *s,
@@ -51,9 +52,21 @@ int pg_orphans_read_keys(const struct fetch *f, struct session *s,
 			.name = arena_strdup(arena, PQgetvalue(r, i, 0)),
 			.parent = pg_sql_path(arena, PQgetvalue(r, i, 1),
 					      PQgetvalue(r, i, 2)),
-			.condition = arena_strdup(arena, PQgetvalue(r, i, 3))};
+			.condition = arena_strdup(arena, PQgetvalue(r, i, 3)),
+			.may_read = PQgetvalue(r, i, 4)[0] == 't'};
 	PQclear(r);
 	return 0;
+}
+
+void pg_orphans_choose_keys(struct orphan_keys *keys, const char *only_parent)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < keys->n; i++)
+		if (only_parent ? strcmp(keys->list[i].parent, only_parent) == 0
+				: keys->list[i].may_read)
+			keys->list[n++] = keys->list[i];
+	keys->n = n;
 }
 
 int pg_orphans_find(const struct orphan_keys *keys, const char *where,

@@ -8,6 +8,7 @@
 struct orphan_key {
 	const char *name, *parent;
 	const char *condition; /* true for a row r that violates it */
+	bool may_read; /* the role may read the columns of both tables */
 };
 
 struct orphan_keys {
@@ -17,10 +18,12 @@ struct orphan_keys {
 	size_t n;
 };
 
-/* Reads the valid foreign keys of the table whose parents the role may read. */
+/* Reads the valid foreign keys of the table. */
 int pg_orphans_read_keys(const struct fetch *f, struct session *s,
 			 struct arena *arena, struct orphan_keys *out,
 			 struct err *e);
+/* Keeps the keys to that table, or with NULL those that the role may read. */
+void pg_orphans_choose_keys(struct orphan_keys *keys, const char *only_parent);
 /* Sets check->name and parent if a row that meets `where`, a whole clause,
  * violates one of the keys. */
 int pg_orphans_find(const struct orphan_keys *keys, const char *where,

@@ -514,6 +514,7 @@ int pg_reader_check_keys(struct reader_handle *h,
 			    : pg_orphans_read_keys(&h->fetch, h->session,
 						   &h->schema_arena, keys, e);
 
+	pg_orphans_choose_keys(keys, check->only_parent);
 	if (error || keys->n == 0)
 		return error;
 	value_buf_set(&h->behind, check->after);

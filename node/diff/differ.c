@@ -150,7 +150,7 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		.now_us = differ_now_us,
 		.alike = sides->alike ? differ_alike : NULL,
 		.still_us = d->still_us ? d->still_us : DIFFER_STILL_US,
-		.checks_keys = table->sync->is_replica_mode,
+		.keys_of = table->sync->is_replica_mode ? table->sync : NULL,
 	};
 	set_compare(t, compare_new(&spec));
 }

@@ -267,6 +267,37 @@ class ReplicaMode(LimitStory, ReplicateStory):
             self.b.sql("DELETE FROM note")
             self.wait_count(self.b, "team", 2)
 
+    def validate_other_table(self, b):
+        self.start_with_keys(b, "CASCADE")
+        self.b.sql("INSERT INTO note VALUES " + ", ".join(f"({i}, 1)" for i in range(12_000)) +
+                   ", (12000, 2)")
+        self.cluster.ctl("sync", "compare", "s")
+        self.a.sql("DELETE FROM team WHERE id = 2")
+        self.wait_count(self.b, "team", 1)
+        message = "table public.team: on b, rows of .*note violate foreign key note_team"
+        for command in ("reconcile", "run", "s"), ("sync", "cutover", "s", "--yes"):
+            self.assert_refused(self.cluster.run(*command, cwd=self.dir), message)
+        self.assertRegex(" ".join(self.cluster.run("status").stdout.split()), message)
+        self.b.sql("DELETE FROM note WHERE team_id = 2")
+        self.cluster.ctl("reconcile", "run", "s")
+
+    def test_postgres_key_of_another_table_is_validated(self):
+        self.validate_other_table(Postgres(self).database("b"))
+
+    def test_mariadb_key_of_another_table_is_validated(self):
+        self.validate_other_table(Mariadb(self).database("b"))
+
+    def test_unreadable_key_of_another_table_is_reported(self):
+        self.start_pair()
+        plain = add_role(self.b)
+        self.b.sql(f"{GRANT} plain")
+        self.cluster.apply(self.text(plain))
+        self.b.sql("CREATE TABLE note (team_id integer REFERENCES team, at point)")
+        self.assert_refused(self.cluster.run("sync", "compare", "s"),
+                            "the foreign key of public.note cannot be validated")
+        self.b.sql("GRANT SELECT ON note TO plain")
+        self.cluster.ctl("sync", "compare", "s")
+
     def test_erasure_names_the_rows_that_remain(self):
         self.start_with_keys(Postgres(self).database("b"), "CASCADE")
         self.b.sql("CREATE TABLE mention (team_id integer REFERENCES team ON DELETE SET NULL)")

@@ -36,7 +36,7 @@ static struct reconcile_tables sorted_tables(const Synod__Admin__SyncInfo *sync)
 }
 
 static const char violation_advice[] =
-	"add the parents or delete the rows on the source, or drop the foreign key on the target";
+	"add the parents on the source, delete the rows that lack them, or drop the foreign key on the target";
 
 int reconcile_fail_violation(struct ctl *c, const char *table, const char *text)
 {

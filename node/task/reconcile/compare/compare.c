@@ -66,6 +66,9 @@ static void write_cursor(const struct compare *c, struct value_buf *out)
 	if (c->key_check.side && !c->key_check.violation[0]) {
 		value_buf_varint(out, c->key_check.side);
 		value_buf_bytes(out, value_buf_view(&c->key_check.position));
+		if (c->key_check.other.len)
+			value_buf_bytes(out,
+					value_buf_view(&c->key_check.other));
 	}
 }
 
@@ -87,9 +90,12 @@ static void read_cursor(struct compare *c, struct bytes cursor)
 		c->key_check.side = (size_t)value_read_varint(&in);
 		value_buf_set(&c->key_check.position, value_read_bytes(&in));
 	}
+	if (!in.is_bad && in.at != in.end)
+		value_buf_set(&c->key_check.other, value_read_bytes(&in));
 	if (!in.is_bad && in.at == in.end)
 		return;
 	c->key_check.side = c->key_check.position.len = 0;
+	c->key_check.other.len = 0;
 	c->is_searched = false;
 	c->figures = (struct compare_figures){0};
 	for (size_t i = 0; i < c->spec.n_sides; i++)
@@ -118,6 +124,7 @@ struct compare *compare_new(const struct compare_spec *spec)
 	c->spec = *spec;
 	c->spec.cursor = (struct bytes){0};
 	c->keys = value_reader(spec->keys);
+	arena_init(&c->key_check.arena, 4096);
 	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
 	c->readers = mem_zero(spec->n_sides, sizeof *c->readers);
 	c->rows.n_sides = c->batch.n_sides = spec->n_sides;
@@ -147,6 +154,8 @@ void compare_free(struct compare *c)
 	spool_close(c->scan.spool);
 	value_buf_free(&c->scan.records);
 	value_buf_free(&c->key_check.position);
+	value_buf_free(&c->key_check.other);
+	arena_free(&c->key_check.arena);
 	value_buf_free(&c->row_buf);
 	value_buf_free(&c->batch_cursor);
 	compare_set_clear(&c->rows);
@@ -309,8 +318,7 @@ static bool has_search_ended(const struct compare *c)
 
 static enum compare_phase phase_after_search(const struct compare *c)
 {
-	return c->spec.checks_keys && c->is_searched ? COMPARE_KEYS
-						     : COMPARE_DONE;
+	return c->spec.keys_of && c->is_searched ? COMPARE_KEYS : COMPARE_DONE;
 }
 
 static int step_search(struct compare *c, struct err *e)

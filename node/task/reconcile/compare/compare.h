@@ -9,7 +9,7 @@
  *    arrived, and drop those that are now equal.
  * 4. Give: the caller takes the rest, and the search continues.
  *
- * With checks_keys, it then validates the foreign keys of the targets.
+ * With keys_of, it then validates the foreign keys of the targets.
  *
  * For example, a replica has lost row 3, and an application updates row 5
  * during the search. Both rows become candidates. Once the update has arrived,
@@ -85,8 +85,9 @@ struct compare_spec {
 	 * its filter (Side.holds) then also count as missing from the first
 	 * side. */
 	bool is_of_copy;
-	/* The targets were written in replica mode (compare_violation). */
-	bool checks_keys;
+	/* If not NULL, this sync has written the targets in replica mode
+	 * (compare_violation). */
+	const Synod__Definition__Sync *keys_of;
 	/* If not NULL, flags each foreign key field. Only rows and references
 	 * that the first side has lost then count (compare_is_lost). */
 	const bool *refers;

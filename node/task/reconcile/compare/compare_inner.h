@@ -67,6 +67,12 @@ struct compare_scan {
 
 struct compare_key_check {
 	size_t side; /* 0 before it begins */
+	/* The name of the table outside the sync that is being checked, with
+	 * its terminator. It is empty while the compared table is checked. */
+	struct value_buf other;
+	struct connector_table
+		layout;     /* of `other`; zero until it is described */
+	struct arena arena; /* of the layout */
 	struct value_buf position;
 	char violation[CONNECTOR_TEXT_MAX];
 };

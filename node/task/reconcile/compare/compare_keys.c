@@ -2,49 +2,173 @@
  * commits whole source transactions, so changes in flight cause no violation.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/check.h"
+#include "node/task/journal/layout.h"
 #include "node/task/reconcile/compare/compare_inner.h"
+#include "proto/lookup.h"
 
 enum { KEY_CHECK_ROWS = 10000 }; /* of one statement */
 
-static int check_part(struct compare *c, struct err *e)
+static const char *other_name(const struct compare_key_check *k)
+{
+	return k->other.len ? (const char *)k->other.data : "";
+}
+
+static int check_part(struct compare *c, struct reader_handle *h, struct err *e)
 {
 	struct compare_key_check *k = &c->key_check;
 	const struct compare_side *side = &c->spec.sides[k->side];
-	struct reader_key_check check = {.after = value_buf_view(&k->position),
-					 .max_rows = KEY_CHECK_ROWS};
-	int rc = compare_open_side(c, k->side, e);
+	struct reader_key_check check = {
+		.after = value_buf_view(&k->position),
+		.max_rows = KEY_CHECK_ROWS,
+		.only_parent = k->other.len ? side->table->side->table : NULL};
+	const int rc = side->connector->read.check_keys(h, &check, e);
 
-	if (rc == 0)
-		rc = side->connector->read.check_keys(
-			c->readers[k->side].handle, &check, e);
 	if (rc)
 		return rc;
 	value_buf_set(&k->position, check.last);
 	if (check.name)
 		(void)snprintf(
 			k->violation, sizeof k->violation,
-			"on %.63s, rows violate foreign key %.63s, because their parents are missing from %.128s",
-			side->target.connection->name, check.name,
+			"on %.63s, rows%s%.128s violate foreign key %.63s, because their parents are missing from %.128s",
+			side->target.connection->name,
+			k->other.len ? " of " : "", other_name(k), check.name,
 			check.parent);
 	return 0;
+}
+
+/* -- tables outside the sync ----------------------------------------------- */
+/* Nobody deletes their rows along with a parent, and no other comparison reads
+ * them. They are checked in the order of their names. */
+struct other_search {
+	const struct compare *c;
+	struct value_buf next;
+};
+
+static bool is_in_sync(const struct compare *c, const char *name)
+{
+	const Synod__Definition__Sync *sync = c->spec.keys_of;
+	const uint32_t id =
+		c->spec.sides[c->key_check.side].table->side->connection_id;
+
+	for (size_t i = 0; i < sync->n_tables; i++) {
+		const Synod__Definition__Side *side =
+			lookup_side(sync->tables[i], id);
+
+		if (side && strcmp(side->table, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void take_referrer(void *ctx, const char *child, const char *parent,
+			  bool is_taken_along)
+{
+	struct other_search *x = ctx;
+	const struct compare_key_check *k = &x->c->key_check;
+
+	if (strcmp(parent, x->c->spec.sides[k->side].table->side->table) == 0 &&
+	    strcmp(child, other_name(k)) > 0 &&
+	    (!x->next.len || strcmp(child, (const char *)x->next.data) < 0) &&
+	    !is_in_sync(x->c, child))
+		value_buf_set(&x->next, (struct bytes){(const uint8_t *)child,
+						       strlen(child) + 1});
+}
+
+/* Leaves `other` empty after the last one. */
+static int choose_other(struct compare *c, struct err *e)
+{
+	struct compare_key_check *k = &c->key_check;
+	struct other_search x = {.c = c};
+	const int rc = compare_read_ops(c, k->side)
+			       ->referrers(c->readers[k->side].handle,
+					   &(struct apply_referrers){
+						   &x, take_referrer},
+					   e);
+
+	if (rc == 0) {
+		value_buf_set(&k->other, value_buf_view(&x.next));
+		k->layout = (struct connector_table){0};
+	}
+	value_buf_free(&x.next);
+	return rc;
+}
+
+static int describe_other(struct compare_key_check *k,
+			  const struct compare_side *side, struct err *e)
+{
+	struct connector_look look = {.name = other_name(k)};
+
+	arena_clear(&k->arena);
+	if (side->connector->describe_all(&side->target, &look, 1, &k->arena,
+					  e))
+		return e->code;
+	if (look.code)
+		return err_set(e, look.code, "%s", look.why);
+	k->layout = layout_of_other(&look.schema, side->target.connection->id,
+				    &k->arena);
+	return 0;
+}
+
+static int check_other_part(struct compare *c, struct err *e)
+{
+	struct compare_key_check *k = &c->key_check;
+	const struct compare_side *side = &c->spec.sides[k->side];
+	struct reader_handle *h = NULL;
+	struct err why = {0};
+	int rc = k->layout.table ? 0 : describe_other(k, side, &why);
+
+	if (rc == 0)
+		rc = side->connector->read.open_beside(
+			c->readers[k->side].handle, &k->layout, &h, &why);
+	if (rc == 0)
+		rc = check_part(c, h, &why);
+	side->connector->read.close(h);
+	if (rc == 0)
+		return 0;
+	k->layout = (struct connector_table){0};
+	if (rc == ERR_NOTFOUND) /* It was dropped after the cursor was saved. */
+		k->position.len = 0;
+	else if (rc == ERR_PERMISSION)
+		(void)snprintf(
+			k->violation, sizeof k->violation,
+			"on %.63s, the foreign key of %.128s cannot be validated without SELECT on that table",
+			side->target.connection->name, other_name(k));
+	else
+		return err_copy(e, &why);
+	return 0;
+}
+
+/* -- steps ----------------------------------------------------------------- */
+static int check_side(struct compare *c, struct err *e)
+{
+	struct compare_key_check *k = &c->key_check;
+	int rc = compare_open_side(c, k->side, e);
+
+	if (rc == 0)
+		rc = k->other.len
+			     ? check_other_part(c, e)
+			     : check_part(c, c->readers[k->side].handle, e);
+	return rc || k->violation[0] || k->position.len ? rc
+							: choose_other(c, e);
 }
 
 int compare_keys_step(struct compare *c, struct err *e)
 {
 	struct compare_key_check *k = &c->key_check;
 
-	CHECK(c->is_searched && c->spec.checks_keys);
+	CHECK(c->is_searched && c->spec.keys_of);
 	k->side += k->side == 0;
 	if (k->side >= c->spec.n_sides)
 		return 0;
 	const int rc =
-		compare_read_ops(c, k->side)->check_keys ? check_part(c, e) : 0;
+		compare_read_ops(c, k->side)->check_keys ? check_side(c, e) : 0;
 
 	if (rc || k->violation[0])
 		return rc;
-	if (k->position.len == 0)
+	if (k->position.len == 0 && k->other.len == 0)
 		compare_close_side(c, k->side++);
 	return 1;
 }

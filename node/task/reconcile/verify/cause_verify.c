@@ -71,8 +71,8 @@ static bool begin_run(struct reconcile_job *j)
 	q->without = run->sides.left_out;
 	q->rules.still_us = STILL_US;
 	q->rules.awaits_arrival = true;
-	q->rules.checks_keys = t->sync->is_replica_mode &&
-			       has_loaded_all(j->context->verifier);
+	if (t->sync->is_replica_mode && has_loaded_all(j->context->verifier))
+		q->rules.keys_of = t->sync;
 	q->rules.cursor = value_buf_view(&run->cursor);
 	if (!run->is_requested)
 		q->rules.share = (struct read_share){
