@@ -47,7 +47,8 @@ bool my_preflight_is_granted(MYSQL_RES *grants, const char *privilege,
 /* preflight_standby.c: warns if the replica cannot be read. */
 void my_preflight_standby(const struct my_preflight *p);
 
-/* preflight_table.c: one table of the plan. */
+/* preflight_table.c: one table of the plan. Returns the number of its foreign
+ * keys, or an error. */
 int my_preflight_table(const struct my_preflight *p,
 		       const struct connector_table *planned, struct err *e);
 /* preflight_trigger.c: those that run for what is applied. Columns that they

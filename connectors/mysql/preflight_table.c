@@ -252,7 +252,7 @@ static int check_foreign_keys(const struct my_preflight *p,
 		foreign_keys_check(&found,
 				   !my_foreign_is_told(&p->session->flavour),
 				   p->findings);
-	return error;
+	return error ? error : (int)found.n;
 }
 
 /* -- numbers --------------------------------------------------------------- */
