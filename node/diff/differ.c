@@ -51,6 +51,7 @@ void differ_init(struct differ *d, size_t rows_max)
 	arena_init(arena, 65536);
 	arena_init(&d->report.arena, 65536);
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
+	d->referrers = referrer_cache_new();
 	d->table = "";
 	d->results = arena_zero(arena, LIMIT_TABLES, sizeof(void *));
 	d->report.rows = arena_zero(arena, rows_max, sizeof *d->report.rows);
@@ -87,6 +88,7 @@ void differ_clear(struct differ *d)
 		if (d->tables[i].differ)
 			close_table(&d->tables[i]);
 	pthread_mutex_destroy(&d->lock);
+	referrer_cache_free(d->referrers);
 	arena_free(&d->report.arena);
 	arena_free(&d->arena);
 }
@@ -151,6 +153,7 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		.alike = sides->alike ? differ_alike : NULL,
 		.still_us = d->still_us ? d->still_us : DIFFER_STILL_US,
 		.keys_of = table->sync->is_replica_mode ? table->sync : NULL,
+		.referrers = d->referrers,
 	};
 	set_compare(t, compare_new(&spec));
 }

@@ -88,6 +88,7 @@ struct differ {
 
 	struct arena arena;          /* of the results and the keys */
 	struct structure *structure; /* NULL: it has not been read */
+	struct referrer_cache *referrers;
 	uint64_t n_shown;
 	bool is_page_out;
 	size_t next;          /* place in the catalog */

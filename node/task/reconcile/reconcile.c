@@ -21,6 +21,7 @@ struct reconcile_context *reconcile_new(const struct task_spec *spec,
 	c->host = *host;
 	c->command_index = UINT64_MAX;
 	read_budget_init(&c->budget);
+	c->referrers = referrer_cache_new();
 	c->verifier = verifier_new(c);
 	return c;
 }
@@ -31,6 +32,7 @@ void reconcile_free(struct reconcile_context *c)
 	CHECK(!c->engine);
 	verifier_free(c->verifier);
 	read_budget_clear(&c->budget);
+	referrer_cache_free(c->referrers);
 	free(c->rewound_ids);
 	free(c->resyncing_ids);
 	free(c);

@@ -27,6 +27,7 @@
 
 #include "connectors/interface/connector.h"
 #include "node/task/reconcile/compare/read_budget.h"
+#include "node/task/reconcile/compare/referrer_cache.h"
 
 enum {
 	COMPARE_ROUNDS = 3,
@@ -88,6 +89,7 @@ struct compare_spec {
 	/* If not NULL, this sync has written the targets in replica mode
 	 * (compare_violation). */
 	const Synod__Definition__Sync *keys_of;
+	struct referrer_cache *referrers; /* is required with keys_of */
 	/* If not NULL, flags each foreign key field. Only rows and references
 	 * that the first side has lost then count (compare_is_lost). */
 	const bool *refers;

@@ -42,11 +42,6 @@ static int check_part(struct compare *c, struct reader_handle *h, struct err *e)
 /* -- tables outside the sync ----------------------------------------------- */
 /* Nobody deletes their rows along with a parent, and no other comparison reads
  * them. They are checked in the order of their names. */
-struct other_search {
-	const struct compare *c;
-	struct value_buf next;
-};
-
 static bool is_in_sync(const struct compare *c, const char *name)
 {
 	const Synod__Definition__Sync *sync = c->spec.keys_of;
@@ -63,36 +58,30 @@ static bool is_in_sync(const struct compare *c, const char *name)
 	return false;
 }
 
-static void take_referrer(void *ctx, const char *child, const char *parent,
-			  bool is_taken_along)
-{
-	struct other_search *x = ctx;
-	const struct compare_key_check *k = &x->c->key_check;
-
-	if (strcmp(parent, x->c->spec.sides[k->side].table->side->table) == 0 &&
-	    strcmp(child, other_name(k)) > 0 &&
-	    (!x->next.len || strcmp(child, (const char *)x->next.data) < 0) &&
-	    !is_in_sync(x->c, child))
-		value_buf_set(&x->next, (struct bytes){(const uint8_t *)child,
-						       strlen(child) + 1});
-}
-
 /* Leaves `other` empty after the last one. */
 static int choose_other(struct compare *c, struct err *e)
 {
 	struct compare_key_check *k = &c->key_check;
-	struct other_search x = {.c = c};
-	const int rc = compare_read_ops(c, k->side)
-			       ->referrers(c->readers[k->side].handle,
-					   &(struct apply_referrers){
-						   &x, take_referrer},
-					   e);
+	const struct compare_side *side = &c->spec.sides[k->side];
+	const struct referrer_search search = {
+		.connector = side->connector,
+		.handle = c->readers[k->side].handle,
+		.parent = side->table->side,
+		.now_us = c->spec.now_us,
+		.ctx = c->spec.ctx,
+	};
+	struct value_buf name = {0};
+	int rc;
 
+	value_buf_set(&name, value_buf_view(&k->other));
+	do
+		rc = referrer_cache_next(c->spec.referrers, &search, &name, e);
+	while (rc == 0 && name.len && is_in_sync(c, (const char *)name.data));
 	if (rc == 0) {
-		value_buf_set(&k->other, value_buf_view(&x.next));
+		value_buf_set(&k->other, value_buf_view(&name));
 		k->layout = (struct connector_table){0};
 	}
-	value_buf_free(&x.next);
+	value_buf_free(&name);
 	return rc;
 }
 

@@ -15,9 +15,10 @@ struct reconcile_context {
 	const struct task_ports *ports;
 	struct reconcile_host host;
 	struct verifier *verifier;
-	struct read_budget budget; /* Workers use it, too. */
-	uint64_t command_index;    /* UINT64_MAX until one is noted. */
-	bool is_replica_reported;  /* The task's status names a replica. */
+	struct read_budget budget;        /* Workers use it, too. */
+	struct referrer_cache *referrers; /* Likewise. */
+	uint64_t command_index;           /* UINT64_MAX until one is noted. */
+	bool is_replica_reported; /* The task's status names a replica. */
 
 	/* Batches name the tables that were rewound, and the bidirectional
 	 * tables that may hold uncaptured writes. They do so until rewound_us

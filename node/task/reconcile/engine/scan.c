@@ -112,6 +112,7 @@ static struct compare *new_comparison(struct scan *s)
 	spec.sides = j->sides.list;
 	spec.n_sides = j->sides.n;
 	spec.folder = j->context->spec->scratch;
+	spec.referrers = j->context->referrers;
 	spec.ctx = s;
 	spec.watermark = scan_watermark;
 	spec.has_arrived = scan_has_arrived;
