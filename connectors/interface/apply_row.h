@@ -39,7 +39,8 @@ struct row_notes;
 struct apply_row {
 	const struct connector_table *table;
 	struct change change;
-	const struct value *values; /* of the change, one for each field */
+	/* One for each field. Those from change.n_values on are absent. */
+	const struct value *values;
 	bool is_authority;
 	/* The row's place in the log, which is the same on every attempt. nth
 	 * counts the rows of one ordinal from 0. */

@@ -33,7 +33,7 @@ static struct bytes append_nulls(struct bytes text, size_t n,
 
 static bool has_native_value(const struct apply_row *row)
 {
-	for (size_t i = 0; row->values && i < row->table->table->n_fields; i++)
+	for (size_t i = 0; i < row->change.n_values; i++)
 		if (row->values[i].state == VALUE_SET &&
 		    row->values[i].type == VALUE_NATIVE)
 			return true;
@@ -52,7 +52,7 @@ static const struct value *pad_row(struct apply_handle *h,
 
 	if (pg_apply_target_of(h, row, &t, NULL))
 		return row->values;
-	for (size_t i = 0; i < n_fields; i++) {
+	for (size_t i = 0; i < row->change.n_values; i++) {
 		const struct schema_column *c = t->columns[i];
 		const size_t n = count_attributes(c, &row->values[i]);
 		size_t widest = 0;

@@ -209,12 +209,21 @@ static void undo(struct rig *r)
 	r->n_staged = 0;
 }
 
+static void check_values_are_defined(const struct apply_row *row)
+{
+	for (size_t i = row->change.n_values; i < row->table->table->n_fields;
+	     i++)
+		CHECK(row->values[i].state == VALUE_ABSENT);
+}
+
 static int rig_apply_write(struct apply_handle *h, const struct apply_group *g,
 			   struct apply_rejects *rejects, struct err *e)
 {
 	struct rig *r = h->rig;
 
 	CHECK(r->is_open || !g->has_begun);
+	for (size_t i = 0; i < g->n; i++)
+		check_values_are_defined(&g->rows[i]);
 	if (!g->has_begun)
 		undo(r);
 	r->n_asked++;

@@ -224,6 +224,8 @@ int apply_row_decode(struct apply *a, const struct connector_table *table,
 		&g->arena, (table->table->n_fields + 1) * sizeof *values);
 	if (change_values(&c, values))
 		return ERR_CORRUPT;
+	for (size_t i = c.n_values; i < table->table->n_fields; i++)
+		values[i] = (struct value){.state = VALUE_ABSENT};
 	if (keyless_is(table->table))
 		keyless_simplify(a, &c);
 	if (apply_row_may_insert(table->table, &c))
