@@ -259,15 +259,18 @@ void rig_group(struct rig *r, struct bytes changes, bool is_authority,
 			if (n == cap)
 				rows = mem_grow(rows,
 						(cap *= 2) * sizeof *rows);
-			struct value *values = arena_alloc(
-				&r->arena, (c.n_values + 1) * sizeof *values);
+			const struct connector_table *t =
+				table_of(r, c.table_id);
+			struct value *values = arena_zero(
+				&r->arena, t->table->n_fields + c.n_values + 1,
+				sizeof *values);
 			assert_int_equal(change_values(&c, values), 0);
-			rows[n] = (struct apply_row){
-				.table = table_of(r, c.table_id),
-				.ordinal = (uint32_t)n,
-				.change = c,
-				.values = values,
-				.is_authority = is_authority};
+			rows[n] = (struct apply_row){.table = t,
+						     .ordinal = (uint32_t)n,
+						     .change = c,
+						     .values = values,
+						     .is_authority =
+							     is_authority};
 			n++;
 		}
 	}
@@ -285,19 +288,26 @@ static bool is_about_replica_mode(const struct connector_finding *f)
 	       (f->fact && !foreign_key_fact_read(f->fact, &key));
 }
 
+void rig_drop_replica_findings(struct connector_findings *f)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < f->n; i++)
+		if (!is_about_replica_mode(&f->list[i]))
+			f->list[n++] = f->list[i];
+	f->n = n;
+}
+
 size_t rig_preflight(struct rig *r)
 {
 	struct err e;
-	size_t n = 0, n_kept = 0;
+	size_t n = 0;
 
 	r->findings = (struct connector_findings){.arena = &r->arena};
 	rig_must(rig_kind.connector->check(&r->target, r->tables, r->n_tables,
 					   &r->findings, &e),
 		 &e);
-	for (size_t i = 0; i < r->findings.n; i++)
-		if (!is_about_replica_mode(&r->findings.list[i]))
-			r->findings.list[n_kept++] = r->findings.list[i];
-	r->findings.n = n_kept;
+	rig_drop_replica_findings(&r->findings);
 	for (size_t i = 0; i < r->findings.n; i++)
 		n += r->findings.list[i].is_fatal;
 	return n;

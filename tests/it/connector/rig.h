@@ -179,6 +179,7 @@ struct connector_table *rig_open_with(struct rig *r, const char *database,
 int rig_tear_down(void **state);
 
 /* -- preflight ------------------------------------------------------------- */
+void rig_drop_replica_findings(struct connector_findings *f);
 /* Checks the connection with its tables, and keeps the findings that matter in
  * checked mode. Returns how many of them are fatal. */
 size_t rig_preflight(struct rig *r);

@@ -130,6 +130,7 @@ static int check_behind(const char *database, struct part played)
 	findings = (struct connector_findings){.arena = &rig.arena};
 	int error = connector_mariadb.check(&rig.target, rig.tables, 1,
 					    &findings, &why);
+	rig_drop_replica_findings(&findings);
 	(void)shutdown(listener, SHUT_RDWR);
 	thread_join(&thread);
 	close(listener);

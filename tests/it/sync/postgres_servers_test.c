@@ -191,7 +191,7 @@ static void test_a_slot_of_another_cluster_is_named(void **state)
 	rig_close(rig);
 }
 
-static void test_a_temporal_key_is_none(void **state)
+static void test_a_temporal_key_needs_the_whole_row(void **state)
 {
 	needs_version(18);
 	rig_open_with(rig, "temporal",
@@ -200,7 +200,7 @@ static void test_a_temporal_key_is_none(void **state)
 	rig->tables[0].table->fields[0]->is_key = true;
 	rig->tables[0].table->fields[1]->is_key = true;
 
-	assert_true(find("no primary key")->is_fatal);
+	assert_true(find("replica identity does not include")->is_fatal);
 
 	rig_close(rig);
 }
@@ -529,7 +529,7 @@ int main(void)
 		cmocka_unit_test(test_a_slot_of_another_cluster_is_named),
 		cmocka_unit_test(test_a_slot_says_what_it_waits_for),
 		cmocka_unit_test(test_a_slot_says_that_none_is_free),
-		cmocka_unit_test(test_a_temporal_key_is_none),
+		cmocka_unit_test(test_a_temporal_key_needs_the_whole_row),
 		cmocka_unit_test(test_an_infinite_interval_stops_nothing),
 		cmocka_unit_test(test_no_session_has_the_role_s_time_limit),
 		cmocka_unit_test(test_a_slot_that_may_not_rest_is_warned_of),

@@ -73,6 +73,7 @@ static void test_rows_appear_with_the_commit(void **state)
 			  " check (a <> 'bad')");
 		rig_run(&sink.target,
 			"alter table t add b timestamptz default now()");
+		sink_reopen(10);
 		assert_int_equal(speculate_row(CHANGE_PUT, 1, "first"),
 				 APPLY_PENDING);
 		sink_expect_rows("");
@@ -226,6 +227,7 @@ static void test_later_side_effects_stop_the_rows(void **state)
 		sink_expect("select is_called from s", "f");
 		assert_int_equal(speculate_row(CHANGE_PUT, 2, "after"),
 				 APPLY_DECLINED);
+		sink_reopen(10);
 		write_row(2, "ordinary");
 		sink_close();
 	}
