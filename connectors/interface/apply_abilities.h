@@ -9,7 +9,7 @@
 
 #include "connectors/interface/target.h"
 
-struct apply_handle;
+struct apply_handle; /* each connector defines its own */
 struct apply_row;
 struct reader_handle;
 struct row_deps;

@@ -149,6 +149,8 @@ enum connector_addressing {
 	ADDRESSING_OUTBOX, /* each inserted row is a message of its own */
 };
 
+/* type, options, test, describe, describe_all, tables, refuses, check and
+ * forget are required, even if they have nothing to do (connector_flaw). */
 struct connector {
 	const char *type; /* as a definition names it */
 	const struct connector_option *options;
@@ -183,11 +185,13 @@ struct connector {
 	 * log in, where there is none. NULL: this kind has no accounts. */
 	const char *(*account)(const struct connector_target *t,
 			       struct arena *arena);
-	/* A table as it is now; name as a person wrote it. ERR_NOTFOUND. */
+	/* A table as it is now; name as a person wrote it. ERR_NOTFOUND, which
+	 * a target with traits.takes_what_comes may return for every table. */
 	int (*describe)(const struct connector_target *t, const char *name,
 			struct arena *arena, struct connector_schema *out,
 			struct err *e);
-	/* Several of them, in one session. */
+	/* Several of them, in one session. The error of a single table goes to
+	 * connector_looked. */
 	int (*describe_all)(const struct connector_target *t,
 			    struct connector_look *looks, size_t n,
 			    struct arena *arena, struct err *e);
@@ -201,7 +205,8 @@ struct connector {
 	void (*discover)(const struct connector_target *t, const char *name,
 			 struct discovery *out);
 	/* May a column of this description hold every value of a field of this
-	 * type (and native name) and give it back? NULL: yes; else why not. */
+	 * type (and native name) and give it back? Returns NULL if so, and
+	 * otherwise the reason. */
 	const char *(*refuses)(const struct connector_column *column,
 			       enum value_type type, const char *native);
 	/* Is the column streamed? Where connector_may_stream also holds, its
@@ -271,7 +276,8 @@ const struct connector *connector_in(connector_list list, const char *type);
 void connector_types(connector_list list, const char *between, char *buf,
 		     size_t cap);
 /* NULL: its table is in order. Else the name of a group that is there in part,
- * or without another one that it needs. */
+ * or without another one that it needs; or "what every kind has", if a required
+ * member is NULL. */
 const char *connector_flaw(const struct connector *c);
 
 #endif

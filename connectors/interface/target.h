@@ -40,7 +40,7 @@ struct connector_secrets {
 };
 
 /* What every call needs to know of the connection. Borrowed for as long as a
- * handle is open. */
+ * handle is open. connectors/common/session/option.h reads its options. */
 struct connector_target {
 	const Synod__Definition__Connection *connection;
 	const char *cluster; /* 32 hex digits: names of slots and checkpoints */
@@ -64,7 +64,10 @@ struct connector_condition {
 
 /* A table as it takes part on this connection. */
 struct connector_table {
+	/* Its fields give the order and types of a row's values. */
 	const Synod__Definition__Table *table;
+	/* Its names in this system: side->table, and side->columns[i] for field
+	 * i, which is empty if the field is not stored here. */
 	const Synod__Definition__Side *side;
 	bool wants_load; /* capture: its rows are read once */
 	/* But not yet: the position says that they were not, and they are read

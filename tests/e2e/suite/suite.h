@@ -21,6 +21,7 @@ enum { SUITE_FACTOR = 7, SUITE_TEXT_BYTES = 2048 };
 
 struct suite;
 
+/* NAME.c defines `const struct suite_adapter suite_NAME`. */
 struct suite_adapter {
 	const char *name; /* of the ctest entry, and the program's argument */
 	const char *type; /* of the connector */
@@ -36,7 +37,7 @@ struct suite_adapter {
 	 * nodes start. May be NULL. */
 	void (*prepare)(struct suite *s);
 	/* Starts the system, with tight limits if s->is_tight, and calls
-	 * suite_connect. */
+	 * suite_connect. Without a server, it can keep files in s->rig.dir. */
 	void (*open)(struct suite *s);
 	/* Frees what is not the rig or the peer, before these are closed. May
 	 * be NULL. */
