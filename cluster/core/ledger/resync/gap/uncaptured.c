@@ -459,8 +459,9 @@ void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
 					   .image = found->image};
 
 	/* A load, a backfill or a captured change of the side may explain the
-	 * row. If it is missing, the write replaces no data. */
-	if (!r->is_known || r->is_read || row_is_edit(r) ||
+	 * row. So may changes of two other sides, of which a lagging side is
+	 * not sent all. If the row is missing, the write replaces no data. */
+	if (!r->is_known || r->is_read || row_is_edit(r) || r->vector.n > 1 ||
 	    vvec_get(&r->vector, id) || !image_is_row(found->image) ||
 	    is_outdated(t, id) ||
 	    backfill_is_running(t->w->kv, t->table->table->id))
@@ -472,7 +473,7 @@ void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
 	/* An increment can make a counter equal to a version in flight. */
 	if (!is_known_version(t, r, found->image) ||
 	    (image_is_row(expected) &&
-	     do_counters_differ(t, expected, found->image) && r->vector.n == 1))
+	     do_counters_differ(t, expected, found->image)))
 		record_overwritten(t, r, &claim);
 }
 
