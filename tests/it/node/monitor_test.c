@@ -175,7 +175,7 @@ static void test_a_full_log_gets_room_without_a_restart(void **state)
 
 static void test_a_full_state_gets_room_as_well(void **state)
 {
-	struct fleet *f = fleet_of(1, "limits: { state: 16MiB }\n");
+	struct fleet *f = fleet_of(1, "limits: { state: 256MiB }\n");
 
 	operator_sql(f, "a", "CREATE TABLE t(id INTEGER PRIMARY KEY, v BLOB)");
 	operator_sql(f, "b",
@@ -185,17 +185,23 @@ static void test_a_full_state_gets_room_as_well(void **state)
 	operator_apply(f, PAIR);
 	operator_sql(f, "a", "INSERT INTO t VALUES(0, NULL)");
 	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 1);
-	/* Dead letters stand in the state. */
+	/* Dead letters may take an eighth of the state, so they fill it only
+	 * when its quota is lowered. */
 	operator_sql(f, "a",
 		     "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 "
 		     "FROM n WHERE i < 90) "
 		     "INSERT INTO t SELECT i, randomblob(200000) FROM n");
+	operator_sql(f, "a", "INSERT INTO t VALUES(999, NULL)");
+	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 2);
+	operator_edit(f, 0, "256MiB", "16MiB");
+	assert_int_equal(kill(fleet_pid(f, 0), SIGHUP), 0);
+	operator_wait(f, 0, "limit list", "\t16777216\tfile");
+	operator_sql(f, "a", "INSERT INTO t VALUES(1000, NULL)");
 	operator_wait(f, 0, "check disk", "state of n1 is refusing changes");
 
 	expect_run(f, "limit set state 64MiB", 0, "67108864\tcluster");
 
-	operator_sql(f, "a", "INSERT INTO t VALUES(1000, NULL)");
-	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 2);
+	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 3);
 	fleet_close(f);
 }
 
