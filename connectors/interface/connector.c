@@ -92,7 +92,7 @@ const char *connector_flaw(const struct connector *c)
 	if (!c->type || !c->options || !c->test || !c->describe ||
 	    !c->describe_all || !c->tables || !c->refuses || !c->check ||
 	    !c->forget)
-		return "what every kind has";
+		return "type, options, test, describe, describe_all, tables, refuses, check or forget";
 	for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
 		if (groups[i].n_lacking < groups[i].n &&
 		    (groups[i].n_lacking > 0 || !groups[i].has_ground))

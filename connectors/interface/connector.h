@@ -276,8 +276,8 @@ const struct connector *connector_in(connector_list list, const char *type);
 void connector_types(connector_list list, const char *between, char *buf,
 		     size_t cap);
 /* NULL: its table is in order. Else the name of a group that is there in part,
- * or without another one that it needs; or "what every kind has", if a required
- * member is NULL. */
+ * or without another one that it needs; or the list of required members, if
+ * one of them is missing. */
 const char *connector_flaw(const struct connector *c);
 
 #endif
