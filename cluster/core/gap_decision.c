@@ -112,7 +112,7 @@ static void pause_sync(struct control_turn *t, uint32_t sync_id,
 		phrase_add(
 			reason, sizeof reason, "%s%.32s %s", i ? " and " : "",
 			catalog_name(catalog, x->sides[i].connection_id, "?"),
-			x->sides[i].is_rewound ? "has gone back in time"
+			x->sides[i].is_rewound ? "may have gone back in time"
 					       : "has uncaptured writes");
 	if (counts)
 		describe_counts(
@@ -207,7 +207,7 @@ static const char *find_objection(const Synod__Definition__Sync *sync,
 	if (!sync->is_two_way &&
 	    (in->merges || !is_source_of(sync, in->winner_id)))
 		return "is one-way, and resuming it makes the targets equal to the source, "
-		       "which has gone back in time; "
+		       "which may have gone back in time; "
 		       "copy the rows that you need back to the source, and then name it with --winner";
 	if (!in->winner_id == !in->merges)
 		return "is waiting for a decision on its recovery; "

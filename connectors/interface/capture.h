@@ -221,8 +221,10 @@ struct connector_capture {
 	/* Behind ERR_GAP of start or poll. Appends to out where to go on: now,
 	 * and each table of the old position that was followed heals (one that
 	 * was being loaded is loaded anew). *is_rewound: the source is another
-	 * one than it was, or an older state of it. Neither changes the source;
-	 * start with out does. NULL: it cannot heal. */
+	 * one than it was, or an older state of it. 1: that cannot be ruled
+	 * out, and the tables of syncs with `recovery: ask` are marked as if it
+	 * were. Only start with out changes the source. NULL: it cannot heal.
+	 */
 	int (*leave_gap)(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_rewound,
 			 struct err *e);

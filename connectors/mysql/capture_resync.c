@@ -44,7 +44,8 @@ static bool is_same_process(const struct position *was,
 
 /* If the binlog was purged, is unreadable or was reset on a running server, the
  * server's rows are still the newest. If it has fewer transactions than before,
- * or another history at our position, it was rewound. */
+ * or another history at our position, it was rewound. Returns 1 if that cannot
+ * be ruled out, because it has restarted and no longer has that history. */
 static int judge_gap(struct capture_handle *h, const struct position *was,
 		     const struct position *now, bool *is_rewound,
 		     struct err *e)
@@ -70,7 +71,7 @@ static int judge_gap(struct capture_handle *h, const struct position *was,
 	my_position_order(was->file, 0, &file);
 	if (file < first) {
 		*is_rewound = false;
-		return 0;
+		return 1;
 	}
 	int error = my_capture_check_history(h, was, e);
 	if (!error && !my_flavour_has_places(&h->side.flavour))
@@ -108,23 +109,27 @@ static int leave_all(struct capture_handle *h, struct position *p,
 {
 	struct position now = {0};
 
-	int error = my_capture_begin_first(h, &now, e);
-	if (!error)
-		error = judge_gap(h, p, &now, is_rewound, e);
-	if (!error)
-		error = my_capture_resync_all(h, p,
-					      *is_rewound ? POSITION_RESTORING
-							  : POSITION_RESYNCING,
-					      e);
-	if (!error) {
+	int rc = my_capture_begin_first(h, &now, e);
+	if (!rc)
+		rc = judge_gap(h, p, &now, is_rewound, e);
+	if (rc > 0) {
+		rc = resync_mark_in_doubt(&p->tables, &h->setup, e);
+		my_position_fold(p);
+	} else if (!rc) {
+		rc = my_capture_resync_all(h, p,
+					   *is_rewound ? POSITION_RESTORING
+						       : POSITION_RESYNCING,
+					   e);
+	}
+	if (rc >= 0) {
 		now.tables = p->tables;
 		p->tables = (struct position_tables){0};
 		my_position_free(p);
 		*p = now;
-		return 0;
+		return rc;
 	}
 	my_position_free(&now);
-	return error;
+	return rc;
 }
 
 static bool is_missed(const struct position *p)
@@ -164,18 +169,18 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	struct position p = {0};
 
 	*is_rewound = false;
-	int error = my_capture_side(h, e);
-	if (!error)
-		error = my_position_read(&p, position, e);
+	int rc = my_capture_side(h, e);
+	if (!rc)
+		rc = my_position_read(&p, position, e);
 	align_successors(&p.tables, &h->setup);
-	if (!error)
-		error = leave_gap(h, &p, is_rewound, e);
-	if (!error)
+	if (!rc)
+		rc = leave_gap(h, &p, is_rewound, e);
+	if (rc >= 0)
 		my_position_write(&p, out);
 	else
 		my_session_close(&h->side);
 	my_position_free(&p);
-	return error;
+	return rc;
 }
 
 /* Confirming discards nothing of the binlog, so the past begins at the
@@ -191,9 +196,9 @@ static int take_over(struct capture_handle *h, struct position *p,
 		error = my_capture_resync_all(h, p, POSITION_RESYNCING, e);
 	else if (error == ERR_GAP)
 		error = leave_all(h, p, &is_rewound, e);
-	if (error)
+	if (error < 0)
 		return error;
-	if (is_rewound)
+	if (is_rewound || error > 0)
 		return err_set(
 			e, ERR_GAP,
 			"the server was replaced or restored to an earlier state");

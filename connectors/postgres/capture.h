@@ -240,6 +240,9 @@ int pg_capture_defer_altered(struct capture_handle *h, struct err *e);
 /* At a start, behind the schemas: the tables of the catalog, into h->altered.
  * ERR_SCHEMA: a column is another one than that of the position. */
 int pg_capture_read_altered(struct capture_handle *h, struct err *e);
+/* Returns 1 if a table was replaced or rewritten since that position. */
+int pg_capture_has_new_files(struct capture_handle *h, const struct position *p,
+			     struct err *e);
 /* Reads the end of the WAL, including commits that are not flushed yet. */
 int pg_capture_read_lsn(struct capture_handle *h, uint64_t *out, struct err *e);
 /* Opens the tracker, with h->schemas and h->altered as the catalog. */

@@ -124,6 +124,24 @@ int pg_capture_read_altered(struct capture_handle *h, struct err *e)
 		       : check_same_columns(h, e);
 }
 
+int pg_capture_has_new_files(struct capture_handle *h, const struct position *p,
+			     struct err *e)
+{
+	const struct altered_spec spec = altered_of(h);
+	const int error = pg_altered_read(&h->side, &spec, &h->schema_arena,
+					  &h->altered, e);
+
+	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
+		const struct position_table *t =
+			position_find(&p->tables, h->setup.tables[i].table->id);
+
+		if (t && t->shape.files && !h->schemas[i].is_dropped &&
+		    t->shape.files != pg_capture_shape(h, i).files)
+			return 1;
+	}
+	return error;
+}
+
 /* -- while it flows -------------------------------------------------------- */
 static bool became_wider(const struct capture_handle *h, size_t i,
 			 const struct schema_table *now, struct err *e)

@@ -47,6 +47,24 @@ int pg_capture_identify(struct capture_handle *h, struct position *p,
 	return error;
 }
 
+/* Returns 1 if a restore cannot be ruled out as the cause of this gap. */
+static int may_be_restored(struct capture_handle *h, const struct position *p,
+			   const struct stream_identity *now, int kind,
+			   struct err *e)
+{
+	const struct publication_spec spec = {.options = &h->options};
+	struct gap_spec gap = {.at = p, .now = now, .publication = &spec};
+
+	/* A dump that is loaded into the same database replaces the publication
+	 * together with the tables. */
+	int rc =
+		kind == GAP_PUBLICATION ? pg_capture_has_new_files(h, p, e) : 0;
+
+	if (!rc)
+		rc = pg_capture_slot_session(h, &gap.slot_session, e);
+	return rc ? rc : pg_gap_may_be_restored(&h->side, &gap, e);
+}
+
 /* If the catalog shows no gap, the stream itself has shown another history. */
 static int leave_gap(struct capture_handle *h, struct position *p,
 		     bool *is_rewound, struct err *e)
@@ -74,7 +92,14 @@ static int leave_gap(struct capture_handle *h, struct position *p,
 				   &h->skipped_checkpoints, e);
 	if (error && error != ERR_PERMISSION)
 		return error;
+	const int doubt =
+		*is_rewound ? 0 : may_be_restored(h, p, &now, kind, e);
+
+	if (doubt < 0)
+		return doubt;
 	pg_position_rewind(p, 0);
+	if (doubt)
+		return resync_mark_in_doubt(&p->tables, &h->setup, e);
 	return resync_mark_all(
 		&p->tables, &h->setup,
 		*is_rewound ? POSITION_RESTORING : POSITION_RESYNCING, e);
@@ -91,17 +116,17 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	struct position p = {0};
 
 	h->is_streaming = false;
-	int error = pg_capture_side(h, e);
-	if (!error)
-		error = pg_position_read(&p, position, e);
-	if (!error)
-		error = leave_gap(h, &p, is_rewound, e);
-	if (!error)
+	int rc = pg_capture_side(h, e);
+	if (!rc)
+		rc = pg_position_read(&p, position, e);
+	if (!rc)
+		rc = leave_gap(h, &p, is_rewound, e);
+	if (rc >= 0)
 		pg_position_write(&p, out);
 	else
 		pg_session_close(&h->side);
 	pg_position_free(&p);
-	return error;
+	return rc;
 }
 
 /* -- from an old cluster --------------------------------------------------- */

@@ -431,6 +431,8 @@ static int begin_stream(struct capture_handle *h, bool has_position,
 			error = pg_after_begin(h, e);
 		from = h->at.lsn;
 	}
+	if (!error && h->setup.level >= LEVEL_RECOVERY)
+		error = pg_gap_read_instance(&h->side, &h->at.instance, e);
 	if (!error)
 		error = pg_load_start(&h->load, &h->side, e);
 	if (!error)

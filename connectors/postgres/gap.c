@@ -1,6 +1,7 @@
 #include "connectors/postgres/gap.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/postgres/upgrade.h"
@@ -43,6 +44,110 @@ static int look_identity(const char *host, const struct gap_spec *p,
 	else
 		return GAP_NONE;
 	return GAP_OTHER;
+}
+
+int pg_gap_read_instance(struct session *s, struct position_instance *out,
+			 struct err *e)
+{
+	PGresult *r;
+	const int error = pg_session_query(
+		s,
+		"select oid, (extract(epoch from pg_postmaster_start_time()) * 1000000)::int8 "
+		"from pg_database where datname = current_database()",
+		&r, e);
+
+	if (error)
+		return error;
+	*out = (struct position_instance){0};
+	if (PQntuples(r) == 1) {
+		out->database =
+			(uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 10);
+		out->started_us = strtoull(PQgetvalue(r, 0, 1), NULL, 10);
+	}
+	PQclear(r);
+	return 0;
+}
+
+static bool is_restarted(const struct position *at,
+			 const struct position_instance *now)
+{
+	return at->instance.started_us
+		       ? now->started_us != at->instance.started_us
+		       : (int64_t)now->started_us > at->anchor.us;
+}
+
+/* Returns 1 if the server has yet to assign the ID of the last captured
+ * transaction. The ID has only 32 bits, but a wraparound takes more WAL than
+ * this. */
+static int lacks_anchor(struct session *s, const struct gap_spec *p,
+			struct err *e)
+{
+	const uint64_t wraparound_bytes = UINT64_C(1) << 35;
+	const struct position_anchor *anchor = &p->at->anchor;
+	uint64_t next_xid = 0;
+
+	if (!anchor->xid || p->now->lsn - anchor->lsn >= wraparound_bytes)
+		return 0;
+	const int error = pg_session_number(
+		s, "select txid_snapshot_xmax(txid_current_snapshot())",
+		&next_xid, e);
+
+	return error ? error : (int32_t)(anchor->xid - (uint32_t)next_xid) >= 0;
+}
+
+/* Looks for proof of a restore that does not depend on the end of the WAL. On
+ * the process that committed it, a transaction is streamed before snapshots
+ * show it. */
+static int look_instance(struct session *s, const struct gap_spec *p,
+			 struct err *e)
+{
+	const struct position *at = p->at;
+	struct position_instance now;
+	int rc = pg_gap_read_instance(s, &now, e);
+
+	if (rc)
+		return rc;
+	if (at->instance.database && at->instance.database != now.database) {
+		err_set(e, ERR_GAP,
+			"database %s was dropped and created again (OID %" PRIu32
+			", expected %" PRIu32 ")",
+			PQdb(s->conn), now.database, at->instance.database);
+		return GAP_OTHER;
+	}
+	if (at->timeline == p->now->timeline && is_restarted(at, &now))
+		rc = lacks_anchor(s, p, e);
+	if (rc <= 0)
+		return rc;
+	err_set(e, ERR_GAP,
+		"%s was restored to an earlier state: it lacks transaction %" PRIu32
+		", which was already captured",
+		PQhost(s->conn), at->anchor.xid);
+	return GAP_OTHER;
+}
+
+/* A physical restore takes a restart. The history of a new timeline says what
+ * the server has, and so does a slot that has confirmed the last transaction.
+ */
+int pg_gap_may_be_restored(struct session *s, const struct gap_spec *p,
+			   struct err *e)
+{
+	const struct position *at = p->at;
+	struct position_instance now;
+	struct slot_state slot;
+
+	if (!at->lsn || at->system_id != p->now->system_id ||
+	    at->timeline != p->now->timeline)
+		return 0;
+	int error = pg_gap_read_instance(s, &now, e);
+
+	if (error || !is_restarted(at, &now))
+		return error;
+	error = pg_slot_look(p->slot_session ? p->slot_session : s,
+			     p->publication->options, &slot, e);
+	if (error)
+		return error;
+	return !slot.is_there || slot.confirmed_lsn > at->lsn ||
+	       slot.confirmed_lsn < (at->anchor.lsn ? at->anchor.lsn : at->lsn);
 }
 
 static const char *why_lost(const struct slot_state *slot)
@@ -180,6 +285,8 @@ int pg_gap_look(struct session *s, const struct gap_spec *p, struct err *e)
 		return GAP_SLOT;
 	}
 	kind = look_identity(PQhost(s->conn), p, e);
+	if (kind == GAP_NONE)
+		kind = look_instance(s, p, e);
 	if (kind == GAP_NONE)
 		kind = look_slot(p->slot_session ? p->slot_session : s, p, e);
 	if (kind == GAP_NONE)

@@ -30,6 +30,14 @@ struct gap_spec {
  * GAP_NONE: as far as it can be told before the stream is read. */
 int pg_gap_look(struct session *s, const struct gap_spec *p, struct err *e);
 
+int pg_gap_read_instance(struct session *s, struct position_instance *out,
+			 struct err *e);
+/* After a gap other than GAP_OTHER. Returns 1 if the server may have been
+ * restored from a physical backup and then have written past the position, 0 if
+ * that is ruled out, or an error. */
+int pg_gap_may_be_restored(struct session *s, const struct gap_spec *p,
+			   struct err *e);
+
 /* Is the server on our timeline, or did it leave that behind all that it had
  * told us? */
 bool pg_gap_has_all(const struct position *at,

@@ -3,12 +3,13 @@
 #include "base/advice.h"
 
 /* 6 tells the partitions of tables, too; 7 a seam beside that; 8 adds
- * cut_message. */
+ * cut_message; 9 adds the instance. */
 enum {
 	POSITION_VERSION = 5,
 	POSITION_LEAVES = 6,
 	POSITION_SEAM = 7,
-	POSITION_MESSAGE = 8
+	POSITION_MESSAGE = 8,
+	POSITION_INSTANCE = 9
 };
 
 static int read_table(struct value_reader *r, struct position_tables *p,
@@ -115,13 +116,17 @@ static int read_position_head(struct value_reader *r, struct position *p,
 {
 	const uint64_t version = value_read_varint(r);
 
-	if (version < POSITION_VERSION || version > POSITION_MESSAGE)
+	if (version < POSITION_VERSION || version > POSITION_INSTANCE)
 		return err_set(e, ERR_FORMAT,
 			       "the stored replication position has an unknown "
 			       "format version; a newer version of Synod "
 			       "probably wrote it, so upgrade this node");
 	p->has_leaves = version >= POSITION_LEAVES;
-	if (version == POSITION_MESSAGE)
+	if (version >= POSITION_INSTANCE) {
+		p->instance.database = (uint32_t)value_read_varint(r);
+		p->instance.started_us = value_read_varint(r);
+	}
+	if (version >= POSITION_MESSAGE)
 		p->cut_message = value_read_varint(r);
 	if (version >= POSITION_SEAM) {
 		p->seam_lsn = value_read_varint(r);
@@ -178,18 +183,32 @@ int pg_position_lsn(struct bytes b, uint64_t *out, struct err *e)
 	return rc;
 }
 
+/* The oldest version that holds everything, so that older nodes can read it. */
+static unsigned version_of(const struct position *p)
+{
+	if (!p->has_leaves)
+		return POSITION_VERSION;
+	if (p->instance.database)
+		return POSITION_INSTANCE;
+	if (p->cut_message)
+		return POSITION_MESSAGE;
+	return p->seam_lsn ? POSITION_SEAM : POSITION_LEAVES;
+}
+
 void pg_position_write(const struct position *p, struct value_buf *buf)
 {
-	if (p->has_leaves && (p->seam_lsn || p->cut_message)) {
-		value_buf_varint(buf, p->cut_message ? POSITION_MESSAGE
-						     : POSITION_SEAM);
-		if (p->cut_message)
-			value_buf_varint(buf, p->cut_message);
+	const unsigned version = version_of(p);
+
+	value_buf_varint(buf, version);
+	if (version >= POSITION_INSTANCE) {
+		value_buf_varint(buf, p->instance.database);
+		value_buf_varint(buf, p->instance.started_us);
+	}
+	if (version >= POSITION_MESSAGE)
+		value_buf_varint(buf, p->cut_message);
+	if (version >= POSITION_SEAM) {
 		value_buf_varint(buf, p->seam_lsn);
 		value_buf_varint(buf, p->is_before_seam);
-	} else {
-		value_buf_varint(buf, p->has_leaves ? POSITION_LEAVES
-						    : POSITION_VERSION);
 	}
 	value_buf_varint(buf, p->system_id);
 	value_buf_varint(buf, p->timeline);

@@ -15,10 +15,18 @@ struct position_anchor {
 	int64_t us;
 };
 
+/* A restore from a backup changes one of these, however far the WAL has moved
+ * since. Zeros: not known, as before level 6. */
+struct position_instance {
+	uint32_t database;   /* its oid */
+	uint64_t started_us; /* of the server, by its clock */
+};
+
 struct position {
 	bool has_leaves;    /* its tables tell of theirs: from level 3 on */
 	uint64_t system_id; /* of the cluster, and which life of it */
 	uint32_t timeline;
+	struct position_instance instance;
 	/* Everything that ends at or before it was given. 0: behind a gap, it
 	 * goes on from now, with a new slot. */
 	uint64_t lsn;

@@ -154,7 +154,8 @@ class RestoredSource(RecoveryStory):
         self.expect(self.NEWER)
         backup.restore()
         status = self.wait_for(
-            "a has gone back in time; 6 rows differ (3 missing in a, 2 only there, 1 changed)",
+            "a may have gone back in time; 6 rows differ "
+            "(3 missing in a, 2 only there, 1 changed)",
             "status")
         self.assertIn("synodctl sync resume s --winner a", status)
         self.assertNotIn("resynchronizing", status)
@@ -209,6 +210,116 @@ syncs:
         self.wait_for("1 row differs", "status")
         self.wait_equal(lambda: rows(c), "1 old | ")
         self.assertEqual(rows(b), "1 newer | ")
+
+
+class BusyAfterRestore(RecoveryStory):
+    """Unrelated writes move the restored server's log past the position before Synod sees it."""
+
+    NEWER = "1 old, 2 old, 3 old, 4 old, 5 newer | 1>1, 2>2"
+
+    def write_newer_row(self):
+        self.a.sql("INSERT INTO t VALUES (5, 'newer')")
+        self.expect(self.NEWER)
+        self.stop_cluster()
+
+    def restore(self, kind, keys, n_transactions):
+        self.sides = [self.database(kind, "a"), self.database(Sqlite, "b")]
+        self.define(keys)
+        self.a.sql("CREATE TABLE unrelated (i int)")
+        backup = Backup(self, self.a)
+        for _ in range(10):
+            self.a.sql("INSERT INTO unrelated VALUES (1)")
+        self.write_newer_row()
+        backup.restore()
+        for _ in range(n_transactions):
+            self.a.sql("INSERT INTO unrelated VALUES (1)")
+        for _ in range(3):
+            self.a.sql("FLUSH BINARY LOGS" if kind is Mariadb else "SELECT pg_switch_wal(), "
+                       "pg_logical_emit_message(false, 'unrelated', '')")
+        if kind is Mariadb:
+            purge_binlog(self.a)
+        self.start_cluster()
+
+    def assert_waits(self):
+        self.wait_for("1 row differs (1 missing in a", "status")
+        self.assertEqual(rows(self.b), self.NEWER)
+
+    def check_merge(self):
+        self.assert_waits()
+        self.resume("--merge")
+        self.expect(self.NEWER)
+        self.assert_replicates(self.a, self.b)
+
+    def resume(self, *flags):
+        done = self.cluster.run("sync", "resume", "s", *flags, "-o", "table")
+        return " ".join((done.stdout + done.stderr).split())
+
+    def test_postgres_source(self):
+        self.restore(Postgres, "from: a, to: b, recovery: ask", 100)
+        self.assert_waits()
+        self.resume("--winner", "a")
+        self.expect(ORIGINAL)
+
+    def test_postgres_side(self):
+        self.restore(Postgres, "between: [a, b], recovery: ask", 100)
+        self.check_merge()
+
+    def test_mariadb_side(self):
+        self.restore(Mariadb, "between: [a, b], recovery: ask", 100)
+        self.check_merge()
+
+    def test_an_unassigned_transaction_id_proves_the_restore(self):
+        self.restore(Postgres, "between: [a, b]", 0)
+        self.expect(self.NEWER)
+
+    def reload_dump(self, drops_database):
+        self.begin((Postgres, Sqlite))
+        login = ["-h", "127.0.0.1", "-p", str(self.a.server.port), "-U", "postgres"]
+        dump = subprocess.run(["pg_dump", *login, "--clean", *["--create"] * drops_database, "a"],
+                              check=True, capture_output=True).stdout
+        self.write_newer_row()
+        self.a.disconnect()
+        wait_until(lambda: self.a.server.admin.value(
+            "SELECT count(*) FROM pg_stat_activity WHERE datname = 'a'") == "0", "no sessions")
+        subprocess.run(["psql", "-Xq", *login, "postgres" if drops_database else "a"], input=dump,
+                       check=True, capture_output=True)
+        self.start_cluster()
+        self.check_merge()
+
+    def test_a_dump_in_a_new_database(self):
+        self.reload_dump(drops_database=True)
+
+    def test_a_dump_in_the_same_database(self):
+        self.reload_dump(drops_database=False)
+
+    def lose_slot_and_restart(self, keys, is_captured_between):
+        self.sides = [self.database(Postgres, "a"), self.database(Sqlite, "b")]
+        self.define(keys)
+        self.write_newer_row()
+        Backup(self, self.a)  # It restarts the server.
+        if is_captured_between:
+            self.start_cluster()
+            self.a.sql("UPDATE t SET v = 'captured' WHERE id = 5")
+            wait_until(lambda: "captured" in rows(self.b), "the update")
+            self.stop_cluster()
+        drop_slot(self.a)
+        self.a.sql("DELETE FROM t WHERE id = 5")
+        self.start_cluster()
+
+    def test_a_slot_that_is_lost_long_after_a_restart_does_not_wait(self):
+        self.lose_slot_and_restart("between: [a, b], recovery: ask", True)
+        self.expect(ORIGINAL)
+
+    def test_a_side_that_was_only_restarted_can_win(self):
+        self.lose_slot_and_restart("between: [a, b], recovery: ask", False)
+        self.assert_waits()
+        self.resume("--winner", "a")
+        self.expect(ORIGINAL)
+        self.assert_replicates(self.a, self.b)
+
+    def test_without_ask_a_restart_is_not_taken_for_a_restore(self):
+        self.lose_slot_and_restart("between: [a, b]", False)
+        self.expect(ORIGINAL)
 
 
 class OverwrittenReplica(RecoveryStory):
@@ -317,8 +428,8 @@ class OverwrittenReplica(RecoveryStory):
 
     def check_standby_waits(self):
         self.start_cluster()
-        self.wait_for("a has gone back in time; 4 rows differ (1 missing in a, 0 only there, "
-                      "3 changed)", "status")
+        self.wait_for("a may have gone back in time; 4 rows differ "
+                      "(1 missing in a, 0 only there, 3 changed)", "status")
         self.write_later_rows()
         self.wait_for("reused", "log", "rows")
         self.kill_leader()
@@ -362,7 +473,8 @@ class RestoredSide(RecoveryStory):
         backup.restore()
         self.start_cluster()
         status = self.wait_for(
-            "a has gone back in time; 8 rows differ (3 missing in a, 3 only there, 2 changed)",
+            "a may have gone back in time; 8 rows differ "
+            "(3 missing in a, 3 only there, 2 changed)",
             "status")
         self.assertIn("synodctl sync resume s --merge # or --winner a, or --winner b", status)
         self.a.sql("INSERT INTO t VALUES (7, 'queued')")
@@ -481,7 +593,7 @@ class ThreeSides(RecoveryStory):
         self.stop_cluster()
         backup.restore()
         self.start_cluster()
-        self.wait_for("a has gone back in time; 6 rows differ", "status")
+        self.wait_for("a may have gone back in time; 6 rows differ", "status")
         for key, side in enumerate(self.sides, 7):
             side.sql(f"INSERT INTO t VALUES ({key}, 'queued')")
         self.kill_leader()

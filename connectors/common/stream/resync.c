@@ -1,6 +1,7 @@
 #include "connectors/common/stream/resync.h"
 
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* Once the other sides win, they do so until the resync ends, because the
  * changes of a second gap cannot be distinguished from lost ones. A table that
@@ -52,6 +53,33 @@ int resync_mark_all(struct position_tables *p,
 	for (size_t i = 0; i < p->n && rc == 0; i++)
 		rc = resync_mark_table(&p->list[i], setup, how, e);
 	return rc;
+}
+
+bool resync_asks(const struct capture_setup *setup, uint32_t table_id)
+{
+	const Synod__Definition__Sync *sync =
+		setup->definition ? lookup_sync_of(setup->definition, table_id)
+				  : NULL;
+
+	return sync && sync->asks_recovery;
+}
+
+int resync_mark_in_doubt(struct position_tables *p,
+			 const struct capture_setup *setup, struct err *e)
+{
+	bool has_asking = false;
+
+	for (size_t i = 0; i < p->n; i++) {
+		const bool asks = resync_asks(setup, p->list[i].id);
+		const int error = resync_mark_table(
+			&p->list[i], setup,
+			asks ? POSITION_RESTORING : POSITION_RESYNCING, e);
+
+		if (error)
+			return error;
+		has_asking |= asks;
+	}
+	return has_asking;
 }
 
 void resync_reload_filtered(struct position_tables *p,

@@ -23,6 +23,13 @@ int resync_mark_table(struct position_table *t,
 int resync_mark_all(struct position_tables *p,
 		    const struct capture_setup *setup, enum position_resync how,
 		    struct err *e);
+/* Marks all tables after a gap that may or may not be a restore. Those of syncs
+ * with `recovery: ask` count as restored, and the others do not. Returns 1 if
+ * there is one of the former, as capture.leave_gap does. */
+int resync_mark_in_doubt(struct position_tables *p,
+			 const struct capture_setup *setup, struct err *e);
+/* Returns true if the table's sync has `recovery: ask`. */
+bool resync_asks(const struct capture_setup *setup, uint32_t table_id);
 /* Implements capture.healing, except for is_numbered. */
 size_t resync_list_marked(const struct position_tables *p,
 			  const struct capture_setup *setup,

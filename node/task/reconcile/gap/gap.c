@@ -90,19 +90,28 @@ static bool has_two_way_table(const struct reconcile_context *c)
 	return false;
 }
 
+static bool is_asking(const struct reconcile_context *c, size_t place)
+{
+	return catalog_table(c->spec->catalog,
+			     c->host.tables->list[place].table->id)
+		->sync->asks_recovery;
+}
+
 static bool has_asking_sync(const struct reconcile_context *c)
 {
 	for (size_t i = 0; i < c->host.tables->n; i++)
-		if (catalog_table(c->spec->catalog,
-				  c->host.tables->list[i].table->id)
-			    ->sync->asks_recovery)
+		if (is_asking(c, i))
 			return true;
 	return false;
 }
 
 /* The source of a copy is right in any case. */
-static const char *who_wins(const struct reconcile_context *c, bool is_rewound)
+static const char *who_wins(const struct reconcile_context *c, bool is_rewound,
+			    bool is_in_doubt)
 {
+	if (is_in_doubt && !is_rewound)
+		return GAP_GOES_ON
+			"syncs with `recovery: ask` wait for a decision, because a restore of this database cannot be ruled out";
 	if (!is_rewound)
 		return GAP_GOES_ON
 			"this side wins unless another side has changed the row since";
@@ -118,7 +127,7 @@ static const char *who_wins(const struct reconcile_context *c, bool is_rewound)
 
 /* These echoes settle the rows that apply tasks reported during the gap, so
  * their batch already names the tables that may hold uncaptured writes. */
-static void recover_echoes(struct reconcile_context *c)
+static void recover_echoes(struct reconcile_context *c, bool is_in_doubt)
 {
 	const struct connector_capture *source = &c->spec->connector->capture;
 
@@ -133,7 +142,8 @@ static void recover_echoes(struct reconcile_context *c)
 				    c->host.tables->n * sizeof(uint32_t));
 	c->n_resyncing = 0;
 	for (size_t i = 0; i < c->host.tables->n; i++)
-		if (c->host.tables->list[i].is_two_way)
+		if (c->host.tables->list[i].is_two_way &&
+		    !(is_in_doubt && is_asking(c, i)))
 			c->resyncing_ids[c->n_resyncing++] =
 				c->host.tables->list[i].table->id;
 	c->resynced_us = context_now(c) + GAP_IN_FLIGHT_US;
@@ -147,26 +157,29 @@ static int leave_all(struct reconcile_context *c, struct value_buf *to,
 	int rc = c->spec->connector->capture.leave_gap(
 		c->handle, value_buf_view(c->host.proposed), to, &is_rewound,
 		e);
-	if (rc)
+	if (rc < 0)
 		return rc;
+	const bool is_in_doubt = rc > 0;
 	const int64_t rewound_us = c->rewound_us;
 
 	/* The other sides win in this case too: see tail_read. */
 	if (!is_rewound && has_two_way_table(c))
 		is_rewound = tail_is_unrecoverable(c->spec, c->ports);
 	/* This very batch says so: check/restored.c goes by it. */
-	for (size_t i = 0; is_rewound && i < c->host.tables->n; i++) {
+	for (size_t i = 0; i < c->host.tables->n; i++) {
+		if (!is_rewound && !(is_in_doubt && is_asking(c, i)))
+			continue;
 		note_rewound(c, c->host.tables->list[i].table->id);
 		c->rewound_us = INT64_MAX;
 	}
 	change_writer_clear(c->host.writer);
 	if (!is_rewound)
-		recover_echoes(c);
-	c->is_leaving_rewind = is_rewound;
+		recover_echoes(c, is_in_doubt);
+	c->is_leaving_rewind = is_rewound || is_in_doubt;
 	c->host.reposition(c->host.ctx, to, &(struct bytes){0});
 	c->is_leaving_rewind = false;
 	c->rewound_us = rewound_us;
-	announce_gap_left(c, who_wins(c, is_rewound));
+	announce_gap_left(c, who_wins(c, is_rewound, is_in_doubt));
 	return 0;
 }
 
