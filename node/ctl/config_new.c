@@ -10,6 +10,7 @@
 #include "node/ctl/draft/draft.h"
 #include "node/ctl/templates.h"
 #include "node/define/define.h"
+#include "proto/level.h"
 
 static const struct column columns[] = {
 	{"text", "TEXT", COLUMN_TEXT, 0},
@@ -195,6 +196,11 @@ static int put_drafted(struct draft *d)
 		ctl_note(
 			c,
 			"some tables are missing on one side: apply this definition with --create");
+	if (d->now.all->level < LEVEL_RECOVERY)
+		ctl_note(
+			c,
+			"the sync lacks `recovery: ask`, which requires all nodes to be upgraded; "
+			"add it after the upgrade");
 	if (d->is_two_way && !d->first && !d->authority)
 		ctl_note(
 			c,

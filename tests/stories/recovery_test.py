@@ -4,10 +4,12 @@ import itertools
 import json
 import shutil
 import subprocess
+import time
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.replicas import catch_up, follow, promote, start_server
 from harness.replicate import ReplicateStory, url
+from harness.story import DEADLINE_S
 from lost_position_test import drop_slot, drop_triggers, purge_binlog
 
 SCHEMA = """CREATE TABLE t (id int PRIMARY KEY, v varchar(20));
@@ -648,6 +650,29 @@ class Generated(ReplicateStory):
                       wait=False)
         done = cluster.run("config", "new", "--from", "a", "--to", "b", "t")
         self.assertIn("recovery: ask", done.stdout, done.stderr)
+
+    def draft(self, cluster):
+        """Returns the first draft that the node does not refuse."""
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for side in a, b:
+            side.sql("CREATE TABLE t (id int PRIMARY KEY)")
+        cluster.kill("n1")
+        shutil.rmtree(self.dir / "n1")
+        cluster.start("n1")
+        deadline = time.monotonic() + DEADLINE_S
+        while True:  # Any pause would miss the node's first moments.
+            done = cluster.run("config", "new", "--from", url(a), "--to", url(b), "t")
+            if done.returncode == 0:
+                return done
+            self.assertLess(time.monotonic(), deadline, done.stderr)
+
+    def test_config_new_asks_on_a_node_that_has_just_started(self):
+        self.assertIn("recovery: ask", self.draft(Cluster(self)).stdout)
+
+    def test_config_new_says_why_an_older_cluster_cannot_ask(self):
+        done = self.draft(Cluster(self, env={"SYNOD_LEVEL": "5"}))
+        self.assertNotIn("recovery: ask", done.stdout)
+        self.assertIn("the sync lacks `recovery: ask`", done.stderr)
 
 
 if __name__ == "__main__":

@@ -2,16 +2,36 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "node/config/value.h"
+#include "proto/level.h"
 
 enum { ARENA_BYTES = 16384, NUMBER_BYTES = 8 };
+
+/* A new cluster has the first feature version until its leader has raised it,
+ * and the draft would lack the keys of all later ones. One that really stays
+ * there only costs the wait. */
+static int ask_once_settled(struct draft *d)
+{
+	enum { LOOK_NS = 50000000, LOOKS_MAX = 100 };
+
+	for (int n = 1;; n++) {
+		const int rc = overview_ask(d->c, OVERVIEW_ANYONE, &d->now);
+
+		if (rc || d->now.all->level != LEVEL_FIRST ||
+		    d->now.all->revision || n == LOOKS_MAX)
+			return rc;
+		overview_clear(&d->now);
+		nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+	}
+}
 
 int draft_open(struct draft *d, struct ctl *c)
 {
 	*d = (struct draft){.c = c};
 	arena_init(&d->arena, ARENA_BYTES);
-	int rc = overview_ask(c, OVERVIEW_ANYONE, &d->now);
+	int rc = ask_once_settled(d);
 	return rc ? rc : draft_text_read(d);
 }
 
