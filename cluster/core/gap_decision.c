@@ -204,8 +204,11 @@ void gap_decision_take_batch(struct control_turn *t,
 static const char *find_objection(const Synod__Definition__Sync *sync,
 				  const Synod__Command__Pause *in)
 {
-	if (!sync->is_two_way &&
-	    (in->merges || !is_source_of(sync, in->winner_id)))
+	if (!sync->is_two_way && in->winner_id &&
+	    !is_source_of(sync, in->winner_id))
+		return "is one-way, so only its source can win, and a target cannot; "
+		       "copy the rows that you need back to the source, and then name the source with --winner";
+	if (!sync->is_two_way && (in->merges || !in->winner_id))
 		return "is one-way, and resuming it makes the targets equal to the source, "
 		       "which may have gone back in time; "
 		       "copy the rows that you need back to the source, and then name it with --winner";

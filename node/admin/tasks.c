@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "base/shell.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
@@ -75,6 +76,23 @@ static bool add_decision(struct admin *admin, struct door_request *request,
 	return winner || !in->winner[0];
 }
 
+static void describe_decision(const Synod__Definition__Sync *sync,
+			      const Synod__Admin__PauseRequest *in, char *text,
+			      size_t cap)
+{
+	if (in->merges)
+		phrase_add(
+			text, cap,
+			"; its sides are being merged, and the conflict journal keeps the rows that are replaced");
+	else if (in->winner[0])
+		phrase_add(text, cap,
+			   "; %s wins, so the %s are being made equal to it, "
+			   "and the %s journal keeps the rows that they lose",
+			   in->winner,
+			   sync->is_two_way ? "other sides" : "targets",
+			   sync->is_two_way ? "conflict" : "repair");
+}
+
 static void admin_pause(struct admin *admin, struct door_request *request,
 			const Synod__Admin__Request *asked)
 {
@@ -83,7 +101,7 @@ static void admin_pause(struct admin *admin, struct door_request *request,
 		admin_find_sync(admin, request, in->sync);
 	const Synod__Definition__Table *table = NULL;
 	Synod__Command__Pause body;
-	char text[256];
+	char text[512];
 
 	synod__command__pause__init(&body);
 	if (!sync)
@@ -104,12 +122,15 @@ static void admin_pause(struct admin *admin, struct door_request *request,
 	body.time_us = clock_wall_us(&admin->ground->clock);
 	const char *left =
 		table || in->is_paused ? NULL : find_paused_table(admin, sync);
-	snprintf(text, sizeof(text), "%s%s%s is %s%s%s", in->sync,
+	snprintf(text, sizeof(text), "%s%s%s is %s", in->sync,
 		 table ? " table " : "", table ? in->table : "",
-		 in->is_paused ? "paused" : "no longer paused",
-		 left ? "; a table is still paused: resume it with --table "
-		      : "",
-		 left ? SHELL_Q(left) : "");
+		 in->is_paused ? "paused" : "no longer paused");
+	describe_decision(sync, in, text, sizeof text);
+	if (left)
+		phrase_add(
+			text, sizeof text,
+			"; a table is still paused: resume it with --table %s",
+			SHELL_Q(left));
 	admin_do(admin, request, &body.base, text, "synodctl sync list");
 }
 

@@ -248,7 +248,7 @@ class BusyAfterRestore(RecoveryStory):
 
     def check_merge(self):
         self.assert_waits()
-        self.resume("--merge")
+        self.assertIn("its sides are being merged", self.resume("--merge"))
         self.expect(self.NEWER)
         self.assert_replicates(self.a, self.b)
 
@@ -259,7 +259,10 @@ class BusyAfterRestore(RecoveryStory):
     def test_postgres_source(self):
         self.restore(Postgres, "from: a, to: b, recovery: ask", 100)
         self.assert_waits()
-        self.resume("--winner", "a")
+        self.assertIn("s is paused: recovery needs",
+                      self.cluster.run("sync", "compare", "s", "-o", "table").stderr)
+        self.refuse("only its source can win", "--winner", "b")
+        self.assertIn("a wins, so the targets are being made equal", self.resume("--winner", "a"))
         self.expect(ORIGINAL)
 
     def test_postgres_side(self):
@@ -315,7 +318,7 @@ class BusyAfterRestore(RecoveryStory):
     def test_a_side_that_was_only_restarted_can_win(self):
         self.lose_slot_and_restart("between: [a, b], recovery: ask", False)
         self.assert_waits()
-        self.resume("--winner", "a")
+        self.assertIn("a wins, so the other sides", self.resume("--winner", "a"))
         self.expect(ORIGINAL)
         self.assert_replicates(self.a, self.b)
 
@@ -640,6 +643,17 @@ class Generated(ReplicateStory):
         socket = self.data_directories()[0] / "admin.sock"
         self.assertIn("recovery: ask",
                       self.ctl("config", "export", "--endpoint", f"ipc://{socket}").stdout)
+
+    def test_replicate_says_that_it_waits_for_a_decision(self):
+        source, target = Sqlite(self, "source"), Sqlite(self, "target")
+        source.sql("CREATE TABLE t (id int PRIMARY KEY)")
+        process = self.start(url(source), url(target))
+        backup = Backup(self, source)
+        source.sql("INSERT INTO t VALUES (1)")
+        self.wait_equal(lambda: target.value("SELECT count(*) FROM t"), "1")
+        self.stop(process)
+        backup.restore()
+        self.start(url(source), url(target), until="Waiting for your decision on the recovery")
 
     def test_config_new_asks(self):
         a, b = Sqlite(self, "a"), Sqlite(self, "b")

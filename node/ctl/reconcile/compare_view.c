@@ -188,6 +188,15 @@ static bool note_local_tables(struct ctl *c, const Synod__Admin__SyncInfo *s)
 	return has_any;
 }
 
+/* The problem of a paused sync begins with its state. */
+static void note_problem(struct ctl *c, const Synod__Admin__SyncInfo *s)
+{
+	if (strcmp(s->state, "paused") == 0)
+		ctl_note(c, "%s is %s", s->name, s->problem);
+	else
+		ctl_note(c, "%s is %s: %s", s->name, s->state, s->problem);
+}
+
 /* Returns what may be said if no difference was found. */
 static const char *show_comparison(struct ctl *c,
 				   const Synod__Admin__CompareResponse *r)
@@ -215,7 +224,7 @@ static const char *show_comparison(struct ctl *c,
 	const Synod__Admin__SyncInfo *s =
 		all.all ? overview_sync(&all, c->args[0]) : NULL;
 	if (r->n_rows && s && s->problem[0])
-		ctl_note(c, "%s is %s: %s", s->name, s->state, s->problem);
+		note_problem(c, s);
 	const bool is_partial = note_unread_targets(c, s, r);
 	const bool has_own_tables = note_local_tables(c, s);
 	overview_clear(&all);

@@ -81,6 +81,8 @@ static int refresh(struct monitor *m)
 /* -- catching up ----------------------------------------------------------- */
 static const char *find_blocker(const Synod__Admin__SyncInfo *sync)
 {
+	if (sync->awaits_recovery)
+		return sync->problem;
 	for (size_t i = 0; i < sync->n_tasks; i++)
 		if (strcmp(sync->tasks[i]->state, "blocked") == 0)
 			return sync->tasks[i]->problem;
@@ -244,7 +246,10 @@ int replicate_catch_up(struct replicate *r)
 	while ((rc = refresh(&m)) == 0 && (rc = check_blocked(&m)) == 0) {
 		char text[TEXT_BYTES] = "";
 
-		if (!describe_load(&m, text)) {
+		if (m.sync->awaits_recovery) {
+			phrase_add(text, sizeof text,
+				   "Waiting for your decision on the recovery");
+		} else if (!describe_load(&m, text)) {
 			const char *wait = find_wait(&m);
 
 			if (follow_drop(&m, !wait[0]))
