@@ -39,6 +39,27 @@ static bool has_batch(void *arg, struct bytes position, struct bytes writers)
 	return has;
 }
 
+/* The timeline's history does not distinguish a promotion from an archive
+ * recovery without a target. But a backup is started after the last transaction
+ * that it lacks, while a standby usually ran before it. Returns 1 if the server
+ * counts as restored for that reason, which takes `recovery: ask` for all
+ * bidirectional tables: the others must keep the writes on a standby. */
+static int may_be_backup(struct capture_handle *h, const struct position *p,
+			 struct err *e)
+{
+	struct position_instance now;
+
+	if (!h->has_two_way)
+		return 0;
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (h->setup.tables[i].is_two_way &&
+		    !resync_asks(&h->setup, h->setup.tables[i].table->id))
+			return 0;
+	const int error = pg_gap_read_instance(&h->side, &now, e);
+
+	return error ? error : (int64_t)now.started_us > p->anchor.us;
+}
+
 static int leave_tail(struct capture_handle *h, struct position *p,
 		      struct capture_past *past, struct err *e)
 {
@@ -50,8 +71,13 @@ static int leave_tail(struct capture_handle *h, struct position *p,
 	if (error)
 		return error;
 	if (!p->lsn || p->system_id != now.system_id || !now.branch_lsn ||
-	    now.is_recovered || pg_gap_has_all(p, &now) ||
-	    !past->look_back(past->ctx, has_batch, &branch))
+	    now.is_recovered || pg_gap_has_all(p, &now))
+		return 0;
+	const int is_backup = may_be_backup(h, p, e);
+
+	if (is_backup < 0)
+		return is_backup;
+	if (is_backup || !past->look_back(past->ctx, has_batch, &branch))
 		return 0;
 	for (size_t i = 0; i < p->tables.n; i++)
 		past->is_again |=

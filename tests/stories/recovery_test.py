@@ -297,6 +297,17 @@ class BusyAfterRestore(RecoveryStory):
     def test_a_dump_in_the_same_database(self):
         self.reload_dump(drops_database=False)
 
+    def test_archive_recovery_without_a_target(self):
+        self.begin((Postgres, Sqlite))
+        backup = Backup(self, self.a)
+        (backup.path / "data/recovery.signal").touch()
+        with open(backup.path / "data/postgresql.auto.conf", "a") as settings:
+            settings.write("restore_command = 'false'\n")
+        self.write_newer_row()
+        backup.restore()
+        self.start_cluster()
+        self.check_merge()
+
     def lose_slot_and_restart(self, keys, is_captured_between):
         self.sides = [self.database(Postgres, "a"), self.database(Sqlite, "b")]
         self.define(keys)
