@@ -171,5 +171,34 @@ class RepairJournal(CascadeStory):
         self.cut_over(Mariadb)
 
 
+class RejectedDelete(CascadeStory):
+    """Only the target has the tables without a key, and shop 2."""
+
+    def start(self, kind):
+        self.open(kind)
+        for db in self.a, self.b:
+            create(db, "shop")
+        self.b.sql("INSERT INTO shop VALUES (1, 1)")
+        self.a.sql("INSERT INTO shop VALUES (1, 0), (2, 0);"
+                   "CREATE TABLE note (shop integer, body text,"
+                   " FOREIGN KEY (shop) REFERENCES shop (id) ON DELETE CASCADE);"
+                   "INSERT INTO note VALUES (2, 'once'), (2, 'twice'), (2, 'twice')")
+
+    def notes(self):
+        return sorted(body for body, in self.a.sql("SELECT body FROM note"))
+
+    def test_removal_journals_no_children(self):
+        self.start(Postgres)
+        self.cluster.apply(
+            f"synod: 1\nconnections: {{ a: {self.a.connection()}, b: {self.b.connection()} }}\n"
+            "syncs: { s: { from: b, to: a, tables: [shop] } }\n")
+        self.wait_equal(lambda: self.a.value("SELECT parent FROM shop WHERE id = 1"), "1")
+        load, = self.cluster.ctl("reconcile", "journal")["result"]
+        self.cluster.run("reconcile", "repair", "s", "--yes")
+        self.assertNotIn("note", self.cluster.run("reconcile", "journal", str(load["id"])).stdout)
+        self.cluster.ctl("reconcile", "undo", str(load["id"]), "--yes")
+        self.assertEqual(self.notes(), ["once", "twice", "twice"])
+
+
 if __name__ == "__main__":
     main()

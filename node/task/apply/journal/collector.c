@@ -182,7 +182,7 @@ static void check_write(struct apply *a, const struct cascade_row *found)
 		c->has_foreign_rows = true;
 	if (is_journaled)
 		(void)add_row(a, found->table, old, values);
-	if (is_journaled && old.values)
+	if (is_journaled && old.values && !change_is_removal(&write->change))
 		cascade_walk_follow(c->walk, found, values,
 				    write->table->table->n_fields);
 	/* After a cascade or a backfill, the row is still not Synod's. */

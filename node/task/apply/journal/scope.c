@@ -633,6 +633,7 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 		return true;
 	return (row->change.op == CHANGE_DELETE ||
 		row->change.op == CHANGE_TRUNCATE) &&
+	       !change_is_removal(&row->change) &&
 	       (row->kind || row->is_replay) && !row->table->is_two_way &&
 	       a->spec->connector->read.find_by &&
 	       (s->n_guarded || (s->suspected && map_count(s->suspected))) &&
