@@ -216,6 +216,7 @@ synod_module(synod_task
     history/reach.c
     history/record.c
     history/scan.c
+    journal/copies.c
     journal/layout.c
     journal/put_back.c
     background.c

@@ -199,6 +199,35 @@ class RejectedDelete(CascadeStory):
         self.cluster.ctl("reconcile", "undo", str(load["id"]), "--yes")
         self.assertEqual(self.notes(), ["once", "twice", "twice"])
 
+    def undo_rejected(self, kind):
+        self.start(kind)
+        # This table has no column by which its rows can be searched.
+        self.a.sql("ALTER TABLE shop ADD code varchar(9);"
+                   "CREATE UNIQUE INDEX code ON shop (code); UPDATE shop SET code = id;"
+                   "CREATE TABLE tag (code varchar(9),"
+                   " FOREIGN KEY (code) REFERENCES shop (code) ON DELETE CASCADE);"
+                   "INSERT INTO tag VALUES ('2'), ('2')")
+        create(self.a, "sale", "shop", "RESTRICT")
+        self.a.sql("INSERT INTO sale VALUES (1, 2)")
+        for mode in "shadow", "live":
+            self.define(f"from: b, to: a, tables: [shop], mode: {mode}")
+        wait_until(self.cluster.dead_letters, "the rejected delete")
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.a.sql("DELETE FROM note WHERE body = 'twice'; INSERT INTO note VALUES (2, 'twice')")
+        for entry in self.cluster.ctl("reconcile", "journal")["result"]:
+            self.cluster.ctl("reconcile", "undo", str(entry["id"]), "--yes")
+        self.assertEqual(self.notes(), ["once", "twice", "twice"])
+        self.assertEqual(self.a.value("SELECT count(*) FROM tag"), "2")
+
+    def test_undo_inserts_only_missing_copies_postgres(self):
+        self.undo_rejected(Postgres)
+
+    def test_undo_inserts_only_missing_copies_mariadb(self):
+        self.undo_rejected(Mariadb)
+
+    def test_undo_inserts_only_missing_copies_sqlite(self):
+        self.undo_rejected(Sqlite)
+
 
 if __name__ == "__main__":
     main()

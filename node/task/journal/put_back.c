@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/phrase.h"
 #include "connectors/common/value/canonical.h"
+#include "node/task/journal/copies.h"
 #include "node/task/journal/layout.h"
 #include "node/task/reconcile/repair/restore_source.h"
 #include "proto/keyless.h"
@@ -146,7 +147,7 @@ static int find_keyless_rows(struct writing *x, struct reader_handle *reader,
 		w->note = mem_strdup(
 			"it has changed since, and its table has no key");
 	}
-	return rc < 0 ? rc : 0;
+	return rc < 0 ? rc : copies_skip_present(p, &x->table, e);
 }
 
 /* Leaves REPAIR_PENDING as the outcome of the rows that are to be written. */

@@ -11,6 +11,7 @@
 #include "connectors/interface/spare_columns.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/apply/target/target.h"
+#include "node/task/journal/copies.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
 
@@ -308,7 +309,8 @@ static void add_unnamed(struct apply *a, const struct cascade_row *found)
 		add_row(a, found->table, old, copy_after(found, &c->scratch));
 
 	if (keyless_is(t->layout.table))
-		out->row.number = count_copy(c, found);
+		out->row.number = count_copy(c, found) |
+				  (found->edge ? COPIES_ARE_ALL : 0);
 }
 
 /* -- steps ----------------------------------------------------------------- */

@@ -292,6 +292,14 @@ uint64_t replaced_row_name(uint32_t table_id, struct bytes key, uint32_t copy)
 	       1U;
 }
 
+uint32_t replaced_row_copy(const struct repair_row *row)
+{
+	const uint64_t first = replaced_row_name(
+		row->table_id, image_decode(row->after).key, 0);
+
+	return (uint32_t)((row->name - first) / 2);
+}
+
 /* Journals one replaced row. Returns false if the journal is full. */
 static bool record_row(const struct ledger_world *w, struct repair_record *r,
 		       const Synod__Command__RepairRow *in)

@@ -36,6 +36,9 @@ struct baseline {
 uint32_t replaced_load_of(const Synod__Definition__Table *t);
 /* For repair_journal_find_row. `copy` is 0 in a table with a key. */
 uint64_t replaced_row_name(uint32_t table_id, struct bytes key, uint32_t copy);
+/* The `copy` with which a row was named. */
+struct repair_row;
+uint32_t replaced_row_copy(const struct repair_row *row);
 struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
 				  uint32_t connection_id);
 
