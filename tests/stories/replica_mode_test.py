@@ -189,6 +189,32 @@ class ReplicaMode(LimitStory, ReplicateStory):
     def assert_safe(self, **sync):
         self.assertIn("is safe here", self.plan(self.text(apply_mode="checked", **sync)))
 
+    def key_must_hold_on_the_source(self, a, b):
+        self.a, self.b, self.cluster = a, b, Cluster(self)
+        for db in a, b:
+            db.sql("CREATE TABLE p (id integer PRIMARY KEY);"
+                   "CREATE TABLE c (id integer PRIMARY KEY, x integer, y integer,"
+                   f" FOREIGN KEY (x) REFERENCES {'p' if db is a else 'p (id) ON DELETE CASCADE'})")
+        why = r"c \({}\) references .*p, and the source does not enforce".format
+        self.assert_safe(tables=["p", "c"])
+        self.assert_obstacle(why("x"), tables=["p", {"table": "c", "except": ["x"]}])
+        b.sql("ALTER TABLE c ADD own integer")
+        for column in "y", "own":
+            b.sql(f"ALTER TABLE c ADD CONSTRAINT {column}_p FOREIGN KEY ({column}) "
+                  "REFERENCES p (id) ON DELETE SET NULL")
+            self.assert_obstacle(why(column), tables=["p", "c"])
+            b.sql(f"ALTER TABLE c DROP CONSTRAINT {column}_p")
+
+    def test_key_must_hold_on_postgres(self):
+        server = Postgres(self)
+        self.key_must_hold_on_the_source(server.database("a"), server.database("b"))
+        self.a.sql("ALTER TABLE c ADD FOREIGN KEY (y) REFERENCES p NOT VALID")
+        self.b.sql("ALTER TABLE c ADD FOREIGN KEY (y) REFERENCES p")
+        self.assert_obstacle("the source does not enforce", tables=["p", "c"])
+
+    def test_key_must_hold_on_sqlite(self):
+        self.key_must_hold_on_the_source(Sqlite(self, "a"), Mariadb(self).database("b"))
+
     def test_trigger_that_still_fires_is_an_obstacle(self):
         self.start_pair()
         self.b.sql("CREATE TABLE audit (name text)")

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/constraint/replica_mode.h"
 #include "node/define/check/internal.h"
 #include "proto/flag.h"
@@ -61,6 +62,7 @@ struct mode_survey {
 	struct map *places; /* from a table's name there to its place in sync */
 	const char *obstacle;                       /* the first one, or NULL */
 	const struct connector_findings *of_source; /* NULL if it has none */
+	const struct compile_connection *source;    /* likewise */
 };
 
 /* Does the target get all rows of the table, and all deletes? */
@@ -87,6 +89,19 @@ static const Synod__Definition__Table *find_table(const struct mode_survey *s,
 	return s->sync->tables[place];
 }
 
+static void add_key_obstacle(struct mode_survey *s, const char *child,
+			     const char *text, const char *advice)
+{
+	s->obstacle = s->obstacle ? s->obstacle : text;
+	if (s->sync->is_replica_mode)
+		line_add(s->c->plan, LINE_WARNING,
+			 of_connection(s->target->definition->name),
+			 "%s, so replica mode can leave rows without a parent; "
+			 "%s, or remove `apply_mode: replica`",
+			 text, advice)
+			->table = child;
+}
+
 static void survey_key(struct mode_survey *s, const char *child,
 		       const char *parent)
 {
@@ -100,22 +115,116 @@ static void survey_key(struct mode_survey *s, const char *child,
 		if (t &&
 		    is_unfiltered(t, lookup_side(t, s->target->definition->id)))
 			continue;
-		const char *text = line_format(
-			s->c->plan, "%s references %s, and %s %s", child,
-			parent, names[i],
-			t ? "does not get all of the source's changes"
-			  : "is not in this sync");
-
-		s->obstacle = s->obstacle ? s->obstacle : text;
-		if (s->sync->is_replica_mode)
-			line_add(
-				s->c->plan, LINE_WARNING,
-				of_connection(s->target->definition->name),
-				"%s, so replica mode can leave rows without a parent; "
-				"replicate both tables in full, or remove `apply_mode: replica`",
-				text)
-				->table = child;
+		add_key_obstacle(
+			s, child,
+			line_format(
+				s->c->plan, "%s references %s, and %s %s",
+				child, parent, names[i],
+				t ? "does not get all of the source's changes"
+				  : "is not in this sync"),
+			"replicate both tables in full");
 		return;
+	}
+}
+
+/* The table of this sync that a foreign key on that connection references; or
+ * NULL. */
+static const Synod__Definition__Table *
+find_parent(const struct mode_survey *s, const struct compile_connection *k,
+	    const struct foreign_key *key)
+{
+	const struct connector_table *t =
+		key->parent_name ? foreign_keys_table(k->tables, k->n_tables,
+						      key->parent_name)
+				 : NULL;
+
+	for (size_t i = 0; t && i < s->sync->n_tables; i++) {
+		const Synod__Definition__Side *side =
+			lookup_side(s->sync->tables[i], k->definition->id);
+
+		if (side && strcmp(side->table, t->side->table) == 0)
+			return s->sync->tables[i];
+	}
+	return NULL;
+}
+
+/* Does the target's column get the values of the source's, unchanged? */
+static bool is_copied(const struct mode_survey *s,
+		      const Synod__Definition__Table *t, const char *from,
+		      const char *to)
+{
+	const struct connector_table source = {.table = t, .side = t->sides[0]};
+	const struct connector_table target = {
+		.table = t, .side = lookup_side(t, s->target->definition->id)};
+	uint32_t read = 0, written = 0;
+
+	return from && foreign_keys_field(&source, from, &read) &&
+	       foreign_keys_field(&target, to, &written) && read == written &&
+	       !lookup_is_mapped(t, read);
+}
+
+/* Do all rows that meet the source's key `own` also meet the target's? Their
+ * actions may differ, because the target gets the results of the source's. */
+static bool implies_key(const struct mode_survey *s,
+			const Synod__Definition__Table *child,
+			const struct foreign_key *own,
+			const struct foreign_key *key)
+{
+	const Synod__Definition__Table *parent = find_parent(s, s->target, key);
+
+	if (own->n != key->n || find_parent(s, s->source, own) != parent ||
+	    (own->is_violated && !key->is_violated) ||
+	    (own->is_collated && !key->is_collated))
+		return false;
+	for (size_t i = 0; i < key->n; i++) {
+		bool is_paired = false;
+
+		for (size_t j = 0; j < own->n; j++)
+			is_paired |=
+				is_copied(s, child, own->columns[j],
+					  key->columns[i]) &&
+				is_copied(s, parent, own->parent_columns[j],
+					  key->parent_columns[i]);
+		if (!is_paired)
+			return false;
+	}
+	return true;
+}
+
+/* Reports the foreign keys within the sync that nobody would enforce. */
+static void survey_own_keys(struct mode_survey *s,
+			    const Synod__Definition__Table *t)
+{
+	const Synod__Definition__Side *side =
+		lookup_side(t, s->target->definition->id);
+
+	if (!side || !s->source || s->source->is_down || s->source->stand_in)
+		return;
+	const struct connector_schema *target =
+		compile_cached_schema(s->target, side->table);
+	const struct connector_schema *source =
+		compile_cached_schema(s->source, t->sides[0]->table);
+
+	for (size_t i = 0; target && i < target->n_keys; i++) {
+		const struct foreign_key *key = &target->keys[i];
+		bool is_enforced = false;
+		struct line columns = {0};
+
+		if (!find_parent(s, s->target, key))
+			continue;
+		for (size_t j = 0; source && j < source->n_keys; j++)
+			is_enforced |= implies_key(s, t, &source->keys[j], key);
+		if (is_enforced)
+			continue;
+		for (size_t j = 0; j < key->n; j++)
+			line_put_item(&columns, "%s", key->columns[j]);
+		add_key_obstacle(
+			s, side->table,
+			line_format(
+				s->c->plan,
+				"%s (%s) references %s, and the source does not enforce that on the same replicated columns",
+				side->table, columns.text, key->parent_name),
+			"give both sides the same foreign key on columns that are copied unchanged");
 	}
 }
 
@@ -202,6 +311,8 @@ static void survey_target(struct mode_survey *s,
 				s->c->plan, "%s%s%s", f->table ? f->table : "",
 				f->table ? ": " : "", f->text);
 	}
+	for (size_t i = 0; i < s->sync->n_tables; i++)
+		survey_own_keys(s, s->sync->tables[i]);
 	map_free(s->places);
 }
 
@@ -259,7 +370,8 @@ static void check_apply_mode(struct compile *c,
 			k,
 			NULL,
 			obstacle,
-			source ? &found[source - c->connections] : NULL};
+			source ? &found[source - c->connections] : NULL,
+			source};
 
 		if (k == source || !k->connector ||
 		    !k->connector->traits.has_replica_mode ||
