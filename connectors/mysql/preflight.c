@@ -56,7 +56,9 @@ int my_preflight_check(const struct my_preflight *p, struct err *e)
 		rc = my_preflight_table(p, &p->tables[i], e);
 		if (rc < 0)
 			return rc;
-		has_keys |= rc > 0;
+		/* A table that Synod has created may get its keys after the
+		 * load. */
+		has_keys |= rc > 0 || p->tables[i].side->is_created;
 	}
 	rc = check_replica_mode(p, has_keys, e);
 	return rc ? rc : my_after_check(p, e);

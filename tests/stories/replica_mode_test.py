@@ -452,6 +452,14 @@ class ReplicaMode(LimitStory, ReplicateStory):
             self.wait_equal(lambda: rows(self.b), rows(self.a))
             self.stop(process)
 
+    def test_replicate_uses_it_between_products(self):
+        postgres, mariadb, sqlite = Postgres(self), Mariadb(self), create(Sqlite(self, "a"))
+        for a, b in ((create(postgres.database("a")), mariadb.database("b")),
+                     (sqlite, mariadb.database("c")), (sqlite, postgres.database("d"))):
+            process = self.start(url(a), url(b))
+            self.assertIn("Using replica mode", self.logs[process].read_text())
+            self.stop(process)
+
 
 if __name__ == "__main__":
     main()
