@@ -71,6 +71,7 @@ struct reader_key_check {
 	struct bytes last; /* empty at the end of the table */
 	const char *name;  /* of a foreign key that a row violates, or NULL */
 	const char *parent;
+	const char *columns, *parent_columns; /* of that key, with commas */
 };
 
 struct connector_read {

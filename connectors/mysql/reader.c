@@ -542,6 +542,16 @@ int my_reader_select(struct reader_handle *h, struct reader_selection *range,
 	return rc < 0 ? rc : 0;
 }
 
+static const char *join_columns(struct reader_handle *h,
+				const char *const *names, size_t n)
+{
+	struct sql sql = {0};
+
+	for (size_t i = 0; i < n; i++)
+		sql_add(&sql, "%s%s", i ? ", " : "", names[i]);
+	return sql_finish(&sql, &h->row_arena);
+}
+
 /* Searches the rows after check->after, up to h->key. */
 static int find_violation(struct reader_handle *h,
 			  const struct foreign_key *key,
@@ -568,6 +578,9 @@ static int find_violation(struct reader_handle *h,
 	if (r && mysql_num_rows(r) > 0) {
 		check->name = key->name;
 		check->parent = key->parent_name;
+		check->columns = join_columns(h, key->columns, key->n);
+		check->parent_columns =
+			join_columns(h, key->parent_columns, key->n);
 	}
 	mysql_free_result(r);
 	sql_free(&sql);

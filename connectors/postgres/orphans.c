@@ -14,9 +14,12 @@ static const char keys_sql[] =
 		"'%s and not exists (select from %s%I.%I p where %s offset 0)', "
 		"k.is_set, case when p.relkind <> 'p' then 'only ' end, "
 		"n.nspname, p.relname, k.is_equal), k.may_read and "
-		"has_schema_privilege(n.oid, 'usage') and not row_security_active(p.oid) "
+		"has_schema_privilege(n.oid, 'usage') and not row_security_active(p.oid), "
+		"k.columns, k.parent_columns "
 	"from pg_constraint c join pg_class p on p.oid = c.confrelid "
 	"join pg_namespace n on n.oid = p.relnamespace, lateral (select "
+		"string_agg(quote_ident(a.attname), ', ') as columns, "
+		"string_agg(quote_ident(b.attname), ', ') as parent_columns, "
 		"string_agg(format('r.%I is not null', a.attname), ' and ') as is_set, "
 		"string_agg(format('p.%I operator(%s.%s) r.%I%s', b.attname, "
 			"o.oprnamespace::regnamespace, o.oprname, a.attname, "
@@ -53,6 +56,9 @@ int pg_orphans_read_keys(const struct fetch *f, struct session *s,
 			.parent = pg_sql_path(arena, PQgetvalue(r, i, 1),
 					      PQgetvalue(r, i, 2)),
 			.condition = arena_strdup(arena, PQgetvalue(r, i, 3)),
+			.columns = arena_strdup(arena, PQgetvalue(r, i, 5)),
+			.parent_columns =
+				arena_strdup(arena, PQgetvalue(r, i, 6)),
 			.may_read = PQgetvalue(r, i, 4)[0] == 't'};
 	PQclear(r);
 	return 0;
@@ -95,6 +101,8 @@ int pg_orphans_find(const struct orphan_keys *keys, const char *where,
 
 		check->name = key->name;
 		check->parent = key->parent;
+		check->columns = key->columns;
+		check->parent_columns = key->parent_columns;
 	}
 	PQclear(r);
 	return 0;

@@ -6,7 +6,7 @@
 #include "connectors/postgres/fetch.h"
 
 struct orphan_key {
-	const char *name, *parent;
+	const char *name, *parent, *columns, *parent_columns;
 	const char *condition; /* true for a row r that violates it */
 	bool may_read; /* the role may read the columns of both tables */
 };
@@ -24,7 +24,7 @@ int pg_orphans_read_keys(const struct fetch *f, struct session *s,
 			 struct err *e);
 /* Keeps the keys to that table, or with NULL those that the role may read. */
 void pg_orphans_choose_keys(struct orphan_keys *keys, const char *only_parent);
-/* Sets check->name and parent if a row that meets `where`, a whole clause,
+/* Describes the key in *check if a row that meets `where`, a whole clause,
  * violates one of the keys. */
 int pg_orphans_find(const struct orphan_keys *keys, const char *where,
 		    struct reader_key_check *check, struct err *e);

@@ -379,7 +379,8 @@ class ReplicaMode(LimitStory, ReplicateStory):
         """Only the target has the foreign key, and the row is in the table's last part."""
         self.a.sql(f"INSERT INTO {table} VALUES {row}")
         self.wait_count(self.b, f"{table} WHERE team_id = 7", 1)
-        message = f"table public.{table}: on b, rows violate foreign key {table}_team.*team"
+        message = f"table public.{table}: on b, rows violate foreign key {table}_team, " \
+            r"because values of \(team_id\) are missing from .*team \(id\)"
         for command in ("reconcile", "run", "s"), ("sync", "compare", "s"), \
                        ("sync", "cutover", "s", "--yes"):
             self.assert_refused(self.cluster.run(*command, cwd=self.dir), message)

@@ -36,7 +36,9 @@ static struct reconcile_tables sorted_tables(const Synod__Admin__SyncInfo *sync)
 }
 
 static const char violation_advice[] =
-	"add the parents on the source, delete the rows that lack them, or drop the foreign key on the target";
+	"find the rows on the target with WHERE (COLUMNS) NOT IN (SELECT COLUMNS FROM PARENT); "
+	"correct them on the source if their values are replicated, and otherwise on the target; "
+	"or drop the foreign key on the target";
 
 int reconcile_fail_violation(struct ctl *c, const char *table, const char *text)
 {
