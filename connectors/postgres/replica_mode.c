@@ -88,7 +88,7 @@ static int check_privilege(const struct preflight *p, struct err *e)
 		       p->options->user,
 		       grant ? ""
 			     : " (before PostgreSQL 15, only a superuser may)");
-	connector_find_label(p->findings, FINDING_IF_REPLICA | FINDING_CHOICE);
+	connector_find_label(p->findings, FINDING_IF_REPLICA);
 	return 0;
 }
 

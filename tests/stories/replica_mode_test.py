@@ -461,6 +461,18 @@ class ReplicaMode(LimitStory, ReplicateStory):
             self.assertIn("Using replica mode", self.logs[process].read_text())
             self.stop(process)
 
+    def test_setup_script_grants_the_privilege(self):
+        self.start_pair()
+        plain = add_role(self.b)
+
+        def script(mode):
+            return self.cluster.run("connection", "setup", "b", "--sql", "-f", "-",
+                                    stdin=self.text(plain, apply_mode=mode)).stdout
+
+        self.assertNotIn(GRANT, script("checked"))
+        self.b.sql(script("replica"))
+        self.cluster.apply(self.text(plain))
+
 
 if __name__ == "__main__":
     main()

@@ -44,7 +44,7 @@ static bool needs_sync(const struct replicate *r)
  * to the binlog does neither. */
 static bool changes_server(const char *sql)
 {
-	return strstr(sql, "ALTER SYSTEM ") ||
+	return strstr(sql, "ALTER SYSTEM ") || strstr(sql, " ON PARAMETER ") ||
 	       (strstr(sql, "SET GLOBAL ") &&
 		!strstr(sql, "binlog_row_metadata"));
 }
