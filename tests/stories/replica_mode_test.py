@@ -461,6 +461,17 @@ class ReplicaMode(LimitStory, ReplicateStory):
             self.assertIn("Using replica mode", self.logs[process].read_text())
             self.stop(process)
 
+    def test_index_that_the_target_cannot_have_is_not_missed(self):
+        self.a, self.b = create(Postgres(self).database("a")), Mariadb(self).database("b")
+        self.a.sql("CREATE UNIQUE INDEX leads ON person (team_id) WHERE boss_id IS NULL")
+        self.cluster = Cluster(self)
+        add_team(self.a, 1)
+        self.cluster.apply(self.text(schema="mirror", apply_mode="checked"), "--create")
+        wait_until(lambda: "leads" in self.cluster.run("status").stdout, "the note")
+        self.wait_same()
+        self.cluster.ctl("sync", "compare", "s")
+        self.cluster.ctl("reconcile", "run", "s")
+
     def test_setup_script_grants_the_privilege(self):
         self.start_pair()
         plain = add_role(self.b)

@@ -14,16 +14,19 @@ static const char *find_column(struct object_span found,
 }
 
 /* An object counts unless the sync's filters or expressions rule it out. Any
- * column may stand in for a generated one that Synod cannot create. */
+ * column may stand in for a generated one that Synod cannot create. Nothing
+ * could match an index that has no translation. */
 static bool is_required(struct object_span target, const struct table_pair *t,
 			const struct schema_object *o)
 {
 	if (o->kind == OBJECT_GENERATED && !o->obstacle)
 		return true;
-	const bool is_missed = o->kind == OBJECT_GENERATED
-				       ? !schema_find_column(target, o->name)
-				       : o->kind == OBJECT_INDEX &&
-						 o->is_unique && !o->is_invalid;
+	const bool is_missed =
+		o->kind == OBJECT_GENERATED
+			? !schema_find_column(target, o->name)
+			: o->kind == OBJECT_INDEX && o->is_unique &&
+				  !o->is_invalid &&
+				  !(o->is_rewritten && o->obstacle);
 
 	return is_missed && o->origin &&
 	       !translation_why_unkept(t, o->origin->columns, NULL);

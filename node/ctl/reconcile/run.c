@@ -244,6 +244,8 @@ static int fail_table(struct run *r, const Synod__Admin__TableVerification *v)
 
 	if (is_left_out(v))
 		hint = "synodctl config export | synodctl config plan -f -";
+	else if (v->lacking[0])
+		hint = "synodctl status  # shows the schema changes in progress and those that failed";
 	else if (!is_lasting)
 		phrase_add(r->hint, sizeof r->hint,
 			   "  # the cause may be temporary; "
