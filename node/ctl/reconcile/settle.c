@@ -65,11 +65,13 @@ int repair_settle(struct repair *r, struct reconcile_scope *s)
 	} while (n && reconcile_steady_ms() - since_ms < LETTERS_PATIENCE_MS &&
 		 !stop_wait(&r->stop, LETTERS_POLL_MS));
 	if (n)
-		ctl_note(r->c,
-			 "%" PRIu64 " dead letter%s for other rows; "
-			 "see synodctl dlq list %s",
-			 n, n == 1 ? " waits" : "s wait",
-			 SHELL_Q(r->body.sync));
+		ctl_note(
+			r->c,
+			"%" PRIu64 " dead letter%s for other rows; "
+			"see synodctl dlq list %s. "
+			"A repair deletes no row that is still referenced, so if extra rows reference each other, "
+			"clear one of those references or delete the rows on that side",
+			n, n == 1 ? " waits" : "s wait", SHELL_Q(r->body.sync));
 	/* Even if none was seen: the last one may have just been replayed. */
 	return reconcile_verify(r->c, &r->stop, s, 0);
 }
