@@ -288,6 +288,17 @@ void my_apply_interrupt(struct apply_handle *h)
 }
 
 /* -- writing --------------------------------------------------------------- */
+/* An empty transaction exists only for its echo, but the binlog omits an update
+ * that changes nothing. */
+static void repeat_echo(struct apply_handle *h)
+{
+	for (int i = 0; i < 2; i++) {
+		my_apply_run_step(
+			h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
+		my_checkpoint_flip(&h->packet, &h->options, &h->owner);
+	}
+}
+
 /* Into the packet: it goes with the first rows. */
 static void begin_call(struct apply_handle *h, const struct apply_group *g)
 {
@@ -313,6 +324,8 @@ static void begin_call(struct apply_handle *h, const struct apply_group *g)
 						   .must_match = true});
 		my_checkpoint_move(&h->packet, &h->options, &h->owner, g,
 				   h->has_marks);
+		if (g->n == 0 && g->to_index == g->from_index)
+			repeat_echo(h);
 	}
 	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
 	sql_add(&h->packet, "SAVEPOINT synod_call");

@@ -376,6 +376,14 @@ void my_checkpoint_move(struct sql *sql, const struct my_options *o,
 		   t->cluster, t->task, t->epoch, g->from_index);
 }
 
+void my_checkpoint_flip(struct sql *sql, const struct my_options *o,
+			const struct fence_owner *t)
+{
+	my_sql_add(sql, "UPDATE {%s.%s} SET session = ~session" WHERE_TASK,
+		   my_options_schema(o), MY_CHECKPOINT_TABLE, t->cluster,
+		   t->task);
+}
+
 int my_checkpoint_set_mark(struct my_session *s, const struct my_options *o,
 			   const struct fence_owner *t, struct bytes mark,
 			   struct err *e)

@@ -49,6 +49,9 @@ int my_checkpoint_take(struct my_session *s, const struct my_options *o,
 void my_checkpoint_move(struct sql *sql, const struct my_options *o,
 			const struct fence_owner *t,
 			const struct apply_group *g, bool has_marks);
+/* Appends a statement that changes the row, and restores it if repeated. */
+void my_checkpoint_flip(struct sql *sql, const struct my_options *o,
+			const struct fence_owner *t);
 /* Within a transaction that has moved it. Empty: NULL. */
 int my_checkpoint_set_mark(struct my_session *s, const struct my_options *o,
 			   const struct fence_owner *t, struct bytes mark,
