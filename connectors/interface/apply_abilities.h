@@ -138,6 +138,10 @@ struct apply_local_changes {
 	 * one poll of its capture has returned. They come in log order, and may
 	 * be repeated. */
 	void (*learn)(struct apply_handle *h, struct bytes writers);
+	/* Returns true if such writers include a transaction of this session.
+	 * Its echo may look like that of an earlier session. */
+	bool (*has_own_writer)(const struct apply_handle *h,
+			       struct bytes writers);
 	/* Is called while a group is prepared. Returns 1 if a capture at this
 	 * position has reported all that was committed before the group's rows
 	 * were locked, 0 if it has not, or APPLY_CANNOT_TELL. */

@@ -324,6 +324,11 @@ void pg_apply_learn(struct apply_handle *h, struct bytes writers)
 		pg_writers_learn(&h->writers, writers);
 }
 
+bool pg_apply_has_own_writer(const struct apply_handle *h, struct bytes writers)
+{
+	return pg_writers_have_own(&h->writers, writers);
+}
+
 void pg_apply_rest(const struct apply_handle *h, struct apply_rest *r)
 {
 	enum { CALLS_MIN = 16, CALLS_MAX = 1024 };

@@ -205,6 +205,8 @@ int pg_ahead_send(struct apply_handle *h, const struct apply_group *g,
 int pg_ahead_poll(struct apply_handle *h, int wait_ms, bool *is_written,
 		  struct apply_rejects *rejects, struct err *e);
 void pg_apply_learn(struct apply_handle *h, struct bytes writers);
+bool pg_apply_has_own_writer(const struct apply_handle *h,
+			     struct bytes writers);
 void pg_apply_interrupt(struct apply_handle *h);
 void pg_apply_close(struct apply_handle *h);
 

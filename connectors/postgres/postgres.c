@@ -500,6 +500,7 @@ const struct connector connector_postgres = {
 	.apply.local_changes.has_marks = pg_apply_has_marks,
 	.apply.local_changes.list_checkpoints = pg_apply_list_checkpoints,
 	.apply.local_changes.learn = pg_apply_learn,
+	.apply.local_changes.has_own_writer = pg_apply_has_own_writer,
 	.apply.local_changes.side_effects = pg_apply_side_effects,
 	.apply.local_changes.sees_all_writers = true,
 	.apply.durability.flush = pg_apply_flush,

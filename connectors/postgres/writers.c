@@ -103,6 +103,20 @@ void pg_writers_learn(struct writers *w, struct bytes ids)
 	}
 }
 
+bool pg_writers_have_own(const struct writers *w, struct bytes ids)
+{
+	struct value_reader in = value_reader(ids);
+
+	while (in.at != in.end && !in.is_bad) {
+		uint64_t id = whole_id(w, (uint32_t)value_read_varint(&in));
+
+		for (size_t i = 0; i < w->n_own; i++)
+			if (w->own[i].id == id)
+				return true;
+	}
+	return false;
+}
+
 bool pg_writers_know(const struct writers *w, uint32_t id)
 {
 	uint64_t whole = whole_id(w, id);

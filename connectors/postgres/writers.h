@@ -42,6 +42,9 @@ void pg_writers_add_own(struct writers *w, const struct writers_own *own);
 void pg_writers_add_subtxn(struct writers *w, uint64_t parent, uint32_t id);
 /* What the capture gave: ids as the stream has them, varints. */
 void pg_writers_learn(struct writers *w, struct bytes ids);
+/* Returns true if such IDs include one of our transactions that was not learned
+ * yet. */
+bool pg_writers_have_own(const struct writers *w, struct bytes ids);
 bool pg_writers_know(const struct writers *w, uint32_t id);
 /* For PostgreSQL: the horizon; and the beginning of an array, "{1,2,". */
 void pg_writers_print(const struct writers *w, char horizon[16],

@@ -1,6 +1,7 @@
 """Writes before, during and after a lost position all count."""
 
 import json
+import time
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from soak.lab.link import Link
@@ -12,11 +13,13 @@ class StreamLink(Link):
 
     COM_BINLOG_DUMP = b"\x00\x12"  # After its sequence number.
     swallows_stream = False
+    stream_delay = 0  # Seconds before a new stream starts.
     _stream = None
 
     def intercept(self, data, source, target):
         if data[3:5] == self.COM_BINLOG_DUMP or b"START_REPLICATION" in data:
             self._stream = target
+            time.sleep(self.stream_delay)
         return b"" if self.swallows_stream and source is self._stream else data
 
 
@@ -246,6 +249,48 @@ syncs:
         notices = notices_after_gap(cluster)
         self.assertEqual(len(notices), 1)
         self.assertIn("busy on a", notices[0])
+
+    def check_late_capture(self, a):
+        """An application would increment the older value that a restarted node writes."""
+        b = Sqlite(self, "b")
+        link = StreamLink(self.sandbox, a.server.port)
+        for side in a, b:
+            side.sql("CREATE TABLE t (id int PRIMARY KEY, of_a int, of_b int)")
+        if a.options()["type"] == "postgresql":
+            a.sql("ALTER TABLE t REPLICA IDENTITY FULL")
+        b.sql("INSERT INTO t VALUES (1, 0, 0)")
+        cluster = Cluster(self)
+        cluster.apply(f"""synod: 1
+connections: {{ a: {a.connection(port=link.port)}, b: {b.connection()} }}
+syncs:
+  s: {{ between: [a, b], tables: [t] }}
+""")
+
+        def expect(row):
+            for side in a, b:
+                self.wait_equal(lambda: [" ".join(values) for values in side.sql(
+                    "SELECT of_a, of_b FROM t")], [row], side.name)
+
+        expect("0 0")
+        b.sql("UPDATE t SET of_b = of_b + 1")
+        expect("0 1")
+        a.sql("UPDATE t SET of_a = of_a + 1")
+        expect("1 1")
+        cluster.kill("n1")
+        a.sql("UPDATE t SET of_a = of_a + 1")
+        b.sql("UPDATE t SET of_b = of_b + 1")
+        link.stream_delay = 3
+        cluster.start("n1")
+        self.wait_equal(lambda: a.value("SELECT of_b FROM t"), "2", "the other side's change")
+        a.sql("UPDATE t SET of_a = of_a + 1")
+        expect("3 2")
+        self.assertNotIn("capture_not_confirmed", str(cluster.logs()))
+
+    def test_short_late_capture_of_postgresql(self):
+        self.check_late_capture(Postgres(self).database("a"))
+
+    def test_late_capture_of_mariadb(self):
+        self.check_late_capture(Mariadb(self).database("a"))
 
     def hide_skipped_counters(self, n_rows):
         """Both sides increment each row, and a gap hides that Synod has skipped it on one."""

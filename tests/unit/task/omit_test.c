@@ -87,6 +87,29 @@ static void test_row_changed_before_a_reconnect_stays(void **state)
 	ASSERT_KEYS(r, 1, 2);
 }
 
+static uint64_t read_old_state(void *ctx, const struct ledger_place *places,
+			       size_t n, bool *out)
+{
+	return 3;
+}
+
+static void test_row_that_the_saved_state_lacks_stays(void **state)
+{
+	struct rig *r = *state;
+
+	r->connector.apply.local_changes.learn = ignore_writers;
+	r->ports.overtaken = read_old_state;
+	rig_steps(r, 5);
+	r->write_code = ERR_CLOSED;
+	r->told_key = 2;
+	r->told_at = 5;
+	RIG_TXN(r, 3, 1, 2);
+	r->decided = 9;
+	rig_steps(r, 10);
+	ASSERT_KEYS(r, 1);
+	assert_omitted(r, 3, 2);
+}
+
 /* The target made another one of it, and may have lost that with its parent. */
 static void test_row_that_was_read_before_does_not_come_back(void **state)
 {
@@ -317,6 +340,7 @@ int main(void)
 		TEST(test_row_that_the_target_changed_stays),
 		TEST(test_row_that_the_log_knows_more_of_stays),
 		TEST(test_row_changed_before_a_reconnect_stays),
+		TEST(test_row_that_the_saved_state_lacks_stays),
 		TEST(test_all_is_written_before_a_row_is_refused),
 		TEST(test_row_changed_beside_a_refused_one_is_written),
 		TEST(test_row_that_the_group_deletes_is_not_expected),

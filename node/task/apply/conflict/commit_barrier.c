@@ -26,7 +26,8 @@ struct locked_rows {
 	const struct apply *a;
 	struct digest_entry *list;
 	size_t n;
-	size_t *met, n_met; /* places of those that were changed */
+	bool *is_met;       /* for each of them: it was changed */
+	size_t *met, n_met; /* their places in the group */
 };
 
 /* Returns true if the capture has not advanced since the last timeout. */
@@ -75,12 +76,20 @@ static void index_locked_rows(struct locked_rows *l, struct apply *a)
 
 	*l = (struct locked_rows){.a = a};
 	l->list = arena_alloc(&g->arena, g->n_complete * sizeof *l->list);
+	l->is_met = arena_zero(&g->arena, g->n_complete, sizeof *l->is_met);
 	l->met = arena_alloc(&g->arena, g->n_complete * sizeof *l->met);
 	for (size_t i = 0; i < g->n_complete; i++)
 		if (!g->is_excluded[i] && omit_may(a, &g->rows[i]))
 			l->list[l->n++] = (struct digest_entry){
 				apply_row_digest(&g->rows[i]), i};
 	digest_entries_sort(l->list, l->n);
+}
+
+static void meet(struct locked_rows *l, size_t at)
+{
+	if (!l->is_met[at])
+		l->met[l->n_met++] = l->list[at].row;
+	l->is_met[at] = true;
 }
 
 /* Equal digests count as equal rows. A collision only delays a row. */
@@ -90,9 +99,8 @@ static void meet_row(struct locked_rows *l, uint32_t table_id, struct bytes key)
 	size_t at = digest_entries_find(l->list, l->n, digest);
 
 	/* Omitting one change omits all changes of its row. */
-	if (at < l->n && l->list[at].digest == digest &&
-	    l->n_met < l->a->group.n_complete)
-		l->met[l->n_met++] = l->list[at].row;
+	if (at < l->n && l->list[at].digest == digest)
+		meet(l, at);
 }
 
 /* A TRUNCATE changes every row of its table. */
@@ -100,9 +108,9 @@ static void meet_all(struct locked_rows *l, uint32_t table_id)
 {
 	const struct group *g = &l->a->group;
 
-	for (size_t i = 0; i < l->n && l->n_met < g->n_complete; i++)
+	for (size_t i = 0; i < l->n; i++)
 		if (g->rows[l->list[i].row].change.table_id == table_id)
-			l->met[l->n_met++] = l->list[i].row;
+			meet(l, i);
 }
 
 static void meet_batch(void *arg, struct bytes changes)
@@ -128,19 +136,29 @@ static void meet_batch(void *arg, struct bytes changes)
 	}
 }
 
-/* Only the entries that omit_known() did not cover are read. */
-static bool has_newer(struct apply *a, uint64_t upto)
+size_t commit_barrier_list_changed(struct apply *a, uint64_t after,
+				   uint64_t upto, const size_t **rows)
 {
-	uint64_t after = a->conflict->barrier.looked;
 	struct locked_rows l;
 
 	if (after < a->group.complete_index)
 		after = a->group.complete_index;
-	if (after >= upto)
-		return false;
+	if (after >= upto || !a->ports->told)
+		return 0;
 	index_locked_rows(&l, a);
 	a->ports->told(a->ports->ctx, after, upto, meet_batch, &l);
-	return omit_rows(a, l.met, l.n_met);
+	*rows = l.met;
+	return l.n_met;
+}
+
+/* Only the entries that omit_known() did not cover are read. */
+static bool has_newer(struct apply *a, uint64_t upto)
+{
+	const size_t *rows = NULL;
+	const size_t n = commit_barrier_list_changed(
+		a, a->conflict->barrier.looked, upto, &rows);
+
+	return omit_rows(a, rows, n);
 }
 
 /* -- the wait -------------------------------------------------------------- */

@@ -37,9 +37,9 @@ void echo_expect_capture(struct apply *a);
 /* Continues the history that the opened target has at this checkpoint. */
 int echo_open(struct apply *a, uint64_t applied, struct err *e);
 /* Returns 1 while the task waits for the target's capture: before a retry of
- * conflict_retry(), or until the capture of a sync with counters has shown that
- * it runs. An increment that is overwritten before a stream has it cannot be
- * recovered. */
+ * conflict_retry(), or until the log has the changes from before this session.
+ * An application would otherwise compute its next write from the older version
+ * that has overwritten one of them. */
 int echo_await_capture(struct apply *a, struct err *e);
 /* Returns false while a bidirectional target has no replication position. */
 bool echo_can_be_captured(struct apply *a);

@@ -183,13 +183,12 @@ struct bytes echo_mark(struct apply *a)
 }
 
 /* -- the wait for the capture ---------------------------------------------- */
-static bool has_captured_counters(const struct apply *a)
+static bool has_captured_tables(const struct apply *a)
 {
 	for (size_t i = 0; i < a->tables.n; i++) {
 		const struct connector_table *t = &a->tables.list[i];
 
-		if (t->is_two_way && t->side->is_source &&
-		    counter_is_in(t->table))
+		if (t->is_two_way && t->side->is_source)
 			return true;
 	}
 	return false;
@@ -220,8 +219,9 @@ static void begin_wait(struct apply *a, unsigned n_echoes)
 
 void echo_expect_capture(struct apply *a)
 {
-	if (can_await_capture(a) && has_captured_counters(a))
-		begin_wait(a, 0);
+	/* The first echo may be that of the previous session's last write. */
+	if (can_await_capture(a) && has_captured_tables(a))
+		begin_wait(a, 2);
 }
 
 bool echo_catch_up(struct apply *a)
@@ -252,6 +252,33 @@ static bool has_latest_echo(const struct apply *a, struct bytes changes)
 	return false;
 }
 
+static bool has_backlog(const struct apply *a, struct bytes changes)
+{
+	struct change_reader r;
+	struct change_txn txn;
+
+	change_reader_init(&r, changes);
+	while (change_next_txn(&r, &txn) > 0)
+		if ((txn.kind == TXN_LOCAL || txn.kind == TXN_SEGMENT) &&
+		    txn.stamp_us < a->conflict->echo.opened_wall_us)
+			return true;
+	return false;
+}
+
+/* Echoes are only counted if the target cannot recognize this session's. */
+static bool ends_wait(struct apply *a, const Synod__Command__Batch *batch)
+{
+	const struct connector_apply *target = &a->spec->connector->apply;
+
+	if (!has_latest_echo(a, codec_bytes(batch->changes)))
+		return false;
+	if (target->local_changes.has_own_writer &&
+	    target->local_changes.has_marks(a->handle))
+		return target->local_changes.has_own_writer(
+			a->handle, codec_bytes(batch->writers));
+	return --a->conflict->echo.n_awaited == 0;
+}
+
 /* Opening the target updates the checkpoint, and that echo can precede the
  * announcement. So can the batches that a restarted node is still replaying. */
 static void check_batch(void *arg, const Synod__Command__Batch *batch)
@@ -264,12 +291,12 @@ static void check_batch(void *arg, const Synod__Command__Batch *batch)
 	    (echo->scanned_index < a->announcement.index &&
 	     batch->time_us < echo->opened_wall_us - CLOCK_SKEW_US))
 		return;
-	if (echo->n_awaited &&
-	    (!has_latest_echo(a, codec_bytes(batch->changes)) ||
-	     --echo->n_awaited))
-		return;
-	echo->deadline_us = 0;
-	echo->has_timed_out = false;
+	if (ends_wait(a, batch)) {
+		echo->deadline_us = 0;
+		echo->has_timed_out = false;
+	} else if (has_backlog(a, codec_bytes(batch->changes))) {
+		echo->deadline_us = apply_now(a) + CAPTURE_WAIT_US;
+	}
 }
 
 /* Gives the capture of an idle database something to report. */
@@ -292,9 +319,11 @@ int echo_await_capture(struct apply *a, struct err *e)
 	/* A checkpoint that has never moved has no echo. */
 	if (a->applied == 0)
 		echo->deadline_us = 0;
-	while (echo->deadline_us && echo->scanned_index < apply_decided(a))
+	while (echo->deadline_us && echo->scanned_index < apply_decided(a)) {
 		(void)a->ports->batch(a->ports->ctx, ++echo->scanned_index,
 				      check_batch, a);
+		omit_note_known(a, echo->scanned_index);
+	}
 	if (!echo->deadline_us)
 		return 0;
 	if (apply_now(a) >= echo->deadline_us) {

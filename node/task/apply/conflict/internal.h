@@ -86,12 +86,13 @@ struct apply_echo {
 	int64_t deadline_us; /* 0: it is over */
 	int64_t opened_wall_us, next_write_us;
 	uint64_t scanned_index;
-	unsigned n_awaited; /* echoes that end it; 0: any batch does */
+	unsigned n_awaited; /* batches with an echo that end it */
 	bool has_timed_out;
 };
 
 struct conflict_stage {
-	struct omit *omits; /* a cache of OMIT_ROWS by digest, or NULL */
+	struct omit *omits;   /* a cache of OMIT_ROWS by digest, or NULL */
+	uint64_t known_index; /* see omit_note_known() */
 	struct overwrite overwrite;
 	struct guard guard;
 	struct commit_barrier barrier;
@@ -111,6 +112,10 @@ void overwrite_close_readers(struct apply *a);
 
 /* Returns true if a wait has timed out, and the capture has not moved since. */
 bool commit_barrier_is_stalled(const struct apply *a);
+/* Lists the group's rows that the target changed in the entries (after, upto].
+ * Returns their number. The list lives in the group's arena. */
+size_t commit_barrier_list_changed(struct apply *a, uint64_t after,
+				   uint64_t upto, const size_t **rows);
 
 /* Forgets what was read for the current transaction, and its failures. */
 void guard_reset(struct guard *guard);
@@ -125,6 +130,10 @@ bool guard_may_cascade(const struct apply_row *row);
  * from, but has `existing`. follows_delete: an earlier row may cascade. */
 bool guard_is_unexpected(struct apply *a, const struct apply_row *row,
 			 struct bytes existing, bool follows_delete);
+
+/* Notes that the target may no longer report the local changes up to this entry
+ * as newer. The log is asked instead for every group that ends before it. */
+void omit_note_known(struct apply *a, uint64_t index);
 
 /* These are the parts of conflict_omit_known() and conflict_retry(). */
 void stale_read_exclude(struct apply *a);

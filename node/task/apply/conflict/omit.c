@@ -180,13 +180,17 @@ static bool omit_row(struct apply *a, const struct apply_row *row,
 }
 
 /* -- what the log knows ---------------------------------------------------- */
-/* A new session takes every earlier writer as known, so it does not report the
- * local changes that lie between the group and the session's announcement. */
+void omit_note_known(struct apply *a, uint64_t index)
+{
+	if (a->conflict->known_index < index)
+		a->conflict->known_index = index;
+}
+
 static bool is_behind_log(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
 	bool is_late = !a->spec->connector->apply.local_changes.learn ||
-		       a->group.complete_index < a->announcement.index ||
+		       a->group.complete_index < a->conflict->known_index ||
 		       p->now_us(p->ctx) - a->caught_up_us > OMIT_LATE_US;
 
 	return p->overtaken &&
@@ -220,9 +224,26 @@ static void find_separable_key_changes(struct apply *a)
 	}
 }
 
+/* The ledger's saved state ends at `saved`, which can be seconds old. */
+static void omit_unsaved(struct apply *a, uint64_t saved)
+{
+	const size_t *rows = NULL;
+	const size_t n = commit_barrier_list_changed(
+		a, saved, a->conflict->known_index, &rows);
+
+	for (size_t i = 0; i < n; i++)
+		if (!a->group.is_excluded[rows[i]])
+			omit_row(a, &a->group.rows[rows[i]], false);
+}
+
 void omit_known(struct apply *a)
 {
 	struct group *g = &a->group;
+
+	/* A new session takes every earlier writer as known, and the target has
+	 * learned those of the entries that were cut from the group. */
+	omit_note_known(a, a->announcement.index);
+	omit_note_known(a, g->last);
 	bool is_late = is_behind_log(a);
 	size_t n = 0;
 
@@ -263,6 +284,7 @@ void omit_known(struct apply *a)
 	for (size_t i = 0; i < n; i++)
 		if (is_newer[i] && !g->is_excluded[rows[i]])
 			omit_row(a, &g->rows[rows[i]], false);
+	omit_unsaved(a, looked);
 }
 
 bool omit_is_remembered(const struct apply *a, const struct apply_row *row)
