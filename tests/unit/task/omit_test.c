@@ -276,6 +276,23 @@ static void test_row_that_changes_all_the_time_is_written_at_last(void **state)
 	assert_omitted(r, at, 2);
 }
 
+static void test_busy_row_does_not_expose_the_others(void **state)
+{
+	struct rig *r = *state;
+
+	r->newer_key = 2;
+	for (uint64_t at = 3; r->n_keys == 0; at += 2) {
+		assert_true(at + 1 < RIG_LOG);
+		r->overtaken_key = 1000 + (int64_t)at;
+		RIG_TXN(r, at, 2, r->overtaken_key);
+		r->decided = at + 1;
+		rig_steps(r, 3);
+		r->n_writes = 0;
+	}
+	ASSERT_KEYS(r, 2);
+	assert_omitted(r, r->applied, r->overtaken_key);
+}
+
 /* -- rows that do not say who wrote them ----------------------------------- */
 static void test_group_waits_for_the_log(void **state)
 {
@@ -348,6 +365,7 @@ int main(void)
 		TEST(test_many_inserts_leave_other_rows_expected),
 		TEST(test_a_loaded_row_that_is_past_is_left_out),
 		TEST(test_row_that_changes_all_the_time_is_written_at_last),
+		TEST(test_busy_row_does_not_expose_the_others),
 		TEST(test_group_waits_for_the_log),
 		TEST(test_row_that_the_log_tells_meanwhile_stays),
 		TEST(test_capture_that_stands_still_is_waited_for_once),

@@ -143,8 +143,8 @@ bool guard_retry(struct apply *a, const struct apply_rejects *rejects);
 bool omit_retry(struct apply *a, const struct apply_rejects *rejects);
 bool omit_retry_adapter(struct apply *a, struct apply_rejects *rejects);
 
-/* Omits these rows of the group or, if that is impossible, no rows at all.
- * Returns true if n is not 0. */
+/* Omits these rows of the group. If one of them cannot be omitted, the next
+ * attempt overwrites whatever remains. Returns true if n is not 0. */
 bool omit_rows(struct apply *a, const size_t *rows, size_t n);
 /* These return true if any row of the group, or this row, may be omitted. */
 bool omit_is_on(const struct apply *a);

@@ -346,12 +346,11 @@ bool omit_rows(struct apply *a, const size_t *rows, size_t n)
 
 	if (n == 0)
 		return false;
-	bool is_omitted = g->n_newer++ < OMIT_NEWER;
-	for (size_t i = 0; is_omitted && i < n; i++)
-		is_omitted = g->is_excluded[rows[i]] ||
-			     omit_row(a, &g->rows[rows[i]], true);
-	if (!is_omitted)
-		omit_nothing(g);
+	bool is_last = g->n_newer++ >= OMIT_NEWER;
+	for (size_t i = 0; i < n; i++)
+		is_last |= !g->is_excluded[rows[i]] &&
+			   !omit_row(a, &g->rows[rows[i]], true);
+	g->writes_over |= is_last;
 	return true;
 }
 
