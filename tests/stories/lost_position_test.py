@@ -14,13 +14,13 @@ class StreamLink(Link):
     COM_BINLOG_DUMP = b"\x00\x12"  # After its sequence number.
     swallows_stream = False
     stream_delay = 0  # Seconds before a new stream starts.
-    _stream = None
+    _streams = ()  # An old one can outlive the start of the next.
 
     def intercept(self, data, source, target):
         if data[3:5] == self.COM_BINLOG_DUMP or b"START_REPLICATION" in data:
-            self._stream = target
+            self._streams += (target,)
             time.sleep(self.stream_delay)
-        return b"" if self.swallows_stream and source is self._stream else data
+        return b"" if self.swallows_stream and source in self._streams else data
 
 
 def purge_binlog(side):
