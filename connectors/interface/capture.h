@@ -218,13 +218,13 @@ struct connector_capture {
 	 * or there is read.find_locked. */
 	int (*is_visible)(struct capture_handle *h, struct err *e);
 	/* -- healing; all of these but leave_tail, or NULL -- */
-	/* Behind ERR_GAP of start or poll. Appends to out where to go on: now,
-	 * and each table of the old position that was followed heals (one that
-	 * was being loaded is loaded anew). *is_rewound: the source is another
-	 * one than it was, or an older state of it. 1: that cannot be ruled
-	 * out, and the tables of syncs with `recovery: ask` are marked as if it
-	 * were. Only start with out changes the source. NULL: it cannot heal.
-	 */
+	/* Is called after start or poll has returned ERR_GAP. Appends to `out`
+	 * the source's current position, in which each replicated table is
+	 * marked for resynchronization, and an unfinished load starts again.
+	 * Sets *is_rewound if the source was restored or replaced. Returns 1 if
+	 * that cannot be ruled out, and then marks the tables of syncs with
+	 * `recovery: ask` as restored. The source is not changed until start is
+	 * called with `out`. It is NULL if the source cannot resynchronize. */
 	int (*leave_gap)(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_rewound,
 			 struct err *e);
