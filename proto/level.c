@@ -18,7 +18,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 47, 57, 58}},
+	{COMMAND(command), {19, 20, 36, 47, 57, 59}},
 	{COMMAND(append), {1, 1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4, 4}},
@@ -81,7 +81,10 @@ static const struct highest table[] = {
 	{COMMAND(repair__layout), {-1, -1, -1, -1, 2}},
 	{COMMAND(repair__baseline), {-1, -1, -1, -1, 3}},
 	{COMMAND(repair_row), {-1, -1, -1, 9, 10}},
-	{COMMAND(barrier), {-1, -1, -1, 5, 5}},
+	{COMMAND(barrier), {-1, -1, -1, 5, 5, 6}},
+	{COMMAND(continuity), {-1, -1, -1, -1, -1, 6}},
+	{COMMAND(continuity__count), {-1, -1, -1, -1, -1, 4}},
+	{COMMAND(continuity__comparison), {-1, -1, -1, -1, -1, 3}},
 	{COMMAND(circuit), {-1, -1, -1, 10, 10}},
 	{COMMAND(alert), {-1, -1, -1, 6, 6}},
 	{COMMAND(notified), {-1, -1, -1, 5, 5}},

@@ -167,6 +167,8 @@ enum {
 	LEVEL_SPLITS = 6,
 	/* A skipped target resynchronizes only the tables that have changed. */
 	LEVEL_ACTIVITY = 6,
+	/* A cutover compares only the rows that have changed. */
+	LEVEL_CONTINUITY = 6,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

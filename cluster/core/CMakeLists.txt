@@ -142,6 +142,7 @@ synod_module(synod_core
     ledger/row_filter/register.c
     ledger/row_filter/rival.c
     ledger/resync/verify/barrier.c
+    ledger/resync/verify/continuity.c
     ledger/resync/verify/record.c
     ledger/resync/verify/verification.c
     ledger/resync/repair/journal.c

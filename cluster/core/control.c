@@ -152,6 +152,9 @@ static bool take_delivery(struct control_turn *t,
 	case SYNOD__COMMAND__COMMAND__BODY_RECOVERY:
 		gap_decision_take(t, in->recovery);
 		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_CONTINUITY:
+		control_take_continuity(t, in->continuity);
+		return true;
 	default:
 		return false;
 	}

@@ -104,6 +104,8 @@ void control_take_verified(struct control_turn *t,
 			   const Synod__Command__Verified *in);
 void control_take_barrier(struct control_turn *t,
 			  const Synod__Command__Barrier *in);
+void control_take_continuity(struct control_turn *t,
+			     const Synod__Command__Continuity *in);
 void control_take_repair(struct control_turn *t,
 			 const Synod__Command__Repair *in);
 void control_take_circuit(struct control_turn *t,

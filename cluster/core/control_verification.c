@@ -72,14 +72,28 @@ void control_take_verified(struct control_turn *t,
 		say_news(t, &news, in->time_us);
 }
 
+static void refuse_former_owner(struct control_turn *t)
+{
+	control_refuse(
+		t, ERR_CHANGED,
+		"the request came from a former owner of the task and was ignored, "
+		"which is normal after a failover");
+}
+
 void control_take_barrier(struct control_turn *t,
 			  const Synod__Command__Barrier *in)
 {
 	const struct ledger_world world = control_world(t);
 
 	if (!ledger_barrier_take(&world, in))
-		control_refuse(
-			t, ERR_CHANGED,
-			"the request came from a former owner of the task and was ignored, "
-			"which is normal after a failover");
+		refuse_former_owner(t);
+}
+
+void control_take_continuity(struct control_turn *t,
+			     const Synod__Command__Continuity *in)
+{
+	const struct ledger_world world = control_world(t);
+
+	if (!continuity_take(&world, in))
+		refuse_former_owner(t);
 }

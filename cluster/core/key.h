@@ -103,6 +103,7 @@ enum key_letter {
 	KEY_VERIFICATION = '3', /* of a table */
 	KEY_VERIFIED_ROW = '4', /* that differs */
 	KEY_BARRIER = '5',
+	KEY_CONTINUITY = '\'',
 	KEY_REPAIR = '6',
 	KEY_REPAIR_ROW = '7',
 	KEY_REPAIR_TABLE = '8',

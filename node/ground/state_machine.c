@@ -141,10 +141,13 @@ static uint32_t readers_of(const struct command_view *v, struct bytes outcome)
 		return DECIDED_FOR_ALL;
 	if (v->kind == COMMAND_BATCH)
 		return task_connection(v->batch.task_id);
-	/* An event can be the request for a batch. */
-	return v->kind == COMMAND_OTHER &&
+	if (v->kind != COMMAND_OTHER)
+		return DECIDED_FOR_NONE;
+	/* An event can be the request for a batch, and a barrier for a report.
+	 */
+	return v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_EVENT ||
 			       v->tree->body_case ==
-				       SYNOD__COMMAND__COMMAND__BODY_EVENT
+				       SYNOD__COMMAND__COMMAND__BODY_BARRIER
 		       ? DECIDED_FOR_ALL
 		       : DECIDED_FOR_NONE;
 }

@@ -24,6 +24,8 @@ void verification_follow(const struct ledger_world *w,
 			 const struct catalog *before);
 /* Deletes the barriers of removed tasks and syncs. */
 void ledger_barrier_follow(const struct ledger_world *w);
+/* Deletes the records of removed tables and tasks. */
+void continuity_follow(const struct ledger_world *w);
 /* Ends the repairs of removed tables, and drops removed syncs and connections
  * from the journal. */
 void repair_follow(const struct ledger_world *w, const struct catalog *before);

@@ -18,6 +18,7 @@ void resync_follow_catalog(const struct ledger_world *w,
 	verification_follow(w, before);
 	ledger_backfill_follow(w, before);
 	ledger_barrier_follow(w);
+	continuity_follow(w);
 	repair_follow(w, before);
 	/* An inventory is stored before the revision that names it, and must
 	 * survive a reload of the catalog in between. */

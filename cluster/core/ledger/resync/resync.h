@@ -41,6 +41,7 @@
 #include "cluster/core/ledger/resync/repair/watch.h"
 #include "cluster/core/ledger/resync/takeover/takeover.h"
 #include "cluster/core/ledger/resync/verify/barrier.h"
+#include "cluster/core/ledger/resync/verify/continuity.h"
 #include "cluster/core/ledger/resync/verify/verification.h"
 
 /* Schedules the work that a new catalog requires, and forgets the work of

@@ -8,6 +8,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
+#include "cluster/core/ledger/resync/verify/continuity.h"
 #include "cluster/core/ledger/resync/verify/record.h"
 #include "cluster/core/write_gate.h"
 #include "proto/codec.h"
@@ -173,6 +174,7 @@ static void copy_text(char *out, size_t cap, const char *text)
 static void outdate(const struct ledger_world *w, struct record *r)
 {
 	record_drop_run(r);
+	continuity_break(w, r->table_id, CONTINUITY_OUTDATED);
 	r->table.stale_index = w->index;
 	r->table.suspected_us = 0;
 	r->table.n_suspicions = 0;
