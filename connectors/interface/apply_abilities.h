@@ -93,10 +93,19 @@ struct apply_sight {
 	bool has_expiry;
 };
 
+/* A count of the writes to a table, in any unit. It may include the writes to
+ * other tables. */
+struct apply_writes {
+	/* Counts are comparable only if this is equal. 0: there is no count. */
+	uint64_t stamp;
+	uint64_t n_all; /* by any client */
+	uint64_t n_own; /* of these, through this handle; never too many */
+};
+
 /* Lets the task notice that a one-way target was restored, emptied or edited.
  * A table is given by its place in apply_setup.tables. ERR_SCHEMA means that it
  * is missing or altered, and ERR_BUSY that it is locked. The handle stays
- * usable after both. The last two functions are optional. */
+ * usable after both. The last three functions are optional. */
 struct apply_monitor {
 	/* Reads the checkpoint, which is 0 if there is none. */
 	int (*checkpoint)(struct apply_handle *h, uint64_t *out, struct err *e);
@@ -109,6 +118,10 @@ struct apply_monitor {
 	/* Counts the rows, up to LIMIT_COUNT_ROWS. */
 	int (*count)(struct apply_handle *h, size_t table, uint64_t *n,
 		     struct err *e);
+	/* Fills one zeroed element for each table. Returns 1 if the system may
+	 * take a few more seconds to count another client's writes. */
+	int (*count_writes)(struct apply_handle *h, struct apply_writes *out,
+			    struct err *e);
 };
 
 /* A result of apply_local_changes.is_captured. */

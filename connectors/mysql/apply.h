@@ -345,6 +345,8 @@ int my_apply_find(struct apply_handle *h, const struct apply_row *row,
 		  uint64_t *digest, struct err *e);
 int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		   struct err *e);
+int my_apply_count_writes(struct apply_handle *h, struct apply_writes *out,
+			  struct err *e);
 int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e);
 int my_apply_statement(struct apply_handle *h, const char *sql, struct err *e);

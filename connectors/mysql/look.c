@@ -171,6 +171,44 @@ int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	return 0;
 }
 
+/* Sums the statements that can change rows, of the server or of the session. */
+static int count_statements(struct apply_handle *h, const char *scope,
+			    uint64_t *out, struct err *e)
+{
+	struct sql sql = {0};
+	MYSQL_RES *r = NULL;
+
+	sql_add(&sql,
+		"SHOW %s STATUS WHERE Variable_name IN ('Com_insert', 'Com_insert_select', "
+		"'Com_replace', 'Com_replace_select', 'Com_load', 'Com_update', 'Com_update_multi', "
+		"'Com_delete', 'Com_delete_multi', 'Com_truncate', 'Com_binlog', "
+		"'Com_alter_table', 'Com_rename_table', 'Com_drop_table')",
+		scope);
+	const int error = my_session_query(&h->session, sql.text, &r, e);
+
+	sql_free(&sql);
+	if (error)
+		return error;
+	for (MYSQL_ROW row; (row = mysql_fetch_row(r));)
+		*out += row[1] ? strtoull(row[1], NULL, 10) : 0;
+	mysql_free_result(r);
+	return 0;
+}
+
+/* Only the performance schema counts by table, and it is often off. */
+int my_apply_count_writes(struct apply_handle *h, struct apply_writes *out,
+			  struct err *e)
+{
+	struct apply_writes server = {.stamp = 1};
+	int error = count_statements(h, "GLOBAL", &server.n_all, e);
+
+	if (!error)
+		error = count_statements(h, "SESSION", &server.n_own, e);
+	for (size_t i = 0; !error && i < h->setup.n_tables; i++)
+		out[i] = server;
+	return error;
+}
+
 int my_apply_statement(struct apply_handle *h, const char *sql, struct err *e)
 {
 	h->session.silent_ms = CONNECTOR_LONG_CALL_MS;

@@ -466,6 +466,7 @@ static int mysql_read_schema(const struct connector_target *t,
 		.apply.monitor.look = my_apply_look,                           \
 		.apply.monitor.find = my_apply_find,                           \
 		.apply.monitor.count = my_apply_count,                         \
+		.apply.monitor.count_writes = my_apply_count_writes,           \
 		.apply.sql.run = my_apply_statement,                           \
 		.apply.sql.check_key_ranges = my_apply_numbers,                \
 		.apply.commit = my_apply_commit,                               \

@@ -14,5 +14,5 @@ synod_module(synod_postgres
           replica_mode.c orphans.c
           apply_speculate.c apply_guard.c
           keyless.c capture_keyless.c preflight_publication.c writable.c
-          apply_composite.c code.c inventory.c objects.c preflight_created.c preflight_ddl.c preflight_ranges.c catalog_cache.c session_pool.c look.c after.c attnum.c capture_catalog.c capture_relation.c
+          apply_composite.c apply_count.c code.c inventory.c objects.c preflight_created.c preflight_ddl.c preflight_ranges.c catalog_cache.c session_pool.c look.c after.c attnum.c capture_catalog.c capture_relation.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::PQ)

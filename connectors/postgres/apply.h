@@ -110,6 +110,7 @@ struct apply_target {
 	uint64_t storage, column_writers;
 	bool has_binary;           /* COPY may bring its values so (binary.h) */
 	struct apply_rest no_copy; /* COPY into it was refused */
+	uint64_t n_own_writes;     /* apply_count.h */
 	uint64_t screened_until;   /* the call: apply_screen.c */
 	/* A row whose writer the log does not have stops the statement. */
 	bool tells_writers;

@@ -6,6 +6,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "connectors/postgres/apply_count.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/checkpoint.h"
 
@@ -238,8 +239,10 @@ static int take_result(struct writing *w, const struct sent *s, struct err *e)
 	if (error)
 		return error;
 	ExecStatusType status = PQresultStatus(r);
-	if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK)
+	if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) {
 		take_reads(w, s, r);
+		pg_count_result(w->h, s, r);
+	}
 	if (status == PGRES_TUPLES_OK && s->is_check)
 		take_check(w, s->row, r);
 	if (status == PGRES_TUPLES_OK && s->step == STEP_CHECKPOINT)
@@ -358,7 +361,10 @@ static int copy_set(struct writing *w, const struct apply_set *s, struct err *e)
 		pg_apply_rest(w->h, &s->target->no_copy);
 	else
 		s->target->no_copy.wait = 0;
-	w->h->n_copied += w->code || unsent ? 0 : s->n;
+	const size_t n_copied = w->code || unsent ? 0 : s->n;
+
+	w->h->n_copied += n_copied;
+	s->target->n_own_writes += n_copied;
 	error = begin_pipeline(w, e);
 	if (!error && !unsent && !w->code && s->target->has_binary)
 		error = send_types(w, s, e);

@@ -432,7 +432,9 @@ static int write_span(struct apply_handle *h, const struct apply_span *s,
 	if (h->spans->n_busy && !is_assigned(h->spans->queue[0], s))
 		cancel_workers(h->spans);
 	rc = write_by_worker(h, s, t, n_rows, e);
-	return rc ? rc : write_alone(h, s, t, n_rows, e);
+	rc = rc ? rc : write_alone(h, s, t, n_rows, e);
+	t->n_own_writes += rc > 0 ? *n_rows : 0;
+	return rc;
 }
 
 int pg_apply_span(struct apply_handle *h, const struct apply_span *s,

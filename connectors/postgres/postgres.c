@@ -6,6 +6,7 @@
 #include "connectors/common/constraint/check_constraint.h"
 #include "connectors/common/fence/ddl_fence.h"
 #include "connectors/postgres/alter.h"
+#include "connectors/postgres/apply_count.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_speculate.h"
 #include "connectors/postgres/capture.h"
@@ -496,6 +497,7 @@ const struct connector connector_postgres = {
 	.apply.monitor.look = pg_apply_look,
 	.apply.monitor.find = pg_apply_find,
 	.apply.monitor.count = pg_apply_count,
+	.apply.monitor.count_writes = pg_count_writes,
 	.apply.sql.run = pg_apply_statement,
 	.apply.local_changes.has_marks = pg_apply_has_marks,
 	.apply.local_changes.list_checkpoints = pg_apply_list_checkpoints,

@@ -66,6 +66,7 @@ struct apply_handle {
 	struct applied *tables;
 	size_t n_tables;
 	struct key_cache key_cache;
+	uint64_t count_stamp; /* for apply.monitor.count_writes */
 	/* For apply_plan.c, as of this schema_version; NULL: not read yet. */
 	const struct model *model;
 	struct arena model_arena;
@@ -210,6 +211,8 @@ int sqlite_apply_find(struct apply_handle *h, const struct apply_row *row,
 		      uint64_t *digest, struct err *e);
 int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		       struct err *e);
+int sqlite_apply_count_writes(struct apply_handle *h, struct apply_writes *out,
+			      struct err *e);
 int sqlite_apply_look(struct apply_handle *h, size_t table,
 		      struct apply_sight *out, struct err *e);
 int sqlite_apply_run(struct apply_handle *h, const char *sql, struct err *e);

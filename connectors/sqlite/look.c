@@ -65,6 +65,25 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 	return rc;
 }
 
+/* The version changes when another connection commits. It means nothing to the
+ * next connection, so the stamp is different for each handle. */
+int sqlite_apply_count_writes(struct apply_handle *h, struct apply_writes *out,
+			      struct err *e)
+{
+	struct sql sql = {0};
+	struct answer answer;
+
+	sql_add(&sql, "PRAGMA data_version");
+	const int rc = ask_in_turn(h, &sql, &answer, e);
+
+	if (!h->count_stamp)
+		h->count_stamp = (uint64_t)connector_wall_us();
+	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
+		out[i] =
+			(struct apply_writes){h->count_stamp, answer.number, 0};
+	return rc;
+}
+
 static void put_outer_key(struct sql *s, const struct applied *t,
 			  const char *order)
 {

@@ -312,6 +312,7 @@ const struct connector connector_sqlite = {
 	.apply.monitor.look = sqlite_apply_look,
 	.apply.monitor.find = sqlite_apply_find,
 	.apply.monitor.count = sqlite_apply_count,
+	.apply.monitor.count_writes = sqlite_apply_count_writes,
 	.apply.sql.run = sqlite_apply_run,
 	.apply.local_changes.has_marks = sqlite_newer_has_marks,
 	.apply.local_changes.learn = sqlite_newer_learn,

@@ -150,6 +150,21 @@ static bool is_batch_request(const struct runner_task *t,
 	return sync && strcmp(sync->name, v->tree->event->sync) == 0;
 }
 
+static void note_barrier(struct runner_task *t, const struct command_view *v,
+			 uint64_t index)
+{
+	if (v->kind != COMMAND_OTHER ||
+	    v->tree->body_case != SYNOD__COMMAND__COMMAND__BODY_BARRIER)
+		return;
+	const Synod__Command__Barrier *b = v->tree->barrier;
+
+	if (b->counted_sync_id == task_sync(t->id) && index > t->count_request)
+		t->count_request = index;
+	if (b->is_passed && index > t->barrier_index &&
+	    is_of_our_sync(t, task_connection(b->task_id)))
+		t->barrier_index = index;
+}
+
 static void retain_erasure(struct runner_window *w, struct runner_entry *entry,
 			   const struct command_view *v)
 {
@@ -178,6 +193,7 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 		v.tree->body_case == SYNOD__COMMAND__COMMAND__BODY_LETTERS;
 	entry.is_automatic = entry.is_replay && !v.tree->letters->author[0];
 	entry.is_batch_request = is_batch_request(t, &v);
+	note_barrier(t, &v, from->index);
 	entry.time_us = entry.is_batch    ? v.batch.time_us
 			: entry.is_replay ? v.tree->letters->time_us
 					  : 0;

@@ -664,6 +664,11 @@ static int64_t port_clock_ahead_us(void *ctx)
 	return atomic_load(&t->run->figures.clock_ahead_us);
 }
 
+static uint64_t port_count_request(void *ctx)
+{
+	return ((const struct runner_task *)ctx)->count_request;
+}
+
 static bool port_has_lease(void *ctx)
 {
 	const struct runner_task *t = ctx;
@@ -700,6 +705,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.overtaken = port_overtaken,
 		.told = runner_told,
 		.batch = runner_batch,
+		.count_request = port_count_request,
 		.has_lease = port_has_lease,
 		.breaker = port_breaker,
 		.tasks = port_tasks,

@@ -320,8 +320,10 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 	t->upto = upto;
 	pthread_mutex_unlock(&t->lock);
 	const uint64_t awaited = atomic_load(&t->awaited_index);
-	bool is_awaited = apply_awaited(t->apply) > t->told_upto ||
-			  (t->told_upto < awaited && awaited <= upto);
+	bool is_awaited =
+		apply_awaited(t->apply) > t->told_upto ||
+		(t->told_upto < awaited && awaited <= upto) ||
+		(t->told_upto < t->barrier_index && t->barrier_index <= upto);
 	if (now_us < t->checkpoint_us + interval_us && !is_awaited)
 		return;
 	t->checkpoint_us = now_us;

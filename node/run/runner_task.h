@@ -100,9 +100,11 @@ struct runner_task {
 	int64_t compared_stamp_us, compared_us;
 	uint64_t told_applied, told_upto;
 	connection_set
-		sources;     /* whose batches it reads; 0: not computed yet */
-	uint64_t bulk_index; /* the last large batch that it has read */
-	uint64_t n_rows;     /* since the last checkpoint */
+		sources; /* whose batches it reads; 0: not computed yet */
+	uint64_t barrier_index; /* the last one that a source has passed */
+	uint64_t count_request; /* see task_ports */
+	uint64_t bulk_index;    /* the last large batch that it has read */
+	uint64_t n_rows;        /* since the last checkpoint */
 	uint64_t lags[RUNNER_LAGS];
 	size_t n_lags;
 	uint64_t last_decided; /* when it last began to wait */

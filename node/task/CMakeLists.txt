@@ -40,6 +40,7 @@ synod_module(synod_task
     apply/check/sample.c
     apply/check/key_ranges.c
     apply/check/suspicion.c
+    apply/check/write_count.c
     apply/conflict/commit_barrier.c
     apply/conflict/conflict.c
     apply/conflict/echo.c

@@ -260,6 +260,9 @@ struct task_ports {
 	/* Does the capture of the task's own connection run without a problem?
 	 * NULL: nobody can tell. */
 	bool (*is_captured)(void *ctx);
+	/* The last entry that next_entry has passed and that asks this task to
+	 * count its target's writes, or 0. NULL: none ever does. */
+	uint64_t (*count_request)(void *ctx);
 	/* Has the node heard a quorum so lately that nobody else has the task?
 	 * NULL: nobody can tell. */
 	bool (*has_lease)(void *ctx);

@@ -114,6 +114,8 @@ static struct apply_turn phase_check(struct apply *a)
 	if (rc == 0)
 		rc = monitor_step(a, &e);
 	if (rc == 0)
+		rc = write_count_step(a, &e);
+	if (rc == 0)
 		rc = recorder_step(a, &wait_us, &e);
 	if (rc)
 		return end_step(rc < 0 ? apply_fail(a, &e) : wait_us);
@@ -184,8 +186,8 @@ static struct apply_turn wait_for_rows(struct apply *a, bool has_more,
 	if (!has_more && mode_is_drained(a))
 		return end_step(mode_leave_period(a));
 	const int64_t delay_us = gather_delay_us(a);
-	const int64_t wait_us =
-		heartbeat_wait_us(a, (int64_t)TASK_IDLE_MS * 1000);
+	const int64_t wait_us = write_count_wait_us(
+		a, heartbeat_wait_us(a, (int64_t)TASK_IDLE_MS * 1000));
 	struct err e = {0};
 
 	if (delay_us || is_caught_up(a))

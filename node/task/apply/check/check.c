@@ -18,6 +18,7 @@ bool check_stage_open(struct apply *a, uint64_t applied)
 
 	restored_open(a, applied);
 	sequences_reset(a);
+	write_count_open(a);
 	return skips;
 }
 
@@ -25,5 +26,6 @@ void check_stage_free(struct apply *a)
 {
 	monitor_hand_over(a);
 	monitor_free(&a->check->monitor);
+	write_count_free(&a->check->write_count);
 	free(a->check);
 }

@@ -60,6 +60,12 @@ void monitor_sending(struct apply *a, const struct apply_group *g);
 void monitor_written(struct apply *a, size_t n_rows);
 void monitor_rolled_back(struct apply *a, const struct apply_group *g);
 
+/* -- write_count.c --------------------------------------------------------- */
+/* Counts the target's writes if that is due. Errors are the target's. */
+int write_count_step(struct apply *a, struct err *e);
+/* Shortens a wait to the time at which the next step is due. */
+int64_t write_count_wait_us(const struct apply *a, int64_t wait_us);
+
 /* -- key_ranges.c ---------------------------------------------------------- */
 /* Checks the sequences between two groups. Errors are the target's. */
 int sequences_step(struct apply *a, struct err *e);

@@ -98,15 +98,35 @@ struct sequence_check {
 	char table[ERR_TABLE_MAX]; /* the first of them */
 };
 
+struct table_write_count {
+	Synod__Command__Continuity__Count report; /* of the last count */
+	bool is_new;        /* the ledger had another one */
+	uint64_t n_foreign; /* the writes that are not of this session */
+};
+
+struct write_count {
+	bool is_on;
+	struct table_write_count *tables; /* one for each table of the task */
+	size_t n;
+	uint64_t counted_index; /* 0: this session has not counted yet */
+	uint64_t count_id;      /* of a report that the ledger lacks; or 0 */
+	int64_t begun_us;       /* the first attempt at this count; or 0 */
+	int64_t due_us, resend_us;
+};
+
 struct check_stage {
 	struct restored restored;
 	struct monitor monitor;
 	struct sequence_check sequences;
+	struct write_count write_count;
 };
 
 /* These are the parts of check_stage_open(). */
 bool monitor_open(struct apply *a, uint64_t applied);
 void restored_open(struct apply *a, uint64_t applied);
+void write_count_open(struct apply *a);
+void write_count_free(struct write_count *x);
+bool monitor_is_session_error(int code);
 /* Returns ERR_CLOSED if the database was replaced or restored, or an error of
  * the session. */
 int monitor_check_checkpoint(struct apply *a, struct err *e);

@@ -549,7 +549,7 @@ static void judge_observation(struct inspection *l, size_t at,
 	t->is_written = t->is_emptied = false;
 }
 
-static bool is_of_session(int code)
+bool monitor_is_session_error(int code)
 {
 	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_CLOSED;
 }
@@ -572,7 +572,7 @@ static int inspect_table(struct inspection *l, size_t at, struct err *e)
 	if (rc == 0 && !l->is_first)
 		rc = clearing_step(a, at, &t->is_cleared, &t->must_clear_again,
 				   &why);
-	if (is_of_session(rc))
+	if (monitor_is_session_error(rc))
 		return err_set(e, rc, "%s", why.text);
 	if (rc == 0 || rc == ERR_BUSY || p->code)
 		return 0;
@@ -592,7 +592,7 @@ int monitor_check_checkpoint(struct apply *a, struct err *e)
 	int rc = a->spec->connector->apply.monitor.checkpoint(a->handle,
 							      &applied, &why);
 
-	if (is_of_session(rc))
+	if (monitor_is_session_error(rc))
 		return err_set(e, rc, "%s", why.text);
 	if (rc == ERR_SCHEMA || (rc == 0 && applied < a->applied))
 		return err_set(e, ERR_CLOSED,

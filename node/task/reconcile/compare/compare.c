@@ -136,6 +136,7 @@ struct compare *compare_new(const struct compare_spec *spec)
 		read_cursor(c, spec->cursor);
 	c->phase = spec->still_us || spec->is_settled ? COMPARE_SEARCH
 						      : COMPARE_SETTLE;
+	c->is_searched |= spec->skips_rows;
 	compare_range_init(c);
 	if (c->phase == COMPARE_SETTLE)
 		compare_take_watermark(c);

@@ -212,8 +212,10 @@ static int look_last(struct compare *c, bool has_arrived, struct err *e)
 static int end_round(struct compare *c, bool has_arrived)
 {
 	const bool is_report = c->spec.still_us > 0;
-	const bool is_last = ++c->round >= (is_report ? COMPARE_STILL_ROUNDS
-						      : COMPARE_ROUNDS);
+	const unsigned n_rounds =
+		is_report ? COMPARE_STILL_ROUNDS : COMPARE_ROUNDS;
+	const bool is_last =
+		++c->round >= (c->spec.n_rounds ? c->spec.n_rounds : n_rounds);
 	bool has_undecided = false;
 
 	for (size_t i = 0; i < c->batch.n; i++) {

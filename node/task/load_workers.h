@@ -1,0 +1,13 @@
+/* How many sessions of one database do a sync's bulk work at the same time. */
+#ifndef NODE_TASK_LOAD_WORKERS_H
+#define NODE_TASK_LOAD_WORKERS_H
+
+#include "base/cpus.h"
+#include "proto/definition.pb-c.h"
+
+static inline size_t load_workers_of(const Synod__Definition__Sync *sync)
+{
+	return 2;
+}
+
+#endif
