@@ -47,6 +47,11 @@ bool catchup_is_done(struct catchup *c)
 	return c->passed == c->wanted;
 }
 
+uint64_t catchup_index(const struct catchup *c)
+{
+	return c->barrier.index;
+}
+
 static void take_token(void *room, void *ctx, int code, uint64_t index)
 {
 	struct catchup *c = ctx;

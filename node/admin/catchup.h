@@ -20,5 +20,7 @@ void catchup_free(struct catchup *c); /* NULL is allowed */
 void catchup_begin(struct catchup *c, uint32_t connection_id);
 /* Has this node decided all those changes? */
 bool catchup_is_done(struct catchup *c);
+/* Loop thread. The entry that has ended the last wait. */
+uint64_t catchup_index(const struct catchup *c);
 
 #endif

@@ -7,6 +7,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/catchup.h"
 #include "node/admin/cells.h"
+#include "node/admin/cutover_round.h"
 #include "node/admin/erase.h"
 #include "node/admin/overview/hold.h"
 #include "node/diff/link_job.h"
@@ -28,7 +29,8 @@ struct comparison {
 	_Atomic uint64_t arrived; /* what the loop knows of it */
 	struct differ differ;
 	struct background *worker;
-	struct diff *diff;            /* OF_FILE, instead of the two above */
+	struct cutover_round *round;  /* OF_SYNC, instead of the two above */
+	struct diff *diff;            /* OF_FILE, likewise */
 	struct shadow_report *shadow; /* OF_SHADOW, likewise */
 	struct catchup *catchup;      /* for that */
 	struct link_job *link;        /* OF_LINKS */
@@ -115,6 +117,7 @@ static bool has_caught_up(void *ctx)
 /* -- life ------------------------------------------------------------------ */
 static void free_one(struct comparison *c)
 {
+	cutover_round_free(c->round);
 	background_stop(c->worker);
 	if (c->differ.sync_id)
 		differ_clear(&c->differ);
@@ -191,6 +194,8 @@ static int start_one(struct comparison *c, const struct comparison_wish *wish,
 	}
 	if (wish->shadow)
 		return start_shadow(c, wish, e);
+	if (wish->round)
+		return cutover_round_start(admin, d, wish, &c->round, e);
 	d->sync_id = wish->sync->id;
 	d->table_id = wish->table ? wish->table->id : 0;
 	d->wants_structure = wish->wants_structure;
@@ -306,6 +311,10 @@ bool comparison_look(struct admin *admin, uint64_t id,
 					 .table = d->table,
 					 .n_read = d->n_read,
 					 .n_estimate = d->n_estimate};
+	if (c->round) {
+		cutover_round_look(c->round, out);
+		return true;
+	}
 	out->is_done = background_poll(c->worker, &out->e) <= 0;
 	if (!out->is_done)
 		return true;
@@ -365,6 +374,8 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 /* True: it has stopped. */
 static bool cancel_one(struct comparison *c)
 {
+	if (c->round)
+		return cutover_round_cancel(c->round);
 	if (c->erase)
 		return erase_job_cancel(c->erase);
 	if (c->link)
@@ -384,6 +395,8 @@ void comparisons_turn(struct admin *admin, int64_t now_us)
 		atomic_store(&c->arrived, arrived_of(admin, c->differ.sync_id));
 		if (c->catchup)
 			catchup_turn(c->catchup, now_us);
+		if (c->round)
+			cutover_round_turn(c->round, now_us);
 		bool is_wanted =
 			c->asked_us >
 			now_us - (int64_t)1000 * LIMIT_COMPARE_QUIET_MS;

@@ -29,6 +29,8 @@ struct comparison_wish {
 	const Synod__Definition__Table *table; /* NULL: all of them */
 	/* Not NULL: a shadow report of these, instead of all that follows. */
 	const Synod__Admin__ShadowReportRequest *shadow;
+	/* Not NULL: a round of a cutover, likewise (cutover_round.h). */
+	const Synod__Admin__CompareRequest *round;
 	size_t n_rows;        /* to show */
 	bool wants_structure; /* as in struct differ */
 	/* Not NULL: nothing is scanned; these rows of `table` are read again
@@ -51,6 +53,7 @@ struct comparison_state {
 	uint32_t sync_id;
 	const char *table; /* the one at hand, and rows of it */
 	uint64_t n_read, n_estimate;
+	Synod__Admin__CompareRound *round; /* NULL: none is planned */
 	/* is_done: */
 	struct err e;           /* code 0: it went well */
 	uint32_t connection_id; /* that e is about; 0: none */

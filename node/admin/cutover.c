@@ -18,10 +18,20 @@ struct cutover_job {
 	struct door_request *request;
 	struct migration_pass *p;
 	Synod__Admin__CutoverRequest__Action action;
-	uint64_t quiet_from;
+	uint64_t quiet_from, compared_index;
+	bool counts_writes;
 	struct ledger_barrier barrier;
+	uint64_t counted_index;
+	const char *outdated; /* a table whose comparison is; or NULL */
 	Synod__Admin__CutoverResponse out;
 };
+
+bool cutover_has_rounds(const struct admin *admin,
+			const Synod__Definition__Sync *sync)
+{
+	return admin->ground->members.level >= LEVEL_CONTINUITY &&
+	       !sync->is_two_way && sync->n_connection_ids == 2;
+}
 
 static void answer(struct job *job)
 {
@@ -99,6 +109,13 @@ static void read_barrier(const struct kv *kv, void *ctx)
 	struct cutover_job *j = ctx;
 
 	j->barrier = ledger_barrier_of(kv, j->p->source.target.connection->id);
+	j->counted_index =
+		continuity_report_of(kv, j->p->task_id).counted_index;
+	for (size_t i = 0; j->compared_index && i < j->p->request.x.n_tables;
+	     i++)
+		if (continuity_of(kv, j->p->tables[i].id).broken_index >
+		    j->compared_index)
+			j->outdated = j->p->tables[i].source;
 }
 
 static const char *find_wait(struct cutover_job *j,
@@ -125,6 +142,14 @@ static const char *find_wait(struct cutover_job *j,
 		return schema_text(&p->arena,
 				   "the indexes and constraints of %s",
 				   j->out.target);
+	if (j->counts_writes && j->counted_index < j->out.token)
+		return schema_text(&p->arena, "the write statistics of %s",
+				   j->out.target);
+	if (j->outdated && !p->e.code)
+		(void)err_set(
+			&p->e, ERR_CHANGED,
+			"table %s was edited in %s or resynchronized after its comparison",
+			j->outdated, j->out.target);
 	return "";
 }
 
@@ -161,6 +186,7 @@ static void mark(struct admin *admin, struct cutover_job *j)
 
 	body.asked_ids = j->p->sync->connection_ids;
 	body.n_asked_ids = 1;
+	body.counted_sync_id = j->counts_writes ? j->p->sync->id : 0;
 	if (admin_propose(admin, &body.base,
 			  (struct submission){on_marked, admin, j}, &j->p->e))
 		answer(&j->job);
@@ -227,7 +253,10 @@ static void admin_cutover(struct admin *admin, struct door_request *request,
 		.request = request,
 		.p = p,
 		.action = in->action,
-		.quiet_from = in->quiet_from};
+		.quiet_from = in->quiet_from,
+		.compared_index = in->compared_index,
+		.counts_writes =
+			in->counts_writes && cutover_has_rounds(admin, s)};
 	synod__admin__cutover_response__init(&j->out);
 	j->out.source = p->source.target.connection->name;
 	j->out.target = p->target.target.connection->name;

@@ -13,4 +13,8 @@ struct migration_pass;
 int cutover_finish(struct migration_pass *p,
 		   Synod__Admin__CutoverResponse *out);
 
+/* Can its cutover compare only the rows that have changed? */
+bool cutover_has_rounds(const struct admin *admin,
+			const Synod__Definition__Sync *sync);
+
 #endif

@@ -2,31 +2,21 @@
  * step but the reversal is safe to repeat. */
 #include "node/ctl/sync_cutover.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/phrase.h"
-#include "base/shell.h"
 #include "node/config/splice.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
 #include "node/ctl/finish_file.h"
-#include "node/ctl/reconcile/compare_view.h"
-#include "node/ctl/reconcile/reconcile.h"
 
 #define ACTION(name) SYNOD__ADMIN__CUTOVER_REQUEST__ACTION__##name
 
-enum {
-	POLL_MS = 100,
-	QUIET_MS = 2000,
-	WAIT_DEFAULT_MS = 10 * 60 * 1000,
-	NOTE_AFTER_POLLS = 10,
-	TEXT_BYTES = 400,
-	RESULT_ARENA_BYTES = 4096,
-};
+enum { TEXT_BYTES = 400, RESULT_ARENA_BYTES = 4096 };
+/* The place of the flag in ctl_options.own. */
+enum { CUTOVER_FULL };
 
 static const struct column columns[] = {
 	{"status", "STATUS", COLUMN_TEXT, COLUMN_IS_STATE},
@@ -37,124 +27,9 @@ static const struct column columns[] = {
 };
 SHAPE(cutover_item, columns);
 
-struct cutover {
-	struct ctl *c;
-	struct stop stop;
-	Synod__Admin__CutoverRequest body;
-	Synod__Admin__Response
-		*result; /* of the first request, then of FINISH */
-	Synod__Admin__Response *comparison;
-	struct cutover_hook hook;
-};
-
-static int ask(struct cutover *x, Synod__Admin__CutoverRequest__Action action)
-{
-	static const struct ctl_due due = {
-		.body_case = SYNOD__ADMIN__RESPONSE__BODY_CUTOVER,
-		.otherwise = "not a cutover",
-		.timeout_min_ms = WAIT_DEFAULT_MS};
-
-	x->body.action = action;
-	return ctl_ask(x->c, &x->body.base, &due);
-}
-
-/* Waits until the target has all that the source has committed by now. Fails
- * if the source was written since the last call. */
-static int catch_up(struct cutover *x)
-{
-	struct ctl *c = x->c;
-	const struct clock clock = clock_system();
-	const int64_t end_us =
-		clock_mono_us(&clock) +
-		(c->options.wait_ms ? c->options.wait_ms : WAIT_DEFAULT_MS) *
-			1000;
-	char noted[TEXT_BYTES] = "";
-	int rc = ask(x, ACTION(MARK));
-
-	x->body.token = rc ? 0 : c->response->cutover->token;
-	for (unsigned n = 0; rc == 0 && (rc = ask(x, ACTION(PROGRESS))) == 0;
-	     n++) {
-		const Synod__Admin__CutoverResponse *r = c->response->cutover;
-
-		if (!r->waits_for[0]) {
-			x->body.quiet_from = r->index;
-			break;
-		}
-		if (stop_wait(&x->stop, POLL_MS) ||
-		    clock_mono_us(&clock) >= end_us)
-			return ctl_pending(
-				c, "synodctl status",
-				"the cutover is incomplete; it was waiting for %s",
-				r->waits_for);
-		if (n >= NOTE_AFTER_POLLS &&
-		    strncmp(noted, r->waits_for, sizeof noted - 1) != 0) {
-			(void)snprintf(noted, sizeof noted, "%s", r->waits_for);
-			ctl_note(c, "waiting for %s", noted);
-		}
-	}
-	return rc;
-}
-
-static int check_quiet(struct cutover *x)
-{
-	(void)stop_wait(&x->stop, QUIET_MS);
-	const int rc = catch_up(x);
-
-	if (rc == 0)
-		ctl_note(x->c, "%s is quiet, and %s has all its changes",
-			 x->c->response->cutover->source,
-			 x->c->response->cutover->target);
-	return rc;
-}
-
-static int verify(struct cutover *x)
-{
-	struct link_answer answer = {0};
-	char hint[TEXT_BYTES] = "";
-	int rc = compare_view_fetch(x->c, x->body.sync, &x->stop, &answer);
-
-	if (rc) {
-		link_answer_clear(&answer);
-		return rc;
-	}
-	x->comparison = answer.response;
-
-	phrase_add(hint, sizeof hint, "synodctl sync compare %s",
-		   SHELL_Q(x->body.sync));
-	for (size_t i = 0; rc == 0 && i < answer.response->compare->n_tables;
-	     i++) {
-		const Synod__Admin__CompareTable *t =
-			answer.response->compare->tables[i];
-		const uint64_t n = t->n_differing + t->n_moving;
-
-		if (t->is_left_out && x->hook.run)
-			continue;
-		if (t->problem[0])
-			rc = ctl_error(x->c, ERR_SCHEMA, hint,
-				       "table %s could not be verified: %s",
-				       t->name, t->problem);
-		else if (n)
-			rc = ctl_error(x->c, ERR_REFUSED, hint,
-				       "table %s differs in %" PRIu64 " row%s",
-				       t->name, n, phrase_s(n));
-		else if (t->violation[0])
-			rc = reconcile_fail_violation(x->c, t->name,
-						      t->violation);
-	}
-	if (rc == 0)
-		ctl_note(x->c, "all replicated tables are equal");
-	return rc;
-}
-
-static int run_hook(struct cutover *x)
-{
-	return x->hook.run ? x->hook.run(x->hook.ctx, x->comparison->compare)
-			   : 0;
-}
-
 static int advance_sequences(struct cutover *x)
 {
-	const int rc = ask(x, ACTION(FINISH));
+	const int rc = cutover_ask(x, ACTION(FINISH));
 
 	if (rc)
 		return rc;
@@ -225,8 +100,9 @@ static int reverse(struct cutover *x)
 		 x->body.sync, x->result->cutover->target,
 		 x->result->cutover->source);
 	/* Without a load, nothing may be written before the capture runs. */
-	x->body.quiet_from = 0;
-	return catch_up(x);
+	x->body.quiet_from = x->body.compared_index = 0;
+	x->body.counts_writes = false;
+	return cutover_catch_up(x);
 }
 
 /* Before anything else, so that it can be tried while the source is in use. */
@@ -263,7 +139,7 @@ static int check_reversal(struct cutover *x)
 static int confirm(struct cutover *x)
 {
 	char effect[TEXT_BYTES] = "";
-	int rc = ask(x, ACTION(PROGRESS));
+	int rc = cutover_ask(x, ACTION(PROGRESS));
 
 	if (rc || !x->body.is_reversed)
 		return rc;
@@ -372,68 +248,70 @@ static int conclude(struct cutover *x, struct arena *arena)
 	return 0;
 }
 
+static void note_verified(struct cutover *x)
+{
+	const Synod__Admin__CutoverResponse *r = x->result->cutover;
+
+	ctl_note(x->c, "%s is quiet, and %s has all its changes", r->source,
+		 r->target);
+	ctl_note(x->c, "all replicated tables are equal");
+}
+
 /* With an arena, it also concludes. */
 static int run_steps(struct cutover *x, struct arena *arena)
 {
-	static int (*const steps[])(struct cutover *) = {
-		catch_up, check_quiet,       verify,
-		run_hook, advance_sequences, catch_up};
 	struct err e = {0};
-	int rc = 0;
 
 	if (stop_begin(&x->stop, &e))
 		return ctl_fail(x->c, &e, NULL);
-	for (size_t i = 0; rc == 0 && i < N_OF(steps); i++)
-		rc = steps[i](x);
-	if (rc == 0 && arena)
+	int rc = cutover_verify(x, advance_sequences);
+
+	if (rc == 0 && arena) {
+		note_verified(x);
 		rc = conclude(x, arena);
+	}
 	stop_end(&x->stop);
 	return rc;
 }
 
-int sync_cutover_run(struct ctl *c, const char *sync, struct cutover_hook hook,
-		     struct cutover_result *out)
+int sync_cutover_run(struct cutover *x)
 {
-	struct cutover x = {.c = c, .hook = hook};
-
-	synod__admin__cutover_request__init(&x.body);
-	x.body.sync = ctl_text(sync);
-	const int rc = run_steps(&x, NULL);
-
-	*out = (struct cutover_result){x.comparison, x.result};
-	return rc;
+	return run_steps(x, NULL);
 }
 
-void sync_cutover_clear(struct cutover_result *result)
+void sync_cutover_clear(struct cutover *x)
 {
-	synod__admin__response__free_unpacked(result->comparison, NULL);
-	synod__admin__response__free_unpacked(result->objects, NULL);
-	*result = (struct cutover_result){0};
+	synod__admin__response__free_unpacked(x->comparison, NULL);
+	synod__admin__response__free_unpacked(x->result, NULL);
+	x->comparison = x->result = NULL;
 }
 
 static int run_cutover(struct ctl *c)
 {
-	struct cutover x = {.c = c};
+	struct cutover x = {.c = c,
+			    .is_full = c->options.own[CUTOVER_FULL].is_on};
 	struct arena arena;
 
-	synod__admin__cutover_request__init(&x.body);
-	x.body.sync = c->args[0];
+	cutover_init(&x, c->args[0]);
 	x.body.is_reversed = c->options.is_reverse;
 	int rc = confirm(&x);
 
 	arena_init(&arena, RESULT_ARENA_BYTES);
 	rc = rc ? rc : run_steps(&x, &arena);
 	arena_free(&arena);
-	sync_cutover_clear(&(struct cutover_result){x.comparison, x.result});
+	sync_cutover_clear(&x);
 	return rc;
 }
 
 static const struct ctl_flag flags[] = {
 	OPTION_SWITCH("reverse", 0, is_reverse,
 		      "then replicate from the new database to the old one"),
-	OPTION_DURATION("wait", 0, "TIME", wait_ms,
-			"wait at most TIME for the backlog (default 10m); "
-			"exit with 7 on timeout"),
+	OPTION_SWITCH("full", 0, own[CUTOVER_FULL].is_on,
+		      "compare all rows after the applications have stopped"),
+	OPTION_DURATION(
+		"wait", 0, "TIME", wait_ms,
+		"wait at most TIME for the backlog (default 10m; then exit with 7), "
+		"and for the applications to stop (default 10m on a terminal, otherwise 30s; then exit with 4)"),
 	{0},
 };
 
@@ -443,12 +321,14 @@ const struct ctl_command command_sync_cutover = {
 	.args = "NAME",
 	.summary = "prepare a sync's target to replace its source",
 	.detail =
-		"Stop the applications first. "
-		"The command waits for the backlog and for index builds, compares all rows, "
+		"Start it while the applications are running. "
+		"The command waits for the backlog and for index builds, "
+		"verifies the target, and says when to stop the applications. "
+		"Once the source is quiet, it compares the last changed rows, "
 		"advances the target's sequences, "
 		"lists the objects that the target lacks, "
 		"and writes their SQL to NAME-finish.sql in the current directory. "
-		"It fails if the source is written meanwhile, if rows differ, "
+		"It fails if rows differ, "
 		"or if the target lacks something essential: data, a security setting, "
 		"or the default of a NOT NULL column. "
 		"It can then be run again. "

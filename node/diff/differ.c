@@ -16,16 +16,18 @@ enum {
 
 static uint64_t differ_watermark(void *ctx)
 {
-	const struct task_ports *p =
-		&((struct differ_table *)ctx)->differ->ports;
+	const struct differ *d = ((struct differ_table *)ctx)->differ;
 
-	return p->decided(p->ctx);
+	return d->plan ? d->plan->watermark(d->plan->ctx)
+		       : d->ports.decided(d->ports.ctx);
 }
 
 static bool differ_has_arrived(void *ctx, uint64_t watermark)
 {
 	const struct differ *d = ((struct differ_table *)ctx)->differ;
 
+	if (d->plan)
+		return d->plan->has_arrived(d->plan->ctx, watermark);
 	return d->ports.arrived(d->ports.ctx, d->sync_id) >= watermark;
 }
 
@@ -119,7 +121,7 @@ static void compare_structure(struct differ *d, struct differ_table *t)
 }
 
 static void open_table(struct differ *d, const struct catalog_table *table,
-		       struct differ_table *t)
+		       size_t place, struct differ_table *t)
 {
 	const struct compare_sides *sides = &t->describe.sides;
 	struct err e = {0};
@@ -131,6 +133,8 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 	t->due_us = 0;
 	t->result = arena_zero(&d->arena, 1, sizeof *t->result);
 	t->result->table = table;
+	t->result->place = place;
+	t->figures = (struct compare_figures){0};
 	d->results[d->n_results++] = &t->result->out;
 	synod__admin__compare_table__init(&t->result->out);
 	t->result->out.name = table->table->name;
@@ -142,7 +146,7 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 	}
 	if (d->wants_structure && table->sync->mirrored_id)
 		compare_structure(d, t);
-	const struct compare_spec spec = {
+	struct compare_spec spec = {
 		.sides = sides->list,
 		.n_sides = sides->n,
 		.folder = d->spec.scratch,
@@ -155,29 +159,49 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		.keys_of = table->sync->is_replica_mode ? table->sync : NULL,
 		.referrers = d->referrers,
 	};
+
+	if (d->plan)
+		d->plan->adjust(d->plan->ctx, place, &spec);
 	set_compare(t, compare_new(&spec));
 }
 
-/* Fills the free slots, and returns the table that is due first, if any. */
+static const struct catalog_table *take_table(struct differ *d, size_t *place)
+{
+	const struct catalog_table *table;
+
+	if (d->plan)
+		return d->plan->next(d->plan->ctx, place);
+	while ((table = catalog_at(d->spec.catalog, d->next))) {
+		d->next++;
+		if (table->is_current &&
+		    (!d->sync_id || table->sync->id == d->sync_id) &&
+		    (!d->table_id || table->table->id == d->table_id))
+			break;
+	}
+	return table;
+}
+
+/* Returns the table that is due first, if any. Another one is opened only while
+ * all others wait, so that it can mostly reuse their sessions. */
 static struct differ_table *next_table(struct differ *d)
 {
-	struct differ_table *next = NULL;
+	struct differ_table *next = NULL, *unused = NULL;
 	const struct catalog_table *table;
+	size_t place = 0;
 
 	for (size_t i = 0; i < DIFFER_TABLES; i++) {
 		struct differ_table *t = &d->tables[i];
 
-		for (; !t->differ &&
-		       (table = catalog_at(d->spec.catalog, d->next));
-		     d->next++)
-			if (table->is_current &&
-			    (!d->sync_id || table->sync->id == d->sync_id) &&
-			    (!d->table_id || table->table->id == d->table_id))
-				open_table(d, table, t);
-		if (t->differ && (!next || t->due_us < next->due_us))
+		if (!t->differ)
+			unused = t;
+		else if (!next || t->due_us < next->due_us)
 			next = t;
 	}
-	return next;
+	if (!unused || (next && next->due_us <= differ_now_us(next)))
+		return next;
+	while (!unused->differ && (table = take_table(d, &place)))
+		open_table(d, table, place, unused);
+	return unused->differ ? unused : next;
 }
 
 /* The rows that the report still takes. */
@@ -277,6 +301,9 @@ static int compare_some(struct differ *d, struct differ_table *t,
 	compare_figures_of(t->compare, &f);
 	d->n_read = f.n_read;
 	d->n_estimate = f.n_estimate;
+	d->n_read_all += f.n_read - t->figures.n_read;
+	d->n_estimate_all += f.n_estimate - t->figures.n_estimate;
+	t->figures = f;
 	t->result->out.n_differing = f.n_differing - t->n_equal;
 	t->result->out.n_moving = f.n_moving;
 	if (rc < 0) {

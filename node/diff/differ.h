@@ -26,6 +26,7 @@ enum differ_kind { DIFFER_MISSING, DIFFER_EXTRA, DIFFER_CHANGED, DIFFER__N };
 struct differ_result {
 	Synod__Admin__CompareTable out; /* first: `results` points here */
 	const struct catalog_table *table;
+	size_t place; /* in the plan */
 	uint64_t n_of_kind[DIFFER__N];
 };
 
@@ -53,8 +54,22 @@ struct differ_table {
 	const struct compare_difference *found; /* one per key */
 	size_t n_keys;
 	uint64_t n_equal; /* found, but equal when they were described */
+	struct compare_figures figures; /* as of the last step */
 	int64_t due_us;
 	unsigned n_failures;
+};
+
+/* Lets several differs share a list of tables. Each calls the functions on its
+ * own thread. */
+struct differ_plan {
+	void *ctx;
+	/* Returns the next table, or NULL at the end. */
+	const struct catalog_table *(*next)(void *ctx, size_t *place);
+	/* Changes how the table at this place is compared. */
+	void (*adjust)(void *ctx, size_t place, struct compare_spec *spec);
+	/* As in compare_spec. */
+	uint64_t (*watermark)(void *ctx);
+	bool (*has_arrived)(void *ctx, uint64_t watermark);
 };
 
 struct differ {
@@ -76,10 +91,12 @@ struct differ {
 	/* Not NULL: nothing is scanned, only these rows of it are described. */
 	const struct bytes *keys;
 	size_t n_keys;
+	const struct differ_plan *plan; /* NULL: the catalog's tables */
 
 	/* Progress, of the table that was read last. */
 	const char *_Atomic table;
 	_Atomic uint64_t n_read, n_estimate;
+	_Atomic uint64_t n_read_all, n_estimate_all; /* of all so far */
 
 	struct differ_report report;
 	Synod__Admin__CompareTable **results;

@@ -3,6 +3,7 @@
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/comparison.h"
+#include "node/admin/cutover.h"
 #include "node/define/define.h"
 #include "node/task/viewer/reason.h"
 #include "proto/lookup.h"
@@ -147,6 +148,7 @@ static void answer_comparison(struct admin *admin, struct door_request *request,
 	body.table = command_text(s->table);
 	body.n_read = s->n_read;
 	body.n_estimate = s->n_estimate;
+	body.round = s->round;
 	if (s->is_done) {
 		state_read(admin->ground->state, read_letters, s->report);
 		state_read(admin->ground->state, withhold_erased, s->report);
@@ -210,6 +212,8 @@ static void admin_compare(struct admin *admin, struct door_request *request,
 	if (in->table[0] &&
 	    !(wish.table = admin_find_table(wish.sync, request, in->table)))
 		return;
+	if (in->is_round && cutover_has_rounds(admin, wish.sync))
+		wish.round = in;
 	id = comparison_begin_or_refuse(admin, request, &wish);
 	if (id)
 		look_at_comparison(admin, request, id);
@@ -219,6 +223,10 @@ const struct request_type request_compare = {
 	.body = SYNOD__ADMIN__REQUEST__BODY_COMPARE,
 	.handle = admin_compare,
 	.rules = {{.when = "id", .role = ROLE_OPERATOR, .audit = AUDIT_NONE},
+		  {.when = "is_round",
+		   .role = ROLE_ADMIN,
+		   .audit = AUDIT_NONE,
+		   .fields = "sync"},
 		  {.role = ROLE_OPERATOR,
 		   .audit = AUDIT_READ,
 		   .fields = "sync table"}},

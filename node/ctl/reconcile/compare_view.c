@@ -287,14 +287,16 @@ static int conclude_comparison(struct ctl *c,
 	return EXIT_DONE;
 }
 
-static int fetch_comparison(struct ctl *c, Synod__Admin__CompareRequest request,
-			    struct stop *stop, struct link_answer *answer)
+int compare_view_fetch(struct ctl *c, Synod__Admin__CompareRequest request,
+		       const struct compare_observer *observer,
+		       struct stop *stop, struct link_answer *answer)
 {
 	struct diff_poller poller = {.c = c,
 				     .request = &request.base,
 				     .id = &request.id,
 				     .is_over = &request.is_over,
-				     .is_unpaged = true};
+				     .is_unpaged = true,
+				     .observer = observer};
 
 	request.table = ctl_text(c->options.table);
 	request.limit = c->options.limit ? (uint32_t)c->options.limit
@@ -304,16 +306,6 @@ static int fetch_comparison(struct ctl *c, Synod__Admin__CompareRequest request,
 
 	*answer = poller.answer;
 	return rc;
-}
-
-int compare_view_fetch(struct ctl *c, const char *sync, struct stop *stop,
-		       struct link_answer *answer)
-{
-	Synod__Admin__CompareRequest request;
-
-	synod__admin__compare_request__init(&request);
-	request.sync = ctl_text(sync);
-	return fetch_comparison(c, request, stop, answer);
 }
 
 static int run_sync_compare(struct ctl *c)
@@ -330,7 +322,7 @@ static int run_sync_compare(struct ctl *c)
 	synod__admin__compare_request__init(&request);
 	request.sync = ctl_text(c->args[0]);
 	request.wants_structure = true;
-	int rc = fetch_comparison(c, request, &stop, &answer);
+	int rc = compare_view_fetch(c, request, NULL, &stop, &answer);
 	stop_end(&stop);
 	if (rc == 0) {
 		const Synod__Admin__CompareResponse *r =

@@ -8,7 +8,7 @@
 #include "node/ctl/reconcile/reconcile.h"
 #include "node/diff/diff.h"
 
-enum { DIFF_POLL_FIRST_MS = 5, DIFF_POLL_MAX_MS = 200, DIFF_NOTES_MAX = 20 };
+enum { DIFF_POLL_FIRST_MS = 5, DIFF_POLL_MAX_MS = 50, DIFF_NOTES_MAX = 20 };
 /* A node keeps a comparison for LIMIT_COMPARE_QUIET_MS without being polled. */
 enum { DIFF_RETRY_MS = 1000, DIFF_RETRIES_MAX = 20 };
 
@@ -73,7 +73,8 @@ static void show_diff_progress(struct diff_poller *d)
 	const Synod__Admin__DiffResponse *r = d->page;
 	FILE *err = d->c->world->err;
 
-	if (!d->c->world->is_in_tty || d->c->options.is_quiet || !r->table[0])
+	if (!d->c->world->is_in_tty || d->c->options.is_quiet || !r->table[0] ||
+	    d->observer)
 		return;
 	(void)fprintf(err, "\r\033[K%s: %" PRIu64 " rows read", r->table,
 		      r->n_read);
@@ -130,6 +131,9 @@ int diff_poller_follow(struct diff_poller *d, struct stop *stop, int rc)
 	for (; rc == 0 || prepare_retry(d); rc = diff_poller_next(d)) {
 		if (rc == 0) {
 			put_diff_rows(d);
+			if (d->observer)
+				d->observer->see(d->observer->ctx,
+						 d->answer.response->compare);
 			if (d->page->is_done)
 				break;
 			show_diff_progress(d);

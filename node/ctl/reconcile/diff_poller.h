@@ -15,6 +15,11 @@
 
 struct diff;
 
+struct compare_observer {
+	void (*see)(void *ctx, const Synod__Admin__CompareResponse *answer);
+	void *ctx;
+};
+
 /* The caller sets the first four members, and clears `answer` at the end. */
 struct diff_poller {
 	struct ctl *c;
@@ -27,6 +32,8 @@ struct diff_poller {
 	 * comparison can therefore be retried, or start over on another node.
 	 */
 	bool is_unpaged;
+	/* With is_unpaged: gets each answer. It may be NULL. */
+	const struct compare_observer *observer;
 
 	Synod__Admin__DiffResponse local_page;
 	struct link_answer answer; /* also for local errors */

@@ -161,6 +161,9 @@ static const struct ctl_flag flags[] = {
 	OPTION_SWITCH(
 		"once", 0, is_once,
 		"clean up and exit when the source is quiet and the target is equal and ready for applications"),
+	OPTION_SWITCH(
+		"full", 0, own[REPLICATE_FULL].is_on,
+		"compare all rows again, and not only those that have changed since the last comparison"),
 	OPTION_TEXTS(
 		"cast", 0, "RULE", own[REPLICATE_CAST].texts,
 		"type of columns in the target, as TABLE.COLUMN=TYPE or SOURCE_TYPE=TYPE"),

@@ -116,6 +116,34 @@ static void add_time_left(char *text, uint64_t us)
 		phrase_add(text, TEXT_BYTES, ", about %s left", left);
 }
 
+void replicate_show_phase(struct replicate *r, struct phase_meter *m,
+			  const char *phase, uint64_t n_done, uint64_t n_all)
+{
+	enum { MEASURED_MIN_US = 1000000 };
+	char text[TEXT_BYTES] = "";
+
+	if (!m->begun_us || n_done < m->n_last)
+		*m = (struct phase_meter){connector_now_us(), n_done, n_done};
+	const int64_t spent_us = connector_now_us() - m->begun_us;
+
+	m->n_last = n_done;
+	phrase_add(text, sizeof text, "%s: %" PRIu64, phase, n_done);
+	if (n_all > n_done)
+		phrase_add(text, sizeof text, " of about %" PRIu64, n_all);
+	phrase_add(text, sizeof text, " rows");
+	if (spent_us >= MEASURED_MIN_US && n_done > m->n_first) {
+		const double per_us =
+			(double)(n_done - m->n_first) / (double)spent_us;
+
+		phrase_add(text, sizeof text, ", %.0f rows/s", per_us * 1e6);
+		if (n_all > n_done)
+			add_time_left(
+				text,
+				(uint64_t)((double)(n_all - n_done) / per_us));
+	}
+	replicate_show_progress(r, text, REPLICATE_LINE_MS);
+}
+
 static bool describe_load(const struct monitor *m, char *text)
 {
 	const Synod__Admin__TaskInfo *t =

@@ -24,7 +24,7 @@
 	"until then, the source may retain changes."
 
 /* The places of the command's flags in ctl_options.own. */
-enum { REPLICATE_CAST, REPLICATE_NO_CODE };
+enum { REPLICATE_CAST, REPLICATE_NO_CODE, REPLICATE_FULL };
 
 /* How often progress is printed if the output is not a terminal. */
 enum { REPLICATE_LINE_MS = 2000 };
@@ -81,6 +81,7 @@ struct replicate {
 	bool is_node_shared;   /* it has peers, or another process started it */
 	bool is_progress_open; /* the terminal's last line will be redrawn */
 	int64_t progress_due_us;
+	uint64_t n_loaded; /* rows of the initial load, as far as it was seen */
 };
 
 #define REPLICATE_TEXT(r, ...) schema_text(&(r)->arena, __VA_ARGS__)
@@ -168,6 +169,14 @@ __attribute__((format(printf, 2, 3))) void replicate_say(struct replicate *r,
 void replicate_show_progress(struct replicate *r, const char *text,
 			     int64_t interval_ms);
 void replicate_end_progress(struct replicate *r);
+/* Measures the rate of one phase. It starts as zero. */
+struct phase_meter {
+	int64_t begun_us;
+	uint64_t n_first, n_last;
+};
+/* Shows how many rows are done, and the time left. n_all is an estimate. */
+void replicate_show_phase(struct replicate *r, struct phase_meter *m,
+			  const char *phase, uint64_t n_done, uint64_t n_all);
 void replicate_show_plan(struct replicate *r, size_t n_created);
 void replicate_show_findings(struct replicate *r,
 			     const Synod__Admin__DefineResponse *plan);

@@ -1,4 +1,5 @@
 /* synodctl replicate: the comparison after the load, and the cutover. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -42,19 +43,29 @@ static void show_dead_letters(struct replicate *r)
 	link_answer_clear(&a);
 }
 
+/* On a terminal, the summary stands for the tables that are equal. */
+static void put_table_row(struct replicate *r, const struct cell *cells,
+			  bool is_equal)
+{
+	if (!is_equal || !output_is_table(&r->c->output) ||
+	    r->c->options.is_verbose)
+		output_row(&r->c->output, cells);
+}
+
 static void show_copied(struct replicate *r, struct copied_tables copied,
 			uint64_t *n_rows, struct name_list *unequal)
 {
 	for (size_t i = 0; i < copied.n; i++) {
 		const struct copied_table *t = &copied.list[i];
 
-		output_row(
-			&r->c->output,
+		put_table_row(
+			r,
 			(struct cell[N_OF(columns)]){
 				cell_text(t->name),
 				cell_text(t->problem ? "unverified" : "equal"),
 				cell_number(t->n_rows), cell_number(0),
-				cell_filled(t->problem ? t->problem : "")});
+				cell_filled(t->problem ? t->problem : "")},
+			!t->problem);
 		*n_rows += t->n_rows;
 		if (t->problem)
 			name_list_add(unequal, t->name, &r->arena);
@@ -85,12 +96,14 @@ static uint64_t show_comparison(struct replicate *r,
 				    : t->n_moving    ? "changing"
 						     : "equal";
 
-		output_row(out,
-			   (struct cell[N_OF(columns)]){
-				   cell_text(t->name), cell_text(state),
-				   cell_number(n), cell_number(t->n_differing),
-				   cell_filled(t->problem[0] ? t->problem
-							     : t->violation)});
+		put_table_row(
+			r,
+			(struct cell[N_OF(columns)]){
+				cell_text(t->name), cell_text(state),
+				cell_number(n), cell_number(t->n_differing),
+				cell_filled(t->problem[0] ? t->problem
+							  : t->violation)},
+			strcmp(state, "equal") == 0 && !t->violation[0]);
 		n_rows += n;
 		n_differing += t->n_differing;
 		n_moving += t->n_moving;
@@ -115,33 +128,85 @@ static uint64_t show_comparison(struct replicate *r,
 	return n_differing;
 }
 
+/* -- the rounds of a verification ------------------------------------------ */
+/* The context of the cutover's hook. */
+struct final_copy {
+	struct replicate *r;
+	struct copied_tables copied;
+	struct phase_meter meter;
+};
+
+static void say_sentence(void *ctx, const char *text)
+{
+	replicate_say(((struct final_copy *)ctx)->r, "%c%s.",
+		      toupper((unsigned char)text[0]), text + 1);
+}
+
+/* Both sides' rows are counted, and tables that have not begun have no
+ * estimate. */
+static void show_compared(void *ctx, const Synod__Admin__CompareResponse *p)
+{
+	struct final_copy *f = ctx;
+	const bool is_first_pass = p->round && !p->round->n_keys;
+	const uint64_t n_estimate = p->n_estimate / 2;
+
+	replicate_show_phase(f->r, &f->meter, "Comparing", p->n_read / 2,
+			     is_first_pass && f->r->n_loaded > n_estimate
+				     ? f->r->n_loaded
+				     : n_estimate);
+}
+
+static struct cutover new_cutover(struct final_copy *f)
+{
+	struct cutover x = {
+		.c = f->r->c,
+		.hook = {.ctx = f, .say = say_sentence, .show = show_compared},
+		.is_full = f->r->c->options.own[REPLICATE_FULL].is_on,
+		.is_patient = true};
+
+	cutover_init(&x, REPLICATE_SYNC);
+	return x;
+}
+
+static int compare_two_way(struct cutover *x)
+{
+	const struct compare_observer observer = {show_compared, x->hook.ctx};
+	Synod__Admin__CompareRequest request;
+	struct link_answer answer = {0};
+
+	synod__admin__compare_request__init(&request);
+	request.sync = x->body.sync;
+	say_sentence(x->hook.ctx, "comparing all rows");
+	const int rc =
+		compare_view_fetch(x->c, request, &observer, &x->stop, &answer);
+
+	if (rc)
+		link_answer_clear(&answer);
+	x->comparison = answer.response;
+	return rc;
+}
+
 int replicate_verify(struct replicate *r)
 {
-	struct link_answer answer = {0};
-	struct stop stop;
+	struct final_copy f = {.r = r};
+	struct cutover x = new_cutover(&f);
+	struct err e = {0};
 
-	if (stop_begin(&stop, &answer.e))
-		return ctl_fail(r->c, &answer.e, NULL);
-	replicate_say(r, "Comparing all rows.");
-	if (compare_view_fetch(r->c, REPLICATE_SYNC, &stop, &answer) == 0)
-		(void)show_comparison(r, answer.response->compare,
-				      (struct copied_tables){0});
-	else
+	if (stop_begin(&x.stop, &e))
+		return ctl_fail(r->c, &e, NULL);
+	if (r->c->options.is_two_way ? compare_two_way(&x)
+				     : cutover_compare(&x))
 		replicate_say(r, "warning: not verified: %s",
 			      r->c->failure.text);
+	else
+		(void)show_comparison(r, x.comparison->compare, f.copied);
 	r->c->failure = (struct ctl_failure){0};
-	stop_end(&stop);
-	link_answer_clear(&answer);
+	stop_end(&x.stop);
+	sync_cutover_clear(&x);
 	return 0;
 }
 
 /* -- the cutover ----------------------------------------------------------- */
-struct final_copy {
-	struct replicate *r;
-	bool is_quiet; /* as the user has asked */
-	struct copied_tables copied;
-};
-
 static struct name_list
 list_unstreamed(struct replicate *r,
 		const Synod__Admin__CompareResponse *verified)
@@ -220,10 +285,9 @@ static int copy_unstreamed(void *ctx,
 {
 	struct final_copy *f = ctx;
 	struct replicate *r = f->r;
-	const bool was_quiet = r->c->options.is_quiet;
 	struct translation x;
 
-	r->c->options.is_quiet = f->is_quiet;
+	f->copied = (struct copied_tables){0};
 	int rc = check_all_read(r);
 
 	rc = rc ? rc : replicate_select_tables(r);
@@ -233,7 +297,6 @@ static int copy_unstreamed(void *ctx,
 	rc = rc ? rc : replicate_read_schemas(r, (struct schema_query){0}, &x);
 	rc = rc ? rc : table_copy_run(r, &x, tables, &f->copied);
 	replicate_end_progress(r);
-	r->c->options.is_quiet = was_quiet;
 	for (size_t i = 0; rc == 0 && i < f->copied.n; i++)
 		if (f->copied.list[i].problem)
 			rc = ctl_error(r->c, ERR_REFUSED, NULL,
@@ -243,73 +306,60 @@ static int copy_unstreamed(void *ctx,
 	return rc;
 }
 
-static bool has_moving_rows(const Synod__Admin__Response *comparison)
-{
-	for (size_t i = 0; comparison && i < comparison->compare->n_tables; i++)
-		if (comparison->compare->tables[i]->n_moving)
-			return true;
-	return false;
-}
-
 /* Without a sync. Only its number of tables is read. */
 static const Synod__Admin__CompareResponse no_comparison = {0};
 
-static int cut_over_when_quiet(struct final_copy *f,
-			       struct cutover_result *result)
+static int copy_when_quiet(struct final_copy *f)
 {
-	const struct cutover_hook hook = {copy_unstreamed, f};
-	struct replicate *r = f->r;
-	struct ctl *c = r->c;
+	int rc = 0;
 
-	for (bool is_first = true;; is_first = false) {
-		f->copied = (struct copied_tables){0};
-		c->options.is_quiet = true;
-		int rc = r->has_sync ? sync_cutover_run(c, REPLICATE_SYNC, hook,
-							result)
-				     : copy_unstreamed(f, &no_comparison);
-
-		c->options.is_quiet = f->is_quiet;
-		if (rc != EXIT_CHANGED && rc != EXIT_PENDING &&
-		    !has_moving_rows(result->comparison))
-			return rc;
+	for (bool is_first = true;
+	     (rc = copy_unstreamed(f, &no_comparison)) == EXIT_CHANGED;
+	     is_first = false) {
 		if (is_first)
-			replicate_say(r,
-				      "The source is still being written. "
-				      "%s until you stop its applications.",
-				      r->has_sync ? "Streaming changes"
-						  : "Copying again");
-		c->failure = (struct ctl_failure){0};
-		sync_cutover_clear(result);
-		if (!r->has_sync)
-			(void)replicate_sleep(COPY_PAUSE_MS);
-		rc = rc == EXIT_PENDING ? replicate_catch_up(r) : 0;
-		if (rc)
-			return rc;
+			replicate_say(
+				f->r,
+				"The source is still being written. "
+				"Copying again until you stop its applications.");
+		f->r->c->failure = (struct ctl_failure){0};
+		(void)replicate_sleep(COPY_PAUSE_MS);
 	}
+	return rc;
+}
+
+/* A backlog may outlast the cutover's own wait, and Ctrl-C ends that too. */
+static int cut_over_when_quiet(struct replicate *r, struct cutover *x)
+{
+	int rc = 0;
+
+	while (rc == 0 && (rc = sync_cutover_run(x)) == EXIT_PENDING &&
+	       !x->stop.is_asked) {
+		r->c->failure = (struct ctl_failure){0};
+		x->body.quiet_from = 0;
+		rc = replicate_catch_up(r);
+	}
+	return rc;
 }
 
 int replicate_cut_over(struct replicate *r)
 {
-	struct final_copy f = {.r = r, .is_quiet = r->c->options.is_quiet};
-	struct cutover_result result = {0};
+	struct final_copy f = {.r = r};
+	struct cutover x = new_cutover(&f);
 
-	replicate_say(
-		r,
-		"Checking that the source is quiet, and comparing all rows.");
-	int rc = cut_over_when_quiet(&f, &result);
+	x.hook.run = copy_unstreamed;
+	int rc = r->has_sync ? cut_over_when_quiet(r, &x) : copy_when_quiet(&f);
 
-	if ((result.comparison || f.copied.n) &&
-	    show_comparison(r,
-			    result.comparison ? result.comparison->compare
-					      : &no_comparison,
-			    f.copied))
+	if (rc != EXIT_PENDING && (x.comparison || f.copied.n) &&
+	    show_comparison(
+		    r, x.comparison ? x.comparison->compare : &no_comparison,
+		    f.copied))
 		rc = EXIT_DIFFERENT;
 	if (rc)
 		(void)snprintf(r->c->failure.hint, sizeof r->c->failure.hint,
 			       "%s", REPLICATE_RETRY_HINT);
 	else
 		json_object_set_new(r->state, "is_cut_over", json_true());
-	sync_cutover_clear(&result);
+	sync_cutover_clear(&x);
 	return rc;
 }
 
