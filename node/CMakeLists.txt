@@ -78,6 +78,7 @@ synod_module(synod_node
     run/remote_checks.c
     run/schema/evolve_work.c
     run/schema/fenced_job.c
+    run/schema/migration_build.c
     run/schema/migration_pass.c
     run/schema/migration_record.c
     run/schema/queue.c

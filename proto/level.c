@@ -133,7 +133,7 @@ static const struct highest table[] = {
 	{DEFINITION(policy__rule), {2, 9, 9, 9, 9}},
 	{DEFINITION(policy__delete_rule), {3, 3, 3, 3, 3}},
 	{DEFINITION(script), {-1, 2, 2, 2, 2}},
-	{DEFINITION(initial), {3, 3, 3, 3, 3}},
+	{DEFINITION(initial), {3, 3, 3, 3, 3, 5}},
 	{DEFINITION(left_out), {-1, -1, 2, 3, 4}},
 	{DEFINITION(creation), {-1, -1, -1, -1, 2}},
 	{DEFINITION(left_out__cause), {-1, -1, 0, 2, 2}},

@@ -169,6 +169,8 @@ enum {
 	LEVEL_ACTIVITY = 6,
 	/* A cutover compares only the rows that have changed. */
 	LEVEL_CONTINUITY = 6,
+	/* A sync may have `initial.workers` and `initial.rate`. */
+	LEVEL_LOAD_LIMITS = 6,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

@@ -118,7 +118,8 @@ struct connector_table {
 	bool refuses_null_keys;
 	/* Read: the table is compared with this export, by its keys only. */
 	struct capture_export *export;
-	uint32_t load_chunk; /* rows a chunk */
+	uint32_t load_chunk;              /* rows a chunk */
+	uint32_t load_workers, load_rate; /* as in Initial; 0: not set */
 	/* Capture: a column that is neither synced nor in side->ignored, or a
 	 * synced one whose native type was widened, is ERR_SCHEMA: in front of
 	 * the first change that has it, and everything before was given. */

@@ -51,8 +51,11 @@ struct span_pool {
 /* -- the pool -------------------------------------------------------------- */
 static size_t count_workers(const struct apply_handle *h)
 {
+	const uint32_t limit = h->setup.tables[0].load_workers;
 	size_t n = h->options.apply_sessions;
 
+	if (limit && (n == 0 || limit < n))
+		n = limit;
 	if (n == 1)
 		return 0;
 	if (n == 0)

@@ -326,6 +326,7 @@ bool pg_spans_are_due(const struct capture_handle *h)
 
 	return s->is_on && s->is_open && !s->is_worn && !s->is_all_told &&
 	       s->is_burst && loader_is_idle(&h->loader) &&
+	       !loader_is_throttled(&h->loader) &&
 	       h->passed_lsn >= s->point.ready_lsn;
 }
 
@@ -415,6 +416,8 @@ static int tell_span(struct capture_handle *h, struct position_table *at,
 		told->table_id = at->id;
 		told->n_rows_before = s->plan.n_rows_taken;
 		told->n_rows = pg_span_plan_take(&s->plan);
+		loader_charge(&h->loader, told->upto.len ? s->plan.n_span_rows
+							 : told->n_rows);
 		told->has_arrived = false;
 		told->n_steps = ++at->n_steps;
 		const struct span span = {.run = at->run,

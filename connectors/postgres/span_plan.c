@@ -15,7 +15,13 @@ enum {
 	SPANS_AT_ONCE = 4,
 };
 enum { OID_INT8 = 20, OID_INT2 = 21, OID_INT4 = 23 };
-enum { PLAN_BYTES, PLAN_ROW_BYTES, PLAN_N_ROWS, PLAN_KEY_RANGE };
+enum {
+	PLAN_BYTES,
+	PLAN_ROW_BYTES,
+	PLAN_N_SAMPLED,
+	PLAN_N_ROWS,
+	PLAN_KEY_RANGE
+};
 
 /* NULL unless the key is one integer column. */
 static const char *find_integer_key(const struct fetch *f)
@@ -42,20 +48,20 @@ static int query_plan(const struct fetch *f, struct session *s, PGresult **out)
 	struct sql sql = {0};
 
 	sql_add(&sql,
-		"select pg_table_size(%u), (select coalesce(avg("
-		"pg_column_size(r.*)), 0)::bigint from (select * from ",
-		f->schema->oid);
-	pg_schema_rows(f->schema, &sql);
-	sql_add(&sql,
-		" limit %d) as r), "
+		"select pg_table_size(%u), sample.*, "
 		"(select greatest(reltuples, 0)::bigint from pg_class where oid = %u), ",
-		SAMPLE_ROWS, f->schema->oid);
+		f->schema->oid, f->schema->oid);
 	if (key) {
 		pg_sql_add(&sql, "(select max({%s})::numeric - min({%s}) from ",
 			   key, key);
 		pg_schema_rows(f->schema, &sql);
 	}
-	sql_add(&sql, key ? ")" : "null");
+	sql_add(&sql,
+		"%s from (select coalesce(avg(pg_column_size(r.*)), 0)::bigint, count(*) "
+		"from (select * from ",
+		key ? ")" : "null");
+	pg_schema_rows(f->schema, &sql);
+	sql_add(&sql, " limit %d) as r) as sample", SAMPLE_ROWS);
 	const int error = pg_session_query(s, sql.text, out, NULL);
 
 	sql_free(&sql);
@@ -71,6 +77,12 @@ static uint64_t count_spans(uint64_t bytes)
 	if (bytes < (uint64_t)SPAN_BYTES_MIN * SPANS_AT_ONCE)
 		return 2;
 	return (bytes + round_bytes - 1) / round_bytes * SPANS_AT_ONCE;
+}
+
+/* A span has at most a second's rows. */
+static uint64_t limit_to_rate(uint64_t n_spans, uint64_t n_rows, uint32_t rate)
+{
+	return rate && n_rows / rate >= n_spans ? n_rows / rate + 1 : n_spans;
 }
 
 static uint64_t number_at(const PGresult *r, int column)
@@ -97,14 +109,20 @@ bool pg_span_plan(const struct fetch *f, struct session *s,
 	const uint64_t bytes = number_at(r, PLAN_BYTES);
 	const uint64_t row_bytes =
 		number_at(r, PLAN_ROW_BYTES) + ROW_OVERHEAD_BYTES;
+	const uint64_t n_sampled = number_at(r, PLAN_N_SAMPLED);
 	const uint64_t n_rows = bytes / row_bytes;
-	const uint64_t n_spans = count_spans(bytes);
-	const uint64_t n_counted = number_at(r, PLAN_N_ROWS);
+	const uint64_t n_analyzed = number_at(r, PLAN_N_ROWS);
+	/* A sample that is not full is the whole table. */
+	const uint64_t n_expected = n_sampled < SAMPLE_ROWS ? n_sampled
+				    : n_analyzed            ? n_analyzed
+							    : n_rows;
+	const uint64_t n_spans =
+		limit_to_rate(count_spans(bytes), n_rows, f->table->load_rate);
 
 	*out = (struct span_plan){
 		.at_ms = wait_now_ms(),
 		.bytes = bytes,
-		.n_rows_left = n_counted ? n_counted : n_rows,
+		.n_rows_left = n_expected,
 		.n_span_rows = (uint32_t)(n_rows / n_spans + 1),
 		.n_chunk_rows = count_chunk_rows(f, row_bytes),
 		.is_one_span = n_spans == 1,

@@ -10,6 +10,7 @@
 #include "cluster/core/write_gate.h"
 #include "node/evolution/controller/controller.h"
 #include "node/run/schema/migration_pass.h"
+#include "node/run/schema/queue.h"
 #include "node/task/history/event.h"
 #include "proto/level.h"
 
@@ -261,6 +262,11 @@ static void admin_cutover(struct admin *admin, struct door_request *request,
 	j->out.source = p->source.target.connection->name;
 	j->out.target = p->target.target.connection->name;
 	j->out.token = in->token;
+	const struct schema_build build =
+		schema_queue_build_of(admin->run, p->task_id);
+
+	j->out.n_built = build.n_done;
+	j->out.n_to_build = build.n_all;
 	if (check_sync(p, in->is_reversed))
 		answer(&j->job);
 	else if (in->action == SYNOD__ADMIN__CUTOVER_REQUEST__ACTION__MARK)

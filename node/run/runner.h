@@ -133,7 +133,9 @@ struct runner_figures {
 	double load_per_second, heal_per_second; /* rows; 0: not known yet */
 	uint64_t lag_p50_us, lag_p99_us;
 	uint64_t applied, upto; /* apply: now, not as of its checkpoint */
-	bool is_starting; /* a capture: what it has to load is not known yet */
+	uint64_t n_rows;   /* that it has captured or written since its start */
+	bool has_streamed; /* some of those were not of a load */
+	bool is_starting;  /* a capture: what it has to load is not known yet */
 	struct capture_figures capture;
 	/* Its for_us is 0 unless it is. The texts last for the loop's turn. */
 	struct task_stuck stuck;

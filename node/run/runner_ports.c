@@ -638,6 +638,7 @@ static void port_count(void *ctx, const struct task_count *c)
 	t->n_rows += c->n;
 	pthread_mutex_lock(&t->lock);
 	t->total += c->n;
+	t->has_streamed |= c->has_changes;
 	pthread_mutex_unlock(&t->lock);
 	if (c->n)
 		note_first_change(t, c);

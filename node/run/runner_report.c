@@ -666,6 +666,8 @@ bool runner_figures(struct running *run, uint32_t task_id,
 			.heal_per_second = rate_per_second(&t->healing),
 			.lag_p50_us = t->lag_p50_us,
 			.lag_p99_us = t->lag_p99_us,
+			.n_rows = t->total,
+			.has_streamed = t->has_streamed,
 			.applied = t->applied,
 			.upto = runner_progress(t),
 			.is_starting = task_kind(t->id) == TASK_CAPTURE &&

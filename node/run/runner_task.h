@@ -156,8 +156,9 @@ struct runner_task {
 	bool is_source_ahead;      /* err_subject.is_ahead of a gap */
 	bool is_news;
 	struct capture_figures figures;
-	bool has_begun; /* the capture, when it told them */
-	uint64_t total; /* changes or rows */
+	bool has_begun;    /* the capture, when it told them */
+	bool has_streamed; /* see runner_figures */
+	uint64_t total;    /* changes or rows */
 	uint64_t lag_p50_us, lag_p99_us;
 	uint64_t applied, upto;              /* as by apply_progress */
 	int64_t started_us, first_change_us; /* 0: none yet */

@@ -7,7 +7,15 @@
 
 static inline size_t load_workers_of(const Synod__Definition__Sync *sync)
 {
-	return 2;
+	enum { DEFAULT_MIN = 2, DEFAULT_MAX = 4 };
+
+	if (sync->initial && sync->initial->workers)
+		return sync->initial->workers;
+	const size_t n = cpus_usable();
+
+	return n < DEFAULT_MIN   ? DEFAULT_MIN
+	       : n < DEFAULT_MAX ? n
+				 : DEFAULT_MAX;
 }
 
 #endif

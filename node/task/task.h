@@ -121,6 +121,7 @@ enum task_speculation {
 struct task_count {
 	enum task_count_kind kind;
 	uint64_t n, bytes;
+	bool has_changes; /* applied: some rows are not of a load */
 	int64_t lag_us;   /* source commit to here, of the newest; 0: unknown */
 	int64_t stamp_us; /* source commit of the newest */
 	/* Captured: from the proposal until the ledger had it. Applied: of the

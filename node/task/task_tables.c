@@ -215,6 +215,8 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 		.may_odd = spec->level >= LEVEL_ODD,
 		.may_span = wants_load && may_span(spec, table),
 		.load_chunk = chunk ? chunk : TASK_LOAD_CHUNK,
+		.load_workers = initial ? initial->workers : 0,
+		.load_rate = initial ? initial->rate : 0,
 		.stops_at_news = task_kind(spec->id) == TASK_CAPTURE &&
 				 definition_knows_columns(table->sync, side),
 		.stops_when_idle = table->sync->schema !=

@@ -38,6 +38,8 @@ struct diff_request {
 	bool has_level_deploys;
 	bool is_urgent;   /* the target has rejected a row */
 	bool is_building; /* late steps of an earlier plan are still running */
+	/* No change is being delivered, so a first index may block writers. */
+	bool is_idle;
 	bool may_rebuild; /* a new copy may replace a table (rebuild.h) */
 	/* So it may on a bidirectional side, but only a table that is waiting.
 	 */
@@ -45,6 +47,10 @@ struct diff_request {
 	struct bytes baseline;
 	uint64_t first_key; /* as in ddl_writer */
 };
+
+/* The first indexes of a table that Synod has created can be built at the same
+ * time as those of other tables, and so can its foreign keys after them. */
+enum diff_stage { STAGE_NONE, STAGE_INDEXES, STAGE_FOREIGN_KEYS };
 
 struct diff_step {
 	const char *verb, *object; /* "add", "index i of public.t" */
@@ -57,6 +63,7 @@ struct diff_step {
 	 * note. */
 	bool is_optional;
 	uint32_t table_id; /* 0: it belongs to none */
+	enum diff_stage stage;
 };
 
 /* A table that waits for a column change or has a structural step. */

@@ -446,6 +446,24 @@ static bool attach_partition(struct table_differ *x,
 	return true;
 }
 
+static void add_creation(struct table_differ *x, const struct schema_object *o,
+			 enum step_time time)
+{
+	const enum diff_stage stage =
+		!x->needs_indexes || time != STEP_LATE ? STAGE_NONE
+		: o->kind == OBJECT_INDEX              ? STAGE_INDEXES
+		: o->kind == OBJECT_FOREIGN_KEY        ? STAGE_FOREIGN_KEYS
+						       : STAGE_NONE;
+	struct diff *out = x->d->out;
+	const size_t place = out->n_steps;
+	struct ddl_writer w = x->m.target;
+
+	w.may_block_writers = stage == STAGE_INDEXES && x->d->q->is_idle;
+	add_step(x, "add", o, writer_add(&w, o), time);
+	if (out->n_steps > place)
+		out->steps[place].stage = stage;
+}
+
 static void add_object(struct table_differ *x, const struct schema_object *o)
 {
 	enum step_time time =
@@ -475,7 +493,7 @@ static void add_object(struct table_differ *x, const struct schema_object *o)
 	    (o->kind == OBJECT_PRIMARY_KEY && diff_gain_key(x->d, x->t)))
 		return;
 	record_shared(x, o, o);
-	add_step(x, "add", o, writer_add(&x->m.target, o), time);
+	add_creation(x, o, time);
 }
 
 /* -- changes in place ------------------------------------------------------ */

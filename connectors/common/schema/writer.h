@@ -19,6 +19,8 @@ struct ddl_writer {
 	struct object_span table;
 	/* where a new table's counter starts; 0: as the source's */
 	uint64_t first_key;
+	/* A PostgreSQL index is built in one scan, and beside others. */
+	bool may_block_writers;
 };
 
 /* One change of one object. Its statements run in order until one fails. */

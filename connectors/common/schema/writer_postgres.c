@@ -205,8 +205,10 @@ static void build_index(struct ddl_draft *d, const struct schema_object *o)
 {
 	const char *path = index_path(d, o->name);
 
-	writer_put(d, STATEMENT_ONLINE, "%s",
-		   writer_index(d->w, o, "CONCURRENTLY "));
+	writer_put(
+		d, STATEMENT_ONLINE, "%s",
+		writer_index(d->w, o,
+			     d->w->may_block_writers ? "" : "CONCURRENTLY "));
 	d->change.cleanup.sql =
 		writer_if(d->w,
 			  writer_text(d->w,

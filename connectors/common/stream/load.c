@@ -31,7 +31,9 @@ size_t load_next_limit(size_t limit, size_t most, size_t n_rows, size_t bytes)
 
 uint32_t load_limit_max(const struct connector_table *t)
 {
-	return t->load_chunk ? t->load_chunk : LOAD_CHUNK_DEFAULT;
+	const uint32_t n = t->load_chunk ? t->load_chunk : LOAD_CHUNK_DEFAULT;
+
+	return t->load_rate && t->load_rate < n ? t->load_rate : n;
 }
 
 bool load_has_room(const struct load_room *room, size_t size)

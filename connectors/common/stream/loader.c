@@ -10,6 +10,7 @@
 
 enum {
 	LOADER_ARENA_BYTES = 64 << 10,
+	SECOND_US = 1000 * 1000,
 	WAIT_REST_US = 10 * 1000,
 	STOPPED_REST_US = 500 * 1000,
 };
@@ -65,9 +66,27 @@ static enum bulk_pace pace_of(const struct loader *l,
 	return task->pace ? task->pace(task->ctx, t->table->id) : BULK_GO;
 }
 
+/* The time that a read has taken counts toward its pause, up to a second. */
+void loader_charge(struct loader *l, uint64_t n_rows)
+{
+	if (!l->rate || !n_rows)
+		return;
+	const int64_t earliest_us = connector_now_us() - SECOND_US;
+
+	if (l->allowed_us < earliest_us)
+		l->allowed_us = earliest_us;
+	l->allowed_us += (int64_t)(n_rows * SECOND_US / l->rate);
+}
+
+bool loader_is_throttled(const struct loader *l)
+{
+	return l->rate && connector_now_us() < l->allowed_us;
+}
+
 enum bulk_pace loader_pace(struct loader *l)
 {
-	const enum bulk_pace pace = pace_of(l, l->table);
+	const enum bulk_pace pace =
+		loader_is_throttled(l) ? BULK_WAIT : pace_of(l, l->table);
 
 	if (pace != BULK_GO)
 		l->rest_us =
@@ -107,6 +126,7 @@ void loader_enter_table(struct loader *l, const struct connector_table *t)
 	const size_t most = load_limit_max(t);
 
 	l->table = l->chunk.table = t;
+	l->rate = t->load_rate;
 	l->chunk.limit = most < LOAD_CHUNK_FIRST ? most : LOAD_CHUNK_FIRST;
 	l->chunk.tried_ms = 0;
 	l->chunk.is_last = false;
@@ -420,7 +440,11 @@ int loader_step(struct loader *l, const struct load_room *room, struct err *e)
 		position_find(l->tables, l->table->table->id);
 
 	CHECK(at);
-	return l->source->open_snapshot && keyless_is(l->table->table)
-		       ? step_keyless_table(l, at, room, e)
-		       : step_keyed_table(l, at, room, e);
+	const uint64_t n_loaded = l->count.n_loaded;
+	const int rc = l->source->open_snapshot && keyless_is(l->table->table)
+			       ? step_keyless_table(l, at, room, e)
+			       : step_keyed_table(l, at, room, e);
+
+	loader_charge(l, l->count.n_loaded - n_loaded);
+	return rc;
 }

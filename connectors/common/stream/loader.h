@@ -66,7 +66,9 @@ struct loader {
 	struct load_row *found; /* the requested keys, then equal ones */
 	size_t n_found, next_found;
 	struct value_buf scratch;
-	int64_t rest_us; /* flow control is not asked again before */
+	int64_t rest_us;    /* flow control is not asked again before */
+	uint32_t rate;      /* of the last table; 0: no limit */
+	int64_t allowed_us; /* the rate allows no further rows before */
 };
 
 /* The driver borrows all arguments until loader_free. */
@@ -98,11 +100,15 @@ void loader_discard(struct loader *l);
 /* Also forgets the table, which is chosen again if it still needs a load. */
 void loader_leave_table(struct loader *l);
 
-/* An external load uses the next three functions. This one makes t the current
+/* An external load uses the next five functions. This one makes t the current
  * table without calling the source. */
 void loader_enter_table(struct loader *l, const struct connector_table *t);
 /* Has the next step read this row of the current table. Copies the key. */
 void loader_reread(struct loader *l, struct bytes key);
+/* Counts rows of the current table against its rate, as loader_step does. */
+void loader_charge(struct loader *l, uint64_t n_rows);
+/* Returns true while that rate allows no further rows. */
+bool loader_is_throttled(const struct loader *l);
 /* Returns true if no chunk is open and no re-read is queued. */
 bool loader_is_idle(const struct loader *l);
 

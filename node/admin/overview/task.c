@@ -120,6 +120,7 @@ static void fill_progress(struct overview *o, const struct task *t,
 		return;
 	}
 	out->per_second = overview_is_halted(o) ? 0 : f.per_second;
+	out->n_written = task_kind(t->id) == TASK_APPLY ? f.n_rows : 0;
 	fill_load(o, &f, out);
 	if (f.stuck.for_us && strcmp(out->state, "paused") != 0) {
 		out->phase = overview_text(o, "%s", f.stuck.phase);

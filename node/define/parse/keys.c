@@ -369,6 +369,20 @@ static const struct config_field initial_fields[] = {
 	 .offset = offsetof(struct define_initial, chunk),
 	 .min = 1,
 	 .max = 100000},
+	{.name = "workers",
+	 .kind = FIELD_INTEGER,
+	 .doc = "How many sessions of a database copy rows, build indexes, or compare tables for a cutover at the same time. "
+		"Default: the node's CPUs, but from 2 to 4.",
+	 KEYED(define_initial, workers, workers_key),
+	 .min = 1,
+	 .max = 16},
+	{.name = "rate",
+	 .kind = FIELD_INTEGER,
+	 .doc = "The most rows that the initial load reads from a database in a second. "
+		"Default: no limit.",
+	 KEYED(define_initial, rate, rate_key),
+	 .min = 1,
+	 .max = 1000000000},
 	{0},
 };
 

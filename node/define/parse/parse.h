@@ -197,7 +197,8 @@ struct define_initial {
 	int load; /* enum define_load */
 	const char *authority;
 	const struct yaml_node *authority_key;
-	int64_t chunk;
+	int64_t chunk, workers, rate;
+	const struct yaml_node *workers_key, *rate_key;
 };
 
 struct define_refill {

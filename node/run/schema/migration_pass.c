@@ -174,6 +174,14 @@ static enum diff_mode choose_mode(const Synod__Definition__Sync *sync)
 					: DIFF_RELAX;
 }
 
+static bool is_target_idle(const struct migration_pass *p)
+{
+	struct runner_figures f;
+
+	return !p->sync->is_two_way && runner_figures(p->run, p->task_id, &f) &&
+	       !f.has_streamed;
+}
+
 struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 					  uint32_t source_id)
 {
@@ -206,6 +214,7 @@ struct migration_pass *migration_pass_new(struct running *run, uint32_t task_id,
 		.mode = choose_mode(p->sync),
 		.allows_drops = p->sync->allows_drops,
 		.allows_code = p->sync->mirrors_code,
+		.is_idle = is_target_idle(p),
 		.has_level_deploys =
 			run->ground->members.level >= LEVEL_DEPLOYS,
 		.may_rebuild = has_copies && !p->sync->is_two_way,
@@ -327,18 +336,29 @@ bool migration_is_due(const struct migration_attempt *a)
 	       a->due_us <= connector_now_us();
 }
 
-static void run_step(struct migration_pass *p, const struct diff_step *s)
+/* Without the lease, another node may own the target by now. */
+bool migration_may_go_on(const struct migration_pass *p)
+{
+	return !p->is_outdated &&
+	       clock_mono_us(&p->run->ground->clock) <= p->run->runner.owned_us;
+}
+
+bool migration_is_step_due(const struct migration_pass *p,
+			   const struct diff_step *s)
+{
+	uint64_t key = 0;
+	const struct migration_attempt a = migration_find_attempt(p, s, &key);
+
+	return migration_is_due(&a);
+}
+
+void migration_note_result(struct migration_pass *p, const struct diff_step *s,
+			   const struct err *e)
 {
 	uint64_t key = 0;
 	struct migration_attempt a = migration_find_attempt(p, s, &key);
-	struct err e = {0};
 
-	/* Without the lease, another node may own the target by now. */
-	if (!migration_is_due(&a) || p->is_outdated ||
-	    clock_mono_us(&p->run->ground->clock) > p->run->runner.owned_us)
-		return;
-	a.code = writer_run(p->target.connector, &p->target.target, &s->change,
-			    &e);
+	a.code = e->code;
 	if (a.code) {
 		const int64_t max_us =
 			a.code == ERR_BUSY ? RETRY_LOCKED_MAX_US : RETRY_MAX_US;
@@ -349,7 +369,7 @@ static void run_step(struct migration_pass *p, const struct diff_step *s)
 		a.n_failed++;
 		(void)snprintf(a.why, sizeof a.why, "%.250s",
 			       reason_public(p->view->catalog,
-					     task_connection(p->task_id), &e,
+					     task_connection(p->task_id), e,
 					     (char[ERR_TEXT_MAX]){0}));
 	} else {
 		a = (struct migration_attempt){.n_succeeded =
@@ -360,19 +380,30 @@ static void run_step(struct migration_pass *p, const struct diff_step *s)
 		  "connection=%s step=%s object=%s result=%s",
 		  LOG_Q(p->target.target.connection->name), s->verb,
 		  LOG_Q(s->object),
-		  LOG_Q(a.code ? SCRUB(p->view->catalog, &e) : "done"));
+		  LOG_Q(a.code ? SCRUB(p->view->catalog, e) : "done"));
 	map_put(p->attempts, (struct bytes){(const uint8_t *)&key, sizeof key},
 		(struct bytes){(const uint8_t *)&a, sizeof a});
 }
 
+void migration_run_step(struct migration_pass *p, const struct diff_step *s)
+{
+	struct err e = {0};
+
+	if (!migration_is_step_due(p, s) || !migration_may_go_on(p))
+		return;
+	e.code = writer_run(p->target.connector, &p->target.target, &s->change,
+			    &e);
+	migration_note_result(p, s, &e);
+}
+
 /* True: some step has succeeded. */
-static bool run_steps(struct migration_pass *p, bool is_early)
+static bool run_early_steps(struct migration_pass *p)
 {
 	const size_t n_done = p->n_done;
 
 	for (size_t i = 0; i < p->diff.n_steps; i++)
-		if (p->diff.steps[i].is_early == is_early)
-			run_step(p, &p->diff.steps[i]);
+		if (p->diff.steps[i].is_early)
+			migration_run_step(p, &p->diff.steps[i]);
 	return p->n_done > n_done;
 }
 
@@ -405,11 +436,6 @@ bool migration_pass_intersect(struct migration_pass *p,
 		p->diff.n_steps = n;
 	}
 	return n > 0;
-}
-
-void migration_pass_build(struct migration_pass *p)
-{
-	(void)run_steps(p, false);
 }
 
 /* -- the comparison -------------------------------------------------------- */
@@ -445,7 +471,7 @@ static int compare_schemas(struct migration_pass *p)
 		for (size_t i = 0; i < p->diff.resync.n; i++)
 			r->resync_ids[r->n_resync_ids++] =
 				p->diff.resync.ids[i];
-		if (round == EARLY_ROUNDS_MAX || !run_steps(p, true))
+		if (round == EARLY_ROUNDS_MAX || !run_early_steps(p))
 			break;
 	}
 	migration_record_make(p);

@@ -58,6 +58,7 @@ struct migration_pass {
 	bool keeps_triggered;
 	size_t n_done; /* steps; reset by whoever reports them */
 	const struct diff_step *first_done;
+	atomic_size_t n_built; /* late steps that have been tried */
 };
 
 /* Loop thread. NULL: one of the two is not an SQL database. */

@@ -27,6 +27,15 @@ struct migration_attempt migration_find_attempt(const struct migration_pass *p,
 						const struct diff_step *s,
 						uint64_t *key);
 bool migration_is_due(const struct migration_attempt *a);
+bool migration_is_step_due(const struct migration_pass *p,
+			   const struct diff_step *s);
+/* May another statement begin? Any thread. */
+bool migration_may_go_on(const struct migration_pass *p);
+/* Records an attempt, which has failed if e has a code. */
+void migration_note_result(struct migration_pass *p, const struct diff_step *s,
+			   const struct err *e);
+/* Makes and records an attempt, if one is due. */
+void migration_run_step(struct migration_pass *p, const struct diff_step *s);
 
 /* -- migration_record.c ---------------------------------------------------- */
 /* Fills p->record from p->diff, and notes when the steps are due. */

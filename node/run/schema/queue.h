@@ -24,6 +24,12 @@ void schema_queue_close(struct running *run);
 void schema_queue_turn(struct running *run, unsigned changed);
 /* The migration records in the durable state may have changed. */
 void schema_queue_reload(struct running *run);
+/* How far the late steps are that this node is running for an apply task. */
+struct schema_build {
+	size_t n_done, n_all;
+};
+struct schema_build schema_queue_build_of(struct running *run,
+					  uint32_t task_id);
 
 /* -- any thread ------------------------------------------------------------ */
 /* As task_ports.reshape. `side` is as the asking task knows it. */

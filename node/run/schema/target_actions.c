@@ -415,6 +415,17 @@ static void start_build(struct schema_queue *q, struct target *t)
 	worker_give(&q->builder, &t->building->job);
 }
 
+struct schema_build schema_queue_build_of(struct running *run, uint32_t task_id)
+{
+	const struct migration_pass *p =
+		run->schema_queue
+			? find_target(run->schema_queue, task_id)->building
+			: NULL;
+
+	return p ? (struct schema_build){p->n_built, p->diff.n_steps}
+		 : (struct schema_build){0};
+}
+
 /* -- the subjects ---------------------------------------------------------- */
 void target_start(struct schema_queue *q, struct queue_entry *entry)
 {

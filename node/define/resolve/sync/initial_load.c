@@ -13,10 +13,19 @@ Synod__Definition__Initial *resolve_initial_load(struct compile *c,
 {
 	Synod__Definition__Initial *out = arena_alloc(c->arena, sizeof *out);
 	const char *authority = s->initial.authority;
+	const struct yaml_node *limit = s->initial.workers_key
+						? s->initial.workers_key
+						: s->initial.rate_key;
 
 	synod__definition__initial__init(out);
 	out->is_off = s->initial.load == LOAD_NONE;
 	out->chunk = (uint32_t)s->initial.chunk;
+	out->workers = (uint32_t)s->initial.workers;
+	out->rate = (uint32_t)s->initial.rate;
+	if (limit && c->env->level < LEVEL_LOAD_LIMITS)
+		config_problem_add(
+			c->problems, limit->place, PROBLEM_CONFLICT,
+			"'workers' and 'rate' require all nodes to be upgraded; finish the upgrade, or remove them");
 	if (authority)
 		out->authority_id =
 			compile_connection(c, authority)->definition->id;

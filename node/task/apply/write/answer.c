@@ -21,6 +21,10 @@ static void count_applied(struct apply *a, struct task_count *count,
 	const int64_t late_us = schedule_late_us(a, count->stamp_us);
 
 	count->kind = TASK_COUNT_APPLIED;
+	for (size_t i = 0; i < a->group.n && !count->has_changes; i++)
+		count->has_changes =
+			a->group.rows[i].change.op != CHANGE_READ &&
+			a->group.rows[i].change.op != CHANGE_SPAN;
 	count->took_us = took_us;
 	count->converted_us = a->converted_us;
 	a->converted_us = 0;
