@@ -7,7 +7,8 @@
 #include "node/ctl/replicate/replicate.h"
 #include "node/ctl/security/secret.h"
 
-enum { ARENA_BYTES = 16384 };
+/* The last two are the limits of the definition. */
+enum { ARENA_BYTES = 16384, WORKERS_MAX = 16, RATE_MAX = 1000000000 };
 
 static int check_flags(struct ctl *c)
 {
@@ -21,6 +22,12 @@ static int check_flags(struct ctl *c)
 	if (o->is_once && o->is_two_way)
 		return ctl_usage(
 			c, "--once cannot be combined with --bidirectional");
+	if (o->own[REPLICATE_WORKERS].number > WORKERS_MAX ||
+	    o->own[REPLICATE_RATE].number > RATE_MAX)
+		return ctl_usage(
+			c,
+			"--workers must be at most %d, and --rate at most %d",
+			WORKERS_MAX, RATE_MAX);
 	if (o->is_sql && (o->is_remove || output_is_json(&c->output)))
 		return ctl_usage(
 			c,
@@ -69,6 +76,12 @@ static int store_passwords(struct replicate *r)
 	return rc;
 }
 
+static int resume_replica(struct replicate *r)
+{
+	replicate_say(r, "Resuming from %s", r->dir);
+	return replicate_update_limits(r);
+}
+
 static int run_replica(struct replicate *r)
 {
 	const struct ctl_options *o = &r->c->options;
@@ -82,7 +95,7 @@ static int run_replica(struct replicate *r)
 	else if (rc == 0 && o->is_sql)
 		replicate_say(r, "Both databases are already set up.");
 	else if (rc == 0)
-		replicate_say(r, "Resuming from %s", r->dir);
+		rc = resume_replica(r);
 	if (rc || o->is_sql)
 		return rc;
 	if (r->has_sync) {
@@ -91,6 +104,8 @@ static int run_replica(struct replicate *r)
 			      SHELL_Q(r->endpoint));
 		rc = replicate_catch_up(r);
 	}
+	if (rc == 0)
+		replicate_analyze(r);
 	if (o->is_once) {
 		rc = rc ? rc : replicate_cut_over(r);
 		return rc ? rc : replicate_remove(r);
@@ -164,6 +179,11 @@ static const struct ctl_flag flags[] = {
 	OPTION_SWITCH(
 		"full", 0, own[REPLICATE_FULL].is_on,
 		"compare all rows again, and not only those that have changed since the last comparison"),
+	OPTION_NUMBER(
+		"workers", 0, "N", own[REPLICATE_WORKERS].number,
+		"sessions that copy rows, build indexes or compare tables at the same time (default: 2 to 4)"),
+	OPTION_NUMBER("rate", 0, "N", own[REPLICATE_RATE].number,
+		      "load at most N rows a second (default: no limit)"),
 	OPTION_TEXTS(
 		"cast", 0, "RULE", own[REPLICATE_CAST].texts,
 		"type of columns in the target, as TABLE.COLUMN=TYPE or SOURCE_TYPE=TYPE"),

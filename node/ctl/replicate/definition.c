@@ -1,10 +1,12 @@
 /* The tables that synodctl replicate selects, and their definition. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/check.h"
 #include "node/config/scalar.h"
+#include "node/config/splice.h"
 #include "node/ctl/replicate/replicate.h"
 #include "node/ctl/replicate/table_copy.h"
 #include "node/ctl/replicate/target_schema.h"
@@ -359,6 +361,52 @@ static void put_tables(struct replicate *r, struct definition_text *d)
 			  names_plain(&r->arena, excluded.names[i]));
 }
 
+static const struct {
+	const char *key;
+	size_t flag;
+} load_limits[] = {{"workers", REPLICATE_WORKERS}, {"rate", REPLICATE_RATE}};
+
+/* True: the text has changed. */
+static bool put_load_limits(struct replicate *r, char **text)
+{
+	const char *const initial[] = {"syncs", REPLICATE_SYNC, "initial",
+				       NULL};
+	const char *before = arena_strdup(&r->arena, *text);
+
+	for (size_t i = 0; i < N_OF(load_limits); i++) {
+		const uint64_t n =
+			r->c->options.own[load_limits[i].flag].number;
+
+		if (n)
+			(void)config_splice_set(
+				text, initial, load_limits[i].key,
+				REPLICATE_TEXT(r, "%" PRIu64, n));
+	}
+	return strcmp(before, *text) != 0;
+}
+
+int replicate_update_limits(struct replicate *r)
+{
+	struct config_wanted w = {.file.name = "the definition"};
+	const char *active = NULL;
+	int rc = config_ask_active(r->c, &w.edited_revision);
+
+	rc = rc ? rc : config_ask_text(r->c, w.edited_revision, &active);
+	w.file.text = mem_strdup(active ? active : "");
+	r->c->options.message = "synodctl replicate";
+	if (rc == 0 && active && put_load_limits(r, &w.file.text)) {
+		rc = config_plan_ask(
+			r->c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY);
+		if (rc == 0 && !r->c->response->define->index)
+			replicate_say(
+				r,
+				"warning: --workers and --rate are not changed, "
+				"because the plan of the definition has failed");
+	}
+	free(w.file.text);
+	return rc;
+}
+
 char *replicate_definition(struct replicate *r)
 {
 	const bool is_two_way = r->c->options.is_two_way;
@@ -389,6 +437,7 @@ char *replicate_definition(struct replicate *r)
 		(void)fputs("    apply_mode: replica\n", out);
 	put_tables(r, &d);
 	CHECK(fclose(out) == 0);
+	(void)put_load_limits(r, &d.text);
 	char *copy = arena_strdup(&r->arena, d.text);
 
 	free(d.text);

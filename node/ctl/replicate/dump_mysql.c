@@ -5,6 +5,7 @@
 #include "connectors/common/schema/code.h"
 #include "connectors/common/schema/syntax.h"
 #include "node/ctl/replicate/dump.h"
+#include "node/ctl/replicate/target_schema.h"
 
 struct show_reader {
 	struct dump *d;
@@ -142,8 +143,39 @@ static bool add_foreign_key(struct show_reader *p, const char *table,
 	return true;
 }
 
-/* Foreign keys become steps of their own. Each has a line, which is never the
- * first of the list. */
+/* False: the line of CREATE TABLE stays there. */
+static bool add_deferred_index(struct show_reader *p, const char *table,
+			       const char *line)
+{
+	const struct schema_model *source = p->d->x->source;
+	const char *rest = syntax_skip(line, "key");
+
+	rest = rest ? rest : syntax_skip(line, "unique key");
+	const char *name = rest ? syntax_take_name(&rest, &p->r->arena) : NULL;
+	const struct schema_object *index =
+		name ? schema_find(schema_span(source, table), OBJECT_INDEX,
+				   name)
+		     : NULL;
+	const size_t len = strlen(line);
+
+	if (!target_schema_defers_index(p->r, source, index))
+		return false;
+	add_step(p,
+		 (struct ddl_step){.kind = OBJECT_INDEX,
+				   .phase = PHASE_AFTER_LOAD,
+				   .object = schema_label(index, &p->r->arena),
+				   .table = table,
+				   .name = name,
+				   .sql = REPLICATE_TEXT(
+					   p->r, "ALTER TABLE %s ADD%.*s",
+					   writer_path(p->w, table),
+					   (int)(len - (line[len - 1] == ',')),
+					   line)});
+	return true;
+}
+
+/* Foreign keys and deferred indexes become steps of their own. Each has a line,
+ * which is never the first of the list. */
 static void add_table(struct show_reader *p, const char *table,
 		      const char *engine, const char *statement)
 {
@@ -162,7 +194,8 @@ static void add_table(struct show_reader *p, const char *table,
 	for (char *rest = arena_strdup(&p->r->arena, statement); rest;) {
 		const char *line = strsep(&rest, "\n");
 
-		if (!add_foreign_key(p, table, line))
+		if (!add_foreign_key(p, table, line) &&
+		    !add_deferred_index(p, table, line))
 			sql_add(&s, "%s%s", s.len ? "\n" : "", line);
 		else if (line[strlen(line) - 1] != ',')
 			sql_cut(&s, s.len - 1);

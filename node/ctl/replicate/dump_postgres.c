@@ -7,20 +7,14 @@
 #include "connectors/common/schema/syntax.h"
 #include "node/ctl/replicate/dump.h"
 #include "node/ctl/replicate/pg_script.h"
-
-/* A selected table, or one of its partitions. */
-struct dumped_table {
-	const char *root; /* canonical */
-	/* Building its indexes after the load is worth the wait. The index of a
-	 * partitioned table has parts that only pg_dump can name. */
-	bool defers_indexes;
-};
+#include "node/ctl/replicate/target_schema.h"
 
 struct dump_reader {
 	struct dump *d;
 	struct replicate *r;
 	const struct ddl_writer *w;
-	struct map *tables; /* quoted path -> struct dumped_table */
+	struct map *tables; /* quoted path -> the selected table that it is or
+			       belongs to */
 	/* What the script has set for the following statements. */
 	const char *tablespace, *access_method, *grantor;
 	struct ddl_step previous;
@@ -30,8 +24,7 @@ struct dump_reader {
 static int list_tables(struct dump_reader *p, struct name_list *excluded)
 {
 	static const char query[] =
-		"SELECT n.nspname, c.relname, rn.nspname, r.relname, "
-		"r.relkind = 'r' AND pg_relation_size(c.oid) > 1024 * 1024 "
+		"SELECT n.nspname, c.relname, rn.nspname, r.relname "
 		"FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
 		"JOIN pg_class r ON r.oid = coalesce(pg_partition_root(c.oid), c.oid) "
 		"JOIN pg_namespace rn ON rn.oid = r.relnamespace "
@@ -55,12 +48,7 @@ static int list_tables(struct dump_reader *p, struct name_list *excluded)
 			name_list_add(excluded, path, &p->r->arena);
 			continue;
 		}
-		const struct dumped_table table = {
-			arena_text(&p->r->arena, name.data, name.len),
-			row[4] && row[4][0] == 't'};
-
-		map_put(p->tables, bytes_of_text(path),
-			(struct bytes){(const uint8_t *)&table, sizeof table});
+		map_put(p->tables, bytes_of_text(path), name);
 	}
 	map_free(selected);
 	return rc;
@@ -95,7 +83,6 @@ static const char *read_table(struct dump_reader *p,
 			      struct ddl_step *step)
 {
 	const char *at = syntax_skip(step->sql, kind->words);
-	struct dumped_table table = {.root = ""};
 	struct bytes found;
 
 	if (kind->before_table && kind->before_table[0])
@@ -109,9 +96,13 @@ static const char *read_table(struct dump_reader *p,
 		    bytes_of_text(writer_text(p->w, "{%s.%s}", path.schema,
 					      path.name)),
 		    &found))
-		memcpy(&table, found.data, sizeof table);
-	step->table = table.root;
-	if (kind->kind == OBJECT_INDEX && !table.defers_indexes)
+		step->table = arena_text(&p->r->arena, found.data, found.len);
+	else
+		step->table = "";
+	/* The index of a partitioned table, which is never large, has parts
+	 * that only pg_dump can name. */
+	if (kind->kind == OBJECT_INDEX &&
+	    !target_schema_is_large(p->r, step->table))
 		step->phase = PHASE_BEFORE_LOAD;
 	/* The tag of a table's object begins with the name of the table. */
 	if (strncmp(step->name, path.name, strlen(path.name)) == 0 &&
@@ -331,6 +322,20 @@ static bool is_synods(const struct pg_statement *statement)
 	       strncmp(statement->tag, "synod_", strlen("synod_")) == 0;
 }
 
+static bool is_deferred_index(const struct dump_reader *p,
+			      const struct pg_statement *statement,
+			      const struct ddl_step *step)
+{
+	const struct schema_model *source = p->d->x->source;
+
+	return (strcmp(statement->type, "INDEX") == 0 ||
+		strcmp(statement->type, "CONSTRAINT") == 0) &&
+	       target_schema_defers_index(
+		       p->r, source,
+		       schema_find(schema_span(source, step->table),
+				   OBJECT_INDEX, step->name));
+}
+
 static void read_statement(struct dump_reader *p,
 			   const struct pg_statement *statement,
 			   bool is_continued)
@@ -363,6 +368,8 @@ static void read_statement(struct dump_reader *p,
 	if (syntax_skip(step.sql, "alter table") &&
 	    !read_alter_table(p, action, &step))
 		return;
+	if (!is_continued && is_deferred_index(p, statement, &step))
+		step.phase = PHASE_AFTER_LOAD;
 	if (!is_continued)
 		p->previous.phase = step.phase;
 	step.object = make_label(p, statement, &step);

@@ -64,17 +64,31 @@ static int advance_counters(struct replicate *r)
 }
 
 /* Otherwise the application's first queries are planned without statistics. */
-static void analyze_target(struct replicate *r)
+void replicate_analyze(struct replicate *r)
 {
+	static const char find_tables[] =
+		"SELECT 'ANALYZE (SKIP_LOCKED) ' || string_agg(relid::regclass::text, ', ') "
+		"FROM pg_stat_user_tables WHERE coalesce(last_analyze, last_autoanalyze) IS NULL "
+		"OR (SELECT reltuples <= 0 FROM pg_class WHERE oid = relid) AND pg_relation_size(relid) > 0";
 	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
-	struct connector_statement analyze = {.sql = "ANALYZE (SKIP_LOCKED)",
-					      .mode = STATEMENT_ONLINE};
+	struct sql_client client = {0};
+	struct sql_result found = {0};
+	struct err e = {0};
 
-	if (side->url.kind->kind == NATIVE_POSTGRES)
-		replicate_run_sql(r, side, &analyze, 1);
-	if (analyze.code)
+	if (side->url.kind->kind != NATIVE_POSTGRES)
+		return;
+	if (!sql_client_open(&client, side->url.kind, &side->target, &e) &&
+	    !sql_client_query(&client, find_tables, &r->arena, &found, &e) &&
+	    found.rows[0][0]) {
+		replicate_show_progress(r, "Gathering statistics",
+					REPLICATE_LINE_MS);
+		(void)sql_client_run(&client, found.rows[0][0], &e);
+		replicate_end_progress(r);
+	}
+	sql_client_close(&client);
+	if (e.code)
 		replicate_say(r, "warning: ANALYZE failed in the target: %s",
-			      analyze.why);
+			      e.text);
 }
 
 /* -- what is missing ------------------------------------------------------- */
@@ -182,7 +196,8 @@ int replicate_finish(struct replicate *r, size_t *unready)
 	ignore_excluded_rows(r, x.source);
 	const struct missing_list missing = missing_find(&x, &r->arena);
 
-	analyze_target(r);
+	replicate_analyze(r);
+	target_schema_count_late_orphans(&s, x.target);
 	surplus_show_columns(r, &x);
 	show_missing(&s, missing);
 	*unready = missing_count_essential(missing);

@@ -38,26 +38,81 @@ static const char *count_orphans(const struct ddl_writer *w,
 		is_equal);
 }
 
-int target_schema_find_orphans(struct target_schema *s)
+static bool has_unlogged_cascade(const struct replicate *r,
+				 const struct schema_object *key)
+{
+	return (key->on_delete || key->on_update) &&
+	       !r->sides[REPLICATE_SOURCE].url.kind->traits.tells_cascades;
+}
+
+bool target_schema_may_need_key(const struct replicate *r,
+				const struct schema_object *key)
+{
+	return r->c->options.is_two_way || has_unlogged_cascade(r, key);
+}
+
+/* Counting would take about as long as the validation that follows the load. */
+static bool is_left_to_target(const struct target_schema *s,
+			      const struct schema_object *key)
+{
+	return s->x.target->dialect == NATIVE_POSTGRES &&
+	       s->x.source->dialect != NATIVE_POSTGRES &&
+	       target_schema_is_large(s->r, key->table) &&
+	       !target_schema_may_need_key(s->r, key);
+}
+
+static bool has_invalid_key(const struct target_schema *s,
+			    const struct schema_model *target,
+			    const char *table)
+{
+	const struct table_pair *t = translation_find(&s->x, table);
+	const struct object_span all =
+		t ? schema_span(target, t->target) : (struct object_span){0};
+
+	for (const struct schema_object *o = all.begin; o != all.end; o++)
+		if (o->kind == OBJECT_FOREIGN_KEY && o->is_invalid)
+			return true;
+	return false;
+}
+
+/* `target` is NULL before the load. */
+static bool must_count(const struct target_schema *s,
+		       const struct schema_model *target,
+		       const struct schema_object *key)
+{
+	if (!is_key(key))
+		return false;
+	if (target)
+		return is_left_to_target(s, key) &&
+		       has_invalid_key(s, target, key->table);
+	/* The source has checked such a key, and the target will. */
+	if (s->x.source->dialect == NATIVE_POSTGRES &&
+	    s->x.target->dialect == NATIVE_POSTGRES)
+		return key->is_invalid;
+	return !is_left_to_target(s, key);
+}
+
+static int count_all_orphans(struct target_schema *s,
+			     const struct schema_model *target)
 {
 	struct replicate *r = s->r;
 	const struct replicate_side *source = &r->sides[REPLICATE_SOURCE];
 	const struct schema_model *m = s->x.source;
 	json_t *orphans = replicate_state_object(r, ORPHANS);
-	/* The source has checked such a key, and the target will. */
-	const bool is_validated_twice = m->dialect == NATIVE_POSTGRES &&
-					s->x.target->dialect == NATIVE_POSTGRES;
 	struct sql_client client = {0};
+	bool is_connected = false;
+	int rc = 0;
 
-	json_object_clear(orphans);
-	const int rc = replicate_connect(r, source, &client);
-
-	for (size_t i = 0; rc == 0 && i < m->n; i++) {
+	for (size_t i = 0; i < m->n; i++) {
 		const struct schema_object *key = &m->objects[i];
 		struct sql_result count = {0};
 
-		if (!is_key(key) || (is_validated_twice && !key->is_invalid))
+		if (!must_count(s, target, key))
 			continue;
+		if (!is_connected &&
+		    (rc = replicate_connect(r, source, &client)))
+			break;
+		is_connected = true;
 		replicate_show_progress(
 			r,
 			REPLICATE_TEXT(r, "Checking the foreign keys of %s",
@@ -74,6 +129,20 @@ int target_schema_find_orphans(struct target_schema *s)
 	}
 	sql_client_close(&client);
 	return rc;
+}
+
+int target_schema_find_orphans(struct target_schema *s)
+{
+	json_object_clear(replicate_state_object(s->r, ORPHANS));
+	return count_all_orphans(s, NULL);
+}
+
+/* The report of missing objects names the key in any case. */
+void target_schema_count_late_orphans(struct target_schema *s,
+				      const struct schema_model *target)
+{
+	if (count_all_orphans(s, target))
+		s->r->c->failure = (struct ctl_failure){0};
 }
 
 bool target_schema_has_orphans(const struct replicate *r)
@@ -104,13 +173,6 @@ static bool is_violated(struct replicate *r, const struct schema_object *key)
 }
 
 /* -- tables that cannot be streamed without a key -------------------------- */
-static bool has_unlogged_cascade(const struct replicate *r,
-				 const struct schema_object *key)
-{
-	return (key->on_delete || key->on_update) &&
-	       !r->sides[REPLICATE_SOURCE].url.kind->traits.tells_cascades;
-}
-
 /* SQLite gets the keys with its tables, and enforces all of them or none. */
 static bool leave_out_child(struct target_schema *s,
 			    const struct schema_object *key)

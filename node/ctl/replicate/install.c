@@ -6,7 +6,7 @@
 #include "connectors/common/schema/syntax.h"
 #include "node/ctl/replicate/target_schema.h"
 
-enum { LOCK_ATTEMPTS = 60, LOCK_PAUSE_MS = 1000 };
+enum { LOCK_ATTEMPTS = 60, LOCK_PAUSE_MS = 1000, BATCH_STEPS = 100 };
 
 struct installer {
 	struct target_schema *s;
@@ -158,6 +158,21 @@ static void record_undo(struct installer *x, const struct ddl_step *step)
 				      digest_step(x, step)));
 }
 
+static void record_installed(struct installer *x, struct ddl_step *step,
+			     bool is_new)
+{
+	if (is_new && step->replacement)
+		json_object_set_new(x->installed, step->object, json_true());
+	if (is_new && step->undo)
+		record_undo(x, step);
+	/* A materialized view is refreshed again at the cutover. */
+	if (syntax_skip(step->sql, "refresh"))
+		step->sql = NULL;
+	else
+		json_object_set_new(x->installed, digest_step(x, step),
+				    json_true());
+}
+
 static bool install_step(struct installer *x, struct ddl_step *step)
 {
 	struct err e, ignored;
@@ -175,16 +190,7 @@ static bool install_step(struct installer *x, struct ddl_step *step)
 		    run_when_unlocked(x, step->fallback, &ignored))
 			return false;
 	}
-	if (rc != ERR_EXISTS && step->replacement)
-		json_object_set_new(x->installed, step->object, json_true());
-	if (rc != ERR_EXISTS && step->undo)
-		record_undo(x, step);
-	/* A materialized view is refreshed again at the cutover. */
-	if (syntax_skip(step->sql, "refresh"))
-		step->sql = NULL;
-	else
-		json_object_set_new(x->installed, digest_step(x, step),
-				    json_true());
+	record_installed(x, step, rc != ERR_EXISTS);
 	return true;
 }
 
@@ -264,17 +270,70 @@ static void undo_obsolete(struct installer *x, bool is_last_attempt)
 }
 
 /* -- all steps ------------------------------------------------------------- */
+static bool is_step_due(const struct installer *x, size_t place,
+			enum ddl_phase last)
+{
+	const struct ddl_step *step = &x->s->steps.list[place];
+
+	return step->sql && step->phase <= last && !x->is_done[place] &&
+	       !json_object_get(x->installed, digest_step(x, step));
+}
+
+/* Other steps change settings that last until the end of the transaction. */
+static bool may_share_transaction(const struct ddl_step *step)
+{
+	static const char *const verbs[] = {"create", "alter", "comment",
+					    "grant", "revoke"};
+
+	for (size_t i = 0; i < N_OF(verbs); i++)
+		if (syntax_skip(step->sql, verbs[i]))
+			return true;
+	return false;
+}
+
+/* Runs the next steps in one request and one transaction, and returns the place
+ * after them. If one fails, none is done. Steps after the load may take long,
+ * and would hold each other's locks. */
+static size_t run_batch(struct installer *x, size_t first, enum ddl_phase last)
+{
+	const struct ddl_steps *steps = &x->s->steps;
+	size_t places[BATCH_STEPS], n = 0, end = first;
+	struct sql sql = {0};
+
+	if (x->dialect != NATIVE_POSTGRES ||
+	    (!x->is_rehearsal && last != PHASE_BEFORE_LOAD))
+		return steps->n;
+	for (; end < steps->n && n < BATCH_STEPS; end++) {
+		if (!is_step_due(x, end, last))
+			continue;
+		if (!may_share_transaction(&steps->list[end]))
+			break;
+		sql_add(&sql, "%s\n;\n", steps->list[end].sql);
+		places[n++] = end;
+	}
+	if (n < 2 || run_statement(x, sql.text, &(struct err){0}))
+		n = 0;
+	for (size_t i = 0; i < n; i++) {
+		steps->list[places[i]].error = NULL;
+		x->is_done[places[i]] = true;
+		if (!x->is_rehearsal)
+			record_installed(x, &steps->list[places[i]], true);
+	}
+	sql_free(&sql);
+	return end;
+}
+
 /* True: some step has succeeded after another had failed. */
 static bool run_round(struct installer *x, enum ddl_phase last)
 {
 	const struct ddl_steps *steps = &x->s->steps;
 	bool has_failed = false, may_help = false;
+	size_t batch_end = 0;
 
 	for (size_t i = 0; i < steps->n && !x->lost.code; i++) {
 		struct ddl_step *step = &steps->list[i];
 
-		if (!step->sql || step->phase > last || x->is_done[i] ||
-		    json_object_get(x->installed, digest_step(x, step)))
+		if (!is_step_due(x, i, last))
 			continue;
 		replicate_show_progress(
 			x->r,
@@ -283,9 +342,12 @@ static bool run_round(struct installer *x, enum ddl_phase last)
 				x->is_rehearsal ? "Rehearsing" : "Applying",
 				i + 1, steps->n, step->object),
 			REPLICATE_LINE_MS);
+		if (i >= batch_end)
+			batch_end = run_batch(x, i, last);
 		step->error = NULL;
-		x->is_done[i] = x->is_rehearsal ? rehearse_step(x, step)
-						: install_step(x, step);
+		if (!x->is_done[i])
+			x->is_done[i] = x->is_rehearsal ? rehearse_step(x, step)
+							: install_step(x, step);
 		may_help |= has_failed && x->is_done[i];
 		has_failed |= !x->is_done[i];
 	}

@@ -11,7 +11,8 @@
 #include "node/ctl/replicate/target_schema.h"
 
 enum {
-	LOAD_POLL_MS = 200,
+	LOAD_POLL_MS = 100,
+	FIRST_POLL_MS = 10,
 	STREAM_POLL_MS = 1000,
 	STREAM_LINE_MS = 60000,
 	/* Most problems at the start go away within this time. */
@@ -27,7 +28,9 @@ struct monitor {
 	uint64_t token; /* of the source's position at the start */
 	uint64_t problems_seen, problems_shown; /* digests; 0: none */
 	int64_t problems_due_us, drops_due_us, blocked_since_us;
-	uint64_t peak_backlog; /* in log entries */
+	struct phase_meter load, build;
+	uint64_t n_built, n_to_build; /* indexes and constraints */
+	uint64_t peak_backlog;        /* in log entries */
 	int64_t peak_us;
 	uint64_t n_orphans; /* rows that wait for their parents */
 	int64_t orphans_changed_us;
@@ -116,51 +119,76 @@ static void add_time_left(char *text, uint64_t us)
 		phrase_add(text, TEXT_BYTES, ", about %s left", left);
 }
 
-void replicate_show_phase(struct replicate *r, struct phase_meter *m,
-			  const char *phase, uint64_t n_done, uint64_t n_all)
+static void describe_phase(struct phase_meter *m, struct phase_state s,
+			   char *text)
 {
 	enum { MEASURED_MIN_US = 1000000 };
-	char text[TEXT_BYTES] = "";
 
-	if (!m->begun_us || n_done < m->n_last)
-		*m = (struct phase_meter){connector_now_us(), n_done, n_done};
+	if (!m->begun_us || s.n_done < m->n_last)
+		*m = (struct phase_meter){connector_now_us(), s.n_done, 0};
 	const int64_t spent_us = connector_now_us() - m->begun_us;
 
-	m->n_last = n_done;
-	phrase_add(text, sizeof text, "%s: %" PRIu64, phase, n_done);
-	if (n_all > n_done)
-		phrase_add(text, sizeof text, " of about %" PRIu64, n_all);
-	phrase_add(text, sizeof text, " rows");
-	if (spent_us >= MEASURED_MIN_US && n_done > m->n_first) {
-		const double per_us =
-			(double)(n_done - m->n_first) / (double)spent_us;
+	m->n_last = s.n_done;
+	phrase_add(text, TEXT_BYTES, "%s: %" PRIu64, s.name, s.n_done);
+	if (s.n_all > s.n_done)
+		phrase_add(text, TEXT_BYTES, " of %s%" PRIu64,
+			   s.has_rows ? "about " : "", s.n_all);
+	if (s.has_rows)
+		phrase_add(text, TEXT_BYTES, " rows");
+	if (spent_us < MEASURED_MIN_US || s.n_done == m->n_first)
+		return;
+	const double per_us =
+		(double)(s.n_done - m->n_first) / (double)spent_us;
 
-		phrase_add(text, sizeof text, ", %.0f rows/s", per_us * 1e6);
-		if (n_all > n_done)
-			add_time_left(
-				text,
-				(uint64_t)((double)(n_all - n_done) / per_us));
-	}
+	if (s.has_rows)
+		phrase_add(text, TEXT_BYTES, ", %.0f rows/s", per_us * 1e6);
+	if (s.n_all > s.n_done)
+		add_time_left(text, (uint64_t)((double)(s.n_all - s.n_done) /
+					       per_us));
+}
+
+void replicate_show_phase(struct replicate *r, struct phase_meter *m,
+			  struct phase_state s)
+{
+	char text[TEXT_BYTES] = "";
+
+	describe_phase(m, s, text);
 	replicate_show_progress(r, text, REPLICATE_LINE_MS);
 }
 
-static bool describe_load(const struct monitor *m, char *text)
+/* The load lasts until the target has the rows that were read. Only the node
+ * that writes them has their number. */
+static bool describe_load(struct monitor *m, char *text)
 {
-	const Synod__Admin__TaskInfo *t =
+	const Synod__Admin__TaskInfo *source =
 		overview_task(&m->overview, "source/capture");
+	const Synod__Admin__TaskInfo *target =
+		overview_task(&m->overview, REPLICATE_SYNC "/target/apply");
 
-	if (!t || !t->n_tables_loading)
+	if (!source || !target)
 		return false;
-	phrase_add(text, TEXT_BYTES, "Loading: %" PRIu64, t->n_loaded);
-	if (t->n_to_load > t->n_loaded)
-		phrase_add(text, TEXT_BYTES, " of about %" PRIu64,
-			   t->n_to_load);
-	phrase_add(text, TEXT_BYTES, " rows");
-	if (t->load_per_second > 0)
-		phrase_add(text, TEXT_BYTES, ", %.0f rows/s",
-			   t->load_per_second);
-	add_time_left(text, t->load_left_us);
-	return true;
+	const bool is_counted = !m->r->is_node_shared;
+	const uint64_t n_written =
+		is_counted ? target->n_written : source->n_loaded;
+
+	m->r->n_loaded = source->n_to_load;
+	if (source->n_tables_loading)
+		describe_phase(&m->load,
+			       (struct phase_state){"Loading", n_written,
+						    source->n_to_load, true},
+			       text);
+	return source->n_tables_loading;
+}
+
+static bool describe_build(struct monitor *m, char *text)
+{
+	if (m->n_to_build)
+		describe_phase(
+			&m->build,
+			(struct phase_state){"Building indexes and constraints",
+					     m->n_built, m->n_to_build, false},
+			text);
+	return m->n_to_build;
 }
 
 /* The source is usually read faster than the target is written. */
@@ -208,6 +236,8 @@ static const char *find_one_way_wait(struct monitor *m)
 		return c->failure.text;
 	}
 	m->token = c->response->cutover->token;
+	m->n_built = c->response->cutover->n_built;
+	m->n_to_build = c->response->cutover->n_to_build;
 	return body.token ? c->response->cutover->waits_for : "the source";
 }
 
@@ -269,6 +299,7 @@ static bool follow_drop(struct monitor *m, bool is_last_chance)
 int replicate_catch_up(struct replicate *r)
 {
 	struct monitor m = {.r = r};
+	int64_t poll_ms = FIRST_POLL_MS;
 	int rc;
 
 	while ((rc = refresh(&m)) == 0 && (rc = check_blocked(&m)) == 0) {
@@ -284,12 +315,14 @@ int replicate_catch_up(struct replicate *r)
 				continue;
 			if (!wait[0])
 				break;
-			if (!describe_backlog(&m, text))
+			if (!describe_build(&m, text) &&
+			    !describe_backlog(&m, text))
 				phrase_add(text, sizeof text, "Waiting for %s",
 					   wait);
 		}
 		replicate_show_progress(r, text, REPLICATE_LINE_MS);
-		(void)replicate_sleep(LOAD_POLL_MS);
+		(void)replicate_sleep(poll_ms);
+		poll_ms += poll_ms < LOAD_POLL_MS ? poll_ms / 4 : 0;
 	}
 	replicate_end_progress(r);
 	overview_clear(&m.overview);

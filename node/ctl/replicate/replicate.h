@@ -24,7 +24,13 @@
 	"until then, the source may retain changes."
 
 /* The places of the command's flags in ctl_options.own. */
-enum { REPLICATE_CAST, REPLICATE_NO_CODE, REPLICATE_FULL };
+enum {
+	REPLICATE_CAST,
+	REPLICATE_NO_CODE,
+	REPLICATE_FULL,
+	REPLICATE_WORKERS,
+	REPLICATE_RATE
+};
 
 /* How often progress is printed if the output is not a terminal. */
 enum { REPLICATE_LINE_MS = 2000 };
@@ -112,6 +118,8 @@ bool replicate_is_selected(struct replicate *r, const char *table);
 /* Of these selected tables, except those that the command has begun to copy. */
 int replicate_check_target_empty(struct replicate *r, struct name_list tables);
 char *replicate_definition(struct replicate *r);
+/* Puts --workers and --rate, where given, into the active definition. */
+int replicate_update_limits(struct replicate *r);
 /* Does the definition name the table, instead of leaving it to a pattern? */
 bool replicate_has_entry(struct replicate *r, const char *table);
 /* The table whose entry has this line of the definition; or NULL. */
@@ -174,9 +182,14 @@ struct phase_meter {
 	int64_t begun_us;
 	uint64_t n_first, n_last;
 };
-/* Shows how many rows are done, and the time left. n_all is an estimate. */
+struct phase_state {
+	const char *name;
+	uint64_t n_done, n_all;
+	bool has_rows; /* it counts rows, and n_all is an estimate */
+};
+/* Shows how much is done, and the time left. */
 void replicate_show_phase(struct replicate *r, struct phase_meter *m,
-			  const char *phase, uint64_t n_done, uint64_t n_all);
+			  struct phase_state s);
 void replicate_show_plan(struct replicate *r, size_t n_created);
 void replicate_show_findings(struct replicate *r,
 			     const Synod__Admin__DefineResponse *plan);
@@ -205,6 +218,8 @@ int replicate_compare_again(struct replicate *r);
 /* -- finish.c: the rest of the target's schema ----------------------------- */
 /* Adds what had to wait for the load, and the mirror does not add. */
 int replicate_complete_schema(struct replicate *r);
+/* Gathers the statistics of the tables that lack them. */
+void replicate_analyze(struct replicate *r);
 /* Once no more rows arrive: adds the remaining objects, advances the counters,
  * and reports what the target lacks. *unready is the number of missing objects
  * that are essential. */

@@ -99,6 +99,7 @@ int target_schema_plan(struct replicate *r, struct target_schema *out)
 	replicate_show_progress(r, "Reading the schema", 0);
 	int rc = replicate_read_schemas(r, (struct schema_query){0}, &out->x);
 
+	rc = rc ? rc : target_schema_find_large_tables(r);
 	if (rc)
 		return rc;
 	record_created(out);

@@ -36,9 +36,25 @@ bool target_schema_mirrors_code(const struct replicate *r);
 bool target_schema_creates(const struct replicate *r, const char *table);
 bool target_schema_is_own(const struct replicate *r, const char *table);
 
+/* -- large_tables.c -------------------------------------------------------- */
+/* Records which of the selected tables are large. */
+int target_schema_find_large_tables(struct replicate *r);
+bool target_schema_is_large(const struct replicate *r, const char *table);
+/* Is this object of the source an index that waits for the load? It may be
+ * NULL. */
+bool target_schema_defers_index(const struct replicate *r,
+				const struct schema_model *source,
+				const struct schema_object *index);
+
 /* -- foreign_keys.c -------------------------------------------------------- */
 /* Counts the source's rows that violate each key. */
 int target_schema_find_orphans(struct target_schema *s);
+/* Does so for the keys that it has left to this target's validation. */
+void target_schema_count_late_orphans(struct target_schema *s,
+				      const struct schema_model *target);
+/* May the target need this key of the source during the load? */
+bool target_schema_may_need_key(const struct replicate *r,
+				const struct schema_object *key);
 /* Sets the phases of the foreign keys. A table whose rows could not be kept
  * equal without one of them is added to the unstreamed tables. */
 void target_schema_place_keys(struct target_schema *s);

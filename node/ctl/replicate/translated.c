@@ -7,6 +7,7 @@
 #include "connectors/common/schema/writer_dialect.h"
 #include "connectors/common/sql/create.h"
 #include "node/ctl/replicate/choice.h"
+#include "node/ctl/replicate/target_schema.h"
 
 struct builder {
 	struct replicate *r;
@@ -257,8 +258,9 @@ static bool is_separate(const struct builder *b, const struct schema_object *o)
 			return true;
 	return o->kind == OBJECT_FOREIGN_KEY ||
 	       (o->kind == OBJECT_CHECK && o->is_invalid) ||
-	       (o->kind == OBJECT_INDEX && !schema_is_restriction(o) &&
-		!is_needed_index(b, o));
+	       (o->kind == OBJECT_INDEX && !is_needed_index(b, o) &&
+		(!schema_is_restriction(o) ||
+		 target_schema_defers_index(b->r, b->x->source, o->origin)));
 }
 
 static void add_separate(struct builder *b, const struct schema_object *o)
@@ -268,11 +270,18 @@ static void add_separate(struct builder *b, const struct schema_object *o)
 	} else if (o->kind == OBJECT_CHECK && o->is_invalid) {
 		add_step(b, o, PHASE_AT_CUTOVER,
 			 writer_add(&b->w, o).statements[0].sql);
+	} else if (o->kind == OBJECT_INDEX && o->is_constraint &&
+		   b->w.dialect == NATIVE_POSTGRES) {
+		add_step(b, o, PHASE_AFTER_LOAD,
+			 writer_add_constraint(&b->w, o));
 	} else if (o->kind != OBJECT_INDEX) {
 		add_step(b, o, PHASE_BEFORE_LOAD,
 			 writer_add_constraint(&b->w, o));
 	} else {
-		add_step(b, o, PHASE_AFTER_LOAD,
+		add_step(b, o,
+			 target_schema_is_large(b->r, b->pair->source)
+				 ? PHASE_AFTER_LOAD
+				 : PHASE_BEFORE_LOAD,
 			 b->w.dialect == NATIVE_POSTGRES
 				 ? writer_index(&b->w, o, "IF NOT EXISTS ")
 				 : writer_add(&b->w, o).statements[0].sql);

@@ -150,10 +150,13 @@ static void show_compared(void *ctx, const Synod__Admin__CompareResponse *p)
 	const bool is_first_pass = p->round && !p->round->n_keys;
 	const uint64_t n_estimate = p->n_estimate / 2;
 
-	replicate_show_phase(f->r, &f->meter, "Comparing", p->n_read / 2,
-			     is_first_pass && f->r->n_loaded > n_estimate
-				     ? f->r->n_loaded
-				     : n_estimate);
+	const uint64_t n_all = is_first_pass && f->r->n_loaded > n_estimate
+				       ? f->r->n_loaded
+				       : n_estimate;
+
+	replicate_show_phase(
+		f->r, &f->meter,
+		(struct phase_state){"Comparing", p->n_read / 2, n_all, true});
 }
 
 static struct cutover new_cutover(struct final_copy *f)
