@@ -165,12 +165,9 @@ static void follow_keys(const struct looking *l, size_t first)
 }
 
 /* It writes over nothing: where the row is, it refers to nothing either. */
-static int is_idle(const struct looking *l, const struct apply_row *row,
-		   struct err *e)
+static bool may_be_idle(const struct apply_row *row)
 {
-	bool may_be = row->change.op == CHANGE_READ && !row->is_authority;
-
-	return may_be ? l->ask->there(l->ask->ctx, row, e) : 0;
+	return row->change.op == CHANGE_READ && !row->is_authority;
 }
 
 static int find_all(const struct looking *l, const struct row_deps_key *key,
@@ -214,12 +211,14 @@ static bool make_own_key(const struct row_deps_key *key,
 	       name_of(out, out->fields, row);
 }
 
-/* A row can be an orphan in the target already, as in its source. The server
- * does not check a reference that an update leaves alone, so that row need not
- * wait. This sets is_exempt for each tie of such a row. */
-static int find_old_orphans(const struct looking *l,
-			    const struct row_deps_key *key, bool *is_exempt,
-			    struct err *e)
+/* Sets is_exempt for each tie of a row that the target has with the same values
+ * in this foreign key. Such a row is an orphan there already, as in its source,
+ * and the server does not check a reference that an update leaves alone. If the
+ * key has no columns, only idle rows are looked up, and by their primary key
+ * alone. */
+static int find_own_rows(const struct looking *l,
+			 const struct row_deps_key *key, bool *is_exempt,
+			 struct err *e)
 {
 	struct row_deps_parent *list = mem_zero(l->ties.n + 1, sizeof *list);
 	size_t *places = mem_zero(l->ties.n + 1, sizeof *places);
@@ -229,7 +228,8 @@ static int find_old_orphans(const struct looking *l,
 	for (size_t i = 0; i < l->ties.n; i++) {
 		const struct apply_row *row = &l->rows[l->ties.list[i].row];
 
-		if (is_exempt[i] || !make_own_key(key, row, &next))
+		if (is_exempt[i] || (key->n == 0 && !may_be_idle(row)) ||
+		    !make_own_key(key, row, &next))
 			continue;
 		own = next;
 		places[n] = i;
@@ -262,11 +262,20 @@ static int look_at_key(struct looking *l, const struct row_deps_key *key,
 		at += i && ties[i].name != ties[i - 1].name;
 		is_exempt[i] = list[at].is_there;
 	}
+	const struct row_deps_key no_columns = {.child_id = key->child_id};
+
 	if (!error && l->ask->keeps_orphans)
-		error = find_old_orphans(l, key, is_exempt, e);
+		error = find_own_rows(l, key, is_exempt, e);
+	if (!error && l->ask->keeps_orphans)
+		error = find_own_rows(l, &no_columns, is_exempt, e);
 	for (size_t i = 0; i < l->ties.n && !error; i++) {
-		const int rc =
-			is_exempt[i] ? 1 : is_idle(l, &l->rows[ties[i].row], e);
+		const struct apply_row *row = &l->rows[ties[i].row];
+		struct row_deps_key own;
+		const bool is_known = is_exempt[i] || !may_be_idle(row) ||
+				      (l->ask->keeps_orphans &&
+				       make_own_key(&no_columns, row, &own));
+		const int rc = is_known ? is_exempt[i]
+					: l->ask->there(l->ask->ctx, row, e);
 
 		if (rc == 0)
 			row_deps_require(l->r, first + ties[i].row,
