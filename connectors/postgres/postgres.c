@@ -281,7 +281,9 @@ static int visit_to_check(const struct connector_target *t, struct preflight p,
 		return error;
 	p.session = &v.session;
 	p.options = &v.options;
-	error = check(&p, e);
+	error = pg_catalog_begin(&v.session, p.n, e);
+	error = error ? error : check(&p, e);
+	pg_catalog_end(&v.session);
 	return end_visit(&v, error ? error : pg_preflight_join_owners(&p, e));
 }
 
