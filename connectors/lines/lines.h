@@ -5,7 +5,7 @@
  * "word". Each line is a transaction:
  *     insert NAME WORD    update NAME WORD OLD_WORD    delete NAME
  * As a target it takes any table, and gets a line for each change:
- *     INDEX.ORDINAL COMMIT_US TABLE OP COLUMN=VALUE ... [was COLUMN=VALUE ...]
+ *     INDEX.ORDINAL.NTH COMMIT_US TABLE OP NAME=VALUE ... [was NAME=VALUE ...]
  *
  * No call waits for long, so nothing has to be interrupted. */
 #ifndef CONNECTORS_LINES_LINES_H
