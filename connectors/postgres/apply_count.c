@@ -43,8 +43,12 @@ static uint64_t count_written_rows(const struct sent *s, PGresult *r)
 		return s->set->n;
 	if (strncmp(tag, "SELECT", strlen("SELECT")) != 0)
 		return strtoull(PQcmdTuples(r), NULL, 10);
-	return (pg_apply_is_patch(op) || pg_apply_is_move(op)) && PQntuples(r)
-		       ? strtoull(PQgetvalue(r, 0, 0), NULL, 10)
+	const int column = pg_apply_has_heir(op)                           ? 1
+			   : pg_apply_is_patch(op) || pg_apply_is_move(op) ? 0
+									   : -1;
+
+	return column >= 0 && column < PQnfields(r) && PQntuples(r)
+		       ? strtoull(PQgetvalue(r, 0, column), NULL, 10)
 		       : 0;
 }
 

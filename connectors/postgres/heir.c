@@ -312,13 +312,15 @@ void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 		sql_add(out, ")");
 	}
 	if (t->is_kept) {
-		sql_add(out, " select 1");
+		sql_add(out, " select 1, (select count(*) from u)");
 		return;
 	}
 	sql_add(out, ", d as (delete from %s where ", t->table);
 	match_key(t, t->n_key, out);
 	if (is_rename)
 		sql_add(out, " and exists (select from h)");
-	sql_add(out, ") ");
+	sql_add(out, " returning 1) ");
 	check_bound(t, out);
+	sql_add(out, ", (select count(*) from d)%s",
+		is_rename ? " + (select count(*) from u)" : "");
 }

@@ -49,7 +49,7 @@ int pg_heir_read_bound(struct session *s, const struct heir_place *p,
 
 /* Parameters: the new key, then the old one. A row of the new key takes over
  * what refers to the old one, and that goes. Else, is_rename: the row gets the
- * new key; or it is deleted. */
+ * new key; or it is deleted. A second result column counts those writes. */
 void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out);
 
 #endif
