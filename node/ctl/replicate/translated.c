@@ -238,8 +238,11 @@ static bool is_needed_index(const struct builder *b,
 
 	if (b->w.dialect != NATIVE_MARIADB || !index->columns.n)
 		return false;
+	const bool is_deferred =
+		target_schema_defers_index(b->r, b->x->source, index->origin);
+
 	for (const struct schema_object *o = all.begin; o != all.end; o++)
-		if ((o->kind == OBJECT_FOREIGN_KEY &&
+		if ((o->kind == OBJECT_FOREIGN_KEY && !is_deferred &&
 		     name_list_has(o->columns, index->columns.names[0])) ||
 		    (o->kind == OBJECT_IDENTITY &&
 		     strcmp(o->name, index->columns.names[0]) == 0))
