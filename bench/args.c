@@ -48,6 +48,9 @@ static const struct {
 	[SCENARIO_MIGRATE] =
 		{"migrate",
 		 "time until a mirror has a migration, and the delay of rows"},
+	[SCENARIO_MOVE] =
+		{"move",
+		 "time and downtime of a move, compared with pg_restore, pgcopydb or pgloader"},
 	[SCENARIO_PAGE] =
 		{"page", "CPU of a node with 100 open consoles, and with none"},
 	[SCENARIO_SOAK] =
@@ -137,6 +140,8 @@ static void args_defaults(struct args *a)
 	}
 	if (a->scenario == SCENARIO_RECONCILE)
 		a->n_rows = 10000000;
+	if (a->scenario == SCENARIO_MOVE)
+		a->n_rows = 8200000;
 	if (a->scenario == SCENARIO_ERASE)
 		a->n_rows = 1 << 20;
 	if (a->scenario == SCENARIO_CATCHUP) {

@@ -436,7 +436,8 @@ static int set_help(struct args *a, const char *value, struct err *e)
 enum {
 	IN_ALL = (1 << SCENARIO__N) - 1,
 	IN_READS = IN(SCENARIO_REPORT) | IN(SCENARIO_GUARD),
-	IN_STARTS = IN_ALL & ~(IN_READS | IN(SCENARIO_LOAD)),
+	IN_STARTS =
+		IN_ALL & ~(IN_READS | IN(SCENARIO_LOAD) | IN(SCENARIO_MOVE)),
 	IN_CONTESTS = IN(SCENARIO_DRAIN) | IN(SCENARIO_LATENCY) |
 		      IN(SCENARIO_SNAPSHOT) | IN(SCENARIO_TWOWAY)
 };
@@ -450,7 +451,8 @@ const struct option args_options[] = {
 	 "measured time of a run, after a warm-up (5)"},
 	{"--runs", "N",
 	 IN(SCENARIO_LOG) | IN(SCENARIO_ELECTION) | IN(SCENARIO_FAILOVER) |
-		 IN(SCENARIO_EVENTS) | IN(SCENARIO_RECONCILE) | IN_CONTESTS,
+		 IN(SCENARIO_EVENTS) | IN(SCENARIO_RECONCILE) |
+		 IN(SCENARIO_MOVE) | IN_CONTESTS,
 	 set_runs,
 	 "runs of each case (log: 1, with --vs 3; election: 20; failover: "
 	 "30; others: 1)"},
@@ -577,6 +579,12 @@ const struct option args_options[] = {
 	 "how long the mirror is idle before each migration (90)"},
 	{"--mariadb", NULL, IN(SCENARIO_MIGRATE), set_mariadb,
 	 "use two MariaDB servers instead of two PostgreSQL servers"},
+	{"--rows", "N", IN(SCENARIO_MOVE), set_rows,
+	 "rows in the three tables together (8200000)"},
+	{"--tables", "LIST", IN(SCENARIO_MOVE), set_tables,
+	 "instead, time the whole move of this many small tables"},
+	{"--mariadb", NULL, IN(SCENARIO_MOVE), set_mariadb,
+	 "the source is MariaDB instead of PostgreSQL"},
 	{"--seconds", "S", IN(SCENARIO_SOAK), set_seconds,
 	 "duration of the load and faults (60)"},
 	{"--seed", "N", IN(SCENARIO_SOAK), set_seed,

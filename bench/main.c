@@ -40,6 +40,7 @@ int main(int argc, char **argv)
 		[SCENARIO_ERASE] = run_erase,
 		[SCENARIO_SCALE] = run_scale,
 		[SCENARIO_MIGRATE] = run_migrate,
+		[SCENARIO_MOVE] = run_move,
 		[SCENARIO_PAGE] = run_page,
 		[SCENARIO_SOAK] = run_soak,
 		[SCENARIO_LOAD] = run_load,

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -253,4 +254,24 @@ bool process_find(const char *name, char *path, size_t size)
 		dirs += len + (dirs[len] == ':');
 	}
 	return false;
+}
+
+void process_find_nearby(const char *const *places, const char *name,
+			 char *path)
+{
+	char self[PATH_MAX / 2] = "", tried[PATH_MAX];
+	char *slash = readlink("/proc/self/exe", self, sizeof self - 1) > 0
+			      ? strrchr(self, '/')
+			      : NULL;
+
+	if (slash)
+		*slash = '\0';
+	for (size_t i = 0; slash && places[i]; i++) {
+		(void)snprintf(tried, sizeof tried, "%s/%s/%s", self, places[i],
+			       name);
+		if (process_find(tried, path, PATH_MAX))
+			return;
+	}
+	if (!process_find(name, path, PATH_MAX))
+		path[0] = '\0';
 }

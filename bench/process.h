@@ -59,5 +59,10 @@ uint64_t process_family_cpu_us(pid_t pid);
 /* The full path of a program: itself if it has a slash, else from PATH.
  * False when there is none that can be executed. */
 bool process_find(const char *name, char *path, size_t size);
+/* Tries these directories, which are relative to this program's and end with
+ * NULL, and then PATH. `path` has PATH_MAX bytes, and is "" if there is none.
+ */
+void process_find_nearby(const char *const *places, const char *name,
+			 char *path);
 
 #endif

@@ -28,6 +28,7 @@ int run_catchup(const struct args *a);
 int run_erase(const struct args *a);
 int run_scale(const struct args *a);
 int run_migrate(const struct args *a);
+int run_move(const struct args *a);
 int run_page(const struct args *a);
 int run_soak(const struct args *a);
 int run_load(const struct args *a);

@@ -3,7 +3,7 @@
 # servers and nodes on loopback, runs in turn.
 #
 #   sh bench/run.sh [SCENARIO...]  log failover drain latency snapshot twoway
-#                                  events reconcile catchup scale soak (all)
+#                                  events reconcile catchup move scale soak (all)
 #   sh bench/run.sh guard          small; fails when a ratio of bench/baseline.json
 #                                  is worse than its margin allows
 #   sh bench/run.sh baseline       the same, and the ratios are written there
@@ -44,13 +44,14 @@ profile)
 	shift
 	[ $# -gt 0 ] || set -- latency --rate 200
 	;;
-'') set -- log failover drain latency snapshot twoway events reconcile catchup scale soak ;;
+'') set -- log failover drain latency snapshot twoway events reconcile catchup move scale soak ;;
 esac
 
 packages="build postgres"
 [ "$goal" != profile ] || packages="$packages perf"
 case " $* " in *" log "*) packages="$packages etcd" ;; esac
 case " $* " in *" events "*) packages="$packages java" ;; esac
+case " $* " in *" move "*) packages="$packages mariadb movers" ;; esac
 case "$*" in *sysbench*) packages="$packages mariadb" ;; esac
 # shellcheck disable=SC2086 # a list of words
 packages_install $packages
@@ -66,7 +67,7 @@ synodd=build/release/node/synodd
 mkdir -p "$out"
 if [ "$goal" = profile ]; then
 	perf record --quiet -o "$out/perf.data" -- \
-		"$bench" "$@" --synodd "$synodd"
+		"$bench" "$@"
 	for keys in comm comm,dso,symbol; do
 		printf '\nCPU time by %s:\n' "$keys"
 		perf report -i "$out/perf.data" --stdio --quiet \
@@ -87,6 +88,7 @@ for scenario; do
 	drain) options="--changes $((10000 * percent)) $against" ;;
 	snapshot) options="--rows $((50000 * percent)) $against" ;;
 	reconcile) options="--rows $((100000 * percent)) --runs $runs" ;;
+	move) options="--rows $((82000 * percent)) --runs $runs" ;;
 	catchup) options="--changes $((12000 * percent)) --rows $((1000 * percent))" ;;
 	latency)
 		options="--seconds $seconds $against"
@@ -104,9 +106,10 @@ for scenario; do
 	soak) options="--seconds $((6 * percent))" ;;
 	*) options= ;;
 	esac
+	# `synodctl replicate` finds the daemon itself.
+	[ "$scenario" = move ] || options="$options --synodd $synodd"
 	# shellcheck disable=SC2086 # options without spaces
-	"$bench" "$scenario" $options --synodd "$synodd" -o json \
-		>"$out/$scenario.json"
+	"$bench" "$scenario" $options -o json >"$out/$scenario.json"
 done
 
 if [ "$goal" = report ]; then

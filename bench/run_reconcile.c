@@ -297,33 +297,12 @@ static int measure_repair(struct bench *b, struct err *e)
 }
 
 /* -- setting up ------------------------------------------------------------ */
-/* At one of these places relative to this program, or in PATH. */
-static void find_program(const char *const *places, const char *name,
-			 char path[PATH_MAX])
-{
-	char self[PATH_MAX / 2] = "", tried[PATH_MAX];
-	char *slash = readlink("/proc/self/exe", self, sizeof self - 1) > 0
-			      ? strrchr(self, '/')
-			      : NULL;
-
-	if (slash)
-		*slash = '\0';
-	for (size_t i = 0; slash && places[i]; i++) {
-		(void)snprintf(tried, sizeof tried, "%s/%s/%s", self, places[i],
-			       name);
-		if (process_find(tried, path, PATH_MAX))
-			return;
-	}
-	if (!process_find(name, path, PATH_MAX))
-		path[0] = '\0';
-}
-
 static int find_programs(struct bench *b, struct err *e)
 {
-	find_program((const char *const[]){".", "../node/ctl", NULL},
-		     "synodctl", b->synodctl);
-	find_program((const char *const[]){"../../reladiff/bin", NULL},
-		     "reladiff", b->reladiff);
+	process_find_nearby((const char *const[]){".", "../node/ctl", NULL},
+			    "synodctl", b->synodctl);
+	process_find_nearby((const char *const[]){"../../reladiff/bin", NULL},
+			    "reladiff", b->reladiff);
 	if (!b->reladiff[0])
 		(void)fputs(
 			"reladiff is skipped: it was not found in build/reladiff or in PATH\n",

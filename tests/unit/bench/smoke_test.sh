@@ -26,8 +26,10 @@ smoke() {
 		shift
 	done
 	shift
+	# `synodctl replicate` finds the daemon itself.
+	[ "$scenario" = move ] || args="$args --synodd $synodd"
 	# shellcheck disable=SC2086 # options without spaces
-	"$bench" "$scenario" $args --synodd "$synodd" -o json \
+	"$bench" "$scenario" $args -o json \
 		>"$TMPDIR/out" 2>"$TMPDIR/progress" || fail "$scenario $args"
 	for key in '"cases":' "\"scenario\":\"$scenario\"" '"durability":' "$@"; do
 		tail -n 1 "$TMPDIR/out" | grep -q "$key" ||
@@ -75,6 +77,11 @@ migrate)
 	smoke --tables 3 --seconds 0.3 -- '"server":"postgresql"' '"tables":3' \
 		'"index_s":' '"table_s":' '"stall_s":{"median":' \
 		'"idle_queries_per_s":{"median":'
+	;;
+move)
+	smoke --rows 8200 -- '"synod_s":' '"pg_restore_s":' '"ratio":' \
+		'"downtime_s":' '"vm_hwm_mib":'
+	smoke --tables 3 -- '"tables":3' '"pg_dump_s":' '"ratio":'
 	;;
 soak)
 	smoke --seconds 2 --seed 3 -- '"seed":3' '"verdict":"equal"' \
