@@ -72,7 +72,8 @@ class Cutover(SchemaStory):
         writer = threading.Thread(target=write)
         writer.start()
         self.addCleanup(stop.set)
-        self.expect_refusal("table public.book is still being written", "--reverse", "--yes")
+        self.expect_refusal("table public.book is still being written", "--reverse", "--yes",
+                            "--wait", "1s")
         stop.set()
         writer.join()
         self.b.sql("UPDATE author SET name = 'other' WHERE id = 1")
