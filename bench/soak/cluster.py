@@ -120,7 +120,7 @@ class Cluster:
                  "--timeout", NODE_TIMEOUT, *args],
                 stdin=subprocess.DEVNULL, capture_output=True,
                 text=True, errors="replace", timeout=COMMAND_TIMEOUT_S,
-                env=self._env, check=False)
+                env=self._env, cwd=self._sandbox.dir, check=False)
         except subprocess.TimeoutExpired as error:
             raise Failure(Verdict.STALLED, f"{what} hangs") from error
         if reply.returncode < 0:

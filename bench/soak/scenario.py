@@ -5,6 +5,7 @@ import threading
 import time
 from random import Random
 
+from .definition import SYNC
 from .oracle.monitor import Monitor
 from .plan import SECONDS_PER_STEP, Plan
 from .run import POLL_S
@@ -37,6 +38,8 @@ class Scenario:
         if self._bed.shape.is_bidirectional:
             self._end_with_conflict()
         self._run.log("the writers have stopped")
+        if self._bed.shape.allows_cutover:
+            self._end_with_cutover()
         self._monitor.wait_until_settled("the sides to converge")
         conflicts = self._bed.cluster.ctl("conflict", "export")
         self._run.count("conflicts", conflicts.count("\n"))
@@ -80,6 +83,8 @@ class Scenario:
                    for writer in self._bed.writers]
         steps = [run.start(functools.partial(self._perform_steps, kind))
                  for kind in Kind]
+        if self._bed.shape.allows_cutover:
+            writers.append(run.start(self._verify_under_writes))
         run.sleep(self._plan.options.seconds)
         run.wait_for(steps)
         self._steps_done.set()
@@ -119,3 +124,24 @@ class Scenario:
         with bed.paused():
             bed.commit(first, transactions.set_prices(first))
             bed.commit(last, transactions.import_documents(last))
+
+    def _verify_under_writes(self) -> None:
+        """These attempts fail, but the last cutover relies on their rounds."""
+        while not self._steps_done.is_set():
+            self._bed.cluster.attempt("sync", "cutover", SYNC, "--wait", "5s")
+            self._run.sleep(POLL_S)
+
+    def _end_with_cutover(self) -> None:
+        """Kills a node during the cutover. Once the command succeeds, the
+        target must have every commit without further waiting."""
+        bed = self._bed
+        rng = Random(f"{self._plan.seed} cutover")
+
+        def kill() -> None:
+            self._run.sleep(rng.uniform(0, 2))
+            faults.kill(bed, rng)
+        killer = self._run.start(kill)
+        bed.cluster.ctl("sync", "cutover", SYNC)
+        self._monitor.check_ready()
+        self._run.log("the cutover is complete")
+        self._run.wait_for([killer])

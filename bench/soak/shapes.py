@@ -85,6 +85,11 @@ class Shape:
                         if name != STREAM))
 
     @property
+    def allows_cutover(self) -> bool:
+        return (not self.chain and not self.has_stream
+                and len(self.targets) == 1)
+
+    @property
     def syncs(self) -> tuple["Shape", ...]:
         return self.chain or (self,)
 

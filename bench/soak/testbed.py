@@ -86,9 +86,11 @@ class Testbed:
             {side.name: side.connection() for side in self.sides})
         # The seeds take the shapes in turn, and then again in the other mode.
         definition.prefers_replica_mode = self.run.seed // len(SHAPES) % 2 == 1
-        # Later definitions add this table and this column.
-        del definition.tables["coupon"]
-        definition.tables["customer"] = ["phone"]
+        # Later definitions add this table and this column. A cutover needs
+        # them in any case.
+        if not self.shape.allows_cutover:
+            del definition.tables["coupon"]
+            definition.tables["customer"] = ["phone"]
         if self.broker:
             definition.connections[STREAM] = {
                 "type": "redis", "host": "127.0.0.1", "port": self.broker.port,

@@ -28,4 +28,6 @@ foreach(seed RANGE 1 8)
   soak_test(tight_${seed} it ${PROJECT_SOURCE_DIR}/bench/synod-soak ${seed}
     --verbose --tight --without lost-positions)
 endforeach()
+soak_test(cutover it ${PROJECT_SOURCE_DIR}/bench/synod-soak 1 --verbose
+  --shape pg:pg2 --only kill,kill-quorum)
 synod_runs(it synodd synodctl)

@@ -65,6 +65,17 @@ class Monitor:
             check_rows()
         bed.run.retry(what, check)
 
+    def check_ready(self) -> None:
+        """Checks the target that a cutover has just declared ready."""
+        bed = self._bed
+        tables = bed.replicated_tables()
+        try:
+            FinalChecker(bed.record, tables).check(
+                {side.name: side.read(tables) for side in bed.replicas})
+        except NotYet as error:
+            raise Failure(Verdict.WRONG,
+                          f"the cutover succeeded, but {error}") from error
+
     def finish(self) -> None:
         """Reports false alarms last, so that they hide no wrong rows."""
         self._bed.cluster.check_alive()
