@@ -2,10 +2,8 @@
  * by several workers, then their foreign keys, and then their statistics.
  *
  * Only the long statements of a step run in parallel. The brief ones before and
- * after them need locks that a long one holds, so they run between the stages:
- *
- *   worker 1   unique index a ────────┬─ constraint a, keys NOT VALID ─
- * validate worker 2   index b ─ index c ─────┘ validate */
+ * after them need locks that a long one holds, so they run between the stages.
+ */
 #include <stdlib.h>
 
 #include "base/check.h"
