@@ -10,7 +10,9 @@
 enum {
 	PLAIN_BYTES_MIN = 1024,
 	SAVING_DIVISOR = 8, /* at least this part must be saved */
-	FASTEST_LEVEL = 1,
+	/* It leaves out entropy coding, which costs a backlog more than it
+	 * saves on a fast disk. */
+	FASTEST_LEVEL = -1,
 	TIGHT_LEVEL = 7,
 };
 

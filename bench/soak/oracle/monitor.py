@@ -69,9 +69,10 @@ class Monitor:
         """Checks the target that a cutover has just declared ready."""
         bed = self._bed
         tables = bed.replicated_tables()
+        contents = bed.run.retry("the target to answer", lambda: {
+            side.name: side.read(tables) for side in bed.replicas})
         try:
-            FinalChecker(bed.record, tables).check(
-                {side.name: side.read(tables) for side in bed.replicas})
+            FinalChecker(bed.record, tables).check(contents)
         except NotYet as error:
             raise Failure(Verdict.WRONG,
                           f"the cutover succeeded, but {error}") from error
