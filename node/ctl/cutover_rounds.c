@@ -125,6 +125,7 @@ static void take_change(struct cutover *x)
 {
 	x->change = x->c->failure;
 	x->is_written = !strstr(x->change.text, "after its comparison");
+	x->has_seen_edit |= !x->is_written;
 	x->c->failure = (struct ctl_failure){0};
 	x->body.quiet_from = 0;
 }
@@ -303,17 +304,21 @@ static int check_round(struct cutover *x)
 	return judge_round(x, rc == 0);
 }
 
-/* Returns EXIT_CHANGED unless this round was the last. */
+/* Returns EXIT_CHANGED unless this round was the last. The target's writes are
+ * counted before the last steps, whose own writes would look like edits. Edits
+ * cost one more round at most, because a shared server never stops counting. */
 static int try_last_round(struct cutover *x, int (*finish)(struct cutover *x))
 {
 	int rc = cutover_compare(x);
 
 	rc = rc ? rc : check_round(x);
+	rc = rc ? rc : sleep_until_quiet_for(x, count_quiet_ms(x));
+	x->body.counts_writes = !x->is_full && !x->has_seen_edit;
+	rc = rc ? rc : cutover_catch_up(x);
+	x->body.counts_writes = false;
 	if (rc == 0 && x->hook.run)
 		rc = x->hook.run(x->hook.ctx, x->comparison->compare);
 	rc = rc ? rc : finish(x);
-	rc = rc ? rc : sleep_until_quiet_for(x, count_quiet_ms(x));
-	x->body.counts_writes = true;
 	return rc ? rc : cutover_catch_up(x);
 }
 

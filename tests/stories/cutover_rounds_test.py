@@ -45,13 +45,13 @@ class Rounds(Story):
         return process, self.dir / f"{name}.log"
 
     @contextmanager
-    def writing(self):
+    def writing(self, db):
         is_done = threading.Event()
 
         def write():
             while not is_done.wait(0.01):
                 key = self.random.randrange(100, N_ROWS)
-                self.a.sql(self.random.choice([
+                db.sql(self.random.choice([
                     f"UPDATE busy SET n = n + 1 WHERE id = {key}",
                     "UPDATE busy SET n = n + 1 WHERE id = 1",
                     f"DELETE FROM busy WHERE id = {key}",
@@ -66,7 +66,7 @@ class Rounds(Story):
             writer.join()
 
     def cut_over_under_writes(self, after_first_pass=None, code=0):
-        with self.writing():
+        with self.writing(self.a):
             process, log = self.start_cutover()
             wait_until(lambda: STOP in log.read_text() or process.poll() is not None, STOP)
             self.assertIsNone(process.poll(), log.read_text())
@@ -109,6 +109,15 @@ class Rounds(Story):
     def test_edits_of_sqlite(self):
         self.open(Postgres(self).database("a"), Sqlite(self, "b"))
         self.check_edits_are_found()
+
+    def test_other_writes_to_a_shared_server_do_not_block_it(self):
+        server = Mariadb(self)
+        self.open(Postgres(self).database("a"), server.database("b"))
+        other = server.database("other")
+        other.sql("CREATE TABLE busy (id int PRIMARY KEY, n int)")
+        with self.writing(other):
+            self.assertIn("cannot account for", self.cut_over())
+        self.expect_equal()
 
     def test_edits_before_and_during_the_first_pass(self):
         self.open(Postgres(self).database("a"), Postgres(self).database("b"))
