@@ -136,13 +136,15 @@ enum step_time diff_time_between_rows(struct differ *d)
 struct matching diff_match(struct differ *d, const struct table_pair *t)
 {
 	const char *table = t ? t->target : "";
-	struct matching m = {.target = {d->wanted.dialect, d->arena,
-					schema_span(d->q->x.target, table),
-					d->q->first_key},
-			     .wanted = schema_span(&d->wanted, table),
-			     .baseline = d->before,
-			     .table_id = t ? t->first_id : 0,
-			     .is_exact = d->q->mode == DIFF_MIRROR};
+	struct matching m = {
+		.target = {.dialect = d->wanted.dialect,
+			   .arena = d->arena,
+			   .table = schema_span(d->q->x.target, table),
+			   .first_key = d->q->first_key},
+		.wanted = schema_span(&d->wanted, table),
+		.baseline = d->before,
+		.table_id = t ? t->first_id : 0,
+		.is_exact = d->q->mode == DIFF_MIRROR};
 
 	match_run(&m);
 	return m;
