@@ -13,6 +13,7 @@ enum {
 	/* It leaves out entropy coding, which costs a backlog more than it
 	 * saves on a fast disk. */
 	FASTEST_LEVEL = -1,
+	ENTROPY_LEVEL = 1,
 	TIGHT_LEVEL = 7,
 };
 
@@ -32,9 +33,12 @@ static struct blob *pack_at_level(struct bytes plain, int level)
 	return frame;
 }
 
+/* Only entropy coding shrinks text without repeats, such as hashes. */
 struct blob *compression_pack(struct bytes plain)
 {
-	return pack_at_level(plain, FASTEST_LEVEL);
+	struct blob *packed = pack_at_level(plain, FASTEST_LEVEL);
+
+	return packed ? packed : pack_at_level(plain, ENTROPY_LEVEL);
 }
 
 struct blob *compression_pack_tight(struct bytes plain)
