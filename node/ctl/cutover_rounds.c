@@ -125,7 +125,7 @@ static void take_change(struct cutover *x)
 {
 	x->change = x->c->failure;
 	x->is_written = !strstr(x->change.text, "after its comparison");
-	x->has_seen_edit |= !x->is_written;
+	x->has_seen_edit = !x->is_written;
 	x->c->failure = (struct ctl_failure){0};
 	x->body.quiet_from = 0;
 }

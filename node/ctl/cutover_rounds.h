@@ -40,7 +40,7 @@ struct cutover {
 	int64_t waiting_us; /* since when it waits for quiet; or 0 */
 	bool is_announced;  /* it has asked for the applications to stop */
 	bool has_failed_round;
-	bool has_seen_edit;        /* of the target, after a round */
+	bool has_seen_edit;        /* of the target, since the last write */
 	uint64_t notes_digest;     /* of the notes that were shown last */
 	bool has_progress;         /* a line of it is on the terminal */
 	struct ctl_failure change; /* names the last one that was seen */
