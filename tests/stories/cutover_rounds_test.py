@@ -124,7 +124,8 @@ class Rounds(Story):
         self.b.sql("UPDATE busy SET n = 7 WHERE id = 2")
         self.assertIn("busy differs in 1 row", self.cut_over(code=1))
         self.b.sql("UPDATE busy SET n = 0 WHERE id = 2")
-        # The pass cannot end while this lock is held, but it has read `busy` by then.
+        # The pass must read these rows, so it cannot end while the lock is held.
+        self.a.sql("UPDATE still SET n = 1")
         self.a.sql("BEGIN; LOCK TABLE still")
         process, log = self.start_cutover()
         wait_until(lambda: "comparing all rows" in log.read_text(), "the first pass")
