@@ -264,6 +264,7 @@ struct connector_apply {
 
 	struct apply_durability durability;
 	struct apply_pacing pacing;
+	struct apply_maintenance maintenance;
 	struct apply_events events;
 	struct apply_references references;
 	struct apply_monitor monitor;

@@ -38,6 +38,13 @@ struct apply_pacing {
 	size_t (*count_sessions)(const struct apply_handle *h);
 };
 
+/* For a target that must reorganize its storage, for example compact files. */
+struct apply_maintenance {
+	/* Does a bounded piece of the work that is due, and changes no row.
+	 * Returns 1 if more is due at once. */
+	int (*step)(struct apply_handle *h, struct err *e);
+};
+
 /* For a target with traits.wants_events. */
 struct apply_events {
 	/* The first returns the interval at which consumers want a heartbeat,

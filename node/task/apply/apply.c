@@ -153,6 +153,21 @@ static bool may_retry_holds(const struct apply *a)
 	       !refill_has_open_table(a) && !refill_is_scanning(a);
 }
 
+/* Gives the target one step of its own work. Sets *has_more if it wants another
+ * one at once. */
+static int maintain_target(struct apply *a, bool *has_more, struct err *e)
+{
+	const struct apply_maintenance *m =
+		&a->spec->connector->apply.maintenance;
+
+	if (!m->step || a->large.has_begun)
+		return 0;
+	const int rc = m->step(a->handle, e);
+
+	*has_more = rc > 0;
+	return rc < 0 ? rc : 0;
+}
+
 /* Does the work that is due between two groups. */
 static int before_group(struct apply *a, struct err *e)
 {
@@ -207,7 +222,7 @@ static struct apply_turn wait_for_rows(struct apply *a, bool has_more,
 static struct apply_turn phase_gather(struct apply *a)
 {
 	struct err e = {0};
-	bool has_more = false;
+	bool has_more = false, has_maintenance = false;
 
 	/* A failed table's changes are skipped, so its hold must be committed
 	 * before the log is read. */
@@ -219,7 +234,8 @@ static struct apply_turn phase_gather(struct apply *a)
 		return end_step(fail_to_read(a, &e));
 	if (!echo_can_be_captured(a))
 		return end_step(APPLY_WAIT_US);
-	if (holding_release(a, &e) || heartbeat_step(a, &e))
+	if (holding_release(a, &e) || heartbeat_step(a, &e) ||
+	    maintain_target(a, &has_maintenance, &e))
 		return end_step(apply_fail(a, &e));
 	const uint64_t work = gather_work_done(a);
 
@@ -227,7 +243,8 @@ static struct apply_turn phase_gather(struct apply *a)
 	if (rc < 0)
 		return end_step(fail_to_read(a, &e));
 	if (rc == 0)
-		return wait_for_rows(a, has_more, gather_work_done(a) != work);
+		return wait_for_rows(a, has_more || has_maintenance,
+				     gather_work_done(a) != work);
 	if (holding_check_order(a, NULL, &e))
 		return end_step(apply_fail(a, &e));
 	a->group.is_prepared = true;
