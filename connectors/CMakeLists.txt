@@ -60,6 +60,7 @@ add_subdirectory(common/httpclient)
 add_subdirectory(common/ingest)
 add_subdirectory(common/richtext)
 add_subdirectory(common/socket)
+add_subdirectory(common/store)
 add_subdirectory(common/warehouse)
 
 include(kinds.cmake)

@@ -175,6 +175,8 @@ enum {
 	LEVEL_API_BUDGET = 6,
 	/* An erasure may keep rows, and remove only their earlier versions. */
 	LEVEL_KEPT_ROWS = 6,
+	/* Iceberg targets; marked deletes and history tables; `sync wait`. */
+	LEVEL_WAREHOUSE = 6,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

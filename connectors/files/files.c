@@ -4,9 +4,9 @@
 
 #include "connectors/common/aws/aws.h"
 #include "connectors/common/event/kind.h"
+#include "connectors/common/store/store.h"
 #include "connectors/common/warehouse/warehouse.h"
 #include "connectors/files/source/source.h"
-#include "connectors/files/store.h"
 #include "connectors/files/target.h"
 
 static const char *const formats[] = {"ndjson", "csv", "parquet", NULL};

@@ -15,7 +15,7 @@
 #ifndef CONNECTORS_FILES_HANDOUT_H
 #define CONNECTORS_FILES_HANDOUT_H
 
-#include "connectors/files/store.h"
+#include "connectors/common/store/store.h"
 
 enum { HANDOUT_WRITER_BYTES = 32 };
 

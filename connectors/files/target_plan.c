@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "connectors/common/event/put.h"
+#include "connectors/common/store/store.h"
 #include "connectors/files/files.h"
-#include "connectors/files/store.h"
 #include "connectors/files/target.h"
 
 enum { FOLDER_BYTES_MAX = 200 };

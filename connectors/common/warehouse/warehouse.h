@@ -37,6 +37,9 @@ struct warehouse_column {
 	int precision, scale; /* of a DECIMAL */
 	int64_t max;          /* of an INT64 in fewer bits; else 0 */
 	bool is_key;
+	/* -- in Parquet files -- */
+	int32_t id;       /* Iceberg's field ID; 0: none */
+	bool is_required; /* it has no NULLs */
 };
 struct warehouse_table {
 	const struct connector_table *of;

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "connectors/common/aws/aws.h"
+#include "connectors/common/store/store.h"
 #include "connectors/files/files.h"
-#include "connectors/files/store.h"
 #include "tests/unit/connectors/ingest_rig.h"
 #include "tests/unit/unit.h"
 

@@ -4,8 +4,8 @@
  *
  * ERR_FULL: the disk is. A store belongs to one thread, but for the interrupt.
  */
-#ifndef CONNECTORS_FILES_STORE_H
-#define CONNECTORS_FILES_STORE_H
+#ifndef CONNECTORS_COMMON_STORE_STORE_H
+#define CONNECTORS_COMMON_STORE_STORE_H
 
 #include <limits.h>
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "connectors/common/aws/aws.h"
-#include "connectors/files/store.h"
+#include "connectors/common/store/store.h"
 
 enum {
 	PREFIX_BYTES = 400, /* with the bucket; a key has at most 1,024 */

@@ -1,5 +1,5 @@
 /* The store that is a folder. */
-#include "connectors/files/store.h"
+#include "connectors/common/store/store.h"
 
 #include <dirent.h>
 #include <errno.h>
