@@ -32,6 +32,7 @@ install_servers() {
 	kinesis_install
 	elasticsearch_install
 	s3_install
+	iceberg_install
 	applications_install calibre davical libawl-php pdns-backend-pgsql \
 		roundcube-core wordpress zoneminder
 	[ "$tier" != ci ] || return 0
@@ -48,6 +49,8 @@ install_servers() {
 		zabbix-server-pgsql
 	synapse_install
 	wagtail_install
+	iceberg_engines_install
+	dbt_install
 	[ "$tier" != full ] || return 0
 	postgres_install 17.4
 }

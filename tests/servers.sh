@@ -490,3 +490,59 @@ s3_install() {
 kinesis_install() {
 	server_install moto moto micromamba conda_make moto flask flask-cors
 }
+
+# Apache's REST catalog server, and the reader that CI uses.
+iceberg_install() {
+	server_install "the Iceberg REST catalog" iceberg mvn iceberg_make
+	server_install PyIceberg pyiceberg /usr/bin/python3 debian_python_make \
+		--only-binary :all: 'pyiceberg[pyarrow,pyiceberg-core]'
+}
+
+iceberg_make() {
+	mvn -q -B -f tests/iceberg/pom.xml dependency:copy-dependencies \
+		-DoutputDirectory="$home/jars"
+}
+
+# debian_python_make PIP_ARGUMENT...: for packages that have no build for the
+# newest Python. bin/python is Debian's Python with only these packages.
+debian_python_make() {
+	/usr/bin/python3 -m pip install --quiet --target "$home/lib" "$@" &&
+		mkdir "$home/bin" || return
+	cat >"$home/bin/python" <<-END
+		#!/bin/sh
+		PYTHONPATH="$home/lib" exec /usr/bin/python3 -S "\$@"
+	END
+	chmod 755 "$home/bin/python"
+}
+
+# Two more engines that read Iceberg tables.
+iceberg_engines_install() {
+	server_install "Spark 4.1" spark mvn spark_make
+	server_install chDB chdb /usr/bin/python3 debian_python_make \
+		--only-binary :all: chdb-core pyarrow
+}
+
+# Iceberg has no runtime for a later Spark.
+spark_make() {
+	debian_python_make 'pyspark==4.1.*' pyarrow || return
+	for artifact in iceberg-spark-runtime-4.1_2.13 iceberg-aws-bundle; do
+		mvn -q -B dependency:copy -DoutputDirectory="$home/lib/pyspark/jars" \
+			-Dartifact="org.apache.iceberg:$artifact:1.12.0" || return
+	done
+}
+
+dbt_install() {
+	server_install dbt dbt /usr/bin/python3 dbt_make
+}
+
+# A dependency of dbt 1.12 downloads its binary from outside PyPI.
+dbt_make() {
+	debian_python_make --only-binary :all: 'dbt-core==1.11.*' dbt-postgres \
+		dbt-duckdb 'pyiceberg[pyarrow,pyiceberg-core]' || return
+	cat >"$home/bin/dbt" <<-END
+		#!/bin/sh
+		export DO_NOT_TRACK=1
+		exec "$home/bin/python" "$home/lib/bin/dbt" "\$@"
+	END
+	chmod 755 "$home/bin/dbt"
+}

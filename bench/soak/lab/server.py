@@ -33,10 +33,11 @@ class Server(abc.ABC):
 
     TYPE: str  # The connection type in a definition.
     CRASH: signal.Signals = signal.SIGKILL
+    PORTS = 1  # The number of consecutive ports, from self.port.
 
     def __init__(self, sandbox: Sandbox) -> None:
         self.sandbox = sandbox
-        self.port = sandbox.port()
+        self.port = sandbox.port(self.PORTS)
         self.name = f"{self.TYPE}-{self.port}"
         self.home = sandbox.dir / self.name
         self.home.mkdir()
