@@ -7,6 +7,7 @@ synod_module(synod_files
     source/encoding.c source/typed.c source/xlsx.c source/xlsx_book.c source/xlsx_layout.c
     source/xlsx_number.c
     source/columns.c source/xml.c source/zip.c
-    handout.c target.c target_plan.c parquet.c sheet.c
+    handout.c target.c target_plan.c sheet.c
   NEEDS synod_connectors synod_event synod_ingest synod_object_store synod_warehouse
-    synod_duckdb PkgConfig::EXPAT PkgConfig::ZIP PkgConfig::ZLIB PkgConfig::ZSTD)
+    synod_duckdb synod_parquet
+    PkgConfig::EXPAT PkgConfig::ZIP PkgConfig::ZLIB PkgConfig::ZSTD)

@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_FILES_SHEET_H
 #define CONNECTORS_FILES_SHEET_H
 
-#include "connectors/files/parquet.h"
+#include "connectors/common/parquet/writer.h"
 
 /* In CSV, a text that begins with one of these gets an apostrophe before it. */
 #define SHEET_GUARDED "=+-@\t\r\n'"

@@ -1,5 +1,5 @@
 /* The numbers of fields and of enumerators are those of parquet.thrift. */
-#include "connectors/files/parquet.h"
+#include "connectors/common/parquet/writer.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* Parquet: one file in memory, of one row group with flat, optional columns;
  * plain pages that zstd has packed. One thread; no I/O. */
-#ifndef CONNECTORS_FILES_PARQUET_H
-#define CONNECTORS_FILES_PARQUET_H
+#ifndef CONNECTORS_COMMON_PARQUET_WRITER_H
+#define CONNECTORS_COMMON_PARQUET_WRITER_H
 
 #include "connectors/common/warehouse/warehouse.h"
 
