@@ -10,4 +10,4 @@ synod_module(synod_files
     handout.c target.c target_plan.c sheet.c
   NEEDS synod_connectors synod_event synod_ingest synod_object_store synod_warehouse
     synod_duckdb synod_parquet
-    PkgConfig::EXPAT PkgConfig::ZIP PkgConfig::ZLIB PkgConfig::ZSTD)
+    PkgConfig::EXPAT PkgConfig::ZIP PkgConfig::ZLIB)

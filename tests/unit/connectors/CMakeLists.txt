@@ -106,6 +106,9 @@ synod_test(connectors.limit LABELS unit
 
 synod_test(connectors.avro LABELS unit
   SOURCES avro_test.c event_bed.c NEEDS synod_avro m)
+# tests/stories/parquet_test.py runs it.
+synod_program(parquet_copy SOURCES parquet_copy.c NEEDS synod_parquet)
+synod_runs(it parquet_copy)
 synod_test(connectors.event LABELS unit
   SOURCES event_test.c event_bed.c NEEDS synod_event m)
 synod_test(connectors.transform LABELS unit
