@@ -106,6 +106,8 @@ synod_test(connectors.limit LABELS unit
 
 synod_test(connectors.avro LABELS unit
   SOURCES avro_test.c event_bed.c NEEDS synod_avro m)
+synod_test(connectors.parquet LABELS unit
+  SOURCES parquet_test.c NEEDS synod_parquet)
 # tests/stories/parquet_test.py runs it.
 synod_program(parquet_copy SOURCES parquet_copy.c NEEDS synod_parquet)
 synod_runs(it parquet_copy)
