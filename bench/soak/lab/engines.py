@@ -210,13 +210,15 @@ class Chdb:
         self.settings = settings
         self.session = importlib.import_module("chdb.session").Session()
 
-    def _source(self, name: str) -> str:
+    def _load(self, name: str) -> Any:
         namespace, table = name.split(".")
         with urllib.request.urlopen(
                 f"{self.settings['catalog']}/v1/namespaces/{namespace}"
                 f"/tables/{table}") as response:
-            path = json.load(response)["metadata-location"]
-        location, _, file = path.rpartition("/metadata/")
+            return json.load(response)
+
+    def _source(self, metadata_path: str) -> str:
+        location, _, file = metadata_path.rpartition("/metadata/")
         pin = f"SETTINGS iceberg_metadata_file_path = 'metadata/{file}'"
         if not location.startswith("s3://"):
             return f"icebergLocal('{location.removeprefix('file:')}', {pin})"
@@ -226,9 +228,19 @@ class Chdb:
 
     def rows(self, name: str, columns: list[str] | None,
              where: str | None) -> Rows:
-        result = self.session.query(
-            _select(self._source(name), columns, where), "Arrow").bytes()
-        return _rows(arrow.ipc.open_file(result).read_all()) if result else []
+        loaded = self._load(name)
+        query = _select(self._source(loaded["metadata-location"]), columns,
+                        where)
+        result = self.session.query(query, "Arrow").bytes()
+        if not result:
+            return []
+        table = arrow.ipc.open_file(result).read_all()
+        # ClickHouse has one type for text and binary values.
+        binary = {field["name"] for schema in loaded["metadata"]["schemas"]
+                  for field in schema["fields"] if field["type"] == "binary"}
+        return _rows(table.cast(arrow.schema(
+            field.with_type(arrow.binary()) if field.name in binary else field
+            for field in table.schema)))
 
 
 def main() -> None:

@@ -67,6 +67,15 @@ def comparable(kind, text):
     return text
 
 
+def columns_of(source, table):
+    kind = source.options()["type"]
+    schema = "current_schema()" if kind == "postgresql" else "database()"
+    return [name for name, in source.sql(
+        f"SELECT name FROM pragma_table_info('{table}')" if kind == "sqlite" else
+        "SELECT column_name FROM information_schema.columns WHERE table_name = "
+        f"'{table}' AND table_schema = {schema} ORDER BY ordinal_position")]
+
+
 def in_order(rows):
     return sorted(rows, key=lambda row: [
         (value is None, len(value or ""), value or "") for value in row])
@@ -98,8 +107,9 @@ class Lake:
         storage = {}
         if not self.is_directory:
             storage = self.catalog.storage.options()
-            cluster.secret("s3", storage["secret_key"])
-            storage["secret_key"] = "secret://s3"
+            for name in "access_key", "secret_key":
+                cluster.secret(name, storage[name])
+                storage[name] = f"secret://{name}"
         options = {"type": "iceberg", "catalog": self.catalog.url,
                    "namespace": self.namespace, "path": self.path,
                    "every": "1s", **storage, **options}
@@ -132,9 +142,10 @@ class Lake:
     def assert_equal(self, source, table, reader="pyiceberg", where=None,
                      columns=None):
         """Compares the rows of a table with those of the source's table of that
-        name, by default in all columns of the Iceberg table."""
+        name, by default in all of the source's columns."""
         fields = self.fields(table)
-        columns = columns or list(fields)
+        columns = columns or columns_of(source, table)
+        assert set(columns) <= set(fields), f"{table} has only {list(fields)}"
         kinds = [fields[name]["type"] for name in columns]
         quote = "`" if source.options()["type"] in ("mariadb", "mysql") else '"'
         names = ", ".join(quote + name + quote for name in columns)
@@ -151,6 +162,18 @@ class Lake:
                 f"{reader} reads {len(actual)} rows of {table}, and the source "
                 f"has {len(expected)}. The first difference in {columns} is\n"
                 f"{reader}: {first[0]!r:.600}\nsource: {first[1]!r:.600}")
+
+    def assert_files_exist(self, table):
+        """Checks that every snapshot that is still listed can be read."""
+        def check():  # An expiry may run meanwhile.
+            needed = set(self.call("referenced", table))
+            assert needed <= self.stored(table), needed - self.stored(table)
+            return True
+        wait_until(check, f"the files of {table}")
+
+    def stored(self, table):
+        """Returns the files that the storage has in the table's location."""
+        return set(self.reader.call("stored", self.metadata(table)["location"]))
 
     def wait_equal(self, source, *tables):
         for table in tables:

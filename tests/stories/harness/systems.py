@@ -21,6 +21,7 @@ from soak.lab.server import launcher
 from . import kafka
 from .api import MockApi, Response, route
 from .databases import Mariadb, Postgres, Sqlite
+from .iceberg import Lake
 from .mongodb import Mongodb
 from .search import SearchServer, installation
 from .story import BUILD, wait_until
@@ -141,6 +142,38 @@ class Duckdb(Store):
 
     def dump(self):
         return self.sql("FROM item; SHOW ALL TABLES", "-readonly"), self.path.stat().st_mtime_ns
+
+
+class Iceberg(Store):
+    def create(self, name):
+        self.lake, self.table = Lake(self.story, directory=True), "item"
+        self.lake.call("create", "item", dict.fromkeys(("id", "name", "note"), "string"),
+                       f"{self.lake.path}/{self.lake.namespace}/item")
+        return {"catalog": self.lake.catalog.url, "namespace": self.lake.namespace,
+                "path": self.lake.path, "every": "200ms"}
+
+    def edit(self, method, argument):
+        """Repeats an edit that lost the race with a commit of Synod's."""
+        wait_until(lambda: self.lake.call(method, "item", argument) or True, "the edit")
+
+    def put(self, key, name, note):
+        self.delete(key)
+        self.edit("append", [{"id": key, "name": name, "note": note}])
+
+    def delete(self, key):
+        self.edit("delete", f"id = '{key}'")
+
+    def rows(self):
+        found = self.lake.rows("item", ["id", "name", "note"])
+        rows = {key: (name, note) for key, name, note in found}
+        assert len(rows) == len(found), f"duplicates: {found}"
+        return rows
+
+    def text(self):
+        return str(self.lake.rows("item"))
+
+    def dump(self):
+        return self.lake.metadata("item"), self.lake.tables()
 
 
 class Documents(Store):
@@ -441,4 +474,4 @@ SYSTEMS = {
     "sqlite": Sql, "postgresql": Sql, "mariadb": Sql, "mysql": Sql, "mongodb": Documents,
     "opensearch": Index, "elasticsearch": Index, "duckdb": Duckdb, "ldap": Directory, "http": Api,
     "files": Files, "kafka": Topics, "kinesis": Kinesis, "mqtt": Mqtt, "nats": JetStream,
-    "redis": RedisStreams}
+    "redis": RedisStreams, "iceberg": Iceberg}
