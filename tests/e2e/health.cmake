@@ -7,6 +7,7 @@ synod_test(e2e.suite LABELS it
   NEEDS e2e_ordeal e2e_api_rig)
 target_compile_definitions(test_e2e_suite PRIVATE
   BUILD_DIR="${PROJECT_SOURCE_DIR}/build"
+  ICEBERG_LAUNCHER="${PROJECT_SOURCE_DIR}/bench/servers/iceberg.sh"
   PROXY_PATH="${CMAKE_CURRENT_SOURCE_DIR}/kinesis_proxy.py")
 set(suite_adapters sqlite postgres mariadb)
 
@@ -23,6 +24,7 @@ target_sources(test_e2e_suite PRIVATE suite/search.c)
 list(APPEND suite_adapters opensearch elasticsearch)
 if(ZSTD_FOUND)
   suite_adapter(files)
+  suite_adapter(iceberg)
   list(APPEND suite_adapters s3)
 endif()
 if(RDKAFKA_FOUND)
