@@ -11,5 +11,5 @@ endforeach()
 file(CONFIGURE OUTPUT launchers.c
   CONTENT "#include \"bench/servers/launchers.h\"\n${launcher_texts}")
 target_sources(synod_fleet PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/launchers.c)
-install(PROGRAMS servers/mysql.sh servers/postgres.sh servers/redis.sh
-  DESTINATION share/synod/servers)
+install(PROGRAMS servers/iceberg.sh servers/mysql.sh servers/postgres.sh
+  servers/redis.sh servers/seaweedfs.sh DESTINATION share/synod/servers)

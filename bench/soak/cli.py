@@ -70,7 +70,7 @@ def parse(words: list[str]) -> argparse.Namespace:
         "$SYNOD, or the one that this command belongs to)")
     add("--list", action="store_true", help="list the shapes and steps")
     add("--shape", type=_shape, help="use this shape for all seeds, such as "
-        "pg:maria,redis (one-way), pg=sqlite (bidirectional) or "
+        "pg:maria,redis,iceberg (one-way), pg=sqlite (bidirectional) or "
         "pg=maria+pg:redis (chained)")
     add("--graphs", action="store_true",
         help="give each seed a random graph of chained syncs")

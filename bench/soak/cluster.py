@@ -40,6 +40,14 @@ class Cluster:
         self._env = {name: value for name, value in os.environ.items()
                      if not name.startswith(("SYNOD", "PG", "MYSQL"))}
         self._env["XDG_CONFIG_HOME"] = str(sandbox.dir)
+        self._secrets = sandbox.dir / "secrets"
+        self._secrets.mkdir(mode=0o700)
+
+    def secret(self, name: str, value: str) -> str:
+        """Gives all nodes a secret, and returns the reference to it."""
+        (self._secrets / name).touch(mode=0o600)
+        (self._secrets / name).write_text(value)
+        return f"secret://{name}"
 
     def create(self, with_links: bool, is_tight: bool = False) -> None:
         """Starts the nodes. Links are needed only to partition them."""
@@ -57,6 +65,8 @@ class Cluster:
                 "members": {peer: f"127.0.0.1:{port}"
                             for peer, port in routes[node].items()},
                 "admin": {"socket": f"{home}.sock"},
+                "secrets": str(self._secrets),
+                "outbound": {"allow": ["127.0.0.1"]},
                 "limits": TIGHT_LIMITS if is_tight else LIMITS}, indent=2))
             self.start(node)
         self._run.retry("the nodes to start", self._check_started)

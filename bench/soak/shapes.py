@@ -4,9 +4,10 @@ from dataclasses import dataclass
 from random import Random
 
 from .lab.redis import Redis
+from .lake import Lake
 from .sides import MariadbSide, PostgresSide, Side, SqliteSide
 
-STREAM = "redis"
+STREAM, LAKE = "redis", "iceberg"
 SIDE_TYPES: dict[str, type[Side]] = {
     "pg": PostgresSide, "pg2": PostgresSide,
     "maria": MariadbSide, "maria2": MariadbSide,
@@ -58,13 +59,14 @@ class Shape:
         shape = cls(tuple(sources.split("=")),
                     tuple(targets.split(",")) if colon else ())
         names = shape.sources + shape.targets
-        if (len(set(names)) < len(names) or STREAM in shape.sources
+        if (len(set(names)) < len(names)
+                or not set(shape.sources) <= set(SIDE_TYPES)
                 or not set(shape.databases) <= set(SIDE_TYPES)
                 or bool(shape.targets) == shape.is_bidirectional):
             raise ValueError(
                 "expected SOURCE:TARGET,... or SIDE=SIDE=..., with distinct "
                 f"names out of {', '.join(SIDE_TYPES)} and, as a target, "
-                f"{STREAM}")
+                f"{STREAM} or {LAKE}")
         return shape
 
     def __str__(self) -> str:
@@ -82,12 +84,12 @@ class Shape:
     def allows_replica_mode(self) -> bool:
         return (SIDE_TYPES[self.sources[0]] is not MariadbSide
                 and any(SIDE_TYPES[name].SERVER for name in self.targets
-                        if name != STREAM))
+                        if name in SIDE_TYPES))
 
     @property
     def allows_cutover(self) -> bool:
         return (not self.chain and not self.has_stream
-                and len(self.targets) == 1)
+                and not self.has_lake and len(self.targets) == 1)
 
     @property
     def syncs(self) -> tuple["Shape", ...]:
@@ -98,8 +100,13 @@ class Shape:
         return STREAM in self.targets
 
     @property
+    def has_lake(self) -> bool:
+        return LAKE in self.targets
+
+    @property
     def databases(self) -> list[str]:
-        return [name for name in self.sources + self.targets if name != STREAM]
+        return [name for name in self.sources + self.targets
+                if name not in (STREAM, LAKE)]
 
     def check_installed(self) -> None:
         for name in self.databases:
@@ -107,6 +114,8 @@ class Shape:
                 server.check_installed()
         if self.has_stream:
             Redis.check_installed()
+        if self.has_lake:
+            Lake.check_installed()
 
 
 SHAPES = [Shape.parse(text) for text in (

@@ -12,9 +12,10 @@ from .lab.redis import Redis
 from .lab.sandbox import Sandbox
 from .lab.server import Server
 from .lab.sql import Rows
+from .lake import Lake
 from .oracle.exemptions import Exemptions
 from .run import NotYet, Run
-from .shapes import SHAPES, SIDE_TYPES, STREAM, Shape
+from .shapes import LAKE, SHAPES, SIDE_TYPES, STREAM, Shape
 from .sides import MariadbSide, Side
 from .workload.model import script
 from .workload.record import COMMON_ROWS, Record, Transaction
@@ -42,6 +43,10 @@ class Testbed:
             side.name: side.server for side in self.sides if side.server}
         if self.broker:
             self.servers[STREAM] = self.broker
+        self.lake = None
+        if shape.has_lake:
+            self.lake = Lake(sandbox, in_s3=run.seed % 2 == 1)
+            self.servers[LAKE] = self.lake.catalog
         self.loses_position = False  # The first source does, at some time.
         self.links: dict[str, Link] = {}
         # The oracle counts the snapshots that it has accepted from each side.
@@ -56,11 +61,13 @@ class Testbed:
 
     def _create_tables(self, n_writers: int) -> Record:
         rng, shape = random.Random(f"{self.run.seed} schema"), self.shape
-        # MariaDB's cascades are not in its binlog, so no stream can have them.
+        # MariaDB's cascades are not in its binlog, so only a database with
+        # the same foreign keys can have them.
         unlogged = [sync for sync in shape.syncs if sync.targets
                     and SIDE_TYPES[sync.sources[0]] is MariadbSide]
         cascades = (self.run.seed % 3 != 2
-                    and not any(sync.has_stream for sync in unlogged))
+                    and not any(sync.has_stream or sync.has_lake
+                                for sync in unlogged))
         if cascades and unlogged:
             self.exemptions.unlogged_cascades.add("line")
         keyless = rng.random() < 0.4 and not shape.is_bidirectional
@@ -96,11 +103,30 @@ class Testbed:
             definition.connections[STREAM] = {
                 "type": "redis", "host": "127.0.0.1", "port": self.broker.port,
                 "stream": SYNC, "tombstones": False, "values": "exact"}
+        if self.lake:
+            definition.connections[LAKE] = self._lake_connection(self.lake)
         return definition
+
+    def _lake_connection(self, lake: Lake) -> dict[str, object]:
+        rng = random.Random(f"{self.run.seed} lake")
+        options: dict[str, object] = {}
+        if rng.random() < 0.3:
+            options["write_mode"] = "copy-on-write"
+        if rng.random() < 0.5:
+            options["partition_by"] = ("stock: bucket(3, id); "
+                                       "line: bucket(2, qty)")
+        self.run.log(f"{LAKE}: {lake.catalog.warehouse}, {options}")
+        options |= lake.connection()
+        for name in {"access_key", "secret_key"} & set(options):
+            options[name] = self.cluster.secret(name, str(options[name]))
+        return options
 
     def add_links(self, with_failover: bool) -> None:
         """Makes Synod reach the servers through links that can be cut."""
         for name, server in self.servers.items():
+            if self.lake and name == LAKE:
+                self.links[name] = self.lake.link
+                continue
             hosts = ["127.0.0.1"]
             if with_failover and isinstance(server, Postgres):
                 hosts.append("127.0.0.2")

@@ -37,4 +37,13 @@ foreach(seed RANGE 1 8)
 endforeach()
 soak_test(cutover it ${PROJECT_SOURCE_DIR}/bench/synod-soak 1 --verbose
   --shape pg:pg2 --only kill,kill-quorum)
+# Odd seeds keep their Iceberg tables in S3, and even ones in a directory.
+set(seed 0)
+foreach(shape pg:iceberg maria:iceberg,pg sqlite:iceberg pg:iceberg,redis)
+  math(EXPR seed "${seed} + 1")
+  soak_test(iceberg_${seed} it ${PROJECT_SOURCE_DIR}/bench/synod-soak ${seed}
+    --verbose --shape ${shape} --without lost-positions,availability)
+endforeach()
+soak_test(catalog it ${PROJECT_SOURCE_DIR}/bench/synod-soak 2 --verbose
+  --shape pg:iceberg --only iceberg,kill,crash-database,partition-database)
 synod_runs(it synodd synodctl)

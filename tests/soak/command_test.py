@@ -9,7 +9,7 @@ from soak.plan import Plan
 from soak.shapes import SHAPES
 from soak.steps import STEPS, Step
 
-OMITTED_IN_CI = ("migrations", "table-pauses", "lost-positions")
+OMITTED_IN_CI = ("migrations", "table-pauses", "lost-positions", "iceberg")
 
 
 def plans(arguments: str) -> list[Plan]:
@@ -28,7 +28,8 @@ class Command(SoakCase):
                          {s for s in STEPS if s.group not in OMITTED_IN_CI})
 
     def test_every_step_is_on_by_default(self) -> None:
-        self.assertEqual(steps("1-40"), set(STEPS))
+        self.assertEqual(steps("1-40") | steps("1-9 --shape pg:iceberg"),
+                         set(STEPS))
 
     def test_only(self) -> None:
         self.assertEqual({s.name for s in steps("--only kill,table-pauses")},
@@ -42,6 +43,7 @@ class Command(SoakCase):
     def test_invalid_arguments(self) -> None:
         for arguments in ("9-1", "x", "--rate 0", "--without kil", "--shape pg",
                           "--shape pg=redis", "--shape pg:pg",
+                          "--shape iceberg:pg",
                           "--shape pg=pg2:maria"):
             self.assertIn("error: argument", self.soak(arguments, 2))
 

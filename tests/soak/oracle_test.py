@@ -9,6 +9,7 @@ from soak.oracle.exemptions import Exemptions
 from soak.oracle.final import FinalChecker
 from soak.oracle.snapshots import SnapshotChecker
 from soak.oracle.stream import StreamChecker
+from soak.oracle.tables import TableChecker
 from soak.run import Failure, NotYet, Run, Verdict
 from soak.workload.model import Change, Increment, Insert, Race, Update
 from soak.workload.record import Record
@@ -55,6 +56,24 @@ class Oracle(unittest.TestCase):
         checker.check(TABLES, new, max_rewinds=1)
         with self.assertRaisesRegex(Failure, "went back"):
             checker.check(TABLES, old, max_rewinds=1)
+
+    def test_a_table_may_lag_but_not_tear_repeat_or_go_back(self) -> None:
+        def pay(writer: int, *numbers: int) -> list[str]:
+            return self.commit(writer, Insert("payment", [
+                {"id": writer * KEY_RANGE + n} for n in numbers]))["payment"]
+
+        def checker() -> TableChecker:
+            return TableChecker("a", self.record, SCHEMA["payment"])
+
+        old, other, new = pay(1, 1), pay(2, 1), pay(1, 2, 3)
+        for wrong in old * 2, new[:2], new[1:]:
+            with self.assertRaisesRegex(Failure, "a.payment matches no commit"):
+                checker().check(wrong)
+        in_order = checker()
+        for rows in old[:0], old, other, other, new:
+            in_order.check(rows)
+        with self.assertRaisesRegex(Failure, "a.payment matches no commit"):
+            in_order.check(other)
 
     def test_final_verdicts(self) -> None:
         old, new = self.commit(1), self.commit(2, *SALE)

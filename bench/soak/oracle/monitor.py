@@ -1,12 +1,13 @@
 """Reads the testbed and passes what it finds to the checkers."""
 
 import functools
+import itertools
 import threading
 
 from ..definition import SYNC
 from ..lab.sql import SqlError
 from ..run import POLL_S, Failure, NotYet, Verdict
-from ..shapes import STREAM
+from ..shapes import LAKE, STREAM
 from ..sides import Side
 from ..testbed import Testbed
 from ..workload.schema import Access
@@ -14,9 +15,13 @@ from .alarms import RESYNCHRONIZATIONS, false_alarms
 from .final import FinalChecker
 from .snapshots import SnapshotChecker
 from .stream import StreamChecker
+from .tables import TableChecker
 
 SNAPSHOT_INTERVAL_S = 0.3
 EVENTS_INTERVAL_S = 30
+# Only the writer that generated a key changes its row in these tables.
+LAKE_TABLES = ("txn", "payment", "customer", "orders", "line", "stock",
+               "document")
 
 
 class Monitor:
@@ -44,6 +49,8 @@ class Monitor:
         bed.run.start(self._watch_events)
         if bed.broker:
             bed.run.start(self._watch_stream)
+        if bed.lake:
+            bed.run.start(self._watch_lake)
 
     def wait_until_settled(self, what: str) -> None:
         """Waits until all sides match the record and the cluster is healthy.
@@ -56,6 +63,8 @@ class Monitor:
             contents = {side.name: side.read(tables) for side in bed.sides}
             if bed.broker:
                 contents[STREAM] = self._stream_contents()
+            if bed.lake:
+                contents[LAKE] = bed.lake.read(tables)
             checker.check(contents)
 
         def check() -> None:
@@ -146,6 +155,24 @@ class Monitor:
                           bed.exemptions.rewinds[side.name])
             bed.n_snapshots[side.name] += 1
             bed.run.count("snapshots")
+
+    def _watch_lake(self) -> None:
+        bed = self._bed
+        assert bed.lake
+        for checker in itertools.cycle(
+                TableChecker(LAKE, bed.record, table)
+                for table in self._atomic_tables if table.name in LAKE_TABLES):
+            bed.run.sleep(SNAPSHOT_INTERVAL_S)
+            name = checker.table.name
+            try:
+                rows = bed.lake.read([checker.table])[name]
+            except SqlError:  # The catalog is down.
+                continue
+            if bed.exemptions.resynchronized:
+                return
+            if name not in bed.exemptions.held_tables:
+                checker.check(rows)
+                bed.run.count("snapshots")
 
     def _watch_stream(self) -> None:
         while True:

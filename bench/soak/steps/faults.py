@@ -79,7 +79,7 @@ def partition(bed: Testbed, rng: Random) -> None:
 
 @step(Kind.FAULT)
 def partition_database(bed: Testbed, rng: Random) -> None:
-    """Cuts a database or the broker off from all nodes."""
+    """Cuts a database, broker or catalog off from all nodes."""
     name = rng.choice(list(bed.links))
     bed.run.log(f"  cutting {name} off")
     with bed.links[name].cut():
@@ -88,7 +88,7 @@ def partition_database(bed: Testbed, rng: Random) -> None:
 
 @step(Kind.FAULT)
 def crash_database(bed: Testbed, rng: Random) -> None:
-    """Crashes a database server or the broker."""
+    """Crashes a database server, broker or catalog."""
     name = rng.choice(list(bed.servers))
     bed.run.log(f"  crashing {name}")
     bed.exemptions.rewinds.update(
