@@ -18,7 +18,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 47, 57, 59}},
+	{COMMAND(command), {19, 20, 36, 47, 57, 60}},
 	{COMMAND(append), {1, 1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4, 4}},
@@ -82,6 +82,8 @@ static const struct highest table[] = {
 	{COMMAND(repair__baseline), {-1, -1, -1, -1, 3}},
 	{COMMAND(repair_row), {-1, -1, -1, 9, 10}},
 	{COMMAND(barrier), {-1, -1, -1, 5, 5, 6}},
+	{COMMAND(sync_wait), {-1, -1, -1, -1, -1, 5}},
+	{COMMAND(sync_wait__step), {-1, -1, -1, -1, -1, 4}},
 	{COMMAND(continuity), {-1, -1, -1, -1, -1, 6}},
 	{COMMAND(continuity__count), {-1, -1, -1, -1, -1, 4}},
 	{COMMAND(continuity__comparison), {-1, -1, -1, -1, -1, 3}},

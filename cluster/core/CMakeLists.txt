@@ -58,6 +58,7 @@ synod_module(synod_core
     membership_request.c
     scrub.c
     snapshot.c
+    sync_hold.c
     tasks.c
     tasks_obstacle.c
     vault.c

@@ -29,6 +29,7 @@
 #include "cluster/core/purge.h"
 #include "cluster/core/quota.h"
 #include "cluster/core/snapshot.h"
+#include "cluster/core/sync_hold.h"
 #include "proto/level.h"
 
 void control_init(struct control *c)
@@ -154,6 +155,9 @@ static bool take_delivery(struct control_turn *t,
 		return true;
 	case SYNOD__COMMAND__COMMAND__BODY_CONTINUITY:
 		control_take_continuity(t, in->continuity);
+		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_SYNC_WAIT:
+		sync_hold_take(t, in->sync_wait);
 		return true;
 	default:
 		return false;

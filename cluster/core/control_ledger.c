@@ -17,6 +17,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/outcome_archive.h"
 #include "cluster/core/snapshot.h"
+#include "cluster/core/sync_hold.h"
 #include "cluster/core/table_version.h"
 #include "cluster/core/write_gate.h"
 #include "proto/codec.h"
@@ -156,6 +157,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 		say_conflicts(t, was.n_conflicts_open, in->time_us);
 		say_unread(t, was.n_letters, in);
 		gap_decision_take_batch(t, in);
+		sync_hold_take_batch(t, in);
 	}
 	if (t->c->has_erasures)
 		control_screen_batch(t, in);

@@ -23,6 +23,7 @@
 #include "cluster/core/revision.h"
 #include "cluster/core/scrub.h"
 #include "cluster/core/snapshot.h"
+#include "cluster/core/sync_hold.h"
 #include "cluster/core/table_version.h"
 #include "cluster/core/tasks_internal.h"
 #include "cluster/core/write_gate.h"
@@ -456,6 +457,7 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	const struct ledger_world world = control_world(t);
 
 	resync_follow_pause(&world, in, was);
+	sync_hold_take_resume(t, in);
 	if (in->table_id)
 		follow_table_pause(t, in, was, was_blind);
 	if (was == (in->is_paused != 0))

@@ -1,5 +1,5 @@
-/* The keys under KEY_DELIVERY, of key indexes and backlogs. Their values
- * are described in docs/internals/format-state.md. Pure. */
+/* The keys under KEY_DELIVERY, of key indexes, backlogs and sync holds. Their
+ * values are described in docs/internals/format-state.md. Pure. */
 #ifndef CLUSTER_CORE_DELIVERY_KEY_H
 #define CLUSTER_CORE_DELIVERY_KEY_H
 
@@ -16,6 +16,9 @@ enum delivery_record {
 	DELIVERY_PATCH = 'f',    /* table, connection */
 	DELIVERY_PAGES = 'p',    /* apply task, 0 */
 	DELIVERY_QUEUE = 'w',    /* apply task, entry, and more */
+	/* Those of sync_hold.h. */
+	DELIVERY_SYNC_HOLD = 'h',   /* sync, 0 */
+	DELIVERY_OPEN_SOURCE = 't', /* connection, 0 */
 };
 
 struct delivery_key {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
+#include "cluster/core/sync_hold.h"
 #include "cluster/core/tasks_internal.h"
 
 /* Value of "t": u64 node, u64 epoch, i64 assigned_us, u32 state, i32 code,
@@ -357,6 +358,7 @@ void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index)
 	}
 	while (t->n_holds)
 		holds_remove(t, kv, &t->holds[t->n_holds - 1]);
+	sync_holds_follow(t, kv, NULL);
 }
 
 uint64_t task_low_index(const struct task *task)
@@ -466,6 +468,7 @@ void tasks_follow(struct tasks *t, const struct kv *kv,
 	}
 	free(ids);
 	obstacles_follow(t, kv, catalog);
+	sync_holds_follow(t, kv, catalog);
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -479,6 +482,7 @@ void tasks_load(struct tasks *t, const struct kv *kv)
 		task_read(v, task_insert(t, key_id(&at)));
 	obstacles_load(t, kv);
 	holds_load(t, kv);
+	sync_holds_load(t, kv);
 }
 
 void tasks_clear(struct tasks *t)
@@ -486,6 +490,7 @@ void tasks_clear(struct tasks *t)
 	free(t->list);
 	free(t->reach);
 	free(t->pauses);
+	free(t->sync_holds);
 	holds_clear(t);
 	*t = (struct tasks){0};
 }
@@ -506,5 +511,7 @@ void tasks_copy(struct tasks *out, const struct tasks *t)
 	out->cap = t->n;
 	out->reach = copy_list(t->reach, t->n_reach, sizeof(*t->reach));
 	out->pauses = copy_list(t->pauses, t->n_pauses, sizeof(*t->pauses));
+	out->sync_holds = copy_list(t->sync_holds, t->n_sync_holds,
+				    sizeof(*t->sync_holds));
 	holds_copy(out, t->holds, t->n_holds);
 }

@@ -108,6 +108,13 @@ struct tasks {
 	size_t n_pauses;
 	struct hold *holds; /* by task and table: cluster/core/hold.h */
 	size_t n_holds;
+	struct sync_hold
+		*sync_holds; /* in no order: cluster/core/sync_hold.h */
+	size_t n_sync_holds;
+	/* The last batch of these sources ends within a transaction. A change
+	 * of this alone makes no new view, so only the state machine reads it.
+	 */
+	connection_set open_sources;
 };
 
 void tasks_load(struct tasks *t, const struct kv *kv);

@@ -143,13 +143,15 @@ static uint32_t readers_of(const struct command_view *v, struct bytes outcome)
 		return task_connection(v->batch.task_id);
 	if (v->kind != COMMAND_OTHER)
 		return DECIDED_FOR_NONE;
-	/* An event can be the request for a batch, and a barrier for a report.
-	 */
-	return v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_EVENT ||
-			       v->tree->body_case ==
-				       SYNOD__COMMAND__COMMAND__BODY_BARRIER
-		       ? DECIDED_FOR_ALL
-		       : DECIDED_FOR_NONE;
+	/* These can be the request for a batch or for a report. */
+	switch (v->tree->body_case) {
+	case SYNOD__COMMAND__COMMAND__BODY_EVENT:
+	case SYNOD__COMMAND__COMMAND__BODY_BARRIER:
+	case SYNOD__COMMAND__COMMAND__BODY_SYNC_WAIT:
+		return DECIDED_FOR_ALL;
+	default:
+		return DECIDED_FOR_NONE;
+	}
 }
 
 static void show_entry(struct machine *m, const struct kv *kv,

@@ -6,6 +6,7 @@
 #include "cluster/core/gap_decision.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/outcome.h"
+#include "cluster/core/sync_hold.h"
 #include "node/run/runner_task.h"
 #include "proto/batching.h"
 #include "proto/codec.h"
@@ -63,6 +64,19 @@ uint64_t runner_decided(void *ctx)
 	if (ceiling && index > ceiling)
 		index = ceiling;
 	return until && until <= index ? until - 1 : index;
+}
+
+/* The view of an entry is published before its index, so a caller that has read
+ * the index first cannot miss a hold at or before it. */
+uint64_t runner_hold_limit(const struct runner_task *t)
+{
+	struct view *view = decided_view(&t->run->ground->machine.decided);
+	const uint64_t limit =
+		view ? sync_hold_limit(&view->tasks, task_sync(t->id))
+		     : UINT64_MAX;
+
+	view_unref(view);
+	return limit;
 }
 
 /* -- the log --------------------------------------------------------------- */
@@ -137,9 +151,20 @@ static connection_set find_sources(const struct runner_task *t)
 	return sources;
 }
 
+static bool is_flush(const struct runner_task *t, const struct command_view *v)
+{
+	return v->kind == COMMAND_OTHER &&
+	       v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_SYNC_WAIT &&
+	       v->tree->sync_wait->sync_id == task_sync(t->id) &&
+	       v->tree->sync_wait->step ==
+		       SYNOD__COMMAND__SYNC_WAIT__STEP__FLUSH;
+}
+
 static bool is_batch_request(const struct runner_task *t,
 			     const struct command_view *v)
 {
+	if (is_flush(t, v))
+		return true;
 	if (v->kind != COMMAND_OTHER ||
 	    v->tree->body_case != SYNOD__COMMAND__COMMAND__BODY_EVENT ||
 	    strcmp(v->tree->event->type, BATCHING_REQUEST) != 0)
@@ -153,6 +178,8 @@ static bool is_batch_request(const struct runner_task *t,
 static void note_barrier(struct runner_task *t, const struct command_view *v,
 			 uint64_t index)
 {
+	if (is_flush(t, v) && index > t->barrier_index)
+		t->barrier_index = index;
 	if (v->kind != COMMAND_OTHER ||
 	    v->tree->body_case != SYNOD__COMMAND__COMMAND__BODY_BARRIER)
 		return;
@@ -343,7 +370,12 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	struct runner_window *w = &t->window;
 	struct runner *r = &t->run->runner;
 	uint64_t limit = runner_decided(t);
+	const uint64_t held = runner_hold_limit(t);
 
+	if (held <= limit) {
+		limit = held;
+		t->barrier_index = held;
+	}
 	if (after < w->from || after > w->to) {
 		w->from = w->to = after;
 		w->n = w->next = 0;
@@ -381,8 +413,8 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	return 0;
 }
 
-/* A task that may not read all that is decided, because of a ceiling or a new
- * definition, would wait for the entry in vain. */
+/* A task that may not read all that is decided, because of a ceiling, a hold or
+ * a new definition, would wait for the entry in vain. */
 bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out)
 {
 	struct runner_task *t = ctx;
@@ -395,7 +427,8 @@ bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out)
 	const uint64_t decided =
 		atomic_load(&t->run->ground->machine.decided.index);
 
-	return !runner_ceiling(t) && runner_decided(t) >= decided;
+	return !runner_ceiling(t) && runner_decided(t) >= decided &&
+	       runner_hold_limit(t) == UINT64_MAX;
 }
 
 /* Rows that were held or waited for a batch window are written at the index of

@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/row/skipped.h"
 #include "cluster/core/purge.h"
 #include "cluster/core/scrub.h"
+#include "cluster/core/sync_hold.h"
 #include "cluster/core/write_gate.h"
 #include "node/run/log_next.h"
 #include "node/run/runner_task.h"
@@ -275,7 +276,8 @@ static bool has_passed_purge(struct runner_task *t, uint64_t known,
 /* A table that took another one's place is loaded when the cluster knows that
  * we are behind the entry that brought it (view_may_load), and one that a site
  * has joined likewise; and a capture waits for who comes to its spans. An
- * operator waits for us to pass a switch of the write gate. */
+ * operator waits for us to pass a switch of the write gate, or to reach a hold.
+ */
 static bool is_waited_for(struct runner_task *t, uint64_t upto)
 {
 	struct view *view = decided_view(&t->run->ground->machine.decided);
@@ -293,8 +295,11 @@ static bool is_waited_for(struct runner_task *t, uint64_t upto)
 			write_gate_at(view->catalog, task_sync(t->id),
 				      UINT64_MAX)
 				.from;
+		const uint64_t held =
+			sync_hold_limit(&view->tasks, task_sync(t->id));
 
 		is |= task->upto < switched && upto >= switched;
+		is |= task->upto < held && upto >= held;
 	}
 	for (size_t i = 0; sync && i < sync->n_tables; i++) {
 		const struct catalog_table *table =

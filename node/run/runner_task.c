@@ -167,8 +167,10 @@ static int64_t step_apply(struct runner_task *t)
 	atomic_store(&t->is_idle, false);
 	const uint64_t decided =
 		atomic_load(&t->run->ground->machine.decided.index);
+	const uint64_t held = runner_hold_limit(t);
 
-	apply_note_log_end(t->apply, decided);
+	/* A task that has reached a hold is not stuck. */
+	apply_note_log_end(t->apply, held < decided ? held : decided);
 	int64_t wait_us = apply_step(t->apply, 0);
 
 	if (apply_state(t->apply) == TASK_ENDED)

@@ -240,6 +240,8 @@ bool runner_is_awaited(struct runner_task *t);
 
 /* -- runner_log.c: what it reads of the log; task_ports -------------------- */
 uint64_t runner_decided(void *ctx);
+/* Returns the entry at which the task's sync is held, or UINT64_MAX. */
+uint64_t runner_hold_limit(const struct runner_task *t);
 int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		      uint64_t *upto, struct err *e);
 bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out);

@@ -32,6 +32,7 @@ struct survey {
 	uint64_t n_changes, n_reads;
 	bool has_more; /* something to decide: the second walk */
 	bool has_moves;
+	bool ends_in_segment;
 	/* The one-way tables. `recent` keeps most duplicates out of the list.
 	 */
 	uint32_t *table_ids, recent[RECENT_TABLES];
@@ -116,6 +117,7 @@ static bool survey_batch(const struct catalog *catalog, connection_set source,
 			return false;
 		if (txn.kind == TXN_SEGMENT && r.in.at != r.in.end)
 			return false;
+		s->ends_in_segment = txn.kind == TXN_SEGMENT;
 	}
 	return rc == 0;
 }
@@ -662,6 +664,7 @@ bool ledger_batch(struct ledger *l, const struct ledger_world *w,
 	turn_begin(l, w);
 	bool is_taken = take_checked_batch(l, w, c, &survey);
 	free(survey.table_ids);
+	l->ends_in_segment = survey.ends_in_segment;
 	if (!is_taken) {
 		l->figures.n_refused++;
 		outcome_void(&l->outcome);

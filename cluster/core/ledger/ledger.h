@@ -70,7 +70,8 @@ struct ledger_unread {
 struct ledger {
 	struct ledger_figures figures;
 	struct ledger_unread unread;
-	uint64_t letters_at; /* the last batch that made or took a letter */
+	uint64_t letters_at;  /* the last batch that made or took a letter */
+	bool ends_in_segment; /* the last batch ends within a transaction */
 	struct outcome_writer outcome;
 	struct value_buf scratch;
 	struct ledger_memory *memory; /* seen, positions: as in the kv */

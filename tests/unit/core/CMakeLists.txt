@@ -8,7 +8,7 @@ target_include_directories(test_core_fixture
   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(test_core_fixture
   PUBLIC synod_core PkgConfig::CMOCKA PRIVATE synod_strict)
-foreach(test activity alert audit bearer connector_state placement catalog definition refounding revision membership scrub snapshot table_version tasks control control_work hold inventory key_index merge vault key_hasher verification zones)
+foreach(test activity alert audit bearer connector_state placement catalog definition refounding revision membership scrub snapshot sync_hold table_version tasks control control_work hold inventory key_index merge vault key_hasher verification zones)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_core_fixture)
 endforeach()

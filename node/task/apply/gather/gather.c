@@ -168,6 +168,8 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
 	if (entry->writers.len && c->apply.local_changes.learn &&
 	    entry->index > restored_gap_index(a))
 		c->apply.local_changes.learn(a->handle, entry->writers);
+	if (entry->is_batch_request)
+		interval_end_at(a, entry->index);
 	int n = gather_add_entry(a, entry, e);
 
 	if (n < 0)

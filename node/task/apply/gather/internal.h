@@ -130,6 +130,8 @@ void interval_find_end(struct apply *a);
 void load_txn_written(struct apply *a);
 void interval_begin(struct apply *a);
 void interval_written(struct apply *a);
+/* Ends an interval that has rows with this entry at the latest. */
+void interval_end_at(struct apply *a, uint64_t index);
 /* Counts an entry with rows for this target, the last of which has this
  * kind. */
 void interval_add_entry(struct apply *a, const struct task_entry *entry,

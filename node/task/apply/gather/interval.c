@@ -1,6 +1,7 @@
 /* Some targets are written only at intervals (apply.pacing.period_us). The
  * group does not end before the interval does, and is then one transaction, a
  * large one if necessary. */
+#include "cluster/core/sync_hold.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/internal.h"
 
@@ -75,6 +76,24 @@ static void shorten_if_awaited(struct apply *a)
 		a->ports->state(a->ports->ctx, shorten_for_comparison, a);
 }
 
+void interval_end_at(struct apply *a, uint64_t index)
+{
+	struct write_interval *p = &a->gather->interval;
+
+	if (p->has_rows && (!p->end || index < p->end))
+		p->end = index;
+}
+
+/* While the sync is held, the task gets no later entry. */
+static void end_at_sync_hold(const struct tasks *tasks, void *arg)
+{
+	struct apply *a = arg;
+	const uint64_t limit = sync_hold_limit(tasks, task_sync(a->spec->id));
+
+	if (limit != UINT64_MAX)
+		interval_end_at(a, limit);
+}
+
 void interval_find_end(struct apply *a)
 {
 	const struct task_ports *ports = a->ports;
@@ -85,6 +104,8 @@ void interval_find_end(struct apply *a)
 	    (interval_left_us(a) == 0 ||
 	     (ports->is_log_pinned && ports->is_log_pinned(ports->ctx))))
 		p->end = apply_decided(a);
+	if (p->has_rows && ports->tasks)
+		ports->tasks(ports->ctx, end_at_sync_hold, a);
 }
 
 void interval_add_entry(struct apply *a, const struct task_entry *entry,
@@ -100,8 +121,8 @@ void interval_add_entry(struct apply *a, const struct task_entry *entry,
 	    p->every_us > INTERVAL_URGENT_US)
 		p->every_us = INTERVAL_URGENT_US;
 	p->n_bytes += entry->changes.len;
-	if (p->n_bytes > INTERVAL_BYTES && (!p->end || entry->index < p->end))
-		p->end = entry->index;
+	if (p->n_bytes > INTERVAL_BYTES)
+		interval_end_at(a, entry->index);
 }
 
 bool interval_give_up(struct apply *a)
