@@ -1,7 +1,7 @@
 # The .proto files are compiled into the build tree; nothing generated is kept.
 set(generated)
 foreach(file expiry supply tidy upkeep alerts batches conflicts ddl erase history hold purge link login migration mode reconcile
-    recovery barrier continuity repair schema snapshot plan loss delivery erasure peer command admin definition)
+    recovery barrier continuity repair schema snapshot wait plan loss delivery erasure peer command admin definition)
   add_custom_command(
     OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${file}.pb-c.c
            ${CMAKE_CURRENT_BINARY_DIR}/${file}.pb-c.h

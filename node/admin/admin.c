@@ -313,4 +313,5 @@ void admin_turn(struct admin *admin)
 	admin_transfer_turn(admin, now_us);
 	backup_turn(admin, now_us);
 	log_scans_turn(admin, now_us);
+	wait_turn(admin, now_us);
 }

@@ -100,6 +100,7 @@ struct admin {
 	struct audit_log *audit_log; /* NULL once it is closed */
 	enum node_roles roles;       /* admin.roles, as last reloaded */
 	int64_t look_us;             /* for deadlines: not before */
+	int64_t holds_due_us;        /* see wait_turn() */
 	struct err inventory_note;   /* see admin_take_inventory */
 };
 
@@ -216,6 +217,9 @@ void admin_append_turn(struct admin *admin, int64_t now_us);
 
 /* tail.c */
 void admin_read_turn(struct admin *admin, int64_t now_us);
+
+/* wait.c: on the leader, ends the sync holds whose lease has run out. */
+void wait_turn(struct admin *admin, int64_t now_us);
 
 /* leader_transfer.c */
 void admin_transfer_turn(struct admin *admin, int64_t now_us);

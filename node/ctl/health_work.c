@@ -403,6 +403,21 @@ static void note_waiting(struct health *h, const Synod__Admin__SyncInfo *s)
 		   s->waiting == 1 ? "it references" : "they reference");
 }
 
+static void note_sync_hold(struct health *h, const Synod__Admin__SyncInfo *s)
+{
+	char next[HEALTH_NEXT_MAX];
+
+	if (!s->held_for[0])
+		return;
+	(void)snprintf(next, sizeof next,
+		       "synodctl sync resume %s  # only to abort that job",
+		       SHELL_Q(s->name));
+	health_add(h, HEALTH_OK, next,
+		   "%.63s is held while a job of %.63s reads its targets; "
+		   "its changes are queued in the change log",
+		   s->name, s->held_for);
+}
+
 void health_tell_column(const Synod__Admin__TableInfo *t,
 			const Synod__Admin__WaitingColumn *c,
 			struct health_problem *out)
@@ -607,6 +622,7 @@ static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
 		reconcile_judge(h, s);
 	sync_mode_note(h, s);
 	note_waiting(h, s);
+	note_sync_hold(h, s);
 	if (s->conflicts_open > 0) {
 		h->harm = HEALTH_HARM_QUESTION;
 		snprintf(next, sizeof next, "synodctl conflict list --open %s",

@@ -16,7 +16,7 @@ const struct help_exit help_exits[] = {
 	 "no node is reachable, there is no leader, or TLS or access failed"},
 	{EXIT_CHANGED, "a precondition changed in the meantime"},
 	{EXIT_UNHEALTHY,
-	 "the cluster is reachable but unhealthy (status --exit-code, doctor)"},
+	 "the cluster is reachable but unhealthy (status --exit-code, doctor, sync wait)"},
 	{EXIT_DIFFERENT, "differences were found"},
 	{EXIT_PENDING,
 	 "the wait timed out; the operation continues in the cluster"},

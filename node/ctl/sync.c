@@ -171,6 +171,8 @@ static void put_sync_head(FILE *out, const Synod__Admin__SyncInfo *s)
 	else
 		fprintf(out, "dlq      %llu\n", (unsigned long long)s->letters);
 	put_batches(out, s->batches);
+	if (s->held_for[0])
+		(void)fprintf(out, "held     for a job of %s\n", s->held_for);
 	put_progress(out, s);
 	put_task_notes(out, s);
 	for (size_t i = 0; i < s->n_tables; i++)

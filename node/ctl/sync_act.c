@@ -121,7 +121,8 @@ const struct ctl_command command_sync_resume = {
 	.detail =
 		"A sync with `recovery: ask` pauses when a source has gone back in time, "
 		"or when two sides have lost their positions. "
-		"It then needs --winner or --merge.",
+		"It then needs --winner or --merge. "
+		"Resuming a sync also ends the hold of a `sync wait --hold`, whose job then fails.",
 	.flags = resume_flags,
 	.examples = {"synodctl sync resume stock",
 		     "synodctl sync resume stock --winner paris",

@@ -358,6 +358,16 @@ class Operations(ApiStory):
         api.call("schema.show", id=change["id"])
         api.confirmed("schema.approve", "plan", id=change["id"])
 
+    def test_a_wait_runs_no_program(self):
+        self.start(validates=False)
+        self.databases()
+        self.replicate(ONE_WAY)
+        self.berlin.sql("INSERT INTO item VALUES (3, 'crank')")
+        self.assertEqual(self.api.rows("sync.wait", name="stock")[0]["targets"], ["paris"])
+        self.assertEqual(self.paris.value("SELECT name FROM item WHERE id = 3"), "crank")
+        self.assertEqual(set(self.api.parameters("sync.wait")[0]), {"name", "wait"})
+        self.api.call("sync.wait", expect=404, name="stock --hold -- true")
+
     def test_snapshots(self):
         self.start()
         self.databases()

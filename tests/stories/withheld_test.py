@@ -55,6 +55,7 @@ audit list -n 1000
 REFUSED = """
 sync cutover plain; sync acknowledge plain; sync batch plain; sync move a/capture --to n1
 sync snapshot plain --table member --where "fixed > 'a'"; snapshot wait 1; snapshot cancel 1
+sync wait plain --wait 1ms
 flag set plain member on; link set pair a=1 b=2; link import pair -; link remove pair --all
 dlq discard --all; export accept 1; export reject 1; schema show 1; schema approve 1
 schema reject 1; config rollback 1; connection login a; node remove n1; node promote n1

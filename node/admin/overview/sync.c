@@ -6,6 +6,7 @@
 #include "cluster/core/gap_decision.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/conflict/policy.h"
+#include "cluster/core/sync_hold.h"
 #include "node/admin/overview/hold.h"
 #include "node/admin/overview/overview.h"
 #include "node/define/define.h"
@@ -433,6 +434,11 @@ Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
 	overview_delivery(o, sync, out);
 	out->mode = overview_mode(o, sync);
 	out->batches = batch_info(o, sync);
+	const struct sync_hold *hold =
+		sync_hold_find(&o->view->tasks, sync->id);
+
+	if (hold)
+		out->held_for = overview_text(o, "%s", hold->author);
 	return out;
 }
 

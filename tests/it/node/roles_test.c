@@ -56,6 +56,7 @@ static const char *const calls[][2] = {
 	{"sync cutover", "nope"},
 	{"sync acknowledge", "one"},
 	{"sync batch", "one"},
+	{"sync wait", "nope"},
 	{"sync snapshot", "one --table nope"},
 	{"snapshot wait", "1"},
 	{"snapshot cancel", "1"},

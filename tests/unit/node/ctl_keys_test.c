@@ -40,6 +40,7 @@ static const struct {
 	{"sync cutover", "stock"},
 	{"sync acknowledge", "stock"},
 	{"sync batch", "stock"},
+	{"sync wait", "stock"},
 	{"sync snapshot", "stock --table items"},
 	{"snapshot wait", "900"},
 	{"snapshot cancel", "900"},

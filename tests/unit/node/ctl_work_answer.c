@@ -664,6 +664,9 @@ static void answer_differences(struct work *w,
 	case SYNOD__ADMIN__REQUEST__BODY_CUTOVER:
 		answer_cutover(response);
 		break;
+	case SYNOD__ADMIN__REQUEST__BODY_WAIT:
+		work_answer_wait(request->wait, response);
+		break;
 	case SYNOD__ADMIN__REQUEST__BODY_HISTORY:
 		answer_history(response);
 		break;

@@ -103,6 +103,8 @@ Synod__Admin__TableVerification *work_add_verified(struct work *w,
 						   const char *table);
 void work_answer_diff(struct work *w, Synod__Admin__Response *response);
 void work_answer_erase(Synod__Admin__Response *response);
+void work_answer_wait(const Synod__Admin__WaitRequest *in,
+		      Synod__Admin__Response *response);
 void work_answer_link(const Synod__Admin__LinkRequest *in,
 		      Synod__Admin__Response *response);
 void work_answer_repair(struct work *w, const Synod__Admin__RepairRequest *in,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "ctl_work_node.h"
+#include "proto/codec.h"
 #include "tests/unit/unit.h"
 
 enum { REQUEST_INDEX = 902 };
@@ -214,6 +215,18 @@ void work_answer_erase(Synod__Admin__Response *response)
 	body.n_items = body.n_tables = body.n_kept_tables = body.n_erasures = 1;
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_ERASE;
 	response->erase = &body;
+}
+
+void work_answer_wait(const Synod__Admin__WaitRequest *in,
+		      Synod__Admin__Response *response)
+{
+	static Synod__Admin__WaitResponse ready;
+	static Synod__Admin__DoneResponse done;
+
+	synod__admin__wait_response__init(&ready);
+	synod__admin__done_response__init(&done);
+	ready.index = done.index = 1;
+	codec_wrap(&response->base, in->action ? &done.base : &ready.base);
 }
 
 void work_answer_link(const Synod__Admin__LinkRequest *in,
