@@ -17,6 +17,11 @@ synod_module(synod_connectors
     common/table/lineage.c common/table/mapping.c
     common/table/origin.c common/table/recovery.c common/table/reshape.c
     common/table/row_filter.c
+    common/tracking/catalog.c common/tracking/check.c common/tracking/clock.c
+    common/tracking/ddl.c common/tracking/layout.c common/tracking/options.c
+    common/tracking/reader.c common/tracking/rows.c common/tracking/seed.c
+    common/tracking/states.c common/tracking/tracking.c common/tracking/versions.c
+    common/tracking/layer.c
     common/constraint/check_constraint.c common/constraint/foreign_key.c
     common/constraint/key_cache.c common/constraint/key_ranges.c
     common/constraint/replica_mode.c

@@ -21,9 +21,8 @@ enum {
 struct apply_handle {
 	struct duck duck;
 	struct warehouse_options settings;
-	const char *own[MIRROR__OWN];
-	const struct meter_board *meters;
-	const char *cluster;
+	const char *own[TRACKING__N];
+	struct connector_target target;
 	uint32_t task_id;
 	uint64_t epoch;
 	struct arena arena, row_arena;
@@ -50,7 +49,8 @@ static void leave_file(struct apply_handle *h)
 	}
 	duck_close(&h->duck);
 	if (stat(h->duck.path, &s) == 0)
-		meter_set(h->meters, METER_FILE_SIZE, (uint64_t)s.st_size);
+		meter_set(h->target.meters, METER_FILE_SIZE,
+			  (uint64_t)s.st_size);
 	h->n_staged_bytes = 0;
 }
 
@@ -126,7 +126,7 @@ static int shape_tables(struct apply_handle *h, struct err *e)
 	struct duck *d = &h->duck;
 
 	duck_add(d, "SELECT id FROM {%s}._synod.tables", d->catalog);
-	add_is_ours(d, h->cluster, h->task_id);
+	add_is_ours(d, h->target.cluster, h->task_id);
 	int rc = duck_run(d, &known, e);
 
 	for (size_t i = 0; rc == 0 && i < h->n_mirrors; i++) {
@@ -140,6 +140,8 @@ static int shape_tables(struct apply_handle *h, struct err *e)
 		for (size_t j = 0; j < known.n; j++)
 			is_known |=
 				number_in(&known, j) == m->table.of->table->id;
+		/* A missing history table is begun again. */
+		is_known &= m->table.of->table->id < TRACKING_FIRST_ID;
 		arena_clear(&h->row_arena);
 		rc = about_table(m, mirror_shape(m, is_known, &h->row_arena, e),
 				 e);
@@ -161,7 +163,7 @@ static int take_over(struct apply_handle *h, uint64_t known_index,
 	add_begin(d);
 	duck_add(d, "SELECT epoch, applied FROM {%s}._synod.checkpoints",
 		 d->catalog);
-	add_is_ours(d, h->cluster, h->task_id);
+	add_is_ours(d, h->target.cluster, h->task_id);
 	if ((rc = duck_run(d, &row, e)))
 		return rc;
 	const uint64_t applied = number_in(&row, 1);
@@ -173,18 +175,18 @@ static int take_over(struct apply_handle *h, uint64_t known_index,
 		return warehouse_is_elsewhere(d->path, e);
 	if ((rc = shape_tables(h, e)))
 		return rc;
-	add_forget(d, h->cluster, h->task_id);
+	add_forget(d, h->target.cluster, h->task_id);
 	duck_add(d,
 		 "; INSERT INTO {%s}._synod.checkpoints VALUES ({'%s'}, %u, "
 		 "%" PRIu64 ", %" PRIu64 ");",
-		 d->catalog, h->cluster, h->task_id, h->epoch, applied);
+		 d->catalog, h->target.cluster, h->task_id, h->epoch, applied);
 	for (size_t i = 0; i < h->n_mirrors; i++)
 		if (!is_switched_off(&h->mirrors[i]))
 			duck_add(d,
 				 "INSERT INTO {%s}._synod.tables VALUES "
 				 "({'%s'}, %u, "
 				 "%u);",
-				 d->catalog, h->cluster, h->task_id,
+				 d->catalog, h->target.cluster, h->task_id,
 				 h->mirrors[i].table.of->table->id);
 	duck_add(d, "COMMIT");
 	if ((rc = duck_run(d, NULL, e)) == 0)
@@ -201,7 +203,7 @@ static void plan_tables(struct apply_handle *h, const struct apply_setup *setup)
 		struct mirror *m = &h->mirrors[i];
 
 		m->duck = &h->duck;
-		m->own = h->own;
+		m->own = mart_own_of(&setup->tables[i], h->own);
 		m->table = warehouse_table_of(&setup->tables[i], &h->settings,
 					      &h->arena);
 		snprintf(m->stage, sizeof m->stage, "stage%zu", i);
@@ -217,8 +219,7 @@ int mart_open(const struct apply_setup *setup, struct apply_handle **out,
 
 	arena_init(&h->arena, ARENA_BYTES);
 	arena_init(&h->row_arena, ARENA_BYTES);
-	h->meters = setup->target.meters;
-	h->cluster = setup->target.cluster;
+	h->target = setup->target;
 	h->task_id = setup->task_id;
 	h->epoch = setup->epoch;
 	mart_own(&o, h->own);
@@ -252,7 +253,7 @@ static int begin(struct apply_handle *h, const struct apply_group *g,
 	duck_add(d,
 		 "BEGIN; UPDATE {%s}._synod.checkpoints SET applied = %" PRIu64,
 		 d->catalog, g->to_index);
-	add_is_ours(d, h->cluster, h->task_id);
+	add_is_ours(d, h->target.cluster, h->task_id);
 	duck_add(d, " AND epoch = %" PRIu64 " AND applied = %" PRIu64, h->epoch,
 		 g->from_index);
 	rc = duck_run(d, &moved, e);
@@ -343,6 +344,29 @@ int mart_write(struct apply_handle *h, const struct apply_group *g,
 		rc = duck_run(&h->duck, NULL, e);
 	}
 	leave_file(h);
+	return rc;
+}
+
+int mart_abort(struct apply_handle *h, struct err *e)
+{
+	leave_file(h);
+	return 0;
+}
+
+int mart_lend_file(struct apply_handle *h, struct duck **out, struct err *e)
+{
+	*out = h->duck.connection ? &h->duck : NULL;
+	return *out ? merge_all(h, e) : 0;
+}
+
+int mart_open_reader(struct apply_handle *h,
+		     const struct connector_table *table,
+		     struct reader_handle **out, struct err *e)
+{
+	const int rc = mart_reader_open(&h->target, table, out, e);
+
+	if (rc == 0)
+		mart_reader_follow(*out, h);
 	return rc;
 }
 

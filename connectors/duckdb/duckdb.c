@@ -14,8 +14,6 @@ enum {
 	LOOK_WAIT_MS = 1000
 };
 
-static const char *const deletes[] = {"mark", "remove", NULL};
-
 static const struct connector_option options[] = {
 	{.name = "path",
 	 .doc = "Path of the DuckDB file. Synod creates the file; "
@@ -30,7 +28,7 @@ static const struct connector_option options[] = {
 	{.name = "deletes",
 	 .doc = "Whether a deleted row is kept and flagged (mark) or removed (remove).",
 	 .preset = "mark",
-	 .words = deletes},
+	 .words = tracking_deletes_words},
 	{.name = "synced_at",
 	 .doc = "Name of the column that records when a row was last written, "
 		"or none to omit it.",
@@ -46,6 +44,7 @@ static const struct connector_option options[] = {
 	 .doc = "Name of the column that holds the log index of a row's last change, "
 		"or none to omit it.",
 	 .preset = "_synod_index"},
+	TRACKING_HISTORY_OPTIONS,
 	{.name = "memory_mib",
 	 .doc = "Memory limit for DuckDB while it writes, in MiB.",
 	 .preset = "512",
@@ -59,18 +58,17 @@ struct option_source mart_options(const struct connector_target *t)
 	return (struct option_source){.target = t, .list = options};
 }
 
-void mart_own(const struct option_source *o, const char *out[MIRROR__OWN])
+void mart_own(const struct option_source *o, const char *out[TRACKING__N])
 {
-	const bool has_flag = strcmp(option_find(o, "deletes"), "mark") == 0;
+	tracking_name_columns(o->list, o->target->connection, out);
+}
 
-	out[MIRROR_SYNCED_AT] = option_find(o, "synced_at");
-	out[MIRROR_DELETED] = has_flag ? option_find(o, "deleted") : NULL;
-	out[MIRROR_DELETED_AT] = has_flag ? option_find(o, "deleted_at") : NULL;
-	out[MIRROR_INDEX] = option_find(o, "index");
-	for (size_t i = 0; i < MIRROR__OWN; i++)
-		if (i != MIRROR_DELETED && out[i] &&
-		    strcmp(out[i], "none") == 0)
-			out[i] = NULL;
+const char *const *mart_own_of(const struct connector_table *t,
+			       const char *const own[TRACKING__N])
+{
+	static const char *const none[TRACKING__N];
+
+	return t->table->id < TRACKING_FIRST_ID ? own : none;
 }
 
 static int mart_test(const struct connector_target *t, char *text, size_t cap,
@@ -98,10 +96,10 @@ static int mart_test(const struct connector_target *t, char *text, size_t cap,
 
 /* DuckDB does not tell names apart by their case. */
 static void check_names(const struct warehouse_table *t,
-			const char *const own[MIRROR__OWN],
+			const char *const own[TRACKING__N],
 			struct connector_findings *out)
 {
-	const size_t n = t->n + MIRROR__OWN;
+	const size_t n = t->n + TRACKING__N;
 	const char **names = arena_zero(out->arena, n, sizeof *names);
 
 	for (size_t i = 0; i < n; i++) {
@@ -135,24 +133,6 @@ static void check_twins(const struct mirror *mirrors, size_t n,
 					"rename one of them on this connection",
 					other);
 		}
-}
-
-static void check_own(const struct option_source *o,
-		      const char *const own[MIRROR__OWN],
-		      struct connector_findings *out)
-{
-	const char *flag = own[MIRROR_DELETED];
-
-	if (flag && strcmp(flag, "none") == 0)
-		connector_find(
-			out, true, NULL, NULL,
-			"option deleted: without this column, deleted rows would look like live rows; "
-			"set `deletes: remove`");
-	if (!flag && strcmp(option_find(o, "deleted_at"), "none") != 0)
-		connector_find(
-			out, false, NULL, NULL,
-			"option deleted_at cannot be used with `deletes: remove`; "
-			"remove one of the two");
 }
 
 /* In shadow mode and with flags, the old job writes the table too. */
@@ -228,7 +208,7 @@ static int mart_check(const struct connector_target *t,
 {
 	const struct option_source o = mart_options(t);
 	struct warehouse_options settings;
-	const char *own[MIRROR__OWN];
+	const char *own[TRACKING__N];
 	char folder[PATH_MAX];
 	struct err why = {0};
 	struct duck d;
@@ -242,7 +222,7 @@ static int mart_check(const struct connector_target *t,
 	struct mirror *mirrors = arena_zero(out->arena, n + 1, sizeof *mirrors);
 
 	mart_own(&o, own);
-	check_own(&o, own, out);
+	tracking_check_options(options, t->connection, out);
 	for (size_t i = 0; i < n; i++) {
 		const struct warehouse_table table =
 			warehouse_table_of(&tables[i], &settings, out->arena);
@@ -291,6 +271,8 @@ const struct connector connector_duckdb = {
 		 .close = mart_reader_close},
 	.apply = {.open = mart_open,
 		  .submit = mart_write,
+		  .abort = mart_abort,
+		  .sql.open_reader = mart_open_reader,
 		  .references.list_dependencies = mart_refer,
 		  .references.is_referenced = mart_is_referred,
 		  .pacing.period_us = mart_period_us,

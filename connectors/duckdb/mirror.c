@@ -122,17 +122,17 @@ static void add_last_words(const struct mirror *m)
 	duck_add(d, ") AS s");
 }
 
-static void add_own_value(const struct mirror *m, enum mirror_own which)
+static void add_own_value(const struct mirror *m, enum tracking_column which)
 {
-	if (which == MIRROR_SYNCED_AT) {
+	if (which == TRACKING_SYNCED_AT) {
 		add_now(m);
-	} else if (which == MIRROR_DELETED_AT) {
+	} else if (which == TRACKING_DELETED_AT) {
 		duck_add(m->duck, "CASE WHEN s.gone THEN ");
 		add_now(m);
 		duck_add(m->duck, " END");
 	} else {
 		duck_add(m->duck, "s.%s",
-			 which == MIRROR_DELETED ? "gone" : "entry");
+			 which == TRACKING_DELETED ? "gone" : "entry");
 	}
 }
 
@@ -147,12 +147,12 @@ static void add_update(const struct mirror *m)
 		duck_add(d, "%s{%s} = CASE WHEN s.is%zu THEN s.c%zu", lead,
 			 name, i, i);
 		/* A flagged row that comes again is a new one. */
-		if (m->own[MIRROR_DELETED])
+		if (m->own[TRACKING_DELETED])
 			duck_add(d, " WHEN t.{%s} AND NOT s.never THEN NULL",
-				 m->own[MIRROR_DELETED]);
+				 m->own[TRACKING_DELETED]);
 		duck_add(d, " ELSE t.{%s} END", name);
 	}
-	for (enum mirror_own i = 0; i < MIRROR__OWN; i++) {
+	for (enum tracking_column i = 0; i < TRACKING__N; i++) {
 		if (!m->own[i])
 			continue;
 		duck_add(d, "%s{%s} = ", lead, m->own[i]);
@@ -166,16 +166,16 @@ static void add_insert(const struct mirror *m)
 	struct duck *d = m->duck;
 
 	duck_add(d, " WHEN NOT MATCHED AND NOT s.never%s THEN INSERT (",
-		 m->own[MIRROR_DELETED] ? "" : " AND NOT s.gone");
+		 m->own[TRACKING_DELETED] ? "" : " AND NOT s.gone");
 	for (size_t i = 0; i < m->table.n; i++)
 		duck_add(d, "%s{%s}", i ? ", " : "", m->table.columns[i].name);
-	for (size_t i = 0; i < MIRROR__OWN; i++)
+	for (size_t i = 0; i < TRACKING__N; i++)
 		if (m->own[i])
 			duck_add(d, ", {%s}", m->own[i]);
 	duck_add(d, ") VALUES (");
 	for (size_t i = 0; i < m->table.n; i++)
 		duck_add(d, "%ss.c%zu", i ? ", " : "", i);
-	for (enum mirror_own i = 0; i < MIRROR__OWN; i++) {
+	for (enum tracking_column i = 0; i < TRACKING__N; i++) {
 		if (!m->own[i])
 			continue;
 		duck_add(d, ", ");
@@ -207,12 +207,12 @@ int mirror_merge(struct mirror *m, struct err *e)
 	for (size_t i = 0; i < m->table.n_keys; i++)
 		duck_add(d, " %s t.{%s} = s.c%zu", i ? "AND" : "ON",
 			 m->table.columns[i].name, i);
-	if (!m->own[MIRROR_DELETED])
+	if (!m->own[TRACKING_DELETED])
 		duck_add(d, " WHEN MATCHED AND s.gone THEN DELETE");
 	else
 		duck_add(d,
 			 " WHEN MATCHED AND s.fill AND t.{%s} THEN DO NOTHING",
-			 m->own[MIRROR_DELETED]);
+			 m->own[TRACKING_DELETED]);
 	add_update(m);
 	add_insert(m);
 	duck_add(d, "; DROP TABLE temp.main.{%s}", m->stage);
@@ -221,7 +221,7 @@ int mirror_merge(struct mirror *m, struct err *e)
 
 static int empty_table(struct mirror *m, uint64_t index, struct err *e)
 {
-	const char *deleted = m->own[MIRROR_DELETED];
+	const char *deleted = m->own[TRACKING_DELETED];
 	struct duck *d = m->duck;
 	const int rc = mirror_merge(m, e);
 
@@ -232,11 +232,11 @@ static int empty_table(struct mirror *m, uint64_t index, struct err *e)
 	if (!deleted)
 		return duck_run(d, NULL, e);
 	duck_add(d, " SET {%s} = true", deleted);
-	if (m->own[MIRROR_INDEX])
-		duck_add(d, ", {%s} = %" PRIu64, m->own[MIRROR_INDEX], index);
-	for (enum mirror_own i = 0; i < MIRROR__OWN; i++) {
+	if (m->own[TRACKING_INDEX])
+		duck_add(d, ", {%s} = %" PRIu64, m->own[TRACKING_INDEX], index);
+	for (enum tracking_column i = 0; i < TRACKING__N; i++) {
 		if (!m->own[i] ||
-		    (i != MIRROR_SYNCED_AT && i != MIRROR_DELETED_AT))
+		    (i != TRACKING_SYNCED_AT && i != TRACKING_DELETED_AT))
 			continue;
 		duck_add(d, ", {%s} = ", m->own[i]);
 		add_now(m);

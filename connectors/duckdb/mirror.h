@@ -7,21 +7,14 @@
 #ifndef CONNECTORS_DUCKDB_MIRROR_H
 #define CONNECTORS_DUCKDB_MIRROR_H
 
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/duckdb/duck.h"
-
-/* The columns that we add. */
-enum mirror_own {
-	MIRROR_SYNCED_AT,
-	MIRROR_DELETED,
-	MIRROR_DELETED_AT,
-	MIRROR_INDEX,
-	MIRROR__OWN
-};
 
 struct mirror {
 	struct duck *duck;
 	struct warehouse_table table;
-	const char *const *own; /* their names; NULL: it has no such column */
+	const char *const
+		*own; /* by enum tracking_column; NULL: there is none */
 	char stage[DUCK_WORD_BYTES];
 
 	bool is_unshaped; /* mirror_shape must precede its next row */

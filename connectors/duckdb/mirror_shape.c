@@ -24,13 +24,13 @@ static const char *const type_names[VALUE__N] = {
 	[VALUE_INTERVAL] = "INTERVAL",
 	[VALUE_UUID] = "UUID"};
 
-static const char *const own_types[MIRROR__OWN] = {
-	[MIRROR_SYNCED_AT] = "TIMESTAMPTZ",
+static const char *const own_types[TRACKING__N] = {
+	[TRACKING_SYNCED_AT] = "TIMESTAMPTZ",
 	/* Without the quotes, DuckDB adds the column with an UPDATE, after
 	   which it cannot commit another ALTER. */
-	[MIRROR_DELETED] = "BOOLEAN DEFAULT 'false'",
-	[MIRROR_DELETED_AT] = "TIMESTAMPTZ",
-	[MIRROR_INDEX] = "BIGINT"};
+	[TRACKING_DELETED] = "BOOLEAN DEFAULT 'false'",
+	[TRACKING_DELETED_AT] = "TIMESTAMPTZ",
+	[TRACKING_INDEX] = "BIGINT"};
 
 enum { INT64_DIGITS = 19, UINT64_DIGITS = 20 };
 
@@ -360,8 +360,8 @@ static void add_set(const struct mirror *m, const char *column)
 static void add_carried_flags(const struct mirror *m, const char *was,
 			      const struct duck_rows *there)
 {
-	const char *flag = m->own[MIRROR_DELETED];
-	const char *at = m->own[MIRROR_DELETED_AT];
+	const char *flag = m->own[TRACKING_DELETED];
+	const char *at = m->own[TRACKING_DELETED_AT];
 	struct duck *d = m->duck;
 
 	if (was && !flag) {
@@ -385,7 +385,7 @@ static void add_carried_flags(const struct mirror *m, const char *was,
 static int shape_own(struct mirror *m, const struct duck_rows *there,
 		     struct err *e)
 {
-	const char *flag = m->own[MIRROR_DELETED], *was = flag_in(there);
+	const char *flag = m->own[TRACKING_DELETED], *was = flag_in(there);
 	const char *type = flag ? type_in(there, flag) : NULL;
 	const bool is_renamed = was && flag && !type;
 
@@ -400,9 +400,9 @@ static int shape_own(struct mirror *m, const struct duck_rows *there,
 		duck_add(m->duck, " RENAME COLUMN {%s} TO {%s};", was, flag);
 		was = flag;
 	}
-	for (size_t i = 0; i < MIRROR__OWN; i++) {
+	for (size_t i = 0; i < TRACKING__N; i++) {
 		if (!m->own[i] || type_in(there, m->own[i]) ||
-		    (i == MIRROR_DELETED && is_renamed))
+		    (i == TRACKING_DELETED && is_renamed))
 			continue;
 		add_alter(m);
 		duck_add(m->duck, " ADD COLUMN {%s} %s;", m->own[i],
@@ -431,13 +431,13 @@ static int create(struct mirror *m, struct arena *arena, struct err *e)
 			 m->table.columns[i].name);
 		mirror_add_type(d, &m->table.columns[i]);
 	}
-	for (size_t i = 0; i < MIRROR__OWN; i++)
+	for (size_t i = 0; i < TRACKING__N; i++)
 		if (m->own[i])
 			duck_add(d, ", {%s} %s", m->own[i], own_types[i]);
 	duck_add(d, ");");
 	mark_successors(m, arena);
-	if (m->own[MIRROR_DELETED])
-		add_comment(m, m->own[MIRROR_DELETED], FLAG_COMMENT);
+	if (m->own[TRACKING_DELETED])
+		add_comment(m, m->own[TRACKING_DELETED], FLAG_COMMENT);
 	return duck_run(d, NULL, e);
 }
 
@@ -537,8 +537,8 @@ int mirror_learn(struct mirror *m, struct arena *arena, struct err *e)
 	if (rc)
 		return rc;
 	m->lacks_table = there.n == 0;
-	m->lacks_flag = !m->own || !m->own[MIRROR_DELETED] ||
-			!type_in(&there, m->own[MIRROR_DELETED]);
+	m->lacks_flag = !m->own || !m->own[TRACKING_DELETED] ||
+			!type_in(&there, m->own[TRACKING_DELETED]);
 	m->lacks_column = arena_zero(arena, m->table.n, sizeof(bool));
 	for (size_t i = 0; i < m->table.n; i++)
 		m->lacks_column[i] = !type_in(&there, m->table.columns[i].name);

@@ -22,8 +22,9 @@ enum {
 
 struct reader_handle {
 	struct duck duck;
-	struct mirror mirror;
-	const char *own[MIRROR__OWN];
+	struct mirror mirror; /* uses `duck`, or the file of the writer */
+	struct apply_handle *writer; /* or NULL */
+	const char *own[TRACKING__N];
 	struct arena arena, page_arena, row_arena;
 	bool has_learnt;
 	size_t page_rows;
@@ -85,7 +86,7 @@ int mart_reader_open(const struct connector_target *t,
 			(struct mirror){.duck = &h->duck,
 					.table = warehouse_table_of(
 						table, &settings, &h->arena),
-					.own = h->own,
+					.own = mart_own_of(table, h->own),
 					.stage = "wanted"};
 		rc = mart_can_read(&h->mirror.table, e);
 	}
@@ -103,12 +104,21 @@ static bool is_strict(const struct mirror *m)
 	return m->table.of->refuses_null_keys || m->table.of->wants_unknown;
 }
 
+void mart_reader_follow(struct reader_handle *h, struct apply_handle *writer)
+{
+	h->writer = writer;
+}
+
 static int enter(struct reader_handle *h, struct err *e)
 {
-	int rc = access(h->duck.path, F_OK)
-			 ? warehouse_is_elsewhere(h->duck.path, e)
-			 : duck_open(&h->duck, DUCK_HELD_MS, e);
+	struct duck *lent = NULL;
+	int rc = h->writer ? mart_lend_file(h->writer, &lent, e) : 0;
 
+	h->mirror.duck = lent ? lent : &h->duck;
+	if (rc == 0 && !lent)
+		rc = access(h->duck.path, F_OK)
+			     ? warehouse_is_elsewhere(h->duck.path, e)
+			     : duck_open(&h->duck, DUCK_HELD_MS, e);
 	if (rc == 0 && !h->has_learnt)
 		rc = mirror_learn(&h->mirror, &h->arena, e);
 	if (rc == 0 && is_strict(&h->mirror))
@@ -152,7 +162,8 @@ static void add_living(const struct mirror *m)
 	duck_add(d, " FROM ");
 	mirror_add_name(m);
 	if (!m->lacks_flag)
-		duck_add(d, " WHERE {%s} IS NOT true", m->own[MIRROR_DELETED]);
+		duck_add(d, " WHERE {%s} IS NOT true",
+			 m->own[TRACKING_DELETED]);
 	duck_add(d, ")");
 }
 
@@ -321,7 +332,7 @@ static int give_row(struct reader_handle *h, const char *const *cells,
 static int give_rows(struct reader_handle *h, struct duck_rows *rows,
 		     const struct reader_sink *sink, struct err *e)
 {
-	int rc = duck_run(&h->duck, rows, e);
+	int rc = duck_run(h->mirror.duck, rows, e);
 
 	mirror_leave(&h->mirror);
 	duck_close(&h->duck);
@@ -381,9 +392,9 @@ static int count_null_keys(struct reader_handle *h,
 		return rc;
 	add_living(&h->mirror);
 	add_cells(&h->mirror);
-	duck_add(&h->duck, " FROM t WHERE NOT (");
+	duck_add(h->mirror.duck, " FROM t WHERE NOT (");
 	add_has_key(&h->mirror);
-	duck_add(&h->duck, ") LIMIT %d", NULL_KEY_ROWS_MAX);
+	duck_add(h->mirror.duck, ") LIMIT %d", NULL_KEY_ROWS_MAX);
 	return give_rows(h, &rows, sink, e);
 }
 
@@ -470,7 +481,12 @@ int mart_reader_find(struct reader_handle *h, const struct bytes *keys,
 		rc = give_rows(h, &rows, sink, e);
 	}
 	mirror_leave(m);
-	duck_close(m->duck);
+	if (rc == 0 && m->duck != &h->duck) {
+		duck_add(m->duck, "DROP TABLE IF EXISTS temp.main.{%s}",
+			 m->stage);
+		rc = duck_run(m->duck, NULL, e);
+	}
+	duck_close(&h->duck);
 	arena_free(&arena);
 	return rc;
 }

@@ -11,6 +11,7 @@
 #include "connectors/common/session/url_option.h"
 #include "connectors/common/sql/dead_letter_table.h"
 #include "connectors/common/stream/after.h"
+#include "connectors/common/tracking/options.h"
 #include "proto/level.h"
 
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
@@ -74,6 +75,7 @@ const struct connector_option my_options_list[] = {
 	 .level = AFTER_LEVEL},
 	HEARTBEAT_QUERY_OPTIONS,
 	DEAD_LETTER_TABLE_OPTION,
+	TRACKING_OPTIONS,
 	SERVER_URL_OPTION("mysql"),
 	{.name = NULL},
 };

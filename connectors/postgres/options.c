@@ -13,6 +13,7 @@
 #include "connectors/common/session/url_option.h"
 #include "connectors/common/sql/dead_letter_table.h"
 #include "connectors/common/stream/after.h"
+#include "connectors/common/tracking/options.h"
 #include "connectors/postgres/pace.h"
 #include "proto/level.h"
 
@@ -133,6 +134,7 @@ const struct connector_option pg_options_list[] = {
 	 .level = APPLY_SESSIONS_LEVEL},
 	HEARTBEAT_QUERY_OPTIONS,
 	DEAD_LETTER_TABLE_OPTION,
+	TRACKING_OPTIONS,
 	SERVER_URL_OPTION("postgresql"),
 	{.name = NULL},
 };

@@ -6,6 +6,7 @@
 
 #include "connectors/common/session/url_option.h"
 #include "connectors/common/sql/dead_letter_table.h"
+#include "connectors/common/tracking/options.h"
 
 enum { BUSY_MS = 5000 };
 
@@ -29,6 +30,7 @@ const struct connector_option sqlite_options_list[] = {
 	 .preset = "on",
 	 .words = on_off},
 	DEAD_LETTER_TABLE_OPTION,
+	TRACKING_OPTIONS,
 	FILE_URL_OPTION("sqlite"),
 	{.name = NULL},
 };

@@ -165,12 +165,13 @@ int sqlite_reader_open(const struct connector_target *t,
 
 static void finalize_statements(struct reader_handle *h)
 {
-	sqlite3_finalize(h->first);
-	sqlite3_finalize(h->behind);
-	if (h->seat)
-		sqlite_writer_discard(h->seat, h->t.find);
-	else
-		sqlite3_finalize(h->t.find);
+	sqlite3_stmt *const all[] = {h->first, h->behind, h->t.find};
+
+	for (size_t i = 0; i < sizeof all / sizeof(void *); i++)
+		if (h->seat)
+			sqlite_writer_discard(h->seat, all[i]);
+		else
+			sqlite3_finalize(all[i]);
 	h->first = h->behind = h->t.find = NULL;
 }
 
@@ -323,18 +324,18 @@ static int next_by_rowid(struct reader_handle *h, size_t max,
 	return rc;
 }
 
-int sqlite_reader_next(struct reader_handle *h, size_t max,
+static int next_by_key(struct reader_handle *h, size_t max,
 		       const struct reader_sink *sink, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	struct value_buf next = {0}; /* the last key that was given */
 	size_t n = 0;
 
-	if (h->reads_by_rowid)
-		return next_by_rowid(h, max, sink, e);
-	if (keyless_is(h->t.ct.table))
-		return scan_next(h, max, sink, e);
-	int rc = begin_reading(h, value_buf_view(&h->last), &stmt, e);
+	/* A reader on a borrowed connection has not prepared a scan. */
+	int rc = h->first ? 0 : prepare_scan(h, e);
+
+	if (rc == 0)
+		rc = begin_reading(h, value_buf_view(&h->last), &stmt, e);
 	if (rc)
 		return rc;
 	while (n < max && (rc = sqlite_db_step(h->db, stmt, e)) == 1) {
@@ -355,6 +356,18 @@ int sqlite_reader_next(struct reader_handle *h, size_t max,
 	}
 	value_buf_free(&next);
 	return rc < 0 ? rc : n >= max;
+}
+
+int sqlite_reader_next(struct reader_handle *h, size_t max,
+		       const struct reader_sink *sink, struct err *e)
+{
+	if (h->reads_by_rowid)
+		return next_by_rowid(h, max, sink, e);
+	if (keyless_is(h->t.ct.table))
+		return scan_next(h, max, sink, e);
+	const int rc = h->seat ? begin_call(h, e) : 0;
+
+	return rc ? rc : end_call(h, next_by_key(h, max, sink, e));
 }
 
 static int find_keys(struct reader_handle *h, const struct bytes *keys,

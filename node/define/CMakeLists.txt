@@ -107,6 +107,7 @@ synod_module(synod_define
     resolve/sync/shadow_mode.c
     resolve/sync/sync.c
     resolve/sync/topology.c
+    resolve/table/added_columns.c
     resolve/table/compare_only.c
     resolve/table/constants.c
     resolve/table/document_fields.c

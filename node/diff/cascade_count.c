@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/thread.h"
 #include "connectors/common/table/mapping.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/define.h"
 #include "node/task/cascade/cascade_walk.h"
 #include "node/task/journal/layout.h"
@@ -39,7 +40,8 @@ struct cascade_count *cascade_count_new(const struct connector_target *target)
 {
 	struct cascade_count *c = mem_zero(1, sizeof *c);
 
-	c->connector = connectors_find(target->connection->type);
+	c->connector = tracking_connector(
+		connectors_find(target->connection->type), target->connection);
 	c->target = *target;
 	c->readers = (struct reader_cache){.connector = c->connector,
 					   .target = &c->target};

@@ -4,6 +4,7 @@
 
 #include "base/thread.h"
 #include "connectors/common/table/mapping.h"
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/common/value/raw_value.h"
 #include "node/define/define.h"
 #include "node/task/condition.h"
@@ -395,7 +396,9 @@ int impact_count(struct impact_counter *c, const struct impact_request *request,
 
 	c->spec.target.connection = catalog_connection(
 		c->spec.catalog, request->source->connection_id);
-	c->spec.connector = connectors_find(c->spec.target.connection->type);
+	c->spec.connector = tracking_connector(
+		connectors_find(c->spec.target.connection->type),
+		c->spec.target.connection);
 	condition_open(&table, c->spec.scripts);
 	int rc = compare_sides_open(&k.sides, &c->spec, &c->ports, &first, e);
 

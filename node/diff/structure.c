@@ -62,8 +62,8 @@ static void add_mirror(struct structure *s, const struct compare_side *side)
 			lookup_side(t, m->connection->id);
 
 		if (source && target)
-			pairs[m->x.n_tables++] =
-				table_pair_of(t, source, target, s->arena);
+			pairs[m->x.n_tables++] = table_pair_of(
+				t, source, target, m->connection, s->arena);
 	}
 	m->wanted.arena = s->arena;
 	translation_run(&m->x, &m->wanted);

@@ -4,10 +4,27 @@
 #include <inttypes.h>
 
 #include "base/siphash.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/erase/inner.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "node/task/reconcile/compare/compare_sides.h"
 #include "proto/codec.h"
+
+static const Synod__Definition__Connection *
+connection_of(const struct erase_side *s)
+{
+	return catalog_connection(s->table->catalog, s->side->connection_id);
+}
+
+static bool has_history_table(const struct erase_side *s)
+{
+	const struct tracking_options o =
+		tracking_options_of(task_connector(&s->w->spec, &s->w->ports,
+						   s->side->connection_id),
+				    connection_of(s));
+
+	return tracking_has_history(&o, s->table->def, s->side);
+}
 
 const char *erase_why_versions_stay(const struct erase_side *s)
 {
@@ -19,6 +36,8 @@ const char *erase_why_versions_stay(const struct erase_side *s)
 		return "files that were already written keep the values";
 	if (erase_side_kind(s) == SIDE_MESSAGES)
 		return "earlier messages remain until the system drops them";
+	if (has_history_table(s))
+		return "its history table keeps the earlier versions; delete them there";
 	if (s->side->wants_history)
 		return "it keeps the earlier versions; delete them there";
 	for (size_t i = 0; i < def->n_sides; i++)
@@ -236,7 +255,8 @@ static void count_versions(void *ctx, const struct reader_row *row)
 	c->n_rows++;
 	const bool is_in_source = get_version(c, row->key, &v);
 
-	if (!is_in_source && t->table->keeps_deleted)
+	if (!is_in_source && (t->table->keeps_deleted ||
+			      tracking_marks_deletes(connection_of(&c->side))))
 		c->n_archived++;
 	else if (!is_in_source || v.is_disputed)
 		c->n_stale++;

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "connectors/common/table/recovery.h"
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/common/value/raw_value.h"
 #include "node/erase/inner.h"
 
@@ -11,9 +12,10 @@ enum { FIND_KEYS = 200, SCAN_ROWS = 1000 };
 
 static const struct connector *connector_of(const struct erase_side *s)
 {
-	return s->table->is_current ? task_connector(&s->w->spec, &s->w->ports,
-						     s->side->connection_id)
-				    : NULL;
+	if (!s->table->is_current)
+		return NULL;
+	return tracking_plain(task_connector(&s->w->spec, &s->w->ports,
+					     s->side->connection_id));
 }
 
 enum erase_side_kind erase_side_kind(const struct erase_side *s)
@@ -79,6 +81,8 @@ static bool open_side(const struct erase_side *s, struct link_reader *r)
 	int rc = link_reader_open(r, &s->w->readers, s->table->entry, s->side,
 				  &e);
 
+	/* A marked row still has the values that are to be erased. */
+	r->spec.connector = tracking_plain(r->spec.connector);
 	if (rc == 0)
 		rc = link_reader_connect(r, &e);
 	if (r->rules.deactivates)

@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/mapping.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
 
@@ -20,6 +21,7 @@ int evolve_find_connector(struct evolve *v, struct evolve_side *s,
 	s->connector = s->connection ? connector_in(v->env->connector,
 						    s->connection->type)
 				     : NULL;
+	s->connector = tracking_connector(s->connector, s->connection);
 	if (!s->connector)
 		return err_set(
 			e, ERR_INVALID,

@@ -10,6 +10,7 @@
 #include "base/rng.h"
 #include "cluster/core/command.h"
 #include "connectors/common/session/option.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/run/external_secrets.h"
 #include "node/run/runner_cleanup.h"
 #include "node/run/runner_task.h"
@@ -262,7 +263,8 @@ static void start_task(struct running *run, const struct view *before,
 	const Synod__Definition__Connection *connection =
 		catalog_connection(c, task_connection(goal->task_id));
 	const struct task *task = tasks_find(&r->view->tasks, goal->task_id);
-	const struct connector *connector = connectors_find(connection->type);
+	const struct connector *connector = tracking_connector(
+		connectors_find(connection->type), connection);
 	const struct control_cluster *cluster = &run->ground->members.cluster;
 	struct err e = {0};
 

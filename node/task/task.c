@@ -7,6 +7,7 @@
 #include "base/advice.h"
 #include "cluster/core/breaker.h"
 #include "cluster/core/command.h"
+#include "connectors/common/tracking/tracking.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 
@@ -236,6 +237,7 @@ const struct connector *task_connector(const struct task_spec *spec,
 	const Synod__Definition__Connection *c =
 		catalog_connection(spec->catalog, connection_id);
 
-	return c && ports->connector ? ports->connector(ports->ctx, c->type)
-				     : NULL;
+	if (!c || !ports->connector)
+		return NULL;
+	return tracking_connector(ports->connector(ports->ctx, c->type), c);
 }

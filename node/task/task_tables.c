@@ -9,6 +9,7 @@
 #include "connectors/common/table/before_image.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/task/condition.h"
 #include "node/task/task.h"
 #include "proto/flag.h"
@@ -90,7 +91,8 @@ static bool may_span(const struct task_spec *spec,
 
 		n_sources += t->sides[i]->is_source != 0;
 		if (!is_bare(t->sides[i]) || !c ||
-		    strcmp(c->type, spec->connector->type) != 0)
+		    strcmp(c->type, spec->connector->type) != 0 ||
+		    tracking_wraps(tracking_connector(spec->connector, c)))
 			return false;
 	}
 	return n_sources == 1;

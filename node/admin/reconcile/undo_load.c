@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/command.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/admin/reconcile/repair.h"
 #include "node/admin/reconcile/undo_target.h"
 #include "node/task/journal/put_back.h"
@@ -111,7 +112,9 @@ static void write_page(struct job *job)
 {
 	struct put_back_job *j = (struct put_back_job *)job;
 
-	j->page.connector = connectors_find(j->layout.connection->type);
+	j->page.connector =
+		tracking_connector(connectors_find(j->layout.connection->type),
+				   j->layout.connection);
 	CHECK(j->page.connector);
 	j->page.target = admin_target(j->admin, j->connection, j->cluster);
 	j->page.table = j->layout.table.table;

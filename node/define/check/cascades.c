@@ -8,6 +8,7 @@
 #include "connectors/common/schema/rebuild.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/check/internal.h"
 #include "proto/lookup.h"
 
@@ -192,7 +193,8 @@ bool check_cascade_finding(struct compile *c, size_t source,
 		    !child->side->is_target)
 			continue;
 		if (k->connector->traits.wants_events ||
-		    k->connector->traits.has_documents)
+		    k->connector->traits.has_documents ||
+		    tracking_wraps(k->connector))
 			report_uncaptured_cascade(c, &c->connections[source], k,
 						  &wanted);
 		else if (find_key(&found[i], &wanted, &there, &replace)

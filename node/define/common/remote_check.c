@@ -3,6 +3,7 @@
 #include "base/advice.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/common/lend.h"
 #include "node/script/script_expression.h"
 
@@ -582,19 +583,22 @@ void remote_check_do(const Synod__Peer__ErrandQuestion *question,
 {
 	const Synod__Definition__Connection *connection = question->connection;
 	struct err e = {0};
-	struct doing d = {.question = question,
-			  .connector = connection
-					       ? connector_in(env->connector,
-							      connection->type)
-					       : NULL,
-			  .target = {.connection = connection,
-				     .cluster = question->cluster,
-				     .secrets = env->secrets,
-				     .node = env->node,
-				     .base_dir = env->base_dir,
-				     .expressions = &script_expressions},
-			  .arena = arena,
-			  .out = out};
+	struct doing d = {
+		.question = question,
+		.connector = connection
+				     ? tracking_connector(
+					       connector_in(env->connector,
+							    connection->type),
+					       connection)
+				     : NULL,
+		.target = {.connection = connection,
+			   .cluster = question->cluster,
+			   .secrets = env->secrets,
+			   .node = env->node,
+			   .base_dir = env->base_dir,
+			   .expressions = &script_expressions},
+		.arena = arena,
+		.out = out};
 
 	synod__peer__errand_answer__init(out);
 	int rc = answer_question(&d, &e);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/common/table/reshape.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/common/names.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
@@ -62,6 +63,7 @@ static void find_new_name(const Synod__Definition__Side *source,
 struct table_pair table_pair_of(const Synod__Definition__Table *t,
 				const Synod__Definition__Side *source,
 				const Synod__Definition__Side *target,
+				const Synod__Definition__Connection *into,
 				struct arena *arena)
 {
 	struct table_pair out = {
@@ -72,7 +74,8 @@ struct table_pair table_pair_of(const Synod__Definition__Table *t,
 			       (source->n_where || source->condition[0] ||
 				target->n_holds),
 		.keeps_deleted = !target->is_source &&
-				 (t->keeps_deleted || source->keeps_left),
+				 (t->keeps_deleted || source->keeps_left ||
+				  tracking_marks_deletes(into)),
 		.is_shared = target->n_constants > 0,
 		.is_keyless = keyless_is(t),
 		.replaces = target->replaces[0] ? target->replaces : NULL,

@@ -10,6 +10,7 @@
 struct table_pair table_pair_of(const Synod__Definition__Table *t,
 				const Synod__Definition__Side *source,
 				const Synod__Definition__Side *target,
+				const Synod__Definition__Connection *into,
 				struct arena *arena);
 
 #endif

@@ -15,6 +15,7 @@
 #include "cluster/core/migration.h"
 #include "cluster/core/scrub.h"
 #include "connectors/common/constraint/key_ranges.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/common/table_pair.h"
 #include "node/define/resolve/resolve.h"
 #include "node/evolution/controller/controller.h"
@@ -121,8 +122,10 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 
 		if (!source || !target)
 			continue;
-		struct table_pair pair =
-			table_pair_of(t, source, target, &p->arena);
+		struct table_pair pair = table_pair_of(
+			t, source, target,
+			catalog_connection(p->view->catalog, target_id),
+			&p->arena);
 
 		pair.is_used_elsewhere = lookup_is_table_used(
 			catalog_definition(p->view->catalog), p->sync,
@@ -155,7 +158,8 @@ find_end(struct running *run, const struct view *view, uint32_t connection_id)
 {
 	const Synod__Definition__Connection *k =
 		catalog_connection(view->catalog, connection_id);
-	const struct connector *connector = k ? connectors_find(k->type) : NULL;
+	const struct connector *connector =
+		tracking_connector(k ? connectors_find(k->type) : NULL, k);
 
 	return (struct migration_end){
 		.connector =

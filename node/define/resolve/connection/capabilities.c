@@ -1,4 +1,5 @@
 /* Compares what a sync requires with what its connectors support. */
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/interface/export.h"
 #include "connectors/interface/features.h"
 #include "node/define/resolve/internal.h"
@@ -30,6 +31,10 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	const struct connector_traits *t = &k->traits;
 	bool is_target = s->is_two_way || member > 0;
 
+	if ((s->is_two_way || member == 0) && tracking_wraps(k) &&
+	    feature_is_supported(tracking_plain(k), FEATURE_SOURCE))
+		return "can only be a one-way target if it has `deletes: mark`, synced_at, index or history_tables; "
+		       "remove those options, or add another connection without them";
 	if ((s->is_two_way || member == 0) &&
 	    !feature_is_supported(k, FEATURE_SOURCE))
 		return "cannot be a source; it can only be listed in 'to'";

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/catalog.h"
 #include "connectors/common/table/mapping.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
@@ -103,7 +104,9 @@ static void add_connection(struct compile *c,
 	c->out->connections[n] = definition;
 	c->connections[n] = (struct compile_connection){
 		.definition = definition,
-		.connector = connector_in(c->env->connector, definition->type),
+		.connector = tracking_connector(
+			connector_in(c->env->connector, definition->type),
+			definition),
 		.database_id = definition->same_as ? definition->same_as
 						   : definition->id,
 		.place = place};

@@ -10,6 +10,7 @@
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/table_pair.h"
@@ -195,6 +196,7 @@ static struct table_pair pair_of_lack(const struct table_work *w,
 		.keeps_deleted =
 			is_one_way &&
 			(define_keeps_deleted(w->sync, w->text) ||
+			 tracking_marks_deletes(l->into->definition) ||
 			 (has_filter && w->text->where.on_leave == LEAVE_KEEP)),
 		.is_shared = l->slice.n_constants > 0};
 
@@ -453,7 +455,7 @@ static const char *why_unkept(const struct compile *c,
 	const struct table_pair parent =
 		made   ? made->pair
 		: from ? table_pair_of(from->table, from->side, into->side,
-				       c->arena)
+				       l->into->definition, c->arena)
 		       : (struct table_pair){0};
 
 	return translation_why_unkept(&l->pair, columns, &parent);

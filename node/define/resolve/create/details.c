@@ -134,7 +134,8 @@ static void list_pairs(struct compile *c, const struct missing_table *first,
 
 		if (there)
 			pairs[x->n_tables++] = table_pair_of(
-				t->table, t->side, there->side, c->arena);
+				t->table, t->side, there->side,
+				first->into->definition, c->arena);
 	}
 }
 

@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "cluster/core/write_gate.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 /* Returns the table's name without its schema. */
 static const char *last_name(const char *table)
@@ -94,6 +96,31 @@ static bool follow_named(struct compile *c, const Synod__Definition__Table *was,
 	return inherit_table(c->arena, was, t, &spec);
 }
 
+static const char *flag_column(const struct compile *c,
+			       const Synod__Definition__Connection *k)
+{
+	const struct tracking_options o = tracking_options_of(
+		k ? connector_in(c->env->connector, k->type) : NULL, k);
+
+	return o.columns[TRACKING_DELETED];
+}
+
+/* Without their flag, marked rows look like live ones. A comparison finds them.
+ */
+static void compare_unmarked(const struct compile *c,
+			     Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const uint32_t id = t->sides[i]->connection_id;
+		const char *was =
+			flag_column(c, lookup_connection(c->env->current, id));
+		const char *now = flag_column(c, lookup_connection(c->out, id));
+
+		if (was && (!now || strcmp(was, now) != 0))
+			resend_request_comparison(t->sides[i], c->env->level);
+	}
+}
+
 void resolve_table_id(struct compile *c, const Synod__Definition__Sync *old,
 		      const Synod__Definition__Sync *new,
 		      Synod__Definition__Table *t)
@@ -116,8 +143,10 @@ void resolve_table_id(struct compile *c, const Synod__Definition__Sync *old,
 
 	for (size_t i = 0; may_continue && i < old->n_tables; i++)
 		if (strcmp(old->tables[i]->name, t->name) == 0 &&
-		    follow_named(c, old->tables[i], t, spec))
+		    follow_named(c, old->tables[i], t, spec)) {
+			compare_unmarked(c, t);
 			return;
+		}
 	for (size_t i = 0; may_continue && i < old->n_tables; i++)
 		if (!lookup_table(new, old->tables[i]->id) &&
 		    follow_moved(c, old->tables[i], t, &spec))

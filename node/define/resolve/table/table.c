@@ -586,6 +586,7 @@ Synod__Definition__Table *resolve_table_entry(struct compile *c,
 		describe_side(&w, &w.sides[i], s->members[i].text);
 	if (!c->text->is_diff)
 		table_use(&w);
+	table_check_added_columns(&w);
 	if (!is_everywhere(&w) || w.is_bad) {
 		pairing_add_columns(&w);
 		return NULL;

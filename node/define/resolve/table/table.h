@@ -209,6 +209,8 @@ void table_declare(struct table_work *w, Synod__Definition__Side *source);
 /* Adds the listed fields, and the columns that have the same name on all
  * sides. */
 void table_take_fields(struct table_work *w);
+/* Reports a column with the name of one that Synod adds to a target. */
+void table_check_added_columns(struct table_work *w);
 /* Reports an entry of this setting that matches no column. */
 void table_check_column(struct table_work *w, const struct define_name *name,
 			const char *setting);

@@ -50,8 +50,8 @@ void recorder_open(struct apply *a)
 	free(r->scope.tables);
 	r->scope.tables = mem_zero(a->tables.n + 1, sizeof *r->scope.tables);
 	r->adopts = k->read.find_adopted && option_find(&options, "match");
-	r->is_direct = k->apply.sql.open_reader && !a->translate &&
-		       target_wide_tables(a) == a->tables.list;
+	r->is_direct = k->apply.sql.open_reader && k->kind != NATIVE_NONE &&
+		       !a->translate && target_wide_tables(a) == a->tables.list;
 }
 
 void recorder_close(struct apply *a)

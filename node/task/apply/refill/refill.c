@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/internal.h"
@@ -121,6 +122,7 @@ void refill_stage_open(struct apply *a)
 	/* A window may have to be rolled back, which needs transactions. */
 	if (!sync || sync->is_two_way || !a->spec->scratch ||
 	    apply_uses_adapter(a) || apply_wants_events(a) ||
+	    tracking_wraps(a->spec->connector) ||
 	    !a->spec->connector->read.open) {
 		r->has_floor = false;
 		return;

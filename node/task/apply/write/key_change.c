@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/gather.h"
 #include "node/task/apply/refill/refill.h"
@@ -160,6 +161,15 @@ static bool is_partial(const struct change *c)
 	       (c->op == CHANGE_MOVE && !c->is_key_changed);
 }
 
+/* A history table needs the row's state at the end of each transaction. */
+static bool may_skip_to(const struct puts *x, size_t at, size_t last)
+{
+	const struct apply_row *sent = x->a->sent;
+
+	return !tracking_wraps(x->a->spec->connector) ||
+	       (last && sent[at].txn && sent[at].txn == sent[last - 1].txn);
+}
+
 /* Returns true for a second half that a later PUT overwrites. A partial update
  * in between would need its values. */
 static bool is_superseded(struct puts *x, size_t at)
@@ -172,6 +182,8 @@ static bool is_superseded(struct puts *x, size_t at)
 	    bytes_compare(before->key, row->change.key) != 0)
 		return false;
 	size_t last = last_put(x, row->change.table_id, row->change.key);
+	if (!may_skip_to(x, at, last))
+		return false;
 	for (size_t i = at + 1; i < last; i++)
 		if (is_partial(&x->a->sent[i].change))
 			return false;
@@ -207,6 +219,8 @@ static bool is_reinserted(struct puts *x, size_t at)
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
 	size_t last = last_put(x, c->table_id, c->key);
+	if (!may_skip_to(x, at, last))
+		return false;
 	if (!c->is_key_changed &&
 	    !write_remedies(x->a)->omits_optional_deletes &&
 	    may_release_value(x, at, last) &&

@@ -113,7 +113,7 @@ static int add_side(struct compare_sides *s, const struct asker *a,
 	const Synod__Definition__Connection *c =
 		catalog_connection(a->spec->catalog, side->connection_id);
 	const struct connector *connector =
-		c ? a->ports->connector(a->ports->ctx, c->type) : NULL;
+		task_connector(a->spec, a->ports, side->connection_id);
 	struct connector_table *table = &s->tables[s->n];
 
 	if (!connector || (!connector->read.open && s->owns_first))

@@ -146,10 +146,8 @@ static bool can_trace_table(const struct cascade_trace *t, size_t table)
 
 		if (!(t->spec.sides & catalog_bit(s->connection_id)))
 			continue;
-		const struct connector *k = c->ports->connector(
-			c->ports->ctx,
-			catalog_connection(c->spec->catalog, s->connection_id)
-				->type);
+		const struct connector *k =
+			task_connector(c->spec, c->ports, s->connection_id);
 
 		if (!k || !k->read.find_by || s->n_mappings ||
 		    s->n_references || s->n_where || s->condition[0])
