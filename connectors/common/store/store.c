@@ -140,6 +140,42 @@ static int folder_get(struct store *s, const char *name, struct value_buf *out,
 	return rc;
 }
 
+int store_fail_short(const struct store *s, const char *name, struct err *e)
+{
+	return err_set(e, ERR_CORRUPT, "%.200s/%.200s is shorter than expected",
+		       s->path, name);
+}
+
+static int folder_read(struct store *s, const char *name,
+		       struct store_range range, struct value_buf *out,
+		       struct err *e)
+{
+	const int fd = openat(s->fd, name, O_RDONLY | O_CLOEXEC);
+	int rc = 0;
+
+	if (fd < 0)
+		return errno == ENOENT ? err_set(e, ERR_NOTFOUND, "%s", name)
+				       : fail(s, name, e);
+	if (out->cap < range.len) {
+		out->data = mem_grow(out->data, range.len);
+		out->cap = range.len;
+	}
+	for (out->len = 0; rc == 0 && out->len < range.len;) {
+		const ssize_t n =
+			pread(fd, out->data + out->len, range.len - out->len,
+			      (off_t)(range.offset + out->len));
+
+		if (n > 0)
+			out->len += (size_t)n;
+		else if (n == 0)
+			rc = store_fail_short(s, name, e);
+		else if (errno != EINTR)
+			rc = fail(s, name, e);
+	}
+	close(fd);
+	return rc;
+}
+
 /* Who moved it before may have died in front of the fsync. */
 static int folder_move(struct store *s, const char *from, const char *to,
 		       struct err *e)
@@ -187,9 +223,9 @@ static int folder_list(struct store *s, const char *folder, struct map *out,
 	return rc;
 }
 
-static const struct store_calls folder_calls = {folder_put,    folder_claim,
-						folder_get,    folder_move,
-						folder_remove, folder_list};
+static const struct store_calls folder_calls = {
+	folder_put,  folder_claim,  folder_get, folder_read,
+	folder_move, folder_remove, folder_list};
 
 bool store_is_bucket(const struct option_source *options)
 {
@@ -201,7 +237,8 @@ int store_open(struct store *s, const struct option_source *options,
 {
 	*s = (struct store){.calls = &folder_calls, .fd = -1};
 	if (store_is_bucket(options))
-		return store_open_bucket(s, options, e);
+		return store_open_bucket(s, options,
+					 option_find(options, "path"), e);
 	if (strstr(option_find(options, "path"), "://"))
 		return err_set(
 			e, ERR_INVALID,

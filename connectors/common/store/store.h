@@ -16,6 +16,11 @@ enum { STORE_NAME_BYTES = 512, STORE_GET_BYTES_MAX = 16 << 20 };
 
 struct store;
 
+struct store_range {
+	uint64_t offset;
+	size_t len;
+};
+
 struct store_calls {
 	/* Readers may see it while it is written. */
 	int (*put)(struct store *s, const char *name, struct bytes data,
@@ -28,6 +33,10 @@ struct store_calls {
 	/* ERR_NOTFOUND. */
 	int (*get)(struct store *s, const char *name, struct value_buf *out,
 		   struct err *e);
+	/* Replaces the contents of `out` with exactly that range of the file.
+	 * ERR_NOTFOUND; ERR_CORRUPT: the file is shorter. */
+	int (*read)(struct store *s, const char *name, struct store_range range,
+		    struct value_buf *out, struct err *e);
 	/* It appears as a whole. Nothing, where `from` is not there any more.
 	 */
 	int (*move)(struct store *s, const char *from, const char *to,
@@ -53,8 +62,10 @@ int store_open(struct store *s, const struct option_source *options,
 void store_close(struct store *s); /* also behind an open that failed */
 void store_interrupt(struct store *s);
 
-/* Of store_bucket.c, for store_open. */
+/* Like store_open, for s3://BUCKET[/PREFIX] in place of the option `path`. */
 int store_open_bucket(struct store *s, const struct option_source *options,
-		      struct err *e);
+		      const char *path, struct err *e);
+/* The error of store_calls.read for a file that ends too early. */
+int store_fail_short(const struct store *s, const char *name, struct err *e);
 
 #endif

@@ -1,5 +1,6 @@
 /* The store that is a prefix in a bucket of S3. Its path is s3://BUCKET or
  * s3://BUCKET/PREFIX, without a "/" at the end. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "connectors/common/aws/aws.h"
@@ -9,7 +10,10 @@ enum {
 	PREFIX_BYTES = 400, /* with the bucket; a key has at most 1,024 */
 	KEY_BYTES = PREFIX_BYTES + STORE_NAME_BYTES + 2,
 	TOKEN_BYTES = 8192,
-	PAGES_MAX = 10000
+	PAGES_MAX = 10000,
+	RANGE_BYTES = 8 << 20, /* of one request */
+	RANGE_HEADER_BYTES = 64,
+	HTTP_BAD_RANGE = 416
 };
 
 /* "/BUCKET/PREFIX" */
@@ -98,6 +102,33 @@ static int bucket_get(struct store *s, const char *name, struct value_buf *out,
 	if (rc == 0)
 		value_buf_set(out, r.answer);
 	return rc;
+}
+
+static int bucket_read(struct store *s, const char *name,
+		       struct store_range range, struct value_buf *out,
+		       struct err *e)
+{
+	char key[KEY_BYTES], header[RANGE_HEADER_BYTES];
+
+	for (out->len = 0; out->len < range.len;) {
+		const uint64_t from = range.offset + out->len;
+		const size_t left = range.len - out->len;
+		const size_t len = left < RANGE_BYTES ? left : RANGE_BYTES;
+		struct aws_request r = {.method = "GET",
+					.path = key_of(s, name, key),
+					.headers = {{"range", header}}};
+
+		snprintf(header, sizeof header, "bytes=%" PRIu64 "-%" PRIu64,
+			 from, from + len - 1);
+		const int rc = ask(s, &r, e);
+
+		if (rc && r.status != HTTP_BAD_RANGE)
+			return rc;
+		if (rc || r.answer.len != len)
+			return store_fail_short(s, name, e);
+		value_buf_put(out, r.answer.data, len);
+	}
+	return 0;
 }
 
 static int bucket_remove(struct store *s, const char *name, struct err *e)
@@ -259,16 +290,19 @@ static int bucket_list(struct store *s, const char *folder, struct map *out,
 		       s->path, folder, PAGES_MAX);
 }
 
-static const struct store_calls bucket_calls = {bucket_put,    bucket_claim,
-						bucket_get,    bucket_move,
-						bucket_remove, bucket_list};
+static const struct store_calls bucket_calls = {
+	bucket_put,  bucket_claim,  bucket_get, bucket_read,
+	bucket_move, bucket_remove, bucket_list};
 
 int store_open_bucket(struct store *s, const struct option_source *options,
-		      struct err *e)
+		      const char *path, struct err *e)
 {
-	s->calls = &bucket_calls;
-	if (option_copy(s->path, PREFIX_BYTES, options, "path", e))
-		return e->code;
+	*s = (struct store){.calls = &bucket_calls, .fd = -1};
+	if (snprintf(s->path, PREFIX_BYTES, "%s", path) >= PREFIX_BYTES)
+		return err_set(
+			e, ERR_INVALID,
+			"option path is longer than %d bytes; shorten it",
+			PREFIX_BYTES - 1);
 	for (size_t len = strlen(s->path); s->path[len - 1] == '/'; len--)
 		s->path[len - 1] = 0;
 	if (strlen(s->path) <= strlen("s3://") || strstr(root_of(s), "//"))
