@@ -1,5 +1,5 @@
-/* The node's services for connectors that use the API adapter
- * (connector_traits.uses_adapter). They live as long as the node. Any
+/* The node's services for connectors. Most are for those that use the API
+ * adapter (connector_traits.uses_adapter). They live as long as the node. Any
  * thread. */
 #ifndef CONNECTORS_INTERFACE_NODE_H
 #define CONNECTORS_INTERFACE_NODE_H
@@ -31,6 +31,7 @@ struct connector_node {
 	void (*knock)(void *ctx, uint32_t connection_id, const char *table,
 		      struct bytes id);
 	void *ctx;
+	const char *scratch; /* a directory for temporary files, or NULL */
 	/* Where the node file lets requests go although they would be refused:
 	 * "HOST", "HOST:PORT" or "ADDRESS/BITS". */
 	const char *const *allowed;

@@ -75,6 +75,7 @@ int runner_open(struct running *run, struct err *e)
 		.cargo = runner_cargo_store(run),
 		.knock = runner_knock,
 		.ctx = run,
+		.scratch = run->ground->config.data,
 		.allowed = run->ground->config.outbound.allow,
 		.n_allowed = run->ground->config.outbound.n_allow,
 		.proxy = run->ground->config.outbound.proxy,
