@@ -60,10 +60,13 @@ static const char *why_no_evolve(const struct connector *k)
 	return "Synod cannot add columns to it";
 }
 
-/* SQL finds a row by all of its values, and a stream never has to find one. */
+/* SQL finds a row by all of its values, and a stream never has to find one. A
+ * target that stores events as rows must also notice that they are gone, because
+ * only a reload can repair such a table. */
 static const char *why_needs_key(const struct connector *k)
 {
-	if (k->traits.wants_events ? !k->read.open : k->kind != NATIVE_NONE)
+	if (k->traits.wants_events ? !k->read.open || k->apply.monitor.look
+				   : k->kind != NATIVE_NONE)
 		return NULL;
 	return "it finds rows only by their key";
 }

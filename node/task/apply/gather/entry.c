@@ -246,8 +246,8 @@ static void note_heard(struct group *g, const struct task_entry *entry,
 	g->heard_index = entry->index;
 }
 
-/* A broker gets the update of a keyless row as one message, and no event target
- * is told that an initial load empties such a table. */
+/* A broker gets the update of a keyless row as one message. A target that only
+ * appends events is not told that an initial load empties such a table. */
 static bool keyless_is_skipped(const struct apply *a,
 			       const struct connector_table *t,
 			       const struct change *c, enum txn_kind kind)
@@ -255,7 +255,8 @@ static bool keyless_is_skipped(const struct apply *a,
 	if (!keyless_is(t->table))
 		return false;
 	if (c->op == CHANGE_TRUNCATE)
-		return kind == TXN_LOAD && apply_wants_events(a);
+		return kind == TXN_LOAD && apply_wants_events(a) &&
+		       !a->spec->connector->read.open;
 	return c->op == CHANGE_DELETE && c->is_key_changed &&
 	       a->spec->connector->traits.keeps_no_rows;
 }
