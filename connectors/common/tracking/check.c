@@ -80,7 +80,7 @@ static void check_history(const struct tracking_options *o,
 				side->columns[i]);
 }
 
-/* A target that pages by key cannot return the keys of these types. */
+/* A target that chooses its own types cannot return every key as it was. */
 static void check_readable_key(const struct connector *k,
 			       const struct connector_target *target,
 			       const struct connector_table *t,
@@ -89,10 +89,10 @@ static void check_readable_key(const struct connector *k,
 	struct reader_handle *h = NULL;
 	struct err why = {0};
 
-	if (k->traits.takes_what_comes && k->traits.is_on_one_host &&
+	if (k->traits.takes_what_comes &&
 	    k->read.open(target, t, &h, &why) == ERR_SCHEMA)
 		connector_find(out, true, t->side->table, NULL,
-			       "the table cannot have a history table: %s",
+			       "its rows must be read back for a history table or for marks, but %s",
 			       why.text);
 	k->read.close(h);
 }
@@ -171,12 +171,15 @@ int tracking_check(const struct connector_target *t,
 	int rc = k->check(t, tables, n, out, e);
 
 	for (size_t i = 0; rc == 0 && i < n; i++) {
+		const bool is_selected =
+			tracking_has_history(&o, tables[i].table, tables[i].side);
+
+		has_history |= is_selected;
 		check_table(&o, &tables[i], out);
-		if (!tracking_has_history(&o, tables[i].table, tables[i].side))
-			continue;
-		has_history = true;
-		check_history(&o, tables, n, i, out);
-		check_readable_key(k, t, &tables[i], out);
+		if (is_selected)
+			check_history(&o, tables, n, i, out);
+		if (is_selected || o.columns[TRACKING_DELETED])
+			check_readable_key(k, t, &tables[i], out);
 	}
 	if (rc == 0 && o.history_tables && !has_history) {
 		connector_find(

@@ -187,6 +187,7 @@ static struct bytes clock_key(struct layer *l)
 int clock_open(struct layer *l, const struct apply_setup *setup, struct err *e)
 {
 	struct map *keys = map_new();
+	struct finder finder = {.table = l->clock.table};
 
 	l->clock.task =
 		(struct value){VALUE_SET, VALUE_TEXT,
@@ -195,9 +196,10 @@ int clock_open(struct layer *l, const struct apply_setup *setup, struct err *e)
 				       setup->target.cluster, setup->task_id))};
 	l->clock.table_ids = "";
 	map_put(keys, clock_key(l), (struct bytes){0});
-	const int rc = states_read(l, l->clock.table, keys,
+	const int rc = states_read(l, &finder, keys,
 				   &(struct reader_sink){l, take_clock}, e);
 
+	states_close_reader(l, finder.reader);
 	map_free(keys);
 	return rc ? rc : list_tables(l, l->clock.table_ids, e);
 }

@@ -26,22 +26,22 @@ static int blame_table(const struct layer *l, int rc, struct err *e)
 }
 
 /* -- opening --------------------------------------------------------------- */
-/* Replaces the tables of the setup by those of the wrapped connector. The task
- * names a table by its place, so the added ones come last. */
+/* Replaces the tables of the setup by those of the wrapped connector. A target
+ * that commits them one by one does so in this order. The history tables come
+ * first, so that none is ever seeded from a table that is ahead of it. */
 static void lay_out(struct layer *l, struct apply_setup *setup)
 {
 	struct connector_table *all =
 		arena_zero(&l->arena, 2 * l->n_tables + 1, sizeof *all);
-	size_t n = l->n_tables;
+	size_t n = 0;
 
-	l->tables = arena_zero(&l->arena, n, sizeof *l->tables);
+	l->tables = arena_zero(&l->arena, l->n_tables, sizeof *l->tables);
 	for (size_t i = 0; i < l->n_tables; i++) {
 		const struct connector_table *t = &setup->tables[i];
 
-		all[i] = layout_widen(t, l->options.columns, &l->arena);
 		l->tables[i] = (struct tracked_table){
 			.plain = t,
-			.wide = &all[i],
+			.finder.table = t,
 			.n_keys = layout_count_keys(t->table),
 			.n_fields = t->table->n_fields,
 			.has_marks = l->options.columns[TRACKING_DELETED] &&
@@ -50,9 +50,14 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 		    !tracking_has_history(&l->options, t->table, t->side))
 			continue;
 		all[n] = layout_history(l->source.k, &l->options, t, &l->arena);
-		l->tables[i].history = &all[n++];
+		l->tables[i].history = l->tables[i].finder.table = &all[n++];
 	}
-	if (n > l->n_tables) {
+	l->n_histories = n;
+	for (size_t i = 0; i < l->n_tables; i++) {
+		all[n] = layout_widen(&setup->tables[i], l->options.columns, &l->arena);
+		l->tables[i].wide = &all[n++];
+	}
+	if (l->n_histories) {
 		all[n] = layout_clock(l->source.k, &l->target, &l->arena);
 		l->clock.table = &all[n++];
 	}
@@ -126,7 +131,7 @@ void layer_close(struct apply_handle *h)
 		return;
 	states_forget(l);
 	for (size_t i = 0; i < l->n_tables; i++)
-		states_close_reader(l, l->tables[i].finder);
+		states_close_reader(l, l->tables[i].finder.reader);
 	l->source.k->apply.close(l->inner);
 	pthread_mutex_destroy(&l->lock);
 	arena_free(&l->arena);

@@ -34,14 +34,21 @@ struct row_state {
 	const struct closed_version *closed;
 };
 
+/* Looks up the rows of one table. Its reader is opened on demand and kept,
+ * because it may have to build an index. */
+struct finder {
+	const struct connector_table *table;
+	struct reader_handle *reader;
+};
+
 struct tracked_table {
 	const struct connector_table *plain, *wide;
 	const struct connector_table *history; /* NULL: it has none */
 	size_t n_keys, n_fields;               /* of the plain table */
 	bool has_marks;
-	bool needs_seed;              /* see seed.c */
-	struct map *states;           /* pointers to row_state, or NULL */
-	struct reader_handle *finder; /* is kept if it shares the session */
+	bool needs_seed;    /* see seed.c */
+	struct map *states; /* pointers to row_state, or NULL */
+	struct finder finder;
 };
 
 /* The time of a target's history tables (clock.c). */
@@ -70,14 +77,15 @@ struct layer {
 	struct apply_handle *inner;
 	struct tracking_options options;
 	struct tracked_table *tables; /* in the order of apply_setup.tables */
-	size_t n_tables;
+	size_t n_tables, n_histories;
 	const struct connector_table *first; /* apply_setup.tables */
 	struct clock_record clock;
 	uint64_t applied;
 	bool is_open; /* the wrapped connector may have a transaction */
 	struct arena arena, state_arena;
 
-	/* A reader with a session of its own, for layer_interrupt(). */
+	/* A reader that may block in a session of its own, for
+	 * layer_interrupt(). */
 	pthread_mutex_t lock;
 	struct reader_handle *blocking;
 
@@ -156,10 +164,9 @@ void states_take_version(const struct tracked_table *t,
 int states_open_reader(struct layer *l, const struct connector_table *t,
 		       struct reader_handle **out, struct err *e);
 void states_close_reader(struct layer *l, struct reader_handle *h);
-/* Reads these rows into the sink with a reader of their own. */
-int states_read(struct layer *l, const struct connector_table *t,
-		const struct map *keys, const struct reader_sink *sink,
-		struct err *e);
+/* Reads the rows with these keys into the sink. */
+int states_read(struct layer *l, struct finder *finder, const struct map *keys,
+		const struct reader_sink *sink, struct err *e);
 
 /* A scan passes each page to `row`, calls `page` if it is not NULL, and then
  * flushes the layer. */

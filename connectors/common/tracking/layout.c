@@ -91,8 +91,10 @@ static void add_field(struct draft *d, const char *name, enum value_type type,
 	f->is_nullable = !is_key;
 	d->table->fields[at] = f;
 	d->side->columns[d->side->n_columns++] = f->name;
-	d->origins[at] = (struct origin_column){
-		.native = "", .is_nullable = !is_key, .place = UINT16_MAX};
+	d->origins[at] =
+		(struct origin_column){.native = "",
+				       .is_nullable = !is_key,
+				       .place = UINT16_MAX + (uint32_t)at};
 }
 
 struct connector_table layout_widen(const struct connector_table *t,
@@ -179,6 +181,7 @@ struct connector_table layout_history(const struct connector *k,
 		copy_field(&d, t, i)->is_counted = false;
 	add_field(&d, TRACKING_VALID_TO, VALUE_TIMESTAMP, true);
 	add_field(&d, TRACKING_VALID_FROM, VALUE_TIMESTAMP, false);
+	d.origins[n_keys].place += LAYOUT_PERIOD_FIELDS; /* It comes last. */
 	for (size_t i = n_keys; i < t->table->n_fields; i++) {
 		Synod__Definition__Field *f = copy_field(&d, t, i);
 
@@ -202,8 +205,12 @@ struct connector_table layout_clock(const struct connector *k,
 			? writer_text(&w, "{%s}." TRACKING_CLOCK,
 				      option_find(&options, "schema"))
 			: TRACKING_CLOCK;
-	struct draft d =
-		begin_own(&(struct connector_table){0}, CLOCK__N, name, arena);
+	static const struct origin_table origin = {.type = "",
+						   .database = "",
+						   .schema = "",
+						   .table = TRACKING_CLOCK};
+	struct draft d = begin_own(&(struct connector_table){.origin = &origin},
+				   CLOCK__N, name, arena);
 
 	d.table->id = TRACKING_FIRST_ID;
 	d.side->connection_id = target->connection->id;

@@ -67,8 +67,15 @@ int tracking_reader_open(const struct reader_source *source,
 	r->wide = layout_widen(table, columns, &r->arena);
 	int rc = open_inner(source, &r->wide, &r->inner, &why);
 
-	if (rc && lacks_flag(&why, flag))
+	/* A target without SQL looks at the table only when it is read. */
+	if (rc == 0 && flag && source->k->kind == NATIVE_NONE &&
+	    (table->refuses_null_keys || table->wants_unknown))
+		(void)r->read->find(r->inner, NULL, 0, &(struct reader_sink){0}, &why);
+	if (lacks_flag(&why, flag)) {
+		r->read->close(r->inner);
+		r->inner = NULL;
 		rc = open_inner(source, table, &r->inner, &why);
+	}
 	if (rc) {
 		live_close((struct reader_handle *)(void *)r);
 		return err_copy(e, &why);

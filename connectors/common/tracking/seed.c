@@ -13,6 +13,7 @@ struct seed {
 	struct table_scan scan; /* comes first, for the callbacks */
 	struct apply_row *rows; /* of the page, in the layer's out_arena */
 	size_t n, cap;
+	struct finder finder; /* of the table itself */
 };
 
 static struct apply_row *add_to_page(struct seed *s, struct bytes key)
@@ -87,8 +88,8 @@ static int close_page(struct table_scan *scan, struct err *e)
 {
 	struct seed *s = (struct seed *)(void *)scan;
 	const struct reader_sink sink = {scan->t, keep_version};
-	const int rc = s->n ? states_read(scan->l, scan->t->plain,
-					  scan->t->states, &sink, e)
+	const int rc = s->n ? states_read(scan->l, &s->finder, scan->t->states,
+					  &sink, e)
 			    : 0;
 
 	for (size_t i = 0; rc == 0 && i < s->n; i++) {
@@ -105,9 +106,11 @@ int seed_table(struct layer *l, struct tracked_table *t, struct err *e)
 	struct seed s = {.scan = {.l = l,
 				  .t = t,
 				  .row = take_version,
-				  .page = close_page}};
+				  .page = close_page},
+			 .finder.table = t->plain};
 	int rc = states_scan(&s.scan, t->history, e);
 
+	states_close_reader(l, s.finder.reader);
 	s.scan.row = take_table_row;
 	s.scan.page = write_page;
 	if (rc == 0)

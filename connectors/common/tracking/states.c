@@ -104,7 +104,7 @@ void states_take_version(const struct tracked_table *t,
 static void set_blocking(struct layer *l, struct reader_handle *h)
 {
 	pthread_mutex_lock(&l->lock);
-	l->blocking = h;
+	l->blocking = l->source.session ? NULL : h;
 	pthread_mutex_unlock(&l->lock);
 }
 
@@ -122,7 +122,7 @@ int states_open_reader(struct layer *l, const struct connector_table *t,
 {
 	const int rc = tracking_reader_open(&l->source, t, out, e);
 
-	if (rc == 0 && !l->source.session)
+	if (rc == 0)
 		set_blocking(l, *out);
 	return check_read(rc, t, e);
 }
@@ -155,17 +155,18 @@ static int find_keys(struct layer *l, struct reader_handle *h,
 	return rc;
 }
 
-int states_read(struct layer *l, const struct connector_table *t,
-		const struct map *keys, const struct reader_sink *sink,
-		struct err *e)
+int states_read(struct layer *l, struct finder *finder, const struct map *keys,
+		const struct reader_sink *sink, struct err *e)
 {
-	struct reader_handle *h = NULL;
-	int rc = states_open_reader(l, t, &h, e);
+	int rc = finder->reader ? 0
+				: states_open_reader(l, finder->table,
+						     &finder->reader, e);
 
-	if (rc == 0)
-		rc = find_keys(l, h, keys, sink, e);
-	states_close_reader(l, h);
-	return check_read(rc, t, e);
+	if (rc)
+		return rc;
+	set_blocking(l, finder->reader);
+	rc = find_keys(l, finder->reader, keys, sink, e);
+	return check_read(rc, finder->table, e);
 }
 
 int states_scan(struct table_scan *scan, const struct connector_table *t,
@@ -181,8 +182,7 @@ int states_scan(struct table_scan *scan, const struct connector_table *t,
 	if (rc == 0)
 		rc = states_open_reader(l, t, &h, e);
 	while (rc == 0 && more) {
-		if (!l->source.session)
-			set_blocking(l, h);
+		set_blocking(l, h);
 		more = read.next(h, LAYER_PAGE_ROWS, &sink, e);
 		rc = more < 0 ? check_read(more, t, e) : 0;
 		if (rc == 0 && scan->page)
@@ -245,15 +245,10 @@ static void take_row(void *ctx, const struct reader_row *row)
 static int fetch_table(struct fetch *f, struct err *e)
 {
 	struct tracked_table *t = f->t;
-	const struct connector_table *from = t->history ? t->history : t->plain;
+	const struct connector_table *from = t->finder.table;
 	const struct reader_sink sink = {f, take_row};
-	int rc = 0;
+	int rc = states_read(f->l, &t->finder, f->keys, &sink, e);
 
-	if (f->l->source.session && !t->finder)
-		rc = states_open_reader(f->l, from, &t->finder, e);
-	if (rc == 0)
-		rc = t->finder ? find_keys(f->l, t->finder, f->keys, &sink, e)
-			       : states_read(f->l, from, f->keys, &sink, e);
 	if (rc == 0 && f->has_stranger)
 		rc = err_set(
 			e, ERR_SCHEMA,

@@ -2,6 +2,7 @@
  * than the wrapped handle. */
 #include "connectors/common/tracking/tracking.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -139,7 +140,20 @@ static int pass_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 static int pass_look(struct apply_handle *h, size_t table,
 		     struct apply_sight *out, struct err *e)
 {
-	return apply_of(h)->monitor.look(layer_of(h)->inner, table, out, e);
+	return apply_of(h)->monitor.look(layer_of(h)->inner, layer_of(h)->n_histories + table, out, e);
+}
+
+static int pass_count_writes(struct apply_handle *h, struct apply_writes *out,
+			     struct err *e)
+{
+	const struct layer *l = layer_of(h);
+	struct apply_writes *all = mem_zero(l->n_histories + l->n_tables + 1, sizeof *all);
+	const int rc = apply_of(h)->monitor.count_writes(l->inner, all, e);
+
+	for (size_t i = 0; i < l->n_tables; i++)
+		out[i] = all[l->n_histories + i];
+	free(all);
+	return rc;
 }
 
 static int pass_run(struct apply_handle *h, const char *sql, struct err *e)
@@ -167,7 +181,7 @@ static int open_own_reader(const struct connector_target *t,
 /* -- the wrapper ----------------------------------------------------------- */
 /* It omits all that would write rows past the layer or out of order: spans,
  * further sessions, speculation and pipelining. The monitor's samples and
- * counts would include marked rows. */
+ * row counts would include marked rows. */
 static struct connector_apply wrap_apply(const struct connector_apply *a)
 {
 	const struct apply_durability *d = &a->durability;
@@ -192,6 +206,8 @@ static struct connector_apply wrap_apply(const struct connector_apply *a)
 						    : NULL},
 		.monitor.checkpoint = a->monitor.look ? pass_checkpoint : NULL,
 		.monitor.look = a->monitor.look ? pass_look : NULL,
+		.monitor.count_writes =
+			a->monitor.count_writes ? pass_count_writes : NULL,
 		.sql.run = a->sql.run ? pass_run : NULL,
 		.sql.open_reader =
 			a->sql.open_reader ? open_session_reader : NULL};
