@@ -91,9 +91,10 @@ static void check_readable_key(const struct connector *k,
 
 	if (k->traits.takes_what_comes &&
 	    k->read.open(target, t, &h, &why) == ERR_SCHEMA)
-		connector_find(out, true, t->side->table, NULL,
-			       "its rows must be read back for a history table or for marks, but %s",
-			       why.text);
+		connector_find(
+			out, true, t->side->table, NULL,
+			"its rows must be read back for a history table or for marks, but %s",
+			why.text);
 	k->read.close(h);
 }
 
@@ -171,8 +172,8 @@ int tracking_check(const struct connector_target *t,
 	int rc = k->check(t, tables, n, out, e);
 
 	for (size_t i = 0; rc == 0 && i < n; i++) {
-		const bool is_selected =
-			tracking_has_history(&o, tables[i].table, tables[i].side);
+		const bool is_selected = tracking_has_history(
+			&o, tables[i].table, tables[i].side);
 
 		has_history |= is_selected;
 		check_table(&o, &tables[i], out);

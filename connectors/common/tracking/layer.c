@@ -54,7 +54,8 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 	}
 	l->n_histories = n;
 	for (size_t i = 0; i < l->n_tables; i++) {
-		all[n] = layout_widen(&setup->tables[i], l->options.columns, &l->arena);
+		all[n] = layout_widen(&setup->tables[i], l->options.columns,
+				      &l->arena);
 		l->tables[i].wide = &all[n++];
 	}
 	if (l->n_histories) {

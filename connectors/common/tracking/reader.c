@@ -70,7 +70,8 @@ int tracking_reader_open(const struct reader_source *source,
 	/* A target without SQL looks at the table only when it is read. */
 	if (rc == 0 && flag && source->k->kind == NATIVE_NONE &&
 	    (table->refuses_null_keys || table->wants_unknown))
-		(void)r->read->find(r->inner, NULL, 0, &(struct reader_sink){0}, &why);
+		(void)r->read->find(r->inner, NULL, 0, &(struct reader_sink){0},
+				    &why);
 	if (lacks_flag(&why, flag)) {
 		r->read->close(r->inner);
 		r->inner = NULL;

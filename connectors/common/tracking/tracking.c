@@ -140,14 +140,16 @@ static int pass_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 static int pass_look(struct apply_handle *h, size_t table,
 		     struct apply_sight *out, struct err *e)
 {
-	return apply_of(h)->monitor.look(layer_of(h)->inner, layer_of(h)->n_histories + table, out, e);
+	return apply_of(h)->monitor.look(
+		layer_of(h)->inner, layer_of(h)->n_histories + table, out, e);
 }
 
 static int pass_count_writes(struct apply_handle *h, struct apply_writes *out,
 			     struct err *e)
 {
 	const struct layer *l = layer_of(h);
-	struct apply_writes *all = mem_zero(l->n_histories + l->n_tables + 1, sizeof *all);
+	struct apply_writes *all =
+		mem_zero(l->n_histories + l->n_tables + 1, sizeof *all);
 	const int rc = apply_of(h)->monitor.count_writes(l->inner, all, e);
 
 	for (size_t i = 0; i < l->n_tables; i++)
