@@ -377,6 +377,31 @@ class HistoryStory(Story):
             self.assertEqual(sorted(row[:3] for row, _, _ in versions),
                              [("1", "a", "1"), ("1", "a", "9"), ("2", "b", "2")])
 
+    def check_new_definition(self, *kinds):
+        """Excluding a column gives the table a new ID while changes wait in the log."""
+        self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 1, 'x'), (2, 'b', 2, 'y')")
+        self.start(*kinds)
+        self.commit("UPDATE account SET balance = 3")
+        self.wait_current()
+        self.cluster.ctl("sync", "pause", "s", "-y")
+        self.commit("DELETE FROM account WHERE id = 2; UPDATE account SET balance = 4")
+        end = self.source.value("SELECT pg_current_wal_lsn()")
+        self.wait_equal(lambda: self.source.value(
+            f"SELECT bool_and(confirmed_flush_lsn >= '{end}') FROM pg_replication_slots"), "t")
+        entry = {**dict.fromkeys(["shop", *kinds], "account"), "except": ["email"]}
+        self.cluster.apply(self.definition(tables=[entry, "line"]), "--prune", wait=False)
+        self.cluster.ctl("sync", "resume", "s")
+        self.tables["account"] = ["id", "balance", "note"]
+        self.wait_current()
+        self.journal.clear()
+        self.commit("UPDATE account SET balance = 5")
+        self.assert_history()
+        for target in self.targets.values():
+            if isinstance(target, SqlTarget):
+                self.assertRaises(AssertionError, target.rows, "account_history", ["email"])
+            else:
+                self.assertEqual(set(target.rows("account_history", ["email"])), {(None,)})
+
     def check_types(self, *kinds):
         values = {
             "numeric(12, 4)": "1.5", "numeric": "1.10", "real": "0.1", "float8": "1e-300",
@@ -428,6 +453,21 @@ class History(HistoryStory):
 
     def test_options_are_added_to_a_running_sync(self):
         self.check_existing_sync("postgresql", "sqlite", "duckdb")
+
+    def test_excluded_column_leaves_all_versions(self):
+        self.check_new_definition("postgresql", "sqlite", "duckdb")
+
+    def test_new_primary_key_starts_a_new_history(self):
+        self.source.sql(SCHEMA + "; INSERT INTO line VALUES (1, 'a', 1), (2, 'b', 2)")
+        self.start("postgresql", schema="mirror")
+        target = self.targets["postgresql"]
+        self.source.sql("UPDATE line SET amount = amount + 2; "
+                        "ALTER TABLE line DROP CONSTRAINT line_pkey, ADD PRIMARY KEY (account);"
+                        "UPDATE line SET tag = 'c' WHERE account = 1")
+        wait_until(lambda: "has another primary key" in self.cluster.run("status").stdout,
+                   "the advice")
+        target.db.sql("ALTER TABLE line_history RENAME TO line_history_old")
+        self.wait_current()
 
     def test_mirror_leaves_added_columns_and_tables(self):
         self.check_schema_changes("postgresql", mode="mirror")
@@ -624,6 +664,9 @@ class Iceberg(HistoryStory):
 
     def test_iceberg_types(self):
         self.check_types("iceberg")
+
+    def test_iceberg_excluded_column(self):
+        self.check_new_definition("iceberg")
 
     def test_iceberg_kills(self):
         self.check_kills("iceberg")

@@ -139,21 +139,35 @@ static int list_tables(struct layer *l, const char *stored, struct err *e)
 		}
 		at += len;
 	}
+	value_buf_put(&list, "", 1);
+	l->clock.table_ids = (const char *)value_buf_end(&list, &l->arena).data;
 	for (size_t i = 0; rc == 0 && i < l->n_tables; i++) {
 		struct tracked_table *t = &l->tables[i];
 
 		if (!t->history)
 			continue;
-		const char *entry = describe_table(t, &l->arena);
-
-		value_buf_put(&list, entry, strlen(entry));
+		t->entry = describe_table(t, &l->arena);
 		t->needs_seed = true;
-		if (strstr(stored, entry))
+		if (strstr(stored, t->entry))
 			rc = check_has_rows(l, t, e);
 	}
-	l->clock.table_ids = arena_text(&l->arena, list.data, list.len);
-	value_buf_free(&list);
 	return rc;
+}
+
+static struct value list_complete(struct layer *l)
+{
+	struct value_buf list = {0};
+
+	value_buf_put(&list, " ", 1);
+	value_buf_put(&list, l->clock.table_ids, strlen(l->clock.table_ids));
+	for (size_t i = 0; i < l->n_tables; i++) {
+		const struct tracked_table *t = &l->tables[i];
+
+		if (t->history && !t->bypassed_us)
+			value_buf_put(&list, t->entry, strlen(t->entry));
+	}
+	return (struct value){VALUE_SET, VALUE_TEXT,
+			      .bytes = value_buf_end(&list, &l->out_arena)};
 }
 
 /* -- the stored row -------------------------------------------------------- */
@@ -221,7 +235,5 @@ void clock_store(struct layer *l)
 	v[CLOCK_TIME] = layer_time(c->time.now_us);
 	v[CLOCK_PREVIOUS_TIME] = layer_time(c->committed_us);
 	if (!c->has_stored_ids)
-		v[CLOCK_TABLES] =
-			(struct value){VALUE_SET, VALUE_TEXT,
-				       .bytes = bytes_of_text(c->table_ids)};
+		v[CLOCK_TABLES] = list_complete(l);
 }

@@ -425,7 +425,8 @@ static bool name_looks(const struct tracking_ddl *d,
 	if (keyless_is(t->table))
 		return false;
 	looks[LOOK_TABLE].name = t->side->table;
-	if (t->is_superseded || !tracking_has_history(o, t->table, t->side))
+	if (layout_is_outdated(t) ||
+	    !tracking_has_history(o, t->table, t->side))
 		return false;
 	const struct connector_table history =
 		layout_history(d->k, o, t, d->arena);

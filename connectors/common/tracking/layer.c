@@ -8,7 +8,11 @@
 #include "connectors/common/tracking/ddl.h"
 #include "proto/keyless.h"
 
-enum { LAYER_ARENA_BYTES = 64 << 10 };
+enum {
+	LAYER_ARENA_BYTES = 64 << 10,
+	/* A backlog of an outdated definition needs one seed, after its end. */
+	BYPASS_QUIET_US = 2 * 1000 * 1000
+};
 
 /* The task holds only the table that an error names, and does not know the
  * history tables. */
@@ -19,8 +23,9 @@ static int blame_table(const struct layer *l, int rc, struct err *e)
 
 		if (!t->history || !err_is_about(e, t->history->side->table))
 			continue;
-		e->about.table_id = 0;
-		return err_about(e, rc, t->plain->side->table, NULL);
+		err_about(e, rc, t->plain->side->table, NULL);
+		e->about.table_id = t->plain->table->id;
+		break;
 	}
 	return rc;
 }
@@ -46,7 +51,7 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 			.n_fields = t->table->n_fields,
 			.has_marks = l->options.columns[TRACKING_DELETED] &&
 				     !keyless_is(t->table)};
-		if (t->is_superseded ||
+		if (layout_is_outdated(t) ||
 		    !tracking_has_history(&l->options, t->table, t->side))
 			continue;
 		all[n] = layout_history(l->source.k, &l->options, t, &l->arena);
@@ -64,6 +69,18 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 	}
 	setup->tables = all;
 	setup->n_tables = n;
+}
+
+static void find_successors(struct layer *l)
+{
+	struct tracked_table *end = l->tables + l->n_tables;
+
+	for (struct tracked_table *t = l->tables; t < end; t++)
+		for (struct tracked_table *next = t + 1;
+		     next < end && !t->history && l->n_histories; next++)
+			if (next->history && strcmp(next->plain->side->table,
+						    t->plain->side->table) == 0)
+				t->successor = next;
 }
 
 static int prepare_schema(struct layer *l, struct err *e)
@@ -96,6 +113,7 @@ int layer_open(const struct apply_setup *setup, struct apply_handle **out,
 	l->first = setup->tables;
 	l->n_tables = setup->n_tables;
 	lay_out(l, &wide);
+	find_successors(l);
 	int rc = prepare_schema(l, e);
 
 	if (rc == 0)
@@ -326,16 +344,38 @@ static int seed_tables(struct layer *l, struct err *e)
 	return l->has_begun || l->applied ? commit(l, e) : 0;
 }
 
-int layer_seed(struct layer *l, struct err *e)
+/* Returns true if any table must be seeded before the group, which may be NULL.
+ */
+static bool choose_seeds(struct layer *l, const struct apply_group *next)
+{
+	const int64_t quiet_us = connector_now_us() - BYPASS_QUIET_US;
+	bool is_needed = false;
+
+	for (size_t i = 0; next && l->n_histories && i < next->n; i++) {
+		struct tracked_table *t = layer_table(l, next->rows[i].table);
+
+		t->needs_seed |= t->bypassed_us != 0;
+	}
+	for (size_t i = 0; i < l->n_tables; i++) {
+		struct tracked_table *t = &l->tables[i];
+
+		t->needs_seed |= t->bypassed_us && t->bypassed_us < quiet_us;
+		if (!t->needs_seed)
+			continue;
+		t->bypassed_us = 0;
+		l->clock.has_stored_ids = false;
+		is_needed = true;
+	}
+	return is_needed;
+}
+
+int layer_seed(struct layer *l, const struct apply_group *next, struct err *e)
 {
 	const struct apply_group g = {.from_index = l->applied,
 				      .to_index = l->applied};
 	struct apply_rejects rejects = {0};
-	bool is_needed = false;
 
-	for (size_t i = 0; i < l->n_tables; i++)
-		is_needed |= l->tables[i].needs_seed;
-	if (!is_needed)
+	if (!choose_seeds(l, next))
 		return 0;
 	int rc = layer_abort((struct apply_handle *)(void *)l, e);
 
@@ -351,6 +391,19 @@ int layer_seed(struct layer *l, struct err *e)
 	for (size_t i = 0; rc == 0 && i < l->n_tables; i++)
 		l->tables[i].needs_seed = false;
 	return blame_table(l, rc, e);
+}
+
+static void note_bypasses(struct layer *l)
+{
+	for (size_t i = 0; i < l->group->n; i++) {
+		struct tracked_table *t =
+			layer_table(l, l->group->rows[i].table)->successor;
+
+		if (!t)
+			continue;
+		t->bypassed_us = connector_now_us();
+		l->clock.has_stored_ids = false;
+	}
 }
 
 static bool is_ordinary(const struct apply_row *row)
@@ -395,7 +448,7 @@ int layer_submit(struct apply_handle *h, const struct apply_group *g,
 		 struct apply_rejects *rejects, struct err *e)
 {
 	struct layer *l = layer_of(h);
-	int rc = g->has_begun ? 0 : layer_seed(l, e);
+	int rc = g->has_begun ? 0 : layer_seed(l, g, e);
 
 	CHECK(g->mode == SUBMIT_COMMIT);
 	if (rc == 0 && !g->has_begun)
@@ -403,6 +456,7 @@ int layer_submit(struct apply_handle *h, const struct apply_group *g,
 	const struct clock_time before = l->clock.time;
 
 	begin_call(l, g, rejects);
+	note_bypasses(l);
 	for (size_t at = 0, n; rc == 0 && at < g->n; at += n) {
 		n = count_run(g->rows + at, g->n - at);
 		rc = translate_run(l, g->rows + at, n, e);

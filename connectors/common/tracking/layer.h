@@ -46,8 +46,14 @@ struct tracked_table {
 	const struct connector_table *history; /* NULL: it has none */
 	size_t n_keys, n_fields;               /* of the plain table */
 	bool has_marks;
-	bool needs_seed;    /* see seed.c */
-	struct map *states; /* pointers to row_state, or NULL */
+	bool needs_seed; /* see seed.c */
+	/* An outdated definition writes no history. This is the current one of
+	 * the same table, if that does. */
+	struct tracked_table *successor;
+	int64_t bypassed_us; /* when an outdated one last wrote; 0 once seeded
+			      */
+	const char *entry;   /* in clock_record.table_ids */
+	struct map *states;  /* pointers to row_state, or NULL */
 	struct finder finder;
 };
 
@@ -66,9 +72,10 @@ struct clock_record {
 	struct value task;
 	struct clock_time time;
 	int64_t committed_us;
-	bool is_current;       /* it has followed all commits to the target */
-	const char *table_ids; /* the history tables that are complete */
-	bool has_stored_ids;
+	bool is_current; /* it has followed all commits to the target */
+	/* The list of complete history tables, without those of the task. */
+	const char *table_ids;
+	bool has_stored_ids; /* The stored list is up to date. */
 };
 
 struct layer {
@@ -128,8 +135,9 @@ int layer_abort(struct apply_handle *h, struct err *e);
 void layer_interrupt(struct apply_handle *h);
 void layer_close(struct apply_handle *h);
 /* Brings the history tables that need it up to date, in a transaction of its
- * own. It must be called between two groups. */
-int layer_seed(struct layer *l, struct err *e);
+ * own. It must be called between two groups. `next` is NULL if no group is
+ * ready. */
+int layer_seed(struct layer *l, const struct apply_group *next, struct err *e);
 /* Appends a row for the wrapped connector, at the log position of layer.row.
  * It has the key, and no other value yet. The result is valid until the next
  * row is added. */

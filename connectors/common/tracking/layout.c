@@ -32,6 +32,12 @@ const char *layout_final_name(const Synod__Definition__Side *side)
 	return side->replaces[0] ? side->replaces : side->table;
 }
 
+bool layout_is_outdated(const struct connector_table *t)
+{
+	return t->is_superseded ||
+	       (t->definition && !lookup_sync_of(t->definition, t->table->id));
+}
+
 enum value_type layout_column_type(enum tracking_column column)
 {
 	if (column == TRACKING_DELETED)

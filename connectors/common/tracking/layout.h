@@ -35,6 +35,9 @@ static inline size_t layout_history_field(size_t n_keys, size_t field)
 }
 /* Returns the name that the table has after any rebuild. */
 const char *layout_final_name(const Synod__Definition__Side *side);
+/* Returns true for an earlier definition of a table, or a removed one. A task
+ * has those until their changes have left the log. */
+bool layout_is_outdated(const struct connector_table *t);
 enum value_type layout_column_type(enum tracking_column column);
 
 /* Returns the table with the columns whose names are not NULL. A table without

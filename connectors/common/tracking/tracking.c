@@ -86,7 +86,7 @@ static int64_t pass_period_us(const struct apply_handle *h)
 /* An idle sync gets its history tables here. */
 static int seed_and_maintain(struct apply_handle *h, struct err *e)
 {
-	const int rc = layer_seed(layer_of(h), e);
+	const int rc = layer_seed(layer_of(h), NULL, e);
 
 	if (rc || !apply_of(h)->maintenance.step)
 		return rc;
