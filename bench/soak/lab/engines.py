@@ -165,6 +165,13 @@ class PyIceberg:
 
 
 class Spark:
+    # A quick start matters more to a test than speed does.
+    TUNING = {
+        "master": "local[1]", "sql.shuffle.partitions": "1",
+        "sql.codegen.wholeStage": "false",
+        "driver.extraJavaOptions":
+            "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData"}
+
     def __init__(self, settings: Settings) -> None:
         # Spark does not run on the newest Java.
         os.environ.update(JAVA_HOME="/usr/lib/jvm/default-java",
@@ -180,12 +187,9 @@ class Spark:
             catalog["s3.endpoint"] = settings["endpoint"]
             catalog["s3.path-style-access"] = "true"
         options = {
-            "master": "local[1]", "ui.enabled": "false",
+            **self.TUNING, "ui.enabled": "false",
             "ui.showConsoleProgress": "false", "local.dir": os.getcwd(),
-            "driver.extraJavaOptions":
-                "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData",
-            "sql.shuffle.partitions": "1", "sql.session.timeZone": "UTC",
-            "sql.codegen.wholeStage": "false", "sql.defaultCatalog": "lake",
+            "sql.session.timeZone": "UTC", "sql.defaultCatalog": "lake",
             "sql.extensions": "org.apache.iceberg.spark.extensions."
                               "IcebergSparkSessionExtensions",
             "sql.catalog.lake": "org.apache.iceberg.spark.SparkCatalog",
@@ -243,10 +247,9 @@ class Chdb:
             for field in table.schema)))
 
 
-def main() -> None:
+def main(kinds: dict[str, type]) -> None:
     name, descriptor, settings = sys.argv[1:]
-    kind = {"pyiceberg": PyIceberg, "spark": Spark, "chdb": Chdb}[name]
-    engine = kind(json.loads(settings))
+    engine = kinds[name](json.loads(settings))
     peer = socket.socket(fileno=int(descriptor))
     replies = peer.makefile("w", encoding="utf-8")
     for line in peer.makefile(encoding="utf-8"):
@@ -260,4 +263,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main({"pyiceberg": PyIceberg, "spark": Spark, "chdb": Chdb})

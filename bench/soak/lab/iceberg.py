@@ -143,6 +143,8 @@ class Catalog(Server):
 class Engine:
     """A process that runs a class of engines.py: pyiceberg, spark or chdb."""
 
+    PROGRAM = ENGINES
+
     def __init__(self, catalog: Catalog, name: str) -> None:
         self.name = name
         self._lock = threading.Lock()
@@ -157,7 +159,7 @@ class Engine:
         with ours, theirs:
             sandbox.spawn(
                 home.name,
-                [installed(name) / "bin/python", "-BP", ENGINES, name,
+                [installed(name) / "bin/python", "-BP", self.PROGRAM, name,
                  theirs.fileno(), json.dumps(settings)],
                 pass_fds=[theirs.fileno()], cwd=home,
                 env={**os.environ, "AWS_EC2_METADATA_DISABLED": "true",
