@@ -43,6 +43,7 @@ struct apply_handle {
 
 	/* -- maintenance.c -- */
 	size_t next_target;
+	int64_t next_round_us;
 	int64_t large_step_us; /* when the next large compaction may begin */
 	int64_t checked_us;    /* when the checkpoint was last read */
 };

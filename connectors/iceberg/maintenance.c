@@ -13,6 +13,8 @@ enum {
 	SECOND_US = 1000 * 1000,
 	/* A table is idle after this time and two intervals without a write. */
 	IDLE_US = 5 * SECOND_US,
+	/* The pause after a round in which no table had work. */
+	ROUND_US = SECOND_US / 10,
 	/* After a large compaction, the rows get this many times as long. */
 	REST_FACTOR = 4,
 	/* The monitor reads each table this often, or else one in a second. */
@@ -124,6 +126,8 @@ static int maintain(struct apply_handle *h, struct ice_target *t, struct err *e)
 int ice_maintenance_step(struct apply_handle *h, struct err *e)
 {
 	ice_apply_roll_back(h);
+	if (connector_now_us() < h->next_round_us)
+		return 0;
 	for (size_t i = 0; i < h->n_targets; i++) {
 		struct ice_target *t = &h->targets[h->next_target];
 		const int rc = t->is_taken_over ? maintain(h, t, e) : 0;
@@ -132,6 +136,7 @@ int ice_maintenance_step(struct apply_handle *h, struct err *e)
 		if (rc)
 			return ice_table_blame(&t->table, rc, e);
 	}
+	h->next_round_us = connector_now_us() + ROUND_US;
 	return 0;
 }
 

@@ -46,7 +46,8 @@ int ice_reader_open(const struct connector_target *t,
 		    struct reader_handle **out, struct err *e)
 {
 	struct reader_handle *h = mem_zero(1, sizeof *h);
-	const int rc = ice_session_open(&h->session, t, e);
+	struct err why = {0};
+	const int rc = ice_session_open(&h->session, t, &why);
 
 	h->of = table;
 	h->types = ice_types_choose(table, &h->session.warehouse,
@@ -54,9 +55,9 @@ int ice_reader_open(const struct connector_target *t,
 	arena_init(&h->row_arena, ARENA_BYTES);
 	ice_table_init(&h->scanned, &h->session, table);
 	ice_table_init(&h->searched, &h->session, table);
-	if (rc || ice_reader_check_key(table, e)) {
+	if (rc || ice_reader_check_key(table, &why)) {
 		ice_reader_close(h);
-		return e->code;
+		return err_copy(e, &why);
 	}
 	*out = h;
 	return 0;
