@@ -71,6 +71,7 @@ synod_fuzz(resp ROUNDS 50000 SOURCES resp_fuzz.c NEEDS synod_redis)
 synod_fuzz(search ROUNDS 20000 SOURCES search_fuzz.c NEEDS synod_search)
 synod_fuzz(outbox SOURCES outbox_fuzz.c NEEDS synod_event)
 synod_fuzz(page SOURCES page_fuzz.c NEEDS synod_console)
+synod_fuzz(avro_container SOURCES avro_container_fuzz.c NEEDS synod_iceberg)
 synod_fuzz(parquet ROUNDS 3000 SOURCES parquet_fuzz.c NEEDS synod_parquet)
 synod_fuzz(path ROUNDS 20000 SOURCES path_fuzz.c NEEDS synod_http)
 synod_fuzz(pg_script SOURCES pg_script_fuzz.c

@@ -106,6 +106,10 @@ synod_test(connectors.limit LABELS unit
 
 synod_test(connectors.avro LABELS unit
   SOURCES avro_test.c event_bed.c NEEDS synod_avro m)
+synod_test(connectors.iceberg_rows LABELS unit
+  SOURCES iceberg_rows_test.c iceberg_rig.c NEEDS synod_iceberg)
+synod_test(connectors.iceberg_schema LABELS unit
+  SOURCES iceberg_schema_test.c iceberg_rig.c NEEDS synod_iceberg)
 synod_test(connectors.parquet LABELS unit
   SOURCES parquet_test.c NEEDS synod_parquet)
 # tests/stories/parquet_test.py runs it.
