@@ -3,7 +3,7 @@
 const TYPES = {
   sqlite: 'SQLite', postgresql: 'PostgreSQL', mariadb: 'MariaDB', mysql: 'MySQL', mongodb: 'MongoDB', opensearch: 'OpenSearch',
   http: 'Other HTTP API or webhook', files: 'Files or S3', mqtt: 'MQTT', nats: 'NATS JetStream', redis: 'Redis Streams',
-  ldap: 'LDAP or Active Directory', duckdb: 'DuckDB',
+  ldap: 'LDAP or Active Directory', duckdb: 'DuckDB', iceberg: 'Apache Iceberg',
 };
 const OPTIONS = new Map(Object.entries({
   ProfileId: 'Profile ID', ca: 'CA file', cert: 'Client certificate', origin: 'Instance URL', client: 'Client ID', secret: 'Client secret', bearer: 'Token',
