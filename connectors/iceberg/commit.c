@@ -8,6 +8,9 @@
 #include "connectors/iceberg/expire.h"
 #include "connectors/iceberg/manifest.h"
 
+/* In place of an ID, it means the schema or spec that the commit has added. */
+enum { LAST_ADDED = -1 };
+
 struct ice_progress ice_progress_read(const struct ice_table *t)
 {
 	json_t *json =
@@ -73,23 +76,41 @@ void ice_commit_add_schema(const struct ice_table *t, json_t *updates)
 {
 	const char *property = t->session->columns_property;
 	json_t *record = ice_metadata_property(&t->metadata, property);
+	const json_int_t id = ice_json_number(t->plan.schema, "schema-id");
+	const bool is_new = id > t->metadata.last_schema_id;
 
-	if (t->plan.is_changed) {
+	if (is_new)
 		json_array_append_new(
 			updates,
 			json_pack("{s:s,s:O,s:I}", "action", "add-schema",
 				  "schema", t->plan.schema, "last-column-id",
 				  (json_int_t)t->plan.last_column_id));
-		json_array_append_new(updates, json_pack("{s:s,s:i}", "action",
-							 "set-current-schema",
-							 "schema-id", -1));
-	}
+	if (id != t->metadata.schema_id)
+		json_array_append_new(
+			updates,
+			json_pack("{s:s,s:I}", "action", "set-current-schema",
+				  "schema-id", is_new ? LAST_ADDED : id));
 	if (!json_equal(record, t->plan.record))
 		json_array_append_new(
 			updates,
 			ice_update_property(property,
 					    json_incref(t->plan.record)));
 	json_decref(record);
+}
+
+void ice_commit_add_spec(const struct ice_table *t, json_t *spec,
+			 json_t *updates)
+{
+	const json_int_t id = ice_json_number(spec, "spec-id");
+	const bool is_new = !ice_table_spec(t, id);
+
+	if (is_new)
+		json_array_append_new(updates,
+				      json_pack("{s:s,s:O}", "action",
+						"add-spec", "spec", spec));
+	json_array_append_new(updates, json_pack("{s:s,s:I}", "action",
+						 "set-default-spec", "spec-id",
+						 is_new ? LAST_ADDED : id));
 }
 
 /* -- snapshots ------------------------------------------------------------- */

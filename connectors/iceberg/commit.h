@@ -15,6 +15,9 @@ int ice_commit_updates(struct ice_table *t, json_t *updates, struct err *e);
 /* Appends the updates that give the table its planned schema and column record,
  * if it needs any. */
 void ice_commit_add_schema(const struct ice_table *t, json_t *updates);
+/* Appends the updates that make a new or an earlier spec the default one. */
+void ice_commit_add_spec(const struct ice_table *t, json_t *spec,
+			 json_t *updates);
 
 /* Commits the staged files as a new snapshot, together with t->progress and the
  * planned schema. A compaction has changed no row. ERR_FENCED: a newer owner of

@@ -9,6 +9,7 @@ void ice_metadata_clear(struct ice_metadata *m)
 {
 	arena_free(&m->arena);
 	json_decref(m->schema);
+	json_decref(m->schemas);
 	json_decref(m->specs);
 	json_decref(m->properties);
 	*m = (struct ice_metadata){0};
@@ -66,8 +67,9 @@ static void read_snapshots(struct ice_metadata *m, const json_t *json)
 
 static void read_schemas(struct ice_metadata *m, const json_t *json)
 {
-	const json_t *list = json_object_get(json, "schemas");
+	json_t *list = json_object_get(json, "schemas");
 
+	m->schemas = json_incref(list);
 	m->schema_id = ice_json_number(json, "current-schema-id");
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		json_t *schema = json_array_get(list, i);

@@ -19,7 +19,7 @@ struct ice_metadata {
 	struct arena arena;
 	const char *uuid, *location; /* NULL: nothing is loaded */
 	json_t *schema;              /* the current one */
-	json_t *specs, *properties;
+	json_t *schemas, *specs, *properties;
 	int64_t schema_id, last_schema_id, last_column_id;
 	int64_t spec_id, last_partition_id; /* spec_id is the default one */
 	int64_t last_sequence;

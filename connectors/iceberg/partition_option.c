@@ -212,6 +212,23 @@ static int add_field(struct spec_draft *d,
 	return 0;
 }
 
+/* A catalog does not add a spec that the table has had before. */
+static int64_t choose_spec_id(const struct ice_metadata *m,
+			      const json_t *fields)
+{
+	int64_t next_id = 0;
+
+	for (size_t i = 0; i < json_array_size(m->specs); i++) {
+		const json_t *spec = json_array_get(m->specs, i);
+		const int64_t id = ice_json_number(spec, "spec-id");
+
+		if (json_equal(json_object_get(spec, "fields"), fields))
+			return id;
+		next_id = id >= next_id ? id + 1 : next_id;
+	}
+	return next_id;
+}
+
 int ice_partition_option_plan(const struct ice_partition_option *o,
 			      const struct ice_metadata *m,
 			      const struct ice_schema_plan *schema,
@@ -219,7 +236,6 @@ int ice_partition_option_plan(const struct ice_partition_option *o,
 {
 	struct spec_draft d = {m, schema, .fields = json_array(),
 			       .last_id = m->last_partition_id};
-	int64_t next_spec_id = 0;
 	int rc = 0;
 
 	if (d.last_id < FIRST_PARTITION_ID)
@@ -229,20 +245,12 @@ int ice_partition_option_plan(const struct ice_partition_option *o,
 		if (ice_partition_term_names(&o->terms[i], schema->binding.of,
 					     &d.arena))
 			rc = add_field(&d, &o->terms[i], e);
-	bool is_needed = rc == 0 && json_array_size(d.fields);
+	const json_int_t id = choose_spec_id(m, d.fields);
 
-	for (size_t i = 0; i < json_array_size(m->specs); i++) {
-		const json_t *spec = json_array_get(m->specs, i);
-		const int64_t id = ice_json_number(spec, "spec-id");
-
-		next_spec_id = id >= next_spec_id ? id + 1 : next_spec_id;
-		is_needed &=
-			id != m->spec_id ||
-			!json_equal(json_object_get(spec, "fields"), d.fields);
-	}
-	*out = is_needed
-		       ? json_pack("{s:I,s:O}", "spec-id",
-				   (json_int_t)next_spec_id, "fields", d.fields)
+	*out = rc == 0 && json_array_size(d.fields) &&
+			       (!m->specs || id != m->spec_id)
+		       ? json_pack("{s:I,s:O}", "spec-id", id, "fields",
+				   d.fields)
 		       : NULL;
 	json_decref(d.fields);
 	arena_free(&d.arena);

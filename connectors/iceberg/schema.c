@@ -400,6 +400,30 @@ static int find_keys(struct ice_binding *b, size_t n_columns,
 				   "none of its columns exists any more");
 }
 
+static bool is_same_member(const json_t *a, const json_t *b, const char *name)
+{
+	const json_t *x = json_object_get(a, name),
+		     *y = json_object_get(b, name);
+
+	return json_equal(x, y) || json_array_size(x) + json_array_size(y) == 0;
+}
+
+/* A catalog does not add a schema that the table has had before. */
+static int64_t choose_schema_id(const struct ice_metadata *m,
+				const json_t *schema)
+{
+	if (!m->schema || is_same_member(schema, m->schema, "fields"))
+		return m->schema_id;
+	for (size_t i = 0; i < json_array_size(m->schemas); i++) {
+		const json_t *earlier = json_array_get(m->schemas, i);
+
+		if (is_same_member(schema, earlier, "fields") &&
+		    is_same_member(schema, earlier, "identifier-field-ids"))
+			return ice_json_number(earlier, "schema-id");
+	}
+	return m->last_schema_id + 1;
+}
+
 static void write_plan(struct schema_draft *d)
 {
 	const struct ice_metadata *m = d->request->metadata;
@@ -419,12 +443,8 @@ static void write_plan(struct schema_draft *d)
 		if (!d->list[i].is_dropped)
 			write_column(d, &d->list[i]);
 	keep_identifier(d, p->schema);
-	p->is_changed = !json_equal(json_object_get(p->schema, "fields"),
-				    json_object_get(m->schema, "fields"));
 	json_object_set_new(p->schema, "schema-id",
-			    json_integer(!m->schema      ? 0
-					 : p->is_changed ? m->last_schema_id + 1
-							 : m->schema_id));
+			    json_integer(choose_schema_id(m, p->schema)));
 }
 
 /* Plans the existing columns, without any field. */

@@ -53,7 +53,6 @@ struct ice_schema_plan {
 	struct ice_binding binding;
 	json_t *schema, *record; /* as they should be */
 	int64_t last_column_id;
-	bool is_changed;       /* the schema differs from the current one */
 	bool needs_conversion; /* a column was left for `converts` */
 	const char *added;     /* the name of a new column, or NULL */
 };

@@ -133,14 +133,9 @@ static int update_schema(struct ice_table *t, struct err *e)
 	json_t *updates = json_array();
 
 	ice_commit_add_schema(t, updates);
-	if (spec) {
-		json_array_append_new(updates,
-				      json_pack("{s:s,s:o}", "action",
-						"add-spec", "spec", spec));
-		json_array_append_new(updates, json_pack("{s:s,s:i}", "action",
-							 "set-default-spec",
-							 "spec-id", -1));
-	}
+	if (spec)
+		ice_commit_add_spec(t, spec, updates);
+	json_decref(spec);
 	if (json_array_size(updates) == 0) {
 		json_decref(updates);
 		return 0;

@@ -67,6 +67,19 @@ static void test_a_reused_name_gets_a_new_field_id(void **state)
 	assert_columns("1 id long, 3 b float, 4 a string");
 }
 
+static void test_an_earlier_schema_keeps_its_id(void **state)
+{
+	const int64_t id = rig.table.metadata.schema_id;
+
+	iceberg_rig_add_field(&rig, "c", VALUE_TEXT);
+	iceberg_rig_follow_schema(&rig, false);
+	retire_field(3);
+
+	iceberg_rig_follow_schema(&rig, false);
+
+	assert_int_equal(rig.table.metadata.schema_id, id);
+}
+
 static void retype_field(size_t field, enum value_type type)
 {
 	retire_field(field);
@@ -190,6 +203,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		RIG_TEST(test_swapped_names_keep_their_field_ids),
 		RIG_TEST(test_a_reused_name_gets_a_new_field_id),
+		RIG_TEST(test_an_earlier_schema_keeps_its_id),
 		RIG_TEST(test_a_promoted_type_keeps_its_field_id),
 		RIG_TEST(test_another_type_waits_for_a_conversion),
 		RIG_TEST(test_a_superseded_table_changes_nothing),
