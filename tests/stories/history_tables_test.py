@@ -10,6 +10,7 @@ import threading
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.iceberg import Lake
+from harness.iceberg_story import Gate
 from harness.systems import Duckdb
 
 FOREVER = datetime.datetime(9999, 12, 31)
@@ -194,7 +195,8 @@ class HistoryStory(Story):
             if at and i:
                 assert_state(at - TICK, self.journal[i - 1][1])
         expected = changes([state for _, state in self.journal])
-        self.assertEqual(changes([as_of(at) for at in instants])[-len(expected):], expected)
+        actual = changes([as_of(at) for at in [instants[0] - TICK, *instants]])
+        self.assertEqual(actual[-len(expected):], expected)
 
     def random_change(self):
         key, other, n = (self.random.randrange(1, 12) for _ in range(3))
@@ -397,10 +399,11 @@ class HistoryStory(Story):
         self.commit("UPDATE account SET balance = 5")
         self.assert_history()
         for target in self.targets.values():
-            if isinstance(target, SqlTarget):
-                self.assertRaises(AssertionError, target.rows, "account_history", ["email"])
-            else:
+            if isinstance(target, DuckdbTarget):
                 self.assertEqual(set(target.rows("account_history", ["email"])), {(None,)})
+            else:
+                self.assertRaisesRegex(Exception, "email", target.rows, "account_history",
+                                       ["email"])
 
     def check_types(self, *kinds):
         values = {
@@ -670,6 +673,31 @@ class Iceberg(HistoryStory):
 
     def test_iceberg_kills(self):
         self.check_kills("iceberg")
+
+    def test_iceberg_kill_between_the_commits_of_two_tables(self):
+        self.source.sql(SCHEMA)
+        self.open_targets("iceberg")
+        self.lake = self.targets["iceberg"].lake
+        gate, self.cluster = Gate(self), Cluster(self)
+        self.cluster.apply(self.definition({**TRACKED, "catalog": gate.url}))
+        self.commit_hard_cases()
+        self.wait_current()
+        for n, table in enumerate(["synod_history_clock", "account_history", "line_history",
+                                   "account", "line"]):
+            self.cluster.ctl("sync", "pause", "s", "-y")
+            stop = gate.stop(table, after=True)
+            self.commit(f"INSERT INTO account VALUES ({20 + n}, NULL, 0, {LARGE});"
+                        f"INSERT INTO line VALUES ({20 + n}, 't', 0)")
+            self.commit_randomly(20)
+            self.cluster.ctl("sync", "resume", "s")
+            stop.wait()
+            self.cluster.kill("n1")
+            stop.drop()
+            self.commit_randomly(10)
+            self.commit("UPDATE account SET balance = balance + 1")
+            self.cluster.start("n1")
+            self.wait_current()
+        self.assert_history()
 
     def test_iceberg_schema_changes(self):
         self.check_schema_changes("iceberg")

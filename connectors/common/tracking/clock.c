@@ -163,7 +163,7 @@ static struct value list_complete(struct layer *l)
 	for (size_t i = 0; i < l->n_tables; i++) {
 		const struct tracked_table *t = &l->tables[i];
 
-		if (t->history && !t->bypassed_us)
+		if (t->history && !t->bypassed_us && !t->needs_seed)
 			value_buf_put(&list, t->entry, strlen(t->entry));
 	}
 	return (struct value){VALUE_SET, VALUE_TEXT,
@@ -183,6 +183,7 @@ static void take_clock(void *ctx, const struct reader_row *row)
 
 	l->clock.committed_us =
 		v[index > l->applied ? CLOCK_PREVIOUS_TIME : CLOCK_TIME].i64;
+	l->clock.index = index;
 	l->clock.is_current = index >= l->applied;
 	if (l->clock.is_current)
 		l->clock.table_ids =

@@ -32,13 +32,14 @@ static int blame_table(const struct layer *l, int rc, struct err *e)
 
 /* -- opening --------------------------------------------------------------- */
 /* Replaces the tables of the setup by those of the wrapped connector. A target
- * that commits them one by one does so in this order. The history tables come
- * first, so that none is ever seeded from a table that is ahead of it. */
+ * that commits them one by one does so in this order. The clock comes first, to
+ * say how far the others may be ahead. The history tables come next, so that
+ * none is seeded from a table that is ahead of it. */
 static void lay_out(struct layer *l, struct apply_setup *setup)
 {
 	struct connector_table *all =
 		arena_zero(&l->arena, 2 * l->n_tables + 1, sizeof *all);
-	size_t n = 0;
+	size_t n = 1;
 
 	l->tables = arena_zero(&l->arena, l->n_tables, sizeof *l->tables);
 	for (size_t i = 0; i < l->n_tables; i++) {
@@ -57,18 +58,18 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 		all[n] = layout_history(l->source.k, &l->options, t, &l->arena);
 		l->tables[i].history = l->tables[i].finder.table = &all[n++];
 	}
-	l->n_histories = n;
+	l->n_added = n > 1 ? n : 0;
 	for (size_t i = 0; i < l->n_tables; i++) {
 		all[n] = layout_widen(&setup->tables[i], l->options.columns,
 				      &l->arena);
 		l->tables[i].wide = &all[n++];
 	}
-	if (l->n_histories) {
-		all[n] = layout_clock(l->source.k, &l->target, &l->arena);
-		l->clock.table = &all[n++];
+	if (l->n_added) {
+		all[0] = layout_clock(l->source.k, &l->target, &l->arena);
+		l->clock.table = all;
 	}
-	setup->tables = all;
-	setup->n_tables = n;
+	setup->tables = l->n_added ? all : all + 1;
+	setup->n_tables = l->n_added + l->n_tables;
 }
 
 static void find_successors(struct layer *l)
@@ -77,7 +78,7 @@ static void find_successors(struct layer *l)
 
 	for (struct tracked_table *t = l->tables; t < end; t++)
 		for (struct tracked_table *next = t + 1;
-		     next < end && !t->history && l->n_histories; next++)
+		     next < end && !t->history && l->n_added; next++)
 			if (next->history && strcmp(next->plain->side->table,
 						    t->plain->side->table) == 0)
 				t->successor = next;
@@ -339,9 +340,17 @@ static int seed_tables(struct layer *l, struct err *e)
 	l->row = NULL;
 	if (rc)
 		return rc;
-	if (!l->has_begun)
-		time->now_us = l->clock.committed_us;
-	return l->has_begun || l->applied ? commit(l, e) : 0;
+	if (l->has_begun)
+		rc = commit(l, e);
+	if (rc)
+		return rc;
+	/* The clock may commit before the versions, so it lists their tables in
+	 * a transaction of its own. */
+	time->now_us = l->clock.committed_us;
+	for (size_t i = 0; i < l->n_tables; i++)
+		l->tables[i].needs_seed = false;
+	l->clock.has_stored_ids = l->has_begun = false;
+	return l->applied ? commit(l, e) : 0;
 }
 
 /* Returns true if any table must be seeded before the group, which may be NULL.
@@ -351,7 +360,10 @@ static bool choose_seeds(struct layer *l, const struct apply_group *next)
 	const int64_t quiet_us = connector_now_us() - BYPASS_QUIET_US;
 	bool is_needed = false;
 
-	for (size_t i = 0; next && l->n_histories && i < next->n; i++) {
+	/* A table that is ahead would skip the rows. */
+	if (l->clock.index > l->applied)
+		return false;
+	for (size_t i = 0; next && l->n_added && i < next->n; i++) {
 		struct tracked_table *t = layer_table(l, next->rows[i].table);
 
 		t->needs_seed |= t->bypassed_us != 0;
@@ -363,7 +375,6 @@ static bool choose_seeds(struct layer *l, const struct apply_group *next)
 		if (!t->needs_seed)
 			continue;
 		t->bypassed_us = 0;
-		l->clock.has_stored_ids = false;
 		is_needed = true;
 	}
 	return is_needed;
@@ -388,8 +399,6 @@ int layer_seed(struct layer *l, const struct apply_group *next, struct err *e)
 		rc = err_reword(e, ERR_SCHEMA,
 				"could not fill the history tables: %.300s",
 				e->text);
-	for (size_t i = 0; rc == 0 && i < l->n_tables; i++)
-		l->tables[i].needs_seed = false;
 	return blame_table(l, rc, e);
 }
 
@@ -444,8 +453,8 @@ static int translate_run(struct layer *l, const struct apply_row *rows,
 	return rc;
 }
 
-int layer_submit(struct apply_handle *h, const struct apply_group *g,
-		 struct apply_rejects *rejects, struct err *e)
+static int submit_call(struct apply_handle *h, const struct apply_group *g,
+		       struct apply_rejects *rejects, struct err *e)
 {
 	struct layer *l = layer_of(h);
 	int rc = g->has_begun ? 0 : layer_seed(l, g, e);
@@ -466,4 +475,30 @@ int layer_submit(struct apply_handle *h, const struct apply_group *g,
 	if (rc)
 		l->clock.time = before;
 	return blame_table(l, rc, e);
+}
+
+/* After a crash between the commits of two tables, a history table may already
+ * have the rows up to the clock's index, and then skips them. The states that
+ * the layer has derived from them are wrong, so no later row may use them. The
+ * group is therefore cut there, and the task resumes from the checkpoint. */
+int layer_submit(struct apply_handle *h, const struct apply_group *g,
+		 struct apply_rejects *rejects, struct err *e)
+{
+	const uint64_t ahead = layer_of(h)->clock.index;
+	struct apply_group repeated = *g;
+
+	if (ahead <= g->from_index)
+		return submit_call(h, g, rejects, e);
+	while (repeated.n && g->rows[repeated.n - 1].index > ahead)
+		repeated.n--;
+	if (repeated.n == g->n)
+		return submit_call(h, g, rejects, e);
+	repeated.to_index = ahead;
+	repeated.goes_on = false;
+	const int rc = submit_call(h, &repeated, rejects, e);
+
+	return rc ? rc
+		  : err_set(e, ERR_CLOSED,
+			    "reconnecting after an interrupted commit was completed; "
+			    "no action is needed");
 }

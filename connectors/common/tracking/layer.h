@@ -72,6 +72,7 @@ struct clock_record {
 	struct value task;
 	struct clock_time time;
 	int64_t committed_us;
+	uint64_t index;  /* that the stored row had when it was read */
 	bool is_current; /* it has followed all commits to the target */
 	/* The list of complete history tables, without those of the task. */
 	const char *table_ids;
@@ -84,7 +85,8 @@ struct layer {
 	struct apply_handle *inner;
 	struct tracking_options options;
 	struct tracked_table *tables; /* in the order of apply_setup.tables */
-	size_t n_tables, n_histories;
+	size_t n_tables;
+	size_t n_added; /* the clock and the history tables */
 	const struct connector_table *first; /* apply_setup.tables */
 	struct clock_record clock;
 	uint64_t applied;

@@ -140,8 +140,8 @@ static int pass_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 static int pass_look(struct apply_handle *h, size_t table,
 		     struct apply_sight *out, struct err *e)
 {
-	return apply_of(h)->monitor.look(
-		layer_of(h)->inner, layer_of(h)->n_histories + table, out, e);
+	return apply_of(h)->monitor.look(layer_of(h)->inner,
+					 layer_of(h)->n_added + table, out, e);
 }
 
 static int pass_count_writes(struct apply_handle *h, struct apply_writes *out,
@@ -149,11 +149,11 @@ static int pass_count_writes(struct apply_handle *h, struct apply_writes *out,
 {
 	const struct layer *l = layer_of(h);
 	struct apply_writes *all =
-		mem_zero(l->n_histories + l->n_tables + 1, sizeof *all);
+		mem_zero(l->n_added + l->n_tables + 1, sizeof *all);
 	const int rc = apply_of(h)->monitor.count_writes(l->inner, all, e);
 
 	for (size_t i = 0; i < l->n_tables; i++)
-		out[i] = all[l->n_histories + i];
+		out[i] = all[l->n_added + i];
 	free(all);
 	return rc;
 }
