@@ -2,14 +2,12 @@
 
 import collections
 import dataclasses
-import re
 import statistics
-import threading
 import time
 from collections.abc import Callable
-from pathlib import Path
 
 from harness import Cluster, Postgres, Story
+from node_memory import Memory
 
 from .definition import Settings, create_tables, definition
 from .org import N_RECORDS, OBJECTS, Org
@@ -33,36 +31,6 @@ def _wait(condition: Callable[[], object], what: str,
         time.sleep(every_s)
 
 
-class Memory:
-    """Samples RssAnon + RssShmem of the nodes, as synod-bench does."""
-
-    def __init__(self, story: Story, pids: list[int]) -> None:
-        self._pids, self._peak_kib = pids, 0
-        self._stopped = threading.Event()
-        thread = threading.Thread(target=self._watch, daemon=True)
-        thread.start()
-        story.addCleanup(thread.join)
-        story.addCleanup(self._stopped.set)
-
-    def _largest_kib(self, names: str) -> int:
-        texts = (Path(f"/proc/{pid}/status").read_text() for pid in self._pids)
-        return max(sum(map(int, re.findall(rf"(?:{names}):\s+(\d+)", text)))
-                   for text in texts)
-
-    def _watch(self) -> None:
-        while not self._stopped.wait(0.1):
-            self._peak_kib = max(self._peak_kib,
-                                 self._largest_kib("RssAnon|RssShmem"))
-
-    def take_peak_mib(self) -> int:
-        """Returns the peak since the last call."""
-        peak_kib, self._peak_kib = self._peak_kib, 0
-        return round(peak_kib / 1024)
-
-    def peak_with_files_mib(self) -> int:
-        return round(self._largest_kib("VmHWM") / 1024)
-
-
 class Run:
     """`report` receives the name and the figures of each phase."""
 
@@ -76,8 +44,7 @@ class Run:
         create_tables(self.db)
         self.cluster = Cluster(story, n_nodes)
         self.cluster.secret("salesforce", "secret")
-        self.memory = Memory(
-            story, [node.pid for node in self.cluster.processes.values()])
+        self.memory = Memory(story, self.cluster)
         self._began_s = self._loaded_s = time.monotonic()
         self._before = self.org.counts()
 

@@ -12,10 +12,11 @@ endfunction()
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 soak_test(types unit mypy --strict soak synod-soak ${here})
 soak_test(style unit flake8 --jobs=1 --max-line-length=80 --max-complexity=10
-  soak synod-soak crm synod-crm ${here})
-# synod-crm uses the stories' harness and mocks, which have no annotations.
+  soak synod-soak crm synod-crm lake synod-iceberg node_memory.py ${here})
+# These use the harness and mocks of the stories, which have no annotations.
 soak_test(crm_types unit env MYPYPATH=${PROJECT_SOURCE_DIR}/tests/stories
-  mypy --strict --follow-imports=silent --allow-untyped-calls crm synod-crm)
+  mypy --strict --follow-imports=silent --allow-untyped-calls --scripts-are-modules
+  crm synod-crm lake synod-iceberg node_memory.py)
 soak_test(oracle unit python3 -B ${here}/oracle_test.py)
 soak_test(command unit python3 -B ${here}/command_test.py)
 soak_test(planted it python3 -B ${here}/planted_test.py)

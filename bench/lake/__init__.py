@@ -1,0 +1,1 @@
+"""synod-iceberg: the benchmark of the Iceberg target."""
