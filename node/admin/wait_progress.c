@@ -18,6 +18,8 @@
 #include "cluster/core/task_reached.h"
 #include "cluster/core/write_gate.h"
 #include "node/define/define.h"
+#include "node/evolution/controller/controller.h"
+#include "node/evolution/evolution.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
@@ -171,12 +173,20 @@ static bool await_copy(const struct wait_check *w, const char *what,
 			     wait_text(w, "%s %s", what, name));
 }
 
+/* Returns NULL if this node lacks it. */
+static const struct connector *
+connector_of_side(const struct wait_check *w,
+		  const Synod__Definition__Side *side)
+{
+	return connectors_find(
+		catalog_connection(w->q->catalog, side->connection_id)->type);
+}
+
 static bool check_source_side(const struct wait_check *w,
 			      const struct catalog_table *t,
 			      const Synod__Definition__Side *side)
 {
-	const struct connector *k = connectors_find(
-		catalog_connection(w->q->catalog, side->connection_id)->type);
+	const struct connector *k = connector_of_side(w, side);
 	const struct bytes position =
 		ledger_position(w->kv, task_capture_id(side->connection_id));
 
@@ -192,6 +202,32 @@ static bool check_source_side(const struct wait_check *w,
 	return k && k->capture.owes &&
 	       k->capture.owes(position, t->table->id, resend_stamp(side)) &&
 	       await_copy(w, "the resynchronization of table", t->table->name);
+}
+
+/* The definition shows this before the target's migration record does. */
+static bool lacks_alteration(const struct wait_check *w,
+			     const struct catalog_table *t)
+{
+	const Synod__Definition__Table *table = t->table;
+
+	if (t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
+		return false;
+	for (size_t i = 0; i < table->n_sides; i++) {
+		const Synod__Definition__Side *side = table->sides[i];
+		const Synod__Definition__Side *origin = lookup_side(
+			table, schema_source_of(t->sync, side->connection_id));
+		const struct connector *k = connector_of_side(w, side);
+
+		if (!origin || !k || !k->alter.read)
+			continue;
+		for (size_t j = 0; j < table->n_fields; j++)
+			if (origin->columns[j][0] && !side->columns[j][0] &&
+			    !lookup_altered(side, j))
+				return true;
+		if (reshaping_has_migration(t->sync, table))
+			return true;
+	}
+	return false;
 }
 
 static bool check_table_copies(const struct wait_check *w,
@@ -210,7 +246,8 @@ static bool check_table_copies(const struct wait_check *w,
 				  table->name);
 	if (backfill_is_running(w->kv, table->id))
 		return await_copy(w, "the backfill of table", table->name);
-	return tasks_pause_of(&w->tasks, t->sync->id, table->id) &&
+	return (tasks_pause_of(&w->tasks, t->sync->id, table->id) ||
+		lacks_alteration(w, t)) &&
 	       await_copy(w, "the schema change of table", table->name);
 }
 

@@ -31,7 +31,7 @@ class Writer(threading.Thread):
         self.db, self.large, self.committed = db, large, int(db.value("SELECT n FROM head"))
         self.stopping = threading.Event()
         self.start()
-        story.addCleanup(self.stop)
+        story.writers.append(self)
 
     def run(self):
         rng = random.Random(SEED)
@@ -54,6 +54,15 @@ class Writer(threading.Thread):
 
 
 class SyncWait(Story):
+    def setUp(self):
+        super().setUp()
+        self.writers = []
+
+    def tearDown(self):
+        """The cleanups close the writers' sessions, so it must come first."""
+        for writer in self.writers:
+            writer.stop()
+
     def start(self, source=None, nodes=1, keys="", intervals=False, rows=0, wait=True):
         self.server = Postgres(self)
         self.source = source or self.server.database("shop")
@@ -200,22 +209,39 @@ class SyncWait(Story):
             self.wait()
             self.assertGreaterEqual(self.position(), before)
 
-    def test_other_sources(self):
-        for name, open_source in (("mariadb", lambda: Mariadb(self).database("shop")),
-                                  ("sqlite", lambda: Sqlite(self, "shop"))):
-            with self.subTest(name):
-                self.doCleanups()
-                self.setUp()
-                self.start(open_source())
-                writer = Writer(self, self.source, large=True)
-                for _ in range(3):
-                    before = writer.committed
-                    holder = self.hold()
-                    held = self.position()
-                    self.assertGreaterEqual(held, before)
-                    writer.advance(100)
-                    self.assertEqual(self.position(), held)
-                    self.finish(holder)
+    def check_source(self, source):
+        self.start(source)
+        writer = Writer(self, self.source, large=True)
+        for _ in range(3):
+            before = writer.committed
+            holder = self.hold()
+            held = self.position()
+            self.assertGreaterEqual(held, before)
+            writer.advance(100)
+            self.assertEqual(self.position(), held)
+            self.finish(holder)
+
+    def test_from_mariadb(self):
+        self.check_source(Mariadb(self).database("shop"))
+
+    def test_from_sqlite(self):
+        self.check_source(Sqlite(self, "shop"))
+
+    def test_a_migration_is_awaited(self):
+        self.start(keys="schema: mirror", rows=500)
+        for change in ("ADD COLUMN a int; UPDATE entry SET a = id",
+                       "ADD COLUMN b int DEFAULT 3; UPDATE entry SET b = 4 WHERE id = 1",
+                       "RENAME COLUMN a TO c; UPDATE entry SET c = -c",
+                       "ALTER COLUMN c TYPE bigint; UPDATE entry SET c = 5000000000"):
+            self.source.sql(f"ALTER TABLE entry {change}")
+            self.wait()
+            query = "SELECT to_jsonb(entry) FROM entry ORDER BY id"
+            self.assertEqual(self.replica.sql(query)[:2], self.source.sql(query)[:2])
+            self.assertTrue(self.replica.sql(query) == self.source.sql(query))
+        # The target keeps a dropped column until an operator approves, which delays no row.
+        self.source.sql("ALTER TABLE entry DROP COLUMN b; UPDATE entry SET c = 7")
+        self.wait()
+        self.assertEqual(self.replica.sql("SELECT DISTINCT c FROM entry"), [("7",)])
 
     def test_a_hold_outlasts_its_lease_the_leader_and_the_owners(self):
         self.start(nodes=3, intervals=True)
