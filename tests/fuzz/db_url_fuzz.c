@@ -17,7 +17,12 @@ static void parse(const char *text, const struct connector *kind)
 	struct err e = {0};
 
 	arena_init(&arena, 1024);
-	if (db_url_parse(&url, text, &e)) {
+	const struct connector *catalog =
+		kind ? NULL : db_url_catalog_kind(connectors_at, text);
+
+	url.kind = catalog ? catalog : kind;
+	if (catalog ? db_url_parse_catalog(&url, text, &e)
+		    : db_url_parse(&url, text, &e)) {
 		CHECK(e.code == ERR_INVALID);
 		/* Only the name of a parameter may be quoted. */
 		CHECK(!strstr(e.text, "hunter2") || strpbrk(text, "?&; "));

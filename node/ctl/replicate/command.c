@@ -4,8 +4,7 @@
 
 #include "base/shell.h"
 #include "node/ctl/command.h"
-#include "node/ctl/replicate/replicate.h"
-#include "node/ctl/security/secret.h"
+#include "node/ctl/replicate/lake.h"
 
 /* The last two are the limits of the definition. */
 enum { ARENA_BYTES = 16384, WORKERS_MAX = 16, RATE_MAX = 1000000000 };
@@ -64,18 +63,6 @@ static int resume_removal(struct replicate *r)
 	return rc ? rc : replicate_remove(r);
 }
 
-/* At each start, so that a changed password takes effect. */
-static int store_passwords(struct replicate *r)
-{
-	int rc = 0;
-
-	for (size_t i = 0; rc == 0 && i < REPLICATE_SIDES; i++)
-		if (r->sides[i].password)
-			rc = secret_set(r->c, r->sides[i].name,
-					r->sides[i].password);
-	return rc;
-}
-
 static int resume_replica(struct replicate *r)
 {
 	replicate_say(r, "Resuming from %s", r->dir);
@@ -89,7 +76,8 @@ static int run_replica(struct replicate *r)
 
 	rc = rc ? rc : replicate_start_node(r);
 	rc = rc ? rc : replicate_check_flags(r);
-	rc = rc ? rc : store_passwords(r);
+	/* At each start, so that a changed password takes effect. */
+	rc = rc ? rc : replicate_store_secrets(r);
 	if (rc == 0 && !r->has_sync)
 		rc = replicate_set_up(r);
 	else if (rc == 0 && o->is_sql)
@@ -104,7 +92,7 @@ static int run_replica(struct replicate *r)
 			      SHELL_Q(r->endpoint));
 		rc = replicate_catch_up(r);
 	}
-	if (rc == 0)
+	if (rc == 0 && !lake_is_target(r))
 		replicate_analyze(r);
 	rc = rc ? rc : replicate_prepare_cutover(r);
 	if (o->is_once) {
@@ -206,6 +194,7 @@ const struct ctl_command command_replicate = {
 	.summary = "copy a database and keep the copy current",
 	.detail =
 		"Replicates between PostgreSQL, MySQL, MariaDB and SQLite, "
+		"or from one of them to an Iceberg catalog, "
 		"without a definition file or a running node. "
 		"It checks both databases and shows a plan. "
 		"After confirmation it runs the setup SQL, creates the tables, loads and verifies them, "
@@ -213,13 +202,15 @@ const struct ctl_command command_replicate = {
 		"The same command resumes. "
 		"The target's tables must be missing or empty. "
 		"Within one product, the target gets the source's own DDL, with its functions and triggers. "
-		"Passwords come from the URLs, PGPASSWORD, ~/.pgpass or MYSQL_PWD. "
+		"Passwords come from the URLs, PGPASSWORD, ~/.pgpass or MYSQL_PWD, "
+		"and S3 keys from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. "
 		"With --once, it exits with 6 if rows differ, "
 		"and with 1 if the target lacks something essential.",
 	.flags = flags,
 	.examples =
 		{"synodctl replicate postgres://app@db1/shop sqlite:shop.db",
 		 "synodctl replicate mysql://app@db1/shop postgres://app@db2/shop --once",
+		 "synodctl replicate postgres://app@db1/shop 'iceberg://lake.example.com?namespace=shop'",
 		 "synodctl replicate postgres://app@db1/shop sqlite:shop.db --remove"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = -1,

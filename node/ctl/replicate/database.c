@@ -7,12 +7,14 @@
 #include <unistd.h>
 
 #include "node/ctl/draft/draft.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/lake.h"
+#include "node/ctl/security/secret.h"
 #include "node/define/define.h"
 
 static const char url_forms[] =
 	"use postgres://USER:PASSWORD@HOST:PORT/DATABASE, "
-	"mysql://USER:PASSWORD@HOST:PORT/DATABASE or sqlite:PATH";
+	"mysql://USER:PASSWORD@HOST:PORT/DATABASE or sqlite:PATH; "
+	"the target may also be iceberg://HOST";
 
 static const char *password_variable(const struct replicate_side *side)
 {
@@ -52,15 +54,24 @@ static int resolve_path(struct replicate *r, struct replicate_side *side,
 	return 0;
 }
 
+/* A side's password is the secret NAME, and another option is NAME.OPTION. */
+static const char *find_secret(const struct replicate_side *side,
+			       const char *name)
+{
+	const char *dot = strchr(name, '.');
+
+	return dot ? db_url_get(&side->url, dot + 1) : side->password;
+}
+
 /* Connectors resolve every option through this. */
 static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 		      struct err *e)
 {
 	const struct replicate_side *side = ctx;
-	const char *value =
-		side->password && strncmp(reference, "secret://", 9) == 0
-			? side->password
-			: reference;
+	const char *secret = strncmp(reference, "secret://", 9) == 0
+				     ? find_secret(side, reference + 9)
+				     : NULL;
+	const char *value = secret ? secret : reference;
 
 	return (size_t)snprintf(buf, cap, "%s", value) < cap
 		       ? 0
@@ -80,6 +91,12 @@ static void add_option(struct replicate *r, Synod__Definition__Connection *k,
 		arena_copy(&r->arena, &option, sizeof option);
 }
 
+static bool is_secret_option(const struct replicate_side *side,
+			     const char *name)
+{
+	return define_word(side->url.kind->options, name)->is_secret;
+}
+
 static void make_connection(struct replicate *r, struct replicate_side *side)
 {
 	Synod__Definition__Connection k;
@@ -89,10 +106,16 @@ static void make_connection(struct replicate *r, struct replicate_side *side)
 	k.name = ctl_text(side->name);
 	k.type = ctl_text(url->kind->type);
 	k.options = arena_zero(&r->arena, url->n_options + 1, sizeof(void *));
-	for (size_t i = 0; i < url->n_options; i++)
-		if (strcmp(url->options[i].name, "password") != 0)
-			add_option(r, &k, url->options[i].name,
-				   url->options[i].value);
+	for (size_t i = 0; i < url->n_options; i++) {
+		const struct db_url_option *o = &url->options[i];
+
+		if (strcmp(o->name, "password") != 0)
+			add_option(r, &k, o->name,
+				   is_secret_option(side, o->name)
+					   ? REPLICATE_TEXT(r, "secret://%s.%s",
+							    side->name, o->name)
+					   : o->value);
+	}
 	if (side->password)
 		add_option(r, &k, "password",
 			   REPLICATE_TEXT(r, "secret://%s", side->name));
@@ -100,18 +123,24 @@ static void make_connection(struct replicate *r, struct replicate_side *side)
 	side->target = (struct connector_target){
 		.connection = arena_copy(&r->arena, &k, sizeof k),
 		.cluster = r->cluster_id,
-		.secrets = &side->secrets};
+		.secrets = &side->secrets,
+		.node = side->allowed.n ? &side->node : NULL};
+	side->node = (struct connector_node){.allowed = side->allowed.names,
+					     .n_allowed = side->allowed.n};
 	side->writer = (struct ddl_writer){.dialect = url->kind->kind,
 					   .arena = &r->arena};
 }
 
 static int read_url(struct replicate *r, struct replicate_side *side,
-		    const char *text)
+		    char *text)
 {
 	struct db_url *url = &side->url;
 	struct err e = {0};
 
 	*url = (struct db_url){.arena = &r->arena, .kinds = connectors_at};
+	url->kind = db_url_catalog_kind(connectors_at, text);
+	if (url->kind)
+		return lake_read_url(r, side, text);
 	if (db_url_parse(url, text, &e))
 		return ctl_usage_hint(r->c, url_forms, "%s: %s", side->name,
 				      e.text);
@@ -178,13 +207,35 @@ int replicate_read_urls(struct replicate *r)
 	return 0;
 }
 
+int replicate_store_secrets(struct replicate *r)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < REPLICATE_SIDES; i++) {
+		const struct replicate_side *side = &r->sides[i];
+		const Synod__Definition__Connection *k =
+			side->target.connection;
+
+		for (size_t j = 0; rc == 0 && j < k->n_options; j++) {
+			if (!is_secret_option(side, k->options[j]->name))
+				continue;
+			const char *name =
+				k->options[j]->value + strlen("secret://");
+
+			rc = secret_set(r->c, name, find_secret(side, name));
+		}
+	}
+	return rc;
+}
+
 /* -- logins ---------------------------------------------------------------- */
 /* An empty file is an empty database, which the plan can inspect. */
 static int create_target_file(struct replicate *r)
 {
 	const char *path = db_url_get(&r->sides[REPLICATE_TARGET].url, "path");
 
-	if (!path || r->phase != REPLICATE_PLANNING || access(path, F_OK) == 0)
+	if (!path || lake_is_target(r) || r->phase != REPLICATE_PLANNING ||
+	    access(path, F_OK) == 0)
 		return 0;
 	const int fd =
 		open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
@@ -212,8 +263,15 @@ static int check_login(struct replicate *r, struct replicate_side *side)
 	const enum native_kind dialect = side->url.kind->kind;
 	char version[CONNECTOR_TEXT_MAX];
 	struct err e = {0};
+	const int rc = side->url.kind->test(&side->target, version,
+					    sizeof version, &e);
 
-	if (side->url.kind->test(&side->target, version, sizeof version, &e))
+	if (rc && lake_is_side(side))
+		return ctl_error(
+			r->c, rc,
+			"check the URL and its credentials; without TLS, it begins with iceberg+http://",
+			"cannot connect to the %s: %s", side->name, e.text);
+	if (rc)
 		return ctl_error(
 			r->c, e.code,
 			e.code == ERR_PERMISSION && dialect != NATIVE_SQLITE
@@ -290,8 +348,9 @@ static void list_side_warnings(struct replicate *r, json_t *list,
 	for (size_t i = 0; i < url->n_options; i++) {
 		const struct db_url_option *o = &url->options[i];
 
-		if (strcmp(o->name, "path") == 0 ||
-		    draft_is_file(define_word(url->kind->options, o->name)))
+		if (!strstr(o->value, "://") &&
+		    (strcmp(o->name, "path") == 0 ||
+		     draft_is_file(define_word(url->kind->options, o->name))))
 			add_move_warning(
 				r, list, side,
 				REPLICATE_TEXT(
@@ -300,7 +359,12 @@ static void list_side_warnings(struct replicate *r, json_t *list,
 					"the service needs access to it, and cannot see home directories",
 					o->value));
 	}
-	if (url->kind->kind == NATIVE_SQLITE)
+	if (side->allowed.n)
+		add_move_warning(
+			r, list, side,
+			"has a local address or uses plain HTTP; "
+			"every node needs the `outbound` setting of this one");
+	if (url->kind->kind == NATIVE_SQLITE || lake_is_side(side))
 		return;
 	if (is_local_host(option_or_default(url, "host")))
 		add_move_warning(

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "node/config/scalar.h"
 #include "node/config/splice.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/lake.h"
 #include "node/ctl/replicate/table_copy.h"
 #include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/replicate/translated.h"
@@ -84,13 +84,16 @@ static int check_patterns(struct replicate *r, struct name_list patterns,
 	return 0;
 }
 
-/* Only PostgreSQL has schemas, so elsewhere sales.item is sales_item. */
+/* Only PostgreSQL has schemas, so in another database sales.item is
+ * sales_item. */
 static const char *name_in_target(struct replicate *r, const char *table)
 {
 	const enum native_kind dialect =
 		r->sides[REPLICATE_SOURCE].url.kind->kind;
 	const struct sql_path path = writer_split(dialect, table, &r->arena);
 
+	if (lake_is_target(r))
+		return names_plain(&r->arena, table);
 	/* A plain name would lose a quotation mark that is part of the name. */
 	if (dialect != r->sides[REPLICATE_TARGET].url.kind->kind &&
 	    strpbrk(path.name, "\"`") &&

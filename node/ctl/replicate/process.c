@@ -140,6 +140,8 @@ static bool is_port_free(int port)
  * the same time from choosing the same ports. */
 static int write_node_file(struct replicate *r)
 {
+	const struct name_list allowed = r->sides[REPLICATE_TARGET].allowed;
+	const char *outbound = "";
 	int port = PORT_FIRST;
 
 	if (faccessat(r->dir_fd, "node.yaml", F_OK, 0) == 0)
@@ -149,13 +151,18 @@ static int write_node_file(struct replicate *r)
 		if (is_port_free(port) && is_port_free(port + 1))
 			break;
 	}
+	for (size_t i = 0; i < allowed.n; i++)
+		outbound =
+			REPLICATE_TEXT(r, "%s\n    - \"%s\"",
+				       i ? outbound : "\noutbound:\n  allow:",
+				       allowed.names[i]);
 	return replicate_write_file(
 		r, "node.yaml",
 		REPLICATE_TEXT(r,
 			       "synod: 1\nname: n1\ncluster: replica\n"
 			       "data: node\nmembers: { n1: 127.0.0.1:%d }\n"
-			       "admin: { socket: admin.sock }",
-			       port));
+			       "admin: { socket: admin.sock }%s",
+			       port, outbound));
 }
 
 static int spawn_node(struct replicate *r)

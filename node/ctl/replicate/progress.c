@@ -8,6 +8,7 @@
 #include "base/phrase.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
+#include "node/ctl/replicate/lake.h"
 #include "node/ctl/replicate/target_schema.h"
 
 /* In the state during a load: the rows that are written, and all rows. */
@@ -30,6 +31,7 @@ struct monitor {
 	struct overview overview;
 	const Synod__Admin__SyncInfo *sync;
 	uint64_t token; /* of the source's position at the start */
+	struct lake_wait lake;
 	uint64_t problems_seen, problems_shown; /* digests; 0: none */
 	int64_t problems_due_us, drops_due_us, blocked_since_us;
 	struct phase_meter load, build;
@@ -316,6 +318,8 @@ static bool are_orphans_moving(struct monitor *m)
 
 static const char *find_wait(struct monitor *m)
 {
+	if (lake_is_target(m->r))
+		return lake_find_wait(m->r, &m->lake);
 	const char *wait = find_target_wait(m);
 
 	if (!wait[0] && m->sync->is_two_way)

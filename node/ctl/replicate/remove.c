@@ -6,7 +6,7 @@
 
 #include "base/phrase.h"
 #include "node/ctl/overview.h"
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/lake.h"
 
 enum { RELEASE_ATTEMPTS = 10, RELEASE_PAUSE_MS = 300 };
 
@@ -308,7 +308,8 @@ static int report_end(struct replicate *r, bool is_finished, size_t n_unready)
 			"add what is marked as essential before you start the applications",
 			"the target has all rows, but is not ready: it lacks %zu essential object%s",
 			n_unready, phrase_s(n_unready));
-	if (!is_finished && json_object_get(r->state, "is_cut_over"))
+	if (!is_finished && !lake_is_target(r) &&
+	    json_object_get(r->state, "is_cut_over"))
 		replicate_say(
 			r,
 			"warning: the cutover was interrupted, so the target may lack triggers, and its sequences may be behind");
@@ -334,11 +335,16 @@ int replicate_remove(struct replicate *r)
 
 		rc = rc ? rc : side_rc;
 	}
-	if (rc == 0 && r->is_interrupted)
+	if (rc == 0 && r->is_interrupted && lake_is_target(r))
+		replicate_say(
+			r,
+			"warning: the cleanup was interrupted; "
+			"the target lacks any changes that the source has made since then");
+	else if (rc == 0 && r->is_interrupted)
 		rc = replicate_compare_again(r);
 	/* No row can reach a trigger any more, and the source's schema is as it
 	 * was. */
-	if (rc == 0 && finishes)
+	if (rc == 0 && finishes && !lake_is_target(r))
 		rc = replicate_finish(r, &n_unready);
 	/* Last, because both databases may be on one server. */
 	for (size_t i = 0; rc == 0 && i < REPLICATE_SIDES; i++)

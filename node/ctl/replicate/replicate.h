@@ -42,6 +42,9 @@ struct replicate_side {
 	struct db_url url;
 	const char *password; /* NULL: none */
 	const char *address;  /* the URL without credentials and parameters */
+	/* HOST:PORT for the node's `outbound.allow`, which `node` has too. */
+	struct name_list allowed;
+	struct connector_node node;
 	struct connector_secrets secrets;
 	struct connector_target target;
 	struct ddl_writer writer;
@@ -65,6 +68,9 @@ struct replicate {
 	/* Those of them that the sync cannot stream, with the reasons, and
 	 * those of these that the definition has to exclude by name. */
 	struct name_list unstreamed, unstreamed_reasons, excluded;
+	/* Those that the latest plan leaves out only until the setup SQL has
+	 * run. In a database they would not exist yet, and so fail the plan. */
+	struct name_list repairable;
 	/* For each line of the definition: the table of its entry, or "". */
 	struct name_list definition_lines;
 	/* Tables that only show other tables' rows, and are never copied. */
@@ -95,6 +101,8 @@ struct replicate {
 /* -- database.c: the two databases ----------------------------------------- */
 /* Also erases passwords from the process's arguments and environment. */
 int replicate_read_urls(struct replicate *r);
+/* Stores the passwords and keys of both sides as secrets of the cluster. */
+int replicate_store_secrets(struct replicate *r);
 int replicate_check_logins(struct replicate *r);
 /* What would keep the service or another host from logging in, as a new array
  * of texts. `synodctl init --from` reads it from the state file. */

@@ -113,6 +113,7 @@ static bool is_superseded(struct replicate *r,
 	       strcmp(d->class_name, "overwrite") == 0 ||
 	       (r->c->options.is_once && strstr(d->text, "sync cutover")) ||
 	       (table && name_list_has(r->unstreamed, table)) ||
+	       (table && name_list_has(r->repairable, table)) ||
 	       (table && strcmp(d->what, "connection target") == 0 &&
 		target_schema_creates(r, table));
 }

@@ -4,6 +4,7 @@
 
 #include "connectors/common/sql/ddl.h"
 #include "node/ctl/connection_setup.h"
+#include "node/ctl/replicate/lake.h"
 #include "node/ctl/replicate/source_sql.h"
 #include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/replicate/translated.h"
@@ -75,9 +76,11 @@ bool replicate_can_repair(const struct replicate *r,
 		       : source_sql_is_allowed(d->repair);
 }
 
-static bool is_required(const Synod__Admin__DefineChange *d)
+static bool is_required(const struct replicate *r,
+			const Synod__Admin__DefineChange *d)
 {
-	return has_class(d, "check failed") || (d->marks & FINDING_NUMBERS);
+	return has_class(d, "check failed") || (d->marks & FINDING_NUMBERS) ||
+	       name_list_has(r->repairable, d->table);
 }
 
 /* The node sets the journal mode of a target itself. */
@@ -98,7 +101,7 @@ bool replicate_is_setup_step(const struct replicate *r,
 			     const Synod__Admin__DefineChange *d)
 {
 	return !has_class(d, "create") && replicate_can_repair(r, d) &&
-	       (is_required(d) || strstr(d->repair, "synod_partitions") ||
+	       (is_required(r, d) || strstr(d->repair, "synod_partitions") ||
 		(is_written(r, d) && !is_tuning(d->repair)));
 }
 
@@ -156,7 +159,9 @@ static int check_plan(struct setup *s)
 		    !replicate_can_repair(s->r, d))
 			return fail_finding(s, d, d->repair);
 	}
-	return 0;
+	return lake_is_target(s->r) && !s->r->has_sync
+		       ? lake_check_empty(s->r, plan)
+		       : 0;
 }
 
 /* Leaves out the tables that the plan refuses, until it accepts the rest. */
@@ -181,6 +186,13 @@ static int request(struct setup *s, Synod__Admin__DefineRequest__Action action)
 		r->has_sync = s->response->define->index != 0;
 	} while (replicate_leave_out_unfit(r, s->response->define) &&
 		 needs_sync(r));
+	if (lake_is_target(r) && r->unstreamed.n &&
+	    (r->c->options.is_once || !needs_sync(r)))
+		return ctl_error(
+			r->c, ERR_REFUSED,
+			"fix the table, or exclude it with --tables '!NAME'",
+			"table %s cannot be copied to Iceberg: %s",
+			r->unstreamed.names[0], r->unstreamed_reasons.names[0]);
 	if (needs_sync(r))
 		return check_plan(s);
 	/* Without a sync, neither database needs any setup. */
@@ -283,7 +295,7 @@ static void run_step(struct setup *s, const Synod__Admin__DefineChange *d)
 				      side->name, statement.why);
 		(void)replicate_sleep(LOCK_PAUSE_MS);
 	}
-	if (statement.code && !is_required(d))
+	if (statement.code && !is_required(s->r, d))
 		replicate_say(s->r, "warning: %s: %s (not fixed: %s)",
 			      side->name, d->text, statement.why);
 	else if (statement.code && !s->error)
@@ -337,7 +349,7 @@ static int check_repaired(struct setup *s)
 	for (size_t i = 0; needs_sync(s->r) && i < plan->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = plan->changes[i];
 
-		if (!is_required(d) || !replicate_can_repair(s->r, d))
+		if (!is_required(s->r, d) || !replicate_can_repair(s->r, d))
 			continue;
 		if (s->error)
 			replicate_say(s->r, "The setup SQL failed in the %s",
@@ -429,7 +441,7 @@ static int run_round(struct setup *s)
 		return rc;
 	if (!s->has_tables && (!s->error || steps.n_changes == 0))
 		return create_tables(s);
-	if (steps.n_changes == 0)
+	if (steps.n_changes == 0 && !lake_is_target(s->r))
 		choose_apply_mode(s);
 	return request(s, steps.n_changes ? ACTION(PLAN) : ACTION(APPLY));
 }
@@ -442,12 +454,14 @@ static bool is_set_up(const struct setup *s)
 static int confirm_and_apply(struct setup *s)
 {
 	struct replicate *r = s->r;
-	int rc = target_schema_check_tables(&s->schema, true);
+	const bool is_lake = lake_is_target(r);
+	int rc = is_lake ? 0 : target_schema_check_tables(&s->schema, true);
 
 	if (rc)
 		return rc;
-	replicate_show_plan(r, s->wanted.n_created_tables);
-	rc = target_schema_show(&s->schema);
+	replicate_show_plan(r, is_lake ? r->tables.n - r->unstreamed.n
+				       : s->wanted.n_created_tables);
+	rc = is_lake ? 0 : target_schema_show(&s->schema);
 	replicate_show_unstreamed(r);
 	if (needs_sync(r))
 		replicate_show_findings(r, s->response->define);
@@ -461,20 +475,49 @@ static int confirm_and_apply(struct setup *s)
 			      "the databases kept changing during the setup");
 }
 
+static int plan_database(struct setup *s)
+{
+	struct replicate *r = s->r;
+	int rc = replicate_check_target_empty(r, r->tables);
+
+	rc = rc ? rc : target_schema_plan(r, &s->schema);
+	if (rc == 0 && !r->c->options.is_sql)
+		rc = target_schema_rehearse(&s->schema);
+	if (rc)
+		return rc;
+	list_created(s);
+	return plan_with_keys(s);
+}
+
+/* The connector creates the tables. The sync does not see virtual ones. */
+static int plan_lake(struct setup *s)
+{
+	struct replicate *r = s->r;
+	struct name_list virtual = {0};
+
+	s->has_tables = true;
+	for (size_t i = 0; i < r->special_tables.n; i++)
+		if (replicate_is_selected(r, r->special_tables.names[i]))
+			name_list_add(&virtual, r->special_tables.names[i],
+				      &r->arena);
+	if (r->tables.n == 0)
+		return ctl_error(r->c, ERR_REFUSED, "check --tables",
+				 "virtual tables cannot be copied to Iceberg");
+	if (virtual.n)
+		replicate_say(r, "warning: virtual tables are not copied: %s",
+			      replicate_list(r, virtual));
+	return request(s, ACTION(PLAN));
+}
+
 int replicate_set_up(struct replicate *r)
 {
 	struct setup s = {.r = r, .wanted.file.name = "the definition"};
 	const bool is_sql = r->c->options.is_sql;
 	int rc = replicate_select_tables(r);
 
-	rc = rc ? rc : replicate_check_target_empty(r, r->tables);
-	rc = rc ? rc : target_schema_plan(r, &s.schema);
-	rc = rc || is_sql ? rc : target_schema_rehearse(&s.schema);
-	if (rc)
-		return rc;
 	r->c->options.message = "synodctl replicate";
-	list_created(&s);
-	rc = plan_with_keys(&s);
+	if (rc == 0)
+		rc = lake_is_target(r) ? plan_lake(&s) : plan_database(&s);
 	if (rc == 0)
 		rc = is_sql ? print_scripts(&s) : confirm_and_apply(&s);
 	synod__admin__response__free_unpacked(s.response, NULL);

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "node/ctl/replicate/replicate.h"
+#include "node/ctl/replicate/lake.h"
 #include "node/define/common/names.h"
 
 enum { REASONS_SHOWN = 10 };
@@ -56,11 +56,31 @@ static bool exclude_table(struct replicate *r, const char *table,
 	return true;
 }
 
+/* Can the setup SQL fix all that the plan holds against a table? */
+static bool is_repairable(struct replicate *r,
+			  const Synod__Admin__DefineResponse *plan,
+			  const char *table)
+{
+	bool has_repair = false;
+
+	for (size_t i = 0; i < plan->n_changes; i++) {
+		const Synod__Admin__DefineChange *d = plan->changes[i];
+
+		if (!d->repair[0] || replicate_find_table(r, d->table) != table)
+			continue;
+		if (!replicate_can_repair(r, d))
+			return false;
+		has_repair = true;
+	}
+	return has_repair;
+}
+
 bool replicate_leave_out_unfit(struct replicate *r,
 			       const Synod__Admin__DefineResponse *plan)
 {
 	bool is_changed = false;
 
+	r->repairable = (struct name_list){0};
 	for (size_t i = 0; i < plan->n_problem_list; i++) {
 		const Synod__Admin__DefineProblem *p = plan->problem_list[i];
 		const char *why = p->note[0] ? REPLICATE_TEXT(r, "%s: %s",
@@ -84,9 +104,12 @@ bool replicate_leave_out_unfit(struct replicate *r,
 					    : NULL;
 		const bool is_left_out = strcmp(d->class_name, "left out") == 0;
 
+		if (table && is_left_out && lake_is_target(r) &&
+		    is_repairable(r, plan, table))
+			name_list_add(&r->repairable, table, &r->arena);
 		/* While rows stream, `status` reports it, and it joins the sync
 		 * once it is fixed. */
-		if (table && is_left_out && !r->c->options.is_once)
+		else if (table && is_left_out && !r->c->options.is_once)
 			replicate_leave_out(r, table, skip_table(d));
 		else if (is_left_out)
 			(void)exclude_table(r, table, skip_table(d));
@@ -109,7 +132,8 @@ void replicate_show_unstreamed(struct replicate *r)
 		r,
 		"  left out    %zu table%s that cannot be streamed, %s:", all.n,
 		all.n == 1 ? "" : "s",
-		o->is_two_way ? "and will stay empty in the target"
+		lake_is_target(r) ? "and will be missing in the target"
+		: o->is_two_way   ? "and will stay empty in the target"
 		: o->is_once
 			? "to be copied at the cutover"
 			: "and will stay empty in the target until --once");

@@ -6,11 +6,12 @@
 #include "base/phrase.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/reconcile/compare_view.h"
+#include "node/ctl/replicate/lake.h"
 #include "node/ctl/replicate/table_copy.h"
 #include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/sync_cutover.h"
 
-enum { DEAD_LETTERS_SHOWN = 5, COPY_PAUSE_MS = 5000 };
+enum { DEAD_LETTERS_SHOWN = 5, COPY_PAUSE_MS = 5000, LAKE_QUIET_MS = 2000 };
 
 static const struct column columns[] = {
 	{"table", "TABLE", COLUMN_TEXT, 0},
@@ -171,7 +172,7 @@ static struct cutover new_cutover(struct final_copy *f)
 	return x;
 }
 
-static int compare_two_way(struct cutover *x)
+static int compare_all_rows(struct cutover *x)
 {
 	const struct compare_observer observer = {show_compared, x->hook.ctx};
 	Synod__Admin__CompareRequest request;
@@ -185,6 +186,7 @@ static int compare_two_way(struct cutover *x)
 
 	if (rc)
 		link_answer_clear(&answer);
+	synod__admin__response__free_unpacked(x->comparison, NULL);
 	x->comparison = answer.response;
 	return rc;
 }
@@ -197,8 +199,8 @@ int replicate_verify(struct replicate *r)
 
 	if (stop_begin(&x.stop, &e))
 		return ctl_fail(r->c, &e, NULL);
-	if (r->c->options.is_two_way ? compare_two_way(&x)
-				     : cutover_compare(&x))
+	if (r->c->options.is_two_way || lake_is_target(r) ? compare_all_rows(&x)
+							  : cutover_compare(&x))
 		replicate_say(r, "warning: not verified: %s",
 			      r->c->failure.text);
 	else
@@ -344,6 +346,66 @@ static int cut_over_when_quiet(struct replicate *r, struct cutover *x)
 	return rc;
 }
 
+/* Compares all rows, once the source has not been written from two seconds
+ * before the comparison until after it. */
+static int compare_quiet_lake(struct replicate *r, struct cutover *x)
+{
+	uint64_t before = 0, after = 0;
+	int rc = lake_catch_up(r, &after);
+
+	for (bool is_first = true; rc == 0; is_first = false) {
+		before = after;
+		(void)replicate_sleep(LAKE_QUIET_MS);
+		rc = lake_catch_up(r, &after);
+		if (rc == 0 && after == before) {
+			rc = compare_all_rows(x);
+			rc = rc ? rc : lake_catch_up(r, &after);
+		}
+		if (after == before)
+			break;
+		if (is_first)
+			say_sentence(
+				x->hook.ctx,
+				"the source is still being written, so stop its applications now");
+	}
+	return rc;
+}
+
+/* Nothing but the sync copies rows to a lake, so a table that it lacks is a
+ * failure. */
+static int cut_over_lake(struct replicate *r, struct cutover *x)
+{
+	struct err e = {0};
+
+	if (stop_begin(&x->stop, &e))
+		return ctl_fail(r->c, &e, NULL);
+	int rc = compare_quiet_lake(r, x);
+
+	stop_end(&x->stop);
+	rc = rc ? rc : check_all_read(r);
+	rc = rc ? rc : replicate_select_tables(r);
+	if (rc)
+		return rc;
+	const Synod__Admin__CompareResponse *result = x->comparison->compare;
+	const struct name_list missing = list_unstreamed(r, result);
+
+	for (size_t i = 0; i < result->n_tables; i++) {
+		const Synod__Admin__CompareTable *t = result->tables[i];
+
+		if (!t->is_left_out && (t->n_differing || t->n_moving))
+			return ctl_error(r->c, ERR_REFUSED, NULL,
+					 "table %s differs", t->name);
+		if (!t->is_left_out && t->problem[0])
+			return ctl_error(r->c, ERR_SCHEMA, NULL,
+					 "table %s could not be verified: %s",
+					 t->name, t->problem);
+	}
+	return missing.n ? ctl_error(r->c, ERR_REFUSED, NULL,
+				     "these tables are not replicated: %s",
+				     replicate_list(r, missing))
+			 : 0;
+}
+
 int replicate_cut_over(struct replicate *r)
 {
 	static const char repair_hint[] =
@@ -354,7 +416,9 @@ int replicate_cut_over(struct replicate *r)
 	struct cutover x = new_cutover(&f);
 
 	x.hook.run = copy_unstreamed;
-	int rc = r->has_sync ? cut_over_when_quiet(r, &x) : copy_when_quiet(&f);
+	int rc = lake_is_target(r) ? cut_over_lake(r, &x)
+		 : r->has_sync     ? cut_over_when_quiet(r, &x)
+				   : copy_when_quiet(&f);
 
 	if (rc != EXIT_PENDING && (x.comparison || f.copied.n) &&
 	    show_comparison(

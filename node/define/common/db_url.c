@@ -187,8 +187,7 @@ const char *db_url_get(const struct db_url *u, const char *option)
 }
 
 /* As in libpq, a later value replaces an earlier one. */
-static void set_url_option(struct db_url *u, const char *name,
-			   const char *value)
+void db_url_set(struct db_url *u, const char *name, const char *value)
 {
 	const size_t i = option_index(u, name);
 
@@ -239,7 +238,7 @@ static void choose_tls_mode(struct parser *p)
 		*word && (strcmp(mode, "verify-ca") != 0 ||
 			  strcmp(u->kind->type, "postgresql") == 0);
 
-	set_url_option(u, "tls", is_taken ? mode : "verify-full");
+	db_url_set(u, "tls", is_taken ? mode : "verify-full");
 }
 
 static int reject_or_ignore(struct parser *p, const char *name)
@@ -287,8 +286,8 @@ static int parse_option(struct parser *p, const char *option, char *value)
 	const bool is_system_ca =
 		strcmp(option, "ca") == 0 && strcmp(value, "system") == 0;
 
-	set_url_option(p->url, option,
-		       is_system_ca ? DB_URL_SYSTEM_CA : percent_decode(value));
+	db_url_set(p->url, option,
+		   is_system_ca ? DB_URL_SYSTEM_CA : percent_decode(value));
 	return 0;
 }
 
@@ -388,8 +387,8 @@ static int parse_hosts(struct parser *p, char *list)
 		return err_set(p->e, ERR_INVALID,
 			       "the hosts have different ports; "
 			       "use the same port for all of them");
-	set_url_option(u, "host", percent_decode(has_one_port ? hosts : list));
-	set_url_option(u, "port", has_one_port && port ? port : "");
+	db_url_set(u, "host", percent_decode(has_one_port ? hosts : list));
+	db_url_set(u, "port", has_one_port && port ? port : "");
 	return 0;
 }
 
@@ -440,12 +439,12 @@ static int parse_server(struct parser *p, char *text)
 
 	if (rc)
 		return rc;
-	set_url_option(p->url, "database", percent_decode(database));
+	db_url_set(p->url, "database", percent_decode(database));
 	if (at) {
 		char *password = split_at(text, strchr(text, ':'));
 
-		set_url_option(p->url, "user", percent_decode(text));
-		set_url_option(p->url, "password", percent_decode(password));
+		db_url_set(p->url, "user", percent_decode(text));
+		db_url_set(p->url, "password", percent_decode(password));
 	}
 	return parse_query(p, query);
 }
@@ -468,7 +467,7 @@ static int parse_file(struct parser *p, char *path)
 			p->e, ERR_INVALID,
 			"the URL does not name a file; use %s:///ABSOLUTE/PATH",
 			p->url->kind->type);
-	set_url_option(p->url, "path", percent_decode(path));
+	db_url_set(p->url, "path", percent_decode(path));
 	return parse_query(p, query);
 }
 
@@ -539,4 +538,101 @@ int db_url_parse(struct db_url *u, const char *text, struct err *e)
 	rest += has_slashes ? 3 : 1;
 	return is_file_kind(named) ? parse_file(&p, rest)
 				   : parse_server(&p, rest);
+}
+
+/* -- catalogs -------------------------------------------------------------- */
+
+const struct connector *db_url_catalog_kind(connector_list kinds,
+					    const char *text)
+{
+	const size_t len = strcspn(text, "+:");
+
+	for (size_t i = 0; kinds(i); i++)
+		if (strlen(kinds(i)->type) == len &&
+		    strncasecmp(text, kinds(i)->type, len) == 0 &&
+		    define_word(kinds(i)->options, "catalog"))
+			return kinds(i);
+	return NULL;
+}
+
+static int fail_catalog_syntax(struct err *e)
+{
+	return err_set(
+		e, ERR_INVALID,
+		"invalid URL; "
+		"percent-encode special characters in tokens and secrets (%%2F for /, %%26 for &, %%3F for ?)");
+}
+
+static int parse_catalog_query(struct db_url *u, char *query, struct err *e)
+{
+	/* An unknown name may be the rest of a secret with a raw separator. */
+	bool may_be_secret = strchr(query, '@') != NULL;
+
+	while (*query) {
+		char *name = query;
+
+		query = split_at(name, strchr(name, '&'));
+		const char *value =
+			percent_decode(split_at(name, strchr(name, '=')));
+		const struct connector_option *o =
+			define_word(u->kind->options, name);
+
+		if (!o && (may_be_secret || name[strspn(name, WORD)]))
+			return fail_catalog_syntax(e);
+		if (!o || strcmp(name, "catalog") == 0)
+			return err_set(e, ERR_INVALID,
+				       "URL parameter '%.48s' is not supported",
+				       name);
+		if (!o->is_secret && strstr(value, "://") && strchr(value, '@'))
+			return err_set(
+				e, ERR_INVALID,
+				"URL parameter '%.48s' must not contain credentials",
+				name);
+		may_be_secret |= o->is_secret;
+		db_url_set(u, o->name, value);
+	}
+	return 0;
+}
+
+static void parse_catalog_login(struct db_url *u, char *login)
+{
+	char *colon = strchr(login, ':');
+
+	if (colon)
+		db_url_set(u, "client_secret",
+			   percent_decode(split_at(login, colon)));
+	db_url_set(u, colon ? "client_id" : "token", percent_decode(login));
+}
+
+int db_url_parse_catalog(struct db_url *u, const char *text, struct err *e)
+{
+	char *rest = trimmed_copy(u->arena, text);
+
+	rest += strcspn(rest, "+:");
+	const bool is_plain = strncasecmp(rest, "+http://", 8) == 0;
+
+	if (!is_plain && strncmp(rest, "://", 3) != 0)
+		return err_set(e, ERR_INVALID,
+			       "the URL must begin with %s:// or %s+http://",
+			       u->kind->type, u->kind->type);
+	rest = strchr(rest, '/') + 2;
+	char *query = split_at(rest, strchr(rest, '?'));
+	char *at = strrchr(rest, '@');
+	const char *server = at ? split_at(rest, at) : rest;
+	const size_t host_len = strcspn(server, "/");
+	char *host = arena_text(u->arena, server, host_len);
+
+	if ((at && strchr(rest, '/')) || !split_port(host) || !host[0] ||
+	    strspn(server, WORD ":[]") != host_len || strchr(server, '#'))
+		return fail_catalog_syntax(e);
+	const size_t cap = strlen(server) + sizeof "https://";
+	char *catalog = arena_zero(u->arena, cap, 1);
+
+	phrase_add(catalog, cap, "http%s://%s", is_plain ? "" : "s", server);
+	for (size_t n = strlen(catalog); catalog[n - 1] == '/';)
+		catalog[--n] = '\0';
+	db_url_set(u, "catalog", catalog);
+	if (at)
+		parse_catalog_login(u, rest);
+	return parse_catalog_query(u, query, e);
 }

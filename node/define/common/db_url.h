@@ -7,7 +7,7 @@
 #include "base/arena.h"
 #include "connectors/interface/connector.h"
 
-enum { DB_URL_OPTIONS_MAX = 12, DB_URL_IGNORED_BYTES = 200 };
+enum { DB_URL_OPTIONS_MAX = 48, DB_URL_IGNORED_BYTES = 200 };
 /* The public certificate authorities of a node's system. */
 #define DB_URL_SYSTEM_CA "/etc/ssl/certs/ca-certificates.crt"
 
@@ -35,6 +35,16 @@ struct db_url {
 int db_url_parse(struct db_url *u, const char *text, struct err *e);
 /* Returns NULL if the URL does not set this option. */
 const char *db_url_get(const struct db_url *u, const char *option);
+/* Borrows both texts. An empty value is ignored. */
+void db_url_set(struct db_url *u, const char *name, const char *value);
+
+/* Returns the kind with a REST catalog that the URL's scheme names, or NULL. */
+const struct connector *db_url_catalog_kind(connector_list kinds,
+					    const char *text);
+/* Parses TYPE[+http]://[TOKEN@ or CLIENT:SECRET@]HOST[:PORT][/PATH][?QUERY] for
+ * that kind, which must be u->kind. Each parameter is one of its options.
+ * Errors are as above. */
+int db_url_parse_catalog(struct db_url *u, const char *text, struct err *e);
 
 /* Can a URL describe a connection of this kind? */
 bool db_url_is_supported(const struct connector *kind);
