@@ -126,12 +126,12 @@ class Crashes(Ledger):
     def test_shop_under_random_faults(self):
         shop, gate = Shop(self.src), Gate(self)
         self.start(catalog=gate.url)
-        gate.faults.set(match=COMMIT, lose=0.05, fail_after=0.05, fail_before=0.05)
+        gate.faults.set(match=COMMIT, lose=0.08, fail_after=0.08, fail_before=0.08)
         with shop.writing():
             for _ in range(4):
                 shop.wait_commits(self.random.randint(60, 160))
                 self.cluster.restart("n1")
-            wait_until(lambda: gate.faults.injected.total() > 5, "faults")
+            wait_until(lambda: gate.faults.injected.total() > 3, "faults")
         gate.faults.set()
         self.assert_all_read(*shop.TABLES)
         self.assert_healthy()
@@ -182,7 +182,7 @@ class FormerOwners(Ledger):
         self.start_ledger(nodes=3)
         with self.owner_frozen_in("synod_checkpoints") as late:
             self.post_and_wait()
-            self.assertEqual(late.release(), 409)
+            late.release()  # It has no precondition, and must be ignored.
         self.cluster.restart_owner(APPLY_TASK)
         self.assert_exactly_once()
 

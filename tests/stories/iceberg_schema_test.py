@@ -103,6 +103,16 @@ class Migrations(IcebergStory):
         self.assertEqual(self.ids()["title"], first["name"])
         self.assert_healthy()
 
+    def test_migration_is_reverted(self):
+        self.start_items()
+        first = self.ids()
+        self.migrate("ALTER TABLE item ADD color text", "UPDATE item SET color = 'red' WHERE id = 1")
+        self.migrate("ALTER TABLE item DROP color", "UPDATE item SET qty = 0 WHERE id = 2")
+        self.migrate("ALTER TABLE item RENAME name TO title", "DELETE FROM item WHERE id = 3")
+        self.migrate("ALTER TABLE item RENAME title TO name", "DELETE FROM item WHERE id = 4")
+        self.assertEqual(self.ids(), first)
+        self.assert_healthy()
+
     def test_two_columns_swap_their_names(self):
         self.start_items()
         first = self.ids()

@@ -195,7 +195,7 @@ class Types(IcebergStory):
         self.src.sql("CREATE TABLE item (id int PRIMARY KEY, " + ", ".join(
             f"c{n} {kind}" for n, (kind, *_) in enumerate(types)) + ")")
         self.insert(types, 0)
-        self.start(write_mode="copy-on-write")
+        self.start(write_mode="copy-on-write", scale=9)
         self.insert(types, 100)
         self.wait_tables("item")
         self.write("DELETE FROM item WHERE id IN (SELECT * FROM (SELECT max(id) FROM item UNION "

@@ -15,6 +15,7 @@ import unittest
 
 from soak.lab import iceberg
 from soak.lab.sandbox import SetupError
+from soak.lab.sql import SqlError
 
 from .story import BUILD, Story, wait_until
 
@@ -176,6 +177,20 @@ class Lake:
         return set(self.reader.call("stored", self.metadata(table)["location"]))
 
     def wait_equal(self, source, *tables):
+        """Scans a table again only if one of the sides has changed."""
+        def is_equal():
+            nonlocal compared, difference
+            state = self.metadata(table), source.sql(f"SELECT * FROM {table}")
+            if state != compared:
+                try:
+                    self.assert_equal(source, table)
+                    return True
+                except SqlError:  # The scan failed, so it is tried again.
+                    raise
+                except AssertionError as error:
+                    compared, difference = state, error
+            raise difference
+
         for table in tables:
-            wait_until(lambda: self.assert_equal(source, table) or True,
-                       f"{table} to equal the source")
+            compared = difference = None
+            wait_until(is_equal, f"{table} to equal the source")
