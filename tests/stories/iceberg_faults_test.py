@@ -220,8 +220,6 @@ class Outages(Ledger):
 
 
 class Tampering(Ledger):
-    """Synod may restore the rows or report the table, but not go on in silence."""
-
     def drop(self, table):
         self.lake.catalog.call("DELETE", self.lake.catalog.table_path(self.lake.name(table)))
 
@@ -232,7 +230,7 @@ class Tampering(Ledger):
                 "action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
                 "snapshot-id": first["snapshot-id"]}]})
 
-    def expect_healed_or_reported(self, tamper, table, while_down=False):
+    def expect_healed(self, tamper, table, while_down=False):
         # Verification would find the damage too, but only by chance.
         self.start_ledger(sync={"reconcile": "off"})
         self.post_and_wait()
@@ -243,27 +241,37 @@ class Tampering(Ledger):
         if while_down:
             self.cluster.start("n1")
         self.post()
-        wait_until(lambda: table in self.problems() or self.are_equal(), "a report or a repair")
-
-    def are_equal(self):
-        for table in TABLES:
-            self.lake.assert_equal(self.src, table)
-        return True
+        self.wait_tables(*TABLES)
+        self.post_and_wait()
+        self.assert_all_read(*TABLES)
 
     def test_dropped_table(self):
-        self.expect_healed_or_reported(self.drop, "account")
+        self.expect_healed(self.drop, "account")
 
     def test_table_dropped_while_the_node_is_down(self):
-        self.expect_healed_or_reported(self.drop, "account", while_down=True)
+        self.expect_healed(self.drop, "account", while_down=True)
 
     def test_rolled_back_table(self):
-        self.expect_healed_or_reported(self.roll_back, "account")
+        self.expect_healed(self.roll_back, "account")
 
     def test_table_rolled_back_while_the_node_is_down(self):
-        self.expect_healed_or_reported(self.roll_back, "journal", while_down=True)
+        self.expect_healed(self.roll_back, "journal", while_down=True)
 
     def test_dropped_checkpoints(self):
-        self.expect_healed_or_reported(self.drop, "synod_checkpoints", while_down=True)
+        self.expect_healed(self.drop, "synod_checkpoints", while_down=True)
+
+
+class NewSync(Ledger):
+    def test_sync_is_removed_and_created_again(self):
+        self.start_ledger()
+        self.post_and_wait()
+        definition = json.loads(self.definition())
+        self.cluster.apply(json.dumps({**definition, "syncs": {}}), wait=False)
+        self.wait_equal(self.cluster.tasks, [], "the tasks to end")
+        self.src.sql("UPDATE account SET n = -1; INSERT INTO journal VALUES (-1)")
+        self.start()
+        self.post_and_wait()
+        self.assert_all_read(*TABLES)
 
 
 class Guard(Gate):

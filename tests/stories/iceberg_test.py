@@ -239,6 +239,18 @@ class Types(IcebergStory):
         self.wait_equal(lambda: self.lake.rows("item"), expected)
         self.assertEqual(self.lake.rows("item", reader="spark"), expected)
 
+    def test_infinite_dates_sort_first_and_last(self):
+        self.src.sql("CREATE TABLE item (id int PRIMARY KEY, day date, at timestamptz);"
+                     "INSERT INTO item VALUES (1, '-infinity', '-infinity'),"
+                     "(2, '2024-01-01', '2024-01-01Z'), (3, 'infinity', 'infinity')")
+        self.start()
+        self.wait_equal(lambda: len(self.lake.rows("item")), 3)
+        for reader in self.readers[:2]:
+            for where in ("day < '0001-01-01'", "day > '9999-01-01'",
+                          "at < '0001-01-02T00:00:00+00:00'", "at > '9999-01-01T00:00:00+00:00'"):
+                self.lake.assert_equal(self.src, "item", reader, where, ["id"])
+        self.cluster.ctl("reconcile", "run", "s")
+
     def test_times_of_day_keep_their_microseconds(self):
         self.src.sql("CREATE TABLE item (id int PRIMARY KEY, at time);"
                      "INSERT INTO item VALUES (1, '00:00:00.000001'), (2, '23:59:59.999999')")
@@ -317,6 +329,22 @@ class Partitions(IcebergStory):
 
     def test_by_bucket_of_dates(self):
         self.by_bucket("date", ["'2017-11-16'", "'1969-12-31'", "'1970-01-01'"])
+
+    def test_other_transforms(self):
+        self.src.sql("CREATE TABLE item (id int PRIMARY KEY, a date, b timestamp, c timestamp,"
+                     " d text, e int, f text); INSERT INTO item VALUES"
+                     "(1, '1969-12-31', '1969-12-31 23:59', '1969-12-31 23:59', 'é😀z', -1, 'a/b'),"
+                     "(2, '2024-01-01', '2024-02-29 00:00', '2024-02-29 01:00', 'x', 10, '')")
+        self.start(partition_by="item: year(a), month(b), hour(c), truncate(2, d), "
+                                "truncate(10, e), f")
+        self.wait_tables("item")
+        self.write("INSERT INTO item (id) VALUES (3); UPDATE item SET id = 4 WHERE id = 1", "item")
+        self.assert_all_read("item")
+        for where in ("a = '1969-12-31'", "a = '2024-01-01'", "b = '1969-12-31T23:59:00'",
+                      "b = '2024-02-29T00:00:00'", "c = '1969-12-31T23:59:00'",
+                      "c = '2024-02-29T01:00:00'", "d = 'é😀z'", "e = -1", "e = 10", "f = 'a/b'",
+                      "f = ''", "f IS NULL"):
+            self.assert_found(where)
 
     def test_partitioning_is_added_to_a_table_with_rows(self):
         self.src.sql("CREATE TABLE item (id int PRIMARY KEY, n int);"
