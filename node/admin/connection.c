@@ -8,6 +8,7 @@
 #include "connectors/common/sql/online.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/interface/discovery.h"
 #include "node/admin/admin.h"
 #include "node/define/check/check.h"
@@ -192,7 +193,8 @@ struct connector_target admin_target(struct admin *admin,
 
 static int ask_connector(struct connection_job *j)
 {
-	const struct connector *c = connectors_find(j->connection->type);
+	const struct connector *c = tracking_connector(
+		connectors_find(j->connection->type), j->connection);
 	struct connector_target target =
 		admin_target(j->admin, j->connection, j->cluster);
 

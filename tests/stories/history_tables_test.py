@@ -6,6 +6,7 @@ commits. A history table must pass through exactly these states.
 
 import datetime
 import json
+import subprocess
 import threading
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
@@ -616,6 +617,31 @@ class History(HistoryStory):
         self.assert_periods("account", versions)
         self.assertEqual(sorted(row[2] for row, _, _ in versions), ["1", "100"])
 
+    def test_owner_runs_the_sql_of_the_plan(self):
+        self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 1, 'x')")
+        self.open_targets("postgresql")
+        target = self.targets["postgresql"].db
+        target.sql(f"{SCHEMA}; CREATE ROLE loader LOGIN; GRANT CREATE ON DATABASE dwh TO loader;"
+                   "GRANT ALL ON account, line TO loader")
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.definition({**TRACKED, "user": "loader"}), wait=False)
+        command = "connection setup postgresql --sql"
+        wait_until(lambda: command in self.cluster.run("status").stdout, "the advice")
+        subprocess.run(target.client, input=self.cluster.run(*command.split()).stdout, text=True,
+                       check=True)
+        self.wait_current()
+
+    def test_sqlite_as_the_source(self):
+        self.source = Sqlite(self, "shop")
+        self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 1, 'x')")
+        self.start("postgresql", "sqlite")
+        for statements in ("UPDATE account SET balance = 2; INSERT INTO line VALUES (1, 'a', 1)",
+                           "UPDATE account SET id = 2", "DELETE FROM line",
+                           "REPLACE INTO account VALUES (3, 'a', 3, NULL)"):
+            self.commit(statements)
+            self.wait_current()  # SQLite could otherwise report them as one.
+        self.assert_history()
+
     def test_short_plan(self):
         self.source.sql(SCHEMA + "; CREATE TABLE log (at integer)")
         self.open_targets("postgresql")
@@ -632,8 +658,13 @@ class History(HistoryStory):
         self.source.sql("ALTER TABLE log REPLICA IDENTITY FULL")
         self.tables["log"] = ["at"]
         text = plan(self.definition(), True)
-        for part in ("account_history", "_synod_deleted", "unique index", "no primary key"):
+        for part in ("account_history", "_synod_synced_at", "unique index", "no primary key",
+                     "its history tables need every change"):
             self.assertIn(part, text)
+        self.assertIn("no delete would mark a row", plan(
+            self.definition(deletes="keep", tables=["line"]), False))
+        self.assertIn("needs whole transactions", plan(
+            self.definition(backlog={"large_transactions": "split"}), False))
         self.assertIsNone(target.value("SELECT to_regclass('account_history')"))
         self.assertIn("has the name of a column that Synod adds",
                       plan(self.definition({"synced_at": "note"}), False))

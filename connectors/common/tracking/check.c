@@ -44,6 +44,12 @@ static void check_table(const struct tracking_options *o,
 			"the table has no primary key, so its deleted rows are removed, "
 			"and it gets no added columns and no history table; "
 			"add a primary key to get them");
+	if (t->table->keeps_deleted &&
+	    (o->columns[TRACKING_DELETED] || tracking_selects(o, name)))
+		connector_find(
+			out, true, name, NULL,
+			"with the sync's `deletes: keep`, no delete would mark a row or end a version; "
+			"remove that setting, because `deletes: mark` on the connection also keeps the rows");
 	if (t->side->n_constants)
 		connector_find(
 			out, true, name, NULL,
@@ -108,12 +114,10 @@ static void check_unique(const struct connector_look *look,
 			continue;
 		connector_find(
 			out, false, look->name, NULL,
-			"a marked row keeps its value in the unique index %s, "
+			"a marked row keeps its value in the unique index on %s, "
 			"so a row that reuses the value becomes a dead letter; "
 			"drop the index, or limit it to rows that are not marked",
-			key->name && key->name[0] ? key->name
-			: key->n                  ? key->columns[0]
-						  : "on an expression");
+			key->n ? key->columns[0] : "an expression");
 	}
 }
 
@@ -146,11 +150,21 @@ static int report_ddl(const struct connector_target *t,
 	for (size_t i = 0; rc == 0 && i < d.n; i++) {
 		const struct tracking_step *s = &d.steps[i];
 
-		connector_find(out, s->is_obstacle, s->table, s->sql,
-			       s->is_obstacle ? "%s" : "Synod will %s",
-			       s->what);
-		if (!s->is_obstacle)
-			connector_find_label(out, FINDING_NOTE);
+		if (s->is_obstacle) {
+			connector_find(out, true, s->table, NULL, "%s",
+				       s->what);
+			continue;
+		}
+		connector_find(out, false, s->table,
+			       s->grant ? schema_text(d.arena, "%s %s", s->sql,
+						      s->grant)
+					: s->sql,
+			       "Synod will %s", s->what);
+		connector_find_label(out, FINDING_NOTE | FINDING_ALIKE);
+		out->list[out->n - 1].shape =
+			s->column.column
+				? "Synod will add or widen columns"
+				: "Synod will create or alter history tables";
 	}
 	return rc;
 }

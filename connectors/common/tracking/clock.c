@@ -21,6 +21,9 @@ static bool is_same_txn(const struct clock_time *t, const struct apply_row *row)
 	/* A transaction loses its number after the first call. */
 	if (t->is_segment && row->is_cut)
 		return row->txn == 0 || row->txn == t->txn;
+	/* So does one that the task has had to commit in parts. */
+	if (t->is_segment && row->txn == 0 && row->commit_us == t->commit_us)
+		return true;
 	return row->index == t->index && row->txn == t->txn &&
 	       (row->txn || row->commit_us == t->commit_us);
 }
@@ -29,7 +32,7 @@ void clock_tick(struct clock_time *t, const struct apply_row *row)
 {
 	int64_t now_us = t->now_us;
 
-	if (row->is_interposed && t->has_row)
+	if (row->is_interposed && t->is_segment)
 		return;
 	if (!is_same_txn(t, row)) {
 		now_us =
@@ -181,7 +184,7 @@ static void take_clock(void *ctx, const struct reader_row *row)
 			return;
 	const uint64_t index = (uint64_t)v[CLOCK_INDEX].i64;
 
-	l->clock.committed_us =
+	l->clock.committed.now_us =
 		v[index > l->applied ? CLOCK_PREVIOUS_TIME : CLOCK_TIME].i64;
 	l->clock.index = index;
 	l->clock.is_current = index >= l->applied;
@@ -234,7 +237,7 @@ void clock_store(struct layer *l)
 	v[CLOCK_INDEX] = (struct value){VALUE_SET, VALUE_INT64,
 					.i64 = (int64_t)end.index};
 	v[CLOCK_TIME] = layer_time(c->time.now_us);
-	v[CLOCK_PREVIOUS_TIME] = layer_time(c->committed_us);
+	v[CLOCK_PREVIOUS_TIME] = layer_time(c->committed.now_us);
 	if (!c->has_stored_ids)
 		v[CLOCK_TABLES] = list_complete(l);
 }

@@ -3,7 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/shell.h"
 #include "connectors/common/schema/writer_column.h"
+#include "connectors/common/session/option.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/tracking/layout.h"
 #include "connectors/common/types/contract.h"
@@ -112,9 +114,20 @@ static void rename_column(const struct table_ddl *t, const char *from,
 
 static void create(const struct table_ddl *t, struct connector_schema *schema)
 {
+	const struct option_source options = {t->d->target, t->d->k->options};
+
 	schema->table = t->name;
-	add_step(t, schema_text(t->w.arena, "create table %s", t->name),
-		 create_table(t->d->k, schema, t->w.arena));
+	struct tracking_step *step =
+		add_step(t, schema_text(t->w.arena, "create table %s", t->name),
+			 create_table(t->d->k, schema, t->w.arena));
+
+	/* In MariaDB and MySQL, a grant usually covers the whole database. */
+	if (t->w.dialect == NATIVE_POSTGRES)
+		step->grant = writer_text(
+			&t->w,
+			"GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO {%s};",
+			writer_path(&t->w, t->name),
+			option_find(&options, "user"));
 }
 
 /* -- the added columns ----------------------------------------------------- */
@@ -510,8 +523,8 @@ static int run_step(const struct tracking_ddl *d, const struct tracking_step *s,
 	return err_set(
 		e, rc,
 		"could not %s: %.150s; "
-		"grant that right, or run the SQL that synodctl config plan prints",
-		s->what, why.text);
+		"have its owner run the SQL from: synodctl connection setup %s --sql",
+		s->what, why.text, SHELL_Q(d->target->connection->name));
 }
 
 int tracking_ddl_run(const struct tracking_ddl *d, struct err *e)

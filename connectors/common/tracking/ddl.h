@@ -13,6 +13,8 @@ struct tracking_step {
 	const char *table; /* the replicated table that needs it, or NULL */
 	const char *what;  /* completes the sentence "Synod will ..." */
 	const char *sql;   /* may be NULL if `column` names a column */
+	const char
+		*grant; /* that must follow if somebody else runs it; or NULL */
 	struct connector_alter column; /* is used instead of the SQL if set */
 	bool is_obstacle; /* `what` is then the reason why nothing can be done
 			   */

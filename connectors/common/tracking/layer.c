@@ -286,7 +286,7 @@ int layer_abort(struct apply_handle *h, struct err *e)
 	const bool was_open = l->is_open;
 
 	l->is_open = false;
-	l->clock.time = (struct clock_time){.now_us = l->clock.committed_us};
+	l->clock.time = l->clock.committed;
 	l->last_out.table = NULL;
 	states_forget(l);
 	/* Without it, the next submit rolls back, and no reader sees the rows.
@@ -317,7 +317,7 @@ static int commit(struct layer *l, struct err *e)
 	if (rc)
 		return rc;
 	l->applied = l->group->to_index;
-	l->clock.committed_us = l->clock.time.now_us;
+	l->clock.committed = l->clock.time;
 	l->clock.is_current = l->clock.has_stored_ids = true;
 	return 0;
 }
@@ -346,7 +346,7 @@ static int seed_tables(struct layer *l, struct err *e)
 		return rc;
 	/* The clock may commit before the versions, so it lists their tables in
 	 * a transaction of its own. */
-	time->now_us = l->clock.committed_us;
+	*time = l->clock.committed;
 	for (size_t i = 0; i < l->n_tables; i++)
 		l->tables[i].needs_seed = false;
 	l->clock.has_stored_ids = l->has_begun = false;

@@ -60,7 +60,7 @@ struct tracked_table {
 /* The time of a target's history tables (clock.c). */
 struct clock_time {
 	int64_t now_us; /* the instant of the latest source transaction */
-	/* The last row of the open transaction, if has_row. */
+	/* The last row, if has_row. */
 	bool has_row, is_segment;
 	uint32_t txn;
 	uint64_t index;
@@ -70,8 +70,7 @@ struct clock_time {
 struct clock_record {
 	const struct connector_table *table; /* NULL without history tables */
 	struct value task;
-	struct clock_time time;
-	int64_t committed_us;
+	struct clock_time time, committed;
 	uint64_t index;  /* that the stored row had when it was read */
 	bool is_current; /* it has followed all commits to the target */
 	/* The list of complete history tables, without those of the task. */

@@ -4,6 +4,7 @@
 
 #include "base/phrase.h"
 #include "connectors/common/table/recovery.h"
+#include "connectors/common/tracking/tracking.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -11,7 +12,7 @@
 /* What a resynchronization could do for the targets of a sync. */
 struct survey {
 	const char *obstacle; /* why it must hold the log; or NULL */
-	bool has_events;
+	bool has_events, has_history;
 	size_t n_indexed; /* tables that get a key index now */
 };
 
@@ -76,9 +77,15 @@ static void survey_table(struct compile *c, const struct sync_work *w,
 						  .table = t,
 						  .side = t->sides[i]};
 		const struct recovery r = recovery_of(&one);
+		const struct tracking_options o =
+			tracking_options_of(k->connector, k->definition);
 
+		s->has_history |= tracking_has_history(&o, t, t->sides[i]);
 		if (!s->obstacle)
-			s->obstacle = find_obstacle(&one, r);
+			s->obstacle =
+				s->has_history
+					? "its history tables need every change"
+					: find_obstacle(&one, r);
 		s->has_events |= !k->connector->read.open;
 		is_indexed |= r.kind == RECOVERY_INDEXED;
 		if (is_new_table(w, t))
@@ -158,6 +165,10 @@ void resolve_backlog(struct compile *c, const struct sync_work *w)
 		survey_sides(c, w, &s);
 	for (size_t i = 0; !w->out->is_two_way && i < w->out->n_tables; i++)
 		survey_table(c, w, w->out->tables[i], &s);
+	if (s.has_history && w->out->splits_transactions)
+		config_problem_add(
+			c->problems, b->large_key->place, PROBLEM_CONFLICT,
+			"a history table needs whole transactions; remove 'large_transactions: split'");
 	if (c->env->level < LEVEL_COMPLETE_LOG) {
 		refuse_early(c, w->text);
 		return;
