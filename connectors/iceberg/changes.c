@@ -3,13 +3,11 @@
  * each row changes the state of its key. */
 #include "connectors/iceberg/changes.h"
 
-#include "connectors/iceberg/index.h"
+#include <stdlib.h>
+
 #include "connectors/iceberg/key.h"
 
-enum {
-	ARENA_BYTES = 64 << 10,
-	KEY_OVERHEAD_BYTES = 128 /* in the map, and during a flush */
-};
+enum { ARENA_BYTES = 64 << 10, FIRST_SLOTS = 64 };
 
 /* A row in terms of the table's columns. */
 struct converted_row {
@@ -33,16 +31,17 @@ struct run_work {
 
 size_t ice_changes_bytes(const struct ice_changes *c)
 {
-	return c->arena.used_bytes + c->n_key_bytes;
+	return c->arena.used_bytes +
+	       c->n_slots * (sizeof *c->slots + sizeof *c->list / 2);
 }
 
 void ice_changes_discard(struct ice_changes *c)
 {
-	map_free(c->keys);
-	c->keys = NULL;
+	free(c->list);
+	free(c->slots);
 	arena_free(&c->arena);
-	c->arena = (struct arena){0};
-	c->n_key_bytes = 0;
+	*c = (struct ice_changes){c->table, c->binding,
+				  .has_erasure = c->has_erasure};
 }
 
 void ice_change_fill(struct bytes values, struct value *row, size_t n)
@@ -55,23 +54,59 @@ void ice_change_fill(struct bytes values, struct value *row, size_t n)
 			row[i] = v;
 }
 
+/* Returns the key's slot, or the empty one that it would get. */
+static uint32_t *find_slot(const struct ice_changes *c,
+			   const struct ice_lookup *key)
+{
+	size_t at = key->hash & (c->n_slots - 1);
+
+	for (; c->slots[at]; at = (at + 1) & (c->n_slots - 1)) {
+		const struct ice_lookup *other = &c->list[c->slots[at] - 1];
+
+		if (other->hash == key->hash &&
+		    bytes_compare(other->key, key->key) == 0)
+			break;
+	}
+	return &c->slots[at];
+}
+
+static void grow_slots(struct ice_changes *c)
+{
+	if (c->n_slots == 0)
+		arena_init(&c->arena, ARENA_BYTES);
+	c->n_slots = c->n_slots ? 2 * c->n_slots : FIRST_SLOTS;
+	c->list = mem_grow(c->list, c->n_slots / 2 * sizeof *c->list);
+	free(c->slots);
+	c->slots = mem_zero(c->n_slots, sizeof *c->slots);
+	for (size_t i = 0; i < c->n; i++)
+		*find_slot(c, &c->list[i]) = (uint32_t)i + 1;
+}
+
+/* The result is valid until the next call. */
+static const struct ice_lookup *find_key(struct ice_changes *c,
+					 struct bytes key)
+{
+	struct ice_lookup wanted = ice_index_lookup(c->table->session, key);
+
+	if (c->n == c->n_slots / 2)
+		grow_slots(c);
+	uint32_t *slot = find_slot(c, &wanted);
+
+	if (*slot == 0) {
+		struct ice_change *change =
+			arena_zero(&c->arena, 1, sizeof *change + key.len);
+
+		wanted.key.data = memcpy(change + 1, key.data, key.len);
+		wanted.owner = change;
+		c->list[c->n++] = wanted;
+		*slot = (uint32_t)c->n;
+	}
+	return &c->list[*slot - 1];
+}
+
 static struct ice_change *find_change(struct ice_changes *c, struct bytes key)
 {
-	struct bytes found;
-
-	if (!c->keys) {
-		c->keys = map_new();
-		arena_init(&c->arena, ARENA_BYTES);
-	}
-	if (map_get(c->keys, key, &found))
-		return ice_change_in(found);
-	struct ice_change *change = arena_zero(&c->arena, 1, sizeof *change);
-
-	map_put(c->keys, key,
-		(struct bytes){(const uint8_t *)&change,
-			       sizeof(struct ice_change *)});
-	c->n_key_bytes += key.len + KEY_OVERHEAD_BYTES;
-	return change;
+	return find_key(c, key)->owner;
 }
 
 /* -- converting ------------------------------------------------------------ */
@@ -209,13 +244,14 @@ static void take_base(void *owner, struct ice_file *f, uint64_t row)
 static void add_lookup(struct run_work *w, struct ice_search *s,
 		       struct bytes key)
 {
-	struct ice_change *change =
-		key.len ? find_change(w->changes, key) : NULL;
-
-	if (!change || change->is_known)
+	if (key.len == 0)
 		return;
+	const struct ice_lookup *lookup = find_key(w->changes, key);
+	struct ice_change *change = lookup->owner;
+
+	if (!change->is_known)
+		s->list[s->n++] = *lookup;
 	change->is_known = true;
-	s->list[s->n++] = (struct ice_lookup){.key = key, .owner = change};
 }
 
 static int locate_rows(struct run_work *w, struct err *e)

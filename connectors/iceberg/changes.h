@@ -7,15 +7,20 @@
 #ifndef CONNECTORS_ICEBERG_CHANGES_H
 #define CONNECTORS_ICEBERG_CHANGES_H
 
-#include "connectors/iceberg/table.h"
+#include "connectors/iceberg/index.h"
 
 /* Set `table`, and zero the rest. */
 struct ice_changes {
 	struct ice_table *table;
 	const struct ice_binding *binding; /* of all collected changes */
-	struct map *keys; /* from a key to its struct ice_change, or NULL */
+	/* An element for each key, in order of arrival. Its owner is a struct
+	 * ice_change. */
+	struct ice_lookup *list;
+	size_t n;
+	uint32_t *
+		slots; /* a hash table of 1 + their places, at most half full */
+	size_t n_slots;
 	struct arena arena;
-	size_t n_key_bytes;
 	bool has_erasure; /* it stays set after a flush */
 };
 
@@ -53,14 +58,6 @@ struct ice_change {
 	bool is_known, had_row;
 	bool is_erased;
 };
-
-static inline struct ice_change *ice_change_in(struct bytes value)
-{
-	struct ice_change *change = NULL;
-
-	memcpy((void *)&change, value.data, sizeof(struct ice_change *));
-	return change;
-}
 
 /* Replaces the values of `row` that are absent with the encoded ones. */
 void ice_change_fill(struct bytes values, struct value *row, size_t n);

@@ -2,7 +2,6 @@
 
 #include "connectors/iceberg/changes.h"
 #include "connectors/iceberg/deletes.h"
-#include "connectors/iceberg/index.h"
 #include "connectors/iceberg/scan.h"
 #include "connectors/iceberg/writer.h"
 
@@ -19,23 +18,18 @@ static void delete_stored_row(void *owner, struct ice_file *f, uint64_t row)
 	ice_deletes_stage(f, row);
 }
 
-/* Lists the changes in the order of their keys. */
-static struct ice_search list_changes(const struct ice_changes *c)
+/* Reduces the list to the keys that have changed, in their order. */
+static struct ice_search sort_changes(struct ice_changes *c)
 {
-	struct ice_search s = {
-		c->binding,
-		mem_alloc((map_count(c->keys) + 1) * sizeof *s.list),
-		.found = delete_stored_row};
-	struct bytes key = {0}, value;
+	struct ice_search s = {c->binding, c->list, .found = delete_stored_row};
 
-	for (bool is_next = false;
-	     map_seek(c->keys, key, is_next, &key, &value); is_next = true) {
-		struct ice_change *change = ice_change_in(value);
+	for (size_t i = 0; i < c->n; i++) {
+		const struct ice_change *change = c->list[i].owner;
 
 		if (change->is_changed || change->count || change->is_erased)
-			s.list[s.n++] = (struct ice_lookup){.key = key,
-							    .owner = change};
+			s.list[s.n++] = c->list[i];
 	}
+	ice_index_sort(&s);
 	return s;
 }
 
@@ -126,14 +120,13 @@ static int write_changes(struct ice_table *t, const struct ice_search *s,
 
 int ice_changes_flush(struct ice_changes *c, struct err *e)
 {
-	if (!c->keys)
+	if (c->n == 0)
 		return 0;
-	const struct ice_search s = list_changes(c);
+	const struct ice_search s = sort_changes(c);
 	int rc = delete_stored_rows(c, &s, e);
 
 	if (rc == 0)
 		rc = write_changes(c->table, &s, e);
-	free(s.list);
 	ice_changes_discard(c);
 	return rc;
 }

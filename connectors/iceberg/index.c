@@ -35,11 +35,11 @@ struct ice_segment {
 	struct value_buf min_key, max_key;
 };
 
-static struct index_entry hash_key(const struct ice_session *s,
+struct ice_lookup ice_index_lookup(const struct ice_session *s,
 				   struct bytes key)
 {
-	return (struct index_entry){
-		.hash = digest64_seed(key.data, key.len, s->hash_seed),
+	return (struct ice_lookup){
+		key, .hash = digest64_seed(key.data, key.len, s->hash_seed),
 		.check = (uint32_t)digest64_seed(key.data, key.len,
 						 ~s->hash_seed)};
 }
@@ -187,9 +187,9 @@ static int build_segment(struct ice_scan *scan, struct ice_segment *g,
 		for (size_t j = 0; j < scan->n; j++)
 			ice_key_put(&buf, &scan->columns[j], &scan->row[j]);
 		const struct bytes key = value_buf_view(&buf);
+		const struct ice_lookup hashed = ice_index_lookup(s, key);
 
-		entries[i] = hash_key(s, key);
-		entries[i].row = i;
+		entries[i] = (struct index_entry){hashed.hash, hashed.check, i};
 		if (i == 0 ||
 		    bytes_compare(key, value_buf_view(&g->max_key)) > 0)
 			value_buf_set(&g->max_key, key);
@@ -234,9 +234,17 @@ static int compare_lookups(const void *a, const void *b)
 			     ((const struct ice_lookup *)b)->key);
 }
 
+/* The rows of a load are often in order already. */
 void ice_index_sort(struct ice_search *search)
 {
-	qsort(search->list, search->n, sizeof *search->list, compare_lookups);
+	struct ice_lookup *list = search->list;
+	size_t n_sorted = 1;
+
+	while (n_sorted < search->n &&
+	       compare_lookups(&list[n_sorted - 1], &list[n_sorted]) < 0)
+		n_sorted++;
+	if (n_sorted < search->n)
+		qsort(list, search->n, sizeof *list, compare_lookups);
 }
 
 /* Returns the number of keys before a limit. With is_inclusive, that includes
@@ -332,13 +340,6 @@ int ice_index_search(struct ice_table *t, const struct ice_search *search,
 	struct index_probe p = {.session = t->session, .search = search};
 	int rc = 0;
 
-	for (size_t i = 0; i < search->n; i++) {
-		const struct index_entry entry =
-			hash_key(t->session, search->list[i].key);
-
-		search->list[i].hash = entry.hash;
-		search->list[i].check = entry.check;
-	}
 	for (size_t i = 0; rc == 0 && search->n && i < t->files.n; i++) {
 		struct ice_file *f = p.file = t->files.list[i];
 

@@ -14,9 +14,13 @@
 struct ice_lookup {
 	struct bytes key; /* as key.h encodes it */
 	void *owner;      /* for the caller */
-	uint64_t hash;    /* the index sets these two */
-	uint32_t check;
+	uint64_t hash;
+	uint32_t check; /* more bits of the hash */
 };
+
+/* Returns the lookup of a key, which it borrows, without an owner. */
+struct ice_lookup ice_index_lookup(const struct ice_session *s,
+				   struct bytes key);
 
 struct ice_search {
 	const struct ice_binding *binding;

@@ -277,11 +277,13 @@ int ice_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 
 	/* No row has a key that does not fit. */
 	for (size_t i = 0; !s.binding->is_keyless && i < n; i++) {
-		struct ice_lookup *l = &s.list[s.n];
+		struct bytes key;
 
-		l->owner = &found[i];
-		s.n += ice_key_convert(&t->plan.layout, s.binding, keys[i],
-				       &arena, &l->key);
+		if (!ice_key_convert(&t->plan.layout, s.binding, keys[i],
+				     &arena, &key))
+			continue;
+		s.list[s.n] = ice_index_lookup(&h->session, key);
+		s.list[s.n++].owner = &found[i];
 	}
 	ice_index_sort(&s);
 	rc = ice_index_search(t, &s, e);

@@ -61,8 +61,8 @@ static const char *why_no_evolve(const struct connector *k)
 }
 
 /* SQL finds a row by all of its values, and a stream never has to find one. A
- * target that stores events as rows must also notice that they are gone, because
- * only a reload can repair such a table. */
+ * target that stores events as rows must also notice that they are gone,
+ * because only a reload can repair such a table. */
 static const char *why_needs_key(const struct connector *k)
 {
 	if (k->traits.wants_events ? !k->read.open || k->apply.monitor.look
