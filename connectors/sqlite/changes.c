@@ -311,16 +311,25 @@ static struct value guess_old_value(const struct connector_table *t,
 		       : initial;
 }
 
-/* What the row was. */
-static const struct value *
-read_before(struct reading *x, const struct captured *t, const struct record *r)
+/* Reads the old row of an update into h->before, as far as the record has it.
+ */
+static void read_old_image(struct capture_handle *h, const struct captured *t,
+			   const struct record *r)
 {
-	struct capture_handle *h = x->h;
 	const struct captured_image image = {
 		COLUMN_FIELDS + (int)h->n_fields_max, true, count_told(t, r)};
 	const struct captured_room room = {&h->row, h->before};
 
 	sqlite_captured_values(t, h->changes, &image, &room);
+}
+
+/* What the row was. */
+static const struct value *
+read_before(struct reading *x, const struct captured *t, const struct record *r)
+{
+	struct capture_handle *h = x->h;
+
+	read_old_image(h, t, r);
 	for (uint32_t i = 0; i < x->n_told; i++)
 		if (h->before[i].state == VALUE_ABSENT)
 			h->before[i] = t->ct.table->fields[i]->is_retired
@@ -487,7 +496,7 @@ static int on_keyless(struct reading *x, const struct captured *t,
 	sqlite_capture_values(h, t, h->changes, &image);
 	fill_keyless(t, h->values, p);
 	if (r->op == TRIGGERS_UPDATE) {
-		(void)read_before(x, t, r);
+		read_old_image(h, t, r);
 		old = h->before;
 		fill_keyless(t, old, p);
 	}

@@ -68,6 +68,15 @@ class KeylessCascade(Story):
         source.sql("PRAGMA foreign_keys = ON")
         self.run_actions(source, Postgres(self).database("b"))
 
+    def test_short_sqlite_update_after_a_change_of_a_wider_table(self):
+        """The capture must not read the row with the other table's number of columns."""
+        columns = ", ".join(f"c{i} int" for i in range(30))
+        source, target = Sqlite(self, "a"), Sqlite(self, "b")
+        for side in source, target:
+            side.sql(f"CREATE TABLE wide (id int PRIMARY KEY, {columns})")
+        self.begin(source, target, {"sale": "ref int"})
+        self.change("INSERT INTO wide (id) VALUES (1); UPDATE sale SET amount = 7")
+
     def test_from_mariadb(self):
         """Its cascades are not logged, so a later delete must not pass them."""
         self.begin(Mariadb(self).database("a"), Postgres(self).database("b"), {
