@@ -26,6 +26,15 @@ static bool has_history_table(const struct erase_side *s)
 	return tracking_has_history(&o, s->table->def, s->side);
 }
 
+/* A target that has to compact its files never changes one in place. */
+static bool keeps_replaced_rows(const struct erase_side *s)
+{
+	const struct connector *k = tracking_plain(task_connector(
+		&s->w->spec, &s->w->ports, s->side->connection_id));
+
+	return k && k->apply.maintenance.step;
+}
+
 const char *erase_why_versions_stay(const struct erase_side *s)
 {
 	const Synod__Definition__Table *def = s->table->def;
@@ -38,6 +47,8 @@ const char *erase_why_versions_stay(const struct erase_side *s)
 		return "earlier messages remain until the system drops them";
 	if (has_history_table(s))
 		return "its history table keeps the earlier versions; delete them there";
+	if (keeps_replaced_rows(s))
+		return "its data files keep the earlier versions; rewrite the table's files and expire its snapshots";
 	if (s->side->wants_history)
 		return "it keeps the earlier versions; delete them there";
 	for (size_t i = 0; i < def->n_sides; i++)
