@@ -265,8 +265,7 @@ class NewSync(Ledger):
     def test_sync_is_removed_and_created_again(self):
         self.start_ledger()
         self.post_and_wait()
-        definition = json.loads(self.definition())
-        self.cluster.apply(json.dumps({**definition, "syncs": {}}), wait=False)
+        self.cluster.apply("synod: 1\n", "--prune", wait=False)
         self.wait_equal(self.cluster.tasks, [], "the tasks to end")
         self.src.sql("UPDATE account SET n = -1; INSERT INTO journal VALUES (-1)")
         self.start()

@@ -141,7 +141,7 @@ class Migrations(IcebergStory):
 
     def test_column_that_another_engine_added_stays(self):
         self.start_items()
-        self.spark("ALTER TABLE {}.item ADD COLUMN theirs string FIRST")
+        self.edit_with_spark("ALTER TABLE {}.item ADD COLUMN theirs string FIRST")
         self.migrate("ALTER TABLE item ADD ours int", "UPDATE item SET ours = id")
         self.assertIn("theirs", self.ids())
         self.assertEqual(set(self.lake.rows("item", ["theirs"])), {(None,)})

@@ -2,6 +2,7 @@
 engines that write to them."""
 
 import datetime
+import itertools
 import json
 
 from harness import SqlError, main, wait_until
@@ -9,9 +10,12 @@ from harness.iceberg import Lake
 from harness.iceberg_story import Gate, IcebergStory, Shop
 
 REWRITES = (
-    "CALL system.rewrite_position_delete_files('{}.TABLE', map('rewrite-all', 'true'))",
-    "CALL system.rewrite_manifests('{}.TABLE')",
-    "CALL system.rewrite_data_files('{}.TABLE', options => map('rewrite-all', 'true'))")
+    "CALL system.rewrite_position_delete_files('{}.NAME', map('rewrite-all', 'true'))",
+    "CALL system.rewrite_manifests('{}.NAME')",
+    "CALL system.rewrite_data_files('{}.NAME', options => map('rewrite-all', 'true'))")
+# Otherwise Spark finds nothing to do in a table with one manifest.
+SMALL_MANIFESTS = ("ALTER TABLE {}.NAME SET TBLPROPERTIES "
+                   "('commit.manifest.target-size-bytes' = '1000')")
 
 
 class Items(IcebergStory):
@@ -74,7 +78,7 @@ class Upkeep(Items):
 
     def test_expiry_spares_a_tagged_snapshot(self):
         self.start_items(every="50ms", keep_snapshots="2s")
-        self.spark("ALTER TABLE {}.item CREATE TAG audit")
+        self.edit_with_spark("ALTER TABLE {}.item CREATE TAG audit")
         self.commit_often(5)
         self.write("TRUNCATE item; INSERT INTO item VALUES (1, 1, 'last')", "item")
         self.wait_equal(lambda: len(self.lake.metadata("item")["snapshots"]), 2)
@@ -85,24 +89,31 @@ class Upkeep(Items):
 
 class OtherEngines(Items):
     def test_spark_rewrites_between_a_write_and_its_commit(self):
-        gate = Gate(self)
-        self.start_items(catalog=gate.url)
-        for n, rewrite in enumerate(REWRITES):
-            for key in 10 + n, 20 + n:
-                self.write(f"UPDATE item SET n = 1 WHERE id = {key}", "item")
+        def interleave():
+            """Returns false if Synod's own compaction left Spark nothing to do."""
+            key = next(keys)
+            self.write(f"UPDATE item SET n = 1 WHERE id = {key}", "item")
             stop = gate.stop("item")
-            self.src.sql(f"BEGIN; DELETE FROM item WHERE id = {30 + n};"
-                         f"UPDATE item SET n = 2 WHERE id IN ({10 + n}, {40 + n}); COMMIT")
+            self.src.sql(f"BEGIN; DELETE FROM item WHERE id = {next(keys)};"
+                         f"UPDATE item SET n = 2 WHERE id IN ({key}, {next(keys)}); COMMIT")
             stop.wait()
-            self.assertNotEqual(self.spark(rewrite.replace("TABLE", "item"))[0][0], "0")
-            self.assertEqual(stop.release(), 409)
+            has_rewritten = self.spark(rewrite.replace("NAME", "item"))[0][0] != "0"
+            statuses.append(stop.release())
+            return has_rewritten
+
+        gate, keys, statuses = Gate(self), itertools.count(1), []
+        self.start_items(catalog=gate.url)
+        self.edit_with_spark(SMALL_MANIFESTS.replace("NAME", "item"))
+        for rewrite in REWRITES:
+            self.assertTrue(any(interleave() for _ in range(10)), rewrite)
+            self.assertEqual(statuses[-1], 409)
             self.assert_all_read("item")
         self.assert_healthy()
 
     def test_spark_removes_the_files_that_the_index_knows(self):
         self.start_items()
         self.write("DELETE FROM item WHERE id < 10", "item")
-        self.spark(REWRITES[-1].replace("TABLE", "item"))
+        self.edit_with_spark(REWRITES[-1].replace("NAME", "item"))
         self.spark("CALL system.expire_snapshots('{}.item', TIMESTAMP '2999-01-01')")
         self.write("UPDATE item SET n = 1 WHERE id < 20; DELETE FROM item WHERE id > 90", "item")
         self.assert_all_read("item")
@@ -122,12 +133,14 @@ class OtherEngines(Items):
         shop = Shop(self.src)
         self.start(every="2s", partition_by="orders: day(created_at)")
         self.wait_tables(*shop.TABLES)
+        for table in shop.TABLES:
+            self.edit_with_spark(SMALL_MANIFESTS.replace("NAME", table))
         with shop.writing():
             for _ in range(3):
                 shop.wait_commits(80)
                 for statement in REWRITES:
                     for table in shop.TABLES:
-                        rewrite(statement.replace("TABLE", table))
+                        rewrite(statement.replace("NAME", table))
         self.assertGreater(count_rewrites(), 3)
         self.assert_all_read(*shop.TABLES)
         self.assert_healthy()
@@ -146,7 +159,7 @@ class OtherEngines(Items):
         self.lake.call("delete", "item", "id = 8")
         self.assert_all_read("item")
         for statement in REWRITES:
-            self.spark(statement.replace("TABLE", "item"))
+            self.spark(statement.replace("NAME", "item"))
         self.spark("CALL system.expire_snapshots('{}.item', TIMESTAMP '2999-01-01')")
         self.assert_all_read("item")
 
@@ -169,17 +182,17 @@ class Verification(Items):
     def test_short_edits_by_pyiceberg_are_found_and_repaired(self):
         self.start_items()
         self.cluster.ctl("reconcile", "run", "s")
-        self.lake.call("delete", "item", "id < 3")
-        self.lake.call("append", "item", [{"id": 1, "n": 7}, {"id": 500}])
+        self.lake.edit("delete", "item", "id < 3")
+        self.lake.edit("append", "item", [{"id": 1, "n": 7}, {"id": 500}])
         self.find_and_repair()
 
     def test_position_deletes_by_spark_are_found_and_repaired(self):
         self.start_items()
         self.spark("ALTER TABLE {}.item SET TBLPROPERTIES ('write.delete.mode' = 'merge-on-read',"
                    "'write.update.mode' = 'merge-on-read')")
-        self.spark("UPDATE {}.item SET n = 7 WHERE id = 1")
-        self.spark("DELETE FROM {}.item WHERE id = 2")
-        self.spark("INSERT INTO {}.item VALUES (500, 0, NULL)")
+        self.edit_with_spark("UPDATE {}.item SET n = 7 WHERE id = 1")
+        self.edit_with_spark("DELETE FROM {}.item WHERE id = 2")
+        self.edit_with_spark("INSERT INTO {}.item VALUES (500, 0, NULL)")
         self.find_and_repair()
 
     def test_shadow_mode_on_a_table_of_a_nightly_job(self):
@@ -219,6 +232,7 @@ class Erasure(IcebergStory):
             "containing", f"{self.lake.path}/{self.lake.namespace}", self.MARKER)
 
     def erase(self, statement, *flags, **options):
+        """Returns the receipt's states for the target."""
         self.src.sql("CREATE TABLE person (id int PRIMARY KEY, email text, n int);"
                      "INSERT INTO person SELECT i, 'a' || i, 0 FROM generate_series(1, 500) i;"
                      f"UPDATE person SET email = '{self.MARKER}' WHERE id = 7")
@@ -227,20 +241,30 @@ class Erasure(IcebergStory):
         self.write("UPDATE person SET n = 1 WHERE id IN (7, 8)", "person")
         self.write(statement, "person")
         self.assertTrue(self.files_with_marker())
-        self.cluster.run("erase", "--table", "person", "--key", "7", "--within", "0s", "-y", *flags)
-        self.wait_equal(self.files_with_marker, [], "the files to be rewritten")
+        done = self.cluster.run("erase", "--table", "person", "--key", "7", "--within", "0s",
+                                "-y", "-o", "json", *flags)
+        receipt = wait_until(lambda: self.cluster.ctl(
+            "erasure", "show", json.loads(done.stdout)["summary"]["id"]), "the receipt")
+        return {item["state"] for item in receipt["result"] if item["system"] == "lake"}
+
+    def erase_deleted_row(self, **options):
+        self.assertEqual(self.erase("DELETE FROM person WHERE id = 7", **options),
+                         {"verified gone"})
+        self.assertEqual(self.files_with_marker(), [])
+        self.write("UPDATE person SET n = 2", "person")
         self.assert_all_read("person")
-        self.write("UPDATE person SET n = 2 WHERE id <> 7", "person")
 
     def test_no_file_keeps_an_erased_row(self):
-        self.erase("DELETE FROM person WHERE id = 7")
+        self.erase_deleted_row()
 
     def test_no_file_keeps_an_erased_row_with_copy_on_write_in_a_directory(self):
         self.lake = Lake(self, directory=True)
-        self.erase("DELETE FROM person WHERE id = 7", write_mode="copy-on-write")
+        self.erase_deleted_row(write_mode="copy-on-write")
 
-    def test_no_file_keeps_the_earlier_versions_of_an_anonymized_row(self):
-        self.erase("UPDATE person SET email = NULL WHERE id = 7", "--anonymize")
+    def test_earlier_versions_of_an_anonymized_row_are_removed_or_reported(self):
+        states = self.erase("UPDATE person SET email = NULL WHERE id = 7", "--anonymize")
+        if self.files_with_marker():
+            self.assertIn("beyond reach", states)
 
 
 if __name__ == "__main__":

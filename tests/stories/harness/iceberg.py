@@ -136,6 +136,10 @@ class Lake:
         """Calls a method of PyIceberg in bench/soak/lab/engines.py."""
         return self.reader.call(method, self.name(table), *arguments)
 
+    def edit(self, method, table, *arguments):
+        """Like call(), but repeats an edit that loses to a commit of Synod's."""
+        wait_until(lambda: self.call(method, table, *arguments) or True, "the edit")
+
     def rows(self, table, columns=None, where=None, reader="pyiceberg"):
         """Returns sorted tuples of text, as Database.sql() does."""
         return in_order(engine(reader).rows(self.name(table), columns, where))

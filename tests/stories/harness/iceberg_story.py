@@ -81,6 +81,10 @@ class IcebergStory(Story):
         """Runs a statement in which {} stands for the namespace."""
         return engine("spark").call("sql", statement.format(self.lake.namespace))
 
+    def edit_with_spark(self, statement):
+        """Like spark(), but repeats an edit that loses to a commit of Synod's."""
+        wait_until(lambda: self.spark(statement) or True, "the edit")
+
 
 class Shop:
     """Tables with foreign keys, a composite key, large values and no key."""

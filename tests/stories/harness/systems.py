@@ -152,16 +152,12 @@ class Iceberg(Store):
         return {"catalog": self.lake.catalog.url, "namespace": self.lake.namespace,
                 "path": self.lake.path, "every": "200ms"}
 
-    def edit(self, method, argument):
-        """Repeats an edit that lost the race with a commit of Synod's."""
-        wait_until(lambda: self.lake.call(method, "item", argument) or True, "the edit")
-
     def put(self, key, name, note):
         self.delete(key)
-        self.edit("append", [{"id": key, "name": name, "note": note}])
+        self.lake.edit("append", "item", [{"id": key, "name": name, "note": note}])
 
     def delete(self, key):
-        self.edit("delete", f"id = '{key}'")
+        self.lake.edit("delete", "item", f"id = '{key}'")
 
     def rows(self):
         found = self.lake.rows("item", ["id", "name", "note"])
