@@ -27,6 +27,12 @@ def timed(action: Callable[[], object]) -> float:
     return time.monotonic() - began_s
 
 
+def _cpu_s(pid: int) -> float:
+    """Returns the CPU time of a process and of its children that have ended."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
 class Engine(iceberg.Engine):
     PROGRAM = Path(__file__).with_name("engines.py")
 
@@ -107,6 +113,18 @@ class Testbed:
                 "compare", f"{namespace}.{table}", snapshot,
                 [*self.db.client, "-c",
                  f"COPY {table} TO STDOUT (FORMAT csv, HEADER)"])
+
+    def cpu_s(self) -> dict[str, float]:
+        """Returns the CPU time that the source and the nodes have used."""
+        server = self.server.process.pid
+        sessions = Path(f"/proc/{server}/task/{server}/children").read_text()
+        source_s = _cpu_s(server)
+        for pid in sessions.split():
+            with contextlib.suppress(OSError):  # The session has just ended.
+                source_s += _cpu_s(int(pid))
+        return {"source_cpu_s": source_s,
+                "nodes_cpu_s": sum(_cpu_s(node.pid) for node in
+                                   self.cluster.processes.values())}
 
     def stop_nodes(self) -> None:
         for name in self.cluster.names:
