@@ -3,6 +3,8 @@
  * source. */
 #include <string.h>
 
+#include "base/phrase.h"
+#include "connectors/common/schema/model.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"
@@ -180,22 +182,37 @@ static void warn_of_partial_events(struct table_work *w,
 		line_warn(w->c->plan, of_sync(w->sync->name), t->name, text);
 }
 
-static void warn_of_generated(struct table_work *w, const char *table)
+static void warn_of_generated(struct table_work *w, const char *table,
+			      bool shows_events)
 {
+	enum { NAMED_MAX = 3 };
 	const struct table_side *s = w->sides;
-	bool has_any = false;
+	char names[ERR_COLUMN_MAX] = "";
+	size_t n = 0;
 
-	for (size_t i = 0; i < s->schema.n; i++)
-		has_any |= s->schema.columns[i].is_generated &&
-			   !define_excludes_column(w->text,
-						   s->schema.columns[i].name);
-	if (has_any && define_takes_unlisted(w->text))
-		line_warn(
-			w->c->plan, of_sync(w->sync->name), table,
+	for (size_t i = 0; i < s->schema.n; i++) {
+		const struct connector_column *c = &s->schema.columns[i];
+
+		if (c->is_generated &&
+		    !define_excludes_column(w->text, c->name) &&
+		    n++ < NAMED_MAX)
+			phrase_add(names, sizeof names, "%s%.50s",
+				   n > 1 ? ", " : "", c->name);
+	}
+	if (n > NAMED_MAX)
+		phrase_add(names, sizeof names, " and %zu more", n - NAMED_MAX);
+	if (n == 0 || !define_takes_unlisted(w->text))
+		return;
+	line_warn(
+		w->c->plan, of_sync(w->sync->name), table,
+		schema_text(
+			w->c->arena, "%s generated columns (%s) because %s",
+			shows_events ? "its events omit"
+				     : "the target lacks its",
+			names,
 			s->connection->connector->traits.tells_generated
-				? "its events omit generated columns because another target of the sync cannot accept them; "
-				  "move that target to its own sync"
-				: "its events omit generated columns because the source does not report their changes");
+				? "another target of the sync cannot accept them; move that target to its own sync"
+				: "the source does not report their changes"));
 }
 
 void table_take_events(struct table_work *w, Synod__Definition__Table *t)
@@ -227,7 +244,7 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 	if (!w->was || !w->was->sides[0]->origin) {
 		if (shows_events)
 			warn_of_partial_events(w, t);
-		warn_of_generated(w, t->name);
+		warn_of_generated(w, t->name, shows_events);
 	}
 	make_origin(arena, w->sides[0].connection, source);
 	source->origin->wants_ddl = wants_ddl(w);
