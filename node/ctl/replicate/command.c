@@ -210,7 +210,7 @@ const struct ctl_command command_replicate = {
 	.examples =
 		{"synodctl replicate postgres://app@db1/shop sqlite:shop.db",
 		 "synodctl replicate mysql://app@db1/shop postgres://app@db2/shop --once",
-		 "synodctl replicate postgres://app@db1/shop 'iceberg://lake.example.com?namespace=shop'",
+		 "synodctl replicate postgres://app@db1/shop iceberg://lake.example.com",
 		 "synodctl replicate postgres://app@db1/shop sqlite:shop.db --remove"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = -1,

@@ -232,11 +232,12 @@ static void test_large_value_comes_back(void **state)
 }
 
 /* The footer's element of the column v in Thrift: BYTE_ARRAY, optional, its
- * name, UTF8, and no logical type. Spark refuses UUID and TIME. */
+ * name, UTF8, and the logical type STRING. Spark refuses UUID and TIME. */
 static void test_parquet_has_only_types_that_spark_reads(void **state)
 {
 	static const char calendar[] = "org.apache.spark.version\x18\0053.0.0";
-	static const char element[] = "\x15\x0c\x25\x02\x18\x01v\x25\x00";
+	static const char element[] =
+		"\x15\x0c\x25\x02\x18\x01v\x25\x00\x4c\x1c\x00\x00";
 	static const char *const columns[][2] = {
 		{"*id int64|v uuid", "00112233-4455-6677-8899-aabbccddeeff"},
 		{"*id int64|v time", "23:59:59.5"}};

@@ -323,7 +323,7 @@ static void test_events_have_generated_columns_that_are_told(void **state)
 	assert_int_equal(count_fields_of_sums("mariadb"), 2);
 	assert_int_equal(count_fields_of_sums("postgresql"), 1);
 	assert_true(warns("from: a, to: b, tables: [sums]",
-			  "its events omit generated columns"));
+			  "the target lacks its generated columns ("));
 }
 
 static void test_plan_warns_of_a_kind_that_cannot_heal(void **state)
