@@ -18,6 +18,7 @@ class CatalogLink(Link):
     def __init__(self, sandbox: Sandbox, target: int) -> None:
         self.loses_responses = threading.Event()
         self._unanswered: set[socket] = set()  # Connections to the catalog.
+        self.n_lost = 0
         super().__init__(sandbox, target)
 
     def intercept(self, data: bytes, source: socket, target: socket) -> bytes:
@@ -25,6 +26,7 @@ class CatalogLink(Link):
             self._unanswered.add(target)
         elif source in self._unanswered:
             self._unanswered.remove(source)
+            self.n_lost += 1
             target.shutdown(SHUT_RDWR)
         return data
 

@@ -33,9 +33,12 @@ def freeze_catalog(bed: Testbed, rng: Random) -> None:
 def lose_responses(bed: Testbed, rng: Random) -> None:
     """Lets commits to the Iceberg catalog take effect without a response."""
     assert bed.lake
-    bed.lake.link.loses_responses.set()
+    link = bed.lake.link
+    n_before = link.n_lost
+    link.loses_responses.set()
     bed.run.sleep(1 + rng.choice(DURATIONS_S))
-    bed.lake.link.loses_responses.clear()
+    link.loses_responses.clear()
+    bed.run.count("lost responses", link.n_lost - n_before)
 
 
 @step(Kind.ACTION, GROUP, lambda shape: shape.has_lake and not shape.chain)

@@ -160,8 +160,10 @@ class Iceberg(Store):
         self.lake.edit("delete", "item", f"id = '{key}'")
 
     def rows(self):
-        found = self.lake.rows("item", ["id", "name", "note"])
-        rows = {key: (name, note) for key, name, note in found}
+        """A column that the sync no longer has is dropped."""
+        columns = [name for name in ("id", "name", "note") if name in self.lake.fields("item")]
+        found = [dict(zip(columns, row)) for row in self.lake.rows("item", columns)]
+        rows = {row["id"]: (row["name"], row.get("note")) for row in found}
         assert len(rows) == len(found), f"duplicates: {found}"
         return rows
 
