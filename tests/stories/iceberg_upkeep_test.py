@@ -261,10 +261,15 @@ class Erasure(IcebergStory):
         self.lake = Lake(self, directory=True)
         self.erase_deleted_row(write_mode="copy-on-write")
 
-    def test_earlier_versions_of_an_anonymized_row_are_removed_or_reported(self):
+    def test_earlier_versions_of_an_anonymized_row_are_left_to_spark(self):
         states = self.erase("UPDATE person SET email = NULL WHERE id = 7", "--anonymize")
-        if self.files_with_marker():
-            self.assertIn("beyond reach", states)
+        self.assertIn("beyond reach", states)
+        self.edit_with_spark(REWRITES[-1].replace("NAME", "person"))
+        # Until the next commit, a manifest has the statistics of the removed files.
+        self.write("UPDATE person SET n = 2 WHERE id = 1", "person")
+        self.edit_with_spark("CALL system.expire_snapshots('{}.person', TIMESTAMP '2999-01-01')")
+        self.assertEqual(self.files_with_marker(), [])
+        self.assert_all_read("person")
 
 
 if __name__ == "__main__":
