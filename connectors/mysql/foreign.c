@@ -147,10 +147,14 @@ int my_foreign_read(const struct my_foreign_spec *p,
 		    struct err *e)
 {
 	struct value_buf made_by = {0};
+	const size_t n_before = out->n;
 
 	int error = my_schema_statement(p->session, t, &made_by, e);
 	if (!error)
 		my_foreign_parse(p, t, (const char *)made_by.data, out);
+	for (size_t i = n_before; i < out->n; i++)
+		out->list[i].is_unlogged =
+			!my_foreign_is_told(&p->session->flavour);
 	value_buf_free(&made_by);
 	return error;
 }

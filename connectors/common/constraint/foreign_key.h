@@ -40,6 +40,8 @@ struct foreign_key {
 	bool is_violated;
 	/* Likewise: a collation lets it match texts that are not the same. */
 	bool is_collated;
+	/* Likewise: the change stream omits the effects of its actions. */
+	bool is_unlogged;
 	bool is_partial; /* values that are unique only among some rows */
 	const char
 		*add_index; /* what to type: the columns have none; or NULL */
