@@ -20,7 +20,8 @@ synod_module(synod_connectors
     common/tracking/catalog.c common/tracking/check.c common/tracking/clock.c
     common/tracking/ddl.c common/tracking/layout.c common/tracking/options.c
     common/tracking/reader.c common/tracking/rows.c common/tracking/seed.c
-    common/tracking/states.c common/tracking/tracking.c common/tracking/versions.c
+    common/tracking/states.c common/tracking/tracking.c common/tracking/unlogged_cascade.c
+    common/tracking/versions.c
     common/tracking/layer.c
     common/constraint/check_constraint.c common/constraint/foreign_key.c
     common/constraint/key_cache.c common/constraint/key_ranges.c

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/phrase.h"
 #include "base/shell.h"
 #include "cluster/core/backlog.h"
 #include "cluster/core/command.h"
@@ -17,9 +18,11 @@
 #include "cluster/core/sync_hold.h"
 #include "cluster/core/task_reached.h"
 #include "cluster/core/write_gate.h"
+#include "connectors/common/tracking/unlogged_cascade.h"
 #include "node/define/define.h"
 #include "node/evolution/controller/controller.h"
 #include "node/evolution/evolution.h"
+#include "node/task/reconcile/orphan_progress.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 
@@ -30,6 +33,7 @@ enum {
 	 * the target has been altered. That needs no operator. */
 	GRACE_US = 5 * 1000 * 1000,
 	TEXT_BYTES = 600,
+	LEFT_OUT_NAMED = 5,
 };
 
 /* Each check returns true if it has found something, and has set `out`. */
@@ -344,6 +348,56 @@ static bool check_sync_hold(const struct wait_check *w)
 		wait_text(w, "a job of %s, which holds the sync", h->author));
 }
 
+static bool check_orphans_of(const struct wait_check *w, uint32_t source_id,
+			     uint32_t target_id)
+{
+	const struct wait_query *q = w->q;
+	const Synod__Definition__Connection *source = catalog_connection(
+						    q->catalog, source_id),
+					    *target = catalog_connection(
+						    q->catalog, target_id);
+
+	if (!unlogged_cascade_is_checked(connectors_find(source->type),
+					 connectors_find(target->type), target))
+		return false;
+	const struct orphan_progress p =
+		orphan_progress_read(w->kv, q->sync->id, source_id, target_id);
+	const char *table = name_of_own_table(w, p.failed_table_id);
+
+	if (p.token < q->token)
+		return conclude_wait(
+			w, STATE(WAITING),
+			wait_text(w,
+				  "the foreign key cascades of %s to reach %s",
+				  source->name, target->name));
+	return p.failed_table_id &&
+	       block_wait(
+		       w, "sync show",
+		       wait_text(
+			       w,
+			       "table %s in %s may have rows that a foreign key has deleted or changed, "
+			       "and cannot be checked",
+			       table ? table : "?", target->name));
+}
+
+/* The effects of unlogged cascades must be in the log before the entry that the
+ * targets are to reach (docs/internals/design/orphans.md). */
+static bool check_orphans(const struct wait_check *w)
+{
+	if (!w->q->token || w->q->index || w->q->sync->is_two_way)
+		return false;
+	for (size_t i = 0; i < w->tasks.n; i++) {
+		const struct task *t = &w->tasks.list[i];
+
+		for (connection_set rest = writes_sync(w, t) ? w->sources : 0;
+		     rest; rest &= rest - 1)
+			if (check_orphans_of(w, connection_first(rest),
+					     task_connection(t->id)))
+				return true;
+	}
+	return false;
+}
+
 static bool check_targets(const struct wait_check *w)
 {
 	for (size_t i = 0; i < w->tasks.n; i++) {
@@ -430,6 +484,29 @@ static void list_targets(const struct wait_check *w)
 							w->tasks.list[i].id)));
 }
 
+/* A job would otherwise take a missing table for a current one. */
+static void name_left_out(const struct wait_check *w)
+{
+	const Synod__Definition__Sync *sync = w->q->sync;
+	char names[TEXT_BYTES] = "";
+	size_t n = 0;
+
+	for (size_t i = 0; i < sync->n_left_out; i++)
+		if (sync->left_out[i]->cause !=
+			    SYNOD__DEFINITION__LEFT_OUT__CAUSE__SINGLE &&
+		    n++ < LEFT_OUT_NAMED)
+			phrase_add(names, sizeof names, "%s%.64s",
+				   n > 1 ? ", " : "", sync->left_out[i]->table);
+	if (n > LEFT_OUT_NAMED)
+		phrase_add(names, sizeof names, " and %zu more",
+			   n - LEFT_OUT_NAMED);
+	if (n)
+		w->out->detail = wait_text(
+			w,
+			"sync %s does not replicate table%s %s; see synodctl sync show %s",
+			sync->name, phrase_s(n), names, SHELL_Q(sync->name));
+}
+
 static bool check_all(const struct wait_check *w)
 {
 	const struct wait_query *q = w->q;
@@ -441,7 +518,8 @@ static bool check_all(const struct wait_check *w)
 		return conclude_wait(w, STATE(WAITING),
 				     wait_text(w, "the node to catch up"));
 	return check_obstacles(w) || check_copies(w) || check_captures(w) ||
-	       check_sync_hold(w) || (q->index && check_targets(w)) ||
+	       check_sync_hold(w) || check_orphans(w) ||
+	       (q->index && check_targets(w)) ||
 	       ((q->index || q->holder) && check_dead_letters(w));
 }
 
@@ -458,9 +536,11 @@ void wait_progress_read(const struct kv *kv, const struct wait_query *q,
 
 	synod__admin__wait_response__init(out);
 	tasks_load(&w.tasks, kv);
-	if (check_all(&w))
+	if (check_all(&w)) {
 		explain_delay(&w);
-	else
+	} else {
 		list_targets(&w);
+		name_left_out(&w);
+	}
 	tasks_clear(&w.tasks);
 }

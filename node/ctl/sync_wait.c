@@ -247,6 +247,8 @@ static int await_targets(struct sync_wait *w)
 	}
 	const Synod__Admin__WaitResponse *r = w->answer.response->wait;
 
+	if (r->state == STATE(READY) && r->detail[0])
+		ctl_note(w->c, "warning: %s", r->detail);
 	if (r->state == STATE(READY))
 		return 0;
 	(void)ctl_error(w->c, ERR_REFUSED, r->hint,

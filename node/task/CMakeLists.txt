@@ -153,9 +153,14 @@ synod_module(synod_task
     reconcile/drift/cascade_progress.c
     reconcile/drift/cascade_trace.c
     reconcile/drift/cause_cascade.c
+    reconcile/drift/cause_orphans.c
     reconcile/drift/cause_replica.c
     reconcile/drift/cause_stranded.c
     reconcile/drift/explained.c
+    reconcile/drift/orphan_graph.c
+    reconcile/drift/orphan_log.c
+    reconcile/drift/orphan_search.c
+    reconcile/drift/orphan_set.c
     reconcile/drift/triggered.c
     reconcile/engine/answers.c
     reconcile/engine/barrier.c
@@ -182,6 +187,7 @@ synod_module(synod_task
     reconcile/gap/tail_resend.c
     reconcile/gap/takeover.c
     reconcile/gap/turn.c
+    reconcile/orphan_progress.c
     reconcile/reconcile.c
     reconcile/repair/cascade_keys.c
     reconcile/repair/cause_repair.c

@@ -159,6 +159,18 @@ static void name_stranded(const struct reconcile_context *c,
 	batch->mend_id = context_connection(c);
 }
 
+/* The other targets have repeated the cascade, or are checked separately. */
+static void name_orphans(const struct reconcile_context *c,
+			 Synod__Command__Batch *batch)
+{
+	const struct reconcile_job *j = engine_job(c->engine, &cause_orphans);
+
+	if (!j || !j->request.item.table || !reconcile_owns_answers(j))
+		return;
+	batch->mend_table_id = j->request.item.table->table->id;
+	batch->mend_id = j->request.item.replica_id;
+}
+
 void reconcile_label_batch(const struct reconcile_context *c, bool follows_gap,
 			   Synod__Command__Batch *batch)
 {
@@ -166,6 +178,7 @@ void reconcile_label_batch(const struct reconcile_context *c, bool follows_gap,
 	if (!follows_gap &&
 	    !snapshot_name_batch(engine_job(c->engine, &cause_snapshot), batch))
 		name_replica(c, batch);
-	/* This comes last because an exclusive request owns all look-ups. */
+	/* These come last because an exclusive request owns all look-ups. */
 	name_stranded(c, batch);
+	name_orphans(c, batch);
 }

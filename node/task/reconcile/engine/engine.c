@@ -36,10 +36,10 @@ enum {
 /* During a gap, all but the first GAP_CAUSES are suspended. */
 enum { GAP_CAUSES = 2 };
 static const struct reconcile_cause *const causes[] = {
-	&cause_gap,       &cause_decision, &cause_stranded,
-	&cause_cascade,   &cause_replica,  &cause_repair,
-	&cause_export,    &cause_verify,   &cause_snapshot,
-	&cause_key_index, &cause_backfill, &cause_first_export};
+	&cause_gap,      &cause_decision,  &cause_stranded, &cause_cascade,
+	&cause_replica,  &cause_repair,    &cause_export,   &cause_verify,
+	&cause_snapshot, &cause_key_index, &cause_backfill, &cause_first_export,
+	&cause_orphans};
 enum { N_CAUSES = sizeof causes / sizeof causes[0] };
 
 enum job_state {

@@ -138,7 +138,8 @@ struct reconcile_cause {
 };
 extern const struct reconcile_cause cause_gap, cause_decision, cause_replica,
 	cause_cascade, cause_stranded, cause_repair, cause_export, cause_verify,
-	cause_key_index, cause_backfill, cause_snapshot, cause_first_export;
+	cause_key_index, cause_backfill, cause_snapshot, cause_first_export,
+	cause_orphans;
 
 /* -- what a cause sees ----------------------------------------------------- */
 struct reconcile_job {

@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/resync/verify/verification.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* -- records --------------------------------------------------------------- */
 /* Each slot holds a log index that only increases. A table's record ("T") uses
@@ -212,6 +213,17 @@ void cascade_note_gap(const struct ledger_world *w, uint32_t connection_id)
 				   GAP_LEFT, w->index);
 }
 
+/* The source of a one-way sync has no apply task, but stores the progress of
+ * its orphan check (docs/internals/design/orphans.md). */
+static bool is_one_way_source(const struct ledger_world *w, uint32_t task_id)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(w->catalog, task_sync(task_id));
+
+	return w->level >= LEVEL_WAREHOUSE && sync && !sync->is_two_way &&
+	       lookup_takes_part(sync, task_connection(task_id));
+}
+
 void cascade_forget(const struct ledger_world *w)
 {
 	struct key at = key_table(KEY_CASCADE_OF_TASK);
@@ -221,7 +233,8 @@ void cascade_forget(const struct ledger_world *w)
 	while (key_next(w->kv, &at, 5, &v) || key_next(w->kv, &at, 6, &v)) {
 		uint32_t id = key_id(&at);
 		if (task_connection(id)
-			    ? !tasks_find(w->tasks, id)
+			    ? !tasks_find(w->tasks, id) &&
+				      !is_one_way_source(w, id)
 			    : !catalog_sync(w->catalog, task_sync(id)))
 			key_del(w->kv, at);
 	}
