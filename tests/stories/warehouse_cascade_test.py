@@ -1,6 +1,6 @@
 """MariaDB's unlogged cascades reach targets that cannot repeat them.
 
-The tables are empty when a sync starts, and verification is off. So neither the
+Cascades.start() begins with empty tables and without verification, so neither the
 comparison after an initial load nor a repair can make a case pass.
 """
 
@@ -74,7 +74,7 @@ class SqlTarget:
         return {**self.db.options(), **self.options}
 
     def rows(self, table, columns):
-        live = "WHERE NOT _synod_deleted" if self.options else ""
+        live = "WHERE NOT _synod_deleted" if "deletes" in self.options else ""
         return self.db.sql(f"SELECT {', '.join(columns)} FROM {table} {live}")
 
 
@@ -150,16 +150,29 @@ class Cascades(Story):
 
     def test_all_actions_reach_iceberg(self):
         self.start(lake=IcebergTarget(self, every="1h"))
+        plan = self.cluster.plan(self.definition()).stdout
+        self.assertIn("they arrive after their transaction", plan)
+        self.assertNotIn("stay unchanged", plan)
         self.run_all_actions()
 
     def test_marked_deletes_beside_a_replica_that_cascades(self):
         marks = SqlTarget(self, "marks", deletes="mark")
-        # Synod creates no unique index there that this table could reference.
-        marks.db.sql("CREATE TABLE ticket (id int PRIMARY KEY, code varchar(10))")
         self.start(marks=marks, replica=SqlTarget(self, "replica"))
         self.run_all_actions()
         self.assertEqual(marks.db.value(
             "SELECT count(*) FROM line WHERE _synod_deleted AND order_id < 20"), "20")
+
+    def test_history_tables_record_the_cascades(self):
+        target = SqlTarget(self, "dwh", history_tables="line")
+        self.start(dwh=target)
+        self.run_all_actions()
+        self.assertEqual(in_order(target.db.sql(
+            "SELECT order_id, n FROM line_history WHERE year(_synod_valid_to) = 9999")),
+            in_order(self.source.sql("SELECT order_id, n FROM line")))
+        self.assertNotIn("does not record", self.cluster.plan(self.definition()).stdout)
+        target.db.sql(f"ALTER TABLE line ADD FOREIGN KEY (order_id) REFERENCES orders (id) {BOTH}")
+        self.assertIn("the history table does not record",
+                      self.cluster.plan(self.definition()).stdout)
 
     def test_no_wait_is_needed_and_the_source_is_not_scanned(self):
         def rows_read():
@@ -178,6 +191,13 @@ class Cascades(Story):
         self.assertIn(rows_read(), range(1, 100))
         self.assert_equal()
         self.assert_quiet()
+
+    def test_a_parent_is_deleted_right_after_the_initial_load(self):
+        self.source.sql(ROWS)
+        self.targets, self.cluster = {"mart": DuckdbTarget(self)}, Cluster(self)
+        self.cluster.apply(self.definition())
+        self.wait()
+        self.write("DELETE FROM customer WHERE id = 1; UPDATE orders SET id = 200 WHERE id = 20")
 
     def test_kill_and_failover(self):
         self.start(3, lake=IcebergTarget(self))

@@ -1,5 +1,6 @@
 /* Some sources do not report the changes that their foreign keys cascade to.
- * Every other side then needs the same foreign key action. */
+ * Every other side then needs the same foreign key action, unless the orphan
+ * check serves it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +10,10 @@
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/common/tracking/unlogged_cascade.h"
 #include "node/define/check/internal.h"
+#include "proto/keyless.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 static bool is_same_key(const struct foreign_key_fact *a,
@@ -151,6 +155,45 @@ static void report_uncaptured_cascade(struct compile *c,
 		->table = child->side->table;
 }
 
+/* Describes what the orphan check does for the target
+ * (docs/internals/design/orphans.md). `own` is the target's key, or NULL. */
+static void report_checked_cascade(struct compile *c,
+				   const struct compile_connection *source,
+				   const struct compile_connection *k,
+				   const struct foreign_key_fact *f,
+				   const struct foreign_key_fact *own)
+{
+	static const char usual[] =
+		"Synod scans the table here for the affected rows and sends them again, "
+		"so they arrive after their transaction";
+	const struct connector_table *child = compile_table_of(k, f->child_id);
+	const struct connector_table *parent =
+		compile_table_of(source, f->parent_id);
+	const char *effect = usual;
+
+	if (own && own->on_delete && !tracking_marks_deletes(k->definition))
+		effect =
+			"this side's own foreign key repeats them, which the history table does not record; "
+			"drop that key here, and Synod sends the changes instead";
+	else if (parent &&
+		 (parent->side->n_where || parent->side->condition[0]))
+		effect =
+			"the children of a parent that the filter excludes stay unchanged here; "
+			"filter this table in the same way";
+	else if (keyless_is(child->table))
+		effect =
+			"the table has no primary key, so it is loaded again after each of them; "
+			"add a primary key";
+	line_add(c->plan, effect == usual ? LINE_NOTE : LINE_WARNING,
+		 of_connection(k->definition->name),
+		 "%s: on %s, a foreign key to %s (%s) cascades to this table, "
+		 "and cascaded changes are not in the binlog: %s",
+		 child->side->table, source->definition->name,
+		 parent ? parent->side->table : "a table that is not synced",
+		 actions_of(f, c->arena) + 1, effect)
+		->table = child->side->table;
+}
+
 /* A one-way mirror adds a missing foreign key itself, and then resynchronizes
  * the table. See resolve/create/late_keys.c. So does any sync
  * for the copy that is to replace a table. */
@@ -192,13 +235,21 @@ bool check_cascade_finding(struct compile *c, size_t source,
 		if (i == source || k->is_down || k->stand_in || !child ||
 		    !child->side->is_target)
 			continue;
-		if (k->connector->traits.wants_events ||
-		    k->connector->traits.has_documents ||
-		    tracking_wraps(k->connector))
+		const bool has_key =
+			find_key(&found[i], &wanted, &there, &replace);
+
+		if (c->env->level >= LEVEL_WAREHOUSE && !child->is_two_way &&
+		    unlogged_cascade_is_checked(
+			    c->connections[source].connector, k->connector,
+			    k->definition))
+			report_checked_cascade(c, &c->connections[source], k,
+					       &wanted,
+					       has_key ? &there : NULL);
+		else if (k->connector->traits.wants_events ||
+			 k->connector->traits.has_documents)
 			report_uncaptured_cascade(c, &c->connections[source], k,
 						  &wanted);
-		else if (find_key(&found[i], &wanted, &there, &replace)
-				 ? there.on_delete != wanted.on_delete ||
+		else if (has_key ? there.on_delete != wanted.on_delete ||
 					   there.on_update != wanted.on_update
 				 : !is_added_later(c, k, child, &wanted))
 			report_missing_foreign_key(c, &c->connections[source],

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/common/tracking/unlogged_cascade.h"
 #include "node/define/resolve/create/create.h"
 
 static enum native_kind kind_of(const struct compile_connection *k)
@@ -70,12 +71,39 @@ static bool refers_to_many(const struct create_warnings *u,
 	return !is_unique;
 }
 
-/* Returns why source rows might violate the key in the new table, or NULL. */
+static bool refers_to_primary_key(const struct create_warnings *u,
+				  const struct foreign_key *r)
+{
+	const struct connector_schema *parent =
+		compile_cached_schema(u->from, r->parent_name);
+
+	for (size_t i = 0; parent && i < parent->n; i++)
+		if (!parent->columns[i].is_key &&
+		    has_name(r->parent_columns, r->n, parent->columns[i].name))
+			return false;
+	return true;
+}
+
+/* The orphan check finds descendants only through rows that are still there. */
+static bool would_bypass_history(const struct create_warnings *u,
+				 const struct foreign_key *r)
+{
+	return (r->on_delete || r->on_update) && !u->keeps_deleted &&
+	       unlogged_cascade_is_checked(u->from->connector,
+					   u->into->connector,
+					   u->into->definition);
+}
+
+/* Returns why the new table should not have the key, or NULL. */
 static const char *flaw_of(const struct create_warnings *u,
 			   const struct foreign_key *r)
 {
 	if (!r->parent_name || u->why_unkept)
 		return u->why_unkept;
+	if (u->keeps_deleted && !refers_to_primary_key(u, r))
+		return "the referenced table keeps deleted rows, so the referenced columns are not unique";
+	if (would_bypass_history(u, r))
+		return "its cascades would bypass the history tables";
 	if (r->is_violated)
 		return "the source has not validated it, or has rows that violate it";
 	if (is_collated(u, r))
@@ -92,6 +120,7 @@ static bool is_needed(const struct create_warnings *u,
 		      const struct foreign_key *r)
 {
 	return (r->on_delete || r->on_update) && !u->keeps_deleted &&
+	       !would_bypass_history(u, r) &&
 	       !u->from->connector->traits.tells_cascades &&
 	       kind_of(u->from) == NATIVE_MARIADB;
 }
