@@ -46,6 +46,19 @@ static int take_over(struct apply_handle *h, struct ice_target *t,
 	return rc;
 }
 
+int ice_apply_convert(struct apply_handle *h, struct ice_target *t,
+		      struct err *e)
+{
+	if (!t->table.plan.needs_conversion)
+		return 0;
+	for (size_t i = 0; i < h->n_routes; i++)
+		if (h->routes[i].target == t)
+			h->routes[i].older = (struct ice_binding){0};
+	if (ice_target_refresh(t, e) || ice_takeover_convert(&t->table, e))
+		return e->code;
+	return ice_takeover(&t->table, &h->checkpoint, e);
+}
+
 static int open_tables(struct apply_handle *h, const struct apply_setup *setup,
 		       struct err *e)
 {
@@ -53,6 +66,7 @@ static int open_tables(struct apply_handle *h, const struct apply_setup *setup,
 	int rc = 0;
 
 	h->tables = setup->tables;
+	h->n_routes = setup->n_tables;
 	h->routes = arena_zero(arena, setup->n_tables + 1, sizeof *h->routes);
 	h->targets = arena_zero(arena, setup->n_tables + 1, sizeof *h->targets);
 	for (size_t i = 0; i < setup->n_tables; i++)
@@ -132,8 +146,6 @@ static int join_group(struct ice_target *t, struct err *e)
 		return 0;
 	if (ice_target_refresh(t, e))
 		return e->code;
-	if (t->table.plan.needs_conversion)
-		return ice_takeover_convert(&t->table, e);
 	t->is_in_group = true;
 	return ice_deletes_load(&t->table, e);
 }
@@ -176,7 +188,7 @@ static int add_rows(struct apply_handle *h, struct ice_target *t,
 		at++;
 	t->awaits_repeat &= at == 0;
 	meter_add(h->session.target.meters, METER_REPEATS, at);
-	if (rc == 0 && at < mine.n)
+	if (rc == 0 && at < mine.n && (rc = ice_apply_convert(h, t, e)) == 0)
 		rc = join_group(t, e);
 	while (rc == 0 && at < mine.n) {
 		const struct connector_table *of = rows[mine.places[at]].table;

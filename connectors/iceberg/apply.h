@@ -36,12 +36,14 @@ struct apply_handle {
 	struct ice_checkpoint checkpoint;
 	const struct connector_table *tables;
 	struct ice_route *routes;
+	size_t n_routes;
 	struct ice_target *targets;
 	size_t n_targets;
 	bool is_group_open;
 	bool is_mid_key_change; /* the last row was the first half of one */
 
 	/* -- maintenance.c -- */
+	bool is_converted;
 	size_t next_target;
 	int64_t next_round_us;
 	int64_t large_step_us; /* when the next large compaction may begin */
@@ -57,6 +59,9 @@ int64_t ice_apply_period_us(const struct apply_handle *h);
 void ice_apply_interrupt(struct apply_handle *h);
 void ice_apply_close(struct apply_handle *h);
 void ice_apply_roll_back(struct apply_handle *h);
+/* Rewrites the table if its columns need that. Nothing may be staged in it. */
+int ice_apply_convert(struct apply_handle *h, struct ice_target *t,
+		      struct err *e);
 
 /* -- maintenance.c --------------------------------------------------------- */
 int ice_maintenance_step(struct apply_handle *h, struct err *e);

@@ -47,6 +47,8 @@ static int convert_row(struct rewriter *r, struct err *e)
 	for (size_t i = 0; i < l->n; i++) {
 		struct value *v = &r->scan.row[i];
 
+		if (l->initial[i].state == VALUE_SET)
+			*v = l->initial[i];
 		if (l->stored[i].id != l->columns[i].id &&
 		    ice_value_fit(&l->columns[i], v, &r->arena, e)) {
 			if (!l->is_reloaded[i])

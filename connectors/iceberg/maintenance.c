@@ -107,13 +107,10 @@ static int maintain(struct apply_handle *h, struct ice_target *t, struct err *e)
 		ice_expire_due_us(&t->table) <= connector_wall_us();
 	const bool must_clean = !t->is_cleaned && t->table.has_committed;
 
-	if (!must_compact && !must_expire && !must_clean &&
-	    !t->table.plan.needs_conversion)
+	if (!must_compact && !must_expire && !must_clean)
 		return 0;
 	if (now_us - t->written_us > SECOND_US && ice_target_refresh(t, e))
 		return e->code;
-	if (t->table.plan.needs_conversion)
-		return ice_takeover_convert(&t->table, e);
 	if ((must_clean || must_expire) && clean_up(t, e))
 		return e->code;
 	const int rc = must_expire    ? ice_expire_step(&t->table, false, e)
@@ -123,9 +120,25 @@ static int maintain(struct apply_handle *h, struct ice_target *t, struct err *e)
 	return rc < 0 ? rc : 1;
 }
 
+/* The task reports no progress before all tables have their columns. This is
+ * not part of the takeover, because opening a target cannot be interrupted. */
+static int convert_tables(struct apply_handle *h, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && !h->is_converted && i < h->n_targets; i++)
+		rc = ice_table_blame(&h->targets[i].table,
+				     ice_apply_convert(h, &h->targets[i], e),
+				     e);
+	h->is_converted = true;
+	return rc;
+}
+
 int ice_maintenance_step(struct apply_handle *h, struct err *e)
 {
 	ice_apply_roll_back(h);
+	if (convert_tables(h, e))
+		return e->code;
 	if (connector_now_us() < h->next_round_us)
 		return 0;
 	for (size_t i = 0; i < h->n_targets; i++) {

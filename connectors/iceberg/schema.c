@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/common/schema/model.h"
+#include "connectors/common/value/text.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 #include "proto/retype.h"
@@ -164,6 +165,23 @@ static uint32_t place_in_source(const struct connector_table *t, size_t field)
 	return t->origin ? t->origin->columns[field].place : 0;
 }
 
+/* A column that Synod adds by itself has no type in the source, and no backfill
+ * that would give it values. Format version 2 has no defaults either. */
+static struct value initial_value(const struct schema_draft *d,
+				  const struct warehouse_column *w)
+{
+	const struct origin_table *origin = d->request->table->origin;
+	const struct origin_column *c =
+		origin ? &origin->columns[w->field] : NULL;
+	struct value v = {.state = VALUE_ABSENT};
+
+	if (c && c->preset && c->native && !c->native[0] &&
+	    d->request->metadata->current)
+		(void)text_to_value(w->type, bytes_of_text(c->preset), d->arena,
+				    &v, NULL);
+	return v;
+}
+
 /* New columns follow the order of the source's table. */
 static void add_columns(struct schema_draft *d)
 {
@@ -176,6 +194,11 @@ static void add_columns(struct schema_draft *d)
 
 		if (is_taken(d, w))
 			continue;
+		if (initial_value(d, w).state == VALUE_SET &&
+		    !d->request->converts) {
+			d->plan->needs_conversion = true;
+			continue;
+		}
 		for (; at > first &&
 		       place_in_source(t, d->list[at - 1].wanted->field) >
 			       place_in_source(t, w->field);
@@ -361,6 +384,8 @@ static void write_column(struct schema_draft *d, const struct column_draft *c)
 	p->layout.columns[at].is_key = c->wanted && c->wanted->is_key;
 	p->layout.stored[at] = c->stored;
 	p->layout.is_reloaded[at] = is_reloaded(c);
+	if (c->wanted && !c->declaration)
+		p->layout.initial[at] = initial_value(d, c->wanted);
 	p->binding.fields[at] = c->wanted ? c->wanted->field : ICE_NO_FIELD;
 	json_array_append_new(json_object_get(p->schema, "fields"),
 			      declare_column(c));
@@ -433,6 +458,7 @@ static void write_plan(struct schema_draft *d)
 	l->columns = arena_zero(d->arena, d->n, sizeof *l->columns);
 	l->stored = arena_zero(d->arena, d->n, sizeof *l->stored);
 	l->is_reloaded = arena_zero(d->arena, d->n, sizeof *l->is_reloaded);
+	l->initial = arena_zero(d->arena, d->n, sizeof *l->initial);
 	p->binding.of = d->request->table;
 	p->binding.fields = arena_zero(d->arena, d->n, sizeof(size_t));
 	p->schema = json_pack("{s:s,s:[]}", "type", "struct", "fields");

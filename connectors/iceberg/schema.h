@@ -24,6 +24,8 @@ struct ice_layout {
 	/* A value that cannot be converted may become NULL, because a reload of
 	 * the column follows. */
 	bool *is_reloaded;
+	/* What a conversion writes into a new column. It is mostly absent. */
+	struct value *initial;
 	size_t n;
 };
 
@@ -43,8 +45,9 @@ struct ice_schema_request {
 	const json_t *record;                /* may be NULL */
 	const struct connector_table *table;
 	const struct warehouse_options *options;
-	/* A type that Iceberg cannot promote gets a new field ID. Otherwise the
-	 * column stays as it is for now. */
+	/* Plans the changes that need a rewrite of the table: a new field ID
+	 * for a type that Iceberg cannot promote, and a new column with an
+	 * initial value. */
 	bool converts;
 };
 

@@ -251,5 +251,5 @@ int ice_takeover_convert(struct ice_table *t, struct err *e)
 	    ice_compact_rewrite(t, ICE_REWRITE_ALL, e) ||
 	    ice_commit_snapshot(t, false, e))
 		return e->code;
-	return ask_for_takeover(t, e);
+	return 0;
 }

@@ -16,8 +16,8 @@ int ice_takeover(struct ice_table *t, const struct ice_checkpoint *checkpoint,
 /* Loads the metadata again. ERR_CLOSED: something has happened to the table
  * that needs another takeover. Nothing may be staged. */
 int ice_takeover_refresh(struct ice_table *t, struct err *e);
-/* Rewrites the table for plan.needs_conversion. It then returns ERR_CLOSED,
- * because the table needs another takeover. */
+/* Rewrites the table for plan.needs_conversion. Another takeover must follow.
+ */
 int ice_takeover_convert(struct ice_table *t, struct err *e);
 
 /* Only loads the metadata, under the table's former name if it has not been

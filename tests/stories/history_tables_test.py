@@ -11,7 +11,7 @@ import threading
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.iceberg import Lake
-from harness.iceberg_story import Gate
+from harness.iceberg_story import Gate, IcebergStory
 from harness.systems import Duckdb
 
 FOREVER = datetime.datetime(9999, 12, 31)
@@ -735,6 +735,22 @@ class Iceberg(HistoryStory):
 
     def test_iceberg_options_are_added_to_a_running_sync(self):
         self.check_existing_sync("iceberg")
+
+
+class MarksInExistingIcebergTables(IcebergStory):
+    def test_iceberg_rows_from_before_the_marks_are_not_flagged(self):
+        """A NULL flag would hide them from WHERE NOT _synod_deleted."""
+        for table in "a", "b":
+            self.src.sql(f"CREATE TABLE {table} (id int PRIMARY KEY);"
+                         f"INSERT INTO {table} VALUES (1), (2), (3)")
+        self.start()
+        self.wait_tables("a", "b")
+        self.start(deletes="mark")
+        self.src.sql("DELETE FROM a WHERE id = 2")
+        self.cluster.ctl("sync", "wait", "s")
+        for table, flags in ("a", "ftf"), ("b", "fff"):
+            self.assertEqual(self.lake.rows(table, ["id", "_synod_deleted"]),
+                             list(zip("123", flags)))
 
 
 if __name__ == "__main__":

@@ -117,6 +117,10 @@ struct connector_table layout_widen(const struct connector_table *t,
 	for (enum tracking_column i = 0; i < TRACKING__N; i++)
 		if (columns[i])
 			add_field(&d, columns[i], layout_column_type(i), false);
+	/* A target that adds its columns itself gives this to existing rows. */
+	for (size_t i = t->table->n_fields; i < d.table->n_fields; i++)
+		if (d.table->fields[i]->type == VALUE_BOOL)
+			d.origins[i].preset = "false";
 	return d.out;
 }
 
