@@ -207,11 +207,7 @@ static int build_segment(struct ice_scan *scan, struct ice_segment *g,
 static int build_index(struct ice_table *t, const struct ice_binding *b,
 		       struct ice_file *f, struct err *e)
 {
-	struct warehouse_column *keys = mem_zero(b->n_keys, sizeof *keys);
-	struct ice_scan scan = {t, .columns = keys, .n = b->n_keys};
-
-	for (size_t i = 0; i < b->n_keys; i++)
-		keys[i] = t->plan.layout.stored[b->keys[i]];
+	struct ice_scan scan = ice_scan_of_keys(t, b);
 	int rc = ice_scan_open(&scan, f, e);
 
 	f->n_segments = (size_t)((f->n_rows + SEGMENT_ROWS - 1) / SEGMENT_ROWS);
@@ -223,7 +219,6 @@ static int build_index(struct ice_table *t, const struct ice_binding *b,
 	if (rc)
 		ice_index_drop(t->session, f);
 	ice_scan_close(&scan);
-	free(keys);
 	return rc;
 }
 
@@ -268,11 +263,10 @@ static size_t count_before(const struct ice_search *s, struct bytes limit,
 }
 
 /* The bounds say nothing about NULLs, whose keys come first. */
-static bool may_have_keys(const struct ice_table *t, const struct ice_search *s,
-			  const struct ice_file *f, struct value_buf *buf)
+static bool may_have_keys(const struct ice_search *s, const struct ice_file *f,
+			  struct value_buf *buf)
 {
-	const struct warehouse_column *c =
-		&t->plan.layout.stored[s->binding->keys[0]];
+	const struct warehouse_column *c = s->binding->key_columns;
 	const struct ice_bounds bounds = ice_file_bounds(f, c->id);
 	size_t from = 0;
 
@@ -344,7 +338,7 @@ int ice_index_search(struct ice_table *t, const struct ice_search *search,
 		struct ice_file *f = p.file = t->files.list[i];
 
 		if (!ice_file_is_live_data(f) ||
-		    !(f->segments || may_have_keys(t, search, f, &p.buf)))
+		    !(f->segments || may_have_keys(search, f, &p.buf)))
 			continue;
 		if (!f->segments)
 			rc = build_index(t, search->binding, f, e);

@@ -7,6 +7,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/common/value/fold_key.h"
 #include "connectors/iceberg/deletes.h"
+#include "connectors/iceberg/duplicates.h"
 #include "connectors/iceberg/index.h"
 #include "connectors/iceberg/key.h"
 #include "connectors/iceberg/scan.h"
@@ -200,7 +201,12 @@ int ice_reader_next(struct reader_handle *h, size_t max,
 	for (size_t i = 0;
 	     rc == 0 && (i == 0 || i < max) && n_bytes < PAGE_BYTES; i++) {
 		if ((rc = scan_row(h, e)) == 0)
-			return 0;
+			return h->of->wants_unknown
+				       ? blame(&h->scanned,
+					       ice_duplicates_check(&h->scanned,
+								    e),
+					       e)
+				       : 0;
 		if (rc < 0)
 			break;
 		n_bytes += change_size(h->scan.row, (uint32_t)h->scan.n);

@@ -9,6 +9,13 @@ struct ice_scan ice_scan_of_rows(struct ice_table *t)
 				 .n = t->plan.layout.n};
 }
 
+struct ice_scan ice_scan_of_keys(struct ice_table *t,
+				 const struct ice_binding *b)
+{
+	return (struct ice_scan){
+		.table = t, .columns = b->key_columns, .n = b->n_keys};
+}
+
 static int read_range(void *ctx, uint64_t offset, size_t len,
 		      struct value_buf *out, struct err *e)
 {

@@ -23,6 +23,9 @@ int ice_scan_open(struct ice_scan *s, const struct ice_file *f, struct err *e);
 void ice_scan_close(struct ice_scan *s);
 /* Returns a closed scan of all columns, as the files have them. */
 struct ice_scan ice_scan_of_rows(struct ice_table *t);
+/* Likewise, of the columns that identify a row. */
+struct ice_scan ice_scan_of_keys(struct ice_table *t,
+				 const struct ice_binding *b);
 
 /* Reads the row at a position, and opens the file if necessary. Ascending
  * positions are the cheapest. */

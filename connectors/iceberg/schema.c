@@ -399,10 +399,11 @@ static void write_column(struct schema_draft *d, const struct column_draft *c)
 	json_array_append_new(json_object_get(p->record, "columns"), entry);
 }
 
-static int find_keys(struct ice_binding *b, size_t n_columns,
+static int find_keys(struct ice_binding *b, const struct ice_layout *layout,
 		     struct arena *arena, struct err *e)
 {
 	const Synod__Definition__Table *t = b->of->table;
+	const size_t n_columns = layout->n;
 
 	b->is_keyless = keyless_is(t);
 	b->keys = arena_zero(arena, n_columns + 1, sizeof *b->keys);
@@ -420,6 +421,10 @@ static int find_keys(struct ice_binding *b, size_t n_columns,
 				"key column %.100s no longer exists",
 				t->fields[field]->name);
 	}
+	b->key_columns =
+		arena_zero(arena, b->n_keys + 1, sizeof *b->key_columns);
+	for (size_t i = 0; i < b->n_keys; i++)
+		b->key_columns[i] = layout->stored[b->keys[i]];
 	return b->n_keys ? 0
 			 : err_set(e, ERR_SCHEMA,
 				   "none of its columns exists any more");
@@ -515,7 +520,7 @@ int ice_schema_plan(const struct ice_schema_request *r, struct arena *arena,
 		if (!d.list[i].wanted && !d.list[i].is_dropped)
 			set_aside(&d, &d.list[i]);
 	write_plan(&d);
-	return find_keys(&out->binding, out->layout.n, arena, e);
+	return find_keys(&out->binding, &out->layout, arena, e);
 }
 
 void ice_schema_plan_clear(struct ice_schema_plan *p)
@@ -540,5 +545,5 @@ int ice_schema_bind(const struct ice_layout *layout,
 				       layout->columns[i].name) == 0)
 				out->fields[i] = j;
 	}
-	return find_keys(out, layout->n, arena, e);
+	return find_keys(out, layout, arena, e);
 }

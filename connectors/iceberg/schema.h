@@ -36,6 +36,7 @@ struct ice_binding {
 	/* The columns that identify a row: the key, or else all replicated
 	 * ones. */
 	size_t *keys;
+	struct warehouse_column *key_columns; /* as the files have them */
 	size_t n_keys;
 	bool is_keyless;
 };
