@@ -12,17 +12,21 @@ struct ice_target {
 	struct ice_table table;
 	struct ice_changes changes;
 	bool is_taken_over;
-	bool is_in_group; /* the open group has rows for it */
+	bool is_in_group;  /* the open group has rows for it */
+	uint32_t table_id; /* as in ice_progress, with those rows */
 	/* It was ahead of the task's checkpoint, and none of the rows that it
 	 * got then has come again yet. */
 	bool awaits_repeat;
 
 	/* -- maintenance.c; times are by connector_now_us -- */
 	int64_t refreshed_us, written_us;
-	int64_t compaction_us;   /* a postponed compaction waits until then */
+	int64_t compaction_us; /* a postponed compaction waits until then */
+	int64_t expiry_us;     /* after a denied request, the expiry waits until
+				  then */
 	int64_t purged_sequence; /* the last purge that this session has done */
 	bool is_compact_when_busy, is_compact_when_idle;
-	bool is_cleaned; /* of what earlier sessions have left behind */
+	bool has_expired; /* in its last step, so a compaction comes next */
+	bool is_cleaned;  /* of what earlier sessions have left behind */
 };
 
 /* One of apply_setup.tables. */

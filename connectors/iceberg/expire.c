@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/check.h"
 #include "connectors/iceberg/commit.h"
@@ -20,8 +21,11 @@ enum {
 
 static bool may_delete_files(const struct ice_table *t)
 {
-	return strcmp(ice_json_text(t->metadata.properties, "gc.enabled"),
-		      "false") != 0;
+	const json_t *properties = t->metadata.properties;
+
+	/* Apache's library takes any other text for false. */
+	return !json_object_get(properties, "gc.enabled") ||
+	       strcasecmp(ice_json_text(properties, "gc.enabled"), "true") == 0;
 }
 
 /* -- the files of expired snapshots ---------------------------------------- */
@@ -30,6 +34,9 @@ struct collector {
 	/* Locations: of the manifests that only expired snapshots have, of
 	 * those that others have, and of the files in each kind. */
 	struct map *manifests, *kept_manifests, *files, *kept_files;
+	/* No snapshot before this sequence number has any of the files that are
+	 * about to be deleted. */
+	int64_t first_sequence;
 };
 
 static int note_manifest(void *ctx, struct ice_manifest *m, struct err *e)
@@ -50,10 +57,13 @@ static int list_manifests(struct ice_table *t, const char *list,
  * if an expired snapshot shares it with a later one, it also shares it with the
  * first of that one's ancestors that remains. Snapshots expire in order, except
  * for those that are pinned or foreign. */
-static bool may_share_files(const struct ice_metadata *m,
+static bool may_share_files(const struct collector *c,
 			    const struct ice_snapshot *s)
 {
-	return s == m->current || s->is_pinned || s->is_foreign ||
+	const struct ice_metadata *m = &c->table->metadata;
+
+	return s == m->current || s->is_pinned ||
+	       (s->is_foreign && s->sequence >= c->first_sequence) ||
 	       !ice_metadata_snapshot(m, s->parent_id);
 }
 
@@ -63,7 +73,7 @@ static int list_kept_manifests(struct collector *c, struct err *e)
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < m->n_snapshots; i++)
-		if (may_share_files(m, &m->snapshots[i]))
+		if (may_share_files(c, &m->snapshots[i]))
 			rc = list_manifests(c->table,
 					    m->snapshots[i].manifest_list,
 					    c->kept_manifests, e);
@@ -114,23 +124,64 @@ static int delete_file(struct collector *c, const char *location, struct err *e)
 	return ice_storage_remove(c->table->session->storage, location, e);
 }
 
-static int delete_unshared(struct collector *c, struct err *e)
+static int note_sequence(struct collector *c, const char *location,
+			 struct err *e)
+{
+	const char *slash = strrchr(location, '/');
+	int64_t sequence = 0, id = 0;
+
+	if (!slash ||
+	    !ice_table_parse_name(c->table, slash + 1, &sequence, &id))
+		sequence = 0;
+	if (sequence < c->first_sequence)
+		c->first_sequence = sequence;
+	return 0;
+}
+
+static int list_files(struct collector *c, struct err *e)
 {
 	if (list_kept_manifests(c, e) ||
 	    visit_locations(c, c->manifests, c->kept_manifests,
-			    list_expired_files, e) ||
-	    (map_count(c->files) &&
-	     visit_locations(c, c->kept_manifests, NULL, list_kept_files, e)) ||
-	    visit_locations(c, c->files, c->kept_files, delete_file, e) ||
-	    visit_locations(c, c->manifests, c->kept_manifests, delete_file, e))
+			    list_expired_files, e))
 		return e->code;
-	return 0;
+	return map_count(c->files) ? visit_locations(c, c->kept_manifests, NULL,
+						     list_kept_files, e)
+				   : 0;
+}
+
+static int visit_unshared(struct collector *c, location_visitor visit,
+			  struct err *e)
+{
+	const int rc = visit_locations(c, c->files, c->kept_files, visit, e);
+
+	return rc ? rc
+		  : visit_locations(c, c->manifests, c->kept_manifests, visit,
+				    e);
+}
+
+/* The job that Synod has replaced may have left thousands of snapshots. They
+ * are read only if a file is old enough to be in one of them. */
+static int delete_unshared(struct collector *c, struct err *e)
+{
+	const struct ice_metadata *m = &c->table->metadata;
+	bool has_foreign = false;
+
+	c->first_sequence = INT64_MAX;
+	if (list_files(c, e) || visit_unshared(c, note_sequence, e))
+		return e->code;
+	for (size_t i = 0; i < m->n_snapshots; i++)
+		has_foreign |= m->snapshots[i].is_foreign &&
+			       m->snapshots[i].sequence >= c->first_sequence;
+	if (has_foreign && list_files(c, e))
+		return e->code;
+	return visit_unshared(c, delete_file, e);
 }
 
 int ice_expire_finish(struct ice_table *t, struct err *e)
 {
 	json_t *lists = ice_metadata_property(&t->metadata, EXPIRED_PROPERTY);
-	struct collector c = {t, map_new(), map_new(), map_new(), map_new()};
+	struct collector c = {t, map_new(), map_new(), map_new(),
+			      .kept_files = map_new()};
 	struct map *found = map_new();
 	int rc = 0;
 

@@ -17,6 +17,7 @@ enum {
 	ROUND_US = SECOND_US / 10,
 	/* After a large compaction, the rows get this many times as long. */
 	REST_FACTOR = 4,
+	DENIED_US = 600 * SECOND_US,
 	/* The monitor reads each table this often, or else one in a second. */
 	LOOK_US = 10 * SECOND_US
 };
@@ -93,6 +94,23 @@ static int compact(struct apply_handle *h, struct ice_target *t, bool is_idle,
 	return rc;
 }
 
+/* The rows must not wait for a permission that only this needs. */
+static int expire(struct ice_target *t, struct err *e)
+{
+	int rc = clean_up(t, e);
+
+	if (rc == 0 && ice_expire_due_us(&t->table) <= connector_wall_us())
+		rc = ice_expire_step(&t->table, false, e);
+	if (rc != ERR_PERMISSION && rc != ERR_REFUSED)
+		return rc;
+	log_event(LOG_WARN, "iceberg_cleanup_failed", "table=%s error=%s",
+		  LOG_Q(t->table.name.table), LOG_Q(e->text));
+	*e = (struct err){0};
+	t->is_cleaned = false;
+	t->expiry_us = connector_now_us() + DENIED_US;
+	return 0;
+}
+
 /* Returns 1 if the table had work. Metadata that a commit has just returned is
  * not loaded again, since a conflict would only waste this step. */
 static int maintain(struct apply_handle *h, struct ice_target *t, struct err *e)
@@ -104,18 +122,17 @@ static int maintain(struct apply_handle *h, struct ice_target *t, struct err *e)
 		now_us >= t->compaction_us &&
 		!(is_idle ? t->is_compact_when_idle : t->is_compact_when_busy);
 	const bool must_expire =
-		ice_expire_due_us(&t->table) <= connector_wall_us();
-	const bool must_clean = !t->is_cleaned && t->table.has_committed;
+		now_us >= t->expiry_us &&
+		((!t->is_cleaned && t->table.has_committed) ||
+		 ice_expire_due_us(&t->table) <= connector_wall_us());
 
-	if (!must_compact && !must_expire && !must_clean)
+	if (!must_compact && !must_expire)
 		return 0;
 	if (now_us - t->written_us > SECOND_US && ice_target_refresh(t, e))
 		return e->code;
-	if ((must_clean || must_expire) && clean_up(t, e))
-		return e->code;
-	const int rc = must_expire    ? ice_expire_step(&t->table, false, e)
-		       : must_compact ? compact(h, t, is_idle, e)
-				      : 0;
+	t->has_expired = must_expire && !(must_compact && t->has_expired);
+	const int rc =
+		t->has_expired ? expire(t, e) : compact(h, t, is_idle, e);
 
 	return rc < 0 ? rc : 1;
 }
