@@ -147,6 +147,7 @@ static int join_group(struct ice_target *t, struct err *e)
 	if (ice_target_refresh(t, e))
 		return e->code;
 	t->is_in_group = true;
+	t->table_id = t->table.progress.table_id;
 	return ice_deletes_load(&t->table, e);
 }
 
@@ -165,6 +166,21 @@ static int find_binding(struct apply_handle *h,
 
 	e->about.table_id = rc ? of->table->id : 0;
 	return rc;
+}
+
+/* A new table ID can have a new column in its key. The rows then arrive again,
+ * and cannot replace the stored ones, which have no value in that column. */
+static int follow_table_id(struct ice_target *t, const struct ice_binding *b,
+			   struct err *e)
+{
+	const uint32_t was = t->table_id;
+
+	t->table_id = b->of->table->id;
+	if (was == 0 || was >= t->table_id || b->is_keyless)
+		return 0;
+	const int rc = ice_changes_flush(&t->changes, e);
+
+	return rc ? rc : ice_deletes_stage_null_keys(&t->table, b, e);
 }
 
 /* The rows of one call that a table gets. */
@@ -198,7 +214,8 @@ static int add_rows(struct apply_handle *h, struct ice_target *t,
 		       rows[run.places[run.n]].table == of)
 			run.n++;
 		at += run.n;
-		if ((rc = find_binding(h, of, &run.binding, e)) == 0)
+		if ((rc = find_binding(h, of, &run.binding, e)) == 0 &&
+		    (rc = follow_table_id(t, run.binding, e)) == 0)
 			rc = ice_changes_add(&t->changes, &run, mine.rejects,
 					     e);
 	}
@@ -291,6 +308,7 @@ static int commit_table(struct ice_target *t, uint64_t to_index, struct err *e)
 	if (t->changes.has_erasure)
 		p->purge_sequence = table->metadata.last_sequence + 1;
 	p->applied = to_index;
+	p->table_id = t->table_id;
 	t->is_in_group = t->awaits_repeat = t->changes.has_erasure = false;
 	ice_target_note_write(t);
 	return ice_commit_snapshot(table, false, e);

@@ -21,7 +21,8 @@ struct ice_progress ice_progress_read(const struct ice_table *t)
 		.snapshot_id = ice_json_number(json, "snapshot"),
 		.sequence = ice_json_number(json, "sequence"),
 		.generation = (uint64_t)ice_json_number(json, "generation"),
-		.purge_sequence = ice_json_number(json, "purge")};
+		.purge_sequence = ice_json_number(json, "purge"),
+		.table_id = (uint32_t)ice_json_number(json, "table")};
 
 	json_decref(json);
 	return p;
@@ -30,11 +31,12 @@ struct ice_progress ice_progress_read(const struct ice_table *t)
 static json_t *progress_json(const struct ice_progress *p)
 {
 	return json_pack(
-		"{s:I,s:I,s:I,s:I,s:I,s:I}", "epoch", (json_int_t)p->epoch,
+		"{s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "epoch", (json_int_t)p->epoch,
 		"checkpoint", (json_int_t)p->applied, "snapshot",
 		(json_int_t)p->snapshot_id, "sequence", (json_int_t)p->sequence,
 		"generation", (json_int_t)p->generation, "purge",
-		(json_int_t)p->purge_sequence);
+		(json_int_t)p->purge_sequence, "table",
+		(json_int_t)p->table_id);
 }
 
 int ice_commit_check_owner(const struct ice_table *t, struct err *e)

@@ -122,6 +122,28 @@ int ice_deletes_load(struct ice_table *t, struct err *e)
 	return rc;
 }
 
+int ice_deletes_stage_null_keys(struct ice_table *t,
+				const struct ice_binding *b, struct err *e)
+{
+	struct ice_scan scan = ice_scan_of_keys(t, b);
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < t->files.n; i++) {
+		struct ice_file *f = t->files.list[i];
+
+		if (!ice_file_is_live_data(f))
+			continue;
+		rc = ice_scan_open(&scan, f, e);
+		while (rc == 0 && (rc = ice_scan_next_live(&scan, e)) > 0) {
+			if (ice_scan_has_null(&scan))
+				ice_deletes_stage(f, scan.next - 1);
+			rc = 0;
+		}
+	}
+	ice_scan_close(&scan);
+	return rc;
+}
+
 int ice_deletes_restage(struct ice_table *t, struct ice_file *deletes,
 			struct err *e)
 {

@@ -10,6 +10,9 @@
 int ice_deletes_load(struct ice_table *t, struct err *e);
 /* Stages the delete of a row. */
 void ice_deletes_stage(struct ice_file *f, uint64_t row);
+/* Stages the deletes of all rows that have a NULL in this key. */
+int ice_deletes_stage_null_keys(struct ice_table *t,
+				const struct ice_binding *b, struct err *e);
 /* Stages the removal of a delete file, and its positions for a new one. */
 int ice_deletes_restage(struct ice_table *t, struct ice_file *deletes,
 			struct err *e);

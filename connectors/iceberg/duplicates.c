@@ -56,14 +56,13 @@ static int add_row(struct duplicate_search *s, struct err *e)
 	struct key_count *count = &s->counts[s->page.n];
 
 	*count = (struct key_count){scan->file, .row = scan->next - 1};
-	s->key.len = 0;
-	for (size_t i = 0; i < scan->n; i++) {
-		if (scan->row[i].state != VALUE_SET) {
-			note_bad(s, count);
-			return 0;
-		}
-		ice_key_put(&s->key, &scan->columns[i], &scan->row[i]);
+	if (ice_scan_has_null(scan)) {
+		note_bad(s, count);
+		return 0;
 	}
+	s->key.len = 0;
+	for (size_t i = 0; i < scan->n; i++)
+		ice_key_put(&s->key, &scan->columns[i], &scan->row[i]);
 	s->page.list[s->page.n] = ice_index_lookup(
 		scan->table->session,
 		(struct bytes){arena_copy(&s->arena, s->key.data, s->key.len),

@@ -52,6 +52,12 @@ int ice_scan_open(struct ice_scan *s, const struct ice_file *f, struct err *e)
 		rc = err_set(
 			e, ERR_CORRUPT,
 			"it has another number of rows than its manifest says");
+	/* By name, a renamed column would lose its values in a compaction. */
+	if (rc == 0 && !parquet_reader_has_ids(s->reader))
+		rc = err_set(
+			e, ERR_FORMAT,
+			"it has no field IDs; "
+			"rewrite the table's files, for example with Spark's rewrite_data_files and rewrite-all");
 	if ((rc = name_file(s, rc, e)))
 		ice_scan_close(s);
 	return rc;
@@ -89,4 +95,12 @@ int ice_scan_next_live(struct ice_scan *s, struct err *e)
 	const int rc = ice_scan_read(s, s->file, row, e);
 
 	return rc ? rc : 1;
+}
+
+bool ice_scan_has_null(const struct ice_scan *s)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if (s->row[i].state != VALUE_SET)
+			return true;
+	return false;
 }

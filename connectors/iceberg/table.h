@@ -20,6 +20,7 @@ struct ice_progress {
 	uint64_t generation;
 	/* Earlier snapshots have erased rows, and must expire at once. */
 	int64_t purge_sequence;
+	uint32_t table_id; /* of the rows that were written last, or 0 */
 };
 
 struct ice_table {

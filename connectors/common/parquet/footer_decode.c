@@ -177,7 +177,6 @@ static void read_schema(struct footer_parser *p, size_t n_elements)
 {
 	struct footer *footer = p->footer;
 	struct footer_column *by_name = mem_zero(footer->n, sizeof *by_name);
-	bool has_ids = false;
 
 	p->r.is_bad |= n_elements == 0;
 	uint32_t n_fields = read_element(&p->r).n_children;
@@ -185,7 +184,7 @@ static void read_schema(struct footer_parser *p, size_t n_elements)
 	for (n_elements--; n_fields && !p->r.is_bad; n_fields--) {
 		const struct schema_element s = read_field(p, &n_elements);
 
-		has_ids |= s.has_id;
+		footer->has_ids |= s.has_id;
 		for (size_t i = 0; i < footer->n; i++) {
 			const struct warehouse_column *c = &footer->wanted[i];
 
@@ -198,7 +197,7 @@ static void read_schema(struct footer_parser *p, size_t n_elements)
 	}
 	p->r.is_bad |= n_elements != 0;
 	for (size_t i = 0; i < footer->n; i++)
-		if (!has_ids || !footer->wanted[i].id)
+		if (!footer->has_ids || !footer->wanted[i].id)
 			footer->columns[i] = by_name[i];
 	free(by_name);
 	p->leaves = mem_zero(p->n_leaves + 1, sizeof *p->leaves);

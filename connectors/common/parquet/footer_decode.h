@@ -35,6 +35,7 @@ struct footer {
 	struct footer_group *groups;
 	size_t n_groups;
 	uint64_t n_rows;
+	bool has_ids; /* any column has a field ID */
 };
 
 /* Borrows nothing from encoded. Clear f after a failure too. */

@@ -186,6 +186,11 @@ uint64_t parquet_reader_rows(const struct parquet_reader *r)
 	return r->footer.n_rows;
 }
 
+bool parquet_reader_has_ids(const struct parquet_reader *r)
+{
+	return r->footer.has_ids;
+}
+
 void parquet_reader_seek(struct parquet_reader *r, uint64_t row)
 {
 	r->row = row;

@@ -35,6 +35,7 @@ int parquet_reader_next(struct parquet_reader *r, struct value *out,
  * skipped pages are not decompressed. */
 void parquet_reader_seek(struct parquet_reader *r, uint64_t row);
 uint64_t parquet_reader_rows(const struct parquet_reader *r);
+bool parquet_reader_has_ids(const struct parquet_reader *r);
 void parquet_reader_close(struct parquet_reader *r); /* NULL is allowed */
 
 #endif
