@@ -4,9 +4,11 @@
 #include <strings.h>
 
 #include "connectors/common/schema/model.h"
+#include "connectors/common/tracking/tracking.h"
 #include "connectors/common/value/text.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
+#include "proto/lookup.h"
 #include "proto/retype.h"
 
 /* A column while the plan is made. */
@@ -217,6 +219,44 @@ static void add_columns(struct schema_draft *d)
 }
 
 /* -- changing columns ------------------------------------------------------ */
+/* A history table has no source from which its values could come again. */
+static bool is_history(const struct schema_draft *d)
+{
+	return d->request->table->table->id >= TRACKING_FIRST_ID;
+}
+
+/* Such a column of a history table stays, without a field. */
+static bool has_lost_type(const struct column_draft *c)
+{
+	char buf[ICE_TYPE_NAME_BYTES];
+
+	return c->entry && c->wanted &&
+	       strcmp(ice_json_text(c->entry, "type"),
+		      ice_type_name(c->wanted, buf)) != 0 &&
+	       !ice_type_holds(&c->column, c->wanted) &&
+	       !ice_type_promotes(&c->column, c->wanted);
+}
+
+/* Was the column excluded from the sync? It may have been set aside before. */
+static bool is_cleared(const struct schema_draft *d,
+		       const struct column_draft *c)
+{
+	const Synod__Definition__Side *side = d->request->table->side;
+
+	for (size_t i = 0; i < side->n_cleared; i++) {
+		const size_t len = strlen(side->cleared[i]);
+
+		if (strncasecmp(c->column.name, side->cleared[i], len) != 0 ||
+		    lookup_is_synced(side, side->cleared[i]))
+			continue;
+		const char *rest = c->column.name + len;
+
+		if (!rest[0] || (strncmp(rest, "_old", 4) == 0 &&
+				 !rest[4 + strspn(rest + 4, "0123456789")]))
+			return true;
+	}
+	return false;
+}
 /* The source of a partition field cannot be dropped, so it stays behind. */
 static void convert_column(struct schema_draft *d, struct column_draft *c)
 {
@@ -276,13 +316,16 @@ static bool is_renamed(const struct schema_draft *d,
 static int follow_column(struct schema_draft *d, struct column_draft *c,
 			 struct err *e)
 {
+	if (is_history(d) && has_lost_type(c))
+		c->wanted = NULL;
 	if (c->wanted) {
 		if (is_renamed(d, c))
 			c->column.name = c->wanted->name;
 		return follow_type(d, c, e);
 	}
 	/* With flags, the job that Synod replaces may still write it. */
-	c->is_dropped = c->entry && !is_partition_source(d, c->column.id) &&
+	c->is_dropped = (is_history(d) ? is_cleared(d, c) : c->entry != NULL) &&
+			!is_partition_source(d, c->column.id) &&
 			!flag_has_any(d->request->table->table);
 	if (c->entry)
 		c->column.is_required = false;
@@ -478,6 +521,25 @@ static void write_plan(struct schema_draft *d)
 			    json_integer(choose_schema_id(m, p->schema)));
 }
 
+/* The current versions could not be found by another key. */
+static int check_history_key(struct schema_draft *d, struct err *e)
+{
+	const json_t *recorded = json_object_get(d->request->record, "key");
+	const struct ice_layout *l = &d->plan->layout;
+	json_t *key = json_array();
+
+	for (size_t i = 0; i < l->n; i++)
+		if (l->columns[i].is_key)
+			json_array_append_new(key,
+					      json_integer(l->columns[i].id));
+	json_object_set_new(d->plan->record, "key", key);
+	if (!recorded || json_equal(recorded, key))
+		return 0;
+	return err_set(e, ERR_SCHEMA,
+		       "it has another primary key than the table; "
+		       "rename it, and Synod starts a new one");
+}
+
 /* Plans the existing columns, without any field. */
 static void keep_columns(struct schema_draft *d)
 {
@@ -520,6 +582,8 @@ int ice_schema_plan(const struct ice_schema_request *r, struct arena *arena,
 		if (!d.list[i].wanted && !d.list[i].is_dropped)
 			set_aside(&d, &d.list[i]);
 	write_plan(&d);
+	if (is_history(&d) && check_history_key(&d, e))
+		return e->code;
 	return find_keys(&out->binding, &out->layout, arena, e);
 }
 
