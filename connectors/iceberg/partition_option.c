@@ -163,12 +163,12 @@ struct spec_draft {
 	int64_t last_id;
 };
 
+/* A field keeps its name for ever. Even an identity field does not take its
+ * column's, which another column may get after a rename. */
 static const char *field_name(struct spec_draft *d,
 			      const struct warehouse_column *c,
 			      const char *transform)
 {
-	if (strcmp(transform, "identity") == 0)
-		return c->name;
 	const char *name = schema_text(&d->arena, "%s_%.*s", c->name,
 				       (int)strcspn(transform, "["), transform);
 
