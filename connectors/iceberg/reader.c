@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "connectors/common/table/origin.h"
 #include "connectors/common/table/row_filter.h"
 #include "connectors/common/value/fold_key.h"
 #include "connectors/iceberg/deletes.h"
@@ -50,6 +51,14 @@ int ice_reader_open(const struct connector_target *t,
 	struct err why = {0};
 	const int rc = ice_session_open(&h->session, t, &why);
 
+	/* The origin decides on the namespace, and only tasks attach it. */
+	if (!table->origin) {
+		struct connector_table *copy =
+			arena_copy(&h->session.arena, table, sizeof *table);
+
+		origin_attach(copy, &h->session.arena);
+		table = copy;
+	}
 	h->of = table;
 	h->types = ice_types_choose(table, &h->session.warehouse,
 				    &h->session.arena);

@@ -29,7 +29,8 @@ static void choose_type(struct warehouse_column *c,
 		c->type = VALUE_DECIMAL;
 		c->precision = UINT64_DIGITS;
 	} else if (c->type == VALUE_BOOL && t->origin &&
-		   t->origin->kind == NATIVE_MARIADB) {
+		   t->origin->kind == NATIVE_MARIADB &&
+		   t->origin->columns[c->field].native[0]) {
 		c->type = VALUE_INT64;
 	}
 }
