@@ -145,6 +145,9 @@ struct connector_traits {
 	/* It is a file: that the nodes of other hosts do not reach it is no
 	 * fault. */
 	bool is_on_one_host;
+	/* A target that makes its own columns identifies them by their fields,
+	 * so no sequence of renames can mix up their values. */
+	bool follows_renames;
 };
 
 /* What determines the topic, partition and key of a table's messages. */

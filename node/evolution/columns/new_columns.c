@@ -507,6 +507,7 @@ static void derive_renamed(struct reshaping *r, size_t side, size_t field,
 		record->backfill++;
 		record->initial = codec_lend(preset_encode(&empty, r->arena));
 	} else if (!s->is_source && k->read.open &&
+		   !k->traits.follows_renames &&
 		   (!k->traits.is_on_one_host || record->n_formers > 1 ||
 		    was_name_used(r->t, field, name))) {
 		resend_request_comparison(s, r->v->env->level);
