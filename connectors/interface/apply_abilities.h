@@ -222,7 +222,7 @@ struct apply_sql {
 	/* Runs a statement without a time limit. */
 	int (*run)(struct apply_handle *h, const char *sql, struct err *e);
 	/* Like read.open_beside. The reader sees what an open transaction of
-	 * the handle has written. */
+	 * the handle has written, and must be able to scan with read.next. */
 	int (*open_reader)(struct apply_handle *h,
 			   const struct connector_table *table,
 			   struct reader_handle **out, struct err *e);

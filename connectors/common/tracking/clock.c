@@ -5,6 +5,7 @@
  * Each transaction of the target stores the clock in a row of TRACKING_CLOCK.
  * The row also has the time before that transaction, because a target that
  * commits its tables one by one may have the row and yet repeat the group. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,11 +79,25 @@ static bool replaces_column(const Synod__Definition__Table *t, size_t field)
 	return false;
 }
 
+/* Another engine can roll back a history table alone. In a SQL database, the
+ * stamp would also change with maintenance that keeps the rows. */
+static uint64_t read_stamp(const struct layer *l, const struct tracked_table *t)
+{
+	const struct connector_apply *apply = &l->source.k->apply;
+	struct apply_sight sight = {0};
+
+	if (!l->source.session && apply->monitor.look)
+		(void)apply->monitor.look(l->inner,
+					  (size_t)(t->history - l->clock.table),
+					  &sight, &(struct err){0});
+	return sight.stamp;
+}
+
 /* Returns the table's entry in clock_record.table_ids. It changes whenever the
  * table's rows may have changed without passing the layer: by DDL that gives
  * them values, or while flags leave them to another writer. */
-static const char *describe_table(const struct tracked_table *t,
-				  struct arena *arena)
+static const char *describe_table(struct layer *l,
+				  const struct tracked_table *t)
 {
 	const Synod__Definition__Table *table = t->plain->table;
 	size_t last = 0;
@@ -90,8 +105,8 @@ static const char *describe_table(const struct tracked_table *t,
 	for (size_t i = 0; i < table->n_fields; i++)
 		if (has_initial_value(table, i) || replaces_column(table, i))
 			last = i;
-	return schema_text(arena, " %u.%zu%s ", table->id, last,
-			   flag_has_any(table) ? "f" : "");
+	return schema_text(&l->arena, " %u.%zu.%" PRIx64 "%s ", table->id, last,
+			   read_stamp(l, t), flag_has_any(table) ? "+" : "");
 }
 
 /* A table that is held now stays complete. */
@@ -149,7 +164,7 @@ static int list_tables(struct layer *l, const char *stored, struct err *e)
 
 		if (!t->history)
 			continue;
-		t->entry = describe_table(t, &l->arena);
+		t->entry = describe_table(l, t);
 		t->needs_seed = true;
 		if (strstr(stored, t->entry))
 			rc = check_has_rows(l, t, e);
@@ -196,22 +211,19 @@ static void take_clock(void *ctx, const struct reader_row *row)
 
 static struct bytes clock_key(struct layer *l)
 {
+	const struct value task = {VALUE_SET, VALUE_TEXT,
+				   .bytes = bytes_of_text(l->clock.task)};
 	struct value_buf key = {0};
 
-	change_key(&key, &l->clock.task, 1);
+	change_key(&key, &task, 1);
 	return value_buf_end(&key, &l->out_arena);
 }
 
-int clock_open(struct layer *l, const struct apply_setup *setup, struct err *e)
+int clock_open(struct layer *l, struct err *e)
 {
 	struct map *keys = map_new();
 	struct finder finder = {.table = l->clock.table};
 
-	l->clock.task =
-		(struct value){VALUE_SET, VALUE_TEXT,
-			       .bytes = bytes_of_text(schema_text(
-				       &l->arena, "%s/%u",
-				       setup->target.cluster, setup->task_id))};
 	l->clock.table_ids = "";
 	map_put(keys, clock_key(l), (struct bytes){0});
 	const int rc = states_read(l, &finder, keys,

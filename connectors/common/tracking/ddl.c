@@ -469,7 +469,7 @@ int tracking_ddl_plan(struct tracking_ddl *d,
 	const struct tracking_options o =
 		tracking_options_of(d->k, d->target->connection);
 	const struct connector_table clock =
-		layout_clock(d->k, d->target, d->arena);
+		layout_clock(d->k, d->target, NULL, d->arena);
 	struct connector_look *looks =
 		arena_zero(d->arena, n * LOOK__N + 1, sizeof *looks);
 	struct connector_look *clock_look = &looks[n * LOOK__N];

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/common/schema/model.h"
 #include "connectors/common/tracking/catalog.h"
 #include "connectors/common/tracking/ddl.h"
 #include "proto/keyless.h"
@@ -65,7 +66,11 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 		l->tables[i].wide = &all[n++];
 	}
 	if (l->n_added) {
-		all[0] = layout_clock(l->source.k, &l->target, &l->arena);
+		l->clock.task =
+			schema_text(&l->arena, "%s/%u", setup->target.cluster,
+				    setup->task_id);
+		all[0] = layout_clock(l->source.k, &l->target, l->clock.task,
+				      &l->arena);
 		l->clock.table = all;
 	}
 	setup->tables = l->n_added ? all : all + 1;
@@ -122,7 +127,7 @@ int layer_open(const struct apply_setup *setup, struct apply_handle **out,
 	if (rc == 0 && k->apply.sql.open_reader)
 		l->source.session = l->inner;
 	if (rc == 0 && l->clock.table)
-		rc = clock_open(l, setup, e);
+		rc = clock_open(l, e);
 	if (blame_table(l, rc, e)) {
 		layer_close(h);
 		return rc;

@@ -69,7 +69,7 @@ struct clock_time {
 
 struct clock_record {
 	const struct connector_table *table; /* NULL without history tables */
-	struct value task;
+	const char *task;                    /* the key of its row */
 	struct clock_time time, committed;
 	uint64_t index;  /* that the stored row had when it was read */
 	bool is_current; /* it has followed all commits to the target */
@@ -217,7 +217,7 @@ int versions_erase(struct layer *l, const struct apply_row *rows, size_t n,
 
 /* -- clock.c --------------------------------------------------------------- */
 /* Reads the clock, and sets tracked_table.needs_seed. */
-int clock_open(struct layer *l, const struct apply_setup *setup, struct err *e);
+int clock_open(struct layer *l, struct err *e);
 /* Moves the clock on if the row begins another source transaction. */
 void clock_tick(struct clock_time *t, const struct apply_row *row);
 /* Adds the row that stores the clock. It must be the transaction's last. */

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/digest.h"
 #include "connectors/common/schema/kept.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/session/option.h"
@@ -204,23 +205,32 @@ struct connector_table layout_history(const struct connector *k,
 	return d.out;
 }
 
+/* Without a session of the target, a table commits by itself, and two tasks
+ * would keep invalidating each other's commits. Each gets its own table. */
 struct connector_table layout_clock(const struct connector *k,
 				    const struct connector_target *target,
-				    struct arena *arena)
+				    const char *task, struct arena *arena)
 {
 	const struct option_source options = {target, k->options};
 	const struct ddl_writer w = {.dialect = k->kind, .arena = arena};
+	const struct origin_table origin = {
+		.type = "",
+		.database = "",
+		.schema = "",
+		.table = task && !k->apply.sql.open_reader
+				 ? schema_text(arena, TRACKING_CLOCK "_%08x",
+					       (unsigned)digest64(task,
+								  strlen(task)))
+				 : TRACKING_CLOCK};
 	const char *name =
 		k->kind == NATIVE_POSTGRES
 			? writer_text(&w, "{%s}." TRACKING_CLOCK,
 				      option_find(&options, "schema"))
-			: TRACKING_CLOCK;
-	static const struct origin_table origin = {.type = "",
-						   .database = "",
-						   .schema = "",
-						   .table = TRACKING_CLOCK};
-	struct draft d = begin_own(&(struct connector_table){.origin = &origin},
-				   CLOCK__N, name, arena);
+			: origin.table;
+	struct draft d = begin_own(
+		&(struct connector_table){
+			.origin = arena_copy(arena, &origin, sizeof origin)},
+		CLOCK__N, name, arena);
 
 	d.table->id = TRACKING_FIRST_ID;
 	d.side->connection_id = target->connection->id;

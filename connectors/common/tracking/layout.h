@@ -49,9 +49,10 @@ struct connector_table layout_history(const struct connector *k,
 				      const struct tracking_options *o,
 				      const struct connector_table *t,
 				      struct arena *arena);
-/* Returns the table in which a target stores its clocks (clock.c). */
+/* Returns the table in which a target stores its clocks (clock.c). `task` is
+ * the key of a clock, and may be NULL for a SQL database. */
 struct connector_table layout_clock(const struct connector *k,
 				    const struct connector_target *target,
-				    struct arena *arena);
+				    const char *task, struct arena *arena);
 
 #endif
