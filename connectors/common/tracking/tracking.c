@@ -49,12 +49,22 @@ const struct connector *tracking_plain(const struct connector *k)
 	return tracking_wraps(k) ? find_plain(k->type) : k;
 }
 
+/* A table that was renamed keeps its history, although the option still has an
+ * earlier name. A side without tables of its own takes the source's names. */
 bool tracking_has_history(const struct tracking_options *o,
 			  const Synod__Definition__Table *table,
 			  const Synod__Definition__Side *side)
 {
-	return !keyless_is(table) &&
-	       tracking_selects(o, layout_final_name(side));
+	const Synod__Definition__Side *source = table->sides[0];
+	const char *const names[] = {
+		layout_final_name(side), side->former, side->listed_as,
+		strcmp(source->table, side->table) == 0 ? source->listed_as
+							: ""};
+	bool is_selected = false;
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		is_selected |= names[i][0] && tracking_selects(o, names[i]);
+	return is_selected && !keyless_is(table);
 }
 
 /* -- calls that are passed on ---------------------------------------------- */
