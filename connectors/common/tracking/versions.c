@@ -191,13 +191,15 @@ static int erase_stored(struct table_scan *scan, const struct apply_row *rows,
 	return rc;
 }
 
-/* Removes the versions that the open transaction has written. */
+/* Removes the versions that the open transaction has written. The current one
+ * is erased even if it was closed long ago, because a target that never
+ * overwrites its files still has it under that key. */
 static void erase_written(struct layer *l, struct tracked_table *t,
 			  struct bytes key)
 {
 	struct row_state *state = states_add(l, t, key);
 
-	if (state->has_version)
+	if (t->history)
 		erase_version(
 			l, t,
 			versions_key(key, LAYOUT_FOREVER_US, &l->out_arena));
