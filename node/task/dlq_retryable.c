@@ -78,13 +78,29 @@ static bool repeats_clear(const struct task_spec *spec,
 	return true;
 }
 
+/* Such an update would be a whole row, but for its unchanged large values. */
+static bool omits_unchanged(struct bytes change)
+{
+	struct change c;
+	struct value v;
+
+	if (change_decode(change, &c))
+		return false;
+	for (struct value_reader in = value_reader(c.values);
+	     in.at != in.end && value_read(&in, &v);)
+		if (v.state == VALUE_UNCHANGED)
+			return !c.is_early;
+	return false;
+}
+
 /* Returns true if the later change may remove the reason for the rejection. */
 static bool may_correct(const struct task_spec *spec,
 			const struct ledger_letter *first, struct bytes later)
 {
 	const enum change_op op = change_op_of(later);
 
-	return op != CHANGE_PATCH && op != CHANGE_MOVE &&
+	return (op != CHANGE_PATCH || omits_unchanged(later)) &&
+	       op != CHANGE_MOVE &&
 	       (first->code == ERR_DATA || first->code == ERR_EXISTS ||
 		first->code == ERR_UNFIT) &&
 	       change_op_of(first->change) != CHANGE_UNREAD &&
