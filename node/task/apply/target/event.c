@@ -158,7 +158,10 @@ static int push_halves(struct apply *a, const struct change_origin *origin,
 					 .key = c.old_key,
 					 .heir = c.key,
 					 .is_key_changed = true};
+	/* A target that keeps rows may not have been sent this one yet. */
+	const bool is_early = c.is_early && a->spec->connector->read.open;
 	const struct change_row second = {.op = CHANGE_PATCH,
+					  .is_early = is_early,
 					  .table_id = c.table_id,
 					  .key = c.key,
 					  .values = values,
