@@ -53,7 +53,8 @@ static void report_option(struct check *c, const struct connector *k,
 	for (const struct connector_option *o = k->options; o && o->name; o++)
 		config_nearest_try(&near, o->name);
 	config_problem_add(c->problems, key->place, PROBLEM_UNKNOWN_KEY,
-			   "unknown key '%.64s' for a %s connection", key->text,
+			   "unknown key '%.64s' for %s %s connection",
+			   key->text, strchr("aeiou", k->type[0]) ? "an" : "a",
 			   k->type);
 	config_problem_guess(
 		c->problems, near.best,

@@ -73,7 +73,7 @@ static int check_url_options(const struct db_url *u,
 {
 	if (!define_word(u->kind->options, "url"))
 		return err_set(e, ERR_INVALID,
-			       "a %s connection has no 'url'; "
+			       "a connection of type %s has no 'url'; "
 			       "see synodctl explain connections.%s",
 			       u->kind->type, u->kind->type);
 	if (u->ignored[0])
