@@ -360,6 +360,20 @@ class HistoryStory(Story):
                 ("a", "1", "x", None), ("a", "5", "x", None), ("a", "5", "x", "Ulm"),
                 ("c", "5", "x", "Ulm"), ("c", "5000000000", "x", "Ulm")], name)
 
+    def check_renamed_table(self, *kinds):
+        options = {**TRACKED, "history_tables": "account, line"}
+        self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 0, 'x')")
+        self.start(*kinds, options=options, schema="evolve")
+        for old, new in ("account", "client"), ("client", "customer"):
+            self.source.sql(f"ALTER TABLE {old} RENAME TO {new}")
+            self.tables[new] = self.tables.pop(old)
+            self.wait_current({"deletes": "mark"})
+            self.source.sql(f"UPDATE {new} SET balance = balance + 1")
+            self.wait_current(options)
+        for target in self.targets.values():
+            self.assertEqual(sorted(row[2] for row, _, _ in self.versions(target, "customer")),
+                             ["0", "1", "2"])
+
     def check_existing_sync(self, *kinds):
         self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 1, 'x'), (2, 'b', 2, 'y')")
         plain = {"deletes": "remove"}
@@ -434,6 +448,9 @@ LOCAL = ("postgresql", "mariadb", "sqlite", "duckdb")
 
 
 class History(HistoryStory):
+    def test_renamed_table_keeps_its_history(self):
+        self.check_renamed_table("postgresql", "duckdb")
+
     def test_short_each_commit_can_be_queried(self):
         self.check_hard_cases(*LOCAL)
 
@@ -713,8 +730,8 @@ class Iceberg(HistoryStory):
         self.cluster.apply(self.definition({**TRACKED, "catalog": gate.url}))
         self.commit_hard_cases()
         self.wait_current()
-        for n, table in enumerate(["synod_history_clock", "account_history", "line_history",
-                                   "account", "line"]):
+        clock, = (table for table in self.lake.tables() if "clock" in table)
+        for n, table in enumerate([clock, "account_history", "line_history", "account", "line"]):
             self.cluster.ctl("sync", "pause", "s", "-y")
             stop = gate.stop(table, after=True)
             self.commit(f"INSERT INTO account VALUES ({20 + n}, NULL, 0, {LARGE});"
@@ -730,8 +747,60 @@ class Iceberg(HistoryStory):
             self.wait_current()
         self.assert_history()
 
+    def test_iceberg_renamed_table(self):
+        self.check_renamed_table("iceberg")
+
     def test_iceberg_schema_changes(self):
         self.check_schema_changes("iceberg")
+
+    def test_iceberg_versions_keep_the_values_of_replaced_columns(self):
+        self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 1, '7')")
+        self.start("iceberg")
+        for statements in ("ALTER TABLE account ALTER note TYPE integer USING note::integer + 1",
+                           "ALTER TABLE account DROP email; ALTER TABLE account ADD email text",
+                           "UPDATE account SET email = 'b'"):
+            self.source.sql(statements)
+            self.wait_current()
+        first = min(self.targets["iceberg"].rows(
+            "account_history", ["_synod_valid_from", "email_old", "note_old"]))
+        self.assertEqual(first[1:], ("a", "7"))
+
+    def test_iceberg_history_is_held_after_a_change_of_the_key(self):
+        self.source.sql(SCHEMA + "; INSERT INTO line VALUES (1, 'a', 1)")
+        self.start("iceberg")
+        self.source.sql("ALTER TABLE line DROP CONSTRAINT line_pkey, ADD PRIMARY KEY (account);"
+                        "UPDATE line SET amount = 2")
+        self.wait_equal(lambda: "another primary key" in self.cluster.run("status").stdout, True)
+        lake = self.targets["iceberg"].lake
+        lake.catalog.call("POST", "tables/rename", {
+            "source": {"namespace": [lake.namespace], "name": "line_history"},
+            "destination": {"namespace": [lake.namespace], "name": "line_before"}})
+        self.wait_current()
+
+    def test_iceberg_history_that_is_rolled_back_catches_up(self):
+        self.source.sql(SCHEMA + "; INSERT INTO account VALUES (1, 'a', 1, 'x')")
+        self.start("iceberg")
+        lake = self.targets["iceberg"].lake
+        snapshot = lake.metadata("account_history")["current-snapshot-id"]
+        self.commit("UPDATE account SET balance = 2")
+        self.wait_current()
+        lake.catalog.call("POST", lake.catalog.table_path(lake.name("account_history")), {
+            "requirements": [], "updates": [{"action": "set-snapshot-ref", "ref-name": "main",
+                                             "type": "branch", "snapshot-id": snapshot}]})
+        self.commit("INSERT INTO account VALUES (2, 'b', 1, 'y')")
+        self.wait_current()
+
+    def test_iceberg_syncs_have_their_own_clocks(self):
+        self.source.sql(SCHEMA)
+        self.open_targets("iceberg")
+        self.cluster = Cluster(self)
+        definition = json.loads(self.definition())
+        definition["syncs"] = {table: {**definition["syncs"]["s"], "tables": [table]}
+                               for table in self.tables}
+        self.cluster.apply(json.dumps(definition))
+        self.commit_randomly(100)
+        self.wait_current()
+        self.assertEqual(sum("clock" in name for name in self.targets["iceberg"].lake.tables()), 2)
 
     def test_iceberg_options_are_added_to_a_running_sync(self):
         self.check_existing_sync("iceberg")
@@ -751,6 +820,15 @@ class MarksInExistingIcebergTables(IcebergStory):
         for table, flags in ("a", "ftf"), ("b", "fff"):
             self.assertEqual(self.lake.rows(table, ["id", "_synod_deleted"]),
                              list(zip("123", flags)))
+
+    def test_iceberg_from_mariadb_without_a_namespace(self):
+        self.src = Mariadb(self).database(self.lake.namespace)
+        self.src.sql("CREATE TABLE a (id int PRIMARY KEY, flag tinyint(1));"
+                     "INSERT INTO a VALUES (1, 2), (2, 0)")
+        self.start(deletes="mark", namespace=None)
+        self.cluster.ctl("sync", "wait", "s")
+        self.assertEqual(self.lake.rows("a", ["flag", "_synod_deleted"]), [("0", "f"), ("2", "f")])
+        self.cluster.ctl("reconcile", "run", "s")
 
 
 if __name__ == "__main__":

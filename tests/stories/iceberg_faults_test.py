@@ -251,6 +251,12 @@ class Tampering(Ledger):
     def test_table_dropped_while_the_node_is_down(self):
         self.expect_healed(self.drop, "account", while_down=True)
 
+    def test_dropped_table_of_an_idle_sync(self):
+        self.start_ledger(sync={"reconcile": "off"})
+        self.post_and_wait()
+        self.drop("account")
+        self.wait_tables(*TABLES)
+
     def test_rolled_back_table(self):
         self.expect_healed(self.roll_back, "account")
 

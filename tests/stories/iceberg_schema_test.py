@@ -131,6 +131,19 @@ class Migrations(IcebergStory):
                      "UPDATE item SET qty = 0 WHERE code = 3")
         self.assert_healthy()
 
+    def test_key_moves_to_a_new_column(self):
+        self.start_items()
+        self.migrate("ALTER TABLE item DROP CONSTRAINT item_pkey, ADD number serial PRIMARY KEY",
+                     "UPDATE item SET qty = 0 WHERE id = 2", "DELETE FROM item WHERE id = 3")
+        self.assert_healthy()
+        self.cluster.ctl("reconcile", "run", "s")
+
+    def test_name_of_a_partition_column_is_reused(self):
+        self.start_items(partition_by="item: qty")
+        self.migrate("ALTER TABLE item RENAME qty TO amount", "DELETE FROM item WHERE id = 1")
+        self.migrate("ALTER TABLE item ADD qty text", "UPDATE item SET qty = 'few' WHERE id = 2")
+        self.assert_healthy()
+
     def test_old_snapshots_keep_their_columns(self):
         self.start_items()
         snapshot = self.lake.metadata("item")["current-snapshot-id"]

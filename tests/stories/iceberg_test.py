@@ -274,6 +274,17 @@ class Types(IcebergStory):
         self.write("UPDATE item SET amount = 0.25", "item")
         self.assert_healthy()
 
+    def test_corrected_row_with_a_large_value_is_retried(self):
+        self.src.sql("CREATE TABLE item (id int PRIMARY KEY, amount numeric(8, 2), body text);"
+                     "ALTER TABLE item ALTER body SET STORAGE EXTERNAL;"
+                     "INSERT INTO item VALUES (1, 1, repeat('large', 2000))")
+        self.start()
+        self.wait_tables("item")
+        self.src.sql("UPDATE item SET amount = 'NaN'")
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 1)
+        self.write("UPDATE item SET amount = 3", "item")
+        self.wait_equal(self.cluster.dead_letters, [])
+
 
 class Partitions(IcebergStory):
     def assert_found(self, where):

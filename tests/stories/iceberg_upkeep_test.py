@@ -5,7 +5,7 @@ import datetime
 import itertools
 import json
 
-from harness import SqlError, main, wait_until
+from harness import Cluster, SqlError, main, wait_until
 from harness.iceberg import Lake
 from harness.iceberg_story import Gate, IcebergStory, Shop
 
@@ -85,6 +85,21 @@ class Upkeep(Items):
         self.lake.assert_files_exist("item")
         self.assertEqual(self.spark("SELECT count(body) FROM {}.item VERSION AS OF 'audit'"),
                          [["100"]])
+
+    def test_expiry_spares_the_files_of_an_earlier_job(self):
+        self.create_items()
+        self.lake.call("create", "item", {"id": "int64", "n": "int64", "body": "string"})
+        for key in 1, 2, 3:
+            self.lake.call("append", "item", [{"id": key, "n": -1}])
+        self.lake.call("delete", "item", "id = 3")
+        n_theirs = len(self.lake.metadata("item")["snapshots"])
+        self.start(every="50ms", keep_snapshots="2s")
+        self.wait_tables("item")
+        self.write("TRUNCATE item; INSERT INTO item VALUES (1, 1, 'last')", "item")
+        self.wait_equal(lambda: len(self.lake.metadata("item")["snapshots"]), n_theirs + 1)
+        self.wait_equal(lambda: {path for path in self.lake.stored("item")
+                                 if path.endswith((".parquet", ".avro"))},
+                        set(self.lake.call("referenced", "item")))
 
 
 class OtherEngines(Items):
@@ -186,6 +201,31 @@ class Verification(Items):
         self.lake.edit("append", "item", [{"id": 1, "n": 7}, {"id": 500}])
         self.find_and_repair()
 
+    def test_duplicate_key_fails_the_verification(self):
+        self.create_items()
+        self.src.sql("UPDATE item SET body = NULL")
+        self.start()
+        self.wait_tables("item")
+        self.lake.edit("append", "item", [{"id": 40, "n": 0}])
+        done = self.cluster.run("reconcile", "run", "s")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("duplicate or NULL key, such as id=40", done.stdout + done.stderr)
+        self.lake.edit("delete", "item", "id = 40")
+        self.cluster.ctl("reconcile", "repair", "s", "--yes")
+        self.assert_all_read("item")
+
+    def test_files_without_field_ids_hold_the_table(self):
+        self.src.sql("CREATE TABLE item (id bigint PRIMARY KEY); INSERT INTO item VALUES (1)")
+        self.lake = Lake(self, directory=True)
+        self.lake.call("create", "item", {"id": "int64"}, f"file://{self.lake.path}/imported")
+        self.lake.call("import_file", "item", [{"id": 1}])
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.definition(), wait=False)
+        self.wait_equal(lambda: "no field IDs" in self.problems(), True, "the refusal")
+        self.edit_with_spark("CALL system.rewrite_data_files('{}.item', "
+                             "options => map('rewrite-all', 'true'))")
+        self.write("INSERT INTO item VALUES (2)", "item")
+
     def test_position_deletes_by_spark_are_found_and_repaired(self):
         self.start_items()
         self.spark("ALTER TABLE {}.item SET TBLPROPERTIES ('write.delete.mode' = 'merge-on-read',"
@@ -238,7 +278,8 @@ class Erasure(IcebergStory):
                      f"UPDATE person SET email = '{self.MARKER}' WHERE id = 7")
         self.start(**options)
         self.wait_tables("person")
-        self.write("UPDATE person SET n = 1 WHERE id IN (7, 8)", "person")
+        if "history_tables" not in options:  # Its last version must be in a large file.
+            self.write("UPDATE person SET n = 1 WHERE id IN (7, 8)", "person")
         self.write(statement, "person")
         self.assertTrue(self.files_with_marker())
         done = self.cluster.run("erase", "--table", "person", "--key", "7", "--within", "0s",
@@ -260,6 +301,11 @@ class Erasure(IcebergStory):
     def test_no_file_keeps_an_erased_row_with_copy_on_write_in_a_directory(self):
         self.lake = Lake(self, directory=True)
         self.erase_deleted_row(write_mode="copy-on-write")
+
+    def test_no_file_of_a_history_table_keeps_an_erased_row(self):
+        self.assertEqual(self.erase("DELETE FROM person WHERE id = 7", history_tables="all"),
+                         {"verified gone"})
+        self.assertEqual(self.files_with_marker(), [])
 
     def test_earlier_versions_of_an_anonymized_row_are_left_to_spark(self):
         states = self.erase("UPDATE person SET email = NULL WHERE id = 7", "--anonymize")

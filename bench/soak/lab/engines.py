@@ -125,6 +125,14 @@ class PyIceberg:
         table = self.catalog.load_table(name)
         table.append(arrow.Table.from_pylist(rows, table.schema().as_arrow()))
 
+    def import_file(self, name: str, rows: list[dict[str, object]]) -> None:
+        """Adds a local Parquet file that has no field IDs."""
+        table = self.catalog.load_table(name)
+        path = f"{table.location()}/imported.parquet"
+        importlib.import_module("pyarrow.parquet").write_table(
+            arrow.Table.from_pylist(rows), path)
+        table.add_files([path])
+
     def delete(self, name: str, where: str) -> None:
         self.catalog.load_table(name).delete(where)
 
