@@ -95,10 +95,10 @@ class Cascades(Story):
             "syncs": {"s": {"from": "shop", "to": list(self.targets), "tables": tables,
                             "reconcile": "off"}}})
 
-    def start(self, nodes=1, **targets):
+    def start(self, nodes=1, tables="all", **targets):
         self.targets = targets
         self.cluster = Cluster(self, nodes)
-        self.cluster.apply(self.definition(), "--create")
+        self.cluster.apply(self.definition(tables), "--create")
         self.wait()
         self.source.sql(ROWS)
 
@@ -300,6 +300,17 @@ class Cascades(Story):
         wait_until(lambda: self.assert_equal("orders", "line", "note"), "the other tables")
         self.cluster.apply(self.definition(list(TABLES)))
         self.write("DELETE FROM customer WHERE id = 3")
+        self.assert_quiet()
+
+    def test_cascades_pass_through_tables_that_keep_deleted_rows(self):
+        mart = DuckdbTarget(self)
+        self.start(mart=mart, tables=[
+            {"table": name, "deletes": "keep"} if name in ("orders", "ticket", "folder") else name
+            for name in TABLES])
+        self.wait()
+        self.write("DELETE FROM customer WHERE id = 1; DELETE FROM folder WHERE id = 8",
+                   "line", "note", "ticket")
+        self.assertEqual([len(mart.rows(name, ["id"])) for name in ("orders", "folder")], [90, 12])
         self.assert_quiet()
 
     def test_the_wait_names_tables_that_are_left_out(self):

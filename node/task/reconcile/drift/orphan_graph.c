@@ -152,13 +152,9 @@ static int add_orphan_tie(struct graph_reading *r,
 {
 	const struct task_tables *tables = r->context->host.tables;
 	struct orphan_graph *g = r->graph;
-	struct orphan_tie tie = {
-		.child = (size_t)(key->child - tables->list),
-		/* A target that keeps deleted rows keeps their children. */
-		.on_delete = key->child->table->keeps_deleted
-				     ? FOREIGN_KEY_NO_ACTION
-				     : key->on_delete,
-		.on_update = key->on_update};
+	struct orphan_tie tie = {.child = (size_t)(key->child - tables->list),
+				 .on_delete = key->on_delete,
+				 .on_update = key->on_update};
 
 	if (!key->is_unlogged || !key->parent ||
 	    (!tie.on_delete && !tie.on_update) ||
@@ -217,6 +213,46 @@ static void spread_moves(struct orphan_graph *g)
 	}
 }
 
+/* A cascade within the table itself does not count. */
+static bool has_delete_below(const struct orphan_graph *g, size_t table)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		const struct orphan_tie *tie = &g->ties[i];
+
+		if (tie->parent == table && tie->on_delete &&
+		    (tie->child != table ||
+		     tie->on_delete != FOREIGN_KEY_CASCADE))
+			return true;
+	}
+	return false;
+}
+
+/* A table that keeps deleted rows is scanned for a cascaded delete only if that
+ * leads on to another change. */
+static void drop_kept_deletes(struct orphan_graph *g,
+			      const struct task_tables *tables)
+{
+	size_t n = 0;
+
+	for (bool has_news = true; has_news;) {
+		has_news = false;
+		for (size_t i = 0; i < g->n; i++) {
+			struct orphan_tie *tie = &g->ties[i];
+
+			if (tie->on_delete != FOREIGN_KEY_CASCADE ||
+			    !tables->list[tie->child].table->keeps_deleted ||
+			    has_delete_below(g, tie->child))
+				continue;
+			tie->on_delete = FOREIGN_KEY_NO_ACTION;
+			has_news = true;
+		}
+	}
+	for (size_t i = 0; i < g->n; i++)
+		if (g->ties[i].on_delete || g->ties[i].on_update)
+			g->ties[n++] = g->ties[i];
+	g->n = n;
+}
+
 int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
 		      struct orphan_graph **out, struct err *e)
 {
@@ -239,6 +275,7 @@ int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
 		orphan_graph_close(g);
 		return rc;
 	}
+	drop_kept_deletes(g, tables);
 	spread_moves(g);
 	*out = g;
 	return 0;
