@@ -313,6 +313,17 @@ class Cascades(Story):
         self.assertEqual([len(mart.rows(name, ["id"])) for name in ("orders", "folder")], [90, 12])
         self.assert_quiet()
 
+    def test_a_cascade_moves_rows_into_and_out_of_a_filter(self):
+        mart = DuckdbTarget(self)
+        self.start(mart=mart, tables=[
+            {"table": name, "where": {"shop": "customer > 4"}} if name == "orders" else name
+            for name in TABLES])
+        self.wait()
+        self.write("UPDATE customer SET id = 30 WHERE id = 3;"
+                   "UPDATE customer SET id = 3 WHERE id = 5", "customer")
+        self.assertEqual(in_order(mart.rows("orders", TABLES["orders"])), in_order(
+            self.source.sql("SELECT id, customer FROM orders WHERE customer > 4")))
+
     def test_the_wait_names_tables_that_are_left_out(self):
         self.source.sql("CREATE TABLE visit (id int PRIMARY KEY) ENGINE = MyISAM")
         self.start(mart=DuckdbTarget(self))

@@ -122,6 +122,8 @@ static int locate_columns(struct graph_reading *r,
 
 	tie->is_traceable = true;
 	tie->references_key = !keyless_is(parent->table);
+	tie->moves_rows = tie->on_update == FOREIGN_KEY_CASCADE &&
+			  (child->side->n_where || child->side->condition[0]);
 	for (size_t i = 0; i < key->n && rc == 0; i++, tie->n++) {
 		uint32_t *own = &tie->fields[i],
 			 *other = &tie->parent_fields[i];

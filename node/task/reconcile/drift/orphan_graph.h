@@ -17,8 +17,9 @@ struct orphan_tie {
 	/* The log and the target have the values that the source compares. */
 	bool is_traceable;
 	bool references_key; /* only columns of the parent's key */
-	/* Its update can change the key of a child or of a descendant. The
-	 * target does not know the new keys, so the source is asked. */
+	/* Its update can change the key of a child or of a descendant, or bring
+	 * one into its table's filter. The target does not know those rows, so
+	 * the source is asked. */
 	bool moves_rows;
 };
 
