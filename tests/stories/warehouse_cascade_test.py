@@ -35,7 +35,7 @@ INSERT INTO customer SELECT seq, concat('café', seq) FROM seq_1_to_9;
 INSERT INTO orders SELECT seq, seq DIV 10 FROM seq_10_to_99;
 INSERT INTO line SELECT id, seq FROM orders, seq_1_to_2;
 INSERT INTO note SELECT order_id, n, 1 FROM line;
-INSERT INTO ticket SELECT id, concat('CAFE', id) FROM customer;
+INSERT INTO ticket (id, code) SELECT id, concat('CAFE', id) FROM customer;
 INSERT INTO folder SELECT seq, nullif(seq + 1, 13) FROM seq_12_to_1 ORDER BY seq DESC"""
 
 
@@ -84,7 +84,7 @@ class Cascades(Story):
         self.server = Mariadb(self)
         self.source = self.server.database("shop")
         self.source.sql(SCHEMA)
-        self.tables = dict(TABLES)
+        self.tables, self.options = dict(TABLES), {}
 
     def definition(self, tables="all"):
         return json.dumps({
@@ -93,7 +93,7 @@ class Cascades(Story):
                 name: target.connection(self.cluster)
                 for name, target in self.targets.items()}},
             "syncs": {"s": {"from": "shop", "to": list(self.targets), "tables": tables,
-                            "reconcile": "off"}}})
+                            "reconcile": "off", **self.options}}})
 
     def start(self, nodes=1, tables="all", **targets):
         self.targets = targets
@@ -323,6 +323,19 @@ class Cascades(Story):
                    "UPDATE customer SET id = 3 WHERE id = 5", "customer")
         self.assertEqual(in_order(mart.rows("orders", TABLES["orders"])), in_order(
             self.source.sql("SELECT id, customer FROM orders WHERE customer > 4")))
+
+    def test_a_foreign_key_is_added_later(self):
+        self.source.sql("DROP TABLE ticket; CREATE TABLE ticket"
+                        "(id int PRIMARY KEY, code varchar(10), customer int, KEY (customer))")
+        self.options["schema"] = "evolve"
+        self.start(marks=SqlTarget(self, "marks", deletes="mark"))
+        self.write("UPDATE ticket SET customer = id")
+        self.source.sql(
+            f"ALTER TABLE ticket ADD FOREIGN KEY (customer) REFERENCES customer (id) {BOTH}")
+        wait_until(lambda: "table ticket was resynchronized" in self.cluster.logs().partition(
+            "foreign key ticket_ibfk_1")[2], "the new key")
+        self.wait()
+        self.write("DELETE FROM customer WHERE id = 1")
 
     def test_the_wait_names_tables_that_are_left_out(self):
         self.source.sql("CREATE TABLE visit (id int PRIMARY KEY) ENGINE = MyISAM")

@@ -53,6 +53,11 @@ struct orphan_check {
 
 	struct orphan_graph *graph;
 	int64_t graph_us;
+	uint64_t graph_index; /* it was read after this entry */
+	/* The entries after progress.index and up to read_index were checked
+	 * with a cached graph of this digest, which may have lacked a new key.
+	 */
+	uint64_t read_index, graph_digest;
 	struct orphan_search *search;
 	uint64_t upto, token; /* that the search covers */
 
@@ -128,8 +133,10 @@ static void read_checks(const struct kv *kv, void *arg)
 		k->awaited_index = ledger_barrier_awaited(kv, sync_id);
 		k->stored = orphan_progress_read(kv, sync_id, source_id,
 						 task_connection(k->task_id));
-		if (!x->is_loaded)
+		if (!x->is_loaded) {
 			k->progress = k->stored;
+			k->read_index = k->stored.index;
+		}
 	}
 	x->is_loaded = true;
 }
@@ -320,7 +327,9 @@ static void pass_check(struct reconcile_job *j, struct orphan_check *k,
 			      k->progress.failed_table_id != failed_id;
 
 	k->is_unsaved |= found && found->has_batches;
-	k->progress.index = k->upto;
+	k->read_index = k->upto;
+	k->graph_digest = k->graph->digest;
+	k->progress.index = k->graph->may_grow ? k->graph_index : k->upto;
 	k->progress.token = k->token;
 	k->progress.failed_table_id = failed_id;
 	k->failing_us = 0;
@@ -348,6 +357,14 @@ static void fail_check(struct reconcile_context *c, struct orphan_check *k,
 }
 
 /* -- the steps of a check -------------------------------------------------- */
+static bool is_graph_outdated(const struct reconcile_job *j,
+			      const struct orphan_check *k)
+{
+	return !k->graph ||
+	       context_now(j->context) - k->graph_us > ORPHANS_GRAPH_US ||
+	       (k->graph->may_grow && is_awaited(j->data, k));
+}
+
 static bool is_check_due(const struct reconcile_job *j,
 			 const struct orphan_check *k)
 {
@@ -357,8 +374,10 @@ static bool is_check_due(const struct reconcile_job *j,
 		return true;
 	if (context_now(c) < k->due_us)
 		return false;
+	if (k->progress.index < k->read_index && is_graph_outdated(j, k))
+		return true;
 	/* A table that has failed is retried in an idle sync too. */
-	return context_decided(c) > k->progress.index ||
+	return context_decided(c) > k->read_index ||
 	       (k->progress.failed_table_id &&
 		(!k->is_reported ||
 		 context_now(c) >= k->due_us + ORPHANS_SILENT_US));
@@ -373,17 +392,20 @@ static void begin_check(struct reconcile_job *j, struct orphan_check *k)
 
 	k->token = wanted_token(x);
 	k->upto = decided > x->barrier.index ? decided : x->barrier.index;
-	if (!k->graph || context_now(c) - k->graph_us > ORPHANS_GRAPH_US) {
+	if (is_graph_outdated(j, k)) {
 		orphan_graph_close(k->graph);
 		k->graph = NULL;
 		k->graph_us = context_now(c);
+		k->graph_index = k->upto;
 	}
 	const struct orphan_search_spec spec = {
 		.context = c,
 		.task_id = k->task_id,
 		.graph = &k->graph,
-		.after = k->progress.index,
+		.after = k->read_index,
 		.upto = k->upto,
+		.graph_digest = k->graph_digest,
+		.settled = k->progress.index,
 		.failed_table_id = k->progress.failed_table_id};
 
 	if (k->graph && k->graph->n == 0)

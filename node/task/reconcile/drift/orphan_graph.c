@@ -255,6 +255,26 @@ static void drop_kept_deletes(struct orphan_graph *g,
 	g->n = n;
 }
 
+static uint64_t digest_of_ties(const struct orphan_graph *g)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < g->n; i++) {
+		const struct orphan_tie *tie = &g->ties[i];
+		const uint64_t parts[] = {
+			tie->child,
+			tie->parent,
+			tie->on_delete,
+			tie->on_update,
+			digest64(tie->fields, sizeof tie->fields),
+			digest64(tie->parent_fields,
+				 sizeof tie->parent_fields)};
+
+		sum += digest64(parts, sizeof parts);
+	}
+	return sum;
+}
+
 int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
 		      struct orphan_graph **out, struct err *e)
 {
@@ -265,8 +285,10 @@ int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
 	struct graph_reading r = {.context = c, .graph = g};
 
 	g->is_written = mem_zero(tables->n + 1, sizeof *g->is_written);
-	for (size_t i = 0; i < tables->n; i++)
+	for (size_t i = 0; i < tables->n; i++) {
 		g->is_written[i] = is_written_by(c, &tables->list[i], task_id);
+		g->may_grow |= tables->list[i].shares_cascades;
+	}
 	arena_init(&r.arena, GRAPH_ARENA_BYTES);
 	int rc = table_keys_read(&request, &r.arena, &r.found, e);
 
@@ -279,6 +301,7 @@ int orphan_graph_open(const struct reconcile_context *c, uint32_t task_id,
 	}
 	drop_kept_deletes(g, tables);
 	spread_moves(g);
+	g->digest = digest_of_ties(g);
 	*out = g;
 	return 0;
 }

@@ -27,6 +27,9 @@ struct orphan_graph {
 	struct orphan_tie *ties;
 	size_t n;
 	bool *is_written; /* for each table: the sync writes it to the target */
+	/* The capture accepts a new cascade in some table without a restart. */
+	bool may_grow;
+	uint64_t digest; /* of the ties */
 };
 
 /* Reads the source's catalog, and may block. */

@@ -194,6 +194,8 @@ static int step_graph(struct orphan_search *s, struct err *e)
 	    orphan_graph_open(spec->context, spec->task_id, spec->graph, e))
 		return e->code;
 	orphan_set_attach(&s->set, *spec->graph);
+	if (s->set.graph->digest != spec->graph_digest)
+		s->spec.after = spec->settled;
 	s->ties = mem_zero(2 * s->set.graph->n + 1, sizeof *s->ties);
 	s->digests = mem_zero(2 * s->set.graph->n + 1, sizeof *s->digests);
 	rewind_search_log(s, spec->upto);

@@ -21,6 +21,8 @@ struct orphan_search_spec {
 	/* If *graph is NULL, the worker sets it. The caller closes it. */
 	struct orphan_graph **graph;
 	uint64_t after, upto; /* the range excludes `after` */
+	/* If the graph has another digest, `settled` replaces `after`. */
+	uint64_t graph_digest, settled;
 	/* As in orphan_progress. Once that table can be read, all child tables
 	 * are compared, because others may have failed too. */
 	uint32_t failed_table_id;
