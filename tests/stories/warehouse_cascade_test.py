@@ -174,6 +174,17 @@ class Cascades(Story):
         self.assertIn("the history table does not record",
                       self.cluster.plan(self.definition()).stdout)
 
+    def test_evolve_adds_no_key_that_kept_rows_would_break(self):
+        marked = SqlTarget(self, "marked", deletes="mark")
+        history = SqlTarget(self, "history", history_tables="line")
+        self.options = {"schema": "evolve"}
+        self.start(marked=marked, history=history)
+        self.wait_equal(lambda: self.cluster.logs().count('"index code of ticket" result=done'), 2)
+        self.run_all_actions()
+        self.assertNotIn("FOREIGN KEY", str(marked.db.sql("SHOW CREATE TABLE ticket")))
+        self.assertNotIn("FOREIGN KEY", str(history.db.sql("SHOW CREATE TABLE line")))
+        self.assertNotIn("Missing index", self.cluster.logs())
+
     def test_no_wait_is_needed_and_the_source_is_not_scanned(self):
         def rows_read():
             return int(self.source.value(

@@ -8,6 +8,12 @@
 
 #include "connectors/common/schema/model.h"
 
+/* Reasons why a target does not get a foreign key. */
+#define TRANSLATE_KEPT_NOT_UNIQUE \
+	"the referenced table keeps deleted rows, so the referenced columns are not unique"
+#define TRANSLATE_BYPASSES_HISTORY \
+	"its cascades would bypass the history tables"
+
 struct column_pair {
 	const char *source, *target; /* "": that side lacks it */
 	uint32_t field;
@@ -23,6 +29,7 @@ struct table_pair {
 	size_t n_columns;
 	bool is_filtered;   /* the target gets only some rows */
 	bool keeps_deleted; /* it keeps rows that the source no longer has */
+	bool keeps_history; /* its connection has history tables */
 	bool is_shared;     /* it also has the rows of other sources */
 	bool is_keyless;    /* an update arrives as a delete and an insert */
 	/* The target's table is a new copy that will take this name; or NULL.

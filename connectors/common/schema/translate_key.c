@@ -285,6 +285,21 @@ static const char *why_unreferable(const struct translator *r,
 	return NULL;
 }
 
+static const char *why_unfit_for_kept_rows(const struct translator *r,
+					   const struct schema_object *of,
+					   const struct table_pair *parent)
+{
+	for (size_t i = 0; parent->keeps_deleted && i < parent->n_columns; i++)
+		if (!parent->columns[i].is_key &&
+		    name_list_has(of->details, parent->columns[i].source))
+			return TRANSLATE_KEPT_NOT_UNIQUE;
+	return r->pair->keeps_history && !r->pair->keeps_deleted &&
+			       r->x->source->dialect == NATIVE_MARIADB &&
+			       (of->on_delete || of->on_update)
+		       ? TRANSLATE_BYPASSES_HISTORY
+		       : NULL;
+}
+
 void translate_foreign_key(const struct translator *r,
 			   const struct schema_object *of,
 			   struct schema_object *o)
@@ -302,6 +317,7 @@ void translate_foreign_key(const struct translator *r,
 	translate_obstruct(
 		o, translation_why_unkept(r->pair, of->columns, parent));
 	translate_obstruct(o, translate_why_transformed(parent, of->details));
+	translate_obstruct(o, why_unfit_for_kept_rows(r, of, parent));
 	if (r->is_same_product)
 		return;
 	translate_obstruct(o, why_unreferable(r, of, parent));

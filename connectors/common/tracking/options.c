@@ -112,6 +112,11 @@ bool tracking_marks_deletes(const Synod__Definition__Connection *c)
 	return deletes && strcmp(deletes, "mark") == 0;
 }
 
+bool tracking_keeps_history(const Synod__Definition__Connection *c)
+{
+	return unless_none(find_given(c, "history_tables")) != NULL;
+}
+
 bool tracking_is_on(const struct tracking_options *o)
 {
 	for (size_t i = 0; i < TRACKING__N; i++)

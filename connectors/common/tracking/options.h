@@ -84,6 +84,8 @@ void tracking_check_options(const struct connector_option *options,
 			    struct connector_findings *out);
 /* Is the connection set to `deletes: mark`? It may be NULL. */
 bool tracking_marks_deletes(const Synod__Definition__Connection *connection);
+/* Likewise, does it have the option history_tables? */
+bool tracking_keeps_history(const Synod__Definition__Connection *connection);
 
 bool tracking_is_on(const struct tracking_options *o);
 /* Is it the name of an added column? */

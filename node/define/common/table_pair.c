@@ -76,6 +76,7 @@ struct table_pair table_pair_of(const Synod__Definition__Table *t,
 		.keeps_deleted = !target->is_source &&
 				 (t->keeps_deleted || source->keeps_left ||
 				  tracking_marks_deletes(into)),
+		.keeps_history = tracking_keeps_history(into),
 		.is_shared = target->n_constants > 0,
 		.is_keyless = keyless_is(t),
 		.replaces = target->replaces[0] ? target->replaces : NULL,

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/common/schema/translate.h"
 #include "connectors/common/tracking/unlogged_cascade.h"
 #include "node/define/resolve/create/create.h"
 
@@ -101,9 +102,9 @@ static const char *flaw_of(const struct create_warnings *u,
 	if (!r->parent_name || u->why_unkept)
 		return u->why_unkept;
 	if (u->keeps_deleted && !refers_to_primary_key(u, r))
-		return "the referenced table keeps deleted rows, so the referenced columns are not unique";
+		return TRANSLATE_KEPT_NOT_UNIQUE;
 	if (would_bypass_history(u, r))
-		return "its cascades would bypass the history tables";
+		return TRANSLATE_BYPASSES_HISTORY;
 	if (r->is_violated)
 		return "the source has not validated it, or has rows that violate it";
 	if (is_collated(u, r))
