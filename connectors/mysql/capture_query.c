@@ -38,7 +38,10 @@ static int truncate_one(struct capture_handle *h, size_t i,
 				       .is_event =
 					       h->setup.tables[i].wants_events};
 
-	my_capture_note(h, id, (struct bytes){0});
+	/* The empty key outdates all rows that were read before. */
+	if (h->loader.table == &h->setup.tables[i] || h->loader.lookup.table)
+		my_history_note(&h->load.history, id, (struct bytes){0},
+				h->txn.place);
 	my_capture_turn(h, w);
 	(void)my_capture_add(h, w, &row, NULL); /* it is never deferred */
 	return 1;
