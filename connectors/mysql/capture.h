@@ -44,11 +44,12 @@ struct capture_txn {
 	bool is_open;
 	bool is_given; /* some of it stands in the writer or was given */
 	bool is_echo;
-	bool has_forwarded; /* rows of the echo, for other syncs */
-	bool is_alone;      /* one QUERY is all of it */
-	bool is_xa;         /* its rows stand where it was prepared */
-	bool is_known;      /* it was read from another server already */
-	bool is_tentative;  /* its ALTER has no effect here */
+	bool has_forwarded;    /* rows of the echo, for other syncs */
+	bool is_alone;         /* one QUERY is all of it */
+	bool is_xa;            /* its rows stand where it was prepared */
+	bool is_known;         /* it was read from another server already */
+	bool is_tentative;     /* its ALTER has no effect here */
+	bool has_lasting_rows; /* of a nontransactional table */
 	struct binlog_gtid gtid;
 	uint64_t place; /* where it begins, as one number */
 	/* Behind its last rows: where they end in the file, or, where the

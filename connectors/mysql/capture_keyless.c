@@ -1,7 +1,8 @@
 /* The load of a table without a key (connectors/common/stream/keyless.h). It
  * needs the exact position of its snapshot in the binlog. MariaDB reports that.
  * MySQL does not, so the table is locked for the moment in which the snapshot
- * is taken. */
+ * is taken. A nontransactional table has no snapshot, and stays locked while
+ * its rows are read into memory. */
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/reader.h"
 
@@ -35,6 +36,11 @@ int my_capture_add(struct capture_handle *h, struct change_writer *w,
 	return keyless_load_add(keyless, w, row, is_before, e);
 }
 
+static const char *next_lock(struct load *l)
+{
+	return l->n_lock_tries++ < READ_LOCK_TRIES ? "READ" : "WRITE";
+}
+
 static int snapshot_under_lock(struct capture_handle *h,
 			       struct reader_handle *reader,
 			       struct fetch_place *out, struct err *e)
@@ -44,8 +50,7 @@ static int snapshot_under_lock(struct capture_handle *h,
 	int rc = my_session_runf(
 		&h->side, e,
 		"SET SESSION lock_wait_timeout = 1; LOCK TABLES {%s.%s} %s",
-		t->database, t->name,
-		h->load.n_lock_tries++ < READ_LOCK_TRIES ? "READ" : "WRITE");
+		t->database, t->name, next_lock(&h->load));
 
 	if (rc == 0)
 		rc = my_reader_snapshot(reader, NULL, e);
@@ -88,9 +93,12 @@ int my_capture_open_snapshot(struct capture_handle *h, struct load_read *r,
 		my_reader_open(&h->setup.target, r->table, &snapshot.reader, e);
 	if (rc)
 		return rc;
-	rc = my_flavour_has_places(&h->side.flavour)
-		     ? my_reader_snapshot(snapshot.reader, &place, e)
-		     : snapshot_under_lock(h, snapshot.reader, &place, e);
+	if (!my_reader_has_snapshots(snapshot.reader))
+		rc = my_reader_copy(snapshot.reader, next_lock(l), &place, e);
+	else if (my_flavour_has_places(&h->side.flavour))
+		rc = my_reader_snapshot(snapshot.reader, &place, e);
+	else
+		rc = snapshot_under_lock(h, snapshot.reader, &place, e);
 	r->tried_ms = wait_now_ms();
 	if (rc == ERR_BUSY && !l->held_ms)
 		l->held_ms = r->tried_ms;

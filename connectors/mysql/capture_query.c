@@ -190,7 +190,8 @@ static int roll_back(struct capture_handle *h, struct change_writer *w,
 	/* A load of a table without a key may have queued changes of it. */
 	if (h->load.written_place == h->txn.place)
 		keyless_load_clear(&h->loader.keyless);
-	if (has_rows && (!is_whole || h->txn.is_given))
+	if (has_rows &&
+	    (!is_whole || h->txn.is_given || h->txn.has_lasting_rows))
 		return err_set(e, ERR_GAP,
 			       "a transaction was partly rolled back, and the "
 			       "binlog does not show which rows remain");

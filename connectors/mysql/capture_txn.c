@@ -439,6 +439,8 @@ static int take_binlog_row(struct capture_handle *h,
 		int error = my_rows_decode(&source, &cells, &out, e);
 		if (error)
 			return error;
+		h->txn.has_lasting_rows |= !my_schema_is_transactional(
+			&h->schemas[table->uses[i].table]);
 		if (keyless_is(t->table))
 			out.old_key = out.new_key = (struct bytes){0};
 		if (has_rows_being_read(

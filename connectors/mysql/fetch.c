@@ -385,6 +385,41 @@ uint64_t my_fetch_count(const struct fetch *f, struct my_session *s)
 	return n;
 }
 
+int my_fetch_is_small(struct my_session *s, const struct my_schema_table *t,
+		      unsigned factor, struct err *e)
+{
+	uint64_t n = 0;
+	struct sql sql = {0};
+
+	my_sql_add(&sql,
+		   "SELECT count(*) FROM information_schema.tables "
+		   "WHERE table_schema = {'%s'} AND table_name = {'%s'}",
+		   t->database, t->name);
+	sql_add(&sql,
+		" AND (table_rows > %" PRIu64 " OR data_length > %" PRIu64 ")",
+		(uint64_t)FETCH_SMALL_ROWS * factor,
+		(uint64_t)FETCH_SMALL_BYTES * factor);
+	const int error = my_session_number(s, sql.text, &n, e);
+
+	sql_free(&sql);
+	return error ? error : n == 0;
+}
+
+/* By default, a sort compares only 1024 bytes of a value. Its order would then
+ * disagree with a chunk's bound, and rows would be skipped. A collation's sort
+ * key is longer than its text. */
+int my_fetch_allow_sort(struct my_session *s, const struct my_schema_table *t,
+			struct err *e)
+{
+	return my_schema_needs_sort(t)
+		       ? my_session_run(
+				 s,
+				 "SET SESSION max_sort_length = 16384, "
+				 "sort_buffer_size = CAST(GREATEST(@@sort_buffer_size, 2097152) AS UNSIGNED)",
+				 e)
+		       : 0;
+}
+
 /* -- a point of the binlog ------------------------------------------------- */
 static int read_place(MYSQL_RES *r, struct fetch_place *out, struct err *e)
 {

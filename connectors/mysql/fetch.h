@@ -55,6 +55,22 @@ bool my_fetch_values(const struct fetch *f, MYSQL_RES *r, MYSQL_ROW row,
 /* How many rows the server thinks it has; 0 when it does not say. */
 uint64_t my_fetch_count(const struct fetch *f, struct my_session *s);
 
+enum {
+	/* The largest table that is sorted for each chunk, or read into memory
+	 * at once. */
+	FETCH_SMALL_ROWS = 100000,
+	FETCH_SMALL_BYTES = 64 << 20,
+	/* The longest key column that my_fetch_allow_sort() sorts in full. */
+	FETCH_SORTED_BYTES = 3072,
+};
+/* Does the server estimate the table at no more than `factor` times those
+ * limits? Returns 1, 0 or an error. */
+int my_fetch_is_small(struct my_session *s, const struct my_schema_table *t,
+		      unsigned factor, struct err *e);
+/* Prepares a session for reading the table in key order. */
+int my_fetch_allow_sort(struct my_session *s, const struct my_schema_table *t,
+			struct err *e);
+
 /* -- a point of the binlog ------------------------------------------------- */
 /* Begins a transaction with a consistent snapshot, and says which place of the
  * binlog it shows. */

@@ -138,11 +138,30 @@ static int take_ahead_result(struct capture_handle *h, struct load_read *r,
 	return 0;
 }
 
+/* Without a snapshot, the rows may have any change up to now. */
+static int extend_result(struct capture_handle *h, struct fetch_rows *rows,
+			 struct err *e)
+{
+	struct fetch_place now;
+	const int error = my_fetch_place(&h->side, &now, e);
+
+	if (error)
+		my_fetch_free(rows);
+	else
+		(void)my_position_order(now.file, now.pos, &rows->to);
+	return error ? error : 1;
+}
+
 /* Returns 1 with *out, 0 to be called again soon, or an error. */
 static int fetch_result(struct capture_handle *h, struct load_read *r,
 			const char *sql, struct fetch_rows *out, struct err *e)
 {
-	int rc = r->n_keys ? LOAD_ON_PRIMARY : my_load_choose_server(h, e);
+	const struct my_schema_table *t =
+		&h->schemas[r->table - h->setup.tables];
+	const bool has_snapshot = my_schema_is_transactional(t);
+	int rc = r->n_keys || !has_snapshot || my_schema_needs_sort(t)
+			 ? LOAD_ON_PRIMARY
+			 : my_load_choose_server(h, e);
 
 	h->load.results[r->purpose].is_from_standby = rc == LOAD_ON_STANDBY;
 	if (rc == LOAD_ON_STANDBY)
@@ -152,6 +171,8 @@ static int fetch_result(struct capture_handle *h, struct load_read *r,
 	rc = r->n_keys ? 0 : take_ahead_result(h, r, out, e);
 	if (rc == 0)
 		rc = my_fetch_at(&h->side, sql, out, e);
+	if (rc >= 0 && !has_snapshot)
+		return extend_result(h, out, e);
 	return rc ? rc : 1;
 }
 
@@ -205,6 +226,8 @@ static int select_chunk(struct capture_handle *h, struct load_read *r,
 	const struct fetch *f = begin_select(h, r, &sql);
 	int rc = my_fetch_chunk(f, r->after, r->limit, &sql, e);
 
+	if (rc == 0)
+		rc = my_fetch_allow_sort(&h->side, f->schema, e);
 	if (rc == 0)
 		rc = run_select(h, r, sql.text, e);
 	sql_free(&sql);

@@ -51,7 +51,10 @@ static int open_ahead(const void *context, const struct wait_bell *bell,
 	const struct my_session_spec spec = {
 		.options = &s->t->options, .bell = bell, .name = "synod:load"};
 
-	return my_primary_open(&s->session, &spec, e);
+	const int error = my_primary_open(&s->session, &spec, e);
+
+	return error ? error
+		     : my_fetch_allow_sort(&s->session, &s->t->schema, e);
 }
 
 static int find_ahead_end(void *session, struct ahead_chunk chunk,

@@ -7,6 +7,7 @@
 #include "connectors/common/types/limit.h"
 #include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/charset.h"
+#include "connectors/mysql/fetch.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/key.h"
 #include "connectors/mysql/numbers.h"
@@ -73,10 +74,12 @@ static void check_primary_key(const struct my_preflight *p,
 			       "cannot be identified; add one");
 		return;
 	}
-	if (t->has_prefix_key)
+	if (t->has_prefix_key) {
 		connector_find(p->findings, true, t->path, NULL,
 			       "the primary key indexes only a prefix of a "
 			       "column; index the whole column");
+		connector_find_label(p->findings, FINDING_UNLESS_ICEBERG);
+	}
 	for (size_t i = 0; i < planned->table->n_fields; i++) {
 		const struct my_schema_column *c = column_of(t, planned, i);
 		if (!c)
@@ -145,7 +148,8 @@ static int check_keyless_source(const struct my_preflight *p,
 	int error = planned->needs_ddl ? check_referenced(p, t, planned, e) : 0;
 
 	if (error || !planned->wants_load ||
-	    my_flavour_has_places(&p->session->flavour))
+	    (my_flavour_has_places(&p->session->flavour) &&
+	     my_schema_is_transactional(t)))
 		return error;
 	error = my_preflight_may(p, "LOCK TABLES", t, &may_lock, e);
 	if (error || may_lock)
@@ -161,6 +165,8 @@ static int check_keyless_source(const struct my_preflight *p,
 		"TABLES; synodctl connection setup prints the fix",
 		p->options->user);
 	connector_find_label(p->findings, FINDING_UNFIT);
+	if (!my_schema_is_transactional(t))
+		connector_find_label(p->findings, FINDING_IF_ICEBERG);
 	return 0;
 }
 
@@ -289,6 +295,15 @@ static void check_kind(const struct my_preflight *p,
 			       "transactions could be applied in part; convert "
 			       "the table to InnoDB",
 			       t->engine);
+	if (!my_schema_is_transactional(t) && !planned->side->is_target) {
+		connector_find_label(p->findings, FINDING_UNLESS_ICEBERG);
+		connector_find(
+			p->findings, false, t->path, NULL,
+			"storage engine %s is not transactional, so a crash of the server can leave changes that are not in the binlog; "
+			"verify the sync after a crash",
+			t->engine);
+		connector_find_label(p->findings, FINDING_IF_ICEBERG);
+	}
 	if (t->is_versioned) {
 		connector_find(p->findings, true, t->path,
 			       alter_table_sql(p, t, "DROP SYSTEM VERSIONING"),
@@ -297,6 +312,58 @@ static void check_kind(const struct my_preflight *p,
 			       "versioning, or exclude the table");
 		connector_find_label(p->findings, FINDING_CHOICE);
 	}
+}
+
+/* The last key column may be longer, since its indexed prefix is unique. */
+static void check_sorted_columns(const struct my_preflight *p,
+				 const struct my_schema_table *t,
+				 const struct connector_table *planned)
+{
+	const struct my_schema_column *previous = NULL;
+
+	for (size_t i = 0; i < planned->table->n_fields; i++) {
+		if (!planned->table->fields[i]->is_key)
+			continue;
+		if (previous && previous->max_octets > FETCH_SORTED_BYTES) {
+			connector_find(
+				p->findings, true, t->path, NULL,
+				"key column %s can be longer than %d bytes, so the rows cannot be read in key order; "
+				"shorten the column, or use another primary key",
+				previous->name, FETCH_SORTED_BYTES);
+			connector_find_label(p->findings, FINDING_IF_ICEBERG);
+		}
+		previous = column_of(t, planned, i);
+	}
+}
+
+/* Limits the size of a source table that cannot be read in cheap chunks. */
+static int check_size(const struct my_preflight *p,
+		      const struct my_schema_table *t,
+		      const struct connector_table *planned, struct err *e)
+{
+	const bool is_keyless = keyless_is(planned->table);
+
+	if (planned->side->is_target ||
+	    (is_keyless
+		     ? my_schema_is_transactional(t)
+		     : !my_schema_needs_sort(t) || my_key_is_other(t, planned)))
+		return 0;
+	check_sorted_columns(p, t, planned);
+	const int rc = my_fetch_is_small(p->session, t, 1, e);
+
+	if (rc)
+		return rc < 0 ? rc : 0;
+	connector_find(
+		p->findings, true, t->path, NULL,
+		"the table has more than %d rows or %d MiB, and %s",
+		FETCH_SMALL_ROWS, FETCH_SMALL_BYTES >> 20,
+		is_keyless
+			? "with neither a key nor transactions, it would be locked for its whole load; add a primary key, or convert it to InnoDB"
+		: t->has_prefix_key
+			? "its primary key indexes only a prefix of a column, so each chunk of a load would sort it; index the whole column"
+			: "each chunk of a load would sort a MEMORY table; convert it to InnoDB");
+	connector_find_label(p->findings, FINDING_IF_ICEBERG);
+	return 0;
 }
 
 int my_preflight_table(const struct my_preflight *p,
@@ -329,6 +396,8 @@ int my_preflight_table(const struct my_preflight *p,
 		check_primary_key(p, &t, planned);
 	for (size_t i = 0; i < planned->side->n_columns; i++)
 		check_mapped(p, &t, planned, i);
+	if (!error)
+		error = check_size(p, &t, planned, e);
 	if (!error && planned->side->is_target)
 		error = my_preflight_triggers(p, planned, &t, e);
 	if (!error && planned->side->is_target)

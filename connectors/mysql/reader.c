@@ -22,6 +22,8 @@ enum {
 	READER_ROWS_FIRST = 4, /* they may be large */
 	/* Looked up with one statement. */
 	READER_KEYS_MAX = 100,
+	/* A stored scan may exceed the plan's size limit by this factor. */
+	STORED_GROWTH = 4,
 };
 
 struct reader_handle {
@@ -55,7 +57,8 @@ static struct my_session_spec reader_spec(const struct reader_handle *h)
 /* -- the standby ----------------------------------------------------------- */
 void my_reader_allow_standby(struct reader_handle *h)
 {
-	h->wants_standby = true;
+	h->wants_standby = my_schema_is_transactional(&h->schema) &&
+			   !my_schema_needs_sort(&h->schema);
 }
 
 static struct my_session *scan_session(struct reader_handle *h)
@@ -135,6 +138,8 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		error = my_schema_match(&h->schema, t, e);
 	if (!error)
 		error = my_collation_read(h->session, t, e);
+	if (!error)
+		error = my_fetch_allow_sort(h->session, &h->schema, e);
 	if (!error)
 		my_fetch_init(&h->fetch, t, &h->schema, &h->arena);
 	return error;
@@ -285,11 +290,64 @@ int my_reader_snapshot(struct reader_handle *h, struct fetch_place *out,
 			     e);
 }
 
+/* A scan of a nontransactional table blocks its writers, so all rows are
+ * fetched at once. Returns 1, 0 if there are too many, or an error. The table
+ * may have grown since the plan accepted it. */
+static int store_scan(struct reader_handle *h, struct err *e)
+{
+	struct sql sql = {0};
+	int rc = my_fetch_is_small(h->session, &h->schema, STORED_GROWTH, e);
+
+	if (rc <= 0)
+		return rc;
+	my_fetch_select(&h->fetch, &sql);
+	rc = my_session_query(h->session, sql.text, &h->scan, e);
+	sql_free(&sql);
+	return rc ? rc : 1;
+}
+
+bool my_reader_has_snapshots(const struct reader_handle *h)
+{
+	return my_schema_is_transactional(&h->schema);
+}
+
+int my_reader_copy(struct reader_handle *h, const char *lock,
+		   struct fetch_place *out, struct err *e)
+{
+	const char *name = h->fetch.table->side->table;
+	int rc = my_session_runf(
+		h->session, e,
+		"SET SESSION lock_wait_timeout = 1; LOCK TABLES {%s.%s} %s",
+		h->schema.database, h->schema.name, lock);
+
+	if (rc == 0)
+		rc = my_fetch_place(h->session, out, e);
+	if (rc == 0)
+		rc = store_scan(h, e);
+	const int unlocked = my_session_run(
+		h->session, "UNLOCK TABLES; SET SESSION lock_wait_timeout = 5",
+		rc < 0 ? NULL : e);
+
+	if (rc == 0)
+		return err_set_about(
+			e, ERR_SCHEMA, name, NULL,
+			"table %s has neither a key nor transactions, and is too large to be read under a lock; "
+			"add a primary key, or convert it to InnoDB",
+			name);
+	if (rc == ERR_PERMISSION)
+		return err_about(e, rc, name, NULL);
+	return rc < 0 ? rc : unlocked;
+}
+
 /* The server waits while the change log takes the rows. */
 static int begin_scan(struct reader_handle *h, struct err *e)
 {
 	struct my_session *session = scan_session(h);
 	struct sql sql = {0};
+	const int stored = my_reader_has_snapshots(h) ? 0 : store_scan(h, e);
+
+	if (stored)
+		return stored < 0 ? stored : 0;
 	int error = my_session_run(session,
 				   "SET SESSION net_write_timeout = 600", e);
 

@@ -23,6 +23,11 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 struct fetch_place;
 int my_reader_snapshot(struct reader_handle *h, struct fetch_place *out,
 		       struct err *e);
+/* If the table's engine has no snapshots, my_reader_copy takes its place. It
+ * reads all rows into memory under a lock, which is "READ" or "WRITE". */
+bool my_reader_has_snapshots(const struct reader_handle *h);
+int my_reader_copy(struct reader_handle *h, const char *lock,
+		   struct fetch_place *out, struct err *e);
 void my_reader_allow_standby(struct reader_handle *h);
 int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e);

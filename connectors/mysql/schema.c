@@ -351,6 +351,23 @@ struct connector_column my_schema_describe(const struct my_schema_column *c)
 	};
 }
 
+bool my_schema_is_transactional(const struct my_schema_table *t)
+{
+	static const char *const engines[] = {"MEMORY", "MyISAM", "Aria"};
+
+	for (size_t i = 0; t->engine && i < sizeof engines / sizeof *engines;
+	     i++)
+		if (strcasecmp(t->engine, engines[i]) == 0)
+			return false;
+	return true;
+}
+
+bool my_schema_needs_sort(const struct my_schema_table *t)
+{
+	return t->has_prefix_key ||
+	       (t->key && t->engine && strcasecmp(t->engine, "MEMORY") == 0);
+}
+
 int my_schema_list(struct my_session *s, struct arena *arena,
 		   const char **names, size_t max, struct err *e)
 {

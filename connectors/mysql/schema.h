@@ -45,6 +45,11 @@ struct my_schema_table {
 /* By a name as a person wrote it. ERR_NOTFOUND. */
 int my_schema_read(struct my_session *s, const char *name, struct arena *arena,
 		   struct my_schema_table *out, struct err *e);
+/* False for MEMORY, MyISAM and Aria: their reads have no snapshot, and their
+ * changes cannot be rolled back. */
+bool my_schema_is_transactional(const struct my_schema_table *t);
+/* Does the primary key's index fail to return the rows in key order? */
+bool my_schema_needs_sort(const struct my_schema_table *t);
 /* A copy that shares nothing with t. */
 struct my_schema_table my_schema_copy(const struct my_schema_table *t,
 				      struct arena *arena);

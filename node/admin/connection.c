@@ -6,6 +6,7 @@
 #include "cluster/core/command.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/sql/online.h"
+#include "connectors/common/sql/unfit.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
 #include "connectors/common/tracking/tracking.h"
@@ -126,6 +127,10 @@ static int test_connection(struct connection_job *j, const struct connector *c,
 			&j->findings, true, NULL, NULL,
 			"the check could not be completed: %s; run the command again",
 			why.text);
+	const Synod__Definition__Definition *d =
+		catalog_definition(j->view->catalog);
+
+	unfit_filter(&(struct unfit_check){tables, n, d, d}, &j->findings);
 	return 0;
 }
 

@@ -115,9 +115,21 @@ class ToIceberg(ReplicateStory):
         self.assertEqual(self.lake.rows("item"), rows)
         self.assert_cleaned(source)
 
-    def test_once_does_not_succeed_without_all_rows(self):
+    def test_once_copies_other_engines_and_prefix_keys(self):
         source = Mariadb(self).database("shop")
         source.sql("CREATE TABLE old (id int PRIMARY KEY) ENGINE = MyISAM;"
+                   "CREATE TABLE token (id int) ENGINE = MEMORY;"
+                   "CREATE TABLE session (id varbinary(192), PRIMARY KEY (id(100)));"
+                   "INSERT INTO old VALUES (1); INSERT INTO token VALUES (2), (2);"
+                   "INSERT INTO session VALUES ('a'), ('b')")
+        self.replicate(url(source), self.open_lake(directory=True), "--once")
+        for table, count in ("old", 1), ("token", 2), ("session", 2):
+            self.assertEqual(len(self.lake.rows(table)), count)
+        self.assertIn("ENGINE=MyISAM", source.sql("SHOW CREATE TABLE old")[0][1])
+
+    def test_once_does_not_succeed_without_all_rows(self):
+        source = Mariadb(self).database("shop")
+        source.sql("CREATE TABLE old (id int PRIMARY KEY) WITH SYSTEM VERSIONING;"
                    "CREATE TABLE day (id int PRIMARY KEY, day date); SET sql_mode = '';"
                    "INSERT INTO day VALUES (1, '2020-01-01'), (2, '2020-00-00')")
         urls = url(source), self.open_lake(directory=True)

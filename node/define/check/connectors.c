@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/sql/online.h"
+#include "connectors/common/sql/unfit.h"
 #include "node/define/check/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
@@ -153,6 +154,9 @@ static int check_connection(struct compile *c, size_t i, void *ctx)
 	*a = (struct check_answer){.found.arena = c->arena};
 	if (k->n_tables > 0 && !k->is_down && !k->stand_in)
 		a->code = mode_check_tables(&check, &a->found, &a->e);
+	unfit_filter(&(struct unfit_check){k->tables, k->n_tables, c->out,
+					   c->env->current},
+		     &a->found);
 	return a->code;
 }
 

@@ -5,6 +5,7 @@
 
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/sql/online.h"
+#include "connectors/common/sql/unfit.h"
 #include "node/define/check/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
@@ -97,6 +98,23 @@ static bool follow_keyless(struct orphans *o, const struct connector_table *t,
 	return mark_for_exclusion(o, t->table->id, f->text);
 }
 
+/* A sync into Iceberg keeps the table that another sync cannot have. */
+static bool follow_other_targets(struct orphans *o,
+				 const struct compile_connection *k,
+				 const struct connector_finding *f)
+{
+	bool is_news = false;
+
+	for (size_t i = 0; i < k->n_tables; i++) {
+		const struct connector_table *t = &k->tables[i];
+
+		if (strcmp(t->side->table, f->table) == 0 &&
+		    !unfit_goes_to_iceberg(o->c->out, t))
+			is_news |= mark_for_exclusion(o, t->table->id, f->text);
+	}
+	return is_news;
+}
+
 static bool follow_finding(struct orphans *o,
 			   const struct compile_connection *k,
 			   const struct connector_finding *f)
@@ -106,6 +124,8 @@ static bool follow_finding(struct orphans *o,
 		f->table && may_exclude ? table_called(k, f->table) : NULL;
 	struct foreign_key_fact fact;
 
+	if (about && (f->labels & FINDING_UNLESS_ICEBERG))
+		return follow_other_targets(o, k, f);
 	if (about && keyless_is(about->table) && !f->lacks && !f->needs_fact)
 		return follow_keyless(o, about, f);
 
