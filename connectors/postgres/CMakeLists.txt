@@ -16,4 +16,5 @@ synod_module(synod_postgres
           apply_speculate.c apply_guard.c
           keyless.c capture_keyless.c preflight_publication.c writable.c
           apply_composite.c apply_count.c code.c inventory.c objects.c preflight_created.c preflight_ddl.c preflight_ranges.c catalog_cache.c session_pool.c look.c after.c attnum.c capture_catalog.c capture_relation.c
+          generated.c generated_sql.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::PQ)

@@ -202,6 +202,22 @@ static bool may_miss_deletes(const struct layout *next)
 	return false;
 }
 
+/* SET EXPRESSION changes a generated column in all rows. Its text also changes
+ * when an input is renamed, which only costs a comparison. */
+static bool has_new_expression(const struct layout *next)
+{
+	for (size_t i = 0; i < next->n; i++) {
+		const struct connector_column *c = &next->columns[i].column;
+		const struct layout_column *old = next->columns[i].previous;
+
+		if (old && old->field && c->is_generated && c->preset &&
+		    old->column.preset &&
+		    strcmp(c->preset, old->column.preset) != 0)
+			return true;
+	}
+	return false;
+}
+
 void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 {
 	const struct layout *was = &h->tracker.tables[i].layout;
@@ -222,9 +238,11 @@ void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 						     old->type_mod},
 				(struct types_width){c->type_oid, c->type_mod});
 	}
-	if (has_swapped_names(was, next) || may_miss_deletes(next))
+	if (has_swapped_names(was, next) || may_miss_deletes(next) ||
+	    has_new_expression(next))
 		resynchronize(h, i);
 	tracker_advance(&h->tracker, i, next);
+	pg_relation_follow_layout(&h->relations, &h->tracker, i);
 }
 
 /* The catalog does not show whether ALTER TYPE had a USING clause. */

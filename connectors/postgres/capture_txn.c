@@ -8,6 +8,7 @@
 #include "connectors/common/value/text.h"
 #include "connectors/postgres/capture_keyless.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/generated.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
@@ -331,6 +332,17 @@ static bool is_before_layout(const struct capture_handle *h,
 	return false;
 }
 
+/* Other sessions do not see the transaction at hand yet, so its message waits.
+ */
+static int await_visibility(struct capture_handle *h, struct change_writer *w,
+			    struct err *e)
+{
+	end_entry(h, w);
+	nanosleep(&(struct timespec){.tv_nsec = CAPTURE_INVISIBLE_NS}, NULL);
+	h->heard_ms = wait_now_ms();
+	return pg_stream_tell(&h->stream, e);
+}
+
 /* 1: rows of the relation can be read; 0: the message waits. */
 static int admit_relation(struct capture_handle *h, struct relation *r,
 			  const struct pgoutput_message *m,
@@ -342,13 +354,8 @@ static int admit_relation(struct capture_handle *h, struct relation *r,
 		rc = pg_capture_follow_labels(h, r, m, e);
 	if (rc < 0)
 		return rc;
-	if (rc == 0) {
-		end_entry(h, w);
-		nanosleep(&(struct timespec){.tv_nsec = CAPTURE_INVISIBLE_NS},
-			  NULL);
-		h->heard_ms = wait_now_ms();
-		return pg_stream_tell(&h->stream, e);
-	}
+	if (rc == 0)
+		return await_visibility(h, w, e);
 	for (size_t i = 0; i < r->n_uses; i++) {
 		const size_t table = r->uses[i].table;
 
@@ -396,6 +403,24 @@ static bool is_row_needed(struct capture_handle *h, size_t table)
 
 	return is_captured(h, table) || is_being_read(h, id) ||
 	       is_looked_up(h, id);
+}
+
+/* 1: the row's generated columns are ready; 0: the message waits. */
+static int admit_row(struct capture_handle *h, const struct relation *r,
+		     const struct pgoutput_message *m, struct change_writer *w,
+		     struct err *e)
+{
+	for (size_t i = 0; m->kind != PGOUTPUT_DELETE && i < r->n_uses; i++) {
+		const struct relation_use *use = &r->uses[i];
+
+		if (!use->generated || !is_row_needed(h, use->table))
+			continue;
+		const int rc = pg_generated_fetch(h, r, use, e);
+
+		if (rc <= 0)
+			return rc ? rc : await_visibility(h, w, e);
+	}
+	return 1;
 }
 
 static int take_stream_row(struct capture_handle *h, const struct relation *r,
@@ -585,6 +610,8 @@ static int take_counted_message(struct capture_handle *h,
 			return 1;
 		}
 		taken = admit_relation(h, r, m, room->w, e);
+		if (taken > 0)
+			taken = admit_row(h, r, m, room->w, e);
 		if (taken <= 0)
 			return taken;
 		if (is_open_signal(r, m) && pg_capture_find_rewrites(h, e))

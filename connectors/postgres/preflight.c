@@ -8,6 +8,7 @@
 #include "connectors/common/constraint/unique.h"
 #include "connectors/common/sql/unfit.h"
 #include "connectors/common/table/before_image.h"
+#include "connectors/common/table/reshape.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/postgres/after.h"
 #include "connectors/postgres/checkpoint.h"
@@ -203,6 +204,15 @@ static bool needs_whole_rows(const struct connector_table *planned)
 		comparison_parts(planned->table));
 }
 
+/* Can the capture supply this generated column (generated.h)? */
+static bool may_compute(const struct connector_table *planned, size_t field)
+{
+	const Synod__Definition__Table *t = planned->table;
+
+	return planned->side->origin && !planned->side->is_target &&
+	       !keyless_is(t) && !reshape_is_needed(t, planned->side, field);
+}
+
 static void check_synced_columns(const struct preflight *p,
 				 const struct schema_table *t,
 				 const struct connector_table *planned)
@@ -221,7 +231,7 @@ static void check_synced_columns(const struct preflight *p,
 			continue;
 		check_zone(p, t, planned, i);
 		has_extended |= c->is_extended;
-		if (!c->is_generated)
+		if (!c->is_generated || may_compute(planned, i))
 			continue;
 		connector_find(
 			p->findings, true, t->path,

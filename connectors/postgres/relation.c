@@ -4,13 +4,16 @@
 #include <string.h>
 
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/generated.h"
 #include "connectors/postgres/types.h"
 #include "proto/rebuilt.h"
 
 static void clear_relation(struct relation *r)
 {
-	for (size_t i = 0; i < r->n_uses; i++)
+	for (size_t i = 0; i < r->n_uses; i++) {
 		free(r->uses[i].match.places);
+		pg_generated_close(r->uses[i].generated);
+	}
 	free(r->columns);
 	free(r->message);
 	free(r->uses);
@@ -115,6 +118,26 @@ static void refuse_relation(struct relation *r, const struct err *why)
 	*r->why = *why;
 }
 
+static void renew_generated(struct relation_use *use,
+			    const struct tracker *tracker)
+{
+	pg_generated_close(use->generated);
+	use->generated =
+		pg_generated_open(use, &tracker->tables[use->table].layout);
+}
+
+void pg_relation_follow_layout(struct relation_set *set,
+			       const struct tracker *tracker, size_t table)
+{
+	for (size_t i = 0; i < set->n; i++) {
+		const struct relation *r = &set->list[i];
+
+		for (size_t j = 0; r->is_matched && j < r->n_uses; j++)
+			if (r->uses[j].table == table)
+				renew_generated(&r->uses[j], tracker);
+	}
+}
+
 void pg_relation_match(struct relation *r, const struct tracker *tracker)
 {
 	const char **names = mem_zero(r->n_columns + 1U, sizeof *names);
@@ -129,6 +152,7 @@ void pg_relation_match(struct relation *r, const struct tracker *tracker)
 
 		tracker_match(tracker, use->table, names, r->n_columns,
 			      &use->match);
+		renew_generated(use, tracker);
 		use->match.has_lost |= layout_is_reported(tracker->setup) &&
 				       has_dropped_key(r, &t->layout);
 		for (size_t j = 0;

@@ -15,6 +15,7 @@ struct relation_use {
 	/* Its rows do not fit the definition, although the layout that says so
 	 * is still provisional. */
 	bool is_unfit;
+	struct generated *generated; /* generated.h; or NULL */
 };
 enum { RELATION_NONE = UINT16_MAX };
 
@@ -61,6 +62,10 @@ void pg_relation_take(struct relation_set *set,
 		      const struct pgoutput_message *m);
 /* Finds the column of each field, by the tracker's layouts. May set `why`. */
 void pg_relation_match(struct relation *r, const struct tracker *tracker);
+/* Call it when a table's layout has changed. The catalog alone can add a
+ * generated column, so no new description may follow. */
+void pg_relation_follow_layout(struct relation_set *set,
+			       const struct tracker *tracker, size_t table);
 /* NULL: the stream has not described it. */
 struct relation *pg_relation_find(struct relation_set *set, uint32_t oid);
 

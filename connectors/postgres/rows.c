@@ -3,6 +3,7 @@
 #include "base/advice.h"
 #include "base/arena.h"
 #include "connectors/common/table/row_filter.h"
+#include "connectors/postgres/generated.h"
 #include "connectors/postgres/types.h"
 #include "proto/keyless.h"
 
@@ -102,12 +103,18 @@ static int new_image(const struct rows_source *s,
 	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		struct value *v = &out->values[i];
+		struct pgoutput_value told;
+
 		*v = (struct value){.state = VALUE_ABSENT};
 		if (s->use->match.places[i] == TRACKER_NULL)
 			v->state = VALUE_NULL;
-		if (s->use->match.places[i] >= TRACKER_NULL)
+		if (s->use->match.places[i] < TRACKER_NULL)
+			told = from[s->use->match.places[i]];
+		else if (!pg_generated_value(s->use->generated, i, &told))
 			continue;
-		value_of_field(s, i, &from[s->use->match.places[i]], v);
+		if (i >= out->n_told)
+			out->n_told = (uint32_t)i + 1;
+		value_of_field(s, i, &told, v);
 		if (v->state == VALUE_UNCHANGED && old->is_there &&
 		    old->values[i].state >= VALUE_NULL)
 			*v = old->values[i];

@@ -129,6 +129,9 @@ int pg_stream_open(struct stream *s, const struct session_spec *spec,
 void pg_stream_close(struct stream *s)
 {
 	PQfreemem(s->buf);
+	for (size_t i = 0; i < s->n_ahead; i++)
+		PQfreemem(s->ahead[s->first_ahead + i].buf);
+	free(s->ahead);
 	pg_session_close(&s->session);
 	*s = (struct stream){0};
 }
@@ -222,21 +225,62 @@ static bool is_known_empty(const struct stream *s)
 }
 
 /* Like PQgetCopyData(), but reads the socket if that may bring a frame. */
-static int read_frame(struct stream *s)
+static int read_frame(struct stream *s, char **buf)
 {
 	enum { READ_FAILED = -2 };
-	int len = PQgetCopyData(s->session.conn, &s->buf, 1);
+	int len = PQgetCopyData(s->session.conn, buf, 1);
 
 	if (len == 0 && !is_known_empty(s)) {
 		if (!PQconsumeInput(s->session.conn))
 			return READ_FAILED;
 		s->burst_bytes = 0;
 		s->empty_us = connector_now_us();
-		len = PQgetCopyData(s->session.conn, &s->buf, 1);
+		len = PQgetCopyData(s->session.conn, buf, 1);
 	}
 	if (len > 0)
 		s->burst_bytes += (size_t)len;
 	return len;
+}
+
+static bool read_ahead(struct stream *s)
+{
+	struct stream_ahead next = {0};
+
+	next.len = read_frame(s, &next.buf);
+	if (next.len == 0)
+		return false;
+	if (s->first_ahead > s->n_ahead) {
+		memmove(s->ahead, s->ahead + s->first_ahead,
+			s->n_ahead * sizeof next);
+		s->first_ahead = 0;
+	}
+	if (s->first_ahead + s->n_ahead == s->ahead_cap) {
+		s->ahead_cap = s->ahead_cap * 2 + 16;
+		s->ahead = mem_grow(s->ahead, s->ahead_cap * sizeof next);
+	}
+	s->ahead[s->first_ahead + s->n_ahead++] = next;
+	return true;
+}
+
+bool pg_stream_peek(struct stream *s, size_t i, struct pgoutput_frame *out)
+{
+	if (i == s->n_ahead && !read_ahead(s))
+		return false;
+	const struct stream_ahead *a = &s->ahead[s->first_ahead + i];
+
+	return a->len > 0 &&
+	       !pgoutput_frame(
+		       (struct bytes){(const uint8_t *)a->buf, (size_t)a->len},
+		       out);
+}
+
+static int take_ahead(struct stream *s)
+{
+	const struct stream_ahead *a = &s->ahead[s->first_ahead++];
+
+	s->n_ahead--;
+	s->buf = a->buf;
+	return a->len;
 }
 
 int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
@@ -248,7 +292,7 @@ int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 	}
 	PQfreemem(s->buf);
 	s->buf = NULL;
-	const int len = read_frame(s);
+	const int len = s->n_ahead ? take_ahead(s) : read_frame(s, &s->buf);
 
 	if (len == 0)
 		return 0;
@@ -263,6 +307,7 @@ int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 		return err_set(e, ERR_CORRUPT,
 			       "the replication stream has an invalid "
 			       "frame" ADVICE_RECURS);
+	s->n_given++;
 	*out = s->frame;
 	return 1;
 }

@@ -10,10 +10,19 @@
  * for long, and answers only when half of wal_sender_timeout is over. */
 enum { STREAM_SILENT_MS = 45000 };
 
+/* A frame that was read ahead, as PQgetCopyData() returned it. */
+struct stream_ahead {
+	char *buf;
+	int len;
+};
+
 struct stream {
 	struct session session;
 	char *buf; /* of the frame that was given last */
 	struct pgoutput_frame frame;
+	uint64_t n_given;           /* the number of that frame, from 1 */
+	struct stream_ahead *ahead; /* those from first_ahead on come next */
+	size_t first_ahead, n_ahead, ahead_cap;
 	bool is_unread;     /* give it again */
 	uint64_t confirmed; /* what the log has */
 	uint64_t told;      /* and what the server knows of it */
@@ -45,6 +54,9 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 		    struct err *e);
 /* 1: a frame, which stays until the next call; 0: none now. */
 int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e);
+/* Shows the frame that comes after i others, if it has arrived. The caller has
+ * peeked at those others. An error waits for its turn in pg_stream_next(). */
+bool pg_stream_peek(struct stream *s, size_t i, struct pgoutput_frame *out);
 /* The next call gives the same frame again. */
 void pg_stream_unread(struct stream *s);
 /* Wait until there is something to read; as pg_session_wait. */
