@@ -16,6 +16,7 @@ synod_module(synod_define
     check/source_costs.c
     check/unsupported_tables.c
     common/db_url.c
+    common/generated.c
     common/names.c
     common/options.c
     common/plan_line.c

@@ -8,6 +8,7 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
+#include "node/define/common/generated.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
 
@@ -238,10 +239,17 @@ static bool is_out_of_reach(int code)
 static void take_generated(struct evolve *v)
 {
 	bool are_told = v->sides[0].connector->traits.tells_generated;
+	bool are_computed = true;
 
-	for (size_t i = 1; i < v->n_sides; i++)
+	for (size_t i = 1; i < v->n_sides; i++) {
 		are_told &= v->sides[i].connector->traits.wants_events;
-	for (size_t i = 0; are_told && i < v->n_sides; i++)
+		are_computed &= generated_wants_computed(v->sides[i].connector);
+	}
+	are_computed =
+		are_computed && !evolve_find_text(v, &(struct err){0}) &&
+		generated_can_compute(v->sides[0].connector, v->text_table,
+				      &v->sides[0].schema);
+	for (size_t i = 0; (are_told || are_computed) && i < v->n_sides; i++)
 		resolve_clear_generated(&v->sides[i].schema, &v->out->arena);
 }
 

@@ -6,6 +6,7 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
+#include "node/define/common/generated.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/lookup.h"
 
@@ -69,7 +70,7 @@ void reshaping_describe(struct reshaping *r, size_t at)
 int reshaping_inspect(struct reshaping *r, struct err *e)
 {
 	struct evolve *v = r->v;
-	bool has_generated = true;
+	bool has_generated = true, are_computed = true;
 
 	v->n_sides = r->t->n_sides;
 	v->sides = arena_zero(r->arena, v->n_sides, sizeof *v->sides);
@@ -84,8 +85,12 @@ int reshaping_inspect(struct reshaping *r, struct err *e)
 		reshaping_describe(r, i);
 		has_generated &= i ? s->connector->traits.wants_events
 				   : s->connector->traits.tells_generated;
+		are_computed &=
+			i ? generated_wants_computed(s->connector)
+			  : generated_can_compute(s->connector, v->text_table,
+						  &s->schema);
 	}
-	if (has_generated)
+	if (has_generated || are_computed)
 		resolve_clear_generated(&v->sides[0].schema, r->arena);
 	evolve_make_hash(v);
 	return evolve_check_hash(v, e);

@@ -6,6 +6,7 @@
 #include "base/phrase.h"
 #include "connectors/common/schema/model.h"
 #include "connectors/interface/declared_types.h"
+#include "node/define/common/generated.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/keyless.h"
@@ -29,12 +30,17 @@ void resolve_clear_generated(struct connector_schema *schema,
 
 void table_take_generated(struct table_work *w)
 {
-	bool are_told =
-		w->sides[0].connection->connector->traits.tells_generated;
+	const struct connector *source = w->sides[0].connection->connector;
+	bool are_told = source->traits.tells_generated;
+	bool are_computed =
+		generated_can_compute(source, w->text, &w->sides[0].schema);
 
-	for (size_t i = 1; i < w->n_sides; i++)
+	for (size_t i = 1; i < w->n_sides; i++) {
 		are_told &= wants_events(&w->sides[i]);
-	for (size_t i = 0; are_told && i < w->n_sides; i++)
+		are_computed &= generated_wants_computed(
+			w->sides[i].connection->connector);
+	}
+	for (size_t i = 0; (are_told || are_computed) && i < w->n_sides; i++)
 		resolve_clear_generated(&w->sides[i].schema, w->c->arena);
 }
 
