@@ -185,6 +185,13 @@ class Generated(IcebergStory):
     def test_migrations_ahead_of_the_stream(self):
         self.migrate(is_behind=True)
 
+    def test_new_key(self):
+        self.start_items()
+        self.write("ALTER TABLE item DROP CONSTRAINT item_pkey, ADD PRIMARY KEY (qty, id);"
+                   "UPDATE item SET qty = 50 WHERE id = 1", "item")
+        self.write("UPDATE item SET qty = qty + 1", "item")
+        self.assert_evaluated()
+
     def test_function_that_fails_in_another_session(self):
         self.src.sql("""
             CREATE FUNCTION one() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1';
