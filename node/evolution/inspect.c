@@ -10,6 +10,7 @@
 #include "connectors/common/tracking/tracking.h"
 #include "node/define/common/generated.h"
 #include "node/evolution/internal.h"
+#include "proto/keyless.h"
 #include "proto/lookup.h"
 
 enum { TEXT_MAX_BYTES = 400 };
@@ -239,7 +240,7 @@ static bool is_out_of_reach(int code)
 static void take_generated(struct evolve *v)
 {
 	bool are_told = v->sides[0].connector->traits.tells_generated;
-	bool are_computed = true;
+	bool are_computed = !keyless_is(v->was);
 
 	for (size_t i = 1; i < v->n_sides; i++) {
 		are_told &= v->sides[i].connector->traits.wants_events;
@@ -247,8 +248,7 @@ static void take_generated(struct evolve *v)
 	}
 	are_computed =
 		are_computed && !evolve_find_text(v, &(struct err){0}) &&
-		generated_can_compute(v->sides[0].connector, v->text_table,
-				      &v->sides[0].schema);
+		generated_can_compute(v->sides[0].connector, v->text_table);
 	for (size_t i = 0; (are_told || are_computed) && i < v->n_sides; i++)
 		resolve_clear_generated(&v->sides[i].schema, &v->out->arena);
 }

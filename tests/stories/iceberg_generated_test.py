@@ -192,6 +192,13 @@ class Generated(IcebergStory):
         self.write("UPDATE item SET qty = qty + 1", "item")
         self.assert_evaluated()
 
+    def test_dropped_key_keeps_the_fields(self):
+        self.start_items()
+        self.src.sql("ALTER TABLE item REPLICA IDENTITY FULL, DROP CONSTRAINT item_pkey;"
+                     "UPDATE item SET qty = 50 WHERE id < 3")
+        self.wait_tables("item")
+        self.assertNotIn("+ twice", self.cluster.logs())
+
     def test_function_that_fails_in_another_session(self):
         self.src.sql("""
             CREATE FUNCTION one() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1';

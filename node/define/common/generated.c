@@ -7,14 +7,17 @@
 /* The capture computes only new rows, and needs their key for that. A row
  * filter or a generated key would need the values of old rows too. */
 bool generated_can_compute(const struct connector *source,
-			   const struct define_table *text,
-			   const struct connector_schema *schema)
+			   const struct define_table *text)
+{
+	return source->kind == NATIVE_POSTGRES &&
+	       !(text && (text->n_keys || text->where.n_conditions ||
+			  text->holds.n_conditions));
+}
+
+bool generated_has_plain_key(const struct connector_schema *schema)
 {
 	bool has_key = false;
 
-	if (source->kind != NATIVE_POSTGRES || !text || text->n_keys ||
-	    text->where.n_conditions || text->holds.n_conditions)
-		return false;
 	for (size_t i = 0; i < schema->n; i++) {
 		const struct connector_column *c = &schema->columns[i];
 

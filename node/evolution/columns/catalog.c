@@ -8,6 +8,7 @@
 #include "connectors/common/types/column_default.h"
 #include "node/define/common/generated.h"
 #include "node/evolution/columns/columns.h"
+#include "proto/keyless.h"
 #include "proto/lookup.h"
 
 /* Only the catalog has the type of a column that was never synced. */
@@ -70,7 +71,7 @@ void reshaping_describe(struct reshaping *r, size_t at)
 int reshaping_inspect(struct reshaping *r, struct err *e)
 {
 	struct evolve *v = r->v;
-	bool has_generated = true, are_computed = true;
+	bool has_generated = true, are_computed = !keyless_is(r->t);
 
 	v->n_sides = r->t->n_sides;
 	v->sides = arena_zero(r->arena, v->n_sides, sizeof *v->sides);
@@ -87,8 +88,7 @@ int reshaping_inspect(struct reshaping *r, struct err *e)
 				   : s->connector->traits.tells_generated;
 		are_computed &=
 			i ? generated_wants_computed(s->connector)
-			  : generated_can_compute(s->connector, v->text_table,
-						  &s->schema);
+			  : generated_can_compute(s->connector, v->text_table);
 	}
 	if (has_generated || are_computed)
 		resolve_clear_generated(&v->sides[0].schema, r->arena);

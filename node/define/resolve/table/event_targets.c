@@ -32,8 +32,8 @@ void table_take_generated(struct table_work *w)
 {
 	const struct connector *source = w->sides[0].connection->connector;
 	bool are_told = source->traits.tells_generated;
-	bool are_computed =
-		generated_can_compute(source, w->text, &w->sides[0].schema);
+	bool are_computed = generated_can_compute(source, w->text) &&
+			    generated_has_plain_key(&w->sides[0].schema);
 
 	for (size_t i = 1; i < w->n_sides; i++) {
 		are_told &= wants_events(&w->sides[i]);
