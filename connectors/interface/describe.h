@@ -157,7 +157,13 @@ enum finding_label {
 	/* It is the plan's note on a sync's apply mode. */
 	FINDING_APPLY_MODE = 8192,
 	/* With that: the mode is `checked`, but replica mode would be safe. */
-	FINDING_REPLICA_IS_SAFE = 16384
+	FINDING_REPLICA_IS_SAFE = 16384,
+	/* Some tables can be a source only if every target is Iceberg, which
+	 * has no cutover that could copy them. A connector does not know the
+	 * targets, so it reports both cases. */
+	FINDING_UNLESS_ICEBERG = 32768,
+	/* If fatal, it is only a warning once the table is replicated. */
+	FINDING_IF_ICEBERG = 65536
 };
 struct connector_findings {
 	struct arena *arena; /* the caller's: every text lives there */

@@ -12,15 +12,6 @@
  * table's columns, keys or storage. */
 void unfit_label(struct connector_findings *f, size_t from);
 
-/* Further labels, after those of enum finding_label. Some tables can be a
- * source only if every target is Iceberg, which has no cutover that could copy
- * them. A connector does not know the targets, so it reports both cases. */
-enum {
-	FINDING_UNLESS_ICEBERG = FINDING_REPLICA_IS_SAFE << 1,
-	/* If fatal, it is only a warning once the table is replicated. */
-	FINDING_IF_ICEBERG = FINDING_REPLICA_IS_SAFE << 2,
-};
-
 /* Is the table only read, and are all of its targets in `d` Iceberg? */
 bool unfit_goes_to_iceberg(const Synod__Definition__Definition *d,
 			   const struct connector_table *t);
