@@ -159,9 +159,9 @@ static int query_batch(struct capture_handle *h,
 		return 0;
 	}
 	PQclear(result);
-	return err_set(e, ERR_CORRUPT,
-		       "the server returned an invalid result for generated "
-		       "columns" ADVICE_RECURS);
+	return err_set(
+		e, ERR_CORRUPT,
+		"the server returned an invalid result for generated columns" ADVICE_RECURS);
 }
 
 /* Is it the statement that failed, rather than the server or the network? */

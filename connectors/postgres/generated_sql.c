@@ -216,9 +216,9 @@ static const char *finish_query(struct builder *b)
 		b->outputs.text, b->stored.text, text_of(b, 0, AT_TABLE));
 	add_key_condition(b, &sql);
 	sql_add(&sql,
-		" limit 1) t on true "
-		"cross join lateral (select %s offset 0) i "
-		"cross join lateral (select %s offset 0) s order by u.n",
+		" limit 1) t on true, "
+		"lateral (select %s offset 0) i, "
+		"lateral (select %s offset 0) s order by u.n",
 		b->inputs.len ? b->inputs.text : "",
 		b->same.len ? b->same.text : "");
 	return sql_finish(&sql, b->arena);

@@ -16,7 +16,6 @@ synod_module(synod_define
     check/source_costs.c
     check/unsupported_tables.c
     common/db_url.c
-    common/generated.c
     common/names.c
     common/options.c
     common/plan_line.c
@@ -117,6 +116,7 @@ synod_module(synod_define
     resolve/table/event_targets.c
     resolve/table/fields.c
     resolve/table/filter_columns.c
+    resolve/table/generated.c
     resolve/table/key.c
     resolve/table/key_ranges.c
     resolve/table/lossy_mappings.c

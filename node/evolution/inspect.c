@@ -8,7 +8,6 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
-#include "node/define/common/generated.h"
 #include "node/evolution/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

@@ -6,7 +6,6 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
-#include "node/define/common/generated.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

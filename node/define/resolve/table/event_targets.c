@@ -6,7 +6,6 @@
 #include "base/phrase.h"
 #include "connectors/common/schema/model.h"
 #include "connectors/interface/declared_types.h"
-#include "node/define/common/generated.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/keyless.h"

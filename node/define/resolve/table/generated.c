@@ -1,8 +1,7 @@
-#include "node/define/common/generated.h"
-
 #include <string.h>
 
 #include "node/define/parse/parse.h"
+#include "node/define/resolve/resolve.h"
 
 /* The capture computes only new rows, and needs their key for that. A row
  * filter or a generated key would need the values of old rows too. */
