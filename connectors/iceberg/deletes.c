@@ -135,7 +135,7 @@ int ice_deletes_stage_null_keys(struct ice_table *t,
 			continue;
 		rc = ice_scan_open(&scan, f, e);
 		while (rc == 0 && (rc = ice_scan_next_live(&scan, e)) > 0) {
-			if (ice_scan_has_null(&scan))
+			if (ice_scan_lacks_key(&scan, b))
 				ice_deletes_stage(f, scan.next - 1);
 			rc = 0;
 		}

@@ -56,7 +56,7 @@ static int add_row(struct duplicate_search *s, struct err *e)
 	struct key_count *count = &s->counts[s->page.n];
 
 	*count = (struct key_count){scan->file, .row = scan->next - 1};
-	if (ice_scan_has_null(scan)) {
+	if (ice_scan_lacks_key(scan, s->page.binding)) {
 		note_bad(s, count);
 		return 0;
 	}

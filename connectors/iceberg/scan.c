@@ -97,10 +97,11 @@ int ice_scan_next_live(struct ice_scan *s, struct err *e)
 	return rc ? rc : 1;
 }
 
-bool ice_scan_has_null(const struct ice_scan *s)
+bool ice_scan_lacks_key(const struct ice_scan *s, const struct ice_binding *b)
 {
 	for (size_t i = 0; i < s->n; i++)
-		if (s->row[i].state != VALUE_SET)
+		if (s->row[i].state != VALUE_SET &&
+		    !ice_null_is_zero_date(b->of, b->fields[b->keys[i]]))
 			return true;
 	return false;
 }

@@ -35,7 +35,7 @@ int ice_scan_read(struct ice_scan *s, const struct ice_file *f, uint64_t row,
  * the end. */
 int ice_scan_next_live(struct ice_scan *s, struct err *e);
 
-/* Is any value of the row that was read last NULL? */
-bool ice_scan_has_null(const struct ice_scan *s);
+/* In a scan of the keys: does the last row lack a value of its key? */
+bool ice_scan_lacks_key(const struct ice_scan *s, const struct ice_binding *b);
 
 #endif

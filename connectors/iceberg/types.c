@@ -192,7 +192,7 @@ static void convert_directly(struct value *v, enum value_type type)
 int ice_value_fit(const struct warehouse_column *c, struct value *v,
 		  struct arena *arena, struct err *e)
 {
-	if (!c->is_key && is_zero_date(v))
+	if (is_zero_date(v))
 		*v = (struct value){.state = VALUE_NULL};
 	convert_directly(v, c->type);
 	return warehouse_fit(c, v, arena, e);
@@ -217,6 +217,15 @@ static struct value with_storage_class(struct bytes text, struct arena *arena)
 			      .bytes = {data, text.len + 1}};
 }
 
+bool ice_null_is_zero_date(const struct connector_table *t, size_t field)
+{
+	const Synod__Definition__Field *f = t->table->fields[field];
+	const enum value_type type = (enum value_type)f->type;
+
+	return f->is_key && t->origin && t->origin->kind == NATIVE_MARIADB &&
+	       (type == VALUE_DATE || is_moment(type));
+}
+
 struct value ice_value_restore(const struct connector_table *t, size_t field,
 			       const struct value *stored, struct arena *arena)
 {
@@ -226,6 +235,13 @@ struct value ice_value_restore(const struct connector_table *t, size_t field,
 	struct value_buf buf = {0};
 
 	convert_directly(&v, type);
+	if (v.state == VALUE_NULL && ice_null_is_zero_date(t, field))
+		(void)raw_value_read_date(
+			type,
+			bytes_of_text(type == VALUE_DATE
+					      ? "0000-00-00"
+					      : "0000-00-00 00:00:00"),
+			arena, &v);
 	if (v.state != VALUE_SET || v.type == type)
 		return v;
 	const int rc = value_to_text(&v, &buf, NULL);

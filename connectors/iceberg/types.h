@@ -29,9 +29,11 @@ bool ice_type_promotes(const struct warehouse_column *from,
 bool ice_type_may_take(const struct warehouse_column *c,
 		       const struct warehouse_column *other);
 
-/* Like warehouse_fit. MySQL's zero date becomes NULL, except in a key. */
+/* Like warehouse_fit. MySQL's zero date becomes NULL. */
 int ice_value_fit(const struct warehouse_column *c, struct value *v,
 		  struct arena *arena, struct err *e);
+/* Does NULL in this field of a key stand for the zero date? */
+bool ice_null_is_zero_date(const struct connector_table *t, size_t field);
 /* Gives a stored value the type of a table's field. */
 struct value ice_value_restore(const struct connector_table *t, size_t field,
 			       const struct value *stored, struct arena *arena);

@@ -214,6 +214,27 @@ class Types(IcebergStory):
         self.src = Mariadb(self).database("shop")
         self.replicate(self.MARIADB)
 
+    def test_zero_date_in_a_key(self):
+        def expect(*rows):
+            self.cluster.ctl("sync", "wait", "s")
+            self.assertCountEqual(self.lake.rows("item", ["id", "n"], "at IS NULL"), rows)
+            self.cluster.ctl("reconcile", "run", "s")
+
+        self.src = Mariadb(self).database("shop")
+        self.src.sql("SET sql_mode = ''; CREATE TABLE item (at timestamp(3) NOT NULL DEFAULT 0,"
+                     " id int, day date NOT NULL DEFAULT 0, n int, PRIMARY KEY (at, id, day));"
+                     "INSERT INTO item (id, n) VALUES (1, 1), (2, 2), (3, 3);"
+                     "INSERT INTO item VALUES ('2024-01-01', 1, '2024-01-01', 0)")
+        self.start(history_tables="all")
+        expect(("1", "1"), ("2", "2"), ("3", "3"))
+        self.src.sql("UPDATE item SET n = 7 WHERE n = 1; DELETE FROM item WHERE id = 2;"
+                     "UPDATE item SET at = '2024-02-02' WHERE id = 3")
+        expect(("1", "7"))
+        self.assertEqual(len(self.lake.rows("item_history")), 6)
+        self.lake.edit("delete", "item", "n = 7")
+        self.cluster.ctl("reconcile", "repair", "s", "--yes")
+        expect(("1", "7"))
+
     def test_statistics_hide_no_row_from_a_filter(self):
         self.replicate(self.POSTGRESQL)
         for n, (_, kind, _) in enumerate(self.POSTGRESQL):
