@@ -111,7 +111,8 @@ const struct connector connector_iceberg = {
 	.options = ice_options,
 	/* As events, rows come with the types that their source declares. */
 	.traits = {EVENT_TRAITS, .has_transactions = true,
-		   .stores_checkpoint = true, .follows_renames = true},
+		   .stores_checkpoint = true, .follows_renames = true,
+		   .has_zero_date_keys = true},
 	EVENT_KIND,
 	.meters = {[METER_FILES] = true,
 		   [METER_BYTES] = true,

@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "connectors/common/value/raw_value.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"
 
@@ -459,4 +460,10 @@ bool capture_hand_over(const struct capture_setup *s, size_t table)
 		return false;
 	s->callbacks.altered(s->callbacks.ctx, t->id);
 	return true;
+}
+
+bool connector_may_have_key(const struct connector *k, struct bytes key)
+{
+	return raw_value_may_be_key(
+		key, k->traits.has_zero_date_keys ? NATIVE_MARIADB : k->kind);
 }

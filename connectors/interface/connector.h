@@ -148,6 +148,9 @@ struct connector_traits {
 	/* A target that makes its own columns identifies them by their fields,
 	 * so no sequence of renames can mix up their values. */
 	bool follows_renames;
+	/* Its keys can have MySQL's zero date, although it is of another kind.
+	 */
+	bool has_zero_date_keys;
 };
 
 /* What determines the topic, partition and key of a table's messages. */
@@ -288,5 +291,7 @@ void connector_types(connector_list list, const char *between, char *buf,
  * or without another one that it needs; or the list of required members, if
  * one of them is missing. */
 const char *connector_flaw(const struct connector *c);
+/* False if the key has a raw value that this kind of system cannot store. */
+bool connector_may_have_key(const struct connector *k, struct bytes key);
 
 #endif

@@ -5,7 +5,6 @@
 #include "base/thread.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
-#include "connectors/common/value/raw_value.h"
 #include "node/define/define.h"
 #include "node/task/condition.h"
 #include "node/task/reconcile/compare/compare_part.h"
@@ -194,8 +193,8 @@ static int look_up_page(struct counting *k, struct err *e)
 
 	for (size_t i = 0; rc == 0 && r && i < k->page.n; i++) {
 		keys[n] = compare_set_key(&k->page, i);
-		n += raw_value_may_be_key(
-			keys[n], k->sides.list[k->side].connector->kind);
+		n += connector_may_have_key(k->sides.list[k->side].connector,
+					    keys[n]);
 		if (n == PAGE_ROWS || (n && i + 1 == k->page.n)) {
 			rc = r->read->find(r->handle, keys, n, &sink, e);
 			n = 0;

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "connectors/common/table/recovery.h"
 #include "connectors/common/tracking/tracking.h"
-#include "connectors/common/value/raw_value.h"
 #include "node/erase/inner.h"
 
 enum { FIND_KEYS = 200, SCAN_ROWS = 1000 };
@@ -108,7 +107,7 @@ bool erase_side_find(const struct erase_side *s, enum erase_verdict verdict,
 
 		for (; n < FIND_KEYS && i < t->n_rows; i++)
 			if (t->rows[i]->verdict == verdict &&
-			    raw_value_may_be_key(t->rows[i]->key, k->kind))
+			    connector_may_have_key(k, t->rows[i]->key))
 				keys[n++] = t->rows[i]->key;
 		rc = link_reader_connect(&r, &e);
 		if (rc == 0 && n)
@@ -135,7 +134,7 @@ bool erase_side_find_missing(const struct erase_side *s,
 
 		if (row->verdict != ROW_CANDIDATE ||
 		    (row->present & t->entry->sources) ||
-		    !raw_value_may_be_key(row->key, k->kind))
+		    !connector_may_have_key(k, row->key))
 			continue;
 		*asked = row;
 		if ((rc = link_reader_connect(&r, &e)) == 0)

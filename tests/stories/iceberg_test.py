@@ -232,6 +232,7 @@ class Types(IcebergStory):
         expect(("1", "7"))
         self.assertEqual(len(self.lake.rows("item_history")), 6)
         self.lake.edit("delete", "item", "n = 7")
+        self.lake.edit("append", "item", [{"id": 9}])
         self.cluster.ctl("reconcile", "repair", "s", "--yes")
         expect(("1", "7"))
 

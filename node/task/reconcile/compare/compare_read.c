@@ -1,6 +1,5 @@
 #include "node/task/reconcile/compare/compare_inner.h"
 
-#include "connectors/common/value/raw_value.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_part.h"
 
@@ -167,7 +166,7 @@ static int find_by_keys(struct look_up *l, struct err *e)
 
 		keys[n] = compare_set_key(&c->rows, row);
 		n += !compare_set_cells(&c->rows, row)[l->side].is_there &&
-		     raw_value_may_be_key(keys[n], k->kind);
+		     connector_may_have_key(k, keys[n]);
 		if (n == FIND_KEYS || (n && i + 1 == l->n)) {
 			rc = k->read.find(c->readers[l->side].handle, keys, n,
 					  &sink, e);

@@ -7,7 +7,6 @@
 #include "base/thread.h"
 #include "cluster/core/command.h"
 #include "connectors/common/value/native_type.h"
-#include "connectors/common/value/raw_value.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_keyless.h"
 #include "node/task/reconcile/compare/compare_part.h"
@@ -213,7 +212,7 @@ int describe_find(struct describe *d, size_t side,
 
 	for (size_t i = 0; i < r->n && rc == 0; i++) {
 		keys[n] = r->keys[i];
-		n += raw_value_may_be_key(keys[n], s->connector->kind);
+		n += connector_may_have_key(s->connector, keys[n]);
 		if (n < BATCH_ROWS && (n == 0 || i + 1 < r->n))
 			continue;
 		rc = open_reader(d, side, e);

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/thread.h"
-#include "connectors/common/value/raw_value.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/repair/repair_rows_inner.h"
@@ -230,7 +229,7 @@ static int read_chunk_side(struct repair_rows *r, struct err *e)
 	for (size_t i = 0; i < r->n; i++) {
 		const struct repair_key *k = &r->spec.keys[r->at + i];
 
-		if (raw_value_may_be_key(k->key, s->connector->kind) &&
+		if (connector_may_have_key(s->connector, k->key) &&
 		    (!r->spec.is_undo ||
 		     k->connection_id == s->table->side->connection_id))
 			keys[n++] = k->key;
