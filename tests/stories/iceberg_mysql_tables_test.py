@@ -159,6 +159,18 @@ class MysqlTables(IcebergStory):
         self.assertEqual(copy.value("SELECT count(*) FROM myisam"), "0")
         self.wait_tables("myisam")
 
+    def test_prefix_key_with_equal_whole_keys_is_refused(self):
+        self.src.sql("CREATE TABLE word (w varchar(9) CHARACTER SET utf8mb4 "
+                     "COLLATE utf8mb4_unicode_ci, PRIMARY KEY (w(1)));"
+                     "INSERT INTO word VALUES ('ss'), (_utf8mb4 x'c39f')")
+        self.cluster = Cluster(self)
+        plan = self.cluster.plan(self.definition(["word"]))
+        self.assertIn("equal whole keys", plan.stdout + plan.stderr)
+        self.assertRaisesRegex(AssertionError, "equal whole keys", self.start, ["word"])
+        self.src.sql("ALTER TABLE word MODIFY w varchar(9) COLLATE utf8mb4_bin")
+        self.start(["word"])
+        self.wait_tables("word")
+
 
 if __name__ == "__main__":
     main()
