@@ -2,7 +2,6 @@
 
 import json
 import random
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Postgres, main
@@ -135,7 +134,10 @@ class Generated(IcebergStory):
                 wait_until(lambda: self.src.sql(
                     "SELECT 1 FROM pg_stat_replication WHERE sent_lsn >= pg_current_wal_lsn()"),
                     "the stream")
-                time.sleep(1)
+                wait_until(lambda: self.src.sql(
+                    "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() "
+                    "AND query LIKE 'select pg_current_snapshot(), t.found%' AND query_start > "
+                    f"(SELECT max(query_start) {waiting})"), "the capture's lookup")
             finally:
                 self.src.sql(f"SELECT pg_cancel_backend(pid) {waiting}")
         job.result()
