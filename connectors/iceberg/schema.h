@@ -4,7 +4,8 @@
  * A table property, the *column record*, says which field each column stores.
  * So a column keeps its field ID when either side renames it, and a reused name
  * gets a new ID. A column that is not in the record belongs to someone else,
- * and keeps its values.
+ * and keeps its values. In a history table, so does a column whose field is
+ * gone, unless it was excluded from the sync.
  *
  * Pure; one thread. */
 #ifndef CONNECTORS_ICEBERG_SCHEMA_H
