@@ -37,6 +37,10 @@ struct capture_callbacks {
 	void (*report)(void *ctx, const struct err *e, const char *hint);
 	/* For operators; it may be lost. */
 	void (*event)(void *ctx, const char *type, const struct err *e);
+	/* Changes of this table (0: of any table) are lost for good. The task
+	 * stores the text as a notice of possible loss before it logs another
+	 * position. May be NULL. */
+	void (*report_loss)(void *ctx, uint32_t table_id, const char *text);
 	/* For capture_hand_over. Table 0: see common/stream/ddl_notice.h. */
 	void (*altered)(void *ctx, uint32_t table_id);
 	/* A packed synod.ddl.Changes about this table (0: about a database). It
