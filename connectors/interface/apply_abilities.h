@@ -112,7 +112,7 @@ struct apply_writes {
 /* Lets the task notice that a one-way target was restored, emptied or edited.
  * A table is given by its place in apply_setup.tables. ERR_SCHEMA means that it
  * is missing or altered, and ERR_BUSY that it is locked. The handle stays
- * usable after both. The last three functions are optional. */
+ * usable after both. The last four functions are optional. */
 struct apply_monitor {
 	/* Reads the checkpoint, which is 0 if there is none. */
 	int (*checkpoint)(struct apply_handle *h, uint64_t *out, struct err *e);
@@ -129,6 +129,9 @@ struct apply_monitor {
 	 * take a few more seconds to count another client's writes. */
 	int (*count_writes)(struct apply_handle *h, struct apply_writes *out,
 			    struct err *e);
+	/* For a target whose `look` answers from a cache. The next look at each
+	 * table must ask the system. */
+	void (*expire_cache)(struct apply_handle *h);
 };
 
 /* A result of apply_local_changes.is_captured. */

@@ -77,10 +77,16 @@ uint32_t capture_current_id(const struct capture_setup *s, uint32_t table_id);
 int capture_report_rename(const struct capture_setup *s,
 			  const struct connector_table *t, const char *name,
 			  struct err *e);
+/* Calls callbacks.report_loss, if there is one. */
+void capture_report_loss(const struct capture_setup *s, uint32_t table_id,
+			 const char *text);
 /* An ALTER may have changed rows of the table at this place, which no change
  * tells. In front of the first position that has passed it. True: the task sees
  * to it, as a target keeps no rows; false: the table has to heal. */
 bool capture_hand_over(const struct capture_setup *s, size_t table);
+/* An ALTER has converted the table's values. Reports a possible loss if it has
+ * a target that keeps no rows, because that one does not get them. */
+void capture_report_rewrite(const struct capture_setup *s, size_t table);
 /* A table that is loaded, or waits for it. */
 struct capture_loading {
 	uint32_t table_id;

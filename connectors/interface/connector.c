@@ -452,6 +452,13 @@ bool capture_is_paused(const struct capture_setup *s, uint32_t table_id)
 	return false;
 }
 
+void capture_report_loss(const struct capture_setup *s, uint32_t table_id,
+			 const char *text)
+{
+	if (s->callbacks.report_loss)
+		s->callbacks.report_loss(s->callbacks.ctx, table_id, text);
+}
+
 bool capture_hand_over(const struct capture_setup *s, size_t table)
 {
 	const Synod__Definition__Table *t = s->tables[table].table;
@@ -460,6 +467,18 @@ bool capture_hand_over(const struct capture_setup *s, size_t table)
 		return false;
 	s->callbacks.altered(s->callbacks.ctx, t->id);
 	return true;
+}
+
+void capture_report_rewrite(const struct capture_setup *s, size_t table)
+{
+	const Synod__Definition__Table *t = s->tables[table].table;
+
+	if (lookup_rowless(t))
+		capture_report_loss(
+			s, t->id,
+			"an ALTER TABLE may have changed values without emitting events, "
+			"so brokers and files may have outdated rows; "
+			"send the rows again with synodctl sync snapshot");
 }
 
 bool connector_may_have_key(const struct connector *k, struct bytes key)
