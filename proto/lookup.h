@@ -1,5 +1,5 @@
 /* Lookup: what a definition has, by id or by name. Each call walks a list: who
- * asks for every row has a catalog (cluster/core/catalog.h).
+ * asks for every row has a catalog (cluster/core/definitions/catalog.h).
  *
  * What is looked in may be NULL, and has nothing then. What is found is lent by
  * it; NULL: there is none. Pure; any thread. */

@@ -430,8 +430,8 @@ static bool is_statement_stale(const PGresult *r)
 	return function && strcmp(function, "RevalidateCachedQuery") == 0;
 }
 
-/* RAISE can combine any SQLSTATE with any value. cluster/core/scrub.h relies on
- * this prefix unless the state is that of a rejected row. */
+/* RAISE can combine any SQLSTATE with any value. cluster/core/security/scrub.h
+ * relies on this prefix unless the state is that of a rejected row. */
 static const char *prefix_of_raise(const PGresult *r, const char *state)
 {
 	const char *function = PQresultErrorField(r, PG_DIAG_SOURCE_FUNCTION);

@@ -1,6 +1,6 @@
 /* The request of `synodctl sync acknowledge`. Loop thread. */
 #include "base/phrase.h"
-#include "cluster/core/loss.h"
+#include "cluster/core/alerts/loss.h"
 #include "node/admin/admin.h"
 
 struct notices {

@@ -5,7 +5,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/audit_log.h"
 #include "node/admin/history/log_scan.h"
 #include "proto/codec.h"

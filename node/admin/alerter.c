@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/alert.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/alerts/alert.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/security/scrub.h"
 #include "node/admin/overview/overview.h"
 #include "proto/flow.h"
 

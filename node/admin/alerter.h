@@ -1,7 +1,7 @@
 /* Alerter: on the leader, measures each sync that has `alerts` once a second,
  * with the figures that `status` shows, and proposes each change of severity
- * (cluster/core/alert.h). A new leader only starts the timers of `fire_after`
- * and `recover_after` again. Loop thread. */
+ * (cluster/core/alerts/alert.h). A new leader only starts the timers of
+ * `fire_after` and `recover_after` again. Loop thread. */
 #ifndef NODE_ADMIN_ALERTER_H
 #define NODE_ADMIN_ALERTER_H
 

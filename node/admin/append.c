@@ -1,5 +1,5 @@
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 
 /* Tag of a value's proposal: life of the call, its place, number of the value.

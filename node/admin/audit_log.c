@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/audit_counts.h"
 #include "node/admin/audit_reads.h"

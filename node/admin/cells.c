@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/phrase.h"
 #include "base/rng.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/wire/door.h"
 #include "connectors/common/value/native_type.h"
 #include "connectors/common/value/text.h"

@@ -4,7 +4,7 @@
 #define NODE_ADMIN_CELLS_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/task/viewer/viewer.h"
 #include "proto/admin.pb-c.h"
 #include "proto/change.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/shell.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/common/sql/unfit.h"

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/migration.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/migration.h"
-#include "cluster/core/task_reached.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/admin/open_writers.h"
 #include "node/evolution/controller/controller.h"
 #include "node/run/schema/migration_pass.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
-#include "cluster/core/task_reached.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/admin/admin.h"
 #include "node/admin/catchup.h"
 #include "node/diff/recheck.h"

@@ -1,7 +1,7 @@
 /* The last step of a cutover: sequences, and what the target lacks. */
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/schema/counters.h"
 #include "connectors/common/schema/missing.h"
 #include "node/admin/cutover.h"

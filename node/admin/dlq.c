@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/table_version.h"
 #include "cluster/core/ledger/dead_letter/chain.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/dead_letter/rekeyed.h"
-#include "cluster/core/table_version.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/dlq_held.h"

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row_filter/join.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/admin/admin.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/compare/compare_sides.h"

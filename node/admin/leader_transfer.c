@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 
 enum {

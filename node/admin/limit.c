@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/core/quota.h"
+#include "cluster/core/storage/quota.h"
 #include "node/admin/admin.h"
 #include "proto/age_limit.h"
 

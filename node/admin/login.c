@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/shell.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/define/define.h"
 #include "proto/level.h"

@@ -7,7 +7,7 @@
 
 #include "base/advice.h"
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/config/value.h"
 #include "node/run/membership_status.h"

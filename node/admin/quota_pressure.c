@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/backlog.h"
-#include "cluster/core/backlog_side.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/key_index.h"
+#include "cluster/core/delivery/backlog.h"
+#include "cluster/core/delivery/backlog_side.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/delivery/key_index.h"
 #include "node/admin/overview/overview.h"
 #include "proto/level.h"
 

@@ -1,6 +1,7 @@
 /* Keeps backlogs and key indexes from filling this node's log or
  * state. It compares them with the node's own quotas, and proposes the steps of
- * cluster/core/backlog.h and cluster/core/key_index.h. Loop thread. */
+ * cluster/core/delivery/backlog.h and cluster/core/delivery/key_index.h. Loop
+ * thread. */
 #ifndef NODE_ADMIN_QUOTA_PRESSURE_H
 #define NODE_ADMIN_QUOTA_PRESSURE_H
 

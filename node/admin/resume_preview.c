@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/definition/overwrites.h"
 #include "node/define/common/plan_line.h"
 #include "proto/level.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/advice.h"
-#include "cluster/core/command.h"
-#include "cluster/core/revision.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/revision.h"
 #include "node/admin/admin.h"
 #include "node/admin/resume_preview.h"
 #include "node/run/schema/evolve_work.h"

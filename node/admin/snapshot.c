@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
-#include "cluster/core/snapshot.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/snapshot.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/admin/admin.h"
 #include "node/define/define.h"
 #include "node/task/reconcile/reconcile.h"

@@ -3,7 +3,7 @@
 
 #include "base/phrase.h"
 #include "base/shell.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/evolution/evolution.h"
 #include "proto/batching.h"

@@ -3,7 +3,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "cluster/core/sync_hold.h"
+#include "cluster/core/delivery/sync_hold.h"
 #include "node/admin/admin.h"
 #include "node/admin/wait_progress.h"
 #include "node/task/history/event.h"

@@ -5,7 +5,7 @@
 #define NODE_ADMIN_WAIT_PROGRESS_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "proto/wait.pb-c.h"
 
 struct wait_query {

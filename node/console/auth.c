@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
-#include "cluster/core/bearer.h"
-#include "cluster/core/control.h"
-#include "cluster/core/leaver.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/security/bearer.h"
+#include "cluster/core/security/leaver.h"
 #include "cluster/store/state.h"
 #include "node/oidc/oidc.h"
 

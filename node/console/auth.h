@@ -1,6 +1,7 @@
 /* Auth: turns the bearer token of an HTTP request into a caller. The token is
  * one of `page token` (tokens.h), an API token or console session
- * (cluster/core/bearer.h), or a JWT of the OpenID provider (node/oidc/oidc.h).
+ * (cluster/core/security/bearer.h), or a JWT of the OpenID provider
+ * (node/oidc/oidc.h).
  *
  * A connection's thread; it may wait for a few seconds. */
 #ifndef NODE_CONSOLE_AUTH_H

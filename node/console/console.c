@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/audit_log.h"
 #include "node/console/server.h"

@@ -21,7 +21,7 @@
 #define NODE_DEFINE_DEFINE_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/interface/connector.h"
 #include "node/config/field.h"
 #include "node/config/problem.h"

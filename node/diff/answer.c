@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 
 static bool is_lacking(const Synod__Admin__CompareRow *row, const char *name)
 {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/value/canonical.h"
 #include "node/diff/answer.h"
 #include "node/task/reconcile/compare/compare_part.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/phrase.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/value/text.h"
 #include "node/diff/link_inner.h"
 

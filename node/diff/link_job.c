@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/define/define.h"
 #include "node/diff/differ.h"
 #include "node/diff/link_inner.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/value/match.h"
 #include "node/diff/link_inner.h"
 #include "node/diff/link_pairs.h"

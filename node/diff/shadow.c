@@ -5,9 +5,9 @@
 
 #include "base/phrase.h"
 #include "base/thread.h"
-#include "cluster/core/command.h"
-#include "cluster/core/dry_run.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/dry_run.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/diff/answer.h"
 #include "node/task/background.h"
 #include "node/task/viewer/reason.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/map.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/reconcile/compare/compare.h"
 #include "proto/capture_mask.h"
 #include "proto/keyless.h"

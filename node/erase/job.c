@@ -1,7 +1,7 @@
 /* The phases of a job, and the hand-over of its commands to the owner. */
 #include <stdlib.h>
 
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 #include "node/erase/inner.h"
 #include "node/task/background.h"
 #include "node/task/spool.h"

@@ -5,8 +5,8 @@
 
 #include "base/digest.h"
 #include "base/phrase.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "node/erase/inner.h"
 
 enum { KEYS_SHOWN = 20, KEYS_TEXT_MAX = 4096, VALUE_TEXT_MAX = 128 };

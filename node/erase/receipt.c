@@ -2,9 +2,9 @@
  * EraseResponse; everything else is checked each time that it is shown. */
 #include <inttypes.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/ledger.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "node/erase/inner.h"
 #include "proto/unpack.h"
 

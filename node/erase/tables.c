@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "cluster/core/revision.h"
+#include "cluster/core/definitions/revision.h"
 #include "connectors/common/value/fold_key.h"
 #include "node/erase/inner.h"
 #include "node/task/history/history.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/types/column_default.h"
 #include "connectors/common/types/contract.h"

@@ -21,7 +21,7 @@
 #ifndef NODE_EVOLUTION_EVOLUTION_H
 #define NODE_EVOLUTION_EVOLUTION_H
 
-#include "cluster/core/tasks.h"
+#include "cluster/core/tasks/tasks.h"
 #include "node/define/define.h"
 #include "proto/limits.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "connectors/interface/shape.h"
 #include "node/define/check/check.h"
 #include "node/evolution/join.h"

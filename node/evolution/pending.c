@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "node/evolution/evolution.h"
 #include "proto/lookup.h"
 #include "proto/rebuilt.h"

@@ -2,7 +2,7 @@
  * time, without altering any table. A column is replicated once all sides have
  * it, and retired once all have dropped it. */
 #include "base/check.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "connectors/common/types/column_default.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"

@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/level.h"
 
 int64_t ground_now_us(const struct ground *ground)

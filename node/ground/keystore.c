@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "node/ground/ground.h"
 
 _Static_assert((int)ENVELOPE_TEXT_MAX == LIMIT_SECRET_BYTES &&

@@ -1,9 +1,9 @@
 /* The keystore manages this node's copy of the cluster's secrets
- * (cluster/core/vault.h). It holds the data directory's key pair and decrypts
- * the secrets that were encrypted for it. It proposes commands until its public
- * key is registered, every member has every secret that this node has, and
- * nothing is stored for non-members. A node that encrypts its data also
- * requests hashed keys (cluster/core/key_hasher.h).
+ * (cluster/core/security/vault.h). It holds the data directory's key pair and
+ * decrypts the secrets that were encrypted for it. It proposes commands until
+ * its public key is registered, every member has every secret that this node
+ * has, and nothing is stored for non-members. A node that encrypts its data
+ * also requests hashed keys (cluster/core/security/key_hasher.h).
  *
  * Functions run on the event loop unless noted otherwise. The search for
  * pending work runs on the reader thread. */
@@ -11,7 +11,7 @@
 #define NODE_GROUND_KEYSTORE_H
 
 #include "base/arena.h"
-#include "cluster/core/vault.h"
+#include "cluster/core/security/vault.h"
 #include "cluster/replica/replica.h"
 #include "cluster/store/key_pair.h"
 

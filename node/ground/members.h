@@ -12,9 +12,9 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-#include "cluster/core/admission.h"
-#include "cluster/core/control.h"
-#include "cluster/core/membership.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/members/admission.h"
+#include "cluster/core/members/membership.h"
 #include "cluster/wire/wire.h"
 #include "node/ground/failure_detector.h"
 

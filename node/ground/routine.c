@@ -1,6 +1,6 @@
 #include "node/ground/routine.h"
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/codec.h"
 
 /* A client that appends on one node and then reads on another needs longer than

@@ -5,10 +5,10 @@
 
 #include "base/budget.h"
 #include "base/log.h"
-#include "cluster/core/command.h"
-#include "cluster/core/connector_state.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/ledger/position.h"
+#include "cluster/core/storage/connector_state.h"
 #include "node/ground/routine.h"
 #include "proto/codec.h"
 

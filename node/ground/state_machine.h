@@ -8,8 +8,8 @@
 
 #include <stdatomic.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/control.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/control.h"
 #include "cluster/store/state.h"
 #include "node/ground/decided.h"
 

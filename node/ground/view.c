@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/row_filter/join.h"
 
 struct view_catalog *view_catalog_new(struct catalog *c, uint64_t since)

@@ -9,8 +9,8 @@
 
 #include <stdatomic.h>
 
-#include "cluster/core/catalog.h"
-#include "cluster/core/tasks.h"
+#include "cluster/core/definitions/catalog.h"
+#include "cluster/core/tasks/tasks.h"
 
 /* A catalog and the entries during which it was in force. */
 struct view_catalog {

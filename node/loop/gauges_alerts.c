@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/breaker.h"
+#include "cluster/core/tasks/breaker.h"
 #include "node/admin/overview/overview.h"
 #include "node/loop/gauges.h"
 #include "node/node.h"

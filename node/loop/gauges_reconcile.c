@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/admin/overview/overview.h"
 #include "node/loop/gauges.h"
 #include "node/node.h"

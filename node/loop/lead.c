@@ -1,8 +1,8 @@
 #include "base/endian.h"
 #include "base/log.h"
 #include "base/rng.h"
-#include "cluster/core/cluster_id.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/members/cluster_id.h"
 #include "node/loop/systemd_notify.h"
 #include "node/node.h"
 

@@ -1,6 +1,6 @@
 /* On the leader, moves the Raft configuration toward the desired membership. No
  * progress is remembered: each step is computed afresh
- * (cluster/core/membership.h). */
+ * (cluster/core/members/membership.h). */
 #include <stdio.h>
 
 #include "base/log.h"

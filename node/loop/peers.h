@@ -1,6 +1,6 @@
 /* Peers: what is heard of the members (ground/members.h), and what follows from
  * it: who is in quarantine, what our hello says, which connection is kept. The
- * decisions are cluster/core/admission.h's.
+ * decisions are cluster/core/members/admission.h's.
  *
  * Loop thread. */
 #ifndef NODE_LOOP_PEERS_H

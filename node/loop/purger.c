@@ -6,8 +6,8 @@
 
 #include "base/endian.h"
 #include "base/log.h"
-#include "cluster/core/command.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/storage/purge.h"
 #include "cluster/store/file.h"
 #include "node/node.h"
 

@@ -1,5 +1,6 @@
-/* Purger: this node's part in a purge (cluster/core/purge.h). The leader begins
- * the rounds. Every node removes their data from its files and reports.
+/* Purger: this node's part in a purge (cluster/core/storage/purge.h). The
+ * leader begins the rounds. Every node removes their data from its files and
+ * reports.
  *
  * Loop thread; the files are rewritten on a thread that the first round starts.
  */

@@ -6,7 +6,7 @@
 #include <sys/statvfs.h>
 
 #include "base/log.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/node.h"
 #include "node/run/external_secrets.h"
 

@@ -6,7 +6,7 @@
 #define NODE_LOOP_RESOURCE_MONITOR_H
 
 #include "base/err.h"
-#include "cluster/core/quota.h"
+#include "cluster/core/storage/quota.h"
 #include "proto/supply.pb-c.h"
 
 struct node;

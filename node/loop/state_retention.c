@@ -4,10 +4,10 @@
 #include <stdio.h>
 
 #include "base/log.h"
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "cluster/core/ledger/conflict/expire.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/outcome_archive.h"
 #include "node/node.h"
 
 enum { TURN_US = 200 * 1000, REPORT_US = 30 * 60 * 1000 * 1000 };

@@ -1,6 +1,6 @@
 #include "node/rescue/moved_directory.h"
 
-#include "cluster/core/membership.h"
+#include "cluster/core/members/membership.h"
 #include "cluster/replica/replica.h"
 #include "cluster/store/file.h"
 #include "cluster/wire/wire.h"

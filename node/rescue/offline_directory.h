@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 #include "cluster/store/dir.h"
 #include "cluster/store/hard_state.h"
 #include "cluster/store/state.h"

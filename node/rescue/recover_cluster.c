@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/rng.h"
-#include "cluster/core/cluster_restore.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/cluster_restore.h"
+#include "cluster/core/control/command.h"
 #include "cluster/replica/replica.h"
 #include "cluster/store/file.h"
 #include "node/rescue/offline_directory.h"

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/outcome.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/delivery/outcome.h"
 #include "proto/codec.h"
 
 enum { LOOK_MS = 5 };

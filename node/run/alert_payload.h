@@ -3,7 +3,7 @@
 #ifndef NODE_RUN_ALERT_PAYLOAD_H
 #define NODE_RUN_ALERT_PAYLOAD_H
 
-#include "cluster/core/webhook_queue.h"
+#include "cluster/core/alerts/webhook_queue.h"
 #include "proto/value.h"
 
 enum { NOTICE_ID_MAX = 48 };

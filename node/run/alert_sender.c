@@ -6,7 +6,7 @@
 #include "base/advice.h"
 #include "base/circuit.h"
 #include "base/log.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/http/alert_webhook.h"
 #include "node/run/alert_payload.h"
 #include "node/run/running.h"

@@ -1,6 +1,6 @@
 /* On the leader, sends what waits in the outbox
- * (cluster/core/webhook_queue.h) to the webhooks. Each queue has one request
- * under way at most, and its next notice is sent only after the log has
+ * (cluster/core/alerts/webhook_queue.h) to the webhooks. Each queue has one
+ * request under way at most, and its next notice is sent only after the log has
  * recorded the delivery of the one before. A new leader may therefore repeat
  * the last notice, but never goes further back.
  *

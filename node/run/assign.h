@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cluster/core/placement.h"
+#include "cluster/core/tasks/placement.h"
 #include "proto/limits.h"
 
 struct member;

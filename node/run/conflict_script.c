@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/run/running.h"
 #include "proto/codec.h"
 #include "proto/level.h"

@@ -13,7 +13,7 @@
 #define NODE_RUN_CONFLICT_SCRIPT_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/conflict/question.h"
 #include "node/ground/worker.h"
 #include "node/script/script.h"

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/revision.h"
-#include "cluster/core/table_version.h"
+#include "cluster/core/definitions/revision.h"
+#include "cluster/core/definitions/table_version.h"
 #include "node/config/yaml_tree.h"
 #include "node/run/running.h"
 

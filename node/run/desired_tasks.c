@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
-#include "cluster/core/topology.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/topology.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"

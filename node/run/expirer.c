@@ -5,7 +5,7 @@
 
 #include "base/thread.h"
 #include "cluster/core/expiry/expiry.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "node/run/row_data.h"
 #include "node/run/running.h"
 

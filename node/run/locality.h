@@ -5,7 +5,7 @@
 #ifndef NODE_RUN_LOCALITY_H
 #define NODE_RUN_LOCALITY_H
 
-#include "cluster/core/placement.h"
+#include "cluster/core/tasks/placement.h"
 #include "node/config/config.h"
 #include "proto/limits.h"
 

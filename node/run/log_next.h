@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/shell.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 #define LOG_NEXT_GAP                                                           \
 	"synodctl gap list  # Synod resynchronizes the tables automatically; " \

@@ -1,10 +1,10 @@
-/* The membership (cluster/core/membership.h) together with what this
+/* The membership (cluster/core/members/membership.h) together with what this
  * node knows of each member. The leader takes its steps by it; any node judges
  * a wish by it, and tells how far a change is. Loop thread. */
 #ifndef NODE_RUN_MEMBERSHIP_STATUS_H
 #define NODE_RUN_MEMBERSHIP_STATUS_H
 
-#include "cluster/core/membership.h"
+#include "cluster/core/members/membership.h"
 
 struct running;
 

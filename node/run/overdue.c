@@ -1,12 +1,12 @@
 #include "node/run/overdue.h"
 
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/expiry/expiry.h"
 #include "cluster/core/expiry/journals.h"
-#include "cluster/core/hold.h"
 #include "cluster/core/ledger/dead_letter/superseded.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 
 /* A healthy task reports its position within this time. */
 enum { OVERDUE_TASK_GRACE_US = 3 * 1000 * 1000 };

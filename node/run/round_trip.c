@@ -4,7 +4,7 @@
 
 #include "base/backoff.h"
 #include "base/err.h"
-#include "cluster/core/proximity.h"
+#include "cluster/core/tasks/proximity.h"
 
 /* The wait after a failure doubles up to about four minutes. */
 enum { FAILURE_US = 4 * 1000 * 1000, FAILURE_MAX_US = 256 * 1000 * 1000 };

@@ -8,7 +8,7 @@
 #include "base/dynlib.h"
 #include "base/log.h"
 #include "base/rng.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/session/option.h"
 #include "connectors/common/tracking/tracking.h"
 #include "node/run/external_secrets.h"

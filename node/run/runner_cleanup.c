@@ -5,7 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/log.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/run/runner_task.h"
 
 enum {

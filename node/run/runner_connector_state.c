@@ -1,7 +1,7 @@
 /* The node's services for the API adapter: reading the connector state, and
  * showing a capture task the apply tasks of its connection. */
-#include "cluster/core/command.h"
-#include "cluster/core/connector_state.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/storage/connector_state.h"
 #include "node/run/runner_task.h"
 #include "proto/codec.h"
 

@@ -1,5 +1,5 @@
 /* This node's log and state as a history_log, for any thread. */
-#include "cluster/core/outcome_archive.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "node/run/running.h"
 
 /* How long a reader of the state waits for what has just been decided. */

@@ -2,11 +2,11 @@
 #include <string.h>
 
 #include "base/advice.h"
-#include "cluster/core/command.h"
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/gap_decision.h"
+#include "cluster/core/delivery/outcome.h"
+#include "cluster/core/delivery/sync_hold.h"
 #include "cluster/core/ledger/erasure/erasure.h"
-#include "cluster/core/outcome.h"
-#include "cluster/core/sync_hold.h"
 #include "node/run/runner_task.h"
 #include "proto/batching.h"
 #include "proto/codec.h"

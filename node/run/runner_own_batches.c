@@ -1,4 +1,4 @@
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/run/runner_task.h"
 #include "proto/codec.h"
 

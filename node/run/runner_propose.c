@@ -2,7 +2,7 @@
 
 #include "base/budget.h"
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/run/runner_task.h"
 
 /* Proposals of tasks: a queue that keeps their order, so that a moment without

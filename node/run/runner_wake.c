@@ -17,7 +17,7 @@
  *
  * Runs on the thread that decides entries, except for runner_await() and
  * runner_progress(). */
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 #include "node/run/runner_task.h"
 
 enum { SYNC_BUCKETS = 256 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "node/evolution/evolution.h"
 #include "node/run/runner_task.h"
 #include "node/run/running.h"

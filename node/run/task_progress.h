@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "cluster/core/tasks.h"
+#include "cluster/core/tasks/tasks.h"
 #include "node/run/runner.h"
 #include "proto/peer.pb-c.h"
 

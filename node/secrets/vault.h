@@ -1,7 +1,7 @@
 /* The client of HashiCorp Vault and OpenBao: requests (vault_http.c), the login
  * (vault_login.c) and secrets (vault.c). It is unrelated to
- * cluster/core/vault.h, which holds the cluster's own secrets. The backend's
- * thread only. */
+ * cluster/core/security/vault.h, which holds the cluster's own secrets. The
+ * backend's thread only. */
 #ifndef NODE_SECRETS_VAULT_H
 #define NODE_SECRETS_VAULT_H
 

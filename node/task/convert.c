@@ -6,7 +6,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/common/table/mapping.h"
 #include "node/script/script.h"
 #include "node/task/uncast.h"

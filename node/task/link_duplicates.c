@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/common/value/match.h"
 #include "node/task/link_reader.h"
 

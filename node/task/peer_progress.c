@@ -1,11 +1,11 @@
 #include "node/task/peer_progress.h"
 
-#include "cluster/core/backlog.h"
-#include "cluster/core/definition.h"
-#include "cluster/core/gap_decision.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/delivery/backlog.h"
+#include "cluster/core/delivery/gap_decision.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/row/skipped.h"
-#include "cluster/core/write_gate.h"
 #include "node/task/task.h"
 
 static bool is_running(const struct task *task)

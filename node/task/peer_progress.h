@@ -3,7 +3,7 @@
 #ifndef NODE_TASK_PEER_PROGRESS_H
 #define NODE_TASK_PEER_PROGRESS_H
 
-#include "cluster/core/tasks.h"
+#include "cluster/core/tasks/tasks.h"
 
 /* Also true for a connection that has no capture. */
 bool peers_is_captured(const struct tasks *tasks, uint32_t connection_id);

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/advice.h"
-#include "cluster/core/breaker.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/tasks/breaker.h"
 #include "connectors/common/tracking/tracking.h"
 #include "proto/level.h"
 #include "proto/limits.h"

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/definition.h"
-#include "cluster/core/key_change.h"
-#include "cluster/core/topology.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/definitions/key_change.h"
+#include "cluster/core/definitions/topology.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/table/before_image.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"

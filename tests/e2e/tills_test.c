@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 

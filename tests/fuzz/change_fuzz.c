@@ -1,4 +1,4 @@
-/* proto/change and cluster/core/outcome: a list of changes that is taken is,
+/* proto/change and core/delivery/outcome: a list of changes that is taken is,
  * byte for byte, what its own reading would be written as; deliveries end, and
  * name known tables only. Input: two bytes, the length of the changes; the
  * changes; an outcome. */
@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/endian.h"
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 
 static void write_again(struct change_writer *w, const struct change *c)
 {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/admission.h"
+#include "cluster/core/members/admission.h"
 #include "cluster/replica/guard.h"
 #include "tests/sim/world.h"
 

@@ -1,7 +1,7 @@
 /* The stages for connector state. They depend on the keys of the API adapter
  * (connectors/common/adapter/state_view.h and link_state.c), because its task
  * may be paused or removed. In both, the position is a connection and a key. */
-#include "cluster/core/connector_state.h"
+#include "cluster/core/storage/connector_state.h"
 #include "cluster/core/expiry/pass.h"
 #include "proto/codec.h"
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "cluster/core/expiry/pass.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 
 enum { PASSES_PER_AGE = 8, INTERVAL_MAX_S = 86400, MARK_KEY_BYTES = 11 };
 #define EXPIRY_SECOND_US INT64_C(1000000)

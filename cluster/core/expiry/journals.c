@@ -1,12 +1,12 @@
 /* The stages for the journals and the dead letters. */
 #include "cluster/core/expiry/journals.h"
 
-#include "cluster/core/dry_run.h"
+#include "cluster/core/delivery/dry_run.h"
+#include "cluster/core/delivery/snapshot.h"
 #include "cluster/core/expiry/pass.h"
 #include "cluster/core/ledger/conflict/expire.h"
 #include "cluster/core/ledger/dead_letter/superseded.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/snapshot.h"
 
 static bool is_event_removed(const struct catalog *catalog,
 			     const struct control_event *e)

@@ -1,6 +1,6 @@
 #include "cluster/core/expiry/pass.h"
 
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 
 enum { PASS_STEP_RECORDS = 2048 };
 

@@ -6,7 +6,7 @@
 #ifndef CLUSTER_CORE_EXPIRY_PASS_H
 #define CLUSTER_CORE_EXPIRY_PASS_H
 
-#include "cluster/core/control_internal.h"
+#include "cluster/core/control/control_internal.h"
 #include "cluster/core/expiry/expiry.h"
 #include "cluster/core/expiry/removal.h"
 

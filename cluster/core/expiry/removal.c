@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/connector_state.h"
+#include "cluster/core/delivery/key_index.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "cluster/core/expiry/pass.h"
-#include "cluster/core/key_index.h"
 #include "cluster/core/ledger/row/image.h"
-#include "cluster/core/outcome_archive.h"
+#include "cluster/core/storage/connector_state.h"
 #include "proto/codec.h"
 
 /* -- the record ------------------------------------------------------------ */

@@ -9,7 +9,7 @@
 #ifndef CLUSTER_CORE_EXPIRY_REMOVAL_H
 #define CLUSTER_CORE_EXPIRY_REMOVAL_H
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "proto/command.pb-c.h"
 #include "proto/value.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/activity.h"
-#include "cluster/core/depot.h"
+#include "cluster/core/delivery/activity.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/erasure/inner.h"
@@ -18,7 +18,7 @@
 #include "cluster/core/ledger/row/successor.h"
 #include "cluster/core/ledger/row_filter/join.h"
 #include "cluster/core/ledger/row_filter/part.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/storage/depot.h"
 #include "proto/codec.h"
 #include "proto/connector_state.h"
 #include "proto/delta.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/hooks.h"

@@ -4,7 +4,7 @@
 #ifndef CLUSTER_CORE_LEDGER_CARGO_H
 #define CLUSTER_CORE_LEDGER_CARGO_H
 
-#include "cluster/core/depot.h"
+#include "cluster/core/storage/depot.h"
 #include "proto/change.h"
 
 struct ledger_watch {

@@ -1,6 +1,6 @@
 #include "cluster/core/ledger/foreign_echo.h"
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "proto/level.h"
 

@@ -3,7 +3,7 @@
 #define CLUSTER_CORE_LEDGER_INTERNAL_H
 
 #include "base/arena.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/ledger.h"
 #include "cluster/core/ledger/row/row_life.h"

@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "cluster/core/ledger/dead_letter/rekeyed.h"
 #include "cluster/core/ledger/erasure/inner.h"
 #include "cluster/core/ledger/foreign_echo.h"
@@ -11,7 +12,6 @@
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/successor.h"
 #include "cluster/core/ledger/row_filter/part.h"
-#include "cluster/core/outcome_archive.h"
 
 /* Outcomes that one call forgets. */
 enum { FORGET_MAX = 256 };

@@ -44,10 +44,10 @@
 
 #include "base/err.h"
 #include "base/kv.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
+#include "cluster/core/delivery/outcome.h"
 #include "cluster/core/ledger/conflict/kind.h"
-#include "cluster/core/outcome.h"
-#include "cluster/core/tasks.h"
+#include "cluster/core/tasks/tasks.h"
 
 struct ledger_figures {
 	uint64_t n_batches, n_refused; /* accepted; not */
@@ -119,7 +119,7 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 void ledger_paused(struct ledger *l, const struct ledger_world *w,
 		   uint32_t table_id, bool is_paused);
 /* Restarts scans that span several entries, because the order of row keys has
- * changed (cluster/core/key_hasher.h). */
+ * changed (cluster/core/security/key_hasher.h). */
 void ledger_reordered(const struct kv *kv);
 /* Some of the rows that are due are looked at. */
 void ledger_tidy(struct ledger *l, const struct ledger_world *w);

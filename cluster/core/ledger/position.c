@@ -1,7 +1,7 @@
 #include "cluster/core/ledger/position.h"
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/internal.h"
 
 static struct value_buf *held_position(const struct ledger *l, uint32_t task_id)

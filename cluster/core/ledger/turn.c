@@ -14,9 +14,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/activity.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/activity.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"

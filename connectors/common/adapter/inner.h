@@ -69,7 +69,8 @@ bool adapter_read_all(struct adapter *c, struct resource *s,
 const struct err *adapter_problem_of(const struct adapter *c,
 				     const struct resource *s);
 void adapter_problem_report(struct adapter *c);
-/* A type that names a record must be in RECORD_EVENTS (cluster/core/scrub.c).
+/* A type that names a record must be in RECORD_EVENTS
+ * (cluster/core/security/scrub.c).
  */
 __attribute__((format(printf, 5, 6))) void
 adapter_event(struct adapter *c, const char *type, const struct resource *s,

@@ -5,7 +5,7 @@
 #include "base/endian.h"
 #include "base/log.h"
 #include "base/rng.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/store/file.h"
 #include "node/admin/admin.h"
 #include "node/admin/backup/source.h"

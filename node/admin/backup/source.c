@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/expiry/removal.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/store/file.h"

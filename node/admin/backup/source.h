@@ -6,7 +6,7 @@
 #ifndef NODE_ADMIN_BACKUP_SOURCE_H
 #define NODE_ADMIN_BACKUP_SOURCE_H
 
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 #include "node/backup/archive.h"
 
 struct ground;

@@ -8,7 +8,7 @@
 #define NODE_ADMIN_CONFLICT_AMEND_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/conflict/question.h"
 #include "connectors/interface/connector.h"
 

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/conflict/dropped.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/conflict/question.h"

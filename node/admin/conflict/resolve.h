@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_CONFLICT_RESOLVE_H
 #define NODE_ADMIN_CONFLICT_RESOLVE_H
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/conflict/amend.h"

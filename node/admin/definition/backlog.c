@@ -6,9 +6,9 @@
 
 #include "base/phrase.h"
 #include "base/thread.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/erasure/erasure.h"
-#include "cluster/core/write_gate.h"
 #include "node/admin/definition/backlog_inner.h"
 #include "node/define/common/plan_line.h"
 #include "proto/level.h"

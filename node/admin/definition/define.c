@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/revision.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/revision.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/definition/backlog.h"

@@ -4,9 +4,9 @@
 
 #include "base/phrase.h"
 #include "base/thread.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/scrub.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/common/constraint/replica_mode.h"
 #include "node/admin/admin.h"
 #include "node/define/common/plan_line.h"

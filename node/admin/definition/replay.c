@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/admin/definition/replay_table.h"
 #include "node/task/history/content.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/admin/cells.h"
 #include "node/task/history/history.h"
 #include "node/task/viewer/reason.h"

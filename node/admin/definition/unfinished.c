@@ -1,6 +1,6 @@
 #include "node/admin/definition/unfinished.h"
 
-#include "cluster/core/migration.h"
+#include "cluster/core/definitions/migration.h"
 #include "cluster/store/state.h"
 #include "connectors/common/schema/baseline.h"
 #include "node/define/common/plan_line.h"

@@ -1,9 +1,9 @@
 #include "node/admin/history/entry_rows.h"
 
-#include "cluster/core/command.h"
-#include "cluster/core/outcome.h"
-#include "cluster/core/outcome_archive.h"
-#include "cluster/core/table_version.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/table_version.h"
+#include "cluster/core/delivery/outcome.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "node/admin/cells.h"
 #include "proto/ids.h"
 #include "proto/keyless.h"

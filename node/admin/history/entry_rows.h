@@ -4,7 +4,7 @@
 #define NODE_ADMIN_HISTORY_ENTRY_ROWS_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "cluster/store/state.h"
 #include "node/task/viewer/viewer.h"
 #include "proto/admin.pb-c.h"

@@ -2,7 +2,7 @@
  * the transactions that heal, of one connection, page by page. */
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/history/entry_rows.h"

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "cluster/core/command.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/security/scrub.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/history/entry_rows.h"

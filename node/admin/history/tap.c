@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/hold.h"
-#include "cluster/core/table_version.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/table_version.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/admin/cells.h"
 #include "node/admin/history/line.h"
 #include "node/admin/history/log_scan.h"

@@ -1,9 +1,9 @@
 /* Circuit breakers, alerts and webhooks in the overview. All of it comes from
  * the replicated state, so every node reports the same. */
-#include "cluster/core/alert.h"
-#include "cluster/core/breaker.h"
-#include "cluster/core/command.h"
-#include "cluster/core/webhook_queue.h"
+#include "cluster/core/alerts/alert.h"
+#include "cluster/core/alerts/webhook_queue.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/tasks/breaker.h"
 #include "node/admin/overview/overview.h"
 
 Synod__Admin__BreakerInfo *overview_breaker(struct overview *o,

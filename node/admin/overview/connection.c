@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/admin/overview/overview.h"
 
 /* -- connections ----------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* TableInfo.flags: what Synod writes of each table of a one-way sync, and
  * whether the last switch is complete. */
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "node/admin/overview/overview.h"
 #include "node/script/bucket.h"
 #include "node/task/peer_progress.h"

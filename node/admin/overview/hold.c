@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/shell.h"
-#include "cluster/core/command.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/hold.h"
 
 static bool is_pending(const struct overview *o, const struct hold *h)
 {

@@ -1,4 +1,4 @@
-/* What the overview says about held tables (cluster/core/hold.h). */
+/* What the overview says about held tables (cluster/core/delivery/hold.h). */
 #ifndef NODE_ADMIN_OVERVIEW_HOLD_H
 #define NODE_ADMIN_OVERVIEW_HOLD_H
 

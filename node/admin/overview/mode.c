@@ -1,7 +1,7 @@
 /* The mode of a sync and the results of its dry run, for the overview and the
  * metrics. */
-#include "cluster/core/dry_run.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/dry_run.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/admin/overview/overview.h"
 #include "node/task/viewer/reason.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/topology.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/topology.h"
 #include "connectors/common/value/raw_value.h"
 #include "node/admin/dlq_held.h"
 

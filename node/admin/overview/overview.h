@@ -3,7 +3,7 @@
 #ifndef NODE_ADMIN_OVERVIEW_OVERVIEW_H
 #define NODE_ADMIN_OVERVIEW_OVERVIEW_H
 
-#include "cluster/core/revision.h"
+#include "cluster/core/definitions/revision.h"
 #include "node/admin/admin.h"
 
 struct overview {

@@ -1,8 +1,8 @@
 /* Why a task runs on its node. It is derived from the current facts with the
  * placement's own functions, so any node can answer. */
 #include "base/phrase.h"
-#include "cluster/core/command.h"
-#include "cluster/core/proximity.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/tasks/proximity.h"
 #include "node/admin/overview/overview.h"
 
 enum { TRIPS_BYTES = LIMIT_NODES * (LIMIT_NAME_BYTES + 20) };

@@ -2,10 +2,10 @@
 #include <inttypes.h>
 
 #include "base/shell.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/expiry/expiry.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "node/admin/overview/overview.h"
 #include "node/run/expirer.h"
 

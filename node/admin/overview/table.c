@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "base/shell.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "node/admin/overview/hold.h"
 #include "node/admin/overview/overview.h"

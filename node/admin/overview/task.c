@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/admin/overview/hold.h"
 #include "node/admin/overview/overview.h"

@@ -2,11 +2,11 @@
  */
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/control.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/definitions/migration.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/migration.h"
-#include "cluster/core/write_gate.h"
 #include "node/admin/overview/overview.h"
 #include "node/define/define.h"
 #include "proto/batching.h"

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
-#include "cluster/core/control.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "node/admin/cells.h"
 #include "node/task/viewer/reason.h"
 #include "proto/level.h"

@@ -1,7 +1,7 @@
 /* What a repair, a restore or an undo would write, by table and side. It is
  * worked out from the state alone, by the rules of
  * node/task/reconcile/repair/repair_rows.h. */
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/admin/reconcile/repair.h"
 #include "node/admin/reconcile/undo_target.h"

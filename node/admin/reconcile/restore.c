@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/admin/reconcile/repair.h"
 #include "node/define/define.h"

@@ -3,7 +3,7 @@
  * one page of the journal for each request, as an application would. */
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/tracking/tracking.h"
 #include "node/admin/reconcile/repair.h"
 #include "node/admin/reconcile/undo_target.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/admin/admin.h"

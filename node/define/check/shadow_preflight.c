@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/shell.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/define/check/internal.h"
 #include "proto/lookup.h"
 

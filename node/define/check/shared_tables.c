@@ -4,7 +4,7 @@
  * look alike, such as those of a hundred sites, share one answer. */
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/constraint/slice.h"
 #include "node/define/check/internal.h"

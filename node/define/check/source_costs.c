@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "connectors/interface/source_cost.h"
 #include "node/define/check/internal.h"

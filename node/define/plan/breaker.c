@@ -1,7 +1,7 @@
 /* Compares `retry`, `breaker` and `alerts`. */
 #include <inttypes.h>
 
-#include "cluster/core/webhook_queue.h"
+#include "cluster/core/alerts/webhook_queue.h"
 #include "node/define/plan/internal.h"
 
 /* Omits a duration of 0. */

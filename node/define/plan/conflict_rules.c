@@ -2,7 +2,7 @@
  * without a restart or a load. */
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/define/common/lend.h"
 #include "node/define/plan/internal.h"

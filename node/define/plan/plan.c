@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/define/plan/internal.h"
 #include "proto/batching.h"

@@ -1,5 +1,5 @@
 /* Describes a switch between shadow mode and live mode. */
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/define/plan/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

@@ -2,8 +2,8 @@
  * removed. */
 #include <string.h>
 
-#include "cluster/core/definition.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/constraint/slice.h"
 #include "node/define/plan/internal.h"
 #include "proto/flag.h"

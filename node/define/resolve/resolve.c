@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/define/resolve/internal.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"

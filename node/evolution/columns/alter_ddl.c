@@ -9,7 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/schema/writer_column.h"
 #include "connectors/common/table/reshape.h"

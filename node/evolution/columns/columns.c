@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "cluster/core/definition.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"

@@ -2,8 +2,8 @@
  * still needs, so a side that is down is altered later, by itself. */
 #include <string.h>
 
-#include "cluster/core/catalog.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/catalog.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"

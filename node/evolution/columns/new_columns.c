@@ -2,7 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"

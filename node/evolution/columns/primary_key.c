@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"

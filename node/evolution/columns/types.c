@@ -1,7 +1,7 @@
 /* Columns that get another type or width. */
 #include <string.h>
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/reshape.h"
 #include "node/define/common/lend.h"

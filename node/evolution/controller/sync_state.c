@@ -3,8 +3,8 @@
 
 #include "base/backoff.h"
 #include "base/digest.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/task_reached.h"
+#include "cluster/core/delivery/hold.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/define/resolve/resolve.h"
 #include "node/evolution/controller/internal.h"
 #include "proto/level.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/lineage.h"
 #include "connectors/common/table/reshape.h"

@@ -9,8 +9,8 @@
  *
  * A capture passes a barrier by itself when it notices DDL, so any barrier at
  * the source makes a comparison due. */
-#include "cluster/core/task_reached.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/evolution/controller/internal.h"
 #include "proto/lookup.h"
 

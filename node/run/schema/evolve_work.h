@@ -3,7 +3,7 @@
 #ifndef NODE_RUN_SCHEMA_EVOLVE_WORK_H
 #define NODE_RUN_SCHEMA_EVOLVE_WORK_H
 
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 #include "node/evolution/evolution.h"
 #include "node/ground/submissions.h"
 #include "node/ground/worker.h"

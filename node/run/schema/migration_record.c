@@ -1,6 +1,6 @@
 #include "node/run/schema/migration_record.h"
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/evolution/evolution.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"

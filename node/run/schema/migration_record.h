@@ -3,7 +3,7 @@
 #ifndef NODE_RUN_SCHEMA_MIGRATION_RECORD_H
 #define NODE_RUN_SCHEMA_MIGRATION_RECORD_H
 
-#include "cluster/core/tasks.h"
+#include "cluster/core/tasks/tasks.h"
 #include "node/run/schema/migration_pass.h"
 
 enum {

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/migration.h"
+#include "cluster/core/definitions/migration.h"
+#include "cluster/core/delivery/hold.h"
 #include "node/run/schema/internal.h"
 
 /* Tasks start and stop, and barriers are passed, without an event. */

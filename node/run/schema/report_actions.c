@@ -6,7 +6,7 @@
 
 #include "base/digest.h"
 #include "base/log.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/run/log_next.h"
 #include "node/run/schema/evolve_work.h"
 #include "node/run/schema/internal.h"

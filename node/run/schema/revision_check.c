@@ -1,6 +1,6 @@
 /* Lets a worker find out whether this node's definition is outdated, before it
  * runs DDL that would then do harm. */
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/run/schema/evolve_work.h"
 #include "node/run/schema/internal.h"
 #include "proto/codec.h"

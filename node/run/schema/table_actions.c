@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/run/schema/evolve_work.h"
 #include "node/run/schema/internal.h"
 #include "proto/codec.h"

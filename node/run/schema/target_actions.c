@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/phrase.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/task_reached.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/run/runner_task.h"
 #include "node/run/schema/fenced_job.h"
 #include "node/run/schema/internal.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/advice.h"
-#include "cluster/core/dry_run.h"
+#include "cluster/core/delivery/dry_run.h"
 #include "node/task/apply/driver.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/target/target.h"

@@ -1,7 +1,8 @@
 /* The dry run of an apply task in shadow mode. It reads the log, applies the
  * quality rules and expressions, checks each row against the target's column
- * definitions, and reports the counts (cluster/core/dry_run.h). It only ever
- * describes the target's tables, and never opens the target for writing.
+ * definitions, and reports the counts (cluster/core/delivery/dry_run.h). It
+ * only ever describes the target's tables, and never opens the target for
+ * writing.
  *
  *   counting ─a report is due─▶ reporting ─the state has it─▶ counting
  *

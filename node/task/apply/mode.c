@@ -1,5 +1,6 @@
-/* The task follows the write gate (cluster/core/write_gate.h) one mode at a
- * time, however far it lags, and closes the target wherever the mode changes.
+/* The task follows the write gate (cluster/core/delivery/write_gate.h) one mode
+ * at a time, however far it lags, and closes the target wherever the mode
+ * changes.
  *
  *   live ─all its entries are durable in the target─▶ shadow (dry_run.h)
  *     ▲──────────── all its entries are reported ───────┘ */

@@ -5,7 +5,7 @@
  * references are in doubt is named in the same way. */
 #include <stdlib.h>
 
-#include "cluster/core/snapshot.h"
+#include "cluster/core/delivery/snapshot.h"
 #include "node/task/capture/inner.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/capture/inner.h"
 #include "proto/codec.h"
 #include "proto/compression.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peer_progress.h"
 #include "proto/level.h"

@@ -4,8 +4,8 @@
 
 #include "base/advice.h"
 #include "base/shell.h"
-#include "cluster/core/command.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/hold.h"
 #include "node/task/capture/inner.h"
 #include "node/task/viewer/reason.h"
 #include "proto/level.h"

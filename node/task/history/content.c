@@ -5,7 +5,7 @@
 
 #include "base/endian.h"
 #include "base/map.h"
-#include "cluster/core/depot.h"
+#include "cluster/core/storage/depot.h"
 #include "proto/cargo.h"
 #include "proto/limits.h"
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 #include "proto/codec.h"
 
 struct walking {

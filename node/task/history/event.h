@@ -6,7 +6,7 @@
 #ifndef NODE_TASK_HISTORY_EVENT_H
 #define NODE_TASK_HISTORY_EVENT_H
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/task/history/log.h"
 #include "proto/change.h"
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/definition.h"
-#include "cluster/core/revision.h"
-#include "cluster/core/table_version.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/definitions/revision.h"
+#include "cluster/core/definitions/table_version.h"
 #include "connectors/common/value/text.h"
 #include "node/task/history/inner.h"
 #include "proto/codec.h"

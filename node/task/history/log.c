@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 
 enum {
 	PAGE_ENTRIES = 1024,

@@ -7,7 +7,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/kv.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/interface/connector.h"
 
 /* A decided entry. */

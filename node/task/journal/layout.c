@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "proto/codec.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/task/translate/parents.h"
 #include "node/task/translate/translate.h"
 

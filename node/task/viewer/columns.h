@@ -5,7 +5,7 @@
 #define NODE_TASK_VIEWER_COLUMNS_H
 
 #include "base/map.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 struct column_set {
 	const struct catalog *catalog; /* for its connections */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/control.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/security/scrub.h"
 
 static bool withholds_any(struct viewer *v, uint32_t connection_id)
 {

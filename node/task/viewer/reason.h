@@ -1,6 +1,7 @@
 /* Error messages as a viewer may see them. Through triggers and foreign keys, a
  * message can quote rows of any table of its database. It is therefore scrubbed
- * (cluster/core/scrub.h) if any table of the connection withholds a field. */
+ * (cluster/core/security/scrub.h) if any table of the connection withholds a
+ * field. */
 #ifndef NODE_TASK_VIEWER_REASON_H
 #define NODE_TASK_VIEWER_REASON_H
 

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "cluster/core/definitions/table_version.h"
 #include "cluster/core/expiry/removal.h"
 #include "cluster/core/ledger/erasure/erasure.h"
-#include "cluster/core/table_version.h"
 #include "node/task/viewer/columns.h"
 
 void viewer_clear(struct viewer *v)

@@ -6,7 +6,7 @@
 #ifndef NODE_TASK_VIEWER_VIEWER_H
 #define NODE_TASK_VIEWER_VIEWER_H
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/task/viewer/shown.h"
 #include "proto/change.h"
 

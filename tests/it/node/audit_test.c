@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "proto/audit_chain.h"
 #include "tests/it/node/callers.h"
 

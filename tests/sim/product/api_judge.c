@@ -3,8 +3,8 @@
  * asked but listings, and the connector state has no work left; and what a
  * person wrote is in the log, if we wrote over it. The rules for databases that
  * an API cannot keep are checked too, and counted as excuses. */
-#include "cluster/core/connector_state.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "cluster/core/storage/connector_state.h"
 #include "connectors/common/adapter/adapter.h"
 #include "connectors/common/adapter/id_map.h"
 #include "tests/sim/product/api.h"

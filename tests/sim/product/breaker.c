@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/webhook_queue.h"
+#include "cluster/core/alerts/webhook_queue.h"
 #include "node/task/apply/apply.h"
 #include "tests/sim/product/api.h"
 

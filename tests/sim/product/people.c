@@ -1,6 +1,6 @@
 /* People: what operators do in the middle of it and when all is over. */
 #include "base/check.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "tests/sim/product/world.h"
 
 void people_drain(struct world *w, uint64_t id, bool is_drained)

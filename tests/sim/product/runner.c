@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/gap_decision.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/gap_decision.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/resync/verify/barrier.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "proto/level.h"

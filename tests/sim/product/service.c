@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "cluster/core/connector_state.h"
+#include "cluster/core/storage/connector_state.h"
 #include "connectors/common/adapter/adapter.h"
 #include "tests/sim/product/api.h"
 

@@ -167,8 +167,8 @@ offence 'cluster/store/a.c:1: cluster/store may not include proto/limits.h' \
 	'append cluster/store/a.c "#include \"proto/limits.h\""'
 offence 'cluster/wire/a.c:1: cluster/wire may not include cluster/store/log.h' \
 	'append cluster/wire/a.c "#include \"cluster/store/log.h\""'
-offence 'node/ctl/a.c:1: node/ctl may not include cluster/core/control.h' \
-	'append node/ctl/a.c "#include \"cluster/core/control.h\""'
+offence 'node/ctl/a.c:1: node/ctl may not include cluster/core/control/control.h' \
+	'append node/ctl/a.c "#include \"cluster/core/control/control.h\""'
 offence 'node/ctl/a.c:1: node/ctl may not include node/loop/loop.h' \
 	'append node/ctl/a.c "#include \"node/loop/loop.h\""'
 offence 'cluster/core/a.c:1: .*/resync/hooks.h is private to .*' \
@@ -183,7 +183,7 @@ offence 'base/thing.c:[0-9]*: "err.h": name it from the top folder' \
 offence 'cluster/odd/a.c:1: this file is in no module of tests/tidy.rules' \
 	'mkdir cluster/odd && append cluster/odd/a.c "int a;"'
 allowed 'append node/ctl/a.c "#include \"node/config/config.h\""'
-allowed 'append node/a.c "#include \"cluster/core/control.h\""'
+allowed 'append node/a.c "#include \"cluster/core/control/control.h\""'
 
 # includes DIR HEADER: a new file in that directory includes the header.
 includes() {

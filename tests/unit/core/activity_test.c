@@ -1,8 +1,8 @@
 /* Which tables a skipped target compares when it returns. */
-#include "cluster/core/activity.h"
+#include "cluster/core/delivery/activity.h"
 
-#include "cluster/core/backlog.h"
-#include "cluster/core/delivery_key.h"
+#include "cluster/core/delivery/backlog.h"
+#include "cluster/core/delivery/delivery_key.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "commands.h"
 #include "entries.h"

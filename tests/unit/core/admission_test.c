@@ -1,4 +1,4 @@
-#include "cluster/core/admission.h"
+#include "cluster/core/members/admission.h"
 
 #include <stdlib.h>
 #include <string.h>

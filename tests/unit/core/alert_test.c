@@ -1,11 +1,11 @@
 /* Circuit breakers, alerts and the outbox in the replicated state. */
-#include "cluster/core/alert.h"
+#include "cluster/core/alerts/alert.h"
 
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/vault.h"
-#include "cluster/core/webhook_queue.h"
+#include "cluster/core/alerts/webhook_queue.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/security/vault.h"
 #include "commands.h"
 #include "entries.h"
 #include "proto/level.h"

@@ -1,5 +1,5 @@
 /* The audit log in the state: where it is cut; and revoked certificates. */
-#include "cluster/core/audit.h"
+#include "cluster/core/security/audit.h"
 
 #include <string.h>
 

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/outcome.h"
 #include "cluster/core/ledger/backfill/backfill.h"
-#include "cluster/core/outcome.h"
 #include "commands.h"
 #include "proto/codec.h"
 #include "proto/omitted.h"

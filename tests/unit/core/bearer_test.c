@@ -1,10 +1,10 @@
 /* API tokens and console sessions in the state. */
-#include "cluster/core/bearer.h"
+#include "cluster/core/security/bearer.h"
 
 #include <stdio.h>
 
 #include "base/endian.h"
-#include "cluster/core/leaver.h"
+#include "cluster/core/security/leaver.h"
 #include "commands.h"
 #include "machine.h"
 #include "tests/unit/unit.h"

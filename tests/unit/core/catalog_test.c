@@ -1,5 +1,5 @@
 /* The catalog of one definition: lookups and masks. */
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 
 #include <stdlib.h>
 #include <string.h>

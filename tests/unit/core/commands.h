@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_CORE_COMMANDS_H
 #define TESTS_UNIT_CORE_COMMANDS_H
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 
 #define COMMAND(KIND, member, body)                                            \
 	(&(Synod__Command__Command){                                           \

@@ -1,11 +1,11 @@
 /* Connector states: edits count with their batch, the inbox, and who owns the
  * tasks. */
-#include "cluster/core/connector_state.h"
+#include "cluster/core/storage/connector_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cluster/core/placement.h"
+#include "cluster/core/tasks/placement.h"
 #include "commands.h"
 #include "entries.h"
 #include "proto/codec.h"

@@ -1,11 +1,11 @@
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/rng.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "commands.h"
 #include "machine.h"
 #include "proto/codec.h"

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/revision.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/revision.h"
 #include "entries.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"

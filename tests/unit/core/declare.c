@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/value.h"
 
 void declare_init(struct declare *a)

@@ -5,7 +5,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 struct declare {
 	struct arena arena;

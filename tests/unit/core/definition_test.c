@@ -1,10 +1,10 @@
 /* Definitions: what is refused, one mistake at a time, and the summary. */
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "declare.h"
 #include "proto/limits.h"
 #include "proto/value.h"

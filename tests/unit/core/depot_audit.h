@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_CORE_DEPOT_AUDIT_H
 #define TESTS_UNIT_CORE_DEPOT_AUDIT_H
 
-#include "cluster/core/depot.h"
+#include "cluster/core/storage/depot.h"
 
 /* NULL: every value is named as often as it says, and has its pieces; else what
  * is wrong. */

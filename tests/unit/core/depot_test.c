@@ -1,9 +1,9 @@
-#include "cluster/core/depot.h"
+#include "cluster/core/storage/depot.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "depot_audit.h"
 #include "ledger_rig.h"

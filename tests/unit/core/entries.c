@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "commands.h"
 
 void entry_member(struct machine *m, uint64_t id, const char *name)

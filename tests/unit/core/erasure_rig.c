@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/row/image.h"
 #include "commands.h"
 #include "declare.h"

@@ -3,11 +3,11 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "cluster/core/command.h"
-#include "cluster/core/key_index.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/key_index.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/loss.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "commands.h"
 #include "erasure_rig.h"
 #include "proto/codec.h"

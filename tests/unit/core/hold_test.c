@@ -1,5 +1,5 @@
 /* Holds in the state machine. tests/stories/holds_test.py has the tasks. */
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 /* The key hasher: who looks through it sees what a plain map has, and the store
  * sees no row's key, also while records are being moved. */
-#include "cluster/core/key_hasher.h"
+#include "cluster/core/security/key_hasher.h"
 
 #include <stdio.h>
 
 #include "base/rng.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "machine.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"

@@ -1,15 +1,15 @@
 /* Key indexes and skipped backlogs in the state, against a model. */
-#include "cluster/core/key_index.h"
+#include "cluster/core/delivery/key_index.h"
 
 #include <stdio.h>
 
 #include "base/rng.h"
-#include "cluster/core/backlog.h"
-#include "cluster/core/cluster_restore.h"
-#include "cluster/core/delivery_key.h"
-#include "cluster/core/key.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/cluster_restore.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/backlog.h"
+#include "cluster/core/delivery/delivery_key.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/loss.h"
 #include "commands.h"
 #include "entries.h"
 #include "proto/codec.h"

@@ -2,7 +2,7 @@
  * without having seen that: in the same transaction, or before it arrives. What
  * he had made himself is no rival of it; what the other one made is. */
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "ledger_model_inner.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
 #include "commands.h"

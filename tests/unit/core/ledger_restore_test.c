@@ -2,7 +2,7 @@
  * what is sent and never overwritten, the undo, and the journal's size. */
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "commands.h"
 #include "ledger_pair.h"

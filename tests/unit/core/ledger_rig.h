@@ -5,9 +5,9 @@
 #define TESTS_UNIT_CORE_LEDGER_RIG_H
 
 #include "base/map.h"
-#include "cluster/core/key_hasher.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/ledger.h"
+#include "cluster/core/security/key_hasher.h"
 #include "declare.h"
 
 enum { RIG_PAIR = 1, RIG_COPY = 2 };

@@ -2,7 +2,7 @@
  * that never met. A row is its uid and its note. */
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/conflict/question.h"
 #include "commands.h"

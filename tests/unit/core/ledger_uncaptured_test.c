@@ -1,6 +1,6 @@
 /* West is a MariaDB that may hold uncaptured writes; east changes the same row.
  * Both start with uid 7 and note 7. */
-#include "cluster/core/loss.h"
+#include "cluster/core/alerts/loss.h"
 #include "commands.h"
 #include "ledger_pair.h"
 #include "proto/codec.h"

@@ -2,8 +2,8 @@
  */
 
 #include "base/check.h"
+#include "cluster/core/alerts/loss.h"
 #include "cluster/core/ledger/internal.h"
-#include "cluster/core/loss.h"
 #include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"

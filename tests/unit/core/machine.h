@@ -3,7 +3,7 @@
 #define TESTS_UNIT_CORE_MACHINE_H
 
 #include "base/map.h"
-#include "cluster/core/control.h"
+#include "cluster/core/control/control.h"
 #include "proto/command.pb-c.h"
 
 struct machine {

@@ -1,9 +1,9 @@
-#include "cluster/core/membership.h"
+#include "cluster/core/members/membership.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/codec.h"
 #include "tests/unit/core/machine.h"
 #include "tests/unit/unit.h"

@@ -1,9 +1,9 @@
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/outcome_archive.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

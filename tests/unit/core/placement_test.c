@@ -1,6 +1,6 @@
 /* The placement: every rule of its header, and what no mixture of them may do.
  */
-#include "cluster/core/placement.h"
+#include "cluster/core/tasks/placement.h"
 
 #include <stdlib.h>
 #include <string.h>

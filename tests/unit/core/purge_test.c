@@ -1,9 +1,9 @@
 /* Purge requests, what holds them back, and the reports of the nodes. */
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 
-#include "cluster/core/command.h"
-#include "cluster/core/control_internal.h"
-#include "cluster/core/outcome_archive.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/control_internal.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "entries.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"

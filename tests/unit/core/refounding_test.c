@@ -1,5 +1,5 @@
 /* Refounding: what of the old cluster's state stays, and what does not. */
-#include "cluster/core/cluster_restore.h"
+#include "cluster/core/control/cluster_restore.h"
 
 #include <string.h>
 

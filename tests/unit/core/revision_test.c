@@ -1,12 +1,12 @@
 /* Revisions and the catalog that is read from them. */
-#include "cluster/core/revision.h"
+#include "cluster/core/definitions/revision.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/definition.h"
 #include "declare.h"
 #include "proto/codec.h"
 #include "proto/level.h"

@@ -1,7 +1,7 @@
 /* What each event makes of what is known of a row's sides. */
 #include "cluster/core/ledger/row/row_life.h"
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "tests/unit/unit.h"
 
 enum { MAKER = 1, OTHER = 2, THIRD = 100 };

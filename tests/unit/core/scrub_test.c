@@ -1,5 +1,5 @@
 /* Error messages without row data. */
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 
 #include "declare.h"
 #include "tests/unit/unit.h"

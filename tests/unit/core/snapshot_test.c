@@ -1,5 +1,5 @@
 /* Incremental snapshots in the state: requests, reports and their rows. */
-#include "cluster/core/snapshot.h"
+#include "cluster/core/delivery/snapshot.h"
 
 #include "commands.h"
 #include "entries.h"

@@ -1,5 +1,5 @@
 /* Where a sync hold takes effect, and who can end it. */
-#include "cluster/core/sync_hold.h"
+#include "cluster/core/delivery/sync_hold.h"
 
 #include "commands.h"
 #include "entries.h"

@@ -1,10 +1,10 @@
 /* Earlier versions of tables, and how long they are kept. */
-#include "cluster/core/table_version.h"
+#include "cluster/core/definitions/table_version.h"
 
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/key.h"
 #include "declare.h"
 #include "proto/change.h"
 #include "proto/codec.h"

@@ -1,11 +1,11 @@
 /* Tasks: who owns what, as the entries say, in memory and in the kv alike. */
-#include "cluster/core/tasks.h"
+#include "cluster/core/tasks/tasks.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/rng.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "declare.h"
 #include "tests/unit/unit.h"
 

@@ -1,8 +1,8 @@
 /* The vault: for whom the state keeps envelopes, and which value counts. */
-#include "cluster/core/vault.h"
+#include "cluster/core/security/vault.h"
 
-#include "cluster/core/cluster_restore.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/cluster_restore.h"
+#include "cluster/core/control/command.h"
 #include "machine.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"

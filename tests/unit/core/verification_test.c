@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "commands.h"
 #include "entries.h"

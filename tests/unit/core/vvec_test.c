@@ -1,5 +1,5 @@
 /* The laws of version vectors, on drawn ones. */
-#include "cluster/core/vvec.h"
+#include "cluster/core/ledger/vvec.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "cluster/core/membership.h"
-#include "cluster/core/proximity.h"
+#include "cluster/core/members/membership.h"
+#include "cluster/core/tasks/proximity.h"
 #include "tests/unit/unit.h"
 
 #define NOW ((int64_t)1000000000000)

@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/audit.h"
-#include "cluster/core/control_internal.h"
+#include "cluster/core/control/control_internal.h"
+#include "cluster/core/security/audit.h"
 #include "node/admin/admin.h"
 #include "proto/codec.h"
 #include "proto/level.h"

@@ -4,8 +4,8 @@
 #define TESTS_UNIT_NODE_CONFLICT_RIG_H
 
 #include "base/arena.h"
-#include "cluster/core/catalog.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/ledger.h"
 
 enum { RIG_ID, RIG_NAME, RIG_QTY, RIG_FIELDS };

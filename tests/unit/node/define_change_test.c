@@ -2,7 +2,7 @@
  * stay, the hash. */
 #include <stdio.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "define_fake.h"
 #include "proto/level.h"
 #include "proto/resend.h"

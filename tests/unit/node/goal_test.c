@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/value.h"
 #include "tests/unit/unit.h"
 

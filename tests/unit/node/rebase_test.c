@@ -1,7 +1,7 @@
 /* Merging two revisions of one definition. */
 #include "node/evolution/rebase.h"
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "tests/unit/core/declare.h"
 #include "tests/unit/unit.h"
 

@@ -2,7 +2,7 @@
  * and real scripts, with the question and the answer at each place. */
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "commands.h"
 #include "ledger_pair.h"
 #include "node/run/conflict_script.h"

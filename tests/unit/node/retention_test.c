@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 #include "declare.h"
 #include "node/node.h"
 #include "node/run/runner_task.h"

@@ -1,8 +1,8 @@
 /* The schema controller: states, next actions and their deadlines. */
 #include <stdio.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/hold.h"
 #include "connectors/common/table/reshape.h"
 #include "node/evolution/controller/controller.h"
 #include "proto/level.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "ports.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

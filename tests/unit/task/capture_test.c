@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "declare.h"
 #include "ports.h"
 #include "proto/level.h"

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/rng.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "node/task/spool.h"

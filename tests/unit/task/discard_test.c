@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "apply_rig.h"
-#include "cluster/core/command.h"
-#include "cluster/core/loss.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/command.h"
 #include "entries.h"
 #include "node/task/apply/target/internal.h"
 #include "proto/codec.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/metrics.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "declare.h"
 #include "ports.h"
 #include "tests/unit/unit.h"

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/clock.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "declare.h"
 #include "heal_sides.h"
 #include "node/task/capture/capture.h"

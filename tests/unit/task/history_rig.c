@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/phrase.h"
-#include "cluster/core/outcome_archive.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "proto/codec.h"
 #include "proto/delta.h"
 #include "proto/level.h"

@@ -5,7 +5,7 @@
 
 #include "base/phrase.h"
 #include "base/rng.h"
-#include "cluster/core/outcome_archive.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "history_rig.h"
 #include "proto/codec.h"
 #include "proto/level.h"

@@ -2,7 +2,7 @@
  * checkpoint says so. */
 #include "apply_rig.h"
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

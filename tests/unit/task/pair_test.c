@@ -2,7 +2,7 @@
  * and another that comes. */
 #include "apply_rig.h"
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_TASK_PORTS_H
 #define TESTS_UNIT_TASK_PORTS_H
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/task.h"
 
 struct task_ports ports_quiet(void *ctx);

@@ -1,7 +1,7 @@
 /* What `config plan` makes of foreign keys, `references` and `by`. */
 #include <string.h>
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "proto/level.h"
 #include "tests/unit/task/references_rig.h"
 #include "tests/unit/unit.h"

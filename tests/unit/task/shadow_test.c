@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "apply_rig.h"
-#include "cluster/core/command.h"
-#include "cluster/core/dry_run.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/dry_run.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "entries.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"

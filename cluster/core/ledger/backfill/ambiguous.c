@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/alerts/loss.h"
 #include "cluster/core/ledger/backfill/inner.h"
-#include "cluster/core/loss.h"
 #include "proto/counter.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "cluster/core/loss.h"
+#include "cluster/core/alerts/loss.h"
 
 enum { BULK_ROWS_MIN = 3 }; /* of one transaction */
 

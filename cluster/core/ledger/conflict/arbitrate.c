@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/conflict/migrated.h"

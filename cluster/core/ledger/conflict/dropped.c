@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "proto/unpack.h"
 
 enum { DROPPED_KEY_BYTES = 5 };

@@ -1,6 +1,6 @@
 #include "cluster/core/ledger/conflict/forwarded.h"
 
-#include "cluster/core/topology.h"
+#include "cluster/core/definitions/topology.h"
 #include "proto/level.h"
 
 /* For what must lose to any change: a loaded row, or a superseded version. */

@@ -8,15 +8,15 @@
 
 #include "base/check.h"
 #include "base/phrase.h"
-#include "cluster/core/depot.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/definitions/revision.h"
 #include "cluster/core/ledger/conflict/dropped.h"
 #include "cluster/core/ledger/conflict/expire.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
-#include "cluster/core/revision.h"
+#include "cluster/core/storage/depot.h"
 #include "proto/level.h"
 
 enum { RULE_MAX = 32, RECORD_FORMAT = 2 };

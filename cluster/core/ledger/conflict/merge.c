@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

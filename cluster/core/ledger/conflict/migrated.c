@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "base/phrase.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/definitions/migration.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
@@ -10,8 +12,6 @@
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
-#include "cluster/core/loss.h"
-#include "cluster/core/migration.h"
 #include "proto/level.h"
 #include "proto/retype.h"
 

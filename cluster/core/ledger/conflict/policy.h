@@ -20,7 +20,7 @@
 #ifndef CLUSTER_CORE_LEDGER_CONFLICT_POLICY_H
 #define CLUSTER_CORE_LEDGER_CONFLICT_POLICY_H
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "proto/value.h"
 
 enum { POLICY_REASON_MAX = 160 };

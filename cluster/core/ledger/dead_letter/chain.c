@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/internal.h"
 
 enum { CHAIN_VALUE = 6 * 8 + 4, PASSED_KEY = 1 + 4 + 8 + 4 + CHAIN_DIGEST };

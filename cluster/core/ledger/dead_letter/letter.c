@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/backfill/reread.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/dead_letter/chain.h"

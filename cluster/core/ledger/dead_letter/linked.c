@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/dead_letter/chain.h"
 #include "cluster/core/ledger/row/absent.h"

@@ -1,11 +1,11 @@
 #include "cluster/core/ledger/dead_letter/recovered.h"
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/dead_letter/chain.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/internal.h"
-#include "cluster/core/loss.h"
 
 static bool is_only_copy(const struct catalog *catalog,
 			 const struct recovered_spec *spec,

@@ -7,7 +7,8 @@
  *
  * The exception is a dead letter that may have been written since this state,
  * because the state is a backup or a replay had begun. A second replay could
- * overwrite a newer row, so a notice (cluster/core/loss.h) takes its place.
+ * overwrite a newer row, so a notice (cluster/core/alerts/loss.h) takes its
+ * place.
  *
  * Deterministic. */
 #ifndef CLUSTER_CORE_LEDGER_DEAD_LETTER_RECOVERED_H

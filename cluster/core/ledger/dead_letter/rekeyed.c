@@ -1,9 +1,9 @@
 #include "cluster/core/ledger/dead_letter/rekeyed.h"
 
-#include "cluster/core/backlog.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/delivery/backlog.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/loss.h"
 #include "proto/level.h"
 
 const struct catalog_table *rekeyed_successor(const struct catalog *catalog,

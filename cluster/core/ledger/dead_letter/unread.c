@@ -14,11 +14,11 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/dead_letter/chain.h"
 #include "cluster/core/ledger/dead_letter/rekeyed.h"
 #include "cluster/core/ledger/internal.h"
-#include "cluster/core/loss.h"
 
 /* -- records --------------------------------------------------------------- */
 static struct chain_key unread_key(uint32_t connection_id, uint32_t table_id,

@@ -21,7 +21,7 @@
 
 #include "base/arena.h"
 #include "base/kv.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "proto/change.h"
 #include "proto/erasure.pb-c.h"
 

@@ -6,7 +6,7 @@
  */
 #include "base/siphash.h"
 #include "cluster/core/ledger/erasure/inner.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "proto/unpack.h"
 
 bool erasure_keep_row(const struct ledger_turn *t, uint32_t table_id,

@@ -3,7 +3,7 @@
 
 #include "base/bytes.h"
 #include "cluster/core/ledger/erasure/inner.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "proto/codec.h"
 #include "proto/level.h"
 #include "proto/unpack.h"

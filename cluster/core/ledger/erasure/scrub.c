@@ -3,15 +3,15 @@
  * Of a kept row, only what no delivery or decision needs is removed. */
 #include <stdio.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/control.h"
-#include "cluster/core/delivery_key.h"
-#include "cluster/core/key_index.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/control.h"
+#include "cluster/core/delivery/delivery_key.h"
+#include "cluster/core/delivery/key_index.h"
+#include "cluster/core/delivery/outcome_archive.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/erasure/inner.h"
 #include "cluster/core/ledger/resync/hooks.h"
-#include "cluster/core/outcome_archive.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "proto/codec.h"
 #include "proto/unpack.h"
 

@@ -2,8 +2,8 @@
  * Handles what sources and targets report about a key after its erasure. That
  * is either the erased row, which is not delivered, or a new row with its key.
  */
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/erasure/inner.h"
-#include "cluster/core/write_gate.h"
 #include "proto/codec.h"
 
 /* A change whose row has a tombstone. */

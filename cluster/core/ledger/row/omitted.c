@@ -7,10 +7,10 @@
  * and nothing else is pending, the winner is sent again. */
 #include <stdlib.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/successor.h"
-#include "cluster/core/loss.h"
 #include "proto/echo_history.h"
 #include "proto/level.h"
 #include "proto/omitted.h"

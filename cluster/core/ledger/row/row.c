@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/row_life.h"
 #include "proto/value_scan.h"

@@ -27,7 +27,7 @@
 #include "base/kv.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/row/image.h"
-#include "cluster/core/vvec.h"
+#include "cluster/core/ledger/vvec.h"
 #include "proto/change.h"
 #include "proto/ids.h"
 #include "proto/limits.h"

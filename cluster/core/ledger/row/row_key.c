@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/row/row.h"
 
 static bool put_key_bytes(struct row_key *out, const void *data, size_t len)

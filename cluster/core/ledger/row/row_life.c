@@ -1,7 +1,7 @@
 #include "cluster/core/ledger/row/row_life.h"
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 /*
  * The effect of an event on a set of sides: none, adding the event's sides,

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/row_life.h"
 

@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/delivery_key.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/delivery/delivery_key.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row_filter/part.h"
-#include "cluster/core/loss.h"
 
 enum {
 	RANGES_MAX = 8, /* a further one is merged with the last */

@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "cluster/core/key.h"
-#include "cluster/core/key_change.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/definitions/key_change.h"
 #include "cluster/core/ledger/dead_letter/rekeyed.h"
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/row/credits.h"
-#include "cluster/core/loss.h"
 #include "proto/level.h"
 
 enum { SEARCHED_RECORDS_MAX = 64 }; /* for one change */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/row_filter/part.h"
 
 enum { TABLE_BYTES = 5 }; /* of a name: the letter and the table */

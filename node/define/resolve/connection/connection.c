@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
 #include "node/define/common/lend.h"

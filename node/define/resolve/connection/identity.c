@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/schema/model.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"

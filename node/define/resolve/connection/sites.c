@@ -3,7 +3,7 @@
  * ones. */
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/limits.h"

@@ -2,7 +2,7 @@
  * the loads that new fields and sides need. */
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "connectors/common/table/reshape.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/interface/declared_types.h"

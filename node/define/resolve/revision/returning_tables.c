@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/definition.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/constraint/slice.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"

@@ -3,7 +3,7 @@
  * it. */
 #include <string.h>
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/tracking/tracking.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"

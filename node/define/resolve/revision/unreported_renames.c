@@ -1,6 +1,6 @@
 /* A definition may be applied before capture has reported a migration. A column
  * that seems new may then be an excluded or masked one under another name. */
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "connectors/common/table/reshape.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/level.h"

@@ -5,7 +5,7 @@
  * thread of the compilation. */
 #include <string.h>
 
-#include "cluster/core/backlog.h"
+#include "cluster/core/delivery/backlog.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/internal.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/config/nearest.h"

@@ -2,7 +2,7 @@
  * one's schema (docs/internals/design/migrations.md). */
 #include <string.h>
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 

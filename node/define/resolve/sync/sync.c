@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
 #include "node/define/common/lend.h"

@@ -3,7 +3,7 @@
  * of a sync connects some of them (docs/internals/design/chains.md). */
 #include <string.h>
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/schema/model.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"

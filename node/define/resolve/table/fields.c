@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "base/shell.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/level.h"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/apply/check/internal.h"
 
 static void read_suspicion(const struct kv *kv, struct monitor_table *t)

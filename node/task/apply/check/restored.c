@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/delivery/gap_decision.h"
 #include "node/task/apply/check/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/peer_progress.h"

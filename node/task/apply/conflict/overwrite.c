@@ -24,7 +24,7 @@
 #include "base/digest.h"
 #include "base/endian.h"
 #include "base/map.h"
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/delivery/gap_decision.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/apply/dlq/dlq.h"

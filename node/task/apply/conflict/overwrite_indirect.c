@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/cascade/cascade_walk.h"

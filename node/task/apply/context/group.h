@@ -5,7 +5,7 @@
 #define NODE_TASK_APPLY_CONTEXT_GROUP_H
 
 #include "base/arena.h"
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 #include "node/task/task.h"
 
 struct apply;

@@ -4,7 +4,7 @@
 #define NODE_TASK_APPLY_CONTEXT_ROW_H
 
 #include "base/digest_entry.h"
-#include "cluster/core/outcome.h"
+#include "cluster/core/delivery/outcome.h"
 #include "node/task/task.h"
 
 struct apply;

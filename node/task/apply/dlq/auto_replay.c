@@ -19,7 +19,7 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "connectors/interface/row_deps.h"
 #include "node/task/apply/dlq/internal.h"

@@ -1,7 +1,7 @@
 /* Proposes the dead letters and differences of a group, and acts on what the
  * ledger decides about them. */
 #include "base/advice.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/target/target.h"
 #include "proto/codec.h"

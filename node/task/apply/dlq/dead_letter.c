@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "cluster/core/ledger/dead_letter/last.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/read/read.h"
 #include "proto/keyless.h"

@@ -1,7 +1,7 @@
 /* Some targets are written only at intervals (apply.pacing.period_us). The
  * group does not end before the interval does, and is then one transaction, a
  * large one if necessary. */
-#include "cluster/core/sync_hold.h"
+#include "cluster/core/delivery/sync_hold.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/internal.h"
 

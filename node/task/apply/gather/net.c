@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/budget.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/interface/features.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/gather/internal.h"

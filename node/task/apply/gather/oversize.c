@@ -3,7 +3,7 @@
  * comes. The task then asks for a higher limit, or commits what it has read. */
 #include <stdio.h>
 
-#include "cluster/core/backlog.h"
+#include "cluster/core/delivery/backlog.h"
 #include "node/task/apply/gather/internal.h"
 #include "node/task/apply/read/read.h"
 

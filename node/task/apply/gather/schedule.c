@@ -8,8 +8,8 @@
  * A release covers what the log has at that moment. It is written as net
  * batches (net.c) where the target allows, and otherwise in order.
  */
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "connectors/interface/features.h"
 #include "node/task/apply/gather/internal.h"
 #include "node/task/apply/read/read.h"

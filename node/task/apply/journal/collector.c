@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "cluster/core/ledger/backfill/backfill.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/value/canonical.h"
 #include "connectors/interface/spare_columns.h"

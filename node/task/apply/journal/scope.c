@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/endian.h"
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/definitions/revision.h"
+#include "cluster/core/delivery/gap_decision.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/revision.h"
 #include "node/script/bucket.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/apply/journal/recorder.h"

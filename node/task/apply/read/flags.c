@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "node/script/bucket.h"
 #include "node/task/apply/read/internal.h"
 #include "proto/flag.h"

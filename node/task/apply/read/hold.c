@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/advice.h"
-#include "cluster/core/command.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/apply/read/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/viewer/reason.h"

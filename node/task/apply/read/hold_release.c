@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/ledger/cargo.h"
-#include "cluster/core/purge.h"
+#include "cluster/core/storage/purge.h"
 #include "node/task/apply/read/internal.h"
 
 enum {

@@ -2,7 +2,7 @@
 #ifndef NODE_TASK_APPLY_READ_INTERNAL_H
 #define NODE_TASK_APPLY_READ_INTERNAL_H
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/target/target.h"
 

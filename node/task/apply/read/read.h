@@ -22,7 +22,7 @@
 #ifndef NODE_TASK_APPLY_READ_READ_H
 #define NODE_TASK_APPLY_READ_READ_H
 
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "node/task/apply/context/context.h"
 
 void read_stage_new(struct apply *a);

@@ -1,7 +1,7 @@
 /* Answers the other stages' questions about refills. */
 #include <string.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/task/apply/refill/internal.h"
 
 bool refill_is_enabled(const struct apply *a)

@@ -6,10 +6,10 @@
  * waits for that. A new owner continues from the replicated one and probes at
  * once, because it may have a working route. Only a success closes the
  * circuit. */
-#include "cluster/core/breaker.h"
+#include "cluster/core/tasks/breaker.h"
 #include "base/advice.h"
-#include "cluster/core/command.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/apply/target/internal.h"
 
 enum {

@@ -4,8 +4,8 @@
 
 #include "base/advice.h"
 #include "base/check.h"
-#include "cluster/core/command.h"
-#include "cluster/core/loss.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/constraint/replica_mode.h"
 #include "node/task/apply/target/internal.h"
 #include "proto/level.h"

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
-#include "cluster/core/key.h"
-#include "cluster/core/table_version.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/definitions/table_version.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"

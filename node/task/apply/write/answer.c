@@ -3,7 +3,7 @@
  * them becomes a dead letter. */
 #include "base/check.h"
 #include "base/log.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/dlq/dlq.h"

@@ -3,7 +3,7 @@
  * task's status makes the capture send the rows through the log. */
 #include "base/advice.h"
 #include "base/check.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"

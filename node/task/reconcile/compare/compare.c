@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "connectors/common/value/unmapped_id.h"
 #include "node/task/reconcile/compare/compare_inner.h"
 #include "node/task/reconcile/compare/compare_part.h"

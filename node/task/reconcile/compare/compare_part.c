@@ -1,6 +1,6 @@
 #include "node/task/reconcile/compare/compare_part.h"
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 #include "node/script/bucket.h"
 #include "proto/comparison.h"
 #include "proto/flag.h"

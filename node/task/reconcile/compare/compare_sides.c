@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/advice.h"
-#include "cluster/core/definition.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/definitions/definition.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/table/mapping.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/condition.h"

@@ -5,7 +5,7 @@
 
 #include "base/phrase.h"
 #include "base/thread.h"
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "connectors/common/value/native_type.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_keyless.h"

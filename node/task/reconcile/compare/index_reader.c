@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/key_hasher.h"
-#include "cluster/core/key_index.h"
+#include "cluster/core/delivery/key_index.h"
+#include "cluster/core/security/key_hasher.h"
 
 struct indexed_table {
 	struct connector_table table; /* first: read.open is given only this */

@@ -1,6 +1,7 @@
-/* Index reader: presents a table's key index (cluster/core/key_index.h) as one
- * side of a comparison. Its rows have no values, so each differs from the
- * source's. The reader runs on the comparison's thread. */
+/* Index reader: presents a table's key index
+ * (cluster/core/delivery/key_index.h) as one side of a comparison. Its rows
+ * have no values, so each differs from the source's. The reader runs on the
+ * comparison's thread. */
 #ifndef NODE_TASK_RECONCILE_COMPARE_INDEX_READER_H
 #define NODE_TASK_RECONCILE_COMPARE_INDEX_READER_H
 

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "base/thread.h"
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 enum { REUSE_FACTOR = 20 };
 

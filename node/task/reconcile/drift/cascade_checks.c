@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "proto/level.h"
 
 enum {

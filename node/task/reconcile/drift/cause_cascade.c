@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/drift/cascade_checks.h"
 #include "node/task/reconcile/drift/cascade_trace.h"

@@ -12,8 +12,8 @@
  * is a round of the engine. */
 #include <stdlib.h>
 
+#include "cluster/core/delivery/sync_hold.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/sync_hold.h"
 #include "connectors/common/tracking/unlogged_cascade.h"
 #include "node/task/background.h"
 #include "node/task/peer_progress.h"

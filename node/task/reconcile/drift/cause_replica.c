@@ -7,9 +7,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cluster/core/backlog.h"
+#include "cluster/core/delivery/backlog.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "node/task/journal/edits.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/common/value/canonical.h"
 #include "node/task/table_keys.h"

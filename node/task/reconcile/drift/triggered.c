@@ -1,8 +1,8 @@
 #include "node/task/reconcile/drift/triggered.h"
 
+#include "cluster/core/definitions/migration.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/migration.h"
 #include "proto/level.h"
 
 struct triggered triggered_find(const struct kv *kv,

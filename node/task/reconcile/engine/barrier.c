@@ -1,6 +1,6 @@
 #include "node/task/reconcile/engine/barrier.h"
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"

@@ -1,6 +1,6 @@
 #include "node/task/reconcile/engine/context.h"
 
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 
 bool reconcile_can_resync(const struct reconcile_context *c)
 {

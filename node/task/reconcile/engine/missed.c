@@ -1,9 +1,9 @@
 #include "node/task/reconcile/engine/missed.h"
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
-#include "cluster/core/key_index.h"
-#include "cluster/core/loss.h"
+#include "cluster/core/alerts/loss.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/key_index.h"
 #include "node/task/reconcile/engine/context.h"
 #include "proto/level.h"
 

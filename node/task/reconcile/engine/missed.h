@@ -1,6 +1,6 @@
 /* Missed changes: the one-way targets that a resynchronization cannot make
- * equal to their source, and the notices that say so (cluster/core/loss.h). The
- * capture's thread. */
+ * equal to their source, and the notices that say so
+ * (cluster/core/alerts/loss.h). The capture's thread. */
 #ifndef NODE_TASK_RECONCILE_ENGINE_MISSED_H
 #define NODE_TASK_RECONCILE_ENGINE_MISSED_H
 

@@ -9,14 +9,15 @@
  *    ▼ └─accepted─┐
  *   HELD ─────────┴─rejected─▶ finished
  *
- * Only the hold and its decision are stored (cluster/core/held_export.h). */
+ * Only the hold and its decision are stored
+ * (cluster/core/delivery/held_export.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/phrase.h"
-#include "cluster/core/held_export.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/delivery/held_export.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/interface/export.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/sweep.h"

@@ -3,7 +3,7 @@
  * (connectors/interface/export.h). It compares and repairs nothing. A target
  * that cannot be read is skipped, because it must not hold up the others. */
 #include "base/log.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "connectors/interface/export.h"
 #include "node/task/background.h"
 #include "node/task/link_reader.h"

@@ -1,11 +1,11 @@
 /* Keeps the resynchronization after a gap from choosing a winner where an
- * operator is to do so (cluster/core/gap_decision.h). The ledger recognizes a
- * rewound source by itself, but it cannot read positions, so a capture has to
- * find out that two sides have gaps. On the capture's thread. */
+ * operator is to do so (cluster/core/delivery/gap_decision.h). The ledger
+ * recognizes a rewound source by itself, but it cannot read positions, so a
+ * capture has to find out that two sides have gaps. On the capture's thread. */
 #ifndef NODE_TASK_RECONCILE_GAP_AMBIGUITY_H
 #define NODE_TASK_RECONCILE_GAP_AMBIGUITY_H
 
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/delivery/gap_decision.h"
 #include "node/task/reconcile/engine/context.h"
 
 /* This belongs to one request, and owns nothing. */

@@ -1,12 +1,12 @@
 /* Cause: an operator decides the recovery of a sync
- * (cluster/core/gap_decision.h). While the sync waits, the side with the gap
- * counts the differing rows. Afterward the winner sends all of them, whether or
- * not it has a gap itself. Both compare every table of the sync, and a new
- * owner of the task begins again. */
+ * (cluster/core/delivery/gap_decision.h). While the sync waits, the side with
+ * the gap counts the differing rows. Afterward the winner sends all of them,
+ * whether or not it has a gap itself. Both compare every table of the sync, and
+ * a new owner of the task begins again. */
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/delivery/gap_decision.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/gap/gap.h"
 #include "proto/level.h"

@@ -7,9 +7,9 @@
 #include <stdio.h>
 
 #include "base/phrase.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/scrub.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/missed.h"
 #include "node/task/reconcile/gap/ambiguity.h"

@@ -3,7 +3,7 @@
  * loads the table for new sites. The replication position shows that too, but
  * the ledger cannot interpret positions. A report can be lost, so it is
  * repeated until the state reflects it. */
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row_filter/join.h"
 #include "node/task/reconcile/gap/gap.h"

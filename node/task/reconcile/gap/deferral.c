@@ -1,7 +1,7 @@
 #include "node/task/reconcile/gap/deferral.h"
 
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/write_gate.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/gap/gap.h"
 #include "proto/keyless.h"

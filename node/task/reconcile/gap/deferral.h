@@ -5,7 +5,7 @@
 #ifndef NODE_TASK_RECONCILE_GAP_DEFERRAL_H
 #define NODE_TASK_RECONCILE_GAP_DEFERRAL_H
 
-#include "cluster/core/catalog.h"
+#include "cluster/core/definitions/catalog.h"
 
 struct reconcile_context;
 

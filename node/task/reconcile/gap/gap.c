@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/task/reconcile/gap/swap.h"
 #include "node/task/reconcile/gap/tail.h"
 #include "proto/echo_history.h"

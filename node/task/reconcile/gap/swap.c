@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/endian.h"
-#include "cluster/core/key_change.h"
+#include "cluster/core/definitions/key_change.h"
 #include "cluster/core/ledger/row/image.h"
 #include "node/task/history/event.h"
 #include "node/task/reconcile/gap/swap_inner.h"

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/background.h"

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/backfill/backfill.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/answers.h"
 #include "node/task/reconcile/engine/context.h"

@@ -1,11 +1,11 @@
 /* Cause: a table's key index is missing, incomplete or of no use
- * (cluster/core/key_index.h). Nothing is compared or repaired, so no request is
- * ever listed. Each round proposes at most one page of a key scan, and the next
- * page follows when the state has that one. */
+ * (cluster/core/delivery/key_index.h). Nothing is compared or repaired, so no
+ * request is ever listed. Each round proposes at most one page of a key scan,
+ * and the next page follows when the state has that one. */
 #include <stdlib.h>
 
-#include "cluster/core/key_index.h"
-#include "cluster/core/scrub.h"
+#include "cluster/core/delivery/key_index.h"
+#include "cluster/core/security/scrub.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/engine/missed.h"
 #include "node/task/reconcile/snapshot/key_scan.h"

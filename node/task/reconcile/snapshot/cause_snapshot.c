@@ -1,13 +1,13 @@
 /* Cause: an operator has requested an incremental snapshot
- * (cluster/core/snapshot.h). Nothing is compared. The keys come from a scan of
- * the source, and each round has the capture look up one page of them.
+ * (cluster/core/delivery/snapshot.h). Nothing is compared. The keys come from a
+ * scan of the source, and each round has the capture look up one page of them.
  *
  * The requests are exclusive, so all rows that are looked up meanwhile are the
  * snapshot's. Their batch names the target, and carries the cursor. */
 #include "node/task/reconcile/snapshot/cause_snapshot.h"
 
-#include "cluster/core/command.h"
-#include "cluster/core/snapshot.h"
+#include "cluster/core/control/command.h"
+#include "cluster/core/delivery/snapshot.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/answers.h"
 #include "node/task/reconcile/engine/context.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/command.h"
+#include "cluster/core/control/command.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/verify/verify.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "cluster/core/definition.h"
+#include "cluster/core/definitions/definition.h"
 #include "node/define/parse/parse.h"
 #include "node/evolution/evolution.h"
 #include "proto/level.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/resync/verify/barrier.h"
-#include "cluster/core/task_reached.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/task/apply/context/row.h"
 #include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/place.h"

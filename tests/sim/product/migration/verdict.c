@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "cluster/core/hold.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "proto/resend.h"

@@ -1,5 +1,5 @@
 /* A backup of the cluster, and a new cluster that starts from it. */
-#include "cluster/core/cluster_restore.h"
+#include "cluster/core/control/cluster_restore.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "node/task/reconcile/compare/inventory.h"

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "cluster/core/gap_decision.h"
+#include "cluster/core/delivery/gap_decision.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 void decision_make(struct world *w)

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/dry_run.h"
-#include "cluster/core/write_gate.h"
+#include "cluster/core/delivery/dry_run.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "proto/codec.h"
 #include "tests/sim/product/reconcile/scenario.h"
 

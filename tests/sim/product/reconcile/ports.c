@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row/skipped.h"
-#include "cluster/core/task_reached.h"
+#include "cluster/core/tasks/task_reached.h"
 #include "node/task/dlq_retryable.h"
 #include "node/task/history/log.h"
 #include "node/task/peer_progress.h"

@@ -1,7 +1,7 @@
 #include "tests/sim/product/reconcile/promise.h"
 
+#include "cluster/core/delivery/snapshot.h"
 #include "cluster/core/ledger/resync/resync.h"
-#include "cluster/core/snapshot.h"
 #include "proto/codec.h"
 #include "tests/sim/product/reconcile/scenario.h"
 

@@ -1,8 +1,8 @@
 #include "cluster/core/ledger/resync/drift/cascade.h"
 
 #include "base/check.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/hooks.h"
 #include "cluster/core/ledger/resync/verify/verification.h"

@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "cluster/core/hold.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
+#include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/resync/gap/difference.h"
 #include "cluster/core/ledger/resync/gap/uncaptured.h"

@@ -1,7 +1,7 @@
 #include "cluster/core/ledger/resync/gap/precedence.h"
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
 #include "proto/level.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/resync/takeover/provenance.h"
 #include "proto/level.h"

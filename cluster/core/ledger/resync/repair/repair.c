@@ -6,6 +6,7 @@
 
 #include "base/advice.h"
 #include "base/shell.h"
+#include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
 #include "cluster/core/ledger/resync/repair/replaced.h"
 #include "cluster/core/ledger/resync/repair/restore.h"
@@ -13,7 +14,6 @@
 #include "cluster/core/ledger/resync/repair/watch.h"
 #include "cluster/core/ledger/resync/repair/write.h"
 #include "cluster/core/ledger/resync/verify/verification.h"
-#include "cluster/core/write_gate.h"
 #include "proto/keyless.h"
 
 enum { TABLE_ID_BYTES = 4 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/advice.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/resync/drift/replica.h"
 #include "cluster/core/ledger/resync/lifecycle.h"

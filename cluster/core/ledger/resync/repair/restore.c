@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/advice.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/resync/repair/repair.h"
 #include "cluster/core/ledger/row/row.h"
 #include "proto/codec.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/ledger/resync/repair/replaced.h"
 #include "cluster/core/ledger/row/row.h"

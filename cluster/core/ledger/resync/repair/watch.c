@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "proto/codec.h"
 #include "proto/level.h"
 

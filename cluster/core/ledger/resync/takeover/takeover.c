@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/drift/cascade.h"
 #include "cluster/core/ledger/resync/gap/inventory.h"

@@ -1,7 +1,7 @@
 #include "cluster/core/ledger/resync/verify/barrier.h"
 
 #include "base/check.h"
-#include "cluster/core/key.h"
+#include "cluster/core/control/key.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
 #include "proto/lookup.h"
 
