@@ -25,8 +25,10 @@ def wait_until(condition, what="a condition", timeout=DEADLINE_S):
 
     An AssertionError counts as false, and the last one is reported at the
     deadline. A condition that only asserts must therefore return True.
+
+    Many conditions start a process, so the pauses grow during a long wait.
     """
-    deadline = time.monotonic() + timeout
+    began = time.monotonic()
     while True:
         try:
             last = condition()
@@ -34,9 +36,10 @@ def wait_until(condition, what="a condition", timeout=DEADLINE_S):
                 return last
         except AssertionError as error:
             last = error
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > timeout:
             raise AssertionError(f"waited {timeout} s for {what}: {last}")
-        time.sleep(0.1)
+        time.sleep(min(0.1 + waited / 4, 0.5))
 
 
 class Story(unittest.TestCase):
