@@ -23,14 +23,11 @@ fix_known_crash() {
 
 # Not optimised: that takes less than half of the time.
 make_programs() {
-	launcher=
-	! command -v ccache >/dev/null || launcher=-DCMAKE_C_COMPILER_LAUNCHER=ccache
 	cd "$new"
 	# On a system without libraft 0.15.0, our own build has downloaded it.
 	export PKG_CONFIG_PATH="$top/build/release/libraft:${PKG_CONFIG_PATH:-}"
-	# shellcheck disable=SC2086 # none or one word
-	cmake --preset demo $launcher \
-		"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -U_FORTIFY_SOURCE -w" &&
+	cmake --preset demo \
+		"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -U_FORTIFY_SOURCE -w -pipe" &&
 		cmake --build --preset demo --target synodd synodctl
 }
 
