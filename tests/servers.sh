@@ -3,6 +3,9 @@
 # lacks, or would start, below build/. If one cannot be installed, its tests are
 # skipped, which fails the run in CI.
 
+# Each run of Maven is too short to repay the optimizing compiler.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}"
+
 # server_install NAME FOLDER TOOL COMMAND...: the command fills $home, with the
 # help of that tool.
 server_install() {
@@ -130,8 +133,11 @@ couchdb_install() {
 trackers_install() {
 	server_install "Gitea 1.25" gitea micromamba \
 		conda_make --no-deps gitea=1.25
-	server_install "Request Tracker 5" rt apt-get rt_make
 	server_install "Redmine 5" redmine apt-get redmine_make
+}
+
+rt_install() {
+	server_install "Request Tracker 5" rt apt-get rt_make
 }
 
 # Installed, it would bring a mail server, a cron job and a service. So it is
@@ -270,13 +276,19 @@ synapse_make() {
 		--platform manylinux2014_x86_64 --target "$home" matrix-synapse==1.98.0
 }
 
-wagtail_install() {
-	server_install "Wagtail 7.0" applications/wagtail python3 wagtail_make
+# django_install NAME [PACKAGE...]: Django with these packages, into
+# build/applications/NAME.
+django_install() {
+	application=$1
+	shift
+	server_install "application $application" "applications/$application" \
+		python3 django_make "$@"
 }
 
-wagtail_make() {
-	python3 -m pip install --quiet --only-binary :all: --target "$home" \
-		'django==5.2.*' 'wagtail==7.0.*' 'psycopg[binary]'
+# Python compiles the modules that the tests import, which are a small part.
+django_make() {
+	python3 -m pip install --quiet --no-compile --target "$home" \
+		'django==5.2.*' 'psycopg[binary]' pymysql "$@"
 }
 
 # The jars of Kafka, Connect and Debezium.
@@ -402,11 +414,20 @@ keycloak_install() {
 	server_install "Keycloak 26" keycloak mvn keycloak_make
 }
 
+# This version does not run on Java 25, so bin/kc prefers Debian's Java.
 keycloak_make() {
 	mvn -q -B dependency:copy -DoutputDirectory="$home" \
 		-Dartifact=org.keycloak:keycloak-quarkus-dist:26.0.7:tar.gz &&
 		tar -xzf "$home"/*.tar.gz -C "$home" --strip-components=1 &&
-		rm "$home"/*.tar.gz && "$home/bin/kc.sh" build --db=dev-file
+		rm "$home"/*.tar.gz || return
+	cat >"$home/bin/kc" <<-END
+		#!/bin/sh
+		java=/usr/lib/jvm/default-java/bin/java
+		[ ! -x \$java ] || export JAVA=\$java
+		export JAVA_OPTS="-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1"
+		exec "$home/bin/kc.sh" "\$@"
+	END
+	chmod 755 "$home/bin/kc" && "$home/bin/kc" build --db=dev-file
 }
 
 # A secret store, for tests/stories.
@@ -537,8 +558,8 @@ dbt_install() {
 
 # A dependency of dbt 1.12 downloads its binary from outside PyPI.
 dbt_make() {
-	debian_python_make --only-binary :all: 'dbt-core==1.11.*' dbt-postgres \
-		dbt-duckdb 'pyiceberg[pyarrow,pyiceberg-core]' || return
+	debian_python_make --no-compile --only-binary :all: 'dbt-core==1.11.*' \
+		dbt-postgres dbt-duckdb 'pyiceberg[pyarrow,pyiceberg-core]' || return
 	cat >"$home/bin/dbt" <<-END
 		#!/bin/sh
 		export DO_NOT_TRACK=1

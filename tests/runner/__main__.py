@@ -46,7 +46,7 @@ def parse_arguments():
 
 @contextlib.contextmanager
 def memory_directory():
-    """Yields a directory in RAM, or None. Unit tests spend much time in fsync."""
+    """Yields a directory in RAM, or None. Tests spend much time in fsync."""
     usable = "TMPDIR" not in os.environ and os.access("/dev/shm", os.W_OK)
     if usable:
         stat = os.statvfs("/dev/shm")

@@ -52,7 +52,7 @@ def first_tiers(tests):
         elif test.has("unit", "fuzz"):
             tiers[name] = "push" if test.has("spare") else "quick"
         else:
-            tiers[name] = "full"
+            tiers[name] = "ci" if test.has("ci") else "full"
     for line in (SOURCE / "tests/tiers.txt").read_text().splitlines():
         words = line.partition("#")[0].split()
         for name in words[1:]:

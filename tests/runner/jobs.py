@@ -80,7 +80,7 @@ class TestJob(Job):
         variables = dict(os.environ, XDG_CONFIG_HOME=directory / "home",
                          SYNOD_POSTGRES_TEMPLATES=directory / "postgres")
         variables.pop("SYNODCTL_CONTEXT", None)
-        if self.memory_dir and self.test.has("unit", "fuzz"):
+        if self.memory_dir and self.test.has("unit", "fuzz", "ci"):
             variables["TMPDIR"] = self.memory_dir
         variables.update(each.split("=", 1)
                          for each in self.test.properties.get("ENVIRONMENT", ()) if each)

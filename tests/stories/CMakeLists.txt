@@ -1,5 +1,6 @@
 # Each NAME_test.py is the test story.NAME. Its cases that are named test_short*
-# also form story.NAME_short, which tests/tiers.txt can name for CI.
+# also form story.NAME_short. CI runs that test, or the whole story if it has no
+# such case, so it runs something from every file.
 function(synod_story name file)
   add_test(NAME story.${name} COMMAND python3 -B ${file})
   set_tests_properties(story.${name} PROPERTIES
@@ -14,7 +15,9 @@ foreach(file ${stories})
   file(STRINGS ${file} short_cases REGEX "def test_short")
   if(short_cases)
     synod_story(${name}_short ${file} "SYNOD_TEST=test_short*")
+    string(APPEND name _short)
   endif()
+  set_property(TEST story.${name} APPEND PROPERTY LABELS ci)
 endforeach()
 # These replay hundreds of migrations or cases, so they start first.
 set_tests_properties(story.django_history story.features PROPERTIES

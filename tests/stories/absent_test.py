@@ -100,7 +100,7 @@ class Absent(Story):
         self.api.edit_all(name="b")
         self.wait_rows("name = 'b' AND phone = '555'")
 
-    def test_hidden_field_survives_verification_and_repair(self):
+    def test_short_hidden_field_survives_verification_and_repair(self):
         self.start(LISTED)
         self.hide_phones()
         self.wait_status("field phone has disappeared")

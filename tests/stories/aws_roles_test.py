@@ -42,7 +42,7 @@ class Roles(Story):
         self.wait_equal(lambda: self.aws.n_records,
                         n_targets * int(self.source.value("SELECT count(*) FROM item")))
 
-    def test_every_provider_is_refreshed_before_expiry(self):
+    def test_short_every_provider_is_refreshed_before_expiry(self):
         logins = [{"aws_role": role} for role in ROLES] + [{"aws_credentials": "secret://all"}]
         self.cluster.apply(self.definition(*logins))
         self.replicate(len(logins))

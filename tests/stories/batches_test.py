@@ -88,7 +88,7 @@ class Batches(Story):
         self.wait_polls(2)
         self.assertEqual(self.crm.count(), self.crm.count("FROM.Account"))
 
-    def test_salesforce_bursts(self):
+    def test_short_salesforce_bursts(self):
         self.crm = Salesforce(self)
         self.insert(range(400))
         self.start_salesforce("changes: { every: 1s }, max_deletes: 400")

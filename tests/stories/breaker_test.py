@@ -297,7 +297,7 @@ class BreakerStory(Story):
                         ["warning", "critical", "ok"])
         self.assertEqual(self.receiver.breaker(), [])
 
-    def test_an_api_that_fails_opens_the_breaker(self):
+    def test_short_an_api_that_fails_opens_the_breaker(self):
         api = Receiver(self)
         self.begin(["breaker: { open_after: 2, probe: 200ms, webhook: HOOK }"],
                    target=f"{{ type: http, url: {api.url},\n    tables: "

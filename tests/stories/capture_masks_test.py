@@ -107,7 +107,7 @@ class CaptureMasks(Story):
         self.check_repair()
         self.check_schema_changes()
 
-    def test_postgresql(self):
+    def test_short_postgresql(self):
         self.create(Postgres(self).database("a"))
         self.check()
         self.a.sql("DELETE FROM t WHERE id = 3")

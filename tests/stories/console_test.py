@@ -92,7 +92,7 @@ class Console(BrowserStory):
         self.assertEqual(self.secrets(), {"console.shop.password": ["shop"]})
         self.assertNotIn("hush", str(self.cluster.ctl("config", "export")))
 
-    def test_template(self):
+    def test_short_template(self):
         crm, erp = SalesforceSide(self), NetSuiteSide(self)
         # The node gets the credentials only from the forms.
         key = (self.cluster.secrets / "netsuite").rename(self.dir / "key.pem")

@@ -217,7 +217,7 @@ class Content(Files):
         wait_until(lambda: tracker.files() == sorted(files),
                    f"the files {[name for name, _ in files]}")
 
-    def test_original_survives_its_lossy_copy(self):
+    def test_short_original_survives_its_lossy_copy(self):
         self.create_tables()
         self.apply("""
     between: [a, b]

@@ -113,7 +113,7 @@ class Tables(Story):
         self.wait_equal(lines, [("Acme", "NUT", 5)])
         self.assertEqual(self.cluster.dead_letters(), [])
 
-    def test_hubspot_associations_go_both_ways(self):
+    def test_short_hubspot_associations_go_both_ways(self):
         crm = HubSpot(self)
         deal = crm.put("deals", dealname="Big")
         ann, bob = (crm.put("contacts", email=name) for name in ("ann", "bob"))

@@ -107,7 +107,7 @@ class Login(Story):
         self.replicate()
         self.assertNotIn("hush", self.cluster.logs())
 
-    def test_postgres_with_a_certificate_and_long_tokens(self):
+    def test_short_postgres_with_a_certificate_and_long_tokens(self):
         def renew(token):
             self.shop.sql(f"ALTER ROLE synod PASSWORD '{token}' VALID UNTIL 'infinity'")
             self.issue(token)

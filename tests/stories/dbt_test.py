@@ -112,7 +112,7 @@ class Dbt(ReplicateStory):
         self.assertEqual(total, self.shop.totals[last])
         self.assertGreater(len(self.shop.totals) - 1, last, "nothing was written meanwhile")
 
-    def test_on_postgresql(self):
+    def build_on_postgresql(self, times):
         warehouse = self.server.database("warehouse")
         warehouse.sql(SCHEMA)
         options = warehouse.options()
@@ -127,9 +127,15 @@ class Dbt(ReplicateStory):
             f"  warehouse: {warehouse.connection()}\n"
             "syncs: { replica: { from: shop, to: warehouse, tables: all } }\n", wait=False)
         self.env["SYNODCTL_ENDPOINT"] = f"ipc://{self.dir}/n1.sock"
-        for _ in range(2):
+        for _ in range(times):
             self.check_build("synodctl sync wait replica --hold -- dbt build",
                              lambda name: warehouse.sql(f"SELECT * FROM marts.{name}")[0])
+
+    def test_short_a_build_sees_one_commit(self):
+        self.build_on_postgresql(1)
+
+    def test_on_postgresql(self):
+        self.build_on_postgresql(2)
         self.assertIn("FAIL 1 totals_agree",
                       self.shell("synodctl sync wait replica && dbt build", code=1))
 

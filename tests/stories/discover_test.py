@@ -77,7 +77,7 @@ class Discovery(Story):
     def sync(self, *tables):
         self.definition["syncs"] = {"s": {"between": ["api", "db"], "tables": list(tables)}}
 
-    def test_salesforce_custom_field_and_object(self):
+    def test_short_salesforce_custom_field_and_object(self):
         org = CustomizedOrg(self)
         account = org.put("Account", Name="Acme", Tier__c="Gold")
         invoice = org.put("Invoice__c", Name="INV-1", Total__c=100, Account__c=account)

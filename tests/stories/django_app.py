@@ -23,6 +23,7 @@ def configure(application, db):
     else:
         apps = [f"django.contrib.{name}" for name in
                 ("admin", "auth", "contenttypes", "flatpages", "sessions", "sites", "staticfiles")]
+    if application == "wagtail":
         apps += ["taggit", "wagtail", *(f"wagtail.{name}" for name in (
             "admin", "contrib.forms", "contrib.redirects", "contrib.search_promotions",
             "documents", "embeds", "images", "search", "users"))]
@@ -44,7 +45,7 @@ def use(application):
         kind = apps.get_model("catalogue.ProductClass").objects.create(name="Book")
         kind.products.create(title="Atlas")
         user.baskets.create()
-    else:
+    elif application == "wagtail":
         page = apps.get_model("wagtailcore.Page")
         page.objects.get(slug="home").add_child(instance=page(title="News")).save_revision(user)
 

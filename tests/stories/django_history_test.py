@@ -1,5 +1,5 @@
-"""The whole migration histories of Wagtail and Oscar run on a source while rows are written, and
-need no person. The applications are installed from PyPI into the build directory."""
+"""The whole migration histories of Django, Wagtail and Oscar run on a source while rows are
+written, and need no person."""
 
 import contextlib
 import itertools
@@ -12,11 +12,9 @@ import uuid
 from pathlib import Path
 
 from harness import Mariadb, Postgres, SqlError, main
-from harness.story import BUILD
 from mirror_test import DROPS, ONE_WAY, TWO_WAY, SchemaStory, is_postgres, list_tables
+from moves.schemas import home
 
-PACKAGES = ["django==5.2.*", "wagtail==7.0", "django-oscar==4.0", "sorl-thumbnail",
-            "psycopg[binary]", "pymysql"]
 EVOLVE = "from: a, to: b, schema: evolve"
 # Data migrations interpret these tables and columns, so arbitrary values would break them.
 RESERVED = {"django_migrations", "django_content_type", "auth_permission", "wagtailcore_locale",
@@ -24,15 +22,6 @@ RESERVED = {"django_migrations", "django_content_type", "auth_permission", "wagt
 VALUES = {"permission_type": "add", "object_id": "1"}
 # These migrations add required columns or references that existing rows cannot satisfy.
 NEEDS_EMPTY = re.compile("0002_auto_20140827|customise_indexentry|switch_query_model")
-
-
-def install():
-    home = BUILD.parent / "django"
-    if not (home / "installed").exists():
-        subprocess.run([sys.executable, "-m", "venv", home], check=True)
-        subprocess.run([home / "bin/pip", "install", "-q", *PACKAGES], check=True)
-        (home / "installed").touch()
-    return [home / "bin/python", "-B", Path(__file__).with_name("django_app.py")]
 
 
 def quote(db, names):
@@ -144,7 +133,8 @@ class DjangoHistory(SchemaStory):
 
     def replay(self, application, shape, servers, waits=True):
         """With `waits`, the sides must be equal after each migration."""
-        self.command = [*install(), application]
+        self.command = ["env", f"PYTHONPATH={home(application)}", sys.executable,
+                        Path(__file__).with_name("django_app.py"), application]
         self.a, self.b = servers[0].database("a"), servers[-1].database("b")
         self.numbers, self.columns, self.n_inserted, self.n_beats = itertools.count(1000), {}, 0, 0
         self.left_out = {"django_migrations"} if shape == EVOLVE else set()
@@ -165,13 +155,16 @@ class DjangoHistory(SchemaStory):
         self.columns = list_columns(self.a)
         self.expect_rows(self.columns, "the whole history")
         self.assertEqual(int(self.b.value("SELECT count(*) FROM heartbeat")), self.n_beats)
-        self.assertGreater(self.n_inserted, 100)
+        self.assertGreater(self.n_inserted, 20 if application == "django" else 100)
         if shape != EVOLVE and is_postgres(self.a) == is_postgres(self.b):
             self.expect_equal("the whole history")
         self.expect_no_person()
         if shape == ONE_WAY:
             self.cluster.ctl("sync", "cutover", "s", cwd=self.dir)
             subprocess.run([*self.command, self.b.connection(), "use"], check=True)
+
+    def test_short_django_mirror(self):
+        self.replay("django", ONE_WAY, [Postgres(self)], waits=False)
 
     def test_wagtail_evolve(self):
         self.replay("wagtail", EVOLVE, [Postgres(self)])

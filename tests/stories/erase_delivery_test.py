@@ -49,7 +49,7 @@ class Delivery(Story):
         self.cluster.ctl("backup", "create", self.dir / "backup", "--force")
         return MARKER.encode() in (self.dir / "backup").read_bytes()
 
-    def test_paused_targets_get_only_deletes(self):
+    def test_short_paused_targets_get_only_deletes(self):
         a, b = self.create(Mariadb(self).database("a"), Sqlite(self, "b"))
         redis = Redis(self.sandbox)
         self.define([a, b], {"from": "a", "to": ["b", "bus"]}, bus={

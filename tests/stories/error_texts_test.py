@@ -101,7 +101,7 @@ class ErrorTexts(Story):
             self.assertNotIn("zq7", text)
         return self.cluster.run("status", "-o", "json").stdout
 
-    def test_logs_and_events_have_no_row_data(self):
+    def test_short_logs_and_events_have_no_row_data(self):
         self.start(Postgres(self).database("b"), POSTGRES_TRIGGER)
         self.assertIn(MARKER, self.reject_rows())
         self.assertIn("zq7key6", self.block(100, "rule few"))

@@ -210,7 +210,7 @@ syncs:
         self.assertEqual(self.number("# to create 10,000"), 10 + 10)
         self.assertEqual(self.number("; # to read 10,000"), 5)
 
-    def test_writing_in_batches(self):
+    def test_short_writing_in_batches(self):
         self.sql(f"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RECORDS}) "
                  "INSERT INTO notes SELECT 'k' || i, 'first' FROM n")
         self.plan(source="db", target="api", batch=25)

@@ -44,7 +44,7 @@ class Evolve(SchemaStory):
         self.open(Mariadb(self), Postgres(self))
         self.replay()
 
-    def test_postgres_to_sqlite(self):
+    def test_short_postgres_to_sqlite(self):
         self.open(Postgres(self))
         self.b = Sqlite(self, "b")
         self.replay()

@@ -65,7 +65,7 @@ class Excluded(Story):
             self.assertNotIn("private", json.dumps(
                 self.cluster.ctl("reconcile", "journal", str(entry["id"]))))
 
-    def test_sqlite(self):
+    def test_short_sqlite(self):
         self.exclude("sqlite")
 
     def test_postgresql(self):

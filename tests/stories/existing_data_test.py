@@ -125,6 +125,16 @@ class ExistingData(Features):
                    self.cluster.run("status", "--exit-code").returncode, "a report of the record")
 
 
+class Shortest(ExistingData):
+    KIND = "sqlite"
+
+    def test_short_existing_rows(self):
+        self.existing_rows()
+
+    def test_short_unmapped_data(self):
+        self.unmapped_data()
+
+
 class BusyLoad(Story):
     def test_updates_during_the_load_erase_nothing(self):
         server, cluster = Postgres(self), Cluster(self)

@@ -67,7 +67,7 @@ class History(Story):
         self.dst.sql(replica or table)
         return {"src": self.src, "dst": self.dst}
 
-    def test_a_row_of_a_replica(self):
+    def test_short_a_row_of_a_replica(self):
         table = ("CREATE TABLE item (id int, region text, price int, mail text, "
                  "PRIMARY KEY (id, region))")
         sync = ("  shop: { from: src, to: dst, tables: [{ table: item, fields: "

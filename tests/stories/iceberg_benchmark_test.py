@@ -11,17 +11,26 @@ TINY = ("--nodes 1 --rows 9000 --changes 4500 --rate 20 --seconds 2 --memory-row
 
 
 class Benchmark(Story):
-    def test_a_tiny_run(self):
-        for name in "iceberg", "seaweedfs", "pyiceberg", "spark", "kafka":
+    def measure(self, arguments, *servers):
+        """Returns the lines of the output."""
+        for name in "iceberg", "seaweedfs", "pyiceberg", *servers:
             if not (BUILD.parent / name / "complete").exists():
                 self.skipTest(f"build/{name} is missing")
         done = subprocess.run(
-            [SOURCE / "bench/synod-iceberg", *TINY.split()], text=True, capture_output=True,
-            check=False, env={**os.environ, "SYNOD_BUILD": BUILD,
-                              "SYNOD_SERVERS_DIR": BUILD.parent})
+            [SOURCE / "bench/synod-iceberg", *TINY.split(), *arguments], text=True,
+            capture_output=True, check=False,
+            env={**os.environ, "SYNOD_BUILD": BUILD, "SYNOD_SERVERS_DIR": BUILD.parent})
         self.assertEqual(done.returncode, 0, done.stderr)
-        load, backlog, latency, *memory, commits, pyiceberg, spark = map(
-            json.loads, done.stdout.splitlines())
+        return map(json.loads, done.stdout.splitlines())
+
+    def test_short_rates(self):
+        load, backlog = self.measure(["--no-spark", "--directory", "rates"])
+        self.assertEqual(load["count"], 9000)
+        self.assertAlmostEqual(backlog["count"], 4500, delta=300)
+
+    def test_a_tiny_run(self):
+        load, backlog, latency, *memory, commits, pyiceberg, spark = self.measure(
+            [], "spark", "kafka")
         self.assertEqual(load["count"], 9000)
         self.assertAlmostEqual(backlog["count"], 4500, delta=300)
         self.assertIn("ratio", backlog)

@@ -11,7 +11,7 @@ class Iceberg(HistoryStory):
     def test_each_commit_can_be_queried(self):
         self.check_hard_cases("iceberg")
 
-    def test_history_without_marks(self):
+    def test_short_history_without_marks(self):
         self.check_hard_cases("iceberg", options={"history_tables": "all"})
 
     def test_marks_without_history(self):

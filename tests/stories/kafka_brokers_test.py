@@ -1,6 +1,7 @@
 """The producer against a cluster of three brokers: each codec, leaders that
 move, and a broker that is killed."""
 
+import contextlib
 import json
 import threading
 
@@ -72,8 +73,9 @@ syncs:
         topics = self.broker.admin.list_topics().topics.values()
         return {len(p.isrs) for t in topics for p in t.partitions.values()}
 
-    def test_each_message_arrives_once_while_leaders_change(self):
-        from confluent_kafka import ElectionType
+    @contextlib.contextmanager
+    def writing(self):
+        """Each update during the block must arrive once."""
         self.apply({"exact": {}, "quick": {"delivery": "quick"}})
         stop = threading.Event()
 
@@ -84,18 +86,30 @@ syncs:
         writer.start()
         self.addCleanup(writer.join)
         self.addCleanup(stop.set)
-
-        for other in self.others.values():
-            other.crash()
-            wait_until(lambda: self.in_sync() == {2}, "new leaders")
-            other.start()
-            wait_until(lambda: self.in_sync() == {3}, "the broker to catch up")
-            self.broker.admin.elect_leaders(ElectionType.PREFERRED).result()
+        yield
         stop.set()
         writer.join()
         last = int(self.db.value("SELECT max(n) FROM item"))
         self.assert_each_version_once("exact", last)
         self.assert_each_version_once("quick", last)
+
+    def crash(self, broker):
+        broker.crash()
+        wait_until(lambda: self.in_sync() == {2}, "new leaders")
+
+    def test_each_message_arrives_once_while_leaders_change(self):
+        from confluent_kafka import ElectionType
+        with self.writing():
+            for other in self.others.values():
+                self.crash(other)
+                other.start()
+                wait_until(lambda: self.in_sync() == {3}, "the broker to catch up")
+                self.broker.admin.elect_leaders(ElectionType.PREFERRED).result()
+
+    def test_short_each_message_arrives_once_without_a_broker(self):
+        """The broker stays down, so this case must be the last in the order of names."""
+        with self.writing():
+            self.crash(self.others[3])
 
 
 if __name__ == "__main__":

@@ -37,7 +37,7 @@ class Cases:
             f"  {name}: {text}\n" for name, text in connections.items()
         ) + f"syncs: {json.dumps(syncs)}\n"
 
-    def test_each_change_arrives_once(self):
+    def each_change_arrives_once(self):
         self.start({"message.max.bytes": 200000, "broker.session.timeout.ms": 6000})
         self.cluster.apply(self.definition(TARGETS))
         self.broker.wait_records(2 * len(TARGETS), *TARGETS)
@@ -77,13 +77,20 @@ class Kafka28(Cases, Story):
     RELEASE = "2.8"
     BROKER = ZooKeeperBroker
 
+    def test_short_each_change_arrives_once(self):
+        self.each_change_arrives_once()
+
 
 class Kafka39(Cases, Story):
     RELEASE = "3.9"
 
+    def test_each_change_arrives_once(self):
+        self.each_change_arrives_once()
+
 
 class Current(Cases, Story):
-    pass
+    def test_each_change_arrives_once(self):
+        self.each_change_arrives_once()
 
 
 if __name__ == "__main__":

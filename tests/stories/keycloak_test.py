@@ -85,15 +85,14 @@ class Keycloak(Story):
         self.base = f"https://localhost:{port}"
         self.issuer = f"{self.base}/realms/acme"
         self.spawn("keycloak", [
-            KEYCLOAK / "bin/kc.sh", "start", "--optimized", "--cache=local",
+            KEYCLOAK / "bin/kc", "start", "--optimized", "--cache=local",
             "--http-host=127.0.0.1", f"--https-port={port}",
             f"--hostname={self.base}",
             f"--https-certificate-file={certificate[0]}",
             f"--https-certificate-key-file={certificate[1]}"], env={
                 **os.environ, "KC_BOOTSTRAP_ADMIN_USERNAME": "admin",
                 "KC_BOOTSTRAP_ADMIN_PASSWORD": "pw",
-                "KC_DB_URL": "jdbc:h2:mem:k;DB_CLOSE_DELAY=-1;NON_KEYWORDS=VALUE",
-                "JAVA_OPTS_APPEND": "-XX:TieredStopAtLevel=1"})
+                "KC_DB_URL": "jdbc:h2:mem:k;DB_CLOSE_DELAY=-1;NON_KEYWORDS=VALUE"})
         wait_until(lambda: "Listening on" in (self.dir / "keycloak.log")
                    .read_text(), "Keycloak", timeout=600)
         self.administer("", realm(self.url))

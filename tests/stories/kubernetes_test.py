@@ -193,6 +193,15 @@ class Chart(Story):
                        f"{name} to be alive")
         self.wait_for(3)
 
+    def test_short_a_pod_loses_its_volume(self):
+        self.install()
+        self.wait_for(3)
+        self.start_writers()
+        self.kube.delete("pvc/data-synod-0", "pod/synod-0")
+        self.wait_for(3)
+        self.assertEqual(self.log("synod-0").count("event=cluster_found"), 1)
+        self.assert_nothing_lost()
+
     def test_restarts_and_lost_volumes(self):
         self.start_in_random_order()
         self.assert_spread()

@@ -14,7 +14,7 @@ class LastColumn(Story):
     events = columns_test.Columns.events
     assert_settled = columns_test.Columns.assert_settled
 
-    def test_tells_other_migrations_from_a_new_last_column(self):
+    def test_short_tells_other_migrations_from_a_new_last_column(self):
         a, b = Sqlite(self, "a"), Sqlite(self, "b")
         for name in "uv":
             a.sql(f"CREATE TABLE {name} (i, j); CREATE INDEX {name}i ON {name} (i);"

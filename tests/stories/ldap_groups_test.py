@@ -63,7 +63,7 @@ class Groups(Story):
     def compare(self):
         return self.cluster.run("sync", "compare", "staff").returncode
 
-    def test_only_granted_memberships_are_revoked(self):
+    def test_short_only_granted_memberships_are_revoked(self):
         self.slapd.write(
             f"dn: cn=Old,{TEAMS}\nobjectClass: groupOfUniqueNames\n"
             f"uniqueMember: {dn('zed')}\n\n"

@@ -49,7 +49,7 @@ class Access(LimitStory):
         self.assert_refused(self.cluster.run("token", "create", "more"), "1024")
         self.assertEqual(len(self.names("token", "list")), 1024)
 
-    def test_long_api_operations(self):
+    def test_short_long_api_operations(self):
         def status(token=True):
             with api.start("events", follow=True, token=token) as response:
                 return response.status
@@ -83,7 +83,7 @@ class Access(LimitStory):
             self.assertEqual(sum(call.done() for call in calls), 1)
         self.assertEqual(sorted(call.result()[0] for call in calls), [200] * 4 + [503])
 
-    def test_encryption_keys(self):
+    def test_short_encryption_keys(self):
         def restart(count):
             ring.write_text("".join(reversed(keys[:count])))
             self.cluster.kill("n1")

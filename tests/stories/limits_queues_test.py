@@ -238,7 +238,7 @@ class Queues(LimitStory):
         # A record has some bytes besides its key.
         self.assertIn(len(listed), range(2 * MIB // 450, 2 * MIB // 400))
 
-    def test_page_of_the_api(self):
+    def test_short_page_of_the_api(self):
         self.start(ONE_WAY, ", CHECK (total > 0)")
         api = Rest(self.cluster, validates=False)
         self.insert(1001, total="-i")

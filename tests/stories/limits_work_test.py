@@ -160,7 +160,7 @@ class AutoIncrement(Work):
         self.wait_equal(lambda: len({db.value("SELECT shop FROM collides ORDER BY id DESC LIMIT 1")
                                      for db in (a, c)}), 1)
 
-    def test_inserts_with_int_keys(self):
+    def test_short_inserts_with_int_keys(self):
         self.collide("int", 10)
 
     def test_inserts_with_bigint_keys(self):

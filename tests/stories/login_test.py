@@ -252,7 +252,7 @@ class Mock(LoginStory):
         plan = self.cluster.plan(self.text)
         self.assertIn("upgraded", plan.stdout + plan.stderr)
 
-    def test_all_nodes_share_one_rotating_token(self):
+    def test_short_all_nodes_share_one_rotating_token(self):
         self.start_sync(3)
         self.provider.life_s = 2
         for _ in range(6):

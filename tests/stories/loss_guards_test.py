@@ -72,7 +72,7 @@ class FormerPrimary(GuardStory):
         self.wait_ids(self.dst, 1, 2)
         return status
 
-    def test_a_former_primary_counts_once_its_slot_is_dropped(self):
+    def test_short_a_former_primary_counts_once_its_slot_is_dropped(self):
         status = self.fail_over_and_back("from: src, to: dst")
         self.src.sql(status.split("run there: ")[1].split(")")[0] + ")")
         self.wait_ids(self.dst, 1, 9)
@@ -126,7 +126,7 @@ class DeadLetters(GuardStory):
 
 
 class Events(GuardStory):
-    def test_a_skipped_truncate_is_reported_unless_it_was_chosen(self):
+    def test_short_a_skipped_truncate_is_reported_unless_it_was_chosen(self):
         src, consumer = Postgres(self).database("src"), Consumer(self)
         src.sql(ITEM)
         self.start(src.connection(), consumer.connection())
@@ -182,7 +182,7 @@ class SecondCluster(GuardStory):
             cluster.kill(name)
         return dst
 
-    def test_the_member_with_data_is_recovered(self):
+    def test_short_the_member_with_data_is_recovered(self):
         dst = self.split()
         self.rescue("--recover", "--yes")
         self.wait_ids(dst, 1, 2)

@@ -2,7 +2,6 @@
 
 import datetime
 import json
-import unittest
 import uuid
 
 from harness import BUILD, Cluster, main
@@ -36,7 +35,6 @@ def deprecated_types():
     return bson.raw_bson.RawBSONDocument((len(body) + 4).to_bytes(4, "little") + body)
 
 
-@unittest.skipUnless(JARS.exists(), "Debezium's MongoDB connector is missing")
 class MongodbDebezium(KafkaStory):
     CONNECT = {"base": JARS}
 
@@ -53,6 +51,8 @@ class MongodbDebezium(KafkaStory):
         self.cluster = Cluster(self)
 
     def start_debezium(self, options=None):
+        if not JARS.exists():
+            self.skipTest("Debezium's MongoDB connector is missing")
         self.connect.add(self.db.name, {
             "connector.class": "io.debezium.connector.mongodb.MongoDbConnector",
             "mongodb.connection.string": self.server.uri, "topic.prefix": "p",

@@ -47,7 +47,7 @@ class Documents(Story):
             done = self.cluster.run(*command, "s")
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def test_natural_key_in_both_directions(self):
+    def test_short_natural_key_in_both_directions(self):
         self.open("CREATE TABLE t (email text PRIMARY KEY, name text);"
                   "INSERT INTO t VALUES ('a', 'A'), ('c', 'C')")
         a = {"name": "A", "email": "a", "own": 1}

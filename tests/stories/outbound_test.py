@@ -72,7 +72,7 @@ class Outbound(Story):
         self.wait_reported("the proxy refused the connection with status 403")
         self.assertNotIn("hush", self.cluster.logs())
 
-    def test_single_sign_on_uses_the_proxy_and_follows_no_redirect(self):
+    def test_short_single_sign_on_uses_the_proxy_and_follows_no_redirect(self):
         certificate = make_certificate(self.dir)
         provider, stranger = Provider(self, certificate), Redirector(self, certificate)
         moved = Redirector(self, certificate, stranger.url)

@@ -144,7 +144,7 @@ class Private(Story):
         self.assertEqual(self.redmine.proxy.count("^GET /attachments/download/[13]$"), 0)
         self.assertEqual(len(self.redmine.issue(issue)["attachments"]), 4)
 
-    def test_issue_that_is_made_private_leaves(self):
+    def test_short_issue_that_is_made_private_leaves(self):
         issue = self.create("Crash")
         self.create("Secret", is_private=True)
         self.create("Unselected", priority_id=1)

@@ -20,15 +20,12 @@ from pathlib import Path
 from harness import Cluster, Mariadb, Postgres, Story, kafka, main, wait_until
 
 SIZE_MB = int(os.environ.get("SYNOD_SIZE_MB", 1250))
-LOG_MIB = max(16, 512 * SIZE_MB // 10_000)
+SHORT_SIZE_MB = 64  # This is four times the smallest log.
 NODE_MIB_MAX = 192
 TIMEOUT_S = max(600, SIZE_MB)
 ROW_BYTES, NOTE_BYTES, FILL_ROWS = 1900, 920, 20_000
-N_ROWS = SIZE_MB * 10**6 // ROW_BYTES
-# Each table's rows, and the column that refers to the previous table.
-TABLES = {"customer": (N_ROWS // 20, None),
-          "purchase": (N_ROWS * 6 // 20, "customer"),
-          "item": (N_ROWS * 13 // 20, "purchase")}
+# Each table's percentage of the rows, and the table that it refers to.
+TABLES = {"customer": (5, None), "purchase": (30, "customer"), "item": (65, "purchase")}
 POSTGRES = {"shared_buffers": "256MB", "max_wal_size": "2GB"}
 MARIADB = {"innodb_buffer_pool_size": "512M", "innodb_log_file_size": "512M"}
 ROW_HASH = {
@@ -47,10 +44,15 @@ def create_tables(database):
                      f"n bigint NOT NULL, note text NOT NULL{key})")
 
 
-def fill(database):
+def count_rows(size_mb, table):
+    return size_mb * 10**6 // ROW_BYTES * TABLES[table][0] // 100
+
+
+def fill(database, size_mb):
     """The notes are random hexadecimal digits, which compress to one half."""
     n_parents = 1
-    for table, (n_rows, _) in TABLES.items():
+    for table in TABLES:
+        n_rows = count_rows(size_mb, table)
         if type_of(database) == "mariadb":
             for first in range(1, n_rows + 1, FILL_ROWS):
                 database.sql(
@@ -82,9 +84,14 @@ def read_memory_mib(pid):
 
 
 class ProductionSize(Story):
+    size_mb = SIZE_MB
+
     def setUp(self):
         super().setUp()
         self.stop, self.threads, self.failures, self.node_mib = threading.Event(), [], [], 0
+
+    def n_rows(self, table):
+        return count_rows(self.size_mb, table)
 
     def repeat(self, action, period_s):
         """Calls action(N) in a thread until self.stop is set."""
@@ -110,17 +117,17 @@ class ProductionSize(Story):
         return super().doCleanups()
 
     def start_writer(self, database, changes_old_rows):
-        first = N_ROWS * (2 if changes_old_rows else 3) * 1000
+        first = self.n_rows("item") * (2 if changes_old_rows else 3) * 1000
 
         def write(count):
-            new, old = first + count, self.random.randint(1, TABLES["customer"][0])
+            new, old = first + count, self.random.randint(1, self.n_rows("customer"))
             statements = [f"INSERT INTO {table} VALUES ({new}, {new}, 0, 'new')"
                           for table in TABLES]
             if changes_old_rows:
                 statements += [
                     f"UPDATE customer SET n = n + 1 WHERE id = {old}",
                     f"UPDATE purchase SET parent = {old} WHERE id = {new}",
-                    f"DELETE FROM item WHERE id = {self.random.randint(1, TABLES['item'][0])}"]
+                    f"DELETE FROM item WHERE id = {self.random.randint(1, self.n_rows('item'))}"]
             database.sql("; ".join(["BEGIN", *statements, "COMMIT"]))
         self.repeat(write, 0.02)
 
@@ -148,9 +155,10 @@ class ProductionSize(Story):
         if second_writer:
             for side in source, second_writer:
                 side.sql(";".join(f"ALTER TABLE {t} REPLICA IDENTITY FULL" for t in TABLES))
-        fill(source)
-        self.cluster = Cluster(self, 3, f"limits: {{ log: {LOG_MIB}MiB, "
-                                        f"state: {max(16, LOG_MIB // 2)}MiB }}")
+        fill(source, self.size_mb)
+        log_mib = max(16, 512 * self.size_mb // 10_000)
+        self.cluster = Cluster(self, 3, f"limits: {{ log: {log_mib}MiB, "
+                                        f"state: {max(16, log_mib // 2)}MiB }}")
         self.definition = {"synod": 1, "connections": {}, "syncs": {}}
         self.start_neighbor(source, neighbor)
         self.start_writer(source, True)
@@ -162,7 +170,7 @@ class ProductionSize(Story):
         self.cluster.apply(json.dumps(self.definition), wait=False)
 
         def wait_row(table, share):
-            wait_until(lambda: has_row(table, int(TABLES[table][0] * share)),
+            wait_until(lambda: has_row(table, int(self.n_rows(table) * share)),
                        f"{share:.0%} of {table}", TIMEOUT_S)
         wait_row("purchase", 0.5)
         if second_writer:
@@ -185,7 +193,7 @@ class ProductionSize(Story):
         lags = neighbor.value(
             "SELECT percentile_disc('{0.5, 0.99, 1}'::float[]) WITHIN GROUP "
             "(ORDER BY round(extract(epoch FROM arrived - sent), 2)) FROM beat")
-        print(f"\n{SIZE_MB} MB in {took_s:.0f} s; largest node {self.node_mib:.0f} MiB; "
+        print(f"\n{self.size_mb} MB in {took_s:.0f} s; largest node {self.node_mib:.0f} MiB; "
               f"the neighbor's P50, P99 and maximum lag {lags} s", file=sys.stderr)
         self.assertLessEqual(self.node_mib, NODE_MIB_MAX)
         self.assertEqual(self.cluster.dead_letters(), [])
@@ -199,9 +207,13 @@ class ProductionSize(Story):
                   lambda table, first: target.sql(
                       f"SELECT 1 FROM {table} WHERE id BETWEEN {first} AND {first + 99}"),
                   target if "between" in sync else None)
-        newest = "SELECT count(*) FROM purchase WHERE id > " + str(N_ROWS)
+        newest = f"SELECT count(*) FROM purchase WHERE id > {self.n_rows('purchase')}"
         wait_until(lambda: source.value(newest) == target.value(newest), "the last changes")
         self.assertEqual(digest(target), digest(source))
+
+    def test_short_mariadb_to_postgresql(self):
+        self.size_mb = SHORT_SIZE_MB
+        self.move_to_database(Mariadb(self).database("a"), {"from": "a", "to": "b"})
 
     def test_mariadb_to_postgresql(self):
         self.move_to_database(Mariadb(self, **MARIADB).database("a"), {"from": "a", "to": "b"})

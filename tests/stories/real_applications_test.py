@@ -37,7 +37,7 @@ class RealApplications(MoveStory):
     def test_wagtail_from_sqlite_to_postgresql(self):
         self.check(Wagtail(self), SQLITE, POSTGRES)
 
-    def test_wordpress_within_mariadb(self):
+    def test_short_wordpress_within_mariadb(self):
         self.check(Wordpress(self), MARIADB, MARIADB)
 
 

@@ -85,7 +85,7 @@ class RepairRelated(Story):
         self.assert_stays(before)
         self.repair()
 
-    def test_a_unique_value_changes_rows_bidirectional(self):
+    def test_short_a_unique_value_changes_rows_bidirectional(self):
         self.there_and_back(True)
 
     def test_a_unique_value_changes_rows_one_way(self):

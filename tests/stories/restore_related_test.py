@@ -63,7 +63,7 @@ class RestoreRelated(Story):
         self.undo(json.loads(done.stdout)["summary"])
         self.assertEqual(self.record(*queries), latest)
 
-    def test_a_blocked_delete_costs_only_its_row(self):
+    def test_short_a_blocked_delete_costs_only_its_row(self):
         a, _ = self.databases(Sqlite, Sqlite)
         self.create(SHOP + LINES, SHOP_ROWS)
         self.sync(False, "[customer, orders, line]")

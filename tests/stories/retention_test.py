@@ -99,7 +99,7 @@ class Retention(Story):
                    "the idle cluster to stop purging")
         self.assertIsNone(cluster.ctl("limit", "reset", "age")["summary"]["retention"]["log_age_s"])
 
-    def test_purge_covers_this_removal_and_an_earlier_one(self):
+    def test_short_purge_covers_this_removal_and_an_earlier_one(self):
         self.start(1)
         cluster = self.cluster
         markers = "marker-overwritten", "marker-item", "bad-marker"

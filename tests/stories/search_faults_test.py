@@ -156,7 +156,7 @@ class Failover(Faults):
         self.proxy.release.set()
         wait_until(self.proxy.is_forwarded.is_set, "the late request")
 
-    def test_the_late_request_of_a_replaced_owner_changes_nothing(self):
+    def test_short_the_late_request_of_a_replaced_owner_changes_nothing(self):
         self.server.call("PUT", f"/{self.index}",
                          {"settings": {"gc_deletes": "1h"}})
         self.overtake_a_held_request()

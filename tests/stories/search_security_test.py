@@ -183,7 +183,7 @@ class Headers(Secured):
         self.use_every_privilege(**login, region="eu-west-1",
                                  index=self.prefix + "a+{table}")
 
-    def test_an_api_key_is_sent(self):
+    def test_short_an_api_key_is_sent(self):
         gateway = Gateway(self, self.server.port)
         gateway.is_authorized = lambda request: (
             request.headers["Authorization"] == f"ApiKey {PASSWORD}")

@@ -171,7 +171,7 @@ class Stores(Story):
         self.reconnect()
         self.finish(*seen, vault.secret_id)
 
-    def test_kv_engines_fields_and_mistakes(self):
+    def test_short_kv_engines_fields_and_mistakes(self):
         vault = Vault(self)
         vault.post("sys/mounts/old", type="kv", options={"version": "1"})
         vault.post("old/apps/my shop", user="synod", pw=FIRST)

@@ -45,7 +45,7 @@ class Tables(Story):
                               for record in self.itsm.records[table].values())
         self.wait_equal(read, sorted(expected))
 
-    def test_people_of_an_incident_go_by_email(self):
+    def test_short_people_of_an_incident_go_by_email(self):
         ann = self.itsm.put("sys_user", email="ann@x.example")
         bob = self.itsm.put("sys_user", email="bob@x.example")
         theirs = self.itsm.put("incident", short_description="a", caller_id=ann)

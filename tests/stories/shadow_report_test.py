@@ -107,7 +107,7 @@ class ShadowReport(Story):
         self.create(Mariadb(self).database("src"))
         self.check_later_changes_are_no_differences("TRUNCATE t")
 
-    def test_later_changes_in_sqlite(self):
+    def test_short_later_changes_in_sqlite(self):
         self.create()
         self.check_later_changes_are_no_differences("DELETE FROM t")
 

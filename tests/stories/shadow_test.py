@@ -324,7 +324,7 @@ class Shadow(Story):
         self.cluster.apply(self.definition("live"), wait=False)
         self.wait_sides_equal()
 
-    def test_sqlite_file_stays_as_it_is(self):
+    def test_short_sqlite_file_stays_as_it_is(self):
         self.begin(Sqlite(self, "dwh"))
         self.target.sql("PRAGMA journal_mode = DELETE")
         content = self.target.path.read_bytes()

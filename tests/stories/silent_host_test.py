@@ -63,7 +63,7 @@ class Hosts(Story):
             wait_until(lambda table=table: a.sql(f"INSERT INTO {table} VALUES (2)") or True)
         self.wait_equal(counts, {2})
 
-    def test_postgres(self):
+    def test_short_postgres(self):
         self.replicate(Postgres(self))
 
     def test_mariadb(self):

@@ -55,7 +55,7 @@ class SingleSignOn(Story):
     def sign_in(self):
         return self.client.ask(self.callback_url())
 
-    def test_only_a_valid_jwt_is_accepted(self):
+    def test_short_only_a_valid_jwt_is_accepted(self):
         provider, first = self.provider, self.provider.keys[0]
         curve, weak = Key(self.dir, "curve"), Key(self.dir, "weak", 1024)
         for_encryption = Key(self.dir, "encryption")
@@ -157,7 +157,7 @@ class SingleSignOn(Story):
         self.expect(self.client.ask(f"{self.url}/auth/login"), 503,
                     "make them identical")
 
-    def test_a_sign_in_is_bound_to_its_browser_and_nonce(self):
+    def test_short_a_sign_in_is_bound_to_its_browser_and_nonce(self):
         self.start()
         provider = self.provider
         first, second = self.callback_url(), self.callback_url()

@@ -90,7 +90,7 @@ class Streaming(Files):
             self.assertLess(memory.growth(), 56 * MIB)
         self.assertEqual(self.cluster.dead_letters(), [])
 
-    def test_kill_and_lost_responses_leave_one_copy(self):
+    def test_short_kill_and_lost_responses_leave_one_copy(self):
         self.start()
         log = self.dir / "n1/log"
 

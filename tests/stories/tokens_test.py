@@ -22,7 +22,7 @@ class Tokens(Story):
     def who(self, token, node="n1"):
         return self.client.who(page_url(self.cluster, node), token)
 
-    def test_a_token_works_on_every_node_until_it_is_revoked(self):
+    def test_short_a_token_works_on_every_node_until_it_is_revoked(self):
         self.start(3)
         cluster = self.cluster
         urls = [page_url(cluster, name) for name in cluster.names]

@@ -18,7 +18,7 @@ class Tracker:
     def __init__(self, story, name):
         self.home = SERVERS / type(self).__name__.lower()
         if not (self.home / "complete").exists():
-            story.skipTest(f"no {self.home}; sh tests/run.sh full installs it")
+            story.skipTest(f"no {self.home}; tests/servers.sh installs it")
         self.dir, self.port = story.dir / name, story.port()
         self.proxy = Proxy(story, self.port, f"{name}-proxy")
 

@@ -189,6 +189,27 @@ class Trackers(Story):
         self.converge(check)
         self.assertEqual(len(gitea.repo("GET", "/milestones")), len(names))
 
+    def test_short_issues_and_comments_go_both_ways_once(self):
+        redmine, gitea = Redmine(self), Gitea(self)
+        left = redmine.create(project_id=redmine.add_project("Shop"), subject="Issue")
+        redmine.edit(left, notes="Secret", private_notes=True)
+        redmine.edit(left, notes="From Redmine")
+        gitea.proxy.faults.once("lose", "^POST .*/issues$")
+        self.start(REDMINE_GITEA, redmine=redmine, gitea=gitea)
+        wait_until(gitea.issues, "the issue")
+        gitea.repo("POST", "/issues/1/comments", {"body": "From Gitea"})
+
+        def check():
+            self.assertEqual([(i["title"], i["milestone"]["title"]) for i in gitea.issues()],
+                             [("Issue", "Shop")])
+            self.assertCountEqual(
+                [last_line(c["body"]) for c in gitea.repo("GET", "/issues/1/comments")],
+                ["From Redmine", "From Gitea"])
+            self.assertCountEqual(
+                [last_line(j["notes"]) for j in redmine.issue(left)["journals"] if j["notes"]],
+                ["Secret", "From Redmine", "From Gitea"])
+        self.converge(check)
+
     def test_references_between_two_redmines(self):
         a, b = Redmine(self, "a"), Redmine(self, "b")
         b.add_user("bob")

@@ -143,7 +143,7 @@ syncs:
         self.wait_for_rows(writers[0], self.paris)
         self.assert_nothing_lost(writers)
 
-    def test_a_declared_zone_decides_and_attracts_the_leader(self):
+    def test_short_a_declared_zone_decides_and_attracts_the_leader(self):
         self.start_databases()
         self.cluster = cluster = ZonedCluster(self, self.network, "abc")
         cluster.apply(self.definition(ONE_WAY, {"zone": "typo"}))

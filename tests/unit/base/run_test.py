@@ -82,14 +82,15 @@ class RunTest(unittest.TestCase):
         self.add("night", labels="it;nightly")
         for name in ("push", "ci", "full"):
             self.add(name, labels="it")
+        self.add("story", labels="it;ci")
         self.append("tests/tiers.txt", "push push", "ci ci")
         self.assertEqual(self.check("quick", 0), "unit")
         self.assertEqual(self.check("", 0), "push spare unit unit unit")
-        self.assertEqual(self.check("", 0, "6 passed, 0 failed, 0 skipped", script=".ci/run"),
-                         "ci push spare unit unit unit")
+        self.assertEqual(self.check("", 0, "7 passed, 0 failed, 0 skipped", script=".ci/run"),
+                         "ci push spare story unit unit unit")
         self.assertEqual(self.check("full --resume", 0), "full spare")
         self.assertEqual(self.check("nightly --resume", 0), "night")
-        self.assertEqual(self.check("it", 0), "ci full push")
+        self.assertEqual(self.check("it", 0), "ci full push story")
 
     def test_shards_add_up_to_one_summary(self):
         for name in "abc":
@@ -114,6 +115,11 @@ class RunTest(unittest.TestCase):
         self.check("ful", 1, "no tier, label or test is named ful")
         self.append("tests/tiers.txt", "push renamed")
         self.check("quick", 1, "no such tier or test: push renamed")
+
+    def test_a_failed_installation_fails_the_run(self):
+        self.add("a")
+        self.append("tests/packages.sh", 'packages_install() { [ "$1" != test ] || exit 1; }')
+        self.assertEqual(self.check("quick", 1), "")
 
     def test_a_failed_build_fails_the_run(self):
         self.add("a")
