@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 CPUS = len(os.sched_getaffinity(0))
-BUSY_LIMIT = 0.6  # The share of CPU time above which no additional test starts.
+BUSY_LIMIT = 0.75  # The share of CPU time above which no additional test starts.
 SAMPLE_S = 2
 POLL_S = 0.02
 
@@ -46,7 +46,7 @@ class Scheduler:
         self.running = []
         self.total = len(jobs)
         self.least = CPUS + 1
-        self.most = 3 * CPUS
+        self.most = 4 * CPUS
         self.meter = CpuMeter()
 
     def _next(self, is_background):
