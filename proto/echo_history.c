@@ -7,7 +7,7 @@
 #define HISTORY_TABLE_ID 0
 #define BLIND_TABLE_ID UINT32_MAX
 
-struct record {
+struct echo_record {
 	uint64_t from, to;
 	struct bytes mark;
 };
@@ -18,7 +18,7 @@ static struct bytes rest_of(const struct value_reader *in)
 }
 
 /* Advances `rows` past its next record. False: there is none. */
-static bool next_record(struct bytes *rows, struct record *out)
+static bool next_record(struct bytes *rows, struct echo_record *out)
 {
 	uint32_t table_id;
 	struct bytes key;
@@ -52,7 +52,7 @@ void echo_history_trim(struct value_buf *history, uint64_t seen,
 {
 	struct bytes rest = value_buf_view(history);
 	size_t start = 0, end = 0;
-	struct record record;
+	struct echo_record record;
 
 	while (next_record(&rest, &record) && record.to <= applied)
 		end = history->len - rest.len;
@@ -70,7 +70,7 @@ void echo_history_trim(struct value_buf *history, uint64_t seen,
 
 void echo_history_load(struct value_buf *history, struct bytes rows)
 {
-	struct record record;
+	struct echo_record record;
 
 	while (next_record(&rows, &record))
 		echo_history_add(history, record.from, record.mark);
@@ -126,7 +126,7 @@ static void replay_checkpoint(uint32_t task_id, uint64_t applied,
 {
 	struct value_reader in = value_reader(mark);
 	struct bytes rows = {0};
-	struct record record;
+	struct echo_record record;
 
 	if (value_read_varint(&in) == applied && !in.is_bad)
 		rows = rest_of(&in);

@@ -109,7 +109,7 @@ struct round_trip {
 };
 
 /* -- leader: when a follower gets entries and notices (pace.c) -- */
-struct pace {
+struct replica_pace {
 	bool is_passive; /* by its last reply */
 	bool is_needed;  /* for the quorum of the newest group */
 	int64_t trip_us; /* moving average; 0: not known */
@@ -132,7 +132,7 @@ struct peer {
 	raft_index told_commit; /* what we told it in this term */
 	bool commits_early;     /* by its last reply */
 	struct round_trip trip;
-	struct pace pace;
+	struct replica_pace pace;
 	uint64_t answered_round; /* of its pre-vote, while we had no leader */
 	/* AppendEntries were cut short: the last entry really sent. */
 	raft_index cut;
@@ -445,7 +445,7 @@ void pace_release_all(struct replica *r);
 bool pace_defers(const struct replica *r, const struct peer *p,
 		 raft_index prev);
 bool pace_wants_notice(const struct peer *p);
-void pace_note_trip(struct pace *pace, int64_t took_us);
+void pace_note_trip(struct replica_pace *pace, int64_t took_us);
 /* Before the tick: release the followers that are due. */
 void pace_turn(struct replica *r);
 int64_t pace_due_us(const struct replica *r); /* INT64_MAX: never */

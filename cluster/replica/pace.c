@@ -42,7 +42,7 @@ static struct peer *follower_at(struct replica *r, unsigned i)
 	return id == r->cfg.id ? NULL : peers_get(r, id);
 }
 
-static void release(struct pace *pace, raft_index last, int64_t now_us)
+static void release(struct replica_pace *pace, raft_index last, int64_t now_us)
 {
 	pace->released_index = last;
 	pace->released_us = now_us;
@@ -58,7 +58,7 @@ void pace_release_all(struct replica *r)
 }
 
 /* -- the quorum -- */
-void pace_note_trip(struct pace *pace, int64_t took_us)
+void pace_note_trip(struct replica_pace *pace, int64_t took_us)
 {
 	const int64_t us = took_us < TRIP_US_MAX ? took_us + 1 : TRIP_US_MAX;
 

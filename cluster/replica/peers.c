@@ -27,7 +27,7 @@ void peers_forget_progress(struct peer *p)
 	p->feed = (struct feed){0};
 	p->told_commit = 0;
 	p->trip = (struct round_trip){0};
-	p->pace = (struct pace){0};
+	p->pace = (struct replica_pace){0};
 	p->commits_early = false;
 	p->is_cut = false;
 }

@@ -14,8 +14,8 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-struct key {
-	struct key *next;
+struct ring_key {
+	struct ring_key *next;
 	uint32_t id;
 	uint8_t bytes[KEYRING_KEY_BYTES];
 };
@@ -25,7 +25,7 @@ struct keyring {
 	_Atomic uint32_t first;
 	pthread_mutex_t *lock; /* apart: who only reads takes it, too */
 	struct key_ids ids;    /* under lock */
-	struct key *keys;      /* under lock: all that it ever had */
+	struct ring_key *keys; /* under lock: all that it ever had */
 };
 
 bool key_ids_has(const struct key_ids *ids, uint32_t id)
@@ -70,9 +70,9 @@ static uint32_t id_of(const uint8_t *key)
 	return get_u32(digest) ? get_u32(digest) : 1;
 }
 
-static const struct key *find_key(const struct keyring *ring, uint32_t id)
+static const struct ring_key *find_key(const struct keyring *ring, uint32_t id)
 {
-	const struct key *key = ring->keys;
+	const struct ring_key *key = ring->keys;
 
 	while (key && key->id != id)
 		key = key->next;
@@ -83,8 +83,8 @@ static void remember_key(struct keyring *ring, uint32_t id, const uint8_t *key)
 {
 	if (find_key(ring, id))
 		return;
-	struct key *copy = mem_alloc(sizeof(*copy));
-	*copy = (struct key){.next = ring->keys, .id = id};
+	struct ring_key *copy = mem_alloc(sizeof(*copy));
+	*copy = (struct ring_key){.next = ring->keys, .id = id};
 	memcpy(copy->bytes, key, KEYRING_KEY_BYTES);
 	ring->keys = copy;
 }
@@ -104,7 +104,7 @@ int keyring_add(struct keyring *ring, const uint8_t key[KEYRING_KEY_BYTES],
 		struct err *e)
 {
 	uint32_t id = id_of(key);
-	const struct key *known = find_key(ring, id);
+	const struct ring_key *known = find_key(ring, id);
 
 	if (known && memcmp(known->bytes, key, KEYRING_KEY_BYTES) != 0)
 		return err_set(e, ERR_INVALID,
@@ -139,7 +139,7 @@ void keyring_free(struct keyring *ring)
 	if (!ring)
 		return;
 	while (ring->keys) {
-		struct key *key = ring->keys;
+		struct ring_key *key = ring->keys;
 		ring->keys = key->next;
 		explicit_bzero(key, sizeof(*key));
 		free(key);
@@ -152,7 +152,7 @@ void keyring_free(struct keyring *ring)
 void keyring_replace(struct keyring *ring, const struct keyring *from)
 {
 	thread_lock(ring->lock);
-	for (const struct key *key = from->keys; key; key = key->next)
+	for (const struct ring_key *key = from->keys; key; key = key->next)
 		remember_key(ring, key->id, key->bytes);
 	ring->ids = from->ids;
 	atomic_store(&ring->first, ring->ids.id[0]);
@@ -212,7 +212,7 @@ bool keyring_derive(const struct keyring *ring, uint32_t id, uint32_t salt,
 
 	put_u32(text + len - sizeof(salt), salt);
 	thread_lock(ring->lock);
-	const struct key *key = find_key(ring, id);
+	const struct ring_key *key = find_key(ring, id);
 	thread_unlock(ring->lock);
 	if (key)
 		digest_keyed(key->bytes, (struct bytes){text, len}, out);

@@ -36,7 +36,7 @@ enum {
 	SHRINK_BYTES = 8 << 20,
 };
 
-struct copier {
+struct compaction_copier {
 	struct env *source, copy;
 	struct env_handle *handle; /* of the source */
 	const char *path;          /* of the copy */
@@ -60,7 +60,7 @@ static int file_of(MDB_env *mdb)
 	return fd;
 }
 
-static int fail_full(const struct copier *c)
+static int fail_full(const struct compaction_copier *c)
 {
 	return err_set(c->e, ERR_FULL,
 		       "the disk is too full: %zu MiB must be free to write %s",
@@ -68,7 +68,7 @@ static int fail_full(const struct copier *c)
 }
 
 /* LMDB reports a short write as an I/O error. */
-static int check_lmdb(const struct copier *c, int rc)
+static int check_lmdb(const struct compaction_copier *c, int rc)
 {
 	if (rc == ENOSPC || rc == EDQUOT ||
 	    (rc == EIO &&
@@ -77,28 +77,28 @@ static int check_lmdb(const struct copier *c, int rc)
 	return rc ? env_error(c->e, rc, c->path) : 0;
 }
 
-static void end_read(struct copier *c)
+static void end_read(struct compaction_copier *c)
 {
 	if (c->read)
 		mdb_txn_abort(c->read);
 	c->read = NULL;
 }
 
-static int begin_read(struct copier *c)
+static int begin_read(struct compaction_copier *c)
 {
 	end_read(c);
 	return check_lmdb(
 		c, mdb_txn_begin(c->handle->mdb, NULL, MDB_RDONLY, &c->read));
 }
 
-static int begin_write(struct copier *c)
+static int begin_write(struct compaction_copier *c)
 {
 	c->step_bytes = 0;
 	return check_lmdb(c, mdb_txn_begin(c->copy.mdb, NULL, 0, &c->write));
 }
 
 /* rc: LMDB's result of the writes. */
-static int end_write(struct copier *c, int rc)
+static int end_write(struct compaction_copier *c, int rc)
 {
 	if (rc)
 		mdb_txn_abort(c->write);
@@ -113,7 +113,7 @@ static int end_write(struct copier *c, int rc)
 }
 
 /* -- copying --------------------------------------------------------------- */
-static int put_record(struct copier *c, MDB_val key, MDB_val value,
+static int put_record(struct compaction_copier *c, MDB_val key, MDB_val value,
 		      unsigned flags)
 {
 	env_prefetch(value);
@@ -121,14 +121,14 @@ static int put_record(struct copier *c, MDB_val key, MDB_val value,
 	return mdb_put(c->write, c->copy.dbi[DBI_RECORDS], &key, &value, flags);
 }
 
-static bool is_copied(const struct copier *c, struct bytes key)
+static bool is_copied(const struct compaction_copier *c, struct bytes key)
 {
 	return c->is_at_end ||
 	       bytes_compare(key, (struct bytes){c->last_key, c->last_len}) <=
 		       0;
 }
 
-static int append_records(struct copier *c, MDB_cursor *cursor)
+static int append_records(struct compaction_copier *c, MDB_cursor *cursor)
 {
 	MDB_val key = {c->last_len, c->last_key}, value;
 	int rc = mdb_cursor_get(cursor, &key, &value,
@@ -150,7 +150,7 @@ static int append_records(struct copier *c, MDB_cursor *cursor)
 	return c->is_at_end ? 0 : rc;
 }
 
-static int replace_meta(struct copier *c, MDB_cursor *cursor)
+static int replace_meta(struct compaction_copier *c, MDB_cursor *cursor)
 {
 	const MDB_dbi dbi = c->copy.dbi[DBI_META];
 	MDB_val key, value;
@@ -162,7 +162,7 @@ static int replace_meta(struct copier *c, MDB_cursor *cursor)
 }
 
 /* One commit: the next records, or the whole table of metadata. */
-static int copy_step(struct copier *c, int table)
+static int copy_step(struct compaction_copier *c, int table)
 {
 	MDB_cursor *cursor;
 	int rc = begin_write(c);
@@ -178,7 +178,7 @@ static int copy_step(struct copier *c, int table)
 	return end_write(c, rc);
 }
 
-static int check_count(struct copier *c)
+static int check_count(struct compaction_copier *c)
 {
 	MDB_stat source, copy;
 	MDB_txn *txn;
@@ -196,7 +196,7 @@ static int check_count(struct copier *c)
 		       c->source->path, copy.ms_entries, source.ms_entries);
 }
 
-static int open_source(struct copier *c)
+static int open_source(struct compaction_copier *c)
 {
 	c->handle = env_acquire(&c->source->share);
 	const int rc = begin_read(c);
@@ -206,7 +206,7 @@ static int open_source(struct copier *c)
 	return rc;
 }
 
-static void close_source(struct copier *c)
+static void close_source(struct compaction_copier *c)
 {
 	end_read(c);
 	env_release(&c->source->share, c->handle);
@@ -215,7 +215,7 @@ static void close_source(struct copier *c)
 /* -- snapshots ------------------------------------------------------------- */
 /* LMDB may leave free pages at the end unwritten, and the file would then be
  * taken for truncated. */
-static int complete_file(const struct copier *c)
+static int complete_file(const struct compaction_copier *c)
 {
 	const int fd = file_of(c->copy.mdb);
 	MDB_envinfo info;
@@ -229,7 +229,7 @@ static int complete_file(const struct copier *c)
 
 int compact_snapshot(struct env *v, const char *path, struct err *e)
 {
-	struct copier c = {.source = v, .path = path, .e = e};
+	struct compaction_copier c = {.source = v, .path = path, .e = e};
 	int rc = open_source(&c);
 
 	unlink(path);
@@ -246,7 +246,7 @@ int compact_snapshot(struct env *v, const char *path, struct err *e)
 }
 
 /* -- following the writer -------------------------------------------------- */
-static int fail_busy(const struct copier *c)
+static int fail_busy(const struct compaction_copier *c)
 {
 	return err_set(c->e, ERR_BUSY,
 		       "%s changed faster than it could be rewritten; "
@@ -255,7 +255,7 @@ static int fail_busy(const struct copier *c)
 }
 
 /* The copy must leave the store's own reserve on the disk. */
-static int may_continue(const struct copier *c)
+static int may_continue(const struct compaction_copier *c)
 {
 	if (*c->is_canceled)
 		return err_set(
@@ -277,7 +277,7 @@ static int compare_changed(const void *a, const void *b)
 			     changed_key(*(uint8_t *const *)b));
 }
 
-static int refresh_record(struct copier *c, uint8_t *changed)
+static int refresh_record(struct compaction_copier *c, uint8_t *changed)
 {
 	MDB_val key = {get_u16(changed), changed + 2}, value;
 	int rc = mdb_get(c->read, c->source->dbi[DBI_RECORDS], &key, &value);
@@ -289,7 +289,8 @@ static int refresh_record(struct copier *c, uint8_t *changed)
 	return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-static int refresh_records(struct copier *c, uint8_t **keys, size_t n)
+static int refresh_records(struct compaction_copier *c, uint8_t **keys,
+			   size_t n)
 {
 	int rc = 0;
 
@@ -309,7 +310,7 @@ static int refresh_records(struct copier *c, uint8_t **keys, size_t n)
 
 /* The keys are taken before the source is read, so a later change of one is
  * recorded again. Those beyond last_key will be copied anyway. */
-static int apply_changes(struct copier *c, size_t len_min)
+static int apply_changes(struct compaction_copier *c, size_t len_min)
 {
 	const struct env_changes changes =
 		env_take_changes(&c->source->share, len_min);
@@ -335,7 +336,7 @@ static int apply_changes(struct copier *c, size_t len_min)
 
 /* Each step has its own read transaction: a long one would keep the writer from
  * reusing pages. */
-static int copy_and_catch_up(struct copier *c)
+static int copy_and_catch_up(struct compaction_copier *c)
 {
 	int rc;
 
@@ -357,7 +358,7 @@ static int copy_and_catch_up(struct copier *c)
 }
 
 /* With the write turn, so that the copy becomes equal to the source. */
-static int switch_to_copy(struct copier *c)
+static int switch_to_copy(struct compaction_copier *c)
 {
 	int rc;
 
@@ -369,7 +370,7 @@ static int switch_to_copy(struct copier *c)
 				: env_adopt_copy(c->source, &c->copy, c->e);
 }
 
-static int replace_file(struct copier *c)
+static int replace_file(struct compaction_copier *c)
 {
 	struct env_share *share = &c->source->share;
 
@@ -389,7 +390,7 @@ static int replace_file(struct copier *c)
 	return rc;
 }
 
-static int create_copy(struct copier *c)
+static int create_copy(struct compaction_copier *c)
 {
 	/* The reserves of the new file and of the old one. */
 	c->needed_bytes += 2 * env_step_bytes(c->source);
@@ -401,7 +402,7 @@ static int create_copy(struct copier *c)
 
 /* The replaced file, or else the unfinished copy. Freeing gigabytes at once
  * would delay every sync on the file system. */
-static void discard_file(struct copier *c)
+static void discard_file(struct compaction_copier *c)
 {
 	const int fd = c->copy.mdb
 			       ? fcntl(file_of(c->copy.mdb), F_DUPFD_CLOEXEC, 0)
@@ -430,7 +431,7 @@ int compact_env(struct env *v, const _Atomic bool *is_canceled, struct err *e)
 {
 	const int64_t began_us = thread_now_us();
 	char path[FILE_PATH_MAX];
-	struct copier c = {
+	struct compaction_copier c = {
 		.source = v, .path = path, .is_canceled = is_canceled, .e = e};
 	int rc = file_path(path, v->path, ENV_COPY, e);
 

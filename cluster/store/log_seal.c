@@ -15,7 +15,7 @@
 
 /* -- at the opening ---------------------------------------------------- */
 
-static int convert_run(const struct rewrite *r, struct bytes key,
+static int convert_run(const struct store_rewrite *r, struct bytes key,
 		       struct bytes *value, struct arena *arena, struct err *e)
 {
 	const struct log_opener opener = {r->was_sealed ? r->ring : NULL,
@@ -43,7 +43,8 @@ static int convert_run(const struct rewrite *r, struct bytes key,
 	return 0;
 }
 
-static int copy_meta(const struct rewrite *r, const struct rewrite_table *src,
+static int copy_meta(const struct store_rewrite *r,
+		     const struct rewrite_table *src,
 		     const struct rewrite_table *dst, struct err *e)
 {
 	struct log_meta meta;
@@ -89,7 +90,7 @@ int log_seal_open(struct log_store *s, const struct log_config *cfg,
 
 	if (rc)
 		return rc;
-	const struct rewrite r = {
+	const struct store_rewrite r = {
 		.kind = &kind,
 		.env = log_env_config(cfg->path, cfg->bytes_max),
 		.ring = cfg->keyring,

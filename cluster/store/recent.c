@@ -41,7 +41,7 @@ struct queue {
 	uint64_t front_min, front_max;
 };
 
-struct recent {
+struct recent_entries {
 	struct kv store;
 	/* Bytes that were ever put, from one round on: 0 is always too old. */
 	uint64_t end, flushed_end;
@@ -51,37 +51,40 @@ struct recent {
 	uint8_t ring[RECENT_BYTES + HEAD_BYTES + RECENT_RECORD_BYTES_MAX];
 };
 
-struct record {
+struct recent_record {
 	struct bytes key, value;
 	bool is_gone;
 };
 
-struct recent *recent_new(void)
+struct recent_entries *recent_new(void)
 {
-	struct recent *r = mem_zero(1, sizeof *r);
+	struct recent_entries *r = mem_zero(1, sizeof *r);
 
 	r->end = r->flushed_end = RECENT_BYTES;
 	return r;
 }
 
-void recent_free(struct recent *r)
+void recent_free(struct recent_entries *r)
 {
 	for (size_t i = 0; r && i <= UINT8_MAX; i++)
 		free(r->queues[i].list);
 	free(r);
 }
 
-static struct record record_at(const struct recent *r, uint64_t slot)
+static struct recent_record record_at(const struct recent_entries *r,
+				      uint64_t slot)
 {
 	const uint8_t *at = r->ring + (slot & PLACE_MASK) % RECENT_BYTES;
 	const struct bytes key = {at + HEAD_BYTES, get_u16(at)};
 
-	return (struct record){key,
-			       {key.data + key.len, get_u16(at + AT_VALUE_LEN)},
-			       at[AT_IS_GONE]};
+	return (struct recent_record){
+		key,
+		{key.data + key.len, get_u16(at + AT_VALUE_LEN)},
+		at[AT_IS_GONE]};
 }
 
-static bool names_key(const struct recent *r, uint64_t digest, struct bytes key)
+static bool names_key(const struct recent_entries *r, uint64_t digest,
+		      struct bytes key)
 {
 	const uint64_t slot = r->slots[digest % SLOTS];
 
@@ -91,11 +94,11 @@ static bool names_key(const struct recent *r, uint64_t digest, struct bytes key)
 }
 
 /* -- to the store ---------------------------------------------------------- */
-static void write_slot(struct recent *r, size_t slot)
+static void write_slot(struct recent_entries *r, size_t slot)
 {
 	if (!(r->slots[slot] & WAITS))
 		return;
-	const struct record record = record_at(r, r->slots[slot]);
+	const struct recent_record record = record_at(r, r->slots[slot]);
 
 	r->slots[slot] &= ~WAITS;
 	if (record.is_gone)
@@ -123,7 +126,7 @@ static int compare_waiters(const void *a, const void *b)
 	return (x->back > y->back) - (x->back < y->back);
 }
 
-static void write_queue(struct recent *r, struct queue *q)
+static void write_queue(struct recent_entries *r, struct queue *q)
 {
 	if (q->n > 1)
 		qsort(q->list, q->n, sizeof *q->list, compare_waiters);
@@ -132,7 +135,7 @@ static void write_queue(struct recent *r, struct queue *q)
 	q->n = 0;
 }
 
-void recent_flush(struct recent *r)
+void recent_flush(struct recent_entries *r)
 {
 	for (size_t i = 0; i <= UINT8_MAX; i++)
 		write_queue(r, &r->queues[i]);
@@ -140,7 +143,7 @@ void recent_flush(struct recent *r)
 }
 
 /* -- the kv ---------------------------------------------------------------- */
-static void enqueue(struct recent *r, struct bytes key, uint32_t slot)
+static void enqueue(struct recent_entries *r, struct bytes key, uint32_t slot)
 {
 	const struct waiter w = waiter_of(key, slot);
 	struct queue *q = &r->queues[key.data[0]];
@@ -156,7 +159,8 @@ static void enqueue(struct recent *r, struct bytes key, uint32_t slot)
 	q->list[q->n++] = w;
 }
 
-static void take_record(struct recent *r, const struct record *record)
+static void take_record(struct recent_entries *r,
+			const struct recent_record *record)
 {
 	const struct bytes key = record->key, value = record->value;
 	const uint64_t digest = digest64(key.data, key.len);
@@ -182,10 +186,10 @@ static void take_record(struct recent *r, const struct record *record)
 
 static void recent_put(void *ctx, struct bytes key, struct bytes value)
 {
-	struct recent *r = ctx;
+	struct recent_entries *r = ctx;
 
 	if (key.len + value.len <= RECENT_RECORD_BYTES_MAX) {
-		take_record(r, &(struct record){key, value, false});
+		take_record(r, &(struct recent_record){key, value, false});
 		return;
 	}
 	const uint64_t digest = digest64(key.data, key.len);
@@ -197,17 +201,18 @@ static void recent_put(void *ctx, struct bytes key, struct bytes value)
 
 static void recent_del(void *ctx, struct bytes key)
 {
-	take_record(ctx, &(struct record){.key = key, .is_gone = true});
+	take_record(ctx, &(struct recent_record){.key = key, .is_gone = true});
 }
 
 static bool recent_get(void *ctx, struct bytes key, struct bytes *value)
 {
-	const struct recent *r = ctx;
+	const struct recent_entries *r = ctx;
 	const uint64_t digest = digest64(key.data, key.len);
 
 	if (!names_key(r, digest, key))
 		return r->store.get(r->store.ctx, key, value);
-	const struct record record = record_at(r, r->slots[digest % SLOTS]);
+	const struct recent_record record =
+		record_at(r, r->slots[digest % SLOTS]);
 
 	if (!record.is_gone)
 		*value = record.value;
@@ -218,7 +223,7 @@ static bool recent_get(void *ctx, struct bytes key, struct bytes *value)
 static bool recent_seek(void *ctx, struct bytes from, bool after,
 			struct bytes *key, struct bytes *value)
 {
-	struct recent *r = ctx;
+	struct recent_entries *r = ctx;
 	const uint64_t low = waiter_of(from, 0).front;
 
 	for (;;) {
@@ -245,7 +250,7 @@ static bool recent_seek(void *ctx, struct bytes from, bool after,
 	}
 }
 
-struct kv recent_over(struct recent *r, const struct kv *store)
+struct kv recent_over(struct recent_entries *r, const struct kv *store)
 {
 	r->store = *store;
 	return (struct kv){r, recent_get, recent_put, recent_del, recent_seek};

@@ -16,15 +16,15 @@ enum {
 	RECENT_RECORD_BYTES_MAX = 4096
 };
 
-struct recent;
+struct recent_entries;
 
-struct recent *recent_new(void);
-void recent_free(struct recent *r); /* NULL is allowed */
+struct recent_entries *recent_new(void);
+void recent_free(struct recent_entries *r); /* NULL is allowed */
 
 /* The kv to work with in place of the store's, until the next call. Any of its
  * calls but get may write there: what the store lends has to outlive that. */
-struct kv recent_over(struct recent *r, const struct kv *store);
+struct kv recent_over(struct recent_entries *r, const struct kv *store);
 /* The store gets all that waits. */
-void recent_flush(struct recent *r);
+void recent_flush(struct recent_entries *r);
 
 #endif

@@ -26,7 +26,7 @@ struct side {
 };
 
 struct copy {
-	const struct rewrite *r;
+	const struct store_rewrite *r;
 	const char *path;
 	struct side src, dst;
 	size_t n_done, n_all, bytes; /* the last: since the last commit */
@@ -155,7 +155,7 @@ static int copy_records(struct copy *c, struct err *e)
 
 static int copy_all(struct copy *c, const char *fresh, struct err *e)
 {
-	const struct rewrite *r = c->r;
+	const struct store_rewrite *r = c->r;
 	const struct env_config env = env_config_over(&r->env, c->path);
 	int rc = open_side(&c->src, &env, c->path, false);
 
@@ -172,7 +172,7 @@ static int copy_all(struct copy *c, const char *fresh, struct err *e)
 	return rc ? fail_write(c, rc, e) : 0;
 }
 
-int rewrite_file(const struct rewrite *r, const char *path, struct err *e)
+int rewrite_file(const struct store_rewrite *r, const char *path, struct err *e)
 {
 	char fresh[FILE_PATH_MAX + 8], dir[FILE_PATH_MAX];
 	int64_t began_us = thread_now_us();
@@ -202,7 +202,7 @@ int rewrite_file(const struct rewrite *r, const char *path, struct err *e)
 	return file_sync_dir(dir, e);
 }
 
-static bool is_other_form(const struct rewrite *r)
+static bool is_other_form(const struct store_rewrite *r)
 {
 	return r->was_sealed != (r->id != 0);
 }
@@ -217,7 +217,7 @@ static int remove_file(const char *dir, const char *name, struct err *e)
 	return rc;
 }
 
-bool rewrite_is_due(const struct rewrite *r)
+bool rewrite_is_due(const struct store_rewrite *r)
 {
 	char path[FILE_PATH_MAX];
 
@@ -229,7 +229,7 @@ bool rewrite_is_due(const struct rewrite *r)
 		file_exists(path));
 }
 
-int rewrite_env(const struct rewrite *r, struct err *e)
+int rewrite_env(const struct store_rewrite *r, struct err *e)
 {
 	char path[FILE_PATH_MAX];
 	struct err why = {0};

@@ -11,7 +11,7 @@
 #include "cluster/seal/keyring.h"
 #include "cluster/store/env.h"
 
-struct rewrite;
+struct store_rewrite;
 
 /* The first table of an environment holds its records, the second its own. */
 struct rewrite_table {
@@ -21,14 +21,15 @@ struct rewrite_table {
 
 struct rewrite_kind {
 	/* The value that takes this one's place; it may live in the arena. */
-	int (*convert)(const struct rewrite *r, struct bytes key,
+	int (*convert)(const struct store_rewrite *r, struct bytes key,
 		       struct bytes *value, struct arena *arena, struct err *e);
 	/* The environment's own record; its keys are in dst by then. */
-	int (*finish)(const struct rewrite *r, const struct rewrite_table *src,
+	int (*finish)(const struct store_rewrite *r,
+		      const struct rewrite_table *src,
 		      const struct rewrite_table *dst, struct err *e);
 };
 
-struct rewrite {
+struct store_rewrite {
 	const struct rewrite_kind *kind;
 	struct env_config env; /* the tables' names and the quota */
 	const struct keyring *ring;
@@ -39,15 +40,16 @@ struct rewrite {
 
 /* A file that nobody has open. ERR_FULL: the disk lacks the room for a second
  * one; ERR_LIMIT: the quota is too small. */
-int rewrite_file(const struct rewrite *r, const char *path, struct err *e);
+int rewrite_file(const struct store_rewrite *r, const char *path,
+		 struct err *e);
 
 /* Must the environment at env.path be written anew? It must when it is not
  * sealed or in clear as wanted, or has a file named "rewrite". Removes what a
  * crash left. */
-bool rewrite_is_due(const struct rewrite *r);
+bool rewrite_is_due(const struct store_rewrite *r);
 /* Do so; it is closed. One that was only asked for waits for a start with room.
  */
-int rewrite_env(const struct rewrite *r, struct err *e);
+int rewrite_env(const struct store_rewrite *r, struct err *e);
 /* Make that file. Durable on return. */
 int rewrite_ask(const char *dir, struct err *e);
 

@@ -52,7 +52,7 @@ struct state_kv {
 
 	const struct keyring *keyring; /* NULL: in clear */
 	uint32_t key_id;               /* that seals */
-	struct recent *recent;         /* of who writes with a key; else NULL */
+	struct recent_entries *recent; /* of who writes with a key; else NULL */
 	struct arena opened, opened_before; /* the values that were lent */
 	/* Some of them, for who asks for the same again and again. */
 	struct state_known {
@@ -106,8 +106,8 @@ struct state_store {
 	/* -- the thread's own; the owner's while the thread is idle -- */
 	struct env env;
 	struct state_batch batch;
-	struct recent *recent; /* NULL: in clear */
-	int64_t commit_cpu_us; /* that the last one took */
+	struct recent_entries *recent; /* NULL: in clear */
+	int64_t commit_cpu_us;         /* that the last one took */
 	struct state_reseal reseal;
 	int64_t reseal_due_us; /* of the next step; never the owner's */
 

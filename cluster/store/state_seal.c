@@ -13,7 +13,7 @@ static const char EVENT[] = "state_write_failed";
 
 /* -- written anew ------------------------------------------------------ */
 
-static int convert_value(const struct rewrite *r, struct bytes key,
+static int convert_value(const struct store_rewrite *r, struct bytes key,
 			 struct bytes *value, struct arena *arena,
 			 struct err *e)
 {
@@ -31,7 +31,8 @@ static int convert_value(const struct rewrite *r, struct bytes key,
 	return 0;
 }
 
-static int copy_point(const struct rewrite *r, const struct rewrite_table *src,
+static int copy_point(const struct store_rewrite *r,
+		      const struct rewrite_table *src,
 		      const struct rewrite_table *dst, struct err *e)
 {
 	struct state_point point;
@@ -44,12 +45,12 @@ static int copy_point(const struct rewrite *r, const struct rewrite_table *src,
 	return rc ? env_error(e, rc, "state") : 0;
 }
 
-static struct rewrite rewrite_of(const struct state_store *s,
-				 const struct key_ids *found)
+static struct store_rewrite rewrite_of(const struct state_store *s,
+				       const struct key_ids *found)
 {
 	static const struct rewrite_kind kind = {convert_value, copy_point};
 
-	return (struct rewrite){
+	return (struct store_rewrite){
 		.kind = &kind,
 		.env = state_env_config(s->path, s->cfg.bytes_max),
 		.ring = s->cfg.keyring,
@@ -70,7 +71,7 @@ int state_seal_open(struct state_store *s, struct err *e)
 				e)) ||
 	    (rc = keyring_check(s->cfg.keyring, &keys, s->path, e)))
 		return rc;
-	struct rewrite r = rewrite_of(s, &keys);
+	struct store_rewrite r = rewrite_of(s, &keys);
 	r.alive = s->cfg.alive;
 	if (!rewrite_is_due(&r))
 		return 0;
@@ -93,7 +94,7 @@ int state_image_fit(struct state_store *s, const char *path, struct err *e)
 	    (rc = keyring_check(s->cfg.keyring, &keys, "the state snapshot",
 				e)))
 		return rc;
-	const struct rewrite r = rewrite_of(s, &keys);
+	const struct store_rewrite r = rewrite_of(s, &keys);
 	return r.was_sealed == (r.id != 0) ? 0 : rewrite_file(&r, path, e);
 }
 
@@ -126,7 +127,7 @@ void state_seal_follow(struct state_store *s, MDB_txn *txn)
 static bool reseal_values(struct state_store *s, MDB_cursor *cursor,
 			  struct arena *arena)
 {
-	struct rewrite r = {
+	struct store_rewrite r = {
 		.ring = s->keyring, .was_sealed = true, .id = s->keys.id[0]};
 	struct state_reseal *at = &s->reseal;
 	size_t looked = 0, written = 0;

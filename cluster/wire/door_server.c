@@ -22,7 +22,7 @@ enum { PAUSE_US = 20000, US_PER_MS = 1000 };
 enum { AT_WAKE, AT_IPC, AT_REMOTE, AT_CLIENTS };
 
 /* What one turn waits for. */
-struct watch {
+struct door_watch {
 	struct pollfd fds[AT_CLIENTS + LIMIT_DOOR_CLIENTS];
 	struct door_conn *conns[AT_CLIENTS + LIMIT_DOOR_CLIENTS];
 	size_t n;
@@ -70,7 +70,7 @@ static void let_in(struct door *d, struct door_line *l)
 		door_line_free(l);
 }
 
-static void accept_clients(struct door *d, struct watch *w, int port_fd)
+static void accept_clients(struct door *d, struct door_watch *w, int port_fd)
 {
 	for (int i = 0; i < TURN_MAX; i++) {
 		int fd = accept4(port_fd, NULL, NULL,
@@ -113,7 +113,7 @@ static void greet_client(struct door *d, struct door_conn *c)
 }
 
 /* -- the thread ------------------------------------------------------------ */
-static void watch_conn(struct watch *w, struct door_conn *c)
+static void watch_conn(struct door_watch *w, struct door_conn *c)
 {
 	const int64_t until_us = door_line_deadline_us(c->line);
 
@@ -127,7 +127,7 @@ static void watch_conn(struct watch *w, struct door_conn *c)
 }
 
 /* False: the door closes. */
-static bool fill_watch(struct door *d, struct watch *w, int64_t now_us)
+static bool fill_watch(struct door *d, struct door_watch *w, int64_t now_us)
 {
 	bool is_pausing = now_us < w->pause_until_us;
 
@@ -147,7 +147,7 @@ static bool fill_watch(struct door *d, struct watch *w, int64_t now_us)
 	return is_open;
 }
 
-static bool make_turn(struct door *d, struct watch *w)
+static bool make_turn(struct door *d, struct door_watch *w)
 {
 	int64_t now_us = thread_now_us();
 
@@ -173,7 +173,7 @@ static bool make_turn(struct door *d, struct watch *w)
 static void *door_main(void *arg)
 {
 	struct door *d = arg;
-	struct watch w = {0};
+	struct door_watch w = {0};
 
 	while (make_turn(d, &w))
 		;

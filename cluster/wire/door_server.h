@@ -19,11 +19,11 @@
 
 enum { DOOR_SLOTS = LIMIT_DOOR_REQUESTS + LIMIT_DOOR_WAITING };
 
-enum slot_state { SLOT_FREE, SLOT_WORKING, SLOT_SENDING };
+enum door_slot_state { SLOT_FREE, SLOT_WORKING, SLOT_SENDING };
 
 struct door_slot {
 	struct door *door; /* never changes */
-	enum slot_state state;
+	enum door_slot_state state;
 	bool is_aside;
 	struct door_conn *conn; /* NULL: the client has gone */
 	uint8_t id[DOOR_LINE_ID_BYTES];

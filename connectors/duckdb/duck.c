@@ -374,7 +374,7 @@ void duck_add(struct duck *d, const char *fmt, ...)
 	va_end(args);
 }
 
-static void take_rows(const struct duck_calls *k, struct result *result,
+static void take_rows(const struct duck_calls *k, struct duck_result *result,
 		      struct duck_rows *rows)
 {
 	const size_t width = k->column_count(result);
@@ -392,7 +392,7 @@ static void take_rows(const struct duck_calls *k, struct result *result,
 int duck_run(struct duck *d, struct duck_rows *rows, struct err *e)
 {
 	const struct duck_calls *k = d->calls;
-	struct result result = {0};
+	struct duck_result result = {0};
 	int rc = 0;
 
 	if (d->is_interrupted)

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct result {
+struct duck_result {
 	uint64_t numbers[3];
 	void *pointers[3];
 };
@@ -33,17 +33,17 @@ struct interval {
 	X(void, disconnect, (void **)) \
 	X(void, interrupt, (void *)) \
 	X(void, free, (void *)) \
-	X(int, query, (void *, const char *, struct result *)) \
-	X(const char *, result_error, (struct result *)) \
-	X(uint64_t, row_count, (struct result *)) \
-	X(uint64_t, column_count, (struct result *)) \
-	X(char *, value_varchar, (struct result *, uint64_t, uint64_t)) \
-	X(void, destroy_result, (struct result *)) \
+	X(int, query, (void *, const char *, struct duck_result *)) \
+	X(const char *, result_error, (struct duck_result *)) \
+	X(uint64_t, row_count, (struct duck_result *)) \
+	X(uint64_t, column_count, (struct duck_result *)) \
+	X(char *, value_varchar, (struct duck_result *, uint64_t, uint64_t)) \
+	X(void, destroy_result, (struct duck_result *)) \
 	X(int, prepare, (void *, const char *, void **)) \
 	X(const char *, prepare_error, (void *)) \
 	X(void, destroy_prepare, (void **)) \
-	X(int, execute_prepared_streaming, (void *, struct result *)) \
-	X(void *, fetch_chunk, (struct result)) \
+	X(int, execute_prepared_streaming, (void *, struct duck_result *)) \
+	X(void *, fetch_chunk, (struct duck_result)) \
 	X(uint64_t, data_chunk_get_size, (void *)) \
 	X(void *, data_chunk_get_vector, (void *, uint64_t)) \
 	X(void *, vector_get_data, (void *)) \

@@ -30,7 +30,7 @@ struct scan_vector {
 struct duck_scan {
 	struct duck_calls calls;
 	void *database, *connection, *statement, *chunk;
-	struct result result;
+	struct duck_result result;
 	bool has_result, has_json;
 	char path[32];
 	struct arena arena;

@@ -11,7 +11,7 @@
 #define RECORD_HEAD "synod files 1"
 enum { NUMBER_DIGITS = 20, HEAD_BYTES = 128 };
 
-struct record {
+struct handout_record {
 	uint64_t number, epoch;
 	struct handout_state state;
 	struct bytes names;
@@ -80,7 +80,7 @@ static bool is_name(struct bytes name)
 	       !memmem(name.data, name.len, "/.", 2);
 }
 
-static bool decode(struct bytes text, struct record *r)
+static bool decode(struct bytes text, struct handout_record *r)
 {
 	uint64_t *const numbers[] = {&r->epoch, &r->state.index,
 				     &r->state.n_manifests,
@@ -100,7 +100,7 @@ static bool decode(struct bytes text, struct record *r)
 	return text.len == 0;
 }
 
-static void encode(const struct record *r, struct value_buf *out)
+static void encode(const struct handout_record *r, struct value_buf *out)
 {
 	char head[HEAD_BYTES];
 
@@ -143,7 +143,8 @@ static int sweep(struct handout *j, const char *folder, uint64_t below,
 	return rc;
 }
 
-static int publish(struct handout *j, const struct record *r, struct err *e)
+static int publish(struct handout *j, const struct handout_record *r,
+		   struct err *e)
 {
 	struct bytes rest = r->names, line;
 	int rc = 0;
@@ -159,7 +160,8 @@ static int publish(struct handout *j, const struct record *r, struct err *e)
 	return rc;
 }
 
-static int claim(struct handout *j, const struct record *r, struct err *e)
+static int claim(struct handout *j, const struct handout_record *r,
+		 struct err *e)
 {
 	const struct name name = record_name(j, r->number);
 	const struct name draft = part_name(j, r->number, r->epoch, 0);
@@ -174,7 +176,8 @@ static int claim(struct handout *j, const struct record *r, struct err *e)
 }
 
 /* All that the record before names has to be in its place. */
-static int append(struct handout *j, const struct record *r, struct err *e)
+static int append(struct handout *j, const struct handout_record *r,
+		  struct err *e)
 {
 	uint64_t last = 0;
 	int rc = claim(j, r, e);
@@ -192,7 +195,7 @@ static int append(struct handout *j, const struct record *r, struct err *e)
 
 /* -- taking over ----------------------------------------------------------- */
 static int read_last(struct handout *j, struct value_buf *text,
-		     struct record *r, struct err *e)
+		     struct handout_record *r, struct err *e)
 {
 	int rc = sweep(j, "records", 0, &r->number, e);
 
@@ -213,7 +216,8 @@ static int read_last(struct handout *j, struct value_buf *text,
 }
 
 /* A server that does not heed If-None-Match says nothing of it. */
-static int try_fence(struct handout *j, const struct record *r, struct err *e)
+static int try_fence(struct handout *j, const struct handout_record *r,
+		     struct err *e)
 {
 	const int rc = claim(j, r, e);
 
@@ -226,11 +230,11 @@ static int try_fence(struct handout *j, const struct record *r, struct err *e)
 		j->store->path);
 }
 
-static int take_over(struct handout *j, const struct record *last,
+static int take_over(struct handout *j, const struct handout_record *last,
 		     uint64_t known_index, struct err *e)
 {
-	const struct record ours = {last->number + 1, j->epoch, last->state,
-				    bytes_of_text("")};
+	const struct handout_record ours = {last->number + 1, j->epoch,
+					    last->state, bytes_of_text("")};
 	uint64_t ignored;
 	int rc;
 
@@ -251,7 +255,7 @@ int handout_open(struct handout *j, struct store *store,
 		 const struct apply_setup *setup, struct err *e)
 {
 	struct value_buf text = {0};
-	struct record last = {0};
+	struct handout_record last = {0};
 
 	*j = (struct handout){.store = store, .epoch = setup->epoch};
 	snprintf(j->writer, sizeof j->writer, "%.8s-%" PRIu32,
@@ -306,8 +310,8 @@ void handout_abort(struct handout *j)
 int handout_commit(struct handout *j, const struct handout_state *state,
 		   struct err *e)
 {
-	const struct record r = {j->number + 1, j->epoch, *state,
-				 value_buf_view(&j->names)};
+	const struct handout_record r = {j->number + 1, j->epoch, *state,
+					 value_buf_view(&j->names)};
 	const struct name ours = record_name(j, j->number);
 	struct value_buf text = {0};
 	/* Whoever has deleted it may have deleted the parts, too. */

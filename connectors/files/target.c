@@ -19,17 +19,17 @@ enum {
 };
 
 /* A file that is being made. */
-struct draft {
+struct output_draft {
 	struct sheet sheet;
 	int64_t slot; /* its partition */
 	uint64_t first_index, last_index;
-	struct draft *next;
+	struct output_draft *next;
 };
 
-struct table {
+struct file_table {
 	struct lake_table plan;
-	struct draft *drafts;
-	struct table *next; /* among those of the handle */
+	struct output_draft *drafts;
+	struct file_table *next; /* among those of the handle */
 };
 
 struct apply_handle {
@@ -39,10 +39,10 @@ struct apply_handle {
 	struct arena arena, row_arena;
 	const struct meter_board *meters;
 	const struct connector_table *first;
-	struct table *tables; /* of the setup */
+	struct file_table *tables; /* of the setup */
 	/* A file has one set of columns, so each earlier version of a table
 	 * counts as a table. These come first in the list, oldest first. */
-	struct table *list;
+	struct file_table *list;
 
 	/* -- of the transaction at hand -- */
 	struct handout_state state;
@@ -51,9 +51,9 @@ struct apply_handle {
 };
 
 /* -- files ----------------------------------------------------------------- */
-static void drop_draft(struct apply_handle *h, struct draft **link)
+static void drop_draft(struct apply_handle *h, struct output_draft **link)
 {
-	struct draft *d = *link;
+	struct output_draft *d = *link;
 
 	*link = d->next;
 	h->n_bytes -= sheet_bytes(&d->sheet);
@@ -63,13 +63,13 @@ static void drop_draft(struct apply_handle *h, struct draft **link)
 
 static void drop_drafts(struct apply_handle *h)
 {
-	for (struct table *t = h->list; t; t = t->next)
+	for (struct file_table *t = h->list; t; t = t->next)
 		while (t->drafts)
 			drop_draft(h, &t->drafts);
 }
 
-static const char *name_of(struct apply_handle *h, const struct table *t,
-			   const struct draft *d)
+static const char *name_of(struct apply_handle *h, const struct file_table *t,
+			   const struct output_draft *d)
 {
 	const int64_t us = d->slot * h->settings.slot_us;
 	struct value_buf name = {0};
@@ -130,8 +130,8 @@ static void note_file(struct value_buf *out, const char *name,
 	put_raw(out, "]}");
 }
 
-static int end_draft(struct apply_handle *h, const struct table *t,
-		     struct draft **link, struct err *e)
+static int end_draft(struct apply_handle *h, const struct file_table *t,
+		     struct output_draft **link, struct err *e)
 {
 	struct sheet *s = &(*link)->sheet;
 	const char *name = name_of(h, t, *link);
@@ -147,11 +147,11 @@ static int end_draft(struct apply_handle *h, const struct table *t,
 
 static int end_largest(struct apply_handle *h, struct err *e)
 {
-	struct draft **largest = NULL;
-	const struct table *of = NULL;
+	struct output_draft **largest = NULL;
+	const struct file_table *of = NULL;
 
-	for (struct table *t = h->list; t; t = t->next)
-		for (struct draft **d = &t->drafts; *d; d = &(*d)->next)
+	for (struct file_table *t = h->list; t; t = t->next)
+		for (struct output_draft **d = &t->drafts; *d; d = &(*d)->next)
 			if (!largest ||
 			    sheet_bytes(&(*d)->sheet) >
 				    sheet_bytes(&(*largest)->sheet)) {
@@ -189,7 +189,7 @@ static int commit(struct apply_handle *h, uint64_t index, struct err *e)
 	int rc = 0;
 
 	h->state.index = index;
-	for (struct table *t = h->list; t; t = t->next)
+	for (struct file_table *t = h->list; t; t = t->next)
 		while (rc == 0 && t->drafts)
 			rc = end_draft(h, t, &t->drafts, e);
 	if (rc == 0 && h->files.len)
@@ -199,11 +199,11 @@ static int commit(struct apply_handle *h, uint64_t index, struct err *e)
 
 /* -- rows ------------------------------------------------------------------ */
 /* NULL: the format cannot hold the columns of the row's version. */
-static struct table *find_table(struct apply_handle *h,
-				const struct apply_row *row, struct err *e)
+static struct file_table *find_table(struct apply_handle *h,
+				     const struct apply_row *row, struct err *e)
 {
-	struct table **link = &h->list;
-	struct table t = {.next = h->tables};
+	struct file_table **link = &h->list;
+	struct file_table t = {.next = h->tables};
 
 	if (!row->version)
 		return &h->tables[row->table - h->first];
@@ -216,20 +216,21 @@ static struct table *find_table(struct apply_handle *h,
 	return *link;
 }
 
-static struct draft *find_draft(struct apply_handle *h, struct table *t,
-				const struct apply_row *row)
+static struct output_draft *find_draft(struct apply_handle *h,
+				       struct file_table *t,
+				       const struct apply_row *row)
 {
 	const int64_t us =
 		row->commit_us > 0 ? row->commit_us : connector_wall_us();
 	const int64_t slot = h->settings.slot_us ? us / h->settings.slot_us : 0;
-	struct draft *d = t->drafts;
+	struct output_draft *d = t->drafts;
 
 	while (d && d->slot != slot)
 		d = d->next;
 	if (d)
 		return d;
 	d = mem_zero(1, sizeof *d);
-	*d = (struct draft){
+	*d = (struct output_draft){
 		.slot = slot, .first_index = row->index, .next = t->drafts};
 	sheet_init(&d->sheet, &t->plan.layout);
 	h->n_bytes += sheet_bytes(&d->sheet);
@@ -284,7 +285,7 @@ static const char *op_with_values(const struct change *c)
 static int add_line(struct apply_handle *h, const struct apply_row *row,
 		    struct err *e)
 {
-	struct table *t = find_table(h, row, e);
+	struct file_table *t = find_table(h, row, e);
 
 	if (!t)
 		return ERR_DATA;
@@ -293,7 +294,7 @@ static int add_line(struct apply_handle *h, const struct apply_row *row,
 	struct value *values =
 		arena_zero(&h->row_arena, t->plan.layout.n, sizeof *values);
 	struct value *own = values + of->n;
-	struct draft *d = find_draft(h, t, row);
+	struct output_draft *d = find_draft(h, t, row);
 	const char *op = op_with_values(c);
 
 	if (op) {

@@ -59,7 +59,7 @@ const struct connector_option api_upload_words[] = {
 	{0}};
 /* clang-format on */
 
-struct content {
+struct api_content_work {
 	const struct api_reader *r;
 	const struct connector_tree *tree; /* of the table */
 	struct service_table *s;
@@ -67,13 +67,14 @@ struct content {
 	struct api_table *t;
 };
 
-static void conflict(const struct content *c, const struct connector_tree *at,
-		     const char *text, const char *note)
+static void conflict(const struct api_content_work *c,
+		     const struct connector_tree *at, const char *text,
+		     const char *note)
 {
 	api_report(c->r, at, CONNECTOR_CONFLICT, text, note);
 }
 
-static void check_format(const struct content *c, size_t i,
+static void check_format(const struct api_content_work *c, size_t i,
 			 const struct connector_tree *field)
 {
 	const struct connector_tree *format =
@@ -102,7 +103,7 @@ static void check_format(const struct content *c, size_t i,
 				"write as: markdown or as: text");
 }
 
-static int64_t read_max(const struct content *c,
+static int64_t read_max(const struct api_content_work *c,
 			const struct connector_tree *at, const char *text)
 {
 	static const char *const units[] = {"B", "KiB", "MiB"};
@@ -121,7 +122,7 @@ static int64_t read_max(const struct content *c,
 }
 
 /* The field that a key of `file` names; 0 if there is none. */
-static size_t find_text_field(const struct content *c,
+static size_t find_text_field(const struct api_content_work *c,
 			      const struct connector_tree *at, const char *name)
 {
 	for (size_t i = 1; name && i < c->s->n_fields; i++) {
@@ -139,7 +140,7 @@ static size_t find_text_field(const struct content *c,
 	return 0;
 }
 
-static void read_file(const struct content *c, size_t i,
+static void read_file(const struct api_content_work *c, size_t i,
 		      const struct connector_tree *field)
 {
 	const struct connector_tree *file = connector_tree_at(field, "file");
@@ -178,7 +179,7 @@ static void read_file(const struct content *c, size_t i,
 	c->t->file = d.f;
 }
 
-static void read_upload(const struct content *c,
+static void read_upload(const struct api_content_work *c,
 			const struct connector_tree *tree)
 {
 	const struct connector_tree *headers =
@@ -210,7 +211,7 @@ static void read_upload(const struct content *c,
 			 "remove `max` from `create`, and remove `upsert`");
 }
 
-static void read_uploads(const struct content *c)
+static void read_uploads(const struct api_content_work *c)
 {
 	const struct connector_tree *create =
 		connector_tree_at(c->tree, "create");
@@ -237,7 +238,7 @@ void api_read_content(const struct api_reader *r,
 		      const struct connector_tree *t,
 		      struct service_table *service, struct api_table *out)
 {
-	const struct content c = {r, t, service, out->columns, out};
+	const struct api_content_work c = {r, t, service, out->columns, out};
 	const struct connector_tree *fields = connector_tree_at(t, "fields");
 
 	for (size_t i = 0; i < service->n_fields; i++) {

@@ -60,13 +60,13 @@ static const char *naming_text(const struct placed *p, struct arena *arena)
 	return arena_strdup(arena, text);
 }
 
-struct move {
+struct api_move {
 	const char *table, *from, *to; /* of the first one; NULL: none */
 	size_t n;
 	uint64_t digest; /* of all, in any order */
 };
 
-static void note_move(struct move *m, const char *table, const char *from,
+static void note_move(struct api_move *m, const char *table, const char *from,
 		      const char *to)
 {
 	if (strcmp(from, to) == 0)
@@ -107,14 +107,14 @@ static const char *without_versions(const char *place, struct arena *arena)
 	return out;
 }
 
-static struct move find_move(const struct api *old, const struct api *now,
-			     struct arena *arena)
+static struct api_move find_move(const struct api *old, const struct api *now,
+				 struct arena *arena)
 {
 	/* The APIs of the built-in descriptions keep their IDs in a new
 	 * version. */
 	const bool is_known =
 		old->known && now->known && strcmp(old->known, now->known) == 0;
-	struct move m = {0};
+	struct api_move m = {0};
 
 	for (size_t i = 0; i < old->n_tables; i++) {
 		size_t at = api_find(now, old->services[i].name);
@@ -148,7 +148,7 @@ const char *api_refuse_move(const Synod__Definition__Connection *old,
 	/* Nothing runs by a text that cannot be read; it has to be mended. */
 	if (api_read(old, arena, &was, &e) || api_read(now, arena, &is, &e))
 		return NULL;
-	const struct move m = find_move(&was, &is, arena);
+	const struct api_move m = find_move(&was, &is, arena);
 	snprintf(word, sizeof word, "m%08" PRIx32, (uint32_t)m.digest);
 	if (!m.table || (is.moved && strstr(is.moved, word)))
 		return NULL;

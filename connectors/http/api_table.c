@@ -12,7 +12,7 @@
 /* Looking for changed parents sends no request. */
 enum { CHILDREN_EVERY_US = 250 * 1000 };
 
-struct table {
+struct table_parser {
 	const struct api_reader *r;
 	const struct connector_option *words;
 	const struct connector_tree *tree;
@@ -56,7 +56,7 @@ static struct api_shape shape_or(struct api_shape own, struct api_shape table)
 		path_or(own.id, table.id), path_or(own.at, table.at), own.each};
 }
 
-static const struct api_request *batch_of(const struct table *t,
+static const struct api_request *batch_of(const struct table_parser *t,
 					  const char *word)
 {
 	const struct connector_tree *tree =
@@ -76,8 +76,8 @@ static const struct api_request *batch_of(const struct table *t,
 }
 
 /* Reads the `check` of one of the table's keys. NULL: there is none. */
-static const struct api_precondition *precondition_of(const struct table *t,
-						      const char *word)
+static const struct api_precondition *
+precondition_of(const struct table_parser *t, const char *word)
 {
 	const struct connector_tree *tree =
 		connector_tree_at(connector_tree_at(t->tree, word), "check");
@@ -106,7 +106,7 @@ static const struct api_precondition *precondition_of(const struct table *t,
 	return first;
 }
 
-static struct api_request request_of(const struct table *t,
+static struct api_request request_of(const struct table_parser *t,
 				     const struct api_draft_request *d,
 				     const char *word)
 {
@@ -126,7 +126,7 @@ static struct api_request request_of(const struct table *t,
 	return out;
 }
 
-static void read_by_id(const struct table *t, const char *word,
+static void read_by_id(const struct table_parser *t, const char *word,
 		       struct api_listing *out)
 {
 	const struct connector_tree *tree =
@@ -145,7 +145,7 @@ static void read_by_id(const struct table *t, const char *word,
 	out->start = d.listing.start;
 }
 
-static struct api_listing listing_of(const struct table *t,
+static struct api_listing listing_of(const struct table_parser *t,
 				     const struct api_draft_request *d,
 				     const char *word)
 {
@@ -173,7 +173,7 @@ static struct api_listing listing_of(const struct table *t,
 	return out;
 }
 
-static struct api_webhook webhook_of(const struct table *t)
+static struct api_webhook webhook_of(const struct table_parser *t)
 {
 	const struct connector_tree *secret = connector_tree_at(
 		connector_tree_at(t->tree, "webhook"), "secret");
@@ -201,7 +201,7 @@ static struct api_webhook webhook_of(const struct table *t)
 }
 
 /* -- fields and the key ---------------------------------------------------- */
-static size_t find_column(const struct table *t, const char *name)
+static size_t find_column(const struct table_parser *t, const char *name)
 {
 	size_t i = 0;
 	while (i < t->n && strcmp(t->columns[i].name, name) != 0)
@@ -210,7 +210,7 @@ static size_t find_column(const struct table *t, const char *name)
 }
 
 /* The place of the field that `at` names; t->n, and reported: none. */
-static size_t named_column(const struct table *t,
+static size_t named_column(const struct table_parser *t,
 			   const struct connector_tree *at)
 {
 	const char *name = at ? api_text(t->r, at) : NULL;
@@ -227,13 +227,13 @@ static size_t named_column(const struct table *t,
 	return t->n;
 }
 
-static bool has_child_ids(const struct table *t)
+static bool has_child_ids(const struct table_parser *t)
 {
 	return t->d.children.r.method && !t->d.changes.r.method;
 }
 
 /* Gives the key its name, and its type and path for when no field says them. */
-static void read_key(struct table *t)
+static void read_key(struct table_parser *t)
 {
 	const struct connector_tree *key = connector_tree_at(t->tree, "key");
 	const struct api_shape *shape = &t->d.t.shape;
@@ -288,8 +288,9 @@ static void read_key(struct table *t)
 		t->fields[0].path = api_say(t->r, "/%s", id);
 }
 
-static void read_on_delete(struct table *t, const struct connector_tree *field,
-			   size_t i, bool value)
+static void read_on_delete(struct table_parser *t,
+			   const struct connector_tree *field, size_t i,
+			   bool value)
 {
 	const struct connector_tree *key =
 		connector_tree_at(field, "on_delete");
@@ -310,8 +311,8 @@ static void read_on_delete(struct table *t, const struct connector_tree *field,
 		t->s->active_field = i;
 }
 
-static void read_visibility(struct table *t, const struct connector_tree *field,
-			    size_t i)
+static void read_visibility(struct table_parser *t,
+			    const struct connector_tree *field, size_t i)
 {
 	const struct connector_tree *tree = connector_tree_at(field, "public");
 	const struct connector_option *words =
@@ -335,7 +336,7 @@ static void read_visibility(struct table *t, const struct connector_tree *field,
 	t->columns[i].may_be_hidden = true;
 }
 
-static void check_time_of_day(const struct table *t,
+static void check_time_of_day(const struct table_parser *t,
 			      const struct connector_tree *field,
 			      const char *time)
 {
@@ -350,7 +351,8 @@ static void check_time_of_day(const struct table *t,
 			   "write it like '23:59:59Z' or '00:00:00+02:00'");
 }
 
-static void read_field(struct table *t, const struct connector_tree *tree)
+static void read_field(struct table_parser *t,
+		       const struct connector_tree *tree)
 {
 	struct api_draft_field d = {.type = VALUE_TEXT};
 	bool is_key = strcmp(tree->name, t->columns[0].name) == 0;
@@ -390,7 +392,7 @@ static void read_field(struct table *t, const struct connector_tree *tree)
 }
 
 /* -- child tables, associations and notes ---------------------------------- */
-static void read_key_parts(struct table *t)
+static void read_key_parts(struct table_parser *t)
 {
 	const struct connector_tree *of =
 		connector_tree_at(connector_tree_at(t->tree, "key"), "of");
@@ -418,7 +420,7 @@ static void read_key_parts(struct table *t)
 	}
 }
 
-static void read_parent(struct table *t)
+static void read_parent(struct table_parser *t)
 {
 	const size_t i = named_column(t, connector_tree_at(t->tree, "parent"));
 
@@ -429,7 +431,7 @@ static void read_parent(struct table *t)
 		t->columns[i].writes = SERVICE_AT_CREATE;
 }
 
-static void read_bylines(struct table *t)
+static void read_bylines(struct table_parser *t)
 {
 	const struct connector_tree *all = connector_tree_at(t->tree, "fields");
 
@@ -449,7 +451,7 @@ static void read_bylines(struct table *t)
 	}
 }
 
-static void read_filters(struct table *t)
+static void read_filters(struct table_parser *t)
 {
 	const struct connector_tree *only = connector_tree_at(t->tree, "only");
 	const struct connector_tree *skip = connector_tree_at(t->tree, "skip");
@@ -468,7 +470,7 @@ static void read_filters(struct table *t)
 		api_read_word(t->r, &single, skip, &t->d.t.skip);
 }
 
-static void read_privacy(struct table *t)
+static void read_privacy(struct table_parser *t)
 {
 	const struct connector_tree *tree =
 		connector_tree_at(t->tree, "private");
@@ -498,7 +500,7 @@ static void read_privacy(struct table *t)
 		.name = "private", .type = VALUE_BOOL, .is_private = true};
 }
 
-static void read_match(struct table *t)
+static void read_match(struct table_parser *t)
 {
 	const struct connector_tree *match =
 		connector_tree_at(t->tree, "match");
@@ -512,7 +514,7 @@ static void read_match(struct table *t)
 	}
 }
 
-static void read_fields(struct table *t)
+static void read_fields(struct table_parser *t)
 {
 	const struct connector_tree *all = connector_tree_at(t->tree, "fields");
 	size_t n = connector_tree_count(all) + 2;
@@ -546,7 +548,8 @@ static void read_fields(struct table *t)
 
 /* A definition may remove a field of a built-in description, so a transition
  * for an unknown field is ignored. */
-static void read_transition(struct table *t, const struct connector_tree *tree)
+static void read_transition(struct table_parser *t,
+			    const struct connector_tree *tree)
 {
 	struct api_transition d = {0};
 
@@ -571,7 +574,8 @@ static size_t max_of(const struct api_request *r)
 	return r->batch ? r->batch->max : r->max;
 }
 
-static void tell_service(const struct table *t, const struct api_table *a)
+static void tell_service(const struct table_parser *t,
+			 const struct api_table *a)
 {
 	const struct api_draft_table *d = &t->d;
 	const struct api_request *update =
@@ -625,7 +629,7 @@ void api_read_table(const struct api_reader *r, const struct connector_tree *t,
 		    const struct connector_tree *transition,
 		    struct service_table *service, struct api_table *out)
 {
-	struct table all = {
+	struct table_parser all = {
 		.r = r,
 		.words = api_word(api_options, "tables")->below->below,
 		.tree = t,

@@ -81,7 +81,7 @@ void bulk_consider(const struct bulk_call *b, size_t n, size_t n_bytes)
 						  .size = (int64_t)size};
 }
 
-bool bulk_is_under_way(const struct listing *l)
+bool bulk_is_under_way(const struct http_listing *l)
 {
 	return l->run.query.job.state != LISTING_JOB_NONE &&
 	       l->run.query.job.state != LISTING_JOB_ABANDONED;

@@ -24,7 +24,7 @@ struct bulk_call {
 	const struct remote *remote;
 	const struct batch *batch; /* NULL: all fields exist */
 	const struct service_call *call;
-	struct listing *listing;
+	struct http_listing *listing;
 	const struct listing_rules *rules;
 };
 
@@ -36,7 +36,7 @@ size_t bulk_page_size(const struct service_table *t, size_t n, size_t n_bytes);
 /* Decides after a page with all fields whether a job should read the rest. The
  * page's n records took n_bytes of memory. */
 void bulk_consider(const struct bulk_call *b, size_t n, size_t n_bytes);
-bool bulk_is_under_way(const struct listing *l);
+bool bulk_is_under_way(const struct http_listing *l);
 /* Sends the job's next request if it is due. Returns as service.list, but
  * leaves the cursors to the caller. */
 int bulk_continue(const struct bulk_call *b, struct service_page *out,

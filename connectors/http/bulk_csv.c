@@ -9,14 +9,14 @@
 #include "connectors/http/cast.h"
 #include "connectors/http/path.h"
 
-struct column {
+struct bulk_column {
 	const char *name;
 	bool is_text; /* A field takes it as it is written. */
 };
 
 struct csv_page {
 	struct csv_input in;
-	struct column *columns;
+	struct bulk_column *columns;
 	size_t n_columns;
 	struct value_buf row; /* the current line, as JSON */
 	bool is_ambiguous;    /* of that line */
@@ -67,7 +67,7 @@ static bool read_header(const struct remote_source *from, struct csv_page *p)
 		p->columns = mem_room(p->columns, p->n_columns, &cap,
 				      sizeof *p->columns);
 		p->columns[p->n_columns++] =
-			(struct column){name, is_text_field(from, name)};
+			(struct bulk_column){name, is_text_field(from, name)};
 	}
 	for (size_t i = 0; i < p->n_columns; i++)
 		if (strcmp(p->columns[i].name, from->shape->id) == 0)
@@ -86,7 +86,7 @@ static bool is_ambiguous(const char *cell)
 		cast_moment(bytes_of_text(cell), 0, &moment));
 }
 
-static void put_cell(struct csv_page *p, const struct column *column,
+static void put_cell(struct csv_page *p, const struct bulk_column *column,
 		     const char *cell)
 {
 	const bool is_boolean = !column->is_text && (!strcmp(cell, "true") ||
@@ -127,7 +127,7 @@ static const char *read_records(const struct remote_source *from,
 	size_t n = 0, n_named = 0;
 
 	for (; *p->in.at; n++) {
-		struct record r;
+		struct service_record r;
 
 		if (!read_line(p))
 			return "its results are not valid CSV";

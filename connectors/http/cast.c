@@ -141,13 +141,13 @@ bool cast_moment(struct bytes text, int32_t zone_s, struct cast_moment *out)
 }
 
 /* -- JSON ------------------------------------------------------------------ */
-struct member {
+struct cast_member {
 	struct bytes name, value;
 };
 
 static int compare_members(const void *a, const void *b)
 {
-	const struct member *x = a, *y = b;
+	const struct cast_member *x = a, *y = b;
 	int order = bytes_compare(x->name, y->name);
 
 	return order ? order : x->name.data < y->name.data ? -1 : 1;
@@ -157,7 +157,7 @@ static int compare_members(const void *a, const void *b)
  * not write one value alike. Texts and numbers stay as they are written. */
 static void put_sorted(struct value_buf *out, struct bytes json)
 {
-	struct member *list = NULL;
+	struct cast_member *list = NULL;
 	size_t n = 0, cap = 0;
 
 	if (json.data[0] != '{' && json.data[0] != '[') {
@@ -167,7 +167,7 @@ static void put_sorted(struct value_buf *out, struct bytes json)
 	struct json_walk w = json_walk(json);
 	while (json_walk_next(&w)) {
 		list = mem_room(list, n, &cap, sizeof *list);
-		list[n++] = (struct member){w.name, w.value};
+		list[n++] = (struct cast_member){w.name, w.value};
 	}
 	if (w.is_object && n > 1)
 		qsort(list, n, sizeof *list, compare_members);

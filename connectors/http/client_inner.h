@@ -92,7 +92,7 @@ struct client {
 	struct hush hush; /* of url and proxy, where these are secrets */
 	struct http_url base, proxy; /* proxy.text: NULL without one */
 	const char *ca;
-	struct gate *gate;
+	struct rate_gate *gate;
 	struct transfer_pool *pool;
 	atomic_bool is_interrupted;
 	struct client_token token;

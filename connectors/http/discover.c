@@ -14,7 +14,7 @@
  * second. Their sum is below the 30 s for which synodctl waits. */
 enum { START_WITHIN_US = 12 * 1000 * 1000, TIMEOUT_MAX_US = 12 * 1000 * 1000 };
 
-struct fetch {
+struct discovery_fetch {
 	struct discover *d;
 	const struct discover_source *source;
 	struct client *client;
@@ -35,9 +35,9 @@ void discover_note(struct discovery *out, const char *fmt, ...)
 }
 
 /* -- one listing ----------------------------------------------------------- */
-static int make_request(const struct fetch *f, const struct api_request *r,
-			struct bytes page, struct client_request *out,
-			struct err *e)
+static int make_request(const struct discovery_fetch *f,
+			const struct api_request *r, struct bytes page,
+			struct client_request *out, struct err *e)
 {
 	struct arena *arena = f->call.arena;
 	const char *object = f->d->object ? f->d->object : "";
@@ -56,8 +56,8 @@ static int make_request(const struct fetch *f, const struct api_request *r,
 	return template_request(&filled, &values, arena, out, e);
 }
 
-static int send_request(const struct fetch *f, struct client_request *q,
-			struct err *e)
+static int send_request(const struct discovery_fetch *f,
+			struct client_request *q, struct err *e)
 {
 	const char *error = f->source->request.error;
 	struct bytes found;
@@ -74,7 +74,7 @@ static int send_request(const struct fetch *f, struct client_request *q,
 	return 0;
 }
 
-static int look_up(struct fetch *f, struct err *e)
+static int look_up(struct discovery_fetch *f, struct err *e)
 {
 	const struct discover_source *s = f->source;
 	struct client_request q;
@@ -100,7 +100,7 @@ static struct bytes number_text(int n, struct arena *arena)
 
 /* What {page} is after so many pages and rows. If the request has no {page},
  * it is a link. q: the last page, if n_pages > 0. Empty: there is none. */
-static struct bytes page_after(const struct fetch *f,
+static struct bytes page_after(const struct discovery_fetch *f,
 			       const struct client_request *q, int n_pages,
 			       int n_rows)
 {
@@ -120,7 +120,7 @@ static struct bytes page_after(const struct fetch *f,
 	return page;
 }
 
-static int fetch_source(struct fetch *f, struct err *e)
+static int fetch_source(struct discovery_fetch *f, struct err *e)
 {
 	const struct discover_source *s = f->source;
 	struct client_request q = {0};
@@ -158,7 +158,7 @@ static int fetch_source(struct fetch *f, struct err *e)
 	return 0;
 }
 
-static int fetch_pick_lists(struct fetch *f, struct err *e)
+static int fetch_pick_lists(struct discovery_fetch *f, struct err *e)
 {
 	struct discover_list *list = &f->d->list;
 	struct client_request q;
@@ -199,7 +199,7 @@ static bool applies(const struct discover *d, const struct discover_source *s)
 	return true;
 }
 
-static void fetch_objects(struct fetch *f)
+static void fetch_objects(struct discovery_fetch *f)
 {
 	struct discover *d = f->d;
 	struct err e = {0};
@@ -214,7 +214,7 @@ static void fetch_objects(struct fetch *f)
 	discover_declare_objects(d);
 }
 
-static void fetch_fields(struct fetch *f)
+static void fetch_fields(struct discovery_fetch *f)
 {
 	struct discover *d = f->d;
 	bool has_source = false;
@@ -327,7 +327,7 @@ void discover_run(const struct connector_target *t, const char *name,
 		  struct discovery *out)
 {
 	struct discover d = {.target = t, .table = name, .out = out};
-	struct fetch f = {
+	struct discovery_fetch f = {
 		.d = &d,
 		.call = {.until_us = client_now_us() + START_WITHIN_US,
 			 .arena = out->arena}};

@@ -15,14 +15,14 @@
 enum { COLUMN_BYTES_MAX = 48 };
 
 /* A column that the table has, or that a line of the YAML gives it. */
-struct column {
+struct declared_column {
 	const char *name, *path; /* path: relative to `at`, or NULL */
 };
 
-struct table {
+struct discovered_table {
 	struct discover *d;
 	struct arena *arena;
-	struct column *columns;
+	struct declared_column *columns;
 	size_t n_declared, n;
 	const char *id; /* of a new table with `key: id` */
 };
@@ -203,8 +203,8 @@ static bool starts_with_name(const char *path, const char *name)
 }
 
 /* The declared column that reads the field, or a part of it; or NULL. */
-static const char *find_declared(const struct table *t, const char *name,
-				 const char *path)
+static const char *find_declared(const struct discovered_table *t,
+				 const char *name, const char *path)
 {
 	const bool is_at_top = starts_with_name(path, name);
 
@@ -239,7 +239,7 @@ static const char *snake_case(const char *text, struct arena *arena)
 }
 
 /* A sync matches column names without regard to case. */
-static bool is_taken(const struct table *t, const char *name)
+static bool is_taken(const struct discovered_table *t, const char *name)
 {
 	for (size_t i = 0; i < t->n; i++)
 		if (strcasecmp(t->columns[i].name, name) == 0)
@@ -249,7 +249,8 @@ static bool is_taken(const struct table *t, const char *name)
 
 /* On a clash, the field's own name is appended: unlike a counter, it is the
  * same in every run. */
-static const char *add_column(struct table *t, const struct discover_found *f)
+static const char *add_column(struct discovered_table *t,
+			      const struct discover_found *f)
 {
 	const char *name = f->item.is_custom && f->column_hint
 				   ? snake_case(f->column_hint, t->arena)
@@ -264,14 +265,14 @@ static const char *add_column(struct table *t, const struct discover_found *f)
 			discover_put(&buf, "_%zu", t->n);
 		name = end_text(&buf, t->arena);
 	}
-	t->columns[t->n++] = (struct column){.name = name};
+	t->columns[t->n++] = (struct declared_column){.name = name};
 	return name;
 }
 
 /* -- lines ----------------------------------------------------------------- */
 /* Adds `references`. Returns why the field cannot be declared as a reference,
  * or NULL. Its raw ID would be wrong in any other system. */
-static const char *link_reference(const struct table *t,
+static const char *link_reference(const struct discovered_table *t,
 				  struct discover_found *f,
 				  struct connector_tree *settings)
 {
@@ -323,7 +324,7 @@ static void put_remark(struct value_buf *buf, const struct discovery_item *item,
 	}
 }
 
-static const char *line_of(struct table *t, struct discover_found *f,
+static const char *line_of(struct discovered_table *t, struct discover_found *f,
 			   struct connector_tree *settings, const char *problem)
 {
 	struct discovery_item *item = &f->item;
@@ -358,7 +359,7 @@ static const char *line_of(struct table *t, struct discover_found *f,
 	return end_text(&buf, t->arena);
 }
 
-static void declare_field(struct table *t, struct discover_found *f)
+static void declare_field(struct discovered_table *t, struct discover_found *f)
 {
 	struct discovery_item *item = &f->item;
 	struct connector_tree *settings = settings_of(f, t->arena);
@@ -384,14 +385,14 @@ static void declare_field(struct table *t, struct discover_found *f)
 }
 
 /* -- the table ------------------------------------------------------------- */
-static void take_declared(struct table *t, size_t at)
+static void take_declared(struct discovered_table *t, size_t at)
 {
 	const struct service_table *s = &t->d->api.services[at];
 	const struct api_table *a = &t->d->api.tables[at];
 
 	for (size_t i = 0; i < s->n_fields; i++)
-		t->columns[t->n++] =
-			(struct column){s->fields[i].name, a->fields[i].path};
+		t->columns[t->n++] = (struct declared_column){
+			s->fields[i].name, a->fields[i].path};
 }
 
 static bool has_field(const struct discover *d, const char *name)
@@ -429,7 +430,7 @@ static struct connector_tree *fill_pattern(struct discover *d)
 }
 
 /* Without the key field, nothing can be upserted or found by key. */
-static void fit_key(struct table *t, struct connector_tree *table,
+static void fit_key(struct discovered_table *t, struct connector_tree *table,
 		    struct value_buf *yaml)
 {
 	struct connector_tree *key = connector_tree_at(table, "key");
@@ -438,14 +439,16 @@ static void fit_key(struct table *t, struct connector_tree *table,
 
 	if (field && has_field(t->d, field)) {
 		if (!connector_tree_at(fields, field))
-			t->columns[t->n++] = (struct column){field, field};
+			t->columns[t->n++] =
+				(struct declared_column){field, field};
 		/* Unlike a create, an upsert is safe to repeat. */
 		if (connector_tree_at(table, "upsert"))
 			discover_remove(table, "create");
 		return;
 	}
 	if (key && key->kind == CONNECTOR_TREE_MAPPING)
-		t->columns[t->n++] = (struct column){"synod_key", NULL};
+		t->columns[t->n++] =
+			(struct declared_column){"synod_key", NULL};
 	else
 		t->id = text_of(table, "id") ? text_of(table, "id") : "id";
 	if (!field)
@@ -463,8 +466,8 @@ static void fit_key(struct table *t, struct connector_tree *table,
 	discover_remove(table, "find");
 }
 
-static void put_pattern(struct table *t, struct connector_tree *table,
-			struct value_buf *yaml)
+static void put_pattern(struct discovered_table *t,
+			struct connector_tree *table, struct value_buf *yaml)
 {
 	const struct connector_tree *fields =
 		connector_tree_at(table, "fields");
@@ -481,8 +484,8 @@ static void put_pattern(struct table *t, struct connector_tree *table,
 	     m = m->next) {
 		const char *path = text_of(m, "path");
 
-		t->columns[t->n++] =
-			(struct column){m->name, path ? path : m->name};
+		t->columns[t->n++] = (struct declared_column){
+			m->name, path ? path : m->name};
 		discover_put(yaml, FIELD_INDENT);
 		discover_put_member(yaml, m);
 		discover_put(yaml, "\n");
@@ -498,7 +501,7 @@ void discover_declare_fields(struct discover *d)
 		d->out->is_new ? 1 + connector_tree_count(connector_tree_at(
 					     pattern, "fields"))
 			       : d->api.services[at].n_fields;
-	struct table t = {.d = d, .arena = d->out->arena};
+	struct discovered_table t = {.d = d, .arena = d->out->arena};
 	struct value_buf yaml = {0};
 
 	t.columns =

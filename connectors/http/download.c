@@ -8,7 +8,7 @@
 #include "connectors/http/template.h"
 
 struct value remote_file(const struct remote_source *from, struct bytes row,
-			 struct arena *arena, struct record *r)
+			 struct arena *arena, struct service_record *r)
 {
 	const struct api_file *f = &from->remote->api.tables[from->table].file;
 	struct bytes size;
@@ -42,7 +42,8 @@ bool remote_is_file(const Synod__Definition__Connection *connection,
 	return is_file;
 }
 
-static int make_request(const struct api_file *f, const struct record *r,
+static int make_request(const struct api_file *f,
+			const struct service_record *r,
 			const struct service_call *call,
 			struct client_request *q, struct err *e)
 {
@@ -84,7 +85,7 @@ static int too_large(const struct api_file *f, struct err *e)
 }
 
 static int fetch(struct remote *remote, const struct service_call *call,
-		 const struct record *r, struct err *e)
+		 const struct service_record *r, struct err *e)
 {
 	const struct api_file *f = &remote->api.tables[call->table].file;
 	struct client_request q;
@@ -115,7 +116,7 @@ static int fetch(struct remote *remote, const struct service_call *call,
 }
 
 int remote_download(void *ctx, const struct service_call *call,
-		    const struct record *r, struct err *e)
+		    const struct service_record *r, struct err *e)
 {
 	const int rc = fetch(ctx, call, r, e);
 	char what[128];

@@ -240,14 +240,14 @@ double estimate_comparisons(const struct estimate_table *u)
 
 /* -- limits ---------------------------------------------------------------- */
 /* Selects the requests that one limit applies to, or all if it is NULL. */
-struct tally {
+struct cost_tally {
 	const struct estimate *x;
 	const struct api_limit *limit;
 };
 
 /* Returns 1 if the request counts, and else 0. Like the gate, it decides by
  * the whole path, without the query. */
-static double weight_of(struct tally y, const struct api_request *r)
+static double weight_of(struct cost_tally y, const struct api_request *r)
 {
 	char path[CONNECTOR_TEXT_MAX] = "";
 	const char *host = strstr(y.x->api->url, "://");
@@ -284,7 +284,7 @@ static bool is_polled_together(const struct estimate *x,
 }
 
 /* Returns the table's share of the requests of one poll. */
-static double poll_cost(struct tally y, const struct estimate_table *u)
+static double poll_cost(struct cost_tally y, const struct estimate_table *u)
 {
 	const struct estimate *x = y.x;
 	const struct api_request *together = &x->api->together.request;
@@ -329,13 +329,13 @@ static const struct estimate_table *parent_of(const struct estimate *x,
 }
 
 /* One pass over the records of a table. */
-struct scan {
+struct cost_scan {
 	const struct estimate_table *u;
 	double n_listings, n_readings; /* how often all records are fetched */
 	double n_others;               /* requests that are neither */
 };
 
-static double scan_cost(struct tally y, struct scan scan)
+static double scan_cost(struct cost_tally y, struct cost_scan scan)
 {
 	const struct estimate_table *u = scan.u;
 	const struct api_listing *l = &u->t->changes;
@@ -353,7 +353,7 @@ static double scan_cost(struct tally y, struct scan scan)
 }
 
 /* Returns the lookups of a scan that takes this long. Their cache expires. */
-static double lookup_cost(struct tally y, const struct estimate_table *u,
+static double lookup_cost(struct cost_tally y, const struct estimate_table *u,
 			  double seconds)
 {
 	const struct estimate *x = y.x;
@@ -385,23 +385,23 @@ static double lookup_cost(struct tally y, const struct estimate_table *u,
 }
 
 /* Returns how long the limits or the responses make a scan take, at least. */
-static double scan_seconds(const struct estimate *x, struct scan scan)
+static double scan_seconds(const struct estimate *x, struct cost_scan scan)
 {
 	double seconds = x->round_trip_s / CLIENT_AT_ONCE *
-			 scan_cost((struct tally){x, NULL}, scan);
+			 scan_cost((struct cost_tally){x, NULL}, scan);
 
 	for (size_t i = 0; i < x->api->n_limits; i++) {
 		const struct api_limit *l = &x->api->limits[i];
 
 		seconds = greater(
 			seconds,
-			step_s(l) * scan_cost((struct tally){x, l}, scan) -
+			step_s(l) * scan_cost((struct cost_tally){x, l}, scan) -
 				(double)budget_of(l).burst_us / 1e6);
 	}
 	return seconds;
 }
 
-static double full_cost(struct tally y, struct scan scan)
+static double full_cost(struct cost_tally y, struct cost_scan scan)
 {
 	return scan_cost(y, scan) +
 	       lookup_cost(y, scan.u, scan_seconds(y.x, scan));
@@ -414,13 +414,14 @@ bool estimate_has_size(const struct estimate *x, const struct estimate_table *u)
 }
 
 /* -- an idle day ----------------------------------------------------------- */
-static double verification_cost(struct tally y, const struct estimate_table *u)
+static double verification_cost(struct cost_tally y,
+				const struct estimate_table *u)
 {
-	const struct scan scan = {.u = u,
-				  .n_listings = 1,
-				  .n_readings = u->detail != DETAIL_WHOLE,
-				  .n_others = y.x->api->auth.kind ==
-					      API_AUTH_CLIENT};
+	const struct cost_scan scan = {.u = u,
+				       .n_listings = 1,
+				       .n_readings = u->detail != DETAIL_WHOLE,
+				       .n_others = y.x->api->auth.kind ==
+						   API_AUTH_CLIENT};
 	const double interval_s = lesser(
 		LIMIT_RECONCILE_EVERY_MAX_S,
 		greater(LIMIT_RECONCILE_EVERY_S,
@@ -433,7 +434,7 @@ static double verification_cost(struct tally y, const struct estimate_table *u)
 struct estimate_day estimate_day(const struct estimate *x,
 				 const struct api_limit *limit)
 {
-	const struct tally y = {x, limit};
+	const struct cost_tally y = {x, limit};
 	struct estimate_day day = {0};
 
 	for (size_t i = 0; i < x->api->n_tables; i++) {
@@ -450,7 +451,8 @@ struct estimate_day estimate_day(const struct estimate *x,
 			continue;
 		day.comparisons +=
 			estimate_comparisons(u) *
-			full_cost(y, (struct scan){.u = u, .n_listings = 1});
+			full_cost(y,
+				  (struct cost_scan){.u = u, .n_listings = 1});
 		day.verifications += verification_cost(y, u);
 	}
 	return day;
@@ -466,7 +468,7 @@ static bool awaits_load(const struct estimate *x,
 
 /* Where rows are linked to records, one listing finds the candidates, and a
  * second one loads the rest. Only `match` saves reading them again. */
-static struct scan load_scan(const struct estimate_table *u)
+static struct cost_scan load_scan(const struct estimate_table *u)
 {
 	const struct service_table *s = u->s;
 	const bool has_match = api_has_match(s);
@@ -474,19 +476,19 @@ static struct scan load_scan(const struct estimate_table *u)
 			   s->key != SERVICE_KEY_ID &&
 			   s->key != SERVICE_KEY_PARTS && s->can_get;
 
-	return (struct scan){.u = u,
-			     .n_listings = 1 + links,
-			     .n_readings = u->detail == DETAIL_WHOLE
-						   ? links && !has_match
-						   : 1 + links,
-			     .n_others = estimate_key_writes(u, u->n_records)};
+	return (struct cost_scan){
+		.u = u,
+		.n_listings = 1 + links,
+		.n_readings = u->detail == DETAIL_WHOLE ? links && !has_match
+							: 1 + links,
+		.n_others = estimate_key_writes(u, u->n_records)};
 }
 
 /* Returns the requests of a load that takes this long, with its polls. */
-static double load_cost(struct tally y, double seconds)
+static double load_cost(struct cost_tally y, double seconds)
 {
 	const struct estimate *x = y.x;
-	const struct tally all = {x, NULL};
+	const struct cost_tally all = {x, NULL};
 	double own = 0, total = 0, others = 0;
 
 	for (size_t i = 0; i < x->api->n_tables; i++)
@@ -541,10 +543,10 @@ struct estimate_load estimate_load(const struct estimate *x)
 
 			paced_s = greater(
 				paced_s,
-				step_s(l) * load_cost((struct tally){x, l},
+				step_s(l) * load_cost((struct cost_tally){x, l},
 						      paced_s));
 		}
-	load.n_requests = load_cost((struct tally){x, NULL}, paced_s);
+	load.n_requests = load_cost((struct cost_tally){x, NULL}, paced_s);
 	paced_s = greater(paced_s, wait_for_quota_s(x, load.n_requests));
 	for (size_t i = 0; i < x->api->n_tables; i++)
 		if (awaits_load(x, &x->tables[i]))

@@ -18,7 +18,7 @@ enum { GET_BYTES_MAX = 4 << 20 };
 struct round {
 	struct client_request requests[CLIENT_AT_ONCE];
 	struct asked {
-		struct record *records;
+		struct service_record *records;
 		size_t n;
 		const struct api_request *request;
 	} asked[CLIENT_AT_ONCE];
@@ -70,22 +70,23 @@ static bool is_one(const struct remote_source *from, struct bytes id,
 }
 
 /* -- get ------------------------------------------------------------------- */
-static void fill(struct record *asked, struct record got)
+static void fill(struct service_record *asked, struct service_record got)
 {
 	got.id = asked->id;
 	*asked = got;
 }
 
 static int take_one(const struct remote_source *from, struct bytes row,
-		    struct record *asked, struct arena *arena, struct err *e)
+		    struct service_record *asked, struct arena *arena,
+		    struct err *e)
 {
-	struct record got;
+	struct service_record got;
 	int rc = remote_record(from, row, arena, &got, e);
 
 	if (rc < 0)
 		return rc;
 	if (rc == 1 && !is_same_id(from, got.id, asked->id, arena))
-		got = (struct record){
+		got = (struct service_record){
 			.state = RECORD_DELETED,
 			.returned = arena_copy(arena, &got, sizeof got),
 			.n_returned = 1};
@@ -168,10 +169,11 @@ static int take_list(const struct remote_source *from, struct asked asked,
 	for (struct json_walk w = json_walk(rows); json_walk_next(&w);)
 		n_rows++;
 	struct asked returned = {
-		.records = arena_zero(arena, n_rows, sizeof(struct record))};
+		.records = arena_zero(arena, n_rows,
+				      sizeof(struct service_record))};
 
 	for (struct json_walk w = json_walk(rows); json_walk_next(&w);) {
-		struct record got;
+		struct service_record got;
 		bool is_asked = false;
 		if (is_hole(from, w.value))
 			continue;
@@ -344,7 +346,7 @@ static int run_round(const struct remote *r, const struct service_call *call,
 }
 
 int remote_get(void *ctx, const struct service_call *call,
-	       struct record *records, size_t n, struct err *e)
+	       struct service_record *records, size_t n, struct err *e)
 {
 	struct remote *r = ctx;
 	struct template_values v = remote_names(r, call);
@@ -510,7 +512,8 @@ int remote_history(void *ctx, const struct service_call *call, struct bytes id,
 }
 
 int remote_unpack(void *ctx, const struct service_call *call,
-		  struct bytes payload, struct record *out, struct err *e)
+		  struct bytes payload, struct service_record *out,
+		  struct err *e)
 {
 	const struct remote *r = ctx;
 	const struct api_table *t = &r->api.tables[call->table];
@@ -521,7 +524,7 @@ int remote_unpack(void *ctx, const struct service_call *call,
 				     .shape = &shape,
 				     .is_complete = true};
 	struct bytes row;
-	struct record got;
+	struct service_record got;
 
 	payload.data = arena_copy(call->arena, payload.data, payload.len);
 	if (!shape.row || !path_find(payload, shape.row, &row)) {

@@ -42,14 +42,14 @@ struct remote_snags {
 };
 
 /* One call. */
-struct lister {
+struct http_lister {
 	const struct service_call *call;
 	bool is_deleted, is_children;
 	bool is_anew; /* the first page is asked for, whatever the cursor says
 		       */
 	bool has_token, has_feed; /* of the cursor as it came */
 	struct listing_rules rules;
-	struct listing listing;
+	struct http_listing listing;
 	const struct api_request *request;
 	struct batch
 		*batch;  /* NULL: no request depends on which fields exist */
@@ -127,11 +127,12 @@ static int64_t form_of(const struct api_listing *api)
 	return (int64_t)(digest >> 33);
 }
 
-static int open_listing(struct lister *x, struct bytes cursor, struct err *e)
+static int open_listing(struct http_lister *x, struct bytes cursor,
+			struct err *e)
 {
 	struct listing_rules *rules = &x->rules;
 	const struct api_listing *api = rules->api;
-	struct listing *l = &x->listing;
+	struct http_listing *l = &x->listing;
 	int64_t form = form_of(api);
 
 	if (cursor.len == 0)
@@ -144,14 +145,15 @@ static int open_listing(struct lister *x, struct bytes cursor, struct err *e)
 			rules->word, rules->table);
 	/* The pages of another request say nothing of this one. */
 	if (l->form != form)
-		*l = (struct listing){.form = form,
-				      .since_us = l->since_us,
-				      .is_later = l->is_later,
-				      .feed = l->feed};
+		*l = (struct http_listing){.form = form,
+					   .since_us = l->since_us,
+					   .is_later = l->is_later,
+					   .feed = l->feed};
 	x->has_feed = l->feed.len > 0;
 	x->has_token = x->has_feed || listing_page(l).len > 0;
 	if (x->is_anew && x->has_feed)
-		*l = (struct listing){.form = form, .since_us = l->since_us};
+		*l = (struct http_listing){.form = form,
+					   .since_us = l->since_us};
 	else if (x->is_anew)
 		l->run.query = (struct listing_query){0};
 	listing_begin(l, rules);
@@ -182,7 +184,7 @@ static int open_listing(struct lister *x, struct bytes cursor, struct err *e)
 }
 
 /* If the API may reject a field, the request names only the version. */
-static int make_request_by_id(struct lister *x, struct template_values v,
+static int make_request_by_id(struct http_lister *x, struct template_values v,
 			      struct err *e)
 {
 	if (!v.page.len)
@@ -194,9 +196,9 @@ static int make_request_by_id(struct lister *x, struct template_values v,
 	return template_request(x->request, &v, x->call->arena, &x->sent, e);
 }
 
-static int make_request(struct lister *x, struct err *e)
+static int make_request(struct http_lister *x, struct err *e)
 {
-	const struct listing *l = &x->listing;
+	const struct http_listing *l = &x->listing;
 	struct template_values v = remote_names(x->from.remote, x->call);
 	enum api_next next = x->rules.api->next;
 	struct bytes link = {0};
@@ -233,7 +235,7 @@ static int make_request(struct lister *x, struct err *e)
 
 /* -- the answer ------------------------------------------------------------ */
 /* Empty where nothing stands, or what says "none". */
-static struct bytes token_at(const struct lister *x, const char *path)
+static struct bytes token_at(const struct http_lister *x, const char *path)
 {
 	struct bytes json, text = {0};
 
@@ -243,7 +245,7 @@ static struct bytes token_at(const struct lister *x, const char *path)
 	return text;
 }
 
-static int read_answer(const struct lister *x, struct listing_answer *a,
+static int read_answer(const struct http_lister *x, struct listing_answer *a,
 		       struct err *e)
 {
 	const struct api_listing *api = x->rules.api;
@@ -284,7 +286,7 @@ static int read_answer(const struct lister *x, struct listing_answer *a,
 
 /* Some systems have no empty page behind the last one. A 404 that means a lost
  * right shows when the page before it is read again. */
-static bool is_behind_end(const struct lister *x)
+static bool is_behind_end(const struct http_lister *x)
 {
 	enum api_next next = x->rules.api->next;
 
@@ -295,9 +297,9 @@ static bool is_behind_end(const struct lister *x)
 }
 
 /* 0: the listing goes on. */
-static int take_refusal(struct lister *x, struct err *e)
+static int take_refusal(struct http_lister *x, struct err *e)
 {
-	const struct listing *l = &x->listing;
+	const struct http_listing *l = &x->listing;
 	int status = x->sent.fate == CLIENT_ANSWERED ? x->sent.status : 0;
 	bool is_bad = status == 400 || status == 410 || status == 422;
 	bool is_forgotten = x->is_deleted && x->rules.has_since &&
@@ -325,7 +327,7 @@ static int take_refusal(struct lister *x, struct err *e)
 	return remote_refused(&x->from, x->rules.word, e);
 }
 
-static struct bulk_call bulk_call_of(struct lister *x)
+static struct bulk_call bulk_call_of(struct http_lister *x)
 {
 	return (struct bulk_call){.remote = x->from.remote,
 				  .batch = x->batch,
@@ -335,19 +337,19 @@ static struct bulk_call bulk_call_of(struct lister *x)
 }
 
 /* date_us is the API's time, or 0. */
-static void write_cursors(const struct lister *x, int64_t date_us,
+static void write_cursors(const struct http_lister *x, int64_t date_us,
 			  struct service_page *page)
 {
 	page->cursor = listing_write(&x->listing, x->call->arena);
 	if (date_us && x->rules.has_since && !x->rules.api->cursor) {
-		const struct listing recent =
+		const struct http_listing recent =
 			listing_recent(&x->listing, &x->rules, date_us);
 
 		page->recent = listing_write(&recent, x->call->arena);
 	}
 }
 
-static int take_answer(struct lister *x, struct service_page *out,
+static int take_answer(struct http_lister *x, struct service_page *out,
 		       struct err *e)
 {
 	struct listing_answer a = {0};
@@ -386,7 +388,7 @@ static int take_answer(struct lister *x, struct service_page *out,
 }
 
 /* Prepares the request for the page at this cursor. */
-static int begin_page(struct lister *x, struct bytes cursor, struct err *e)
+static int begin_page(struct http_lister *x, struct bytes cursor, struct err *e)
 {
 	const struct api *api = &x->from.remote->api;
 	const struct api_table *t = &api->tables[x->call->table];
@@ -411,7 +413,8 @@ static int begin_page(struct lister *x, struct bytes cursor, struct err *e)
 	return rc ? rc : make_request(x, e);
 }
 
-static int list_job(struct lister *x, struct service_page *out, struct err *e)
+static int list_job(struct http_lister *x, struct service_page *out,
+		    struct err *e)
 {
 	const struct bulk_call bulk = bulk_call_of(x);
 	const int rc = bulk_continue(&bulk, out, e);
@@ -423,7 +426,7 @@ static int list_job(struct lister *x, struct service_page *out, struct err *e)
 	return rc;
 }
 
-static int list_page(struct lister *x, struct bytes cursor,
+static int list_page(struct http_lister *x, struct bytes cursor,
 		     struct service_page *out, struct err *e)
 {
 	struct service_page page = {0};
@@ -465,7 +468,7 @@ static struct snag *find_snag(struct remote_snags *snags, uint64_t digest)
 	return NULL;
 }
 
-static int take_first(const struct lister *x, struct snag *snag, int rc,
+static int take_first(const struct http_lister *x, struct snag *snag, int rc,
 		      struct err *e)
 {
 	bool is_proven = rc == 1 && snag->was_first_good;
@@ -483,7 +486,7 @@ static int take_first(const struct lister *x, struct snag *snag, int rc,
 		x->rules.word, x->rules.table);
 }
 
-static int list_on(struct remote *r, struct lister *x, struct bytes cursor,
+static int list_on(struct remote *r, struct http_lister *x, struct bytes cursor,
 		   struct service_page *out, struct err *e)
 {
 	if (!r->snags)
@@ -519,8 +522,8 @@ static int list_on(struct remote *r, struct lister *x, struct bytes cursor,
 	return rc;
 }
 
-static struct lister lister_of_changes(struct remote *r,
-				       const struct service_call *call)
+static struct http_lister lister_of_changes(struct remote *r,
+					    const struct service_call *call)
 {
 	const struct api_table *t = &r->api.tables[call->table];
 	const bool has_variants =
@@ -529,7 +532,7 @@ static struct lister lister_of_changes(struct remote *r,
 				  template_names(&t->changes.by_id, "name")
 			: t->changes.request.batch != NULL;
 
-	return (struct lister){
+	return (struct http_lister){
 		.call = call,
 		.from.remote = r,
 		.reads = t->get.method ? batch_of(r, call) : NULL,
@@ -539,12 +542,12 @@ static struct lister lister_of_changes(struct remote *r,
 /* A large page without values costs many reads, and one read may show which
  * field the API lacks. Returns 0 if the page should be listed again with the
  * other fields, 1 if it should be used, or an error. */
-static int learn_fields(struct remote *r, const struct lister *x,
+static int learn_fields(struct remote *r, const struct http_lister *x,
 			const struct service_page *page, struct err *e)
 {
 	struct service_call call = *x->call;
 	struct template_values v = {0};
-	struct record sample = {0};
+	struct service_record sample = {0};
 
 	if (!x->batch || x->has_fields || x->sent.is_link ||
 	    x->sent.fate == CLIENT_UNSENT || page->n <= ADAPTER_READS_MAX)
@@ -564,7 +567,7 @@ static int learn_fields(struct remote *r, const struct lister *x,
 int remote_list(void *ctx, const struct service_call *call, struct bytes cursor,
 		struct service_page *out, struct err *e)
 {
-	struct lister x = lister_of_changes(ctx, call);
+	struct http_lister x = lister_of_changes(ctx, call);
 	struct service_page page = {0};
 	int rc = list_on(ctx, &x, cursor, &page, e);
 
@@ -575,7 +578,7 @@ int remote_list(void *ctx, const struct service_call *call, struct bytes cursor,
 	return rc;
 }
 
-static void take_polled(struct lister *x, struct service_poll *poll)
+static void take_polled(struct http_lister *x, struct service_poll *poll)
 {
 	struct service_page page = {0};
 
@@ -589,7 +592,8 @@ int remote_poll_together(void *ctx, const struct service_call *call,
 			 struct service_poll *polls, size_t n, struct err *e)
 {
 	struct remote *r = ctx;
-	struct lister *listers = arena_zero(call->arena, n, sizeof *listers);
+	struct http_lister *listers =
+		arena_zero(call->arena, n, sizeof *listers);
 	struct client_request *parts =
 		arena_zero(call->arena, n, sizeof *parts);
 	const int64_t began_us = client_now_us();
@@ -624,7 +628,7 @@ int remote_list_deleted(void *ctx, const struct service_call *call,
 			struct bytes cursor, struct service_page *out,
 			struct err *e)
 {
-	struct lister x = {.call = call, .is_deleted = true};
+	struct http_lister x = {.call = call, .is_deleted = true};
 
 	return list_on(ctx, &x, cursor, out, e);
 }
@@ -635,7 +639,7 @@ static void add_children(struct value_buf *all, struct map *places,
 			 const struct service_page *page)
 {
 	for (size_t i = 0; i < page->n; i++) {
-		const struct record *r = &page->records[i];
+		const struct service_record *r = &page->records[i];
 		struct bytes found;
 		size_t at = all->len;
 
@@ -652,7 +656,7 @@ static void add_children(struct value_buf *all, struct map *places,
 
 /* A response that contains the parent shows that it was made private, before
  * the next poll of its own table does. */
-static bool is_parent_private(const struct lister *x)
+static bool is_parent_private(const struct http_lister *x)
 {
 	const struct api *api = &x->from.remote->api;
 	const struct service_table *s = &api->services[x->call->table];
@@ -677,7 +681,7 @@ int remote_list_children(void *ctx, const struct service_call *call,
 	int rc;
 
 	do {
-		struct lister x = {
+		struct http_lister x = {
 			.call = &own, .is_children = true, .from.remote = ctx};
 		struct err why = {0};
 

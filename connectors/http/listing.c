@@ -35,12 +35,12 @@ static int64_t most(int64_t a, int64_t b)
 	return a > b ? a : b;
 }
 
-static void begin_query(struct listing *l)
+static void begin_query(struct http_listing *l)
 {
 	l->run.query = (struct listing_query){0};
 }
 
-void listing_begin(struct listing *l, const struct listing_rules *rules)
+void listing_begin(struct http_listing *l, const struct listing_rules *rules)
 {
 	int64_t now_us = most(rules->wall_us + l->skew_us, l->since_us);
 
@@ -53,7 +53,7 @@ void listing_begin(struct listing *l, const struct listing_rules *rules)
 		.n_ends = 1};
 }
 
-struct bytes listing_page(const struct listing *l)
+struct bytes listing_page(const struct http_listing *l)
 {
 	const struct listing_query *q = &l->run.query;
 
@@ -61,8 +61,8 @@ struct bytes listing_page(const struct listing *l)
 }
 
 /* -- time ------------------------------------------------------------------ */
-static void note_clock(struct listing *l, const struct listing_rules *rules,
-		       int64_t date_us)
+static void note_clock(struct http_listing *l,
+		       const struct listing_rules *rules, int64_t date_us)
 {
 	struct listing_run *run = &l->run;
 	int64_t skew_us = date_us - rules->wall_us;
@@ -81,7 +81,7 @@ static void note_clock(struct listing *l, const struct listing_rules *rules,
 	}
 }
 
-static void note_times(struct listing *l, const struct service_page *rows)
+static void note_times(struct http_listing *l, const struct service_page *rows)
 {
 	struct listing_query *q = &l->run.query;
 
@@ -104,20 +104,21 @@ static int64_t overlap_of(const struct listing_rules *rules, bool is_recent)
 	return is_recent ? least(us, RECENT_OVERLAP_US) : us;
 }
 
-struct listing listing_recent(const struct listing *l,
-			      const struct listing_rules *rules,
-			      int64_t date_us)
+struct http_listing listing_recent(const struct http_listing *l,
+				   const struct listing_rules *rules,
+				   int64_t date_us)
 {
-	return (struct listing){.form = l->form,
-				.since_us = date_us - overlap_of(rules, true),
-				.is_later = true,
-				.skew_us = l->skew_us,
-				.longest = l->longest,
-				.is_size_wrong = true};
+	return (struct http_listing){.form = l->form,
+				     .since_us =
+					     date_us - overlap_of(rules, true),
+				     .is_later = true,
+				     .skew_us = l->skew_us,
+				     .longest = l->longest,
+				     .is_size_wrong = true};
 }
 
 /* Where the listing behind this one begins. */
-static int64_t next_since(const struct listing *l,
+static int64_t next_since(const struct http_listing *l,
 			  const struct listing_rules *rules)
 {
 	const struct listing_run *run = &l->run;
@@ -147,7 +148,7 @@ static int too_many(const struct listing_rules *rules, const char *why,
 			     rules->word, rules->table, rules->api->cap, why);
 }
 
-static int pass_cap(struct listing *l, const struct listing_rules *rules,
+static int pass_cap(struct http_listing *l, const struct listing_rules *rules,
 		    struct err *e)
 {
 	static const char one_time[] =
@@ -190,7 +191,7 @@ static int pass_cap(struct listing *l, const struct listing_rules *rules,
 	return 0;
 }
 
-static int end_query(struct listing *l, const struct listing_rules *rules,
+static int end_query(struct http_listing *l, const struct listing_rules *rules,
 		     struct service_page *rows, struct err *e)
 {
 	struct listing_run *run = &l->run;
@@ -221,7 +222,7 @@ static int end_query(struct listing *l, const struct listing_rules *rules,
 }
 
 /* -- pages that join ------------------------------------------------------- */
-static int64_t anchor_of(const struct record *r)
+static int64_t anchor_of(const struct service_record *r)
 {
 	uint64_t digest = digest64_seed(r->id.data, r->id.len, r->sign);
 
@@ -316,8 +317,8 @@ static bool is_round(int64_t n)
 }
 
 /* A first listing does not trust the size that its request asks for at all. */
-static bool is_short(const struct listing *l, const struct listing_rules *rules,
-		     int64_t n)
+static bool is_short(const struct http_listing *l,
+		     const struct listing_rules *rules, int64_t n)
 {
 	if (is_round(n))
 		return n == 0;
@@ -334,7 +335,7 @@ static struct bytes number_text(int64_t n, struct arena *arena)
 }
 
 /* Counts the page, and gives the one behind it; empty: there is none. */
-static struct bytes count_page(struct listing *l,
+static struct bytes count_page(struct http_listing *l,
 			       const struct listing_rules *rules,
 			       const struct listing_answer *a,
 			       struct arena *arena)
@@ -387,7 +388,7 @@ static int watch_loop(struct listing_query *q,
 		rules->word, rules->table);
 }
 
-static int take_page(struct listing *l, const struct listing_rules *rules,
+static int take_page(struct http_listing *l, const struct listing_rules *rules,
 		     struct listing_answer *a, struct arena *arena,
 		     struct err *e)
 {
@@ -439,7 +440,7 @@ static bool has_more_ids(const struct api_listing *api,
 					      : api->next != API_NEXT_PATH);
 }
 
-static int take_by_id(struct listing *l, const struct listing_rules *rules,
+static int take_by_id(struct http_listing *l, const struct listing_rules *rules,
 		      const struct listing_answer *a, struct err *e)
 {
 	struct listing_query *q = &l->run.query;
@@ -464,7 +465,7 @@ static int take_by_id(struct listing *l, const struct listing_rules *rules,
 }
 
 /* Of a feed, whose cursor moves with the last page of each query. */
-static int take_feed(struct listing *l, const struct listing_rules *rules,
+static int take_feed(struct http_listing *l, const struct listing_rules *rules,
 		     struct listing_answer *a, struct arena *arena,
 		     struct err *e)
 {
@@ -494,7 +495,7 @@ static int take_feed(struct listing *l, const struct listing_rules *rules,
 	return 0;
 }
 
-int listing_take(struct listing *l, const struct listing_rules *rules,
+int listing_take(struct http_listing *l, const struct listing_rules *rules,
 		 struct listing_answer *a, struct arena *arena, struct err *e)
 {
 	struct listing_query *q = &l->run.query;
@@ -514,7 +515,7 @@ int listing_take(struct listing *l, const struct listing_rules *rules,
 	return end_query(l, rules, &a->rows, e);
 }
 
-int listing_refused(struct listing *l, const struct listing_rules *rules,
+int listing_refused(struct http_listing *l, const struct listing_rules *rules,
 		    struct err *e)
 {
 	struct listing_query *q = &l->run.query;

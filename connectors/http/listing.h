@@ -87,7 +87,7 @@ struct listing_run {
 	struct listing_query query;
 };
 
-struct listing {
+struct http_listing {
 	int64_t form; /* a digest of its request, which the pages are of */
 	int64_t since_us;
 	int64_t is_later;      /* a listing has ended */
@@ -100,8 +100,8 @@ struct listing {
 
 /* -- listing_cursor.c ------------------------------------------------------ */
 /* Lends from the cursor. False: it is none that this program wrote. */
-bool listing_read(struct bytes cursor, struct listing *out);
-struct bytes listing_write(const struct listing *l, struct arena *arena);
+bool listing_read(struct bytes cursor, struct http_listing *out);
+struct bytes listing_write(const struct http_listing *l, struct arena *arena);
 
 /* -- listing.c ------------------------------------------------------------- */
 /* What a definition says of it. */
@@ -121,21 +121,21 @@ struct listing_answer {
 	int64_t date_us;
 };
 
-void listing_begin(struct listing *l, const struct listing_rules *rules);
+void listing_begin(struct http_listing *l, const struct listing_rules *rules);
 /* The page that is to be asked for. */
-struct bytes listing_page(const struct listing *l);
+struct bytes listing_page(const struct http_listing *l);
 /* Goes on behind the answer to that. Takes rows out of it that were told
  * before, and sets rows.is_last. */
-int listing_take(struct listing *l, const struct listing_rules *rules,
+int listing_take(struct http_listing *l, const struct listing_rules *rules,
 		 struct listing_answer *a, struct arena *arena, struct err *e);
 /* Returns the listing of the changes since a response with this Date, for a
  * call that is_recent. */
-struct listing listing_recent(const struct listing *l,
-			      const struct listing_rules *rules,
-			      int64_t date_us);
+struct http_listing listing_recent(const struct http_listing *l,
+				   const struct listing_rules *rules,
+				   int64_t date_us);
 /* Goes on behind a page, not the first, that was refused. 1: it can; 0: the
  * refusal is the error. */
-int listing_refused(struct listing *l, const struct listing_rules *rules,
+int listing_refused(struct http_listing *l, const struct listing_rules *rules,
 		    struct err *e);
 
 #endif

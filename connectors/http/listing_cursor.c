@@ -5,7 +5,7 @@
 /* The first byte. Whoever changes the tables below gives another one. */
 enum { CURSOR_FORMAT = 1 };
 
-#define AT(member) offsetof(struct listing, member)
+#define AT(member) offsetof(struct http_listing, member)
 static const struct {
 	size_t at, n;
 } numbers[] = {
@@ -73,7 +73,7 @@ static void read_job(struct value_reader *r, struct listing_job *job)
 }
 
 /* Zeros at the end of a list are left out. */
-struct bytes listing_write(const struct listing *l, struct arena *arena)
+struct bytes listing_write(const struct http_listing *l, struct arena *arena)
 {
 	const uint8_t *base = (const uint8_t *)l;
 	struct value_buf buf = {0};
@@ -99,10 +99,10 @@ struct bytes listing_write(const struct listing *l, struct arena *arena)
 	return value_buf_end(&buf, arena);
 }
 
-bool listing_read(struct bytes cursor, struct listing *out)
+bool listing_read(struct bytes cursor, struct http_listing *out)
 {
 	struct value_reader r = value_reader(cursor);
-	struct listing l = {0};
+	struct http_listing l = {0};
 	uint8_t *base = (uint8_t *)&l;
 
 	if (value_read_varint(&r) != CURSOR_FORMAT)

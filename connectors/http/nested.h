@@ -42,7 +42,7 @@ bool nested_read(const struct remote_source *from, struct bytes row,
 /* Completes the WHOLE records from `get` whose lists need a request. One that
  * cannot be completed becomes UNASKED. */
 int nested_fetch(const struct remote *r, const struct service_call *call,
-		 struct record *records, size_t n, struct err *e);
+		 struct service_record *records, size_t n, struct err *e);
 
 /* Makes the body members for all nested values of a write. *out is an object,
  * or empty if there are none. ERR_DATA: a value cannot be sent. */

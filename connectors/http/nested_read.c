@@ -273,7 +273,7 @@ static int fetch_pages(const struct remote *r, const struct service_call *call,
 }
 
 int nested_fetch(const struct remote *r, const struct service_call *call,
-		 struct record *records, size_t n, struct err *e)
+		 struct service_record *records, size_t n, struct err *e)
 {
 	const struct api_table *t = &r->api.tables[call->table];
 	struct service_call longer = *call;
@@ -287,7 +287,7 @@ int nested_fetch(const struct remote *r, const struct service_call *call,
 		const struct nested *list = t->fields[i].nested;
 
 		for (size_t k = 0; list && list->n_members && k < n; k++) {
-			struct record *record = &records[k];
+			struct service_record *record = &records[k];
 
 			if (record->state != RECORD_WHOLE)
 				continue;
@@ -301,7 +301,8 @@ int nested_fetch(const struct remote *r, const struct service_call *call,
 						       : fetch_pages)(
 					r, &longer, list, value, e);
 			if (rc != 1)
-				*record = (struct record){.id = record->id};
+				*record = (struct service_record){
+					.id = record->id};
 		}
 	}
 	return rc < 0 ? rc : 0;

@@ -227,8 +227,8 @@ static struct bytes version_of(const struct payload_form *f, const char *etag)
 	return (struct bytes){0};
 }
 
-static struct record record_of(const struct outcome_batch *b, struct bytes id,
-			       struct bytes item)
+static struct service_record record_of(const struct outcome_batch *b,
+				       struct bytes id, struct bytes item)
 {
 	const struct payload_form *f = b->form;
 	struct client_request q = *b->request;
@@ -239,7 +239,7 @@ static struct record record_of(const struct outcome_batch *b, struct bytes id,
 				     .is_complete = true,
 				     .is_reply = true,
 				     .took_us = b->took_us};
-	struct record whole = {0};
+	struct service_record whole = {0};
 
 	if (f->request->max > 1)
 		q.etag = NULL;
@@ -247,10 +247,10 @@ static struct record record_of(const struct outcome_batch *b, struct bytes id,
 	    remote_record(&from, item, f->arena, &whole, NULL) == 1 &&
 	    whole.state == RECORD_WHOLE && is_same(whole.id, id))
 		return whole;
-	return (struct record){.state = RECORD_NAMED,
-			       .id = id,
-			       .version = version_of(f, q.etag),
-			       .changed_us = q.date_us};
+	return (struct service_record){.state = RECORD_NAMED,
+				       .id = id,
+				       .version = version_of(f, q.etag),
+				       .changed_us = q.date_us};
 }
 
 /* item: what a success said of write i; it may be empty. */
@@ -274,7 +274,8 @@ static void take(const struct outcome_batch *b, size_t i, struct bytes item)
 	}
 	settle(w, SERVICE_DONE, NULL);
 	w->record = w->op == SERVICE_DELETE
-			    ? (struct record){.state = RECORD_NAMED, .id = id}
+			    ? (struct service_record){.state = RECORD_NAMED,
+						      .id = id}
 			    : record_of(b, id, item);
 	visibility_check_reply(b->form->table, w);
 }

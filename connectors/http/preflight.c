@@ -13,7 +13,7 @@ enum { START_WITHIN_US = 6 * 1000 * 1000 };
 enum usage { UNUSED, LOOKED_UP, READ, WRITTEN };
 enum answer { ACCEPTED, REJECTED, UNKNOWN };
 
-struct preflight {
+struct http_preflight {
 	struct remote *remote;
 	struct api_reader reader;
 	struct connector_findings *out;
@@ -28,7 +28,8 @@ struct preflight {
 	bool *is_mapped; /* one per field */
 };
 
-static void find_usage(struct preflight *p, const Synod__Definition__Side *side)
+static void find_usage(struct http_preflight *p,
+		       const Synod__Definition__Side *side)
 {
 	const struct api *api = &p->remote->api;
 	const size_t at = api_find(api, side->table);
@@ -54,7 +55,8 @@ static void find_usage(struct preflight *p, const Synod__Definition__Side *side)
 }
 
 /* Sets q->why unless the request is accepted. */
-static enum answer send_request(struct preflight *p, struct client_request *q)
+static enum answer send_request(struct http_preflight *p,
+				struct client_request *q)
 {
 	struct err e = {0};
 
@@ -77,7 +79,7 @@ static enum answer send_request(struct preflight *p, struct client_request *q)
 }
 
 /* -- the listing ----------------------------------------------------------- */
-static bool is_in_no_row(const struct preflight *p, struct bytes rows,
+static bool is_in_no_row(const struct http_preflight *p, struct bytes rows,
 			 const char *path)
 {
 	const bool is_absolute = path[0] == '/';
@@ -93,7 +95,7 @@ static bool is_in_no_row(const struct preflight *p, struct bytes rows,
 }
 
 /* Without `get`, the listing is the only source of values. */
-static void check_columns(const struct preflight *p, struct bytes answer)
+static void check_columns(const struct http_preflight *p, struct bytes answer)
 {
 	const struct api_shape *shape = &p->table->changes.request.shape;
 	struct bytes rows;
@@ -117,7 +119,7 @@ static void check_columns(const struct preflight *p, struct bytes answer)
 }
 
 /* False: the API refuses the table. */
-static bool check_listing(struct preflight *p)
+static bool check_listing(struct http_preflight *p)
 {
 	struct client_request q = {0};
 	struct err e = {0};
@@ -142,7 +144,7 @@ static bool check_listing(struct preflight *p)
 	return answer != REJECTED;
 }
 
-static void choose_table(struct preflight *p, size_t table,
+static void choose_table(struct http_preflight *p, size_t table,
 			 const struct connector_table *tables, size_t n)
 {
 	p->call.table = table;
@@ -157,7 +159,7 @@ static void choose_table(struct preflight *p, size_t table,
 
 /* Many tables would use up a low `limit`, so they are sampled in full groups.
  * A table that this gives no answer for is asked alone. */
-static void sample_together(struct preflight *p,
+static void sample_together(struct http_preflight *p,
 			    const struct connector_table *tables, size_t n)
 {
 	const struct api *api = &p->remote->api;
@@ -187,7 +189,7 @@ static void sample_together(struct preflight *p,
 
 /* -- requirements ---------------------------------------------------------- */
 /* Does `for` name this mapped field, or its table? */
-static bool covers(const struct preflight *p, const struct requirement *q,
+static bool covers(const struct http_preflight *p, const struct requirement *q,
 		   size_t field)
 {
 	const struct connector_tree *names = connector_tree_at(q->tree, "for");
@@ -204,7 +206,7 @@ static bool covers(const struct preflight *p, const struct requirement *q,
 	return false;
 }
 
-static void report_missing(const struct preflight *p,
+static void report_missing(const struct http_preflight *p,
 			   const struct requirement *q, const char *what)
 {
 	connector_find(
@@ -216,7 +218,7 @@ static void report_missing(const struct preflight *p,
 
 /* The need for one field, or NULL if it does not apply to that field. One that
  * names no field is checked along with the key. */
-static const struct connector_tree *need_for(const struct preflight *p,
+static const struct connector_tree *need_for(const struct http_preflight *p,
 					     const struct connector_tree *need,
 					     size_t field)
 {
@@ -237,8 +239,9 @@ static const struct connector_tree *need_for(const struct preflight *p,
 	return discover_copy(NULL, need, pair, arena);
 }
 
-static void check_needs(const struct preflight *p, const struct requirement *q,
-			struct bytes answer, bool is_write)
+static void check_needs(const struct http_preflight *p,
+			const struct requirement *q, struct bytes answer,
+			bool is_write)
 {
 	const struct connector_tree *all =
 		connector_tree_at(q->tree, is_write ? "write" : "read");
@@ -263,7 +266,7 @@ static void check_needs(const struct preflight *p, const struct requirement *q,
 	}
 }
 
-static enum answer ask(struct preflight *p, struct api_request request,
+static enum answer ask(struct http_preflight *p, struct api_request request,
 		       struct bytes id, struct client_request *out)
 {
 	const struct template_record record = {.id = id};
@@ -281,7 +284,7 @@ static enum answer ask(struct preflight *p, struct api_request request,
 	return REJECTED;
 }
 
-static enum answer fetch(struct preflight *p, const struct requirement *q,
+static enum answer fetch(struct http_preflight *p, const struct requirement *q,
 			 struct client_request *out)
 {
 	struct bytes id = {0};
@@ -300,7 +303,7 @@ static enum answer fetch(struct preflight *p, const struct requirement *q,
 	return ask(p, q->request, id, out);
 }
 
-static void check_requirement(struct preflight *p,
+static void check_requirement(struct http_preflight *p,
 			      const struct connector_tree *tree)
 {
 	const struct requirement q = requirement_read(&p->reader, tree);
@@ -343,7 +346,7 @@ void preflight_check(struct remote *r, const struct connector_table *tables,
 		.add = ignore_problem};
 	const Synod__Definition__Connection *k = r->target.connection;
 	struct connector_tree *all = connector_tree_add(NULL, "", &r->arena);
-	struct preflight p = {
+	struct http_preflight p = {
 		.remote = r,
 		.reader = {.arena = &r->arena, .problems = &ignored},
 		.out = out,

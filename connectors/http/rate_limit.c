@@ -46,7 +46,7 @@ struct shared {
 	char failure[ERR_TEXT_MAX], rest_why[ERR_TEXT_MAX];
 };
 
-struct gate {
+struct rate_gate {
 	struct shared *shared;
 	size_t n_buckets;
 	struct bucket *buckets[];
@@ -139,10 +139,10 @@ static struct bucket *bucket_take(struct shared *s, const struct api_limit *l,
 	return b;
 }
 
-struct gate *gate_open(const struct connector_target *t, const struct api *api,
-		       int64_t now_us)
+struct rate_gate *gate_open(const struct connector_target *t,
+			    const struct api *api, int64_t now_us)
 {
-	struct gate *g = mem_zero(
+	struct rate_gate *g = mem_zero(
 		1, sizeof *g + api->n_limits * sizeof(struct bucket *));
 	const char *names[] = {t->cluster,
 			       t->connection ? t->connection->name : "",
@@ -162,7 +162,7 @@ struct gate *gate_open(const struct connector_target *t, const struct api *api,
 	return g;
 }
 
-void gate_close(struct gate *g)
+void gate_close(struct rate_gate *g)
 {
 	if (!g)
 		return;
@@ -185,7 +185,7 @@ static int64_t seconds(int64_t us)
 	return (us + 999999) / 1000000;
 }
 
-static int64_t wait_us(const struct gate *g, const struct gate_pass *p,
+static int64_t wait_us(const struct rate_gate *g, const struct gate_pass *p,
 		       int64_t now_us, struct err *e)
 {
 	const struct shared *s = g->shared;
@@ -234,7 +234,7 @@ static int64_t wait_for_quota_us(struct shared *s, const struct gate_pass *p,
 	return 0;
 }
 
-int64_t gate_begin(struct gate *g, struct gate_pass *p, int64_t now_us,
+int64_t gate_begin(struct rate_gate *g, struct gate_pass *p, int64_t now_us,
 		   struct err *e)
 {
 	thread_lock(&lock);
@@ -266,7 +266,7 @@ static void spend(struct budget *b, unsigned n_times, int64_t now_us)
 	}
 }
 
-void gate_leave(struct gate *g, struct gate_pass *p, int64_t now_us)
+void gate_leave(struct rate_gate *g, struct gate_pass *p, int64_t now_us)
 {
 	thread_lock(&lock);
 	const unsigned n_times =
@@ -279,7 +279,7 @@ void gate_leave(struct gate *g, struct gate_pass *p, int64_t now_us)
 	thread_unlock(&lock);
 }
 
-void gate_share(struct gate *g, int64_t until_us)
+void gate_share(struct rate_gate *g, int64_t until_us)
 {
 	thread_lock(&lock);
 	if (g->shared->share_until_us < until_us)
@@ -304,7 +304,7 @@ static void rest(struct shared *s, const struct gate_news *news, int64_t now_us)
 	snprintf(s->rest_why, sizeof s->rest_why, "%s", news->why);
 }
 
-void gate_end(struct gate *g, const struct gate_pass *p,
+void gate_end(struct rate_gate *g, const struct gate_pass *p,
 	      const struct gate_news *news, int64_t now_us)
 {
 	struct shared *s = g->shared;
@@ -332,7 +332,8 @@ void gate_end(struct gate *g, const struct gate_pass *p,
 	thread_unlock(&lock);
 }
 
-void gate_figures(struct gate *g, int64_t now_us, struct capture_requests *out)
+void gate_figures(struct rate_gate *g, int64_t now_us,
+		  struct capture_requests *out)
 {
 	const struct shared *s = g->shared;
 

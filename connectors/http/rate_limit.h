@@ -27,7 +27,7 @@ enum {
 
 extern const struct circuit_policy gate_policy;
 
-struct gate;
+struct rate_gate;
 
 /* Of one request. */
 struct gate_pass {
@@ -47,19 +47,20 @@ struct gate_news {
 };
 
 /* Borrows api. */
-struct gate *gate_open(const struct connector_target *t, const struct api *api,
-		       int64_t now_us);
-void gate_close(struct gate *g); /* NULL is allowed */
+struct rate_gate *gate_open(const struct connector_target *t,
+			    const struct api *api, int64_t now_us);
+void gate_close(struct rate_gate *g); /* NULL is allowed */
 /* 0: it may begin, and gate_end has to follow. Above 0: the budget has no room
  * for so many microseconds. ERR_BUSY: a rest, or the circuit is open. */
-int64_t gate_begin(struct gate *g, struct gate_pass *p, int64_t now_us,
+int64_t gate_begin(struct rate_gate *g, struct gate_pass *p, int64_t now_us,
 		   struct err *e);
 /* Its first byte goes out. */
-void gate_leave(struct gate *g, struct gate_pass *p, int64_t now_us);
-void gate_end(struct gate *g, const struct gate_pass *p,
+void gate_leave(struct rate_gate *g, struct gate_pass *p, int64_t now_us);
+void gate_end(struct rate_gate *g, const struct gate_pass *p,
 	      const struct gate_news *news, int64_t now_us);
 /* Until then this process has one of GATE_SHARES of the budgets. */
-void gate_share(struct gate *g, int64_t until_us);
-void gate_figures(struct gate *g, int64_t now_us, struct capture_requests *out);
+void gate_share(struct rate_gate *g, int64_t until_us);
+void gate_figures(struct rate_gate *g, int64_t now_us,
+		  struct capture_requests *out);
 
 #endif

@@ -186,7 +186,7 @@ struct value remote_value(const struct remote_source *from, size_t field,
 			   &v, arena);
 }
 
-static void read_key(const struct remote_source *from, struct record *r,
+static void read_key(const struct remote_source *from, struct service_record *r,
 		     struct arena *arena)
 {
 	const struct service_table *s = service_of(from);
@@ -231,7 +231,7 @@ static bool is_private(const struct remote_source *from, struct bytes row,
 }
 
 static void read_byline(const struct remote_source *from, struct bytes row,
-			struct arena *arena, struct record *r)
+			struct arena *arena, struct service_record *r)
 {
 	for (size_t i = 1; i < service_of(from)->n_fields; i++) {
 		const struct api_byline *byline =
@@ -246,7 +246,8 @@ static void read_byline(const struct remote_source *from, struct bytes row,
 
 /* at: the part of the row that has the fields. */
 static void find_omitted(const struct remote_source *from, struct bytes row,
-			 struct bytes at, struct arena *arena, struct record *r)
+			 struct bytes at, struct arena *arena,
+			 struct service_record *r)
 {
 	const struct service_table *s = service_of(from);
 
@@ -271,7 +272,7 @@ static void find_omitted(const struct remote_source *from, struct bytes row,
 
 /* False: the row lacks a field, and a read by id has to tell. */
 static bool read_values(const struct remote_source *from, struct bytes row,
-			struct arena *arena, struct record *r)
+			struct arena *arena, struct service_record *r)
 {
 	const struct service_table *s = service_of(from);
 	bool is_all = from->is_complete || !s->can_get || s->gets_from_list;
@@ -342,7 +343,7 @@ static bool is_over(const struct remote_source *from, int64_t end_us)
 }
 
 static void read_sign(const struct remote_source *from, struct bytes row,
-		      struct arena *arena, struct record *r)
+		      struct arena *arena, struct service_record *r)
 {
 	const struct api_table *t = table_of(from);
 	const char *path = t->changed ? t->changed : t->version;
@@ -388,7 +389,7 @@ static const char *id_flaw(struct bytes id)
 /* A private record is DELETED, not MISSING, so that listings report it. One
  * that a listing does not show to be public is left for `get` to decide. */
 static void hide_private(const struct remote_source *from, struct bytes row,
-			 struct arena *arena, struct record *r)
+			 struct arena *arena, struct service_record *r)
 {
 	const struct api_privacy *privacy = &table_of(from)->privacy;
 	const struct service_table *s = service_of(from);
@@ -406,11 +407,12 @@ static void hide_private(const struct remote_source *from, struct bytes row,
 }
 
 int remote_record(const struct remote_source *from, struct bytes row,
-		  struct arena *arena, struct record *out, struct err *e)
+		  struct arena *arena, struct service_record *out,
+		  struct err *e)
 {
 	const struct api_table *t = table_of(from);
 	const char *id = from->shape->id ? from->shape->id : "id";
-	struct record r = {.state = RECORD_NAMED};
+	struct service_record r = {.state = RECORD_NAMED};
 
 	if (!path_find(row, NULL, &row))
 		row = bytes_of_text("null");

@@ -61,7 +61,8 @@ struct remote_source {
 /* row: one record, below shape->row or rows. 1: *out; 0: `skip` says that it is
  * none of this table, and *out is MISSING; ERR_DATA: it has no id. */
 int remote_record(const struct remote_source *from, struct bytes row,
-		  struct arena *arena, struct record *out, struct err *e);
+		  struct arena *arena, struct service_record *out,
+		  struct err *e);
 /* Is the condition true of this record? */
 bool remote_holds(const struct remote_source *from,
 		  const struct api_condition *c, struct bytes row,
@@ -127,7 +128,7 @@ int remote_list_children(void *ctx, const struct service_call *call,
 
 /* -- get.c ----------------------------------------------------------------- */
 int remote_get(void *ctx, const struct service_call *call,
-	       struct record *records, size_t n, struct err *e);
+	       struct service_record *records, size_t n, struct err *e);
 int remote_find(void *ctx, const struct service_call *call,
 		const struct value *key, struct service_page *out,
 		struct err *e);
@@ -137,14 +138,15 @@ int remote_search(void *ctx, const struct service_call *call,
 int remote_history(void *ctx, const struct service_call *call, struct bytes id,
 		   struct value *before, struct err *e);
 int remote_unpack(void *ctx, const struct service_call *call,
-		  struct bytes payload, struct record *out, struct err *e);
+		  struct bytes payload, struct service_record *out,
+		  struct err *e);
 
 /* -- download.c, upload.c -------------------------------------------------- */
 /* Notes in the record where its file is, and returns the file's stub. */
 struct value remote_file(const struct remote_source *from, struct bytes row,
-			 struct arena *arena, struct record *r);
+			 struct arena *arena, struct service_record *r);
 int remote_download(void *ctx, const struct service_call *call,
-		    const struct record *r, struct err *e);
+		    const struct service_record *r, struct err *e);
 /* For connector.is_streamed. */
 bool remote_is_file(const Synod__Definition__Connection *connection,
 		    const char *table, const char *column);

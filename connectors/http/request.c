@@ -271,7 +271,7 @@ int remote_records(const struct remote_source *from, struct bytes rows,
 		n++;
 	page.records = arena_zero(arena, n, sizeof *page.records);
 	for (struct json_walk w = json_walk(rows); json_walk_next(&w);) {
-		struct record *r = &page.records[page.n++];
+		struct service_record *r = &page.records[page.n++];
 
 		if (remote_record(from, w.value, arena, r, &why) >= 0)
 			continue;

@@ -276,10 +276,10 @@ static int create(struct upload *u, struct err *e)
 	if (is_staged && staged->id[0] && remote_is_good(&q) &&
 	    w->outcome != SERVICE_REFUSED) {
 		w->outcome = SERVICE_DONE;
-		w->record =
-			(struct record){.state = RECORD_NAMED,
-					.id = bytes_of_text(arena_strdup(
-						u->call->arena, staged->id))};
+		w->record = (struct service_record){
+			.state = RECORD_NAMED,
+			.id = bytes_of_text(
+				arena_strdup(u->call->arena, staged->id))};
 	}
 	if (q.fate != CLIENT_UNSENT)
 		*staged = (struct remote_staged){0};

@@ -3,19 +3,21 @@
 #include "connectors/common/value/json_walk.h"
 #include "connectors/http/template.h"
 
-static bool needs_check(const struct api_table *t, const struct record *r)
+static bool needs_check(const struct api_table *t,
+			const struct service_record *r)
 {
 	return t->visibility.field && r->state == RECORD_WHOLE &&
 	       r->values[t->visibility.field].state != VALUE_NULL;
 }
 
-static void drop_values(struct record *r)
+static void drop_values(struct service_record *r)
 {
 	r->state = RECORD_NAMED;
 	r->values = NULL;
 }
 
-void visibility_defer(const struct remote_source *from, struct record *r)
+void visibility_defer(const struct remote_source *from,
+		      struct service_record *r)
 {
 	const struct api_table *t = &from->remote->api.tables[from->table];
 
@@ -56,7 +58,7 @@ static int ask_is_public(const struct remote *r,
 }
 
 int visibility_check(const struct remote *r, const struct service_call *call,
-		     struct record *records, size_t n, struct err *e)
+		     struct service_record *records, size_t n, struct err *e)
 {
 	const struct api_table *t = &r->api.tables[call->table];
 	struct service_call longer = *call;
@@ -65,7 +67,8 @@ int visibility_check(const struct remote *r, const struct service_call *call,
 	/* Reading the records may have used up the call's time. */
 	longer.until_us = client_now_us() + r->api.timeout_us;
 	longer.is_background = false;
-	for (struct record *record = records; record < records + n; record++) {
+	for (struct service_record *record = records; record < records + n;
+	     record++) {
 		bool is_public = false;
 
 		if (!needs_check(t, record))
@@ -74,7 +77,7 @@ int visibility_check(const struct remote *r, const struct service_call *call,
 			rc = ask_is_public(r, &longer, record->id, &is_public,
 					   e);
 		if (rc != 1)
-			*record = (struct record){.id = record->id};
+			*record = (struct service_record){.id = record->id};
 		else if (!is_public)
 			record->values[t->visibility.field] =
 				(struct value){.state = VALUE_NULL};

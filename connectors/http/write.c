@@ -21,7 +21,7 @@ struct variant {
 	struct template_record *records;
 };
 
-struct writing {
+struct http_writing {
 	struct remote *remote;
 	const struct service_call *call;
 	/* Without a `batch`, both are the same. */
@@ -56,7 +56,7 @@ static void refuse(struct service_write *w, const struct err *why,
 }
 
 /* A record that can never be read again is not to be made. */
-static int check_id(const struct writing *g, const struct service_write *w,
+static int check_id(const struct http_writing *g, const struct service_write *w,
 		    struct err *e)
 {
 	const struct api_request *get = &g->one.form.table->get;
@@ -78,7 +78,7 @@ static bool is_transition(const struct api_table *t,
 	       w->values[t->transition.field].state == VALUE_SET;
 }
 
-static int add_record(struct writing *g, const struct service_write *w,
+static int add_record(struct http_writing *g, const struct service_write *w,
 		      struct err *e)
 {
 	const int rc =
@@ -97,7 +97,8 @@ static bool were_all_locked(const struct service_write *writes, size_t n)
 	return true;
 }
 
-static void prepare(struct writing *g, struct service_write *writes, size_t n)
+static void prepare(struct http_writing *g, struct service_write *writes,
+		    size_t n)
 {
 	struct arena *arena = g->call->arena;
 	const struct api_request *r = g->many.form.request;
@@ -136,7 +137,7 @@ static void prepare(struct writing *g, struct service_write *writes, size_t n)
 	}
 }
 
-static void halve(struct writing *g, size_t first, size_t n)
+static void halve(struct http_writing *g, size_t first, size_t n)
 {
 	size_t half = (n + 1) / 2;
 
@@ -144,14 +145,15 @@ static void halve(struct writing *g, size_t first, size_t n)
 	g->sizes[first + half] = n - half;
 }
 
-static const struct variant *variant_at(const struct writing *g, size_t first)
+static const struct variant *variant_at(const struct http_writing *g,
+					size_t first)
 {
 	return g->sizes[first] > 1 ? &g->many : &g->one;
 }
 
 /* 1: out is the request for the batch that begins there; 0: there is none. */
-static int make(struct writing *g, size_t first, struct client_request *out,
-		struct err *e)
+static int make(struct http_writing *g, size_t first,
+		struct client_request *out, struct err *e)
 {
 	while (g->sizes[first]) {
 		const struct variant *variant = variant_at(g, first);
@@ -183,7 +185,7 @@ static bool trusts_refusals(const struct remote_batching *b)
 	       client_now_us() < b->refused_us + REFUSALS_TRUSTED_US;
 }
 
-static void note_outcomes(struct writing *g, const struct outcome_batch *b)
+static void note_outcomes(struct http_writing *g, const struct outcome_batch *b)
 {
 	struct remote_batching *batching = g->batching;
 
@@ -202,7 +204,7 @@ static void note_outcomes(struct writing *g, const struct outcome_batch *b)
 }
 
 /* The requests that are sent at one time. */
-struct flight {
+struct http_flight {
 	struct client_request requests[TOGETHER_MAX];
 	size_t firsts[TOGETHER_MAX], n;
 	bool is_together; /* One request carries them all. */
@@ -210,14 +212,15 @@ struct flight {
 };
 
 /* Batches that had to be made smaller are not joined again. */
-static bool may_join(const struct writing *g)
+static bool may_join(const struct http_writing *g)
 {
 	return g->remote->api.together.writes.items &&
 	       g->many.form.request != g->one.form.request && !g->n_halved &&
 	       !g->batching->n_max && client_now_us() >= g->batching->apart_us;
 }
 
-static int plan_flight(struct writing *g, struct flight *f, struct err *e)
+static int plan_flight(struct http_writing *g, struct http_flight *f,
+		       struct err *e)
 {
 	const size_t n_max = may_join(g) ? g->remote->api.together.request.max
 					 : CLIENT_AT_ONCE;
@@ -247,8 +250,8 @@ static int plan_flight(struct writing *g, struct flight *f, struct err *e)
 }
 
 /* Takes the response to the k-th request of a flight. */
-static int take_response(struct writing *g, const struct flight *f, size_t k,
-			 struct err *e)
+static int take_response(struct http_writing *g, const struct http_flight *f,
+			 size_t k, struct err *e)
 {
 	const size_t i = f->firsts[k];
 	const struct outcome_batch b = {g->remote,
@@ -282,9 +285,9 @@ static int take_response(struct writing *g, const struct flight *f, size_t k,
 }
 
 /* Sends the first batches that are left. 1: there may be more to do. */
-static int send_some(struct writing *g, struct err *e)
+static int send_some(struct http_writing *g, struct err *e)
 {
-	struct flight f = {0};
+	struct http_flight f = {0};
 	int rc = plan_flight(g, &f, e);
 	bool are_all_sent = true;
 
@@ -319,7 +322,7 @@ static int send_some(struct writing *g, struct err *e)
 
 /* A call may have time for one request only. If each began with a full batch,
  * the same one would be refused for ever. So would one that times out. */
-static void remember(const struct writing *g)
+static void remember(const struct http_writing *g)
 {
 	size_t *max = &g->batching->n_max;
 	bool is_left = false;
@@ -344,7 +347,7 @@ static int write_records(struct remote *r, const struct service_call *call,
 	if (writes[0].op == SERVICE_CREATE && s->file_field)
 		return remote_upload(r, call, writes, e);
 
-	struct writing g = {
+	struct http_writing g = {
 		.remote = r,
 		.call = call,
 		.one.form = {s, t, request_of(t, writes[0].op), call->arena}};

@@ -22,7 +22,7 @@ enum {
 };
 
 static const char magic[] = {'O', 'b', 'j', 1};
-static const struct type null_type = {.base = TYPE_NULL};
+static const struct avro_type null_type = {.base = TYPE_NULL};
 static const struct ice_datum null_datum = {.type = &null_type};
 
 /* -- values ---------------------------------------------------------------- */
@@ -59,7 +59,7 @@ static uint64_t take_count(struct value_reader *in)
 	return -(uint64_t)n;
 }
 
-static void read_datum(struct datum_reader *r, const struct type *type,
+static void read_datum(struct datum_reader *r, const struct avro_type *type,
 		       struct ice_datum *out);
 
 static bool add_items(struct datum_reader *r, struct ice_datum *d, uint64_t n)
@@ -122,7 +122,7 @@ static void read_plain(struct datum_reader *r, struct ice_datum *d)
 	}
 }
 
-static void read_datum(struct datum_reader *r, const struct type *type,
+static void read_datum(struct datum_reader *r, const struct avro_type *type,
 		       struct ice_datum *out)
 {
 	*out = null_datum;
@@ -208,7 +208,7 @@ static bool copy_block(struct bytes block, struct value_buf *out)
 /* -- reading --------------------------------------------------------------- */
 struct container_header {
 	struct type_scope scope;
-	const struct type *type;
+	const struct avro_type *type;
 	bool (*decompress)(struct bytes block, struct value_buf *out);
 	struct bytes sync;
 };
@@ -257,8 +257,9 @@ static int read_header(struct value_reader *in, struct container_header *h,
 		"set the table property write.avro.compression-codec to gzip and rewrite the manifests");
 }
 
-static int read_records(const struct type *type, struct bytes block, uint64_t n,
-			const struct ice_record_sink *sink, struct err *e)
+static int read_records(const struct avro_type *type, struct bytes block,
+			uint64_t n, const struct ice_record_sink *sink,
+			struct err *e)
 {
 	struct arena arena;
 	struct datum_reader r = {.in = value_reader(block), .arena = &arena};

@@ -7,7 +7,7 @@
 
 /* A decoded value. A union is replaced by the value of its branch. */
 struct ice_datum {
-	const struct type *type;
+	const struct avro_type *type;
 	int64_t number; /* of a boolean, an int, a long or an enum */
 	struct bytes
 		bytes; /* of a string, bytes, a fixed, a float or a double */

@@ -26,7 +26,7 @@ struct link_row {
 	uint64_t replay_index;
 };
 
-enum link_answer {
+enum record_link_answer {
 	LINK_UNIQUE,
 	LINK_DUPLICATE,
 	LINK_PENDING,
@@ -37,8 +37,8 @@ enum link_answer {
  * has several that match the same record. On the task's thread. */
 struct link_duplicates {
 	void *ctx;
-	/* Returns an enum link_answer or an error. LINK_PENDING: it has read
-	 * one more page, and must be asked again. */
+	/* Returns an enum record_link_answer or an error. LINK_PENDING: it has
+	 * read one more page, and must be asked again. */
 	int (*check)(void *ctx, const struct link_row *row, struct err *e);
 
 	/* The rest is for a connection that is only the table's source. */

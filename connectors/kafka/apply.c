@@ -10,7 +10,7 @@
 enum { STORE_MS = 1000 };
 
 /* One attempt at the rows of a call. */
-struct pass {
+struct kafka_pass {
 	struct apply_handle *handle;
 	struct kafka_producer *producer;
 	struct apply_rejects *rejects;
@@ -90,7 +90,7 @@ static int store(struct apply_handle *h, struct kafka_producer *p,
 }
 
 /* Makes what has been sent durable, together with a checkpoint. */
-static int commit_sent(struct pass *p, struct err *e)
+static int commit_sent(struct kafka_pass *p, struct err *e)
 {
 	int rc = kafka_producer_drain(p->producer, e);
 
@@ -98,7 +98,7 @@ static int commit_sent(struct pass *p, struct err *e)
 	return rc ? rc : kafka_producer_commit(p->producer, e);
 }
 
-static int send_message(struct pass *p, size_t output,
+static int send_message(struct kafka_pass *p, size_t output,
 			const struct event_message *m, struct err *e)
 {
 	struct apply_handle *h = p->handle;
@@ -145,7 +145,7 @@ static bool must_reopen(const struct apply_handle *h,
 }
 
 /* Closes the topics that are not those of the tables. */
-static int reopen(struct pass *p, struct err *e)
+static int reopen(struct kafka_pass *p, struct err *e)
 {
 	struct apply_handle *h = p->handle;
 
@@ -157,7 +157,7 @@ static int reopen(struct pass *p, struct err *e)
 }
 
 /* A bad value in a routing column costs only its row. */
-static int find_output(struct pass *p, const struct event_message *m,
+static int find_output(struct kafka_pass *p, const struct event_message *m,
 		       size_t *out, struct err *e)
 {
 	struct apply_handle *h = p->handle;
@@ -174,7 +174,7 @@ static int find_output(struct pass *p, const struct event_message *m,
 	return topic_takes(&h->outputs[*out].topic, p->producer->codec, m, e);
 }
 
-static int find_outputs(struct pass *p, const struct event_messages *made,
+static int find_outputs(struct kafka_pass *p, const struct event_messages *made,
 			size_t *outputs, struct err *e)
 {
 	int rc = 0;
@@ -198,7 +198,7 @@ static int refuse_meta(enum meta_topic topic, struct err *e)
 static int send_meta(void *ctx, enum meta_topic topic,
 		     const struct event_message *m, struct err *e)
 {
-	struct pass *p = ctx;
+	struct kafka_pass *p = ctx;
 	struct apply_handle *h = p->handle;
 	size_t output = 0;
 	const int rc = kafka_outputs_find(h, m->topic, &output, e);
@@ -216,7 +216,7 @@ static int send_meta(void *ctx, enum meta_topic topic,
 
 /* Sends all of the messages, or rejects the row. After a reject, messages are
  * only checked: places have to rise. */
-static int send_messages(struct pass *p, const struct apply_row *row,
+static int send_messages(struct kafka_pass *p, const struct apply_row *row,
 			 const struct event_messages *made, struct err *e)
 {
 	struct apply_handle *h = p->handle;
@@ -240,7 +240,8 @@ static int send_messages(struct pass *p, const struct apply_row *row,
 	return rc;
 }
 
-static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
+static int send_row(struct kafka_pass *p, const struct apply_row *row,
+		    struct err *e)
 {
 	struct apply_handle *h = p->handle;
 	struct event_messages made;
@@ -284,7 +285,8 @@ static void reach(struct apply_handle *h, uint64_t index)
 	kafka_outputs_unlist(h, !h->is_quick);
 }
 
-static int end_pass(struct pass *p, const struct apply_group *g, struct err *e)
+static int end_pass(struct kafka_pass *p, const struct apply_group *g,
+		    struct err *e)
 {
 	struct apply_handle *h = p->handle;
 	bool is_whole = !g->goes_on && p->rejects->n == 0;
@@ -303,7 +305,7 @@ static int end_pass(struct pass *p, const struct apply_group *g, struct err *e)
 }
 
 /* After any error the handle must connect again. */
-static int close_pass(struct pass *p, int rc, struct err *e)
+static int close_pass(struct kafka_pass *p, int rc, struct err *e)
 {
 	struct apply_handle *h = p->handle;
 	const char *failed = p->producer->cluster.failed_topic;
@@ -321,7 +323,8 @@ static int close_pass(struct pass *p, int rc, struct err *e)
 }
 
 /* ERR_DATA: a broker has refused. */
-static int run_pass(struct pass *p, const struct apply_group *g, struct err *e)
+static int run_pass(struct kafka_pass *p, const struct apply_group *g,
+		    struct err *e)
 {
 	struct apply_handle *h = p->handle;
 	int rc = 0;
@@ -351,7 +354,8 @@ static int connect_again(struct apply_handle *h, const struct apply_group *g,
 static int write_carefully(struct apply_handle *h, const struct apply_group *g,
 			   struct apply_rejects *rejects, struct err *e)
 {
-	struct pass p = {.handle = h, .rejects = rejects, .is_careful = true};
+	struct kafka_pass p = {
+		.handle = h, .rejects = rejects, .is_careful = true};
 
 	apply_rejects_clear(rejects);
 	int rc = connect_again(h, g, e);
@@ -374,7 +378,7 @@ static int refuse_unconnected(struct err *e)
 int kafka_apply_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e)
 {
-	struct pass p = {.handle = h, .rejects = rejects};
+	struct kafka_pass p = {.handle = h, .rejects = rejects};
 	struct err why = {0};
 
 	if (!h->is_connected)
@@ -404,7 +408,7 @@ int64_t kafka_apply_heartbeat_us(const struct apply_handle *h)
 /* It needs no checkpoint: one that is lost is not sent again. */
 int kafka_apply_heartbeat(struct apply_handle *h, struct err *e)
 {
-	struct pass p = {.handle = h, .producer = &h->producers[h->turn]};
+	struct kafka_pass p = {.handle = h, .producer = &h->producers[h->turn]};
 	struct err why = {0};
 
 	if (!h->is_connected)

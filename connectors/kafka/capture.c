@@ -55,7 +55,7 @@ struct capture_handle {
 	struct deserializer *deserializer;
 	rd_kafka_queue_t *queue;
 	struct follower *followers;
-	struct feed *feeds;
+	struct kafka_feed *feeds;
 	size_t n_followers, n_feeds, next_look;
 	struct kafka_position position;
 	struct kafka_group group;
@@ -67,7 +67,7 @@ struct capture_handle {
 static void stop_feeds(struct capture_handle *h)
 {
 	for (size_t i = 0; i < h->n_feeds; i++) {
-		struct feed *f = &h->feeds[i];
+		struct kafka_feed *f = &h->feeds[i];
 
 		kafka_feed_stop(f);
 		if (f->topic)
@@ -114,8 +114,8 @@ static int add_follower(struct capture_handle *h,
 	       strcmp(h->feeds[f->feed].name, name) != 0)
 		f->feed++;
 	if (f->feed == h->n_feeds)
-		h->feeds[h->n_feeds++] =
-			(struct feed){.name = name, .table = t->side->table};
+		h->feeds[h->n_feeds++] = (struct kafka_feed){
+			.name = name, .table = t->side->table};
 	return 0;
 }
 
@@ -303,7 +303,7 @@ static int64_t first_wanted(const struct capture_handle *h, size_t feed,
 static int start_partitions(struct capture_handle *h, size_t feed,
 			    struct extent *x, struct err *e)
 {
-	struct feed *f = &h->feeds[feed];
+	struct kafka_feed *f = &h->feeds[feed];
 	int rc = kafka_offsets(&h->client, &x->topic, RD_KAFKA_OFFSET_BEGINNING,
 			       x->firsts, e);
 
@@ -332,7 +332,7 @@ static void count_waiting(const struct capture_handle *h)
 	for (size_t i = 0; i < h->n_followers; i++) {
 		const struct follower *f = &h->followers[i];
 		const struct kafka_mark *m = &h->position.marks[f->mark];
-		const struct feed *feed = &h->feeds[f->feed];
+		const struct kafka_feed *feed = &h->feeds[f->feed];
 		int64_t first, end;
 
 		for (int p = 0; p < feed->merge.n_lanes; p++)
@@ -347,7 +347,7 @@ static void count_waiting(const struct capture_handle *h)
 
 static int look_at_feed(struct capture_handle *h, size_t feed, struct err *e)
 {
-	const struct feed *f = &h->feeds[feed];
+	const struct kafka_feed *f = &h->feeds[feed];
 	struct extent x = {.topic = {.name = f->name}};
 	int rc = kafka_topic_count(&h->client, &x.topic, e);
 	size_t n = (size_t)x.topic.n_partitions;
@@ -462,7 +462,7 @@ int kafka_capture_start(struct capture_handle *h, struct bytes position,
 	return rc;
 }
 
-static int fail_feed(struct capture_handle *h, const struct feed *f,
+static int fail_feed(struct capture_handle *h, const struct kafka_feed *f,
 		     const rd_kafka_message_t *m, struct err *e)
 {
 	int rc = kafka_client_fail(&h->client, m->err, f->name, e);
@@ -587,7 +587,7 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 /* Takes the record, and gives it to its feed. */
 static int route(struct capture_handle *h, rd_kafka_message_t *m, struct err *e)
 {
-	struct feed *f = h->feeds;
+	struct kafka_feed *f = h->feeds;
 	int rc = 0;
 
 	while (f < h->feeds + h->n_feeds && f->topic != m->rkt)
@@ -644,7 +644,7 @@ static int receive(struct capture_handle *h, size_t bytes_max, int wait_ms,
 static int release(struct capture_handle *h, size_t feed, struct turn *t,
 		   struct err *e)
 {
-	struct feed *f = &h->feeds[feed];
+	struct kafka_feed *f = &h->feeds[feed];
 	int rc = f->wants_count ? look_at_feed(h, feed, e) : 0;
 
 	f->wants_count = false;

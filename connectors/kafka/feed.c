@@ -23,7 +23,7 @@ struct bytes kafka_feed_header(const rd_kafka_message_t *m, const char *name)
 	return (struct bytes){data, len};
 }
 
-static void set_paused(struct feed *f, int partition, bool is_paused)
+static void set_paused(struct kafka_feed *f, int partition, bool is_paused)
 {
 	rd_kafka_topic_partition_list_t *list =
 		rd_kafka_topic_partition_list_new(1);
@@ -37,7 +37,8 @@ static void set_paused(struct feed *f, int partition, bool is_paused)
 	f->merge.lanes[partition].is_paused = is_paused;
 }
 
-void kafka_feed_start(struct feed *f, int64_t offset, rd_kafka_queue_t *queue)
+void kafka_feed_start(struct kafka_feed *f, int64_t offset,
+		      rd_kafka_queue_t *queue)
 {
 	if (!f->topic)
 		f->topic = rd_kafka_topic_new(f->rk, f->name, NULL);
@@ -52,7 +53,7 @@ static void drop_record(void *record)
 	rd_kafka_message_destroy(record);
 }
 
-void kafka_feed_stop(struct feed *f)
+void kafka_feed_stop(struct kafka_feed *f)
 {
 	for (int p = 0; p < f->merge.n_lanes; p++) {
 		if (f->merge.lanes[p].is_paused)
@@ -62,7 +63,7 @@ void kafka_feed_stop(struct feed *f)
 	kafka_merge_clear(&f->merge, drop_record);
 }
 
-static size_t share_of(const struct feed *f)
+static size_t share_of(const struct kafka_feed *f)
 {
 	return HELD_BYTES / (size_t)f->merge.n_lanes;
 }
@@ -76,7 +77,7 @@ static bool spans_keys(const rd_kafka_message_t *m)
 	return m->payload && (memmem(m->payload, m->len, "op\":\"t\"", 7));
 }
 
-void kafka_feed_push(struct feed *f, rd_kafka_message_t *m)
+void kafka_feed_push(struct kafka_feed *f, rd_kafka_message_t *m)
 {
 	struct merge_item item = {.record = m,
 				  .partition = m->partition,
@@ -102,7 +103,8 @@ void kafka_feed_push(struct feed *f, rd_kafka_message_t *m)
 
 /* The consumer's own connections are held by its fetches, and it sees no open
  * transactions. */
-static int query_ends(struct feed *f, struct kafka_tail *asker, struct err *e)
+static int query_ends(struct kafka_feed *f, struct kafka_tail *asker,
+		      struct err *e)
 {
 	struct kafka_client *c = &asker->asker;
 	const struct kafka_topic t = {.name = f->name,
@@ -123,7 +125,7 @@ static int query_ends(struct feed *f, struct kafka_tail *asker, struct err *e)
 
 /* The library passes over the markers of transactions in silence, and reports
  * the end of a partition only after one more fetch has waited in vain. */
-static void pass_markers(struct feed *f)
+static void pass_markers(struct kafka_feed *f)
 {
 	rd_kafka_topic_partition_list_t *list =
 		rd_kafka_topic_partition_list_new(f->merge.n_lanes);
@@ -142,7 +144,7 @@ static void pass_markers(struct feed *f)
 	rd_kafka_topic_partition_list_destroy(list);
 }
 
-int kafka_feed_pop(struct feed *f, struct kafka_tail *asker,
+int kafka_feed_pop(struct kafka_feed *f, struct kafka_tail *asker,
 		   rd_kafka_message_t **out, struct err *e)
 {
 	struct merge_item item;

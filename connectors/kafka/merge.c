@@ -63,7 +63,7 @@ static bool is_before(const struct merge_rank *a, const struct merge_rank *b)
 					: a->tie < b->tie;
 }
 
-void kafka_merge_add_lane(struct merge *m, int64_t offset)
+void kafka_merge_add_lane(struct partition_merge *m, int64_t offset)
 {
 	m->lanes =
 		mem_grow(m->lanes, (size_t)(m->n_lanes + 1) * sizeof *m->lanes);
@@ -71,14 +71,14 @@ void kafka_merge_add_lane(struct merge *m, int64_t offset)
 	m->n_covered = 0;
 }
 
-void kafka_merge_reach(struct merge *m, int partition, int64_t offset)
+void kafka_merge_reach(struct partition_merge *m, int partition, int64_t offset)
 {
 	CHECK(partition >= 0 && partition < m->n_lanes);
 	if (offset > m->lanes[partition].reach)
 		m->lanes[partition].reach = offset;
 }
 
-void kafka_merge_push(struct merge *m, const struct merge_item *item)
+void kafka_merge_push(struct partition_merge *m, const struct merge_item *item)
 {
 	kafka_merge_reach(m, item->partition, item->next);
 	struct merge_lane *l = &m->lanes[item->partition];
@@ -96,14 +96,15 @@ void kafka_merge_push(struct merge *m, const struct merge_item *item)
 	m->n_items++;
 }
 
-void kafka_merge_set_ends(struct merge *m, const int64_t *ends)
+void kafka_merge_set_ends(struct partition_merge *m, const int64_t *ends)
 {
 	for (int p = 0; p < m->n_lanes; p++)
 		m->lanes[p].end = ends[p];
 	m->n_covered = m->n_arrived;
 }
 
-static enum merge_state release(struct merge *m, const struct merge_item *item,
+static enum merge_state release(struct partition_merge *m,
+				const struct merge_item *item,
 				struct merge_item *out)
 {
 	struct merge_lane *l = &m->lanes[item->partition];
@@ -116,7 +117,8 @@ static enum merge_state release(struct merge *m, const struct merge_item *item,
 	return MERGE_READY;
 }
 
-enum merge_state kafka_merge_pop(struct merge *m, struct merge_item *out)
+enum merge_state kafka_merge_pop(struct partition_merge *m,
+				 struct merge_item *out)
 {
 	const struct merge_item *oldest = NULL;
 	bool has_empty = false, has_unread = false;
@@ -143,7 +145,7 @@ enum merge_state kafka_merge_pop(struct merge *m, struct merge_item *out)
 	return has_unread ? MERGE_WAITS : release(m, oldest, out);
 }
 
-void kafka_merge_clear(struct merge *m, void (*drop)(void *record))
+void kafka_merge_clear(struct partition_merge *m, void (*drop)(void *record))
 {
 	for (int p = 0; p < m->n_lanes; p++) {
 		struct merge_lane *l = &m->lanes[p];
@@ -153,5 +155,5 @@ void kafka_merge_clear(struct merge *m, void (*drop)(void *record))
 		free(l->items);
 	}
 	free(m->lanes);
-	*m = (struct merge){0};
+	*m = (struct partition_merge){0};
 }

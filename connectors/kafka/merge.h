@@ -39,7 +39,7 @@ struct merge_lane {
 };
 
 /* Zeroed: it has no partitions. */
-struct merge {
+struct partition_merge {
 	struct merge_lane *lanes;
 	int n_lanes;
 	size_t n_items, n_bytes;
@@ -59,15 +59,17 @@ struct merge_rank kafka_merge_rank_of(struct bytes id, struct bytes value,
 				      int64_t time_ms);
 
 /* The next partition, which is read from this offset. */
-void kafka_merge_add_lane(struct merge *m, int64_t offset);
-void kafka_merge_push(struct merge *m, const struct merge_item *item);
+void kafka_merge_add_lane(struct partition_merge *m, int64_t offset);
+void kafka_merge_push(struct partition_merge *m, const struct merge_item *item);
 /* The partition has no further records below this offset. */
-void kafka_merge_reach(struct merge *m, int partition, int64_t offset);
+void kafka_merge_reach(struct partition_merge *m, int partition,
+		       int64_t offset);
 /* One a partition, open transactions included, queried after the last push. */
-void kafka_merge_set_ends(struct merge *m, const int64_t *ends);
+void kafka_merge_set_ends(struct partition_merge *m, const int64_t *ends);
 /* MERGE_READY: out is the next item, which the merge no longer has. */
-enum merge_state kafka_merge_pop(struct merge *m, struct merge_item *out);
+enum merge_state kafka_merge_pop(struct partition_merge *m,
+				 struct merge_item *out);
 /* Passes each record that waits to `drop`, and is zeroed afterwards. */
-void kafka_merge_clear(struct merge *m, void (*drop)(void *record));
+void kafka_merge_clear(struct partition_merge *m, void (*drop)(void *record));
 
 #endif

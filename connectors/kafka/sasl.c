@@ -34,12 +34,12 @@ static void put_text(struct value_buf *buf, const char *text)
 }
 
 /* -- SCRAM ----------------------------------------------------------------- */
-struct digest {
+struct sasl_digest {
 	uint8_t bytes[EVP_MAX_MD_SIZE];
 	size_t len;
 };
 
-static void put_base64(struct value_buf *buf, const struct digest *d)
+static void put_base64(struct value_buf *buf, const struct sasl_digest *d)
 {
 	char text[2 * EVP_MAX_MD_SIZE];
 
@@ -47,10 +47,10 @@ static void put_base64(struct value_buf *buf, const struct digest *d)
 	value_buf_put(buf, text, base64_len(d->len));
 }
 
-static struct digest hmac(const EVP_MD *hash, const struct digest *key,
-			  struct bytes data)
+static struct sasl_digest hmac(const EVP_MD *hash,
+			       const struct sasl_digest *key, struct bytes data)
 {
-	struct digest out;
+	struct sasl_digest out;
 
 	CHECK(EVP_Q_mac(NULL, "HMAC", NULL, EVP_MD_get0_name(hash), NULL,
 			key->bytes, key->len, data.data, data.len, out.bytes,
@@ -86,18 +86,19 @@ static struct bytes take_attribute(struct bytes *list, uint8_t name)
 }
 
 static void put_proof(struct kafka_sasl *s, const EVP_MD *hash,
-		      const struct digest *salted)
+		      const struct sasl_digest *salted)
 {
 	const struct bytes transcript = value_buf_view(&s->transcript);
-	struct digest proof = hmac(hash, salted, bytes_of_text("Client Key"));
-	struct digest stored = {.len = proof.len};
+	struct sasl_digest proof =
+		hmac(hash, salted, bytes_of_text("Client Key"));
+	struct sasl_digest stored = {.len = proof.len};
 
 	CHECK(EVP_Digest(proof.bytes, proof.len, stored.bytes, NULL, hash,
 			 NULL));
-	const struct digest signature = hmac(hash, &stored, transcript);
-	const struct digest server_key =
+	const struct sasl_digest signature = hmac(hash, &stored, transcript);
+	const struct sasl_digest server_key =
 		hmac(hash, salted, bytes_of_text("Server Key"));
-	const struct digest expected = hmac(hash, &server_key, transcript);
+	const struct sasl_digest expected = hmac(hash, &server_key, transcript);
 
 	for (size_t i = 0; i < proof.len; i++)
 		proof.bytes[i] ^= signature.bytes[i];
@@ -114,7 +115,7 @@ static int scram_final(struct kafka_sasl *s, struct bytes challenge,
 	struct bytes rest = challenge;
 	const struct bytes nonce = take_attribute(&rest, 'r');
 	const struct bytes salt_text = take_attribute(&rest, 's');
-	struct digest salted = {.len = (size_t)EVP_MD_get_size(hash)};
+	struct sasl_digest salted = {.len = (size_t)EVP_MD_get_size(hash)};
 	uint8_t salt[SALT_CHARS_MAX];
 	uint64_t iterations = 0;
 	size_t salt_len = 0;

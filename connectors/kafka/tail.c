@@ -13,7 +13,7 @@ struct piece {
 	bool is_read, is_enough;
 };
 
-struct scan {
+struct tail_scan {
 	struct kafka_client *client;
 	const struct kafka_search *search;
 	rd_kafka_topic_t *topic;
@@ -82,7 +82,7 @@ int kafka_offsets(struct kafka_client *c, const struct kafka_topic *topic,
 	return 0;
 }
 
-static int take_message(struct scan *s, const rd_kafka_message_t *m,
+static int take_message(struct tail_scan *s, const rd_kafka_message_t *m,
 			struct err *e)
 {
 	bool is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
@@ -107,7 +107,8 @@ static int take_message(struct scan *s, const rd_kafka_message_t *m,
 	return 0;
 }
 
-static int read_pieces(struct scan *s, rd_kafka_queue_t *queue, struct err *e)
+static int read_pieces(struct tail_scan *s, rd_kafka_queue_t *queue,
+		       struct err *e)
 {
 	int64_t since_ms = wait_now_ms();
 	int rc = 0;
@@ -136,7 +137,7 @@ static int read_pieces(struct scan *s, rd_kafka_queue_t *queue, struct err *e)
 }
 
 /* 1: there was a piece to read. */
-static int step_back(struct scan *s, int64_t size, struct err *e)
+static int step_back(struct tail_scan *s, int64_t size, struct err *e)
 {
 	rd_kafka_queue_t *queue = rd_kafka_queue_new(s->client->rk);
 
@@ -161,7 +162,7 @@ static int step_back(struct scan *s, int64_t size, struct err *e)
 	return rc < 0 ? rc : !rc;
 }
 
-static int read_backward(struct scan *s, struct err *e)
+static int read_backward(struct tail_scan *s, struct err *e)
 {
 	static const struct kafka_setting reader[] = {
 		{"isolation.level", "read_committed"},
@@ -191,10 +192,10 @@ int kafka_tail_search(struct kafka_tail *t, const struct kafka_search *s,
 					  .n_partitions = s->n_partitions};
 	size_t n = (size_t)s->n_partitions;
 	int64_t *ends = mem_zero(n, sizeof *ends);
-	struct scan scan = {.client = &t->reader,
-			    .search = s,
-			    .firsts = mem_zero(n, sizeof *scan.firsts),
-			    .pieces = mem_zero(n, sizeof *scan.pieces)};
+	struct tail_scan scan = {.client = &t->reader,
+				 .search = s,
+				 .firsts = mem_zero(n, sizeof *scan.firsts),
+				 .pieces = mem_zero(n, sizeof *scan.pieces)};
 	bool has_records = false;
 	int rc = kafka_offsets(&t->asker, &topic, RD_KAFKA_OFFSET_END, ends, e);
 

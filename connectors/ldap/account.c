@@ -38,7 +38,8 @@ bool account_is_inactive(struct directory *d, const struct entry *entry)
 }
 
 /* The other bits of an account are other people's. */
-int account_turn(struct work *w, bool to_off, int64_t bits_gone, struct err *e)
+int account_turn(struct entry_work *w, bool to_off, int64_t bits_gone,
+		 struct err *e)
 {
 	struct directory *d = w->d;
 	const int rc = row_refresh(w, e);
@@ -59,7 +60,7 @@ int account_turn(struct work *w, bool to_off, int64_t bits_gone, struct err *e)
 
 /* Nobody ever learns it. The four sorts of letters take turns, which meets the
  * rule of complexity and spells no part of a name. UTF-16, in quotes. */
-static int set_password(struct work *w, struct err *e)
+static int set_password(struct entry_work *w, struct err *e)
 {
 	static const char *const sorts[] = {
 		"ABCDEFGHJKLMNPQR", "2345678923456789", "abcdefghijkmnpqr",
@@ -87,7 +88,7 @@ static int set_password(struct work *w, struct err *e)
 }
 
 /* -- the note -------------------------------------------------------------- */
-static const char *text_of(struct directory *d, const struct shape *s,
+static const char *text_of(struct directory *d, const struct entry_shape *s,
 			   const char *state)
 {
 	return name_format(&d->scratch, "%s %s", state, s->owner);
@@ -107,7 +108,7 @@ static bool says_gone(const char *note)
 	       says(note, NOTE_LOCKED);
 }
 
-static bool is_account(const struct work *w)
+static bool is_account(const struct entry_work *w)
 {
 	return w->d->is_active &&
 	       (strcasecmp(w->s->classes[0], "user") == 0 ||
@@ -115,13 +116,13 @@ static bool is_account(const struct work *w)
 }
 
 /* An account begins disabled, and without a password. */
-static bool is_unused(const struct work *w)
+static bool is_unused(const struct entry_work *w)
 {
 	return is_account(w) &&
 	       (says(w->note, NOTE_NEW) || says(w->note, NOTE_UNUSED));
 }
 
-int account_read(struct work *w, struct err *e)
+int account_read(struct entry_work *w, struct err *e)
 {
 	if (w->knows_note)
 		return 0;
@@ -132,7 +133,7 @@ int account_read(struct work *w, struct err *e)
 	return rc;
 }
 
-static int write_note(struct work *w, const char *text, struct err *e)
+static int write_note(struct entry_work *w, const char *text, struct err *e)
 {
 	int rc = account_read(w, e);
 
@@ -144,12 +145,12 @@ static int write_note(struct work *w, const char *text, struct err *e)
 	return rc;
 }
 
-int account_note(struct work *w, const char *state, struct err *e)
+int account_note(struct entry_work *w, const char *state, struct err *e)
 {
 	return write_note(w, text_of(w->d, w->s, state), e);
 }
 
-int account_begin(struct work *w, struct err *e)
+int account_begin(struct entry_work *w, struct err *e)
 {
 	const char *dn = name_in_ascii(&w->d->scratch, w->entry.dn);
 
@@ -165,7 +166,7 @@ int account_begin(struct work *w, struct err *e)
 			  e);
 }
 
-int account_making(struct work *w, const char **out, struct err *e)
+int account_making(struct entry_work *w, const char **out, struct err *e)
 {
 	const int rc = account_read(w, e);
 
@@ -179,7 +180,7 @@ int account_making(struct work *w, const char **out, struct err *e)
 	return 0;
 }
 
-int account_leave(struct work *w, struct err *e)
+int account_leave(struct entry_work *w, struct err *e)
 {
 	const int rc = account_read(w, e);
 
@@ -193,7 +194,7 @@ int account_leave(struct work *w, struct err *e)
 	return account_note(w, is_locked ? NOTE_LOCKED : NOTE_GONE, e);
 }
 
-int account_forget(struct work *w, struct err *e)
+int account_forget(struct entry_work *w, struct err *e)
 {
 	const int rc = account_read(w, e);
 
@@ -203,7 +204,7 @@ int account_forget(struct work *w, struct err *e)
 	return note_drop(w->d, shape_note(w->d, w->s, w->key, ""), e);
 }
 
-int account_adopt(struct work *w, const char *state, struct err *e)
+int account_adopt(struct entry_work *w, const char *state, struct err *e)
 {
 	const int rc = account_read(w, e);
 
@@ -214,7 +215,7 @@ int account_adopt(struct work *w, const char *state, struct err *e)
 	return account_note(w, is_unused(w) ? NOTE_NEW : state, e);
 }
 
-int account_enable(struct work *w, struct err *e)
+int account_enable(struct entry_work *w, struct err *e)
 {
 	int rc = account_read(w, e);
 	const bool is_new = is_unused(w);
@@ -229,10 +230,10 @@ int account_enable(struct work *w, struct err *e)
 	return rc ? rc : account_note(w, NOTE_KEPT, e);
 }
 
-int account_is_ours(struct directory *d, const struct shape *s,
+int account_is_ours(struct directory *d, const struct entry_shape *s,
 		    struct bytes key, struct err *e)
 {
-	struct work w = {.d = d, .s = s, .key = key};
+	struct entry_work w = {.d = d, .s = s, .key = key};
 	const int rc = account_read(&w, e);
 	const char *blank = w.note ? strchr(w.note, ' ') : NULL;
 
@@ -247,7 +248,7 @@ static int count_note(void *ctx, const struct entry *entry, struct err *e)
 	return 0;
 }
 
-int account_count(struct directory *d, const struct shape *s, uint64_t *n,
+int account_count(struct directory *d, const struct entry_shape *s, uint64_t *n,
 		  struct err *e)
 {
 	static const char *const nothing[] = {LDAP_NO_ATTRS, NULL};
@@ -265,10 +266,10 @@ int account_count(struct directory *d, const struct shape *s, uint64_t *n,
 		e);
 }
 
-int row_is_gone(struct directory *d, const struct shape *s,
+int row_is_gone(struct directory *d, const struct entry_shape *s,
 		const struct entry *entry, struct bytes key, struct err *e)
 {
-	struct work w = {.d = d, .s = s, .key = key};
+	struct entry_work w = {.d = d, .s = s, .key = key};
 
 	if (name_is_below(&d->scratch, entry->dn, d->move_to))
 		return 1;

@@ -55,7 +55,8 @@ const char *adopt_entry_name(struct directory *d, const char *dn)
 			   shape_digest(&d->scratch, folded));
 }
 
-int adopt_read_key(const struct work *w, struct adopt_note *out, struct err *e)
+int adopt_read_key(const struct entry_work *w, struct adopt_note *out,
+		   struct err *e)
 {
 	return read_link_note(w->d,
 			      name_format(&w->d->scratch, "link-%s",
@@ -63,7 +64,7 @@ int adopt_read_key(const struct work *w, struct adopt_note *out, struct err *e)
 			      out, e);
 }
 
-int adopt_read_entry(const struct work *w, struct adopt_note *out,
+int adopt_read_entry(const struct entry_work *w, struct adopt_note *out,
 		     struct err *e)
 {
 	struct adopt_note of_key;
@@ -73,15 +74,15 @@ int adopt_read_entry(const struct work *w, struct adopt_note *out,
 	if (rc || out->tie != TIE_RESERVED)
 		return rc;
 	rc = adopt_read_key(
-		&(struct work){.d = w->d, .s = w->s, .key = out->key}, &of_key,
-		e);
+		&(struct entry_work){.d = w->d, .s = w->s, .key = out->key},
+		&of_key, e);
 	if (of_key.tie != TIE_RESERVED ||
 	    !name_is_same(&w->d->scratch, of_key.rest, w->entry.dn))
 		out->tie = TIE_NONE;
 	return rc;
 }
 
-int adopt_write(const struct work *w, struct adopt_note *note,
+int adopt_write(const struct entry_work *w, struct adopt_note *note,
 		enum link_tie tie, const char *rest, struct err *e)
 {
 	struct directory *d = w->d;
@@ -100,12 +101,12 @@ int adopt_write(const struct work *w, struct adopt_note *note,
 		       : note_swap(d, note->name, was, text, e);
 }
 
-static bool carries_key(const struct work *w)
+static bool carries_key(const struct entry_work *w)
 {
 	return entry_get(&w->entry, w->s->columns[0].attribute).n > 0;
 }
 
-int adopt_find_reserved(struct work *w, struct err *e)
+int adopt_find_reserved(struct entry_work *w, struct err *e)
 {
 	struct adopt_note note;
 	int rc = adopt_read_key(w, &note, e);
@@ -142,13 +143,14 @@ bool adopt_is_kept(const struct adopt_note *note, const char *attribute)
 }
 
 /* With `match`, an administrator can also link by entering the key. */
-static bool is_adopting(const struct work *w, const struct adopt_note *note)
+static bool is_adopting(const struct entry_work *w,
+			const struct adopt_note *note)
 {
 	return note->tie == TIE_RESERVED || !carries_key(w) ||
 	       (w->d->match && !w->note);
 }
 
-int adopt_would_keep(struct work *w, const char *attribute, struct err *e)
+int adopt_would_keep(struct entry_work *w, const char *attribute, struct err *e)
 {
 	struct adopt_note note;
 
@@ -159,7 +161,7 @@ int adopt_would_keep(struct work *w, const char *attribute, struct err *e)
 }
 
 /* The entry gets its key while the reservation still leads to it. */
-static int claim_reserved(struct work *w, struct err *e)
+static int claim_reserved(struct entry_work *w, struct err *e)
 {
 	struct entry_changes c = {0};
 	struct adopt_note note;
@@ -172,7 +174,7 @@ static int claim_reserved(struct work *w, struct err *e)
 	return adopt_write(w, &note, TIE_NONE, "", e);
 }
 
-int adopt_keep_values(struct work *w, bool is_move, struct err *e)
+int adopt_keep_values(struct entry_work *w, bool is_move, struct err *e)
 {
 	struct adopt_note note;
 	const char *kept = "";
@@ -190,7 +192,7 @@ int adopt_keep_values(struct work *w, bool is_move, struct err *e)
 		return e->code;
 	for (size_t i = 1; i < w->s->n; i++) {
 		const char *attribute = w->s->columns[i].attribute;
-		struct cell *c = &w->cells[i];
+		struct ldap_cell *c = &w->cells[i];
 
 		if (!attribute || c->text.len || c->wanted.len ||
 		    !(is_first ? w->s->is_new_sync &&
@@ -210,7 +212,8 @@ int adopt_keep_values(struct work *w, bool is_move, struct err *e)
 	return adopt_write(w, &note, TIE_LINKED, kept, e);
 }
 
-int adopt_inherit(const struct work *w, const struct work *old, struct err *e)
+int adopt_inherit(const struct entry_work *w, const struct entry_work *old,
+		  struct err *e)
 {
 	struct adopt_note from, to;
 	int rc = adopt_read_key(old, &from, e);
@@ -221,7 +224,7 @@ int adopt_inherit(const struct work *w, const struct work *old, struct err *e)
 	return adopt_write(old, &from, TIE_NONE, "", e);
 }
 
-int adopt_forget(const struct work *w, struct err *e)
+int adopt_forget(const struct entry_work *w, struct err *e)
 {
 	struct adopt_note note;
 	const int rc = adopt_read_key(w, &note, e);

@@ -29,7 +29,7 @@ int directory_apply_open(const struct apply_setup *setup,
 	struct apply_handle *h = mem_zero(1, sizeof *h);
 	struct err why = {0};
 	int rc = directory_open(&h->d, &setup->target, &why);
-	struct shape *shapes =
+	struct entry_shape *shapes =
 		arena_zero(&h->d.arena, setup->n_tables + 1, sizeof *shapes);
 
 	h->clears =
@@ -68,8 +68,8 @@ void directory_apply_close(struct apply_handle *h)
 	free(h);
 }
 
-static const struct shape *shape_of(const struct apply_handle *h,
-				    const struct apply_row *row)
+static const struct entry_shape *shape_of(const struct apply_handle *h,
+					  const struct apply_row *row)
 {
 	size_t i = 0;
 

@@ -9,7 +9,7 @@
 enum { CLEARS_HOUR_MS = 3600 * 1000 };
 
 /* Sets a flag for each column in which the row empties its entry. */
-static int find_cleared(struct directory *d, const struct shape *s,
+static int find_cleared(struct directory *d, const struct entry_shape *s,
 			const struct apply_row *row, bool *out, struct err *e)
 {
 	struct entry entry = {0};
@@ -40,7 +40,8 @@ static int find_cleared(struct directory *d, const struct shape *s,
 		out[i] = old.len && bytes_compare(old, bytes_of_text("[]"));
 		if (!out[i] || i == s->groups)
 			continue;
-		struct work w = {.d = d, .s = s, .key = key, .entry = entry};
+		struct entry_work w = {
+			.d = d, .s = s, .key = key, .entry = entry};
 		const int kept =
 			adopt_would_keep(&w, s->columns[i].attribute, e);
 
@@ -52,8 +53,9 @@ static int find_cleared(struct directory *d, const struct shape *s,
 }
 
 /* flags: of each row, one per column. */
-static void hold_column(const struct shape *s, const bool *flags, size_t n_rows,
-			size_t column, const struct clears_limit *limit)
+static void hold_column(const struct entry_shape *s, const bool *flags,
+			size_t n_rows, size_t column,
+			const struct clears_limit *limit)
 {
 	struct apply_reject r = {.code = ERR_DATA};
 
@@ -69,7 +71,7 @@ int clears_guard(struct clears *c, struct directory *d,
 		 const struct apply_group *g, struct clears_limit *limit,
 		 struct err *e)
 {
-	const struct shape *s = c->shape;
+	const struct entry_shape *s = c->shape;
 	int rc = 0;
 
 	if (d->max_clears < 0 && !s->is_new_sync)

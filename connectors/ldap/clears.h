@@ -5,7 +5,7 @@
 #include "connectors/ldap/directory.h"
 
 struct clears {
-	const struct shape *shape;
+	const struct entry_shape *shape;
 	uint64_t *counts; /* one per column */
 	int64_t until_ms;
 };

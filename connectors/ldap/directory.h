@@ -146,17 +146,17 @@ int note_swap(struct directory *d, const char *name, const char *was,
 int note_drop(struct directory *d, const char *name, struct err *e);
 
 /* -- schema.c -------------------------------------------------------------- */
-struct schema;
-int schema_read(struct directory *d, struct schema **out, struct err *e);
-void schema_free(struct schema *s); /* NULL is allowed */
+struct ldap_schema;
+int schema_read(struct directory *d, struct ldap_schema **out, struct err *e);
+void schema_free(struct ldap_schema *s); /* NULL is allowed */
 /* name: object classes, joined by "+". An attribute that every entry must be
  * given is not nullable. ERR_NOTFOUND. */
-int schema_describe(const struct schema *s, const char *name,
+int schema_describe(const struct ldap_schema *s, const char *name,
 		    struct arena *arena, struct connector_schema *out,
 		    struct err *e);
-size_t schema_classes(const struct schema *s, struct arena *arena,
+size_t schema_classes(const struct ldap_schema *s, struct arena *arena,
 		      const char **names, size_t max);
-bool schema_has_attribute(const struct schema *s, const char *name);
+bool schema_has_attribute(const struct ldap_schema *s, const char *name);
 
 /* -- trial.c: what a write would meet -------------------------------------- */
 /* ERR_PERMISSION: we may not keep notes. */
@@ -172,7 +172,7 @@ struct shape_column {
 	const char *refers_to; /* or NULL */
 	bool is_cleared;       /* it was excluded: Side.cleared */
 };
-struct shape {
+struct entry_shape {
 	const struct connector_table *table;
 	struct shape_column *columns; /* the first one is the key */
 	size_t n;
@@ -186,37 +186,37 @@ struct shape {
 };
 /* It lives as long as the directory. */
 void shape_init(struct directory *d, const struct connector_table *t,
-		struct shape *out);
+		struct entry_shape *out);
 const char *shape_digest(struct arena *arena, const char *text);
-const char *shape_filter(struct directory *d, const struct shape *s,
+const char *shape_filter(struct directory *d, const struct entry_shape *s,
 			 struct bytes key);
 /* The entry of a key, also one that is gone. ERR_DATA: there are several, or
  * one whose key is only spelled alike. */
-int shape_find(struct directory *d, const struct shape *s, struct bytes key,
-	       struct entry *out, struct err *e);
+int shape_find(struct directory *d, const struct entry_shape *s,
+	       struct bytes key, struct entry *out, struct err *e);
 /* The filter for entries without a key whose `match` attribute has this value,
  * or any value if it is empty. It lives in d->scratch. */
-const char *shape_match_filter(struct directory *d, const struct shape *s,
+const char *shape_match_filter(struct directory *d, const struct entry_shape *s,
 			       struct bytes value);
 /* The text of an encoded key. ERR_DATA. */
 int shape_key(struct directory *d, struct bytes key, struct bytes *out,
 	      struct err *e);
 /* Of the note about a row, or about one attribute of it; else that is "". */
-const char *shape_note(struct directory *d, const struct shape *s,
+const char *shape_note(struct directory *d, const struct entry_shape *s,
 		       struct bytes key, const char *attribute);
 
 /* -- references.c: references whose other end is not there
  * ---------------------- */
 struct refer {
 	struct directory *d;
-	const struct shape *shapes;
+	const struct entry_shape *shapes;
 	size_t n_shapes;
 	struct map *by_note, *by_wanted;
 	struct value_buf turn; /* the note that was tried last */
 };
 /* One column of one row. */
 struct refer_from {
-	const struct shape *shape;
+	const struct entry_shape *shape;
 	size_t column;
 	struct bytes key;
 };
@@ -250,19 +250,19 @@ int group_read(const struct refer_from *row, struct directory *d,
 /* -- row.c, account.c ------------------------------------------------------ */
 /* Has a row of this table made the entry of that key, or taken it over? 1, 0 or
  * an error. */
-int account_is_ours(struct directory *d, const struct shape *s,
+int account_is_ours(struct directory *d, const struct entry_shape *s,
 		    struct bytes key, struct err *e);
 /* Adds the rows that have an entry to *n, also those in front of an error. */
-int account_count(struct directory *d, const struct shape *s, uint64_t *n,
+int account_count(struct directory *d, const struct entry_shape *s, uint64_t *n,
 		  struct err *e);
 /* Has its row been deleted, although it is still there? 1, 0 or an error. */
-int row_is_gone(struct directory *d, const struct shape *s,
+int row_is_gone(struct directory *d, const struct entry_shape *s,
 		const struct entry *entry, struct bytes key, struct err *e);
 /* 1: the row has an entry that is not gone; 0; an error. */
-int row_is_there(struct directory *d, const struct shape *s,
+int row_is_there(struct directory *d, const struct entry_shape *s,
 		 const struct change *c, struct err *e);
 /* May be repeated, wherever it broke off. 1: it has deleted one. ERR_DATA. */
-int row_write(struct refer *r, const struct shape *s,
+int row_write(struct refer *r, const struct entry_shape *s,
 	      const struct apply_row *row, struct err *e);
 
 /* -- checkpoint.c ---------------------------------------------------------- */
@@ -297,7 +297,8 @@ int checkpoint_read(const struct checkpoint *c, struct checkpoint_state *out,
 struct late {
 	const struct connector_target *target;
 	const struct checkpoint *checkpoint; /* of the session that is_late */
-	const struct shape *shape; /* with key, the row that went; or NULL */
+	const struct entry_shape
+		*shape; /* with key, the row that went; or NULL */
 	struct bytes key;
 };
 /* Tells whoever is the owner by now, in a session of its own. */

@@ -270,17 +270,17 @@ void entry_change(struct directory *d, struct entry_changes *c, int op,
 		m->mod_bvalues = with_value(&d->scratch, m->mod_bvalues, value);
 }
 
-struct guard {
+struct entry_guard {
 	LDAPControl *controls[2];
 };
 
 static int begin_write(struct directory *d, const struct entry *entry,
-		       struct guard *g, struct err *e)
+		       struct entry_guard *g, struct err *e)
 {
 	const struct bytes version = entry_first(entry, "entryCSN");
 	const int rc = d->before_write ? d->before_write(d->ctx, e) : 0;
 
-	*g = (struct guard){0};
+	*g = (struct entry_guard){0};
 	if (rc) {
 		d->result = LDAP_OTHER;
 		return rc;
@@ -296,7 +296,7 @@ static int begin_write(struct directory *d, const struct entry *entry,
 	return 0;
 }
 
-static int end_write(struct directory *d, struct guard *g, int result,
+static int end_write(struct directory *d, struct entry_guard *g, int result,
 		     const char *dn, struct err *e)
 {
 	/* A result above 0 is a refusal of the server. */
@@ -319,7 +319,7 @@ static int end_write(struct directory *d, struct guard *g, int result,
 int entry_add(struct directory *d, const char *dn,
 	      const struct entry_changes *c, struct err *e)
 {
-	struct guard g;
+	struct entry_guard g;
 	int rc = begin_write(d, &(struct entry){0}, &g, e);
 
 	if (rc)
@@ -334,7 +334,7 @@ int entry_add(struct directory *d, const char *dn,
 int entry_modify(struct directory *d, const struct entry *entry,
 		 const struct entry_changes *c, struct err *e)
 {
-	struct guard g;
+	struct entry_guard g;
 
 	if (c->n == 0)
 		return 0;
@@ -356,7 +356,7 @@ int entry_modify(struct directory *d, const struct entry *entry,
 int entry_rename(struct directory *d, const struct entry *entry,
 		 const char *rdn, const char *container, struct err *e)
 {
-	struct guard g;
+	struct entry_guard g;
 	const int rc = begin_write(d, entry, &g, e);
 
 	if (rc)
@@ -369,7 +369,7 @@ int entry_rename(struct directory *d, const struct entry *entry,
 
 int entry_delete(struct directory *d, const struct entry *entry, struct err *e)
 {
-	struct guard g;
+	struct entry_guard g;
 	const int rc = begin_write(d, entry, &g, e);
 
 	if (rc)

@@ -99,18 +99,18 @@ int group_check(struct directory *d, struct bytes text, struct err *e)
 }
 
 /* -- the note -------------------------------------------------------------- */
-struct applied {
+struct applied_member {
 	const char *name, *note; /* note is NULL if there is none */
 	struct bytes text;
 	struct names names;
 };
 
-static int read_applied(const struct work *w, struct applied *out,
+static int read_applied(const struct entry_work *w, struct applied_member *out,
 			struct err *e)
 {
 	struct directory *d = w->d;
 
-	*out = (struct applied){
+	*out = (struct applied_member){
 		.name = shape_note(d, w->s, w->key, DIRECTORY_GROUPS)};
 	const int rc =
 		w->s->groups ? note_read(d, out->name, &out->note, e) : 0;
@@ -127,7 +127,7 @@ static int read_applied(const struct work *w, struct applied *out,
 	return 0;
 }
 
-static int write_applied(struct directory *d, const struct applied *was,
+static int write_applied(struct directory *d, const struct applied_member *was,
 			 struct bytes text, struct err *e)
 {
 	if (text.len == 0)
@@ -270,7 +270,8 @@ static int revoke_name(struct directory *d, struct bytes name, const char *dn,
 }
 
 /* -- all groups of an entry ------------------------------------------------ */
-static int revoke_others(const struct work *w, const struct applied *was,
+static int revoke_others(const struct entry_work *w,
+			 const struct applied_member *was,
 			 const struct names *kept, struct err *e)
 {
 	int rc = 0;
@@ -282,9 +283,10 @@ static int revoke_others(const struct work *w, const struct applied *was,
 	return rc;
 }
 
-int group_write(const struct work *w, const struct bytes *text, struct err *e)
+int group_write(const struct entry_work *w, const struct bytes *text,
+		struct err *e)
 {
-	struct applied was;
+	struct applied_member was;
 	struct names wanted;
 	int rc = read_applied(w, &was, e);
 
@@ -301,17 +303,18 @@ int group_write(const struct work *w, const struct bytes *text, struct err *e)
 	return rc;
 }
 
-int group_suspend(const struct work *w, struct err *e)
+int group_suspend(const struct entry_work *w, struct err *e)
 {
-	struct applied was;
+	struct applied_member was;
 	const int rc = read_applied(w, &was, e);
 
 	return rc ? rc : revoke_others(w, &was, &(struct names){0}, e);
 }
 
-int group_inherit(const struct work *w, const struct work *old, struct err *e)
+int group_inherit(const struct entry_work *w, const struct entry_work *old,
+		  struct err *e)
 {
-	struct applied from, to;
+	struct applied_member from, to;
 	int rc = read_applied(old, &from, e);
 
 	if (rc || !from.note || (rc = read_applied(w, &to, e)) ||
@@ -323,10 +326,10 @@ int group_inherit(const struct work *w, const struct work *old, struct err *e)
 int group_read(const struct refer_from *row, struct directory *d,
 	       const char *dn, struct bytes *out, struct err *e)
 {
-	const struct work w = {.d = d, .s = row->shape, .key = row->key};
+	const struct entry_work w = {.d = d, .s = row->shape, .key = row->key};
 	const char *held = "";
 	size_t n_held = 0;
-	struct applied was;
+	struct applied_member was;
 	int rc = read_applied(&w, &was, e);
 
 	for (size_t i = 0; rc == 0 && i < was.names.n; i++) {

@@ -54,7 +54,7 @@ int late_raise(const struct checkpoint *c, struct err *e)
 static int mend_notes(struct directory *d, const struct late *l, struct err *e)
 {
 	const char *made = l->checkpoint->d->late_entry;
-	struct work w = {.d = d, .s = l->shape, .key = l->key};
+	struct entry_work w = {.d = d, .s = l->shape, .key = l->key};
 	struct name_first name;
 
 	if (made && name_is_below(&d->scratch, made, d->home) &&

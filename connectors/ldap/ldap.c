@@ -180,7 +180,7 @@ static int directory_test(const struct connector_target *t, char *text,
 /* A session with the schema of its server. */
 struct look {
 	struct directory d;
-	struct schema *schema;
+	struct ldap_schema *schema;
 };
 
 static int look_open(struct look *l, const struct connector_target *t,
@@ -241,13 +241,13 @@ static int directory_tables(const struct connector_target *t,
 /* -- what stands in the way ------------------------------------------------ */
 struct checked {
 	struct look *look;
-	struct shape shape;
+	struct entry_shape shape;
 	struct connector_schema schema;
 	struct connector_findings *out;
 };
 
 /* The number of columns where none is that attribute. */
-static size_t place_of(const struct shape *s, const char *attribute)
+static size_t place_of(const struct entry_shape *s, const char *attribute)
 {
 	size_t i = 0;
 
@@ -268,7 +268,7 @@ static bool has_column(const struct connector_schema *schema, const char *name)
 
 static void check_column(struct checked *k, const struct connector_column *c)
 {
-	const struct shape *s = &k->shape;
+	const struct entry_shape *s = &k->shape;
 	const char *table = s->table->side->table;
 	const size_t at = place_of(s, c->name);
 
@@ -387,7 +387,7 @@ static void tell_promises(struct checked *k)
 
 static void check_table(struct checked *k)
 {
-	const struct shape *s = &k->shape;
+	const struct entry_shape *s = &k->shape;
 	const Synod__Definition__Side *side = s->table->side;
 	size_t n_places = 0;
 

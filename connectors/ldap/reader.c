@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum value_type directory_type_of(const struct shape *s, size_t field)
+enum value_type directory_type_of(const struct entry_shape *s, size_t field)
 {
 	const Synod__Definition__Side *side = s->table->side;
 
@@ -64,14 +64,14 @@ static int give_entry(struct reader_handle *h, struct bytes key,
 		      struct err *e)
 {
 	struct directory *d = &h->d;
-	const struct shape *s = &h->shape;
+	const struct entry_shape *s = &h->shape;
 	struct refer_from at = {.shape = s};
 	struct adopt_note note;
 	int rc = shape_key(d, key, &at.key, e);
 
-	if (rc ||
-	    (rc = adopt_read_key(&(struct work){.d = d, .s = s, .key = at.key},
-				 &note, e)))
+	if (rc || (rc = adopt_read_key(
+			   &(struct entry_work){.d = d, .s = s, .key = at.key},
+			   &note, e)))
 		return rc;
 	struct value *values = arena_zero(&d->scratch, s->n, sizeof *values);
 
@@ -96,7 +96,8 @@ static int give_entry(struct reader_handle *h, struct bytes key,
 }
 
 /* A deleted row's entry then counts as a row, so that it is deleted again. */
-static bool has_excluded_value(const struct shape *s, const struct entry *entry)
+static bool has_excluded_value(const struct entry_shape *s,
+			       const struct entry *entry)
 {
 	for (size_t i = 1; i < s->n; i++)
 		if (s->columns[i].is_cleared && s->columns[i].attribute &&
@@ -109,7 +110,7 @@ static int read_row(struct reader_handle *h, struct bytes key,
 		    const struct reader_sink *sink, struct err *e)
 {
 	struct directory *d = &h->d;
-	const struct shape *s = &h->shape;
+	const struct entry_shape *s = &h->shape;
 	struct bytes text = {0};
 	struct entry entry = {0};
 
@@ -270,9 +271,9 @@ int directory_read_adopted(struct reader_handle *h,
 			   const struct reader_sink *sink, struct err *e)
 {
 	struct directory *d = &h->d;
-	const struct shape *s = &h->shape;
+	const struct entry_shape *s = &h->shape;
 	const size_t at = directory_match_column(h);
-	struct work w = {.d = d, .s = s};
+	struct entry_work w = {.d = d, .s = s};
 	struct entry own = {0};
 	struct bytes text = {0};
 

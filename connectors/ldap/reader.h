@@ -6,14 +6,14 @@
 
 struct reader_handle {
 	struct directory d;
-	struct shape shape;
+	struct entry_shape shape;
 	struct map *keys; /* NULL: they are not listed yet */
 	struct value_buf last;
 	bool includes_foreign;
 	struct err failure; /* for connector_links.check */
 };
 
-enum value_type directory_type_of(const struct shape *s, size_t field);
+enum value_type directory_type_of(const struct entry_shape *s, size_t field);
 struct bytes directory_container_of(struct reader_handle *h,
 				    const struct entry *entry);
 int directory_list_keys(struct reader_handle *h, struct err *e);

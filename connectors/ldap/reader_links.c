@@ -15,7 +15,8 @@ static struct bytes encode_key(struct reader_handle *h, struct bytes text)
 static int read_tie(struct reader_handle *h, const struct entry *entry,
 		    struct link_entry *out, struct err *e)
 {
-	const struct work w = {.d = &h->d, .s = &h->shape, .entry = *entry};
+	const struct entry_work w = {
+		.d = &h->d, .s = &h->shape, .entry = *entry};
 	struct adopt_note note = {
 		.tie = TIE_LINKED,
 		.key = entry_first(entry, h->shape.columns[0].attribute)};
@@ -61,7 +62,7 @@ static int list_note_names(const struct entry_listing *l, const char *filter,
 static int take_listed(void *ctx, const struct entry *entry, struct err *e)
 {
 	const struct entry_listing *l = ctx;
-	const struct shape *s = &l->h->shape;
+	const struct entry_shape *s = &l->h->shape;
 	struct directory *d = &l->h->d;
 	const struct bytes key = entry_first(entry, s->columns[0].attribute);
 	struct link_entry link = {.tie = TIE_NONE};
@@ -196,7 +197,7 @@ static struct link_entry link_of_dn(struct reader_handle *h, struct bytes id)
 static struct link_entry link_of_key(struct reader_handle *h, struct bytes key)
 {
 	struct link_entry out = {key, bytes_of_text(""), .tie = TIE_NONE};
-	struct work w = {.d = &h->d, .s = &h->shape};
+	struct entry_work w = {.d = &h->d, .s = &h->shape};
 	struct adopt_note note;
 
 	arena_clear(&h->d.scratch);
@@ -244,11 +245,11 @@ static struct bytes prepare_link(struct reader_handle *h,
 }
 
 /* Only the apply task writes the entry, when the row arrives. */
-static int reserve_entry(const struct work *w, struct adopt_note *of_key,
+static int reserve_entry(const struct entry_work *w, struct adopt_note *of_key,
 			 struct err *e)
 {
 	struct adopt_note of_entry, replaced;
-	struct work rival = *w;
+	struct entry_work rival = *w;
 
 	if (note_prepare(w->d, e) || adopt_read_entry(w, &of_entry, e))
 		return e->code;
@@ -264,7 +265,7 @@ static int reserve_entry(const struct work *w, struct adopt_note *of_key,
 }
 
 /* The notes come first, or the task could match the entry again. */
-static int unlink_entry(struct work *w, struct adopt_note *of_key,
+static int unlink_entry(struct entry_work *w, struct adopt_note *of_key,
 			struct err *e)
 {
 	const struct adopt_note was = *of_key;
@@ -293,7 +294,7 @@ static int unlink_entry(struct work *w, struct adopt_note *of_key,
 }
 
 /* The values come first, so that an interrupted undo can be repeated. */
-static int undo_link(struct reader_handle *h, struct work w,
+static int undo_link(struct reader_handle *h, struct entry_work w,
 		     struct adopt_note *note, const struct link_entry *link,
 		     struct err *e)
 {
@@ -325,7 +326,7 @@ static int change_link(struct reader_handle *h, struct refer *r,
 		       enum link_action action, const struct link_entry *link,
 		       struct err *e)
 {
-	struct work w = {.r = r, .d = &h->d, .s = &h->shape};
+	struct entry_work w = {.r = r, .d = &h->d, .s = &h->shape};
 	struct adopt_note note;
 
 	arena_clear(&h->d.scratch);

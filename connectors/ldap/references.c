@@ -395,7 +395,7 @@ int refer_leave(struct refer *r, const struct entry *entry, bool clears,
 	int rc = 0;
 
 	while (rc == 0 && next_column(r, &l.from)) {
-		const struct shape *s = l.from.shape;
+		const struct entry_shape *s = l.from.shape;
 		struct entry_attribute a =
 			entry_get(entry, s->columns[l.from.column].refers_to);
 

@@ -5,7 +5,7 @@
 #include "base/advice.h"
 #include "connectors/ldap/adopt.h"
 
-int row_refresh(struct work *w, struct err *e)
+int row_refresh(struct entry_work *w, struct err *e)
 {
 	const char *dn = w->entry.dn;
 
@@ -23,17 +23,18 @@ int row_refresh(struct work *w, struct err *e)
 	return rc;
 }
 
-int row_modify(struct work *w, const struct entry_changes *c, struct err *e)
+int row_modify(struct entry_work *w, const struct entry_changes *c,
+	       struct err *e)
 {
 	w->is_stale |= c->n > 0;
 	return entry_modify(w->d, &w->entry, c, e);
 }
 
 /* -- what the row says ----------------------------------------------------- */
-static int take_container(struct work *w, struct err *e)
+static int take_container(struct entry_work *w, struct err *e)
 {
 	struct arena *arena = &w->d->scratch;
-	const struct cell *c = &w->cells[w->s->container];
+	const struct ldap_cell *c = &w->cells[w->s->container];
 	const char *dn = NULL;
 
 	if (!w->s->container || !c->is_told)
@@ -64,15 +65,15 @@ static int take_container(struct work *w, struct err *e)
 	return 0;
 }
 
-static int take_cells(struct work *w, const struct apply_row *row,
+static int take_cells(struct entry_work *w, const struct apply_row *row,
 		      struct err *e)
 {
 	size_t n_bytes = 0;
 
-	w->cells[0] = (struct cell){.is_told = true, .text = w->key};
+	w->cells[0] = (struct ldap_cell){.is_told = true, .text = w->key};
 	for (size_t i = 1; i < w->s->n && i < row->change.n_values; i++) {
 		const struct shape_column *column = &w->s->columns[i];
-		struct cell *c = &w->cells[i];
+		struct ldap_cell *c = &w->cells[i];
 
 		c->is_told = value_is_told(&row->values[i]) &&
 			     (column->attribute || i == w->s->container ||
@@ -103,7 +104,8 @@ static int take_cells(struct work *w, const struct apply_row *row,
 }
 
 /* NULL: the row does not tell that attribute. */
-static const struct cell *cell_of(const struct work *w, const char *attribute)
+static const struct ldap_cell *cell_of(const struct entry_work *w,
+				       const char *attribute)
 {
 	for (size_t i = 0; attribute && i < w->s->n; i++)
 		if (w->cells[i].is_told && w->s->columns[i].attribute &&
@@ -112,7 +114,7 @@ static const struct cell *cell_of(const struct work *w, const char *attribute)
 	return NULL;
 }
 
-static int check_name(const struct cell *c, const char *attribute,
+static int check_name(const struct ldap_cell *c, const char *attribute,
 		      struct err *e)
 {
 	if (c && c->text.len && c->text.len <= DIRECTORY_NAME_BYTES)
@@ -123,7 +125,7 @@ static int check_name(const struct cell *c, const char *attribute,
 		attribute, DIRECTORY_NAME_BYTES);
 }
 
-int row_is_there(struct directory *d, const struct shape *s,
+int row_is_there(struct directory *d, const struct entry_shape *s,
 		 const struct change *c, struct err *e)
 {
 	struct entry entry = {0};
@@ -138,7 +140,7 @@ int row_is_there(struct directory *d, const struct shape *s,
 
 /* -- where it stands ------------------------------------------------------- */
 /* Behind a refusal those who began to wait for the entry get it back. */
-static int stay(struct work *w, int rc, struct err *e)
+static int stay(struct entry_work *w, int rc, struct err *e)
 {
 	struct err why = {0};
 
@@ -149,7 +151,7 @@ static int stay(struct work *w, int rc, struct err *e)
 }
 
 /* Active Directory takes references along by itself; others mostly do not. */
-static int move(struct work *w, const char *rdn, const char *container,
+static int move(struct entry_work *w, const char *rdn, const char *container,
 		struct err *e)
 {
 	int rc = 0;
@@ -166,7 +168,7 @@ static int move(struct work *w, const char *rdn, const char *container,
 	return 0;
 }
 
-static int read_name(const struct work *w, struct name_first *out,
+static int read_name(const struct entry_work *w, struct name_first *out,
 		     struct err *e)
 {
 	if (name_first(&w->d->scratch, w->entry.dn, out))
@@ -180,7 +182,7 @@ static int read_name(const struct work *w, struct name_first *out,
 
 /* -- a row that is there --------------------------------------------------- */
 /* An older owner's entry may have come since we looked. */
-static int judge_making(struct work *w, struct err *e)
+static int judge_making(struct entry_work *w, struct err *e)
 {
 	struct entry other = {0};
 	struct err why = {0};
@@ -197,11 +199,11 @@ static int judge_making(struct work *w, struct err *e)
 	return ERR_DATA;
 }
 
-static int create(struct work *w, struct err *e)
+static int create(struct entry_work *w, struct err *e)
 {
 	struct directory *d = w->d;
 	struct entry_changes c = {0};
-	const struct cell *naming = cell_of(w, d->rdn);
+	const struct ldap_cell *naming = cell_of(w, d->rdn);
 	int rc = check_name(naming, d->rdn, e);
 
 	if (rc)
@@ -229,7 +231,7 @@ static int create(struct work *w, struct err *e)
 
 /* Its name with the row's values, also one such as cn=Al+sn=Doe. *out is NULL
  * where it has that name. */
-static int find_new_name(struct work *w, const char **out, struct err *e)
+static int find_new_name(struct entry_work *w, const char **out, struct err *e)
 {
 	struct arena *arena = &w->d->scratch;
 	struct name_first part;
@@ -237,7 +239,7 @@ static int find_new_name(struct work *w, const char **out, struct err *e)
 	bool differs = false;
 
 	for (size_t i = 0; name_part(arena, w->entry.dn, i, &part); i++) {
-		const struct cell *c = cell_of(w, part.attribute);
+		const struct ldap_cell *c = cell_of(w, part.attribute);
 
 		if (c && bytes_compare(c->text, part.value) != 0) {
 			if (check_name(c, part.attribute, e))
@@ -257,13 +259,13 @@ static int find_new_name(struct work *w, const char **out, struct err *e)
 
 /* An attribute that names the entry gets its value with the name. Behind that
  * only other values of it are left to go. */
-static int write_cells(struct work *w, bool are_naming, struct err *e)
+static int write_cells(struct entry_work *w, bool are_naming, struct err *e)
 {
 	struct entry_changes c = {0};
 
 	for (size_t i = 0; i < w->s->n; i++) {
 		const char *attribute = w->s->columns[i].attribute;
-		const struct cell *cell = &w->cells[i];
+		const struct ldap_cell *cell = &w->cells[i];
 
 		if (!attribute || !cell->is_told ||
 		    cell->is_naming != are_naming)
@@ -280,7 +282,7 @@ static int write_cells(struct work *w, bool are_naming, struct err *e)
 	return rc ? rc : row_modify(w, &c, e);
 }
 
-static int update(struct work *w, struct err *e)
+static int update(struct entry_work *w, struct err *e)
 {
 	struct arena *arena = &w->d->scratch;
 	const char *above = name_dn(arena, w->entry.dn, 1);
@@ -308,7 +310,7 @@ static int update(struct work *w, struct err *e)
 }
 
 /* As link_duplicates.check, but never LINK_PENDING. */
-static int find_duplicates(struct work *w, const struct apply_row *row,
+static int find_duplicates(struct entry_work *w, const struct apply_row *row,
 			   size_t column, struct err *e)
 {
 	const struct link_duplicates *port = w->d->duplicates;
@@ -329,11 +331,11 @@ static int find_duplicates(struct work *w, const struct apply_row *row,
 }
 
 /* Looks for an entry that has no key yet but the row's value of `match`. */
-static int find_match(struct work *w, const struct apply_row *row,
+static int find_match(struct entry_work *w, const struct apply_row *row,
 		      struct err *e)
 {
 	struct directory *d = w->d;
-	const struct cell *c = cell_of(w, d->match);
+	const struct ldap_cell *c = cell_of(w, d->match);
 	struct adopt_note note;
 
 	if (w->entry.dn || !c || c->text.len == 0)
@@ -363,9 +365,9 @@ static int find_match(struct work *w, const struct apply_row *row,
 		why, w->entry.dn, d->match);
 }
 
-static int put(struct work *w, const struct apply_row *row, struct err *e)
+static int put(struct entry_work *w, const struct apply_row *row, struct err *e)
 {
-	const struct cell *groups = &w->cells[w->s->groups];
+	const struct ldap_cell *groups = &w->cells[w->s->groups];
 	int rc = find_match(w, row, e);
 	const bool is_new = !w->entry.dn;
 
@@ -389,7 +391,7 @@ static int put(struct work *w, const struct apply_row *row, struct err *e)
 
 /* -- a row that goes ------------------------------------------------------- */
 /* Nothing is remembered of a key without an entry. */
-static int drop_notes(struct work *w, struct err *e)
+static int drop_notes(struct entry_work *w, struct err *e)
 {
 	int rc = adopt_forget(w, e);
 
@@ -401,7 +403,7 @@ static int drop_notes(struct work *w, struct err *e)
 	return rc ? rc : account_forget(w, e);
 }
 
-static int remove_entry(struct work *w, struct err *e)
+static int remove_entry(struct entry_work *w, struct err *e)
 {
 	int rc = refer_leave(w->r, &w->entry, true, e);
 
@@ -414,7 +416,7 @@ static int remove_entry(struct work *w, struct err *e)
 
 /* Two who have left may have had one name: the second gets the key behind it.
  * Its row brings the name back when it returns. */
-static int move_away(struct work *w, struct err *e)
+static int move_away(struct entry_work *w, struct err *e)
 {
 	struct arena *arena = &w->d->scratch;
 	struct name_first name;
@@ -437,7 +439,7 @@ static int move_away(struct work *w, struct err *e)
 	return move(w, name.whole, w->d->move_to, e);
 }
 
-static int clear_excluded(struct work *w, struct err *e)
+static int clear_excluded(struct entry_work *w, struct err *e)
 {
 	struct entry_changes c = {0};
 	const int rc = w->s->table->side->n_cleared ? row_refresh(w, e) : 0;
@@ -454,7 +456,8 @@ static int clear_excluded(struct work *w, struct err *e)
 }
 
 /* Such a write does not say that the source has the row. */
-static bool only_clears(const struct shape *s, const struct apply_row *row)
+static bool only_clears(const struct entry_shape *s,
+			const struct apply_row *row)
 {
 	size_t n = 0;
 
@@ -466,7 +469,7 @@ static bool only_clears(const struct shape *s, const struct apply_row *row)
 	return n > 0 && n + 1 < s->n;
 }
 
-static int take_away(struct work *w, struct err *e)
+static int take_away(struct entry_work *w, struct err *e)
 {
 	const struct bytes none = {0};
 
@@ -492,9 +495,9 @@ static int take_away(struct work *w, struct err *e)
 
 /* -- another key ----------------------------------------------------------- */
 /* The entry of the old key is the row's, unless the new key has one. */
-static int take_over(struct work *w, struct bytes old_key, struct err *e)
+static int take_over(struct entry_work *w, struct bytes old_key, struct err *e)
 {
-	struct work old = *w;
+	struct entry_work old = *w;
 	int rc = shape_key(w->d, old_key, &old.key, e);
 
 	if (rc)
@@ -536,11 +539,11 @@ static int take_over(struct work *w, struct bytes old_key, struct err *e)
 	return rc ? rc : drop_notes(&old, e);
 }
 
-int row_write(struct refer *r, const struct shape *s,
+int row_write(struct refer *r, const struct entry_shape *s,
 	      const struct apply_row *row, struct err *e)
 {
 	const struct change *c = &row->change;
-	struct work w = {
+	struct entry_work w = {
 		.r = r,
 		.d = r->d,
 		.s = s,
@@ -573,7 +576,7 @@ int row_write(struct refer *r, const struct shape *s,
 	return rc ? rc : put(&w, row, e);
 }
 
-int row_restore(struct work *w, const struct value *values, struct err *e)
+int row_restore(struct entry_work *w, const struct value *values, struct err *e)
 {
 	const struct apply_row row = {.table = w->s->table,
 				      .change = {.n_values = (uint32_t)w->s->n},

@@ -17,7 +17,7 @@ enum {
 	SPARE_COLUMNS = 4,
 };
 
-struct schema {
+struct ldap_schema {
 	bool is_active, has_groups;
 	LDAPAttributeType **attributes;
 	LDAPObjectClass **classes;
@@ -26,7 +26,7 @@ struct schema {
 	struct entry_attribute ranges;
 };
 
-static void parse(struct schema *s, const struct entry *entry)
+static void parse(struct ldap_schema *s, const struct entry *entry)
 {
 	const struct entry_attribute a = entry_get(entry, "attributeTypes"),
 				     c = entry_get(entry, "objectClasses"),
@@ -56,7 +56,7 @@ static void parse(struct schema *s, const struct entry *entry)
 	s->ranges = entry_get(entry, "extendedAttributeInfo");
 }
 
-int schema_read(struct directory *d, struct schema **out, struct err *e)
+int schema_read(struct directory *d, struct ldap_schema **out, struct err *e)
 {
 	static const char *const where[] = {"subschemaSubentry", NULL};
 	static const char *const lists[] = {"attributeTypes", "objectClasses",
@@ -82,7 +82,7 @@ int schema_read(struct directory *d, struct schema **out, struct err *e)
 	return 0;
 }
 
-void schema_free(struct schema *s)
+void schema_free(struct ldap_schema *s)
 {
 	if (!s)
 		return;
@@ -106,7 +106,7 @@ static bool is_called(char *const *names, const char *oid, const char *name)
 	return names && oid && strcmp(oid, name) == 0;
 }
 
-static const LDAPAttributeType *find_attribute(const struct schema *s,
+static const LDAPAttributeType *find_attribute(const struct ldap_schema *s,
 					       const char *name)
 {
 	for (size_t i = 0; name && i < s->n_attributes; i++)
@@ -116,7 +116,7 @@ static const LDAPAttributeType *find_attribute(const struct schema *s,
 	return NULL;
 }
 
-static const LDAPObjectClass *find_class(const struct schema *s,
+static const LDAPObjectClass *find_class(const struct ldap_schema *s,
 					 const char *name)
 {
 	for (size_t i = 0; i < s->n_classes; i++)
@@ -127,14 +127,14 @@ static const LDAPObjectClass *find_class(const struct schema *s,
 }
 
 /* Answers call an attribute by its first name, so no other one will do. */
-bool schema_has_attribute(const struct schema *s, const char *name)
+bool schema_has_attribute(const struct ldap_schema *s, const char *name)
 {
 	const LDAPAttributeType *a = find_attribute(s, name);
 
 	return a && strcasecmp(a->at_names[0], name) == 0;
 }
 
-size_t schema_classes(const struct schema *s, struct arena *arena,
+size_t schema_classes(const struct ldap_schema *s, struct arena *arena,
 		      const char **names, size_t max)
 {
 	size_t n = 0;
@@ -165,7 +165,7 @@ static const struct {
 };
 
 /* 0: it is not said. */
-static long length_of(const struct schema *s, const LDAPAttributeType *a,
+static long length_of(const struct ldap_schema *s, const LDAPAttributeType *a,
 		      struct arena *arena)
 {
 	static const char upper[] = "RANGE-UPPER '";
@@ -182,7 +182,7 @@ static long length_of(const struct schema *s, const LDAPAttributeType *a,
 	return a->at_syntax_len;
 }
 
-static struct connector_column column_of(const struct schema *s,
+static struct connector_column column_of(const struct ldap_schema *s,
 					 const LDAPAttributeType *a,
 					 struct arena *arena)
 {
@@ -215,7 +215,7 @@ static struct connector_column column_of(const struct schema *s,
 
 /* Active Directory fills most of what its classes demand by itself. It would
  * also make up the name of an account, which nobody wants. */
-static bool is_ours_to_give(const struct schema *s, const char *name)
+static bool is_ours_to_give(const struct ldap_schema *s, const char *name)
 {
 	static const char *const filled[] = {"instanceType", "objectCategory",
 					     "nTSecurityDescriptor",
@@ -227,13 +227,13 @@ static bool is_ours_to_give(const struct schema *s, const char *name)
 	return true;
 }
 
-struct table {
-	const struct schema *s;
+struct ldap_table {
+	const struct ldap_schema *s;
 	struct arena *arena;
 	struct connector_schema out;
 };
 
-static void add_columns(struct table *t, char *const *names, bool is_must)
+static void add_columns(struct ldap_table *t, char *const *names, bool is_must)
 {
 	for (size_t i = 0; names && names[i]; i++) {
 		const LDAPAttributeType *a = find_attribute(t->s, names[i]);
@@ -252,7 +252,7 @@ static void add_columns(struct table *t, char *const *names, bool is_must)
 	}
 }
 
-static void add_class(struct table *t, const LDAPObjectClass *first)
+static void add_class(struct ldap_table *t, const LDAPObjectClass *first)
 {
 	const LDAPObjectClass *line[DEPTH_MAX] = {first};
 	size_t n = 1;
@@ -278,7 +278,7 @@ static void add_class(struct table *t, const LDAPObjectClass *first)
 	}
 }
 
-int schema_describe(const struct schema *s, const char *name,
+int schema_describe(const struct ldap_schema *s, const char *name,
 		    struct arena *arena, struct connector_schema *out,
 		    struct err *e)
 {
@@ -298,7 +298,7 @@ int schema_describe(const struct schema *s, const char *name,
 		 .type = VALUE_TEXT,
 		 .native = "text",
 		 .is_nullable = true}};
-	struct table t = {s, arena, {.n = s->has_groups ? 3 : 2}};
+	struct ldap_table t = {s, arena, {.n = s->has_groups ? 3 : 2}};
 	char *rest = NULL;
 
 	t.out.columns =

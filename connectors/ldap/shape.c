@@ -21,7 +21,7 @@ const char *shape_digest(struct arena *arena, const char *text)
 	return hex;
 }
 
-static void take_classes(struct arena *arena, struct shape *s)
+static void take_classes(struct arena *arena, struct entry_shape *s)
 {
 	char *text = arena_strdup(arena, s->table->side->table), *rest = NULL;
 	size_t n = 0;
@@ -35,7 +35,7 @@ static void take_classes(struct arena *arena, struct shape *s)
 }
 
 void shape_init(struct directory *d, const struct connector_table *t,
-		struct shape *out)
+		struct entry_shape *out)
 {
 	const size_t n = t->side->n_columns;
 	const Synod__Definition__Sync *sync =
@@ -43,7 +43,7 @@ void shape_init(struct directory *d, const struct connector_table *t,
 			      : NULL;
 	size_t n_attributes = 0;
 
-	*out = (struct shape){
+	*out = (struct entry_shape){
 		.table = t,
 		.is_new_sync = sync && sync->created_level,
 		.columns = arena_zero(&d->arena, n, sizeof *out->columns),
@@ -81,7 +81,7 @@ void shape_init(struct directory *d, const struct connector_table *t,
 		d->is_active ? "pwdLastSet" : "entryCSN";
 }
 
-const char *shape_filter(struct directory *d, const struct shape *s,
+const char *shape_filter(struct directory *d, const struct entry_shape *s,
 			 struct bytes key)
 {
 	return name_format(&d->scratch, "(&%s(%s=%s))", s->filter,
@@ -89,8 +89,8 @@ const char *shape_filter(struct directory *d, const struct shape *s,
 			   name_escape(&d->scratch, key));
 }
 
-int shape_find(struct directory *d, const struct shape *s, struct bytes key,
-	       struct entry *out, struct err *e)
+int shape_find(struct directory *d, const struct entry_shape *s,
+	       struct bytes key, struct entry *out, struct err *e)
 {
 	const char *by = s->columns[0].attribute;
 	const int rc =
@@ -106,7 +106,7 @@ int shape_find(struct directory *d, const struct shape *s, struct bytes key,
 	return rc;
 }
 
-const char *shape_match_filter(struct directory *d, const struct shape *s,
+const char *shape_match_filter(struct directory *d, const struct entry_shape *s,
 			       struct bytes value)
 {
 	return name_format(&d->scratch, "(&%s(%s=%s)(!(%s=*)))", s->filter,
@@ -133,7 +133,7 @@ int shape_key(struct directory *d, struct bytes key, struct bytes *out,
 
 /* Neither task nor cluster is in it: a sync that is declared anew still knows
  * whom the one before has disabled. */
-const char *shape_note(struct directory *d, const struct shape *s,
+const char *shape_note(struct directory *d, const struct entry_shape *s,
 		       struct bytes key, const char *attribute)
 {
 	char *what =

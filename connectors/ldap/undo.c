@@ -4,7 +4,7 @@
 enum { UNDO_VALUE_BYTES = 32 << 10 };
 
 /* False: the value is unknown. */
-static bool read_journaled(const struct work *w, const struct value *v,
+static bool read_journaled(const struct entry_work *w, const struct value *v,
 			   struct bytes *out)
 {
 	*out = (struct bytes){0};
@@ -14,7 +14,7 @@ static bool read_journaled(const struct work *w, const struct value *v,
 }
 
 /* The text after a round trip through the column's type. */
-static struct bytes normalize_text(const struct work *w, size_t i,
+static struct bytes normalize_text(const struct entry_work *w, size_t i,
 				   struct bytes text)
 {
 	const struct value v =
@@ -26,12 +26,12 @@ static struct bytes normalize_text(const struct work *w, size_t i,
 
 /* The journal has a reference or a container in another form than the entry.
  * Its digest names only the column, and the undo does not insist on it. */
-static bool is_indirect(const struct shape *s, size_t i)
+static bool is_indirect(const struct entry_shape *s, size_t i)
 {
 	return i == s->container || s->columns[i].refers_to;
 }
 
-static const char *make_digest(const struct work *w, size_t i,
+static const char *make_digest(const struct entry_work *w, size_t i,
 			       struct bytes text)
 {
 	struct arena *arena = &w->d->scratch;
@@ -44,7 +44,7 @@ static const char *make_digest(const struct work *w, size_t i,
 			   shape_digest(arena, all));
 }
 
-static bool is_replaced(const struct work *w, size_t i, struct bytes *old)
+static bool is_replaced(const struct entry_work *w, size_t i, struct bytes *old)
 {
 	struct arena *arena = &w->d->scratch;
 	const struct shape_column *column = &w->s->columns[i];
@@ -62,7 +62,7 @@ static bool is_replaced(const struct work *w, size_t i, struct bytes *old)
 	       bytes_compare(*old, w->cells[i].text) != 0;
 }
 
-const char *undo_digests(const struct work *w)
+const char *undo_digests(const struct entry_work *w)
 {
 	const char *all = "";
 
@@ -79,7 +79,7 @@ const char *undo_digests(const struct work *w)
 
 /* The newest journal row that has the column's old value; or NULL. */
 static const struct link_overwrite *
-find_adoption(const struct work *w, const struct undo_plan *p, size_t i)
+find_adoption(const struct entry_work *w, const struct undo_plan *p, size_t i)
 {
 	struct bytes old;
 
@@ -92,7 +92,7 @@ find_adoption(const struct work *w, const struct undo_plan *p, size_t i)
 	return NULL;
 }
 
-int undo_plan(struct reader_handle *h, const struct work *w,
+int undo_plan(struct reader_handle *h, const struct entry_work *w,
 	      struct undo_plan *p, struct err *e)
 {
 	size_t n_wanted = 0, n_found = 0;

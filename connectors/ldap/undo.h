@@ -11,7 +11,7 @@
 #define UNDO_MARK "#"
 
 /* The digests of the values that w->cells are about to replace; or "". */
-const char *undo_digests(const struct work *w);
+const char *undo_digests(const struct entry_work *w);
 
 /* Values for row_restore. */
 struct undo_plan {
@@ -21,7 +21,7 @@ struct undo_plan {
 };
 /* Sets the values of the columns that are as the adoption left them.
  * ERR_NOTFOUND: the journal lacks an old value. */
-int undo_plan(struct reader_handle *h, const struct work *w,
+int undo_plan(struct reader_handle *h, const struct entry_work *w,
 	      struct undo_plan *p, struct err *e);
 
 #endif

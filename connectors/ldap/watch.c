@@ -18,7 +18,7 @@ static int64_t now_s(void)
 	return connector_wall_us() / 1000000;
 }
 
-static const char *name_of(const struct work *w, const char *dn)
+static const char *name_of(const struct entry_work *w, const char *dn)
 {
 	struct arena *arena = &w->d->scratch;
 
@@ -51,7 +51,7 @@ int watch_open(struct directory *d, struct err *e)
 			  e);
 }
 
-int watch_begin(struct work *w, struct err *e)
+int watch_begin(struct entry_work *w, struct err *e)
 {
 	struct directory *d = w->d;
 	const char *dn = NULL, *was = NULL;
@@ -91,7 +91,8 @@ static int count_elder(void *ctx, const struct entry *entry, struct err *e)
 
 /* The row has an older entry, which has another DN by now. ERR_DATA: it has
  * none, so the one at hand may be the account that somebody uses. */
-static int remove_twin(struct work *w, const struct entry *twin, struct err *e)
+static int remove_twin(struct entry_work *w, const struct entry *twin,
+		       struct err *e)
 {
 	static const char *const attributes[] = {BORN, NULL};
 	struct elders elders = {.born = entry_first(twin, BORN)};
@@ -112,12 +113,12 @@ static int remove_twin(struct work *w, const struct entry *twin, struct err *e)
 
 /* An entry that is nobody's becomes ours, and a comparison asks the source what
  * is to become of it. The stamp comes first, for the note ends the matter. */
-static int look_at(const struct checkpoint *c, const struct shape *s,
+static int look_at(const struct checkpoint *c, const struct entry_shape *s,
 		   const char *name, const char *dn, struct err *e)
 {
 	const char *const what[] = {s->columns[0].attribute, BORN, "entryCSN",
 				    NULL};
-	struct work w = {.d = c->d, .s = s};
+	struct entry_work w = {.d = c->d, .s = s};
 	struct entry there;
 	int rc = entry_read(w.d, dn, what, &there, e);
 

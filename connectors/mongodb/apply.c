@@ -228,7 +228,7 @@ bool mongodb_is_transaction_limit(uint32_t code)
 
 /* -- rejected rows --------------------------------------------------------- */
 /* Outside the transaction. The reject stands even if nothing is found. */
-static int find_duplicate(struct attempt *a, struct err *e)
+static int find_duplicate(struct batch_attempt *a, struct err *e)
 {
 	struct apply_reject *reject = &a->rejects->list[a->rejects->n - 1];
 	const int rc =
@@ -241,7 +241,7 @@ static int find_duplicate(struct attempt *a, struct err *e)
 }
 
 /* The task holds these back, so the next attempt must not write them either. */
-static void skip_later_changes(struct attempt *a, size_t rejected)
+static void skip_later_changes(struct batch_attempt *a, size_t rejected)
 {
 	const struct change *c = &a->group->rows[rejected].change;
 
@@ -255,7 +255,7 @@ static void skip_later_changes(struct attempt *a, size_t rejected)
 
 /* -- writing --------------------------------------------------------------- */
 /* Unless it returns 0, no transaction is open afterward. */
-static int try_rows(struct attempt *a, struct err *e)
+static int try_rows(struct batch_attempt *a, struct err *e)
 {
 	struct mongodb_client *c = &a->handle->client;
 	const size_t n_rejects = a->rejects->n;
@@ -290,7 +290,7 @@ static int pause_ms(struct mongodb_client *c, int64_t ms, struct err *e)
 
 /* The transaction of an application that wrote a document first always wins,
  * and this one starts over. */
-static int write_rows(struct attempt *a, struct err *e)
+static int write_rows(struct batch_attempt *a, struct err *e)
 {
 	const int64_t until_ms = wait_now_ms() + RETRY_MS;
 
@@ -314,7 +314,7 @@ static int write_rows(struct attempt *a, struct err *e)
 	}
 }
 
-static int explain_failure(const struct attempt *a, int rc, struct err *e)
+static int explain_failure(const struct batch_attempt *a, int rc, struct err *e)
 {
 	const uint32_t code = a->handle->client.error_code;
 
@@ -364,13 +364,14 @@ int mongodb_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (rc)
 		return rc;
 	/* A call that continues a transaction has only one attempt. */
-	struct attempt a = {.handle = h,
-			    .group = g,
-			    .rejects = rejects,
-			    .is_skipped = mem_zero(g->n + 1, sizeof(bool)),
-			    .deleted = map_new(),
-			    .is_stepwise = g->has_begun,
-			    .avoids_lock_field = g->has_begun};
+	struct batch_attempt a = {.handle = h,
+				  .group = g,
+				  .rejects = rejects,
+				  .is_skipped =
+					  mem_zero(g->n + 1, sizeof(bool)),
+				  .deleted = map_new(),
+				  .is_stepwise = g->has_begun,
+				  .avoids_lock_field = g->has_begun};
 
 	h->client.silent_ms = STATEMENT_MS;
 	rc = write_rows(&a, e);

@@ -10,7 +10,7 @@
 
 enum { ARENA_BYTES = 64 << 10, ROW_BYTES = 4096 };
 
-struct apply_reject *mongodb_batch_reject(struct attempt *a, size_t row,
+struct apply_reject *mongodb_batch_reject(struct batch_attempt *a, size_t row,
 					  const char *text)
 {
 	struct apply_reject reject = {
@@ -71,7 +71,7 @@ bool mongodb_batch_is_equal(const struct mongodb_mapping *m,
 }
 
 /* -- the keys of a batch --------------------------------------------------- */
-static struct batch_collection *collection_of(const struct batch *b,
+static struct batch_collection *collection_of(const struct mongodb_batch *b,
 					      const struct apply_row *row)
 {
 	const struct apply_handle *h = b->attempt->handle;
@@ -82,7 +82,7 @@ static struct batch_collection *collection_of(const struct batch *b,
 	return c;
 }
 
-struct bytes mongodb_batch_name(struct batch *b,
+struct bytes mongodb_batch_name(struct mongodb_batch *b,
 				const struct batch_collection *c,
 				struct bytes key)
 {
@@ -95,8 +95,9 @@ struct bytes mongodb_batch_name(struct batch *b,
 	return (struct bytes){name, sizeof place + key.len};
 }
 
-static struct batch_item *
-find_item(struct batch *b, const struct batch_collection *c, struct bytes key)
+static struct batch_item *find_item(struct mongodb_batch *b,
+				    const struct batch_collection *c,
+				    struct bytes key)
 {
 	void *item = NULL;
 	struct bytes found;
@@ -106,7 +107,7 @@ find_item(struct batch *b, const struct batch_collection *c, struct bytes key)
 	return item;
 }
 
-static int add_item(struct batch *b, struct batch_collection *c,
+static int add_item(struct mongodb_batch *b, struct batch_collection *c,
 		    struct bytes key, struct err *e)
 {
 	if (find_item(b, c, key))
@@ -133,7 +134,7 @@ static int add_item(struct batch *b, struct batch_collection *c,
 	return rc;
 }
 
-static bool repeats_key(struct batch *b, const struct apply_row *row)
+static bool repeats_key(struct mongodb_batch *b, const struct apply_row *row)
 {
 	const struct batch_collection *c = collection_of(b, row);
 
@@ -143,7 +144,7 @@ static bool repeats_key(struct batch *b, const struct apply_row *row)
 }
 
 /* No document has a key that BSON cannot store, so there is none to delete. */
-static void add_row(struct batch *b, size_t i)
+static void add_row(struct mongodb_batch *b, size_t i)
 {
 	const struct apply_row *row = &b->attempt->group->rows[i];
 	const struct change *change = &row->change;
@@ -160,9 +161,9 @@ static void add_row(struct batch *b, size_t i)
 }
 
 /* Returns the row after the last one of the batch. */
-static size_t add_rows(struct batch *b, size_t i)
+static size_t add_rows(struct mongodb_batch *b, size_t i)
 {
-	const struct attempt *a = b->attempt;
+	const struct batch_attempt *a = b->attempt;
 
 	for (; i < a->group->n; i++) {
 		const struct apply_row *row = &a->group->rows[i];
@@ -178,12 +179,12 @@ static size_t add_rows(struct batch *b, size_t i)
 }
 
 /* -- reading their documents ----------------------------------------------- */
-struct fetch {
-	struct batch *batch;
+struct document_fetch {
+	struct mongodb_batch *batch;
 	const struct batch_collection *collection;
 };
 
-struct batch_image mongodb_batch_image(struct batch *b,
+struct batch_image mongodb_batch_image(struct mongodb_batch *b,
 				       struct mongodb_mapping *m,
 				       struct bytes document, struct bytes *key)
 {
@@ -202,7 +203,7 @@ struct batch_image mongodb_batch_image(struct batch *b,
 
 static int take_document(void *ctx, const bson_t *found, struct err *e)
 {
-	const struct fetch *f = ctx;
+	const struct document_fetch *f = ctx;
 	struct mongodb_mapping *m = f->collection->target->mapping;
 	struct bytes key;
 	const struct batch_image image =
@@ -226,11 +227,11 @@ static int take_document(void *ctx, const bson_t *found, struct err *e)
 	return 0;
 }
 
-static int fetch_documents(struct batch *b, const struct batch_collection *c,
-			   struct err *e)
+static int fetch_documents(struct mongodb_batch *b,
+			   const struct batch_collection *c, struct err *e)
 {
 	struct bytes *keys = arena_zero(&b->arena, c->n_items, sizeof *keys);
-	struct fetch fetch = {b, c};
+	struct document_fetch fetch = {b, c};
 	struct mongodb_lookup lookup = {
 		.mapping = c->target->mapping,
 		.keys = keys,
@@ -246,20 +247,20 @@ static int fetch_documents(struct batch *b, const struct batch_collection *c,
 }
 
 /* -- applying the rows in memory ------------------------------------------- */
-struct step {
-	struct batch *batch;
+struct batch_step {
+	struct mongodb_batch *batch;
 	struct mongodb_mapping *mapping;
 	size_t row;
 	struct value *values; /* of the row, as MongoDB would store them */
 };
 
-static void note_written(const struct step *s, struct batch_item *item)
+static void note_written(const struct batch_step *s, struct batch_item *item)
 {
 	item->n_rows++;
 	item->last_row = s->row;
 }
 
-static void set_values(const struct step *s, struct batch_item *item)
+static void set_values(const struct batch_step *s, struct batch_item *item)
 {
 	const size_t n = s->mapping->n_fields;
 
@@ -272,7 +273,7 @@ static void set_values(const struct step *s, struct batch_item *item)
 	note_written(s, item);
 }
 
-static void delete_item(const struct step *s, struct batch_item *item)
+static void delete_item(const struct batch_step *s, struct batch_item *item)
 {
 	item->values = NULL;
 	item->is_revived = false;
@@ -280,7 +281,8 @@ static void delete_item(const struct step *s, struct batch_item *item)
 	note_written(s, item);
 }
 
-static void reject_missing(const struct step *s, const struct change *change)
+static void reject_missing(const struct batch_step *s,
+			   const struct change *change)
 {
 	if (!change->is_early)
 		mongodb_batch_reject(
@@ -289,8 +291,8 @@ static void reject_missing(const struct step *s, const struct change *change)
 			"insert it there first");
 }
 
-static void reject_existing(const struct step *s, const struct batch_item *item,
-			    const char *text)
+static void reject_existing(const struct batch_step *s,
+			    const struct batch_item *item, const char *text)
 {
 	const struct value *unread = find_unread(s->mapping, item->values);
 	struct apply_reject *reject =
@@ -310,7 +312,7 @@ static void reject_existing(const struct step *s, const struct batch_item *item,
 
 /* _id is immutable, so the document is inserted again under the new one, with
  * the fields that are not mapped. */
-static void move_item(const struct step *s, const struct change *change,
+static void move_item(const struct batch_step *s, const struct change *change,
 		      struct batch_item *from, struct batch_item *to)
 {
 	if (!from || !from->values) {
@@ -347,7 +349,8 @@ static bool revives(const struct apply_row *row)
 	       !row->change.is_key_changed && !row->is_replay;
 }
 
-static void omit_unchanged(const struct step *s, const struct apply_row *row)
+static void omit_unchanged(const struct batch_step *s,
+			   const struct apply_row *row)
 {
 	const struct value *changed =
 		s->mapping->whole
@@ -359,8 +362,8 @@ static void omit_unchanged(const struct step *s, const struct apply_row *row)
 			s->values[i] = changed[i];
 }
 
-static void apply_to_item(const struct step *s, const struct apply_row *row,
-			  struct batch_item *item)
+static void apply_to_item(const struct batch_step *s,
+			  const struct apply_row *row, struct batch_item *item)
 {
 	const enum change_op op = row->change.op;
 	const bool is_probe = !row->is_authority;
@@ -393,14 +396,14 @@ static void apply_to_item(const struct step *s, const struct apply_row *row,
 	}
 }
 
-static void apply_in_memory(struct batch *b, size_t i)
+static void apply_in_memory(struct mongodb_batch *b, size_t i)
 {
 	const struct apply_row *row = &b->attempt->group->rows[i];
 	const struct change *change = &row->change;
 	const struct batch_collection *c = collection_of(b, row);
 	struct batch_item *item = find_item(b, c, change->key);
 	struct mongodb_mapping *m = c->target->mapping;
-	const struct step step = {
+	const struct batch_step step = {
 		b, m, i,
 		arena_zero(&b->arena, m->n_fields, sizeof *step.values)};
 	struct batch_item *from = change->op == CHANGE_MOVE
@@ -431,10 +434,10 @@ static void apply_in_memory(struct batch *b, size_t i)
 
 /* -- the whole batch ------------------------------------------------------- */
 /* After a reject nothing more is written, but other rows are still examined. */
-static int run_collection(struct batch *b, const struct batch_collection *c,
-			  struct err *e)
+static int run_collection(struct mongodb_batch *b,
+			  const struct batch_collection *c, struct err *e)
 {
-	const struct attempt *a = b->attempt;
+	const struct batch_attempt *a = b->attempt;
 	int rc = fetch_documents(b, c, e);
 
 	for (size_t i = b->first; rc == 0 && i < b->end; i++)
@@ -453,7 +456,7 @@ static int run_collection(struct batch *b, const struct batch_collection *c,
 /* Any write of an application between the start of the transaction and Synod's
  * write of the same document is a conflict. So the collection that had the last
  * one goes first. */
-static int run_batch(struct batch *b, struct err *e)
+static int run_batch(struct mongodb_batch *b, struct err *e)
 {
 	struct apply_handle *h = b->attempt->handle;
 
@@ -470,7 +473,7 @@ static int run_batch(struct batch *b, struct err *e)
 	return b->attempt->rejects->n > b->n_earlier_rejects ? ERR_DATA : 0;
 }
 
-int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e)
+int mongodb_batch_apply(struct batch_attempt *a, size_t *next, struct err *e)
 {
 	const size_t row = *next;
 
@@ -479,10 +482,10 @@ int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e)
 		return a->is_skipped[row] ? 0
 					  : mongodb_batch_truncate(a, row, e);
 	}
-	struct batch b = {.attempt = a,
-			  .first = row,
-			  .n_earlier_rejects = a->rejects->n,
-			  .items = map_new()};
+	struct mongodb_batch b = {.attempt = a,
+				  .first = row,
+				  .n_earlier_rejects = a->rejects->n,
+				  .items = map_new()};
 
 	arena_init(&b.arena, ARENA_BYTES);
 	b.collections = arena_zero(&b.arena, a->handle->n_collections,

@@ -76,7 +76,7 @@ struct batch_collection {
 
 /* How the rows of one call are tried. Any failed write aborts a MongoDB
  * transaction, so what is learned from it is used in the next attempt. */
-struct attempt {
+struct batch_attempt {
 	struct apply_handle *handle;
 	const struct apply_group *group;
 	struct apply_rejects *rejects;
@@ -92,8 +92,8 @@ struct attempt {
 	struct map *deleted;
 };
 
-struct batch {
-	struct attempt *attempt;
+struct mongodb_batch {
+	struct batch_attempt *attempt;
 	size_t first, end; /* its rows in the group */
 	size_t n_earlier_rejects;
 	struct arena arena;
@@ -126,19 +126,19 @@ int mongodb_find_duplicate(struct apply_handle *h, const struct apply_row *row,
 /* -- batch.c --------------------------------------------------------------- */
 /* Writes rows from *next on in the open transaction, and advances *next. Unless
  * it returns 0, the transaction must be aborted. ERR_DATA: see the rejects. */
-int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e);
+int mongodb_batch_apply(struct batch_attempt *a, size_t *next, struct err *e);
 /* Identifies a key among those of all collections; in the batch's arena. */
-struct bytes mongodb_batch_name(struct batch *b,
+struct bytes mongodb_batch_name(struct mongodb_batch *b,
 				const struct batch_collection *c,
 				struct bytes key);
 /* Copies a document to the batch's arena, and sets its key. Empty: it is
  * invalid. */
-struct batch_image mongodb_batch_image(struct batch *b,
+struct batch_image mongodb_batch_image(struct mongodb_batch *b,
 				       struct mongodb_mapping *m,
 				       struct bytes document,
 				       struct bytes *key);
 /* Adds a reject with ERR_DATA, and returns it. */
-struct apply_reject *mongodb_batch_reject(struct attempt *a, size_t row,
+struct apply_reject *mongodb_batch_reject(struct batch_attempt *a, size_t row,
 					  const char *text);
 /* Appends the document as a CHANGE_READ; nothing if it does not fit a row. */
 void mongodb_batch_encode(struct mongodb_mapping *m, const bson_t *document,
@@ -151,23 +151,23 @@ bool mongodb_batch_is_equal(const struct mongodb_mapping *m,
 /* -- batch_revive.c -------------------------------------------------------- */
 /* Makes the deleted document the base of each revived item. Results as of
  * mongodb_batch_apply. */
-int mongodb_batch_revive(struct batch *b, const struct batch_collection *c,
-			 struct err *e);
+int mongodb_batch_revive(struct mongodb_batch *b,
+			 const struct batch_collection *c, struct err *e);
 
 /* -- batch_write.c --------------------------------------------------------- */
 /* Results as of mongodb_batch_apply. */
-int mongodb_batch_write(struct batch *b, const struct batch_collection *c,
-			struct err *e);
+int mongodb_batch_write(struct mongodb_batch *b,
+			const struct batch_collection *c, struct err *e);
 /* Deletes the documents of the row's collection that match. Takes the filter.
  */
-int mongodb_batch_delete(struct attempt *a, size_t row, bson_t *filter,
+int mongodb_batch_delete(struct batch_attempt *a, size_t row, bson_t *filter,
 			 struct err *e);
 
 /* -- batch_refill.c: results as of mongodb_batch_apply --------------------- */
-int mongodb_batch_truncate(struct attempt *a, size_t row, struct err *e);
+int mongodb_batch_truncate(struct batch_attempt *a, size_t row, struct err *e);
 /* Deletes the spared documents whose unique values the batch needs. The group
  * must have is_refilled. */
-int mongodb_batch_free_values(struct batch *b, const struct batch_collection *c,
-			      struct err *e);
+int mongodb_batch_free_values(struct mongodb_batch *b,
+			      const struct batch_collection *c, struct err *e);
 
 #endif

@@ -9,7 +9,7 @@ enum { LIST_BYTES = 64 << 10, ARENA_BYTES = 1024 };
 
 /* Deletes some of the documents that queries return. */
 struct removal {
-	struct attempt *attempt;
+	struct batch_attempt *attempt;
 	size_t row; /* for which it does so */
 	struct mongodb_mapping *mapping;
 	struct arena arena;
@@ -17,11 +17,12 @@ struct removal {
 	uint32_t n_ids;
 	/* The spared keys, if documents can share one. Only the first stays. */
 	struct map *spared;
-	struct batch *batch;
+	struct mongodb_batch *batch;
 	const struct batch_collection *collection;
 };
 
-static void begin_removal(struct removal *x, struct attempt *a, size_t row)
+static void begin_removal(struct removal *x, struct batch_attempt *a,
+			  size_t row)
 {
 	*x = (struct removal){
 		.attempt = a,
@@ -94,7 +95,8 @@ static int take_truncated(void *ctx, const bson_t *document, struct err *e)
 }
 
 /* This reads the snapshot that a delete of all documents would read. */
-static int delete_unless_refilled(struct attempt *a, size_t row, struct err *e)
+static int delete_unless_refilled(struct batch_attempt *a, size_t row,
+				  struct err *e)
 {
 	struct removal x;
 
@@ -108,7 +110,7 @@ static int delete_unless_refilled(struct attempt *a, size_t row, struct err *e)
 
 /* Dropping the collection would lose its indexes, and cannot be part of a
  * transaction. */
-int mongodb_batch_truncate(struct attempt *a, size_t row, struct err *e)
+int mongodb_batch_truncate(struct batch_attempt *a, size_t row, struct err *e)
 {
 	const char *collection = a->group->rows[row].table->side->table;
 	const int rc = a->group->is_refilled
@@ -137,7 +139,7 @@ static int take_holder(void *ctx, const bson_t *document, struct err *e)
 static int delete_holders(struct removal *x, const struct row_deps_key *index,
 			  struct err *e)
 {
-	const struct attempt *a = x->attempt;
+	const struct batch_attempt *a = x->attempt;
 	int rc = 0;
 
 	for (size_t i = x->row; rc == 0 && i < x->batch->end;) {
@@ -180,10 +182,10 @@ static bool has_only_keys(const struct mongodb_mapping *m,
 	return true;
 }
 
-int mongodb_batch_free_values(struct batch *b, const struct batch_collection *c,
-			      struct err *e)
+int mongodb_batch_free_values(struct mongodb_batch *b,
+			      const struct batch_collection *c, struct err *e)
 {
-	struct attempt *a = b->attempt;
+	struct batch_attempt *a = b->attempt;
 	const struct apply_handle *h = a->handle;
 	const struct mongodb_mapping *m = c->target->mapping;
 	size_t first = b->first;

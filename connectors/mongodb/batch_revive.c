@@ -18,7 +18,7 @@ enum {
 };
 
 struct search {
-	struct batch *batch;
+	struct mongodb_batch *batch;
 	const struct batch_collection *collection;
 	size_t n_missing;
 	int64_t oldest_s;     /* the commit of the oldest update */
@@ -33,7 +33,7 @@ static void take_deleted(struct search *s, const struct mongodb_event *event)
 {
 	const struct bytes document = event->before;
 	const struct bytes keyed = document.len ? document : event->key;
-	struct batch *b = s->batch;
+	struct mongodb_batch *b = s->batch;
 	struct mongodb_mapping *m = s->collection->target->mapping;
 	struct bytes key, known;
 
@@ -162,7 +162,7 @@ static int restore_item(const struct search *s, struct batch_item *item,
 
 static int revive_known(struct search *s, bson_t *wanted, struct err *e)
 {
-	const struct attempt *a = s->batch->attempt;
+	const struct batch_attempt *a = s->batch->attempt;
 	int rc = 0;
 
 	for (struct batch_item *item = s->collection->first; item && !rc;
@@ -253,8 +253,8 @@ static bson_t *new_search_filter(const struct search *s, bson_t *wanted)
 	/* clang-format on */
 }
 
-int mongodb_batch_revive(struct batch *b, const struct batch_collection *c,
-			 struct err *e)
+int mongodb_batch_revive(struct mongodb_batch *b,
+			 const struct batch_collection *c, struct err *e)
 {
 	const bool may_retry = !b->attempt->group->has_begun;
 	struct search s = {.batch = b, .collection = c, .oldest_s = INT64_MAX};

@@ -27,18 +27,18 @@ enum phase {
 	PHASE__N
 };
 
-struct statement {
+struct mongodb_statement {
 	bson_t *body;
 	const struct batch_item *item;
 };
 
 struct writer {
-	struct attempt *attempt;
+	struct batch_attempt *attempt;
 	const struct target_collection *target;
 	struct mongodb_mapping *mapping;
 	struct map *wanted; /* new values of unique fields; NULL: none */
 	struct {
-		struct statement *list;
+		struct mongodb_statement *list;
 		size_t n, cap;
 	} phases[PHASE__N];
 };
@@ -48,11 +48,11 @@ struct writer {
 static void add_statement(struct writer *w, enum phase phase,
 			  const struct batch_item *item, bson_t *body)
 {
-	w->phases[phase].list =
-		mem_room(w->phases[phase].list, w->phases[phase].n,
-			 &w->phases[phase].cap, sizeof(struct statement));
+	w->phases[phase].list = mem_room(
+		w->phases[phase].list, w->phases[phase].n,
+		&w->phases[phase].cap, sizeof(struct mongodb_statement));
 	w->phases[phase].list[w->phases[phase].n++] =
-		(struct statement){body, item};
+		(struct mongodb_statement){body, item};
 }
 
 static void append_id(struct bytes document, bson_t *out)
@@ -493,7 +493,7 @@ static bson_t *new_duplicate_filter(const bson_t *failure)
 static int take_failure(struct writer *w, enum phase phase,
 			const struct batch_item *item, const bson_t *failure)
 {
-	struct attempt *a = w->attempt;
+	struct batch_attempt *a = w->attempt;
 	const int64_t code = failure_number(failure, "code");
 	char text[CONNECTOR_TEXT_MAX];
 
@@ -586,7 +586,7 @@ static int send_phase(struct writer *w, enum phase phase, struct err *e)
 
 static int add_items(struct writer *w, const struct batch_collection *c)
 {
-	struct attempt *a = w->attempt;
+	struct batch_attempt *a = w->attempt;
 	int rc = 0;
 
 	for (const struct batch_item *item = c->first; item;
@@ -605,8 +605,8 @@ static int add_items(struct writer *w, const struct batch_collection *c)
 	return rc;
 }
 
-int mongodb_batch_write(struct batch *b, const struct batch_collection *c,
-			struct err *e)
+int mongodb_batch_write(struct mongodb_batch *b,
+			const struct batch_collection *c, struct err *e)
 {
 	struct writer w = {.attempt = b->attempt,
 			   .target = c->target,
@@ -627,7 +627,7 @@ int mongodb_batch_write(struct batch *b, const struct batch_collection *c,
 		      : rc;
 }
 
-int mongodb_batch_delete(struct attempt *a, size_t row, bson_t *filter,
+int mongodb_batch_delete(struct batch_attempt *a, size_t row, bson_t *filter,
 			 struct err *e)
 {
 	const char *collection = a->group->rows[row].table->side->table;

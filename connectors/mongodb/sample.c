@@ -67,14 +67,14 @@ struct sampled_field {
 	bool is_unique;
 };
 
-struct census {
+struct field_counts {
 	struct arena *arena;
 	struct sampled_field *fields;
 	size_t n_fields, n_documents;
 };
 
 /* NULL: there are too many, or the path cannot be shown. */
-static struct sampled_field *field_at(struct census *c, const char *path)
+static struct sampled_field *field_at(struct field_counts *c, const char *path)
 {
 	for (size_t i = 0; i < c->n_fields; i++)
 		if (strcmp(c->fields[i].path, path) == 0)
@@ -104,7 +104,7 @@ static bool repeats_id(const bson_t *document, const bson_iter_t *value)
 	return is_equal;
 }
 
-static void count_fields(struct census *c, const bson_t *document,
+static void count_fields(struct field_counts *c, const bson_t *document,
 			 bson_iter_t *it, const char *parent, int depth)
 {
 	while (bson_iter_next(it)) {
@@ -132,7 +132,7 @@ static void count_fields(struct census *c, const bson_t *document,
 
 static int count_document(void *ctx, const bson_t *document, struct err *e)
 {
-	struct census *c = ctx;
+	struct field_counts *c = ctx;
 	bson_iter_t it;
 
 	c->n_documents++;
@@ -184,7 +184,7 @@ static enum value_type suggest_type(const struct sampled_field *f)
 	return VALUE_JSON;
 }
 
-static struct discovery_item describe_field(const struct census *c,
+static struct discovery_item describe_field(const struct field_counts *c,
 					    const struct sampled_field *f)
 {
 	const bool is_id = strcmp(f->path, "_id") == 0;
@@ -219,9 +219,10 @@ void mongodb_discover(const struct connector_target *t, const char *name,
 {
 	if (!name)
 		return;
-	struct census census = {.arena = out->arena,
-				.fields = arena_zero(out->arena, FIELDS_MAX,
-						     sizeof *census.fields)};
+	struct field_counts census = {
+		.arena = out->arena,
+		.fields = arena_zero(out->arena, FIELDS_MAX,
+				     sizeof *census.fields)};
 	struct mongodb_client c;
 	struct err e = {0};
 	int rc = mongodb_client_open(&c, t, &e);

@@ -135,7 +135,7 @@ int mongodb_describe_all(const struct connector_target *t,
 	return rc;
 }
 
-struct name_list {
+struct collection_names {
 	struct arena *arena;
 	const char **names;
 	size_t n, max;
@@ -143,7 +143,7 @@ struct name_list {
 
 static int take_name(void *ctx, const bson_t *document, struct err *e)
 {
-	struct name_list *l = ctx;
+	struct collection_names *l = ctx;
 	bson_iter_t name;
 
 	if (l->n < l->max && element_find(document, "name", &name) &&
@@ -160,7 +160,7 @@ static int compare_names(const void *a, const void *b)
 int mongodb_tables(const struct connector_target *t, struct arena *arena,
 		   const char **names, size_t max, struct err *e)
 {
-	struct name_list list = {arena, names, 0, max};
+	struct collection_names list = {arena, names, 0, max};
 	struct mongodb_client c;
 	int rc = mongodb_client_open(&c, t, e);
 

@@ -16,7 +16,7 @@
 enum { STREAM_TYPE = 100, IOV_BATCH_MAX = 64 };
 enum { KEEPALIVE_S = 5 };
 
-struct stream {
+struct transport_stream {
 	mongoc_stream_t base;
 	struct mongodb_transport *transport;
 	int fd;
@@ -25,7 +25,7 @@ struct stream {
 	char host[BSON_HOST_NAME_MAX + sizeof "[]:65535"];
 };
 
-static ssize_t fail(struct stream *s, int error)
+static ssize_t fail(struct transport_stream *s, int error)
 {
 	errno = s->error = error;
 	return -1;
@@ -33,7 +33,8 @@ static ssize_t fail(struct stream *s, int error)
 
 /* Returns 0 when the socket is ready, or an errno. The driver passes a timeout
  * of 0 for nonblocking I/O, and a negative one for the default. */
-static int wait_ready(struct stream *s, short events, int64_t timeout_ms)
+static int wait_ready(struct transport_stream *s, short events,
+		      int64_t timeout_ms)
 {
 	struct mongodb_transport *t = s->transport;
 	struct pollfd socket = {.fd = s->fd, .events = events};
@@ -60,7 +61,7 @@ static int wait_ready(struct stream *s, short events, int64_t timeout_ms)
 static ssize_t stream_readv(mongoc_stream_t *base, mongoc_iovec_t *iov,
 			    size_t n_iov, size_t min_bytes, int32_t timeout_ms)
 {
-	struct stream *s = (struct stream *)base;
+	struct transport_stream *s = (struct transport_stream *)base;
 	size_t total = 0, at = 0;
 
 	s->error = 0;
@@ -116,7 +117,7 @@ static ssize_t send_rest(int fd, const mongoc_iovec_t *iov, size_t n_iov,
 static ssize_t stream_writev(mongoc_stream_t *base, mongoc_iovec_t *iov,
 			     size_t n_iov, int32_t timeout_ms)
 {
-	struct stream *s = (struct stream *)base;
+	struct transport_stream *s = (struct transport_stream *)base;
 	size_t sent = 0, total = 0;
 
 	s->error = 0;
@@ -144,7 +145,8 @@ static ssize_t stream_writev(mongoc_stream_t *base, mongoc_iovec_t *iov,
  * the server, the driver would spin on a socket that is always writable. */
 static short awaited_events(const mongoc_stream_poll_t *polled)
 {
-	const struct stream *s = (struct stream *)polled->stream;
+	const struct transport_stream *s =
+		(struct transport_stream *)polled->stream;
 
 	return (short)(s->is_reading && s->error == EAGAIN ? POLLIN
 							   : polled->events);
@@ -157,13 +159,14 @@ static ssize_t stream_poll(mongoc_stream_poll_t *streams, size_t n,
 			   int32_t timeout_ms)
 {
 	struct mongodb_transport *t =
-		((struct stream *)streams[0].stream)->transport;
+		((struct transport_stream *)streams[0].stream)->transport;
 	struct pollfd *fds = mem_zero(n + 1, sizeof *fds);
 	ssize_t n_ready = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		fds[i] = (struct pollfd){
-			.fd = ((struct stream *)streams[i].stream)->fd,
+			.fd = ((struct transport_stream *)streams[i].stream)
+				      ->fd,
 			.events = awaited_events(&streams[i])};
 		if (fds[i].fd < 0 || t->is_interrupted)
 			timeout_ms = 0;
@@ -192,19 +195,20 @@ static ssize_t stream_poll(mongoc_stream_poll_t *streams, size_t n,
 static bool stream_check_closed(mongoc_stream_t *base)
 {
 	char byte;
-	const ssize_t n = recv(((struct stream *)base)->fd, &byte, 1, MSG_PEEK);
+	const ssize_t n =
+		recv(((struct transport_stream *)base)->fd, &byte, 1, MSG_PEEK);
 
 	return n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR);
 }
 
 static bool stream_timed_out(mongoc_stream_t *base)
 {
-	return ((struct stream *)base)->error == ETIMEDOUT;
+	return ((struct transport_stream *)base)->error == ETIMEDOUT;
 }
 
 static bool stream_should_retry(mongoc_stream_t *base)
 {
-	return ((struct stream *)base)->error == EAGAIN;
+	return ((struct transport_stream *)base)->error == EAGAIN;
 }
 
 static int stream_flush(mongoc_stream_t *base)
@@ -214,13 +218,13 @@ static int stream_flush(mongoc_stream_t *base)
 
 static int stream_close(mongoc_stream_t *base)
 {
-	(void)shutdown(((struct stream *)base)->fd, SHUT_RDWR);
+	(void)shutdown(((struct transport_stream *)base)->fd, SHUT_RDWR);
 	return 0;
 }
 
 static void stream_destroy(mongoc_stream_t *base)
 {
-	const int fd = ((struct stream *)base)->fd;
+	const int fd = ((struct transport_stream *)base)->fd;
 
 	if (fd >= 0)
 		close(fd);
@@ -244,7 +248,7 @@ static void set_options(int fd)
 
 /* Returns an errno. The connection to a host's last address is left in
  * progress, so that a dead member does not delay the others. */
-static int connect_to(struct stream *s, const struct addrinfo *a)
+static int connect_to(struct transport_stream *s, const struct addrinfo *a)
 {
 	int error = 0;
 	socklen_t len = sizeof error;
@@ -266,7 +270,7 @@ static int connect_to(struct stream *s, const struct addrinfo *a)
 }
 
 /* Returns NULL, or why it failed. */
-static const char *connect_host(struct stream *s,
+static const char *connect_host(struct transport_stream *s,
 				const mongoc_host_list_t *host)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
@@ -290,21 +294,22 @@ mongoc_stream_t *mongodb_transport_connect(const mongoc_uri_t *uri,
 					   void *transport, bson_error_t *error)
 {
 	struct mongodb_transport *t = transport;
-	struct stream *s = mem_alloc(sizeof *s);
+	struct transport_stream *s = mem_alloc(sizeof *s);
 
-	*s = (struct stream){.base = {.type = STREAM_TYPE,
-				      .destroy = stream_destroy,
-				      .failed = stream_destroy,
-				      .close = stream_close,
-				      .flush = stream_flush,
-				      .writev = stream_writev,
-				      .readv = stream_readv,
-				      .poll = stream_poll,
-				      .check_closed = stream_check_closed,
-				      .timed_out = stream_timed_out,
-				      .should_retry = stream_should_retry},
-			     .transport = t,
-			     .fd = -1};
+	*s = (struct transport_stream){
+		.base = {.type = STREAM_TYPE,
+			 .destroy = stream_destroy,
+			 .failed = stream_destroy,
+			 .close = stream_close,
+			 .flush = stream_flush,
+			 .writev = stream_writev,
+			 .readv = stream_readv,
+			 .poll = stream_poll,
+			 .check_closed = stream_check_closed,
+			 .timed_out = stream_timed_out,
+			 .should_retry = stream_should_retry},
+		.transport = t,
+		.fd = -1};
 	snprintf(s->host, sizeof s->host, "%s", host->host_and_port);
 	const char *why = connect_host(s, host);
 	mongoc_stream_t *stream = why ? NULL : &s->base;

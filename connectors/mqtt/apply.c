@@ -18,7 +18,7 @@ enum { UNANSWERED_MAX = 1024, SEND_BYTES = 256 << 10, ABOUT_BYTES = 80 };
 struct apply_handle {
 	struct apply_setup setup;
 	struct wait_bell bell;
-	struct visit visit;
+	struct mqtt_visit visit;
 	int64_t used_ms;
 	struct event_maker *maker;
 	bool retains;
@@ -131,7 +131,7 @@ static const char *row_topic(const char *table, struct bytes key,
  * since. ERR_BUSY: it was, and the next handle has it. */
 static int check_limit(struct apply_handle *h, struct err *e)
 {
-	struct visit v;
+	struct mqtt_visit v;
 
 	if (h->is_limit_fresh)
 		return 0;
@@ -210,7 +210,7 @@ static uint16_t id_of(size_t place)
 }
 
 /* A broker answers in the order of the messages. */
-static int take_answer(struct visit *v, const struct parcel *p, size_t at,
+static int take_answer(struct mqtt_visit *v, const struct parcel *p, size_t at,
 		       struct err *e)
 {
 	struct packet answer = {0};
@@ -233,7 +233,7 @@ static int send_messages(void *ctx, struct parcel *p, struct err *e)
 	const struct event_message *list = p->list;
 	const size_t n = p->n;
 	struct apply_handle *h = ctx;
-	struct visit *v = &h->visit;
+	struct mqtt_visit *v = &h->visit;
 	size_t window = v->welcome.n_unanswered_max, n_sent = 0;
 
 	window = window < UNANSWERED_MAX ? window : UNANSWERED_MAX;

@@ -29,7 +29,7 @@ enum {
 struct capture_handle {
 	struct capture_setup setup;
 	struct wait_bell bell;
-	struct visit visit;
+	struct mqtt_visit visit;
 	struct ingest *ingest;
 	const char **filters; /* one a table */
 	struct subscriptions subscriptions;

@@ -21,7 +21,7 @@ void mqtt_checkpoint_topic(const struct connector_target *t, uint32_t task_id,
 			 CHECKPOINT_HEAD_MAX, head, t->cluster, task_id);
 }
 
-static int send_text(struct visit *v, const char *topic, const char *text,
+static int send_text(struct mqtt_visit *v, const char *topic, const char *text,
 		     bool is_retained, struct err *e)
 {
 	packet_publish(&v->out,
@@ -44,7 +44,7 @@ static uint64_t index_in(const struct packet *p)
 /* No broker says that it retains nothing, and mosquitto not even that we may
  * not read. So we send a message ourselves: what is retained comes before it.
  */
-static int ask(struct visit *v, const char *topic, uint64_t *index,
+static int ask(struct mqtt_visit *v, const char *topic, uint64_t *index,
 	       struct err *e)
 {
 	struct packet p;
@@ -78,7 +78,7 @@ int mqtt_checkpoint_read(const struct connector_target *t, const char *topic,
 			 const struct wait_bell *bell, uint64_t *index,
 			 struct err *e)
 {
-	struct visit v;
+	struct mqtt_visit v;
 	int rc =
 		visit_open(&v, t, (struct packet_login){.client = ""}, bell, e);
 
@@ -89,8 +89,8 @@ int mqtt_checkpoint_read(const struct connector_target *t, const char *topic,
 	return rc ? err_wrap(e, topic) : 0;
 }
 
-int mqtt_checkpoint_store(struct visit *v, const char *topic, uint64_t index,
-			  struct err *e)
+int mqtt_checkpoint_store(struct mqtt_visit *v, const char *topic,
+			  uint64_t index, struct err *e)
 {
 	char text[NUMBER_BYTES] = "";
 	struct packet answer;

@@ -19,7 +19,7 @@ int mqtt_checkpoint_read(const struct connector_target *t, const char *topic,
 			 const struct wait_bell *bell, uint64_t *index,
 			 struct err *e);
 /* While no other message waits for its answer. Index 0 takes it away. */
-int mqtt_checkpoint_store(struct visit *v, const char *topic, uint64_t index,
-			  struct err *e);
+int mqtt_checkpoint_store(struct mqtt_visit *v, const char *topic,
+			  uint64_t index, struct err *e);
 
 #endif

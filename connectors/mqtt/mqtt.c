@@ -72,7 +72,7 @@ void mqtt_client(const struct connector_target *t, uint32_t task_id,
 static int visit_once(const struct connector_target *t, const char *client,
 		      struct err *e)
 {
-	struct visit v;
+	struct mqtt_visit v;
 
 	if (visit_open(&v, t, (struct packet_login){.client = client}, NULL, e))
 		return e->code;
@@ -184,7 +184,7 @@ static int forget_checkpoint(const struct connector_target *t, uint32_t task_id,
 			     struct err *e)
 {
 	char topic[CHECKPOINT_TOPIC_BYTES];
-	struct visit v;
+	struct mqtt_visit v;
 
 	mqtt_checkpoint_topic(t, task_id, topic);
 	if (!topic[0])

@@ -20,7 +20,7 @@ static bool is_asked_before(const struct subscriptions *s, size_t table)
 	return false;
 }
 
-static int receive_rush(struct visit *v, struct err *e)
+static int receive_rush(struct mqtt_visit *v, struct err *e)
 {
 	const int64_t until_ms = wait_now_ms() + RUSH_MS;
 	int rc = 1;
@@ -33,7 +33,7 @@ static int receive_rush(struct visit *v, struct err *e)
 int retained_open(struct retained *r, const struct subscriptions *s,
 		  const struct wait_bell *bell, struct err *e)
 {
-	struct visit *v = &r->visit;
+	struct mqtt_visit *v = &r->visit;
 	uint16_t id = 0;
 
 	*r = (struct retained){0};

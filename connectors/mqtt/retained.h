@@ -9,9 +9,9 @@
 #include "connectors/mqtt/subscriptions.h"
 
 struct retained {
-	struct visit visit; /* its socket is NULL while nothing is read */
-	bool has_pong;      /* the broker has handled all subscriptions */
-	int64_t quiet_ms;   /* so long we have waited since the last message */
+	struct mqtt_visit visit; /* its socket is NULL while nothing is read */
+	bool has_pong;           /* the broker has handled all subscriptions */
+	int64_t quiet_ms; /* so long we have waited since the last message */
 };
 
 enum { RETAINED_NONE_YET, RETAINED_MESSAGE, RETAINED_END };

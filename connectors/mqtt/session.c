@@ -38,7 +38,7 @@ static const struct {
 	 "enable them, or name exact topics"},
 };
 
-static int judge_packet(const struct visit *v, const struct packet *p,
+static int judge_packet(const struct mqtt_visit *v, const struct packet *p,
 			struct err *e)
 {
 	if (p->reason < PACKET_FAILED && p->type != PACKET_DISCONNECT)
@@ -55,14 +55,14 @@ static int judge_packet(const struct visit *v, const struct packet *p,
 		socket_name(v->socket), p->reason);
 }
 
-static int not_mqtt(const struct visit *v, struct err *e)
+static int not_mqtt(const struct mqtt_visit *v, struct err *e)
 {
 	return err_set(e, ERR_NETWORK,
 		       "%s did not respond with MQTT; check `port` and `tls`",
 		       socket_name(v->socket));
 }
 
-int visit_next(struct visit *v, int64_t wait_ms, struct packet *out,
+int visit_next(struct mqtt_visit *v, int64_t wait_ms, struct packet *out,
 	       struct err *e)
 {
 	for (;;) {
@@ -85,7 +85,7 @@ int visit_next(struct visit *v, int64_t wait_ms, struct packet *out,
 	}
 }
 
-int visit_await(struct visit *v, struct packet *out, struct err *e)
+int visit_await(struct mqtt_visit *v, struct packet *out, struct err *e)
 {
 	const int rc = visit_next(v, CONNECTOR_CALL_MS, out, e);
 
@@ -96,7 +96,7 @@ int visit_await(struct visit *v, struct packet *out, struct err *e)
 	return rc < 0 ? rc : 0;
 }
 
-int visit_send(struct visit *v, struct err *e)
+int visit_send(struct mqtt_visit *v, struct err *e)
 {
 	const int rc = socket_send(v->socket, value_buf_view(&v->out), e);
 
@@ -104,7 +104,7 @@ int visit_send(struct visit *v, struct err *e)
 	return rc;
 }
 
-static int log_in(struct visit *v, const struct option_source *options,
+static int log_in(struct mqtt_visit *v, const struct option_source *options,
 		  struct packet_login *login, struct err *e)
 {
 	char *password = NULL;
@@ -138,13 +138,13 @@ static int log_in(struct visit *v, const struct option_source *options,
 	return 0;
 }
 
-int visit_open(struct visit *v, const struct connector_target *t,
+int visit_open(struct mqtt_visit *v, const struct connector_target *t,
 	       struct packet_login login, const struct wait_bell *bell,
 	       struct err *e)
 {
 	const struct option_source options = {t, connector_mqtt.options};
 
-	*v = (struct visit){0};
+	*v = (struct mqtt_visit){0};
 	int rc = socket_open(&options, bell, &v->socket, e);
 
 	if (rc || (rc = log_in(v, &options, &login, e)))
@@ -152,10 +152,10 @@ int visit_open(struct visit *v, const struct connector_target *t,
 	return rc;
 }
 
-void visit_close(struct visit *v)
+void visit_close(struct mqtt_visit *v)
 {
 	socket_close(v->socket);
 	value_buf_free(&v->in);
 	value_buf_free(&v->out);
-	*v = (struct visit){0};
+	*v = (struct mqtt_visit){0};
 }

@@ -9,7 +9,7 @@
 #include "connectors/common/socket/socket.h"
 #include "connectors/mqtt/packet.h"
 
-struct visit {
+struct mqtt_visit {
 	struct socket *socket; /* NULL: closed */
 	struct packet welcome; /* the CONNACK */
 	struct value_buf out;  /* packets for visit_send */
@@ -18,17 +18,17 @@ struct visit {
 };
 
 /* User and password of the login are those of the target. */
-int visit_open(struct visit *v, const struct connector_target *t,
+int visit_open(struct mqtt_visit *v, const struct connector_target *t,
 	       struct packet_login login, const struct wait_bell *bell,
 	       struct err *e);
-void visit_close(struct visit *v); /* accepts a zeroed one */
+void visit_close(struct mqtt_visit *v); /* accepts a zeroed one */
 
-int visit_send(struct visit *v, struct err *e);
+int visit_send(struct mqtt_visit *v, struct err *e);
 /* 1: the next packet, lent until the next call; 0: none within wait_ms. A
  * packet that tells of a failure is an error. */
-int visit_next(struct visit *v, int64_t wait_ms, struct packet *out,
+int visit_next(struct mqtt_visit *v, int64_t wait_ms, struct packet *out,
 	       struct err *e);
 /* Likewise of one that has to come: 0, or an error. */
-int visit_await(struct visit *v, struct packet *out, struct err *e);
+int visit_await(struct mqtt_visit *v, struct packet *out, struct err *e);
 
 #endif

@@ -78,7 +78,7 @@ int my_capture_open_snapshot(struct capture_handle *h, struct load_read *r,
 			     struct keyless_snapshot *out, struct err *e)
 {
 	struct load *l = &h->load;
-	struct load_result *result = &l->results[LOAD_INITIAL];
+	struct my_load_result *result = &l->results[LOAD_INITIAL];
 	struct keyless_snapshot snapshot = {NULL, my_reader_next,
 					    my_reader_close};
 	struct fetch_place place = {0};

@@ -99,7 +99,7 @@ static const struct fetch *begin_select(struct capture_handle *h,
 					const struct load_read *r,
 					struct sql *sql)
 {
-	struct load_result *result = &h->load.results[r->purpose];
+	struct my_load_result *result = &h->load.results[r->purpose];
 
 	arena_clear(&result->arena);
 	my_fetch_init(&result->fetch, r->table,
@@ -181,7 +181,7 @@ static int run_select(struct capture_handle *h, struct load_read *r,
 		      const char *sql, struct err *e)
 {
 	struct load *l = &h->load;
-	struct load_result *result = &l->results[r->purpose];
+	struct my_load_result *result = &l->results[r->purpose];
 	struct fetch_rows rows;
 	const int rc = fetch_result(h, r, sql, &rows, e);
 
@@ -265,7 +265,7 @@ static int select_by_keys(struct capture_handle *h, struct load_read *r,
 static int decode_result_row(struct capture_handle *h, struct load_read *r,
 			     struct load_row *row, struct err *e)
 {
-	const struct load_result *result = &h->load.results[r->purpose];
+	const struct my_load_result *result = &h->load.results[r->purpose];
 	const size_t n = r->table->table->n_fields;
 
 	if (r->next_row == r->n_rows)
@@ -279,7 +279,7 @@ static int decode_result_row(struct capture_handle *h, struct load_read *r,
 
 static void release_result(struct capture_handle *h, const struct load_read *r)
 {
-	struct load_result *result = &h->load.results[r->purpose];
+	struct my_load_result *result = &h->load.results[r->purpose];
 
 	mysql_free_result(result->rows);
 	result->rows = NULL;
@@ -289,7 +289,7 @@ static void release_result(struct capture_handle *h, const struct load_read *r)
 
 /* -- the stream ------------------------------------------------------------ */
 static bool has_passed_result(const struct capture_handle *h,
-			      const struct load_result *result)
+			      const struct my_load_result *result)
 {
 	uint64_t order;
 
@@ -301,7 +301,7 @@ static enum load_progress await_stream(struct capture_handle *h,
 				       const struct load_read *r)
 {
 	struct load *l = &h->load;
-	struct load_result *result = &l->results[r->purpose];
+	struct my_load_result *result = &l->results[r->purpose];
 
 	if (!has_passed_result(h, result))
 		return LOAD_WAIT;
@@ -388,7 +388,7 @@ void my_load_start(struct capture_handle *h)
 bool my_load_is_due(const struct capture_handle *h)
 {
 	for (size_t i = 0; i < LOAD_PURPOSE__N && !h->txn.is_open; i++) {
-		const struct load_result *result = &h->load.results[i];
+		const struct my_load_result *result = &h->load.results[i];
 
 		if (result->rows && !result->doubt.keys &&
 		    has_passed_result(h, result))

@@ -12,7 +12,7 @@
 #include "connectors/mysql/doubt.h"
 #include "connectors/mysql/load_standby.h"
 
-struct load_result {
+struct my_load_result {
 	MYSQL_RES *rows; /* NULL for the snapshot of a table without a key */
 	/* The rows contain all changes before `from`, and none after `to`. */
 	uint64_t from, to;
@@ -23,9 +23,9 @@ struct load_result {
 };
 
 struct load {
-	struct load_result results[LOAD_PURPOSE__N];
+	struct my_load_result results[LOAD_PURPOSE__N];
 	struct history history;
-	struct load_standby standby;
+	struct my_load_standby standby;
 	int64_t held_ms; /* since when writers block the load, or 0 */
 	/* These two concern tables without a key. */
 	uint64_t written_place; /* of the last change of such a table */

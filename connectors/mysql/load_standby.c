@@ -2,20 +2,20 @@
 
 #include "connectors/mysql/capture.h"
 
-void my_load_forget_marks(struct load_standby *s)
+void my_load_forget_marks(struct my_load_standby *s)
 {
 	my_standby_forget_marks(&s->standby);
 	s->is_table_checked = false;
 	s->waiting_ms = 0;
 }
 
-void my_load_leave_standby(struct load_standby *s)
+void my_load_leave_standby(struct my_load_standby *s)
 {
 	my_load_forget_marks(s);
 	my_standby_close(&s->standby);
 }
 
-uint64_t my_load_keep_marks(const struct load_standby *s, uint64_t place)
+uint64_t my_load_keep_marks(const struct my_load_standby *s, uint64_t place)
 {
 	const struct standby_mark *oldest = s->standby.passed.gtids
 						    ? &s->standby.passed
@@ -37,7 +37,7 @@ bool my_load_can_judge(const struct load *l, uint64_t place)
 }
 
 /* Returns true once no chunk could be used for STANDBY_LAG_MS. */
-static bool has_waited_too_long(struct load_standby *s)
+static bool has_waited_too_long(struct my_load_standby *s)
 {
 	if (!s->waiting_ms)
 		s->waiting_ms = wait_now_ms();
@@ -57,7 +57,7 @@ static int fail_outdated(const struct capture_handle *h, struct err *e)
 /* Returns LOAD_ON_STANDBY, LOAD_ON_NEITHER or an error. */
 static int await_usable_mark(struct capture_handle *h, struct err *e)
 {
-	struct load_standby *s = &h->load.standby;
+	struct my_load_standby *s = &h->load.standby;
 	const struct standby_mark *passed = &s->standby.passed;
 	const struct my_session_spec spec = {
 		.options = &h->options, .bell = &h->bell, .name = "synod:load"};
@@ -81,7 +81,7 @@ static int await_usable_mark(struct capture_handle *h, struct err *e)
 	return error ? error : LOAD_ON_STANDBY;
 }
 
-static int abandon_standby(struct load_standby *s, const struct err *why,
+static int abandon_standby(struct my_load_standby *s, const struct err *why,
 			   struct err *e)
 {
 	my_load_forget_marks(s);
@@ -90,7 +90,7 @@ static int abandon_standby(struct load_standby *s, const struct err *why,
 
 int my_load_choose_server(struct capture_handle *h, struct err *e)
 {
-	struct load_standby *s = &h->load.standby;
+	struct my_load_standby *s = &h->load.standby;
 	struct err why = {0};
 
 	if (!standby_is_available(&h->options.standby)) {
@@ -126,7 +126,7 @@ int my_load_fetch_standby(struct capture_handle *h, const char *sql,
 
 bool my_load_accept_standby(struct capture_handle *h, uint64_t from)
 {
-	struct load_standby *s = &h->load.standby;
+	struct my_load_standby *s = &h->load.standby;
 	struct err why = {0};
 
 	if (my_load_can_judge(&h->load, from)) {

@@ -18,7 +18,7 @@
 #include "connectors/mysql/fetch.h"
 #include "connectors/mysql/standby.h"
 
-struct load_standby {
+struct my_load_standby {
 	struct my_standby standby;
 	bool is_table_checked;
 	uint64_t outdated_place; /* reads up to here cannot be used */
@@ -40,10 +40,10 @@ bool my_load_accept_standby(struct capture_handle *h, uint64_t from);
  * does not bring as whole rows. */
 void my_load_outdate_marks(struct capture_handle *h, size_t i);
 /* Lowers the place so that pruning the history keeps what the marks need. */
-uint64_t my_load_keep_marks(const struct load_standby *s, uint64_t place);
+uint64_t my_load_keep_marks(const struct my_load_standby *s, uint64_t place);
 /* Call it when the load of a table begins. */
-void my_load_forget_marks(struct load_standby *s);
+void my_load_forget_marks(struct my_load_standby *s);
 /* Also closes the session. */
-void my_load_leave_standby(struct load_standby *s);
+void my_load_leave_standby(struct my_load_standby *s);
 
 #endif

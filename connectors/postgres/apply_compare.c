@@ -82,7 +82,7 @@ int pg_apply_compare(struct apply_handle *h, const struct apply_row *row,
 }
 
 /* -- many rows ------------------------------------------------------------- */
-struct comparison {
+struct row_comparison {
 	struct apply_handle *h;
 	const struct apply_group *g;
 	struct apply_rejects *differing;
@@ -100,7 +100,7 @@ static int fail_pipeline(const struct apply_handle *h, struct err *e)
 		       PQerrorMessage(h->session.conn));
 }
 
-static int take_lookup(struct comparison *c, const struct lookup *lookup,
+static int take_lookup(struct row_comparison *c, const struct lookup *lookup,
 		       struct err *e)
 {
 	struct apply_handle *h = c->h;
@@ -134,7 +134,7 @@ static int take_lookup(struct comparison *c, const struct lookup *lookup,
 }
 
 /* An error leaves the pipeline open, for which pg_apply_submit disconnects. */
-static int run_lookups(struct comparison *c, struct err *e)
+static int run_lookups(struct row_comparison *c, struct err *e)
 {
 	struct apply_handle *h = c->h;
 	PGconn *conn = h->session.conn;
@@ -163,7 +163,7 @@ int pg_apply_compare_rows(struct apply_handle *h, const struct apply_group *g,
 			  const bool *is_wanted,
 			  struct apply_rejects *differing, struct err *e)
 {
-	struct comparison c = {.h = h, .g = g, .differing = differing};
+	struct row_comparison c = {.h = h, .g = g, .differing = differing};
 	int error = 0;
 
 	for (size_t i = 0; i < g->n && !error;) {

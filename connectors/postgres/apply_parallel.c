@@ -163,7 +163,8 @@ static int cut_group(struct apply_handle *h, struct parallel_group *x,
 	if (!pace_is_faster(&x->parts)) {
 		/* A slow target gets groups of one log entry. If their rows are
 		 * independent, the task is asked for more entries. */
-		const struct parts ideal = parts_cut(d, NULL, n_max, &p->arena);
+		const struct plan_parts ideal =
+			parts_cut(d, NULL, n_max, &p->arena);
 
 		x->lacks_cuts = h->n_calls >= p->no_connection.from &&
 				x->parts.n < n_max && pace_is_faster(&ideal);

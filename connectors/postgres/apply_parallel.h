@@ -21,7 +21,7 @@ struct parallel {
 	int64_t used_ms;    /* when they last wrote */
 	struct arena arena; /* of one group */
 
-	struct pace pace;
+	struct pg_pace pace;
 	int64_t round_trip_us; /* the shortest so far; 0: not measured */
 
 	/* Back-offs: of the next measurement of the round trip, of opening more
@@ -56,7 +56,7 @@ void pg_parallel_disconnect_idle(struct apply_handle *h);
 /* -- apply_parts.c --------------------------------------------------------- */
 struct parallel_group {
 	const struct apply_group *group;
-	struct parts parts;
+	struct plan_parts parts;
 	bool lacks_cuts; /* only more log entries would make it worthwhile */
 	/* Set by pg_parts_write. The committed parts end at `index`. */
 	size_t n_committed;

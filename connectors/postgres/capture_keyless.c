@@ -81,7 +81,7 @@ int pg_capture_open_snapshot(struct capture_handle *h, struct load_read *r,
 			     struct keyless_snapshot *out, struct err *e)
 {
 	struct load *l = &h->load;
-	struct load_result *result = &l->results[LOAD_INITIAL];
+	struct pg_load_result *result = &l->results[LOAD_INITIAL];
 	const struct history_snapshot *snapshot = &result->point.snapshot;
 	struct reader_handle *reader = NULL;
 

@@ -9,7 +9,7 @@
 #include "connectors/postgres/capture.h"
 
 /* The layout that a message is being turned into. */
-struct draft {
+struct relation_draft {
 	struct capture_handle *h;
 	const struct relation *r;
 	const struct layout *was, *catalog;
@@ -18,12 +18,12 @@ struct draft {
 };
 
 /* Did that transaction get its ID before the one at hand? */
-static bool is_older(const struct draft *d, uint32_t xid)
+static bool is_older(const struct relation_draft *d, uint32_t xid)
 {
 	return (int32_t)(xid - d->h->txn.own_xid) < 0;
 }
 
-static bool is_newer(const struct draft *d, uint32_t xid)
+static bool is_newer(const struct relation_draft *d, uint32_t xid)
 {
 	return (int32_t)(xid - d->h->txn.own_xid) > 0;
 }
@@ -55,7 +55,7 @@ static bool is_described(const struct relation *r, const struct layout *l)
 }
 
 /* -- identity -------------------------------------------------------------- */
-static struct attnum_candidate candidate_of(const struct draft *d,
+static struct attnum_candidate candidate_of(const struct relation_draft *d,
 					    const struct altered_column *a)
 {
 	const struct layout_column *old = layout_find_id(d->was, a->number);
@@ -78,7 +78,7 @@ static struct attnum_candidate candidate_of(const struct draft *d,
 			a->is_dropped && (is_older(d, a->xmin) || is_repeated)};
 }
 
-static bool link_numbers(struct draft *d)
+static bool link_numbers(struct relation_draft *d)
 {
 	struct attnum_candidate *list =
 		arena_zero(&d->h->arena, d->altered->n + 1, sizeof *list);
@@ -124,7 +124,7 @@ static bool link_numbers(struct draft *d)
 }
 
 /* The numbers of a table that was replaced or restored mean nothing. */
-static void link_names(struct draft *d, bool is_in_catalog)
+static void link_names(struct relation_draft *d, bool is_in_catalog)
 {
 	const bool is_current = is_in_catalog && is_described(d->r, d->catalog);
 
@@ -142,7 +142,7 @@ static void link_names(struct draft *d, bool is_in_catalog)
 }
 
 /* -- attributes ------------------------------------------------------------ */
-static const struct layout_column *find_current(const struct draft *d,
+static const struct layout_column *find_current(const struct relation_draft *d,
 						const struct layout_column *c)
 {
 	return d->next.relation.id ? layout_find_id(d->catalog, c->column.id)
@@ -150,7 +150,8 @@ static const struct layout_column *find_current(const struct draft *d,
 }
 
 /* NOT NULL must not come too early, nor its removal too late. */
-static bool may_be_null(const struct draft *d, const struct layout_column *old,
+static bool may_be_null(const struct relation_draft *d,
+			const struct layout_column *old,
 			const struct layout_column *now)
 {
 	const struct value_reader initial = value_reader(now->column.initial);
@@ -165,7 +166,7 @@ static bool may_be_null(const struct draft *d, const struct layout_column *old,
 			 : !is_older(d, now->defined_by);
 }
 
-static int describe_column(struct draft *d, size_t i, struct err *e)
+static int describe_column(struct relation_draft *d, size_t i, struct err *e)
 {
 	const struct pgoutput_column *told = &d->r->columns[i];
 	struct layout_column *c = &d->next.columns[i];
@@ -199,7 +200,7 @@ static int describe_column(struct draft *d, size_t i, struct err *e)
 
 /* With REPLICA IDENTITY FULL, only the catalog has the key. A wider key also
  * identifies the rows from before it, so it may be adopted early. */
-static bool has_catalog_key(const struct draft *d)
+static bool has_catalog_key(const struct relation_draft *d)
 {
 	size_t n_key = 0, n_found = 0;
 	bool is_wider = d->r->is_repeated;
@@ -221,7 +222,7 @@ static bool has_catalog_key(const struct draft *d)
 		(d->altered->key_by && !is_newer(d, d->altered->key_by)));
 }
 
-static void describe_key(struct draft *d)
+static void describe_key(struct relation_draft *d)
 {
 	const bool is_in_catalog = has_catalog_key(d);
 	bool is_other = false;
@@ -245,7 +246,7 @@ static void describe_key(struct draft *d)
 }
 
 /* A message may omit generated columns. */
-static void keep_generated(struct draft *d)
+static void keep_generated(struct relation_draft *d)
 {
 	for (size_t i = 0; i < d->was->n; i++) {
 		const struct layout_column *old = &d->was->columns[i];
@@ -265,7 +266,8 @@ static void keep_generated(struct draft *d)
 }
 
 /* -- one table ------------------------------------------------------------- */
-static int draft_layout(struct draft *d, bool is_catalog_usable, struct err *e)
+static int draft_layout(struct relation_draft *d, bool is_catalog_usable,
+			struct err *e)
 {
 	const uint64_t id = pg_capture_relation_id(d->h, d->r->oid);
 	const bool is_in_catalog = is_catalog_usable && d->catalog->n &&
@@ -309,7 +311,7 @@ static int read_visibility(struct capture_handle *h, uint64_t *is_visible,
  * gained columns is adopted early instead. The same key may have been absent
  * for a while. A bidirectional table always has that identity, so it needs a
  * further sign: a description that nothing else explains. */
-static bool may_hide_key(const struct draft *d, bool is_two_way)
+static bool may_hide_key(const struct relation_draft *d, bool is_two_way)
 {
 	size_t n_old = 0, n_kept = 0, n_now = 0;
 
@@ -339,7 +341,8 @@ static int follow_table(struct capture_handle *h, const struct relation *r,
 			size_t i, struct err *e)
 {
 	const struct tracked_table *tracked = &h->tracker.tables[i];
-	struct draft d = {h, r, &tracked->layout, &tracked->catalog, NULL, {0}};
+	struct relation_draft d = {
+		h, r, &tracked->layout, &tracked->catalog, NULL, {0}};
 	const bool is_same = is_described(r, d.was);
 	uint64_t is_visible = 1;
 

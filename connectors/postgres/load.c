@@ -137,7 +137,7 @@ static int accept_result(struct capture_handle *h, struct load_read *r,
 			 const char *mark, struct err *e)
 {
 	struct load *l = &h->load;
-	struct load_result *result = &l->results[r->purpose];
+	struct pg_load_result *result = &l->results[r->purpose];
 	const struct history_snapshot *snapshot = &result->point.snapshot;
 	int rc = pg_fetch_judge(mark ? mark : pg_fetch_snapshot(result->rows),
 				&h->side, &l->history, &result->point, e);
@@ -194,7 +194,7 @@ static int select_chunk(struct capture_handle *h, struct load_read *r,
 	const struct fetch_from from = {.key = r->after,
 					.limit = (uint32_t)r->limit,
 					.arena = &r->arena};
-	struct load_standby *s = &h->load.standby;
+	struct pg_load_standby *s = &h->load.standby;
 	PGresult **rows = &h->load.results[r->purpose].rows;
 	struct err why = {0};
 	int rc = pg_load_choose_server(h, e);
@@ -234,7 +234,7 @@ static int select_by_keys(struct capture_handle *h, struct load_read *r,
 }
 
 /* An ID that seems to be in the future is from before a wraparound. */
-static enum load_age age_of_row(const struct load_result *result,
+static enum load_age age_of_row(const struct pg_load_result *result,
 				const struct load_read *r)
 {
 	const uint64_t next = result->point.snapshot.xmax;
@@ -248,7 +248,7 @@ static enum load_age age_of_row(const struct load_result *result,
 static int decode_result_row(struct capture_handle *h, struct load_read *r,
 			     struct load_row *row, struct err *e)
 {
-	const struct load_result *result = &h->load.results[r->purpose];
+	const struct pg_load_result *result = &h->load.results[r->purpose];
 	const struct fetch f = pg_load_table(h, r->table);
 	const struct fetch_row from = {result->rows, (int)r->next_row,
 				       &r->arena};
@@ -263,7 +263,7 @@ static int decode_result_row(struct capture_handle *h, struct load_read *r,
 
 static void release_result(struct capture_handle *h, const struct load_read *r)
 {
-	struct load_result *result = &h->load.results[r->purpose];
+	struct pg_load_result *result = &h->load.results[r->purpose];
 
 	PQclear(result->rows);
 	result->rows = NULL;

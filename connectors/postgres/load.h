@@ -21,20 +21,20 @@ struct load_writer {
 	unsigned waiters; /* of enum load_waiter */
 };
 
-struct load_result {
+struct pg_load_result {
 	PGresult *rows; /* NULL for the snapshot of a table without a key */
 	struct fetch_point point;
 	int64_t pushed_ms; /* for pg_capture_push */
 };
 
 struct load {
-	struct load_result results[LOAD_PURPOSE__N];
+	struct pg_load_result results[LOAD_PURPOSE__N];
 	struct history history;
 	uint64_t newest_xid; /* a recent 64-bit transaction ID */
 	/* The snapshot of the spans needs the history from this ID on. */
 	uint64_t retained_xmin;
 	bool is_flush_denied;
-	struct load_standby standby;
+	struct pg_load_standby standby;
 	/* Transactions of the stream that may not be visible yet. */
 	struct load_writer *writers;
 	size_t n_writers, cap_writers;

@@ -10,20 +10,20 @@ static void clear_mark(struct load_mark *m)
 	*m = (struct load_mark){0};
 }
 
-void pg_load_forget_marks(struct load_standby *s)
+void pg_load_forget_marks(struct pg_load_standby *s)
 {
 	clear_mark(&s->passed);
 	clear_mark(&s->pending);
 	s->waiting_ms = 0;
 }
 
-void pg_load_leave_standby(struct load_standby *s)
+void pg_load_leave_standby(struct pg_load_standby *s)
 {
 	pg_load_forget_marks(s);
 	pg_standby_close(&s->standby);
 }
 
-uint64_t pg_load_keep_marks(const struct load_standby *s, uint64_t xmin)
+uint64_t pg_load_keep_marks(const struct pg_load_standby *s, uint64_t xmin)
 {
 	const struct load_mark *oldest =
 		s->passed.snapshot ? &s->passed : &s->pending;
@@ -63,7 +63,7 @@ static bool is_in_history(const struct capture_handle *h,
  * mark can also leave the history before the standby gets there, every time. */
 static int follow_replay(struct capture_handle *h, struct err *e)
 {
-	struct load_standby *s = &h->load.standby;
+	struct pg_load_standby *s = &h->load.standby;
 	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .name = "synod:load",
@@ -104,7 +104,7 @@ static int give_up_standby(struct capture_handle *h, int error,
 
 int pg_load_choose_server(struct capture_handle *h, struct err *e)
 {
-	struct load_standby *s = &h->load.standby;
+	struct pg_load_standby *s = &h->load.standby;
 	struct err why = {0};
 
 	if (!standby_is_available(&h->options.standby)) {

@@ -22,7 +22,7 @@ struct load_mark {
 	int64_t at_ms;
 };
 
-struct load_standby {
+struct pg_load_standby {
 	struct standby standby;
 	struct load_mark passed, pending;
 	int64_t waiting_ms; /* since when there is no usable mark, or 0 */
@@ -37,9 +37,9 @@ int pg_load_choose_server(struct capture_handle *h, struct err *e);
 int pg_load_check_standby(struct capture_handle *h, int rc, struct err *why,
 			  struct err *e);
 /* Lowers xmin so that pruning the history keeps what the marks need. */
-uint64_t pg_load_keep_marks(const struct load_standby *s, uint64_t xmin);
-void pg_load_forget_marks(struct load_standby *s);
+uint64_t pg_load_keep_marks(const struct pg_load_standby *s, uint64_t xmin);
+void pg_load_forget_marks(struct pg_load_standby *s);
 /* Also closes the session. */
-void pg_load_leave_standby(struct load_standby *s);
+void pg_load_leave_standby(struct pg_load_standby *s);
 
 #endif

@@ -18,7 +18,7 @@ enum {
 	WORTHWHILE_PERCENT = 80,
 };
 
-bool pace_is_faster(const struct parts *parts)
+bool pace_is_faster(const struct plan_parts *parts)
 {
 	return parts->n_critical * 100 <=
 	       parts->ends[parts->n - 1] * WORTHWHILE_PERCENT;
@@ -35,7 +35,7 @@ size_t pace_default_sessions(size_t n_cpus)
 					     : n_cpus - 1;
 }
 
-void pace_note(struct pace *p, size_t n, int64_t took_us)
+void pace_note(struct pg_pace *p, size_t n, int64_t took_us)
 {
 	CHECK(n > 0);
 	p->row_ns[1] = p->row_ns[0];
@@ -43,7 +43,7 @@ void pace_note(struct pace *p, size_t n, int64_t took_us)
 }
 
 /* The faster of the last two groups counts, so one stall changes nothing. */
-static int64_t work_us(const struct pace *p, size_t n)
+static int64_t work_us(const struct pg_pace *p, size_t n)
 {
 	const int64_t row_ns =
 		p->row_ns[0] < p->row_ns[1] ? p->row_ns[0] : p->row_ns[1];
@@ -51,12 +51,12 @@ static int64_t work_us(const struct pace *p, size_t n)
 	return (row_ns > ROW_NS_MIN ? row_ns : ROW_NS_MIN) * (int64_t)n / 1000;
 }
 
-bool pace_is_large(const struct pace *p, size_t n)
+bool pace_is_large(const struct pg_pace *p, size_t n)
 {
 	return work_us(p, n) > LARGE_US;
 }
 
-size_t pace_count_parts(const struct pace *p, size_t n, size_t parts_max,
+size_t pace_count_parts(const struct pg_pace *p, size_t n, size_t parts_max,
 			int64_t round_trip_us)
 {
 	const int64_t all_us = work_us(p, n);

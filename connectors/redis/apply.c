@@ -75,7 +75,7 @@ static const char add_script[] = READ_HASH
 	"end "
 	"redis.call('HSET', KEYS[1], 'at', ARGV[3]) return 1";
 
-struct stream {
+struct redis_stream {
 	char *key;
 	uint64_t base;
 };
@@ -95,7 +95,7 @@ struct apply_handle {
 	bool is_extended;
 	uint64_t bulk_bytes_max, sync_s;
 	struct standing at;
-	struct stream *streams;
+	struct redis_stream *streams;
 	size_t n_streams, streams_cap;
 };
 
@@ -191,7 +191,8 @@ static int find_stream(struct apply_handle *h, const char *key, size_t *nth,
 		return rc;
 	h->streams = mem_room(h->streams, h->n_streams, &h->streams_cap,
 			      sizeof *h->streams);
-	h->streams[h->n_streams++] = (struct stream){mem_strdup(key), base};
+	h->streams[h->n_streams++] =
+		(struct redis_stream){mem_strdup(key), base};
 	return 0;
 }
 

@@ -14,7 +14,7 @@ enum {
 	FETCH_ROWS = 500,
 };
 
-struct batch {
+struct search_batch {
 	struct search_bulk *bulk;
 	const struct search_targets *targets;
 	struct arena arena;
@@ -43,7 +43,8 @@ static bool is_delete(const struct apply_row *row)
 	       row->change.op == CHANGE_ABSENT;
 }
 
-static bool needs_previous(const struct batch *b, const struct apply_row *row)
+static bool needs_previous(const struct search_batch *b,
+			   const struct apply_row *row)
 {
 	const struct search_table *t =
 		&search_target_of(b->targets, row)->table;
@@ -57,7 +58,7 @@ static bool needs_previous(const struct batch *b, const struct apply_row *row)
 }
 
 /* Empty if no document can have this key. */
-static struct bytes make_id(struct batch *b, struct bytes key)
+static struct bytes make_id(struct search_batch *b, struct bytes key)
 {
 	b->buf.len = 0;
 	if (!search_document_put_id(key, &b->buf))
@@ -69,7 +70,7 @@ static struct bytes make_id(struct batch *b, struct bytes key)
 static int keep_document(void *ctx, size_t i,
 			 const struct search_document *document, struct err *e)
 {
-	struct batch *b = ctx;
+	struct search_batch *b = ctx;
 	struct search_document kept = *document;
 
 	if (kept.source.len)
@@ -82,8 +83,9 @@ static int keep_document(void *ctx, size_t i,
 	return i > 0 && b->fetched_bytes > FETCH_BYTES;
 }
 
-static bool find_fetched(struct batch *b, const struct search_target *target,
-			 struct bytes id, struct search_document *out)
+static bool find_fetched(struct search_batch *b,
+			 const struct search_target *target, struct bytes id,
+			 struct search_document *out)
 {
 	struct bytes found;
 
@@ -95,8 +97,8 @@ static bool find_fetched(struct batch *b, const struct search_target *target,
 
 /* Fetches the documents of the first row, and of the next rows of the
  * same table, in one request. */
-static int fetch_ahead(struct batch *b, const struct apply_row *rows, size_t n,
-		       struct err *e)
+static int fetch_ahead(struct search_batch *b, const struct apply_row *rows,
+		       size_t n, struct err *e)
 {
 	struct bytes list[2 * FETCH_ROWS];
 	struct search_ids ids = {list, 0};
@@ -123,7 +125,7 @@ static int fetch_ahead(struct batch *b, const struct apply_row *rows, size_t n,
 			    ids, &(struct search_visitor){b, keep_document}, e);
 }
 
-static struct search_write *find_latest(struct batch *b,
+static struct search_write *find_latest(struct search_batch *b,
 					const struct search_target *target,
 					struct bytes id)
 {
@@ -137,7 +139,7 @@ static struct search_write *find_latest(struct batch *b,
 }
 
 /* Finds the document that the first row changes; empty if there is none. */
-static int find_previous(struct batch *b, const struct apply_row *rows,
+static int find_previous(struct search_batch *b, const struct apply_row *rows,
 			 size_t n, struct bytes *out, struct err *e)
 {
 	const struct search_bulk *bulk = b->bulk;
@@ -167,7 +169,7 @@ static int find_previous(struct batch *b, const struct apply_row *rows,
 }
 
 /* -- rows as writes -------------------------------------------------------- */
-static void add_write(struct batch *b, struct search_write w)
+static void add_write(struct search_batch *b, struct search_write w)
 {
 	const size_t i = b->n_writes++;
 
@@ -180,7 +182,7 @@ static void add_write(struct batch *b, struct search_write w)
 	b->writes[i] = w;
 }
 
-static void add_delete(struct batch *b, const struct apply_row *row,
+static void add_delete(struct search_batch *b, const struct apply_row *row,
 		       struct bytes key)
 {
 	const struct search_write w = {
@@ -194,7 +196,8 @@ static void add_delete(struct batch *b, const struct apply_row *row,
 
 /* A partial row has no document to change. Returns false if that is an error.
  */
-static bool skip_without_document(struct batch *b, const struct search_write *w)
+static bool skip_without_document(struct search_batch *b,
+				  const struct search_write *w)
 {
 	struct search_bulk *bulk = b->bulk;
 	const struct search_write *latest = find_latest(b, w->target, w->id);
@@ -224,7 +227,7 @@ static bool is_reused_name(const struct search_table *t, const char *name)
 
 /* Appends the document to b->buf. A write that confirms a skipped one (bulk.h)
  * replaces it, so it has all values. */
-static int put_document(struct batch *b, const struct search_write *w,
+static int put_document(struct search_batch *b, const struct search_write *w,
 			struct bytes previous, struct err *e)
 {
 	const struct search_table *t = &w->target->table;
@@ -249,8 +252,8 @@ static int put_document(struct batch *b, const struct search_write *w,
 	return search_document_put(t, &row, previous, &b->buf, e);
 }
 
-static int add_row(struct batch *b, const struct apply_row *rows, size_t n,
-		   struct err *e)
+static int add_row(struct search_batch *b, const struct apply_row *rows,
+		   size_t n, struct err *e)
 {
 	struct search_write w = {.target = search_target_of(b->targets, rows),
 				 .row = rows,
@@ -289,7 +292,8 @@ static int add_row(struct batch *b, const struct apply_row *rows, size_t n,
 }
 
 /* A batch does not end between the two halves of a key change. */
-static bool ends_batch(const struct batch *b, const struct apply_row *row)
+static bool ends_batch(const struct search_batch *b,
+		       const struct apply_row *row)
 {
 	return row->change.op == CHANGE_TRUNCATE ||
 	       (b->n_writes && b->arena.used_bytes > BATCH_BYTES &&
@@ -297,8 +301,8 @@ static bool ends_batch(const struct batch *b, const struct apply_row *row)
 }
 
 /* Returns how many rows it has taken, or an error. */
-static int fill_batch(struct batch *b, const struct apply_row *rows, size_t n,
-		      struct err *e)
+static int fill_batch(struct search_batch *b, const struct apply_row *rows,
+		      size_t n, struct err *e)
 {
 	size_t i = 0;
 
@@ -314,7 +318,7 @@ static int fill_batch(struct batch *b, const struct apply_row *rows, size_t n,
 
 /* Only a document's first rejection is reported. The task holds back the later
  * changes of that key by itself. */
-static void report_rejections(const struct batch *b,
+static void report_rejections(const struct search_batch *b,
 			      const struct apply_group *g,
 			      struct apply_rejects *rejects)
 {
@@ -338,10 +342,10 @@ int search_batch_write(const struct search_batch_spec *spec, size_t *at,
 		       struct apply_rejects *rejects, struct err *e)
 {
 	const struct apply_group *g = spec->group;
-	struct batch b = {.bulk = spec->bulk,
-			  .targets = spec->targets,
-			  .latest = map_new(),
-			  .fetched = map_new()};
+	struct search_batch b = {.bulk = spec->bulk,
+				 .targets = spec->targets,
+				 .latest = map_new(),
+				 .fetched = map_new()};
 
 	arena_init(&b.arena, ARENA_BYTES);
 	const int n = fill_batch(&b, g->rows + *at, g->n - *at, e);

@@ -189,7 +189,8 @@ const Synod__Definition__Table *
 admin_find_table(const Synod__Definition__Sync *sync,
 		 struct door_request *request, const char *name);
 /* NULL: there is none; nothing is refused. */
-struct member *admin_member_named(struct admin *admin, const char *name);
+struct cluster_member *admin_member_named(struct admin *admin,
+					  const char *name);
 
 /* -- propose.c ------------------------------------------------------- */
 /* Propose the body of a Command: a Pause, and so on. As submissions_propose. */

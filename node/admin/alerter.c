@@ -223,7 +223,7 @@ static void follow_syncs(struct alerter *a,
 	a->n = all->n_syncs;
 }
 
-static void count_letters(struct alerter *a, struct overview *o)
+static void count_letters(struct alerter *a, struct overview_builder *o)
 {
 	bool is_wanted = false;
 
@@ -241,7 +241,8 @@ static void count_letters(struct alerter *a, struct overview *o)
 	}
 }
 
-static void look_at_syncs(struct alerter *a, struct overview *o, int64_t now_us)
+static void look_at_syncs(struct alerter *a, struct overview_builder *o,
+			  int64_t now_us)
 {
 	const uint64_t decided =
 		atomic_load(&o->admin->ground->machine.decided.index);
@@ -297,7 +298,7 @@ void alerter_turn(struct admin *admin, int64_t now_us)
 	}
 	if (admin->alerter && now_us < admin->alerter->due_us)
 		return;
-	struct overview o = {
+	struct overview_builder o = {
 		.admin = admin, .arena = &arena, .view = decided_view(decided)};
 
 	o.all = catalog_definition(o.view->catalog);

@@ -34,16 +34,16 @@ enum {
 	BEHIND_WAIT_US = 3000000
 };
 
-enum record_state {
+enum audit_record_state {
 	RECORD_WAITS,
 	RECORD_UNDER_WAY,
 	RECORD_BACK, /* code and index say how it went */
 };
 
-struct record {
-	struct record *next;
+struct audit_log_record {
+	struct audit_log_record *next;
 	struct admin *admin;
-	enum record_state state;
+	enum audit_record_state state;
 	struct door_request *held; /* that waits for it */
 	bool goes_anyway;
 	bool is_reveal; /* of a read: it has no second record */
@@ -67,7 +67,7 @@ struct early {
 
 struct audit_log {
 	struct admin *admin;
-	struct record *first, **last; /* oldest first */
+	struct audit_log_record *first, **last; /* oldest first */
 	size_t n_records;
 	int64_t retry_us;
 	struct early *early, **early_last; /* oldest first */
@@ -88,11 +88,11 @@ struct audit_log *audit_log_new(struct admin *admin)
 }
 
 /* -- a record -------------------------------------------------------------- */
-static struct record *new_record(struct admin *admin,
-				 const struct caller *caller,
-				 const Synod__Admin__Request *asked)
+static struct audit_log_record *new_record(struct admin *admin,
+					   const struct caller *caller,
+					   const Synod__Admin__Request *asked)
 {
-	struct record *r = mem_zero(1, sizeof(*r));
+	struct audit_log_record *r = mem_zero(1, sizeof(*r));
 
 	r->admin = admin;
 	r->caller = *caller;
@@ -120,7 +120,7 @@ static char *put_credential(const struct caller *c, char buf[CREDENTIAL_MAX])
 }
 
 /* It gets its time, and its line in the node's log. */
-static void finish_record(struct record *r)
+static void finish_record(struct audit_log_record *r)
 {
 	char credential[CREDENTIAL_MAX];
 
@@ -139,7 +139,7 @@ static void finish_record(struct record *r)
 
 static void hear_fate(void *room, void *ctx, int code, uint64_t index)
 {
-	struct record *r = ctx;
+	struct audit_log_record *r = ctx;
 
 	r->state = RECORD_BACK;
 	r->code = code;
@@ -147,7 +147,7 @@ static void hear_fate(void *room, void *ctx, int code, uint64_t index)
 	ground_wake(r->admin->ground);
 }
 
-static int propose_record(struct record *r, struct err *e)
+static int propose_record(struct audit_log_record *r, struct err *e)
 {
 	Synod__Command__Audit body;
 	char credential[CREDENTIAL_MAX];
@@ -176,7 +176,7 @@ static bool has_audit_log(const struct audit_log *t)
 	return t->admin->ground->members.level >= LEVEL_AUDIT;
 }
 
-static void append_record(struct audit_log *t, struct record *r)
+static void append_record(struct audit_log *t, struct audit_log_record *r)
 {
 	r->next = NULL;
 	*t->last = r;
@@ -184,7 +184,7 @@ static void append_record(struct audit_log *t, struct record *r)
 	t->n_records++;
 }
 
-static void tell_unrecorded(const struct record *r, const char *why)
+static void tell_unrecorded(const struct audit_log_record *r, const char *why)
 {
 	log_event(
 		LOG_WARN, "audit_unrecorded",
@@ -194,7 +194,7 @@ static void tell_unrecorded(const struct record *r, const char *why)
 }
 
 /* Takes one for which nobody waits. t: NULL when the node stops. */
-static void send_later(struct audit_log *t, struct record *r)
+static void send_later(struct audit_log *t, struct audit_log_record *r)
 {
 	r->state = RECORD_WAITS;
 	finish_record(r);
@@ -212,7 +212,7 @@ static void send_later(struct audit_log *t, struct record *r)
 /* -- reads of row values --------------------------------------------------- */
 static void send_read(struct audit_log *t, const struct read_sum *read)
 {
-	struct record *r = new_record(t->admin, &read->caller, NULL);
+	struct audit_log_record *r = new_record(t->admin, &read->caller, NULL);
 
 	memcpy(r->request, read->request, sizeof(r->request));
 	memcpy(r->arguments, read->arguments, sizeof(r->arguments));
@@ -257,7 +257,7 @@ void audit_log_read(struct audit_log *t, const struct caller *caller,
 	note_read(t, &read);
 }
 
-static void note_reveal(const struct record *r)
+static void note_reveal(const struct audit_log_record *r)
 {
 	struct read_sum read = {.caller = r->caller, .is_revealing = true};
 
@@ -373,7 +373,8 @@ bool audit_log_begin(struct audit_log *t, struct door_request *request,
 		tally_add(&t->appends, &request->caller, ground_now_us(ground));
 		return true;
 	}
-	struct record *r = new_record(t->admin, &request->caller, asked);
+	struct audit_log_record *r =
+		new_record(t->admin, &request->caller, asked);
 	r->is_reveal = audit == AUDIT_READ;
 	if (r->is_reveal)
 		snprintf(r->outcome, sizeof(r->outcome), "revealed");
@@ -399,7 +400,7 @@ bool audit_log_begin(struct audit_log *t, struct door_request *request,
 void audit_log_refusal(struct audit_log *t, struct door_request *request,
 		       const Synod__Admin__Request *asked, const char *why)
 {
-	struct record *r = request->audit_log;
+	struct audit_log_record *r = request->audit_log;
 
 	if (!r && tally_add(&t->refusals, &request->caller,
 			    ground_now_us(t->admin->ground)))
@@ -416,7 +417,7 @@ void audit_log_denial(struct audit_log *t, const struct caller *caller,
 {
 	if (tally_add(&t->refusals, caller, ground_now_us(t->admin->ground)))
 		return;
-	struct record *r = new_record(t->admin, caller, NULL);
+	struct audit_log_record *r = new_record(t->admin, caller, NULL);
 
 	snprintf(r->request, sizeof(r->request), "%s", command);
 	snprintf(r->outcome, sizeof(r->outcome), "denied: needs %s",
@@ -427,7 +428,7 @@ void audit_log_denial(struct audit_log *t, const struct caller *caller,
 void audit_log_change(struct audit_log *t, const struct caller *caller,
 		      const char *request, const char *arguments)
 {
-	struct record *r = new_record(t->admin, caller, NULL);
+	struct audit_log_record *r = new_record(t->admin, caller, NULL);
 
 	snprintf(r->request, sizeof(r->request), "%s", request);
 	snprintf(r->arguments, sizeof(r->arguments), "%s", arguments);
@@ -435,7 +436,7 @@ void audit_log_change(struct audit_log *t, const struct caller *caller,
 }
 
 /* Of a problem only its name: its text may quote a value. */
-static void read_outcome(struct record *r, const struct blob *frame)
+static void read_outcome(struct audit_log_record *r, const struct blob *frame)
 {
 	Synod__Admin__Response *answer = NULL;
 	const char *word = "done";
@@ -462,7 +463,7 @@ static void read_outcome(struct record *r, const struct blob *frame)
 
 void audit_log_end(struct door_request *request, const struct blob *frame)
 {
-	struct record *r = request->audit_log;
+	struct audit_log_record *r = request->audit_log;
 
 	if (!r)
 		return;
@@ -472,16 +473,16 @@ void audit_log_end(struct door_request *request, const struct blob *frame)
 }
 
 /* -- turns ----------------------------------------------------------------- */
-static bool has_lost_leader(const struct record *r)
+static bool has_lost_leader(const struct audit_log_record *r)
 {
 	return r->code == ERR_UNKNOWN_FATE || r->code == ERR_REFUSED ||
 	       r->code == ERR_NOT_LEADER;
 }
 
-static void release_request(struct record *r)
+static void release_request(struct audit_log_record *r)
 {
 	struct door_request *request = r->held;
-	struct record *outcome = request->audit_log;
+	struct audit_log_record *outcome = request->audit_log;
 
 	r->held = NULL;
 	if (!r->is_reveal)
@@ -500,7 +501,7 @@ static void release_request(struct record *r)
 
 /* True: it is done with. One whose fate is unknown goes again: twice the same
  * record is better than none. */
-static bool advance_record(struct audit_log *t, struct record *r,
+static bool advance_record(struct audit_log *t, struct audit_log_record *r,
 			   int64_t now_us, size_t *n_under_way)
 {
 	if (r->state == RECORD_UNDER_WAY && r->held && r->goes_anyway &&
@@ -541,7 +542,8 @@ static void send_sums(struct audit_log *t, struct tally *tally, int64_t now_us)
 	struct tally_sum sum;
 
 	while (tally_take(tally, now_us, &sum)) {
-		struct record *r = new_record(t->admin, &sum.caller, NULL);
+		struct audit_log_record *r =
+			new_record(t->admin, &sum.caller, NULL);
 
 		snprintf(r->request, sizeof(r->request), "%s",
 			 is_appends ? "append" : "various");
@@ -554,7 +556,7 @@ static void send_sums(struct audit_log *t, struct tally *tally, int64_t now_us)
 
 void audit_log_turn(struct audit_log *t, int64_t now_us)
 {
-	struct record **at = &t->first;
+	struct audit_log_record **at = &t->first;
 	size_t n_under_way = 0;
 
 	advance_early(t, now_us);
@@ -563,7 +565,7 @@ void audit_log_turn(struct audit_log *t, int64_t now_us)
 	send_repeats(t, now_us);
 	/* A request that is carried out here may add records at the end. */
 	while (*at) {
-		struct record *r = *at;
+		struct audit_log_record *r = *at;
 
 		if (!advance_record(t, r, now_us, &n_under_way)) {
 			at = &r->next;
@@ -590,7 +592,7 @@ void audit_log_free(struct audit_log *t)
 	send_sums(t, &t->appends, INT64_MAX);
 	send_repeats(t, INT64_MAX);
 	while (t->first) {
-		struct record *r = t->first;
+		struct audit_log_record *r = t->first;
 
 		t->first = r->next;
 		if (r->held)

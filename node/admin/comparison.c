@@ -31,7 +31,7 @@ struct comparison {
 	struct differ differ;
 	struct background *worker;
 	struct cutover_round *round;  /* OF_SYNC, instead of the two above */
-	struct diff *diff;            /* OF_FILE, likewise */
+	struct diff_run *diff;        /* OF_FILE, likewise */
 	struct shadow_report *shadow; /* OF_SHADOW, likewise */
 	struct catchup *catchup;      /* for that */
 	struct link_job *link;        /* OF_LINKS */
@@ -272,7 +272,7 @@ static struct comparison *ask_for(struct admin *admin, uint64_t id,
 	return c;
 }
 
-struct diff *comparison_diff(struct admin *admin, uint64_t id)
+struct diff_run *comparison_diff(struct admin *admin, uint64_t id)
 {
 	const struct comparison *c = ask_for(admin, id, OF_FILE);
 
@@ -366,7 +366,8 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 		uint64_t upto =
 			figures_of(admin->run, task, &f) ? f.upto : task->upto;
 		upto = overview_release_position(
-			&(struct overview){.view = view}, task->id, upto);
+			&(struct overview_builder){.view = view}, task->id,
+			upto);
 		low = upto < low ? upto : low;
 	}
 	view_unref(view);

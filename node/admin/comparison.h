@@ -68,7 +68,7 @@ struct comparison_state {
 bool comparison_look(struct admin *admin, uint64_t id,
 		     struct comparison_state *out);
 /* The same of one that was begun with a `diff`. NULL: there is none. */
-struct diff *comparison_diff(struct admin *admin, uint64_t id);
+struct diff_run *comparison_diff(struct admin *admin, uint64_t id);
 /* Likewise with `shadow`. */
 struct shadow_report *comparison_shadow(struct admin *admin, uint64_t id);
 /* Likewise with `link`. */

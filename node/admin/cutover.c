@@ -84,7 +84,7 @@ static int refuse_change(void *ctx, const struct history_event *event,
 
 static void check_quiet(struct cutover_job *j)
 {
-	const struct history_walk walk = {
+	const struct log_walk walk = {
 		.ctx = j->p, .table = find_table, .visit = refuse_change};
 	struct history_range range = {j->quiet_from + 1, j->barrier.index,
 				      true};

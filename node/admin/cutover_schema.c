@@ -12,14 +12,14 @@
  * always listed. */
 enum { ITEMS_MAX = 4000, SQL_BYTES_MAX = LIMIT_FRAME_BYTES / 2 };
 
-struct cutover {
+struct cutover_schema_work {
 	struct migration_pass *p;
 	Synod__Admin__CutoverResponse *out;
 	size_t sql_bytes;
 	size_t n_unlisted; /* missing objects */
 };
 
-static Synod__Admin__CutoverItem *add_item(struct cutover *c,
+static Synod__Admin__CutoverItem *add_item(struct cutover_schema_work *c,
 					   const char *status,
 					   const char *object, const char *text)
 {
@@ -39,7 +39,8 @@ static Synod__Admin__CutoverItem *add_item(struct cutover *c,
 	return item;
 }
 
-static void add_missing(struct cutover *c, const struct missing_object *o)
+static void add_missing(struct cutover_schema_work *c,
+			const struct missing_object *o)
 {
 	if (c->out->n_items >= ITEMS_MAX && !o->is_essential) {
 		c->n_unlisted++;
@@ -70,7 +71,7 @@ static void explain_left_out(const Synod__Definition__Sync *sync,
 		}
 }
 
-static void list_missing(struct cutover *c)
+static void list_missing(struct cutover_schema_work *c)
 {
 	struct migration_pass *p = c->p;
 	const struct missing_list missing =
@@ -90,7 +91,7 @@ static void list_missing(struct cutover *c)
 static void add_counter(void *ctx, const char *status, const char *object,
 			const char *text)
 {
-	struct cutover *c = ctx;
+	struct cutover_schema_work *c = ctx;
 
 	if (c->out->n_items < ITEMS_MAX || strcmp(status, "failed") == 0)
 		add_item(c, status, object, text);
@@ -100,7 +101,7 @@ int cutover_finish(struct migration_pass *p, Synod__Admin__CutoverResponse *out)
 {
 	const struct schema_query query = {.wants_counters = true,
 					   .wants_everything = true};
-	struct cutover c = {.p = p, .out = out};
+	struct cutover_schema_work c = {.p = p, .out = out};
 
 	if (migration_pass_read(p, &p->source, query) ||
 	    migration_pass_read(p, &p->target, query))

@@ -386,7 +386,7 @@ static void find_earlier_replays(const struct kv *kv, void *ctx)
 {
 	struct earlier_replays *r = ctx;
 	struct ledger_letter l;
-	struct chain chain;
+	struct letter_chain chain;
 
 	for (size_t i = 0; i < r->command->n_ids; i++) {
 		if (!ledger_next_letter(kv, r->command->ids[i], &l) ||

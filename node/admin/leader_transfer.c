@@ -24,8 +24,8 @@ static void answer_transfer(struct admin *admin, struct door_request *request)
 /* An older leader ignores a forwarded request. */
 static void refuse_follower(struct admin *admin, struct door_request *request)
 {
-	struct member *leader = members_find(&admin->ground->members,
-					     admin->ground->view.leader_id);
+	struct cluster_member *leader = members_find(
+		&admin->ground->members, admin->ground->view.leader_id);
 	char hint[512];
 
 	if (!leader) {
@@ -48,8 +48,8 @@ static bool can_forward(const struct admin *admin)
 }
 
 /* The leader does not answer, so what it would refuse is refused here. */
-static int forward_transfer(struct admin *admin, const struct member *to,
-			    struct err *e)
+static int forward_transfer(struct admin *admin,
+			    const struct cluster_member *to, struct err *e)
 {
 	const struct replica_view *view = &admin->ground->view;
 
@@ -66,7 +66,7 @@ static int forward_transfer(struct admin *admin, const struct member *to,
 	return 0;
 }
 
-static int begin_transfer(struct admin *admin, const struct member *to,
+static int begin_transfer(struct admin *admin, const struct cluster_member *to,
 			  struct err *e)
 {
 	if (admin->transfer)
@@ -84,7 +84,7 @@ static void admin_transfer(struct admin *admin, struct door_request *request,
 {
 	const Synod__Admin__TransferRequest *body = asked->transfer;
 	struct ground *ground = admin->ground;
-	struct member *to = NULL;
+	struct cluster_member *to = NULL;
 	struct err e = {0};
 
 	if (body->to[0] && !(to = admin_member_named(admin, body->to))) {

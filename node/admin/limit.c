@@ -38,7 +38,7 @@ static int judge_limit(struct admin *admin,
 	const struct members *members = &admin->ground->members;
 
 	for (size_t i = 0; i < members->n; i++) {
-		const struct member *m = &members->list[i];
+		const struct cluster_member *m = &members->list[i];
 		const Synod__Peer__Fitness *told = fitness_of(admin->run, m);
 		if (!told || !told->supply || !assign_is_heard(admin->run, m))
 			continue;

@@ -136,7 +136,7 @@ admin_find_table(const Synod__Definition__Sync *sync,
 	return NULL;
 }
 
-struct member *admin_member_named(struct admin *admin, const char *name)
+struct cluster_member *admin_member_named(struct admin *admin, const char *name)
 {
 	struct members *m = &admin->ground->members;
 

@@ -27,7 +27,7 @@ static const char see_list[] = "synodctl node list";
 
 /* -- the answer ------------------------------------------------------------ */
 static void add_line(char *file, const struct membership_seat *s,
-		     const struct member *m)
+		     const struct cluster_member *m)
 {
 	struct config_address address = {s->host, s->port};
 	char text[CONFIG_VALUE_TEXT_MAX];
@@ -56,7 +56,7 @@ static void write_node_file(struct admin *admin, const struct membership *r,
 static void tell_misplaced(struct admin *admin, uint64_t id,
 			   char text[SEATS_TEXT_BYTES])
 {
-	struct member *m = members_find(&admin->ground->members, id);
+	struct cluster_member *m = members_find(&admin->ground->members, id);
 	char recorded[CONFIG_VALUE_TEXT_MAX];
 
 	if (m && assign_is_heard(admin->run, m) &&
@@ -214,7 +214,8 @@ static void record(struct admin *admin, struct door_request *request,
 static void take_wish(struct admin *admin, struct door_request *request,
 		      const Synod__Admin__MembersRequest *in)
 {
-	const struct member *self = members_self(&admin->ground->members);
+	const struct cluster_member *self =
+		members_self(&admin->ground->members);
 	char text[CONTROL_EVENT_TEXT_MAX] = "";
 	struct membership_command c;
 	struct membership_wish w = {0};

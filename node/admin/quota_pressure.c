@@ -45,7 +45,7 @@ struct pressure {
 };
 
 struct look {
-	struct overview o;
+	struct overview_builder o;
 	struct pressure *p;
 	const struct kv *kv;
 	struct log_bounds log;

@@ -12,7 +12,7 @@
 #include "proto/level.h"
 
 /* -- list ------------------------------------------------------------------ */
-struct listing {
+struct secret_listing {
 	const char *only; /* NULL: all */
 	struct keystore_members members;
 	struct arena arena;
@@ -20,7 +20,8 @@ struct listing {
 };
 
 /* NULL: it is not asked for. */
-static Synod__Admin__SecretInfo *info_of(struct listing *l, const char *name)
+static Synod__Admin__SecretInfo *info_of(struct secret_listing *l,
+					 const char *name)
 {
 	void *info = NULL;
 	struct bytes found;
@@ -42,7 +43,7 @@ static Synod__Admin__SecretInfo *info_of(struct listing *l, const char *name)
 }
 
 /* The list doubles whenever it has as many as a power of two. */
-static void add_text(struct listing *l, char ***list, size_t *n,
+static void add_text(struct secret_listing *l, char ***list, size_t *n,
 		     const char *text)
 {
 	if (*n && strcmp((*list)[*n - 1], text) == 0)
@@ -66,7 +67,7 @@ static void list_user(void *ctx, const char *name, const char *user)
 		add_text(ctx, &info->users, &info->n_users, user);
 }
 
-static void list_holders(struct listing *l, const struct vault_secret *s)
+static void list_holders(struct secret_listing *l, const struct vault_secret *s)
 {
 	Synod__Admin__SecretInfo *info = info_of(l, s->name);
 	const struct keystore_members *m = &l->members;
@@ -83,8 +84,9 @@ static void list_holders(struct listing *l, const struct vault_secret *s)
 				 m->list[i].name);
 }
 
-static void list_shadow(struct listing *l, Synod__Admin__SecretInfo *info,
-			const char *node, const char *path)
+static void list_shadow(struct secret_listing *l,
+			Synod__Admin__SecretInfo *info, const char *node,
+			const char *path)
 {
 	char text[LIMIT_NAME_BYTES + VAULT_PATH_MAX + 2];
 
@@ -92,7 +94,8 @@ static void list_shadow(struct listing *l, Synod__Admin__SecretInfo *info,
 	add_text(l, &info->shadows, &info->n_shadows, text);
 }
 
-static void list_shadows(struct listing *l, const struct kv *kv, size_t i)
+static void list_shadows(struct secret_listing *l, const struct kv *kv,
+			 size_t i)
 {
 	struct bytes rest = l->members.recipients[i]->shadows;
 	struct vault_shadow shadow;
@@ -106,7 +109,7 @@ static void list_shadows(struct listing *l, const struct kv *kv, size_t i)
 
 static void read_listing(const struct kv *kv, void *ctx)
 {
-	struct listing *l = ctx;
+	struct secret_listing *l = ctx;
 	struct vault_secret s = {0};
 
 	keystore_read_members(kv, &l->members);
@@ -119,7 +122,7 @@ static void read_listing(const struct kv *kv, void *ctx)
 
 /* The others tell only of files that stand in front of a secret of the cluster,
  * and a moment later. Those of this node are known at once. */
-static void list_own_file(struct listing *l, const struct ground *ground,
+static void list_own_file(struct secret_listing *l, const struct ground *ground,
 			  Synod__Admin__SecretInfo *info)
 {
 	const struct keystore_files *files = &ground->keystore.files;
@@ -130,7 +133,7 @@ static void list_own_file(struct listing *l, const struct ground *ground,
 		list_shadow(l, info, ground->config.name, path);
 }
 
-static void list_external(struct listing *l, const struct ground *ground,
+static void list_external(struct secret_listing *l, const struct ground *ground,
 			  const char *node, const Synod__Supply__Supply *supply,
 			  const Synod__Supply__ExternalSecret *s)
 {
@@ -161,11 +164,11 @@ static void list_external(struct listing *l, const struct ground *ground,
 }
 
 /* Each node that is up reports what it takes from external stores. */
-static void list_externals(struct listing *l, struct admin *admin)
+static void list_externals(struct secret_listing *l, struct admin *admin)
 {
 	for (size_t i = 0; i < l->members.n; i++) {
-		struct member *m = members_find(&admin->ground->members,
-						l->members.list[i].id);
+		struct cluster_member *m = members_find(&admin->ground->members,
+							l->members.list[i].id);
 		const Synod__Peer__Fitness *told =
 			m && assign_is_heard(admin->run, m)
 				? fitness_of(admin->run, m)
@@ -179,7 +182,8 @@ static void list_externals(struct listing *l, struct admin *admin)
 }
 
 /* An entry of vault.secrets that has no effect is probably a mistake. */
-static void list_overridden(struct listing *l, const struct ground *ground,
+static void list_overridden(struct secret_listing *l,
+			    const struct ground *ground,
 			    Synod__Admin__SecretInfo *info)
 {
 	char location[BACKEND_LOCATION_BYTES];
@@ -191,7 +195,7 @@ static void list_overridden(struct listing *l, const struct ground *ground,
 }
 
 /* The definition does not name the secrets that hold a connection's login. */
-static void list_login_users(struct listing *l,
+static void list_login_users(struct secret_listing *l,
 			     const Synod__Definition__Definition *d,
 			     const char *name)
 {
@@ -212,7 +216,7 @@ static void reply_secrets(struct admin *admin, struct door_request *request,
 {
 	Synod__Admin__SecretResponse body = SYNOD__ADMIN__SECRET_RESPONSE__INIT;
 	struct view *view = decided_view(&admin->ground->machine.decided);
-	struct listing l = {.only = only, .by_name = map_new()};
+	struct secret_listing l = {.only = only, .by_name = map_new()};
 	struct bytes name = {0}, found;
 
 	arena_init(&l.arena, 4096);

@@ -208,7 +208,7 @@ static void cancel_snapshot(struct admin *admin, struct door_request *request,
 }
 
 /* -- listing --------------------------------------------------------------- */
-struct listing {
+struct snapshot_listing {
 	struct arena *arena;
 	struct view *view;
 	const Synod__Definition__Sync *sync; /* NULL: all */
@@ -216,13 +216,13 @@ struct listing {
 	Synod__Admin__SnapshotResponse body;
 };
 
-static char *text_of(struct listing *l, struct bytes text)
+static char *text_of(struct snapshot_listing *l, struct bytes text)
 {
 	return arena_text(l->arena, (const char *)text.data, text.len);
 }
 
 /* What keeps the tasks from the table; NULL: nothing does. */
-static const char *find_hindrance(const struct listing *l,
+static const char *find_hindrance(const struct snapshot_listing *l,
 				  const struct snapshot *s,
 				  const struct catalog_table *t)
 {
@@ -246,8 +246,8 @@ static const char *find_hindrance(const struct listing *l,
 	return NULL;
 }
 
-static void set_state(const struct listing *l, const struct snapshot *s,
-		      const struct catalog_table *t,
+static void set_state(const struct snapshot_listing *l,
+		      const struct snapshot *s, const struct catalog_table *t,
 		      Synod__Admin__SnapshotInfo *info)
 {
 	static const char *const names[SNAPSHOT__N] = {"running", "finished",
@@ -274,7 +274,7 @@ static void set_state(const struct listing *l, const struct snapshot *s,
 		info->state = command_text("waiting");
 }
 
-static void add_info(struct listing *l, const struct snapshot *s)
+static void add_info(struct snapshot_listing *l, const struct snapshot *s)
 {
 	const struct catalog *catalog = l->view->catalog;
 	const struct catalog_table *t = catalog_table(catalog, s->table_id);
@@ -309,7 +309,7 @@ static void add_info(struct listing *l, const struct snapshot *s)
 
 static void read_listing(const struct kv *kv, void *ctx)
 {
-	struct listing *l = ctx;
+	struct snapshot_listing *l = ctx;
 	struct control_summary summary;
 	struct snapshot s = {0};
 	size_t n = 0;
@@ -326,9 +326,10 @@ static void read_listing(const struct kv *kv, void *ctx)
 static void list_snapshots(struct admin *admin, struct door_request *request,
 			   const Synod__Admin__SnapshotRequest *in)
 {
-	struct listing l = {.arena = &admin->arena,
-			    .id = in->id,
-			    .body = SYNOD__ADMIN__SNAPSHOT_RESPONSE__INIT};
+	struct snapshot_listing l = {
+		.arena = &admin->arena,
+		.id = in->id,
+		.body = SYNOD__ADMIN__SNAPSHOT_RESPONSE__INIT};
 
 	if (in->sync[0]) {
 		l.sync = admin_find_sync(admin, request, in->sync);

@@ -50,7 +50,7 @@ static const char *role_of(struct admin *admin, uint64_t id)
 	return "voter"; /* it knows no members yet: as the file says */
 }
 
-static void fill_fitness(struct admin *admin, const struct member *m,
+static void fill_fitness(struct admin *admin, const struct cluster_member *m,
 			 Synod__Admin__NodeStatus *s)
 {
 	const Synod__Peer__Fitness *c = fitness_of(admin->run, m);
@@ -159,7 +159,7 @@ static int64_t tls_until_us(struct admin *admin)
 
 static void fill_self(struct admin *admin, Synod__Admin__NodeStatus *s)
 {
-	struct member *self = members_self(&admin->ground->members);
+	struct cluster_member *self = members_self(&admin->ground->members);
 
 	synod__admin__node_status__init(s);
 	s->id = self->facts.id;
@@ -184,7 +184,7 @@ static void fill_self(struct admin *admin, Synod__Admin__NodeStatus *s)
 }
 
 /* What this node knows of another one: no more. */
-static void fill_other(struct admin *admin, struct member *m,
+static void fill_other(struct admin *admin, struct cluster_member *m,
 		       Synod__Admin__NodeStatus *s)
 {
 	synod__admin__node_status__init(s);

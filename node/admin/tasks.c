@@ -226,7 +226,7 @@ static const struct task *task_named(struct admin *admin, const char *name)
 }
 
 static const char *refuse_move(struct admin *admin, const struct task *task,
-			       const struct member *to)
+			       const struct cluster_member *to)
 {
 	struct placement_node nodes[LIMIT_NODES];
 	struct placement_input in;
@@ -263,7 +263,7 @@ static void admin_move(struct admin *admin, struct door_request *request,
 {
 	const Synod__Admin__MoveRequest *in = asked->move;
 	const struct task *task = task_named(admin, in->task);
-	struct member *to = admin_member_named(admin, in->node);
+	struct cluster_member *to = admin_member_named(admin, in->node);
 	Synod__Command__Assign body;
 	char text[256];
 
@@ -314,7 +314,7 @@ static void admin_drain(struct admin *admin, struct door_request *request,
 			const Synod__Admin__Request *asked)
 {
 	const Synod__Admin__DrainRequest *in = asked->drain;
-	struct member *member = admin_member_named(admin, in->node);
+	struct cluster_member *member = admin_member_named(admin, in->node);
 	Synod__Command__Drain body;
 	char text[256];
 

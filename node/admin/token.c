@@ -17,7 +17,7 @@
 enum { US_PER_S = 1000000, S_PER_DAY = 86400 };
 
 /* -- listing --------------------------------------------------------------- */
-struct listing {
+struct token_listing {
 	const char *user; /* "": all users */
 	bool wants_sessions;
 	int64_t now_us;
@@ -25,7 +25,7 @@ struct listing {
 	size_t n, cap;
 };
 
-static bool is_listed(const struct listing *l, const struct bearer *b)
+static bool is_listed(const struct token_listing *l, const struct bearer *b)
 {
 	return b->is_session == l->wants_sessions &&
 	       (!b->is_session || b->expires_us > l->now_us);
@@ -33,7 +33,7 @@ static bool is_listed(const struct listing *l, const struct bearer *b)
 
 static void read_listing(const struct kv *kv, void *ctx)
 {
-	struct listing *l = ctx;
+	struct token_listing *l = ctx;
 
 	if (l->user[0]) {
 		const size_t n = leaver_list(kv, l->user, &l->list);
@@ -79,9 +79,10 @@ static void list_tokens(struct admin *admin, struct door_request *request,
 			const Synod__Admin__TokenRequest *in)
 {
 	Synod__Admin__TokenResponse body;
-	struct listing l = {.user = in->name,
-			    .wants_sessions = in->sessions,
-			    .now_us = clock_wall_us(&admin->ground->clock)};
+	struct token_listing l = {.user = in->name,
+				  .wants_sessions = in->sessions,
+				  .now_us =
+					  clock_wall_us(&admin->ground->clock)};
 
 	synod__admin__token_response__init(&body);
 	state_read(admin->ground->state, read_listing, &l);
@@ -263,9 +264,10 @@ static char *user_of(struct admin *admin, const Synod__Admin__TokenRequest *in)
 static size_t count_records(struct admin *admin, const char *user,
 			    bool wants_sessions)
 {
-	struct listing l = {.user = user,
-			    .wants_sessions = wants_sessions,
-			    .now_us = clock_wall_us(&admin->ground->clock)};
+	struct token_listing l = {.user = user,
+				  .wants_sessions = wants_sessions,
+				  .now_us =
+					  clock_wall_us(&admin->ground->clock)};
 
 	state_read(admin->ground->state, read_listing, &l);
 	free(l.list);

@@ -36,20 +36,21 @@ const char *environment_get(char *const *variables, const char *name)
 /* -- the keys of a table --------------------------------------------------- */
 
 /* A key that has a variable. It is the last of fields, after its blocks. */
-struct key {
+struct environment_key {
 	const struct config_field *fields[BLOCKS_MAX];
 	size_t n;
 	char variable[ENVIRONMENT_NAME_BYTES];
 };
 
-typedef void key_fn(void *ctx, const struct key *key);
+typedef void key_fn(void *ctx, const struct environment_key *key);
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most BLOCKS_MAX deep. */
 static void visit_keys(const struct config_field *fields,
-		       const struct key *block, key_fn *visit, void *ctx)
+		       const struct environment_key *block, key_fn *visit,
+		       void *ctx)
 {
 	for (const struct config_field *f = fields; f->name; f++) {
-		struct key key = *block;
+		struct environment_key key = *block;
 		char path[ENVIRONMENT_NAME_BYTES];
 
 		/* `synod` is the version of the file, not a setting. */
@@ -75,7 +76,7 @@ struct search {
 	bool is_found;
 };
 
-static void find_setting(void *ctx, const struct key *key)
+static void find_setting(void *ctx, const struct environment_key *key)
 {
 	struct search *s = ctx;
 
@@ -87,7 +88,7 @@ bool environment_has_settings(const struct config_field *fields,
 {
 	struct search s = {.variables = variables};
 
-	visit_keys(fields, &(struct key){0}, find_setting, &s);
+	visit_keys(fields, &(struct environment_key){0}, find_setting, &s);
 	return s.is_found;
 }
 
@@ -244,7 +245,7 @@ static struct yaml_node *open_key(struct merge *m, struct yaml_node *mapping,
 	return key;
 }
 
-static void merge_key(void *ctx, const struct key *key)
+static void merge_key(void *ctx, const struct environment_key *key)
 {
 	struct merge *m = ctx;
 	const char *text = environment_get(m->variables, key->variable);
@@ -278,7 +279,7 @@ void environment_merge(const struct config_field *fields,
 	struct merge m = {
 		.variables = variables, .tree = tree, .problems = problems};
 
-	visit_keys(fields, &(struct key){0}, merge_key, &m);
+	visit_keys(fields, &(struct environment_key){0}, merge_key, &m);
 }
 
 /* -- typos ----------------------------------------------------------------- */
@@ -291,7 +292,7 @@ struct typo {
 };
 
 /* A suffix is a common mistake too, as in SYNOD_DATA_DIR. */
-static void compare_key(void *ctx, const struct key *key)
+static void compare_key(void *ctx, const struct environment_key *key)
 {
 	struct typo *t = ctx;
 	const size_t len = strlen(key->variable), before = t->nearest.distance;
@@ -329,7 +330,8 @@ void environment_find_typos(const struct config_field *fields,
 			.name = name,
 			.nearest = config_nearest_init(name + PREFIX_LEN)};
 
-		visit_keys(fields, &(struct key){0}, compare_key, &t);
+		visit_keys(fields, &(struct environment_key){0}, compare_key,
+			   &t);
 		if (!t.is_known && t.meant[0])
 			report(name, t.meant);
 	}

@@ -442,7 +442,7 @@ static void answer_config(struct signin *s, const struct signin_request *r,
 		   out);
 }
 
-static const struct route {
+static const struct signin_route {
 	const char *method, *path;
 	void (*answer)(struct signin *s, const struct signin_request *r,
 		       struct signin_reply *out);
@@ -454,7 +454,7 @@ static const struct route {
 	{"POST", "/auth/logout", answer_logout, false},
 };
 
-static const struct route *route_of(const char *path)
+static const struct signin_route *route_of(const char *path)
 {
 	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++)
 		if (strcmp(routes[i].path, path) == 0)
@@ -470,7 +470,7 @@ bool signin_has_route(const char *path)
 enum MHD_Result signin_answer(struct signin *s,
 			      const struct signin_request *request)
 {
-	const struct route *route = route_of(request->path);
+	const struct signin_route *route = route_of(request->path);
 	struct signin_reply out = {0};
 
 	CHECK(route);

@@ -10,7 +10,7 @@
 _Static_assert(LIMIT_PAGE_TOKENS <= 1 << (4 * TOKENS_PLACE_LEN),
 	       "a token names its place");
 
-struct token {
+struct console_token {
 	int64_t until_us; /* 0: it was never given */
 	struct tokens_holder holder;
 	char text[TOKENS_LEN + 1];
@@ -18,7 +18,7 @@ struct token {
 
 struct tokens {
 	pthread_mutex_t lock; /* of the list; who gives them reads without */
-	struct token list[LIMIT_PAGE_TOKENS];
+	struct console_token list[LIMIT_PAGE_TOKENS];
 };
 
 struct tokens *tokens_new(void)
@@ -35,7 +35,7 @@ void tokens_free(struct tokens *t)
 	free(t);
 }
 
-static bool is_alive(const struct token *k, int64_t now_us)
+static bool is_alive(const struct console_token *k, int64_t now_us)
 {
 	return k->holder.role && now_us < k->until_us;
 }
@@ -47,19 +47,21 @@ static bool is_same_caller(const struct caller *a, const struct caller *b)
 	       strcmp(a->serial, b->serial) == 0;
 }
 
-static struct token *older_of(struct token *a, struct token *b)
+static struct console_token *older_of(struct console_token *a,
+				      struct console_token *b)
 {
 	return a && a->until_us <= b->until_us ? a : b;
 }
 
 /* NULL: there is none for him. */
-static struct token *
+static struct console_token *
 find_place(struct tokens *t, const struct tokens_holder *holder, int64_t now_us)
 {
-	struct token *unused = NULL, *his = NULL, *other = NULL;
+	struct console_token *unused = NULL, *his = NULL, *other = NULL;
 	size_t n_his = 0;
 
-	for (struct token *k = t->list; k < t->list + LIMIT_PAGE_TOKENS; k++) {
+	for (struct console_token *k = t->list; k < t->list + LIMIT_PAGE_TOKENS;
+	     k++) {
 		if (!is_alive(k, now_us)) {
 			unused = unused ? unused : k;
 		} else if (is_same_caller(&k->holder.caller, &holder->caller)) {
@@ -77,8 +79,8 @@ find_place(struct tokens *t, const struct tokens_holder *holder, int64_t now_us)
 bool tokens_give(struct tokens *t, const struct tokens_holder *holder,
 		 int64_t now_us, char out[TOKENS_LEN + 1])
 {
-	struct token fresh = {now_us + TOKENS_LIFE_US, *holder, ""};
-	struct token *place = find_place(t, holder, now_us);
+	struct console_token fresh = {now_us + TOKENS_LIFE_US, *holder, ""};
+	struct console_token *place = find_place(t, holder, now_us);
 
 	CHECK(holder->role);
 	if (!place)
@@ -116,7 +118,7 @@ bool tokens_find(struct tokens *t, const char *text, int64_t now_us,
 	const unsigned long place = strtoul(digits, NULL, 16);
 	if (place >= LIMIT_PAGE_TOKENS)
 		return false;
-	const struct token *k = &t->list[place];
+	const struct console_token *k = &t->list[place];
 	thread_lock(&t->lock);
 	const bool is_good =
 		is_same_secret(k->text, text) && is_alive(k, now_us);
@@ -130,7 +132,7 @@ void tokens_review(struct tokens *t, int64_t now_us,
 		   enum role (*role_of)(void *ctx, const struct caller *c),
 		   void *ctx)
 {
-	for (struct token *k = t->list;
+	for (struct console_token *k = t->list;
 	     k < t->list + LIMIT_PAGE_TOKENS && k->until_us; k++) {
 		if (!is_alive(k, now_us))
 			continue;

@@ -78,7 +78,7 @@ static int fail_file(struct ctl *c, const char *path)
 
 /* -- create ---------------------------------------------------------------- */
 
-struct fetch {
+struct backup_fetch {
 	struct ctl *c;
 	const char *path;
 	FILE *out;
@@ -89,7 +89,7 @@ struct fetch {
 	int64_t noted_us;
 };
 
-static void note_progress(struct fetch *f,
+static void note_progress(struct backup_fetch *f,
 			  const Synod__Admin__BackupResponse *got)
 {
 	const int64_t now_us = ctl_now_us(f->c);
@@ -108,7 +108,7 @@ static void note_progress(struct fetch *f,
 }
 
 /* Leaves the answer in c->response. No other node knows of this backup. */
-static int ask_for_piece(struct fetch *f, bool is_cancel)
+static int ask_for_piece(struct backup_fetch *f, bool is_cancel)
 {
 	struct ctl *c = f->c;
 	Synod__Admin__BackupRequest body;
@@ -131,7 +131,7 @@ static int ask_for_piece(struct fetch *f, bool is_cancel)
 		       : ctl_fail_answer(c, "a backup");
 }
 
-static int fetch_pieces(struct fetch *f)
+static int fetch_pieces(struct backup_fetch *f)
 {
 	for (;;) {
 		const Synod__Admin__BackupResponse *got =
@@ -158,7 +158,7 @@ static int fetch_pieces(struct fetch *f)
 }
 
 /* Afterwards c->response has the last piece. */
-static int fetch_backup(struct fetch *f)
+static int fetch_backup(struct backup_fetch *f)
 {
 	static const struct ctl_due due = {
 		.body_case = SYNOD__ADMIN__RESPONSE__BODY_BACKUP,
@@ -188,7 +188,7 @@ static int fetch_backup(struct fetch *f)
 
 /* Lets the node record the time. The backup is good whatever the answer is, and
  * an older node refuses the request. */
-static void confirm_stored(struct fetch *f)
+static void confirm_stored(struct backup_fetch *f)
 {
 	struct ctl *c = f->c;
 	Synod__Admin__BackupRequest body;
@@ -202,7 +202,7 @@ static void confirm_stored(struct fetch *f)
 }
 
 /* Only a whole backup gets the name: an older one stays until then. */
-static int finish_file(struct fetch *f, const char *partial)
+static int finish_file(struct backup_fetch *f, const char *partial)
 {
 	struct err e = {0};
 
@@ -220,7 +220,7 @@ static int finish_file(struct fetch *f, const char *partial)
 	return folder_sync_above(f->path, &e) ? ctl_fail(f->c, &e, NULL) : 0;
 }
 
-static int create_file(struct fetch *f)
+static int create_file(struct backup_fetch *f)
 {
 	char partial[PATH_MAX];
 
@@ -245,7 +245,7 @@ static int create_file(struct fetch *f)
 	return rc;
 }
 
-static int create_stream(struct fetch *f)
+static int create_stream(struct backup_fetch *f)
 {
 	f->path = "standard output";
 	f->out = f->c->world->out;
@@ -285,7 +285,7 @@ static int prune_series(struct ctl *c, const char *pattern, const char *spared,
 }
 
 /* No older backup is deleted before the new one is verified and durable. */
-static int create_in_series(struct fetch *f)
+static int create_in_series(struct backup_fetch *f)
 {
 	struct ctl *c = f->c;
 	const time_t now_s = (time_t)(ctl_now_us(c) / 1000000);
@@ -316,7 +316,7 @@ static int create_in_series(struct fetch *f)
 
 static int run_create(struct ctl *c)
 {
-	struct fetch f = {.c = c, .path = c->args[0]};
+	struct backup_fetch f = {.c = c, .path = c->args[0]};
 	const bool is_stream = strcmp(f.path, "-") == 0;
 	const bool is_series = c->options.own[BACKUP_KEEP].number > 0;
 	struct err e = {0};

@@ -9,7 +9,7 @@
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 
-struct listing {
+struct schema_listing {
 	struct ctl *c;
 	const Synod__Admin__ConnectionResponse *response;
 	const Synod__Admin__Discovery *discovery; /* never NULL */
@@ -65,7 +65,7 @@ static bool is_selected(const struct ctl *c, const char *column,
 	return c->n_args <= 2;
 }
 
-static bool has_column(const struct listing *l, const char *arg)
+static bool has_column(const struct schema_listing *l, const char *arg)
 {
 	for (size_t i = 0; i < l->response->n_columns; i++)
 		if (is_named(arg, l->response->columns[i]->name, NULL))
@@ -77,7 +77,7 @@ static bool has_column(const struct listing *l, const char *arg)
 	return false;
 }
 
-static int check_selection(const struct listing *l)
+static int check_selection(const struct schema_listing *l)
 {
 	struct ctl *c = l->c;
 	char hint[LINK_HINT_MAX];
@@ -97,7 +97,7 @@ static int check_selection(const struct listing *l)
 }
 
 /* NULL: the API did not report it. */
-static const Synod__Admin__Discovered *item_for(const struct listing *l,
+static const Synod__Admin__Discovered *item_for(const struct schema_listing *l,
 						const char *declared)
 {
 	for (size_t i = 0; i < l->discovery->n_items; i++)
@@ -159,7 +159,7 @@ static void put_field(struct output *o,
 	free(values);
 }
 
-static void put_declared(const struct listing *l)
+static void put_declared(const struct schema_listing *l)
 {
 	const Synod__Admin__ConnectionResponse *r = l->response;
 
@@ -176,7 +176,7 @@ static void put_declared(const struct listing *l)
 }
 
 /* Returns how many there are. */
-static size_t put_undeclared(const struct listing *l)
+static size_t put_undeclared(const struct schema_listing *l)
 {
 	size_t n = 0;
 
@@ -197,7 +197,7 @@ static size_t put_undeclared(const struct listing *l)
 
 /* Scripts take the rows for what a sync can use, so by default the undeclared
  * ones are rows only in a table for people. */
-static void put_rows(const struct listing *l)
+static void put_rows(const struct schema_listing *l)
 {
 	struct ctl *c = l->c;
 	struct output *o = &c->output;
@@ -229,7 +229,7 @@ static void put_rows(const struct listing *l)
 
 /* -- YAML and notes -------------------------------------------------------- */
 /* NULL: there is nothing to declare. The caller frees it. */
-static char *make_yaml(const struct listing *l)
+static char *make_yaml(const struct schema_listing *l)
 {
 	const Synod__Admin__Discovery *d = l->discovery;
 	bool has_lines = d->is_new;
@@ -256,7 +256,7 @@ static char *make_yaml(const struct listing *l)
 	return NULL;
 }
 
-static void put_summary(const struct listing *l, const char *yaml)
+static void put_summary(const struct schema_listing *l, const char *yaml)
 {
 	struct output *o = &l->c->output;
 	json_t *notes = json_array();
@@ -270,7 +270,7 @@ static void put_summary(const struct listing *l, const char *yaml)
 		       yaml ? json_string(l->discovery->yaml) : NULL);
 }
 
-static void tell_notes(const struct listing *l)
+static void tell_notes(const struct schema_listing *l)
 {
 	if (l->c->output.format == OUTPUT_JSON)
 		return;
@@ -278,7 +278,7 @@ static void tell_notes(const struct listing *l)
 		ctl_note(l->c, "%s", l->discovery->notes[i]);
 }
 
-static int put_yaml_only(const struct listing *l, const char *yaml)
+static int put_yaml_only(const struct schema_listing *l, const char *yaml)
 {
 	if (!yaml)
 		return ctl_error(
@@ -291,7 +291,7 @@ static int put_yaml_only(const struct listing *l, const char *yaml)
 	return 0;
 }
 
-static int put_listing(const struct listing *l, const char *yaml)
+static int put_listing(const struct schema_listing *l, const char *yaml)
 {
 	struct ctl *c = l->c;
 	int rc = check_selection(l);
@@ -320,7 +320,7 @@ static int put_listing(const struct listing *l, const char *yaml)
 static int run_schema(struct ctl *c)
 {
 	Synod__Admin__Discovery none;
-	struct listing l = {.c = c, .has_table = c->n_args > 1};
+	struct schema_listing l = {.c = c, .has_table = c->n_args > 1};
 
 	if (c->options.is_yaml && !l.has_table)
 		return ctl_usage(c, "--yaml needs the argument TABLE");

@@ -9,14 +9,14 @@ enum { GROUPS_MAX = 8, LIST_BYTES = 80 };
 const char *const health_secret_stores[] = {"vault", "command", NULL};
 
 /* The nodes and secrets that have the same problem. */
-struct group {
+struct secret_group {
 	const char *problem;
 	bool has_value;
 	char nodes[LIST_BYTES], secrets[LIST_BYTES];
 };
 
 struct groups {
-	struct group list[GROUPS_MAX];
+	struct secret_group list[GROUPS_MAX];
 	size_t n;
 };
 
@@ -56,7 +56,7 @@ static void add_failure(struct groups *all, const char *node,
 			const char *problem)
 {
 	const bool has_value = secret && secret->has_value;
-	struct group *g = all->list;
+	struct secret_group *g = all->list;
 
 	while (g < all->list + all->n &&
 	       (g->has_value != has_value || strcmp(g->problem, problem) != 0))
@@ -64,8 +64,8 @@ static void add_failure(struct groups *all, const char *node,
 	if (g == all->list + GROUPS_MAX)
 		return;
 	if (g == all->list + all->n)
-		all->list[all->n++] = (struct group){.problem = problem,
-						     .has_value = has_value};
+		all->list[all->n++] = (struct secret_group){
+			.problem = problem, .has_value = has_value};
 	add_once(g->nodes, node);
 	if (secret)
 		add_once(g->secrets, secret->name);
@@ -94,7 +94,7 @@ static void collect_node(struct groups *all, const struct view_node *n,
 		add_failure(all, n->status->name, NULL, store->problem);
 }
 
-static void judge_group(struct health *h, const struct group *g)
+static void judge_group(struct health *h, const struct secret_group *g)
 {
 	const char *next = "synodctl secret list";
 	const char *plural = strchr(g->secrets, ',') ? "s" : "";

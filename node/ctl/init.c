@@ -47,7 +47,7 @@ struct setup {
 	char *text; /* of the node file; NULL: the one that is there stays */
 	struct node_config cfg;
 	const char *moved_dir; /* --from, or NULL */
-	struct move move;
+	struct node_move move;
 	int lock_fd;
 };
 

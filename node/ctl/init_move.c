@@ -33,7 +33,7 @@ static bool is_listed(const char *const *list, const char *name, size_t len)
 	return false;
 }
 
-static int fail_move(struct move *m, const char *verb, const char *path)
+static int fail_move(struct node_move *m, const char *verb, const char *path)
 {
 	return ctl_error(m->c, ERR_IO, "fix that, and run the command again",
 			 "could not %s %.300s: %s", verb, path,
@@ -42,7 +42,7 @@ static int fail_move(struct move *m, const char *verb, const char *path)
 
 /* -- the original ---------------------------------------------------------- */
 
-static int read_old_file(struct move *m, const struct seed *seed)
+static int read_old_file(struct node_move *m, const struct seed *seed)
 {
 	struct config_problems problems;
 	char hint[LINK_HINT_MAX];
@@ -73,7 +73,7 @@ static int read_old_file(struct move *m, const struct seed *seed)
 }
 
 /* `synodctl replicate` locks the directory, and the node its own file. */
-static int lock_original(struct move *m)
+static int lock_original(struct node_move *m)
 {
 	const struct folder_path lock = folder_path(m->old.data, "lock");
 	struct stat st;
@@ -96,7 +96,7 @@ static int lock_original(struct move *m)
 				   "the node in %.300s is in use", m->dir);
 }
 
-static int publish_node_file(struct move *m)
+static int publish_node_file(struct node_move *m)
 {
 	struct err e = {0};
 
@@ -106,7 +106,7 @@ static int publish_node_file(struct move *m)
 						     : 0;
 }
 
-static int check_node_file(struct move *m)
+static int check_node_file(struct node_move *m)
 {
 	const bool has_file = folder_has(HOST_NODE_FILE);
 
@@ -128,10 +128,10 @@ static int check_node_file(struct move *m)
 		m->dir);
 }
 
-int move_open(struct move *m, struct ctl *c, const char *dir,
+int move_open(struct node_move *m, struct ctl *c, const char *dir,
 	      const struct seed *seed)
 {
-	*m = (struct move){.c = c, .dir_fd = -1, .lock_fd = -1};
+	*m = (struct node_move){.c = c, .dir_fd = -1, .lock_fd = -1};
 	if (!realpath(dir, m->dir))
 		return ctl_error(
 			c, ERR_NOTFOUND,
@@ -156,7 +156,7 @@ int move_open(struct move *m, struct ctl *c, const char *dir,
 	return check_node_file(m);
 }
 
-void move_close(struct move *m)
+void move_close(struct node_move *m)
 {
 	if (!m->c)
 		return;
@@ -169,7 +169,8 @@ void move_close(struct move *m)
 
 /* -- its settings ---------------------------------------------------------- */
 
-static bool is_carried(const struct move *m, const struct config_setting *s)
+static bool is_carried(const struct node_move *m,
+		       const struct config_setting *s)
 {
 	static const char *const replaced[] = {
 		"synod",  "name",      "cluster", "data", "members", "join",
@@ -183,7 +184,7 @@ static bool is_carried(const struct move *m, const struct config_setting *s)
 
 /* The service can neither see home directories nor read a user's files. A file
  * of root's, such as a CA bundle, is maintained where it is. */
-static bool is_private_file(const struct move *m,
+static bool is_private_file(const struct node_move *m,
 			    const struct config_setting *s)
 {
 	struct stat st;
@@ -194,7 +195,7 @@ static bool is_private_file(const struct move *m,
 		strncmp(s->value, m->dir, strlen(m->dir)) == 0);
 }
 
-void move_put_settings(struct move *m, FILE *out)
+void move_put_settings(struct node_move *m, FILE *out)
 {
 	struct arena *arena = &m->old.settings.arena;
 	struct config_settings carried = {0};
@@ -214,7 +215,7 @@ void move_put_settings(struct move *m, FILE *out)
 	config_settings_print(&carried, "", out);
 }
 
-static int copy_setting_files(struct move *m, struct folder_rights rights,
+static int copy_setting_files(struct node_move *m, struct folder_rights rights,
 			      struct err *e)
 {
 	const struct folder_path beside = folder_path(m->dir, "secrets");
@@ -242,7 +243,8 @@ static bool is_copied_entry(const char *name)
 	return !is_listed(others, name, strlen(name));
 }
 
-static bool is_own_copy(const struct move *m, const struct node_config *cfg)
+static bool is_own_copy(const struct node_move *m,
+			const struct node_config *cfg)
 {
 	char *text = NULL;
 	const bool is_own =
@@ -255,7 +257,7 @@ static bool is_own_copy(const struct move *m, const struct node_config *cfg)
 }
 
 /* `synodctl replicate` has recorded them, because only it knows the URLs. */
-static void warn_of_local_access(struct move *m)
+static void warn_of_local_access(struct node_move *m)
 {
 	json_t *state = json_load_file(
 		folder_path(m->dir, "replicate.json").text, 0, NULL);
@@ -269,7 +271,7 @@ static void warn_of_local_access(struct move *m)
 	json_decref(state);
 }
 
-int move_confirm(struct move *m, const struct node_config *cfg)
+int move_confirm(struct node_move *m, const struct node_config *cfg)
 {
 	char effect[2 * ERR_TEXT_MAX];
 
@@ -325,7 +327,7 @@ static int run_moved(int lock_fd, char output[MOVE_OUTPUT_BYTES])
 }
 
 /* As the service's account, it opens the stores with the installed key. */
-static int adopt_copy(struct move *m, int lock_fd)
+static int adopt_copy(struct node_move *m, int lock_fd)
 {
 	char output[MOVE_OUTPUT_BYTES] = "";
 	const int status = run_moved(lock_fd, output);
@@ -351,7 +353,7 @@ static int adopt_copy(struct move *m, int lock_fd)
 
 /* One rename takes the identity away and marks the directory. Without the
  * identity, releases that do not know the marker refuse to start too. */
-static int retire_original(struct move *m)
+static int retire_original(struct node_move *m)
 {
 	const struct folder_path identity =
 		folder_path(m->old.data, "identity");
@@ -366,7 +368,7 @@ static int retire_original(struct move *m)
 						  : 0;
 }
 
-int move_node(struct move *m, const struct node_config *cfg,
+int move_node(struct node_move *m, const struct node_config *cfg,
 	      struct folder_rights rights, int lock_fd)
 {
 	struct err e = {0};
@@ -402,7 +404,7 @@ static bool is_retired_entry(const char *name)
 	return is_listed(names, name, strlen(name));
 }
 
-int move_finish(struct move *m, const struct node_config *cfg)
+int move_finish(struct node_move *m, const struct node_config *cfg)
 {
 	const struct folder_path marker = folder_path(cfg->data, MARKER_MOVING);
 	struct err e = {0};
@@ -442,7 +444,7 @@ static int add_member(struct ctl *c, const struct node_member *member)
 	}
 }
 
-int move_add_members(struct move *m, const struct node_config *cfg)
+int move_add_members(struct node_move *m, const struct node_config *cfg)
 {
 	char endpoint[PATH_MAX];
 	struct ctl *c = m->c;

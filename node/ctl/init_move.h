@@ -24,7 +24,7 @@
 /* The key ring, in a node's directory of certificates and on its host. */
 #define HOST_KEY_RING "data.key"
 
-struct move {
+struct node_move {
 	struct ctl *c;
 	char dir[PATH_MAX]; /* has the original's node file */
 	uid_t owner;        /* of dir; no other user's file is copied */
@@ -37,22 +37,22 @@ struct move {
 /* Reads and locks the original in `dir`, and checks that it is the
  * seed's node. Afterward HOST_NODE_FILE exists if and only if is_retired. Call
  * move_close in any case. */
-int move_open(struct move *m, struct ctl *c, const char *dir,
+int move_open(struct node_move *m, struct ctl *c, const char *dir,
 	      const struct seed *seed);
-void move_close(struct move *m);
+void move_close(struct node_move *m);
 
 /* Prints the original's settings that init does not replace, with the paths
  * that their files will have. */
-void move_put_settings(struct move *m, FILE *out);
+void move_put_settings(struct node_move *m, FILE *out);
 /* Checks the new data directory, and asks for confirmation. Writes nothing. */
-int move_confirm(struct move *m, const struct node_config *cfg);
+int move_confirm(struct node_move *m, const struct node_config *cfg);
 /* Copies and checks the node, retires the original and renames MOVE_NODE_FILE,
  * which cfg describes. A child process that outlives this one keeps lock_fd. */
-int move_node(struct move *m, const struct node_config *cfg,
+int move_node(struct node_move *m, const struct node_config *cfg,
 	      struct folder_rights rights, int lock_fd);
 /* Lets the copy start, and deletes the retired original's data. */
-int move_finish(struct move *m, const struct node_config *cfg);
+int move_finish(struct node_move *m, const struct node_config *cfg);
 /* Asks the running service to add the other members of its node file. */
-int move_add_members(struct move *m, const struct node_config *cfg);
+int move_add_members(struct node_move *m, const struct node_config *cfg);
 
 #endif

@@ -31,7 +31,7 @@ static const struct column columns[] = {
 };
 SHAPE(member_change, columns);
 
-struct change {
+struct member_change {
 	Synod__Admin__MembersRequest wish;
 	const char *role; /* that it ends with; NULL: any but none */
 	uint64_t index;   /* of the wish */
@@ -60,7 +60,8 @@ static int ask(struct ctl *c, const Synod__Admin__MembersRequest *body)
 }
 
 /* -- what is told meanwhile ------------------------------------------------ */
-static void advise(struct ctl *c, struct change *x, const char *node_file)
+static void advise(struct ctl *c, struct member_change *x,
+		   const char *node_file)
 {
 	const char *name = x->wish.name;
 
@@ -82,7 +83,7 @@ static void advise(struct ctl *c, struct change *x, const char *node_file)
 	ctl_note(c, "To cancel: synodctl node remove %s", name);
 }
 
-static void tell(struct ctl *c, struct change *x,
+static void tell(struct ctl *c, struct member_change *x,
 		 const Synod__Admin__MembersResponse *r)
 {
 	bool is_new = strncmp(x->step, r->step, sizeof(x->step) - 1) != 0;
@@ -97,8 +98,8 @@ static void tell(struct ctl *c, struct change *x,
 	ctl_note(c, "%s%s%s", r->step, r->progress[0] ? ", " : "", r->progress);
 }
 
-static void put_row(struct ctl *c, const struct change *x, const char *role,
-		    const char *how)
+static void put_row(struct ctl *c, const struct member_change *x,
+		    const char *role, const char *how)
 {
 	struct cell cells[] = {cell_text(x->wish.name), cell_text(role),
 			       cell_text(how), cell_number(x->index)};
@@ -107,7 +108,7 @@ static void put_row(struct ctl *c, const struct change *x, const char *role,
 	output_row(&c->output, cells);
 }
 
-static int finish(struct ctl *c, const struct change *x,
+static int finish(struct ctl *c, const struct member_change *x,
 		  const Synod__Admin__MembersResponse *r)
 {
 	bool is_removal = x->wish.action == ACTION(REMOVE);
@@ -144,7 +145,7 @@ static int finish(struct ctl *c, const struct change *x,
 /* -- waiting --------------------------------------------------------------- */
 /* Nodes restart while members change. NULL: nobody answers just now. */
 static const Synod__Admin__MembersResponse *look(struct ctl *c,
-						 struct change *x)
+						 struct member_change *x)
 {
 	Synod__Admin__MembersRequest show;
 
@@ -158,7 +159,7 @@ static const Synod__Admin__MembersResponse *look(struct ctl *c,
 	return c->response->members;
 }
 
-static int await_end(struct ctl *c, struct change *x)
+static int await_end(struct ctl *c, struct member_change *x)
 {
 	static const char hint[] = "synodctl status --watch";
 	int64_t wait_ms = c->options.wait_ms ? c->options.wait_ms : WAIT_MS;
@@ -188,7 +189,7 @@ static int await_end(struct ctl *c, struct change *x)
 	}
 }
 
-static int follow(struct ctl *c, struct change *x)
+static int follow(struct ctl *c, struct member_change *x)
 {
 	int rc = ask(c, &x->wish);
 
@@ -203,7 +204,7 @@ static int follow(struct ctl *c, struct change *x)
 	return 0;
 }
 
-static int run_change(struct ctl *c, struct change *x)
+static int run_change(struct ctl *c, struct member_change *x)
 {
 	char author[LIMIT_NAME_BYTES + 1];
 	struct err e = {0};
@@ -220,10 +221,11 @@ static int run_change(struct ctl *c, struct change *x)
 	return rc;
 }
 
-static struct change change_of(Synod__Admin__MembersRequest__Action action,
-			       char *name, const char *role)
+static struct member_change
+change_of(Synod__Admin__MembersRequest__Action action, char *name,
+	  const char *role)
 {
-	struct change x = {.role = role};
+	struct member_change x = {.role = role};
 
 	synod__admin__members_request__init(&x.wish);
 	x.wish.action = action;
@@ -233,7 +235,7 @@ static struct change change_of(Synod__Admin__MembersRequest__Action action,
 
 int members_add(struct ctl *c, const char *name, const char *address)
 {
-	struct change x = change_of(ACTION(ADD), ctl_text(name), NULL);
+	struct member_change x = change_of(ACTION(ADD), ctl_text(name), NULL);
 
 	x.wish.address = ctl_text(address);
 	x.is_step = x.is_advised = true;
@@ -247,7 +249,7 @@ static int run_add(struct ctl *c)
 		return ctl_usage(
 			c,
 			"missing argument HOST:PORT: the address at which the other nodes reach the node");
-	struct change x = change_of(ACTION(ADD), c->args[0], NULL);
+	struct member_change x = change_of(ACTION(ADD), c->args[0], NULL);
 	x.wish.address = c->args[1];
 	x.wish.is_standby = c->options.is_standby;
 	return run_change(c, &x);
@@ -267,7 +269,7 @@ static int confirm(struct ctl *c, const char *what)
 
 static int run_remove(struct ctl *c)
 {
-	struct change x = change_of(ACTION(REMOVE), c->args[0], "none");
+	struct member_change x = change_of(ACTION(REMOVE), c->args[0], "none");
 	int rc = confirm(
 		c, "will hand over its tasks, leave the cluster and shut down. "
 		   "Its data directory cannot be reused.");
@@ -281,7 +283,7 @@ static int run_replace(struct ctl *c)
 		return ctl_usage(
 			c,
 			"missing arguments NEW and HOST:PORT: the name and address of the new node");
-	struct change x = change_of(ACTION(REPLACE), c->args[1], NULL);
+	struct member_change x = change_of(ACTION(REPLACE), c->args[1], NULL);
 	int rc = confirm(
 		c,
 		"will hand over its tasks and leave the cluster once the new node has replaced it.");
@@ -292,14 +294,16 @@ static int run_replace(struct ctl *c)
 
 static int run_promote(struct ctl *c)
 {
-	struct change x = change_of(ACTION(PROMOTE), c->args[0], "voter");
+	struct member_change x =
+		change_of(ACTION(PROMOTE), c->args[0], "voter");
 
 	return run_change(c, &x);
 }
 
 static int run_demote(struct ctl *c)
 {
-	struct change x = change_of(ACTION(DEMOTE), c->args[0], "standby");
+	struct member_change x =
+		change_of(ACTION(DEMOTE), c->args[0], "standby");
 	int rc = confirm(c,
 			 "will stop voting, and step down if it is the leader. "
 			 "It will still receive the change log and run tasks.");

@@ -29,7 +29,7 @@ static const struct column columns[] = {
 };
 SHAPE(member_set, columns);
 
-struct job {
+struct member_job {
 	struct ctl_member wanted[LIMIT_NODES];
 	size_t n_wanted;
 	Synod__Admin__Response *first; /* the status before any change */
@@ -39,7 +39,7 @@ struct job {
 };
 
 /* -- reading the list and the members -------------------------------------- */
-static bool is_wanted(const struct job *j, const char *name)
+static bool is_wanted(const struct member_job *j, const char *name)
 {
 	for (size_t i = 0; i < j->n_wanted; i++) {
 		if (strcmp(j->wanted[i].name, name) == 0)
@@ -48,7 +48,7 @@ static bool is_wanted(const struct job *j, const char *name)
 	return false;
 }
 
-static int read_list(struct ctl *c, struct job *j)
+static int read_list(struct ctl *c, struct member_job *j)
 {
 	for (int i = 0; i < c->n_args; i++) {
 		struct ctl_member *m = &j->wanted[j->n_wanted];
@@ -104,7 +104,7 @@ static bool choose(Synod__Admin__MembersRequest *next,
 
 /* A change in progress blocks all others, and may never end: the node that it
  * adds may never start. So one that leads away from the list is canceled. */
-static bool choose_cancel(const struct job *j,
+static bool choose_cancel(const struct member_job *j,
 			  const Synod__Admin__StatusResponse *s,
 			  Synod__Admin__MembersRequest *next)
 {
@@ -128,7 +128,7 @@ static bool choose_cancel(const struct job *j,
 	return false;
 }
 
-static bool choose_addition(const struct job *j,
+static bool choose_addition(const struct member_job *j,
 			    const Synod__Admin__StatusResponse *s,
 			    Synod__Admin__MembersRequest *next)
 {
@@ -142,7 +142,7 @@ static bool choose_addition(const struct job *j,
 }
 
 /* Nodes that are down go first, because that never weakens the quorum. */
-static bool choose_removal(const struct job *j,
+static bool choose_removal(const struct member_job *j,
 			   const Synod__Admin__StatusResponse *s,
 			   Synod__Admin__MembersRequest *next)
 {
@@ -159,7 +159,7 @@ static bool choose_removal(const struct job *j,
 }
 
 /* -- a round --------------------------------------------------------------- */
-static void tell(struct ctl *c, struct job *j, const char *text)
+static void tell(struct ctl *c, struct member_job *j, const char *text)
 {
 	if (!text[0] || strncmp(j->waits_for, text, TEXT_BYTES - 1) == 0)
 		return;
@@ -169,7 +169,7 @@ static void tell(struct ctl *c, struct job *j, const char *text)
 
 /* Nodes start and restart while this command runs, so it outlasts any error
  * that time can cure. */
-static int retry_or_fail(struct ctl *c, struct job *j, int rc)
+static int retry_or_fail(struct ctl *c, struct member_job *j, int rc)
 {
 	static const int lasting[] = {ERR_INVALID, ERR_EXISTS, ERR_LIMIT,
 				      ERR_PERMISSION, ERR_FORMAT};
@@ -207,7 +207,7 @@ static int ask_nodes(struct ctl *c)
 	return ctl_ask(c, &body.base, &due);
 }
 
-static int request(struct ctl *c, struct job *j,
+static int request(struct ctl *c, struct member_job *j,
 		   Synod__Admin__MembersRequest *next)
 {
 	char author[LIMIT_NAME_BYTES + 1];
@@ -222,7 +222,7 @@ static int request(struct ctl *c, struct job *j,
 	return ROUND_AGAIN;
 }
 
-static int confirm(struct ctl *c, const struct job *j,
+static int confirm(struct ctl *c, const struct member_job *j,
 		   const Synod__Admin__StatusResponse *s)
 {
 	char text[TEXT_BYTES] = "";
@@ -249,7 +249,7 @@ static int confirm(struct ctl *c, const struct job *j,
 	return ctl_confirm(c, text);
 }
 
-static int finish(struct ctl *c, const struct job *j,
+static int finish(struct ctl *c, const struct member_job *j,
 		  const Synod__Admin__StatusResponse *s)
 {
 	const Synod__Admin__StatusResponse *first = j->first->status;
@@ -277,7 +277,7 @@ static int finish(struct ctl *c, const struct job *j,
 	return 0;
 }
 
-static int advance(struct ctl *c, struct job *j,
+static int advance(struct ctl *c, struct member_job *j,
 		   const Synod__Admin__StatusResponse *s)
 {
 	Synod__Admin__MembersRequest next;
@@ -296,7 +296,7 @@ static int advance(struct ctl *c, struct job *j,
 	return finish(c, j, s);
 }
 
-static int run_round(struct ctl *c, struct job *j)
+static int run_round(struct ctl *c, struct member_job *j)
 {
 	Synod__Admin__MembersRequest show;
 
@@ -327,7 +327,7 @@ static int run_round(struct ctl *c, struct job *j)
 	return rc ? rc : advance(c, j, j->first->status);
 }
 
-static int converge(struct ctl *c, struct job *j)
+static int converge(struct ctl *c, struct member_job *j)
 {
 	static const char hint[] =
 		"synodctl status  # then run this command again to continue";
@@ -357,7 +357,7 @@ static int converge(struct ctl *c, struct job *j)
 
 static int run_set(struct ctl *c)
 {
-	struct job j = {0};
+	struct member_job j = {0};
 	struct err e = {0};
 	int rc = read_list(c, &j);
 

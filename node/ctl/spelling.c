@@ -19,16 +19,18 @@ struct scope {
 	bool has_types; /* of connectors */
 };
 
-struct attempt {
+struct spelling_attempt {
 	struct spelling read;
 	char part[NEAREST_WORD_MAX + 1];
 	const char *rest; /* after the part: empty, or a dot and more */
 	struct spelling *best;
 };
 
-static void read_part(struct attempt a, const char *path, struct scope in);
+static void read_part(struct spelling_attempt a, const char *path,
+		      struct scope in);
 
-static void accept_part(struct attempt a, const char *part, struct scope below)
+static void accept_part(struct spelling_attempt a, const char *part,
+			struct scope below)
 {
 	if (!phrase_add(a.read.path, sizeof a.read.path, "%s%s", part,
 			*a.rest ? "." : ""))
@@ -39,7 +41,8 @@ static void accept_part(struct attempt a, const char *part, struct scope below)
 		*a.best = a.read;
 }
 
-static void try_key(struct attempt a, const char *key, struct scope below)
+static void try_key(struct spelling_attempt a, const char *key,
+		    struct scope below)
 {
 	struct config_nearest near = config_nearest_init(a.part);
 
@@ -52,14 +55,15 @@ static void try_key(struct attempt a, const char *key, struct scope below)
 	accept_part(a, key, below);
 }
 
-static void try_name(struct attempt a, struct scope below)
+static void try_name(struct spelling_attempt a, struct scope below)
 {
 	a.read.ends_in_name = !*a.rest;
 	a.read.cost += *a.rest ? 0 : COST_OF_FINAL_NAME;
 	accept_part(a, a.part, below);
 }
 
-static void try_options(struct attempt a, const struct connector_option *o)
+static void try_options(struct spelling_attempt a,
+			const struct connector_option *o)
 {
 	for (; o && o->name; o++) {
 		const struct scope below = {.options = o->below};
@@ -83,7 +87,8 @@ static struct scope scope_below(const struct config_field *f)
 	};
 }
 
-static void read_part(struct attempt a, const char *path, struct scope in)
+static void read_part(struct spelling_attempt a, const char *path,
+		      struct scope in)
 {
 	const size_t len = strcspn(path, ".");
 
@@ -105,14 +110,14 @@ static void read_part(struct attempt a, const char *path, struct scope in)
 struct spelling spelling_correct(const char *path)
 {
 	struct spelling best = {0};
-	const struct attempt a = {.best = &best};
+	const struct spelling_attempt a = {.best = &best};
 
 	read_part(a, path, (struct scope){.fields = node_config_fields()});
 	read_part(a, path, (struct scope){.fields = define_fields()});
 	if (!best.path[0]) {
 		/* A connector type without its prefix. */
-		const struct attempt typed = {.read.path = "connections.",
-					      .best = &best};
+		const struct spelling_attempt typed = {
+			.read.path = "connections.", .best = &best};
 
 		read_part(typed, path, (struct scope){.has_types = true});
 	}

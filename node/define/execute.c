@@ -26,7 +26,7 @@ static void fail_statement(struct define_plan *p, struct define_create *of,
 }
 
 /* Statements for one connection. */
-struct batch {
+struct statement_batch {
 	struct arena *arena;
 	struct connector_statement *list;
 	size_t n;
@@ -34,7 +34,7 @@ struct batch {
 
 /* Runs the statements on the node that can reach the database. */
 static int run_batch(const struct define_env *env,
-		     const struct define_create *of, struct batch *b,
+		     const struct define_create *of, struct statement_batch *b,
 		     struct err *e)
 {
 	const struct connector_target target =
@@ -52,7 +52,7 @@ static int run_batch(const struct define_env *env,
 static void create_on(const struct define_env *env, struct define_plan *p,
 		      const struct define_create *first)
 {
-	struct batch b = {.arena = &p->arena};
+	struct statement_batch b = {.arena = &p->arena};
 	struct define_create **of =
 		arena_alloc(&p->arena, (p->n_creates + 1) * sizeof(void *));
 	struct err e = {0};
@@ -115,9 +115,10 @@ static void assign_on(const struct define_env *env,
 		.connection = k,
 		.connector = connector_in(env->connector, k->type)};
 	const char *subject = line_format(p, "connection %s", k->name);
-	struct batch b = {.arena = &p->arena,
-			  .list = arena_zero(&p->arena, p->n_changes + 1,
-					     sizeof *b.list)};
+	struct statement_batch b = {.arena = &p->arena,
+				    .list = arena_zero(&p->arena,
+						       p->n_changes + 1,
+						       sizeof *b.list)};
 	size_t n_kept = 0;
 
 	for (size_t i = 0; i < p->n_changes; i++) {
@@ -169,7 +170,8 @@ bool define_set_replica_identities(const struct define_env *env,
 
 		is_any |=
 			s.sql &&
-			!run_batch(env, &to, &(struct batch){&p->arena, &s, 1},
+			!run_batch(env, &to,
+				   &(struct statement_batch){&p->arena, &s, 1},
 				   &(struct err){0}) &&
 			!s.code;
 	}

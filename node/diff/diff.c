@@ -16,7 +16,7 @@ enum {
 	DIFF_PAGE_ROWS = 1000
 };
 
-struct diff {
+struct diff_run {
 	struct differ differ; /* first: adapt_table gets it */
 	Synod__Admin__DiffRequest request;
 	Synod__Definition__Definition connections; /* the cluster's */
@@ -63,7 +63,7 @@ static bool is_table_called(const char *name, const char *typed)
 	return strcmp(name, typed) == 0 || (dot && strcmp(dot + 1, typed) == 0);
 }
 
-static int choose_table(struct diff *d, struct err *e)
+static int choose_table(struct diff_run *d, struct err *e)
 {
 	const char *typed = d->request.table;
 	const struct catalog_table *t;
@@ -100,7 +100,7 @@ static int fail_as_plan(const struct define_plan *plan, struct err *e)
 }
 
 /* 0 without a catalog: the file has problems. */
-static int compile_file(struct diff *d, struct err *e)
+static int compile_file(struct diff_run *d, struct err *e)
 {
 	const Synod__Admin__DiffRequest *r = &d->request;
 	const struct define_source source = {bytes_of_text(r->text), r->file,
@@ -185,7 +185,7 @@ static int adapt_table(struct differ *differ, struct describe *table,
 
 static int diff_step(void *ctx, int64_t *wait_us, struct err *e)
 {
-	struct diff *d = ctx;
+	struct diff_run *d = ctx;
 
 	if (d->catalog)
 		return differ_step(&d->differ, wait_us, e);
@@ -196,9 +196,10 @@ static int diff_step(void *ctx, int64_t *wait_us, struct err *e)
 
 /* -- life ------------------------------------------------------------------ */
 int diff_start(const Synod__Admin__DiffRequest *request,
-	       const struct task_spec *env, struct diff **out, struct err *e)
+	       const struct task_spec *env, struct diff_run **out,
+	       struct err *e)
 {
-	struct diff *d = mem_zero(1, sizeof *d);
+	struct diff_run *d = mem_zero(1, sizeof *d);
 	const Synod__Definition__Definition *current =
 		env->catalog ? catalog_definition(env->catalog) : NULL;
 	const struct background_spec spec = {.ports = &d->differ.ports,
@@ -242,12 +243,12 @@ int diff_start(const Synod__Admin__DiffRequest *request,
 	return rc;
 }
 
-bool diff_cancel(struct diff *d)
+bool diff_cancel(struct diff_run *d)
 {
 	return background_cancel(d->worker);
 }
 
-void diff_free(struct diff *d)
+void diff_free(struct diff_run *d)
 {
 	if (!d)
 		return;
@@ -263,7 +264,8 @@ void diff_free(struct diff *d)
 }
 
 /* -- answers --------------------------------------------------------------- */
-int diff_poll(struct diff *d, Synod__Admin__DiffResponse *out, struct err *e)
+int diff_poll(struct diff_run *d, Synod__Admin__DiffResponse *out,
+	      struct err *e)
 {
 	if (d->has_given_page)
 		background_resume(d->worker);

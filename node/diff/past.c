@@ -21,7 +21,7 @@ struct past_row {
 
 struct past {
 	struct history_query query;
-	struct history *history;
+	struct row_history *history;
 	struct spool *currents;
 	int64_t earliest_us;
 	/* A version from before this entry may have been replaced in a gap. */

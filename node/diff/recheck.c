@@ -221,7 +221,7 @@ static bool needs_more_entries(const struct recheck *r)
 
 static int read_changed_rows(struct recheck *r, struct err *e)
 {
-	const struct history_walk walk = {
+	const struct log_walk walk = {
 		.ctx = r, .table = find_sync_table, .visit = take_changed_row};
 	const struct history_range range = {r->read_index + 1, r->index, true};
 	int rc = history_read(r->ports->history, range, &r->page, e);

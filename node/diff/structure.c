@@ -5,9 +5,9 @@
 #include "node/task/reconcile/compare/compare.h"
 #include "proto/lookup.h"
 
-struct mirror {
+struct mirror_comparison {
 	const Synod__Definition__Connection *connection;
-	struct translation x;
+	struct schema_translation x;
 	struct schema_model found, wanted;
 };
 
@@ -15,7 +15,7 @@ struct structure {
 	const Synod__Definition__Sync *sync;
 	struct arena *arena;
 	struct schema_model source;
-	struct mirror *mirrors;
+	struct mirror_comparison *mirrors;
 	size_t n;
 	const char *failure; /* or NULL */
 };
@@ -45,14 +45,14 @@ static bool read_model(struct structure *s, const struct compare_side *side,
 
 static void add_mirror(struct structure *s, const struct compare_side *side)
 {
-	struct mirror *m = &s->mirrors[s->n];
+	struct mirror_comparison *m = &s->mirrors[s->n];
 	struct table_pair *pairs =
 		arena_zero(s->arena, s->sync->n_tables, sizeof *pairs);
 
 	if (!read_model(s, side, &m->found))
 		return;
 	m->connection = side->target.connection;
-	m->x = (struct translation){
+	m->x = (struct schema_translation){
 		.source = &s->source, .target = &m->found, .tables = pairs};
 	for (size_t i = 0; i < s->sync->n_tables; i++) {
 		const Synod__Definition__Table *t = s->sync->tables[i];
@@ -100,7 +100,7 @@ const char *structure_find_lacking(const struct structure *s,
 	const Synod__Definition__Side *source =
 		lookup_side(table, s->sync->mirrored_id);
 
-	for (const struct mirror *m = s->mirrors;
+	for (const struct mirror_comparison *m = s->mirrors;
 	     source && m < s->mirrors + s->n; m++) {
 		const struct table_pair *pair =
 			translation_find(&m->x, source->table);

@@ -185,7 +185,7 @@ static int spool_event(void *ctx, const struct history_event *event,
 static int spool_page(struct past_reader *p, const struct history_page *page,
 		      struct err *e)
 {
-	const struct history_walk walk = {p, wanted_table, NULL, spool_event};
+	const struct log_walk walk = {p, wanted_table, NULL, spool_event};
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < page->n; i++) {

@@ -4,14 +4,14 @@
 #include "node/erase/inner.h"
 #include "proto/codec.h"
 
-struct submission {
+struct erasure_submission {
 	struct erase_work *w;
 	Synod__Command__Erasure **list;
 	size_t n;
 	size_t key_bytes; /* of the last command */
 };
 
-static Synod__Command__Erasure *add_command(struct submission *s)
+static Synod__Command__Erasure *add_command(struct erasure_submission *s)
 {
 	Synod__Command__Erasure *c = arena_alloc(&s->w->arena, sizeof *c);
 
@@ -42,7 +42,7 @@ static void list_absent(struct erase_work *w, struct erase_table *t,
 					     out->n_absent_ids * sizeof *ids);
 }
 
-static void submit_table(struct submission *s, struct erase_table *t)
+static void submit_table(struct erasure_submission *s, struct erase_table *t)
 {
 	struct arena *arena = &s->w->arena;
 
@@ -70,7 +70,7 @@ static void submit_table(struct submission *s, struct erase_table *t)
 	}
 }
 
-static void submit_reference(struct submission *s,
+static void submit_reference(struct erasure_submission *s,
 			     const Synod__Command__ErasureReference *all)
 {
 	const size_t page = (size_t)ERASURE_PAGE_ROWS * ERASURE_DIGEST_BYTES;
@@ -103,7 +103,7 @@ static bool has_erased_reference(const struct erase_table *t)
 
 /* A sync that reads a replica has the reference too, even if the replica has no
  * foreign key. */
-static void submit_foreign_key(struct submission *s,
+static void submit_foreign_key(struct erasure_submission *s,
 			       const struct erase_edge *edge,
 			       const uint8_t *salt)
 {
@@ -138,7 +138,7 @@ static void submit_foreign_key(struct submission *s,
 
 /* Kept rows come before the deletes, which remove the references by which a
  * repeated erasure would find them. */
-static void submit_kept(struct submission *s, const uint8_t *salt)
+static void submit_kept(struct erasure_submission *s, const uint8_t *salt)
 {
 	struct erase_work *w = s->w;
 
@@ -156,7 +156,7 @@ static void submit_kept(struct submission *s, const uint8_t *salt)
 			submit_table(s, w->reached[i]);
 }
 
-static void submit_scope(struct submission *s,
+static void submit_scope(struct erasure_submission *s,
 			 const Synod__Command__ErasureScope *scope)
 {
 	const size_t page = (size_t)ERASURE_PAGE_ROWS * ERASURE_DIGEST_BYTES;
@@ -194,7 +194,7 @@ static void measure_depths(const struct erase_work *w)
 size_t erase_make_commands(struct erase_work *w, Synod__Command__Erasure ***out)
 {
 	uint8_t *salt = arena_alloc(&w->arena, ERASURE_SALT_BYTES);
-	struct submission s = {.w = w};
+	struct erasure_submission s = {.w = w};
 
 	rng_entropy(salt, ERASURE_SALT_BYTES);
 	/* Imports come first, since the rows have more to say about a key. */

@@ -186,7 +186,7 @@ static bool was_left_out(const Synod__Definition__Sync *s,
 	return false;
 }
 
-static void describe_old(const struct join *j, struct line *l)
+static void describe_old(const struct join *j, struct plan_text *l)
 {
 	for (size_t i = 0; i < j->was->n_tables; i++) {
 		const Synod__Definition__Table *was = j->was->tables[i];
@@ -216,7 +216,7 @@ static void describe_old(const struct join *j, struct line *l)
 static void describe_join(struct join *j)
 {
 	const Synod__Definition__Sync *s = j->w.out;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	describe_old(j, &l);
 	for (size_t i = j->was->n_tables - j->n_dropped; i < s->n_tables; i++)

@@ -35,7 +35,7 @@ enum node_phase {
 #define NODE_TAG_ADMIN ((uint64_t)1 << 60)
 
 /* An election, as the one who won it saw it; microseconds, 0: unknown. */
-struct election {
+struct election_record {
 	int64_t lost_us, stood_us, won_us;
 	uint64_t lost_id; /* who led before; 0: nobody known */
 	bool is_told;
@@ -75,7 +75,7 @@ struct ground {
 	struct replica *replica;  /* NULL until NODE_RUNNING */
 	struct replica_view view; /* as of the last turn */
 	struct members members;
-	struct election election;
+	struct election_record election;
 	struct submissions submissions;
 	struct keystore keystore;
 	struct external_secrets *external_secrets; /* the runner owns it */

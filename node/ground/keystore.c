@@ -26,14 +26,14 @@ static struct bytes context_of(const struct vault_secret *s,
 	return (struct bytes){out->data, VAULT_VALUE_ID_BYTES + name.len};
 }
 
-struct past {
+struct state_at_start {
 	struct key_hasher key_hasher;
 	bool has_definition;
 };
 
 static void read_past(const struct kv *kv, void *ctx)
 {
-	struct past *p = ctx;
+	struct state_at_start *p = ctx;
 	struct bytes v;
 
 	key_hasher_load(&p->key_hasher, kv);
@@ -44,7 +44,7 @@ static void read_past(const struct kv *kv, void *ctx)
  * end of the move and its next look. */
 static int note_older_file(struct ground *ground, struct err *e)
 {
-	struct past p;
+	struct state_at_start p;
 
 	state_read(ground->state, read_past, &p);
 	if (!ground->keyring || (p.key_hasher.is_on && !p.key_hasher.is_moving))

@@ -9,7 +9,7 @@ void members_clear(struct members *m)
 	m->has_lock = false;
 }
 
-struct member *members_find(struct members *m, uint64_t id)
+struct cluster_member *members_find(struct members *m, uint64_t id)
 {
 	for (size_t i = 0; i < m->n; i++) {
 		if (m->list[i].facts.id == id)
@@ -18,7 +18,7 @@ struct member *members_find(struct members *m, uint64_t id)
 	return NULL;
 }
 
-struct member *members_find_peer(struct members *m, uint64_t id)
+struct cluster_member *members_find_peer(struct members *m, uint64_t id)
 {
 	for (size_t i = 0; i < m->n_nonmembers; i++) {
 		if (m->nonmembers[i].facts.id == id)
@@ -27,14 +27,14 @@ struct member *members_find_peer(struct members *m, uint64_t id)
 	return members_find(m, id);
 }
 
-struct member *members_self(struct members *m)
+struct cluster_member *members_self(struct members *m)
 {
 	return &m->list[m->self];
 }
 
 const char *members_name(struct members *m, uint64_t id)
 {
-	struct member *found = members_find_peer(m, id);
+	struct cluster_member *found = members_find_peer(m, id);
 
 	return found ? found->name : "-";
 }
@@ -46,7 +46,8 @@ bool members_is_leaving(const struct members *m, uint64_t id)
 	return s && s->want == MEMBERSHIP_GONE;
 }
 
-bool members_is_learning(const struct members *m, const struct member *member)
+bool members_is_learning(const struct members *m,
+			 const struct cluster_member *member)
 {
 	const struct membership_seat *s =
 		membership_find(&m->membership, member->facts.id);
@@ -57,7 +58,7 @@ bool members_is_learning(const struct members *m, const struct member *member)
 int64_t members_quorum_us(struct ground *ground, int64_t now_us)
 {
 	struct members *m = &ground->members;
-	struct member *leader = members_find(m, ground->view.leader_id);
+	struct cluster_member *leader = members_find(m, ground->view.leader_id);
 	int64_t heard_us[LIMIT_NODES];
 	size_t others = 0;
 

@@ -22,7 +22,7 @@ struct ground;
 
 enum { MEMBERS_NONMEMBERS = LIMIT_PEERS - LIMIT_NODES };
 
-struct member {
+struct cluster_member {
 	struct admission_member facts;
 	const char *name;      /* that of peer */
 	struct wire_peer peer; /* where it is dialed; no host: nobody knows */
@@ -44,12 +44,12 @@ struct member {
 struct members {
 	/* By name: this node, Raft's configuration, and whom a change is about.
 	 * While the configuration lacks this node, those of its file, too. */
-	struct member list[LIMIT_NODES];
+	struct cluster_member list[LIMIT_NODES];
 	size_t n, self;
 	/* Others with whom hellos are exchanged, and nothing else: newcomers,
 	 * those who were removed, members that this node has yet to learn of.
 	 */
-	struct member nonmembers[MEMBERS_NONMEMBERS];
+	struct cluster_member nonmembers[MEMBERS_NONMEMBERS];
 	size_t n_nonmembers;
 	struct membership membership; /* as it is durable in the state */
 	int64_t news_us;    /* a member was heard for the first time */
@@ -67,15 +67,17 @@ struct members {
 };
 
 void members_clear(struct members *m);
-struct member *members_find(struct members *m, uint64_t id); /* or NULL */
+struct cluster_member *members_find(struct members *m,
+				    uint64_t id); /* or NULL */
 /* Likewise, among the non-members as well. */
-struct member *members_find_peer(struct members *m, uint64_t id);
-struct member *members_self(struct members *m);
+struct cluster_member *members_find_peer(struct members *m, uint64_t id);
+struct cluster_member *members_self(struct members *m);
 const char *members_name(struct members *m, uint64_t id); /* "-": unknown */
 /* Is it being removed? */
 bool members_is_leaving(const struct members *m, uint64_t id);
 /* Is it new, and still without its place? */
-bool members_is_learning(const struct members *m, const struct member *member);
+bool members_is_learning(const struct members *m,
+			 const struct cluster_member *member);
 
 /* When this node surely belonged to a quorum: a follower heard its leader, a
  * leader as many of the other voters as it takes. 0: it has no leader. */

@@ -14,7 +14,8 @@ static const struct import_scope scopes[] = {
 enum { SCOPES = sizeof scopes / sizeof scopes[0] };
 
 /* Without the worker's file, only the schema history shows the login. */
-static struct import_scope scope_at(const struct translation *t, size_t i)
+static struct import_scope scope_at(const struct import_translation *t,
+				    size_t i)
 {
 	if (t->has_worker || !scopes[i].is_worker)
 		return scopes[i];
@@ -24,7 +25,7 @@ static struct import_scope scope_at(const struct translation *t, size_t i)
 		false};
 }
 
-static struct import_option *find_in(struct translation *t, size_t i,
+static struct import_option *find_in(struct import_translation *t, size_t i,
 				     const char *name)
 {
 	const struct import_scope scope = scope_at(t, i);
@@ -34,7 +35,8 @@ static struct import_option *find_in(struct translation *t, size_t i,
 }
 
 /* The setting that takes effect, or NULL. Marks those that it overrides. */
-static struct import_option *setting(struct translation *t, const char *name)
+static struct import_option *setting(struct import_translation *t,
+				     const char *name)
 {
 	struct import_option *first = NULL;
 
@@ -58,7 +60,7 @@ static struct import_option *setting(struct translation *t, const char *name)
 	return first;
 }
 
-static void choose_brokers(struct translation *t)
+static void choose_brokers(struct import_translation *t)
 {
 	struct import_option *o = setting(t, "bootstrap.servers");
 
@@ -104,7 +106,7 @@ static const struct {
 };
 
 /* Reads a word or a quoted string, and the blanks after it. */
-static const char *next_token(struct translation *t, const char **text)
+static const char *next_token(struct import_translation *t, const char **text)
 {
 	const char *at = *text;
 	const int quote = *at == '"' || *at == '\'' ? *at++ : 0;
@@ -122,8 +124,9 @@ static const char *next_token(struct translation *t, const char **text)
 	return token;
 }
 
-static void put_jaas_option(struct translation *t, struct import_option *o,
-			    const char *name, const char *value)
+static void put_jaas_option(struct import_translation *t,
+			    struct import_option *o, const char *name,
+			    const char *value)
 {
 	static const char extension[] = "extension_";
 
@@ -154,7 +157,7 @@ static void put_jaas_option(struct translation *t, struct import_option *o,
 		"extensions and AWS region were translated");
 }
 
-static void read_jaas(struct translation *t, struct import_option *o)
+static void read_jaas(struct import_translation *t, struct import_option *o)
 {
 	const char *at = o->value;
 
@@ -192,7 +195,7 @@ static const struct import_rule sasl_rules[] = {
 	{0},
 };
 
-static void log_in(struct translation *t)
+static void log_in(struct import_translation *t)
 {
 	struct import_option *jaas = setting(t, "sasl.jaas.config");
 
@@ -220,7 +223,8 @@ static void log_in(struct translation *t)
 	}
 }
 
-static void use_store(struct translation *t, const char *store, const char *key)
+static void use_store(struct import_translation *t, const char *store,
+		      const char *key)
 {
 	struct import_option *file =
 		setting(t, import_format(t, "ssl.%s.location", store));
@@ -238,7 +242,7 @@ static void use_store(struct translation *t, const char *store, const char *key)
 	import_mark(t, type, IMPORT_NOT_NEEDED, "Synod reads PEM files");
 }
 
-static void secure(struct translation *t)
+static void secure(struct import_translation *t)
 {
 	struct import_option *o = setting(t, "security.protocol");
 	const bool has_tls = import_is(o, "SSL") || import_is(o, "SASL_SSL");
@@ -301,7 +305,7 @@ static const struct import_rule producer_rules[] = {
 	{0},
 };
 
-void import_client(struct translation *t)
+void import_client(struct import_translation *t)
 {
 	struct import_option *once = import_get(t, "exactly.once.support");
 	struct import_option *worker =

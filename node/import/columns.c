@@ -11,15 +11,16 @@
 
 enum { DECIMAL = 10, LENGTH_MAX = 65535 };
 
-struct column_rule {
+struct imported_column_rule {
 	struct import_option *option;
 	struct table_names names;
 	const char *expression; /* NULL in a list of columns. */
 };
 
 struct column_rules {
-	struct column_rule included, excluded;
-	struct column_rule *masks; /* The first that matches a column counts. */
+	struct imported_column_rule included, excluded;
+	struct imported_column_rule
+		*masks; /* The first that matches a column counts. */
 	size_t n_masks;
 };
 
@@ -33,8 +34,8 @@ static long length_in(const char *text)
 									   : -1;
 }
 
-static const char *truncation(struct translation *t, struct import_option *o,
-			      const char *rest)
+static const char *truncation(struct import_translation *t,
+			      struct import_option *o, const char *rest)
 {
 	const long n = length_in(rest);
 
@@ -42,8 +43,8 @@ static const char *truncation(struct translation *t, struct import_option *o,
 	return n < 0 ? NULL : import_format(t, "left(v, %ld)", n);
 }
 
-static const char *asterisks(struct translation *t, struct import_option *o,
-			     const char *rest)
+static const char *asterisks(struct import_translation *t,
+			     struct import_option *o, const char *rest)
 {
 	const long n = length_in(rest);
 
@@ -51,7 +52,7 @@ static const char *asterisks(struct translation *t, struct import_option *o,
 	return n < 0 ? NULL : import_format(t, "rpad('', %ld, '*')", n);
 }
 
-static const char *lua_string(struct translation *t, const char *text)
+static const char *lua_string(struct import_translation *t, const char *text)
 {
 	struct pattern_list bytes = {0};
 
@@ -66,7 +67,7 @@ static const char *lua_string(struct translation *t, const char *text)
 	return pattern_list_join(&bytes, "", t->arena);
 }
 
-static const char *hash(struct translation *t, struct import_option *o,
+static const char *hash(struct import_translation *t, struct import_option *o,
 			const char *rest)
 {
 	static const char marker[] = ".with.salt.", same[] = "v2.SHA-256.with.";
@@ -91,7 +92,7 @@ static const char *hash(struct translation *t, struct import_option *o,
 /* In Debezium's order of precedence. */
 static const struct {
 	const char *prefix;
-	const char *(*expression)(struct translation *t,
+	const char *(*expression)(struct import_translation *t,
 				  struct import_option *o, const char *rest);
 } masks[] = {
 	{"column.truncate.to.", truncation},
@@ -99,11 +100,13 @@ static const struct {
 	{"column.mask.hash.", hash},
 };
 
-static struct column_rule read_rule(struct translation *t,
-				    struct table_selection *selection,
-				    struct import_option *o, const char *result)
+static struct imported_column_rule read_rule(struct import_translation *t,
+					     struct table_selection *selection,
+					     struct import_option *o,
+					     const char *result)
 {
-	const struct column_rule rule = {o, import_names(t, o, 3), NULL};
+	const struct imported_column_rule rule = {o, import_names(t, o, 3),
+						  NULL};
 
 	import_mark(t, o, IMPORT_TRANSLATED, "%s", result);
 	for (size_t i = 0; i < rule.names.n; i++)
@@ -111,11 +114,11 @@ static struct column_rule read_rule(struct translation *t,
 	return rule;
 }
 
-static void read_mask(struct translation *t, struct column_rules *rules,
+static void read_mask(struct import_translation *t, struct column_rules *rules,
 		      struct table_selection *selection,
 		      struct import_option *o, const char *expression)
 {
-	struct column_rule *rule = &rules->masks[rules->n_masks++];
+	struct imported_column_rule *rule = &rules->masks[rules->n_masks++];
 
 	*rule = read_rule(
 		t, selection, o,
@@ -128,7 +131,7 @@ static void read_mask(struct translation *t, struct column_rules *rules,
 			"the column's schema lacks Debezium's parameter `masked` or `truncateLength`");
 }
 
-struct column_rules *import_column_rules(struct translation *t,
+struct column_rules *import_column_rules(struct import_translation *t,
 					 struct table_selection *selection)
 {
 	struct column_rules *rules = arena_zero(t->arena, 1, sizeof *rules);
@@ -196,7 +199,8 @@ static void exclude(json_t *entry, const char *column)
 
 /* Whether a rule applies to the entry. Where it covers only some of an entry's
  * tables, those have an earlier entry if import_single_out() could make one. */
-static bool applies(struct translation *t, const struct column_rule *rule,
+static bool applies(struct import_translation *t,
+		    const struct imported_column_rule *rule,
 		    struct table_name name, struct table_name table)
 {
 	if (import_covers(name, table))
@@ -215,7 +219,8 @@ static bool applies(struct translation *t, const struct column_rule *rule,
 	return true;
 }
 
-static bool add_included(struct translation *t, const struct column_rule *rule,
+static bool add_included(struct import_translation *t,
+			 const struct imported_column_rule *rule,
 			 struct table_name table, json_t *entry)
 {
 	json_t *fields = import_member(entry, "fields", json_array());
@@ -268,7 +273,8 @@ static void add_mask(const char *expression, const char *column, json_t *entry)
 		json_array_append_new(fields, field);
 }
 
-static void apply_rule(struct translation *t, const struct column_rule *rule,
+static void apply_rule(struct import_translation *t,
+		       const struct imported_column_rule *rule,
 		       struct table_name table, json_t *entry)
 {
 	for (size_t i = 0; i < rule->names.n; i++) {
@@ -294,8 +300,9 @@ static void apply_rule(struct translation *t, const struct column_rule *rule,
 		exclude(entry, "FILL_IN(columns)");
 }
 
-bool import_columns(struct translation *t, const struct column_rules *rules,
-		    struct table_name table, json_t *entry)
+bool import_columns(struct import_translation *t,
+		    const struct column_rules *rules, struct table_name table,
+		    json_t *entry)
 {
 	if (rules->included.option &&
 	    !add_included(t, &rules->included, table, entry))

@@ -11,7 +11,7 @@ struct converter {
 	struct import_scope scope;
 };
 
-static struct import_option *member(struct translation *t,
+static struct import_option *member(struct import_translation *t,
 				    const struct converter *c, const char *name)
 {
 	struct import_option *o =
@@ -21,7 +21,7 @@ static struct import_option *member(struct translation *t,
 	return o && *o->value ? o : NULL;
 }
 
-static void put_own(struct translation *t, const struct converter *c,
+static void put_own(struct import_translation *t, const struct converter *c,
 		    struct import_option *o, const char *key, const char *value)
 {
 	import_put(t, o, t->kafka, import_format(t, "%s%s", c->own, key),
@@ -32,7 +32,7 @@ static const char null_advice[] =
 	"a NULL in a column with a default is sent as the default; `values: "
 	"exact` sends null, but also changes other values";
 
-static void use_json(struct translation *t, const struct converter *c)
+static void use_json(struct import_translation *t, const struct converter *c)
 {
 	static const struct import_rule rules[] = {
 		{ONLY("replace.null.with.default", "true", null_advice)},
@@ -59,7 +59,7 @@ static void use_json(struct translation *t, const struct converter *c)
 	import_apply(t, rules, c->scope, t->kafka);
 }
 
-static void use_plain(struct translation *t, const struct converter *c)
+static void use_plain(struct import_translation *t, const struct converter *c)
 {
 	static const struct import_rule rules[] = {
 		{ONLY("encoding", "UTF-8 UTF8", "strings are sent in UTF-8")},
@@ -79,7 +79,8 @@ static void use_plain(struct translation *t, const struct converter *c)
 			"for change events, use JSON or Avro");
 }
 
-static void use_cloudevents(struct translation *t, const struct converter *c)
+static void use_cloudevents(struct import_translation *t,
+			    const struct converter *c)
 {
 	static const struct import_rule rules[] = {
 		{ONLY("serializer.type data.serializer.type", "json",
@@ -98,7 +99,7 @@ static void use_cloudevents(struct translation *t, const struct converter *c)
 }
 
 /* Sets a key that the two converters share. */
-static void put_shared(struct translation *t, struct import_option *o,
+static void put_shared(struct import_translation *t, struct import_option *o,
 		       const char *key, const char *value)
 {
 	const char *old = import_text(t->kafka, key);
@@ -110,7 +111,7 @@ static void put_shared(struct translation *t, struct import_option *o,
 		import_put_part(t, o, t->kafka, key, value);
 }
 
-static void put_user_info(struct translation *t, struct import_option *o,
+static void put_user_info(struct import_translation *t, struct import_option *o,
 			  const char *info)
 {
 	/* A config provider has colons of its own. */
@@ -128,7 +129,7 @@ static void put_user_info(struct translation *t, struct import_option *o,
 
 /* Moves the user and password of each URL to their own keys. They may contain
  * commas, so the list is split at its schemes. */
-static const char *without_user_info(struct translation *t,
+static const char *without_user_info(struct import_translation *t,
 				     struct import_option *o)
 {
 	struct pattern_list parts = {0};
@@ -157,7 +158,7 @@ static const char *without_user_info(struct translation *t,
 }
 
 /* `api` is the path of Confluent's API on an Apicurio registry, or NULL. */
-static void put_registry(struct translation *t, struct import_option *o,
+static void put_registry(struct import_translation *t, struct import_option *o,
 			 const char *api)
 {
 	const char *list = without_user_info(t, o);
@@ -169,7 +170,7 @@ static void put_registry(struct translation *t, struct import_option *o,
 		     : list);
 }
 
-static void use_avro(struct translation *t, const struct converter *c)
+static void use_avro(struct import_translation *t, const struct converter *c)
 {
 	static const struct import_rule rules[] = {
 		{SWITCH("auto.register.schemas", "auto_register")},
@@ -225,7 +226,8 @@ static void use_avro(struct translation *t, const struct converter *c)
 		import_format(t, "%sschema.registry.url", c->scope.prefix));
 }
 
-static void use_apicurio(struct translation *t, const struct converter *c)
+static void use_apicurio(struct import_translation *t,
+			 const struct converter *c)
 {
 	static const struct import_rule rules[] = {
 		{SWITCH("apicurio.registry.auto-register", "auto_register")},
@@ -265,7 +267,7 @@ static void use_apicurio(struct translation *t, const struct converter *c)
 
 static const struct {
 	const char *class, *encoding;
-	void (*use)(struct translation *t, const struct converter *c);
+	void (*use)(struct import_translation *t, const struct converter *c);
 } converters[] = {
 	{"org.apache.kafka.connect.json.JsonConverter", "json", use_json},
 	{"io.confluent.connect.avro.AvroConverter", "avro", use_avro},
@@ -283,7 +285,8 @@ static const struct {
 
 /* As in Connect, the converter and all of its options come either from the
  * connector or from the worker. */
-static struct converter find_converter(struct translation *t, const char *part)
+static struct converter find_converter(struct import_translation *t,
+				       const char *part)
 {
 	const char *name = import_format(t, "%s.converter", part);
 	struct converter c = {.part = part,
@@ -313,7 +316,7 @@ static struct converter find_converter(struct translation *t, const char *part)
 	return c;
 }
 
-static void translate(struct translation *t, const char *part)
+static void translate(struct import_translation *t, const char *part)
 {
 	const struct converter c = find_converter(t, part);
 	const char *class = c.option ? c.option->value : converters[0].class;
@@ -347,7 +350,7 @@ static void translate(struct translation *t, const char *part)
 			 IMPORT_UNSUPPORTED, "its converter is not supported");
 }
 
-void import_converters(struct translation *t)
+void import_converters(struct import_translation *t)
 {
 	translate(t, "value");
 	translate(t, "key");

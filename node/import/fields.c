@@ -5,7 +5,7 @@
 #include "connectors/common/event/date_format.h"
 #include "node/import/transforms.h"
 
-static bool has_renames(const struct translation *t)
+static bool has_renames(const struct import_translation *t)
 {
 	const json_t *routes = json_object_get(t->kafka, "routes");
 
@@ -15,7 +15,8 @@ static bool has_renames(const struct translation *t)
 	return json_object_get(t->kafka, "outbox") != NULL;
 }
 
-static json_t *add_entry(struct translation *t, const struct transform *x,
+static json_t *add_entry(struct import_translation *t,
+			 const struct imported_transform *x,
 			 struct import_option *o, const char *action,
 			 const char *text)
 {
@@ -39,23 +40,25 @@ static json_t *add_entry(struct translation *t, const struct transform *x,
 }
 
 /* NULL: the option is not set. */
-static json_t *add_option(struct translation *t, const struct transform *x,
-			  const char *name, const char *action)
+static json_t *add_option(struct import_translation *t,
+			  const struct imported_transform *x, const char *name,
+			  const char *action)
 {
 	struct import_option *o = member(t, x, name);
 
 	return o ? add_entry(t, x, o, action, o->value) : NULL;
 }
 
-static void require(struct translation *t, const struct transform *x,
-		    const char *names)
+static void require(struct import_translation *t,
+		    const struct imported_transform *x, const char *names)
 {
 	if (!x->type->finding.detail)
 		import_mark(t, x->type, IMPORT_UNSUPPORTED, "it needs %s",
 			    names);
 }
 
-void import_extract_field(struct translation *t, const struct transform *x)
+void import_extract_field(struct import_translation *t,
+			  const struct imported_transform *x)
 {
 	struct import_option *field = member(t, x, "field");
 	struct import_option *syntax = member(t, x, "field.syntax.version");
@@ -73,7 +76,8 @@ void import_extract_field(struct translation *t, const struct transform *x)
 	require(t, x, "field");
 }
 
-void import_insert_field(struct translation *t, const struct transform *x)
+void import_insert_field(struct import_translation *t,
+			 const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{REJECT("partition.field offset.field timestamp.field",
@@ -93,7 +97,8 @@ void import_insert_field(struct translation *t, const struct transform *x)
 	require(t, x, "topic.field, or static.field and static.value");
 }
 
-void import_replace_field(struct translation *t, const struct transform *x)
+void import_replace_field(struct import_translation *t,
+			  const struct imported_transform *x)
 {
 	static const char *const lists[][2] = {{"exclude", "blacklist"},
 					       {"include", "whitelist"}};
@@ -116,7 +121,8 @@ void import_replace_field(struct translation *t, const struct transform *x)
 	require(t, x, "exclude, include or renames");
 }
 
-void import_mask_field(struct translation *t, const struct transform *x)
+void import_mask_field(struct import_translation *t,
+		       const struct imported_transform *x)
 {
 	struct import_option *value = member(t, x, "replacement");
 	json_t *entry = add_option(t, x, "fields", "mask");
@@ -126,7 +132,8 @@ void import_mask_field(struct translation *t, const struct transform *x)
 	require(t, x, "fields");
 }
 
-void import_cast(struct translation *t, const struct transform *x)
+void import_cast(struct import_translation *t,
+		 const struct imported_transform *x)
 {
 	struct import_option *o = member(t, x, "spec");
 	char *spec = arena_strdup(t->arena, o ? o->value : "");
@@ -143,13 +150,15 @@ void import_cast(struct translation *t, const struct transform *x)
 	require(t, x, "spec");
 }
 
-void import_value_to_key(struct translation *t, const struct transform *x)
+void import_value_to_key(struct import_translation *t,
+			 const struct imported_transform *x)
 {
 	(void)add_option(t, x, "fields", "key_from");
 	require(t, x, "fields");
 }
 
-void import_timestamp(struct translation *t, const struct transform *x)
+void import_timestamp(struct import_translation *t,
+		      const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{MAP("target.type", "timestamp",
@@ -178,8 +187,9 @@ static bool is_for_key(const json_t *entry)
 	return json_object_get(entry, "part") != NULL;
 }
 
-void import_fields_before_reader(struct translation *t,
-				 const struct transform *x, bool reads_key)
+void import_fields_before_reader(struct import_translation *t,
+				 const struct imported_transform *x,
+				 bool reads_key)
 {
 	const json_t *list = json_object_get(t->kafka, "transforms");
 
@@ -191,8 +201,8 @@ void import_fields_before_reader(struct translation *t,
 				"check `transforms`");
 }
 
-void import_fields_before_rename(struct translation *t,
-				 const struct transform *x)
+void import_fields_before_rename(struct import_translation *t,
+				 const struct imported_transform *x)
 {
 	const json_t *list = json_object_get(t->kafka, "transforms");
 
@@ -213,7 +223,7 @@ void import_fields_before_rename(struct translation *t,
 	}
 }
 
-bool import_has_transform(const struct translation *t, const char *key,
+bool import_has_transform(const struct import_translation *t, const char *key,
 			  const char *part)
 {
 	const json_t *list = json_object_get(t->kafka, "transforms");
@@ -228,7 +238,7 @@ bool import_has_transform(const struct translation *t, const char *key,
 	return false;
 }
 
-void import_check_fields(struct translation *t)
+void import_check_fields(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "transforms");
 	const char *format = import_text(t->kafka, "format");

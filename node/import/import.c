@@ -13,7 +13,8 @@ const char *import_status_name(enum import_status status)
 	return names[status];
 }
 
-static int add_override(struct translation *t, const char *text, struct err *e)
+static int add_override(struct import_translation *t, const char *text,
+			struct err *e)
 {
 	const char *equals = strchr(text, '=');
 	json_t *valid = json_string(text);
@@ -29,8 +30,8 @@ static int add_override(struct translation *t, const char *text, struct err *e)
 			  equals + 1, false, e);
 }
 
-static int read_request(struct translation *t, const struct import_request *r,
-			struct err *e)
+static int read_request(struct import_translation *t,
+			const struct import_request *r, struct err *e)
 {
 	int rc = import_read(t, &r->connector, false, e);
 
@@ -51,7 +52,7 @@ static int read_request(struct translation *t, const struct import_request *r,
 }
 
 /* What no step could know about an option. */
-static void finish_option(struct translation *t, struct import_option *o)
+static void finish_option(struct import_translation *t, struct import_option *o)
 {
 	const char *key = o->finding.option;
 
@@ -73,7 +74,7 @@ static void finish_option(struct translation *t, struct import_option *o)
 				: import_format(t, "pass --set %s=VALUE", key));
 }
 
-static void collect(struct translation *t, struct import_result *out)
+static void collect(struct import_translation *t, struct import_result *out)
 {
 	*out = (struct import_result){
 		.findings = arena_zero(t->arena, t->n_options + t->n_extras,
@@ -94,14 +95,15 @@ static void collect(struct translation *t, struct import_result *out)
 int import_debezium(const struct import_request *request, struct arena *arena,
 		    struct import_result *out, struct err *e)
 {
-	struct translation t = {.arena = arena,
-				.options = arena_zero(arena, IMPORT_OPTIONS_MAX,
-						      sizeof *t.options),
-				.has_worker = request->worker.name != NULL,
-				.source = json_object(),
-				.kafka = json_pack("{s:s}", "type", "kafka"),
-				.sync = json_object(),
-				.databases = json_object()};
+	struct import_translation t = {
+		.arena = arena,
+		.options = arena_zero(arena, IMPORT_OPTIONS_MAX,
+				      sizeof *t.options),
+		.has_worker = request->worker.name != NULL,
+		.source = json_object(),
+		.kafka = json_pack("{s:s}", "type", "kafka"),
+		.sync = json_object(),
+		.databases = json_object()};
 	int rc = read_request(&t, request, e);
 
 	if (rc == 0) {

@@ -8,8 +8,8 @@
 enum { LATIN1_SHIFT = 6, UTF8_LEAD = 0xc0, UTF8_NEXT = 0x80, UTF8_BITS = 0x3f };
 
 /* Properties files are traditionally in ISO 8859-1. */
-static char *as_utf8(struct translation *t, const struct import_file *file,
-		     struct err *e)
+static char *as_utf8(struct import_translation *t,
+		     const struct import_file *file, struct err *e)
 {
 	const struct bytes in = file->text;
 
@@ -80,7 +80,8 @@ static void blank_extensions(char *at)
 	}
 }
 
-static json_t *parse_json(struct translation *t, char *text, struct err *e)
+static json_t *parse_json(struct import_translation *t, char *text,
+			  struct err *e)
 {
 	json_error_t error;
 
@@ -110,15 +111,16 @@ static json_t *parse_json(struct translation *t, char *text, struct err *e)
 	return NULL;
 }
 
-json_t *import_read_json(struct translation *t, const struct import_file *file,
-			 struct err *e)
+json_t *import_read_json(struct import_translation *t,
+			 const struct import_file *file, struct err *e)
 {
 	char *text = as_utf8(t, file, e);
 
 	return text ? parse_json(t, text, e) : NULL;
 }
 
-static const char *scalar_text(struct translation *t, const json_t *value)
+static const char *scalar_text(struct import_translation *t,
+			       const json_t *value)
 {
 	if (json_is_integer(value))
 		return import_format(t, "%" JSON_INTEGER_FORMAT,
@@ -131,7 +133,7 @@ static const char *scalar_text(struct translation *t, const json_t *value)
 }
 
 /* An array becomes a comma-separated list. NULL: the value is nested. */
-static const char *value_text(struct translation *t, const json_t *value)
+static const char *value_text(struct import_translation *t, const json_t *value)
 {
 	struct pattern_list items = {0};
 
@@ -147,8 +149,8 @@ static const char *value_text(struct translation *t, const json_t *value)
 	return pattern_list_join(&items, ",", t->arena);
 }
 
-static int add_options(struct translation *t, json_t *config, bool is_worker,
-		       struct err *e)
+static int add_options(struct import_translation *t, json_t *config,
+		       bool is_worker, struct err *e)
 {
 	const char *key = NULL;
 	json_t *value = NULL;
@@ -187,7 +189,7 @@ static const struct {
 };
 enum { SIBLINGS = sizeof siblings / sizeof siblings[0] };
 
-static int add_sibling(struct translation *t, const char *key,
+static int add_sibling(struct import_translation *t, const char *key,
 		       const json_t *value, struct err *e)
 {
 	const char *text = scalar_text(t, value);
@@ -213,8 +215,8 @@ static int add_sibling(struct translation *t, const char *key,
 	return 0;
 }
 
-static int add_document(struct translation *t, json_t *root, bool is_worker,
-			struct err *e)
+static int add_document(struct import_translation *t, json_t *root,
+			bool is_worker, struct err *e)
 {
 	json_t *only = json_object_iter_value(json_object_iter(root));
 	const char *key = NULL;
@@ -301,7 +303,8 @@ static size_t isolate_resource(char *text)
 	return n;
 }
 
-static int read_resource(struct translation *t, const char *text, struct err *e)
+static int read_resource(struct import_translation *t, const char *text,
+			 struct err *e)
 {
 	struct config_problems problems;
 	struct yaml_tree tree;
@@ -325,7 +328,7 @@ static int read_resource(struct translation *t, const char *text, struct err *e)
 	return rc;
 }
 
-static int read_text(struct translation *t, char *text, bool is_worker,
+static int read_text(struct import_translation *t, char *text, bool is_worker,
 		     struct err *e)
 {
 	if (is_json(text)) {
@@ -357,7 +360,7 @@ static int read_text(struct translation *t, char *text, bool is_worker,
 		 : import_read_properties(t, text, is_worker, e);
 }
 
-int import_read(struct translation *t, const struct import_file *file,
+int import_read(struct import_translation *t, const struct import_file *file,
 		bool is_worker, struct err *e)
 {
 	char *text = as_utf8(t, file, e);

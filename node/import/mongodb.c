@@ -67,7 +67,7 @@ static bool is_secret_parameter(const char *parameter)
 	return false;
 }
 
-static const char *without_secrets(struct translation *t,
+static const char *without_secrets(struct import_translation *t,
 				   struct import_option *o, const char *hosts)
 {
 	const size_t len = strcspn(hosts, "?");
@@ -87,7 +87,7 @@ static const char *without_secrets(struct translation *t,
 }
 
 /* The user stays in the connection string, where it is percent-encoded. */
-static void put_uri(struct translation *t, struct import_option *o)
+static void put_uri(struct import_translation *t, struct import_option *o)
 {
 	const char *start = strstr(o->value, "://");
 
@@ -126,7 +126,7 @@ static void put_uri(struct translation *t, struct import_option *o)
 }
 
 /* Debezium 1 has "REPLICA_SET/HOST,HOST". */
-static void put_hosts(struct translation *t, struct import_option *o)
+static void put_hosts(struct import_translation *t, struct import_option *o)
 {
 	const char *slash = strchr(o->value, '/');
 
@@ -141,7 +141,7 @@ static void put_hosts(struct translation *t, struct import_option *o)
 				      (size_t)(slash - o->value)));
 }
 
-void import_mongodb(struct translation *t)
+void import_mongodb(struct import_translation *t)
 {
 	struct import_option *uri = import_get(t, "mongodb.connection.string");
 	struct import_option *hosts = import_get(t, "mongodb.hosts");

@@ -79,7 +79,7 @@ static void put_block(FILE *out, json_t *value, int indent)
 
 /* With several databases, each has its own connections and sync. Sharing
  * the Kafka connection would make tables of the same name collide. */
-static const char *sync_name(struct translation *t, const char *database,
+static const char *sync_name(struct import_translation *t, const char *database,
 			     const json_t *syncs)
 {
 	if (json_object_size(t->databases) == 1)
@@ -95,7 +95,7 @@ static const char *sync_name(struct translation *t, const char *database,
 		       : name;
 }
 
-static void name_expressions(struct translation *t, const json_t *tables,
+static void name_expressions(struct import_translation *t, const json_t *tables,
 			     const char *connection)
 {
 	for (size_t i = 0; i < json_array_size(tables); i++) {
@@ -118,7 +118,7 @@ static void name_expressions(struct translation *t, const json_t *tables,
 }
 
 /* Connections must differ, so each of several names its database in `topic`. */
-static json_t *kafka_for(struct translation *t, const char *database)
+static json_t *kafka_for(struct import_translation *t, const char *database)
 {
 	static const char schema[] = "{schema}";
 	json_t *kafka = json_copy(t->kafka);
@@ -142,7 +142,7 @@ static json_t *kafka_for(struct translation *t, const char *database)
 	return kafka;
 }
 
-static json_t *make_definition(struct translation *t)
+static json_t *make_definition(struct import_translation *t)
 {
 	json_t *connections = json_object(), *syncs = json_object();
 	const char *database = NULL;
@@ -175,7 +175,7 @@ static json_t *make_definition(struct translation *t)
 			 connections, "syncs", syncs);
 }
 
-const char *import_output(struct translation *t,
+const char *import_output(struct import_translation *t,
 			  const struct import_result *result)
 {
 	char *text = NULL;

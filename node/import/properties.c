@@ -33,7 +33,8 @@ static const char *join_lines(const char *at, char *line)
 
 /* Rewrites the text as a JSON string, so that jansson decodes \u escapes and
  * their surrogate pairs. NULL: one of them is malformed. */
-static const char *unescape(struct translation *t, const char *text, size_t len)
+static const char *unescape(struct import_translation *t, const char *text,
+			    size_t len)
 {
 	const size_t cap = len * sizeof "\\u0000" + sizeof "\"\"";
 	char *quoted = arena_alloc(t->arena, cap);
@@ -62,8 +63,8 @@ static const char *unescape(struct translation *t, const char *text, size_t len)
 	return out;
 }
 
-static int add_line(struct translation *t, const char *line, bool is_worker,
-		    struct err *e)
+static int add_line(struct import_translation *t, const char *line,
+		    bool is_worker, struct err *e)
 {
 	size_t len = 0;
 
@@ -83,7 +84,7 @@ static int add_line(struct translation *t, const char *line, bool is_worker,
 	return import_add(t, key, value, is_worker, e);
 }
 
-int import_read_properties(struct translation *t, const char *text,
+int import_read_properties(struct import_translation *t, const char *text,
 			   bool is_worker, struct err *e)
 {
 	char *line = arena_alloc(t->arena, strlen(text) + 1);

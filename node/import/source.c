@@ -18,7 +18,7 @@ static const struct {
 	{"MongoDbConnector", "mongodb", SOURCE_MONGODB},
 };
 
-static void choose_names(struct translation *t)
+static void choose_names(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "name");
 	const struct import_option *from =
@@ -40,7 +40,7 @@ static void choose_names(struct translation *t)
 	import_mark(t, o, IMPORT_TRANSLATED, "the sync %s", name);
 }
 
-int import_source_type(struct translation *t, struct err *e)
+int import_source_type(struct import_translation *t, struct err *e)
 {
 	static const char package[] = "io.debezium.connector.";
 	struct import_option *o = import_get(t, "connector.class");
@@ -110,7 +110,7 @@ static const struct import_rule connection_rules[] = {
 	{0},
 };
 
-static void connect_sql(struct translation *t)
+static void connect_sql(struct import_translation *t)
 {
 	struct import_option *mode = import_get(t, "database.ssl.mode");
 
@@ -144,7 +144,7 @@ static const struct {
 	 "remove the sync when the load has finished"},
 };
 
-static void set_load(struct translation *t, struct import_option *o,
+static void set_load(struct import_translation *t, struct import_option *o,
 		     const char *load)
 {
 	import_put(t, NULL, import_member(t->sync, "initial", json_object()),
@@ -152,7 +152,7 @@ static void set_load(struct translation *t, struct import_option *o,
 	import_mark(t, o, IMPORT_TRANSLATED, "initial.load: %s", load);
 }
 
-static void choose_snapshot(struct translation *t)
+static void choose_snapshot(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "snapshot.mode");
 
@@ -171,7 +171,7 @@ static void choose_snapshot(struct translation *t)
 		"set `initial: { load: none }` to skip that");
 }
 
-void import_source(struct translation *t)
+void import_source(struct import_translation *t)
 {
 	import_find_version(t);
 	if (t->type == SOURCE_MONGODB)
@@ -183,7 +183,7 @@ void import_source(struct translation *t)
 /* -- taking over ----------------------------------------------------------- */
 
 /* Copies a member of the offset. False: it has none. */
-static bool put_offset(struct translation *t, const json_t *offset,
+static bool put_offset(struct import_translation *t, const json_t *offset,
 		       const char *member, const char *key)
 {
 	const json_t *value = json_object_get(offset, member);
@@ -197,7 +197,7 @@ static bool put_offset(struct translation *t, const json_t *offset,
 	return json_object_get(t->source, key) != NULL;
 }
 
-static bool take_slot(struct translation *t, const json_t *offset)
+static bool take_slot(struct import_translation *t, const json_t *offset)
 {
 	struct import_option *slot = import_get(t, "slot.name");
 	struct import_option *publication = import_get(t, "publication.name");
@@ -230,7 +230,7 @@ static bool take_slot(struct translation *t, const json_t *offset)
 	       json_object_get(offset, "lsn_commit");
 }
 
-static bool take_position(struct translation *t, const json_t *offset)
+static bool take_position(struct import_translation *t, const json_t *offset)
 {
 	if (t->type == SOURCE_POSTGRESQL)
 		return take_slot(t, offset);
@@ -252,7 +252,8 @@ static bool is_in_snapshot(const json_t *offset)
 	       !json_is_true(json_object_get(offset, "last_snapshot_record"));
 }
 
-static int take_over(struct translation *t, const json_t *root, struct err *e)
+static int take_over(struct import_translation *t, const json_t *root,
+		     struct err *e)
 {
 	const json_t *list = json_object_get(root, "offsets");
 	const json_t *offset =
@@ -289,7 +290,7 @@ static int take_over(struct translation *t, const json_t *root, struct err *e)
 }
 
 /* With --offsets, the plan compares the tables with the publication. */
-static void check_publication(struct translation *t)
+static void check_publication(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "publication.autocreate.mode");
 
@@ -301,8 +302,8 @@ static void check_publication(struct translation *t)
 			"if yours omits tables, columns or rows, omit them with `tables`, `except` and `where`");
 }
 
-int import_position(struct translation *t, const struct import_file *offsets,
-		    struct err *e)
+int import_position(struct import_translation *t,
+		    const struct import_file *offsets, struct err *e)
 {
 	if (!offsets->name) {
 		choose_snapshot(t);

@@ -191,7 +191,7 @@ static const struct import_rule worker_rules[] = {
 };
 
 /* The options of custom converters and post-processors start with an alias. */
-static void reject_plugins(struct translation *t, const char *name,
+static void reject_plugins(struct import_translation *t, const char *name,
 			   const char *advice)
 {
 	struct import_option *o = import_get(t, "%s", name);
@@ -209,7 +209,7 @@ static void reject_plugins(struct translation *t, const char *name,
 }
 
 /* Debezium's defaults that are not Synod's. */
-static void add_defaults(struct translation *t)
+static void add_defaults(struct import_translation *t)
 {
 	if (t->type & SOURCE_BINLOG &&
 	    !import_get(t, "include.schema.changes")) {
@@ -248,7 +248,7 @@ static void add_defaults(struct translation *t)
 	}
 }
 
-static void add_messages(struct translation *t)
+static void add_messages(struct import_translation *t)
 {
 	struct import_option *include =
 		import_get(t, "message.prefix.include.list");
@@ -275,7 +275,7 @@ static void add_messages(struct translation *t)
 		   pattern_list_join(&prefixes, "|", t->arena));
 }
 
-void import_source_rules(struct translation *t)
+void import_source_rules(struct import_translation *t)
 {
 	const struct import_scope connector = {"", false}, worker = {"", true};
 	struct import_option *placeholder =

@@ -36,7 +36,7 @@ static bool is_same(struct table_name a, struct table_name b)
 }
 
 /* Afterward, the name is in the list once, at the index or before it. */
-static void insert_name(struct translation *t, struct table_names *names,
+static void insert_name(struct import_translation *t, struct table_names *names,
 			size_t index, struct table_name name)
 {
 	for (size_t i = 0; i < names->n; i++) {
@@ -62,13 +62,13 @@ static void insert_name(struct translation *t, struct table_names *names,
 	names->items[index] = name;
 }
 
-static void add_name(struct translation *t, struct table_names *names,
+static void add_name(struct import_translation *t, struct table_names *names,
 		     struct table_name name)
 {
 	insert_name(t, names, names->n, name);
 }
 
-static void convert_item(struct translation *t, struct import_option *o,
+static void convert_item(struct import_translation *t, struct import_option *o,
 			 const char *regex, size_t n_parts,
 			 struct table_names *names)
 {
@@ -105,8 +105,8 @@ static void convert_item(struct translation *t, struct import_option *o,
 	}
 }
 
-struct table_names import_names(struct translation *t, struct import_option *o,
-				size_t n_parts)
+struct table_names import_names(struct import_translation *t,
+				struct import_option *o, size_t n_parts)
 {
 	const struct pattern_list list =
 		pattern_split(o ? o->value : "", t->arena);
@@ -136,7 +136,8 @@ static bool is_excluded(const struct table_selection *s, struct table_name name)
 	return false;
 }
 
-void import_single_out(struct translation *t, struct table_selection *selection,
+void import_single_out(struct import_translation *t,
+		       struct table_selection *selection,
 		       struct table_name name)
 {
 	struct table_names *list = &selection->included;
@@ -157,8 +158,8 @@ void import_single_out(struct translation *t, struct table_selection *selection,
 
 /* Outside PostgreSQL, a connection needs the name of its database. A list of
  * tables such as `shop.*` names it only as the start of a name. */
-static const char *database_of(struct translation *t, struct import_option *o,
-			       const char *pattern)
+static const char *database_of(struct import_translation *t,
+			       struct import_option *o, const char *pattern)
 {
 	const size_t len = strcspn(pattern, "*");
 
@@ -171,7 +172,7 @@ static const char *database_of(struct translation *t, struct import_option *o,
 	return "FILL_IN(database)";
 }
 
-static void include(struct translation *t, struct table_selection *s,
+static void include(struct import_translation *t, struct table_selection *s,
 		    struct import_option *origin, struct table_name name)
 {
 	if (t->type != SOURCE_POSTGRESQL)
@@ -186,7 +187,7 @@ static void include(struct translation *t, struct table_selection *s,
 		add_name(t, &s->included, name);
 }
 
-static struct table_names names_or_all(struct translation *t,
+static struct table_names names_or_all(struct import_translation *t,
 				       struct import_option *o, size_t n_parts)
 {
 	struct table_names names = import_names(t, o, n_parts);
@@ -197,7 +198,8 @@ static struct table_names names_or_all(struct translation *t,
 	return names;
 }
 
-static void select_included(struct translation *t, struct table_selection *s,
+static void select_included(struct import_translation *t,
+			    struct table_selection *s,
 			    struct import_option *of_schemas,
 			    struct import_option *of_tables)
 {
@@ -229,8 +231,9 @@ static void select_included(struct translation *t, struct table_selection *s,
 			    NAMES_LIMIT);
 }
 
-static void select_excluded(struct translation *t, struct table_selection *s,
-			    struct import_option *o, size_t n_parts)
+static void select_excluded(struct import_translation *t,
+			    struct table_selection *s, struct import_option *o,
+			    size_t n_parts)
 {
 	const struct table_names names = import_names(t, o, n_parts);
 
@@ -242,14 +245,14 @@ static void select_excluded(struct translation *t, struct table_selection *s,
 }
 
 /* The `tables` and `except` of the sync that has the table. */
-static json_t *sync_of(struct translation *t, struct table_name name)
+static json_t *sync_of(struct import_translation *t, struct table_name name)
 {
 	return import_member(t->databases,
 			     t->type == SOURCE_POSTGRESQL ? "" : name.schema,
 			     json_pack("{s:[]}", "tables"));
 }
 
-static json_t *written_name(struct translation *t, const char *schema,
+static json_t *written_name(struct import_translation *t, const char *schema,
 			    const char *table)
 {
 	return json_string(t->type == SOURCE_POSTGRESQL
@@ -267,7 +270,8 @@ static void add_once(json_t *list, json_t *item)
 	json_array_append_new(list, item);
 }
 
-static void write_except(struct translation *t, const struct table_names *list,
+static void write_except(struct import_translation *t,
+			 const struct table_names *list,
 			 struct table_name pattern, json_t *sync)
 {
 	for (size_t i = 0; i < list->n; i++) {
@@ -284,7 +288,8 @@ static void write_except(struct translation *t, const struct table_names *list,
 	}
 }
 
-static void write_table(struct translation *t, const struct table_selection *s,
+static void write_table(struct import_translation *t,
+			const struct table_selection *s,
 			const struct column_rules *rules,
 			struct table_name name)
 {
@@ -316,7 +321,7 @@ static void write_table(struct translation *t, const struct table_selection *s,
 }
 
 /* Replaces the patterns that together match every table with `all`. */
-static void shorten(struct translation *t, json_t *tables)
+static void shorten(struct import_translation *t, json_t *tables)
 {
 	json_t *all = t->type == SOURCE_POSTGRESQL
 			      ? json_pack("[s,s]", "public.*", "*.*")
@@ -329,7 +334,7 @@ static void shorten(struct translation *t, json_t *tables)
 	json_decref(all);
 }
 
-static void note_new_tables(struct translation *t,
+static void note_new_tables(struct import_translation *t,
 			    const struct table_names *included)
 {
 	bool has_pattern = false;
@@ -343,7 +348,7 @@ static void note_new_tables(struct translation *t,
 			"create it ahead of its first write to get every change");
 }
 
-void import_tables(struct translation *t)
+void import_tables(struct import_translation *t)
 {
 	const char *schema =
 		t->type == SOURCE_POSTGRESQL ? "schema" : "database";

@@ -22,11 +22,12 @@ struct table_selection {
 
 /* Converts an option (or NULL) that lists names of 1 to 3 parts, and marks it.
  * The parts that the names lack are "*". */
-struct table_names import_names(struct translation *t, struct import_option *o,
-				size_t n_parts);
+struct table_names import_names(struct import_translation *t,
+				struct import_option *o, size_t n_parts);
 /* Adds the part of a name that the selection includes to it as entries of their
  * own, before those that they are taken from. */
-void import_single_out(struct translation *t, struct table_selection *selection,
+void import_single_out(struct import_translation *t,
+		       struct table_selection *selection,
 		       struct table_name name);
 bool import_covers(struct table_name wide, struct table_name narrow);
 bool import_overlaps(struct table_name a, struct table_name b);
@@ -35,11 +36,12 @@ bool import_overlaps(struct table_name a, struct table_name b);
 struct column_rules;
 
 /* Reads the column options, and adds entries for the tables that they name. */
-struct column_rules *import_column_rules(struct translation *t,
+struct column_rules *import_column_rules(struct import_translation *t,
 					 struct table_selection *selection);
 /* Adds `fields` and `except` to the entry of a table. False: none of its
  * columns is included. */
-bool import_columns(struct translation *t, const struct column_rules *rules,
-		    struct table_name table, json_t *entry);
+bool import_columns(struct import_translation *t,
+		    const struct column_rules *rules, struct table_name table,
+		    json_t *entry);
 
 #endif

@@ -4,7 +4,7 @@
 #include "connectors/common/event/pattern.h"
 #include "node/import/translation.h"
 
-static void name_topics(struct translation *t)
+static void name_topics(struct import_translation *t)
 {
 	struct import_option *prefix = import_get(t, "topic.prefix");
 	struct import_option *delimiter = import_get(t, "topic.delimiter");
@@ -19,7 +19,8 @@ static void name_topics(struct translation *t)
 			import_format(t, "{prefix}%s{schema}%s{table}", d, d));
 }
 
-static void add_transactions(struct translation *t, const char *delimiter)
+static void add_transactions(struct import_translation *t,
+			     const char *delimiter)
 {
 	static const struct import_rule rules[] = {
 		{SWITCH("provide.transaction.metadata", "transaction_events")},
@@ -50,7 +51,7 @@ static void add_transactions(struct translation *t, const char *delimiter)
 	import_apply(t, rules, (struct import_scope){"", false}, t->kafka);
 }
 
-static void add_heartbeats(struct translation *t, const char *delimiter)
+static void add_heartbeats(struct import_translation *t, const char *delimiter)
 {
 	struct import_option *interval = import_get(t, "heartbeat.interval.ms");
 	struct import_option *name = import_get(t, "topic.heartbeat.name");
@@ -85,7 +86,7 @@ static void add_heartbeats(struct translation *t, const char *delimiter)
 	}
 }
 
-static void choose_keys(struct translation *t)
+static void choose_keys(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "message.key.columns");
 	const struct pattern_list tables =
@@ -112,8 +113,8 @@ static void choose_keys(struct translation *t)
 
 /* -- topic creation -------------------------------------------------------- */
 
-static void put_group(struct translation *t, const char *name, json_t *group,
-		      const char *config_key)
+static void put_group(struct import_translation *t, const char *name,
+		      json_t *group, const char *config_key)
 {
 	static const struct import_rule rules[] = {
 		{NUMBER("partitions", "partitions")},
@@ -144,8 +145,9 @@ static void put_group(struct translation *t, const char *name, json_t *group,
 	}
 }
 
-static void put_topic_list(struct translation *t, struct import_option *o,
-			   json_t *group, const char *key)
+static void put_topic_list(struct import_translation *t,
+			   struct import_option *o, json_t *group,
+			   const char *key)
 {
 	const struct pattern_list list =
 		import_split(t, o ? o->value : "", ",");
@@ -155,7 +157,7 @@ static void put_topic_list(struct translation *t, struct import_option *o,
 			   pattern_list_join(&list, "|", t->arena));
 }
 
-static void create_topics(struct translation *t)
+static void create_topics(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "topic.creation.groups");
 	const struct pattern_list names =
@@ -188,7 +190,7 @@ static void create_topics(struct translation *t)
 		"its group is not in topic.creation.groups, or includes no topics");
 }
 
-void import_topics(struct translation *t)
+void import_topics(struct import_translation *t)
 {
 	const struct import_option *o = import_get(t, "topic.delimiter");
 
@@ -211,7 +213,7 @@ static const struct {
 };
 
 /* A route that is not valid renames nothing here, and fails the plan. */
-static const char *routed(struct translation *t, const char *topic)
+static const char *routed(struct import_translation *t, const char *topic)
 {
 	const json_t *routes = json_object_get(t->kafka, "routes");
 
@@ -231,7 +233,7 @@ static const char *routed(struct translation *t, const char *topic)
 	return topic;
 }
 
-void import_route_metadata(struct translation *t)
+void import_route_metadata(struct import_translation *t)
 {
 	static const char prefix[] = "{prefix}";
 

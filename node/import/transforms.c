@@ -6,14 +6,15 @@
 
 #include <string.h>
 
-static bool is_flattened(const struct translation *t)
+static bool is_flattened(const struct import_translation *t)
 {
 	return strcmp(import_text(t->kafka, "format"), "row") == 0;
 }
 
 /* -- routing --------------------------------------------------------------- */
 
-static json_t *add_route(struct translation *t, const struct transform *x)
+static json_t *add_route(struct import_translation *t,
+			 const struct imported_transform *x)
 {
 	json_t *route = json_object();
 
@@ -26,7 +27,8 @@ static json_t *add_route(struct translation *t, const struct transform *x)
 }
 
 /* Makes unnamed groups non-capturing, so that later ones keep their numbers. */
-static const char *without_groups(struct translation *t, const char *regex)
+static const char *without_groups(struct import_translation *t,
+				  const char *regex)
 {
 	char *text = arena_zero(t->arena, 3 * strlen(regex) + 1, 1),
 	     *out = text;
@@ -44,7 +46,8 @@ static const char *without_groups(struct translation *t, const char *regex)
 	return text;
 }
 
-static json_t *add_rename(struct translation *t, const struct transform *x,
+static json_t *add_rename(struct import_translation *t,
+			  const struct imported_transform *x,
 			  const char *regex_name, const char *replacement_name)
 {
 	struct import_option *regex = member(t, x, regex_name);
@@ -67,12 +70,14 @@ static json_t *add_rename(struct translation *t, const struct transform *x,
 	return route;
 }
 
-static void regex_router(struct translation *t, const struct transform *x)
+static void regex_router(struct import_translation *t,
+			 const struct imported_transform *x)
 {
 	(void)add_rename(t, x, "regex", "replacement");
 }
 
-static void logical_router(struct translation *t, const struct transform *x)
+static void logical_router(struct import_translation *t,
+			   const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{COPY("key.field.name", "key_field")},
@@ -108,7 +113,8 @@ static void logical_router(struct translation *t, const struct transform *x)
 			"but Debezium does not route flattened ones this way");
 }
 
-static void partition_router(struct translation *t, const struct transform *x)
+static void partition_router(struct import_translation *t,
+			     const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{COPY("partition.payload.fields", "partition_by")},
@@ -126,7 +132,8 @@ static void partition_router(struct translation *t, const struct transform *x)
 			    "but Debezium does not partition flattened ones");
 }
 
-static void outbox(struct translation *t, const struct transform *x)
+static void outbox(struct import_translation *t,
+		   const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{COPY("table.field.event.id", "id")},
@@ -192,7 +199,8 @@ static const struct {
 	{"rewrite", "rewrite", "rewrite-with-tombstone"},
 };
 
-static void choose_deletes(struct translation *t, const struct transform *x)
+static void choose_deletes(struct import_translation *t,
+			   const struct imported_transform *x)
 {
 	struct import_option *mode = member(t, x, "delete.handling.mode");
 	struct import_option *drop = member(t, x, "drop.tombstones");
@@ -229,7 +237,8 @@ static void choose_deletes(struct translation *t, const struct transform *x)
 		    "the value must be drop, none or rewrite");
 }
 
-static void flatten(struct translation *t, const struct transform *x)
+static void flatten(struct import_translation *t,
+		    const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{MAP("delete.tombstone.handling.mode", "deletes",
@@ -267,7 +276,8 @@ static void flatten(struct translation *t, const struct transform *x)
 	apply(t, x, rules, t->kafka);
 }
 
-static void flatten_document(struct translation *t, const struct transform *x)
+static void flatten_document(struct import_translation *t,
+			     const struct imported_transform *x)
 {
 	static const struct import_rule rules[] = {
 		{ONLY("array.encoding", "array", "arrays stay arrays")},
@@ -286,7 +296,8 @@ static void flatten_document(struct translation *t, const struct transform *x)
 
 /* -- others ---------------------------------------------------------------- */
 
-static void insert_header(struct translation *t, const struct transform *x)
+static void insert_header(struct import_translation *t,
+			  const struct imported_transform *x)
 {
 	struct import_option *name = member(t, x, "header");
 	struct import_option *value = member(t, x, "value.literal");
@@ -306,7 +317,8 @@ static void insert_header(struct translation *t, const struct transform *x)
 	import_mark(t, value, IMPORT_TRANSLATED, "headers");
 }
 
-static void filter(struct translation *t, const struct transform *x)
+static void filter(struct import_translation *t,
+		   const struct imported_transform *x)
 {
 	if (!x->is_tombstone || is_flattened(t) ||
 	    json_object_get(t->kafka, "outbox")) {
@@ -331,7 +343,8 @@ static const char use_expression[] =
 
 static const struct transform_class {
 	const char *name; /* Without $Key or $Value. */
-	void (*translate)(struct translation *t, const struct transform *x);
+	void (*translate)(struct import_translation *t,
+			  const struct imported_transform *x);
 	unsigned predicates;
 	const char *advice; /* If it cannot be translated. */
 } classes[] = {
@@ -380,8 +393,8 @@ static const struct transform_class *find_class(const char *name)
 	return NULL;
 }
 
-static void read_predicate(struct translation *t, struct transform *x,
-			   unsigned allowed)
+static void read_predicate(struct import_translation *t,
+			   struct imported_transform *x, unsigned allowed)
 {
 	const char *alias = x->predicate->value;
 	struct import_option *negate = member(t, x, "negate");
@@ -410,10 +423,10 @@ static void read_predicate(struct translation *t, struct transform *x,
 			x->prefix);
 }
 
-static void translate(struct translation *t, struct import_option *chain,
+static void translate(struct import_translation *t, struct import_option *chain,
 		      const char *alias)
 {
-	struct transform x = {
+	struct imported_transform x = {
 		.prefix = import_format(t, "transforms.%s.", alias)};
 
 	x.type = member(t, &x, "type");
@@ -446,7 +459,7 @@ static void translate(struct translation *t, struct import_option *chain,
 			 "its transform is not applied");
 }
 
-void import_transforms(struct translation *t)
+void import_transforms(struct import_translation *t)
 {
 	struct import_option *o = import_get(t, "transforms");
 	const struct pattern_list chain =

@@ -4,7 +4,7 @@
 
 #include "node/import/translation.h"
 
-struct transform {
+struct imported_transform {
 	const char *prefix;         /* "transforms.ALIAS." */
 	struct import_option *type; /* Its class. */
 	/* The predicate: its option, and what it tests. */
@@ -13,32 +13,42 @@ struct transform {
 	bool is_tombstone;
 };
 
-static inline struct import_option *
-member(struct translation *t, const struct transform *x, const char *name)
+static inline struct import_option *member(struct import_translation *t,
+					   const struct imported_transform *x,
+					   const char *name)
 {
 	return import_get(t, "%s%s", x->prefix, name);
 }
 
-static inline void apply(struct translation *t, const struct transform *x,
+static inline void apply(struct import_translation *t,
+			 const struct imported_transform *x,
 			 const struct import_rule *rules, json_t *target)
 {
 	import_apply(t, rules, (struct import_scope){x->prefix, false}, target);
 }
 
 /* -- fields.c: these add entries to the option `transforms` ---------------- */
-void import_extract_field(struct translation *t, const struct transform *x);
-void import_insert_field(struct translation *t, const struct transform *x);
-void import_replace_field(struct translation *t, const struct transform *x);
-void import_mask_field(struct translation *t, const struct transform *x);
-void import_cast(struct translation *t, const struct transform *x);
-void import_value_to_key(struct translation *t, const struct transform *x);
-void import_timestamp(struct translation *t, const struct transform *x);
+void import_extract_field(struct import_translation *t,
+			  const struct imported_transform *x);
+void import_insert_field(struct import_translation *t,
+			 const struct imported_transform *x);
+void import_replace_field(struct import_translation *t,
+			  const struct imported_transform *x);
+void import_mask_field(struct import_translation *t,
+		       const struct imported_transform *x);
+void import_cast(struct import_translation *t,
+		 const struct imported_transform *x);
+void import_value_to_key(struct import_translation *t,
+			 const struct imported_transform *x);
+void import_timestamp(struct import_translation *t,
+		      const struct imported_transform *x);
 
 /* Synod transforms fields last. These report it if that changes the result of
  * x, which reads the value (and the key) or renames the topic. */
-void import_fields_before_reader(struct translation *t,
-				 const struct transform *x, bool reads_key);
-void import_fields_before_rename(struct translation *t,
-				 const struct transform *x);
+void import_fields_before_reader(struct import_translation *t,
+				 const struct imported_transform *x,
+				 bool reads_key);
+void import_fields_before_rename(struct import_translation *t,
+				 const struct imported_transform *x);
 
 #endif

@@ -13,7 +13,7 @@
 enum { NUMBER_DIGITS_MAX = 10, WORD_BYTES = 128 };
 
 __attribute__((format(printf, 2, 0))) static char *
-format_list(struct translation *t, const char *fmt, va_list args)
+format_list(struct import_translation *t, const char *fmt, va_list args)
 {
 	va_list again;
 
@@ -26,7 +26,7 @@ format_list(struct translation *t, const char *fmt, va_list args)
 	return text;
 }
 
-char *import_format(struct translation *t, const char *fmt, ...)
+char *import_format(struct import_translation *t, const char *fmt, ...)
 {
 	va_list args;
 
@@ -36,7 +36,7 @@ char *import_format(struct translation *t, const char *fmt, ...)
 	return text;
 }
 
-static char *trim(struct translation *t, const char *text, size_t len)
+static char *trim(struct import_translation *t, const char *text, size_t len)
 {
 	for (; len && isspace((unsigned char)*text); len--)
 		text++;
@@ -45,7 +45,7 @@ static char *trim(struct translation *t, const char *text, size_t len)
 	return arena_text(t->arena, text, len);
 }
 
-struct pattern_list import_split(struct translation *t, const char *text,
+struct pattern_list import_split(struct import_translation *t, const char *text,
 				 const char *separators)
 {
 	struct pattern_list list = {0};
@@ -94,7 +94,7 @@ static const char *const renamed[][2] = {
 	{"heartbeat.topics.prefix", "topic.heartbeat.prefix"},
 };
 
-static const char *current_name(struct translation *t, const char *key)
+static const char *current_name(struct import_translation *t, const char *key)
 {
 	const size_t len = strlen(key);
 
@@ -111,7 +111,7 @@ static const char *current_name(struct translation *t, const char *key)
 }
 
 /* Debezium 2 introduced topic.prefix and dropped the old names of the lists. */
-void import_find_version(struct translation *t)
+void import_find_version(struct import_translation *t)
 {
 	const struct import_option *prefix = import_get(t, "topic.prefix");
 	bool has_old_prefix = false;
@@ -145,14 +145,14 @@ void import_find_version(struct translation *t)
 	}
 }
 
-static void supersede(struct translation *t, struct import_option *old,
+static void supersede(struct import_translation *t, struct import_option *old,
 		      const char *key)
 {
 	old->name = "";
 	import_mark(t, old, IMPORT_NOT_NEEDED, "superseded by %s", key);
 }
 
-int import_add(struct translation *t, const char *key, const char *value,
+int import_add(struct import_translation *t, const char *key, const char *value,
 	       bool is_worker, struct err *e)
 {
 	key = trim(t, key, strlen(key));
@@ -179,8 +179,8 @@ int import_add(struct translation *t, const char *key, const char *value,
 	return 0;
 }
 
-struct import_option *import_find(struct translation *t, const char *name,
-				  bool is_worker)
+struct import_option *import_find(struct import_translation *t,
+				  const char *name, bool is_worker)
 {
 	for (size_t i = 0; i < t->n_options; i++)
 		if (t->options[i].finding.is_worker == is_worker &&
@@ -189,7 +189,8 @@ struct import_option *import_find(struct translation *t, const char *name,
 	return NULL;
 }
 
-struct import_option *import_get(struct translation *t, const char *fmt, ...)
+struct import_option *import_get(struct import_translation *t, const char *fmt,
+				 ...)
 {
 	va_list args;
 
@@ -233,7 +234,7 @@ bool import_is_unresolved(const char *name, const char *value)
 
 /* -- findings -------------------------------------------------------------- */
 
-void import_mark(struct translation *t, struct import_option *o,
+void import_mark(struct import_translation *t, struct import_option *o,
 		 enum import_status status, const char *fmt, ...)
 {
 	va_list args;
@@ -265,8 +266,9 @@ static const char *name_in(const struct import_option *o,
 	return o->name + len;
 }
 
-void import_mark_rest(struct translation *t, const char *prefix, bool is_worker,
-		      enum import_status status, const char *detail)
+void import_mark_rest(struct import_translation *t, const char *prefix,
+		      bool is_worker, enum import_status status,
+		      const char *detail)
 {
 	for (size_t i = 0; i < t->n_options; i++)
 		if (name_in(&t->options[i],
@@ -274,7 +276,7 @@ void import_mark_rest(struct translation *t, const char *prefix, bool is_worker,
 			import_mark(t, &t->options[i], status, "%s", detail);
 }
 
-void import_note(struct translation *t, const char *name,
+void import_note(struct import_translation *t, const char *name,
 		 enum import_status status, const char *detail)
 {
 	for (size_t i = 0; i < t->n_extras; i++)
@@ -306,8 +308,8 @@ json_t *import_member(json_t *object, const char *key, json_t *empty)
 	return json_object_get(object, key);
 }
 
-void import_put(struct translation *t, struct import_option *o, json_t *target,
-		const char *key, const char *value)
+void import_put(struct import_translation *t, struct import_option *o,
+		json_t *target, const char *key, const char *value)
 {
 	if (import_is_unresolved(key, value))
 		value = import_format(t, "FILL_IN(%s)", key);
@@ -316,7 +318,8 @@ void import_put(struct translation *t, struct import_option *o, json_t *target,
 }
 
 /* The start of a pipeline that prints what a config provider would return. */
-static const char *provider_command(struct translation *t, const char *value)
+static const char *provider_command(struct import_translation *t,
+				    const char *value)
 {
 	const size_t len = strlen(value);
 
@@ -338,7 +341,7 @@ static const char *provider_command(struct translation *t, const char *value)
 	return "";
 }
 
-void import_put_secret(struct translation *t, struct import_option *o,
+void import_put_secret(struct import_translation *t, struct import_option *o,
 		       json_t *target, const char *key)
 {
 	const bool is_password = strcmp(key, "password") == 0;
@@ -361,7 +364,7 @@ void import_put_secret(struct translation *t, struct import_option *o,
 			      provider_command(t, o->value), name)};
 }
 
-void import_put_part(struct translation *t, struct import_option *o,
+void import_put_part(struct import_translation *t, struct import_option *o,
 		     json_t *target, const char *key, const char *part)
 {
 	import_put(t, o, target, key, part);
@@ -372,8 +375,9 @@ void import_put_part(struct translation *t, struct import_option *o,
 			    key);
 }
 
-void import_put_part_secret(struct translation *t, struct import_option *o,
-			    const char *part, const char *key)
+void import_put_part_secret(struct import_translation *t,
+			    struct import_option *o, const char *part,
+			    const char *key)
 {
 	const char *whole = o->value;
 
@@ -382,8 +386,8 @@ void import_put_part_secret(struct translation *t, struct import_option *o,
 	o->value = whole;
 }
 
-void import_require(struct translation *t, json_t *target, const char *key,
-		    const char *option)
+void import_require(struct import_translation *t, json_t *target,
+		    const char *key, const char *option)
 {
 	if (json_object_get(target, key))
 		return;
@@ -402,7 +406,7 @@ void import_require(struct translation *t, json_t *target, const char *key,
 
 /* What the rule's values turn the value into, or NULL. A class may be listed
  * without its package. */
-static const char *map_value(struct translation *t, const char *values,
+static const char *map_value(struct import_translation *t, const char *values,
 			     const char *value)
 {
 	const char *dot = strrchr(value, '.');
@@ -420,8 +424,8 @@ static const char *map_value(struct translation *t, const char *values,
 	return NULL;
 }
 
-static void reject_value(struct translation *t, const struct import_rule *r,
-			 struct import_option *o)
+static void reject_value(struct import_translation *t,
+			 const struct import_rule *r, struct import_option *o)
 {
 	const char *values = r->values, *list = "";
 	char word[WORD_BYTES];
@@ -441,8 +445,9 @@ static bool is_number(const char *text)
 	return len && len <= NUMBER_DIGITS_MAX && !text[len] && *text != '0';
 }
 
-static void apply_rule(struct translation *t, const struct import_rule *r,
-		       struct import_option *o, json_t *target)
+static void apply_rule(struct import_translation *t,
+		       const struct import_rule *r, struct import_option *o,
+		       json_t *target)
 {
 	const char *value = r->values ? map_value(t, r->values, o->value) : "";
 
@@ -468,7 +473,7 @@ static void apply_rule(struct translation *t, const struct import_rule *r,
 			   r->values ? value : o->value);
 }
 
-void import_apply(struct translation *t, const struct import_rule *rules,
+void import_apply(struct import_translation *t, const struct import_rule *rules,
 		  struct import_scope scope, json_t *target)
 {
 	for (const struct import_rule *r = rules; r->names; r++) {

@@ -127,7 +127,7 @@ void sealing_note_image(struct sealing *s, const struct err *why)
 bool sealing_may_send_image(struct sealing *s, uint64_t peer)
 {
 	struct ground *ground = &s->node->ground;
-	const struct member *m = members_find(&ground->members, peer);
+	const struct cluster_member *m = members_find(&ground->members, peer);
 
 	if (!ground->keyring || ground->members.level >= SEALING_LEVEL)
 		return true;

@@ -109,9 +109,10 @@ void gauges_read_alerts(struct node *n)
 {
 	struct stats *s = &n->ground.stats;
 	struct arena arena;
-	struct overview o = {.admin = &n->admin,
-			     .arena = &arena,
-			     .view = decided_view(&n->ground.machine.decided)};
+	struct overview_builder o = {
+		.admin = &n->admin,
+		.arena = &arena,
+		.view = decided_view(&n->ground.machine.decided)};
 
 	hide_all(s);
 	o.all = o.view ? catalog_definition(o.view->catalog) : NULL;

@@ -63,9 +63,10 @@ void gauges_read_modes(struct node *n)
 {
 	struct stats *stats = &n->ground.stats;
 	struct arena arena;
-	struct overview o = {.admin = &n->admin,
-			     .arena = &arena,
-			     .view = decided_view(&n->ground.machine.decided)};
+	struct overview_builder o = {
+		.admin = &n->admin,
+		.arena = &arena,
+		.view = decided_view(&n->ground.machine.decided)};
 
 	for (struct metric *m = stats->registry.head; m; m = m->next)
 		if (strncmp(m->name, shadow_prefix, strlen(shadow_prefix)) == 0)

@@ -101,9 +101,10 @@ void gauges_read_reconcile(struct node *n)
 {
 	struct table_series t = {.stats = &n->ground.stats};
 	struct arena arena;
-	struct overview o = {.admin = &n->admin,
-			     .arena = &arena,
-			     .view = decided_view(&n->ground.machine.decided)};
+	struct overview_builder o = {
+		.admin = &n->admin,
+		.arena = &arena,
+		.view = decided_view(&n->ground.machine.decided)};
 
 	/* Tables go, and states change. */
 	for (struct metric *m = t.stats->registry.head; m; m = m->next)

@@ -100,7 +100,7 @@ static void fill_syncs(struct node *n, struct http_snapshot *s)
 static bool is_serving(struct node *n)
 {
 	struct members *m = &n->ground.members;
-	const struct member *self = members_self(m);
+	const struct cluster_member *self = members_self(m);
 
 	return n->ground.phase == NODE_RUNNING && !n->signal &&
 	       !self->is_quarantined && self->role != MEMBERSHIP_GONE &&

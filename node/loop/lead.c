@@ -47,7 +47,7 @@ static void propose_cluster(struct node *n, uint64_t tag)
 
 static void propose_elected(struct node *n, uint64_t tag)
 {
-	struct election *el = &n->ground.election;
+	struct election_record *el = &n->ground.election;
 	char text[64];
 
 	snprintf(text, sizeof(text), "term %llu%s",
@@ -60,7 +60,8 @@ static void propose_elected(struct node *n, uint64_t tag)
 	el->is_told = propose_own(n, &event.base, tag) == 0;
 }
 
-static void propose_member(struct node *n, struct member *m, uint64_t tag)
+static void propose_member(struct node *n, struct cluster_member *m,
+			   uint64_t tag)
 {
 	Synod__Command__Member member;
 
@@ -207,7 +208,7 @@ static const char *state_name(enum replica_state state)
 void lead_changed(struct node *n, const struct replica_view *before)
 {
 	const struct replica_view *now = &n->ground.view;
-	struct election *el = &n->ground.election;
+	struct election_record *el = &n->ground.election;
 
 	if (now->state == REPLICA_CANDIDATE &&
 	    before->state != REPLICA_CANDIDATE) {
@@ -218,7 +219,7 @@ void lead_changed(struct node *n, const struct replica_view *before)
 	if (now->state == REPLICA_LEADER && before->state != REPLICA_LEADER)
 		begin_leading(n);
 	if (now->leader_id && now->leader_id != n->ground.config.id)
-		*el = (struct election){.is_told = true};
+		*el = (struct election_record){.is_told = true};
 	if (now->leader_id)
 		n->lead.last_leader_id = now->leader_id;
 	assign_hurry(&n->run);

@@ -60,7 +60,7 @@ static size_t list_addresses(const struct node *n, uint64_t id,
 	return count;
 }
 
-static void set_address(struct node *n, struct member *m,
+static void set_address(struct node *n, struct cluster_member *m,
 			const struct wire_peer *peer)
 {
 	m->peer = *peer;
@@ -71,7 +71,8 @@ static void set_address(struct node *n, struct member *m,
 		 (unsigned)peer->port);
 }
 
-static bool dial(struct node *n, struct member *m, const struct wire_peer *at)
+static bool dial(struct node *n, struct cluster_member *m,
+		 const struct wire_peer *at)
 {
 	struct err e = {0};
 
@@ -86,14 +87,14 @@ static bool dial(struct node *n, struct member *m, const struct wire_peer *at)
 }
 
 /* Something else may take connections at an address of an earlier time. */
-static bool is_reached(struct node *n, const struct member *m)
+static bool is_reached(struct node *n, const struct cluster_member *m)
 {
 	return m->is_connected && !wire_is_mute(n->ground.wire, m->facts.id);
 }
 
 /* Nobody knows whether the file or the membership is the newer one. A
  * connection that works is never given up for either. */
-static bool try_other_address(struct node *n, struct member *m)
+static bool try_other_address(struct node *n, struct cluster_member *m)
 {
 	struct wire_peer known[2];
 	size_t count = list_addresses(n, m->facts.id, known);
@@ -109,39 +110,40 @@ static bool try_other_address(struct node *n, struct member *m)
 
 /* -- members and non-members
  * ---------------------------------------------------- */
-static void member_init(struct node *n, struct member *m, uint64_t id,
+static void member_init(struct node *n, struct cluster_member *m, uint64_t id,
 			const char *name)
 {
-	*m = (struct member){.peer = peer_at(id, name, "", 0),
-			     .role = MEMBERSHIP_GONE};
+	*m = (struct cluster_member){.peer = peer_at(id, name, "", 0),
+				     .role = MEMBERSHIP_GONE};
 	m->name = m->peer.name;
 	m->facts.id = id;
 	m->facts.cluster_hash = n->ground.config.cluster_hash;
 	m->facts.pinned = store_dir_peer(n->dir, id);
 }
 
-static void member_move(struct member *to, const struct member *from)
+static void member_move(struct cluster_member *to,
+			const struct cluster_member *from)
 {
 	if (to != from)
 		*to = *from;
 	to->name = to->peer.name;
 }
 
-static void drop_nonmember(struct members *m, struct member *nonmember)
+static void drop_nonmember(struct members *m, struct cluster_member *nonmember)
 {
 	member_move(nonmember, &m->nonmembers[--m->n_nonmembers]);
 }
 
 /* NULL: all places are taken by non-members that are there. */
-static struct member *place_nonmember(struct node *n)
+static struct cluster_member *place_nonmember(struct node *n)
 {
 	struct members *m = &n->ground.members;
-	struct member *oldest = NULL;
+	struct cluster_member *oldest = NULL;
 
 	if (m->n_nonmembers < MEMBERS_NONMEMBERS)
 		return &m->nonmembers[m->n_nonmembers++];
 	for (size_t i = 0; i < m->n_nonmembers; i++) {
-		struct member *g = &m->nonmembers[i];
+		struct cluster_member *g = &m->nonmembers[i];
 		if (!g->is_connected &&
 		    (!oldest || g->reached_us < oldest->reached_us))
 			oldest = g;
@@ -151,9 +153,10 @@ static struct member *place_nonmember(struct node *n)
 	return oldest;
 }
 
-static struct member *invite(struct node *n, const struct wire_peer *peer)
+static struct cluster_member *invite(struct node *n,
+				     const struct wire_peer *peer)
 {
-	struct member *nonmember = place_nonmember(n);
+	struct cluster_member *nonmember = place_nonmember(n);
 
 	if (!nonmember)
 		return NULL;
@@ -168,13 +171,13 @@ static struct member *invite(struct node *n, const struct wire_peer *peer)
 void peer_list_welcome(struct node *n, const struct wire_peer *stranger,
 		       const struct wire_hello *hello)
 {
-	struct member *known =
+	struct cluster_member *known =
 		members_find_peer(&n->ground.members, stranger->id);
 
 	if (stranger->id != node_config_id(stranger->name) ||
 	    !stranger->host[0] || (known && known->peer.host[0]))
 		return;
-	struct member *m = known ? known : invite(n, stranger);
+	struct cluster_member *m = known ? known : invite(n, stranger);
 	if (!m || (known && !dial(n, m, stranger)))
 		return;
 	/* Not proven, and enough to make a blank node wait for the proof. */
@@ -220,7 +223,7 @@ static void forget_nonmembers(struct node *n, int64_t now_us)
 	struct members *m = &n->ground.members;
 
 	for (size_t i = m->n_nonmembers; i > 0; i--) {
-		struct member *g = &m->nonmembers[i - 1];
+		struct cluster_member *g = &m->nonmembers[i - 1];
 		if (is_reached(n, g))
 			g->reached_us = now_us;
 		else if (now_us - g->reached_us > NONMEMBER_US ||
@@ -311,9 +314,9 @@ static bool is_as_listed(const struct members *m, const struct roll *r)
 
 /* Its connection stays: it has to hear that it was removed, or it is a member
  * again further on in the log. */
-static void unlist(struct node *n, const struct member *m)
+static void unlist(struct node *n, const struct cluster_member *m)
 {
-	struct member *nonmember = place_nonmember(n);
+	struct cluster_member *nonmember = place_nonmember(n);
 
 	figures_forget(&n->run, m->facts.id);
 	remote_checks_lost(&n->run, m->facts.id);
@@ -326,10 +329,10 @@ static void unlist(struct node *n, const struct member *m)
 }
 
 static void enlist(struct node *n, const struct roll_line *line,
-		   struct member *out)
+		   struct cluster_member *out)
 {
 	struct members *m = &n->ground.members;
-	struct member *known = members_find_peer(m, line->id);
+	struct cluster_member *known = members_find_peer(m, line->id);
 	struct wire_peer addresses[2];
 
 	if (known) {
@@ -346,7 +349,7 @@ static void enlist(struct node *n, const struct roll_line *line,
 static void relist(struct node *n, struct roll *r)
 {
 	struct members *m = &n->ground.members;
-	struct member *list = mem_zero(LIMIT_NODES, sizeof(*list));
+	struct cluster_member *list = mem_zero(LIMIT_NODES, sizeof(*list));
 
 	for (size_t i = 0; i < r->n; i++)
 		enlist(n, &r->lines[i], &list[i]);
@@ -390,7 +393,7 @@ bool peer_list_turn(struct node *n)
 	if (has_changed)
 		relist(n, &r);
 	for (size_t i = 0; i < m->n; i++) {
-		struct member *member = &m->list[i];
+		struct cluster_member *member = &m->list[i];
 		if (member->role != r.lines[i].role)
 			assign_hurry(&n->run);
 		member->role = r.lines[i].role;

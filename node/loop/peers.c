@@ -22,7 +22,7 @@ void peers_init(struct node *n)
 	m->has_lock = true;
 	m->news_us = ground_now_us(&n->ground);
 	peer_list_init(n);
-	struct member *self = members_self(m);
+	struct cluster_member *self = members_self(m);
 	self->facts.is_heard = true;
 	self->is_connected = true;
 	self->facts.incarnation = store_dir_identity(n->dir)->incarnation;
@@ -35,7 +35,7 @@ void peers_init(struct node *n)
 struct wire_hello peers_hello(struct node *n)
 {
 	const struct store_identity *id = store_dir_identity(n->dir);
-	struct member *self = members_self(&n->ground.members);
+	struct cluster_member *self = members_self(&n->ground.members);
 	uint64_t term, vote;
 	struct wire_hello hello = {
 		.node_id = n->ground.config.id,
@@ -63,7 +63,7 @@ struct wire_hello peers_hello(struct node *n)
 static void consider_vouchers(struct node *n)
 {
 	struct members *m = &n->ground.members;
-	struct member *self = members_self(m);
+	struct cluster_member *self = members_self(m);
 	struct err e = {0};
 
 	if (!n->ground.replica || self->facts.in_state || self->facts.pinned)
@@ -85,7 +85,8 @@ static void consider_vouchers(struct node *n)
 
 /* The replica is told each time: it may remember an earlier member of that
  * name. */
-static void set_quarantine(struct node *n, struct member *member, bool is_on)
+static void set_quarantine(struct node *n, struct cluster_member *member,
+			   bool is_on)
 {
 	if (!n->ground.replica)
 		return;
@@ -111,7 +112,7 @@ static struct control_member record_of(struct members *m, uint64_t id)
 	return found;
 }
 
-static void hold_against_record(struct node *n, struct member *member)
+static void hold_against_record(struct node *n, struct cluster_member *member)
 {
 	struct members *m = &n->ground.members;
 	struct admission_member *f = &member->facts;
@@ -135,7 +136,7 @@ static void hold_against_record(struct node *n, struct member *member)
 /* "Removed" names the incarnation that is meant: another one may have taken the
  * name by the time it arrives. In this order no hello in between vouches for
  * the removed one. */
-static void tell_standing(struct node *n, const struct member *member,
+static void tell_standing(struct node *n, const struct cluster_member *member,
 			  enum wire_standing standing)
 {
 	const struct admission_member *f = &member->facts;
@@ -163,7 +164,7 @@ void peers_refresh(struct node *n)
 	consider_vouchers(n);
 	bool is_self_in = admission_quarantine_self(&members_self(m)->facts);
 	for (size_t i = 0; i < m->n; i++) {
-		struct member *member = &m->list[i];
+		struct cluster_member *member = &m->list[i];
 		if (i == m->self) {
 			set_quarantine(n, member, is_self_in);
 			continue;
@@ -222,7 +223,7 @@ void peers_knocked(struct node *n, const struct wire_note *note)
  * log. A leader knows all members. */
 enum peers_say peers_say(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find(&n->ground.members, peer);
+	struct cluster_member *member = members_find(&n->ground.members, peer);
 
 	if (member)
 		return member->facts.is_retired ? PEERS_SAY_NOTHING
@@ -248,7 +249,7 @@ static void consider_level(struct node *n, uint32_t cluster_level)
 
 /* What would end this node. A non-member may know better than a node that was
  * away, never better than a leader or one who follows it. */
-static bool believes(struct node *n, const struct member *from,
+static bool believes(struct node *n, const struct cluster_member *from,
 		     const char *what)
 {
 	struct members *m = &n->ground.members;
@@ -264,7 +265,7 @@ static bool believes(struct node *n, const struct member *from,
 	return false;
 }
 
-static void hear_standing(struct node *n, struct member *from,
+static void hear_standing(struct node *n, struct cluster_member *from,
 			  const struct wire_hello *hello)
 {
 	struct members *m = &n->ground.members;
@@ -287,7 +288,7 @@ static void hear_standing(struct node *n, struct member *from,
 
 void peers_heard(struct node *n, const struct wire_hello *hello)
 {
-	struct member *member =
+	struct cluster_member *member =
 		members_find_peer(&n->ground.members, hello->node_id);
 
 	if (!member || member == members_self(&n->ground.members))
@@ -327,7 +328,8 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 
 void peers_up(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find_peer(&n->ground.members, peer);
+	struct cluster_member *member =
+		members_find_peer(&n->ground.members, peer);
 
 	if (!member || member->is_connected)
 		return;
@@ -344,7 +346,8 @@ void peers_up(struct node *n, uint64_t peer)
 
 void peers_down(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find_peer(&n->ground.members, peer);
+	struct cluster_member *member =
+		members_find_peer(&n->ground.members, peer);
 
 	if (!member)
 		return;
@@ -374,7 +377,8 @@ void peers_down(struct node *n, uint64_t peer)
 
 void peers_alive(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find_peer(&n->ground.members, peer);
+	struct cluster_member *member =
+		members_find_peer(&n->ground.members, peer);
 
 	if (member)
 		liveness_hear(&n->run, member);
@@ -430,7 +434,7 @@ void peers_read_state(struct node *n)
 	n->ground.members.level = copy->level;
 	consider_level(n, copy->level);
 	free(copy);
-	struct member *self = members_self(m);
+	struct cluster_member *self = members_self(m);
 	hold_against_record(n, self);
 	if (self->facts.is_retired && !self->facts.in_state)
 		stop_removed(n);

@@ -174,7 +174,7 @@ void port_disk_work(void *node)
 }
 
 /* -- entries for a follower, off the loop ---------------------------------- */
-struct fetch {
+struct disk_fetch {
 	struct job job;
 	struct node *node;
 	uint64_t index, ticket;
@@ -188,7 +188,7 @@ struct fetch {
 	struct err e;
 };
 
-static void fetch_add(struct fetch *f, const struct log_entry *entry)
+static void fetch_add(struct disk_fetch *f, const struct log_entry *entry)
 {
 	f->entries = mem_room(f->entries, f->n, &f->cap, sizeof f->entries[0]);
 	if (f->len + entry->len > f->block_cap) {
@@ -202,7 +202,7 @@ static void fetch_add(struct fetch *f, const struct log_entry *entry)
 	f->len += entry->len;
 }
 
-static void read_from(struct fetch *f, struct log_reader *reader)
+static void read_from(struct disk_fetch *f, struct log_reader *reader)
 {
 	struct log_entry entry;
 
@@ -215,7 +215,7 @@ static void read_from(struct fetch *f, struct log_reader *reader)
 	}
 }
 
-static void read_up_to(struct fetch *f, struct log_reader *reader)
+static void read_up_to(struct disk_fetch *f, struct log_reader *reader)
 {
 	struct log_entry entry;
 
@@ -234,7 +234,7 @@ static void read_up_to(struct fetch *f, struct log_reader *reader)
 
 static void fetch_run(struct job *job)
 {
-	struct fetch *f = (struct fetch *)job;
+	struct disk_fetch *f = (struct disk_fetch *)job;
 	struct log_reader reader;
 
 	if (log_read_begin(f->node->ground.log, &reader, &f->e))
@@ -253,7 +253,7 @@ static void fetch_run(struct job *job)
 
 static void fetch_drop(struct job *job)
 {
-	struct fetch *f = (struct fetch *)job;
+	struct disk_fetch *f = (struct disk_fetch *)job;
 
 	free(f->entries);
 	free(f->block);
@@ -262,7 +262,7 @@ static void fetch_drop(struct job *job)
 
 static void fetch_done(struct job *job)
 {
-	struct fetch *f = (struct fetch *)job;
+	struct disk_fetch *f = (struct disk_fetch *)job;
 	struct node *n = f->node;
 
 	/* The end of the log, or what was forgotten meanwhile. */
@@ -276,9 +276,9 @@ static void fetch_done(struct job *job)
 	fetch_drop(job);
 }
 
-static struct fetch *fetch_new(struct node *n, size_t bytes_max)
+static struct disk_fetch *fetch_new(struct node *n, size_t bytes_max)
 {
-	struct fetch *f = mem_zero(1, sizeof(*f));
+	struct disk_fetch *f = mem_zero(1, sizeof(*f));
 
 	f->job = (struct job){
 		.run = fetch_run, .done = fetch_done, .drop = fetch_drop};
@@ -291,7 +291,7 @@ static void disk_fetch(void *ctx, uint64_t index, size_t bytes_max,
 		       uint64_t ticket)
 {
 	struct node *n = ctx;
-	struct fetch *f = fetch_new(n, bytes_max);
+	struct disk_fetch *f = fetch_new(n, bytes_max);
 
 	f->index = index;
 	f->ticket = ticket;
@@ -302,7 +302,7 @@ static void disk_fetch_before(void *ctx, uint64_t join, size_t bytes_max,
 			      uint64_t peer)
 {
 	struct node *n = ctx;
-	struct fetch *f = fetch_new(n, bytes_max);
+	struct disk_fetch *f = fetch_new(n, bytes_max);
 
 	f->join = join;
 	f->peer = peer;

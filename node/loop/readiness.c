@@ -7,7 +7,8 @@ enum { REPORTING_LEVEL = 3 };
 
 static bool has_reported(struct running *run, uint64_t id)
 {
-	const struct member *m = members_find(&run->ground->members, id);
+	const struct cluster_member *m =
+		members_find(&run->ground->members, id);
 
 	return figures_fitness(run, id) ||
 	       (m && m->facts.is_heard && m->facts.level < REPORTING_LEVEL);

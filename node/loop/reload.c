@@ -160,7 +160,7 @@ void reload_dump(struct node *n)
 		(unsigned long long)b.base_index, b.bytes_used, b.bytes_max,
 		(unsigned long long)(n->disk_wanted - n->disk_done));
 	for (size_t i = 0; i < n->ground.members.n; i++) {
-		const struct member *m = &n->ground.members.list[i];
+		const struct cluster_member *m = &n->ground.members.list[i];
 		uint64_t match =
 			n->ground.replica
 				? replica_match(n->ground.replica, m->facts.id)

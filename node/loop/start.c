@@ -39,9 +39,10 @@ static void facts_of(const struct node *n, struct admission_member *out)
 
 /* Of the peers that are there and tell a cluster's id. */
 struct offers {
-	const struct member *first;
-	const struct member *rival; /* tells another id than the first */
-	const struct member *host;  /* takes this node as a member */
+	const struct cluster_member *first;
+	const struct cluster_member
+		*rival;                    /* tells another id than the first */
+	const struct cluster_member *host; /* takes this node as a member */
 };
 
 static struct offers offers_of(const struct members *m)
@@ -49,7 +50,7 @@ static struct offers offers_of(const struct members *m)
 	struct offers o = {0};
 
 	for (size_t i = 0; i < m->n + m->n_nonmembers; i++) {
-		const struct member *peer =
+		const struct cluster_member *peer =
 			i < m->n ? &m->list[i] : &m->nonmembers[i - m->n];
 		if (!peer->facts.has_cluster ||
 		    !(peer->facts.is_heard || peer->is_connected))
@@ -112,7 +113,7 @@ static struct admission_scene scene_of(struct node *n, const struct offers *o)
 }
 
 /* With the id the others know that no other entry 1 stands in its log. */
-static void begin_empty(struct node *n, const struct member *host)
+static void begin_empty(struct node *n, const struct cluster_member *host)
 {
 	struct err e = {0};
 
@@ -290,7 +291,7 @@ int start_replica(struct node *n, struct err *e)
 		return e->code;
 	peers_turn(n); /* now the configuration is known */
 	for (size_t i = 0; i < n->ground.members.n; i++) {
-		struct member *member = &n->ground.members.list[i];
+		struct cluster_member *member = &n->ground.members.list[i];
 		if (i != n->ground.members.self && member->is_connected)
 			replica_peer_up(n->ground.replica, member->facts.id);
 	}

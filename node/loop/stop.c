@@ -59,7 +59,7 @@ static uint64_t choose_successor(struct node *n)
 	uint64_t best = 0, best_index = 0;
 
 	for (size_t i = 0; i < m->n; i++) {
-		const struct member *to = &m->list[i];
+		const struct cluster_member *to = &m->list[i];
 		const uint64_t index =
 			replica_match(n->ground.replica, to->facts.id);
 

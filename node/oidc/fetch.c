@@ -26,8 +26,8 @@ char *fetch_take_text(struct value_buf *buf)
 }
 
 /* -- requests -------------------------------------------------------------- */
-static int read_response(const struct fetch *f, long status, struct bytes body,
-			 json_t **out, struct err *e)
+static int read_response(const struct oidc_fetch *f, long status,
+			 struct bytes body, json_t **out, struct err *e)
 {
 	json_t *object = json_loadb(body.len ? (const char *)body.data : "",
 				    body.len, 0, NULL);
@@ -50,7 +50,7 @@ static int read_response(const struct fetch *f, long status, struct bytes body,
 	return rc;
 }
 
-static int send_request(struct httpclient *http, const struct fetch *f,
+static int send_request(struct httpclient *http, const struct oidc_fetch *f,
 			struct httpclient_response *out, struct err *e)
 {
 	const struct httpclient_header headers[] = {
@@ -83,7 +83,7 @@ static int send_request(struct httpclient *http, const struct fetch *f,
 		  : 0;
 }
 
-int fetch_json(const struct fetch *f, json_t **out, struct err *e)
+int fetch_json(const struct oidc_fetch *f, json_t **out, struct err *e)
 {
 	const struct oidc *o = f->oidc;
 	const struct connector_node node = {.proxy = o->outbound->proxy,

@@ -12,7 +12,7 @@
 
 enum { FETCH_TIMEOUT_MS = 10000, FETCH_BYTES_MAX = 1 << 20 };
 
-struct fetch {
+struct oidc_fetch {
 	const struct oidc *oidc;
 	const char *url;
 	const char *form;   /* makes it a POST; may be NULL */
@@ -22,7 +22,7 @@ struct fetch {
 
 /* Gives the JSON object of a response with status 200. ERR_REFUSED: the
  * response is an OAuth error. ERR_NETWORK: any other failure. */
-int fetch_json(const struct fetch *f, json_t **out, struct err *e);
+int fetch_json(const struct oidc_fetch *f, json_t **out, struct err *e);
 
 /* Appends name=value to a form or query, with '&' where it is needed. */
 void fetch_put_field(struct value_buf *buf, const char *name,

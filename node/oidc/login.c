@@ -205,8 +205,9 @@ static int request_tokens(struct oidc *o, struct redemption *r, struct err *e)
 	fetch_put_field(&buf, "code_verifier", r->login->verifier);
 	char *basic = authenticate(o->cfg, r->metadata, secret, &buf);
 	char *form = fetch_take_text(&buf);
-	const struct fetch f = {o, claims_text(r->metadata, "token_endpoint"),
-				.form = form, .basic = basic};
+	const struct oidc_fetch f = {o,
+				     claims_text(r->metadata, "token_endpoint"),
+				     .form = form, .basic = basic};
 	const int rc = fetch_json(&f, &r->tokens, &why);
 
 	explicit_bzero(secret, sizeof secret);
@@ -246,7 +247,7 @@ static int check_id_token(struct oidc *o, struct redemption *r, struct err *e)
 /* In this flow, a provider may keep the name and groups out of the ID token. */
 static int add_userinfo(struct oidc *o, struct redemption *r, struct err *e)
 {
-	const struct fetch f = {
+	const struct oidc_fetch f = {
 		o, claims_text(r->metadata, "userinfo_endpoint"),
 		.bearer = claims_text(r->tokens, "access_token")};
 	json_t *info = NULL;

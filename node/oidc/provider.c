@@ -32,7 +32,7 @@ static int fetch_metadata(struct oidc *o, json_t **out, struct err *e)
 	value_buf_put(&buf, issuer, len - (issuer[len - 1] == '/'));
 	value_buf_put(&buf, path, strlen(path));
 	char *url = fetch_take_text(&buf);
-	const struct fetch f = {o, .url = url};
+	const struct oidc_fetch f = {o, .url = url};
 	const int rc = fetch_json(&f, out, e);
 
 	free(url);
@@ -48,7 +48,8 @@ static int fetch_metadata(struct oidc *o, json_t **out, struct err *e)
 static int fetch_keys(struct oidc *o, const json_t *metadata,
 		      struct jws_keys **out, struct err *e)
 {
-	const struct fetch f = {o, .url = claims_text(metadata, "jwks_uri")};
+	const struct oidc_fetch f = {o,
+				     .url = claims_text(metadata, "jwks_uri")};
 	json_t *set = NULL;
 
 	if (!f.url[0])

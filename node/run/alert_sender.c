@@ -33,12 +33,12 @@ struct queue {
 struct request {
 	struct job job; /* first */
 	struct running *run;
-	struct lane *lane;
+	struct webhook_lane *lane;
 	struct view *view; /* the webhook lives in it */
 	const Synod__Definition__Sync *sync;
 	struct outbox_id id;
 	struct outbox_notice notice;
-	struct outbox known;
+	struct webhook_outbox known;
 	struct connector_target target;
 	struct webhook_call *call;
 	struct value_buf body;
@@ -46,13 +46,13 @@ struct request {
 	struct err error;
 };
 
-struct lane {
+struct webhook_lane {
 	struct worker worker;
 	struct request *request; /* NULL: it is free */
 };
 
 struct notifier {
-	struct lane lanes[LANES];
+	struct webhook_lane lanes[LANES];
 	struct queue *queues;
 	size_t n, cap;
 	size_t n_looks; /* rotates which sync comes first */
@@ -149,9 +149,10 @@ static void request_done(struct job *job)
 }
 
 /* NULL: the queue has to wait. */
-static struct lane *find_lane(struct running *run, const struct queue *q)
+static struct webhook_lane *find_lane(struct running *run,
+				      const struct queue *q)
 {
-	struct lane *lanes = run->notifier->lanes, *lane = NULL;
+	struct webhook_lane *lanes = run->notifier->lanes, *lane = NULL;
 	struct err e = {0};
 
 	for (size_t i = LANES; i-- > 0;) {
@@ -168,7 +169,7 @@ static struct lane *find_lane(struct running *run, const struct queue *q)
 }
 
 /* `wanted` has the sync, the queue's ID and what the state says of it. */
-static void start_request(struct running *run, struct lane *lane,
+static void start_request(struct running *run, struct webhook_lane *lane,
 			  const struct request *wanted)
 {
 	struct request *r = mem_alloc(sizeof *r);
@@ -218,9 +219,10 @@ static void look_at_queue(struct running *run,
 		propose_result(run, q->id, q->delivered_index, "");
 		return;
 	}
-	struct lane *lane = circuit_wait_us(&q->circuit, &backoff, now_us)
-				    ? NULL
-				    : find_lane(run, q);
+	struct webhook_lane *lane =
+		circuit_wait_us(&q->circuit, &backoff, now_us)
+			? NULL
+			: find_lane(run, q);
 
 	if (lane)
 		start_request(run, lane, &wanted);

@@ -23,7 +23,7 @@ void assign_hurry(struct running *run)
 }
 
 /* -- health ---------------------------------------------------------------- */
-static bool is_well(struct running *run, struct member *m)
+static bool is_well(struct running *run, struct cluster_member *m)
 {
 	if (m == members_self(&run->ground->members))
 		return run->ground->phase != NODE_LEAVING && !m->is_quarantined;
@@ -35,7 +35,7 @@ static bool is_well(struct running *run, struct member *m)
 static bool awaits_lease(struct running *run, const struct task *t)
 {
 	struct members *m = &run->ground->members;
-	const struct member *owner = members_find(m, t->node_id);
+	const struct cluster_member *owner = members_find(m, t->node_id);
 
 	if (!owner || owner == members_self(m) ||
 	    liveness_judge(run, owner) != DETECTOR_SUSPECT)
@@ -135,8 +135,8 @@ static struct assign_loss *loss_of(struct running *run, uint64_t node_id)
  * lost one led, the election is part of it. */
 static struct assign_loss *begin_loss(struct running *run, uint64_t node_id)
 {
-	const struct election *el = &run->ground->election;
-	struct member *m = members_find(&run->ground->members, node_id);
+	const struct election_record *el = &run->ground->election;
+	struct cluster_member *m = members_find(&run->ground->members, node_id);
 	struct assign_loss *l = loss_of(run, node_id);
 	int64_t now_us = ground_now_us(run->ground);
 
@@ -336,7 +336,7 @@ static bool may_assign(const struct running *run)
 	return run->ground->phase == NODE_LEAVING || ground_leads(run->ground);
 }
 
-bool assign_is_heard(struct running *run, const struct member *m)
+bool assign_is_heard(struct running *run, const struct cluster_member *m)
 {
 	if (m == members_self(&run->ground->members) || !m->is_connected ||
 	    !run->ground->replica || m->facts.is_blank)
@@ -350,7 +350,7 @@ static int64_t next_due_us(struct running *run, int64_t now_us)
 	int64_t due_us = now_us + LOOK_US;
 
 	for (size_t i = 0; i < run->ground->members.n; i++) {
-		struct member *m = &run->ground->members.list[i];
+		struct cluster_member *m = &run->ground->members.list[i];
 		int64_t at = liveness_due_us(run, m);
 		if (i != run->ground->members.self && at < due_us)
 			due_us = at;

@@ -11,7 +11,7 @@
 #include "cluster/core/tasks/placement.h"
 #include "proto/limits.h"
 
-struct member;
+struct cluster_member;
 struct running;
 struct metric;
 
@@ -53,7 +53,7 @@ void assign_hurry(struct running *run);
 void assign_fate(struct running *run, uint64_t tag, int code);
 /* Is it connected, and was it heard within LIMIT_SILENT_MS? One that does not
  * run yet says nothing, and need not. This node itself always is. */
-bool assign_is_heard(struct running *run, const struct member *m);
+bool assign_is_heard(struct running *run, const struct cluster_member *m);
 /* What the placement is asked with; nodes: room for LIMIT_NODES. */
 struct placement_input assign_input(struct running *run,
 				    struct placement_node *nodes);

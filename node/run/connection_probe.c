@@ -87,7 +87,7 @@ static void measurement_done(struct job *job)
 	struct probe *p = (struct probe *)job;
 	struct prober *prober = &p->run->prober;
 	const uint32_t id = p->target.connection->id;
-	struct round_trip *trip = &prober->trips[id];
+	struct round_trip_probe *trip = &prober->trips[id];
 	const bool has_zone = p->run->fitness.told.zone[0] != '\0';
 	const int64_t now_us = ground_now_us(p->run->ground);
 
@@ -193,7 +193,8 @@ static void follow_definition(struct running *run)
 		const uint64_t digest = c ? digest_connection(c) : 0;
 
 		if (p->trips[id].digest != digest)
-			p->trips[id] = (struct round_trip){.digest = digest};
+			p->trips[id] =
+				(struct round_trip_probe){.digest = digest};
 		p->trips_us[id] = round_trip_estimate_us(&p->trips[id]);
 		if (c)
 			run->fitness.told.n_round_trips_us = id + 1;

@@ -24,9 +24,9 @@ struct prober {
 	struct worker worker;
 	bool is_given;          /* one at a time */
 	atomic_bool is_waiting; /* for a system; the worker clears it */
-	struct probe_pace paces[LIMIT_CONNECTIONS + 1]; /* by id */
-	struct round_trip trips[LIMIT_CONNECTIONS + 1]; /* likewise */
-	uint32_t trips_us[LIMIT_CONNECTIONS + 1];       /* as peers are told */
+	struct probe_pace paces[LIMIT_CONNECTIONS + 1];       /* by id */
+	struct round_trip_probe trips[LIMIT_CONNECTIONS + 1]; /* likewise */
+	uint32_t trips_us[LIMIT_CONNECTIONS + 1]; /* as peers are told */
 	uint32_t revision; /* of the definition that the trips belong to */
 	int64_t scan_us;   /* for a measurement that is due: not before */
 };

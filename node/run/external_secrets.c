@@ -12,7 +12,7 @@
 /* The report goes to every peer all the time, so its texts are limited. */
 enum { PROBLEMS_MAX = 16 };
 
-enum store_kind { STORE_VAULT, STORE_COMMAND, STORE__N };
+enum external_store_kind { STORE_VAULT, STORE_COMMAND, STORE__N };
 
 static const struct {
 	const char *name, *section;
@@ -20,7 +20,7 @@ static const struct {
 } KINDS[STORE__N] = {{"vault", "vault.", backend_new_vault},
 		     {"command", "secret_command.", backend_new_command}};
 
-struct store {
+struct external_store {
 	struct external_secrets *all;
 	struct cache *cache;
 	uint64_t settings_digest, reported_version;
@@ -31,7 +31,7 @@ struct store {
 
 struct external_secrets {
 	struct ground *ground;
-	struct store stores[STORE__N];
+	struct external_store stores[STORE__N];
 	struct view_catalog *catalog; /* whose secrets are kept */
 
 	struct arena arena; /* of the report */
@@ -55,13 +55,14 @@ static void find_in_cluster(const struct kv *kv, void *ctx)
 
 static bool is_overridden(void *ctx, const char *name)
 {
-	const struct store *store = ctx;
+	const struct external_store *store = ctx;
 	const struct ground *ground = store->all->ground;
 	const struct keystore_files *files = &ground->keystore.files;
 	struct search search = {.name = name};
 	char path[VAULT_PATH_MAX + 1];
 
-	for (const struct store *s = store->all->stores; s != store; s++)
+	for (const struct external_store *s = store->all->stores; s != store;
+	     s++)
 		if (cache_may_have(s->cache, name))
 			return true;
 	state_read(ground->state, find_in_cluster, &search);
@@ -124,7 +125,7 @@ external_secrets_locate(const struct ground *ground, const char *store,
 /* -- reporting ------------------------------------------------------------- */
 static void report_store(void *ctx, const char *address, const char *problem)
 {
-	struct store *s = ctx;
+	struct external_store *s = ctx;
 	struct external_secrets *x = s->all;
 
 	s->report = arena_alloc(&x->arena, sizeof *s->report);
@@ -138,7 +139,7 @@ static void report_store(void *ctx, const char *address, const char *problem)
 static void report_secret(void *ctx, const char *name, bool has_value,
 			  const char *problem)
 {
-	struct store *s = ctx;
+	struct external_store *s = ctx;
 	struct external_secrets *x = s->all;
 
 	s->n_stale += problem[0] && has_value;
@@ -168,7 +169,8 @@ static void make_report(struct external_secrets *x)
 {
 	arena_clear(&x->arena);
 	x->n_stores = x->n_secrets = x->n_problems = 0;
-	for (struct store *s = x->stores; s < x->stores + STORE__N; s++) {
+	for (struct external_store *s = x->stores; s < x->stores + STORE__N;
+	     s++) {
 		s->report = NULL;
 		s->n_stale = s->n_unavailable = 0;
 		s->reported_version = cache_version(s->cache);
@@ -213,7 +215,8 @@ bool external_secrets_turn(struct ground *ground, Synod__Supply__Supply *told)
 		return false;
 	if (x->n_stores)
 		follow_definition(x);
-	for (const struct store *s = x->stores; s < x->stores + STORE__N; s++)
+	for (const struct external_store *s = x->stores;
+	     s < x->stores + STORE__N; s++)
 		is_news |= s->reported_version != cache_version(s->cache);
 	if (is_news)
 		make_report(x);
@@ -230,7 +233,7 @@ void external_secrets_show(struct ground *ground)
 	char label[32];
 
 	for (size_t i = 0; ground->external_secrets && i < STORE__N; i++) {
-		struct store *s = &ground->external_secrets->stores[i];
+		struct external_store *s = &ground->external_secrets->stores[i];
 
 		s->has_metrics |= s->report != NULL;
 		if (!s->has_metrics)
@@ -267,7 +270,7 @@ int external_secrets_reload(struct ground *ground,
 			    const struct node_config *cfg, struct err *e)
 {
 	for (size_t i = 0; i < STORE__N; i++) {
-		struct store *s = &ground->external_secrets->stores[i];
+		struct external_store *s = &ground->external_secrets->stores[i];
 		const uint64_t digest = digest_section(cfg, KINDS[i].section);
 
 		if (digest == s->settings_digest &&

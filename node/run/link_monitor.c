@@ -13,7 +13,7 @@ enum {
 	NO_LEADER_US = 10 * 1000 * 1000
 };
 
-static bool is_link_down(struct running *run, const struct member *m,
+static bool is_link_down(struct running *run, const struct cluster_member *m,
 			 enum wire_channel channel)
 {
 	if (m == members_self(&run->ground->members))
@@ -33,9 +33,10 @@ static struct link_outage find_outage(const struct link_outages *known,
 	return (struct link_outage){member_id, now_us, false};
 }
 
-static void log_bulk_outage(const struct running *run, const struct member *m)
+static void log_bulk_outage(const struct running *run,
+			    const struct cluster_member *m)
 {
-	const struct member *self = members_self(&run->ground->members);
+	const struct cluster_member *self = members_self(&run->ground->members);
 
 	log_event(LOG_ERROR, "bulk_link_down",
 		  "peer=%s peer_port=%u own_port=%u next=%s", m->name,
@@ -55,7 +56,7 @@ static void check_channel(struct running *run, enum wire_channel channel,
 	bool has_changed = false;
 
 	for (size_t i = 0; i < members->n; i++) {
-		const struct member *m = &members->list[i];
+		const struct cluster_member *m = &members->list[i];
 
 		if (!is_link_down(run, m, channel))
 			continue;

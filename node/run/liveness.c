@@ -58,7 +58,7 @@ static bool is_leading(const struct running *run)
 }
 
 /* -- the peers ------------------------------------------------------------- */
-void liveness_hear(struct running *run, struct member *m)
+void liveness_hear(struct running *run, struct cluster_member *m)
 {
 	const struct replica_view *view = &run->ground->view;
 	struct detector_timing *timing = &run->liveness.timing;
@@ -76,7 +76,8 @@ void liveness_hear(struct running *run, struct member *m)
 	detector_hear(p, now_us);
 }
 
-static int64_t deadline_us(const struct running *run, const struct member *m)
+static int64_t deadline_us(const struct running *run,
+			   const struct cluster_member *m)
 {
 	const struct liveness *l = &run->liveness;
 	int64_t lease_us = is_leading(run) ? m->detector.lease_us : 0;
@@ -87,21 +88,21 @@ static int64_t deadline_us(const struct running *run, const struct member *m)
 }
 
 enum detector_verdict liveness_judge(struct running *run,
-				     const struct member *m)
+				     const struct cluster_member *m)
 {
 	const int64_t now_us = excuse_stall(run);
 
 	return detector_judge(&m->detector, deadline_us(run, m), now_us);
 }
 
-int64_t liveness_due_us(struct running *run, const struct member *m)
+int64_t liveness_due_us(struct running *run, const struct cluster_member *m)
 {
 	const int64_t now_us = excuse_stall(run);
 
 	return detector_due_us(&m->detector, deadline_us(run, m), now_us);
 }
 
-bool liveness_is_silent(struct running *run, const struct member *m)
+bool liveness_is_silent(struct running *run, const struct cluster_member *m)
 {
 	const int64_t now_us = excuse_stall(run);
 
@@ -124,7 +125,7 @@ static void follow_leader(struct running *run, int64_t now_us)
 	if (!leader_id)
 		return;
 	for (size_t i = 0; i < m->n; i++) {
-		struct member *member = &m->list[i];
+		struct cluster_member *member = &m->list[i];
 
 		if (member->facts.id == leader_id)
 			l->leader_lease_us = member->detector.lease_us;

@@ -9,7 +9,7 @@
 
 #include "node/ground/failure_detector.h"
 
-struct member;
+struct cluster_member;
 struct running;
 
 /* A longer time between two iterations of the event loop is a stall. */
@@ -38,14 +38,14 @@ int64_t liveness_turn(struct running *run);
  * stall. */
 void liveness_sleep(struct running *run, int64_t extra_us);
 /* A frame has arrived from the member. */
-void liveness_hear(struct running *run, struct member *m);
+void liveness_hear(struct running *run, struct cluster_member *m);
 /* The leader's verdict on another member. A follower hears other followers
  * rarely, so it suspects nobody before LIMIT_SILENT_MS. */
 enum detector_verdict liveness_judge(struct running *run,
-				     const struct member *m);
+				     const struct cluster_member *m);
 /* When that verdict may change next, or INT64_MAX. */
-int64_t liveness_due_us(struct running *run, const struct member *m);
+int64_t liveness_due_us(struct running *run, const struct cluster_member *m);
 /* As detector_is_silent, now. */
-bool liveness_is_silent(struct running *run, const struct member *m);
+bool liveness_is_silent(struct running *run, const struct cluster_member *m);
 
 #endif

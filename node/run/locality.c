@@ -42,13 +42,14 @@ void locality_set_labels(struct running *run, const struct node_config *cfg)
 
 const char *locality_zone(struct running *run, uint64_t id)
 {
-	const struct member *m = members_find(&run->ground->members, id);
+	const struct cluster_member *m =
+		members_find(&run->ground->members, id);
 	const Synod__Peer__Fitness *told = m ? fitness_of(run, m) : NULL;
 
 	return told ? told->zone : "";
 }
 
-void locality_describe(struct running *run, const struct member *m,
+void locality_describe(struct running *run, const struct cluster_member *m,
 		       struct placement_node *node)
 {
 	const Synod__Peer__Fitness *told = fitness_of(run, m);
@@ -67,7 +68,8 @@ void locality_describe(struct running *run, const struct member *m,
 /* 0: the member is not healthy, or has failed since the last look. */
 static int64_t healthy_since_us(const struct running *run, uint64_t id)
 {
-	const struct member *m = members_find(&run->ground->members, id);
+	const struct cluster_member *m =
+		members_find(&run->ground->members, id);
 
 	for (size_t i = 0; m && i < LIMIT_NODES; i++) {
 		const struct locality_steady *s = &run->locality.steady[i];

@@ -9,7 +9,7 @@
 #include "node/config/config.h"
 #include "proto/limits.h"
 
-struct member;
+struct cluster_member;
 struct running;
 
 enum { LOCALITY_LABELS_MAX = 16 };
@@ -40,7 +40,7 @@ const char *locality_zone(struct running *run, uint64_t id);
 bool locality_is_steady(const struct running *run, uint64_t id);
 /* Adds zone, round trips and is_recent; borrowed until the next turn. It adds
  * nothing until all members support zones. */
-void locality_describe(struct running *run, const struct member *m,
+void locality_describe(struct running *run, const struct cluster_member *m,
 		       struct placement_node *node);
 
 #endif

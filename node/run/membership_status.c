@@ -26,7 +26,8 @@ static void seat_members(struct members *m, const struct replica_member *conf,
 	for (size_t i = 0; i < n; i++) {
 		const struct membership_seat *was =
 			membership_find(&m->membership, conf[i].id);
-		const struct member *member = members_find_peer(m, conf[i].id);
+		const struct cluster_member *member =
+			members_find_peer(m, conf[i].id);
 		struct membership_seat *s = &out->seats[i];
 
 		if (was && was->host[0]) {
@@ -74,7 +75,8 @@ static size_t count_tasks(const struct running *run, uint64_t id)
 static void read_fact(struct running *run, uint64_t id,
 		      struct membership_fact *f)
 {
-	const struct member *m = members_find(&run->ground->members, id);
+	const struct cluster_member *m =
+		members_find(&run->ground->members, id);
 
 	f->is_leader = id == run->ground->view.leader_id;
 	f->has_tasks = count_tasks(run, id) > 0;
@@ -167,7 +169,8 @@ void seats_tell_progress(struct running *run, const struct seats *s,
 			 char out[SEATS_TEXT_BYTES])
 {
 	uint64_t id = s->membership.seats[step.seat].id;
-	const struct member *m = members_find(&run->ground->members, id);
+	const struct cluster_member *m =
+		members_find(&run->ground->members, id);
 	const Synod__Peer__Fitness *c = m ? fitness_of(run, m) : NULL;
 	uint64_t has = replica_match(run->ground->replica, id);
 

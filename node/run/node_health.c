@@ -38,7 +38,7 @@ void fitness_open(struct running *run)
 }
 
 const Synod__Peer__Fitness *fitness_of(struct running *run,
-				       const struct member *m)
+				       const struct cluster_member *m)
 {
 	if (m == members_self(&run->ground->members))
 		return &run->fitness.told;
@@ -81,7 +81,7 @@ void fitness_set_disk_full(struct running *run, bool is_full)
 }
 
 /* A node of a version that does not tell is believed to have some. */
-static bool has_room(struct running *run, struct member *m)
+static bool has_room(struct running *run, struct cluster_member *m)
 {
 	const Synod__Peer__Fitness *c = fitness_of(run, m);
 
@@ -90,15 +90,15 @@ static bool has_room(struct running *run, struct member *m)
 }
 
 /* A voter that has room, if there is a quorum of such. */
-static struct member *find_relief(struct running *run)
+static struct cluster_member *find_relief(struct running *run)
 {
 	struct replica_member list[LIMIT_NODES];
 	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
 	size_t n_voters = 0, n_roomy = 0;
-	struct member *best = NULL;
+	struct cluster_member *best = NULL;
 
 	for (size_t i = 0; i < count; i++) {
-		struct member *m =
+		struct cluster_member *m =
 			members_find(&run->ground->members, list[i].id);
 		if (list[i].role != REPLICA_VOTER)
 			continue;
@@ -114,7 +114,7 @@ static struct member *find_relief(struct running *run)
 	return n_roomy * 2 > n_voters ? best : NULL;
 }
 
-bool fitness_is_relieved(struct running *run, const struct member *m)
+bool fitness_is_relieved(struct running *run, const struct cluster_member *m)
 {
 	const Synod__Peer__Fitness *c = fitness_of(run, m);
 
@@ -130,7 +130,7 @@ static void hand_over(struct running *run, bool is_transferring, int64_t now_us)
 	    run->ground->view.state != REPLICA_LEADER || is_transferring ||
 	    now_us < c->hand_over_us)
 		return;
-	struct member *to = find_relief(run);
+	struct cluster_member *to = find_relief(run);
 	struct err e = {0};
 	if (!to || replica_transfer(run->ground->replica, to->facts.id, &e))
 		return;
@@ -192,7 +192,7 @@ static void look_at_members(struct running *run)
 			LOG_Q(c->file_lacks));
 }
 
-bool fitness_is_misplaced(struct running *run, const struct member *m,
+bool fitness_is_misplaced(struct running *run, const struct cluster_member *m,
 			  char recorded[CONFIG_VALUE_TEXT_MAX])
 {
 	const struct membership_seat *s =
@@ -239,7 +239,7 @@ static void look_at_peers(struct running *run)
 
 	c->shunned_by[0] = c->unresolved[0] = '\0';
 	for (size_t i = 0; i < run->ground->members.n; i++) {
-		const struct member *m = &run->ground->members.list[i];
+		const struct cluster_member *m = &run->ground->members.list[i];
 		if (wire_is_shunned(run->ground->wire, m->facts.id))
 			add_name(c->shunned_by, m->name);
 		if (!wire_has_address(run->ground->wire, m->facts.id))

@@ -15,7 +15,7 @@
 #include "proto/limits.h"
 #include "proto/peer.pb-c.h"
 
-struct member;
+struct cluster_member;
 struct running;
 
 enum { FITNESS_NAMES_BYTES = LIMIT_NODES * (LIMIT_NAME_BYTES + 2) + 1 };
@@ -46,16 +46,16 @@ void fitness_set_disk_full(struct running *run, bool is_full);
 /* Ours, or what that member said last, however long ago. NULL: it never did.
  * Borrowed until the next turn. */
 const Synod__Peer__Fitness *fitness_of(struct running *run,
-				       const struct member *m);
+				       const struct cluster_member *m);
 /* True: the membership has another address of this member than it says of
  * itself, and that one is in recorded. Whoever lacks the member in its file
  * looks for it there, but only once a connection has ended: nothing shows until
  * then. */
-bool fitness_is_misplaced(struct running *run, const struct member *m,
+bool fitness_is_misplaced(struct running *run, const struct cluster_member *m,
 			  char recorded[CONFIG_VALUE_TEXT_MAX]);
 /* Shall others do the work of this member? Its disk is full, and those that
  * have room are a quorum. Else nothing is gained: what they went on writing
  * would use up the reserve of a node that the cluster cannot do without. */
-bool fitness_is_relieved(struct running *run, const struct member *m);
+bool fitness_is_relieved(struct running *run, const struct cluster_member *m);
 
 #endif

@@ -12,7 +12,7 @@ enum { FAILURE_US = 4 * 1000 * 1000, FAILURE_MAX_US = 256 * 1000 * 1000 };
 enum { EVERY_MAX_US = 480 * 1000 * 1000 };
 #define REJECTED_US (INT64_C(3600) * 1000 * 1000)
 
-uint32_t round_trip_estimate_us(const struct round_trip *r)
+uint32_t round_trip_estimate_us(const struct round_trip_probe *r)
 {
 	uint32_t shortest_us = r->samples_us[0];
 
@@ -22,8 +22,8 @@ uint32_t round_trip_estimate_us(const struct round_trip *r)
 	return shortest_us;
 }
 
-void round_trip_note(struct round_trip *r, int64_t sample_us, bool has_zone,
-		     int64_t now_us)
+void round_trip_note(struct round_trip_probe *r, int64_t sample_us,
+		     bool has_zone, int64_t now_us)
 {
 	memmove(r->samples_us + 1, r->samples_us,
 		sizeof r->samples_us - sizeof r->samples_us[0]);
@@ -44,7 +44,8 @@ void round_trip_note(struct round_trip *r, int64_t sample_us, bool has_zone,
 	r->n_doublings += !is_open;
 }
 
-void round_trip_note_failure(struct round_trip *r, int code, int64_t now_us)
+void round_trip_note_failure(struct round_trip_probe *r, int code,
+			     int64_t now_us)
 {
 	r->due_us =
 		now_us + (code == ERR_PERMISSION

@@ -16,7 +16,7 @@ enum {
 	ROUND_TRIP_SOON_US = 1000 * 1000,
 };
 
-struct round_trip {
+struct round_trip_probe {
 	uint64_t digest; /* of the connection's definition; the caller's */
 	uint32_t samples_us[ROUND_TRIP_SAMPLES]; /* newest first; 0: none */
 	unsigned n_failed;                       /* in a row */
@@ -26,13 +26,14 @@ struct round_trip {
 
 /* A node without a zone measures less often while its estimate holds, because
  * each measurement is a login that the server may log and audit. */
-void round_trip_note(struct round_trip *r, int64_t sample_us, bool has_zone,
-		     int64_t now_us);
+void round_trip_note(struct round_trip_probe *r, int64_t sample_us,
+		     bool has_zone, int64_t now_us);
 /* Retries back off, and are rare after ERR_PERMISSION, because rejected logins
  * can lock the account. The estimate stays: a failure says nothing of distance.
  */
-void round_trip_note_failure(struct round_trip *r, int code, int64_t now_us);
+void round_trip_note_failure(struct round_trip_probe *r, int code,
+			     int64_t now_us);
 /* 0 until there are ROUND_TRIP_SAMPLES samples. */
-uint32_t round_trip_estimate_us(const struct round_trip *r);
+uint32_t round_trip_estimate_us(const struct round_trip_probe *r);
 
 #endif

@@ -80,7 +80,8 @@ static void forget_unlink(struct running *run, struct forget *f)
 
 static bool is_ours(struct running *run, uint64_t owner_id)
 {
-	struct member *owner = members_find(&run->ground->members, owner_id);
+	struct cluster_member *owner =
+		members_find(&run->ground->members, owner_id);
 
 	if (owner_id == run->ground->config.id)
 		return true;

@@ -558,7 +558,8 @@ static uint64_t next_node(struct running *run)
 	const struct members *m = &run->ground->members;
 
 	for (size_t i = 1; i < m->n; i++) {
-		const struct member *next = &m->list[(m->self + i) % m->n];
+		const struct cluster_member *next =
+			&m->list[(m->self + i) % m->n];
 		if (next->is_connected && next->role != MEMBERSHIP_GONE &&
 		    !members_is_learning(m, next) &&
 		    !members_is_leaving(m, next->facts.id) &&

@@ -156,14 +156,14 @@ bool runner_is_rolled_back(const struct running *run)
 }
 
 /* How an apply task depends on a source. */
-enum feed { FEED_NONE, FEED_ONE_WAY, FEED_TWO_WAY };
+enum rollback_feed { FEED_NONE, FEED_ONE_WAY, FEED_TWO_WAY };
 
-static enum feed feed_of(const struct view *view, const struct task *task,
-			 uint32_t source_id)
+static enum rollback_feed feed_of(const struct view *view,
+				  const struct task *task, uint32_t source_id)
 {
 	const uint32_t target_id = task_connection(task->id);
 	const struct catalog_table *table;
-	enum feed feed = FEED_NONE;
+	enum rollback_feed feed = FEED_NONE;
 
 	if (task_kind(task->id) != TASK_APPLY ||
 	    catalog_uses_adapter(view->catalog, target_id) ||
@@ -201,7 +201,7 @@ static const struct task *find_awaited(const struct runner_task *t,
 		if (task->born_index == task->ceiling ||
 		    (!task->ceiling && !t->rollback.has_met_gap))
 			continue;
-		const enum feed feed = feed_of(view, task, self);
+		const enum rollback_feed feed = feed_of(view, task, self);
 		const bool is_blocked =
 			task->state ==
 			SYNOD__COMMAND__TASK_REPORT__STATE__BLOCKED;

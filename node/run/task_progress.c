@@ -8,7 +8,7 @@
 #include "proto/codec.h"
 
 /* -- what is told ---------------------------------------------------------- */
-struct parcel {
+struct progress_parcel {
 	Synod__Peer__TaskFigures task;
 	Synod__Peer__TableFigures healing, tables[CAPTURE_LOADING_MAX];
 	Synod__Peer__TableFigures *list[CAPTURE_LOADING_MAX];
@@ -29,7 +29,8 @@ static ProtobufCBinaryData pack_more(struct capture_tables *set, size_t n)
 		n > CAPTURE_LOADING_MAX ? sizeof set->bits : 0, set->bits};
 }
 
-static void pack_tables(struct parcel *p, const struct capture_figures *c)
+static void pack_tables(struct progress_parcel *p,
+			const struct capture_figures *c)
 {
 	size_t n = n_listed(c->n_tables_loading);
 
@@ -69,7 +70,7 @@ void figures_pack_usage(const struct capture_requests *r, uint64_t *by_purpose,
 	out->quota_limit = r->quota.limit;
 }
 
-static void pack_task(struct parcel *p, uint32_t task_id,
+static void pack_task(struct progress_parcel *p, uint32_t task_id,
 		      const struct runner_figures *f)
 {
 	Synod__Peer__TaskFigures *t = &p->task;
@@ -131,7 +132,7 @@ static struct blob *all_of_ours(struct running *run)
 	Synod__Peer__Figures body;
 	struct clock_readings readings;
 	struct runner_figures f;
-	struct parcel *parcels = mem_zero(max + 1, sizeof(*parcels));
+	struct progress_parcel *parcels = mem_zero(max + 1, sizeof(*parcels));
 	Synod__Peer__TaskFigures **list = mem_zero(max + 1, sizeof(*list));
 	struct view *view = run->runner.view;
 	for (size_t i = 0; view && i < view->tasks.n && at < max; i++) {
@@ -245,7 +246,7 @@ static void retain_figures(struct running *run, uint64_t peer,
 			   Synod__Peer__Figures *said)
 {
 	struct figures_peer *p = find_peer(&run->figures, peer);
-	struct member *m = members_find(&run->ground->members, peer);
+	struct cluster_member *m = members_find(&run->ground->members, peer);
 	const int64_t lease_ms = said->lease_ms < LIMIT_LEASE_MS
 					 ? said->lease_ms
 					 : LIMIT_LEASE_MS;

@@ -118,7 +118,7 @@ uint64_t figures_stuck_us(struct running *run, uint32_t task_id)
  * the owner either, it moves the task. */
 static bool is_owner_out_of_reach(struct running *run, const struct task *t)
 {
-	const struct member *owner =
+	const struct cluster_member *owner =
 		members_find(&run->ground->members, t->node_id);
 
 	return owner && !ground_leads(run->ground) &&

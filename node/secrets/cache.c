@@ -27,8 +27,8 @@ enum {
 	COST_MAX_US = 10 * SECOND_US,
 };
 
-struct entry {
-	struct entry *next;
+struct cache_entry {
+	struct cache_entry *next;
 	char name[LIMIT_NAME_BYTES + 1];
 	char value[SECRET_EXTERNAL_BYTES_MAX + 1]; /* "": none */
 	char problem[ERR_TEXT_MAX]; /* of the last read; "": none */
@@ -49,7 +49,7 @@ struct cache {
 	pthread_cond_t changed;
 	struct backend *backend;
 	struct backend *in_use; /* by the thread, which frees a replaced one */
-	struct entry *entries;
+	struct cache_entry *entries;
 	size_t n_entries;
 	char problem[ERR_TEXT_MAX]; /* of the whole store */
 	int64_t maintain_us, retry_us;
@@ -58,9 +58,9 @@ struct cache {
 };
 
 /* -- entries --------------------------------------------------------------- */
-static struct entry *find_entry(const struct cache *c, const char *name)
+static struct cache_entry *find_entry(const struct cache *c, const char *name)
 {
-	struct entry *x = c->entries;
+	struct cache_entry *x = c->entries;
 
 	while (x && strcmp(x->name, name) != 0)
 		x = x->next;
@@ -68,9 +68,9 @@ static struct entry *find_entry(const struct cache *c, const char *name)
 }
 
 /* NULL: there are too many. */
-static struct entry *open_entry(struct cache *c, const char *name)
+static struct cache_entry *open_entry(struct cache *c, const char *name)
 {
-	struct entry *x = find_entry(c, name);
+	struct cache_entry *x = find_entry(c, name);
 
 	CHECK(strlen(name) <= LIMIT_NAME_BYTES);
 	if (x || c->n_entries == ENTRIES_MAX)
@@ -83,9 +83,9 @@ static struct entry *open_entry(struct cache *c, const char *name)
 	return x;
 }
 
-static void free_first(struct cache *c, struct entry **list)
+static void free_first(struct cache *c, struct cache_entry **list)
 {
-	struct entry *x = *list;
+	struct cache_entry *x = *list;
 
 	*list = x->next;
 	c->n_entries--;
@@ -95,7 +95,7 @@ static void free_first(struct cache *c, struct entry **list)
 
 static void drop_idle(struct cache *c, int64_t now_us)
 {
-	for (struct entry **at = &c->entries; *at;)
+	for (struct cache_entry **at = &c->entries; *at;)
 		if ((*at)->is_kept || (*at)->n_users ||
 		    ((*at)->asked_us && now_us - (*at)->asked_us < IDLE_US))
 			at = &(*at)->next;
@@ -103,7 +103,7 @@ static void drop_idle(struct cache *c, int64_t now_us)
 			free_first(c, at);
 }
 
-static void forget_value(struct cache *c, struct entry *x)
+static void forget_value(struct cache *c, struct cache_entry *x)
 {
 	if (x->value[0] || x->problem[0])
 		atomic_fetch_add(&c->version, 1);
@@ -146,8 +146,8 @@ static int64_t schedule(const struct cache *c, int64_t *retry_us,
 }
 
 /* -- the thread ------------------------------------------------------------ */
-struct step {
-	struct entry *entry; /* NULL: the login is maintained */
+struct cache_step {
+	struct cache_entry *entry; /* NULL: the login is maintained */
 	struct backend_call call;
 	int code;
 	bool is_wanted, is_overridden;
@@ -159,7 +159,7 @@ struct step {
 	char name[LIMIT_NAME_BYTES + 1];
 };
 
-static void record_store(struct cache *c, struct step *s)
+static void record_store(struct cache *c, struct cache_step *s)
 {
 	const bool is_down = s->entry ? s->code == ERR_NETWORK : s->code != 0;
 
@@ -167,11 +167,13 @@ static void record_store(struct cache *c, struct step *s)
 		set_problem(c, c->problem, is_down ? s->call.e.text : "");
 	if (is_down || !s->entry || s->is_store_news)
 		c->maintain_us = schedule(c, &c->retry_us, is_down);
-	for (struct entry *x = c->entries; x && s->is_store_news; x = x->next)
+	for (struct cache_entry *x = c->entries; x && s->is_store_news;
+	     x = x->next)
 		x->due_us = 0;
 }
 
-static void record_secret(struct cache *c, struct entry *x, struct step *s)
+static void record_secret(struct cache *c, struct cache_entry *x,
+			  struct cache_step *s)
 {
 	const bool is_down = s->code == ERR_NETWORK;
 
@@ -194,7 +196,7 @@ static void record_secret(struct cache *c, struct entry *x, struct step *s)
 	atomic_fetch_add(&c->version, 1);
 }
 
-static void log_step(const struct cache *c, const struct step *s)
+static void log_step(const struct cache *c, const struct cache_step *s)
 {
 	const char *store = c->config.store, *why = s->call.e.text;
 
@@ -214,7 +216,8 @@ static void log_step(const struct cache *c, const struct step *s)
 			  s->is_rotated ? "yes" : "no");
 }
 
-static void call_backend(struct cache *c, struct backend *b, struct step *s)
+static void call_backend(struct cache *c, struct backend *b,
+			 struct cache_step *s)
 {
 	s->call.is_stopping = &c->is_stopping;
 	s->is_overridden = s->entry && !s->is_wanted &&
@@ -224,11 +227,11 @@ static void call_backend(struct cache *c, struct backend *b, struct step *s)
 				   : b->maintain(b, &s->call);
 }
 
-static void record_step(struct cache *c, struct step *s)
+static void record_step(struct cache *c, struct cache_step *s)
 {
 	const int64_t now_us = thread_now_us(), took_us = now_us - c->call_us;
 	const int64_t cost_us = COST_FACTOR * took_us;
-	struct entry *x = s->entry;
+	struct cache_entry *x = s->entry;
 
 	if (s->is_overridden)
 		forget_value(c, x);
@@ -252,13 +255,14 @@ static void record_step(struct cache *c, struct step *s)
 }
 
 /* Releases the lock for the call and for the log. */
-static void run_step(struct cache *c, struct entry *x)
+static void run_step(struct cache *c, struct cache_entry *x)
 {
 	struct backend *b = c->in_use = c->backend;
 	const bool is_wanted = x && x->is_wanted;
-	struct step s = {.entry = x,
-			 .is_wanted = is_wanted,
-			 .is_postponed = x && !is_wanted && c->problem[0]};
+	struct cache_step s = {.entry = x,
+			       .is_wanted = is_wanted,
+			       .is_postponed =
+				       x && !is_wanted && c->problem[0]};
 
 	if (x) {
 		memcpy(s.name, x->name, sizeof s.name);
@@ -293,11 +297,11 @@ static void run_step(struct cache *c, struct entry *x)
 
 /* Returns the entry to read next, or NULL for the login. A renewal that is due
  * comes first, then callers, then what has been due longest. */
-static struct entry *choose_step(const struct cache *c, int64_t now_us,
-				 int64_t *at_us)
+static struct cache_entry *choose_step(const struct cache *c, int64_t now_us,
+				       int64_t *at_us)
 {
 	const struct backend *b = c->backend;
-	struct entry *best = NULL;
+	struct cache_entry *best = NULL;
 
 	*at_us = b && b->maintain ? c->maintain_us : INT64_MAX;
 	if (b && b->renew_us && b->renew_us < *at_us && !c->problem[0]) {
@@ -305,7 +309,7 @@ static struct entry *choose_step(const struct cache *c, int64_t now_us,
 		if (*at_us <= now_us)
 			return NULL;
 	}
-	for (struct entry *x = c->entries; x; x = x->next) {
+	for (struct cache_entry *x = c->entries; x; x = x->next) {
 		const int64_t due_us = x->is_wanted ? INT64_MIN + x->asked_us
 				       : x->is_kept ? x->due_us
 						    : INT64_MAX;
@@ -329,7 +333,7 @@ static void *run_thread(void *ctx)
 		int64_t at_us = 0;
 
 		drop_idle(c, now_us);
-		struct entry *x = choose_step(c, now_us, &at_us);
+		struct cache_entry *x = choose_step(c, now_us, &at_us);
 
 		if (at_us <= now_us)
 			run_step(c, x);
@@ -344,7 +348,7 @@ static void *run_thread(void *ctx)
 }
 
 /* -- callers --------------------------------------------------------------- */
-static void await_read(struct cache *c, struct entry *x)
+static void await_read(struct cache *c, struct cache_entry *x)
 {
 	const int64_t now_us = thread_now_us();
 	const uint64_t wanted = x->n_started + 1;
@@ -377,7 +381,7 @@ static int get_locked(struct cache *c, const char *name,
 {
 	if (!is_claimed(c, name))
 		return ERR_NOTFOUND;
-	struct entry *x = open_entry(c, name);
+	struct cache_entry *x = open_entry(c, name);
 
 	if (!x)
 		return err_set(
@@ -414,7 +418,7 @@ int cache_get(struct cache *c, const char *name,
 bool cache_may_have(struct cache *c, const char *name)
 {
 	thread_lock(&c->lock);
-	const struct entry *x = find_entry(c, name);
+	const struct cache_entry *x = find_entry(c, name);
 	const bool may_have = is_claimed(c, name) && !(x && x->is_absent);
 
 	thread_unlock(&c->lock);
@@ -439,13 +443,13 @@ void cache_keep(struct cache *c, const struct map *names)
 	char name[LIMIT_NAME_BYTES + 1];
 
 	thread_lock(&c->lock);
-	for (struct entry *x = c->entries; x; x = x->next)
+	for (struct cache_entry *x = c->entries; x; x = x->next)
 		x->is_kept = map_get(names, bytes_of_text(x->name), &unused);
 	drop_idle(c, thread_now_us());
 	while (map_seek(names, key, true, &key, &unused)) {
 		(void)snprintf(name, sizeof name, "%.*s", (int)key.len,
 			       (const char *)key.data);
-		struct entry *x = open_entry(c, name);
+		struct cache_entry *x = open_entry(c, name);
 
 		if (x)
 			x->is_kept = true;
@@ -460,7 +464,7 @@ void cache_visit(struct cache *c, const struct cache_visitor *visitor)
 	thread_lock(&c->lock);
 	if (c->backend)
 		visitor->store(visitor->ctx, c->backend->address, c->problem);
-	for (const struct entry *x = c->entries; x; x = x->next)
+	for (const struct cache_entry *x = c->entries; x; x = x->next)
 		if (x->is_kept && !x->is_absent &&
 		    (x->value[0] || x->problem[0]))
 			visitor->secret(visitor->ctx, x->name,
@@ -494,7 +498,7 @@ int cache_set_backend(struct cache *c, struct backend *b, struct err *e)
 	c->backend = b;
 	c->maintain_us = c->retry_us = 0;
 	c->is_slow = false;
-	for (struct entry *x = c->entries; x; x = x->next) {
+	for (struct cache_entry *x = c->entries; x; x = x->next) {
 		x->due_us = x->retry_us = x->paid_until_us = 0;
 		if (x->is_absent || !is_claimed(c, x->name))
 			forget_value(c, x);

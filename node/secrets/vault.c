@@ -11,16 +11,17 @@
 static const char SERVICE_ACCOUNT_TOKEN[] =
 	"/var/run/secrets/kubernetes.io/serviceaccount/token";
 
-struct target {
+struct vault_target {
 	char path[BACKEND_LOCATION_BYTES];
 	const char *field; /* NULL: the default */
 	bool is_mapped;
 };
 
 /* False: the settings have no place for this name. */
-static bool find_target(const struct hcv *v, const char *name, struct target *t)
+static bool find_target(const struct hcv *v, const char *name,
+			struct vault_target *t)
 {
-	*t = (struct target){.field = v->cfg.field};
+	*t = (struct vault_target){.field = v->cfg.field};
 	for (size_t i = 0; i < v->cfg.n_secrets; i++) {
 		const char *at = v->cfg.secrets[i].value;
 		const size_t len = strcspn(at, "#");
@@ -42,7 +43,7 @@ static enum backend_claim locate_secret(const struct backend *b,
 					const char *name,
 					char location[BACKEND_LOCATION_BYTES])
 {
-	struct target t;
+	struct vault_target t;
 
 	location[0] = '\0';
 	if (!find_target((const struct hcv *)b, name, &t))
@@ -147,7 +148,7 @@ static const json_t *find_field(json_t *data, const char *field)
 	return json_object_get(data, "value");
 }
 
-static int take_field(struct hcv *v, const struct target *t, json_t *data)
+static int take_field(struct hcv *v, const struct vault_target *t, json_t *data)
 {
 	const json_t *value = find_field(data, t->field);
 	const char *text = json_string_value(value);
@@ -181,7 +182,7 @@ static int take_field(struct hcv *v, const struct target *t, json_t *data)
 	return 0;
 }
 
-static int report_status(struct hcv *v, const struct target *t,
+static int report_status(struct hcv *v, const struct vault_target *t,
 			 const char *api_path, const struct hcv_response *r)
 {
 	struct err *e = &v->call->e;
@@ -206,7 +207,7 @@ static int report_status(struct hcv *v, const struct target *t,
 		       api_path, r->error);
 }
 
-static int read_target(struct hcv *v, const struct target *t)
+static int read_target(struct hcv *v, const struct vault_target *t)
 {
 	int rc = find_known_mount(v, t->path) ? 0 : discover_mount(v, t->path);
 	const struct hcv_mount *m = find_known_mount(v, t->path);
@@ -240,7 +241,7 @@ static int read_secret(struct backend *b, const char *name,
 		       struct backend_call *call)
 {
 	struct hcv *v = begin_call(b, call);
-	struct target t;
+	struct vault_target t;
 
 	if (!find_target(v, name, &t))
 		return err_set(&call->e, ERR_NOTFOUND,

@@ -78,13 +78,14 @@ static int report_transfer(const struct hcv *v, const struct transfer_result *r,
 			       : r->summary);
 }
 
-struct exchange {
+struct vault_exchange {
 	struct httpclient *http;
 	const char *body; /* NULL: a GET */
 	struct httpclient_response response;
 };
 
-static int send_to(const struct hcv *v, const char *url, struct exchange *x)
+static int send_to(const struct hcv *v, const char *url,
+		   struct vault_exchange *x)
 {
 	const int64_t left_ms = (v->until_us - thread_now_us()) / 1000;
 	/* Vault Agent and Vault Proxy can be set to require the first one. */
@@ -127,7 +128,7 @@ static bool is_configured(const struct hcv *v, const struct http_url *to,
 
 /* A standby that does not forward requests redirects to the active server. */
 static int follow_redirect(const struct hcv *v, const char *from,
-			   struct exchange *x)
+			   struct vault_exchange *x)
 {
 	const char *location = httpclient_response_header(x->http, "Location");
 	struct http_url to;
@@ -216,7 +217,8 @@ int hcv_request(struct hcv *v, const char *path, const json_t *body,
 						 .is_stopping =
 							 v->call->is_stopping};
 	char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-	struct exchange x = {.http = httpclient_new(&config), .body = text};
+	struct vault_exchange x = {.http = httpclient_new(&config),
+				   .body = text};
 	char url[URL_BYTES];
 
 	*out = (struct hcv_response){0};

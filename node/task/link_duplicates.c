@@ -20,8 +20,8 @@ struct scanned_row {
 	size_t order;
 };
 
-struct table_scan {
-	struct table_scan *next;
+struct duplicate_scan {
+	struct duplicate_scan *next;
 	uint32_t table_id;
 	const struct catalog_table *table; /* NULL: the task does not know it */
 	/* Digests are of values in the form of the side that is written. */
@@ -45,7 +45,7 @@ struct table_scan {
 struct duplicates {
 	struct link_duplicates port;
 	struct link_readers readers;
-	struct table_scan *scans;
+	struct duplicate_scan *scans;
 };
 
 static int64_t duplicates_now(const struct duplicates *d)
@@ -58,9 +58,9 @@ static struct bytes digest_bytes(const uint64_t *digest)
 	return (struct bytes){(const uint8_t *)digest, sizeof *digest};
 }
 
-static void drop_scan(struct table_scan **at)
+static void drop_scan(struct duplicate_scan **at)
 {
-	struct table_scan *s = *at;
+	struct duplicate_scan *s = *at;
 
 	*at = s->next;
 	link_reader_close(&s->target);
@@ -74,7 +74,7 @@ static void drop_scan(struct table_scan **at)
 }
 
 static int begin_scan(struct duplicates *d, const struct link_row *row,
-		      struct table_scan **at, struct err *e)
+		      struct duplicate_scan **at, struct err *e)
 {
 	const struct task_spec *spec = d->readers.spec;
 	const struct catalog_table *t =
@@ -84,17 +84,17 @@ static int begin_scan(struct duplicates *d, const struct link_row *row,
 
 	if (t && !side)
 		side = catalog_side(t, spec->target.connection->id);
-	struct table_scan *s = mem_alloc(sizeof *s);
+	struct duplicate_scan *s = mem_alloc(sizeof *s);
 
-	*s = (struct table_scan){.next = *at,
-				 .table_id = row->table_id,
-				 .table = side ? t : NULL,
-				 .is_partial = !side,
-				 .replay_index = row->replay_index,
-				 .shared = map_new(),
-				 .asked = map_new(),
-				 .keys = map_new(),
-				 .begun_us = duplicates_now(d)};
+	*s = (struct duplicate_scan){.next = *at,
+				     .table_id = row->table_id,
+				     .table = side ? t : NULL,
+				     .is_partial = !side,
+				     .replay_index = row->replay_index,
+				     .shared = map_new(),
+				     .asked = map_new(),
+				     .keys = map_new(),
+				     .begun_us = duplicates_now(d)};
 	arena_init(&s->arena, 4096);
 	*at = s;
 	if (!side)
@@ -108,7 +108,7 @@ static int begin_scan(struct duplicates *d, const struct link_row *row,
 
 static void take_scanned(void *ctx, const struct link_record *r)
 {
-	struct table_scan *s = ctx;
+	struct duplicate_scan *s = ctx;
 
 	arena_clear(&s->arena);
 	s->rows = mem_room(s->rows, s->n_rows, &s->rows_cap, sizeof *s->rows);
@@ -131,7 +131,7 @@ static int compare_scanned(const void *left, const void *right)
 }
 
 /* Keeps the last version of each record, and then sorts these by match. */
-static void note_shared(struct table_scan *s)
+static void note_shared(struct duplicate_scan *s)
 {
 	size_t n = 0;
 
@@ -160,7 +160,7 @@ static bool is_unreadable(const struct link_reader *r, int rc)
 		r->spec.connector->traits.is_on_one_host);
 }
 
-static void finish_scan(const struct duplicates *d, struct table_scan *s,
+static void finish_scan(const struct duplicates *d, struct duplicate_scan *s,
 			int64_t begun_us)
 {
 	const int64_t now_us = duplicates_now(d);
@@ -172,7 +172,8 @@ static void finish_scan(const struct duplicates *d, struct table_scan *s,
 }
 
 /* 1: a page was read, and there are more. */
-static int scan_page(struct duplicates *d, struct table_scan *s, struct err *e)
+static int scan_page(struct duplicates *d, struct duplicate_scan *s,
+		     struct err *e)
 {
 	const struct link_sink sink = {s, take_scanned, SCAN_READS_MAX};
 
@@ -201,7 +202,7 @@ static int scan_page(struct duplicates *d, struct table_scan *s, struct err *e)
 }
 
 /* Rows that the scan may have missed are also compared with each other. */
-static bool is_duplicate(struct table_scan *s, const struct link_row *row)
+static bool is_duplicate(struct duplicate_scan *s, const struct link_row *row)
 {
 	struct bytes first;
 
@@ -222,9 +223,9 @@ static bool is_duplicate(struct table_scan *s, const struct link_row *row)
 
 /* Begins a scan unless there is a current one. *out is set in any case. */
 static int find_scan(struct duplicates *d, const struct link_row *row,
-		     struct table_scan ***out, struct err *e)
+		     struct duplicate_scan ***out, struct err *e)
 {
-	struct table_scan **at = &d->scans;
+	struct duplicate_scan **at = &d->scans;
 
 	while (*at && (*at)->table_id != row->table_id)
 		at = &(*at)->next;
@@ -241,7 +242,7 @@ static int find_scan(struct duplicates *d, const struct link_row *row,
 static int check_row(void *ctx, const struct link_row *row, struct err *e)
 {
 	struct duplicates *d = ctx;
-	struct table_scan **at;
+	struct duplicate_scan **at;
 	struct err why = {0};
 	int rc = find_scan(d, row, &at, &why);
 
@@ -273,7 +274,7 @@ static bool has_link_target(void *ctx, uint32_t table_id)
 }
 
 /* The row may have got its key from an ID map that has since been deleted. */
-static void skip_used_number(struct table_scan *s, struct bytes key)
+static void skip_used_number(struct duplicate_scan *s, struct bytes key)
 {
 	char *end;
 	const int64_t number = strtoll(link_key_text(key, &s->arena), &end, 10);
@@ -287,7 +288,7 @@ static void skip_used_number(struct table_scan *s, struct bytes key)
 
 static void take_target_row(void *ctx, const struct link_record *r)
 {
-	struct table_scan *s = ctx;
+	struct duplicate_scan *s = ctx;
 	const struct connector_links *links = s->source.spec.connector->links;
 	struct bytes other;
 
@@ -314,7 +315,7 @@ static int scan_whole(struct link_reader *r, const struct link_sink *sink,
 	return rc;
 }
 
-static int scan_target(struct duplicates *d, struct table_scan *s,
+static int scan_target(struct duplicates *d, struct duplicate_scan *s,
 		       struct err *e)
 {
 	if (link_reader_open(&s->source, &d->readers, s->table,
@@ -330,7 +331,7 @@ static int scan_target(struct duplicates *d, struct table_scan *s,
 }
 
 /* The source is listed only if a row matches, which spares most syncs that. */
-static int match_target_row(struct duplicates *d, struct table_scan *s,
+static int match_target_row(struct duplicates *d, struct duplicate_scan *s,
 			    const struct link_row *row, struct bytes *key,
 			    struct err *e)
 {
@@ -369,7 +370,7 @@ static int find_target_row(void *ctx, const struct link_row *row,
 			   struct err *e)
 {
 	struct duplicates *d = ctx;
-	struct table_scan **at;
+	struct duplicate_scan **at;
 	struct err why = {0};
 	int rc = find_scan(d, row, &at, &why);
 
@@ -409,7 +410,7 @@ void link_duplicates_expire(const struct link_duplicates *port)
 		return;
 	struct duplicates *d = port->ctx;
 
-	for (struct table_scan **at = &d->scans; *at;) {
+	for (struct duplicate_scan **at = &d->scans; *at;) {
 		const int64_t now_us = duplicates_now(d);
 
 		if (now_us > (*at)->used_us + SCAN_IDLE_US &&

@@ -20,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	const uint8_t *end = len ? memchr(data, '\n', len) : NULL;
 	struct type_scope scope;
 	struct value_buf b = {0};
-	const struct type *t;
+	const struct avro_type *t;
 	struct err e = {0};
 
 	if (!end)

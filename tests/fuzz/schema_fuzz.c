@@ -160,10 +160,10 @@ static void translate(const struct schema_model *source, enum native_kind to)
 						   pair_table(source, "t")};
 
 	schema_finish(&target);
-	translation_run(&(struct translation){.source = source,
-					      .target = &target,
-					      .tables = pairs,
-					      .n_tables = N_TABLES},
+	translation_run(&(struct schema_translation){.source = source,
+						     .target = &target,
+						     .tables = pairs,
+						     .n_tables = N_TABLES},
 			&out);
 	(void)schema_digest(&out);
 	choose_types(&out);

@@ -29,11 +29,12 @@ static struct key key_of_notice(struct outbox_id id, uint64_t index)
 	return k;
 }
 
-void outbox_read(const struct kv *kv, struct outbox_id id, struct outbox *out)
+void outbox_read(const struct kv *kv, struct outbox_id id,
+		 struct webhook_outbox *out)
 {
 	struct bytes v;
 
-	*out = (struct outbox){0};
+	*out = (struct webhook_outbox){0};
 	if (!key_get(kv, key_of_notice(id, 0), &v))
 		return;
 	CHECK(v.len >= QUEUE_HEAD);
@@ -44,7 +45,7 @@ void outbox_read(const struct kv *kv, struct outbox_id id, struct outbox *out)
 }
 
 static void write_queue(const struct kv *kv, struct outbox_id id,
-			const struct outbox *queue)
+			const struct webhook_outbox *queue)
 {
 	uint8_t buf[QUEUE_HEAD + 2 + sizeof queue->problem];
 
@@ -87,7 +88,7 @@ void outbox_push(const struct kv *kv, struct outbox_id id,
 		notice->severity, notice->text};
 	uint8_t buf[sizeof *notice + sizeof(uint16_t[NOTICE_TEXTS])];
 	struct outbox_notice oldest;
-	struct outbox queue;
+	struct webhook_outbox queue;
 	size_t len = 8;
 
 	CHECK(notice->index > 0);
@@ -110,7 +111,7 @@ bool outbox_take_result(const struct kv *kv, struct outbox_id id,
 			const Synod__Command__Notified *in)
 {
 	struct outbox_notice first;
-	struct outbox queue;
+	struct webhook_outbox queue;
 
 	if (!outbox_first(kv, id, &first) || first.index != in->index)
 		return false;

@@ -22,7 +22,7 @@ struct outbox_id {
 	enum outbox_hook hook;
 };
 
-struct outbox {
+struct webhook_outbox {
 	uint32_t n_pending;
 	uint64_t n_dropped;
 	int64_t failing_us;          /* the first attempt that failed, or 0 */
@@ -44,7 +44,8 @@ const char *outbox_hook_name(enum outbox_hook hook); /* "breaker" */
 const Synod__Definition__Webhook *
 outbox_webhook(const Synod__Definition__Sync *sync, enum outbox_hook hook);
 
-void outbox_read(const struct kv *kv, struct outbox_id id, struct outbox *out);
+void outbox_read(const struct kv *kv, struct outbox_id id,
+		 struct webhook_outbox *out);
 /* False: the queue is empty. */
 bool outbox_first(const struct kv *kv, struct outbox_id id,
 		  struct outbox_notice *out);

@@ -108,7 +108,8 @@ static bool side_uses_table(const Synod__Definition__Side *side,
 	return strcmp(side->table, name) == 0;
 }
 
-static void add_unless_used(struct removal *r, const struct catalog *catalog,
+static void add_unless_used(struct expiry_removal *r,
+			    const struct catalog *catalog,
 			    uint32_t connection_id, const char *name)
 {
 	const struct catalog_table *t;
@@ -129,7 +130,7 @@ static void add_unless_used(struct removal *r, const struct catalog *catalog,
 	value_buf_put(&r->api_tables, item, sizeof item);
 }
 
-void removal_find_connector_state(struct removal *r,
+void removal_find_connector_state(struct expiry_removal *r,
 				  const struct catalog *catalog)
 {
 	const Synod__Definition__Definition *d = catalog_definition(catalog);
@@ -154,8 +155,8 @@ void removal_find_connector_state(struct removal *r,
 	}
 }
 
-bool removal_has_connector_key(const struct removal *r, uint32_t connection_id,
-			       struct bytes key)
+bool removal_has_connector_key(const struct expiry_removal *r,
+			       uint32_t connection_id, struct bytes key)
 {
 	const struct bytes tables = value_buf_view(&r->api_tables);
 

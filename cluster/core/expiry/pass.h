@@ -27,8 +27,8 @@ struct expiry_pass {
 	struct control_turn *t;
 	int64_t journal_us, dlq_us; /* as expiry_cutoff */
 	uint64_t journal_upto;
-	struct removal removal; /* all zero unless is_removal */
-	int64_t budget;         /* records that this step may still visit */
+	struct expiry_removal removal; /* all zero unless is_removal */
+	int64_t budget; /* records that this step may still visit */
 
 	/* Stored between steps. */
 	uint32_t stage;

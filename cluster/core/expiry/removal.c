@@ -12,11 +12,11 @@
 /* -- the record ------------------------------------------------------------ */
 /* Reads what every batch needs. False: there is no record. */
 static bool open_removal(const struct kv *kv, struct value_reader *in,
-			 struct removal *out)
+			 struct expiry_removal *out)
 {
 	struct bytes v;
 
-	*out = (struct removal){0};
+	*out = (struct expiry_removal){0};
 	if (!key_get(kv, expiry_key(EXPIRY_REMOVAL), &v))
 		return false;
 	*in = value_reader(v);
@@ -25,7 +25,7 @@ static bool open_removal(const struct kv *kv, struct value_reader *in,
 	return true;
 }
 
-void removal_load(const struct kv *kv, struct removal *out)
+void removal_load(const struct kv *kv, struct expiry_removal *out)
 {
 	struct value_reader in;
 
@@ -39,7 +39,7 @@ void removal_load(const struct kv *kv, struct removal *out)
 	CHECK(!in.is_bad);
 }
 
-static void store_removal(const struct kv *kv, const struct removal *r)
+static void store_removal(const struct kv *kv, const struct expiry_removal *r)
 {
 	struct value_buf buf = {0};
 
@@ -54,11 +54,11 @@ static void store_removal(const struct kv *kv, const struct removal *r)
 	value_buf_free(&buf);
 }
 
-void removal_free(struct removal *r)
+void removal_free(struct expiry_removal *r)
 {
 	value_buf_free(&r->kept);
 	value_buf_free(&r->api_tables);
-	*r = (struct removal){0};
+	*r = (struct expiry_removal){0};
 }
 
 static int compare_kept_ids(const void *a, const void *b)
@@ -66,7 +66,7 @@ static int compare_kept_ids(const void *a, const void *b)
 	return memcmp(a, b, sizeof(uint32_t));
 }
 
-bool removal_has_table(const struct removal *r, uint32_t table_id)
+bool removal_has_table(const struct expiry_removal *r, uint32_t table_id)
 {
 	uint8_t id[sizeof table_id];
 
@@ -79,7 +79,7 @@ bool removal_has_table(const struct removal *r, uint32_t table_id)
 
 bool removal_hides(const struct kv *kv, uint32_t table_id)
 {
-	struct removal r;
+	struct expiry_removal r;
 
 	removal_load(kv, &r);
 	const bool is_hidden = removal_has_table(&r, table_id);
@@ -89,7 +89,7 @@ bool removal_hides(const struct kv *kv, uint32_t table_id)
 }
 
 /* -- commands -------------------------------------------------------------- */
-static void find_removed_tables(struct removal *r,
+static void find_removed_tables(struct expiry_removal *r,
 				const struct catalog *catalog)
 {
 	const struct catalog_table *t;
@@ -110,7 +110,7 @@ static void find_removed_tables(struct removal *r,
 void removal_take_revision(struct control_turn *t,
 			   const Synod__Command__Revision *in)
 {
-	struct removal r;
+	struct expiry_removal r;
 
 	removal_load(t->kv, &r);
 	/* A new sync may use that connector state. */
@@ -128,7 +128,7 @@ void removal_take_revision(struct control_turn *t,
 		expiry_pass_begin(t, true);
 }
 
-static bool has_removed_data(const struct removal *r,
+static bool has_removed_data(const struct expiry_removal *r,
 			     const Synod__Command__Batch *in)
 {
 	struct bytes edits = codec_bytes(in->state_edits), key, value;
@@ -151,7 +151,7 @@ static bool has_removed_data(const struct removal *r,
 void removal_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 {
 	struct value_reader rest;
-	struct removal r;
+	struct expiry_removal r;
 
 	if (in->revision >= catalog_revision(t->c->catalog) ||
 	    !open_removal(t->kv, &rest, &r) || in->revision >= r.revision ||
@@ -165,8 +165,8 @@ void removal_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 
 /* -- stages ---------------------------------------------------------------- */
 /* Copies the items of the other tables. False: those are all. */
-static bool drop_removed_items(const struct removal *r, struct bytes outcome,
-			       struct outcome_writer *out)
+static bool drop_removed_items(const struct expiry_removal *r,
+			       struct bytes outcome, struct outcome_writer *out)
 {
 	struct outcome_reader reader;
 	struct outcome_item item;

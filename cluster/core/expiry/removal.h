@@ -16,7 +16,7 @@
 struct control_turn;
 
 /* The last purging revision. All zero: there was none. */
-struct removal {
+struct expiry_removal {
 	uint32_t revision;
 	connection_set captured; /* their captures may send late batches */
 	int64_t time_us;
@@ -30,9 +30,9 @@ struct removal {
 	struct value_buf api_tables;
 };
 
-void removal_load(const struct kv *kv, struct removal *out);
-void removal_free(struct removal *r);
-bool removal_has_table(const struct removal *r, uint32_t table_id);
+void removal_load(const struct kv *kv, struct expiry_removal *out);
+void removal_free(struct expiry_removal *r);
+bool removal_has_table(const struct expiry_removal *r, uint32_t table_id);
 /* Must readers of the log hide the changes of this table? */
 bool removal_hides(const struct kv *kv, uint32_t table_id);
 /* Does the state still have records to delete? */
@@ -49,9 +49,9 @@ void removal_take_batch(struct control_turn *t,
 
 /* -- connector_state.c ----------------------------------------------------- */
 /* Sets unused and api_tables. */
-void removal_find_connector_state(struct removal *r,
+void removal_find_connector_state(struct expiry_removal *r,
 				  const struct catalog *catalog);
-bool removal_has_connector_key(const struct removal *r, uint32_t connection_id,
-			       struct bytes key);
+bool removal_has_connector_key(const struct expiry_removal *r,
+			       uint32_t connection_id, struct bytes key);
 
 #endif

@@ -130,7 +130,7 @@ static enum policy_origin origin_of(enum txn_kind kind)
 				     : ORIGIN_LOAD;
 }
 
-void batch_claim(struct ledger_turn *t, struct row *r,
+void batch_claim(struct ledger_turn *t, struct ledger_row *r,
 		 const struct ledger_claim *c)
 {
 	const struct catalog_table *table = t->table;
@@ -180,7 +180,7 @@ static void take_past(struct ledger_turn *t, struct ledger_claim *c)
 
 /* The source may hold writes that were not captured. True: the claim was such a
  * write, and is resolved. */
-static bool take_uncaptured(struct ledger_turn *t, struct row *r,
+static bool take_uncaptured(struct ledger_turn *t, struct ledger_row *r,
 			    struct ledger_claim *c, struct change *widened)
 {
 	const struct uncaptured_row found = {.connection_id = c->maker,
@@ -208,7 +208,7 @@ static void take_overwritten(struct ledger_turn *t, uint32_t source_id,
 	struct uncaptured_row found = {.connection_id = source_id,
 				       .image = image_of(&t->m->image, c),
 				       .is_logged = true};
-	struct row *r = verdict_load(t, c->key);
+	struct ledger_row *r = verdict_load(t, c->key);
 
 	if (t->has_backfills)
 		found.image = backfill_hide(t, found.image);
@@ -250,7 +250,7 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		t->m->image.len = 0;
 		claim.image = image_of(&t->m->image, c);
 	}
-	struct row *r = successor_load(t, source_id, c);
+	struct ledger_row *r = successor_load(t, source_id, c);
 	if (!claim.is_read)
 		replay_overtake(t, r, source_id, c->key);
 	/* A part of the row may leave out what cannot be told. */

@@ -68,7 +68,7 @@ struct ledger_memory {
 	struct ledger_emptied emptied; /* of the table looked at last */
 
 	/* Of the entry that is being applied. */
-	struct row row, table_row;
+	struct ledger_row row, table_row;
 	struct catalog_table paused_table; /* without targets */
 	struct value_buf record, image, merged, emptied_key;
 	struct arena arena;       /* of the row at hand */
@@ -148,7 +148,7 @@ void ledger_forget_tables(const struct ledger_world *w, enum key_letter letter);
 /* -- batch.c -------------------------------------------------------- */
 /* Like verdict_claim(), but does not deliver the winner if the table is
  * paused. */
-void batch_claim(struct ledger_turn *t, struct row *r,
+void batch_claim(struct ledger_turn *t, struct ledger_row *r,
 		 const struct ledger_claim *c);
 
 /* -- memory.c ------------------------------------------------------- */
@@ -178,13 +178,14 @@ void turn_speak_own(struct ledger_turn *t);
 void turn_emit_own(struct ledger_turn *t);
 /* Saves the row and queues it until its pending deliveries are echoed. A row
  * that is no longer in flight is deleted. */
-void turn_save(struct ledger_turn *t, struct row *r);
+void turn_save(struct ledger_turn *t, struct ledger_row *r);
 /* Likewise, but keeps the row until the connection has echoed `index`, because
  * the record of the table's TRUNCATE must be deleted first. */
-void turn_save_until(struct ledger_turn *t, struct row *r, uint32_t id,
+void turn_save_until(struct ledger_turn *t, struct ledger_row *r, uint32_t id,
 		     uint64_t index);
 /* Removes the row's pending deliveries that have been echoed. */
-void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key);
+void turn_consume(struct ledger_turn *t, struct ledger_row *r,
+		  struct bytes key);
 /* Examines about n_max rows that waited for this connection. Returns the
  * count. */
 uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
@@ -192,76 +193,78 @@ uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
 
 /* -- conflict/detect.c: conflict detection --------------------------------- */
 /* Loads the row into m->row and applies the echoes so far. Clears m->arena. */
-struct row *verdict_load(struct ledger_turn *t, struct bytes key);
-void verdict_claim(struct ledger_turn *t, struct row *r,
+struct ledger_row *verdict_load(struct ledger_turn *t, struct bytes key);
+void verdict_claim(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c);
 /* Makes the candidate the winner and sends it to the sides in the mask. */
-void verdict_crown(struct ledger_turn *t, struct row *r,
+void verdict_crown(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c, connection_set mask);
 /* Both send the winner to the sides in the mask. The second counts a resend. */
-void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask);
-void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask);
+void verdict_send(struct ledger_turn *t, struct ledger_row *r,
+		  connection_set mask);
+void verdict_resend(struct ledger_turn *t, struct ledger_row *r,
+		    connection_set mask);
 /* Resolves two rows that were read. The caller must deliver the winner, unless
  * the result is a merged row. */
 enum initial_winner { INITIAL_HEAD, INITIAL_CLAIM, INITIAL_MERGED };
-enum initial_winner verdict_initial(struct ledger_turn *t, struct row *r,
+enum initial_winner verdict_initial(struct ledger_turn *t, struct ledger_row *r,
 				    const struct ledger_claim *c);
 
 /* Returns the timestamp that the candidate gets if it wins. */
-int64_t verdict_stamp(const struct ledger_turn *t, const struct row *r,
+int64_t verdict_stamp(const struct ledger_turn *t, const struct ledger_row *r,
 		      const struct ledger_claim *c);
 /* Rejects the candidate, and ensures that its origin receives the winner. */
-void verdict_dismiss(struct ledger_turn *t, struct row *r,
+void verdict_dismiss(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *c);
 /* Returns the sides that must receive the candidate if it wins. */
 connection_set verdict_audience(const struct ledger_turn *t,
-				const struct row *r,
+				const struct ledger_row *r,
 				const struct ledger_claim *c);
 
 /* -- conflict/arbitrate.c: concurrent versions ----------------------------- */
 /* Resolves and journals a conflict, and delivers the result. */
-void arbitration_head(struct ledger_turn *t, struct row *r,
+void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c);
 /* Updates credits and earlier versions for a winning candidate. Call it before
  * the row changes, because it reads the previous winner. */
-void arbitration_follow(struct ledger_turn *t, struct row *r,
+void arbitration_follow(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c);
 /* Fills the values that a claim lacks if the row is at rest and its base is
  * kept, so that a concurrent change can be merged with it. */
-void arbitration_complete(struct ledger_turn *t, struct row *r,
+void arbitration_complete(struct ledger_turn *t, struct ledger_row *r,
 			  struct ledger_claim *c);
 /* May the winning version have values from the base that its delivery lacks? */
 bool arbitration_may_be_completed(const struct ledger_turn *t,
-				  const struct row *r);
+				  const struct ledger_row *r);
 /* Had the claim's maker no such row before? */
 bool arbitration_is_insert(const struct ledger_turn *t,
 			   const struct ledger_claim *c);
 /* Returns the row's credits after a script's answer. Values taken from b are
  * credited to b, and computed values to no side. */
 struct bytes arbitration_credit_answer(struct ledger_turn *t,
-				       const struct row *r,
+				       const struct ledger_row *r,
 				       const struct ledger_version *b,
 				       struct bytes answer);
 /* Returns true if even equal rows conflict, because the table has a counter or
  * a script's answer is pending. */
-bool arbitration_is_sum(struct ledger_turn *t, const struct row *r,
+bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c);
 
 /* -- conflict/authority.c: fields that belong to one connection
  * ----------------
  */
 /* Returns true if the candidate violated an authority and has been handled. */
-bool authority_take(struct ledger_turn *t, struct row *r,
+bool authority_take(struct ledger_turn *t, struct ledger_row *r,
 		    const struct ledger_claim *c);
 
 /* -- row/base.c: rows at rest, for syncs that keep them -------------------- */
 /* Nothing of the row is in flight any more: what it is stays known. */
-void base_keep(struct ledger_turn *t, const struct row *r);
+void base_keep(struct ledger_turn *t, const struct ledger_row *r);
 /* The same of a version that is not the head. */
-void base_put(struct ledger_turn *t, const struct row *r,
+void base_put(struct ledger_turn *t, const struct ledger_row *r,
 	      const struct row_old *base);
 /* The same again, for a row of which nothing is in flight. */
-void base_load(struct ledger_turn *t, struct row *r);
+void base_load(struct ledger_turn *t, struct ledger_row *r);
 void base_images(struct bytes record, image_visit visit, void *ctx);
 /* Tables are gone. */
 void base_forget(const struct ledger_world *w);
@@ -269,7 +272,7 @@ void base_forget(const struct ledger_world *w);
 /* -- row/truncate.c: TRUNCATE of a two-way table ------------------------- */
 void emptied_take(struct ledger_turn *t, const struct ledger_claim *c);
 /* A row as the last TRUNCATE left it, if its record is older than that. */
-void emptied_catch_up(struct ledger_turn *t, struct row *r);
+void emptied_catch_up(struct ledger_turn *t, struct ledger_row *r);
 /* The entry of the table's last TRUNCATE; 0: there was none. */
 uint64_t emptied_index(struct ledger_turn *t);
 /* Tables are gone. */
@@ -286,7 +289,7 @@ void paused_late(struct ledger *l, const struct ledger_world *w,
 /* Nothing of the turn's table goes to anybody now. */
 bool paused_is_on(const struct ledger_turn *t);
 /* The row stays, though nothing of it is under way: somebody lacks it. */
-bool paused_retains(const struct ledger_turn *t, const struct row *r);
+bool paused_retains(const struct ledger_turn *t, const struct ledger_row *r);
 /* Heads of tables that go on, about n_max and not too much for one entry. Gives
  * how many rows were looked at. */
 uint64_t paused_release(struct ledger_turn *t, uint64_t n_max);
@@ -314,7 +317,7 @@ struct journal_verdict {
 	const struct merge_outcome *merge; /* NULL: none */
 };
 /* Journals a conflict between the row's winner and the candidate. */
-void journal_add(struct ledger_turn *t, const struct row *r,
+void journal_add(struct ledger_turn *t, const struct ledger_row *r,
 		 const struct ledger_claim *c, const struct journal_verdict *j);
 void journal_set_vector(struct ledger_version *out, const struct vvec *v);
 /* One choice more, appended to buf. */
@@ -347,7 +350,8 @@ void journal_insert(struct ledger_turn *t, struct journal_record *j);
  * kv. */
 void journal_own(struct journal_record *j, struct arena *arena);
 /* The row is still as the verdict left it. */
-bool journal_is_head(const struct journal_record *j, const struct row *r);
+bool journal_is_head(const struct journal_record *j,
+		     const struct ledger_row *r);
 
 /* -- conflict/amend.c: a new row that has lost its key is written again ---- */
 /* The reason of such a row's open conflict ends with these words. */
@@ -357,12 +361,12 @@ bool journal_is_head(const struct journal_record *j, const struct row *r);
 bool amend_rival(struct ledger_turn *t, const struct ledger_claim *c);
 
 /* -- conflict/settle.c: what a decision closes besides --------------------- */
-struct question;
+struct conflict_question;
 struct settle {
 	uint64_t id;            /* of the conflict that was decided; closed */
 	uint32_t connection_id; /* who was picked; 0: nobody */
 	struct bytes key;       /* of the row, saved; not lent by the kv */
-	const struct question *question; /* what was answered */
+	const struct conflict_question *question; /* what was answered */
 	struct journal_end end;
 };
 void settle_row(struct ledger_turn *t, const struct settle *in);
@@ -403,7 +407,7 @@ void unread_forget(struct ledger *l, const struct ledger_world *w);
 void refuge_take(struct ledger *l, const struct ledger_world *w,
 		 const Synod__Command__DeadLetter *c);
 /* Journals that the candidate wins because a foreign key blocks the winner. */
-void refuge_write_down(struct ledger_turn *t, const struct row *r,
+void refuge_write_down(struct ledger_turn *t, const struct ledger_row *r,
 		       const struct ledger_claim *c, const char *reason);
 
 /* -- conflict/unique.c: rows of different keys that want one value ----------
@@ -427,7 +431,7 @@ bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
 /* Returns true if the candidate reports a row of an open unique conflict as
  * missing, and the row may have been lost with the only database that had it.
  * Otherwise it was deleted there. */
-bool clash_spares(const struct ledger_turn *t, const struct row *r,
+bool clash_spares(const struct ledger_turn *t, const struct ledger_row *r,
 		  const struct ledger_claim *c);
 /* Returns true if either row has changed since the conflict. */
 bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c);
@@ -459,13 +463,13 @@ void replay_forget(struct ledger *l, const struct ledger_world *w);
 /* Handle a new version from a side for which the row is parked. Call
  * replay_withdraw() before resolving it, so that the parked changes count as
  * not applied, and replay_end() afterward to end the chain. */
-void replay_withdraw(struct ledger_turn *t, struct row *r,
+void replay_withdraw(struct ledger_turn *t, struct ledger_row *r,
 		     uint32_t connection_id, struct bytes key);
 void replay_end(struct ledger_turn *t, uint32_t connection_id,
 		struct bytes key);
 /* Ends a parked delete that is not among the row's pending deliveries, because
  * that side has now changed the row. */
-void replay_overtake(struct ledger_turn *t, const struct row *r,
+void replay_overtake(struct ledger_turn *t, const struct ledger_row *r,
 		     uint32_t connection_id, struct bytes key);
 /* Replay the row's dead letters, for all targets or for one. */
 void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key);

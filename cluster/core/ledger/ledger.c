@@ -107,7 +107,7 @@ static bool has_versions(const struct ledger_world *w, uint32_t table_id)
 static bool is_unseen(struct ledger *l, const struct ledger_world *w,
 		      const struct catalog_table *successor, struct bytes name)
 {
-	struct row *r = &l->memory->row;
+	struct ledger_row *r = &l->memory->row;
 	struct row_key key = {.len = name.len};
 
 	memcpy(key.data, name.data, name.len);

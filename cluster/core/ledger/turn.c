@@ -125,12 +125,13 @@ void turn_emit_own(struct ledger_turn *t)
 }
 
 /* -- rows ------------------------------------------------------------------ */
-static bool is_table_record(const struct row *r)
+static bool is_table_record(const struct ledger_row *r)
 {
 	return r->key.len == ROW_KEY_HEAD;
 }
 
-static void drop_row(struct ledger *l, const struct kv *kv, struct row *r)
+static void drop_row(struct ledger *l, const struct kv *kv,
+		     struct ledger_row *r)
 {
 	if (!r->is_stored)
 		return;
@@ -180,7 +181,7 @@ static uint64_t seen_of_row(const struct ledger_turn *t, uint32_t id,
 	return parked && parked <= seen ? parked - 1 : seen;
 }
 
-void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key)
+void turn_consume(struct ledger_turn *t, struct ledger_row *r, struct bytes key)
 {
 	size_t i = 0;
 
@@ -200,7 +201,7 @@ void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key)
 /* For the newest of what is still to be seen. What a parked row waits for is
  * not seen to be applied: the end of its chain comes back to it. A row that a
  * skipped side lacks is in no queue, and is found when that side returns. */
-static void choose_queue(const struct ledger_turn *t, struct row *r)
+static void choose_queue(const struct ledger_turn *t, struct ledger_row *r)
 {
 	r->wait_id = t->m->may_have_skips ? skipped_compact(t, r) : 0;
 	r->wait_index = r->wait_id ? SKIPPED_UNKNOWN : 0;
@@ -214,7 +215,7 @@ static void choose_queue(const struct ledger_turn *t, struct row *r)
 	}
 }
 
-static void enqueue_waiter(struct ledger_turn *t, const struct row *r,
+static void enqueue_waiter(struct ledger_turn *t, const struct ledger_row *r,
 			   uint32_t sync_id)
 {
 	struct ledger_memory *m = t->m;
@@ -228,7 +229,7 @@ static void enqueue_waiter(struct ledger_turn *t, const struct row *r,
 	value_buf_bytes(&m->waiters, row_key_bytes(&r->key));
 }
 
-void turn_save(struct ledger_turn *t, struct row *r)
+void turn_save(struct ledger_turn *t, struct ledger_row *r)
 {
 	uint32_t wait_id = r->wait_id;
 	uint64_t wait_index = r->wait_index;
@@ -253,7 +254,7 @@ void turn_save(struct ledger_turn *t, struct row *r)
 	row_save(r, t->w->kv, &t->m->record);
 }
 
-void turn_save_until(struct ledger_turn *t, struct row *r, uint32_t id,
+void turn_save_until(struct ledger_turn *t, struct ledger_row *r, uint32_t id,
 		     uint64_t index)
 {
 	if (r->n_sides) {
@@ -273,7 +274,7 @@ void turn_save_until(struct ledger_turn *t, struct row *r, uint32_t id,
 static void drain_row(struct ledger_turn *t, struct bytes name,
 		      uint32_t wait_id, uint64_t wait_index)
 {
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct row_key key = {.len = name.len};
 
 	CHECK(name.len <= LIMIT_KEY_BYTES);

@@ -8,19 +8,20 @@
 
 enum { NAMES_BYTES = 128 };
 
-struct draft {
+struct membership_draft {
 	struct membership r;
 	struct membership_fact facts[LIMIT_NODES];
 };
 
-static struct membership_seat *find_seat(struct draft *d, uint64_t id)
+static struct membership_seat *find_seat(struct membership_draft *d,
+					 uint64_t id)
 {
 	const struct membership_seat *s = membership_find(&d->r, id);
 
 	return s ? &d->r.seats[s - d->r.seats] : NULL;
 }
 
-static void set_pinned(struct draft *d, uint64_t id, bool is_pinned)
+static void set_pinned(struct membership_draft *d, uint64_t id, bool is_pinned)
 {
 	struct membership_seat *s = find_seat(d, id);
 
@@ -35,7 +36,7 @@ static int refuse_unknown(struct err *e)
 }
 
 /* While a change is under way, wishes are about its members only. */
-static int check_turn(const struct draft *d,
+static int check_turn(const struct membership_draft *d,
 		      const struct membership_seat *about, struct err *e)
 {
 	const struct membership_seat *other = NULL;
@@ -59,7 +60,7 @@ static int check_turn(const struct draft *d,
 }
 
 /* A member takes its port and the next one. */
-static int check_address(const struct draft *d,
+static int check_address(const struct membership_draft *d,
 			 const struct membership_seat *who, struct err *e)
 {
 	for (size_t i = 0; i < d->r.n; i++) {
@@ -76,7 +77,8 @@ static int check_address(const struct draft *d,
 	return 0;
 }
 
-static int seat_new(struct draft *d, const struct membership_seat *who,
+static int seat_new(struct membership_draft *d,
+		    const struct membership_seat *who,
 		    enum membership_role want, struct err *e)
 {
 	if (check_turn(d, NULL, e) || check_address(d, who, e))
@@ -96,7 +98,7 @@ static int seat_new(struct draft *d, const struct membership_seat *who,
 }
 
 /* An address is no change: it can be corrected at any time. */
-static int seat_move(struct draft *d, struct membership_seat *s,
+static int seat_move(struct membership_draft *d, struct membership_seat *s,
 		     const struct membership_seat *who, struct err *e)
 {
 	if (check_address(d, who, e))
@@ -106,7 +108,7 @@ static int seat_move(struct draft *d, struct membership_seat *s,
 	return 0;
 }
 
-static int wish_add(struct draft *d, const struct membership_wish *w,
+static int wish_add(struct membership_draft *d, const struct membership_wish *w,
 		    struct err *e)
 {
 	struct membership_seat *s = find_seat(d, w->who.id);
@@ -128,8 +130,8 @@ static int wish_add(struct draft *d, const struct membership_wish *w,
 	return seat_move(d, s, &w->who, e);
 }
 
-static int wish_replace(struct draft *d, const struct membership_wish *w,
-			struct err *e)
+static int wish_replace(struct membership_draft *d,
+			const struct membership_wish *w, struct err *e)
 {
 	struct membership_seat *old = find_seat(d, w->old_id);
 	struct membership_seat *s = find_seat(d, w->who.id);
@@ -160,7 +162,7 @@ static int wish_replace(struct draft *d, const struct membership_wish *w,
 }
 
 /* To remove the new one of a replacement takes all of it back. */
-static void keep_replaced(struct draft *d, enum membership_role role)
+static void keep_replaced(struct membership_draft *d, enum membership_role role)
 {
 	for (size_t i = 0; i < d->r.n; i++) {
 		if (d->r.seats[i].want == MEMBERSHIP_GONE)
@@ -168,8 +170,8 @@ static void keep_replaced(struct draft *d, enum membership_role role)
 	}
 }
 
-static int wish_role(struct draft *d, uint64_t id, enum membership_role want,
-		     struct err *e)
+static int wish_role(struct membership_draft *d, uint64_t id,
+		     enum membership_role want, struct err *e)
 {
 	struct membership_seat *s = find_seat(d, id);
 
@@ -186,7 +188,8 @@ static int wish_role(struct draft *d, uint64_t id, enum membership_role want,
 	return 0;
 }
 
-static int wish_pinned_role(struct draft *d, const struct membership_wish *w,
+static int wish_pinned_role(struct membership_draft *d,
+			    const struct membership_wish *w,
 			    enum membership_role want, struct err *e)
 {
 	if (wish_role(d, w->who.id, want, e))
@@ -196,8 +199,8 @@ static int wish_pinned_role(struct draft *d, const struct membership_wish *w,
 }
 
 /* Who gets its vote does so only once it is up. */
-static int check_quorum(const struct draft *d, const struct membership_wish *w,
-			struct err *e)
+static int check_quorum(const struct membership_draft *d,
+			const struct membership_wish *w, struct err *e)
 {
 	char missing[NAMES_BYTES] = "";
 	size_t n = 0, n_up = 0;
@@ -227,8 +230,8 @@ static int check_quorum(const struct draft *d, const struct membership_wish *w,
 		n_up, n, missing);
 }
 
-static int take_wish(struct draft *d, const struct membership_wish *w,
-		     struct err *e)
+static int take_wish(struct membership_draft *d,
+		     const struct membership_wish *w, struct err *e)
 {
 	switch (w->verb) {
 	case MEMBERSHIP_ADD:
@@ -247,7 +250,7 @@ static int take_wish(struct draft *d, const struct membership_wish *w,
 int membership_wish(struct membership *r, const struct membership_fact *facts,
 		    const struct membership_wish *wish, struct err *e)
 {
-	struct draft d = {.r = *r};
+	struct membership_draft d = {.r = *r};
 	struct err why = {0};
 
 	memcpy(d.facts, facts, r->n * sizeof(facts[0]));

@@ -202,13 +202,13 @@ bool bearer_match(const struct kv *kv, const struct bearer_key *key,
 }
 
 /* -- creating -------------------------------------------------------------- */
-struct census {
+struct bearer_counts {
 	size_t n;
 	uint64_t oldest_id;
 	int64_t oldest_us;
 };
 
-static void count_in(struct census *c, const struct bearer *b)
+static void count_in(struct bearer_counts *c, const struct bearer *b)
 {
 	if (c->n++ && c->oldest_us <= b->created_us)
 		return;
@@ -219,7 +219,7 @@ static void count_in(struct census *c, const struct bearer *b)
 static void create_session(struct control_turn *t,
 			   const Synod__Command__Token *in)
 {
-	struct census all = {0}, own = {0};
+	struct bearer_counts all = {0}, own = {0};
 
 	for (struct bearer b = {0}; bearer_next(t->kv, &b);) {
 		if (!b.is_session)

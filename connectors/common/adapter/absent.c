@@ -21,7 +21,7 @@ uint64_t adapter_absent_find(const struct id_map *r,
 
 bool adapter_absent_entry_matches(const struct id_map *r,
 				  const struct id_map_entry *entry,
-				  const struct record *record)
+				  const struct service_record *record)
 {
 	for (size_t i = 1; i < r->table->n_fields; i++)
 		if (!id_map_knows(r, entry, i, &record->values[i]) &&
@@ -90,8 +90,8 @@ bool adapter_absent_means_empty(const struct resource *s)
 	       (s->table->omits == SERVICE_OMITS_UNSTATED && !s->has_new_sync);
 }
 
-bool adapter_absent_is_unknown(const struct resource *s, const struct record *r,
-			       size_t field)
+bool adapter_absent_is_unknown(const struct resource *s,
+			       const struct service_record *r, size_t field)
 {
 	const enum record_gap gap = record_gap(r, field);
 
@@ -99,7 +99,7 @@ bool adapter_absent_is_unknown(const struct resource *s, const struct record *r,
 	       (gap == RECORD_UNRESOLVED || !adapter_absent_means_empty(s));
 }
 
-static bool is_shown(const struct record *r, size_t field)
+static bool is_shown(const struct service_record *r, size_t field)
 {
 	return !record_gap(r, field) && !held_is_empty(&r->values[field]);
 }
@@ -125,7 +125,7 @@ static struct id_map_entry lost_digests(const struct resource *s,
 	return (struct id_map_entry){.digests = list, .n_digests = n};
 }
 
-static enum absent_cause cause_of(const struct record *r, size_t field)
+static enum absent_cause cause_of(const struct service_record *r, size_t field)
 {
 	if (record_gap(r, field) == RECORD_UNRESOLVED)
 		return ABSENT_UNRESOLVED;
@@ -139,7 +139,7 @@ static uint64_t take_return(const struct observation *seen,
 			    const struct absent_note *note)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 
 	if (!note->cause)
 		return 0;
@@ -160,7 +160,7 @@ static uint64_t judge_changed(struct adapter *c, const struct observation *seen,
 			      const uint64_t *known)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	const uint64_t marker = adapter_absent_find(&s->entries, entry, field);
 	struct absent_note note = marker ? get_note(s, entry->key, field)
 					 : (struct absent_note){0};
@@ -193,7 +193,7 @@ void adapter_absent_judge(struct adapter *c, const struct observation *seen,
 			  const struct id_map_entry *entry, uint64_t *known)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 
 	for (size_t i = 1; s->marks_absent && i < s->table->n_fields; i++) {
 		struct field_watch *w = &s->watches[i];
@@ -210,7 +210,8 @@ void adapter_absent_judge(struct adapter *c, const struct observation *seen,
 	}
 }
 
-bool adapter_absent_omit(const struct id_map *r, const struct source *to,
+bool adapter_absent_omit(const struct id_map *r,
+			 const struct adapter_source *to,
 			 const struct emission *t, struct value *row)
 {
 	const Synod__Definition__Table *table = to->table->table;
@@ -238,8 +239,8 @@ bool adapter_absent_omit(const struct id_map *r, const struct source *to,
 }
 
 /* -- writing --------------------------------------------------------------- */
-bool adapter_absent_is_in(const struct mutation *o, const struct record *there,
-			  size_t field)
+bool adapter_absent_is_in(const struct mutation *o,
+			  const struct service_record *there, size_t field)
 {
 	const struct id_map *r = &o->resource->entries;
 	struct id_map_entry entry;
@@ -260,8 +261,8 @@ bool adapter_absent_is_edited(const struct mutation *o, size_t field)
 	return !id_map_has_value(&o->resource->entries, &note.before, field, v);
 }
 
-bool adapter_absent_read_back(const struct attempt *a,
-			      const struct record *there, size_t field)
+bool adapter_absent_read_back(const struct adapter_attempt *a,
+			      const struct service_record *there, size_t field)
 {
 	struct resource *s = a->mutation->resource;
 	const struct value *sent =

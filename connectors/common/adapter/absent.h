@@ -42,12 +42,12 @@ uint64_t adapter_absent_find(const struct id_map *r,
  * omitted counts as unchanged. */
 bool adapter_absent_entry_matches(const struct id_map *r,
 				  const struct id_map_entry *entry,
-				  const struct record *record);
+				  const struct service_record *record);
 /* Is a field that a record omits empty? */
 bool adapter_absent_means_empty(const struct resource *s);
 /* Is the field's value unknown, as opposed to empty? */
-bool adapter_absent_is_unknown(const struct resource *s, const struct record *r,
-			       size_t field);
+bool adapter_absent_is_unknown(const struct resource *s,
+			       const struct service_record *r, size_t field);
 /* Takes a mapped record that is about to be captured, and corrects `known` (see
  * struct emission). */
 void adapter_absent_judge(struct adapter *c, const struct observation *seen,
@@ -56,17 +56,18 @@ void adapter_absent_judge(struct adapter *c, const struct observation *seen,
  * Sets the marked columns of the record's row to VALUE_ABSENT. Returns false if
  * no column is marked.
  */
-bool adapter_absent_omit(const struct id_map *r, const struct source *to,
+bool adapter_absent_omit(const struct id_map *r,
+			 const struct adapter_source *to,
 			 const struct emission *t, struct value *row);
 /* Is the field marked, and still not shown by the mutation's record (NULL: it
  * was not read)? */
-bool adapter_absent_is_in(const struct mutation *o, const struct record *there,
-			  size_t field);
+bool adapter_absent_is_in(const struct mutation *o,
+			  const struct service_record *there, size_t field);
 /* For such a field: has the row's value changed since it became absent? */
 bool adapter_absent_is_edited(const struct mutation *o, size_t field);
 /* Updates the field's note after a write. Returns true if it stays marked. */
-bool adapter_absent_read_back(const struct attempt *a,
-			      const struct record *there, size_t field);
+bool adapter_absent_read_back(const struct adapter_attempt *a,
+			      const struct service_record *there, size_t field);
 
 /* -- absent_audit.c: reports the notes, and releases held clearings -------- */
 bool adapter_absent_turn(struct adapter *c);
@@ -74,7 +75,7 @@ bool adapter_absent_turn(struct adapter *c);
 /* -- clear_limit.c: max_clears --------------------------------------------- */
 /* Looks ahead, so that none of a mass clearing in these records is captured. */
 void adapter_clears_preview(struct adapter *c, struct resource *s,
-			    const struct record *records, size_t n);
+			    const struct service_record *records, size_t n);
 /*
  * Counts a value that was cleared in the API. Returns true if the change must
  * be held.
@@ -82,7 +83,7 @@ void adapter_clears_preview(struct adapter *c, struct resource *s,
 bool adapter_clears_hold(struct adapter *c, const struct observation *seen,
 			 const struct id_map_entry *entry, size_t field);
 /* Rejects the job's mutations that are part of a mass clearing. */
-void adapter_clears_guard(struct adapter *c, struct job *job,
+void adapter_clears_guard(struct adapter *c, struct adapter_job *job,
 			  struct resource *s);
 
 #endif

@@ -38,7 +38,7 @@ static void capture_clearing(struct adapter *c, struct resource *s,
 {
 	const size_t n = s->table->n_fields;
 	const struct service_field *f = &s->table->fields[field];
-	const struct record r = {
+	const struct service_record r = {
 		.state = RECORD_WHOLE,
 		.id = entry->id,
 		.values = arena_zero(&c->turn, n, sizeof *r.values)};

@@ -98,7 +98,7 @@ void adapter_close(struct capture_handle *h)
  */
 static void skip_unlistable_load(struct adapter *c, const struct resource *s)
 {
-	for (const struct source *to = s->sources; to; to = to->next) {
+	for (const struct adapter_source *to = s->sources; to; to = to->next) {
 		struct position_table *at =
 			position_find(&c->tables, to->table->table->id);
 
@@ -420,7 +420,8 @@ void adapter_figures(struct capture_handle *h, struct capture_figures *out)
 	for (size_t i = 0; i < c->n_resources; i++) {
 		const struct resource *s = &c->resources[i];
 
-		for (const struct source *to = s->sources; to; to = to->next) {
+		for (const struct adapter_source *to = s->sources; to;
+		     to = to->next) {
 			const uint32_t id = to->table->table->id;
 
 			if (position_has_loaded(position_find(&c->tables, id)))

@@ -9,8 +9,8 @@ struct apply_handle {
 	struct connector_target target;
 	struct job_queue *queue;
 	struct job_origin origin;
-	struct job *job; /* under way */
-	bool is_woken;   /* under the lock of the job queue */
+	struct adapter_job *job; /* under way */
+	bool is_woken;           /* under the lock of the job queue */
 };
 
 int adapter_apply_open(const struct apply_setup *setup,

@@ -85,7 +85,7 @@ bool adapter_may_read(struct adapter *c, const struct resource *s)
 }
 
 int adapter_read_one(struct adapter *c, const struct resource *s,
-		     struct record *r)
+		     struct service_record *r)
 {
 	struct err e = {0};
 	int rc = 0;
@@ -100,12 +100,12 @@ int adapter_read_one(struct adapter *c, const struct resource *s,
 }
 
 int adapter_read_isolate(struct adapter *c, struct resource *s,
-			 struct record *records, size_t n, int rc)
+			 struct service_record *records, size_t n, int rc)
 {
 	bool is_isolated = false;
 
 	for (size_t i = 0; rc == ERR_PERMISSION && i < n; i++) {
-		struct record *r = &records[i];
+		struct service_record *r = &records[i];
 
 		if (r->state != RECORD_UNASKED || !r->is_forbidden)
 			continue;
@@ -122,8 +122,8 @@ int adapter_read_isolate(struct adapter *c, struct resource *s,
 	return is_isolated ? 0 : rc;
 }
 
-bool adapter_read(struct adapter *c, struct resource *s, struct record *records,
-		  size_t n)
+bool adapter_read(struct adapter *c, struct resource *s,
+		  struct service_record *records, size_t n)
 {
 	const struct service_call call = adapter_call(c, s);
 	struct err e = {0};
@@ -141,7 +141,7 @@ bool adapter_read(struct adapter *c, struct resource *s, struct record *records,
 }
 
 bool adapter_read_all(struct adapter *c, struct resource *s,
-		      struct record *records, size_t n)
+		      struct service_record *records, size_t n)
 {
 	for (size_t at = 0, end; at < n; at++) {
 		while (records[at].state == RECORD_UNASKED) {

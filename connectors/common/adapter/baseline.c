@@ -138,7 +138,7 @@ bool adapter_baseline_may_activate(const struct mutation *o)
 	return may_activate(o, &b);
 }
 
-static void ask_operator(struct job *job, struct mutation *o,
+static void ask_operator(struct adapter_job *job, struct mutation *o,
 			 struct baseline *b, const char *question)
 {
 	mutation_reject(job, o, "%s, or dlq discard to leave it so", question);
@@ -146,8 +146,8 @@ static void ask_operator(struct job *job, struct mutation *o,
 	b->flags |= REPORTED;
 }
 
-static void plan_update(struct job *job, struct mutation *o, struct baseline *b,
-			const struct id_map_entry *entry)
+static void plan_update(struct adapter_job *job, struct mutation *o,
+			struct baseline *b, const struct id_map_entry *entry)
 {
 	const struct service_table *t = o->resource->table;
 	const bool is_inactive = adapter_inactive_is_entry(o->resource, entry);
@@ -177,7 +177,7 @@ static void plan_update(struct job *job, struct mutation *o, struct baseline *b,
 	}
 }
 
-void adapter_baseline_plan(struct job *job, struct mutation *o,
+void adapter_baseline_plan(struct adapter_job *job, struct mutation *o,
 			   const struct id_map_entry *entry)
 {
 	o->is_unchanged = NULL;

@@ -16,7 +16,7 @@ bool adapter_baseline_may_activate(const struct mutation *o);
 /* Call before the write-ahead record of a planned mutation. Sets
  * o->is_unchanged, or rejects a mutation that would undo a delete or a
  * deactivation. entry is NULL for a create. */
-void adapter_baseline_plan(struct job *job, struct mutation *o,
+void adapter_baseline_plan(struct adapter_job *job, struct mutation *o,
 			   const struct id_map_entry *entry);
 /* Stores the values of an applied mutation as the new baseline. */
 void adapter_baseline_save(const struct mutation *o);

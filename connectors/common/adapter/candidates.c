@@ -117,7 +117,7 @@ static struct state_key name_wanted(struct adapter *c, const struct resource *s,
 
 static struct state_key name_offered(struct adapter *c,
 				     const struct resource *s,
-				     const struct record *r)
+				     const struct service_record *r)
 {
 	const struct service_table *t = s->table;
 	struct value *ids =
@@ -164,8 +164,8 @@ static struct state_key name_member(const struct resource *s,
 }
 
 static size_t list_members(struct adapter *c, const struct resource *s,
-			   const struct state_key *entry, struct record *out,
-			   size_t max)
+			   const struct state_key *entry,
+			   struct service_record *out, size_t max)
 {
 	struct state_key at = name_member(s, entry, (struct bytes){0});
 	const size_t head = at.len;
@@ -173,7 +173,7 @@ static size_t list_members(struct adapter *c, const struct resource *s,
 	size_t n = 0;
 
 	while (n < max && state_view_next(&c->view, &at, head, &c->turn, &id))
-		out[n++] = (struct record){.id = id};
+		out[n++] = (struct service_record){.id = id};
 	return n;
 }
 
@@ -200,11 +200,11 @@ static void put_counted(struct adapter *c, const struct state_key *name,
 }
 
 void adapter_candidate_add(struct adapter *c, const struct resource *s,
-			   const struct record *r)
+			   const struct service_record *r)
 {
 	const bool is_association =
 		s->table->key == SERVICE_KEY_PARTS && s->is_written;
-	struct record member;
+	struct service_record member;
 	struct state_key name;
 	struct bytes id = {0};
 
@@ -229,7 +229,7 @@ void adapter_candidate_add(struct adapter *c, const struct resource *s,
 void adapter_candidates_remove(struct adapter *c, const struct resource *s,
 			       const struct value *values, struct bytes id)
 {
-	struct record left[2];
+	struct service_record left[2];
 	struct state_key name;
 	struct bytes value;
 
@@ -250,7 +250,7 @@ void adapter_candidates_remove(struct adapter *c, const struct resource *s,
 }
 
 bool adapter_candidate_fits(struct adapter *c, const struct mutation *o,
-			    const struct record *r)
+			    const struct service_record *r)
 {
 	struct state_key a, b;
 	struct bytes value;
@@ -263,7 +263,7 @@ bool adapter_candidate_fits(struct adapter *c, const struct mutation *o,
 bool adapter_candidates_refresh(struct adapter *c, struct mutation *o)
 {
 	struct resource *s = o->resource;
-	struct record records[REFRESH_READS_MAX];
+	struct service_record records[REFRESH_READS_MAX];
 	struct id_map_entry entry;
 	struct state_key name;
 	struct bytes value;
@@ -278,8 +278,8 @@ bool adapter_candidates_refresh(struct adapter *c, struct mutation *o)
 	if (!adapter_may_read(c, s) || !adapter_read_all(c, s, records, n))
 		return false;
 	/* The last candidate is read when it is linked. */
-	for (const struct record *r = records; r < records + n && n_left > 1;
-	     r++) {
+	for (const struct service_record *r = records;
+	     r < records + n && n_left > 1; r++) {
 		const bool is_gone = r->state == RECORD_WHOLE
 					     ? !adapter_candidate_fits(c, o, r)
 					     : r->state != RECORD_NAMED;
@@ -301,7 +301,7 @@ bool adapter_candidates_refresh(struct adapter *c, struct mutation *o)
 }
 
 /* -- rows of a source that cannot be scanned ------------------------------- */
-static void mark_rivals(struct adapter *c, struct job *job)
+static void mark_rivals(struct adapter *c, struct adapter_job *job)
 {
 	struct map *firsts = map_new();
 
@@ -342,7 +342,7 @@ static bool name_claim(struct adapter *c, const struct resource *s,
 	return true;
 }
 
-bool adapter_candidate_claim(struct adapter *c, struct job *job,
+bool adapter_candidate_claim(struct adapter *c, struct adapter_job *job,
 			     const struct mutation *o, struct bytes id)
 {
 	struct state_key name;
@@ -371,7 +371,7 @@ int adapter_candidate_find_taken(struct adapter *c, const struct mutation *o,
 	if (!name_claim(c, s, o->values, &name) ||
 	    !state_view_get(&c->view, &name, &c->turn, &value))
 		return 0;
-	struct record r = {.id = {value.data + 1, value.len - 1}};
+	struct service_record r = {.id = {value.data + 1, value.len - 1}};
 
 	if (id_map_by_id(&s->entries, r.id, out) &&
 	    (!adapter_may_read(c, s) || !adapter_read_all(c, s, &r, 1)))
@@ -452,7 +452,7 @@ void adapter_candidates_release(struct adapter *c, struct resource *s,
 }
 
 bool adapter_candidate_waits(struct adapter *c, const struct resource *s,
-			     const struct record *r)
+			     const struct service_record *r)
 {
 	struct state_key name;
 	struct bytes value;
@@ -480,7 +480,7 @@ void adapter_candidates_note_none(struct adapter *c, const struct mutation *o)
 }
 
 void adapter_candidate_report_late(struct adapter *c, const struct resource *s,
-				   const struct record *r)
+				   const struct service_record *r)
 {
 	struct state_key name;
 

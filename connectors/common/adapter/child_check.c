@@ -100,7 +100,7 @@ static bool is_wanted(const struct child_check *k,
 
 /* Returns false if it is not yet known what has become of the records. */
 static bool read_children(struct adapter *c, struct resource *s,
-			  struct record *records, size_t n)
+			  struct service_record *records, size_t n)
 {
 	const int64_t asked_us = adapter_now(c);
 	bool is_known = true;
@@ -130,7 +130,7 @@ enum child_check_step child_check_step(struct adapter *c)
 	if (k->table == c->n_resources)
 		return CHILD_CHECK_DONE;
 	struct resource *s = &c->resources[k->table];
-	struct record *records =
+	struct service_record *records =
 		arena_zero(&c->turn, ADAPTER_READS_MAX, sizeof *records);
 	struct state_key at = k->at.len ? k->at : id_map_begin(&s->entries);
 	struct id_map_entry entry;

@@ -77,7 +77,7 @@ bool adapter_children_are_listed(const struct adapter *c,
 }
 
 bool adapter_child_is_admitted(struct adapter *c, const struct resource *s,
-			       const struct record *r)
+			       const struct service_record *r)
 {
 	if (!s->table->parent_field)
 		return true;
@@ -166,7 +166,7 @@ void adapter_children_drop(struct adapter *c, const struct resource *s,
 
 static bool keeps_left(const struct resource *s)
 {
-	for (const struct source *to = s->sources; to; to = to->next)
+	for (const struct adapter_source *to = s->sources; to; to = to->next)
 		if (to->table->side->keeps_left)
 			return true;
 	return false;
@@ -199,7 +199,7 @@ void adapter_children_admit(struct adapter *c, const struct resource *s,
 }
 
 void adapter_children_note(struct adapter *c, const struct resource *s,
-			   struct bytes key, const struct record *r,
+			   struct bytes key, const struct service_record *r,
 			   enum parent_news news)
 {
 	for (size_t i = 0; i < c->n_resources; i++) {

@@ -49,7 +49,7 @@ static bool would_exceed(struct adapter *c, const struct resource *s,
  * Does max_clears apply to this field of the record? Unless it is set
  * explicitly, a sync from an earlier release limits only omitted fields.
  */
-static bool is_limited(const struct resource *s, const struct record *r,
+static bool is_limited(const struct resource *s, const struct service_record *r,
 		       size_t field)
 {
 	return s->watches[field].is_captured &&
@@ -61,14 +61,14 @@ static bool is_limited(const struct resource *s, const struct record *r,
 }
 
 void adapter_clears_preview(struct adapter *c, struct resource *s,
-			    const struct record *records, size_t n)
+			    const struct service_record *records, size_t n)
 {
 	const size_t n_fields = s->table->n_fields;
 	uint64_t *n_cleared = arena_zero(&c->turn, n_fields, sizeof *n_cleared);
 	uint64_t *n_omitted = arena_zero(&c->turn, n_fields, sizeof *n_omitted);
 
 	for (size_t k = 0; s->marks_absent && k < n; k++) {
-		const struct record *r = &records[k];
+		const struct service_record *r = &records[k];
 		struct id_map_entry entry = {0};
 
 		for (size_t i = 1; r->state == RECORD_WHOLE && i < n_fields;
@@ -143,7 +143,7 @@ static bool is_counted_clear(const struct mutation *o, const struct resource *s,
 		adapter_absent_is_edited(o, field));
 }
 
-void adapter_clears_guard(struct adapter *c, struct job *job,
+void adapter_clears_guard(struct adapter *c, struct adapter_job *job,
 			  struct resource *s)
 {
 	for (size_t field = 1; s->is_written && field < s->table->n_fields;

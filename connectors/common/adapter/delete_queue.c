@@ -165,7 +165,7 @@ bool delete_queue_is_held(const struct adapter *c, const struct resource *s)
 }
 
 bool delete_queue_preview(struct adapter *c, struct resource *s,
-			  const struct record *records, size_t n)
+			  const struct service_record *records, size_t n)
 {
 	struct id_map_entry entry;
 	uint64_t n_deleted = 0;
@@ -455,7 +455,7 @@ static bool release_deletes(struct adapter *c, struct resource *s)
 	if (gather_queued(c, s, await_children(c, s), &page) && must_read)
 		adapter_read(c, s, page.records, page.n);
 	for (size_t i = 0; i < page.n && adapter_has_room(c); i++) {
-		struct record *r = &page.records[i];
+		struct service_record *r = &page.records[i];
 
 		/* The delete had its witness when it was queued. */
 		if (!must_read || r->state == RECORD_MISSING)

@@ -29,7 +29,7 @@ bool delete_queue_needs_decision(const struct adapter *c,
 /* Counts the deletes among records that are about to be observed. If they are
  * too many, none of them passes. Returns true if there is any. */
 bool delete_queue_preview(struct adapter *c, struct resource *s,
-			  const struct record *records, size_t n);
+			  const struct service_record *records, size_t n);
 /* Returns true if the delete may be captured now, and otherwise queues it. */
 bool delete_queue_admit(struct adapter *c, const struct observation *seen);
 /* A listing was empty. Unless max_deletes is set, even a small table is then

@@ -18,7 +18,7 @@ enum {
 
 bool adapter_observe_is_known(const struct resource *s,
 			      const struct id_map_entry *entry,
-			      const struct record *record)
+			      const struct service_record *record)
 {
 	return !record_has_unknown(record) &&
 	       adapter_absent_entry_matches(&s->entries, entry, record);
@@ -47,7 +47,7 @@ static bool must_wait(struct adapter *c, const struct observation *seen,
 }
 
 static enum parent_news news_of(const struct id_map_entry *entry,
-				const struct record *r)
+				const struct service_record *r)
 {
 	return id_map_has_sign(entry, r->sign) ? PARENT_UNCHANGED
 					       : PARENT_CHANGED;
@@ -57,7 +57,7 @@ static bool observe_existing(struct adapter *c, const struct observation *seen,
 			     struct id_map_entry *entry)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	const size_t n = s->table->n_fields;
 	uint64_t *known = arena_zero(&c->turn, n, sizeof *known);
 	bool has_changed = false;
@@ -116,14 +116,14 @@ static bool observe_existing(struct adapter *c, const struct observation *seen,
  * Returns the unmapped record that carries the entry's key and that the API
  * returned in place of the entry's record, or NULL if there is none.
  */
-static const struct record *find_successor(struct adapter *c,
-					   const struct observation *seen,
-					   const struct id_map_entry *entry)
+static const struct service_record *
+find_successor(struct adapter *c, const struct observation *seen,
+	       const struct id_map_entry *entry)
 {
 	struct id_map_entry other;
 
 	for (size_t i = 0; i < seen->record->n_returned; i++) {
-		const struct record *r = &seen->record->returned[i];
+		const struct service_record *r = &seen->record->returned[i];
 
 		if (r->state == RECORD_WHOLE &&
 		    !bytes_compare(adapter_key_pack(&r->values[0], &c->turn),
@@ -147,8 +147,9 @@ static bool observe_gone(struct adapter *c, const struct observation *seen,
 			 struct id_map_entry *entry)
 {
 	struct resource *s = seen->resource;
-	const struct record *successor = find_successor(c, seen, entry);
-	struct record r = {.id = successor ? successor->id : (struct bytes){0}};
+	const struct service_record *successor = find_successor(c, seen, entry);
+	struct service_record r = {.id = successor ? successor->id
+						   : (struct bytes){0}};
 
 	/* The successor is read by its own ID, because a redirect may have led
 	 * to another table, in which the same ID means another record. */
@@ -257,7 +258,7 @@ static void observe_unreadable(struct adapter *c,
 bool adapter_observe(struct adapter *c, const struct observation *seen)
 {
 	const struct id_map *entries = &seen->resource->entries;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	struct id_map_entry entry;
 	bool is_seen = true;
 
@@ -289,7 +290,8 @@ bool adapter_observe(struct adapter *c, const struct observation *seen)
 }
 
 /* -- distinguishing deleted records from hidden ones ----------------------- */
-static bool is_among(struct bytes id, const struct record *records, size_t n)
+static bool is_among(struct bytes id, const struct service_record *records,
+		     size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		if (bytes_compare(records[i].id, id) == 0)
@@ -302,8 +304,9 @@ static bool is_among(struct bytes id, const struct record *records, size_t n)
  * Each call picks different ones, because the previous ones may have been
  * deleted too.
  */
-static size_t find_witnesses(struct resource *s, const struct record *missing,
-			     size_t n, struct record *out)
+static size_t find_witnesses(struct resource *s,
+			     const struct service_record *missing, size_t n,
+			     struct service_record *out)
 {
 	struct id_map_entry entry;
 	const size_t n_queued = s->deletes.n < QUEUED_SKIPPED_MAX
@@ -317,15 +320,16 @@ static size_t find_witnesses(struct resource *s, const struct record *missing,
 			s->witness_at = id_map_begin(&s->entries);
 		else if (!is_among(entry.id, missing, n) &&
 			 !delete_queue_has(s, entry.id))
-			out[n_found++] = (struct record){.id = entry.id};
+			out[n_found++] =
+				(struct service_record){.id = entry.id};
 	}
 	return n_found;
 }
 
 bool adapter_observe_is_readable(struct adapter *c, struct resource *s,
-				 const struct record *except)
+				 const struct service_record *except)
 {
-	struct record witnesses[WITNESSES];
+	struct service_record witnesses[WITNESSES];
 	const size_t n =
 		s->table->can_get
 			? find_witnesses(s, except, except != NULL, witnesses)
@@ -348,7 +352,7 @@ bool adapter_observe_is_readable(struct adapter *c, struct resource *s,
  * version of an API answers 404 or 410 to both.
  */
 static bool is_listing_sound(struct adapter *c, struct resource *s,
-			     const struct record *missing, size_t n)
+			     const struct service_record *missing, size_t n)
 {
 	struct service_page page = {0};
 	struct err e = {0};
@@ -363,7 +367,7 @@ static bool is_listing_sound(struct adapter *c, struct resource *s,
 	if (!adapter_problem_take(c, &s->problems[CALL_PROBLEM_READS], rc, &e))
 		return false;
 	for (size_t i = 0; i < page.n; i++) {
-		struct record r = {.id = page.records[i].id};
+		struct service_record r = {.id = page.records[i].id};
 
 		if (page.records[i].state != RECORD_DELETED &&
 		    !is_among(r.id, missing, n))
@@ -397,9 +401,9 @@ void adapter_observe_report_hidden(struct resource *s)
  * account may not read.
  */
 static bool is_table_visible(struct adapter *c, struct resource *s,
-			     const struct record *missing, size_t n)
+			     const struct service_record *missing, size_t n)
 {
-	struct record witnesses[WITNESSES];
+	struct service_record witnesses[WITNESSES];
 	const size_t n_found = find_witnesses(s, missing, n, witnesses);
 
 	for (size_t i = 0; i < n_found; i++) {
@@ -420,7 +424,7 @@ static bool is_table_visible(struct adapter *c, struct resource *s,
 }
 
 void adapter_observe_missing(struct adapter *c, struct resource *s,
-			     struct record *records, size_t n)
+			     struct service_record *records, size_t n)
 {
 	struct id_map_entry entry;
 	bool needs_witness = false;

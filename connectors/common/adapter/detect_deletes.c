@@ -17,7 +17,7 @@ enum {
 	SWEEP_REST_FACTOR = 10
 };
 
-struct sweep {
+struct delete_sweep {
 	struct resource *resource;
 	bool is_listed;
 	int64_t begun_us;
@@ -30,7 +30,7 @@ struct sweep {
 void adapter_sweep_note(struct adapter *c, const struct resource *s,
 			struct bytes id)
 {
-	struct sweep *w = c->sweep;
+	struct delete_sweep *w = c->sweep;
 
 	if (!w || w->resource != s)
 		return;
@@ -124,10 +124,10 @@ static void give_up(struct adapter *c)
 
 /* -- those that were not listed -------------------------------------------- */
 /* w->at is left at the last one that was looked at; places: before each. */
-static size_t gather_unlisted(struct adapter *c, struct record *out,
+static size_t gather_unlisted(struct adapter *c, struct service_record *out,
 			      struct state_key *places, bool *is_end)
 {
-	struct sweep *w = c->sweep;
+	struct delete_sweep *w = c->sweep;
 	struct id_map_entry entry;
 	size_t n = 0;
 
@@ -138,7 +138,7 @@ static size_t gather_unlisted(struct adapter *c, struct record *out,
 			break;
 		if (!id_set_has(&w->existing, entry.id) &&
 		    !delete_queue_has(w->resource, entry.id))
-			out[n++] = (struct record){
+			out[n++] = (struct service_record){
 				.id = entry.id,
 				.state = w->resource->table->can_get
 						 ? RECORD_UNASKED
@@ -150,10 +150,10 @@ static size_t gather_unlisted(struct adapter *c, struct record *out,
 /* Returns the state of the witness, which is read last to detect a permission
  * that was lost meanwhile. None is needed if no record is missing, and after an
  * empty listing there is none. */
-static enum record_state read_witness(struct adapter *c,
-				      const struct record *records, size_t n)
+static enum record_state
+read_witness(struct adapter *c, const struct service_record *records, size_t n)
 {
-	struct sweep *w = c->sweep;
+	struct delete_sweep *w = c->sweep;
 	bool has_missing = false;
 
 	for (size_t i = 0; i < n; i++) {
@@ -161,7 +161,7 @@ static enum record_state read_witness(struct adapter *c,
 		if (records[i].state == RECORD_WHOLE)
 			adapter_sweep_note(c, w->resource, records[i].id);
 	}
-	struct record witness = {.id = value_buf_view(&w->witness)};
+	struct service_record witness = {.id = value_buf_view(&w->witness)};
 
 	if (!has_missing || w->existing.n == 0)
 		return RECORD_WHOLE;
@@ -173,8 +173,8 @@ static enum record_state read_witness(struct adapter *c,
 		       : witness.state;
 }
 
-static void take_unlisted(struct adapter *c, struct record *records, size_t n,
-			  int64_t asked_us)
+static void take_unlisted(struct adapter *c, struct service_record *records,
+			  size_t n, int64_t asked_us)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (records[i].state == RECORD_MISSING)
@@ -189,14 +189,14 @@ static void take_unlisted(struct adapter *c, struct record *records, size_t n,
 
 bool adapter_sweep_turn(struct adapter *c)
 {
-	struct sweep *w = c->sweep;
+	struct delete_sweep *w = c->sweep;
 	bool is_end = false;
 	size_t n_asked = 0;
 
 	if (!w || !w->is_listed || !adapter_may_read(c, w->resource))
 		return false;
 	c->purpose = REQUEST_VERIFICATION;
-	struct record *records =
+	struct service_record *records =
 		arena_zero(&c->turn, ADAPTER_READS_MAX, sizeof *records);
 	struct state_key *places =
 		arena_alloc(&c->turn, (ADAPTER_READS_MAX + 1) * sizeof *places);

@@ -25,14 +25,14 @@ uint64_t adapter_checkpoint_read(struct state_view *view, uint32_t task_id,
 							  : 0;
 }
 
-struct writer *adapter_echo_writer(struct adapter *c, uint32_t task_id)
+struct adapter_writer *adapter_echo_writer(struct adapter *c, uint32_t task_id)
 {
 	for (size_t i = 0; i < c->n_writers; i++)
 		if (c->writers[i].task_id == task_id)
 			return &c->writers[i];
 	c->writers =
 		mem_grow(c->writers, (c->n_writers + 1) * sizeof *c->writers);
-	c->writers[c->n_writers] = (struct writer){
+	c->writers[c->n_writers] = (struct adapter_writer){
 		task_id, adapter_checkpoint_read(&c->view, task_id, &c->turn),
 		adapter_now(c)};
 	return &c->writers[c->n_writers++];
@@ -55,7 +55,7 @@ bool adapter_echo_is_awaited(struct adapter *c,
 bool adapter_echo_is_coming(struct adapter *c,
 			    const struct adapter_place *place)
 {
-	const struct writer *w =
+	const struct adapter_writer *w =
 		place->task_id ? adapter_echo_writer(c, place->task_id) : NULL;
 
 	return w && place->index > w->checkpoint &&
@@ -98,7 +98,7 @@ void adapter_echo_forgo(struct adapter *c, const struct resource *s,
 {
 	if (!is_ahead(c, entry))
 		return;
-	for (const struct source *to = s->sources; to; to = to->next) {
+	for (const struct adapter_source *to = s->sources; to; to = to->next) {
 		const Synod__Definition__Table *t = to->table->table;
 		const struct emission key = {.key = entry->key};
 		struct value_buf row_key = {0};
@@ -155,7 +155,7 @@ void adapter_echo_note_emitted(struct adapter *c, uint32_t table_id,
 	state_view_put(&c->view, &name, bytes_of_text("1"));
 }
 
-static void end_emptied(struct adapter *c, const struct job *job)
+static void end_emptied(struct adapter *c, const struct adapter_job *job)
 {
 	struct state_key at = {.data = {PREFIX_EMPTIED}, .len = 1};
 	struct bytes value;
@@ -173,7 +173,7 @@ static void end_emptied(struct adapter *c, const struct job *job)
  * Adds the list of omitted rows to the batch, including those that the apply
  * task itself has omitted.
  */
-static void emit_omitted(struct adapter *c, const struct job *job)
+static void emit_omitted(struct adapter *c, const struct adapter_job *job)
 {
 	struct state_key at =
 		state_key(PREFIX_OMITTED, job->task_id, (struct bytes){0});
@@ -197,11 +197,11 @@ static void emit_omitted(struct adapter *c, const struct job *job)
 	value_buf_free(&mark);
 }
 
-void adapter_echo(struct adapter *c, const struct job *job)
+void adapter_echo(struct adapter *c, const struct adapter_job *job)
 {
 	const struct state_key name =
 		state_key(PREFIX_CHECKPOINT, job->task_id, (struct bytes){0});
-	struct writer *writer = adapter_echo_writer(c, job->task_id);
+	struct adapter_writer *writer = adapter_echo_writer(c, job->task_id);
 	uint8_t index[8];
 
 	if (job->to_index <= writer->checkpoint)

@@ -12,7 +12,7 @@ bool adapter_edits_are_kept(const struct resource *s, size_t field)
 
 bool adapter_edits_exist(const struct resource *s,
 			 const struct id_map_entry *entry,
-			 const struct record *r)
+			 const struct service_record *r)
 {
 	for (size_t i = 1; i < s->table->n_fields; i++)
 		if (adapter_edits_are_kept(s, i) &&
@@ -25,7 +25,7 @@ bool adapter_edits_exist(const struct resource *s,
 /* Rows are also replayed automatically. This digest in the entry shows that a
  * dead letter has reported exactly this edit to the operator. */
 static uint64_t digest_reported(const struct resource *s,
-				const struct record *r, size_t field)
+				const struct service_record *r, size_t field)
 {
 	const uint64_t digest = adapter_field_digest(
 		&s->table->fields[field], &r->values[field], s->entries.arena);
@@ -33,8 +33,8 @@ static uint64_t digest_reported(const struct resource *s,
 	return (digest ^ REPORTED_SALT) & ~(uint64_t)DIGEST_NORMALIZED;
 }
 
-static bool was_reported(const struct attempt *a, const struct record *there,
-			 size_t field)
+static bool was_reported(const struct adapter_attempt *a,
+			 const struct service_record *there, size_t field)
 {
 	const uint64_t digest =
 		digest_reported(a->mutation->resource, there, field);
@@ -45,8 +45,8 @@ static bool was_reported(const struct attempt *a, const struct record *there,
 	return false;
 }
 
-void adapter_edits_reject(struct adapter *c, struct attempt *a,
-			  const struct record *there, size_t field)
+void adapter_edits_reject(struct adapter *c, struct adapter_attempt *a,
+			  const struct service_record *there, size_t field)
 {
 	struct mutation *o = a->mutation;
 	struct id_map_entry *entry = &a->entry;
@@ -69,8 +69,9 @@ void adapter_edits_reject(struct adapter *c, struct attempt *a,
 	o->is_question = true;
 }
 
-enum adapter_edit adapter_edits_judge(const struct attempt *a,
-				      const struct record *there, size_t field)
+enum adapter_edit adapter_edits_judge(const struct adapter_attempt *a,
+				      const struct service_record *there,
+				      size_t field)
 {
 	const struct mutation *o = a->mutation;
 	const struct id_map *entries = &o->resource->entries;

@@ -13,7 +13,7 @@
 #include "connectors/common/adapter/inner.h"
 
 /* -- before the write ------------------------------------------------------ */
-enum role {
+enum field_role {
 	ROLE_NONE,
 	ROLE_SENT,
 	ROLE_DEFERRED, /* An update sets it after the create. */
@@ -21,15 +21,15 @@ enum role {
 	ROLE_UNSENT   /* It is not written; the API's value is captured. */
 };
 
-struct plan {
+struct effect_plan {
 	bool can_resume;
-	enum role *roles; /* one per field, like the digests */
+	enum field_role *roles; /* one per field, like the digests */
 	uint64_t *digests;
 };
 
 /* Decides what the write does with a field. entry is NULL for a create. */
-static enum role role_of(const struct mutation *o,
-			 const struct id_map_entry *entry, size_t field)
+static enum field_role role_of(const struct mutation *o,
+			       const struct id_map_entry *entry, size_t field)
 {
 	const struct resource *s = o->resource;
 	const struct service_field *f = &s->table->fields[field];
@@ -57,7 +57,7 @@ struct bytes adapter_effect_plan(struct adapter *c, const struct mutation *o,
 
 	value_buf_varint(&buf, mutation_can_resume(c, o));
 	for (size_t i = 1; i < t->n_fields; i++) {
-		const enum role role = role_of(o, entry, i);
+		const enum field_role role = role_of(o, entry, i);
 
 		if (role == ROLE_NONE)
 			continue;
@@ -74,18 +74,20 @@ struct bytes adapter_effect_plan(struct adapter *c, const struct mutation *o,
  * Decodes a plan. Fields are matched by name, because the table may have
  * changed since the plan was stored.
  */
-static struct plan read_plan(struct adapter *c, const struct service_table *t,
-			     struct bytes from)
+static struct effect_plan
+read_plan(struct adapter *c, const struct service_table *t, struct bytes from)
 {
 	struct value_reader in = value_reader(from);
-	const struct plan p = {
+	const struct effect_plan p = {
 		.can_resume = value_read_varint(&in) != 0,
-		.roles = arena_zero(&c->turn, t->n_fields, sizeof(enum role)),
+		.roles = arena_zero(&c->turn, t->n_fields,
+				    sizeof(enum field_role)),
 		.digests = arena_zero(&c->turn, t->n_fields, sizeof(uint64_t))};
 
 	while (!in.is_bad && in.at < in.end) {
 		const uint64_t name = value_read_varint(&in);
-		const enum role role = (enum role)value_read_varint(&in);
+		const enum field_role role =
+			(enum field_role)value_read_varint(&in);
 		const uint64_t digest = value_read_varint(&in);
 
 		for (size_t i = 1; i < t->n_fields; i++) {
@@ -131,7 +133,7 @@ uint64_t *adapter_effect_digests(struct adapter *c, const struct mutation *o,
 	for (size_t i = 1;
 	     o->action != SERVICE_DELETE && i < s->table->n_fields; i++) {
 		const struct service_field *f = &s->table->fields[i];
-		const enum role role = role_of(o, entry, i);
+		const enum field_role role = role_of(o, entry, i);
 
 		if (role == ROLE_SENT ||
 		    (role == ROLE_DEFERRED && f->is_transition && !has_plan))
@@ -142,7 +144,7 @@ uint64_t *adapter_effect_digests(struct adapter *c, const struct mutation *o,
 
 /* -- after the write ------------------------------------------------------- */
 bool adapter_effect_was_sent(struct adapter *c, const struct pending_write *d,
-			     const struct record *r, size_t field)
+			     const struct service_record *r, size_t field)
 {
 	const uint64_t loose_digest = loose_digest_of(
 		c, &d->resource->table->fields[field], &r->values[field]);
@@ -156,8 +158,8 @@ bool adapter_effect_was_sent(struct adapter *c, const struct pending_write *d,
 /* What a write did to a record that was found later. */
 struct effect {
 	const struct pending_write *pending;
-	const struct record *record;
-	struct plan plan;
+	const struct service_record *record;
+	struct effect_plan plan;
 	uint64_t *digests; /* one per field; 0: the value is captured */
 	size_t n_there;    /* values that were sent, and are in the record */
 	bool is_pending;   /* An update has to finish the create. */
@@ -183,7 +185,7 @@ static void judge_created(struct adapter *c, struct effect *x, size_t field)
 {
 	const struct resource *s = x->pending->resource;
 	const struct service_field *f = &s->table->fields[field];
-	const enum role role = x->plan.roles[field];
+	const enum field_role role = x->plan.roles[field];
 	const enum adapter_default found =
 		adapter_default_check(c, s, field, x->digests[field]);
 	const bool is_guess = role == ROLE_DEFERRED && f->is_transition &&
@@ -223,7 +225,7 @@ static void judge_field(struct adapter *c, struct effect *x,
 	const struct resource *s = x->pending->resource;
 	const struct value *v = &x->record->values[field];
 	const uint64_t known = id_map_knows(&s->entries, entry, field, v);
-	const enum role role = x->plan.roles[field];
+	const enum field_role role = x->plan.roles[field];
 	uint64_t *digest = &x->digests[field];
 	const bool differs =
 		role != ROLE_NONE && x->plan.digests[field] != *digest;
@@ -274,7 +276,8 @@ static void remember_sent(struct adapter *c, const struct effect *x,
 }
 
 bool adapter_effect_take(struct adapter *c, const struct pending_write *d,
-			 const struct record *r, struct id_map_entry *entry)
+			 const struct service_record *r,
+			 struct id_map_entry *entry)
 {
 	const struct resource *s = d->resource;
 	struct effect x = {

@@ -140,7 +140,7 @@ void adapter_emit_note_write(struct adapter *c, const struct mutation *o)
 	state_view_put(&c->view, &name, (struct bytes){index, sizeof index});
 }
 
-static bool is_loaded_copy(struct adapter *c, const struct source *to,
+static bool is_loaded_copy(struct adapter *c, const struct adapter_source *to,
 			   struct bytes key)
 {
 	const uint32_t table_id = to->table->table->id;
@@ -157,7 +157,7 @@ static bool is_loaded_copy(struct adapter *c, const struct source *to,
 }
 
 /* -- rows ------------------------------------------------------------------ */
-struct value *adapter_emit_row(const struct source *to,
+struct value *adapter_emit_row(const struct adapter_source *to,
 			       const struct emission *t, struct arena *arena)
 {
 	const Synod__Definition__Table *table = to->table->table;
@@ -180,7 +180,7 @@ struct value *adapter_emit_row(const struct source *to,
 	return row;
 }
 
-void adapter_emit_key(const struct source *to, struct value *row,
+void adapter_emit_key(const struct adapter_source *to, struct value *row,
 		      struct value_buf *out)
 {
 	change_key_read(out, row, (uint32_t)adapter_key_width(to->of));
@@ -191,7 +191,8 @@ void adapter_emit_key(const struct source *to, struct value *row,
  * passes with its last column marked unreadable, so that the error affects only
  * this row.
  */
-static bool passes_row_filter(struct adapter *c, const struct source *to,
+static bool passes_row_filter(struct adapter *c,
+			      const struct adapter_source *to,
 			      struct value *row)
 {
 	const uint32_t n = (uint32_t)to->table->table->n_fields;
@@ -204,11 +205,11 @@ static bool passes_row_filter(struct adapter *c, const struct source *to,
 }
 
 bool adapter_emit_takes_part(struct adapter *c, const struct resource *s,
-			     struct bytes key, const struct record *r)
+			     struct bytes key, const struct service_record *r)
 {
 	const struct emission t = {.key = key, .record = r};
 
-	for (const struct source *to = s->sources; to; to = to->next)
+	for (const struct adapter_source *to = s->sources; to; to = to->next)
 		if (passes_row_filter(c, to,
 				      adapter_emit_row(to, &t, &c->turn)))
 			return true;
@@ -216,11 +217,11 @@ bool adapter_emit_takes_part(struct adapter *c, const struct resource *s,
 }
 
 bool adapter_emit_has_left(struct adapter *c, const struct resource *s,
-			   struct bytes key, const struct record *r)
+			   struct bytes key, const struct service_record *r)
 {
 	const struct emission t = {.key = key, .record = r};
 
-	for (const struct source *to = s->sources; to; to = to->next)
+	for (const struct adapter_source *to = s->sources; to; to = to->next)
 		if (to->table->is_two_way && !to->table->side->keeps_left &&
 		    !passes_row_filter(c, to,
 				       adapter_emit_row(to, &t, &c->turn)))
@@ -228,7 +229,7 @@ bool adapter_emit_has_left(struct adapter *c, const struct resource *s,
 	return false;
 }
 
-static void add_change(struct adapter *c, const struct source *to,
+static void add_change(struct adapter *c, const struct adapter_source *to,
 		       struct change_row *change, struct value *row)
 {
 	const bool has_values =
@@ -252,8 +253,8 @@ static void add_change(struct adapter *c, const struct source *to,
  * Turns an empty text back into NULL if the ID map marks it as normalized. An
  * API that has no NULL stores an empty text in its place.
  */
-static void restore_nulls(const struct source *to, const struct emission *t,
-			  struct value *row)
+static void restore_nulls(const struct adapter_source *to,
+			  const struct emission *t, struct value *row)
 {
 	const struct id_map *entries = &to->resource->entries;
 	struct id_map_entry entry;
@@ -270,7 +271,8 @@ static void restore_nulls(const struct source *to, const struct emission *t,
 }
 
 /* Does the row filter depend on a field that is absent? */
-static bool is_undecided(const struct source *to, const struct value *row)
+static bool is_undecided(const struct adapter_source *to,
+			 const struct value *row)
 {
 	const int rc = where_is_met(to->table, row,
 				    (uint32_t)to->table->table->n_fields, NULL);
@@ -278,7 +280,7 @@ static bool is_undecided(const struct source *to, const struct value *row)
 	return rc != WHERE_TRUE && rc != WHERE_FALSE;
 }
 
-void adapter_emit_read(struct adapter *c, const struct source *to,
+void adapter_emit_read(struct adapter *c, const struct adapter_source *to,
 		       enum txn_kind kind, const struct emission *t)
 {
 	struct value *row = adapter_emit_row(to, t, &c->turn);
@@ -305,7 +307,7 @@ void adapter_emit_read(struct adapter *c, const struct source *to,
 }
 
 /* -- changes --------------------------------------------------------------- */
-static bool has_changed_column(const struct source *to,
+static bool has_changed_column(const struct adapter_source *to,
 			       const struct emission *t)
 {
 	if (!t->record || !t->known)
@@ -320,8 +322,8 @@ static bool has_changed_column(const struct source *to,
  * the originals. With a row filter they may lack the row, but then no field is
  * marked as normalized (detect_changes.c), unless an earlier release wrote the
  * entry. */
-static bool omit_normalized(const struct source *to, const struct emission *t,
-			    struct value *row)
+static bool omit_normalized(const struct adapter_source *to,
+			    const struct emission *t, struct value *row)
 {
 	const Synod__Definition__Side *side = to->table->side;
 	const bool is_bare = !side->n_where && !side->condition[0];
@@ -352,7 +354,8 @@ static bool omit_normalized(const struct source *to, const struct emission *t,
  * with absent values does not, but it replaces the earlier changes that wait in
  * the dead-letter queue.
  */
-static bool have_targets_row(const struct source *to, const struct emission *t,
+static bool have_targets_row(const struct adapter_source *to,
+			     const struct emission *t,
 			     const struct position_table *at)
 {
 	const struct connector_table *table = to->table;
@@ -362,7 +365,7 @@ static bool have_targets_row(const struct source *to, const struct emission *t,
 	       (table->is_two_way || table->wants_load || !to->of->can_list);
 }
 
-static void emit_source(struct adapter *c, const struct source *to,
+static void emit_source(struct adapter *c, const struct adapter_source *to,
 			const struct emission *t)
 {
 	const struct connector_table *table = to->table;
@@ -417,7 +420,8 @@ static void emit_source(struct adapter *c, const struct source *to,
 	change_end(c->w);
 }
 
-static bool is_yet_to_load(const struct adapter *c, const struct source *to)
+static bool is_yet_to_load(const struct adapter *c,
+			   const struct adapter_source *to)
 {
 	const struct position_table *at =
 		position_find(&c->tables, to->table->table->id);
@@ -428,7 +432,7 @@ static bool is_yet_to_load(const struct adapter *c, const struct source *to)
 void adapter_emit_change(struct adapter *c, const struct resource *s,
 			 const struct emission *t)
 {
-	for (const struct source *to = s->sources; to; to = to->next) {
+	for (const struct adapter_source *to = s->sources; to; to = to->next) {
 		if (to == t->without || !has_changed_column(to, t) ||
 		    ((t->is_part || t->is_rival) && !to->table->is_two_way) ||
 		    (t->is_listed && is_yet_to_load(c, to)))

@@ -21,11 +21,12 @@ enum {
 };
 
 int adapter_file_download(const struct service *service,
-			  struct service_call call, const struct record *r,
-			  struct value *out, struct err *e)
+			  struct service_call call,
+			  const struct service_record *r, struct value *out,
+			  struct err *e)
 {
 	const struct service_table *t = &service->tables[call.table];
-	struct record own = *r;
+	struct service_record own = *r;
 	int rc = 0;
 
 	if (t->has_child_ids) {
@@ -46,7 +47,7 @@ int adapter_file_download(const struct service *service,
 	return rc;
 }
 
-size_t adapter_file_column(const struct source *source)
+size_t adapter_file_column(const struct adapter_source *source)
 {
 	const size_t field = source->of->file_field;
 
@@ -62,18 +63,18 @@ void adapter_file_release(struct adapter *c)
 	arena_init(&c->file_arena, 4096);
 }
 
-struct download {
+struct file_download {
 	struct resource *resource;
-	const struct record *record;
-	const struct source *to; /* NULL: the file is only compared */
+	const struct service_record *record;
+	const struct adapter_source *to; /* NULL: the file is only compared */
 };
 
 /*
  * Downloads a file. An error that concerns the whole connection also pauses the
  * other requests.
  */
-static int download(struct adapter *c, struct download d, struct value *out,
-		    struct err *e)
+static int download(struct adapter *c, struct file_download d,
+		    struct value *out, struct err *e)
 {
 	struct resource *s = d.resource;
 	struct cargo_intake intake = {.store = &c->setup.target.node->cargo};
@@ -108,7 +109,7 @@ static void put_attempts(struct adapter *c, const struct state_key *name,
 	value_buf_free(&buf);
 }
 
-bool adapter_file_fill(struct adapter *c, const struct source *to,
+bool adapter_file_fill(struct adapter *c, const struct adapter_source *to,
 		       const struct emission *t, struct value *row)
 {
 	struct resource *s = to->resource;
@@ -119,7 +120,7 @@ bool adapter_file_fill(struct adapter *c, const struct source *to,
 		return true;
 	const struct state_key name =
 		state_key(PREFIX_FILE, s->entries.number, t->record->id);
-	const int rc = download(c, (struct download){s, t->record, to},
+	const int rc = download(c, (struct file_download){s, t->record, to},
 				&row[column], &e);
 	uint64_t n = t->n_downloads;
 
@@ -151,7 +152,7 @@ static bool retry(struct adapter *c, struct resource *s,
 		  const struct state_key *name, uint64_t n_attempts)
 {
 	const struct bytes id = state_key_rest(name);
-	struct record r = {
+	struct service_record r = {
 		.id = {arena_copy(&c->turn, id.data, id.len), id.len}};
 	struct id_map_entry entry;
 
@@ -218,7 +219,7 @@ bool adapter_file_turn(struct adapter *c)
 }
 
 bool adapter_file_is_unchanged(struct adapter *c, struct mutation *o,
-			       const struct record *there)
+			       const struct service_record *there)
 {
 	struct resource *s = o->resource;
 	const size_t i = s->table->file_field;
@@ -229,8 +230,8 @@ bool adapter_file_is_unchanged(struct adapter *c, struct mutation *o,
 	if (!i || !value_is_told(wanted) || o->action != SERVICE_UPDATE ||
 	    mutation_is_read(o) || o->was_created || o->is_file_checked)
 		return true;
-	const int rc =
-		download(c, (struct download){s, there, NULL}, &content, &e);
+	const int rc = download(c, (struct file_download){s, there, NULL},
+				&content, &e);
 
 	if (rc == 0 && value_equal(wanted, &content)) {
 		o->is_file_checked = true;

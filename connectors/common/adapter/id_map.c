@@ -363,7 +363,7 @@ static struct bytes write_time(const struct id_map *r, int64_t time_us)
 }
 
 bool id_map_is_later(const struct id_map *r, const struct id_map_entry *entry,
-		     const struct record *record)
+		     const struct service_record *record)
 {
 	if (r->table->can_get || r->table->is_guarded || !record->changed_us ||
 	    entry->version.len == 0)
@@ -374,7 +374,7 @@ bool id_map_is_later(const struct id_map *r, const struct id_map_entry *entry,
 }
 
 void id_map_renew(const struct id_map *r, struct id_map_entry *entry,
-		  const struct record *record, const uint64_t *digests)
+		  const struct service_record *record, const uint64_t *digests)
 {
 	entry->digests = digests + 1;
 	entry->n_ranks = r->n_ranks;

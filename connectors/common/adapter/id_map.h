@@ -97,11 +97,11 @@ bool id_map_is_new_field(const struct id_map *r,
 bool id_map_is_whole(const struct id_map *r, const struct id_map_entry *entry);
 /* Gives the entry the record's version and sign, and one digest per field. */
 void id_map_renew(const struct id_map *r, struct id_map_entry *entry,
-		  const struct record *record, const uint64_t *digests);
+		  const struct service_record *record, const uint64_t *digests);
 /* Is the entry known to be newer than this record, which cannot be read by
  * ID? */
 bool id_map_is_later(const struct id_map *r, const struct id_map_entry *entry,
-		     const struct record *record);
+		     const struct service_record *record);
 bool id_map_has_sign(const struct id_map_entry *entry, uint64_t sign);
 
 /* These encode and decode digests and places for the connector state. */

@@ -76,7 +76,7 @@ bool adapter_token_is_spent(struct adapter *c, const struct mutation *o)
 	return state_view_get(&c->view, &name, &c->turn, &index);
 }
 
-void adapter_tokens_drop(struct adapter *c, const struct job *job)
+void adapter_tokens_drop(struct adapter *c, const struct adapter_job *job)
 {
 	struct state_key at =
 		state_key(PREFIX_SENT, job->task_id, (struct bytes){0});

@@ -31,7 +31,7 @@ void adapter_ignored_note(struct adapter *c, const struct mutation *o,
 				 is_ignored ? digest_wanted(c, o, field) : 0);
 }
 
-bool adapter_ignored_rejects(struct adapter *c, const struct attempt *a)
+bool adapter_ignored_rejects(struct adapter *c, const struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 	const struct service_table *t = o->resource->table;

@@ -20,7 +20,7 @@ static bool says_inactive(const struct service_table *t,
 }
 
 bool adapter_inactive_is_record(const struct service_table *t,
-				const struct record *r)
+				const struct service_record *r)
 {
 	return r->is_inactive || says_inactive(t, r->values);
 }
@@ -35,7 +35,7 @@ bool adapter_inactive_is_entry(const struct resource *s,
 }
 
 bool adapter_inactive_is_gone(const struct id_map *entries, struct bytes key,
-			      const struct record *r)
+			      const struct service_record *r)
 {
 	struct id_map_entry entry;
 

@@ -49,21 +49,21 @@ bool adapter_may_read(struct adapter *c, const struct resource *s);
  * reported.
  */
 int adapter_read_one(struct adapter *c, const struct resource *s,
-		     struct record *r);
+		     struct service_record *r);
 /*
  * Examines the result rc of service.get. If a record is forbidden while others
  * are readable, it becomes RECORD_NAMED and 0 is returned. Otherwise rc is
  * returned.
  */
 int adapter_read_isolate(struct adapter *c, struct resource *s,
-			 struct record *records, size_t n, int rc);
+			 struct service_record *records, size_t n, int rc);
 /* Calls service.get once. Returns false on failure; the records that were
  * filled in are valid even then. */
-bool adapter_read(struct adapter *c, struct resource *s, struct record *records,
-		  size_t n);
+bool adapter_read(struct adapter *c, struct resource *s,
+		  struct service_record *records, size_t n);
 /* Repeats adapter_read until every record has been requested. */
 bool adapter_read_all(struct adapter *c, struct resource *s,
-		      struct record *records, size_t n);
+		      struct service_record *records, size_t n);
 /* Returns the error that blocks this table (any table if s is NULL), or
  * NULL. */
 const struct err *adapter_problem_of(const struct adapter *c,
@@ -79,37 +79,37 @@ adapter_event(struct adapter *c, const char *type, const struct resource *s,
 /* -- emit.c: records as changes -------------------------------------------- */
 struct emission {
 	struct bytes key;
-	const struct record *record; /* NULL for a delete */
+	const struct service_record *record; /* NULL for a delete */
 	/* The result of id_map_knows for each field. NULL for a new record. */
 	const uint64_t *known;
 	bool is_part;  /* only some values; for bidirectional tables */
 	bool is_rival; /* a concurrent insert; likewise */
 	/* A load listed the record, so later loads will list it too. */
 	bool is_listed;
-	const struct source *without;
+	const struct adapter_source *without;
 	uint64_t n_downloads; /* failed downloads of its file */
 };
 void adapter_emit_change(struct adapter *c, const struct resource *s,
 			 const struct emission *t);
 /* Emits a row of a load or a look-up. t->record may be NULL. */
-void adapter_emit_read(struct adapter *c, const struct source *to,
+void adapter_emit_read(struct adapter *c, const struct adapter_source *to,
 		       enum txn_kind kind, const struct emission *t);
 /* Returns one value per column. That of a file is NULL. */
-struct value *adapter_emit_row(const struct source *to,
+struct value *adapter_emit_row(const struct adapter_source *to,
 			       const struct emission *t, struct arena *arena);
 /* Appends the key of such a row; nothing if it is not valid. */
-void adapter_emit_key(const struct source *to, struct value *row,
+void adapter_emit_key(const struct adapter_source *to, struct value *row,
 		      struct value_buf *out);
 /* Does the record pass the row filter of any sync? True if none captures it. */
 bool adapter_emit_takes_part(struct adapter *c, const struct resource *s,
-			     struct bytes key, const struct record *r);
+			     struct bytes key, const struct service_record *r);
 /* The mutation is about to be written. Until the initial load of its table
  * ends, converted values of the records written from now on are not
  * captured. */
 void adapter_emit_note_write(struct adapter *c, const struct mutation *o);
 /* Does a change to this record delete its row on other sides? */
 bool adapter_emit_has_left(struct adapter *c, const struct resource *s,
-			   struct bytes key, const struct record *r);
+			   struct bytes key, const struct service_record *r);
 /* Is a change to the record in flight, or in the log after this index? */
 bool adapter_emit_is_newer(const struct adapter *c, const struct resource *s,
 			   struct bytes key, uint64_t index);
@@ -118,31 +118,32 @@ void adapter_emit_forget(struct adapter *c);
 
 /* -- file.c ---------------------------------------------------------------- */
 /* Returns the column of the file field, or 0 if the sync has none. */
-size_t adapter_file_column(const struct source *source);
+size_t adapter_file_column(const struct adapter_source *source);
 /* Downloads a file into call.arena, waiting for the rate limit. */
 int adapter_file_download(const struct service *service,
-			  struct service_call call, const struct record *r,
-			  struct value *out, struct err *e);
+			  struct service_call call,
+			  const struct service_record *r, struct value *out,
+			  struct err *e);
 /*
  * Downloads the file into the row, unless the row omits that column. The value
  * is valid until the next download. Returns false if the row must not be
  * captured until a retry.
  */
-bool adapter_file_fill(struct adapter *c, const struct source *to,
+bool adapter_file_fill(struct adapter *c, const struct adapter_source *to,
 		       const struct emission *t, struct value *row);
 /*
  * Checks that an update keeps the record's file. Returns false if the mutation
  * has been rejected or must wait.
  */
 bool adapter_file_is_unchanged(struct adapter *c, struct mutation *o,
-			       const struct record *there);
+			       const struct service_record *there);
 bool adapter_file_turn(struct adapter *c);
 void adapter_file_release(struct adapter *c);
 
 /* -- echo.c: checkpoints, and what waits for them -------------------------- */
 uint64_t adapter_checkpoint_read(struct state_view *view, uint32_t task_id,
 				 struct arena *arena);
-struct writer *adapter_echo_writer(struct adapter *c, uint32_t task_id);
+struct adapter_writer *adapter_echo_writer(struct adapter *c, uint32_t task_id);
 /* Has Synod written the record, and not yet emitted the echo? */
 bool adapter_echo_is_awaited(struct adapter *c,
 			     const struct id_map_entry *entry);
@@ -160,15 +161,16 @@ bool adapter_echo_omits(struct adapter *c, const struct mutation *o);
 void adapter_echo_empty(struct adapter *c, const struct mutation *o);
 void adapter_echo_note_emitted(struct adapter *c, uint32_t table_id,
 			       struct bytes row_key);
-void adapter_echo(struct adapter *c, const struct job *job);
+void adapter_echo(struct adapter *c, const struct adapter_job *job);
 
 /* -- detect_changes.c: change detection ------------------------------------ */
 struct observation {
 	struct resource *resource;
-	const struct record *record; /* WHOLE, MISSING or DELETED */
+	const struct service_record *record; /* WHOLE, MISSING or DELETED */
 	/* So many records follow it in its array, and are observed next. */
 	size_t n_later;
-	const struct source *load; /* the table that is being loaded, or NULL */
+	const struct adapter_source
+		*load;       /* the table that is being loaded, or NULL */
 	bool is_survey;      /* An unmapped record is not necessarily new. */
 	bool cannot_wait;    /* The change cannot wait for an echo. */
 	bool is_released;    /* Its delete has waited in the delete queue. */
@@ -182,20 +184,20 @@ bool adapter_observe(struct adapter *c, const struct observation *seen);
 /* Does the entry already describe the whole record? */
 bool adapter_observe_is_known(const struct resource *s,
 			      const struct id_map_entry *entry,
-			      const struct record *record);
+			      const struct service_record *record);
 /* Is an outcome or an echo awaited? */
 bool adapter_observe_is_busy(struct adapter *c, const struct resource *s,
 			     const struct id_map_entry *entry);
 /* Can a mapped record other than `except`, which may be NULL, be read right
  * now? Sends a few requests, and ignores their errors. */
 bool adapter_observe_is_readable(struct adapter *c, struct resource *s,
-				 const struct record *except);
+				 const struct service_record *except);
 /* Reports that none of the requested records could be read. */
 void adapter_observe_report_hidden(struct resource *s);
 /* Turns MISSING records into DELETED ones, provided that the table is
  * readable. */
 void adapter_observe_missing(struct adapter *c, struct resource *s,
-			     struct record *records, size_t n);
+			     struct service_record *records, size_t n);
 
 /* -- unmapped.c: records that the ID map lacks ----------------------------- */
 bool unmapped_observe(struct adapter *c, const struct observation *seen);
@@ -215,17 +217,17 @@ void unmapped_rebind(struct adapter *c, struct resource *s,
 		     struct id_map_entry *entry, struct bytes id);
 /* Returns one digest per field. */
 uint64_t *unmapped_digests(struct adapter *c, const struct resource *s,
-			   const struct record *record);
+			   const struct service_record *record);
 /* Schedules a write of the key if the record can store it but lacks it. */
 void unmapped_check_key(struct adapter *c, struct resource *s,
 			struct id_map_entry *entry,
-			const struct record *record);
+			const struct service_record *record);
 /* Adds the record to the ID map: under this key, or as this entry has it. */
 void unmapped_add(struct adapter *c, struct resource *s, struct bytes key,
-		  const struct record *record);
+		  const struct service_record *record);
 void unmapped_add_entry(struct adapter *c, struct resource *s,
 			struct id_map_entry *entry,
-			const struct record *record);
+			const struct service_record *record);
 
 /* -- inactive.c: records that are deactivated instead of deleted ----------- */
 /* Turns a delete into an update, or adds the values that undo one. */
@@ -238,10 +240,10 @@ bool adapter_inactive_is_entry(const struct resource *s,
 			       const struct id_map_entry *entry);
 /* Is this WHOLE record inactive? `match` must not link such a record. */
 bool adapter_inactive_is_record(const struct service_table *t,
-				const struct record *r);
+				const struct service_record *r);
 /* Does this WHOLE record of a target stand for a deleted row? */
 bool adapter_inactive_is_gone(const struct id_map *entries, struct bytes key,
-			      const struct record *r);
+			      const struct service_record *r);
 
 /* -- parents.c: references to records that the ID map lacks ---------------- */
 /*
@@ -254,7 +256,7 @@ bool adapter_parents_resolve(struct adapter *c, const struct observation *seen);
  * it must wait, or has been deferred or rejected. entry is the mutation's own
  * ID map entry, or NULL.
  */
-bool adapter_parents_are_ready(struct adapter *c, struct job *job,
+bool adapter_parents_are_ready(struct adapter *c, struct adapter_job *job,
 			       struct mutation *o,
 			       const struct id_map_entry *entry);
 /* Finds the entry of the mutation's parent. Returns false if there is none. */
@@ -273,7 +275,7 @@ struct resource *adapter_parent_resource(const struct adapter *c,
 					 const struct resource *s);
 /* Updates the child tables after a mapped parent record was read. */
 void adapter_children_note(struct adapter *c, const struct resource *s,
-			   struct bytes key, const struct record *r,
+			   struct bytes key, const struct service_record *r,
 			   enum parent_news news);
 /* Admits a parent that Synod has just created, without listing its children. */
 void adapter_children_admit(struct adapter *c, const struct resource *s,
@@ -289,7 +291,7 @@ bool adapter_children_turn(struct adapter *c);
  * Is the record's parent in the sync? This is true if the table has no parents.
  */
 bool adapter_child_is_admitted(struct adapter *c, const struct resource *s,
-			       const struct record *r);
+			       const struct service_record *r);
 /*
  * Marks the parent of a record that is about to be created, because a listing
  * may have to find that record if the response is lost.
@@ -389,13 +391,14 @@ uint64_t *adapter_effect_digests(struct adapter *c, const struct mutation *o,
 				 bool has_plan);
 /* Does the record have the value that was sent for this field? */
 bool adapter_effect_was_sent(struct adapter *c, const struct pending_write *d,
-			     const struct record *r, size_t field);
+			     const struct service_record *r, size_t field);
 /*
  * Gives the entry the digests of what the write did; other values are captured
  * as changes. Returns true if the write is complete.
  */
 bool adapter_effect_take(struct adapter *c, const struct pending_write *d,
-			 const struct record *r, struct id_map_entry *entry);
+			 const struct service_record *r,
+			 struct id_map_entry *entry);
 
 /* -- mutation.c: the rows of a job ----------------------------------------- */
 /* Takes jobs, ends those that are done, and answers them. */
@@ -403,7 +406,7 @@ bool mutations_turn(struct adapter *c);
 bool mutations_await_log(const struct adapter *c);
 void mutations_give_back(struct adapter *c);
 /* Abandons the mutations from this index on. They will be delivered again. */
-void mutations_leave(struct job *job, size_t from);
+void mutations_leave(struct adapter_job *job, size_t from);
 /* Returns the value of id_map_entry.written after this mutation. */
 struct adapter_place mutation_stamp(const struct mutation *o);
 /* Is this mutation the last one that was written to the entry's record? */
@@ -413,7 +416,8 @@ bool mutation_can_resume(const struct adapter *c, const struct mutation *o);
 /* Completes the mutation, and stores the entry unless it is NULL. */
 void mutation_done(struct mutation *o, struct id_map_entry *entry);
 __attribute__((format(printf, 3, 4))) void
-mutation_reject(struct job *job, struct mutation *o, const char *fmt, ...);
+mutation_reject(struct adapter_job *job, struct mutation *o, const char *fmt,
+		...);
 /* Does the mutation only report its source's row, without overwriting? */
 static inline bool mutation_is_read(const struct mutation *o)
 {
@@ -440,7 +444,7 @@ void adapter_token_keep(struct adapter *c, const struct mutation *o);
 void adapter_token_spend(struct adapter *c, const struct mutation *o);
 bool adapter_token_is_spent(struct adapter *c, const struct mutation *o);
 /* Deletes the tokens of the job's messages when its echo is emitted. */
-void adapter_tokens_drop(struct adapter *c, const struct job *job);
+void adapter_tokens_drop(struct adapter *c, const struct adapter_job *job);
 
 /* -- plan.c, write_round.c, outcome.c, readback.c: writing ----------------- */
 bool adapter_plan_turn(struct adapter *c);
@@ -450,7 +454,7 @@ void adapter_round_end(struct adapter *c);
 void adapter_round_send_back(struct adapter *c, struct mutation *o);
 
 /* A write, with the ID map entry as it was before. */
-struct attempt {
+struct adapter_attempt {
 	struct mutation *mutation;
 	struct id_map_entry entry; /* unset before a create */
 	struct service_write *write;
@@ -460,41 +464,44 @@ bool adapter_edits_are_kept(const struct resource *s, size_t field);
 /* Does the record have such an edit? */
 bool adapter_edits_exist(const struct resource *s,
 			 const struct id_map_entry *entry,
-			 const struct record *r);
+			 const struct service_record *r);
 enum adapter_edit {
 	ADAPTER_EDIT_NONE,
 	ADAPTER_EDIT_KEPT,
 	ADAPTER_EDIT_CONFLICT
 };
 /* Classifies a field whose value in the record differs from the mutation's. */
-enum adapter_edit adapter_edits_judge(const struct attempt *a,
-				      const struct record *there, size_t field);
+enum adapter_edit adapter_edits_judge(const struct adapter_attempt *a,
+				      const struct service_record *there,
+				      size_t field);
 /* Makes a conflict a dead letter, whose replay overwrites the edit. */
-void adapter_edits_reject(struct adapter *c, struct attempt *a,
-			  const struct record *there, size_t field);
+void adapter_edits_reject(struct adapter *c, struct adapter_attempt *a,
+			  const struct service_record *there, size_t field);
 
 /* ignored.c. Records whether the API ignored the value that was just sent. */
 void adapter_ignored_note(struct adapter *c, const struct mutation *o,
 			  size_t field, bool is_ignored);
 /* Rejects an update that would send only such values again, and returns true.
  */
-bool adapter_ignored_rejects(struct adapter *c, const struct attempt *a);
+bool adapter_ignored_rejects(struct adapter *c,
+			     const struct adapter_attempt *a);
 
 /* Processes the responses to attempts that have the same table and action. */
-void adapter_outcomes_take(struct adapter *c, struct attempt *list, size_t n);
+void adapter_outcomes_take(struct adapter *c, struct adapter_attempt *list,
+			   size_t n);
 /* Defers or rejects a mutation that the API has refused. */
-void adapter_outcome_refuse(struct adapter *c, struct attempt *a,
+void adapter_outcome_refuse(struct adapter *c, struct adapter_attempt *a,
 			    const char *why);
 /* Checks the record after an attempt that was DONE or had nothing to send. */
-void adapter_readback(struct adapter *c, struct attempt *a,
-		      const struct record *record);
+void adapter_readback(struct adapter *c, struct adapter_attempt *a,
+		      const struct service_record *record);
 /*
  * Examines the record that was read before an update. Returns true if the
  * mutation finishes its own create, and changes to the record must not be
  * captured until after the echo.
  */
 bool adapter_readback_resume(struct adapter *c, struct mutation *o,
-			     const struct record *there);
+			     const struct service_record *there);
 
 /* -- default.c: values that creates leave in place of the row's ------------ */
 void adapter_default_add(struct adapter *c, const struct resource *s,

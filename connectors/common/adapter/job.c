@@ -7,9 +7,9 @@
 #include "connectors/common/adapter/referrers.h"
 #include "proto/lookup.h"
 
-struct job *adapter_job_new(size_t n_mutations)
+struct adapter_job *adapter_job_new(size_t n_mutations)
 {
-	struct job *job = mem_zero(1, sizeof *job);
+	struct adapter_job *job = mem_zero(1, sizeof *job);
 
 	arena_init(&job->arena, 16384);
 	job->mutations =
@@ -18,7 +18,7 @@ struct job *adapter_job_new(size_t n_mutations)
 	return job;
 }
 
-void adapter_job_free(struct job *job)
+void adapter_job_free(struct adapter_job *job)
 {
 	adapter_referrers_free(job->referrers);
 	apply_rejects_clear(&job->offers);
@@ -26,7 +26,7 @@ void adapter_job_free(struct job *job)
 	free(job);
 }
 
-struct bytes adapter_job_keep(struct job *job, struct bytes b)
+struct bytes adapter_job_keep(struct adapter_job *job, struct bytes b)
 {
 	return b.len ? (struct bytes){arena_copy(&job->arena, b.data, b.len),
 				      b.len}
@@ -34,7 +34,7 @@ struct bytes adapter_job_keep(struct job *job, struct bytes b)
 }
 
 /* Encoding and decoding the values makes a deep copy of any type. */
-struct value *adapter_job_keep_values(struct job *job,
+struct value *adapter_job_keep_values(struct adapter_job *job,
 				      const struct value *values, size_t n)
 {
 	struct value *out = arena_zero(&job->arena, n, sizeof *out);
@@ -56,7 +56,7 @@ struct value *adapter_job_keep_values(struct job *job,
 }
 
 /* -- from a group ---------------------------------------------------------- */
-static const struct job_table *copy_table(struct job *job,
+static const struct job_table *copy_table(struct adapter_job *job,
 					  const struct connector_table *from)
 {
 	struct job_table *t = job->tables;
@@ -94,7 +94,8 @@ static const struct job_table *copy_table(struct job *job,
  * Copies the row with one value per column. The key columns are filled in even
  * if the change has no values.
  */
-static const struct value *copy_row(struct job *job, const struct mutation *o,
+static const struct value *copy_row(struct adapter_job *job,
+				    const struct mutation *o,
 				    const struct apply_row *row)
 {
 	const size_t n = o->table->n_columns;
@@ -107,8 +108,9 @@ static const struct value *copy_row(struct job *job, const struct mutation *o,
 	return adapter_job_keep_values(job, values, n);
 }
 
-static const struct value *
-copy_before(struct job *job, const struct mutation *o, const struct change *c)
+static const struct value *copy_before(struct adapter_job *job,
+				       const struct mutation *o,
+				       const struct change *c)
 {
 	const size_t n = o->table->n_columns;
 
@@ -121,7 +123,7 @@ copy_before(struct job *job, const struct mutation *o, const struct change *c)
 		       : adapter_job_keep_values(job, values, n);
 }
 
-static const uint64_t *find_cut_overs(struct job *job,
+static const uint64_t *find_cut_overs(struct adapter_job *job,
 				      const struct job_origin *origin,
 				      const struct apply_row *row)
 {
@@ -134,10 +136,10 @@ static const uint64_t *find_cut_overs(struct job *job,
 	return indexes;
 }
 
-struct job *adapter_job_of_group(const struct job_origin *origin,
-				 const struct apply_group *g)
+struct adapter_job *adapter_job_of_group(const struct job_origin *origin,
+					 const struct apply_group *g)
 {
-	struct job *job = adapter_job_new(g->n);
+	struct adapter_job *job = adapter_job_new(g->n);
 
 	job->task_id = origin->task_id;
 	job->from_index = g->from_index;
@@ -209,7 +211,7 @@ static void add_reject(struct apply_rejects *rejects, size_t row,
 
 /* If a mutation represents several rows, the first of them is rejected, and the
  * others wait for it. */
-int adapter_job_result(const struct job *job, bool *is_written,
+int adapter_job_result(const struct adapter_job *job, bool *is_written,
 		       struct apply_rejects *rejects, struct err *e)
 {
 	bool *is_emitted = mem_zero(job->n_mutations + 1, sizeof *is_emitted);

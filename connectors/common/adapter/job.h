@@ -128,7 +128,7 @@ struct mutation {
 	unsigned n_stale, n_lost, n_forbidden, n_locked;
 	int64_t due_us;
 	/* The record after the write if it has changes to capture, or NULL. */
-	const struct record *news;
+	const struct service_record *news;
 	/* -- REJECTED -- */
 	const char *why;
 	bool is_question; /* Another attempt might create a duplicate. */
@@ -138,7 +138,7 @@ struct mutation {
 	const struct value *existing;
 };
 
-struct job {
+struct adapter_job {
 	struct arena arena; /* of all that it points to */
 	uint32_t task_id;
 	uint64_t from_index, to_index;
@@ -149,7 +149,7 @@ struct job {
 	size_t n_mutations;
 
 	/* -- owned by the adapter -- */
-	struct job *next_taken;
+	struct adapter_job *next_taken;
 	size_t n_final; /* All mutations before this index are final. */
 	/*
 	 * n_open is the number of unfinished mutations when the deferred ones
@@ -163,7 +163,7 @@ struct job {
 	bool has_advanced;            /* since the last job_queue_report */
 
 	/* -- under the lock of the job queue -- */
-	struct job *next;
+	struct adapter_job *next;
 	unsigned n_refs;
 	bool is_answered;
 	bool is_progressing;         /* since the last job_queue_await */
@@ -181,16 +181,16 @@ struct job_origin {
 };
 
 /* -- job.c ----------------------------------------------------------------- */
-struct job *adapter_job_new(size_t n_mutations);
-struct job *adapter_job_of_group(const struct job_origin *origin,
-				 const struct apply_group *g);
-void adapter_job_free(struct job *job);
+struct adapter_job *adapter_job_new(size_t n_mutations);
+struct adapter_job *adapter_job_of_group(const struct job_origin *origin,
+					 const struct apply_group *g);
+void adapter_job_free(struct adapter_job *job);
 /* These return copies in the job's arena. */
-struct bytes adapter_job_keep(struct job *job, struct bytes b);
-struct value *adapter_job_keep_values(struct job *job,
+struct bytes adapter_job_keep(struct adapter_job *job, struct bytes b);
+struct value *adapter_job_keep_values(struct adapter_job *job,
 				      const struct value *values, size_t n);
 /* Returns the job's result in the form of apply.submit. */
-int adapter_job_result(const struct job *job, bool *is_written,
+int adapter_job_result(const struct adapter_job *job, bool *is_written,
 		       struct apply_rejects *rejects, struct err *e);
 
 /* -- job_queue.c; any thread ----------------------------------------------- */
@@ -205,17 +205,17 @@ void job_queue_notify(struct job_queue *queue);
 /* For the apply task. job_queue_await returns APPLY_PENDING or
  * APPLY_PROGRESSING while the job runs, 0 when it has a result, ERR_CLOSED if
  * woken, or the error with which the adapter returned the job. */
-void job_queue_put(struct job_queue *queue, struct job *job);
-int job_queue_await(struct job_queue *queue, struct job *job, int wait_ms,
-		    bool *is_woken, struct err *e);
+void job_queue_put(struct job_queue *queue, struct adapter_job *job);
+int job_queue_await(struct job_queue *queue, struct adapter_job *job,
+		    int wait_ms, bool *is_woken, struct err *e);
 /*
  * Moves the offered records to an empty list. The next job_queue_await releases
  * their mutations.
  */
-void job_queue_take_offers(struct job_queue *queue, struct job *job,
+void job_queue_take_offers(struct job_queue *queue, struct adapter_job *job,
 			   struct apply_rejects *out);
 /* Releases the apply task's reference, whether or not the job was answered. */
-void job_queue_withdraw(struct job_queue *queue, struct job *job);
+void job_queue_withdraw(struct job_queue *queue, struct adapter_job *job);
 
 /* Does an adapter serve the queue on this node? */
 bool job_queue_is_served(struct job_queue *queue);
@@ -226,20 +226,20 @@ void job_queue_sleep(struct job_queue *queue, int64_t wait_us,
 /* For the adapter, which passes 1 when it opens and -1 when it closes. */
 void job_queue_serve(struct job_queue *queue, int n);
 /* Returns the next job, or NULL if none is waiting. */
-struct job *job_queue_take(struct job_queue *queue);
+struct adapter_job *job_queue_take(struct job_queue *queue);
 /* Blocks until a job arrives or the time has passed. Returns false if woken. */
 bool job_queue_wait(struct job_queue *queue, int64_t wait_us, bool *is_woken);
 /* Passes a record to the apply task, and takes over offer->existing. */
-void job_queue_offer(struct job_queue *queue, struct job *job,
+void job_queue_offer(struct job_queue *queue, struct adapter_job *job,
 		     const struct apply_reject *offer);
 /*
  * Reports the job's progress and what blocks it (NULL: nothing), and updates
  * n_released. Returns false if the job was withdrawn.
  */
-bool job_queue_report(struct job_queue *queue, struct job *job,
+bool job_queue_report(struct job_queue *queue, struct adapter_job *job,
 		      const struct err *problem);
 /* Returns the job to the apply task. failure is NULL if it has a result. */
-void job_queue_answer(struct job_queue *queue, struct job *job,
+void job_queue_answer(struct job_queue *queue, struct adapter_job *job,
 		      const struct err *failure);
 
 #endif

@@ -12,7 +12,7 @@ struct job_queue {
 
 	pthread_mutex_t lock;
 	pthread_cond_t stir;
-	struct job *first; /* jobs that have not been taken yet */
+	struct adapter_job *first; /* jobs that have not been taken yet */
 	int n_adapters;
 	bool has_news; /* There is new work since the adapter last waited. */
 };
@@ -76,16 +76,16 @@ void job_queue_notify(struct job_queue *queue)
 	job_queue_wake(queue, &queue->has_news);
 }
 
-static void unref_job(struct job *job)
+static void unref_job(struct adapter_job *job)
 {
 	if (--job->n_refs == 0)
 		adapter_job_free(job);
 }
 
 /* -- an apply task --------------------------------------------------------- */
-void job_queue_put(struct job_queue *queue, struct job *job)
+void job_queue_put(struct job_queue *queue, struct adapter_job *job)
 {
-	struct job **at = &queue->first;
+	struct adapter_job **at = &queue->first;
 
 	thread_lock(&queue->lock);
 	while (*at)
@@ -96,8 +96,8 @@ void job_queue_put(struct job_queue *queue, struct job *job)
 	broadcast_and_unlock(queue);
 }
 
-int job_queue_await(struct job_queue *queue, struct job *job, int wait_ms,
-		    bool *is_woken, struct err *e)
+int job_queue_await(struct job_queue *queue, struct adapter_job *job,
+		    int wait_ms, bool *is_woken, struct err *e)
 {
 	const int64_t until_us = thread_now_us() + (int64_t)wait_ms * 1000;
 	bool has_time = wait_ms > 0;
@@ -125,7 +125,7 @@ int job_queue_await(struct job_queue *queue, struct job *job, int wait_ms,
 	return rc;
 }
 
-void job_queue_take_offers(struct job_queue *queue, struct job *job,
+void job_queue_take_offers(struct job_queue *queue, struct adapter_job *job,
 			   struct apply_rejects *out)
 {
 	thread_lock(&queue->lock);
@@ -135,9 +135,9 @@ void job_queue_take_offers(struct job_queue *queue, struct job *job,
 	thread_unlock(&queue->lock);
 }
 
-void job_queue_withdraw(struct job_queue *queue, struct job *job)
+void job_queue_withdraw(struct job_queue *queue, struct adapter_job *job)
 {
-	struct job **at = &queue->first;
+	struct adapter_job **at = &queue->first;
 
 	thread_lock(&queue->lock);
 	while (*at && *at != job)
@@ -179,10 +179,10 @@ void job_queue_serve(struct job_queue *queue, int n)
 	thread_unlock(&queue->lock);
 }
 
-struct job *job_queue_take(struct job_queue *queue)
+struct adapter_job *job_queue_take(struct job_queue *queue)
 {
 	thread_lock(&queue->lock);
-	struct job *job = queue->first;
+	struct adapter_job *job = queue->first;
 
 	if (job) {
 		queue->first = job->next;
@@ -208,7 +208,7 @@ bool job_queue_wait(struct job_queue *queue, int64_t wait_us, bool *is_woken)
 	return !was_woken;
 }
 
-void job_queue_offer(struct job_queue *queue, struct job *job,
+void job_queue_offer(struct job_queue *queue, struct adapter_job *job,
 		     const struct apply_reject *offer)
 {
 	thread_lock(&queue->lock);
@@ -216,7 +216,7 @@ void job_queue_offer(struct job_queue *queue, struct job *job,
 	broadcast_and_unlock(queue);
 }
 
-bool job_queue_report(struct job_queue *queue, struct job *job,
+bool job_queue_report(struct job_queue *queue, struct adapter_job *job,
 		      const struct err *problem)
 {
 	thread_lock(&queue->lock);
@@ -232,7 +232,7 @@ bool job_queue_report(struct job_queue *queue, struct job *job,
 	return is_wanted;
 }
 
-void job_queue_answer(struct job_queue *queue, struct job *job,
+void job_queue_answer(struct job_queue *queue, struct adapter_job *job,
 		      const struct err *failure)
 {
 	thread_lock(&queue->lock);

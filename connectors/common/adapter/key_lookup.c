@@ -22,13 +22,13 @@ static void queue_probe(struct adapter *c, uint32_t table_id,
 	value_buf_bytes(&c->probes, key);
 }
 
-static const struct source *find_source(const struct adapter *c,
-					uint32_t table_id,
-					struct resource **resource)
+static const struct adapter_source *find_source(const struct adapter *c,
+						uint32_t table_id,
+						struct resource **resource)
 {
 	for (size_t i = 0; i < c->n_resources; i++) {
 		*resource = &c->resources[i];
-		for (const struct source *to = (*resource)->sources; to;
+		for (const struct adapter_source *to = (*resource)->sources; to;
 		     to = to->next)
 			if (to->table->table->id == table_id)
 				return to;
@@ -44,7 +44,7 @@ int adapter_probe_add(struct adapter *c, const struct capture_probe *probe,
 		key_lookup_check(&c->tables, &c->setup, probe, &is_rewound, e);
 	const enum txn_kind kind = is_rewound ? TXN_RESTORE : TXN_HEAL;
 	struct resource *s = NULL;
-	const struct source *to = find_source(c, probe->table_id, &s);
+	const struct adapter_source *to = find_source(c, probe->table_id, &s);
 
 	if (rc)
 		return rc;
@@ -103,10 +103,10 @@ static struct bytes id_of_probe(struct adapter *c, struct resource *s,
  * sweep, which counts such records before it reports them as deleted.
  */
 static void emit_probed(struct adapter *c, const struct probe *p,
-			const struct record *r)
+			const struct service_record *r)
 {
 	struct resource *s = NULL;
-	const struct source *to = find_source(c, p->table_id, &s);
+	const struct adapter_source *to = find_source(c, p->table_id, &s);
 	struct id_map_entry entry;
 
 	if (r->state == RECORD_NAMED)
@@ -133,7 +133,7 @@ static void emit_probed(struct adapter *c, const struct probe *p,
 static void look_up(struct adapter *c, struct resource *s, uint32_t table_id)
 {
 	struct probe list[ADAPTER_READS_MAX];
-	struct record *records =
+	struct service_record *records =
 		arena_zero(&c->turn, ADAPTER_READS_MAX, sizeof *records);
 	bool is_emitted_later = false;
 	size_t n = 0;

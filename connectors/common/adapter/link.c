@@ -35,7 +35,7 @@ static bool read_listed(struct adapter *c, const struct resource *s,
 }
 
 bool adapter_link_was_listed(struct adapter *c, const struct resource *s,
-			     const struct record *r)
+			     const struct service_record *r)
 {
 	struct id_map_entry listed;
 
@@ -45,7 +45,7 @@ bool adapter_link_was_listed(struct adapter *c, const struct resource *s,
 }
 
 void adapter_link_note_listed(struct adapter *c, const struct resource *s,
-			      const struct record *r)
+			      const struct service_record *r)
 {
 	struct link_note note = {0};
 	struct value_buf buf = {0};
@@ -84,7 +84,7 @@ static bool is_storable(const struct adapter *c, const struct value *v)
 }
 
 static void save_originals(struct adapter *c, const struct mutation *o,
-			   const struct record *r)
+			   const struct service_record *r)
 {
 	const struct resource *s = o->resource;
 	struct link_originals all = {.place = o->place,
@@ -114,7 +114,7 @@ static void save_originals(struct adapter *c, const struct mutation *o,
 }
 
 static void finish_link(struct adapter *c, const struct mutation *o,
-			const struct record *r)
+			const struct service_record *r)
 {
 	struct resource *s = o->resource;
 	struct bytes id;
@@ -150,10 +150,11 @@ static bool link_as_listed(struct adapter *c, struct mutation *o,
 		if (value_is_told(&o->values[i]) &&
 		    !id_map_knows(&s->entries, &entry, i, &o->values[i]))
 			return false;
-	const struct record r = {.state = RECORD_WHOLE,
-				 .id = id,
-				 .values = arena_copy(&c->turn, o->values,
-						      n * sizeof *o->values)};
+	const struct service_record r = {
+		.state = RECORD_WHOLE,
+		.id = id,
+		.values =
+			arena_copy(&c->turn, o->values, n * sizeof *o->values)};
 
 	r.values[0] = (struct value){.state = VALUE_NULL};
 	entry.key = o->key;
@@ -168,8 +169,8 @@ static bool link_as_listed(struct adapter *c, struct mutation *o,
  * operator has already replayed that dead letter, which is a request for a new
  * record.
  */
-static bool ask_operator(struct adapter *c, struct job *job, struct mutation *o,
-			 const char *why)
+static bool ask_operator(struct adapter *c, struct adapter_job *job,
+			 struct mutation *o, const char *why)
 {
 	o->wants_new_record =
 		o->is_approved &&
@@ -186,7 +187,7 @@ static bool ask_operator(struct adapter *c, struct job *job, struct mutation *o,
  * Calls link_duplicates.check. An error is reported and returned as
  * LINK_PENDING, so that the mutation waits.
  */
-static int check_duplicates(struct adapter *c, struct job *job,
+static int check_duplicates(struct adapter *c, struct adapter_job *job,
 			    const struct mutation *o)
 {
 	const struct link_duplicates *port = c->setup.target.duplicates;
@@ -225,7 +226,7 @@ static int check_duplicates(struct adapter *c, struct job *job,
  * May a row without a candidate get a new record? If an earlier row has taken
  * the record that this one matches too, an operator must decide.
  */
-static bool may_create_record(struct adapter *c, struct job *job,
+static bool may_create_record(struct adapter *c, struct adapter_job *job,
 			      struct mutation *o)
 {
 	struct id_map_entry taken;
@@ -245,7 +246,7 @@ static bool may_create_record(struct adapter *c, struct job *job,
 	return ask_operator(c, job, o, why);
 }
 
-static bool choose_record(struct adapter *c, struct job *job,
+static bool choose_record(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o)
 {
 	const struct link_note note =
@@ -283,7 +284,8 @@ static bool choose_record(struct adapter *c, struct job *job,
 	return true;
 }
 
-bool adapter_link_plan(struct adapter *c, struct job *job, struct mutation *o)
+bool adapter_link_plan(struct adapter *c, struct adapter_job *job,
+		       struct mutation *o)
 {
 	if (o->resource->table->key == SERVICE_KEY_ID)
 		return true;
@@ -296,7 +298,7 @@ bool adapter_link_plan(struct adapter *c, struct job *job, struct mutation *o)
 
 /* Has an operator chosen the record, or entered the row's key in it? */
 static bool is_chosen(struct adapter *c, const struct mutation *o,
-		      const struct record *r)
+		      const struct service_record *r)
 {
 	const struct link_note note =
 		link_note_get(&o->resource->entries, PREFIX_LINK_ID, r->id);
@@ -323,7 +325,7 @@ static void await_children(struct adapter *c, const struct resource *parent)
 }
 
 bool adapter_link_make(struct adapter *c, struct mutation *o,
-		       const struct record *r)
+		       const struct service_record *r)
 {
 	struct resource *s = o->resource;
 	struct id_map_entry entry;

@@ -15,7 +15,7 @@
 
 /* -- candidates.c: records that wait for a row ----------------------------- */
 void adapter_candidate_add(struct adapter *c, const struct resource *s,
-			   const struct record *r);
+			   const struct service_record *r);
 /*
  * Returns how many candidates match these values: 0, 1, or 2 for several. If
  * there is one, *id is its ID.
@@ -31,12 +31,12 @@ void adapter_candidates_remove(struct adapter *c, const struct resource *s,
 bool adapter_candidates_refresh(struct adapter *c, struct mutation *o);
 /* Does the record, as it is now, match the mutation's row? */
 bool adapter_candidate_fits(struct adapter *c, const struct mutation *o,
-			    const struct record *r);
+			    const struct service_record *r);
 /*
  * For a source that cannot be scanned: remembers that the mutation's row
  * matches the record. Returns false if another row does too.
  */
-bool adapter_candidate_claim(struct adapter *c, struct job *job,
+bool adapter_candidate_claim(struct adapter *c, struct adapter_job *job,
 			     const struct mutation *o, struct bytes id);
 /*
  * Returns 1 and sets *out if the row matches a claimed record that is linked to
@@ -53,7 +53,7 @@ void adapter_candidates_release(struct adapter *c, struct resource *s,
  * that row is released.
  */
 bool adapter_candidate_waits(struct adapter *c, const struct resource *s,
-			     const struct record *r);
+			     const struct service_record *r);
 enum adapter_hold { ADAPTER_NOT_HELD, ADAPTER_HELD, ADAPTER_HELD_FOR_OPERATOR };
 enum adapter_hold adapter_candidates_held_by(struct adapter *c,
 					     const struct resource *s,
@@ -62,26 +62,27 @@ enum adapter_hold adapter_candidates_held_by(struct adapter *c,
  * soon afterward is reported as a duplicate. */
 void adapter_candidates_note_none(struct adapter *c, const struct mutation *o);
 void adapter_candidate_report_late(struct adapter *c, const struct resource *s,
-				   const struct record *r);
+				   const struct service_record *r);
 
 /* -- link.c: linking a row to its record ----------------------------------- */
 /* Remembers a listed candidate, so that it need not be read by its ID. */
 void adapter_link_note_listed(struct adapter *c, const struct resource *s,
-			      const struct record *r);
+			      const struct service_record *r);
 bool adapter_link_was_listed(struct adapter *c, const struct resource *s,
-			     const struct record *r);
+			     const struct service_record *r);
 /*
  * Chooses the record for a whole row that the ID map lacks. Returns true if the
  * mutation continues, to link the record in pair_id or else to create one.
  * Returns false if it must wait or is final.
  */
-bool adapter_link_plan(struct adapter *c, struct job *job, struct mutation *o);
+bool adapter_link_plan(struct adapter *c, struct adapter_job *job,
+		       struct mutation *o);
 /*
  * Links the row to r, the record that pair_id names. Returns false if the
  * mutation was rejected or must be planned again.
  */
 bool adapter_link_make(struct adapter *c, struct mutation *o,
-		       const struct record *r);
+		       const struct service_record *r);
 /* For a mutation of a mapped record: sets is_linking, and omits the empty
  * values that must not replace the record's. */
 void adapter_link_prepare(struct adapter *c, struct mutation *o);
@@ -103,7 +104,8 @@ bool adapter_link_is_open(struct adapter *c, const struct resource *s,
  * Marks the columns that `match` names. Returns false and marks none if there
  * is no `match`, or if the sync lacks one of its fields.
  */
-bool adapter_link_mark_columns(const struct source *to, bool *is_matched);
+bool adapter_link_mark_columns(const struct adapter_source *to,
+			       bool *is_matched);
 bool adapter_link_source_applies(struct adapter *c, const struct resource *s);
 /* The first listing waits until the target has been read. */
 bool adapter_link_source_is_ready(struct adapter *c, struct resource *s);

@@ -12,7 +12,7 @@ enum { UNLINK_US = 1500 * 1000 };
 static void fetch_row(struct adapter *c, const struct resource *s,
 		      struct bytes key)
 {
-	for (const struct source *to = s->sources; to; to = to->next)
+	for (const struct adapter_source *to = s->sources; to; to = to->next)
 		if (to->table->is_two_way && s->is_written)
 			adapter_emit_read(c, to, TXN_RESTORE,
 					  &(struct emission){.key = key});
@@ -68,7 +68,7 @@ static void restore_row(struct adapter *c, const struct resource *s,
 {
 	const size_t n = s->table->n_fields;
 	uint64_t *known = arena_zero(&c->turn, n, sizeof *known);
-	const struct record r = {
+	const struct service_record r = {
 		.state = RECORD_WHOLE,
 		.id = entry->id,
 		.values = arena_zero(&c->turn, n, sizeof *r.values)};
@@ -193,7 +193,8 @@ bool adapter_link_take_request(struct adapter *c, struct resource *s,
  * there is nothing to write.
  */
 static bool prepare_restore(struct adapter *c, const struct resource *s,
-			    const struct record *r, struct service_write *w)
+			    const struct service_record *r,
+			    struct service_write *w)
 {
 	const struct service_table *t = s->table;
 	const struct link_originals all = link_originals_read(
@@ -260,7 +261,7 @@ static void keep_refused(struct adapter *c, const struct resource *s,
 }
 
 static void restore_records(struct adapter *c, struct resource *s,
-			    struct record *records, size_t n)
+			    struct service_record *records, size_t n)
 {
 	struct service_write *writes = arena_zero(&c->turn, n, sizeof *writes);
 	struct err e = {0};
@@ -303,7 +304,8 @@ static bool unlink_some(struct adapter *c, struct resource *s)
 				   : ADAPTER_READS_MAX;
 	struct state_key at =
 		state_key(PREFIX_UNLINK, s->entries.number, (struct bytes){0});
-	struct record *records = arena_zero(&c->turn, max + 1, sizeof *records);
+	struct service_record *records =
+		arena_zero(&c->turn, max + 1, sizeof *records);
 	struct bytes value;
 	size_t n = 0;
 

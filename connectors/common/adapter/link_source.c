@@ -5,9 +5,9 @@
 
 static struct link_row describe_record(struct adapter *c,
 				       const struct resource *s,
-				       const struct record *r)
+				       const struct service_record *r)
 {
-	const struct source *to = s->sources;
+	const struct adapter_source *to = s->sources;
 	const Synod__Definition__Table *t = to->table->table;
 	bool *is_matched =
 		arena_zero(&c->turn, t->n_fields, sizeof *is_matched);
@@ -24,7 +24,8 @@ static struct link_row describe_record(struct adapter *c,
 		.is_loaded = !s->is_surveyed};
 }
 
-bool adapter_link_mark_columns(const struct source *to, bool *is_matched)
+bool adapter_link_mark_columns(const struct adapter_source *to,
+			       bool *is_matched)
 {
 	size_t n_unmapped = 0;
 
@@ -62,7 +63,7 @@ bool adapter_link_source_applies(struct adapter *c, const struct resource *s)
 
 /* Calls link_duplicates.find_row, and reports any error. */
 static int ask_for_row(struct adapter *c, struct resource *s,
-		       const struct record *r, struct bytes *row_key)
+		       const struct service_record *r, struct bytes *row_key)
 {
 	const struct link_duplicates *port = c->setup.target.duplicates;
 	const struct link_row row = describe_record(c, s, r);
@@ -105,7 +106,7 @@ enum link_state adapter_link_source_match(struct adapter *c,
 					  struct bytes *key)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	enum link_state state =
 		link_note_get(&s->entries, PREFIX_LINK_ID, r->id).state;
 	const bool is_in = adapter_emit_takes_part(c, s, *key, r);

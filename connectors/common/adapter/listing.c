@@ -40,7 +40,7 @@ bool adapter_listing_is_owed(const struct resource *s)
 
 /* -- choosing the next listing --------------------------------------------- */
 static struct position_table *position_of(const struct adapter *c,
-					  const struct source *source)
+					  const struct adapter_source *source)
 {
 	struct position_table *at =
 		position_find(&c->tables, source->table->table->id);
@@ -49,12 +49,12 @@ static struct position_table *position_of(const struct adapter *c,
 	return at;
 }
 
-static const struct source *find_load(const struct adapter *c,
-				      const struct resource *s)
+static const struct adapter_source *find_load(const struct adapter *c,
+					      const struct resource *s)
 {
-	const struct source *found = NULL;
+	const struct adapter_source *found = NULL;
 
-	for (const struct source *to = s->sources; to; to = to->next) {
+	for (const struct adapter_source *to = s->sources; to; to = to->next) {
 		const struct position_table *at = position_of(c, to);
 
 		if (at->state == POSITION_LOADING &&
@@ -66,7 +66,7 @@ static const struct source *find_load(const struct adapter *c,
 
 bool adapter_listing_is_ahead(const struct adapter *c, const struct resource *s)
 {
-	for (const struct source *to = s->sources; to; to = to->next) {
+	for (const struct adapter_source *to = s->sources; to; to = to->next) {
 		const struct position_table *at = position_of(c, to);
 
 		if (at->state != POSITION_LOADING || at->key_len ||
@@ -104,7 +104,7 @@ static bool awaits_parents(const struct adapter *c, const struct resource *s,
  * matches are loaded as new.
  */
 static bool may_load(struct adapter *c, const struct resource *s,
-		     const struct source *load)
+		     const struct adapter_source *load)
 {
 	const struct capture_callbacks *callbacks = &c->setup.callbacks;
 
@@ -381,8 +381,8 @@ static void drop_page(struct pass *p)
 }
 
 /* Counts the deletes and cleared values among records of the current page. */
-static void preview_records(struct adapter *c, const struct record *records,
-			    size_t n)
+static void preview_records(struct adapter *c,
+			    const struct service_record *records, size_t n)
 {
 	const struct pass *p = &c->pass;
 
@@ -458,21 +458,22 @@ static void fetch_page(struct adapter *c, struct bytes cursor)
 }
 
 /* -- the records of a page ------------------------------------------------- */
-enum listed { LISTED_KNOWN, LISTED_COUNTS, LISTED_TO_READ };
+enum listed_record { LISTED_KNOWN, LISTED_COUNTS, LISTED_TO_READ };
 
 static bool has_unchecked_column(const struct resource *s,
-				 const struct record *r)
+				 const struct service_record *r)
 {
-	for (const struct source *to = s->sources; r->unchecked_field && to;
-	     to = to->next)
+	for (const struct adapter_source *to = s->sources;
+	     r->unchecked_field && to; to = to->next)
 		for (size_t i = 0; i < to->table->table->n_fields; i++)
 			if (to->fields[i] == r->unchecked_field)
 				return true;
 	return false;
 }
 
-static enum listed judge_mapped(struct adapter *c, const struct record *r,
-				const struct id_map_entry *entry)
+static enum listed_record judge_mapped(struct adapter *c,
+				       const struct service_record *r,
+				       const struct id_map_entry *entry)
 {
 	const struct pass *p = &c->pass;
 	const bool is_known = r->state == RECORD_WHOLE &&
@@ -503,7 +504,8 @@ static enum listed judge_mapped(struct adapter *c, const struct record *r,
 
 /* Until a load has reached a record, only the load may decide how it relates to
  * the rows that the other sides have. */
-static bool is_left_to_load(const struct adapter *c, const struct record *r)
+static bool is_left_to_load(const struct adapter *c,
+			    const struct service_record *r)
 {
 	const struct resource *s = c->pass.resource;
 	struct id_map_entry entry;
@@ -521,7 +523,8 @@ static bool is_left_to_load(const struct adapter *c, const struct record *r)
  * written yet, so a stale listing cannot resurrect a record that Synod deleted,
  * and an outdated record appears in a later listing.
  */
-static enum listed judge_listed(struct adapter *c, const struct record *r)
+static enum listed_record judge_listed(struct adapter *c,
+				       const struct service_record *r)
 {
 	const struct resource *s = c->pass.resource;
 	struct id_map_entry entry;
@@ -550,7 +553,7 @@ static enum listed judge_listed(struct adapter *c, const struct record *r)
 		       : LISTED_TO_READ;
 }
 
-static void observe_listed(struct adapter *c, const struct record *r,
+static void observe_listed(struct adapter *c, const struct service_record *r,
 			   size_t n_later, int64_t asked_us)
 {
 	const struct pass *p = &c->pass;
@@ -573,7 +576,8 @@ static void observe_listed(struct adapter *c, const struct record *r,
 static void read_listed(struct adapter *c, const size_t *places, size_t n)
 {
 	struct pass *p = &c->pass;
-	struct record *records = arena_zero(&c->turn, n, sizeof *records);
+	struct service_record *records =
+		arena_zero(&c->turn, n, sizeof *records);
 	const int64_t asked_us = adapter_now(c);
 
 	for (size_t i = 0; i < n; i++)
@@ -601,7 +605,7 @@ static void read_listed(struct adapter *c, const size_t *places, size_t n)
  * listing may in turn wait for that of any other. */
 static void advance_jobs(struct adapter *c, const struct resource *s)
 {
-	for (struct job *job = c->jobs; job; job = job->next_taken) {
+	for (struct adapter_job *job = c->jobs; job; job = job->next_taken) {
 		const struct resource *own =
 			job->n_final < job->n_mutations
 				? job->mutations[job->n_final].resource
@@ -624,7 +628,7 @@ static void work_page(struct adapter *c)
 	for (size_t i = p->at;
 	     i < p->page.n && n < ADAPTER_READS_MAX && adapter_has_room(c);
 	     i++) {
-		struct record *r = &p->page.records[i];
+		struct service_record *r = &p->page.records[i];
 
 		if (r->id.len == 0)
 			continue;
@@ -632,7 +636,7 @@ static void work_page(struct adapter *c)
 			r->state = RECORD_DELETED;
 		if (p->kind == PASS_SWEEP && r->state != RECORD_DELETED)
 			adapter_sweep_note(c, p->resource, r->id);
-		const enum listed verdict = judge_listed(c, r);
+		const enum listed_record verdict = judge_listed(c, r);
 
 		/* The listing may be older than its response. */
 		r->is_ripe = false;

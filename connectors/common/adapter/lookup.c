@@ -93,7 +93,7 @@ struct bytes lookup_value(const struct lookup *l,
 }
 
 void lookup_note(struct lookup *l, const struct service_reference *reference,
-		 const struct record *r, struct arena *arena)
+		 const struct service_record *r, struct arena *arena)
 {
 	const struct value v =
 		r->state == RECORD_WHOLE
@@ -134,7 +134,7 @@ static int read_records(struct lookup *l,
 			struct service_page *page, struct arena *arena,
 			struct err *e)
 {
-	struct record *records = page->records;
+	struct service_record *records = page->records;
 
 	for (size_t i = 0; i < page->n; i++) {
 		while (records[i].state == RECORD_UNASKED) {
@@ -164,8 +164,8 @@ static int learn_page(struct lookup *l,
 
 	for (size_t i = 0; can_get && i < page->n; i++)
 		if (page->records[i].state == RECORD_NAMED)
-			page->records[i] =
-				(struct record){.id = page->records[i].id};
+			page->records[i] = (struct service_record){
+				.id = page->records[i].id};
 	return read_records(l, reference, page, arena, e);
 }
 

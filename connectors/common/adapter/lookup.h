@@ -24,7 +24,7 @@ void lookup_clear(struct lookup *l);
 void lookup_expire(struct lookup *l);
 /* Caches a record of the referenced table, as the service read it. */
 void lookup_note(struct lookup *l, const struct service_reference *reference,
-		 const struct record *r, struct arena *arena);
+		 const struct service_record *r, struct arena *arena);
 
 /* Reads the records whose values are not cached. */
 int lookup_fetch(struct lookup *l, const struct service_reference *reference,

@@ -58,7 +58,7 @@ void mutation_done(struct mutation *o, struct id_map_entry *entry)
 	id_map_put(&o->resource->entries, entry);
 }
 
-void mutations_leave(struct job *job, size_t from)
+void mutations_leave(struct adapter_job *job, size_t from)
 {
 	for (size_t i = from; i < job->n_mutations; i++)
 		if (job->mutations[i].state < MUTATION_DONE ||
@@ -66,7 +66,8 @@ void mutations_leave(struct job *job, size_t from)
 			job->mutations[i].state = MUTATION_LEFT;
 }
 
-void mutation_reject(struct job *job, struct mutation *o, const char *fmt, ...)
+void mutation_reject(struct adapter_job *job, struct mutation *o,
+		     const char *fmt, ...)
 {
 	char why[CONNECTOR_TEXT_MAX];
 	va_list args;
@@ -123,8 +124,8 @@ bool mutation_yields(struct adapter *c, struct mutation *o)
 }
 
 /* -- from rows to mutations ------------------------------------------------ */
-static void convert_field(struct job *job, struct mutation *o, size_t column,
-			  size_t at)
+static void convert_field(struct adapter_job *job, struct mutation *o,
+			  size_t column, size_t at)
 {
 	const struct service_table *t = o->resource->table;
 	const struct service_field *f = &t->fields[at];
@@ -156,7 +157,7 @@ static void convert_field(struct job *job, struct mutation *o, size_t column,
 }
 
 /* Converts the row to the types and the order of the service's fields. */
-static void convert_mutation(struct job *job, struct mutation *o)
+static void convert_mutation(struct adapter_job *job, struct mutation *o)
 {
 	const struct service_table *t = o->resource->table;
 
@@ -177,7 +178,7 @@ static void convert_mutation(struct job *job, struct mutation *o)
 			SERVICE_ID_MAX);
 }
 
-static void take_mutation(struct adapter *c, struct job *job,
+static void take_mutation(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o, uint64_t checkpoint)
 {
 	o->resource = resource_find(c, bytes_of_text(o->table->name));
@@ -213,7 +214,7 @@ static bool supersedes_previous(const struct mutation *o)
  * written in log order. `last` maps a table and a parent to the index of their
  * latest mutation.
  */
-static void follow_sibling(struct job *job, struct mutation *o,
+static void follow_sibling(struct adapter_job *job, struct mutation *o,
 			   struct map *last)
 {
 	const size_t field = o->resource ? o->resource->table->parent_field : 0;
@@ -243,8 +244,8 @@ static void follow_sibling(struct job *job, struct mutation *o,
  * supersedes. `last` maps a table and a key to the index of their latest
  * mutation.
  */
-static void chain_by_key(struct job *job, struct mutation *o, struct map *last,
-			 struct value_buf *buf)
+static void chain_by_key(struct adapter_job *job, struct mutation *o,
+			 struct map *last, struct value_buf *buf)
 {
 	const size_t place = (size_t)(o - job->mutations);
 	struct bytes found;
@@ -289,7 +290,7 @@ static bool is_counted_delete(const struct mutation *o,
 }
 
 /* If there are too many deletes, none is sent, not even the first few. */
-static void count_deletes(struct adapter *c, struct job *job,
+static void count_deletes(struct adapter *c, struct adapter_job *job,
 			  struct resource *s)
 {
 	uint64_t n = 0;
@@ -340,13 +341,13 @@ static void refresh_matches(const struct mutation *o)
 	s->n_listings_owed = s->changes.begun_us ? 2 : 1;
 }
 
-static void take_job(struct adapter *c, struct job *job)
+static void take_job(struct adapter *c, struct adapter_job *job)
 {
 	const uint64_t checkpoint =
 		adapter_echo_writer(c, job->task_id)->checkpoint;
 	struct map *last = map_new(), *siblings = map_new();
 	struct value_buf buf = {0};
-	struct job **at = &c->jobs;
+	struct adapter_job **at = &c->jobs;
 
 	for (size_t i = 0; i < job->n_mutations; i++) {
 		struct mutation *o = &job->mutations[i];
@@ -378,7 +379,7 @@ static void take_job(struct adapter *c, struct job *job)
 }
 
 /* -- the end of a job ------------------------------------------------------ */
-static bool is_over(struct job *job)
+static bool is_over(struct adapter_job *job)
 {
 	while (job->n_final < job->n_mutations &&
 	       mutation_is_final(&job->mutations[job->n_final]))
@@ -388,7 +389,7 @@ static bool is_over(struct job *job)
 
 /* Emits what the API added to our writes right after the echo. The next write
  * to the record would otherwise mistake it for a user's change. */
-static void emit_api_changes(struct adapter *c, struct job *job)
+static void emit_api_changes(struct adapter *c, struct adapter_job *job)
 {
 	for (size_t i = 0; i < job->n_mutations; i++)
 		if (job->mutations[i].previous)
@@ -407,7 +408,7 @@ static void emit_api_changes(struct adapter *c, struct job *job)
 	}
 }
 
-static void end_job(struct adapter *c, struct job *job)
+static void end_job(struct adapter *c, struct adapter_job *job)
 {
 	bool is_whole = !job->goes_on;
 
@@ -430,7 +431,7 @@ static void end_job(struct adapter *c, struct job *job)
 }
 
 static const struct err *problem_of_job(const struct adapter *c,
-					const struct job *job)
+					const struct adapter_job *job)
 {
 	const struct err *e =
 		job->n_final < job->n_mutations
@@ -446,9 +447,10 @@ static const struct err *problem_of_job(const struct adapter *c,
  * answers it when that batch is committed. Returns false if the job has been
  * removed from the list.
  */
-static bool advance_job(struct adapter *c, struct job **at, bool *has_worked)
+static bool advance_job(struct adapter *c, struct adapter_job **at,
+			bool *has_worked)
 {
-	struct job *job = *at;
+	struct adapter_job *job = *at;
 	const bool is_wanted =
 		job_queue_report(c->queue, job, problem_of_job(c, job));
 
@@ -472,9 +474,9 @@ bool mutations_turn(struct adapter *c)
 {
 	bool has_worked = false;
 
-	for (struct job *job; (job = job_queue_take(c->queue));)
+	for (struct adapter_job *job; (job = job_queue_take(c->queue));)
 		take_job(c, job);
-	for (struct job **at = &c->jobs; *at;) {
+	for (struct adapter_job **at = &c->jobs; *at;) {
 		adapter_echo_writer(c, (*at)->task_id)->heard_us =
 			adapter_now(c);
 		if (advance_job(c, at, &has_worked))
@@ -493,7 +495,8 @@ bool mutations_turn(struct adapter *c)
 
 bool mutations_await_log(const struct adapter *c)
 {
-	for (const struct job *job = c->jobs; job; job = job->next_taken)
+	for (const struct adapter_job *job = c->jobs; job;
+	     job = job->next_taken)
 		if (job->answer_batch)
 			return true;
 	return false;
@@ -510,7 +513,7 @@ void mutations_give_back(struct adapter *c)
 	err_set(&e, ERR_CLOSED,
 		"the connection's capture is restarting; no action is needed");
 	while (c->jobs) {
-		struct job *job = c->jobs;
+		struct adapter_job *job = c->jobs;
 
 		c->jobs = job->next_taken;
 		job_queue_answer(c->queue, job, &e);

@@ -33,7 +33,8 @@ void adapter_original_keep(struct adapter *c, const struct mutation *o,
 	}
 }
 
-void adapter_original_restore(struct adapter *c, const struct source *to,
+void adapter_original_restore(struct adapter *c,
+			      const struct adapter_source *to,
 			      const struct emission *t, struct value *row)
 {
 	const Synod__Definition__Table *table = to->table->table;

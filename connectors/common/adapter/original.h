@@ -11,7 +11,8 @@
 void adapter_original_keep(struct adapter *c, const struct mutation *o,
 			   const struct id_map_entry *entry);
 /* Replaces the copies in a row, which has one value per column. */
-void adapter_original_restore(struct adapter *c, const struct source *to,
+void adapter_original_restore(struct adapter *c,
+			      const struct adapter_source *to,
 			      const struct emission *t, struct value *row);
 
 #endif

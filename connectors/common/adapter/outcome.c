@@ -24,7 +24,8 @@ static const char *why_of(const struct service_write *w)
 	return w->why ? w->why : "the API rejected the request";
 }
 
-static void give_key_up(struct adapter *c, struct attempt *a, const char *why)
+static void give_key_up(struct adapter *c, struct adapter_attempt *a,
+			const char *why)
 {
 	struct resource *s = a->mutation->resource;
 
@@ -43,11 +44,11 @@ static void give_key_up(struct adapter *c, struct attempt *a, const char *why)
  * The first refusal in a job of several rows only defers the mutation, because
  * a child may have been sent before its parent.
  */
-void adapter_outcome_refuse(struct adapter *c, struct attempt *a,
+void adapter_outcome_refuse(struct adapter *c, struct adapter_attempt *a,
 			    const char *why)
 {
 	struct mutation *o = a->mutation;
-	struct job *job = c->round.job;
+	struct adapter_job *job = c->round.job;
 
 	o->refused_version.len = 0;
 	if (o->action == SERVICE_PUSH)
@@ -69,7 +70,7 @@ void adapter_outcome_refuse(struct adapter *c, struct attempt *a,
  * after a conditional update the record is read again. If its version is
  * unchanged, the write was invalid.
  */
-static void take_refused(struct adapter *c, struct attempt *a)
+static void take_refused(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 	const struct service_table *t = o->resource->table;
@@ -92,7 +93,7 @@ static void take_refused(struct adapter *c, struct attempt *a)
  * repeated one of ours that succeeded, so the outcome is treated as unknown if
  * the record can be read.
  */
-static void take_stale(struct adapter *c, struct attempt *a)
+static void take_stale(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 	const struct service_table *t = o->resource->table;
@@ -132,7 +133,7 @@ static void back_off(struct adapter *c, struct mutation *o, unsigned n)
  * Retries a write to a locked record after a delay. The limit keeps a permanent
  * lock from stalling the other rows.
  */
-static void take_locked(struct adapter *c, struct attempt *a)
+static void take_locked(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 
@@ -150,7 +151,7 @@ static void take_locked(struct adapter *c, struct attempt *a)
  * write becomes a pending write. A conditional update needs no settle time,
  * because it is harmless if it arrives late.
  */
-static void take_lost(struct adapter *c, struct attempt *a)
+static void take_lost(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 	const struct service_table *t = o->resource->table;
@@ -174,7 +175,7 @@ static void take_lost(struct adapter *c, struct attempt *a)
 
 /* The denial concerns this record only if the table is still readable.
  * Otherwise the mutation stays planned, and the table's writes back off. */
-static void take_forbidden(struct adapter *c, struct attempt *a)
+static void take_forbidden(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 
@@ -186,7 +187,7 @@ static void take_forbidden(struct adapter *c, struct attempt *a)
 	adapter_outcome_refuse(c, a, why_of(a->write));
 }
 
-static void take_deleted(struct adapter *c, struct attempt *a)
+static void take_deleted(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 
@@ -197,7 +198,7 @@ static void take_deleted(struct adapter *c, struct attempt *a)
 	o->state = MUTATION_DONE;
 }
 
-static void take_missing(struct adapter *c, struct attempt *a)
+static void take_missing(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 
@@ -219,7 +220,7 @@ static void take_missing(struct adapter *c, struct attempt *a)
 
 /* The ID map gets the new ID first, whatever happens to the rest of the
  * write. */
-static void take_created(struct adapter *c, struct attempt *a)
+static void take_created(struct adapter *c, struct adapter_attempt *a)
 {
 	struct resource *s = a->mutation->resource;
 	struct id_map_entry other;
@@ -249,7 +250,7 @@ static void take_sent(struct adapter *c, struct mutation *o)
 }
 
 /* Handles one response. Returns true if the record must be read back. */
-static bool take_outcome(struct adapter *c, struct attempt *a)
+static bool take_outcome(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 	const enum service_outcome outcome = a->write->outcome;
@@ -288,14 +289,15 @@ static void replace_spent_token(struct mutation *o)
 		put_u64(o->token, digest64(o->token, sizeof o->token));
 }
 
-void adapter_outcomes_take(struct adapter *c, struct attempt *list, size_t n)
+void adapter_outcomes_take(struct adapter *c, struct adapter_attempt *list,
+			   size_t n)
 {
 	struct resource *s = list[0].mutation->resource;
-	struct record *asked = arena_zero(&c->turn, n, sizeof *asked);
+	struct service_record *asked = arena_zero(&c->turn, n, sizeof *asked);
 	size_t *places = arena_zero(&c->turn, n, sizeof *places), n_asked = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		const struct record *answer = &list[i].write->record;
+		const struct service_record *answer = &list[i].write->record;
 
 		if (!take_outcome(c, &list[i]))
 			continue;
@@ -311,7 +313,7 @@ void adapter_outcomes_take(struct adapter *c, struct attempt *list, size_t n)
 	if (n_asked && !c->is_stopping)
 		adapter_read_all(c, s, asked, n_asked);
 	for (size_t i = 0; i < n_asked; i++) {
-		struct attempt *a = &list[places[i]];
+		struct adapter_attempt *a = &list[places[i]];
 
 		if (asked[i].state == RECORD_WHOLE ||
 		    asked[i].state == RECORD_NAMED) {

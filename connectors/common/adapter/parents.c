@@ -45,7 +45,7 @@ static void report_dangling(struct adapter *c, const struct observation *seen,
 {
 	const struct service_field *f = &seen->resource->table->fields[field];
 	struct resource *parent = &c->resources[f->reference->table];
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 
 	if (!f->reference->is_lookup)
 		adapter_dangling_note(c, seen, parent, id);
@@ -73,8 +73,8 @@ struct parent_batch {
 	struct parent_batch *next;
 };
 
-static struct record *find_read(const struct service_page *page,
-				struct bytes id)
+static struct service_record *find_read(const struct service_page *page,
+					struct bytes id)
 {
 	for (size_t i = 0; i < page->n; i++)
 		if (bytes_compare(page->records[i].id, id) == 0)
@@ -94,7 +94,7 @@ static void add_later_parents(struct adapter *c, const struct observation *seen,
 
 	for (size_t i = 1; i <= seen->n_later && out->n < ADAPTER_READS_MAX;
 	     i++) {
-		const struct record *r = &seen->record[i];
+		const struct service_record *r = &seen->record[i];
 
 		if (r->state != RECORD_WHOLE || !record_has_unknown(r))
 			continue;
@@ -159,7 +159,7 @@ static enum parent_state read_parent(struct adapter *c,
 
 	if (!batch)
 		return PARENT_PENDING;
-	const struct record *r = find_read(batch, id);
+	const struct service_record *r = find_read(batch, id);
 	const struct observation next = {
 		.resource = parent,
 		.record = r,
@@ -220,7 +220,7 @@ static enum parent_state
 resolve_field(struct adapter *c, const struct observation *seen, size_t field)
 {
 	const struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	const struct service_reference *reference =
 		translator_reference(&c->translator, s->place, field);
 	enum parent_state worst = PARENT_SETTLED;
@@ -248,7 +248,7 @@ resolve_field(struct adapter *c, const struct observation *seen, size_t field)
 static bool is_captured(struct adapter *c, const struct observation *seen)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	struct id_map_entry entry = {0};
 
 	return (id_map_by_id(&s->entries, r->id, &entry) ||
@@ -286,7 +286,7 @@ static enum parent_state resolve_record(struct adapter *c,
 bool adapter_parents_resolve(struct adapter *c, const struct observation *seen)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	struct id_map_entry entry;
 
 	if (!record_has_unknown(r))
@@ -418,7 +418,7 @@ static const char *parent_flaw(struct adapter *c, const struct mutation *o,
 	       "restore the value, or delete the row and insert a new one";
 }
 
-static void reject_orphan(struct adapter *c, struct job *job,
+static void reject_orphan(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o, const struct orphan *found)
 {
 	const struct service_field *f =
@@ -439,7 +439,8 @@ static void reject_orphan(struct adapter *c, struct job *job,
  * Sets missing single references to NULL, because an existing record must not
  * keep its previous parent while it waits for the new one.
  */
-static void clear_missing(struct job *job, struct mutation *o, bool *is_missing)
+static void clear_missing(struct adapter_job *job, struct mutation *o,
+			  bool *is_missing)
 {
 	const struct service_table *t = o->resource->table;
 
@@ -458,7 +459,7 @@ static void clear_missing(struct job *job, struct mutation *o, bool *is_missing)
  * Marks the fields with `missing: skip` whose look-up finds nothing. Returns
  * false if a look-up failed, and the mutation must wait.
  */
-static bool find_unmatched(struct adapter *c, struct job *job,
+static bool find_unmatched(struct adapter *c, struct adapter_job *job,
 			   struct mutation *o)
 {
 	const struct service_table *t = o->resource->table;
@@ -494,7 +495,7 @@ static bool find_unmatched(struct adapter *c, struct job *job,
 	return true;
 }
 
-bool adapter_parents_are_ready(struct adapter *c, struct job *job,
+bool adapter_parents_are_ready(struct adapter *c, struct adapter_job *job,
 			       struct mutation *o,
 			       const struct id_map_entry *entry)
 {

@@ -18,7 +18,7 @@ enum {
  * Rejects a TRUNCATE unless the table is empty. The apply task then reads the
  * table and deletes row by row.
  */
-static void plan_truncate(struct adapter *c, struct job *job,
+static void plan_truncate(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o)
 {
 	adapter_echo_empty(c, o);
@@ -35,7 +35,8 @@ static void plan_truncate(struct adapter *c, struct job *job,
  * Plans a key change. Where possible the existing record gets the new key, so
  * that it keeps all that is attached to it in the API.
  */
-static void plan_move(struct adapter *c, struct job *job, struct mutation *o)
+static void plan_move(struct adapter *c, struct adapter_job *job,
+		      struct mutation *o)
 {
 	struct resource *s = o->resource;
 	struct id_map_entry old, other;
@@ -85,7 +86,8 @@ static bool is_delete(const struct mutation *o)
 }
 
 static bool is_already_written(const struct id_map_entry *entry,
-			       const struct mutation *o, const struct job *job)
+			       const struct mutation *o,
+			       const struct adapter_job *job)
 {
 	const struct adapter_place *at = &entry->written;
 
@@ -120,8 +122,8 @@ static bool is_noop_update(const struct mutation *o,
 	return true;
 }
 
-static void plan_mapped(struct adapter *c, struct job *job, struct mutation *o,
-			struct id_map_entry *entry)
+static void plan_mapped(struct adapter *c, struct adapter_job *job,
+			struct mutation *o, struct id_map_entry *entry)
 {
 	const struct service_table *t = o->resource->table;
 
@@ -148,7 +150,7 @@ static void plan_mapped(struct adapter *c, struct job *job, struct mutation *o,
  * Rejects the mutation for a manual decision. Unlike other dead letters, this
  * one is not retried when its row changes.
  */
-static void ask_operator(struct job *job, struct mutation *o,
+static void ask_operator(struct adapter_job *job, struct mutation *o,
 			 const char *question)
 {
 	mutation_reject(job, o, "%s", question);
@@ -159,7 +161,7 @@ static void ask_operator(struct job *job, struct mutation *o,
  * Plans a mutation whose key is not in the ID map. If the key is the remote ID,
  * the record may exist nevertheless.
  */
-static void plan_unmapped(struct adapter *c, struct job *job,
+static void plan_unmapped(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o)
 {
 	const struct service_table *t = o->resource->table;
@@ -196,7 +198,7 @@ static void plan_unmapped(struct adapter *c, struct job *job,
  * that is to be repeated. Returns false if the mutation must wait or has been
  * rejected.
  */
-static bool passes_pending(struct adapter *c, struct job *job,
+static bool passes_pending(struct adapter *c, struct adapter_job *job,
 			   struct mutation *o)
 {
 	struct pending_write *d = pending_write_find(c, o->resource, o->key);
@@ -309,7 +311,8 @@ static bool may_write(struct adapter *c, const struct mutation *o)
 	       adapter_is_due(c, c->rest_us);
 }
 
-static bool has_parents(struct adapter *c, struct job *job, struct mutation *o)
+static bool has_parents(struct adapter *c, struct adapter_job *job,
+			struct mutation *o)
 {
 	struct id_map_entry entry;
 
@@ -336,7 +339,7 @@ static bool only_reads(const struct mutation *o)
 					   : o->is_linking && !o->is_compared;
 }
 
-static void plan_mutation(struct adapter *c, struct job *job,
+static void plan_mutation(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o)
 {
 	struct resource *s = o->resource;
@@ -381,7 +384,7 @@ static bool has_failed(const struct mutation *o)
 	return o->state == MUTATION_REJECTED || o->state == MUTATION_LEFT;
 }
 
-static bool has_reject_before(const struct job *job, size_t at)
+static bool has_reject_before(const struct adapter_job *job, size_t at)
 {
 	for (size_t i = 0; i < at; i++)
 		if (job->mutations[i].state == MUTATION_REJECTED)
@@ -389,7 +392,7 @@ static bool has_reject_before(const struct job *job, size_t at)
 	return false;
 }
 
-static bool is_in_round(const struct round *r, const struct mutation *o)
+static bool is_in_round(const struct adapter_round *r, const struct mutation *o)
 {
 	for (size_t i = 0; i < r->n; i++)
 		if (r->mutations[i]->resource == o->resource && o->key.len &&
@@ -418,10 +421,10 @@ struct walk {
 	bool has_waiting; /* a mutation can proceed without being resumed */
 };
 
-static void step_mutation(struct adapter *c, struct job *job,
+static void step_mutation(struct adapter *c, struct adapter_job *job,
 			  struct mutation *o, struct walk *walk)
 {
-	struct round *r = &c->round;
+	struct adapter_round *r = &c->round;
 
 	if (o->previous && has_failed(o->previous)) {
 		o->state = MUTATION_LEFT;
@@ -439,7 +442,8 @@ static void step_mutation(struct adapter *c, struct job *job,
 	job->has_advanced |= mutation_is_final(o);
 }
 
-static size_t size_round(const struct round *r, const struct job *job)
+static size_t size_round(const struct adapter_round *r,
+			 const struct adapter_job *job)
 {
 	const struct resource *s = job->mutations[job->n_final].resource;
 	size_t n = r->n_max > ROUND_MIN ? r->n_max : ROUND_MIN;
@@ -453,7 +457,7 @@ static size_t size_round(const struct round *r, const struct job *job)
  * Resumes the deferred mutations before `end`, because the records that they
  * wait for may have been written by now.
  */
-static void resume_mutations(struct job *job, size_t end)
+static void resume_mutations(struct adapter_job *job, size_t end)
 {
 	size_t n_open = 0;
 
@@ -469,7 +473,7 @@ static void resume_mutations(struct job *job, size_t end)
 }
 
 /* Returns true if the job has made progress. */
-static bool plan_job(struct adapter *c, struct job *job)
+static bool plan_job(struct adapter *c, struct adapter_job *job)
 {
 	const size_t n_max = size_round(&c->round, job);
 	struct walk walk = {0};
@@ -500,9 +504,9 @@ static bool plan_job(struct adapter *c, struct job *job)
 	return walk.n_steps || (walk.is_open && !walk.has_waiting);
 }
 
-static bool begin_round(struct adapter *c, struct job *job)
+static bool begin_round(struct adapter *c, struct adapter_job *job)
 {
-	struct round *r = &c->round;
+	struct adapter_round *r = &c->round;
 
 	if (!job || job->n_final == job->n_mutations)
 		return false;
@@ -526,8 +530,8 @@ static bool begin_round(struct adapter *c, struct job *job)
 /* Jobs take turns: one that made progress moves to the end of the list. */
 bool adapter_plan_turn(struct adapter *c)
 {
-	for (struct job **at = &c->jobs; *at; at = &(*at)->next_taken) {
-		struct job *job = *at;
+	for (struct adapter_job **at = &c->jobs; *at; at = &(*at)->next_taken) {
+		struct adapter_job *job = *at;
 
 		if (!begin_round(c, job))
 			continue;

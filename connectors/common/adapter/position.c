@@ -13,7 +13,7 @@
 
 enum { POSITION_FORM = 1 };
 
-struct position {
+struct adapter_position {
 	uint64_t batch;
 	int64_t run_us, rest_wall_us;
 	struct position_tables tables;
@@ -56,11 +56,11 @@ static bool read_table(struct value_reader *in, struct position_tables *tables)
 }
 
 /* Decodes a position. The caller must free out->tables even after a failure. */
-static bool read_position(struct bytes from, struct position *out)
+static bool read_position(struct bytes from, struct adapter_position *out)
 {
 	struct value_reader in = value_reader(from);
 
-	*out = (struct position){0};
+	*out = (struct adapter_position){0};
 	if (from.len == 0)
 		return true;
 	bool is_good = value_read_varint(&in) == POSITION_FORM;
@@ -76,7 +76,7 @@ static bool read_position(struct bytes from, struct position *out)
 int adapter_position_read(struct adapter *c, struct bytes position,
 			  struct err *e)
 {
-	struct position p;
+	struct adapter_position p;
 	const bool is_good = read_position(position, &p);
 
 	position_free(&c->tables);
@@ -99,7 +99,7 @@ uint64_t adapter_position_batch(struct bytes position)
 
 bool adapter_has_loaded(struct bytes position, uint32_t table_id)
 {
-	struct position p;
+	struct adapter_position p;
 	const bool has =
 		read_position(position, &p) &&
 		position_has_loaded(position_find(&p.tables, table_id));
@@ -110,7 +110,7 @@ bool adapter_has_loaded(struct bytes position, uint32_t table_id)
 
 bool adapter_owes(struct bytes position, uint32_t table_id, uint32_t load)
 {
-	struct position p;
+	struct adapter_position p;
 	const bool owes = read_position(position, &p) &&
 			  position_owes(&p.tables, table_id, load);
 

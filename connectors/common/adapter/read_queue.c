@@ -36,9 +36,9 @@ static void forget_due(struct adapter *c, const struct resource *s,
 
 /* -- reading queued records ------------------------------------------------ */
 struct harvest {
-	struct record *records;
+	struct service_record *records;
 	size_t n;
-	struct job *keying;
+	struct adapter_job *keying;
 	bool has_more;
 };
 
@@ -49,7 +49,7 @@ static void add_keying(struct harvest *h, struct resource *s,
 		h->keying = adapter_job_new(adapter_round_limit(s));
 		h->keying->n_mutations = 0;
 	}
-	struct job *job = h->keying;
+	struct adapter_job *job = h->keying;
 
 	if (job->n_mutations == adapter_round_limit(s))
 		return;
@@ -164,7 +164,7 @@ static void take_payload(struct adapter *c, struct resource *s,
 			 struct bytes payload)
 {
 	const struct service_call call = adapter_call(c, s);
-	struct record r = {0};
+	struct service_record r = {0};
 	struct err e = {0};
 
 	if (translator_unpack(&c->translator, &call, payload, &r, &e)) {

@@ -16,8 +16,8 @@ enum { CLOCK_MARGIN_US = 2 * 1000 * 1000 };
 enum { SHOWN_MAX = 100 };
 
 struct readback {
-	struct attempt *attempt;
-	const struct record *record;
+	struct adapter_attempt *attempt;
+	const struct service_record *record;
 	/* Nobody can have changed the record since our write. */
 	bool is_certain;
 	uint64_t *digests;  /* one per field; 0: a change to capture */
@@ -28,7 +28,8 @@ struct readback {
 	bool overrides_row; /* A read-only field replaces a value of the row. */
 };
 
-static const struct value *sent_value(const struct attempt *a, size_t field)
+static const struct value *sent_value(const struct adapter_attempt *a,
+				      size_t field)
 {
 	const struct value *sent = a->write->values;
 
@@ -38,7 +39,7 @@ static const struct value *sent_value(const struct attempt *a, size_t field)
 /* Does the response show that the record is unchanged since our write? */
 static bool is_proven(const struct readback *b)
 {
-	const struct record *answer = &b->attempt->write->record;
+	const struct service_record *answer = &b->attempt->write->record;
 
 	return b->is_certain &&
 	       (b->record == answer ||
@@ -174,7 +175,7 @@ static void judge_unsent(struct adapter *c, struct readback *b, size_t field,
 
 static void judge_field(struct adapter *c, struct readback *b, size_t field)
 {
-	const struct attempt *a = b->attempt;
+	const struct adapter_attempt *a = b->attempt;
 	const struct mutation *o = a->mutation;
 	const struct value *there = &b->record->values[field];
 	const struct value *wanted = &o->values[field];
@@ -305,7 +306,7 @@ static void continue_as_update(struct adapter *c, struct readback *b)
 }
 
 bool adapter_readback_resume(struct adapter *c, struct mutation *o,
-			     const struct record *there)
+			     const struct service_record *there)
 {
 	const struct resource *s = o->resource;
 	const size_t n = s->table->n_fields;
@@ -341,10 +342,11 @@ bool adapter_readback_resume(struct adapter *c, struct mutation *o,
 	return true;
 }
 
-static const struct record *keep_record(struct job *job, const struct record *r,
-					size_t n_fields)
+static const struct service_record *keep_record(struct adapter_job *job,
+						const struct service_record *r,
+						size_t n_fields)
 {
-	struct record *copy = arena_copy(&job->arena, r, sizeof *r);
+	struct service_record *copy = arena_copy(&job->arena, r, sizeof *r);
 
 	copy->id = adapter_job_keep(job, r->id);
 	copy->values = adapter_job_keep_values(job, r->values, n_fields);
@@ -362,12 +364,12 @@ static const struct record *keep_record(struct job *job, const struct record *r,
  * a conflict. The row counts as omitted, so that the winner is written. */
 static bool emit_overwritten(struct adapter *c, struct readback *b)
 {
-	struct attempt *a = b->attempt;
+	struct adapter_attempt *a = b->attempt;
 	struct resource *s = a->mutation->resource;
 	const size_t n = s->table->n_fields;
 	struct value *before = arena_zero(&c->turn, n, sizeof *before);
 	uint64_t *known = arena_zero(&c->turn, n, sizeof *known);
-	struct record lost = *b->record;
+	struct service_record lost = *b->record;
 	struct err e = {0};
 	bool is_lost = false;
 	int rc = 0;
@@ -410,11 +412,11 @@ static bool emit_overwritten(struct adapter *c, struct readback *b)
  * has it before it is overwritten. */
 static bool emit_possible_edit(struct adapter *c, const struct readback *b)
 {
-	const struct attempt *a = b->attempt;
+	const struct adapter_attempt *a = b->attempt;
 	const struct resource *s = a->mutation->resource;
 	const size_t n = s->table->n_fields;
 	uint64_t *known = arena_zero(&c->turn, n, sizeof *known);
-	struct record found = *b->record;
+	struct service_record found = *b->record;
 	bool has_any = false;
 
 	if (b->record == &a->write->record ||
@@ -443,7 +445,7 @@ static bool emit_possible_edit(struct adapter *c, const struct readback *b)
 /* -- the record ------------------------------------------------------------ */
 static void take_key(struct adapter *c, struct readback *b)
 {
-	struct attempt *a = b->attempt;
+	struct adapter_attempt *a = b->attempt;
 	struct resource *s = a->mutation->resource;
 
 	unmapped_check_key(c, s, &a->entry, b->record);
@@ -463,7 +465,7 @@ static void take_key(struct adapter *c, struct readback *b)
 /* For a field that keeps edits, the entry also needs the source's value if the
  * API stored another one. It would otherwise count as a change of the source.
  */
-static void remember_sent(struct adapter *c, struct attempt *a)
+static void remember_sent(struct adapter *c, struct adapter_attempt *a)
 {
 	const struct resource *s = a->mutation->resource;
 	struct id_map_entry *entry = &a->entry;
@@ -543,7 +545,7 @@ static void report_overridden(struct adapter *c, struct readback *b)
 
 static void conclude_mutation(struct adapter *c, struct readback *b)
 {
-	struct attempt *a = b->attempt;
+	struct adapter_attempt *a = b->attempt;
 	struct mutation *o = a->mutation;
 	struct resource *s = o->resource;
 
@@ -589,15 +591,15 @@ static void conclude_mutation(struct adapter *c, struct readback *b)
  * Finishes an attempt without a record to compare: a conditional write had
  * nothing to send, or the record cannot be read.
  */
-static void take_unseen(struct adapter *c, struct attempt *a)
+static void take_unseen(struct adapter *c, struct adapter_attempt *a)
 {
 	struct mutation *o = a->mutation;
 	struct resource *s = o->resource;
 
 	if (!s->table->can_get) {
-		const struct record wanted = {.values = o->values,
-					      .version =
-						      a->write->record.version};
+		const struct service_record wanted = {
+			.values = o->values,
+			.version = a->write->record.version};
 
 		id_map_renew(&s->entries, &a->entry, &wanted,
 			     unmapped_digests(c, s, &wanted));
@@ -617,9 +619,10 @@ static void take_unseen(struct adapter *c, struct attempt *a)
  * first create qualifies, because the response to a repeated one may refer to a
  * record that has been edited since.
  */
-static bool is_certain(const struct attempt *a, const struct record *record)
+static bool is_certain(const struct adapter_attempt *a,
+		       const struct service_record *record)
 {
-	const struct record *answer = &a->write->record;
+	const struct service_record *answer = &a->write->record;
 
 	if (record == answer)
 		return true;
@@ -631,8 +634,8 @@ static bool is_certain(const struct attempt *a, const struct record *record)
 		       : a->write->op == SERVICE_CREATE && !a->mutation->n_lost;
 }
 
-void adapter_readback(struct adapter *c, struct attempt *a,
-		      const struct record *record)
+void adapter_readback(struct adapter *c, struct adapter_attempt *a,
+		      const struct service_record *record)
 {
 	struct mutation *o = a->mutation;
 	const struct service_table *t = o->resource->table;

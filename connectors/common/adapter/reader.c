@@ -159,7 +159,7 @@ int adapter_reader_list(struct reader_handle *h, struct service_page *page,
 	return has_paused(h, rc) ? 0 : rc;
 }
 
-int adapter_reader_get(struct reader_handle *h, struct record *records,
+int adapter_reader_get(struct reader_handle *h, struct service_record *records,
 		       size_t n, struct err *e)
 {
 	for (size_t i = 0, end; i < n; i++)
@@ -179,7 +179,7 @@ int adapter_reader_get(struct reader_handle *h, struct record *records,
 }
 
 /* A file that cannot be downloaded makes its row unreadable. */
-static int fill_file(struct reader_handle *h, const struct record *r,
+static int fill_file(struct reader_handle *h, const struct service_record *r,
 		     struct arena *arena, struct value *row, struct err *e)
 {
 	const size_t column = adapter_file_column(&h->source);
@@ -250,8 +250,8 @@ static void omit_kept(struct reader_handle *h, struct bytes key,
 }
 
 int adapter_reader_give(struct reader_handle *h, struct bytes key,
-			const struct record *r, const struct reader_sink *sink,
-			struct err *e)
+			const struct service_record *r,
+			const struct reader_sink *sink, struct err *e)
 {
 	const struct connector_table *t = h->source.table;
 	const uint32_t n = (uint32_t)t->table->n_fields;
@@ -286,7 +286,7 @@ int adapter_reader_give(struct reader_handle *h, struct bytes key,
 }
 
 /* Marks all values as unreadable. An omitted record would count as deleted. */
-static void make_unread(struct reader_handle *h, struct record *r)
+static void make_unread(struct reader_handle *h, struct service_record *r)
 {
 	const size_t n = h->entries.table->n_fields;
 
@@ -300,7 +300,7 @@ static void make_unread(struct reader_handle *h, struct record *r)
 
 static bool matches_entry(struct reader_handle *h,
 			  const struct id_map_entry *entry,
-			  const struct record *r)
+			  const struct service_record *r)
 {
 	return r->state == RECORD_WHOLE &&
 	       adapter_absent_entry_matches(&h->entries, entry, r);
@@ -310,7 +310,7 @@ static bool matches_entry(struct reader_handle *h,
  * owner is asked to read such a record. */
 static void report_uncaptured(struct reader_handle *h,
 			      const struct id_map_entry *entry,
-			      const struct record *r)
+			      const struct service_record *r)
 {
 	const struct connector_table *t = h->source.table;
 
@@ -328,7 +328,8 @@ static int give_by_id(struct reader_handle *h,
 		      const struct id_map_entry *entries, size_t n,
 		      const struct reader_sink *sink, struct err *e)
 {
-	struct record *records = arena_zero(&h->turn, n, sizeof *records);
+	struct service_record *records =
+		arena_zero(&h->turn, n, sizeof *records);
 	struct id_map_entry known;
 
 	for (size_t i = 0; i < n; i++)
@@ -373,7 +374,7 @@ static int give_page(struct reader_handle *h, struct value_buf *cursor,
 	if (rc <= 0)
 		return rc ? rc : 1;
 	for (size_t i = 0; i < page.n; i++) {
-		const struct record *r = &page.records[i];
+		const struct service_record *r = &page.records[i];
 
 		if (r->state == RECORD_WHOLE &&
 		    id_map_by_id(&h->entries, r->id, &entry) &&
@@ -392,7 +393,7 @@ static int give_page(struct reader_handle *h, struct value_buf *cursor,
  * asked to read it: in a source any record, in a target one that may carry a
  * key. In a target whose IDs are our keys, it is returned as a row at once.
  */
-static int take_unknown(struct reader_handle *h, const struct record *r,
+static int take_unknown(struct reader_handle *h, const struct service_record *r,
 			const struct reader_sink *sink, struct err *e)
 {
 	const struct service_table *t = h->entries.table;
@@ -449,7 +450,7 @@ static void await_hints(struct reader_handle *h)
 static int check_duplicate(struct reader_handle *h, struct bytes id,
 			   struct err *e)
 {
-	struct record r = {.id = id};
+	struct service_record r = {.id = id};
 	struct id_map_entry entry;
 
 	arena_clear(&h->turn);
@@ -465,7 +466,7 @@ static int check_duplicate(struct reader_handle *h, struct bytes id,
 	    bytes_compare(entry.id, id) == 0 ||
 	    adapter_inactive_is_gone(&h->entries, key, &r))
 		return 0;
-	struct record holder = {.id = entry.id};
+	struct service_record holder = {.id = entry.id};
 
 	if ((rc = adapter_reader_get(h, &holder, 1, e)) ||
 	    holder.state != RECORD_WHOLE)
@@ -513,7 +514,7 @@ static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
 	if (!h->given.n_slots)
 		id_set_reserve(&h->given, resource_count(&h->entries));
 	for (size_t i = 0; i < page.n && rc >= 0; i++) {
-		const struct record *r = &page.records[i];
+		const struct service_record *r = &page.records[i];
 
 		if (r->state == RECORD_DELETED || r->id.len == 0)
 			continue;
@@ -649,7 +650,7 @@ static bool find_skipped(struct reader_handle *h,
 	const struct service_reference *reference =
 		translator_reference(&h->translator, h->place, field);
 	struct value kept = {.state = VALUE_NULL};
-	struct record r = {.id = entry->id};
+	struct service_record r = {.id = entry->id};
 	struct err e = {0};
 
 	if (!reference || !reference->skips_missing ||

@@ -14,7 +14,7 @@ struct reader_handle {
 	struct state_view view;
 	struct translator translator;
 	struct id_map entries;
-	struct source source;
+	struct adapter_source source;
 	size_t place; /* of the table */
 	struct arena life, turn;
 	struct state_key at;
@@ -35,12 +35,12 @@ struct reader_handle {
 int adapter_reader_list(struct reader_handle *h, struct service_page *page,
 			struct err *e);
 /* Reads all records that are RECORD_UNASKED. */
-int adapter_reader_get(struct reader_handle *h, struct record *records,
+int adapter_reader_get(struct reader_handle *h, struct service_record *records,
 		       size_t n, struct err *e);
 /* Passes a WHOLE record to the sink as a row. */
 int adapter_reader_give(struct reader_handle *h, struct bytes key,
-			const struct record *r, const struct reader_sink *sink,
-			struct err *e);
+			const struct service_record *r,
+			const struct reader_sink *sink, struct err *e);
 /* As adapter_reader_next, for a table that wants_adoptable. */
 int adapter_reader_list_adoptable(struct reader_handle *h,
 				  const struct reader_sink *sink,

@@ -269,8 +269,8 @@ static const char *find_referrer(struct reader_handle *h,
 /* -- records --------------------------------------------------------------- */
 /* Files are not downloaded, and a reference has no value until its record is
  * linked. */
-static void omit_unknown(const struct reader_handle *h, const struct record *r,
-			 struct value *row)
+static void omit_unknown(const struct reader_handle *h,
+			 const struct service_record *r, struct value *row)
 {
 	for (size_t i = 1; i < h->source.table->table->n_fields; i++) {
 		const size_t at = h->source.fields[i];
@@ -282,7 +282,7 @@ static void omit_unknown(const struct reader_handle *h, const struct record *r,
 	}
 }
 
-static void emit_record(struct reader_handle *h, const struct record *r,
+static void emit_record(struct reader_handle *h, const struct service_record *r,
 			const struct link_sink *sink)
 {
 	const struct connector_table *t = h->source.table;
@@ -333,18 +333,18 @@ static int list_records(struct reader_handle *h, const struct link_sink *sink,
 	if (rc <= 0)
 		return rc ? rc : 1;
 	for (size_t i = 0; i < page.n && t->can_get; i++) {
-		struct record *r = &page.records[i];
+		struct service_record *r = &page.records[i];
 
 		if (r->state == RECORD_WHOLE && r->unchecked_field)
 			r->values[r->unchecked_field].state = VALUE_ABSENT;
 		if (r->state == RECORD_NAMED && r->id.len &&
 		    h->n_link_reads++ < sink->reads_max)
-			*r = (struct record){.id = r->id};
+			*r = (struct service_record){.id = r->id};
 	}
 	if ((rc = adapter_reader_get(h, page.records, page.n, e)))
 		return rc;
 	for (size_t i = 0; i < page.n; i++) {
-		const struct record *r = &page.records[i];
+		const struct service_record *r = &page.records[i];
 
 		if (r->id.len && r->state == RECORD_WHOLE)
 			emit_record(h, r, sink);
@@ -362,10 +362,11 @@ static int find_records(struct reader_handle *h, const struct bytes *ids,
 {
 	h->lists_links = true;
 	arena_clear(&h->turn);
-	struct record *records = arena_zero(&h->turn, n, sizeof *records);
+	struct service_record *records =
+		arena_zero(&h->turn, n, sizeof *records);
 
 	for (size_t i = 0; i < n; i++)
-		records[i] = (struct record){
+		records[i] = (struct service_record){
 			.id = ids[i],
 			.state = ids[i].len > SERVICE_ID_MAX ? RECORD_MISSING
 							     : RECORD_UNASKED};

@@ -5,7 +5,7 @@
 #include "connectors/common/adapter/adapter.h"
 
 static bool may_be_matched(const struct service_table *t,
-			   const struct record *r)
+			   const struct service_record *r)
 {
 	for (size_t i = 1; i < t->n_fields; i++)
 		if (t->fields[i].is_matched &&
@@ -18,7 +18,8 @@ static bool may_be_matched(const struct service_table *t,
  * Passes on a record that the sync might take over. References and files would
  * need further requests, so rows that have them are passed without values.
  */
-static int give_adoptable(struct reader_handle *h, const struct record *r,
+static int give_adoptable(struct reader_handle *h,
+			  const struct service_record *r,
 			  const struct reader_sink *sink, struct err *e)
 {
 	const struct service_table *t = h->entries.table;

@@ -149,7 +149,7 @@ static void follow_put(void *ctx, const struct id_map *entries,
 	struct adapter *c = ctx;
 	const size_t table = (size_t)(entries->table - c->service.tables);
 
-	for (struct job *job = c->jobs; job; job = job->next_taken)
+	for (struct adapter_job *job = c->jobs; job; job = job->next_taken)
 		if (job->referrers)
 			match_entry(c, job->referrers, table, entry);
 }
@@ -182,7 +182,7 @@ static void watch_mutation(struct adapter *c, struct referrers *r,
  * Starts a scan for the referrers of all records that the job deletes. A key
  * change can turn into a delete later, which starts another scan.
  */
-static void start_scan(struct adapter *c, struct job *job)
+static void start_scan(struct adapter *c, struct adapter_job *job)
 {
 	struct referrers *r = mem_zero(1, sizeof *r);
 
@@ -213,7 +213,7 @@ static bool is_table_wanted(struct adapter *c, const struct referrers *r)
 	       get_u32(name.data) == r->table;
 }
 
-bool adapter_referrers_scan(struct adapter *c, struct job *job)
+bool adapter_referrers_scan(struct adapter *c, struct adapter_job *job)
 {
 	struct referrers *r = job->referrers;
 	struct id_map_entry entry;
@@ -246,7 +246,8 @@ void adapter_referrers_free(struct referrers *r)
 }
 
 /* -- the referrers of one record ------------------------------------------- */
-static struct mutation *find_mutation(struct adapter *c, struct job *job,
+static struct mutation *find_mutation(struct adapter *c,
+				      struct adapter_job *job,
 				      const struct resource *s,
 				      struct bytes key)
 {
@@ -276,7 +277,7 @@ static bool may_leave_owner(const struct referrer *x, size_t field)
 }
 
 struct search {
-	struct job *job;
+	struct adapter_job *job;
 	const struct mutation *parent;
 	struct referrer_list found;
 };
@@ -350,7 +351,7 @@ static size_t find_unwritten(const struct search *search)
  */
 static size_t find_survivor(struct adapter *c, struct search *search)
 {
-	const struct job *job = search->job;
+	const struct adapter_job *job = search->job;
 	bool *is_seen = mem_zero(job->n_mutations, sizeof *is_seen);
 	size_t i = 0;
 
@@ -367,7 +368,7 @@ static size_t find_survivor(struct adapter *c, struct search *search)
 	return i;
 }
 
-static void reject_delete(struct job *job, struct mutation *o,
+static void reject_delete(struct adapter_job *job, struct mutation *o,
 			  const struct referrer *x)
 {
 	const struct bytes id = x->entry.id;
@@ -398,7 +399,7 @@ static void read_again(struct adapter *c, const struct mutation *o,
 				list->items[i].entry.id);
 }
 
-bool adapter_referrers_allow(struct adapter *c, struct job *job,
+bool adapter_referrers_allow(struct adapter *c, struct adapter_job *job,
 			     struct mutation *o)
 {
 	if (!removes_record(o))

@@ -17,10 +17,10 @@ struct adapter;
  * Checks any mutation of a mapped record. Returns false if it must wait, or has
  * been deferred or rejected.
  */
-bool adapter_referrers_allow(struct adapter *c, struct job *job,
+bool adapter_referrers_allow(struct adapter *c, struct adapter_job *job,
 			     struct mutation *o);
 /* Continues the job's scan of the ID map. Returns false if none is running. */
-bool adapter_referrers_scan(struct adapter *c, struct job *job);
+bool adapter_referrers_scan(struct adapter *c, struct adapter_job *job);
 /* Called for each rejected mutation when its job ends. */
 void adapter_referrers_note_reject(const struct mutation *o);
 /* Any thread; NULL is allowed. */

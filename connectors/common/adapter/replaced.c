@@ -29,7 +29,7 @@ bool adapter_replaced_is_wanted(const struct adapter *c,
 }
 
 static struct value old_value(struct adapter *c, const struct mutation *o,
-			      const struct record *there, size_t column)
+			      const struct service_record *there, size_t column)
 {
 	const struct service_table *t = o->resource->table;
 	const size_t at = adapter_field_find(t, o->table->columns[column]);
@@ -48,11 +48,12 @@ static struct value old_value(struct adapter *c, const struct mutation *o,
 }
 
 void adapter_replaced_offer(struct adapter *c, struct mutation *o,
-			    const struct record *there, const bool *is_sent)
+			    const struct service_record *there,
+			    const bool *is_sent)
 {
 	const struct service_table *t = o->resource->table;
 	const size_t n = o->table->n_columns;
-	struct job *job = c->round.job;
+	struct adapter_job *job = c->round.job;
 	struct value *values = arena_zero(&c->turn, n, sizeof *values);
 	struct value *before = arena_zero(&c->turn, n, sizeof *before);
 	struct apply_reject offer = {.row = (size_t)(o - job->mutations),

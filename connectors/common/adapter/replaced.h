@@ -18,6 +18,7 @@ bool adapter_replaced_is_wanted(const struct adapter *c,
  * values of what changes, and for a delete only the old row. A value that could
  * not be read is absent. */
 void adapter_replaced_offer(struct adapter *c, struct mutation *o,
-			    const struct record *there, const bool *is_sent);
+			    const struct service_record *there,
+			    const bool *is_sent);
 
 #endif

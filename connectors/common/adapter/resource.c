@@ -60,9 +60,9 @@ static int add_source(struct adapter *c, const struct connector_table *t,
 
 	if (!s)
 		return connector_table_gone(t, e);
-	struct source *source = arena_alloc(&c->life, sizeof *source);
+	struct adapter_source *source = arena_alloc(&c->life, sizeof *source);
 
-	*source = (struct source){
+	*source = (struct adapter_source){
 		.table = t, .of = s->table, .resource = s, .next = s->sources};
 	s->sources = source;
 	const Synod__Definition__Sync *sync =

@@ -175,7 +175,7 @@ struct record_ids {
 enum record_gap { RECORD_NO_GAP, RECORD_OMITTED, RECORD_UNRESOLVED };
 
 /* All of it lives in call.arena. */
-struct record {
+struct service_record {
 	enum record_state state;
 	struct bytes id;
 	/* One value per field, which is NULL, set or VALUE_UNREAD. The first is
@@ -199,7 +199,7 @@ struct record {
 	 * response. After a merge, one of them may be its successor under a new
 	 * ID.
 	 */
-	const struct record *returned;
+	const struct service_record *returned;
 	size_t n_returned;
 	/* A request for this record alone was denied, with ERR_PERMISSION. */
 	bool is_forbidden;
@@ -218,12 +218,13 @@ struct record {
 	struct record_ids *ids; /* NULL: nothing was translated */
 };
 
-static inline enum record_gap record_gap(const struct record *r, size_t field)
+static inline enum record_gap record_gap(const struct service_record *r,
+					 size_t field)
 {
 	return r->gaps ? (enum record_gap)r->gaps[field] : RECORD_NO_GAP;
 }
 
-static inline bool record_has_unknown(const struct record *r)
+static inline bool record_has_unknown(const struct service_record *r)
 {
 	return r->ids && r->ids->has_unknown;
 }
@@ -233,7 +234,7 @@ static inline bool record_has_unknown(const struct record *r)
  * lists those that changed since that listing began. For deleted records, an
  * empty cursor lists all that the system still remembers. */
 struct service_page {
-	struct record *records; /* NAMED, WHOLE or DELETED */
+	struct service_record *records; /* NAMED, WHOLE or DELETED */
 	size_t n;
 	struct bytes cursor;
 	bool is_last;
@@ -303,9 +304,9 @@ struct service_write {
 	/* One per field; VALUE_ABSENT: it is not sent. The first is the key, if
 	 * the record is to carry it from now on. */
 	const struct value *values;
-	struct bytes version, raw;    /* of the record as it is expected */
-	const struct record *current; /* as it was just read, or NULL */
-	struct bytes parent;          /* its ID, if the table has parents */
+	struct bytes version, raw; /* of the record as it is expected */
+	const struct service_record *current; /* as it was just read, or NULL */
+	struct bytes parent; /* its ID, if the table has parents */
 	/* It is not sent in a batch. The service sets this beside LOST if its
 	 * batch was refused as a whole, and may have been applied in part. */
 	bool is_alone;
@@ -319,7 +320,7 @@ struct service_write {
 	enum service_outcome outcome;
 	/* After DONE, it is WHOLE if the response contained the record.
 	 * Otherwise it is NAMED, and for a create it has at least the ID. */
-	struct record record;
+	struct service_record record;
 	bool is_orphan;   /* REFUSED: a record that it refers to is missing */
 	const char *why;  /* REFUSED, STALE, LOST: as the system said it */
 	bool is_answered; /* LOST: the response reported a failure. */
@@ -371,7 +372,7 @@ struct service {
 	 * NAMED if no request can express its ID. The records that were filled
 	 * in are valid even after an error. */
 	int (*get)(void *ctx, const struct service_call *call,
-		   struct record *records, size_t n, struct err *e);
+		   struct service_record *records, size_t n, struct err *e);
 	/* Records that may carry this key, as a page without a cursor. Returns
 	 * as list. */
 	int (*find)(void *ctx, const struct service_call *call,
@@ -396,13 +397,14 @@ struct service {
 	/* Puts the file of a WHOLE record into call.intake. Returns as list;
 	 * ERR_DATA: a retry would not help. */
 	int (*download)(void *ctx, const struct service_call *call,
-			const struct record *record, struct err *e);
+			const struct service_record *record, struct err *e);
 	/*
 	 * Parses a webhook's payload into a WHOLE or DELETED record, or returns
 	 * ERR_DATA.
 	 */
 	int (*unpack)(void *ctx, const struct service_call *call,
-		      struct bytes payload, struct record *out, struct err *e);
+		      struct bytes payload, struct service_record *out,
+		      struct err *e);
 
 	/* Subscribes to the system's change events, once. `wake` is called on
 	 * another thread when there is news, until close. NULL: it has none. */

@@ -23,12 +23,12 @@ enum {
 };
 
 /* A table of a sync that is captured here. */
-struct source {
+struct adapter_source {
 	const struct connector_table *table;
 	const struct service_table *of;
 	struct resource *resource; /* NULL in a reader */
 	size_t *fields; /* the field of each column; SIZE_MAX: retired */
-	struct source *next;
+	struct adapter_source *next;
 };
 
 enum call_problem_kind {
@@ -128,7 +128,7 @@ struct resource {
 	const struct service_table *table;
 	size_t place;
 	struct id_map entries;
-	struct source *sources;
+	struct adapter_source *sources;
 	bool is_written, is_two_way;
 	/* Unmapped records wait for the rows of the other sides, which may
 	 * match them or may have numeric keys that were generated earlier. */
@@ -220,15 +220,15 @@ struct pending_write {
 };
 
 /* An apply task. */
-struct writer {
+struct adapter_writer {
 	uint32_t task_id;
 	uint64_t checkpoint;
 	int64_t heard_us;
 };
 
 /* The writes whose write-ahead records are in one batch. */
-struct round {
-	struct job *job; /* NULL: there is none */
+struct adapter_round {
+	struct adapter_job *job; /* NULL: there is none */
 	struct mutation *mutations[ADAPTER_ROUND_MAX];
 	size_t n, at, n_sent;
 	uint64_t batch;
@@ -243,7 +243,7 @@ struct round {
 struct pass {
 	struct resource *resource; /* NULL: there is none */
 	enum pass_kind kind;
-	const struct source *load;
+	const struct adapter_source *load;
 	struct service_page page;
 	size_t at;
 	struct arena arena;
@@ -259,7 +259,7 @@ struct recent {
 
 struct parent_batch;
 struct child_check;
-struct sweep;
+struct delete_sweep;
 
 struct adapter {
 	struct capture_setup setup;
@@ -296,14 +296,14 @@ struct adapter {
 	int64_t event_us;
 	unsigned n_events;
 
-	struct job *jobs, *keying;
-	struct writer *writers;
+	struct adapter_job *jobs, *keying;
+	struct adapter_writer *writers;
 	size_t n_writers;
-	struct round round;
+	struct adapter_round round;
 	struct pending_write *pending_writes;
 	struct recent recent;
 	struct pass pass;
-	struct sweep *sweep;
+	struct delete_sweep *sweep;
 	struct child_check *child_check;
 	struct parent_batch *parent_batches; /* in the arena of the turn */
 	size_t next_reader;

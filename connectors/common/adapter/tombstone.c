@@ -32,7 +32,7 @@ static void prune(struct adapter *c, struct state_key at)
 }
 
 bool adapter_tombstone_rejects(struct adapter *c, const struct resource *s,
-			       const struct record *r)
+			       const struct service_record *r)
 {
 	uint8_t digest[8], times[16];
 	struct id_map_entry entry;

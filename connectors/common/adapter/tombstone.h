@@ -12,6 +12,6 @@
  * their order is unknown.
  */
 bool adapter_tombstone_rejects(struct adapter *c, const struct resource *s,
-			       const struct record *r);
+			       const struct service_record *r);
 
 #endif

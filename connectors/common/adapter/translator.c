@@ -67,10 +67,9 @@ struct id_map translator_id_map(const struct translator *t, size_t table,
 
 /* -- records --------------------------------------------------------------- */
 /* Returns the field's reference if this record has a remote ID in it. */
-static const struct service_reference *reference_in(const struct translator *t,
-						    size_t table,
-						    const struct record *r,
-						    size_t field)
+static const struct service_reference *
+reference_in(const struct translator *t, size_t table,
+	     const struct service_record *r, size_t field)
 {
 	if (r->has_byline && t->service->tables[table].fields[field].is_byline)
 		return NULL;
@@ -124,7 +123,7 @@ static bool is_unresolved(const struct translator *t,
  * if is_fetched, because their cache entries may have expired since.
  */
 static void translate_record(const struct translator *t, size_t table,
-			     const struct record *r, bool is_fetched,
+			     const struct service_record *r, bool is_fetched,
 			     struct arena *arena)
 {
 	const struct service_table *of = &t->service->tables[table];
@@ -171,7 +170,7 @@ static void translate_record(const struct translator *t, size_t table,
 }
 
 void translator_refresh(const struct translator *t, size_t table,
-			const struct record *r, struct arena *arena)
+			const struct service_record *r, struct arena *arena)
 {
 	translate_record(t, table, r, false, arena);
 }
@@ -187,7 +186,7 @@ static int fetch_lookups(struct translator *t, const struct service_call *call,
 	if (!reference || !reference->is_lookup)
 		return 0;
 	for (size_t i = 0; i < page->n; i++) {
-		const struct record *r = &page->records[i];
+		const struct service_record *r = &page->records[i];
 
 		if (r->state != RECORD_WHOLE ||
 		    !reference_in(t, call->table, r, field))
@@ -230,7 +229,7 @@ static void note_lookups(struct translator *t, const struct service_call *call,
 }
 
 int translator_read(struct translator *t, const struct service_call *call,
-		    struct record *records, size_t n, struct err *e)
+		    struct service_record *records, size_t n, struct err *e)
 {
 	const size_t n_fields = t->service->tables[call->table].n_fields;
 	const struct service_page page = {.records = records, .n = n};
@@ -247,7 +246,7 @@ int translator_read(struct translator *t, const struct service_call *call,
 			return rc;
 	}
 	for (size_t i = 0; i < n; i++) {
-		struct record *r = &records[i];
+		struct service_record *r = &records[i];
 
 		if (r->state != RECORD_WHOLE)
 			continue;
@@ -285,7 +284,7 @@ int translator_list(struct translator *t, const struct service_call *call,
 }
 
 int translator_get(struct translator *t, const struct service_call *call,
-		   struct record *records, size_t n, struct err *e)
+		   struct service_record *records, size_t n, struct err *e)
 {
 	const struct service *s = t->service;
 	const int rc = s->tables[call->table].has_child_ids
@@ -295,7 +294,8 @@ int translator_get(struct translator *t, const struct service_call *call,
 
 	for (size_t i = 0; read && i < n; i++)
 		if (records[i].state == RECORD_WHOLE)
-			records[i] = (struct record){.id = records[i].id};
+			records[i] =
+				(struct service_record){.id = records[i].id};
 	return rc ? rc : read;
 }
 
@@ -312,7 +312,7 @@ int translator_history(struct translator *t, const struct service_call *call,
 		       struct bytes id, struct value *before, struct err *e)
 {
 	const size_t n = t->service->tables[call->table].n_fields;
-	struct record r = {.state = RECORD_WHOLE, .values = before};
+	struct service_record r = {.state = RECORD_WHOLE, .values = before};
 	struct service_page page = {.records = &r, .n = 1};
 	int rc = t->service->history(t->service->ctx, call, id, before, e);
 
@@ -330,7 +330,8 @@ int translator_history(struct translator *t, const struct service_call *call,
 }
 
 int translator_unpack(struct translator *t, const struct service_call *call,
-		      struct bytes payload, struct record *out, struct err *e)
+		      struct bytes payload, struct service_record *out,
+		      struct err *e)
 {
 	const int rc =
 		t->service->unpack(t->service->ctx, call, payload, out, e);

@@ -45,31 +45,32 @@ struct id_map translator_id_map(const struct translator *t, size_t table,
 /* Translates a WHOLE record again, after the ID map has gained entries.
  * Natural keys stay as they were read. */
 void translator_refresh(const struct translator *t, size_t table,
-			const struct record *r, struct arena *arena);
+			const struct service_record *r, struct arena *arena);
 
 int translator_list(struct translator *t, const struct service_call *call,
 		    struct bytes cursor, struct service_page *out,
 		    struct err *e);
 int translator_get(struct translator *t, const struct service_call *call,
-		   struct record *records, size_t n, struct err *e);
+		   struct service_record *records, size_t n, struct err *e);
 int translator_find(struct translator *t, const struct service_call *call,
 		    const struct value *key, struct service_page *out,
 		    struct err *e);
 int translator_history(struct translator *t, const struct service_call *call,
 		       struct bytes id, struct value *before, struct err *e);
 int translator_unpack(struct translator *t, const struct service_call *call,
-		      struct bytes payload, struct record *out, struct err *e);
+		      struct bytes payload, struct service_record *out,
+		      struct err *e);
 int translator_write(struct translator *t, const struct service_call *call,
 		     struct service_write *writes, size_t n, struct err *e);
 
 /* -- between the translator's files ---------------------------------------- */
 /* Translates those of the records that are WHOLE. After an error none is. */
 int translator_read(struct translator *t, const struct service_call *call,
-		    struct record *records, size_t n, struct err *e);
+		    struct service_record *records, size_t n, struct err *e);
 /* Gives a record that was read through call->parent its full ID and its parent.
  * ERR_DATA: the ID cannot be stored. */
 int translator_adopt(const struct translator *t,
-		     const struct service_call *call, struct record *r,
+		     const struct service_call *call, struct service_record *r,
 		     struct err *e);
 /* As list and get, for a table that can_list_children; untranslated. */
 int translator_list_children(struct translator *t,
@@ -78,7 +79,8 @@ int translator_list_children(struct translator *t,
 			     struct err *e);
 int translator_get_children(struct translator *t,
 			    const struct service_call *call,
-			    struct record *records, size_t n, struct err *e);
+			    struct service_record *records, size_t n,
+			    struct err *e);
 
 /* The value of a PREFIX_CHANGED entry ends with this byte if Synod is creating
  * a child of that parent. */

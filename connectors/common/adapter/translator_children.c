@@ -12,19 +12,19 @@ enum { CURSOR_MAGIC = 0xff };
 
 enum phase { PHASE_ALL, PHASE_CHANGED, PHASE_OWN };
 
-struct cursor {
+struct child_cursor {
 	enum phase phase;
 	struct bytes parent; /* of the previous page */
 	struct bytes mark;   /* its PREFIX_CHANGED entry, when it was listed */
 	struct bytes own;    /* the service's cursor */
 };
 
-static struct cursor read_cursor(const struct service_table *t,
-				 struct bytes text)
+static struct child_cursor read_cursor(const struct service_table *t,
+				       struct bytes text)
 {
 	struct value_reader in = value_reader(text);
-	struct cursor c = {.phase = t->has_child_ids ? PHASE_ALL : PHASE_OWN,
-			   .own = text};
+	struct child_cursor c = {
+		.phase = t->has_child_ids ? PHASE_ALL : PHASE_OWN, .own = text};
 
 	if (text.len < 2 || text.data[0] != CURSOR_MAGIC)
 		return c;
@@ -36,7 +36,8 @@ static struct cursor read_cursor(const struct service_table *t,
 	return c;
 }
 
-static struct bytes write_cursor(const struct cursor *c, struct arena *arena)
+static struct bytes write_cursor(const struct child_cursor *c,
+				 struct arena *arena)
 {
 	struct value_buf buf = {0};
 
@@ -49,7 +50,7 @@ static struct bytes write_cursor(const struct cursor *c, struct arena *arena)
 }
 
 int translator_adopt(const struct translator *t,
-		     const struct service_call *call, struct record *r,
+		     const struct service_call *call, struct service_record *r,
 		     struct err *e)
 {
 	const struct service_table *of = &t->service->tables[call->table];
@@ -109,7 +110,7 @@ static void add_unlisted(struct translator *t, const struct service_call *call,
 
 		if (map_get(listed, id, &unused))
 			continue;
-		const struct record r = {
+		const struct service_record r = {
 			.state = RECORD_NAMED,
 			.id = {arena_copy(call->arena, id.data, id.len),
 			       id.len}};
@@ -130,7 +131,7 @@ static void add_unlisted(struct translator *t, const struct service_call *call,
 /* The previous page has been processed, so its parent needs no further listing,
  * unless it has changed again or a new child may still appear. */
 static void clear_mark(struct translator *t, const struct service_call *call,
-		       const struct cursor *c)
+		       const struct child_cursor *c)
 {
 	const struct state_key name =
 		state_key(PREFIX_CHANGED,
@@ -151,7 +152,7 @@ static void clear_mark(struct translator *t, const struct service_call *call,
  * Moves the cursor to the next parent. Returns false at the end of the phase.
  */
 static bool next_parent(struct translator *t, const struct service_call *call,
-			struct cursor *c)
+			struct child_cursor *c)
 {
 	struct state_key at = state_key(
 		c->phase == PHASE_ALL ? PREFIX_ADMITTED : PREFIX_CHANGED,
@@ -176,7 +177,7 @@ int translator_list_children(struct translator *t,
 {
 	const struct service *s = t->service;
 	const struct service_table *of = &s->tables[call->table];
-	struct cursor c = read_cursor(of, cursor);
+	struct child_cursor c = read_cursor(of, cursor);
 	struct service_call one = *call;
 	struct service_page page = {.is_last = true};
 	int rc = 1;
@@ -212,7 +213,7 @@ static int get_from_list(struct translator *t, const struct service_call *call,
 		t->service->list_children(t->service->ctx, call, &page, e);
 
 	for (size_t i = 0; rc > 0 && i < asked->n; i++) {
-		struct record *r = &asked->records[i];
+		struct service_record *r = &asked->records[i];
 
 		r->state = page.is_gone ? RECORD_MISSING : RECORD_DELETED;
 		for (size_t k = 0; k < page.n; k++)
@@ -224,7 +225,7 @@ static int get_from_list(struct translator *t, const struct service_call *call,
 
 /* Reads records[0], and all others that have the same parent. */
 static int get_siblings(struct translator *t, const struct service_call *call,
-			struct record *records, size_t n, struct err *e)
+			struct service_record *records, size_t n, struct err *e)
 {
 	const struct service *s = t->service;
 	struct service_page asked = {
@@ -249,7 +250,7 @@ static int get_siblings(struct translator *t, const struct service_call *call,
 			: s->get(s->ctx, &one, asked.records, asked.n, e);
 
 	for (size_t i = 0; i < asked.n; i++) {
-		struct record *r = &asked.records[i];
+		struct service_record *r = &asked.records[i];
 
 		(void)translator_adopt(t, &one, r, NULL);
 		r->id = records[places[i]].id;
@@ -261,7 +262,8 @@ static int get_siblings(struct translator *t, const struct service_call *call,
 
 int translator_get_children(struct translator *t,
 			    const struct service_call *call,
-			    struct record *records, size_t n, struct err *e)
+			    struct service_record *records, size_t n,
+			    struct err *e)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (!adapter_child_id_split(records[i].id).own.len)

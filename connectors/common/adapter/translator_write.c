@@ -66,7 +66,7 @@ static struct id_list keep_unknown(const struct outgoing *o, size_t field,
 {
 	const struct service_reference *reference =
 		translator_reference(o->t, o->call->table, field);
-	const struct record *current = o->given->current;
+	const struct service_record *current = o->given->current;
 	struct arena *arena = o->call->arena;
 	struct id_map_entry entry;
 
@@ -130,7 +130,7 @@ static int translate_field(const struct outgoing *o, size_t field,
 static void name_parent(const struct outgoing *o)
 {
 	const struct service_table *of = &o->t->service->tables[o->call->table];
-	const struct record *current = o->given->current;
+	const struct service_record *current = o->given->current;
 	struct service_write *w = o->sent;
 
 	if (of->has_child_ids && w->op != SERVICE_CREATE) {

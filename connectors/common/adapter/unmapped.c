@@ -6,7 +6,7 @@
 #include "connectors/common/adapter/link.h"
 
 uint64_t *unmapped_digests(struct adapter *c, const struct resource *s,
-			   const struct record *record)
+			   const struct service_record *record)
 {
 	uint64_t *list = arena_zero(&c->turn, s->table->n_fields, sizeof *list);
 
@@ -82,7 +82,8 @@ static bool is_foreign_value(struct adapter *c, const struct resource *s,
 
 /* An API that is only a source is never written, not even to store a key. */
 void unmapped_check_key(struct adapter *c, struct resource *s,
-			struct id_map_entry *entry, const struct record *record)
+			struct id_map_entry *entry,
+			const struct service_record *record)
 {
 	const struct service_table *t = s->table;
 	const struct value *carried = &record->values[0];
@@ -109,7 +110,8 @@ void unmapped_check_key(struct adapter *c, struct resource *s,
 }
 
 void unmapped_add_entry(struct adapter *c, struct resource *s,
-			struct id_map_entry *entry, const struct record *record)
+			struct id_map_entry *entry,
+			const struct service_record *record)
 {
 	link_note_put(&s->entries, PREFIX_LINK_ID, entry->id,
 		      (struct link_note){0});
@@ -122,7 +124,7 @@ void unmapped_add_entry(struct adapter *c, struct resource *s,
 }
 
 static void enrol_record(struct adapter *c, struct resource *s,
-			 struct bytes key, const struct record *record,
+			 struct bytes key, const struct service_record *record,
 			 bool has_row)
 {
 	struct id_map_entry entry = {.key = key, .id = record->id};
@@ -148,7 +150,7 @@ static void enrol_record(struct adapter *c, struct resource *s,
 }
 
 void unmapped_add(struct adapter *c, struct resource *s, struct bytes key,
-		  const struct record *record)
+		  const struct service_record *record)
 {
 	enrol_record(c, s, key, record, false);
 }
@@ -160,7 +162,7 @@ bool unmapped_is_pairing(const struct adapter *c,
 	const struct resource *s = seen->resource;
 	bool is_loaded = s->sources && s->is_surveyed;
 
-	for (const struct source *to = s->sources; to; to = to->next)
+	for (const struct adapter_source *to = s->sources; to; to = to->next)
 		is_loaded &= !to->table->is_two_way ||
 			     position_has_loaded(position_find(
 				     &c->tables, to->table->table->id));
@@ -185,7 +187,7 @@ void unmapped_rebind(struct adapter *c, struct resource *s,
 bool unmapped_inherit(struct adapter *c, const struct observation *seen)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	const struct bytes key = adapter_key_pack(&r->values[0], &c->turn);
 	struct id_map_entry entry;
 
@@ -193,7 +195,7 @@ bool unmapped_inherit(struct adapter *c, const struct observation *seen)
 	    id_map_by_id(&s->entries, r->id, &entry) ||
 	    !id_map_get(&s->entries, key, &entry))
 		return true;
-	struct record holder = {.id = entry.id};
+	struct service_record holder = {.id = entry.id};
 
 	if (adapter_observe_is_busy(c, s, &entry) ||
 	    !adapter_read_all(c, s, &holder, 1))
@@ -208,7 +210,8 @@ bool unmapped_inherit(struct adapter *c, const struct observation *seen)
  * returns an empty key.
  */
 static struct bytes key_if_unused(struct adapter *c, const struct resource *s,
-				  const struct record *r, struct bytes key)
+				  const struct service_record *r,
+				  struct bytes key)
 {
 	struct id_map_entry other;
 
@@ -228,7 +231,7 @@ bool unmapped_is_wanted(struct adapter *c, const struct observation *seen)
 {
 	const struct resource *s = seen->resource;
 	const struct service_table *t = s->table;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	const bool is_stored =
 		t->key == SERVICE_KEY_FIELD || t->key == SERVICE_KEY_MARK;
 
@@ -253,7 +256,7 @@ static void ignore(struct adapter *c, const struct observation *seen,
 		   struct bytes key)
 {
 	const struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 
 	if (!key.len || s->table->key == SERVICE_KEY_PARTS ||
 	    s->table->key == SERVICE_KEY_ID)
@@ -268,7 +271,7 @@ static void ignore(struct adapter *c, const struct observation *seen,
 bool unmapped_observe(struct adapter *c, const struct observation *seen)
 {
 	struct resource *s = seen->resource;
-	const struct record *r = seen->record;
+	const struct service_record *r = seen->record;
 	const struct link_note note =
 		link_note_get(&s->entries, PREFIX_LINK_ID, r->id);
 	struct bytes key = note.state == LINK_ASSIGNED

@@ -276,7 +276,7 @@ bool pending_write_observe(struct adapter *c, struct pending_write *d,
 /* Compares a create with a record that cannot carry a key. Returns 1 if it has
  * all sent values or all `match` values, -1 if it has some, and otherwise 0. */
 static int resembles(struct adapter *c, const struct pending_write *d,
-		     const struct record *r)
+		     const struct service_record *r)
 {
 	const struct service_table *t = d->resource->table;
 	size_t n_there = 0, n_matched = 0, n_to_match = 0, n_shared = 0;
@@ -302,7 +302,7 @@ static int resembles(struct adapter *c, const struct pending_write *d,
 }
 
 static void adopt(struct adapter *c, struct pending_write *d,
-		  const struct record *r)
+		  const struct service_record *r)
 {
 	struct id_map_entry entry = {.key = d->key, .id = r->id};
 
@@ -353,7 +353,7 @@ int pending_write_claims(struct adapter *c, const struct observation *seen,
 enum search { SEARCH_LATER, SEARCH_DONE, SEARCH_CANNOT };
 
 static enum search search_by_id(struct adapter *c, struct resource *s,
-				struct record *records, size_t n)
+				struct service_record *records, size_t n)
 {
 	const int64_t asked_us = adapter_now(c);
 
@@ -407,9 +407,9 @@ static enum search search_for(struct adapter *c, const struct pending_write *d,
 	const struct service_table *t = s->table;
 	struct id_map_entry entry;
 	const bool is_in_id_map = id_map_get(&s->entries, key, &entry);
-	struct record r = {.id = is_in_id_map
-					 ? entry.id
-					 : adapter_key_text(key, &c->turn)};
+	struct service_record r = {
+		.id = is_in_id_map ? entry.id
+				   : adapter_key_text(key, &c->turn)};
 
 	if (is_in_id_map || t->key == SERVICE_KEY_ID)
 		return t->can_get ? search_by_id(c, s, &r, 1) : SEARCH_CANNOT;
@@ -479,7 +479,7 @@ static bool look_for_mapped(struct adapter *c,
 	if (!s->table->gets_many ||
 	    !id_map_get(&s->entries, first->key, &entry))
 		return false;
-	struct record *records =
+	struct service_record *records =
 		arena_zero(&c->turn, ADAPTER_READS_MAX, sizeof *records);
 
 	for (struct pending_write *d = c->pending_writes;

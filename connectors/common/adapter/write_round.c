@@ -24,7 +24,7 @@ void adapter_round_send_back(struct adapter *c, struct mutation *o)
 
 void adapter_round_end(struct adapter *c)
 {
-	struct round *r = &c->round;
+	struct adapter_round *r = &c->round;
 	const int64_t now_us = adapter_now(c), took_us = now_us - r->begun_us;
 	const bool is_late = now_us >= r->until_us;
 
@@ -81,12 +81,12 @@ static struct bytes id_to_read_first(struct adapter *c,
 }
 
 /* Reads a record for each planned mutation. It has no ID if none was needed. */
-static struct record *read_before_write(struct adapter *c,
-					struct mutation **mutations, size_t n)
+static struct service_record *
+read_before_write(struct adapter *c, struct mutation **mutations, size_t n)
 {
 	struct resource *s = mutations[0]->resource;
-	struct record *all = arena_zero(&c->turn, n, sizeof *all);
-	struct record *asked = arena_zero(&c->turn, n, sizeof *asked);
+	struct service_record *all = arena_zero(&c->turn, n, sizeof *all);
+	struct service_record *asked = arena_zero(&c->turn, n, sizeof *asked);
 	struct service_call call = adapter_call(c, s);
 	struct err e = {0};
 	size_t n_asked = 0;
@@ -117,7 +117,7 @@ static struct record *read_before_write(struct adapter *c,
 /* -- what is sent ---------------------------------------------------------- */
 /* Is the record's value only the converted copy of the mutation's? */
 static bool has_copy(struct adapter *c, const struct mutation *o,
-		     const struct record *there, size_t field)
+		     const struct service_record *there, size_t field)
 {
 	const struct service_field *f = &o->resource->table->fields[field];
 
@@ -128,9 +128,9 @@ static bool has_copy(struct adapter *c, const struct mutation *o,
 }
 
 static void report_difference(struct adapter *c, struct mutation *o,
-			      const struct record *there)
+			      const struct service_record *there)
 {
-	struct job *job = c->round.job;
+	struct adapter_job *job = c->round.job;
 	const size_t n = o->table->n_columns;
 	struct value *row = arena_zero(&c->turn, n, sizeof *row);
 
@@ -182,7 +182,7 @@ static bool is_yet_to_link(struct adapter *c, const struct service_field *f,
  * other fields, and capture brings their values to the other sides.
  */
 static bool differs(struct adapter *c, const struct mutation *o,
-		    const struct record *there)
+		    const struct service_record *there)
 {
 	const struct service_table *t = o->resource->table;
 
@@ -197,8 +197,8 @@ static bool differs(struct adapter *c, const struct mutation *o,
 	return o->op == CHANGE_ABSENT;
 }
 
-static bool is_to_send(struct adapter *c, const struct attempt *a,
-		       const struct record *there, size_t field)
+static bool is_to_send(struct adapter *c, const struct adapter_attempt *a,
+		       const struct service_record *there, size_t field)
 {
 	const struct mutation *o = a->mutation;
 	const struct id_map *entries = &o->resource->entries;
@@ -230,8 +230,8 @@ static bool is_to_send(struct adapter *c, const struct attempt *a,
 
 /* Sends only the fields that change, so that concurrent edits of the others
  * survive. Returns false if there are none. */
-static bool fill_values(struct adapter *c, const struct attempt *a,
-			const struct record *there)
+static bool fill_values(struct adapter *c, const struct adapter_attempt *a,
+			const struct service_record *there)
 {
 	const struct service_table *t = a->mutation->resource->table;
 	struct value *values =
@@ -270,7 +270,7 @@ static bool fill_values(struct adapter *c, const struct attempt *a,
 	return has_any;
 }
 
-static void fill_message(struct adapter *c, const struct attempt *a)
+static void fill_message(struct adapter *c, const struct adapter_attempt *a)
 {
 	const struct mutation *o = a->mutation;
 	const size_t n = o->table->n_columns;
@@ -299,7 +299,7 @@ static void fill_message(struct adapter *c, const struct attempt *a)
  * update, unless the ledger has to merge the two.
  */
 static void compare_linked(struct adapter *c, struct mutation *o,
-			   const struct record *there)
+			   const struct service_record *there)
 {
 	o->state = MUTATION_WAITS;
 	o->is_compared = true;
@@ -308,7 +308,7 @@ static void compare_linked(struct adapter *c, struct mutation *o,
 }
 
 static void link_record(struct adapter *c, struct mutation *o,
-			const struct record *there)
+			const struct service_record *there)
 {
 	o->state = MUTATION_WAITS;
 	if (!there || !adapter_link_make(c, o, there))
@@ -318,8 +318,8 @@ static void link_record(struct adapter *c, struct mutation *o,
 	compare_linked(c, o, there);
 }
 
-static bool prepare_create(struct adapter *c, struct attempt *a,
-			   const struct record *there)
+static bool prepare_create(struct adapter *c, struct adapter_attempt *a,
+			   const struct service_record *there)
 {
 	struct mutation *o = a->mutation;
 	struct id_map_entry entry;
@@ -349,7 +349,7 @@ static bool prepare_create(struct adapter *c, struct attempt *a,
 }
 
 static bool was_refused_as_invalid(const struct mutation *o,
-				   const struct record *there)
+				   const struct service_record *there)
 {
 	return o->refused_version.len && there &&
 	       bytes_compare(o->refused_version, there->version) == 0;
@@ -359,8 +359,8 @@ static bool was_refused_as_invalid(const struct mutation *o,
  * Rejects the mutation and returns true if it conflicts with an edit that is
  * kept. Only an operator can retry it.
  */
-static bool reject_edit_conflict(struct adapter *c, struct attempt *a,
-				 const struct record *there)
+static bool reject_edit_conflict(struct adapter *c, struct adapter_attempt *a,
+				 const struct service_record *there)
 {
 	for (size_t i = 1; i < a->mutation->resource->table->n_fields; i++) {
 		if (!is_to_send(c, a, there, i) ||
@@ -372,8 +372,8 @@ static bool reject_edit_conflict(struct adapter *c, struct attempt *a,
 	return false;
 }
 
-static void offer_replaced(struct adapter *c, const struct attempt *a,
-			   const struct record *there)
+static void offer_replaced(struct adapter *c, const struct adapter_attempt *a,
+			   const struct service_record *there)
 {
 	struct mutation *o = a->mutation;
 	const size_t n = o->resource->table->n_fields;
@@ -386,8 +386,8 @@ static void offer_replaced(struct adapter *c, const struct attempt *a,
 	adapter_replaced_offer(c, o, there, is_sent);
 }
 
-static bool prepare_change(struct adapter *c, struct attempt *a,
-			   const struct record *there)
+static bool prepare_change(struct adapter *c, struct adapter_attempt *a,
+			   const struct service_record *there)
 {
 	struct mutation *o = a->mutation;
 	const struct service_table *t = o->resource->table;
@@ -426,7 +426,7 @@ static bool prepare_change(struct adapter *c, struct attempt *a,
 /* The record has a change that cannot be captured yet. A held delete needs a
  * manual decision, for which the other rows must not wait. */
 static void await_record(struct adapter *c, struct mutation *o,
-			 const struct record *there)
+			 const struct service_record *there)
 {
 	const struct resource *s = o->resource;
 	const bool is_queued = there->state == RECORD_DELETED &&
@@ -450,8 +450,8 @@ static void await_record(struct adapter *c, struct mutation *o,
 	o->state = MUTATION_WAITS;
 }
 
-static bool prepare(struct adapter *c, struct attempt *a,
-		    const struct record *there)
+static bool prepare(struct adapter *c, struct adapter_attempt *a,
+		    const struct service_record *there)
 {
 	struct mutation *o = a->mutation;
 	struct resource *s = o->resource;
@@ -508,7 +508,7 @@ static bool prepare(struct adapter *c, struct attempt *a,
 
 /* -- sending one slice of a round ------------------------------------------ */
 /* Selects the next mutations that have the same table and action. */
-static size_t cut_slice(struct round *r)
+static size_t cut_slice(struct adapter_round *r)
 {
 	struct mutation **mutations = r->mutations + r->at;
 	const size_t n_max = mutations[0]->resource->table->n_at_once;
@@ -528,7 +528,8 @@ static size_t cut_slice(struct round *r)
 	return n;
 }
 
-static void send_slice(struct adapter *c, struct attempt *list, size_t n)
+static void send_slice(struct adapter *c, struct adapter_attempt *list,
+		       size_t n)
 {
 	struct resource *s = list[0].mutation->resource;
 	const struct service_call call = {.table = s->place,
@@ -554,25 +555,26 @@ static void send_slice(struct adapter *c, struct attempt *list, size_t n)
  */
 static bool work_slice(struct adapter *c)
 {
-	struct round *r = &c->round;
+	struct adapter_round *r = &c->round;
 	const size_t n = cut_slice(r);
 	struct mutation **mutations = r->mutations + r->at;
 
 	if (!mutations[0]->table || mutations[0]->op == CHANGE_READ)
 		c->purpose = REQUEST_LOAD;
-	const struct record *records = read_before_write(c, mutations, n);
-	struct attempt *list = arena_zero(&c->turn, n, sizeof *list);
+	const struct service_record *records =
+		read_before_write(c, mutations, n);
+	struct adapter_attempt *list = arena_zero(&c->turn, n, sizeof *list);
 	struct service_write *writes = arena_zero(&c->turn, n, sizeof *writes);
 	size_t n_list = 0, n_left = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		const struct record *there =
+		const struct service_record *there =
 			records[i].id.len ? &records[i] : NULL;
 
 		if (there && there->state == RECORD_UNASKED)
 			continue;
-		list[n_list] = (struct attempt){.mutation = mutations[i],
-						.write = &writes[n_list]};
+		list[n_list] = (struct adapter_attempt){
+			.mutation = mutations[i], .write = &writes[n_list]};
 		if (prepare(c, &list[n_list], there))
 			n_list++;
 		else
@@ -597,7 +599,7 @@ static bool work_slice(struct adapter *c)
 
 bool adapter_round_turn(struct adapter *c)
 {
-	struct round *r = &c->round;
+	struct adapter_round *r = &c->round;
 
 	if (r->batch > c->confirmed)
 		return false;

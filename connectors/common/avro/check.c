@@ -56,9 +56,11 @@ static int check_subject(const struct avro_check *c, const char *table,
 	return 0;
 }
 
-static void check_names(const struct avro_check *c, const struct layout *l)
+static void check_names(const struct avro_check *c,
+			const struct envelope_layout *l)
 {
-	for (const struct form *f = l->forms; f < l->forms + l->n_forms; f++) {
+	for (const struct event_form *f = l->forms; f < l->forms + l->n_forms;
+	     f++) {
 		const char *name = schema_adjust_field(
 			f->name, f->style->field_names, c->out->arena);
 
@@ -77,7 +79,7 @@ static void check_names(const struct avro_check *c, const struct layout *l)
 int avro_check_target(const struct avro_check *c, const struct event_maker *m,
 		      size_t table, int64_t *key_id, struct err *e)
 {
-	const struct layout *l = &m->layouts[table];
+	const struct envelope_layout *l = &m->layouts[table];
 	const char *name = l->table->side->table;
 	const struct event_datum key = {.topic = l->topic,
 					.is_key = true,

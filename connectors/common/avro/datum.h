@@ -23,7 +23,7 @@ int datum_encode(const struct schema *s, struct bytes json,
  * values base64, a decimal an exact number, and the other logical types strings
  * in ISO 8601, except that times with a connect.name stay numbers. ERR_DATA:
  * the datum is malformed or exceeds a limit, and `out` has a part of it. */
-int datum_decode(const struct type *t, struct bytes datum,
+int datum_decode(const struct avro_type *t, struct bytes datum,
 		 struct value_buf *out, struct err *e);
 
 #endif

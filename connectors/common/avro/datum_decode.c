@@ -21,7 +21,7 @@ struct decoder {
 	struct bytes failed_field; /* the innermost one */
 };
 
-static bool decode(struct decoder *d, const struct type *t);
+static bool decode(struct decoder *d, const struct avro_type *t);
 
 static bool fail(struct decoder *d, const char *why)
 {
@@ -74,7 +74,7 @@ static uint64_t read_little_endian(const uint8_t *data, size_t len)
 
 /* -- numbers --------------------------------------------------------------- */
 /* Nanoseconds are dropped, as in all messages. */
-static bool decode_time(struct decoder *d, const struct type *t, int64_t n)
+static bool decode_time(struct decoder *d, const struct avro_type *t, int64_t n)
 {
 	int64_t us = put_floor(n, 1000);
 
@@ -94,7 +94,7 @@ static bool decode_time(struct decoder *d, const struct type *t, int64_t n)
 	return true;
 }
 
-static bool decode_integer(struct decoder *d, const struct type *t)
+static bool decode_integer(struct decoder *d, const struct avro_type *t)
 {
 	int64_t n;
 
@@ -165,7 +165,7 @@ static void put_duration(struct value_buf *b, struct bytes raw)
 	put_raw(b, "S\"");
 }
 
-static bool decode_binary(struct decoder *d, const struct type *t,
+static bool decode_binary(struct decoder *d, const struct avro_type *t,
 			  struct bytes raw)
 {
 	if (t->logical == LOGICAL_DECIMAL)
@@ -193,7 +193,7 @@ static bool decode_string(struct decoder *d)
 }
 
 /* -- complex types --------------------------------------------------------- */
-static bool decode_item(struct decoder *d, const struct type *t)
+static bool decode_item(struct decoder *d, const struct avro_type *t)
 {
 	if (t->base == TYPE_MAP) {
 		if (!decode_string(d))
@@ -204,7 +204,7 @@ static bool decode_item(struct decoder *d, const struct type *t)
 }
 
 /* After a negative count, a block has its size in bytes. */
-static bool decode_blocks(struct decoder *d, const struct type *t)
+static bool decode_blocks(struct decoder *d, const struct avro_type *t)
 {
 	const char *separator = "";
 	int64_t n, size;
@@ -225,7 +225,7 @@ static bool decode_blocks(struct decoder *d, const struct type *t)
 	return true;
 }
 
-static bool decode_record(struct decoder *d, const struct type *t)
+static bool decode_record(struct decoder *d, const struct avro_type *t)
 {
 	put_char(d->b, '{');
 	for (size_t i = 0; i < t->n_members; i++) {
@@ -242,7 +242,7 @@ static bool decode_record(struct decoder *d, const struct type *t)
 	return true;
 }
 
-static bool decode_choice(struct decoder *d, const struct type *t)
+static bool decode_choice(struct decoder *d, const struct avro_type *t)
 {
 	int64_t index;
 
@@ -257,7 +257,7 @@ static bool decode_choice(struct decoder *d, const struct type *t)
 	return true;
 }
 
-static bool decode_value(struct decoder *d, const struct type *t)
+static bool decode_value(struct decoder *d, const struct avro_type *t)
 {
 	struct bytes raw;
 
@@ -292,7 +292,7 @@ static bool decode_value(struct decoder *d, const struct type *t)
 	}
 }
 
-static bool decode(struct decoder *d, const struct type *t)
+static bool decode(struct decoder *d, const struct avro_type *t)
 {
 	if (d->depth == TYPE_DEPTH_MAX)
 		return fail(d, "values are nested too deeply");
@@ -316,7 +316,7 @@ int64_t datum_schema_id(struct bytes data)
 	return id <= INT32_MAX ? id : -1;
 }
 
-int datum_decode(const struct type *t, struct bytes datum,
+int datum_decode(const struct avro_type *t, struct bytes datum,
 		 struct value_buf *out, struct err *e)
 {
 	struct decoder d = {.rest = datum,

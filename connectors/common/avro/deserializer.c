@@ -18,7 +18,7 @@ enum {
 /* A schema that messages were written with. */
 struct writer {
 	struct type_scope scope;
-	const struct type *type;
+	const struct avro_type *type;
 	struct bytes connect;
 };
 

@@ -71,7 +71,7 @@ int serializer_describe(const struct option_source *options,
 
 /* The first field of `s` that `old` lacks, and that old data cannot supply. */
 static const char *find_new_required(const struct schema *s,
-				     const struct type *old)
+				     const struct avro_type *old)
 {
 	const char *found = NULL;
 
@@ -98,7 +98,7 @@ void serializer_explain(struct registry *registry, const char *subject,
 {
 	const struct registry_address latest = {subject, REGISTRY_LATEST};
 	struct registry_schema fetched = {0};
-	const struct type *old = NULL;
+	const struct avro_type *old = NULL;
 	const char *field = NULL;
 	struct type_scope scope;
 	struct err ignored = {0};
@@ -224,7 +224,8 @@ static int check_schema(const struct serializer *s,
 	return rc == ERR_NOTFOUND || rc == ERR_DATA ? ERR_UNFIT : rc;
 }
 
-static int check_layout(const struct serializer *s, const struct layout *l)
+static int check_layout(const struct serializer *s,
+			const struct envelope_layout *l)
 {
 	const int rc = check_schema(s, l->sent.key_schema, true);
 
@@ -237,7 +238,8 @@ bool serializer_needs_newest(struct serializer *s, const struct apply_row *row)
 {
 	if (!s || !s->failed_topic)
 		return false;
-	struct layout *l = &s->maker->layouts[maker_table(s->maker, row)];
+	struct envelope_layout *l =
+		&s->maker->layouts[maker_table(s->maker, row)];
 
 	return check_layout(s, l) == 0 &&
 	       check_layout(s, layout_of_version(l, s->maker, row->version)) ==

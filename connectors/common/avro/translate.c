@@ -13,15 +13,15 @@
 enum { DEFAULT_PRECISION = 64, ARENA_BYTES = 1024 };
 
 /* A record is defined once, and referred to by name afterward. */
-struct record {
+struct avro_record {
 	const struct schema *schema;
 	const char *name;
 };
 
-struct translation {
+struct avro_translation {
 	struct value_buf *b;
 	struct arena arena;
-	struct record *records;
+	struct avro_record *records;
 	size_t n_records, cap, n_unnamed;
 	struct bytes space; /* the enclosing namespace */
 	struct err *e;
@@ -31,7 +31,7 @@ static const char *const type_names[SCHEMA__N] = {
 	"boolean", "int",    "int",   "int",   "long", "float",
 	"double",  "string", "bytes", "array", "map",  "record"};
 
-static int put_type(struct translation *t, const struct schema *s);
+static int put_type(struct avro_translation *t, const struct schema *s);
 
 /* Java's Avro accepts any letter, so only ASCII is checked. */
 static bool is_name(const char *name)
@@ -44,7 +44,7 @@ static bool is_name(const char *name)
 
 /* -- properties ------------------------------------------------------------ */
 /* Avro writes each byte as the character with that code. */
-static void put_latin1(struct translation *t, struct bytes quoted)
+static void put_latin1(struct avro_translation *t, struct bytes quoted)
 {
 	uint8_t *raw = arena_alloc(&t->arena, quoted.len);
 	struct value_buf text = {0};
@@ -60,7 +60,7 @@ static void put_latin1(struct translation *t, struct bytes quoted)
 	put_string(t->b, value_buf_end(&text, &t->arena));
 }
 
-static void put_default(struct translation *t, const struct schema *s)
+static void put_default(struct avro_translation *t, const struct schema *s)
 {
 	if (s->type == SCHEMA_BYTES && s->preset.data[0] == '"')
 		put_latin1(t, s->preset);
@@ -68,7 +68,7 @@ static void put_default(struct translation *t, const struct schema *s)
 		put_bytes(t->b, s->preset);
 }
 
-static void put_property(struct translation *t, const char *name,
+static void put_property(struct avro_translation *t, const char *name,
 			 struct bytes json)
 {
 	if (!json.len)
@@ -93,7 +93,7 @@ static const char *find_logical_type(const struct schema *s)
 	return "";
 }
 
-static void put_properties(struct translation *t, const struct schema *s)
+static void put_properties(struct avro_translation *t, const struct schema *s)
 {
 	if (schema_is_named(s, SCHEMA_DECIMAL)) {
 		put_raw(t->b, ",\"scale\":");
@@ -145,8 +145,8 @@ static bool is_same(const struct schema *a, const struct schema *b)
 	return true;
 }
 
-static const struct record *find_record(const struct translation *t,
-					const struct schema *s)
+static const struct avro_record *find_record(const struct avro_translation *t,
+					     const struct schema *s)
 {
 	for (size_t i = 0; i < t->n_records; i++)
 		if (s->name ? strcmp(s->name, t->records[i].name) == 0
@@ -155,7 +155,8 @@ static const struct record *find_record(const struct translation *t,
 	return NULL;
 }
 
-static const char *add_record(struct translation *t, const struct schema *s)
+static const char *add_record(struct avro_translation *t,
+			      const struct schema *s)
 {
 	char text[sizeof UNNAMED + 20] = UNNAMED;
 
@@ -163,12 +164,12 @@ static const char *add_record(struct translation *t, const struct schema *s)
 		snprintf(text, sizeof text, UNNAMED "%zu", t->n_unnamed);
 	t->records =
 		mem_room(t->records, t->n_records, &t->cap, sizeof *t->records);
-	t->records[t->n_records] = (struct record){
+	t->records[t->n_records] = (struct avro_record){
 		s, s->name ? s->name : arena_strdup(&t->arena, text)};
 	return t->records[t->n_records++].name;
 }
 
-static int put_field(struct translation *t, const struct schema *record,
+static int put_field(struct avro_translation *t, const struct schema *record,
 		     const struct schema *f)
 {
 	if (!f->field[0])
@@ -203,9 +204,9 @@ static int put_field(struct translation *t, const struct schema *record,
 	return 0;
 }
 
-static int put_record(struct translation *t, const struct schema *s)
+static int put_record(struct avro_translation *t, const struct schema *s)
 {
-	const struct record *known = find_record(t, s);
+	const struct avro_record *known = find_record(t, s);
 	const char *name = known ? known->name : add_record(t, s);
 	const char *dot = strrchr(name, '.'), *last = dot ? dot + 1 : name;
 	const struct bytes outer = t->space;
@@ -242,7 +243,7 @@ static int put_record(struct translation *t, const struct schema *s)
 }
 
 /* -- any type -------------------------------------------------------------- */
-static int put_required(struct translation *t, const struct schema *s)
+static int put_required(struct avro_translation *t, const struct schema *s)
 {
 	const size_t from = t->b->len;
 
@@ -273,7 +274,7 @@ static int put_required(struct translation *t, const struct schema *s)
 	return 0;
 }
 
-static int put_type(struct translation *t, const struct schema *s)
+static int put_type(struct avro_translation *t, const struct schema *s)
 {
 	if (!s->is_optional)
 		return put_required(t, s);
@@ -287,7 +288,8 @@ static int put_type(struct translation *t, const struct schema *s)
 int translate_schema(const struct schema *s, struct value_buf *out,
 		     struct err *e)
 {
-	struct translation t = {.b = out, .space = bytes_of_text(""), .e = e};
+	struct avro_translation t = {
+		.b = out, .space = bytes_of_text(""), .e = e};
 
 	arena_init(&t.arena, ARENA_BYTES);
 	const int rc = put_type(&t, s);

@@ -49,7 +49,7 @@ struct parser {
 	struct err *e;
 };
 
-static const struct type *parse(struct parser p, struct bytes json);
+static const struct avro_type *parse(struct parser p, struct bytes json);
 
 void type_scope_init(struct type_scope *scope)
 {
@@ -64,8 +64,8 @@ void type_scope_clear(struct type_scope *scope)
 	scope->names = NULL;
 }
 
-static const struct type *fail(const struct parser *p, const char *what,
-			       struct bytes json)
+static const struct avro_type *fail(const struct parser *p, const char *what,
+				    struct bytes json)
 {
 	err_set(p->e, ERR_DATA, "%s: %.*s", what,
 		json.len < 80 ? (int)json.len : 80,
@@ -87,10 +87,11 @@ static const char *qualify(const struct parser *p, const char *name)
 	return (const char *)value_buf_end(&b, &p->scope->arena).data;
 }
 
-static const struct type *find_named(const struct parser *p, struct bytes json)
+static const struct avro_type *find_named(const struct parser *p,
+					  struct bytes json)
 {
 	const char *name = json_string(json, &p->scope->arena);
-	const struct type *t;
+	const struct avro_type *t;
 	struct bytes address;
 
 	if (!name || (!map_get(p->scope->names, bytes_of_text(qualify(p, name)),
@@ -102,7 +103,8 @@ static const struct type *find_named(const struct parser *p, struct bytes json)
 }
 
 /* Also enters the type's namespace. */
-static bool define(struct parser *p, struct bytes json, const struct type *t)
+static bool define(struct parser *p, struct bytes json,
+		   const struct avro_type *t)
 {
 	struct arena *arena = &p->scope->arena;
 	const char *name = json_string(json_member(json, "name"), arena);
@@ -117,7 +119,8 @@ static bool define(struct parser *p, struct bytes json, const struct type *t)
 
 	p->space = arena_text(arena, name, dot ? (size_t)(dot - name) : 0);
 	map_put(p->scope->names, bytes_of_text(name),
-		(struct bytes){(const uint8_t *)&t, sizeof(struct type *)});
+		(struct bytes){(const uint8_t *)&t,
+			       sizeof(struct avro_type *)});
 	return true;
 }
 
@@ -136,7 +139,7 @@ static bool parse_label(const struct parser *p, struct bytes json,
 }
 
 static bool parse_members(const struct parser *p, struct bytes list,
-			  struct type *t)
+			  struct avro_type *t)
 {
 	const bool is_record = t->base == TYPE_RECORD;
 	size_t n = 0;
@@ -166,7 +169,7 @@ static bool parse_members(const struct parser *p, struct bytes list,
 }
 
 /* As the specification says, an unknown or invalid logical type is ignored. */
-static void parse_properties(struct bytes json, struct type *t)
+static void parse_properties(struct bytes json, struct avro_type *t)
 {
 	const struct bytes name = json_member(json, "logicalType");
 	const struct bytes scale = json_member(json, "scale");
@@ -189,7 +192,8 @@ static void parse_properties(struct bytes json, struct type *t)
 		t->logical = LOGICAL_NONE;
 }
 
-static bool parse_complex(struct parser *p, struct bytes json, struct type *t)
+static bool parse_complex(struct parser *p, struct bytes json,
+			  struct avro_type *t)
 {
 	const struct bytes size = json_member(json, "size");
 	uint64_t n;
@@ -217,13 +221,13 @@ static bool parse_complex(struct parser *p, struct bytes json, struct type *t)
 	return true;
 }
 
-static const struct type *parse(struct parser p, struct bytes json)
+static const struct avro_type *parse(struct parser p, struct bytes json)
 {
 	if (!json.len)
 		return fail(&p, "a type is missing", bytes_of_text("null"));
 	if (++p.depth > TYPE_DEPTH_MAX)
 		return fail(&p, "types are nested too deeply", json);
-	struct type *t = arena_zero(&p.scope->arena, 1, sizeof *t);
+	struct avro_type *t = arena_zero(&p.scope->arena, 1, sizeof *t);
 	const bool is_object = json.data[0] == '{';
 	const struct bytes name = is_object ? json_member(json, "type") : json;
 
@@ -244,14 +248,14 @@ static const struct type *parse(struct parser p, struct bytes json)
 }
 
 int type_parse(struct type_scope *scope, struct bytes text,
-	       const struct type **out, struct err *e)
+	       const struct avro_type **out, struct err *e)
 {
 	const struct parser p = {.scope = scope, .space = "", .e = e};
 
 	if (!json_walk_whole(text, &text))
 		return err_set(e, ERR_DATA, "it is not valid JSON");
 	text.data = arena_copy(&scope->arena, text.data, text.len);
-	const struct type *t = parse(p, text);
+	const struct avro_type *t = parse(p, text);
 
 	if (!t)
 		return ERR_DATA;
@@ -260,9 +264,9 @@ int type_parse(struct type_scope *scope, struct bytes text,
 }
 
 /* -- the Connect schema ---------------------------------------------------- */
-const struct type *type_without_null(const struct type *t)
+const struct avro_type *type_without_null(const struct avro_type *t)
 {
-	const struct type *found = t;
+	const struct avro_type *found = t;
 	size_t n = 0;
 
 	for (size_t i = 0; t->base == TYPE_UNION && i < t->n_members; i++)
@@ -275,7 +279,7 @@ const struct type *type_without_null(const struct type *t)
 
 /* In JSON, bytes and strings look alike. Kafka Connect's strings get no name,
  * because Debezium can write binary values as strings. */
-static const char *name_of(const struct type *t, bool is_of_connect)
+static const char *name_of(const struct avro_type *t, bool is_of_connect)
 {
 	if (t->logical != LOGICAL_NONE)
 		return NULL;
@@ -290,7 +294,7 @@ static const char *name_of(const struct type *t, bool is_of_connect)
 static void put_connect(const struct type_member *m, int depth,
 			bool is_of_connect, struct value_buf *b)
 {
-	const struct type *t = type_without_null(m->type);
+	const struct avro_type *t = type_without_null(m->type);
 	const char *name = name_of(t, is_of_connect);
 
 	is_of_connect |= t->connect_name.len > 0;
@@ -323,7 +327,7 @@ static void put_connect(const struct type_member *m, int depth,
 	put_char(b, '}');
 }
 
-void type_put_connect(const struct type *t, struct value_buf *out)
+void type_put_connect(const struct avro_type *t, struct value_buf *out)
 {
 	put_connect(&(struct type_member){.type = t}, 0, false, out);
 }

@@ -44,11 +44,11 @@ enum type_logical {
  * array or a map. */
 struct type_member {
 	struct bytes label; /* its name as a JSON string, or empty */
-	const struct type *type;
+	const struct avro_type *type;
 };
 
 /* Records can refer to themselves, so types form a graph. */
-struct type {
+struct avro_type {
 	enum type_base base;
 	enum type_logical logical;
 	int64_t scale;   /* of a decimal */
@@ -71,11 +71,11 @@ void type_scope_clear(struct type_scope *scope);
 
 /* Copies the text. ERR_DATA: it is not an Avro schema. */
 int type_parse(struct type_scope *scope, struct bytes text,
-	       const struct type **out, struct err *e);
+	       const struct avro_type **out, struct err *e);
 /* Of a union of null and one other type, that type; otherwise `t`. */
-const struct type *type_without_null(const struct type *t);
+const struct avro_type *type_without_null(const struct avro_type *t);
 /* Appends as much of a Kafka Connect schema as connectors/common/ingest uses:
  * the fields, with the names and parameters of their types. */
-void type_put_connect(const struct type *t, struct value_buf *out);
+void type_put_connect(const struct avro_type *t, struct value_buf *out);
 
 #endif

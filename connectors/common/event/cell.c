@@ -4,7 +4,7 @@
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
 
-static enum cell_end put_chars(struct pen *p, const struct form *f,
+static enum cell_end put_chars(struct pen *p, const struct event_form *f,
 			       const struct value *v)
 {
 	if (v->type != VALUE_TEXT && v->type != VALUE_JSON &&
@@ -45,7 +45,8 @@ void cell_put_binary(struct value_buf *b, const struct style *s,
 }
 
 /* The lowest byte stands first. Of PostgreSQL's, zeros on top are left out. */
-static void put_bits(struct pen *p, const struct form *f, struct bytes digits)
+static void put_bits(struct pen *p, const struct event_form *f,
+		     struct bytes digits)
 {
 	size_t len = (digits.len + 7) / 8;
 	uint8_t *bytes = arena_zero(p->arena, len + 1, 1);
@@ -59,7 +60,7 @@ static void put_bits(struct pen *p, const struct form *f, struct bytes digits)
 	put_base64(p->b, (struct bytes){bytes, len});
 }
 
-static enum cell_end put_whole(struct pen *p, const struct form *f,
+static enum cell_end put_whole(struct pen *p, const struct event_form *f,
 			       const struct value *v)
 {
 	if (v->type == VALUE_BOOL)
@@ -75,7 +76,7 @@ static enum cell_end put_whole(struct pen *p, const struct form *f,
 	return CELL_TOLD;
 }
 
-static enum cell_end put_unsigned(struct pen *p, const struct form *f,
+static enum cell_end put_unsigned(struct pen *p, const struct event_form *f,
 				  uint64_t n)
 {
 	struct value_buf text = {0};
@@ -84,7 +85,7 @@ static enum cell_end put_unsigned(struct pen *p, const struct form *f,
 	return cell_put_decimal(p, f, value_buf_end(&text, p->arena));
 }
 
-enum cell_end cell_put_set(struct pen *p, const struct form *f,
+enum cell_end cell_put_set(struct pen *p, const struct event_form *f,
 			   const struct value *v)
 {
 	if (f->way == WAY_INTEGER || f->way == WAY_YEAR)
@@ -122,7 +123,7 @@ enum cell_end cell_put_set(struct pen *p, const struct form *f,
 
 /* -- what stands for no value ---------------------------------------------- */
 /* Its numbers, without brackets. */
-static const char *zero_shape(const struct form *f)
+static const char *zero_shape(const struct event_form *f)
 {
 	static const char *const shapes[WAY__N] = {[WAY_POINT] = "0,0",
 						   [WAY_LINE] = "0,1,0",
@@ -137,7 +138,7 @@ static const char *zero_shape(const struct form *f)
 						: shapes[f->way];
 }
 
-static void put_zero(struct pen *p, const struct form *f)
+static void put_zero(struct pen *p, const struct event_form *f)
 {
 	const struct value zero = {.state = VALUE_SET, .type = f->type};
 
@@ -166,7 +167,7 @@ static void put_zero(struct pen *p, const struct form *f)
 					"\"extensions\":null}");
 }
 
-static void put_null(struct pen *p, const struct form *f)
+static void put_null(struct pen *p, const struct event_form *f)
 {
 	if (f->preset.len && !f->style->is_exact)
 		put_bytes(p->b, f->preset);
@@ -174,7 +175,7 @@ static void put_null(struct pen *p, const struct form *f)
 		put_raw(p->b, "null");
 }
 
-void cell_put_untold(struct pen *p, const struct form *f)
+void cell_put_untold(struct pen *p, const struct event_form *f)
 {
 	const struct style *s = f->style;
 
@@ -186,19 +187,20 @@ void cell_put_untold(struct pen *p, const struct form *f)
 }
 
 /* A list of numbers has the bytes of the text. */
-static bool has_numbers(const struct form *f)
+static bool has_numbers(const struct event_form *f)
 {
 	return f->way == WAY_INTEGER ||
 	       (f->way == WAY_DATE && f->style->time != UNIT_ISO &&
 		f->style->time != UNIT_CONNECT);
 }
 
-static bool has_bytes(const struct form *f)
+static bool has_bytes(const struct event_form *f)
 {
 	return f->way == WAY_BYTES && f->style->bytes == BINARY_BYTES;
 }
 
-static void put_unavailable_list(struct value_buf *b, const struct form *f)
+static void put_unavailable_list(struct value_buf *b,
+				 const struct event_form *f)
 {
 	const char *text = f->style->unavailable;
 
@@ -216,7 +218,7 @@ static void put_unavailable_list(struct value_buf *b, const struct form *f)
 	put_char(b, ']');
 }
 
-bool cell_has_placeholder(const struct form *f)
+bool cell_has_placeholder(const struct event_form *f)
 {
 	if (f->is_postgis || f->is_lost || f->way == WAY_VECTOR ||
 	    f->way == WAY_SPARSE)
@@ -226,7 +228,7 @@ bool cell_has_placeholder(const struct form *f)
 	       (f->is_array ? has_numbers(f) : f->way == WAY_HSTORE);
 }
 
-void cell_put_unavailable(struct pen *p, const struct form *f)
+void cell_put_unavailable(struct pen *p, const struct event_form *f)
 {
 	const char *text = f->style->unavailable;
 	struct value_buf pair = {0};
@@ -250,7 +252,7 @@ void cell_put_unavailable(struct pen *p, const struct form *f)
 }
 
 /* -- any value ------------------------------------------------------------- */
-static enum cell_end put_odd(struct pen *p, const struct form *f,
+static enum cell_end put_odd(struct pen *p, const struct event_form *f,
 			     const struct value *v)
 {
 	const struct raw_value odd = raw_value_of(v);
@@ -265,7 +267,8 @@ static enum cell_end put_odd(struct pen *p, const struct form *f,
 		       : CELL_UNFIT;
 }
 
-const char *cell_put(struct pen *p, const struct form *f, const struct value *v)
+const char *cell_put(struct pen *p, const struct event_form *f,
+		     const struct value *v)
 {
 	const size_t from = p->b->len;
 	struct value bare;

@@ -6,7 +6,7 @@
 enum { WKB_POINT = 1, WKB_LINE = 2, WKB_POLYGON = 3 };
 enum { WKB_HEAD = 5, WKB_POINT_BYTES = 21, SRID_BYTES = 4 };
 
-struct shape {
+struct geometry_shape {
 	double *numbers;
 	size_t n;
 };
@@ -26,7 +26,7 @@ static uint64_t number_at(const uint8_t *at, size_t len)
 	return n;
 }
 
-static void put_wkb(struct value_buf *b, unsigned type, struct shape s)
+static void put_wkb(struct value_buf *b, unsigned type, struct geometry_shape s)
 {
 	struct value_buf wkb = {0};
 
@@ -63,9 +63,9 @@ static void put_members(struct value_buf *b, const char *letters,
 /* -- PostgreSQL ------------------------------------------------------------ */
 /* It leaves room for the corners that a box or a ring gets. */
 static bool read_shape(struct bytes text, struct arena *arena,
-		       struct shape *out)
+		       struct geometry_shape *out)
 {
-	*out = (struct shape){
+	*out = (struct geometry_shape){
 		arena_zero(arena, text.len / 2 + 10, sizeof(double)), 0};
 	for (size_t i = 0, from = 0; i <= text.len; i++) {
 		if (i < text.len && !strchr("()[]{}<>,", text.data[i]))
@@ -80,7 +80,7 @@ static bool read_shape(struct bytes text, struct arena *arena,
 }
 
 static void put_geometry(struct value_buf *b, const struct native *n,
-			 struct shape s, uint8_t bracket)
+			 struct geometry_shape s, uint8_t bracket)
 {
 	double *at = s.numbers;
 
@@ -104,10 +104,10 @@ static void put_geometry(struct value_buf *b, const struct native *n,
 	put_char(b, '}');
 }
 
-static bool put_of_postgres(struct pen *p, const struct form *f,
+static bool put_of_postgres(struct pen *p, const struct event_form *f,
 			    struct bytes text)
 {
-	struct shape s;
+	struct geometry_shape s;
 
 	if (!read_shape(text, p->arena, &s))
 		return false;
@@ -122,7 +122,7 @@ static bool put_of_postgres(struct pen *p, const struct form *f,
 	}
 	put_raw(p->b, f->way == WAY_CIRCLE ? "\"center\":{" : "");
 	put_members(p->b, "xy", s.numbers);
-	put_wkb(p->b, WKB_POINT, (struct shape){s.numbers, 2});
+	put_wkb(p->b, WKB_POINT, (struct geometry_shape){s.numbers, 2});
 	if (f->way == WAY_POINT)
 		return s.n == 2;
 	put_raw(p->b, "},\"radius\":");
@@ -147,7 +147,7 @@ static uint32_t word_at(struct bytes wkb, size_t offset)
 	return wkb.data[0] ? n : __builtin_bswap32(n);
 }
 
-static bool put_of_postgis(struct pen *p, const struct form *f,
+static bool put_of_postgis(struct pen *p, const struct event_form *f,
 			   struct bytes text)
 {
 	enum { HAS_SRID = 0x20000000 };
@@ -167,7 +167,7 @@ static bool put_of_postgis(struct pen *p, const struct form *f,
 }
 
 /* -- MariaDB: hex digits of the SRID and the binary ------------------------ */
-static bool put_of_mariadb(struct pen *p, const struct form *f,
+static bool put_of_mariadb(struct pen *p, const struct event_form *f,
 			   struct bytes text)
 {
 	struct bytes raw;
@@ -195,7 +195,7 @@ static bool put_of_mariadb(struct pen *p, const struct form *f,
 	return true;
 }
 
-enum cell_end cell_put_shape(struct pen *p, const struct form *f,
+enum cell_end cell_put_shape(struct pen *p, const struct event_form *f,
 			     struct bytes text)
 {
 	put_char(p->b, '{');

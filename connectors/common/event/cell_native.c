@@ -18,7 +18,7 @@ static enum cell_end put_oid(struct pen *p, struct bytes text)
 
 /* Its signs depend on the server's locale. The digits alone count its smallest
  * coins, of which Debezium takes a hundred for one. */
-static enum cell_end put_money(struct pen *p, const struct form *f,
+static enum cell_end put_money(struct pen *p, const struct event_form *f,
 			       struct bytes text)
 {
 	struct value_buf number = {0};
@@ -117,7 +117,7 @@ static enum cell_end put_hstore(struct pen *p, struct bytes text)
 	return is_good ? CELL_TOLD : CELL_UNFIT;
 }
 
-enum cell_end cell_put_native(struct pen *p, const struct form *f,
+enum cell_end cell_put_native(struct pen *p, const struct event_form *f,
 			      struct bytes text)
 {
 	if (f->way == WAY_OID)
@@ -129,12 +129,12 @@ enum cell_end cell_put_native(struct pen *p, const struct form *f,
 }
 
 /* -- arrays ---------------------------------------------------------------- */
-static char delimiter_of(const struct form *f)
+static char delimiter_of(const struct event_form *f)
 {
 	return f->is_postgis ? ':' : ',';
 }
 
-static bool put_element(struct pen *p, const struct form *f,
+static bool put_element(struct pen *p, const struct event_form *f,
 			struct text_scan *s)
 {
 	const size_t from = p->b->len;
@@ -158,8 +158,8 @@ static bool put_element(struct pen *p, const struct form *f,
 }
 
 /* Debezium has a null for each list within a list. */
-static bool put_list(struct pen *p, const struct form *f, struct text_scan *s,
-		     int depth)
+static bool put_list(struct pen *p, const struct event_form *f,
+		     struct text_scan *s, int depth)
 {
 	const size_t from = p->b->len;
 
@@ -183,7 +183,7 @@ static bool put_list(struct pen *p, const struct form *f, struct text_scan *s,
 	return true;
 }
 
-enum cell_end cell_put_array(struct pen *p, const struct form *f,
+enum cell_end cell_put_array(struct pen *p, const struct event_form *f,
 			     struct bytes text)
 {
 	/* Bounds may stand in front: [0:1]={4,5}. */

@@ -61,7 +61,7 @@ static void put_unscaled(struct pen *p, struct bytes text, size_t n_zeros)
 	put_base64(p->b, (struct bytes){bytes, len});
 }
 
-static enum cell_end put_no_number(struct pen *p, const struct form *f,
+static enum cell_end put_no_number(struct pen *p, const struct event_form *f,
 				   struct bytes text)
 {
 	if (f->style->decimal == DECIMAL_PRECISE)
@@ -85,7 +85,7 @@ static void put_digits(struct value_buf *b, struct bytes text, size_t scale,
 	put_char(b, '"');
 }
 
-enum cell_end cell_put_decimal(struct pen *p, const struct form *f,
+enum cell_end cell_put_decimal(struct pen *p, const struct event_form *f,
 			       struct bytes text)
 {
 	if (text.data[text.len - 1] > '9')
@@ -136,7 +136,7 @@ static bool is_infinite(int64_t n)
 	return n == INT64_MAX || n == INT64_MIN;
 }
 
-static enum cell_end put_units(struct value_buf *b, const struct form *f,
+static enum cell_end put_units(struct value_buf *b, const struct event_form *f,
 			       int64_t us)
 {
 	if (f->unit == UNIT_NANO && __builtin_mul_overflow(us, 1000, &us))
@@ -145,7 +145,7 @@ static enum cell_end put_units(struct value_buf *b, const struct form *f,
 	return CELL_TOLD;
 }
 
-static enum cell_end put_day(struct value_buf *b, const struct form *f,
+static enum cell_end put_day(struct value_buf *b, const struct event_form *f,
 			     int64_t days)
 {
 	if (is_infinite(days))
@@ -160,7 +160,7 @@ static enum cell_end put_day(struct value_buf *b, const struct form *f,
 	return CELL_TOLD;
 }
 
-static enum cell_end put_clock(struct value_buf *b, const struct form *f,
+static enum cell_end put_clock(struct value_buf *b, const struct event_form *f,
 			       int64_t us)
 {
 	const struct style *s = f->style;
@@ -184,7 +184,7 @@ static enum cell_end put_moment(struct value_buf *b, int64_t us, int digits)
 	return CELL_TOLD;
 }
 
-static enum cell_end put_local(struct value_buf *b, const struct form *f,
+static enum cell_end put_local(struct value_buf *b, const struct event_form *f,
 			       int64_t us)
 {
 	if (!is_infinite(us))
@@ -199,7 +199,7 @@ static enum cell_end put_local(struct value_buf *b, const struct form *f,
 	return CELL_TOLD;
 }
 
-static enum cell_end put_instant(struct pen *p, const struct form *f,
+static enum cell_end put_instant(struct pen *p, const struct event_form *f,
 				 int64_t us)
 {
 	const bool is_mariadb = f->native.kind == NATIVE_MARIADB;
@@ -221,7 +221,7 @@ static enum cell_end put_instant(struct pen *p, const struct form *f,
 								  : digits);
 }
 
-static enum cell_end put_span(struct value_buf *b, const struct form *f,
+static enum cell_end put_span(struct value_buf *b, const struct event_form *f,
 			      const struct value *v)
 {
 	int64_t months, days, us;
@@ -241,7 +241,7 @@ static enum cell_end put_span(struct value_buf *b, const struct form *f,
 	return CELL_TOLD;
 }
 
-enum cell_end cell_put_time(struct pen *p, const struct form *f,
+enum cell_end cell_put_time(struct pen *p, const struct event_form *f,
 			    const struct value *v)
 {
 	if (f->way == WAY_INTERVAL)

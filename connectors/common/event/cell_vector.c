@@ -66,7 +66,8 @@ static void put_entries(struct value_buf *b, struct sparse_entry *list,
 	}
 }
 
-static bool put_sparse(struct pen *p, const struct form *f, struct text_scan *s)
+static bool put_sparse(struct pen *p, const struct event_form *f,
+		       struct text_scan *s)
 {
 	/* An entry has at least four characters. */
 	struct sparse_entry *list =
@@ -92,7 +93,7 @@ static bool put_sparse(struct pen *p, const struct form *f, struct text_scan *s)
 	return dimensions <= INT16_MAX || !f->style->has_schemas;
 }
 
-enum cell_end cell_put_vector(struct pen *p, const struct form *f,
+enum cell_end cell_put_vector(struct pen *p, const struct event_form *f,
 			      struct bytes text)
 {
 	struct text_scan s = text_scan(text);

@@ -6,35 +6,35 @@
 
 enum { NAMES_MAX = 5 };
 
-static bool hides_null(const struct form *f)
+static bool hides_null(const struct event_form *f)
 {
 	return !f->style->is_exact && f->origin.is_nullable && f->preset.len;
 }
 
-static bool overflows(const struct form *f)
+static bool overflows(const struct event_form *f)
 {
 	return !f->style->is_exact && f->type == VALUE_UINT64;
 }
 
-static bool is_unknown(const struct form *f)
+static bool is_unknown(const struct event_form *f)
 {
 	return f->is_unknown && !f->style->has_debezium_types;
 }
 
-static bool differs_from_debezium(const struct form *f)
+static bool differs_from_debezium(const struct event_form *f)
 {
 	if (!f->style->has_debezium_types)
 		return false;
 	return f->is_unknown && !native_is(&f->native, "\"char\"|name|isbn");
 }
 
-static bool is_lost(const struct form *f)
+static bool is_lost(const struct event_form *f)
 {
 	return f->is_lost;
 }
 
 /* Times of a column that has more digits than milliseconds. */
-static bool is_cut(const struct form *f)
+static bool is_cut(const struct event_form *f)
 {
 	const int digits = f->native.first >= 0               ? f->native.first
 			   : f->native.kind == NATIVE_MARIADB ? 0
@@ -44,19 +44,19 @@ static bool is_cut(const struct form *f)
 	       f->unit == UNIT_CONNECT && digits > 3;
 }
 
-static bool is_short_lived(const struct form *f)
+static bool is_short_lived(const struct event_form *f)
 {
 	return !f->style->is_exact && f->way == WAY_DATETIME &&
 	       f->unit == UNIT_NANO;
 }
 
-static bool is_rounded(const struct form *f)
+static bool is_rounded(const struct event_form *f)
 {
 	return (f->way == WAY_DECIMAL || f->way == WAY_MONEY) &&
 	       f->style->decimal == DECIMAL_DOUBLE;
 }
 
-static bool may_become_null(const struct form *f)
+static bool may_become_null(const struct event_form *f)
 {
 	const struct style *s = f->style;
 
@@ -70,7 +70,7 @@ static bool may_become_null(const struct form *f)
 		s->time == UNIT_CONNECT);
 }
 
-static bool hides_unchanged(const struct form *f)
+static bool hides_unchanged(const struct event_form *f)
 {
 	return f->style->lacks_headers &&
 	       (f->is_array || f->is_postgis || f->way == WAY_VECTOR ||
@@ -79,7 +79,7 @@ static bool hides_unchanged(const struct form *f)
 }
 
 static const struct {
-	bool (*is_about)(const struct form *f);
+	bool (*is_about)(const struct event_form *f);
 	const char *text;
 	unsigned labels;
 } losses[] = {
@@ -120,7 +120,7 @@ static const struct {
 	 FINDING_NOTE},
 };
 
-static void check_loss(const struct layout *l, size_t loss,
+static void check_loss(const struct envelope_layout *l, size_t loss,
 		       struct connector_findings *out)
 {
 	struct value_buf names = {0};
@@ -144,7 +144,8 @@ static void check_loss(const struct layout *l, size_t loss,
 	value_buf_free(&names);
 }
 
-static void check_keyless(const struct style *s, const struct layout *l,
+static void check_keyless(const struct style *s,
+			  const struct envelope_layout *l,
 			  struct connector_findings *out)
 {
 	if (s->format == FORMAT_ROW && keyless_is(l->table->table) &&
@@ -183,14 +184,14 @@ static const char *schema_of(const struct origin_table *o)
 	return o->schema[0] ? o->schema : o->database;
 }
 
-static bool has_own_topic(const struct layout *l)
+static bool has_own_topic(const struct envelope_layout *l)
 {
 	return l->topic == l->table->side->table;
 }
 
 /* Was the pattern meant to give the two tables different topics? */
-static bool is_collision(const char *pattern, const struct layout *a,
-			 const struct layout *b)
+static bool is_collision(const char *pattern, const struct envelope_layout *a,
+			 const struct envelope_layout *b)
 {
 	const struct origin_table *x = &a->origin, *y = &b->origin;
 
@@ -206,8 +207,8 @@ static bool is_collision(const char *pattern, const struct layout *a,
 }
 
 /* True: the pair has a finding. */
-static bool check_pair(const struct style *s, const struct layout *l,
-		       const struct layout *other,
+static bool check_pair(const struct style *s, const struct envelope_layout *l,
+		       const struct envelope_layout *other,
 		       struct connector_findings *out)
 {
 	const char *table = l->table->side->table;

@@ -29,13 +29,13 @@ const char document_update_schema[] =
 	"\"version\":1,\"field\":\"updateDescription\"},";
 /* clang-format on */
 
-static bool is_declared(const struct form *f, const char *type)
+static bool is_declared(const struct event_form *f, const char *type)
 {
 	return f->origin.native && strcmp(f->origin.native, type) == 0 &&
 	       f->type == VALUE_JSON;
 }
 
-struct document_forms document_find(struct form *forms, size_t n)
+struct document_forms document_find(struct event_form *forms, size_t n)
 {
 	if (n < 2 || forms[0].type != VALUE_TEXT ||
 	    !is_declared(&forms[1], "strict_document"))
@@ -50,8 +50,8 @@ struct document_forms document_find(struct form *forms, size_t n)
 }
 
 /* Empty if the row does not have it. */
-static struct bytes text_of(const struct form *f, const struct apply_row *row,
-			    bool is_before)
+static struct bytes text_of(const struct event_form *f,
+			    const struct apply_row *row, bool is_before)
 {
 	const struct value *v = NULL;
 

@@ -8,12 +8,12 @@
 
 /* The columns of such a table; `body` is NULL for any other table. */
 struct document_forms {
-	const struct form *id, *body;
-	const struct form *update; /* may be NULL */
+	const struct event_form *id, *body;
+	const struct event_form *update; /* may be NULL */
 };
 
 /* Also gives the key the name that it has in Debezium's messages. */
-struct document_forms document_find(struct form *forms, size_t n);
+struct document_forms document_find(struct event_form *forms, size_t n);
 
 /* The fields of the envelope's schema, each followed by a comma. */
 extern const char document_images_schema[], document_update_schema[];

@@ -11,8 +11,8 @@ enum { STEPS_MAX = 96 + STYLE_ITEMS_MAX };
 
 #define ID_FIELD "synod_id"
 
-struct draft {
-	struct layout *l;
+struct envelope_draft {
+	struct envelope_layout *l;
 	struct event_maker *m;
 	const struct style *s;
 	struct arena *arena;
@@ -23,7 +23,7 @@ struct draft {
 	size_t n_added;
 };
 
-static const char *end_text(struct draft *d)
+static const char *end_text(struct envelope_draft *d)
 {
 	put_char(&d->b, 0);
 	return (const char *)value_buf_end(&d->b, d->arena).data;
@@ -45,7 +45,7 @@ void layout_put_name(struct value_buf *b, const char *name)
 }
 
 /* NULL: it names something else. */
-static const char *fill(struct draft *d, const char *pattern)
+static const char *fill(struct envelope_draft *d, const char *pattern)
 {
 	const struct origin_table *o = &d->l->origin;
 	const char *const words[][2] = {
@@ -75,7 +75,7 @@ static const char *fill(struct draft *d, const char *pattern)
 	return end_text(d);
 }
 
-static const char *name_schemas(struct draft *d)
+static const char *name_schemas(struct envelope_draft *d)
 {
 	const struct origin_table *o = &d->l->origin;
 
@@ -89,7 +89,7 @@ static const char *name_schemas(struct draft *d)
 	return schema_adjust_name(end_text(d), d->s->schema_names, d->arena);
 }
 
-static int find_topic(struct draft *d, struct err *e)
+static int find_topic(struct envelope_draft *d, struct err *e)
 {
 	const struct connector_table *t = d->l->table;
 
@@ -108,7 +108,7 @@ static int find_topic(struct draft *d, struct err *e)
 }
 
 /* Of add_fields or add_headers; gives how many, or an error. */
-static int read_added(struct draft *d, const char *list,
+static int read_added(struct envelope_draft *d, const char *list,
 		      struct layout_header *out, const char **types,
 		      struct err *e)
 {
@@ -145,13 +145,14 @@ static int read_added(struct draft *d, const char *list,
 	return n;
 }
 
-static void add_text(struct draft *d, const char *name, enum fact_way fact)
+static void add_text(struct envelope_draft *d, const char *name,
+		     enum fact_way fact)
 {
 	d->added[d->n_added] = (struct layout_header){name, fact};
 	d->added_types[d->n_added++] = "string";
 }
 
-static int find_added(struct draft *d, struct err *e)
+static int find_added(struct envelope_draft *d, struct err *e)
 {
 	const struct style *s = d->s;
 
@@ -175,7 +176,7 @@ static int find_added(struct draft *d, struct err *e)
 /* -- columns --------------------------------------------------------------- */
 static int by_place(const void *a, const void *b)
 {
-	const struct form *x = a, *y = b;
+	const struct event_form *x = a, *y = b;
 
 	if (x->origin.place != y->origin.place)
 		return x->origin.place < y->origin.place ? -1 : 1;
@@ -184,8 +185,8 @@ static int by_place(const void *a, const void *b)
 
 static int by_key_place(const void *a, const void *b)
 {
-	const struct form *x = ((const struct layout_key *)a)->form;
-	const struct form *y = ((const struct layout_key *)b)->form;
+	const struct event_form *x = ((const struct layout_key *)a)->form;
+	const struct event_form *y = ((const struct layout_key *)b)->form;
 
 	if (x->origin.key_place != y->origin.key_place)
 		return x->origin.key_place < y->origin.key_place ? -1 : 1;
@@ -193,7 +194,7 @@ static int by_key_place(const void *a, const void *b)
 }
 
 /* A row keeps its key, and all its columns if it would have none. */
-static void omit_unknown(struct layout *l)
+static void omit_unknown(struct envelope_layout *l)
 {
 	size_t n = 0;
 
@@ -205,9 +206,9 @@ static void omit_unknown(struct layout *l)
 		l->n_forms = n;
 }
 
-static void find_forms(struct draft *d)
+static void find_forms(struct envelope_draft *d)
 {
-	struct layout *l = d->l;
+	struct envelope_layout *l = d->l;
 	const Synod__Definition__Table *t = l->table->table;
 
 	l->forms = arena_zero(d->arena, t->n_fields + 1, sizeof *l->forms);
@@ -219,7 +220,8 @@ static void find_forms(struct draft *d)
 	omit_unknown(l);
 	qsort(l->forms, l->n_forms, sizeof *l->forms, by_place);
 	l->document = document_find(l->forms, l->n_forms);
-	for (const struct form *f = l->forms; f < l->forms + l->n_forms; f++) {
+	for (const struct event_form *f = l->forms; f < l->forms + l->n_forms;
+	     f++) {
 		if (!t->fields[f->field]->is_key)
 			continue;
 		struct layout_key *key = &l->keys[l->n_keys++];
@@ -238,13 +240,14 @@ static void find_forms(struct draft *d)
 	"collection,last,false,incremental\"},\"default\":\"false\""
 
 /* Each member has a comma behind it, of which the last one goes here. */
-static void end_members(struct draft *d, const char *text)
+static void end_members(struct envelope_draft *d, const char *text)
 {
 	d->b.len -= d->b.data[d->b.len - 1] == ',';
 	put_raw(&d->b, text);
 }
 
-static void end_struct(struct draft *d, bool is_optional, const char *last_name)
+static void end_struct(struct envelope_draft *d, bool is_optional,
+		       const char *last_name)
 {
 	end_members(d, is_optional ? "],\"optional\":true"
 				   : "],\"optional\":false");
@@ -255,7 +258,7 @@ static void end_struct(struct draft *d, bool is_optional, const char *last_name)
 	put_char(&d->b, '"');
 }
 
-static void put_member(struct draft *d, const struct fact *f)
+static void put_member(struct envelope_draft *d, const struct fact *f)
 {
 	bool is_required =
 		f->is_required || (f->part && f->way == FACT_TABLE &&
@@ -272,19 +275,20 @@ static void put_member(struct draft *d, const struct fact *f)
 	put_raw(&d->b, "},");
 }
 
-static bool is_in(const struct draft *d, const struct fact *f, const char *part)
+static bool is_in(const struct envelope_draft *d, const struct fact *f,
+		  const char *part)
 {
 	return strcmp(f->part, part) == 0 && fact_is_of(f, &d->l->origin);
 }
 
-static void put_part_schema(struct draft *d, const char *part)
+static void put_part_schema(struct envelope_draft *d, const char *part)
 {
 	for (const struct fact *f = fact_list; f->name; f++)
 		if (is_in(d, f, part))
 			put_member(d, f);
 }
 
-static void put_added_schema(struct draft *d)
+static void put_added_schema(struct envelope_draft *d)
 {
 	for (size_t i = 0; i < d->n_added; i++)
 		put_member(d, &(struct fact){.name = d->added[i].name,
@@ -292,7 +296,7 @@ static void put_added_schema(struct draft *d)
 					     .type = d->added_types[i]});
 }
 
-static void begin_row_schema(struct draft *d)
+static void begin_row_schema(struct envelope_draft *d)
 {
 	put_raw(&d->b, STRUCT);
 	for (size_t i = 0; i < d->l->n_forms; i++) {
@@ -301,7 +305,7 @@ static void begin_row_schema(struct draft *d)
 	}
 }
 
-static void begin_envelope_schema(struct draft *d)
+static void begin_envelope_schema(struct envelope_draft *d)
 {
 	put_raw(&d->b, STRUCT);
 	if (d->l->document.body) {
@@ -317,7 +321,7 @@ static void begin_envelope_schema(struct draft *d)
 	put_raw(&d->b, ",\"field\":\"after\"},");
 }
 
-static void put_source_schema(struct draft *d)
+static void put_source_schema(struct envelope_draft *d)
 {
 	put_raw(&d->b, STRUCT);
 	put_part_schema(d, "source");
@@ -333,14 +337,14 @@ static void put_source_schema(struct draft *d)
 void layout_put_source_schema(struct value_buf *b,
 			      const struct origin_table *origin)
 {
-	struct layout l = {.origin = *origin};
-	struct draft d = {.l = &l, .b = *b};
+	struct envelope_layout l = {.origin = *origin};
+	struct envelope_draft d = {.l = &l, .b = *b};
 
 	put_source_schema(&d);
 	*b = d.b;
 }
 
-static void put_transaction_schema(struct draft *d)
+static void put_transaction_schema(struct envelope_draft *d)
 {
 	put_raw(&d->b, STRUCT);
 	put_part_schema(d, "transaction");
@@ -349,7 +353,7 @@ static void put_transaction_schema(struct draft *d)
 }
 
 /* In the envelope of a document, the transaction comes last. */
-static void put_envelope_schema(struct draft *d)
+static void put_envelope_schema(struct envelope_draft *d)
 {
 	const bool is_document = d->l->document.body != NULL;
 
@@ -366,7 +370,7 @@ static void put_envelope_schema(struct draft *d)
 	put_raw(&d->b, is_document ? "}" : ",\"version\":2}");
 }
 
-static const struct event_schema *end_schema(struct draft *d)
+static const struct event_schema *end_schema(struct envelope_draft *d)
 {
 	const struct event_schema *s =
 		event_schema(d->m, value_buf_view(&d->b));
@@ -375,7 +379,7 @@ static const struct event_schema *end_schema(struct draft *d)
 	return s;
 }
 
-static void make_schemas(struct draft *d)
+static void make_schemas(struct envelope_draft *d)
 {
 	put_raw(&d->b, STRUCT);
 	for (size_t i = 0; i < d->l->route.n_keys; i++) {
@@ -398,8 +402,8 @@ static void make_schemas(struct draft *d)
 }
 
 /* -- steps ----------------------------------------------------------------- */
-static void add_step(struct draft *d, const char *text, enum step_way way,
-		     enum fact_way fact)
+static void add_step(struct envelope_draft *d, const char *text,
+		     enum step_way way, enum fact_way fact)
 {
 	put_raw(&d->b, text);
 	if ((way == STEP_FACT || way == STEP_QUOTED) && fact < FACT_OP)
@@ -407,11 +411,12 @@ static void add_step(struct draft *d, const char *text, enum step_way way,
 			 &(struct fact_source){.style = d->s,
 					       .origin = &d->l->origin});
 	else
-		d->l->steps[d->n_steps++] = (struct step){
+		d->l->steps[d->n_steps++] = (struct envelope_step){
 			value_buf_end(&d->b, d->arena), way, fact};
 }
 
-static void add_member(struct draft *d, const char *name, enum fact_way fact)
+static void add_member(struct envelope_draft *d, const char *name,
+		       enum fact_way fact)
 {
 	if (d->b.len == 0 || d->b.data[d->b.len - 1] != '{')
 		put_char(&d->b, ',');
@@ -419,14 +424,14 @@ static void add_member(struct draft *d, const char *name, enum fact_way fact)
 	add_step(d, ":", STEP_FACT, fact);
 }
 
-static void add_part(struct draft *d, const char *part)
+static void add_part(struct envelope_draft *d, const char *part)
 {
 	for (const struct fact *f = fact_list; f->name; f++)
 		if (is_in(d, f, part))
 			add_member(d, f->name, f->way);
 }
 
-static void add_end(struct draft *d)
+static void add_end(struct envelope_draft *d)
 {
 	for (size_t i = 0; i < d->n_added; i++)
 		add_member(d, d->added[i].name, d->added[i].fact);
@@ -434,7 +439,7 @@ static void add_end(struct draft *d)
 	add_step(d, d->s->has_data_schema ? "}}" : "}", STEP_END, FACT_NULL);
 }
 
-static void add_rows(struct draft *d)
+static void add_rows(struct envelope_draft *d)
 {
 	add_step(d, "{\"before\":", STEP_BEFORE, FACT_NULL);
 	add_step(d, ",\"after\":", STEP_AFTER, FACT_NULL);
@@ -442,7 +447,7 @@ static void add_rows(struct draft *d)
 		add_step(d, ",\"updateDescription\":", STEP_UPDATE, FACT_NULL);
 }
 
-static void lay_envelope(struct draft *d)
+static void lay_envelope(struct envelope_draft *d)
 {
 	if (d->s->has_data_schema) {
 		put_raw(&d->b, "{\"schema\":");
@@ -461,14 +466,14 @@ static void lay_envelope(struct draft *d)
 	add_end(d);
 }
 
-static void lay_row(struct draft *d)
+static void lay_row(struct envelope_draft *d)
 {
 	add_step(d, "{", STEP_COLUMNS, FACT_NULL);
 	add_end(d);
 }
 
 /* The name of an extension has only letters and digits. */
-static void add_extension(struct draft *d, const char *front,
+static void add_extension(struct envelope_draft *d, const char *front,
 			  const struct fact *f)
 {
 	put_raw(&d->b, ",\"iodebezium");
@@ -482,7 +487,7 @@ static void add_extension(struct draft *d, const char *front,
 		 f->way);
 }
 
-static void lay_cloud_event(struct draft *d)
+static void lay_cloud_event(struct envelope_draft *d)
 {
 	const char *type = d->l->origin.type;
 
@@ -520,7 +525,7 @@ static void lay_cloud_event(struct draft *d)
 }
 
 /* Builds the schemas and the steps from the layout's forms. */
-static void lay_messages(struct draft *d)
+static void lay_messages(struct envelope_draft *d)
 {
 	d->l->steps = arena_zero(d->arena, STEPS_MAX, sizeof *d->l->steps);
 	if (event_needs_schemas(d->m))
@@ -534,18 +539,18 @@ static void lay_messages(struct draft *d)
 		lay_envelope(d);
 }
 
-int layout_init(struct layout *l, struct event_maker *m,
+int layout_init(struct envelope_layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e)
 {
 	const struct style *s = &m->style;
 	struct arena *arena = &m->arena;
-	struct draft d = {.l = l, .m = m, .s = s, .arena = arena};
+	struct envelope_draft d = {.l = l, .m = m, .s = s, .arena = arena};
 
-	*l = (struct layout){.table = t,
-			     .origin = {.type = "synod",
-					.database = "",
-					.schema = "",
-					.table = t->side->table}};
+	*l = (struct envelope_layout){.table = t,
+				      .origin = {.type = "synod",
+						 .database = "",
+						 .schema = "",
+						 .table = t->side->table}};
 	if (t->origin)
 		l->origin = *t->origin;
 	find_forms(&d);
@@ -567,11 +572,13 @@ int layout_init(struct layout *l, struct event_maker *m,
 
 /* The options name a column that the version lacks, or has under an earlier
  * name. Fields keep their places, so the current routes fit its rows. */
-static void borrow_routes(struct layout *l, const struct layout *now,
+static void borrow_routes(struct envelope_layout *l,
+			  const struct envelope_layout *now,
 			  struct event_maker *m)
 {
-	const struct layout own = *l;
-	struct draft d = {.l = l, .m = m, .s = &m->style, .arena = &m->arena};
+	const struct envelope_layout own = *l;
+	struct envelope_draft d = {
+		.l = l, .m = m, .s = &m->style, .arena = &m->arena};
 
 	route_clear(&l->route, m);
 	*l = *now;
@@ -585,15 +592,17 @@ static void borrow_routes(struct layout *l, const struct layout *now,
 	lay_messages(&d);
 }
 
-const struct layout *layout_of_version(struct layout *l, struct event_maker *m,
-				       const struct connector_table *version)
+const struct envelope_layout *
+layout_of_version(struct envelope_layout *l, struct event_maker *m,
+		  const struct connector_table *version)
 {
 	if (!version || l->document.body)
 		return l;
-	for (const struct layout *old = l->older; old; old = old->older)
+	for (const struct envelope_layout *old = l->older; old;
+	     old = old->older)
 		if (old->version == version)
 			return old;
-	struct layout *old = arena_alloc(&m->arena, sizeof *old);
+	struct envelope_layout *old = arena_alloc(&m->arena, sizeof *old);
 
 	if (layout_init(old, m, version, &(struct err){0}) ||
 	    old->route.problem)
@@ -606,9 +615,9 @@ const struct layout *layout_of_version(struct layout *l, struct event_maker *m,
 	return old;
 }
 
-void layout_clear(struct layout *l, const struct event_maker *m)
+void layout_clear(struct envelope_layout *l, const struct event_maker *m)
 {
-	for (struct layout *old = l->older; old; old = old->older)
+	for (struct envelope_layout *old = l->older; old; old = old->older)
 		if (old->route.steps != l->route.steps)
 			route_clear(&old->route, m);
 	route_clear(&l->route, m);

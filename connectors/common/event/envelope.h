@@ -17,7 +17,7 @@ enum step_way {
 	STEP_COLUMNS, /* of the row, or of a deleted one; without braces */
 	STEP__N
 };
-struct step {
+struct envelope_step {
 	struct bytes text;
 	enum step_way way;
 	enum fact_way fact;
@@ -28,19 +28,19 @@ struct layout_header {
 	enum fact_way fact;
 };
 
-struct layout {
+struct envelope_layout {
 	const struct connector_table *table;
 	struct origin_table origin;
 	const char *topic, *unrouted_topic;
 	bool is_routed; /* see event_is_routed */
-	struct route route;
-	const char *schema_name; /* what the names of its schemas begin with */
-	struct form *forms;      /* in the order of the source's columns */
+	struct event_route route;
+	const char *schema_name;  /* what the names of its schemas begin with */
+	struct event_form *forms; /* in the order of the source's columns */
 	size_t n_forms;
 	struct document_forms document;
 	/* In the order of its primary key; nth: in the key of a change. */
 	struct layout_key {
-		const struct form *form;
+		const struct event_form *form;
 		size_t nth;
 	} * keys;
 	size_t n_keys;
@@ -52,23 +52,24 @@ struct layout {
 		bool *is_key; /* by field, after key_from; otherwise NULL */
 		const char *problem; /* why they do not fit; or NULL */
 	} sent;
-	struct step *steps;
+	struct envelope_step *steps;
 	struct layout_header headers[STYLE_ITEMS_MAX];
 	size_t n_headers;
 	/* The list of layout_of_version, with the last one built first. */
 	const struct connector_table *version;
-	struct layout *older;
+	struct envelope_layout *older;
 };
 
 /* Borrows the table, and uses the maker's style, arena and schemas.
  * ERR_INVALID: an option. */
-int layout_init(struct layout *l, struct event_maker *m,
+int layout_init(struct envelope_layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e);
-void layout_clear(struct layout *l, const struct event_maker *m);
+void layout_clear(struct envelope_layout *l, const struct event_maker *m);
 /* The layout for an earlier version of l's table (apply_row.version), or l for
  * NULL. It is built once, in the maker's arena. */
-const struct layout *layout_of_version(struct layout *l, struct event_maker *m,
-				       const struct connector_table *version);
+const struct envelope_layout *
+layout_of_version(struct envelope_layout *l, struct event_maker *m,
+		  const struct connector_table *version);
 
 /* Appends a name, with _ for each character that a topic cannot have. */
 void layout_put_name(struct value_buf *b, const char *name);

@@ -156,7 +156,7 @@ bool event_is_routed(const struct event_maker *m, size_t table)
 
 bool event_is_partitioned(const struct event_maker *m, size_t table)
 {
-	const struct route *r = &m->layouts[table].route;
+	const struct event_route *r = &m->layouts[table].route;
 
 	for (size_t i = 0; i < r->n_steps; i++)
 		if (r->steps[i].n_fields)
@@ -166,7 +166,7 @@ bool event_is_partitioned(const struct event_maker *m, size_t table)
 
 bool event_is_key(const struct event_maker *m, size_t table, size_t field)
 {
-	const struct route *r = &m->layouts[table].route;
+	const struct event_route *r = &m->layouts[table].route;
 
 	if (m->layouts[table].sent.is_key)
 		return m->layouts[table].sent.is_key[field];

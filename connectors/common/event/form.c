@@ -66,7 +66,7 @@ static const struct {
 	 DATA "geometry.Geometry"},
 };
 
-static void take_native(struct form *f, enum native_kind kind,
+static void take_native(struct event_form *f, enum native_kind kind,
 			struct arena *arena)
 {
 	const char *text = f->origin.native;
@@ -93,7 +93,7 @@ static void take_native(struct form *f, enum native_kind kind,
 }
 
 /* The types that are text unless unknown_types is debezium. */
-static void find_debezium_way(struct form *f)
+static void find_debezium_way(struct event_form *f)
 {
 	static const struct {
 		const char *natives;
@@ -130,7 +130,7 @@ static void find_debezium_way(struct form *f)
 	}
 }
 
-static void find_way(struct form *f)
+static void find_way(struct event_form *f)
 {
 	const struct native *n = &f->native;
 
@@ -170,7 +170,7 @@ static void find_way(struct form *f)
 		f->way = WAY_DOUBLE;
 }
 
-bool form_is_omitted(const struct form *f)
+bool form_is_omitted(const struct event_form *f)
 {
 	const struct native *n = &f->native;
 
@@ -182,7 +182,7 @@ bool form_is_omitted(const struct form *f)
 	return f->is_unknown && !native_is(n, "name");
 }
 
-static int find_scale(const struct form *f)
+static int find_scale(const struct event_form *f)
 {
 	const struct native *n = &f->native;
 
@@ -194,7 +194,7 @@ static int find_scale(const struct form *f)
 								  : -1;
 }
 
-static unsigned find_unit(const struct form *f)
+static unsigned find_unit(const struct event_form *f)
 {
 	const struct native *n = &f->native;
 
@@ -208,7 +208,8 @@ static unsigned find_unit(const struct form *f)
 }
 
 /* -- its names in a schema ------------------------------------------------- */
-static void name(struct form *f, const char *type, const char *schema_name)
+static void name(struct event_form *f, const char *type,
+		 const char *schema_name)
 {
 	f->schema_type = type;
 	f->schema_name = schema_name;
@@ -227,7 +228,7 @@ static const char *integer_type(const struct native *n)
 	return native_is(n, "mediumint") ? "int32" : "int64";
 }
 
-static void name_time(struct form *f)
+static void name_time(struct event_form *f)
 {
 	static const char *const names[][3] = {
 		[UNIT_ADAPTIVE] = {TIME "Date", TIME "Time", TIME "Timestamp"},
@@ -250,7 +251,7 @@ static void name_time(struct form *f)
 	     names[is_milli ? f->style->time : f->unit][f->way - WAY_DATE]);
 }
 
-static void name_decimal(struct form *f)
+static void name_decimal(struct event_form *f)
 {
 	if (f->style->decimal != DECIMAL_PRECISE)
 		name(f,
@@ -262,7 +263,7 @@ static void name_decimal(struct form *f)
 		name(f, "bytes", CONNECT "Decimal");
 }
 
-static const char *text_name(const struct form *f)
+static const char *text_name(const struct event_form *f)
 {
 	if (f->type == VALUE_UUID)
 		return DATA "Uuid";
@@ -273,7 +274,7 @@ static const char *text_name(const struct form *f)
 	return f->schema_name;
 }
 
-static void find_names(struct form *f)
+static void find_names(struct event_form *f)
 {
 	static const char *const plain[WAY__N][2] = {
 		[WAY_BOOL] = {"boolean"},
@@ -307,20 +308,20 @@ static void find_names(struct form *f)
 		     text_name(f));
 }
 
-void form_init(struct form *f, const struct style *s,
+void form_init(struct event_form *f, const struct style *s,
 	       const struct connector_table *t, size_t field,
 	       struct arena *arena)
 {
 	const Synod__Definition__Field *d = t->table->fields[field];
 	struct value_buf b = {0};
 
-	*f = (struct form){.style = s,
-			   .name = t->side->columns[field],
-			   .field = field,
-			   .type = (enum value_type)d->type,
-			   .origin = {.native = "",
-				      .is_nullable = !d->is_key,
-				      .place = (uint32_t)field}};
+	*f = (struct event_form){.style = s,
+				 .name = t->side->columns[field],
+				 .field = field,
+				 .type = (enum value_type)d->type,
+				 .origin = {.native = "",
+					    .is_nullable = !d->is_key,
+					    .place = (uint32_t)field}};
 	if (t->origin)
 		f->origin = t->origin->columns[field];
 	take_native(f, t->origin ? t->origin->kind : NATIVE_NONE, arena);
@@ -404,7 +405,7 @@ static void put_labels(struct value_buf *b, const struct native *n)
 	value_buf_free(&all);
 }
 
-static void put_parameters(struct value_buf *b, const struct form *f)
+static void put_parameters(struct value_buf *b, const struct event_form *f)
 {
 	const struct native *n = &f->native;
 
@@ -426,7 +427,7 @@ static void put_parameters(struct value_buf *b, const struct form *f)
 }
 
 /* Without its closing brace. */
-static void put_element(struct value_buf *b, const struct form *f,
+static void put_element(struct value_buf *b, const struct event_form *f,
 			bool is_optional)
 {
 	bool is_struct = strcmp(f->schema_type, "struct") == 0;
@@ -458,7 +459,7 @@ static void put_element(struct value_buf *b, const struct form *f,
 	put_parameters(b, f);
 }
 
-bool form_has_null_elements(const struct form *f)
+bool form_has_null_elements(const struct event_form *f)
 {
 	const bool is_required =
 		f->type == VALUE_ENUM ||
@@ -469,7 +470,8 @@ bool form_has_null_elements(const struct form *f)
 	return !is_required || f->style->is_exact || !f->style->has_schemas;
 }
 
-void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key)
+void form_begin_schema(struct value_buf *b, const struct event_form *f,
+		       bool is_key)
 {
 	if (f->is_array) {
 		put_raw(b, "{\"type\":\"array\",\"items\":");
@@ -489,7 +491,8 @@ void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key)
 	}
 }
 
-void form_put_schema(struct value_buf *b, const struct form *f, bool is_key)
+void form_put_schema(struct value_buf *b, const struct event_form *f,
+		     bool is_key)
 {
 	form_begin_schema(b, f, is_key);
 	put_raw(b, ",\"field\":");

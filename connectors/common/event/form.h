@@ -36,7 +36,7 @@ enum form_way {
 	WAY__N
 };
 
-struct form {
+struct event_form {
 	const struct style *style;
 	const char *name;
 	size_t field;
@@ -58,20 +58,22 @@ struct form {
 	struct bytes label, preset;
 };
 
-void form_init(struct form *f, const struct style *s,
+void form_init(struct event_form *f, const struct style *s,
 	       const struct connector_table *t, size_t field,
 	       struct arena *arena);
 /* Whether `unknown_types: debezium` is set and applies to its type. */
-bool form_is_omitted(const struct form *f);
+bool form_is_omitted(const struct event_form *f);
 /* May its array have them? Debezium's schema of one of enums says no. */
-bool form_has_null_elements(const struct form *f);
+bool form_has_null_elements(const struct event_form *f);
 /* Its member of a schema's "fields". */
-void form_put_schema(struct value_buf *b, const struct form *f, bool is_key);
+void form_put_schema(struct value_buf *b, const struct event_form *f,
+		     bool is_key);
 /* The same without the name of the field and the closing brace. */
-void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key);
+void form_begin_schema(struct value_buf *b, const struct event_form *f,
+		       bool is_key);
 /* The default that Debezium makes of origin.preset; nothing, where it has none.
  */
-void form_put_preset(struct value_buf *b, const struct form *f,
+void form_put_preset(struct value_buf *b, const struct event_form *f,
 		     struct arena *arena);
 
 #endif

@@ -61,7 +61,7 @@ static const char *read_quoted(const char *at, bool keeps_twice,
 
 /* Each of these gives the text of the value, or NULL. Of enums and of MariaDB,
  * Debezium does not know that a quote is written twice within quotes. */
-static const char *of_postgres(const struct form *f, struct arena *arena)
+static const char *of_postgres(const struct event_form *f, struct arena *arena)
 {
 	const char *text = f->origin.preset, *quote = strchr(text, '\'');
 
@@ -75,7 +75,7 @@ static const char *of_postgres(const struct form *f, struct arena *arena)
 	return read_quoted(quote, f->type == VALUE_ENUM, arena);
 }
 
-static const char *of_mariadb(const struct form *f, struct arena *arena)
+static const char *of_mariadb(const struct event_form *f, struct arena *arena)
 {
 	const char *text = f->origin.preset;
 
@@ -92,11 +92,11 @@ static const char *of_mariadb(const struct form *f, struct arena *arena)
 	return strchr(text, '(') ? NULL : text;
 }
 
-void form_put_preset(struct value_buf *b, const struct form *f,
+void form_put_preset(struct value_buf *b, const struct event_form *f,
 		     struct arena *arena)
 {
 	struct pen pen = {.b = b, .arena = arena};
-	struct form bare = *f;
+	struct event_form bare = *f;
 	const size_t from = b->len;
 	const char *text = NULL;
 

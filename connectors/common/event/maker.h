@@ -24,7 +24,7 @@ struct event_maker {
 	struct route_rules rules;
 	struct transform *transforms; /* the first, or NULL */
 	struct arena arena;
-	struct layout *layouts; /* one a table of the setup */
+	struct envelope_layout *layouts; /* one a table of the setup */
 	const char *id_head, *run_id;
 	struct style_item headers[STYLE_ITEMS_MAX];
 	size_t n_headers;
@@ -46,7 +46,8 @@ struct event_maker {
 /* The place in the setup of the table of a row. */
 size_t maker_table(const struct event_maker *m, const struct apply_row *row);
 /* Has the change a position in a transaction of its source? */
-bool maker_is_in_txn(const struct layout *l, const struct apply_row *row,
+bool maker_is_in_txn(const struct envelope_layout *l,
+		     const struct apply_row *row,
 		     const struct origin_place *place);
 /* Appends the ID of the message at this place. */
 void maker_put_id(const struct event_maker *m, const struct event_place *place,

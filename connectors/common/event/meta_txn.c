@@ -219,7 +219,8 @@ int meta_txn_end(struct event_meta *x, bool is_interposed, struct err *e)
 /* -- rows ------------------------------------------------------------------ */
 /* A replayed dead letter is not: the END of its transaction has not counted it.
  */
-static bool is_in_txn(const struct layout *l, const struct apply_row *row)
+static bool is_in_txn(const struct envelope_layout *l,
+		      const struct apply_row *row)
 {
 	return (row->kind == TXN_LOCAL || row->kind == TXN_SEGMENT) &&
 	       !row->is_replay && row->origin &&

@@ -10,7 +10,7 @@
 #define LOG_EVERY_US INT64_C(60000000)
 
 /* The message of one row, while it is made. */
-struct draft {
+struct outbox_draft {
 	const struct route_work *w;
 	struct outbox_table *o;
 	const struct value *row;
@@ -18,7 +18,7 @@ struct draft {
 	struct event_message *out;
 };
 
-static struct bytes take(const struct draft *d)
+static struct bytes take(const struct outbox_draft *d)
 {
 	return maker_take(d->w->pen->b, d->w->pen->arena);
 }
@@ -42,7 +42,7 @@ static void warn(const struct route_work *w, const char *event,
 }
 
 /* A placeholder would pass for the application's value. */
-static int put_column(const struct draft *d, const struct form *f)
+static int put_column(const struct outbox_draft *d, const struct event_form *f)
 {
 	if (!value_is_told(&d->row[f->field]))
 		return err_set(
@@ -53,7 +53,7 @@ static int put_column(const struct draft *d, const struct form *f)
 	return route_put_column(d->w, f, d->row);
 }
 
-static int read_json(const struct draft *d, const struct form *f,
+static int read_json(const struct outbox_draft *d, const struct event_form *f,
 		     struct bytes *out)
 {
 	const int rc = put_column(d, f);
@@ -62,7 +62,7 @@ static int read_json(const struct draft *d, const struct form *f,
 	return rc;
 }
 
-static struct bytes unquote(const struct draft *d, struct bytes json)
+static struct bytes unquote(const struct outbox_draft *d, struct bytes json)
 {
 	if (json.data[0] != '"')
 		return json;
@@ -71,8 +71,8 @@ static struct bytes unquote(const struct draft *d, struct bytes json)
 }
 
 /* 1: *out is set; 0: the value is NULL; ERR_DATA. */
-static int read_integer(const struct draft *d, const struct form *f,
-			int64_t *out)
+static int read_integer(const struct outbox_draft *d,
+			const struct event_form *f, int64_t *out)
 {
 	struct bytes json = bytes_of_text("null");
 
@@ -90,7 +90,7 @@ static int read_integer(const struct draft *d, const struct form *f,
 
 /* -- headers --------------------------------------------------------------- */
 /* Connect's header converter writes its own logical types as text. */
-static bool put_logical(struct value_buf *b, const struct form *f,
+static bool put_logical(struct value_buf *b, const struct event_form *f,
 			const struct value *v, struct bytes json)
 {
 	const char *name = f->schema_name && !f->is_array ? f->schema_name : "";
@@ -113,7 +113,7 @@ static bool put_logical(struct value_buf *b, const struct form *f,
 	return true;
 }
 
-static int make_headers(const struct draft *d)
+static int make_headers(const struct outbox_draft *d)
 {
 	struct event_header *h =
 		arena_zero(d->w->pen->arena, d->o->n_headers, sizeof *h);
@@ -121,7 +121,7 @@ static int make_headers(const struct draft *d)
 	d->out->headers = h;
 	d->out->n_headers = d->o->n_headers;
 	for (size_t i = 0; i < d->o->n_headers; i++) {
-		const struct form *f = d->o->headers[i].form;
+		const struct event_form *f = d->o->headers[i].form;
 		struct bytes json;
 
 		if (read_json(d, f, &json))
@@ -147,7 +147,7 @@ static bool is_blank(struct bytes text)
 	return true;
 }
 
-static void put_envelope_name(const struct draft *d, struct value_buf *b)
+static void put_envelope_name(const struct outbox_draft *d, struct value_buf *b)
 {
 	struct value_buf name = {0};
 
@@ -161,7 +161,8 @@ static void put_envelope_name(const struct draft *d, struct value_buf *b)
 	value_buf_free(&name);
 }
 
-static int make_envelope_schema(const struct draft *d, const struct payload *p)
+static int make_envelope_schema(const struct outbox_draft *d,
+				const struct payload *p)
 {
 	struct value_buf *b = d->w->pen->b;
 	int64_t version = 0;
@@ -193,7 +194,7 @@ static int make_envelope_schema(const struct draft *d, const struct payload *p)
 	return 0;
 }
 
-static int make_envelope(const struct draft *d, const struct payload *p)
+static int make_envelope(const struct outbox_draft *d, const struct payload *p)
 {
 	struct value_buf *b = d->w->pen->b;
 
@@ -211,7 +212,7 @@ static int make_envelope(const struct draft *d, const struct payload *p)
 	return event_needs_schemas(d->w->m) ? make_envelope_schema(d, p) : 0;
 }
 
-static int make_value(const struct draft *d)
+static int make_value(const struct outbox_draft *d)
 {
 	struct outbox_table *o = d->o;
 	struct payload p = {0};
@@ -244,7 +245,7 @@ static int make_value(const struct draft *d)
 }
 
 /* -- where and when -------------------------------------------------------- */
-static int make_topic(struct draft *d, const struct route_event *event)
+static int make_topic(struct outbox_draft *d, const struct route_event *event)
 {
 	struct route_event routed = *event;
 	struct bytes json;
@@ -268,9 +269,9 @@ static int make_topic(struct draft *d, const struct route_event *event)
 	return 0;
 }
 
-static int make_time(const struct draft *d)
+static int make_time(const struct outbox_draft *d)
 {
-	const struct form *f = d->o->timestamp;
+	const struct event_form *f = d->o->timestamp;
 	const struct value *v = f ? &d->row[f->field] : NULL;
 
 	if (!v || v->state == VALUE_NULL)
@@ -303,7 +304,8 @@ int outbox_make(const struct route_work *w, const struct route_event *event,
 		struct event_message *out)
 {
 	struct outbox_table *o = w->l->route.outbox;
-	struct draft d = {.w = w, .o = o, .row = event->after, .out = out};
+	struct outbox_draft d = {
+		.w = w, .o = o, .row = event->after, .out = out};
 
 	if (event->op != 'c' && event->op != 'r')
 		return event->op == 'u' ? skip_update(w, o) : 0;

@@ -15,13 +15,13 @@
 #define OUTBOX_TOPIC "outbox.event.${routedByValue}"
 
 struct outbox_field {
-	const struct form *form;
+	const struct event_form *form;
 	const char *alias;
 };
 
 struct outbox_table {
-	const struct form *key, *payload, *route_by;
-	const struct form *timestamp, *version, *partition; /* or NULL */
+	const struct event_form *key, *payload, *route_by;
+	const struct event_form *timestamp, *version, *partition; /* or NULL */
 	const struct pattern *route_match;
 	const char *topic;
 	/* The first header is the id. */
@@ -38,7 +38,8 @@ struct outbox_table {
 
 /* Sets l->route.outbox. ERR_INVALID: the option. ERR_SCHEMA: it does not fit
  * this table. */
-int outbox_init(struct layout *l, struct event_maker *m, struct err *e);
+int outbox_init(struct envelope_layout *l, struct event_maker *m,
+		struct err *e);
 
 /* 1: `out` is the event's message in the pen's arena, without its place, its id
  * and the connection's headers. 0: the event has none. ERR_DATA. */

@@ -7,7 +7,7 @@
 
 struct binding {
 	const struct connector_tree *option;
-	const struct layout *l;
+	const struct envelope_layout *l;
 	struct event_maker *m;
 	struct outbox_table *o;
 	struct err *e;
@@ -15,7 +15,7 @@ struct binding {
 
 /* *out stays NULL for an optional column that is not asked for. */
 static int bind_column(const struct binding *b, const char *key,
-		       const char *preset, const struct form **out)
+		       const char *preset, const struct event_form **out)
 {
 	const char *name = nested_text(b->option, key, preset);
 
@@ -28,7 +28,7 @@ static int bind_column(const struct binding *b, const char *key,
 		       name, key);
 }
 
-static int check_type(const struct binding *b, const struct form *f,
+static int check_type(const struct binding *b, const struct event_form *f,
 		      bool is_good, const char *needed)
 {
 	return !f || (is_good && !f->is_array)
@@ -41,7 +41,7 @@ static int check_type(const struct binding *b, const struct form *f,
 static int check_types(const struct binding *b)
 {
 	const struct outbox_table *o = b->o;
-	const struct form *time = o->timestamp;
+	const struct event_form *time = o->timestamp;
 
 	if (check_type(b, time,
 		       time && (time->way == WAY_DATETIME ||
@@ -145,8 +145,8 @@ static int bind_columns(const struct binding *b)
 	return rc ? rc : check_types(b);
 }
 
-static const struct event_schema *schema_of(struct event_maker *m,
-					    const struct form *f, bool is_key)
+static const struct event_schema *
+schema_of(struct event_maker *m, const struct event_form *f, bool is_key)
 {
 	struct value_buf text = {0};
 
@@ -157,7 +157,7 @@ static const struct event_schema *schema_of(struct event_maker *m,
 	return s;
 }
 
-int outbox_init(struct layout *l, struct event_maker *m, struct err *e)
+int outbox_init(struct envelope_layout *l, struct event_maker *m, struct err *e)
 {
 	const struct connector_tree *t = m->rules.outbox;
 	struct outbox_table *o = arena_zero(&m->arena, 1, sizeof *o);

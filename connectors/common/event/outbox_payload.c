@@ -30,12 +30,14 @@ enum type {
 };
 
 /* What all values at one path have in common. */
-struct shape {
+struct payload_shape {
 	enum type type;
-	const char *name;    /* of a field */
-	struct shape *first; /* the fields of a struct; the items of an array */
-	struct shape *next;
-	struct shape *last_found; /* members mostly come in the same order */
+	const char *name; /* of a field */
+	struct payload_shape
+		*first; /* the fields of a struct; the items of an array */
+	struct payload_shape *next;
+	struct payload_shape
+		*last_found; /* members mostly come in the same order */
 	size_t n_fields;
 	struct bytes value; /* of a field, in the object being written */
 };
@@ -86,10 +88,10 @@ static enum type type_of(struct bytes json)
 
 /* Finds or adds the field. NULL: the name is unusable, or there are too many.
  */
-static struct shape *field_of(struct expansion *x, struct shape *s,
-			      struct bytes quoted)
+static struct payload_shape *
+field_of(struct expansion *x, struct payload_shape *s, struct bytes quoted)
 {
-	struct shape *f = s->last_found, **tail = &s->first;
+	struct payload_shape *f = s->last_found, **tail = &s->first;
 
 	x->text.len = 0;
 	if (!json_unquote(quoted, &x->text))
@@ -109,7 +111,7 @@ static struct shape *field_of(struct expansion *x, struct shape *s,
 	return s->last_found = *tail;
 }
 
-static bool widen(struct shape *s, enum type t)
+static bool widen(struct payload_shape *s, enum type t)
 {
 	if (t == TYPE_BAD)
 		return false;
@@ -121,8 +123,8 @@ static bool widen(struct shape *s, enum type t)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX deep. */
-static bool infer(struct expansion *x, struct shape *s, struct bytes json,
-		  int depth)
+static bool infer(struct expansion *x, struct payload_shape *s,
+		  struct bytes json, int depth)
 {
 	const enum type type = type_of(json);
 	enum type item_type = TYPE_NULL;
@@ -134,7 +136,7 @@ static bool infer(struct expansion *x, struct shape *s, struct bytes json,
 	if (type == TYPE_ARRAY && !s->first)
 		s->first = arena_zero(x->arena, 1, sizeof *s->first);
 	for (struct json_walk w = json_walk(json); json_walk_next(&w);) {
-		struct shape *below =
+		struct payload_shape *below =
 			w.is_object ? field_of(x, s, w.name) : s->first;
 		const enum type t = w.is_object ? TYPE_NULL : type_of(w.value);
 
@@ -149,7 +151,7 @@ static bool infer(struct expansion *x, struct shape *s, struct bytes json,
 }
 
 /* False: its values do not reveal a type, and the style omits such fields. */
-static bool has_type(const struct expansion *x, const struct shape *s)
+static bool has_type(const struct expansion *x, const struct payload_shape *s)
 {
 	if (s->type == TYPE_NULL)
 		return x->style->keeps_nulls;
@@ -157,24 +159,27 @@ static bool has_type(const struct expansion *x, const struct shape *s)
 	       x->style->keeps_empty_arrays;
 }
 
-static const char *label_of(const struct expansion *x, const struct shape *f)
+static const char *label_of(const struct expansion *x,
+			    const struct payload_shape *f)
 {
 	return schema_adjust_field(f->name, x->style->field_names, x->arena);
 }
 
 /* -- the value ------------------------------------------------------------- */
-static bool put_json(struct expansion *x, struct shape *s, struct bytes json);
+static bool put_json(struct expansion *x, struct payload_shape *s,
+		     struct bytes json);
 
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the shape. */
-static bool put_object(struct expansion *x, struct shape *s, struct bytes json)
+static bool put_object(struct expansion *x, struct payload_shape *s,
+		       struct bytes json)
 {
 	char separator = '{';
 
-	for (struct shape *f = s->first; f; f = f->next)
+	for (struct payload_shape *f = s->first; f; f = f->next)
 		f->value = bytes_of_text("null");
 	for (struct json_walk w = json_walk(json); json_walk_next(&w);)
 		field_of(x, s, w.name)->value = w.value;
-	for (struct shape *f = s->first; f; f = f->next) {
+	for (struct payload_shape *f = s->first; f; f = f->next) {
 		if (!has_type(x, f))
 			continue;
 		put_char(&x->b, separator);
@@ -189,7 +194,8 @@ static bool put_object(struct expansion *x, struct shape *s, struct bytes json)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the shape. */
-static bool put_array(struct expansion *x, struct shape *s, struct bytes json)
+static bool put_array(struct expansion *x, struct payload_shape *s,
+		      struct bytes json)
 {
 	char separator = '[';
 
@@ -204,7 +210,8 @@ static bool put_array(struct expansion *x, struct shape *s, struct bytes json)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the shape. */
-static bool put_json(struct expansion *x, struct shape *s, struct bytes json)
+static bool put_json(struct expansion *x, struct payload_shape *s,
+		     struct bytes json)
 {
 	int64_t n = 0;
 	double d = 0;
@@ -244,7 +251,7 @@ static const char *path_of(const struct expansion *x, const char *above,
 /* Without the closing brace. A struct is named by its path, which Debezium
  * drops at an array of arrays. False: it is too long.
  * NOLINTNEXTLINE(misc-no-recursion): as deep as the shape. */
-static bool put_schema(struct expansion *x, const struct shape *s,
+static bool put_schema(struct expansion *x, const struct payload_shape *s,
 		       const char *path)
 {
 	static const char *const names[] = {"string", "bytes",  "int32",
@@ -263,7 +270,8 @@ static bool put_schema(struct expansion *x, const struct shape *s,
 		put_char(b, '}');
 	}
 	put_raw(b, s->type == TYPE_STRUCT ? ",\"fields\":[" : "");
-	for (const struct shape *f = s->type == TYPE_STRUCT ? s->first : NULL;
+	for (const struct payload_shape *f = s->type == TYPE_STRUCT ? s->first
+								    : NULL;
 	     f; f = f->next) {
 		if (!has_type(x, f))
 			continue;
@@ -296,7 +304,7 @@ bool payload_expand(struct bytes text, const struct payload_style *style,
 			      .bytes_max =
 				      GROWTH_MAX * text.len + GROWTH_BYTES};
 	struct payload p = {0};
-	struct shape root = {0};
+	struct payload_shape root = {0};
 	bool is_expanded =
 		text.len && (text.data[0] == '{' || text.data[0] == '[') &&
 		json_walk_whole(text, &text) && infer(&x, &root, text, 0) &&

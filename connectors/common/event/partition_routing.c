@@ -6,7 +6,7 @@
 
 /* Java hashes the values of other types by their address or their binary form.
  */
-static bool can_hash(const struct form *f)
+static bool can_hash(const struct event_form *f)
 {
 	const char *type = f->schema_type;
 
@@ -17,7 +17,7 @@ static bool can_hash(const struct form *f)
 	       strncmp(type, "int", strlen("int")) == 0;
 }
 
-static int read_field(const struct layout *l, const char *name,
+static int read_field(const struct envelope_layout *l, const char *name,
 		      struct route_field *out, struct err *e)
 {
 	static const char *const images[ROUTE_IMAGE__N] = {"change.", "before.",
@@ -46,7 +46,7 @@ static int read_field(const struct layout *l, const char *name,
 	return 0;
 }
 
-int partition_init(struct route_step *step, const struct layout *l,
+int partition_init(struct route_step *step, const struct envelope_layout *l,
 		   struct arena *arena, struct err *e)
 {
 	struct style_item items[STYLE_ITEMS_MAX];
@@ -129,7 +129,7 @@ int partition_choose(const struct route_work *w, const struct route_step *step,
 	uint32_t sum = 0;
 
 	for (size_t i = 0; i < step->n_fields; i++) {
-		const struct form *form = step->fields[i].form;
+		const struct event_form *form = step->fields[i].form;
 
 		if (put_field(w, &step->fields[i], event))
 			return ERR_DATA;

@@ -9,7 +9,8 @@
 #include "connectors/common/event/put.h"
 #include "proto/lookup.h"
 
-const struct form *route_column(const struct layout *l, const char *name)
+const struct event_form *route_column(const struct envelope_layout *l,
+				      const char *name)
 {
 	const Synod__Definition__Table *t = l->table->table;
 
@@ -32,8 +33,8 @@ int route_lacks_column(const char *name, struct err *e)
 }
 
 /* By SCHEMA.TABLE, as in Debezium, or by the table's name alone. */
-static int matches_table(const struct pattern *p, const struct layout *l,
-			 struct err *e)
+static int matches_table(const struct pattern *p,
+			 const struct envelope_layout *l, struct err *e)
 {
 	const struct origin_table *o = &l->origin;
 	char name[CONNECTOR_TEXT_MAX];
@@ -47,7 +48,8 @@ static int matches_table(const struct pattern *p, const struct layout *l,
 }
 
 /* 1 or 0, or an error. The topic of a routed table is not known yet. */
-static int passes(struct route_filter *f, const struct layout *l, struct err *e)
+static int passes(struct route_filter *f, const struct envelope_layout *l,
+		  struct err *e)
 {
 	int rc = matches_table(f->table, l, e);
 
@@ -58,7 +60,7 @@ static int passes(struct route_filter *f, const struct layout *l, struct err *e)
 }
 
 /* -- keys ------------------------------------------------------------------ */
-static void add_key(struct route *r, const struct form *f)
+static void add_key(struct event_route *r, const struct event_form *f)
 {
 	for (size_t i = 0; i < r->n_keys; i++)
 		if (r->keys[i] == f)
@@ -66,10 +68,10 @@ static void add_key(struct route *r, const struct form *f)
 	r->keys[r->n_keys++] = f;
 }
 
-static int add_keys_like(struct layout *l, const char *column,
+static int add_keys_like(struct envelope_layout *l, const char *column,
 			 struct arena *arena, struct err *e)
 {
-	const struct form *named = route_column(l, column);
+	const struct event_form *named = route_column(l, column);
 	const struct pattern *p;
 	bool is_found = false;
 
@@ -91,7 +93,7 @@ static int add_keys_like(struct layout *l, const char *column,
 	return is_found ? 0 : route_lacks_column(column, e);
 }
 
-static int add_keys(struct layout *l, struct route_key *key,
+static int add_keys(struct envelope_layout *l, struct route_key *key,
 		    struct arena *arena, struct err *e)
 {
 	struct style_item items[STYLE_ITEMS_MAX];
@@ -108,11 +110,13 @@ static int add_keys(struct layout *l, struct route_key *key,
 	return 0;
 }
 
-static int find_keys(struct layout *l, struct event_maker *m, struct err *e)
+static int find_keys(struct envelope_layout *l, struct event_maker *m,
+		     struct err *e)
 {
-	struct route *r = &l->route;
+	struct event_route *r = &l->route;
 
-	r->keys = arena_zero(&m->arena, l->n_forms, sizeof(struct form *));
+	r->keys =
+		arena_zero(&m->arena, l->n_forms, sizeof(struct event_form *));
 	for (size_t i = 0; !r->outbox && i < m->rules.n_keys; i++)
 		if (add_keys(l, &m->rules.keys[i], &m->arena, e))
 			return err_wrap(e, "option message_keys");
@@ -123,10 +127,11 @@ static int find_keys(struct layout *l, struct event_maker *m, struct err *e)
 }
 
 /* -- rules ----------------------------------------------------------------- */
-static int add_key_field(struct layout *l, const struct route_rule *rule,
-			 struct event_maker *m, struct err *e)
+static int add_key_field(struct envelope_layout *l,
+			 const struct route_rule *rule, struct event_maker *m,
+			 struct err *e)
 {
-	struct route *r = &l->route;
+	struct event_route *r = &l->route;
 	const char *value = l->topic;
 	const char *name = schema_adjust_field(rule->key_field,
 					       m->style.field_names, &m->arena);
@@ -155,10 +160,11 @@ static int add_key_field(struct layout *l, const struct route_rule *rule,
 	return 0;
 }
 
-static int rename_topic(struct layout *l, const struct route_rule *rule,
-			struct event_maker *m, struct err *e)
+static int rename_topic(struct envelope_layout *l,
+			const struct route_rule *rule, struct event_maker *m,
+			struct err *e)
 {
-	struct route *r = &l->route;
+	struct event_route *r = &l->route;
 	const char *topic = l->topic;
 
 	if (pattern_replace(rule->filter.match, rule->topic, &topic, &m->arena,
@@ -194,7 +200,7 @@ static bool has_word(const char *text, const char *word)
 }
 
 /* A renamed column keeps the name by which the expression knows it. */
-static const char *const *name_columns(const struct layout *l,
+static const char *const *name_columns(const struct envelope_layout *l,
 				       const char *expression,
 				       struct arena *arena)
 {
@@ -202,7 +208,8 @@ static const char *const *name_columns(const struct layout *l,
 	const char **names = arena_copy(arena, l->table->side->columns,
 					t->n_fields * sizeof *names);
 
-	for (const struct form *f = l->forms; f < l->forms + l->n_forms; f++)
+	for (const struct event_form *f = l->forms; f < l->forms + l->n_forms;
+	     f++)
 		for (size_t i = 0; i < t->fields[f->field]->n_aliases; i++) {
 			const char *alias = t->fields[f->field]->aliases[i];
 
@@ -214,8 +221,9 @@ static const char *const *name_columns(const struct layout *l,
 	return names;
 }
 
-static int compile_expression(struct route_step *step, struct layout *l,
-			      struct event_maker *m, struct err *e)
+static int compile_expression(struct route_step *step,
+			      struct envelope_layout *l, struct event_maker *m,
+			      struct err *e)
 {
 	const struct connector_expressions *x = m->setup->target.expressions;
 	const struct expression_columns columns = {
@@ -232,10 +240,10 @@ static int compile_expression(struct route_step *step, struct layout *l,
 	return 0;
 }
 
-static int apply_rule(struct layout *l, struct route_rule *rule,
+static int apply_rule(struct envelope_layout *l, struct route_rule *rule,
 		      struct event_maker *m, struct err *e)
 {
-	struct route *r = &l->route;
+	struct event_route *r = &l->route;
 
 	/* The message of an outbox row has no envelope to merge or hash. */
 	if (r->outbox && (rule->is_merge || rule->partition_by))
@@ -258,10 +266,11 @@ static int apply_rule(struct layout *l, struct route_rule *rule,
 	return rule->partition_by ? partition_init(step, l, &m->arena, e) : 0;
 }
 
-static int apply_rules(struct layout *l, struct event_maker *m, struct err *e)
+static int apply_rules(struct envelope_layout *l, struct event_maker *m,
+		       struct err *e)
 {
 	struct route_rules *rules = &m->rules;
-	struct route *r = &l->route;
+	struct event_route *r = &l->route;
 	int rc = rules->outbox ? passes(&rules->outbox_filter, l, e) : 0;
 
 	if (rc < 0 || (rc && outbox_init(l, m, e)))
@@ -288,7 +297,7 @@ static int apply_rules(struct layout *l, struct event_maker *m, struct err *e)
 	return 0;
 }
 
-int route_init(struct layout *l, struct event_maker *m, struct err *e)
+int route_init(struct envelope_layout *l, struct event_maker *m, struct err *e)
 {
 	struct err why = {0};
 
@@ -305,7 +314,7 @@ int route_init(struct layout *l, struct event_maker *m, struct err *e)
 	return 0;
 }
 
-void route_clear(struct route *r, const struct event_maker *m)
+void route_clear(struct event_route *r, const struct event_maker *m)
 {
 	for (size_t i = 0; i < r->n_steps; i++)
 		if (r->steps[i].expression)

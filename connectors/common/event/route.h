@@ -18,7 +18,7 @@
 
 enum { ROUTE_PARTITIONS_MAX = 100000 };
 
-struct layout;
+struct envelope_layout;
 struct outbox_table;
 
 /* -- the options ----------------------------------------------------------- */
@@ -63,7 +63,7 @@ enum route_image { ROUTE_CHANGE, ROUTE_BEFORE, ROUTE_AFTER, ROUTE_IMAGE__N };
 
 /* An item of partition_by: a column, or else a field of the envelope. */
 struct route_field {
-	const struct form *form;
+	const struct event_form *form;
 	enum route_image image;
 	enum fact_way fact;
 };
@@ -77,14 +77,14 @@ struct route_step {
 	size_t n_fields;
 };
 
-struct route {
+struct event_route {
 	/* False: the messages need nothing of route_row.c. */
 	bool is_active;
 	/* Why the options do not fit the table, whose changes are then all
 	 * rejected; or NULL. */
 	const char *problem;
 	bool is_renamed; /* a rule has changed layout.topic */
-	const struct form **keys;
+	const struct event_form **keys;
 	size_t n_keys;
 	bool has_own_key; /* from message_keys */
 	/* Of merges: the key's further members and their schemas, each after a
@@ -100,10 +100,11 @@ struct route {
 /* Sets l->route and l->is_routed, and may change l->topic and l->schema_name.
  * The layout must have its forms.
  * ERR_INVALID: an option. */
-int route_init(struct layout *l, struct event_maker *m, struct err *e);
-void route_clear(struct route *r, const struct event_maker *m);
+int route_init(struct envelope_layout *l, struct event_maker *m, struct err *e);
+void route_clear(struct event_route *r, const struct event_maker *m);
 /* The column of this name, or NULL. */
-const struct form *route_column(const struct layout *l, const char *name);
+const struct event_form *route_column(const struct envelope_layout *l,
+				      const char *name);
 /* ERR_SCHEMA, for an option that names a column which the table lacks. */
 int route_lacks_column(const char *name, struct err *e);
 
@@ -130,7 +131,7 @@ struct route_events {
 
 struct route_work {
 	struct event_maker *m;
-	const struct layout *l;
+	const struct envelope_layout *l;
 	struct pen *pen; /* its buffer is empty between calls */
 	struct err *e;
 };
@@ -143,11 +144,11 @@ int route_change(const struct route_work *w, const struct apply_row *row,
 int route_apply_steps(const struct route_work *w, struct route_event *event);
 /* Appends a column of a row, or what Debezium has for an unknown value.
  * ERR_DATA. */
-int route_put_column(const struct route_work *w, const struct form *f,
+int route_put_column(const struct route_work *w, const struct event_form *f,
 		     const struct value *row);
 /* partition_routing.c: Debezium's PartitionRouting with Java's hash. ERR_SCHEMA
  * from the first, ERR_DATA from the second. */
-int partition_init(struct route_step *step, const struct layout *l,
+int partition_init(struct route_step *step, const struct envelope_layout *l,
 		   struct arena *arena, struct err *e);
 int partition_choose(const struct route_work *w, const struct route_step *step,
 		     struct route_event *event);

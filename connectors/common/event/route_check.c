@@ -38,7 +38,7 @@ static void check_unused(const struct route_rules *rules,
 		out->list[i].labels |= FINDING_ALL_TABLES;
 }
 
-static void describe_outbox(const struct layout *l,
+static void describe_outbox(const struct envelope_layout *l,
 			    struct connector_findings *out)
 {
 	const struct outbox_table *o = l->route.outbox;
@@ -55,10 +55,10 @@ static void describe_outbox(const struct layout *l,
 	connector_find_label(out, FINDING_NOTE);
 }
 
-static void describe_table(const struct layout *l,
+static void describe_table(const struct envelope_layout *l,
 			   struct connector_findings *out)
 {
-	const struct route *r = &l->route;
+	const struct event_route *r = &l->route;
 	struct value_buf b = {0};
 
 	put_raw(&b,
@@ -86,13 +86,14 @@ static void describe_table(const struct layout *l,
 	connector_find_label(out, FINDING_NOTE);
 }
 
-static bool is_primary(const struct layout *l, const struct form *f)
+static bool is_primary(const struct envelope_layout *l,
+		       const struct event_form *f)
 {
 	return l->table->table->fields[f->field]->is_key;
 }
 
 /* The first column outside the primary key that the steps read, or NULL. */
-static const struct form *find_read(const struct layout *l)
+static const struct event_form *find_read(const struct envelope_layout *l)
 {
 	for (size_t i = 0; i < l->n_forms; i++)
 		if (l->route.is_read[l->forms[i].field] &&
@@ -101,7 +102,7 @@ static const struct form *find_read(const struct layout *l)
 	return NULL;
 }
 
-static enum connector_addressing addressing_of(const struct layout *l)
+static enum connector_addressing addressing_of(const struct envelope_layout *l)
 {
 	if (l->route.outbox)
 		return ADDRESSING_OUTBOX;
@@ -133,8 +134,8 @@ enum connector_addressing event_addressing(const struct option_source *options,
 	return addressing;
 }
 
-static void need_old_row(const struct layout *l, const struct form *f,
-			 const char *consequence,
+static void need_old_row(const struct envelope_layout *l,
+			 const struct event_form *f, const char *consequence,
 			 struct connector_findings *out)
 {
 	const char *table = l->table->side->table;
@@ -155,10 +156,11 @@ static void need_old_row(const struct layout *l, const struct form *f,
 		connector_find_label(out, FINDING_NEEDS_OLD_ROW);
 }
 
-static void check_table(const struct layout *l, struct connector_findings *out)
+static void check_table(const struct envelope_layout *l,
+			struct connector_findings *out)
 {
-	const struct route *r = &l->route;
-	const struct form *read = find_read(l);
+	const struct event_route *r = &l->route;
+	const struct event_form *read = find_read(l);
 	size_t key = 0;
 
 	while (key < r->n_keys && is_primary(l, r->keys[key]))
@@ -193,7 +195,7 @@ void route_check(const struct event_maker *m, struct connector_findings *out)
 
 	/* Without a table, so that a pattern does not just leave it out. */
 	for (size_t i = 0; i < m->setup->n_tables; i++) {
-		const struct layout *l = &m->layouts[i];
+		const struct envelope_layout *l = &m->layouts[i];
 
 		if (l->route.problem)
 			connector_find(out, true, NULL, NULL, "table %s: %s",
@@ -204,7 +206,7 @@ void route_check(const struct event_maker *m, struct connector_findings *out)
 		return;
 	check_unused(&m->rules, out);
 	for (size_t i = 0; i < m->setup->n_tables; i++) {
-		const struct layout *l = &m->layouts[i];
+		const struct envelope_layout *l = &m->layouts[i];
 
 		if (l->route.outbox) {
 			describe_outbox(l, out);
@@ -217,7 +219,7 @@ void route_check(const struct event_maker *m, struct connector_findings *out)
 
 int route_partitions(const struct event_maker *m, size_t table)
 {
-	const struct route *r = &m->layouts[table].route;
+	const struct event_route *r = &m->layouts[table].route;
 	int n = 0;
 
 	for (size_t i = 0; i < r->n_steps; i++)
@@ -229,7 +231,7 @@ int route_partitions(const struct event_maker *m, size_t table)
 const char *route_sample_topic(const struct event_maker *m, size_t table,
 			       struct arena *arena)
 {
-	const struct route *r = &m->layouts[table].route;
+	const struct event_route *r = &m->layouts[table].route;
 	const char *topic = "Example";
 	struct err e = {0};
 

@@ -7,7 +7,7 @@
 #include "proto/keyless.h"
 
 /* The old and the new row of a change, as far as they are known. */
-struct images {
+struct route_images {
 	struct value *before, *after;
 	bool has_old; /* the source has sent an old row */
 };
@@ -23,7 +23,7 @@ static bool is_known(const struct value *v)
 static int make_image(const struct route_work *w, const struct value *values,
 		      size_t n, struct bytes key, struct value **out)
 {
-	const struct layout *l = w->l;
+	const struct envelope_layout *l = w->l;
 	struct arena *arena = w->pen->arena;
 	struct value *image =
 		arena_zero(arena, l->table->table->n_fields, sizeof *image);
@@ -50,7 +50,7 @@ static bool is_delete(const struct change *c)
 }
 
 static int make_images(const struct route_work *w, const struct apply_row *row,
-		       struct images *out)
+		       struct route_images *out)
 {
 	const size_t n_fields = w->l->table->table->n_fields;
 	const struct change *c = &row->change;
@@ -80,7 +80,7 @@ static int make_images(const struct route_work *w, const struct apply_row *row,
 	return 0;
 }
 
-int route_put_column(const struct route_work *w, const struct form *f,
+int route_put_column(const struct route_work *w, const struct event_form *f,
 		     const struct value *row)
 {
 	const struct value *v = &row[f->field];
@@ -97,7 +97,7 @@ int route_put_column(const struct route_work *w, const struct form *f,
 }
 
 /* -- keys ------------------------------------------------------------------ */
-static bool knows_key(const struct route *r, const struct value *row)
+static bool knows_key(const struct event_route *r, const struct value *row)
 {
 	for (size_t i = 0; i < r->n_keys; i++)
 		if (!value_is_told(&row[r->keys[i]->field]))
@@ -109,7 +109,7 @@ static bool knows_key(const struct route *r, const struct value *row)
 static int make_key(const struct route_work *w, const struct value *row,
 		    struct bytes more, struct bytes *out)
 {
-	const struct route *r = &w->l->route;
+	const struct event_route *r = &w->l->route;
 	struct value_buf *b = w->pen->b;
 
 	*out = (struct bytes){0};
@@ -130,12 +130,13 @@ static int make_key(const struct route_work *w, const struct value *row,
 	return 0;
 }
 
-enum key_change { KEY_SAME, KEY_CHANGED, KEY_UNKNOWN };
+enum route_key_change { KEY_SAME, KEY_CHANGED, KEY_UNKNOWN };
 
 /* A key_change, or ERR_DATA. */
-static int compare_keys(const struct route_work *w, const struct images *rows)
+static int compare_keys(const struct route_work *w,
+			const struct route_images *rows)
 {
-	const struct route *r = &w->l->route;
+	const struct event_route *r = &w->l->route;
 	const struct bytes none = {0};
 	struct bytes before, after;
 
@@ -187,7 +188,7 @@ static int evaluate(const struct route_work *w, const struct route_step *step,
 /* ERR_NOTFOUND: an expression needs a value that is not known. */
 static int apply_steps(const struct route_work *w, struct route_event *event)
 {
-	const struct route *r = &w->l->route;
+	const struct event_route *r = &w->l->route;
 
 	for (const struct route_step *s = r->steps; s < r->steps + r->n_steps;
 	     s++) {
@@ -216,9 +217,9 @@ int route_apply_steps(const struct route_work *w, struct route_event *event)
 
 /* -- events ---------------------------------------------------------------- */
 static int add_event(const struct route_work *w, char op,
-		     const struct images *rows, struct route_events *out)
+		     const struct route_images *rows, struct route_events *out)
 {
-	const struct route *r = &w->l->route;
+	const struct event_route *r = &w->l->route;
 	const bool has_before = op == 'd' || (op == 'u' && rows->has_old);
 	struct route_event *event = &out->list[out->n++];
 
@@ -240,10 +241,10 @@ static int add_event(const struct route_work *w, char op,
 
 /* One of the two events of a key change, which names the other one's key. */
 static int add_half(const struct route_work *w, char op,
-		    const struct images *rows, bool is_paired,
+		    const struct route_images *rows, bool is_paired,
 		    struct route_events *out)
 {
-	const struct route *r = &w->l->route;
+	const struct event_route *r = &w->l->route;
 	const struct value *other = op == 'd' ? rows->after : rows->before;
 	struct route_event *event = &out->list[out->n];
 	int rc = add_event(w, op, rows, out);
@@ -257,8 +258,8 @@ static int add_half(const struct route_work *w, char op,
 	return rc;
 }
 
-static int add_halves(const struct route_work *w, const struct images *rows,
-		      struct route_events *out)
+static int add_halves(const struct route_work *w,
+		      const struct route_images *rows, struct route_events *out)
 {
 	const int rc = add_half(w, 'd', rows, true, out);
 
@@ -266,8 +267,8 @@ static int add_halves(const struct route_work *w, const struct images *rows,
 }
 
 /* With moves: delete, a row that gets another topic leaves its old one. */
-static int add_update(const struct route_work *w, const struct images *rows,
-		      struct route_events *out)
+static int add_update(const struct route_work *w,
+		      const struct route_images *rows, struct route_events *out)
 {
 	const int rc = add_event(w, 'u', rows, out);
 
@@ -293,7 +294,8 @@ static int add_update(const struct route_work *w, const struct images *rows,
 /* A change of the primary key is two rows, or one if it is replayed. */
 static int add_key_change(const struct route_work *w,
 			  const struct apply_row *row,
-			  const struct images *rows, struct route_events *out)
+			  const struct route_images *rows,
+			  struct route_events *out)
 {
 	const bool is_whole = row->change.op == CHANGE_MOVE;
 	const bool is_paired = is_whole || row->other_half;
@@ -312,7 +314,7 @@ static int add_key_change(const struct route_work *w,
 }
 
 static int add_write(const struct route_work *w, const struct apply_row *row,
-		     const struct images *rows, struct route_events *out)
+		     const struct route_images *rows, struct route_events *out)
 {
 	if (row->change.is_key_changed)
 		return add_key_change(w, row, rows, out);
@@ -330,7 +332,7 @@ int route_change(const struct route_work *w, const struct apply_row *row,
 		 struct route_events *out)
 {
 	const struct change *c = &row->change;
-	struct images rows = {0};
+	struct route_images rows = {0};
 
 	out->n = 0;
 	if (w->l->route.problem)

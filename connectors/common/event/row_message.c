@@ -16,7 +16,7 @@ enum { OWN_HEADERS_MAX = 8 };
 
 struct work {
 	struct event_maker *m;
-	const struct layout *l;
+	const struct envelope_layout *l;
 	size_t table;
 	const struct apply_row *row;
 	struct pen pen;
@@ -39,7 +39,7 @@ static struct bytes take(struct work *w)
 	return maker_take(w->pen.b, w->pen.arena);
 }
 
-static int put_value(struct work *w, const struct form *f,
+static int put_value(struct work *w, const struct event_form *f,
 		     const struct value *v)
 {
 	const char *why = cell_put(&w->pen, f, v);
@@ -51,7 +51,7 @@ static int put_value(struct work *w, const struct form *f,
 /* -- keys ------------------------------------------------------------------ */
 static int put_key(struct work *w, struct bytes key)
 {
-	const struct layout *l = w->l;
+	const struct envelope_layout *l = w->l;
 
 	w->key = arena_alloc(w->pen.arena, (l->n_keys + 1) * sizeof *w->key);
 	if (l->n_keys == 0 ||
@@ -145,7 +145,8 @@ static int make_keys(struct work *w, struct bytes key, struct bytes other)
 
 /* -- rows ------------------------------------------------------------------ */
 /* NULL: nobody has told it. */
-static const struct value *old_of(const struct work *w, const struct form *f)
+static const struct value *old_of(const struct work *w,
+				  const struct event_form *f)
 {
 	const struct value *v = w->row->old ? &w->row->old[f->field] : NULL;
 
@@ -159,7 +160,7 @@ static const struct value *old_of(const struct work *w, const struct form *f)
 		       : NULL;
 }
 
-static int put_column(struct work *w, const struct form *f)
+static int put_column(struct work *w, const struct event_form *f)
 {
 	const bool is_there = f->field < w->row->change.n_values;
 	const struct value *v =
@@ -230,7 +231,7 @@ static void put_quoted(struct work *w, enum fact_way fact)
 
 static int put_steps(struct work *w)
 {
-	for (const struct step *s = w->l->steps;; s++) {
+	for (const struct envelope_step *s = w->l->steps;; s++) {
 		put_bytes(w->pen.b, s->text);
 		if (s->way == STEP_END)
 			return 0;
@@ -266,7 +267,7 @@ static struct event_header header(const char *name, const char *value)
 
 /* An absent value is that of a column which the row did not have yet, although
  * it has a later one, or which the source did not send. */
-static bool lacks_value(const struct work *w, const struct form *f)
+static bool lacks_value(const struct work *w, const struct event_form *f)
 {
 	if (f->field >= w->row->change.n_values)
 		return false;
@@ -287,7 +288,7 @@ static struct bytes list_unchanged(struct work *w)
 	if (w->facts.op == 'd' || w->facts.op == 't')
 		return (struct bytes){0};
 	for (size_t i = 0; i < w->l->n_forms; i++) {
-		const struct form *f = &w->l->forms[i];
+		const struct event_form *f = &w->l->forms[i];
 
 		if (!lacks_value(w, f) ||
 		    (!is_custom && cell_has_placeholder(f)))
@@ -404,7 +405,8 @@ static void find_round(struct work *w)
 	m->last_order = p->order;
 }
 
-bool maker_is_in_txn(const struct layout *l, const struct apply_row *row,
+bool maker_is_in_txn(const struct envelope_layout *l,
+		     const struct apply_row *row,
 		     const struct origin_place *place)
 {
 	/* To a binlog, a TRUNCATE is no part of a transaction. */

@@ -19,7 +19,7 @@ struct transform_plan {
 };
 
 /* -- plans ----------------------------------------------------------------- */
-struct draft {
+struct transform_draft {
 	struct transform *rule;
 	struct arena *arena;
 	const struct schema *from;
@@ -27,7 +27,8 @@ struct draft {
 	struct transform_plan *plan;
 };
 
-static void refuse(struct draft *d, const char *field, const char *why)
+static void refuse(struct transform_draft *d, const char *field,
+		   const char *why)
 {
 	char text[ERR_TEXT_MAX];
 
@@ -47,7 +48,7 @@ static const struct schema *find_child(const struct schema *s, const char *name)
 	return NULL;
 }
 
-static void add_member(struct draft *d, const char *name,
+static void add_member(struct transform_draft *d, const char *name,
 		       const struct schema *from,
 		       const struct transform_field *conversion)
 {
@@ -70,7 +71,7 @@ static void add_member(struct draft *d, const char *name,
 	d->rule->has_effect |= conversion || !from;
 }
 
-static void pick_fields(struct draft *d)
+static void pick_fields(struct transform_draft *d)
 {
 	d->to = (struct schema){.type = SCHEMA_STRUCT,
 				.children = d->to.children};
@@ -88,7 +89,7 @@ static void pick_fields(struct draft *d)
 	}
 }
 
-static void edit_field(struct draft *d, const struct schema *from)
+static void edit_field(struct transform_draft *d, const struct schema *from)
 {
 	struct transform *r = d->rule;
 	const struct transform_field *f = NULL;
@@ -105,7 +106,7 @@ static void edit_field(struct draft *d, const struct schema *from)
 		   from, r->action >= TRANSFORM_MASK ? f : NULL);
 }
 
-static void edit_fields(struct draft *d)
+static void edit_fields(struct transform_draft *d)
 {
 	const enum transform_action action = d->rule->action;
 
@@ -122,7 +123,7 @@ make_plan(struct event_maker *m, struct transform *r, const struct schema *from)
 {
 	const size_t max = from->n_children + r->n_fields;
 	struct transform_plan *p = arena_zero(&m->arena, 1, sizeof *p);
-	struct draft d = {r, &m->arena, from, *from, p};
+	struct transform_draft d = {r, &m->arena, from, *from, p};
 	struct value_buf b = {0};
 
 	d.to.children = arena_zero(&m->arena, max, sizeof *d.to.children);
@@ -325,7 +326,7 @@ static int apply(struct work *w, struct transform *r)
 }
 
 /* 1: the transform was applied; 0: it is for other topics; or ERR_DATA. */
-static int apply_if_matching(struct work *w, const struct layout *l,
+static int apply_if_matching(struct work *w, const struct envelope_layout *l,
 			     struct transform *r)
 {
 	w->topic = l && r->is_before_routes ? l->unrouted_topic
@@ -335,7 +336,7 @@ static int apply_if_matching(struct work *w, const struct layout *l,
 	return rc == 1 && apply(w, r) ? ERR_DATA : rc;
 }
 
-int transform_message(struct event_maker *m, const struct layout *l,
+int transform_message(struct event_maker *m, const struct envelope_layout *l,
 		      struct event_message *message, struct arena *arena,
 		      struct err *e)
 {
@@ -354,20 +355,20 @@ int transform_message(struct event_maker *m, const struct layout *l,
 
 /* -- tables ---------------------------------------------------------------- */
 /* A field that is not named after a column may come from any column. */
-static void note_key_columns(struct layout *l, const struct transform *r,
-			     struct arena *arena)
+static void note_key_columns(struct envelope_layout *l,
+			     const struct transform *r, struct arena *arena)
 {
 	l->sent.is_key =
 		arena_zero(arena, l->table->table->n_fields, sizeof(bool));
 	for (size_t i = 0; i < r->n_fields; i++) {
-		const struct form *f = route_column(l, r->fields[i].name);
+		const struct event_form *f = route_column(l, r->fields[i].name);
 
 		for (size_t j = 0; j < l->table->table->n_fields; j++)
 			l->sent.is_key[j] |= !f || f->field == j;
 	}
 }
 
-void transform_layout(struct event_maker *m, struct layout *l)
+void transform_layout(struct event_maker *m, struct envelope_layout *l)
 {
 	const struct bytes empty = bytes_of_text("");
 	struct event_message sample = {.topic = l->topic,
@@ -401,7 +402,8 @@ void transform_layout(struct event_maker *m, struct layout *l)
 	l->sent.value_schema = sample.value_schema;
 }
 
-static void check_deletes(const struct style *s, const struct layout *l,
+static void check_deletes(const struct style *s,
+			  const struct envelope_layout *l,
 			  struct connector_findings *out)
 {
 	const Synod__Definition__Table *t = l->table->table;
@@ -430,7 +432,7 @@ void transform_check(const struct event_maker *m,
 
 	/* Without a table, so that a pattern does not just leave it out. */
 	for (size_t i = 0; i < m->setup->n_tables; i++) {
-		const struct layout *l = &m->layouts[i];
+		const struct envelope_layout *l = &m->layouts[i];
 
 		if (l->sent.problem)
 			connector_find(out, true, NULL, NULL, "table %s: %s",

@@ -69,13 +69,13 @@ int transform_read(const struct option_source *options,
 		   const struct style *style, struct arena *arena,
 		   struct transform **out, struct err *e);
 
-struct layout;
+struct envelope_layout;
 
 /* Sets the layout's `sent` from its schemas. */
-void transform_layout(struct event_maker *m, struct layout *l);
+void transform_layout(struct event_maker *m, struct envelope_layout *l);
 /* Replaces the key, the value and their schemas. `l` is NULL for a metadata
  * message, which skips the transforms that do not fit it. ERR_DATA. */
-int transform_message(struct event_maker *m, const struct layout *l,
+int transform_message(struct event_maker *m, const struct envelope_layout *l,
 		      struct event_message *message, struct arena *arena,
 		      struct err *e);
 void transform_check(const struct event_maker *m,

@@ -79,7 +79,8 @@ static bool read_count(struct bytes json, int64_t *out)
 	return json.len && text_read_i64(json, out) == 0;
 }
 
-static bool read_parameter(const struct cell *c, const char *name, int64_t *out)
+static bool read_parameter(const struct ingest_cell *c, const char *name,
+			   int64_t *out)
 {
 	return read_count(
 		cell_member(cell_member(c->schema, "parameters"), name), out);
@@ -151,7 +152,7 @@ static bool may_be_decimal(const struct cell_field *f, struct bytes text)
 }
 
 /* 1: the text is Debezium's form of a decimal, now in digits; 0: it is none. */
-static int read_precise(const struct cell *c, const struct cell_field *f,
+static int read_precise(const struct ingest_cell *c, const struct cell_field *f,
 			struct bytes *text, struct err *e)
 {
 	const struct cell_manner *m = f->manner;
@@ -323,7 +324,7 @@ static int read_binary(struct bytes text, const struct cell_field *f,
 }
 
 /* Debezium's are little-endian, and do not say how many they are. */
-static int read_bits(const struct cell *c, struct bytes text,
+static int read_bits(const struct ingest_cell *c, struct bytes text,
 		     const struct cell_field *f, struct value *out,
 		     struct err *e)
 {
@@ -365,11 +366,11 @@ static bool is_number(struct bytes text)
 		(text.data[0] >= '0' && text.data[0] <= '9'));
 }
 
-static int read_text(const struct cell *c, struct bytes text,
+static int read_text(const struct ingest_cell *c, struct bytes text,
 		     const struct cell_field *f, struct value *out,
 		     struct err *e)
 {
-	const struct cell number = {CELL_JSON, text, c->schema};
+	const struct ingest_cell number = {CELL_JSON, text, c->schema};
 	struct bytes json;
 
 	if (f->type == VALUE_BYTES)
@@ -387,7 +388,7 @@ static int read_text(const struct cell *c, struct bytes text,
 }
 
 /* As in Avro's schema resolution, bytes and strings convert as UTF-8. */
-static int read_literal(const struct cell *c, struct bytes text,
+static int read_literal(const struct ingest_cell *c, struct bytes text,
 			const struct cell_field *f, struct value *out,
 			struct err *e)
 {
@@ -399,7 +400,7 @@ static int read_literal(const struct cell *c, struct bytes text,
 				    : read_text(c, text, f, out, e);
 }
 
-static int read_quoted(const struct cell *c, const struct cell_field *f,
+static int read_quoted(const struct ingest_cell *c, const struct cell_field *f,
 		       struct value *out, struct err *e)
 {
 	struct bytes text;
@@ -424,14 +425,14 @@ static int read_quoted(const struct cell *c, const struct cell_field *f,
 
 /* -- objects and lists ----------------------------------------------------- */
 
-static int put_element(const struct cell *c, const struct cell_field *f,
+static int put_element(const struct ingest_cell *c, const struct cell_field *f,
 		       struct value_buf *buf, struct err *e);
 
-static int put_list(const struct cell *c, const struct cell_field *f,
+static int put_list(const struct ingest_cell *c, const struct cell_field *f,
 		    struct value_buf *buf, struct err *e)
 {
-	struct cell item = {CELL_JSON,
-			    .schema = cell_member(c->schema, "items")};
+	struct ingest_cell item = {CELL_JSON,
+				   .schema = cell_member(c->schema, "items")};
 	size_t n = 0;
 
 	value_buf_put(buf, "{", 1);
@@ -446,7 +447,7 @@ static int put_list(const struct cell *c, const struct cell_field *f,
 	return 0;
 }
 
-static int put_element(const struct cell *c, const struct cell_field *f,
+static int put_element(const struct ingest_cell *c, const struct cell_field *f,
 		       struct value_buf *buf, struct err *e)
 {
 	struct value_buf text = {0};
@@ -473,7 +474,7 @@ static int put_element(const struct cell *c, const struct cell_field *f,
 }
 
 /* A list as an array of PostgreSQL. */
-static int read_array(const struct cell *c, const struct cell_field *f,
+static int read_array(const struct ingest_cell *c, const struct cell_field *f,
 		      struct value *out, struct err *e)
 {
 	static const struct {
@@ -498,7 +499,7 @@ static int read_array(const struct cell *c, const struct cell_field *f,
 	return rc ? rc : read_plain(text, f, out, e);
 }
 
-static int read_many(const struct cell *c, const struct cell_field *f,
+static int read_many(const struct ingest_cell *c, const struct cell_field *f,
 		     struct value *out, struct err *e)
 {
 	struct bytes text, x = cell_member(c->text, "x"),
@@ -603,7 +604,7 @@ static bool is_unavailable(struct bytes json, const struct cell_field *f)
 	       is_placeholder(json, f->manner->unavailable, f->arena);
 }
 
-int cell_read(const struct cell *c, const struct cell_field *f,
+int cell_read(const struct ingest_cell *c, const struct cell_field *f,
 	      struct value *out, struct err *e)
 {
 	if (c->kind == CELL_TEXT)

@@ -14,15 +14,15 @@
 #define CELL_BYTES "synod.Bytes"
 #define CELL_STRING "synod.String"
 
-enum cell_kind {
+enum ingest_cell_kind {
 	CELL_MISSING,
 	CELL_JSON, /* one value, as it stands there */
 	CELL_TEXT, /* no JSON: a level of a topic, a cell of CSV */
 	CELL__N
 };
 
-struct cell {
-	enum cell_kind kind;
+struct ingest_cell {
+	enum ingest_cell_kind kind;
 	struct bytes text;
 	struct bytes schema; /* of Kafka Connect, an object; or empty */
 };
@@ -49,7 +49,7 @@ struct cell_field {
 
 /* The cell is not missing. out is set, NULL or UNCHANGED, and lends from the
  * cell or the arena. ERR_DATA says why not. */
-int cell_read(const struct cell *c, const struct cell_field *f,
+int cell_read(const struct ingest_cell *c, const struct cell_field *f,
 	      struct value *out, struct err *e);
 
 /* Is it known where the point of a decimal in base64 stands? */
@@ -70,7 +70,7 @@ int cell_bracket(const char *native, int place);
 
 /* -- datetime.c ------------------------------------------------------- */
 /* A number as a date, a time, a moment or an interval. */
-int moment_read(const struct cell *c, const struct cell_field *f,
+int moment_read(const struct ingest_cell *c, const struct cell_field *f,
 		struct value *out, struct err *e);
 /* P1Y2M3DT4H5M6.7S. */
 int moment_read_period(struct bytes text, const struct cell_field *f,

@@ -59,8 +59,8 @@ static int64_t unit_of_size(double n)
 	return 0;
 }
 
-static int64_t find_unit(const struct cell *c, const struct cell_field *f,
-			 double n)
+static int64_t find_unit(const struct ingest_cell *c,
+			 const struct cell_field *f, double n)
 {
 	int64_t unit = unit_of_schema(c->schema);
 
@@ -99,8 +99,8 @@ static bool count_us(struct bytes decimal, int64_t unit_ns, int64_t *out)
 }
 
 /* False: it is no count of days, and no end of time. */
-static bool read_special(const struct cell *c, const struct cell_field *f,
-			 int64_t *out)
+static bool read_special(const struct ingest_cell *c,
+			 const struct cell_field *f, int64_t *out)
 {
 	bool is_date = f->type == VALUE_DATE;
 	int64_t n, endless = is_date ? ENDLESS_DAYS : ENDLESS;
@@ -117,7 +117,7 @@ static bool read_special(const struct cell *c, const struct cell_field *f,
 	       (f->manner->is_debezium || (n >= -DAYS_MAX && n <= DAYS_MAX));
 }
 
-int moment_read(const struct cell *c, const struct cell_field *f,
+int moment_read(const struct ingest_cell *c, const struct cell_field *f,
 		struct value *out, struct err *e)
 {
 	struct value v = {.state = VALUE_SET, .type = f->type};

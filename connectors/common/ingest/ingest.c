@@ -170,7 +170,7 @@ static void fill_cells(const struct reading *r, struct part p,
 		const char *own = (const char *)name.data, *deeper = NULL;
 		for (size_t i = 0; i < n_fields; i++) {
 			const char *field = r->t->fields[i].name;
-			struct cell *c = &r->t->cells[i];
+			struct ingest_cell *c = &r->t->cells[i];
 			if (strncmp(field, prefix, at) != 0 ||
 			    strncasecmp(field + at, own, name.len) != 0)
 				continue;
@@ -181,8 +181,9 @@ static void fill_cells(const struct reading *r, struct part p,
 					 ? w.value.data[0] == 'n'
 					 : !next && (c->kind == CELL_MISSING ||
 						     !strcmp(field + at, own)))
-				*c = (struct cell){CELL_JSON, w.value,
-						   schema_of(p.schema, w.name)};
+				*c = (struct ingest_cell){
+					CELL_JSON, w.value,
+					schema_of(p.schema, w.name)};
 		}
 		if (deeper)
 			fill_cells(r,
@@ -230,15 +231,16 @@ static size_t only_member(const struct row_table *t, size_t from, size_t to)
 	return n == 1 ? found : to;
 }
 
-static struct cell bare_cell(const struct row_field *f, struct bytes text)
+static struct ingest_cell bare_cell(const struct row_field *f,
+				    struct bytes text)
 {
 	struct bytes json;
 
 	if (!json_walk_whole(text, &json) ||
 	    (f->form.type == VALUE_TEXT && !strchr("\"{", json.data[0])))
-		return (struct cell){CELL_TEXT, .text = text};
+		return (struct ingest_cell){CELL_TEXT, .text = text};
 	struct part p = unwrap(json);
-	return (struct cell){CELL_JSON, p.json, p.schema};
+	return (struct ingest_cell){CELL_JSON, p.json, p.schema};
 }
 
 static bool has_key(const struct row_table *t)
@@ -260,7 +262,8 @@ static void fill_key(const struct reading *r)
 
 	if (has_key(t) || r->m->key.len == 0)
 		return;
-	const struct cell *own = arena_copy(&r->in->scratch, t->cells, size);
+	const struct ingest_cell *own =
+		arena_copy(&r->in->scratch, t->cells, size);
 	(void)json_walk_whole(r->m->key, &json);
 	const struct bytes schema = r->m->key_schema;
 	const struct part p =
@@ -268,7 +271,7 @@ static void fill_key(const struct reading *r)
 	if (is_object(p.json))
 		fill_cells(r, p, "", t->n_keys);
 	else if (only < t->n_keys && schema.len && json.len)
-		t->cells[only] = (struct cell){CELL_JSON, json, schema};
+		t->cells[only] = (struct ingest_cell){CELL_JSON, json, schema};
 	else if (only < t->n_keys)
 		t->cells[only] = bare_cell(&t->fields[only], r->m->key);
 	for (size_t i = 0; i < t->n_keys; i++)
@@ -355,14 +358,14 @@ static void mark_unchanged(const struct reading *r)
 				is_of_column(t->fields[i].name, name, true);
 		for (size_t i = t->n_keys; i < t->n_fields; i++)
 			if (is_of_column(t->fields[i].name, name, has_exact))
-				t->cells[i] = (struct cell){
+				t->cells[i] = (struct ingest_cell){
 					CELL_JSON,
 					.text = bytes_of_text(placeholder)};
 	}
 }
 
 /* The cells of the key that a deleted row has moved to; NULL: it is gone. */
-static const struct cell *find_heir(const struct reading *r)
+static const struct ingest_cell *find_heir(const struct reading *r)
 {
 	struct row_table *t = r->t;
 	const size_t size = t->n_keys * sizeof t->cells[0];
@@ -371,11 +374,12 @@ static const struct cell *find_heir(const struct reading *r)
 	if (!r->m->moved_to.len || !json_walk_whole(r->m->moved_to, &json) ||
 	    !is_object(unwrap(json).json))
 		return NULL;
-	const struct cell *own = arena_copy(&r->in->scratch, t->cells, size);
+	const struct ingest_cell *own =
+		arena_copy(&r->in->scratch, t->cells, size);
 
 	memset(t->cells, 0, size);
 	fill_cells(r, unwrap(json), "", t->n_keys);
-	const struct cell *heir =
+	const struct ingest_cell *heir =
 		has_key(t) ? arena_copy(&r->in->scratch, t->cells, size) : NULL;
 
 	memcpy(t->cells, own, size);
@@ -398,7 +402,7 @@ static void take_row(const struct reading *r, struct part p, bool is_gone)
 			r->t->cells[i].kind = CELL_MISSING;
 	fill_key(r);
 	mark_unchanged(r);
-	const struct cell *heir = is_gone ? find_heir(r) : NULL;
+	const struct ingest_cell *heir = is_gone ? find_heir(r) : NULL;
 
 	if (heir)
 		row_move(r->in, r->t, heir, r->m, r->w);

@@ -9,14 +9,14 @@
 /* Short names that differ in one letter are often different words. */
 enum { SPELLING_BYTES = 64, TYPO_LEN_MIN = 6, REPORT_BYTES = 256 };
 
-struct spelling {
+struct member_spelling {
 	char text[SPELLING_BYTES]; /* lowercase, without punctuation */
 	size_t len;
 };
 
-static struct spelling spelling_of(struct bytes name)
+static struct member_spelling spelling_of(struct bytes name)
 {
-	struct spelling s = {0};
+	struct member_spelling s = {0};
 
 	for (size_t i = 0; i < name.len && s.len + 1 < sizeof s.text; i++)
 		if (!ispunct(name.data[i]) && name.data[i] != ' ')
@@ -25,8 +25,8 @@ static struct spelling spelling_of(struct bytes name)
 }
 
 /* One letter may be added, omitted, replaced or swapped with the next. */
-static bool is_spelled_alike(const struct spelling *field,
-			     const struct spelling *member)
+static bool is_spelled_alike(const struct member_spelling *field,
+			     const struct member_spelling *member)
 {
 	const char *a = field->text, *b = member->text;
 
@@ -62,7 +62,7 @@ static void report_member(struct row_table *t, struct bytes name,
 			  const struct ingest_message *m,
 			  struct change_writer *w)
 {
-	const struct spelling member = spelling_of(name);
+	const struct member_spelling member = spelling_of(name);
 	struct ingest_message sample = *m;
 	char why[REPORT_BYTES];
 
@@ -71,7 +71,7 @@ static void report_member(struct row_table *t, struct bytes name,
 
 		if (!f->checks_spelling || t->cells[i].kind != CELL_MISSING)
 			continue;
-		const struct spelling field =
+		const struct member_spelling field =
 			spelling_of(bytes_of_text(f->name));
 
 		if (!is_spelled_alike(&field, &member))

@@ -86,8 +86,8 @@ static int64_t time_of(const struct ingest_message *m)
 }
 
 /* The time as a cell, no finer than the column is. */
-static struct cell time_cell(const struct row_field *f, int64_t us,
-			     struct arena *arena)
+static struct ingest_cell time_cell(const struct row_field *f, int64_t us,
+				    struct arena *arena)
 {
 	const char *native = f->form.native;
 	int digits = cell_bracket(native, 0);
@@ -104,7 +104,8 @@ static struct cell time_cell(const struct row_field *f, int64_t us,
 		(void)text_write_datetime(&buf, us - us % step);
 	else
 		(void)text_write_timestamp(&buf, us - us % step);
-	return (struct cell){CELL_TEXT, .text = value_buf_end(&buf, arena)};
+	return (struct ingest_cell){CELL_TEXT,
+				    .text = value_buf_end(&buf, arena)};
 }
 
 /* Whatever came, what is said of it is a text that a terminal shows. */
@@ -138,9 +139,10 @@ int row_may_lack(const struct ingest *in, const struct row_field *f,
 }
 
 /* A key or a payload that need not be JSON. */
-static struct cell bare_cell(const struct row_field *f, struct bytes text)
+static struct ingest_cell bare_cell(const struct row_field *f,
+				    struct bytes text)
 {
-	struct cell c = {CELL_TEXT, .text = text};
+	struct ingest_cell c = {CELL_TEXT, .text = text};
 
 	if (!text.data)
 		c.kind = CELL_MISSING;
@@ -151,11 +153,12 @@ static struct cell bare_cell(const struct row_field *f, struct bytes text)
 	return c;
 }
 
-static struct cell find_cell(struct ingest *in, const struct row_table *t,
-			     size_t i, const struct ingest_message *m)
+static struct ingest_cell find_cell(struct ingest *in,
+				    const struct row_table *t, size_t i,
+				    const struct ingest_message *m)
 {
 	const struct row_field *f = &t->fields[i];
-	struct cell c = {.kind = CELL_TEXT};
+	struct ingest_cell c = {.kind = CELL_TEXT};
 
 	switch (f->source) {
 	case ROW_LEVEL:
@@ -173,7 +176,8 @@ static struct cell find_cell(struct ingest *in, const struct row_table *t,
 	case ROW_VALUE:
 		return bare_cell(f, m->value);
 	case ROW_RETIRED:
-		return (struct cell){CELL_JSON, .text = bytes_of_text("null")};
+		return (struct ingest_cell){CELL_JSON,
+					    .text = bytes_of_text("null")};
 	default:
 		return t->cells[i];
 	}
@@ -183,7 +187,7 @@ static int read_field(struct ingest *in, struct row_table *t, size_t i,
 		      const struct ingest_message *m, struct err *e)
 {
 	const struct row_field *f = &t->fields[i];
-	const struct cell c = find_cell(in, t, i, m);
+	const struct ingest_cell c = find_cell(in, t, i, m);
 	struct value *v = &t->values[i];
 	struct cell_field form = f->form;
 	struct err why;
@@ -351,8 +355,9 @@ void row_delete(struct ingest *in, struct row_table *t,
 		add_change(in, t, CHANGE_DELETE, w);
 }
 
-void row_move(struct ingest *in, struct row_table *t, const struct cell *heir,
-	      const struct ingest_message *m, struct change_writer *w)
+void row_move(struct ingest *in, struct row_table *t,
+	      const struct ingest_cell *heir, const struct ingest_message *m,
+	      struct change_writer *w)
 {
 	if (!read_fields(in, t, t->n_keys, m, w))
 		return;

@@ -39,7 +39,7 @@ struct row_table {
 	struct ingest *in;       /* NULL: it is only described */
 	bool was_debezium;       /* its last message */
 	/* Of the row at hand, one a field. */
-	struct cell *cells;
+	struct ingest_cell *cells;
 	struct value *values;
 };
 
@@ -80,8 +80,9 @@ void row_put(struct ingest *in, struct row_table *t,
 void row_delete(struct ingest *in, struct row_table *t,
 		const struct ingest_message *m, struct change_writer *w);
 /* Likewise: it has the key of these cells now, and keeps its other values. */
-void row_move(struct ingest *in, struct row_table *t, const struct cell *heir,
-	      const struct ingest_message *m, struct change_writer *w);
+void row_move(struct ingest *in, struct row_table *t,
+	      const struct ingest_cell *heir, const struct ingest_message *m,
+	      struct change_writer *w);
 /* A dead letter of what has no key: one for each place. */
 void row_refuse(const struct row_table *t, const struct ingest_message *m,
 		const char *why, struct change_writer *w);

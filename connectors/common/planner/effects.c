@@ -105,7 +105,7 @@ struct effect_entry *effects_of_table(struct effects *s,
 
 /* -- waiting for effects, and announcing them -------------------------------
  */
-void effects_await(struct effects *s, enum effect effect,
+void effects_await(struct effects *s, enum plan_effect effect,
 		   const struct model_index *x, uint64_t digest)
 {
 	if (!effects_is_named(x, digest)) {
@@ -122,7 +122,7 @@ void effects_await(struct effects *s, enum effect effect,
 }
 
 void effects_announce(struct effects *s, struct effect_sets *to,
-		      enum effect effect, const struct model_index *x,
+		      enum plan_effect effect, const struct model_index *x,
 		      uint64_t digest)
 {
 	const uint64_t name =

@@ -9,7 +9,7 @@
 #include "connectors/common/planner/transition.h"
 
 /* What changes do to a value, and the two sets of a table. */
-enum effect { TAKES, RELEASES, USES, EFFECT__N };
+enum plan_effect { TAKES, RELEASES, USES, EFFECT__N };
 enum { TABLE_CHANGES, TABLE_BARRIERS };
 
 /* The sets of one value, index or table. Two values whose names are equal by
@@ -78,10 +78,10 @@ static inline bool effects_is_named(const struct model_index *x,
 	return x->is_exact && digest != DIGEST_UNKNOWN;
 }
 
-void effects_await(struct effects *s, enum effect effect,
+void effects_await(struct effects *s, enum plan_effect effect,
 		   const struct model_index *x, uint64_t digest);
 void effects_announce(struct effects *s, struct effect_sets *to,
-		      enum effect effect, const struct model_index *x,
+		      enum plan_effect effect, const struct model_index *x,
 		      uint64_t digest);
 /* All later changes of the table wait for this one. With `is_whole`, it also
  * waits for all earlier ones. */

@@ -57,7 +57,7 @@ static void choose_transaction(struct isolation *x, size_t from, size_t end,
 {
 	x->n_places = 0;
 	for (size_t i = from; i < end; i++) {
-		const enum row_state state = x->rows[i].state;
+		const enum isolate_row_state state = x->rows[i].state;
 		const bool is_ready = ready_visit(x->ready, i);
 		const bool is_chosen = has_waiting && state != ROW_DONE &&
 				       !x->rows[i].is_left_out &&

@@ -21,7 +21,7 @@ enum {
 };
 
 /* A row, and a digest of what its unit shares; 0: it is a unit by itself. */
-struct member {
+struct deferred_member {
 	uint64_t digest;
 	size_t row;
 };
@@ -34,11 +34,11 @@ struct guess {
 struct search {
 	const struct isolate_target *target;
 	const struct apply_group *g;
-	struct member *members;       /* sorted by digest */
-	size_t *units;                /* of each row, in log order */
-	struct apply_row *batch_rows; /* room for all */
-	struct apply_rejects rejects; /* of the current guess */
-	size_t n_rejects_max;         /* with so many, the guess is given up */
+	struct deferred_member *members; /* sorted by digest */
+	size_t *units;                   /* of each row, in log order */
+	struct apply_row *batch_rows;    /* room for all */
+	struct apply_rejects rejects;    /* of the current guess */
+	size_t n_rejects_max; /* with so many, the guess is given up */
 };
 
 /* -- guesses --------------------------------------------------------------- */
@@ -81,7 +81,7 @@ static uint64_t digest_unit(const struct search *x, size_t source,
 
 static int by_digest(const void *a, const void *b)
 {
-	const struct member *x = a, *y = b;
+	const struct deferred_member *x = a, *y = b;
 
 	if (x->digest != y->digest)
 		return x->digest < y->digest ? -1 : 1;
@@ -91,12 +91,12 @@ static int by_digest(const void *a, const void *b)
 /* Sets x->units, and returns their number. */
 static size_t form_units(struct search *x, size_t source)
 {
-	struct member *m = x->members;
+	struct deferred_member *m = x->members;
 	size_t n_units = 0;
 
 	for (size_t i = 0; i < x->g->n; i++)
-		m[i] = (struct member){digest_unit(x, source, &x->g->rows[i]),
-				       i};
+		m[i] = (struct deferred_member){
+			digest_unit(x, source, &x->g->rows[i]), i};
 	qsort(m, x->g->n, sizeof *m, by_digest);
 	/* Each row gets the first row of its unit, and then the unit's number.
 	 */

@@ -48,7 +48,8 @@ bool scan_is_waiting_delete(const struct isolation *x, size_t place)
 	       !change_is_removal(c) && !c->heir.len;
 }
 
-static void set_state(struct isolation *x, size_t place, enum row_state state)
+static void set_state(struct isolation *x, size_t place,
+		      enum isolate_row_state state)
 {
 	struct isolated_row *row = &x->rows[place];
 	const struct change *c = &x->g->rows[place].change;
@@ -184,19 +185,20 @@ int scan_write_cycle(struct isolation *x, struct err *e)
 
 /* -- scans ----------------------------------------------------------------- */
 /* How far a scan has come, and what it knows about the next rows. */
-struct cursor {
-	enum scan scan;
+struct isolate_cursor {
+	enum isolate_scan scan;
 	size_t next;
 	size_t n_written, n_failed, n_since_failure;
 	size_t n_suspects; /* one of the next so many rows fails; 0: unknown */
 };
 
-static size_t place_at(const struct isolation *x, enum scan scan, size_t step)
+static size_t place_at(const struct isolation *x, enum isolate_scan scan,
+		       size_t step)
 {
 	return scan == SCAN_WAITING_BACKWARD ? x->g->n - 1 - step : step;
 }
 
-static bool is_wanted(struct isolation *x, enum scan scan, size_t place)
+static bool is_wanted(struct isolation *x, enum isolate_scan scan, size_t place)
 {
 	const struct isolated_row *row = &x->rows[place];
 
@@ -218,7 +220,7 @@ static bool is_wanted(struct isolation *x, enum scan scan, size_t place)
 
 /* A failure wastes about one batch, so a batch has a fraction of the rows that
  * are expected before the next one. */
-static size_t choose_size(const struct cursor *c)
+static size_t choose_size(const struct isolate_cursor *c)
 {
 	if (c->n_suspects)
 		return (c->n_suspects + 1) / 2;
@@ -234,7 +236,7 @@ static size_t choose_size(const struct cursor *c)
 
 /* The cursor stays at the first row of the batch, because the scan has assumed
  * that the batch succeeds. */
-static void choose_batch(struct isolation *x, struct cursor *c)
+static void choose_batch(struct isolation *x, struct isolate_cursor *c)
 {
 	const size_t size = choose_size(c);
 
@@ -312,7 +314,8 @@ static int handle_failed_row(struct isolation *x, size_t place, bool is_final,
 }
 
 /* A failure is that of its row only after the rows before it are written. */
-static int try_batch(struct isolation *x, struct cursor *c, struct err *e)
+static int try_batch(struct isolation *x, struct isolate_cursor *c,
+		     struct err *e)
 {
 	struct isolate_batch b = make_batch(x), before;
 
@@ -343,7 +346,7 @@ static int try_batch(struct isolation *x, struct cursor *c, struct err *e)
 				 c->scan == SCAN_FINAL, &b, e);
 }
 
-static bool should_look_for_cycle(struct isolation *x, enum scan scan)
+static bool should_look_for_cycle(struct isolation *x, enum isolate_scan scan)
 {
 	if (scan != SCAN_READY || !x->target->write_cycle ||
 	    x->n_waiting < CYCLE_WAITING_MIN ||
@@ -353,9 +356,9 @@ static bool should_look_for_cycle(struct isolation *x, enum scan scan)
 	return true;
 }
 
-int scan_run(struct isolation *x, enum scan scan, struct err *e)
+int scan_run(struct isolation *x, enum isolate_scan scan, struct err *e)
 {
-	struct cursor c = {.scan = scan};
+	struct isolate_cursor c = {.scan = scan};
 	int rc = 0;
 
 	/* Giving up during the last scan would waste all earlier ones. */

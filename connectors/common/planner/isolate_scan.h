@@ -6,10 +6,10 @@
 #include "connectors/common/planner/isolate.h"
 #include "connectors/common/planner/ready.h"
 
-enum row_state { ROW_NEW, ROW_WAITING, ROW_DONE };
+enum isolate_row_state { ROW_NEW, ROW_WAITING, ROW_DONE };
 
 struct isolated_row {
-	uint8_t state; /* enum row_state */
+	uint8_t state; /* enum isolate_row_state */
 	bool was_retried;
 	bool has_released; /* its temporary values are still in the target */
 	bool is_cleared;   /* a delete whose row has lost its references */
@@ -19,7 +19,7 @@ struct isolated_row {
 };
 
 /* Which rows a scan tries. */
-enum scan {
+enum isolate_scan {
 	SCAN_READY,            /* new ones that no waiting row holds back */
 	SCAN_WAITING,          /* those for which the target has changed */
 	SCAN_WAITING_BACKWARD, /* a chain of them may begin at either end */
@@ -53,7 +53,7 @@ struct isolation {
 	struct isolated_row *failed_row;
 };
 
-int scan_run(struct isolation *x, enum scan scan, struct err *e);
+int scan_run(struct isolation *x, enum isolate_scan scan, struct err *e);
 /* Tries the rows in x->places as one batch. If that fails, nothing changes. */
 int scan_write_chosen(struct isolation *x, isolate_write_fn *write,
 		      struct err *e);

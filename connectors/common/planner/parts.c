@@ -56,8 +56,8 @@ static size_t next_cut(const struct apply_row *rows, size_t n, size_t from)
 
 /* A part ends where the next possible cut would be farther from an even share
  * of the rows that are left. */
-static void choose_cuts(struct parts *p, const struct apply_row *rows, size_t n,
-			size_t n_max)
+static void choose_cuts(struct plan_parts *p, const struct apply_row *rows,
+			size_t n, size_t n_max)
 {
 	size_t begin = 0, end = next_cut(rows, n, 0);
 
@@ -75,7 +75,7 @@ static void choose_cuts(struct parts *p, const struct apply_row *rows, size_t n,
 /* `late_from` has for each node the first part in which its successors are
  * late. An early row holds up later parts only, because the rest of its own
  * part follows it on the same session. */
-static void find_late_rows(const struct graph *g, struct parts *p,
+static void find_late_rows(const struct graph *g, struct plan_parts *p,
 			   uint8_t *late_from)
 {
 	size_t edge = 0, part = 0;
@@ -104,13 +104,13 @@ static void find_late_rows(const struct graph *g, struct parts *p,
 	CHECK(edge == g->edges.n);
 }
 
-struct parts parts_cut(const struct dependencies *d,
-		       const struct apply_row *rows, size_t n_max,
-		       struct arena *arena)
+struct plan_parts parts_cut(const struct dependencies *d,
+			    const struct apply_row *rows, size_t n_max,
+			    struct arena *arena)
 {
 	CHECK(d->n_items > 0);
 	CHECK(n_max >= 1 && n_max <= PARTS_MAX);
-	struct parts p = {.is_late = arena_alloc(arena, d->n_items)};
+	struct plan_parts p = {.is_late = arena_alloc(arena, d->n_items)};
 	uint8_t *late_from = arena_alloc(arena, d->graph.n_nodes + 1);
 
 	memset(late_from, UINT8_MAX, d->graph.n_nodes + 1);

@@ -16,7 +16,7 @@
 
 enum { PARTS_MAX = 16 };
 
-struct parts {
+struct plan_parts {
 	size_t n;               /* none is empty; 1: there is no cut */
 	size_t ends[PARTS_MAX]; /* the row after the last one of each */
 	size_t n_late[PARTS_MAX];
@@ -33,8 +33,8 @@ int parts_prepare(const struct model *m, const struct apply_group *g,
 /* Cuts the rows into at most n_max parts of similar size, where their
  * transactions end. With `rows` NULL, it cuts anywhere, which shows whether
  * more such places would help. */
-struct parts parts_cut(const struct dependencies *d,
-		       const struct apply_row *rows, size_t n_max,
-		       struct arena *arena);
+struct plan_parts parts_cut(const struct dependencies *d,
+			    const struct apply_row *rows, size_t n_max,
+			    struct arena *arena);
 
 #endif

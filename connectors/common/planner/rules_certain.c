@@ -28,7 +28,7 @@ get_key_changes(struct effects *s, const struct model_index *x, uint64_t digest)
 }
 
 static void note_value(struct effects *s, struct effect_sets *to,
-		       enum effect effect, const struct model_index *x,
+		       enum plan_effect effect, const struct model_index *x,
 		       uint64_t digest)
 {
 	if (is_known(digest))

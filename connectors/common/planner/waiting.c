@@ -13,7 +13,7 @@
 
 enum { ARENA_BYTES = 4096 };
 
-struct node {
+struct waiting_node {
 	const struct row_deps_key
 		*waits;  /* of a row; NULL: it can be written */
 	uint32_t n_lost; /* of a value: how many rows that bring it wait */
@@ -29,7 +29,7 @@ struct row_deps {
 	size_t cap_keys;
 	/* From row_deps_ready on. */
 	struct arena arena;
-	struct node *nodes;
+	struct waiting_node *nodes;
 	struct graph_index out, in;
 	uint32_t *stack;
 	size_t n_stack;

@@ -22,7 +22,7 @@ enum {
 };
 
 /* Counts for the lines between two empty ones. */
-struct chunk {
+struct markdown_chunk {
 	uint64_t len, n_lines, n_pipes_max, n_brackets, n_links, n_declarations;
 	bool has_definition;
 };
@@ -39,7 +39,7 @@ struct reader {
 };
 
 /* Returns the number of container markers that the line may begin with. */
-static size_t count_line(struct chunk *c, struct bytes line)
+static size_t count_line(struct markdown_chunk *c, struct bytes line)
 {
 	size_t n_markers = 0;
 	uint64_t n_pipes = 0;
@@ -66,7 +66,7 @@ static size_t count_line(struct chunk *c, struct bytes line)
 	return n_markers;
 }
 
-static void add_chunk(struct cost *total, struct chunk *c)
+static void add_chunk(struct cost *total, struct markdown_chunk *c)
 {
 	total->n_steps += c->n_declarations * c->len +
 			  c->n_links * c->n_brackets +
@@ -75,13 +75,13 @@ static void add_chunk(struct cost *total, struct chunk *c)
 	total->n_brackets += c->n_brackets;
 	if (c->has_definition && c->len > total->definition_len_max)
 		total->definition_len_max = c->len;
-	*c = (struct chunk){0};
+	*c = (struct markdown_chunk){0};
 }
 
 static bool is_too_costly(struct bytes text)
 {
 	struct cost total = {0};
-	struct chunk chunk = {0};
+	struct markdown_chunk chunk = {0};
 
 	for (size_t at = 0; at < text.len; at++) {
 		struct bytes line = {text.data + at, 0};

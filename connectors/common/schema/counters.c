@@ -16,7 +16,7 @@ struct counter_job {
 };
 
 struct advancing {
-	const struct translation *x;
+	const struct schema_translation *x;
 	struct arena arena;
 	/* The places of the two models' sequences, by name. Those of the target
 	 * are removed when a job advances them to the source's value. */
@@ -142,7 +142,7 @@ static void plan_column(struct advancing *a, const struct table_pair *t,
 
 static void plan_jobs(struct advancing *a)
 {
-	const struct translation *x = a->x;
+	const struct schema_translation *x = a->x;
 
 	for (size_t i = 0; i < x->n_tables; i++)
 		for (size_t j = 0; j < x->tables[i].n_columns; j++)
@@ -190,7 +190,8 @@ static void report_jobs(struct advancing *a, struct counters_reporter to)
 	}
 }
 
-int counters_advance(const struct translation *x, const struct connector *k,
+int counters_advance(const struct schema_translation *x,
+		     const struct connector *k,
 		     const struct connector_target *t,
 		     struct counters_reporter reporter, struct err *e)
 {

@@ -18,7 +18,8 @@ struct counters_reporter {
 /* Both models must have been read with wants_others and wants_counters. All
  * statements run in one session. It returns an error only if that session
  * fails, and then reports nothing. */
-int counters_advance(const struct translation *x, const struct connector *k,
+int counters_advance(const struct schema_translation *x,
+		     const struct connector *k,
 		     const struct connector_target *t,
 		     struct counters_reporter reporter, struct err *e);
 

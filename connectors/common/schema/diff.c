@@ -7,13 +7,14 @@
 #include "connectors/common/schema/lacking.h"
 #include "connectors/common/schema/syntax.h"
 
-static void *grow_list(struct differ *d, void *list, size_t n, size_t bytes)
+static void *grow_list(struct schema_differ *d, void *list, size_t n,
+		       size_t bytes)
 {
 	return n & (n - 1) ? list
 			   : arena_widen(d->arena, list, n, n ? n : 1, bytes);
 }
 
-void diff_add_note(struct differ *d, const struct schema_object *o,
+void diff_add_note(struct schema_differ *d, const struct schema_object *o,
 		   const char *why)
 {
 	struct diff *out = d->out;
@@ -23,7 +24,8 @@ void diff_add_note(struct differ *d, const struct schema_object *o,
 		(struct diff_note){schema_label(o, d->arena), why};
 }
 
-struct ddl_change diff_make_change(const struct differ *d, const char *sql)
+struct ddl_change diff_make_change(const struct schema_differ *d,
+				   const char *sql)
 {
 	const struct connector_statement s = {
 		.sql = arena_strdup(d->arena, sql)};
@@ -32,7 +34,7 @@ struct ddl_change diff_make_change(const struct differ *d, const char *sql)
 		.statements = arena_copy(d->arena, &s, sizeof s), .n = 1};
 }
 
-static void append_step(struct differ *d, const struct schema_object *o,
+static void append_step(struct schema_differ *d, const struct schema_object *o,
 			struct diff_step step, enum step_time time)
 {
 	struct diff *out = d->out;
@@ -60,7 +62,7 @@ static void append_step(struct differ *d, const struct schema_object *o,
 	out->steps[out->n_steps++] = step;
 }
 
-void diff_add_step(struct differ *d, const char *verb,
+void diff_add_step(struct schema_differ *d, const char *verb,
 		   const struct schema_object *o, struct ddl_change change,
 		   enum step_time time)
 {
@@ -73,7 +75,7 @@ void diff_add_step(struct differ *d, const char *verb,
 }
 
 /* A table that somebody else has created may differ on purpose. */
-void diff_add_structural_step(struct differ *d, const char *verb,
+void diff_add_structural_step(struct schema_differ *d, const char *verb,
 			      const struct schema_object *o,
 			      struct ddl_change change, enum step_time time)
 {
@@ -91,13 +93,13 @@ void diff_add_structural_step(struct differ *d, const char *verb,
 			    time);
 }
 
-void diff_add_id(struct differ *d, struct diff_ids *list, uint32_t id)
+void diff_add_id(struct schema_differ *d, struct diff_ids *list, uint32_t id)
 {
 	list->ids = grow_list(d, list->ids, list->n, sizeof *list->ids);
 	list->ids[list->n++] = id;
 }
 
-size_t diff_find_table(const struct differ *d, const char *target)
+size_t diff_find_table(const struct schema_differ *d, const char *target)
 {
 	for (size_t i = 0; i < d->q->x.n_tables; i++)
 		if (strcmp(d->q->x.tables[i].target, target) == 0 ||
@@ -107,7 +109,7 @@ size_t diff_find_table(const struct differ *d, const char *target)
 	return SIZE_MAX;
 }
 
-bool diff_uses_type(const struct differ *d, const struct table_pair *t,
+bool diff_uses_type(const struct schema_differ *d, const struct table_pair *t,
 		    const char *type)
 {
 	const struct object_span table = schema_span(d->q->x.target, t->target);
@@ -118,7 +120,7 @@ bool diff_uses_type(const struct differ *d, const struct table_pair *t,
 	return false;
 }
 
-enum step_time diff_late_time(const struct differ *d, const char *target)
+enum step_time diff_late_time(const struct schema_differ *d, const char *target)
 {
 	const size_t i = diff_find_table(d, target);
 
@@ -127,13 +129,13 @@ enum step_time diff_late_time(const struct differ *d, const char *target)
 		       : STEP_DEFERRED;
 }
 
-enum step_time diff_time_between_rows(struct differ *d)
+enum step_time diff_time_between_rows(struct schema_differ *d)
 {
 	d->out->awaits_rejection |= !d->q->is_urgent;
 	return d->q->is_urgent ? STEP_EARLY : STEP_LATE;
 }
 
-struct matching diff_match(struct differ *d, const struct table_pair *t)
+struct matching diff_match(struct schema_differ *d, const struct table_pair *t)
 {
 	const char *table = t ? t->target : "";
 	struct matching m = {
@@ -150,7 +152,7 @@ struct matching diff_match(struct differ *d, const struct table_pair *t)
 	return m;
 }
 
-bool diff_keep_entry(struct differ *d, const struct matching *m,
+bool diff_keep_entry(struct schema_differ *d, const struct matching *m,
 		     const struct schema_object *found)
 {
 	struct baseline_entry entry = match_entry(m, found, found);
@@ -172,7 +174,8 @@ static bool is_known_column(const struct table_pair *t, const char *name)
 
 /* Do both catalogs have the names that the definition has? Otherwise a
  * constraint of a renamed table or column would seem to have been dropped. */
-static bool is_table_settled(const struct differ *d, const struct table_pair *t)
+static bool is_table_settled(const struct schema_differ *d,
+			     const struct table_pair *t)
 {
 	const struct object_span source =
 		schema_span(d->q->x.source, t->source);
@@ -197,7 +200,7 @@ static bool is_table_settled(const struct differ *d, const struct table_pair *t)
 
 /* Carries over what the new baseline lacks: the entries up to this kind, and
  * those for code and members. */
-static void keep_entries(struct differ *d, uint32_t table_id,
+static void keep_entries(struct schema_differ *d, uint32_t table_id,
 			 uint32_t last_kind)
 {
 	struct baseline_entry entry = {.table = table_id};
@@ -211,7 +214,7 @@ static void keep_entries(struct differ *d, uint32_t table_id,
 	}
 }
 
-static void plan_rename(struct differ *d, const struct table_pair *t)
+static void plan_rename(struct schema_differ *d, const struct table_pair *t)
 {
 	const struct ddl_writer w = {.dialect = d->wanted.dialect,
 				     .arena = d->arena};
@@ -228,7 +231,7 @@ static void plan_rename(struct differ *d, const struct table_pair *t)
 		      STEP_LATE);
 }
 
-static void list_lack(struct differ *d, const struct table_pair *t)
+static void list_lack(struct schema_differ *d, const struct table_pair *t)
 {
 	struct diff *out = d->out;
 	const char *object =
@@ -243,7 +246,7 @@ static void list_lack(struct differ *d, const struct table_pair *t)
 	out->lacks[out->n_lacks++] = (struct diff_lack){t->id, object};
 }
 
-static void plan_tables(struct differ *d)
+static void plan_tables(struct schema_differ *d)
 {
 	for (size_t i = 0; i < d->q->x.n_tables; i++) {
 		const struct table_pair *t = &d->q->x.tables[i];
@@ -260,7 +263,7 @@ static void plan_tables(struct differ *d)
 }
 
 /* -- types, sequences and views -------------------------------------------- */
-static const struct schema_object *find_in_source(const struct differ *d,
+static const struct schema_object *find_in_source(const struct schema_differ *d,
 						  const struct schema_object *o)
 {
 	const struct schema_model *source = d->q->x.source;
@@ -271,7 +274,7 @@ static const struct schema_object *find_in_source(const struct differ *d,
 }
 
 /* Does a column that the target has yet to get have this type? */
-static bool is_type_needed(const struct differ *d,
+static bool is_type_needed(const struct schema_differ *d,
 			   const struct schema_object *type)
 {
 	for (size_t i = 0; i < d->wanted.n; i++) {
@@ -315,7 +318,7 @@ static bool must_drop_view(const struct matching *m,
 }
 
 /* Does the source still have the view, but without that name in it? */
-static bool stops_reading(const struct differ *d,
+static bool stops_reading(const struct schema_differ *d,
 			  const struct schema_object *view, const char *name)
 {
 	const struct schema_object *now = find_in_source(d, view);
@@ -324,7 +327,7 @@ static bool stops_reading(const struct differ *d,
 }
 
 /* The recursion is as deep as the views nest. */
-void diff_drop_view(struct differ *d, const struct schema_object *view)
+void diff_drop_view(struct schema_differ *d, const struct schema_object *view)
 {
 	const struct matching *m = &d->others;
 	const struct schema_object *wanted =
@@ -353,7 +356,8 @@ void diff_drop_view(struct differ *d, const struct schema_object *view)
 }
 
 /* Is it the placeholder of a view that is not going to be added again? */
-static bool is_abandoned(const struct differ *d, const struct schema_object *o)
+static bool is_abandoned(const struct schema_differ *d,
+			 const struct schema_object *o)
 {
 	const struct matching *m = &d->others;
 
@@ -367,7 +371,7 @@ static bool is_abandoned(const struct differ *d, const struct schema_object *o)
 	return true;
 }
 
-static enum step_time choose_time(const struct differ *d,
+static enum step_time choose_time(const struct schema_differ *d,
 				  const struct schema_object *wanted)
 {
 	if (wanted->kind != OBJECT_VIEW)
@@ -387,7 +391,7 @@ static enum step_time choose_time(const struct differ *d,
 	return STEP_LATE;
 }
 
-static bool is_followed(const struct differ *d,
+static bool is_followed(const struct schema_differ *d,
 			const struct schema_object *wanted,
 			const struct schema_object *found)
 {
@@ -404,7 +408,7 @@ static bool is_followed(const struct differ *d,
 	return false;
 }
 
-static void plan_other(struct differ *d, struct matching *m,
+static void plan_other(struct schema_differ *d, struct matching *m,
 		       const struct schema_object *wanted)
 {
 	const struct schema_object *found = m->found[wanted - m->wanted.begin];
@@ -448,7 +452,7 @@ static void plan_other(struct differ *d, struct matching *m,
 	}
 }
 
-static void drop_others(struct differ *d, struct matching *m)
+static void drop_others(struct schema_differ *d, struct matching *m)
 {
 	for (const struct schema_object *o = m->target.table.end;
 	     o != m->target.table.begin;) {
@@ -476,18 +480,18 @@ static void drop_others(struct differ *d, struct matching *m)
 void diff_plan(const struct diff_request *request, struct arena *arena,
 	       struct diff *out)
 {
-	struct differ d = {.q = request,
-			   .arena = arena,
-			   .out = out,
-			   .wanted.arena = arena,
-			   .before = baseline_read(request->baseline),
-			   .after = map_new(),
-			   .is_settled =
-				   arena_zero(arena, request->x.n_tables + 1,
-					      sizeof(bool))};
+	struct schema_differ d = {
+		.q = request,
+		.arena = arena,
+		.out = out,
+		.wanted.arena = arena,
+		.before = baseline_read(request->baseline),
+		.after = map_new(),
+		.is_settled = arena_zero(arena, request->x.n_tables + 1,
+					 sizeof(bool))};
 
 	*out = (struct diff){0};
-	struct translation x = request->x;
+	struct schema_translation x = request->x;
 
 	x.source = diff_code_begin(&d);
 	translation_run(&x, &d.wanted);

@@ -30,7 +30,7 @@ enum diff_mode {
 };
 
 struct diff_request {
-	struct translation x;
+	struct schema_translation x;
 	enum diff_mode mode;
 	bool allows_drops; /* of tables and partitions that have rows */
 	bool allows_code;  /* the objects of code.h are copied */

@@ -15,7 +15,8 @@ static bool is_column(const struct schema_object *o)
 }
 
 /* It also covers the types of the columns that the object uses. */
-static uint32_t digest_source(const struct differ *d, const struct code_pair *p)
+static uint32_t digest_source(const struct schema_differ *d,
+			      const struct code_pair *p)
 {
 	const struct schema_object *o = &p->source->base;
 	uint64_t digest = digest64(o->options, strlen(o->options));
@@ -34,7 +35,7 @@ static uint32_t digest_source(const struct differ *d, const struct code_pair *p)
 
 /* A table keeps its ID through a rename, and its name through a rebuild. Its
  * objects therefore have an entry for each. */
-static struct baseline_entry make_entry(const struct differ *d,
+static struct baseline_entry make_entry(const struct schema_differ *d,
 					const struct code_pair *p, bool by_id)
 {
 	const struct schema_object *o = &code_either(p)->base;
@@ -50,7 +51,7 @@ static struct baseline_entry make_entry(const struct differ *d,
 		.name = (uint32_t)digest64(name, strlen(name))};
 }
 
-static void record_digest(struct differ *d, const struct code_pair *p,
+static void record_digest(struct schema_differ *d, const struct code_pair *p,
 			  uint32_t digest)
 {
 	for (int by_id = 0; by_id < 2; by_id++) {
@@ -62,8 +63,8 @@ static void record_digest(struct differ *d, const struct code_pair *p,
 }
 
 /* False: the object is the target's own, or not of the sync. */
-static bool find_digest(const struct differ *d, const struct code_pair *p,
-			uint32_t *digest)
+static bool find_digest(const struct schema_differ *d,
+			const struct code_pair *p, uint32_t *digest)
 {
 	if (!p->table && code_either(p)->base.table[0])
 		return false;
@@ -78,12 +79,13 @@ static bool find_digest(const struct differ *d, const struct code_pair *p,
 	return false;
 }
 
-static bool is_shared(const struct differ *d, const struct code_pair *p)
+static bool is_shared(const struct schema_differ *d, const struct code_pair *p)
 {
 	return find_digest(d, p, &(uint32_t){0});
 }
 
-static bool has_changed(const struct differ *d, const struct code_pair *p)
+static bool has_changed(const struct schema_differ *d,
+			const struct code_pair *p)
 {
 	uint32_t digest = 0;
 
@@ -93,7 +95,7 @@ static bool has_changed(const struct differ *d, const struct code_pair *p)
 
 /* -- comparisons ----------------------------------------------------------- */
 /* PostgreSQL does not always print an expression as it was given. */
-static bool is_alike(const struct differ *d, const struct code_pair *p)
+static bool is_alike(const struct schema_differ *d, const struct code_pair *p)
 {
 	return d->wanted.dialect == NATIVE_POSTGRES &&
 	       p->source->kind != CODE_ROUTINE &&
@@ -103,7 +105,7 @@ static bool is_alike(const struct differ *d, const struct code_pair *p)
 }
 
 /* Only the names count if the definitions cannot be compared. */
-static bool is_equal(const struct differ *d, const struct code_pair *p)
+static bool is_equal(const struct schema_differ *d, const struct code_pair *p)
 {
 	const char *source = p->source->base.options;
 	const char *target = p->target->base.options;
@@ -115,7 +117,7 @@ static bool is_equal(const struct differ *d, const struct code_pair *p)
 }
 
 /* Is its table being renamed, rebuilt or dropped, or are its columns? */
-static bool is_in_flux(const struct differ *d, const struct code_pair *p)
+static bool is_in_flux(const struct schema_differ *d, const struct code_pair *p)
 {
 	const struct table_pair *t = p->table;
 
@@ -123,7 +125,7 @@ static bool is_in_flux(const struct differ *d, const struct code_pair *p)
 		     !d->is_settled[t - d->q->x.tables]);
 }
 
-static bool has_other_type(const struct differ *d, const char *key)
+static bool has_other_type(const struct schema_differ *d, const char *key)
 {
 	const struct schema_object *source = NULL, *target = NULL;
 
@@ -134,7 +136,7 @@ static bool has_other_type(const struct differ *d, const char *key)
 }
 
 /* A column that the source lacks may only have been renamed. */
-static bool is_dropped_column(const struct differ *d, const char *key)
+static bool is_dropped_column(const struct schema_differ *d, const char *key)
 {
 	const struct schema_object *target = NULL;
 
@@ -148,7 +150,8 @@ static bool is_dropped_column(const struct differ *d, const char *key)
 }
 
 /* Does the target's object prevent a change, or can it not be replaced? */
-static bool must_drop_early(const struct differ *d, const struct code_pair *p)
+static bool must_drop_early(const struct schema_differ *d,
+			    const struct code_pair *p)
 {
 	const struct schema_object *o = &p->target->base;
 
@@ -175,7 +178,7 @@ static bool uses_key(const struct schema_object *o, const char *key)
 }
 
 /* The recursion is as deep as the dependencies are. */
-static void drop_early(struct differ *d, struct code_pair *p)
+static void drop_early(struct schema_differ *d, struct code_pair *p)
 {
 	const struct code_object *c = p->target;
 
@@ -192,7 +195,7 @@ static void drop_early(struct differ *d, struct code_pair *p)
 }
 
 /* A generated column or a domain stays, and the routine's drop then fails. */
-static void drop_caller(struct differ *d, const struct schema_object *o)
+static void drop_caller(struct schema_differ *d, const struct schema_object *o)
 {
 	const size_t table = diff_find_table(d, o->table);
 
@@ -208,7 +211,7 @@ static void drop_caller(struct differ *d, const struct schema_object *o)
 			      STEP_EARLY);
 }
 
-void diff_code_drop_users(struct differ *d, const char *key)
+void diff_code_drop_users(struct schema_differ *d, const char *key)
 {
 	const struct schema_model *target = d->q->x.target;
 
@@ -225,7 +228,7 @@ void diff_code_drop_users(struct differ *d, const char *key)
 			drop_caller(d, &target->objects[i]);
 }
 
-static bool is_called(const struct differ *d, const char *key)
+static bool is_called(const struct schema_differ *d, const char *key)
 {
 	const struct schema_model *target = d->q->x.target;
 
@@ -239,7 +242,7 @@ static bool is_called(const struct differ *d, const char *key)
 	return false;
 }
 
-static bool has_source_all(const struct differ *d, struct name_list keys)
+static bool has_source_all(const struct schema_differ *d, struct name_list keys)
 {
 	for (size_t i = 0; i < keys.n; i++)
 		if (!code_look_up(d->code->source, keys.names[i], NULL))
@@ -247,7 +250,7 @@ static bool has_source_all(const struct differ *d, struct name_list keys)
 	return true;
 }
 
-static void follow_drop(struct differ *d, const struct code_pair *p)
+static void follow_drop(struct schema_differ *d, const struct code_pair *p)
 {
 	const struct code_object *c = p->target;
 
@@ -269,7 +272,7 @@ static void follow_drop(struct differ *d, const struct code_pair *p)
 }
 
 /* Why a mirrored object keeps its outdated definition; NULL: it does not. */
-static const char *explain_difference(const struct differ *d,
+static const char *explain_difference(const struct schema_differ *d,
 				      const struct code_pair *p)
 {
 	if (!is_shared(d, p))
@@ -283,7 +286,7 @@ static const char *explain_difference(const struct differ *d,
 }
 
 /* These notes come first, because status shows only some. */
-static void plan_existing(struct differ *d, const struct code_pair *p)
+static void plan_existing(struct schema_differ *d, const struct code_pair *p)
 {
 	if (p->is_dropping || is_in_flux(d, p))
 		return;
@@ -299,7 +302,7 @@ static void plan_existing(struct differ *d, const struct code_pair *p)
 		diff_add_note(d, &p->target->base, why);
 }
 
-void diff_code_drops(struct differ *d)
+void diff_code_drops(struct schema_differ *d)
 {
 	const struct code_plan *plan = d->code;
 
@@ -320,13 +323,13 @@ void diff_code_drops(struct differ *d)
 }
 
 /* -- additions ------------------------------------------------------------- */
-static bool is_present(const struct differ *d, const char *key)
+static bool is_present(const struct schema_differ *d, const char *key)
 {
 	return code_look_up(d->code->target, key, NULL) &&
 	       !name_list_has(d->dropping, key);
 }
 
-bool diff_code_lacks_calls(const struct differ *d,
+bool diff_code_lacks_calls(const struct schema_differ *d,
 			   const struct schema_object *o)
 {
 	for (size_t i = 0; d->code && i < o->calls.n; i++)
@@ -335,7 +338,8 @@ bool diff_code_lacks_calls(const struct differ *d,
 	return false;
 }
 
-static bool must_wait(const struct differ *d, const struct schema_object *o)
+static bool must_wait(const struct schema_differ *d,
+		      const struct schema_object *o)
 {
 	for (size_t i = 0; i < o->uses.n; i++) {
 		const char *key = o->uses.names[i];
@@ -350,7 +354,8 @@ static bool must_wait(const struct differ *d, const struct schema_object *o)
 }
 
 /* What the object uses, and the target is not about to get; or NULL. */
-static const char *find_lack(const struct differ *d, struct name_list keys)
+static const char *find_lack(const struct schema_differ *d,
+			     struct name_list keys)
 {
 	for (size_t i = 0; i < keys.n; i++) {
 		const char *key = keys.names[i];
@@ -371,7 +376,7 @@ static const char *find_lack(const struct differ *d, struct name_list keys)
 }
 
 /* In MariaDB and MySQL, a new trigger otherwise fires last. */
-static const char *place_trigger(const struct differ *d,
+static const char *place_trigger(const struct schema_differ *d,
 				 const struct schema_object *o)
 {
 	const struct ddl_writer *w = &d->others.target;
@@ -388,7 +393,7 @@ static const char *place_trigger(const struct differ *d,
 	return o->statement;
 }
 
-static struct ddl_change write_code(const struct differ *d,
+static struct ddl_change write_code(const struct schema_differ *d,
 				    const struct code_pair *p)
 {
 	const struct code_object *c = p->source;
@@ -406,7 +411,7 @@ static struct ddl_change write_code(const struct differ *d,
 }
 
 /* A check may call a routine, so the earlier rows need its old version. */
-static enum step_time choose_code_time(struct differ *d,
+static enum step_time choose_code_time(struct schema_differ *d,
 				       const struct code_pair *p)
 {
 	if (p->target && p->target->is_unguarded)
@@ -418,7 +423,7 @@ static enum step_time choose_code_time(struct differ *d,
 	return p->target ? diff_time_between_rows(d) : STEP_EARLY;
 }
 
-static bool needs_step(const struct differ *d, const struct code_pair *p)
+static bool needs_step(const struct schema_differ *d, const struct code_pair *p)
 {
 	if (!p->target)
 		return true;
@@ -427,7 +432,7 @@ static bool needs_step(const struct differ *d, const struct code_pair *p)
 	return is_equal(d, p) ? p->target->is_unguarded : is_shared(d, p);
 }
 
-static void plan_addition(struct differ *d, const struct code_pair *p)
+static void plan_addition(struct schema_differ *d, const struct code_pair *p)
 {
 	const struct schema_object *o = &p->source->base;
 	const char *why = p->obstacle;
@@ -449,7 +454,7 @@ static void plan_addition(struct differ *d, const struct code_pair *p)
 		      time);
 }
 
-void diff_code_additions(struct differ *d, bool are_routines)
+void diff_code_additions(struct schema_differ *d, bool are_routines)
 {
 	for (size_t i = 0; d->code && i < d->code->n; i++) {
 		const struct code_pair *p = &d->code->pairs[i];
@@ -469,7 +474,7 @@ static bool is_attached(const struct code_pair *p, const struct table_pair *t)
 		p->target->kind == CODE_OTHER);
 }
 
-const struct schema_object *diff_code_find_own(const struct differ *d,
+const struct schema_object *diff_code_find_own(const struct schema_differ *d,
 					       const struct table_pair *t)
 {
 	for (size_t i = 0; d->code && i < d->code->n; i++) {
@@ -485,7 +490,8 @@ const struct schema_object *diff_code_find_own(const struct differ *d,
 
 /* In PostgreSQL, the triggers and policies move in the same transaction, so
  * that applications never miss them. A later plan adds the rest. */
-struct ddl_change diff_code_swap(struct differ *d, const struct table_pair *t,
+struct ddl_change diff_code_swap(struct schema_differ *d,
+				 const struct table_pair *t,
 				 struct ddl_change swap)
 {
 	const char **sql = &swap.statements[0].sql;
@@ -517,7 +523,7 @@ struct ddl_change diff_code_swap(struct differ *d, const struct table_pair *t,
 	return swap;
 }
 
-bool diff_allows_code(const struct differ *d)
+bool diff_allows_code(const struct schema_differ *d)
 {
 	return d->code && d->code->is_allowed;
 }

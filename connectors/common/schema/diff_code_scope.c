@@ -53,7 +53,7 @@ static struct map *list_keys(const struct schema_model *m, struct arena *arena)
 }
 
 /* -- pairs ----------------------------------------------------------------- */
-static const struct table_pair *find_target_table(const struct differ *d,
+static const struct table_pair *find_target_table(const struct schema_differ *d,
 						  const char *table)
 {
 	const size_t i = table[0] ? diff_find_table(d, table) : SIZE_MAX;
@@ -61,7 +61,7 @@ static const struct table_pair *find_target_table(const struct differ *d,
 	return i == SIZE_MAX ? NULL : &d->q->x.tables[i];
 }
 
-static struct bytes name_pair(const struct differ *d,
+static struct bytes name_pair(const struct schema_differ *d,
 			      const struct table_pair *t,
 			      const struct schema_object *o)
 {
@@ -69,7 +69,7 @@ static struct bytes name_pair(const struct differ *d,
 					 t ? t->source : o->table, o->name));
 }
 
-static void pair_objects(struct differ *d)
+static void pair_objects(struct schema_differ *d)
 {
 	const struct code_list *source = d->q->x.source->code;
 	const struct code_list *target = d->q->x.target->code;
@@ -122,7 +122,7 @@ static bool is_run_by_synod(const struct code_list *target,
 	       (p->target && p->target->is_evaluated);
 }
 
-static const char *find_code_obstacle(const struct differ *d,
+static const char *find_code_obstacle(const struct schema_differ *d,
 				      const struct code_pair *p)
 {
 	const struct code_list *target = d->q->x.target->code;
@@ -158,7 +158,7 @@ static const struct code_pair *find_routine(const struct code_plan *plan,
 }
 
 /* Why the target may not evaluate the object; or NULL. */
-static const char *find_call_obstacle(const struct differ *d,
+static const char *find_call_obstacle(const struct schema_differ *d,
 				      const struct schema_object *o)
 {
 	if (o->is_materialized && !d->code->is_allowed)
@@ -182,7 +182,7 @@ static const char *find_call_obstacle(const struct differ *d,
 }
 
 /* Returns a copy of the model. */
-static struct schema_model *obstruct_calls(const struct differ *d,
+static struct schema_model *obstruct_calls(const struct schema_differ *d,
 					   const struct schema_model *m)
 {
 	struct schema_model *copy = arena_copy(d->arena, m, sizeof *m);
@@ -198,9 +198,9 @@ static struct schema_model *obstruct_calls(const struct differ *d,
 	return copy;
 }
 
-const struct schema_model *diff_code_begin(struct differ *d)
+const struct schema_model *diff_code_begin(struct schema_differ *d)
 {
-	const struct translation *x = &d->q->x;
+	const struct schema_translation *x = &d->q->x;
 
 	if (!x->source->code || !x->target->code)
 		return x->source;
@@ -222,7 +222,7 @@ const struct schema_model *diff_code_begin(struct differ *d)
 }
 
 /* -- the scope ------------------------------------------------------------- */
-static const char *find_schema(const struct differ *d, const char *path)
+static const char *find_schema(const struct schema_differ *d, const char *path)
 {
 	const char *schema =
 		writer_split(d->wanted.dialect, path, d->arena).schema;
@@ -233,7 +233,7 @@ static const char *find_schema(const struct differ *d, const char *path)
 /* Includes the routines that the object calls. A catalog does not know which
  * ones a body calls, so each name in it counts. The recursion is as deep as the
  * calls are. */
-static void include_called(const struct differ *d,
+static void include_called(const struct schema_differ *d,
 			   const struct schema_object *o)
 {
 	const char *body = o->kind == OBJECT_OTHER ? o->options : "";
@@ -254,9 +254,9 @@ static void include_called(const struct differ *d,
 	}
 }
 
-static void include_routines(const struct differ *d)
+static void include_routines(const struct schema_differ *d)
 {
-	const struct translation *x = &d->q->x;
+	const struct schema_translation *x = &d->q->x;
 	const struct code_plan *plan = d->code;
 	struct name_list schemas = {0};
 
@@ -281,7 +281,8 @@ static void include_routines(const struct differ *d)
 }
 
 /* For an object that is no routine. */
-static bool belongs_to_sync(const struct differ *d, const struct code_pair *p)
+static bool belongs_to_sync(const struct schema_differ *d,
+			    const struct code_pair *p)
 {
 	const struct schema_object *o = &p->source->base;
 
@@ -298,7 +299,8 @@ static bool belongs_to_sync(const struct differ *d, const struct code_pair *p)
 
 /* A catalog does not know which tables a body writes, so each name in a trigger
  * or a routine counts. */
-static bool is_triggered(const struct differ *d, const struct table_pair *t)
+static bool is_triggered(const struct schema_differ *d,
+			 const struct table_pair *t)
 {
 	const struct code_list *code = d->q->x.source->code;
 	const char *name =
@@ -314,9 +316,9 @@ static bool is_triggered(const struct differ *d, const struct table_pair *t)
 	return false;
 }
 
-static void list_triggered(struct differ *d)
+static void list_triggered(struct schema_differ *d)
 {
-	const struct translation *x = &d->q->x;
+	const struct schema_translation *x = &d->q->x;
 	bool has_unguarded = false;
 
 	for (size_t i = 0; d->q->first_key && i < x->source->code->n; i++)
@@ -327,7 +329,7 @@ static void list_triggered(struct differ *d)
 			diff_add_id(d, &d->out->triggered, x->tables[i].id);
 }
 
-void diff_code_choose(struct differ *d)
+void diff_code_choose(struct schema_differ *d)
 {
 	struct code_plan *plan = d->code;
 
@@ -355,7 +357,7 @@ void diff_code_choose(struct differ *d)
 	}
 }
 
-void diff_code_end(struct differ *d)
+void diff_code_end(struct schema_differ *d)
 {
 	if (!d->code)
 		return;

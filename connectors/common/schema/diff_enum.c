@@ -35,7 +35,7 @@ static bool looks_renamed(struct name_list had, struct name_list has)
 
 /* The names that the target's labels should have. Without any known OID, as
  * after the source has created the type again, their places decide. */
-static struct name_list find_new_names(const struct differ *d,
+static struct name_list find_new_names(const struct schema_differ *d,
 				       const struct schema_object *wanted,
 				       const struct schema_object *found)
 {
@@ -64,7 +64,8 @@ static struct name_list find_new_names(const struct differ *d,
 		       : names;
 }
 
-static void pair_labels(struct differ *d, const struct schema_object *wanted,
+static void pair_labels(struct schema_differ *d,
+			const struct schema_object *wanted,
 			const struct schema_object *found,
 			struct name_list new_names)
 {
@@ -93,7 +94,7 @@ static bool may_reuse_name(const struct schema_object *wanted,
 	return n_renamed > 1 || (n_renamed && wanted->columns.n > new_names.n);
 }
 
-void diff_watch_reuse(struct differ *d, const struct matching *m,
+void diff_watch_reuse(struct schema_differ *d, const struct matching *m,
 		      const struct schema_object *found, bool is_reused)
 {
 	struct baseline_entry mark = match_entry(m, found, found);
@@ -110,7 +111,7 @@ void diff_watch_reuse(struct differ *d, const struct matching *m,
 }
 
 /* The sync's tables that use the type. None, unless Synod created them all. */
-static struct name_list list_created_users(const struct differ *d,
+static struct name_list list_created_users(const struct schema_differ *d,
 					   const struct schema_object *type)
 {
 	struct name_list tables = {0};
@@ -127,7 +128,7 @@ static struct name_list list_created_users(const struct differ *d,
 	return tables;
 }
 
-bool diff_rename_labels(struct differ *d, const struct matching *m,
+bool diff_rename_labels(struct schema_differ *d, const struct matching *m,
 			const struct schema_object *wanted,
 			const struct schema_object *found)
 {
@@ -172,7 +173,7 @@ bool diff_rename_labels(struct differ *d, const struct matching *m,
 	return true;
 }
 
-bool diff_replace_enum(struct differ *d, const struct matching *m,
+bool diff_replace_enum(struct schema_differ *d, const struct matching *m,
 		       const struct schema_object *wanted,
 		       const struct schema_object *found)
 {

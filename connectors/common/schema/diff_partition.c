@@ -7,7 +7,7 @@
 #include "connectors/common/schema/rebuild.h"
 
 struct partition_differ {
-	struct differ *d;
+	struct schema_differ *d;
 	const struct table_pair *t;
 	const struct matching *table;
 	struct matching m; /* of the partition's own objects */
@@ -238,7 +238,7 @@ static void rename_inherited(const struct partition_differ *x)
 		x->d->out->steps[n_steps].is_optional = true;
 }
 
-void diff_partitions(struct differ *d, const struct table_pair *t,
+void diff_partitions(struct schema_differ *d, const struct table_pair *t,
 		     const struct matching *table, bool has_steps)
 {
 	struct partition_differ x = {

@@ -5,7 +5,7 @@
 #include "connectors/common/schema/rebuild.h"
 
 /* -- what a copy would lose ------------------------------------------------ */
-static bool has_entry(const struct differ *d, uint32_t table_id,
+static bool has_entry(const struct schema_differ *d, uint32_t table_id,
 		      const struct schema_object *o)
 {
 	struct baseline_entry entry =
@@ -23,7 +23,7 @@ static bool is_synced(const struct table_pair *t, const char *column)
 	return false;
 }
 
-static bool is_own(const struct differ *d, const struct table_pair *t,
+static bool is_own(const struct schema_differ *d, const struct table_pair *t,
 		   const struct schema_object *o)
 {
 	struct baseline_entry mark = {.table = t->first_id,
@@ -54,9 +54,9 @@ static bool is_own(const struct differ *d, const struct table_pair *t,
 }
 
 /* Among a table's objects, and those of its partitions. */
-static const struct schema_object *find_own_object(const struct differ *d,
-						   const struct table_pair *t,
-						   struct object_span objects)
+static const struct schema_object *
+find_own_object(const struct schema_differ *d, const struct table_pair *t,
+		struct object_span objects)
 {
 	const struct schema_model *partitions = d->q->x.target->partitions;
 	const struct schema_object *own = NULL;
@@ -73,7 +73,7 @@ static const struct schema_object *find_own_object(const struct differ *d,
 
 /* PostgreSQL cannot move a view to a copy whose columns have other types, and
  * only a mirrored view is dropped beforehand. */
-const struct schema_object *diff_find_own(const struct differ *d,
+const struct schema_object *diff_find_own(const struct schema_differ *d,
 					  const struct table_pair *t)
 {
 	const struct object_span others = schema_span(d->q->x.target, "");
@@ -102,7 +102,8 @@ const struct schema_object *diff_find_own(const struct differ *d,
 	return diff_code_find_own(d, t);
 }
 
-bool diff_is_replaceable(const struct differ *d, const struct table_pair *t)
+bool diff_is_replaceable(const struct schema_differ *d,
+			 const struct table_pair *t)
 {
 	return d->q->may_rebuild && d->q->allows_drops && t->is_created &&
 	       !t->keeps_deleted && !t->is_shared && !t->is_used_elsewhere &&
@@ -129,7 +130,7 @@ static bool is_in_order(const struct matching *m)
 }
 
 /* An order that has always differed is no reason to load a table again. */
-void diff_column_order(struct differ *d, const struct table_pair *t,
+void diff_column_order(struct schema_differ *d, const struct table_pair *t,
 		       const struct matching *m, bool is_new)
 {
 	struct baseline_entry mark = {.table = t->first_id,
@@ -157,7 +158,7 @@ void diff_column_order(struct differ *d, const struct table_pair *t,
 
 /* -- a table that gains or loses its key ----------------------------------- */
 /* Only a new copy joins the sync with another kind of key. */
-static bool rebuild_for_key(struct differ *d, const struct table_pair *t,
+static bool rebuild_for_key(struct schema_differ *d, const struct table_pair *t,
 			    const char *why)
 {
 	if (!d->q->may_rebuild || d->q->mode != DIFF_MIRROR || !t->is_created ||
@@ -174,13 +175,13 @@ static bool rebuild_for_key(struct differ *d, const struct table_pair *t,
 /* Its updates would otherwise stay deletes and inserts, and one row would not
  * supersede its earlier versions. That is not worth a kept table whose drop an
  * operator has to approve. */
-bool diff_gain_key(struct differ *d, const struct table_pair *t)
+bool diff_gain_key(struct schema_differ *d, const struct table_pair *t)
 {
 	return t->is_keyless && d->q->allows_drops &&
 	       rebuild_for_key(d, t, "it is replicated without a key");
 }
 
-void diff_lose_key(struct differ *d, const struct table_pair *t)
+void diff_lose_key(struct schema_differ *d, const struct table_pair *t)
 {
 	const struct object_span source =
 		schema_span(d->q->x.source, t->source);
@@ -206,7 +207,7 @@ static bool is_partition(const struct schema_model *m, const char *table)
 	return false;
 }
 
-static bool has_structural_step(const struct differ *d,
+static bool has_structural_step(const struct schema_differ *d,
 				const struct table_pair *t)
 {
 	for (size_t i = 0; i < d->out->n_steps; i++)
@@ -216,7 +217,7 @@ static bool has_structural_step(const struct differ *d,
 	return false;
 }
 
-static const char *find_unused_copy(const struct differ *d,
+static const char *find_unused_copy(const struct schema_differ *d,
 				    const struct ddl_writer *w,
 				    const struct table_pair *t)
 {
@@ -234,7 +235,7 @@ static const char *find_unused_copy(const struct differ *d,
 /* An attempt that has lost its revision leaves an empty copy, which has taken
  * the names of the table's indexes and partitions. Another attempt removes it,
  * unless the source has dropped the table. */
-static void resume_rebuild(struct differ *d, const struct table_pair *t)
+static void resume_rebuild(struct schema_differ *d, const struct table_pair *t)
 {
 	const struct ddl_writer w = {.dialect = d->wanted.dialect,
 				     .arena = d->arena};
@@ -257,7 +258,7 @@ static void resume_rebuild(struct differ *d, const struct table_pair *t)
 			STEP_EARLY);
 }
 
-static void list_rebuild(struct differ *d, const struct table_pair *t)
+static void list_rebuild(struct schema_differ *d, const struct table_pair *t)
 {
 	const struct object_span source =
 		schema_span(d->q->x.source, t->source);
@@ -287,7 +288,8 @@ static void list_rebuild(struct differ *d, const struct table_pair *t)
 /* -- the swap -------------------------------------------------------------- */
 /* A view moves to the copy with its text. That text may not fit if the source
  * has changed it, or while another of its tables still has the old types. */
-static bool may_block_swap(const struct differ *d, const struct table_pair *t,
+static bool may_block_swap(const struct schema_differ *d,
+			   const struct table_pair *t,
 			   const struct schema_object *view)
 {
 	const struct matching *m = &d->others;
@@ -306,7 +308,8 @@ static bool may_block_swap(const struct differ *d, const struct table_pair *t,
 	       match_has_changed(m, wanted, view);
 }
 
-static void drop_blocking_views(struct differ *d, const struct table_pair *t)
+static void drop_blocking_views(struct schema_differ *d,
+				const struct table_pair *t)
 {
 	const struct object_span others = d->others.target.table;
 
@@ -320,7 +323,7 @@ static void drop_blocking_views(struct differ *d, const struct table_pair *t)
 			diff_drop_view(d, o);
 }
 
-static void plan_swap(struct differ *d, const struct table_pair *t)
+static void plan_swap(struct schema_differ *d, const struct table_pair *t)
 {
 	const struct ddl_writer w = {.dialect = d->wanted.dialect,
 				     .arena = d->arena};
@@ -341,7 +344,7 @@ static void plan_swap(struct differ *d, const struct table_pair *t)
 	}
 }
 
-void diff_rebuilds(struct differ *d)
+void diff_rebuilds(struct schema_differ *d)
 {
 	const struct name_list tables = d->q->x.target->tables;
 	bool has_copies = false;

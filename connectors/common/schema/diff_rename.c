@@ -13,7 +13,7 @@ static struct baseline_entry entry_of(const struct schema_object *wanted)
 /* The target's object that was last paired with this one, if it has no other
  * counterpart by now; or NULL. */
 static const struct schema_object *
-find_partner(const struct differ *d, const struct matching *m,
+find_partner(const struct schema_differ *d, const struct matching *m,
 	     const struct schema_object *wanted)
 {
 	struct baseline_entry entry = entry_of(wanted);
@@ -28,7 +28,7 @@ find_partner(const struct differ *d, const struct matching *m,
 	return NULL;
 }
 
-static void plan_rename(struct differ *d, const struct matching *m,
+static void plan_rename(struct schema_differ *d, const struct matching *m,
 			const struct schema_object *wanted,
 			const struct schema_object *found)
 {
@@ -44,7 +44,8 @@ static void plan_rename(struct differ *d, const struct matching *m,
 		      writer_alter(&m->target, found, wanted), STEP_EARLY);
 }
 
-struct name_list diff_rename_others(struct differ *d, const struct matching *m)
+struct name_list diff_rename_others(struct schema_differ *d,
+				    const struct matching *m)
 {
 	struct name_list renamed = {0};
 

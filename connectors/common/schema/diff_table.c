@@ -8,7 +8,7 @@
 #include "connectors/common/schema/syntax.h"
 
 struct table_differ {
-	struct differ *d;
+	struct schema_differ *d;
 	const struct table_pair *t;
 	struct matching m;
 	enum diff_mode mode;
@@ -657,7 +657,7 @@ static void finish_dropped(struct table_differ *x, bool has_steps)
  * itself, unless the target has yet to attach it. */
 static void finish_attached(struct table_differ *x)
 {
-	const struct translation *all = &x->d->q->x;
+	const struct schema_translation *all = &x->d->q->x;
 	const struct object_span source =
 		schema_span(all->source, x->t->source);
 
@@ -679,7 +679,7 @@ static void finish_attached(struct table_differ *x)
 	}
 }
 
-void diff_table(struct differ *d, const struct table_pair *t)
+void diff_table(struct schema_differ *d, const struct table_pair *t)
 {
 	struct baseline_entry mark = {.table = t->first_id,
 				      .kind = BASELINE_TABLE};

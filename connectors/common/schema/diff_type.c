@@ -8,7 +8,7 @@
 #include "connectors/common/schema/syntax.h"
 
 struct type_differ {
-	struct differ *d;
+	struct schema_differ *d;
 	const struct schema_object *wanted, *found;
 	const char *alter; /* how each statement begins */
 	struct sql early, late;
@@ -160,7 +160,7 @@ static const char *compare_composites(struct type_differ *x)
 
 /* -- the whole ------------------------------------------------------------- */
 /* A row only fits one version of a composite type. */
-static enum step_time choose_type_time(struct differ *d,
+static enum step_time choose_type_time(struct schema_differ *d,
 				       const struct schema_object *type)
 {
 	if (type->is_composite && diff_time_between_rows(d) == STEP_EARLY)
@@ -175,7 +175,8 @@ static enum step_time choose_type_time(struct differ *d,
 
 /* A domain's base type cannot be altered. Its rows may need the new one, and
  * the cast may round or truncate, so the tables are then resynchronized. */
-static bool replace_domain(struct differ *d, const struct schema_object *wanted,
+static bool replace_domain(struct schema_differ *d,
+			   const struct schema_object *wanted,
 			   const struct schema_object *found)
 {
 	struct name_list tables = {0};
@@ -194,7 +195,8 @@ static bool replace_domain(struct differ *d, const struct schema_object *wanted,
 	return true;
 }
 
-bool diff_alter_type(struct differ *d, const struct schema_object *wanted,
+bool diff_alter_type(struct schema_differ *d,
+		     const struct schema_object *wanted,
 		     const struct schema_object *found)
 {
 	if (!d->q->has_level_deploys || !wanted->definition ||

@@ -185,7 +185,7 @@ static void translate_source(struct subtraction *s)
 {
 	const struct schema_model *all = s->x->source;
 	struct schema_model source = *all, wanted = {.arena = s->arena};
-	struct translation x = *s->x;
+	struct schema_translation x = *s->x;
 	size_t *places = arena_zero(s->arena, all->n + 1, sizeof *places);
 
 	source.objects = arena_zero(s->arena, all->n + 1, sizeof *all->objects);
@@ -445,7 +445,7 @@ static void list_left_out(struct subtraction *s)
 					       tables.names[i], false});
 }
 
-struct missing_list missing_find(const struct translation *x,
+struct missing_list missing_find(const struct schema_translation *x,
 				 struct arena *arena)
 {
 	struct subtraction s = {

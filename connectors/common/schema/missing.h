@@ -33,7 +33,7 @@ struct missing_list {
  *
  * The list is in an order in which its SQL can run. It lives in the arena, and
  * borrows from the models. */
-struct missing_list missing_find(const struct translation *x,
+struct missing_list missing_find(const struct schema_translation *x,
 				 struct arena *arena);
 size_t missing_count_essential(struct missing_list missing);
 /* Any text as SQL comments, one for each of its lines. */

@@ -14,7 +14,7 @@ struct missing_summary {
 };
 
 struct subtraction {
-	const struct translation *x;
+	const struct schema_translation *x;
 	struct arena *arena;
 	bool is_same_product;
 	bool is_whole; /* the user means to move the whole database */

@@ -17,7 +17,7 @@ bool translation_keeps_name(const struct table_pair *t)
 	return strcmp(t->source, table_pair_final_name(t)) == 0;
 }
 
-const struct table_pair *translation_find(const struct translation *x,
+const struct table_pair *translation_find(const struct schema_translation *x,
 					  const char *table)
 {
 	for (size_t i = 0; i < x->n_tables; i++)
@@ -77,8 +77,8 @@ void translate_rewrite(struct schema_object *o, const char *definition)
 		translate_obstruct(o, not_portable);
 }
 
-bool translate_columns(const struct translator *r, const struct table_pair *t,
-		       struct name_list *columns)
+bool translate_columns(const struct schema_translator *r,
+		       const struct table_pair *t, struct name_list *columns)
 {
 	struct name_list mapped = {0};
 
@@ -115,7 +115,7 @@ static struct column_type expect_type(struct column_type source,
 	return type;
 }
 
-struct expression_column translate_types(const struct translator *r,
+struct expression_column translate_types(const struct schema_translator *r,
 					 const struct table_pair *t,
 					 const char *column)
 {
@@ -130,7 +130,7 @@ struct expression_column translate_types(const struct translator *r,
 	return c;
 }
 
-struct expression_scope translate_scope(const struct translator *r,
+struct expression_scope translate_scope(const struct schema_translator *r,
 					struct name_list columns)
 {
 	struct expression_column *list =
@@ -149,7 +149,7 @@ static bool is_serial(const struct schema_object *o)
 	       syntax_skip(o->definition, "nextval (");
 }
 
-static bool owns_sequence(const struct translator *r,
+static bool owns_sequence(const struct schema_translator *r,
 			  const struct schema_object *o)
 {
 	return o->uses.n &&
@@ -158,7 +158,7 @@ static bool owns_sequence(const struct translator *r,
 
 /* SQLite counts only a key of one column. MariaDB and MySQL count one column
  * of a table, which need not be the first of its key. */
-static bool can_count(const struct translator *r, const char *column)
+static bool can_count(const struct schema_translator *r, const char *column)
 {
 	const struct schema_object *key =
 		schema_find(r->source, OBJECT_PRIMARY_KEY, NULL);
@@ -175,7 +175,7 @@ static bool can_count(const struct translator *r, const char *column)
 }
 
 /* AUTO_INCREMENT needs an index that begins with its column. */
-static void index_counter(const struct translator *r,
+static void index_counter(const struct schema_translator *r,
 			  const struct schema_object *identity)
 {
 	for (const struct schema_object *o = r->source.begin;
@@ -192,7 +192,7 @@ static void index_counter(const struct translator *r,
 	index->is_plain = index->is_rewritten = true;
 }
 
-static void translate_identity(const struct translator *r,
+static void translate_identity(const struct schema_translator *r,
 			       struct schema_object *o)
 {
 	const enum native_kind dialect = r->out->dialect;
@@ -217,7 +217,8 @@ static void translate_identity(const struct translator *r,
 			"the target only generates values for a primary key");
 }
 
-static bool is_integer_key(const struct translator *r, const char *column)
+static bool is_integer_key(const struct schema_translator *r,
+			   const char *column)
 {
 	const struct schema_object *key =
 		schema_find(r->source, OBJECT_PRIMARY_KEY, NULL);
@@ -230,7 +231,8 @@ static bool is_integer_key(const struct translator *r, const char *column)
 
 /* The result has nothing of the source's text, so the reasons not to run that
  * text do not apply to it. */
-static void port_default(const struct translator *r, struct schema_object *o)
+static void port_default(const struct schema_translator *r,
+			 struct schema_object *o)
 {
 	struct arena *arena = r->out->arena;
 	const struct expression_column c = translate_types(r, r->pair, o->name);
@@ -251,7 +253,8 @@ static void port_default(const struct translator *r, struct schema_object *o)
 }
 
 /* Is it a sequence of another table of the sync, which the target has too? */
-static bool is_shared_sequence(const struct translator *r, const char *name)
+static bool is_shared_sequence(const struct schema_translator *r,
+			       const char *name)
 {
 	const struct schema_model *source = r->x->source;
 	const struct schema_object *sequence =
@@ -265,7 +268,7 @@ static bool is_shared_sequence(const struct translator *r, const char *name)
 				    OBJECT_SEQUENCE, name);
 }
 
-static void translate_default(const struct translator *r,
+static void translate_default(const struct schema_translator *r,
 			      struct schema_object *o)
 {
 	if (is_serial(o) && (!r->is_same_product ||
@@ -283,7 +286,7 @@ static void translate_default(const struct translator *r,
 }
 
 /* A column, or one of its properties. False: the target lacks the column. */
-static bool translate_column(const struct translator *r,
+static bool translate_column(const struct schema_translator *r,
 			     struct schema_object *o)
 {
 	const struct column_pair *c = find_column_pair(r->pair, o->name);
@@ -316,7 +319,7 @@ static bool translate_column(const struct translator *r,
 /* -- constraints and indexes ----------------------------------------------- */
 /* MariaDB and MySQL evaluate an expression neither after generating a value nor
  * after a cascade. */
-static const char *why_unchecked(const struct translator *r,
+static const char *why_unchecked(const struct schema_translator *r,
 				 const struct schema_object *o)
 {
 	const struct schema_model *out = r->out;
@@ -340,7 +343,7 @@ static const char *why_unchecked(const struct translator *r,
 }
 
 /* NULL: there is none that holds the same values for certain. */
-static const char *generated_type(const struct translator *r,
+static const char *generated_type(const struct schema_translator *r,
 				  const struct schema_object *of)
 {
 	static const char *const types[FAMILY__N][NATIVE__N] = {
@@ -359,7 +362,7 @@ static const char *generated_type(const struct translator *r,
 					   type.size, type.scale);
 }
 
-static void port_generated(const struct translator *r,
+static void port_generated(const struct schema_translator *r,
 			   const struct schema_object *of,
 			   struct schema_object *o)
 {
@@ -379,7 +382,7 @@ static void port_generated(const struct translator *r,
 	o->options = value ? value : "";
 }
 
-static void port_check(const struct translator *r,
+static void port_check(const struct schema_translator *r,
 		       const struct schema_object *of, struct schema_object *o)
 {
 	const struct expression_scope scope = translate_scope(r, of->columns);
@@ -390,7 +393,7 @@ static void port_check(const struct translator *r,
 }
 
 /* An object that depends on the columns in its list. */
-static void translate_dependent(const struct translator *r,
+static void translate_dependent(const struct schema_translator *r,
 				const struct schema_object *of,
 				struct schema_object *o)
 {
@@ -433,7 +436,7 @@ static void translate_dependent(const struct translator *r,
 
 /* -- tables ---------------------------------------------------------------- */
 /* Partitions have names of their own, and bounds in the source's values. */
-static bool copies_partitions(const struct translator *r)
+static bool copies_partitions(const struct schema_translator *r)
 {
 	const struct schema_object *table =
 		schema_find(r->source, OBJECT_TABLE, NULL);
@@ -446,7 +449,7 @@ static bool copies_partitions(const struct translator *r)
 	       !translate_why_transformed(r->pair, columns);
 }
 
-static void translate_options(const struct translator *r,
+static void translate_options(const struct schema_translator *r,
 			      struct schema_object *o)
 {
 	if (o->options[0] && !copies_partitions(r)) {
@@ -465,7 +468,7 @@ static void translate_options(const struct translator *r,
 }
 
 /* False: the object means nothing to this target. */
-static bool translate_object(const struct translator *r,
+static bool translate_object(const struct schema_translator *r,
 			     const struct schema_object *of,
 			     struct schema_object *o)
 {
@@ -496,7 +499,7 @@ static bool translate_object(const struct translator *r,
 	}
 }
 
-static void check_restriction(const struct translator *r,
+static void check_restriction(const struct schema_translator *r,
 			      struct schema_object *o)
 {
 	/* MariaDB and MySQL do not log cascades, so the target must repeat
@@ -516,7 +519,7 @@ static void check_restriction(const struct translator *r,
 }
 
 /* Adds the result to r->out, as an object of that table. */
-static void add_translation(struct translator *r,
+static void add_translation(struct schema_translator *r,
 			    const struct schema_object *of, const char *table)
 {
 	struct schema_model *out = r->out;
@@ -542,7 +545,7 @@ static void add_translation(struct translator *r,
 		index_counter(r, &o);
 }
 
-static void translate_partition(struct translator r, const char *name)
+static void translate_partition(struct schema_translator r, const char *name)
 {
 	const struct object_span own =
 		schema_span(r.x->source->partitions, name);
@@ -553,11 +556,11 @@ static void translate_partition(struct translator r, const char *name)
 			add_translation(&r, of, name);
 }
 
-static void translate_table(const struct translation *x,
+static void translate_table(const struct schema_translation *x,
 			    const struct table_pair *pair,
 			    struct schema_model *out)
 {
-	struct translator r = {
+	struct schema_translator r = {
 		.x = x,
 		.out = out,
 		.pair = pair,
@@ -578,7 +581,7 @@ static void translate_table(const struct translation *x,
 enum scope { SCOPE_OUTSIDE, SCOPE_INSIDE, SCOPE_OBSTRUCTED };
 
 struct scoping {
-	const struct translation *x;
+	const struct schema_translation *x;
 	struct object_span others;
 	enum scope *scopes; /* one for each of them */
 	struct arena *arena;
@@ -683,7 +686,7 @@ static void scope_others(const struct scoping *s)
 	}
 }
 
-static void translate_others(const struct translation *x,
+static void translate_others(const struct schema_translation *x,
 			     struct schema_model *out)
 {
 	static const char uses_more[] =
@@ -719,7 +722,8 @@ static void translate_others(const struct translation *x,
 	}
 }
 
-void translation_run(const struct translation *x, struct schema_model *out)
+void translation_run(const struct schema_translation *x,
+		     struct schema_model *out)
 {
 	out->dialect = x->target->dialect;
 	out->is_mysql = x->target->is_mysql;

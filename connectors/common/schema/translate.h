@@ -62,7 +62,7 @@ static inline const char *table_pair_final_name(const struct table_pair *t)
 	return t->replaces ? t->replaces : t->target;
 }
 
-struct translation {
+struct schema_translation {
 	const struct schema_model *source, *target;
 	const struct table_pair *tables;
 	size_t n_tables;
@@ -75,7 +75,7 @@ struct translation {
 /* Does the target's table have the source's name, at least after a rebuild? */
 bool translation_keeps_name(const struct table_pair *t);
 /* By the source's name; or NULL. */
-const struct table_pair *translation_find(const struct translation *x,
+const struct table_pair *translation_find(const struct schema_translation *x,
 					  const char *table);
 /* Why the sync cannot keep a unique index on these source columns, or with a
  * parent a foreign key; NULL: it can. */
@@ -86,6 +86,7 @@ const char *translation_why_unkept(const struct table_pair *t,
  * extensions, the names that are taken, and the types of the columns. Only the
  * types are needed of a column that is yet to be created; without them, the
  * usual type is assumed. */
-void translation_run(const struct translation *x, struct schema_model *out);
+void translation_run(const struct schema_translation *x,
+		     struct schema_model *out);
 
 #endif

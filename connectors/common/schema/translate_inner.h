@@ -6,8 +6,8 @@
 #include "connectors/common/schema/translate.h"
 
 /* The translation of one table. */
-struct translator {
-	const struct translation *x;
+struct schema_translator {
+	const struct schema_translation *x;
 	struct schema_model *out;
 	const struct table_pair *pair;
 	struct object_span source;
@@ -24,25 +24,26 @@ void translate_rewrite(struct schema_object *o, const char *definition);
 const char *translate_why_transformed(const struct table_pair *t,
 				      struct name_list columns);
 /* False: the target lacks one of them, and the list is unchanged. */
-bool translate_columns(const struct translator *r, const struct table_pair *t,
-		       struct name_list *columns);
+bool translate_columns(const struct schema_translator *r,
+		       const struct table_pair *t, struct name_list *columns);
 /* A column of the source on both sides. If the target has yet to get it, its
  * type there is the one that is to be expected, with an empty definition. */
-struct expression_column translate_types(const struct translator *r,
+struct expression_column translate_types(const struct schema_translator *r,
 					 const struct table_pair *t,
 					 const char *column);
-struct expression_scope translate_scope(const struct translator *r,
+struct expression_scope translate_scope(const struct schema_translator *r,
 					struct name_list columns);
 
 /* -- translate_key.c: o is a copy of `of`, with the target's columns ------- */
-void translate_index(const struct translator *r, const struct schema_object *of,
-		     struct schema_object *o);
-void translate_foreign_key(const struct translator *r,
+void translate_index(const struct schema_translator *r,
+		     const struct schema_object *of, struct schema_object *o);
+void translate_foreign_key(const struct schema_translator *r,
 			   const struct schema_object *of,
 			   struct schema_object *o);
 
 /* -- translate_name.c ------------------------------------------------------ */
 /* Names the indexes and constraints of all tables. */
-void translate_names(const struct translation *x, struct schema_model *out);
+void translate_names(const struct schema_translation *x,
+		     struct schema_model *out);
 
 #endif

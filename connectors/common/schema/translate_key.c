@@ -31,7 +31,7 @@ static int64_t entry_bytes(const struct column_type *type)
 }
 
 /* Can a value of MariaDB's column be too long for a B-tree of PostgreSQL? */
-static bool is_too_long(const struct translator *r, const char *table,
+static bool is_too_long(const struct schema_translator *r, const char *table,
 			const char *column)
 {
 	const struct column_type type =
@@ -42,7 +42,7 @@ static bool is_too_long(const struct translator *r, const char *table,
 	       entry_bytes(&type) > POSTGRES_ENTRY_BYTES;
 }
 
-static bool has_long_column(const struct translator *r,
+static bool has_long_column(const struct schema_translator *r,
 			    const struct schema_object *of)
 {
 	for (size_t i = 0; i < of->columns.n; i++)
@@ -52,7 +52,7 @@ static bool has_long_column(const struct translator *r,
 }
 
 /* Does the target have an index on just these columns already? */
-static bool is_in_target(const struct translator *r,
+static bool is_in_target(const struct schema_translator *r,
 			 const struct schema_object *o)
 {
 	const struct object_span all = schema_span(r->x->target, o->table);
@@ -67,7 +67,7 @@ static bool is_in_target(const struct translator *r,
 
 /* MariaDB indexes a prefix or a hash of a long value, and so must PostgreSQL,
  * which would otherwise reject the row. */
-static void shorten_keys(const struct translator *r,
+static void shorten_keys(const struct schema_translator *r,
 			 const struct schema_object *of,
 			 struct schema_object *o)
 {
@@ -106,7 +106,7 @@ static void shorten_keys(const struct translator *r,
 
 /* CREATE TABLE of PostgreSQL merges a unique constraint into an earlier one on
  * the same columns, so the second would be missing ever after. */
-static bool repeats_key(const struct translator *r,
+static bool repeats_key(const struct schema_translator *r,
 			const struct schema_object *of)
 {
 	for (const struct schema_object *o = r->source.begin;
@@ -119,7 +119,7 @@ static bool repeats_key(const struct translator *r,
 	return false;
 }
 
-static const char *why_unindexable(const struct translator *r,
+static const char *why_unindexable(const struct schema_translator *r,
 				   const struct schema_object *of)
 {
 	const bool is_mysql = r->out->is_mysql;
@@ -150,7 +150,7 @@ static const char *why_unindexable(const struct translator *r,
 	return NULL;
 }
 
-static void port_plain_index(const struct translator *r,
+static void port_plain_index(const struct schema_translator *r,
 			     const struct schema_object *of,
 			     struct schema_object *o)
 {
@@ -166,7 +166,7 @@ static void port_plain_index(const struct translator *r,
 		shorten_keys(r, of, o);
 }
 
-static void port_computed_index(const struct translator *r,
+static void port_computed_index(const struct schema_translator *r,
 				const struct schema_object *of,
 				struct schema_object *o)
 {
@@ -189,8 +189,8 @@ static void port_computed_index(const struct translator *r,
 	o->is_constraint = false;
 }
 
-void translate_index(const struct translator *r, const struct schema_object *of,
-		     struct schema_object *o)
+void translate_index(const struct schema_translator *r,
+		     const struct schema_object *of, struct schema_object *o)
 {
 	o->options = "";
 	if (o->is_plain)
@@ -202,9 +202,10 @@ void translate_index(const struct translator *r, const struct schema_object *of,
 /* -- foreign keys ---------------------------------------------------------- */
 /* SET NULL on a NOT NULL column rejects the change, as NO ACTION does. MariaDB
  * and MySQL refuse to create such a key. */
-static enum foreign_key_action effective_action(const struct translator *r,
-						const struct schema_object *key,
-						enum foreign_key_action action)
+static enum foreign_key_action
+effective_action(const struct schema_translator *r,
+		 const struct schema_object *key,
+		 enum foreign_key_action action)
 {
 	for (size_t i = 0; action == FOREIGN_KEY_SET_NULL && i < key->columns.n;
 	     i++)
@@ -215,7 +216,7 @@ static enum foreign_key_action effective_action(const struct translator *r,
 }
 
 /* True also if the model lacks the referenced table. */
-static bool references_unique(const struct translator *r,
+static bool references_unique(const struct schema_translator *r,
 			      const struct schema_object *key)
 {
 	const struct object_span all = schema_span(r->x->source, key->parent);
@@ -259,7 +260,7 @@ static bool is_comparable(const struct column_type *child,
 			     (a <= FAMILY_INTEGER && b <= FAMILY_INTEGER));
 }
 
-static const char *why_unreferable(const struct translator *r,
+static const char *why_unreferable(const struct schema_translator *r,
 				   const struct schema_object *of,
 				   const struct table_pair *parent)
 {
@@ -285,7 +286,7 @@ static const char *why_unreferable(const struct translator *r,
 	return NULL;
 }
 
-static const char *why_unfit_for_kept_rows(const struct translator *r,
+static const char *why_unfit_for_kept_rows(const struct schema_translator *r,
 					   const struct schema_object *of,
 					   const struct table_pair *parent)
 {
@@ -300,7 +301,7 @@ static const char *why_unfit_for_kept_rows(const struct translator *r,
 		       : NULL;
 }
 
-void translate_foreign_key(const struct translator *r,
+void translate_foreign_key(const struct schema_translator *r,
 			   const struct schema_object *of,
 			   struct schema_object *o)
 {

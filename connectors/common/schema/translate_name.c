@@ -14,7 +14,7 @@
 #include "connectors/common/schema/writer.h"
 
 struct namer {
-	const struct translation *x;
+	const struct schema_translation *x;
 	struct schema_model *out;
 	struct map *taken;
 };
@@ -112,7 +112,7 @@ static uint32_t digest_alone(struct schema_object o)
 }
 
 /* The objects of a new copy are named after the table that it replaces. */
-static const char *find_final_name(const struct translation *x,
+static const char *find_final_name(const struct schema_translation *x,
 				   const char *table)
 {
 	for (size_t i = 0; rebuild_is_copy(table) && i < x->n_tables; i++)
@@ -173,7 +173,7 @@ static void assign_name(const struct namer *n, struct schema_object *o,
 	}
 }
 
-static bool keeps_name(const struct translation *x,
+static bool keeps_name(const struct schema_translation *x,
 		       const struct schema_object *o)
 {
 	return schema_is_same_product(x->source, x->target) &&
@@ -181,7 +181,8 @@ static bool keeps_name(const struct translation *x,
 	       strcmp(o->origin->table, find_final_name(x, o->table)) == 0;
 }
 
-void translate_names(const struct translation *x, struct schema_model *out)
+void translate_names(const struct schema_translation *x,
+		     struct schema_model *out)
 {
 	const struct namer n = {x, out, map_new()};
 	struct map *own = map_new();

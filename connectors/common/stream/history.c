@@ -6,12 +6,13 @@
 enum { KEY_ROOM = 512 };
 
 /* Table, then key; long keys on the heap. */
-struct row_key {
+struct history_row_key {
 	struct bytes bytes;
 	uint8_t room[KEY_ROOM], *heap;
 };
 
-static void row_key(struct row_key *k, uint32_t table_id, struct bytes key)
+static void row_key(struct history_row_key *k, uint32_t table_id,
+		    struct bytes key)
 {
 	size_t len = sizeof table_id + key.len;
 
@@ -58,7 +59,7 @@ void history_make_room(struct history *h, uint64_t number)
 void history_put(struct history *h, uint32_t table_id, struct bytes key,
 		 const struct history_change *c)
 {
-	struct row_key k;
+	struct history_row_key k;
 
 	row_key(&k, table_id, key);
 	map_put(h->rows, k.bytes, (struct bytes){(const void *)c, sizeof *c});
@@ -69,7 +70,7 @@ bool history_get(const struct history *h, uint32_t table_id, struct bytes key,
 		 struct history_change *out)
 {
 	struct bytes value;
-	struct row_key k;
+	struct history_row_key k;
 
 	if (map_count(h->rows) == 0)
 		return false;

@@ -81,7 +81,8 @@ static bool replaces_column(const Synod__Definition__Table *t, size_t field)
 
 /* Another engine can roll back a history table alone. In a SQL database, the
  * stamp would also change with maintenance that keeps the rows. */
-static uint64_t read_stamp(const struct layer *l, const struct tracked_table *t)
+static uint64_t read_stamp(const struct layer *l,
+			   const struct tracking_table *t)
 {
 	const struct connector_apply *apply = &l->source.k->apply;
 	struct apply_sight sight = {0};
@@ -97,7 +98,7 @@ static uint64_t read_stamp(const struct layer *l, const struct tracked_table *t)
  * table's rows may have changed without passing the layer: by DDL that gives
  * them values, or while flags leave them to another writer. */
 static const char *describe_table(struct layer *l,
-				  const struct tracked_table *t)
+				  const struct tracking_table *t)
 {
 	const Synod__Definition__Table *table = t->plain->table;
 	size_t last = 0;
@@ -125,7 +126,7 @@ static void note_row(void *ctx, const struct reader_row *row)
 }
 
 /* The history table may have been dropped or emptied. */
-static int check_has_rows(struct layer *l, struct tracked_table *t,
+static int check_has_rows(struct layer *l, struct tracking_table *t,
 			  struct err *e)
 {
 	bool has_row = false;
@@ -160,7 +161,7 @@ static int list_tables(struct layer *l, const char *stored, struct err *e)
 	value_buf_put(&list, "", 1);
 	l->clock.table_ids = (const char *)value_buf_end(&list, &l->arena).data;
 	for (size_t i = 0; rc == 0 && i < l->n_tables; i++) {
-		struct tracked_table *t = &l->tables[i];
+		struct tracking_table *t = &l->tables[i];
 
 		if (!t->history)
 			continue;
@@ -179,7 +180,7 @@ static struct value list_complete(struct layer *l)
 	value_buf_put(&list, " ", 1);
 	value_buf_put(&list, l->clock.table_ids, strlen(l->clock.table_ids));
 	for (size_t i = 0; i < l->n_tables; i++) {
-		const struct tracked_table *t = &l->tables[i];
+		const struct tracking_table *t = &l->tables[i];
 
 		if (t->history && !t->bypassed_us && !t->needs_seed)
 			value_buf_put(&list, t->entry, strlen(t->entry));

@@ -20,7 +20,7 @@ enum {
 static int blame_table(const struct layer *l, int rc, struct err *e)
 {
 	for (size_t i = 0; rc < 0 && e && i < l->n_tables; i++) {
-		const struct tracked_table *t = &l->tables[i];
+		const struct tracking_table *t = &l->tables[i];
 
 		if (!t->history || !err_is_about(e, t->history->side->table))
 			continue;
@@ -46,7 +46,7 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 	for (size_t i = 0; i < l->n_tables; i++) {
 		const struct connector_table *t = &setup->tables[i];
 
-		l->tables[i] = (struct tracked_table){
+		l->tables[i] = (struct tracking_table){
 			.plain = t,
 			.finder.table = t,
 			.n_keys = layout_count_keys(t->table),
@@ -79,10 +79,10 @@ static void lay_out(struct layer *l, struct apply_setup *setup)
 
 static void find_successors(struct layer *l)
 {
-	struct tracked_table *end = l->tables + l->n_tables;
+	struct tracking_table *end = l->tables + l->n_tables;
 
-	for (struct tracked_table *t = l->tables; t < end; t++)
-		for (struct tracked_table *next = t + 1;
+	for (struct tracking_table *t = l->tables; t < end; t++)
+		for (struct tracking_table *next = t + 1;
 		     next < end && !t->history && l->n_added; next++)
 			if (next->history && strcmp(next->plain->side->table,
 						    t->plain->side->table) == 0)
@@ -369,12 +369,12 @@ static bool choose_seeds(struct layer *l, const struct apply_group *next)
 	if (l->clock.index > l->applied)
 		return false;
 	for (size_t i = 0; next && l->n_added && i < next->n; i++) {
-		struct tracked_table *t = layer_table(l, next->rows[i].table);
+		struct tracking_table *t = layer_table(l, next->rows[i].table);
 
 		t->needs_seed |= t->bypassed_us != 0;
 	}
 	for (size_t i = 0; i < l->n_tables; i++) {
-		struct tracked_table *t = &l->tables[i];
+		struct tracking_table *t = &l->tables[i];
 
 		t->needs_seed |= t->bypassed_us && t->bypassed_us < quiet_us;
 		if (!t->needs_seed)
@@ -410,7 +410,7 @@ int layer_seed(struct layer *l, const struct apply_group *next, struct err *e)
 static void note_bypasses(struct layer *l)
 {
 	for (size_t i = 0; i < l->group->n; i++) {
-		struct tracked_table *t =
+		struct tracking_table *t =
 			layer_table(l, l->group->rows[i].table)->successor;
 
 		if (!t)
@@ -447,7 +447,7 @@ static int translate_run(struct layer *l, const struct apply_row *rows,
 	const int rc = is_ordinary(rows) ? states_fetch(l, rows, n, e) : 0;
 
 	for (size_t i = 0; rc == 0 && i < n; i++) {
-		struct tracked_table *t = layer_table(l, rows[i].table);
+		struct tracking_table *t = layer_table(l, rows[i].table);
 
 		l->row = &rows[i];
 		clock_tick(&l->clock.time, l->row);

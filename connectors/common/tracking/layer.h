@@ -41,7 +41,7 @@ struct finder {
 	struct reader_handle *reader;
 };
 
-struct tracked_table {
+struct tracking_table {
 	const struct connector_table *plain, *wide;
 	const struct connector_table *history; /* NULL: it has none */
 	size_t n_keys, n_fields;               /* of the plain table */
@@ -49,7 +49,7 @@ struct tracked_table {
 	bool needs_seed; /* see seed.c */
 	/* An outdated definition writes no history. This is the current one of
 	 * the same table, if that does. */
-	struct tracked_table *successor;
+	struct tracking_table *successor;
 	int64_t bypassed_us; /* when an outdated one last wrote; 0 once seeded
 			      */
 	const char *entry;   /* in clock_record.table_ids */
@@ -83,7 +83,7 @@ struct layer {
 	struct connector_target target;
 	struct apply_handle *inner;
 	struct tracking_options options;
-	struct tracked_table *tables; /* in the order of apply_setup.tables */
+	struct tracking_table *tables; /* in the order of apply_setup.tables */
 	size_t n_tables;
 	size_t n_added; /* the clock and the history tables */
 	const struct connector_table *first; /* apply_setup.tables */
@@ -116,8 +116,8 @@ static inline struct layer *layer_of(const struct apply_handle *h)
 	return (struct layer *)(uintptr_t)h;
 }
 
-static inline struct tracked_table *layer_table(const struct layer *l,
-						const struct connector_table *t)
+static inline struct tracking_table *
+layer_table(const struct layer *l, const struct connector_table *t)
 {
 	return &l->tables[t - l->first];
 }
@@ -154,19 +154,20 @@ int layer_flush(struct layer *l, struct err *e);
 int states_fetch(struct layer *l, const struct apply_row *rows, size_t n,
 		 struct err *e);
 /* Returns NULL if the state is not known. */
-struct row_state *states_find(const struct tracked_table *t, struct bytes key);
+struct row_state *states_find(const struct tracking_table *t, struct bytes key);
 /* Returns the state, which is that of a missing row if it was not known. */
-struct row_state *states_add(struct layer *l, struct tracked_table *t,
+struct row_state *states_add(struct layer *l, struct tracking_table *t,
 			     struct bytes key);
 /* Visits the known states. `key` begins empty. Returns NULL at the end. */
-struct row_state *states_next(const struct tracked_table *t, struct bytes *key);
+struct row_state *states_next(const struct tracking_table *t,
+			      struct bytes *key);
 void states_forget(struct layer *l);
 /* Returns a copy of a value that does not borrow from it. */
 struct value states_copy_value(const struct value *v, struct arena *arena);
 /* Returns the key in the table of a row of its history table. */
-struct bytes states_key_of(const struct tracked_table *t, struct bytes key);
+struct bytes states_key_of(const struct tracking_table *t, struct bytes key);
 /* Sets the state to a version that was read from the history table. */
-void states_take_version(const struct tracked_table *t,
+void states_take_version(const struct tracking_table *t,
 			 const struct reader_row *version,
 			 struct row_state *state, struct arena *arena);
 /* Opens and closes a reader that skips marked rows. */
@@ -181,7 +182,7 @@ int states_read(struct layer *l, struct finder *finder, const struct map *keys,
  * flushes the layer. */
 struct table_scan {
 	struct layer *l;
-	struct tracked_table *t;
+	struct tracking_table *t;
 	void (*row)(void *scan, const struct reader_row *row);
 	int (*page)(struct table_scan *scan, struct err *e);
 	struct map *keys; /* for these two */
@@ -191,23 +192,23 @@ int states_scan(struct table_scan *scan, const struct connector_table *t,
 
 /* -- rows.c: they translate layer.row ------------------------------------- */
 /* Translates any row but a TRUNCATE or an erasure, after states_fetch(). */
-void rows_translate(struct layer *l, struct tracked_table *t);
-int rows_truncate(struct layer *l, struct tracked_table *t, struct err *e);
+void rows_translate(struct layer *l, struct tracking_table *t);
+int rows_truncate(struct layer *l, struct tracking_table *t, struct err *e);
 /* Adds the row for the table itself as it is, with the added columns. */
-struct apply_row *rows_pass(struct layer *l, const struct tracked_table *t);
+struct apply_row *rows_pass(struct layer *l, const struct tracking_table *t);
 
 /* -- versions.c: a state that they get is updated -------------------------- */
 /* Returns the key that a version has in the history table. */
 struct bytes versions_key(struct bytes key, int64_t valid_to_us,
 			  struct arena *arena);
-bool versions_is_current(const struct tracked_table *t,
+bool versions_is_current(const struct tracking_table *t,
 			 const struct reader_row *version);
 /* Makes these values the current version, unless it has them already. */
-void versions_write(struct layer *l, const struct tracked_table *t,
+void versions_write(struct layer *l, const struct tracking_table *t,
 		    struct bytes key, struct row_state *state,
 		    const struct value *values);
 /* Ends the current version, if there is one. */
-void versions_close(struct layer *l, const struct tracked_table *t,
+void versions_close(struct layer *l, const struct tracking_table *t,
 		    struct bytes key, struct row_state *state);
 /* Ends that of a row of a scan, unless its state is known. */
 void versions_close_scanned(void *scan, const struct reader_row *version);
@@ -225,6 +226,6 @@ void clock_store(struct layer *l);
 
 /* -- seed.c ---------------------------------------------------------------- */
 /* Makes the current versions equal to the table's rows. */
-int seed_table(struct layer *l, struct tracked_table *t, struct err *e);
+int seed_table(struct layer *l, struct tracking_table *t, struct err *e);
 
 #endif

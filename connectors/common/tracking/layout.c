@@ -11,7 +11,7 @@
 #include "proto/lookup.h"
 
 /* A table that is built field by field. */
-struct draft {
+struct layout_draft {
 	struct arena *arena;
 	struct connector_table out;
 	Synod__Definition__Table *table;
@@ -47,10 +47,10 @@ enum value_type layout_column_type(enum tracking_column column)
 }
 
 /* Begins a table like t without fields, with room for n of them. */
-static struct draft begin_draft(const struct connector_table *t, size_t n,
-				struct arena *arena)
+static struct layout_draft begin_draft(const struct connector_table *t,
+				       size_t n, struct arena *arena)
 {
-	struct draft d = {
+	struct layout_draft d = {
 		.arena = arena,
 		.out = *t,
 		.table = arena_copy(arena, t->table, sizeof *t->table),
@@ -72,8 +72,9 @@ static struct draft begin_draft(const struct connector_table *t, size_t n,
 	return d;
 }
 
-static Synod__Definition__Field *
-copy_field(struct draft *d, const struct connector_table *t, size_t field)
+static Synod__Definition__Field *copy_field(struct layout_draft *d,
+					    const struct connector_table *t,
+					    size_t field)
 {
 	const size_t at = d->table->n_fields++;
 
@@ -85,8 +86,8 @@ copy_field(struct draft *d, const struct connector_table *t, size_t field)
 	return d->table->fields[at];
 }
 
-static void add_field(struct draft *d, const char *name, enum value_type type,
-		      bool is_key)
+static void add_field(struct layout_draft *d, const char *name,
+		      enum value_type type, bool is_key)
 {
 	Synod__Definition__Field *f = arena_alloc(d->arena, sizeof *f);
 	const size_t at = d->table->n_fields++;
@@ -110,7 +111,7 @@ struct connector_table layout_widen(const struct connector_table *t,
 {
 	if (keyless_is(t->table))
 		return *t;
-	struct draft d =
+	struct layout_draft d =
 		begin_draft(t, t->table->n_fields + TRACKING__N, arena);
 
 	for (size_t i = 0; i < t->table->n_fields; i++)
@@ -126,8 +127,9 @@ struct connector_table layout_widen(const struct connector_table *t,
 }
 
 /* Begins a table that has no filters, flags or other sides. */
-static struct draft begin_own(const struct connector_table *like, size_t n,
-			      const char *name, struct arena *arena)
+static struct layout_draft begin_own(const struct connector_table *like,
+				     size_t n, const char *name,
+				     struct arena *arena)
 {
 	Synod__Definition__Table table;
 	Synod__Definition__Side side;
@@ -141,7 +143,7 @@ static struct draft begin_own(const struct connector_table *like, size_t n,
 	empty.table = &table;
 	empty.side = &side;
 	empty.condition = NULL;
-	struct draft d = begin_draft(&empty, n, arena);
+	struct layout_draft d = begin_draft(&empty, n, arena);
 
 	d.table->sides = arena_copy(arena, &d.side, sizeof(void *));
 	d.table->n_sides = 1;
@@ -176,7 +178,7 @@ struct connector_table layout_history(const struct connector *k,
 {
 	const Synod__Definition__Side *side = t->side;
 	const size_t n_keys = layout_count_keys(t->table);
-	struct draft d = begin_own(
+	struct layout_draft d = begin_own(
 		t, t->table->n_fields + LAYOUT_PERIOD_FIELDS,
 		tracking_history_name(o, layout_final_name(side), arena),
 		arena);
@@ -227,7 +229,7 @@ struct connector_table layout_clock(const struct connector *k,
 			? writer_text(&w, "{%s}." TRACKING_CLOCK,
 				      option_find(&options, "schema"))
 			: origin.table;
-	struct draft d = begin_own(
+	struct layout_draft d = begin_own(
 		&(struct connector_table){
 			.origin = arena_copy(arena, &origin, sizeof origin)},
 		CLOCK__N, name, arena);

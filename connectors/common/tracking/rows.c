@@ -24,7 +24,7 @@ static struct value added_value(const struct layer *l,
 				    : (struct value){.state = VALUE_NULL};
 }
 
-static void fill_added(const struct layer *l, const struct tracked_table *t,
+static void fill_added(const struct layer *l, const struct tracking_table *t,
 		       struct apply_row *row, enum flagging flag)
 {
 	size_t at = t->n_fields;
@@ -34,7 +34,7 @@ static void fill_added(const struct layer *l, const struct tracked_table *t,
 			layer_values(row)[at++] = added_value(l, i, flag);
 }
 
-struct apply_row *rows_pass(struct layer *l, const struct tracked_table *t)
+struct apply_row *rows_pass(struct layer *l, const struct tracking_table *t)
 {
 	const struct apply_row *in = l->row;
 	struct apply_row *out =
@@ -66,7 +66,7 @@ struct apply_row *rows_pass(struct layer *l, const struct tracked_table *t)
 	return out;
 }
 
-static void mark_row(struct layer *l, const struct tracked_table *t,
+static void mark_row(struct layer *l, const struct tracking_table *t,
 		     struct bytes key)
 {
 	struct apply_row *row = layer_add(l, t->wide, CHANGE_PATCH, key);
@@ -85,7 +85,7 @@ static bool is_delete(const struct change *c)
 }
 
 /* `whole` is the row after the change, or NULL if that is not known. */
-static void write_marked(struct layer *l, const struct tracked_table *t,
+static void write_marked(struct layer *l, const struct tracking_table *t,
 			 const struct value *whole)
 {
 	const struct change *c = &l->row->change;
@@ -113,8 +113,8 @@ static void write_marked(struct layer *l, const struct tracked_table *t,
 
 /* -- one change ------------------------------------------------------------ */
 /* Returns the row after the change. `base` may be NULL. */
-static const struct value *merge(struct layer *l, const struct tracked_table *t,
-				 const struct value *base)
+static const struct value *
+merge(struct layer *l, const struct tracking_table *t, const struct value *base)
 {
 	const struct apply_row *row = l->row;
 	struct value *values =
@@ -136,7 +136,7 @@ static const struct value *merge(struct layer *l, const struct tracked_table *t,
 	return values;
 }
 
-static void end_row(struct layer *l, const struct tracked_table *t,
+static void end_row(struct layer *l, const struct tracking_table *t,
 		    struct bytes key, struct row_state *state)
 {
 	if (!state)
@@ -146,7 +146,7 @@ static void end_row(struct layer *l, const struct tracked_table *t,
 }
 
 /* A TRUNCATE must find the rows that the readers cannot see yet. */
-static struct row_state *state_of(struct layer *l, struct tracked_table *t,
+static struct row_state *state_of(struct layer *l, struct tracking_table *t,
 				  struct bytes key)
 {
 	if (key.len == 0)
@@ -164,7 +164,7 @@ static const struct value *find_base(const struct row_state *state,
 	return state && state->is_live ? state->values : NULL;
 }
 
-void rows_translate(struct layer *l, struct tracked_table *t)
+void rows_translate(struct layer *l, struct tracking_table *t)
 {
 	const struct change *c = &l->row->change;
 	const bool is_partial = c->op == CHANGE_PATCH || c->op == CHANGE_MOVE;
@@ -213,7 +213,7 @@ static void mark_scanned(void *ctx, const struct reader_row *row)
 		(void)states_add(scan->l, scan->t, row->key);
 }
 
-int rows_truncate(struct layer *l, struct tracked_table *t, struct err *e)
+int rows_truncate(struct layer *l, struct tracking_table *t, struct err *e)
 {
 	struct table_scan scan = {
 		.l = l, .t = t, .row = versions_close_scanned};

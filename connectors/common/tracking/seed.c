@@ -9,14 +9,14 @@
 
 #include "connectors/common/tracking/layer.h"
 
-struct seed {
+struct history_seed {
 	struct table_scan scan; /* comes first, for the callbacks */
 	struct apply_row *rows; /* of the page, in the layer's out_arena */
 	size_t n, cap;
 	struct finder finder; /* of the table itself */
 };
 
-static struct apply_row *add_to_page(struct seed *s, struct bytes key)
+static struct apply_row *add_to_page(struct history_seed *s, struct bytes key)
 {
 	s->rows = mem_room(s->rows, s->n, &s->cap, sizeof *s->rows);
 	key.data = arena_copy(&s->scan.l->out_arena, key.data, key.len);
@@ -25,7 +25,7 @@ static struct apply_row *add_to_page(struct seed *s, struct bytes key)
 	return &s->rows[s->n++];
 }
 
-static int end_page(struct seed *s, int rc, struct err *e)
+static int end_page(struct history_seed *s, int rc, struct err *e)
 {
 	if (rc == 0)
 		rc = layer_flush(s->scan.l, e);
@@ -37,8 +37,8 @@ static int end_page(struct seed *s, int rc, struct err *e)
 /* -- rows without an equal version ----------------------------------------- */
 static void take_table_row(void *ctx, const struct reader_row *row)
 {
-	struct seed *s = ctx;
-	const struct tracked_table *t = s->scan.t;
+	struct history_seed *s = ctx;
+	const struct tracking_table *t = s->scan.t;
 	struct arena *arena = &s->scan.l->out_arena;
 	struct value *values = arena_zero(arena, t->n_fields, sizeof *values);
 
@@ -50,7 +50,7 @@ static void take_table_row(void *ctx, const struct reader_row *row)
 
 static int write_page(struct table_scan *scan, struct err *e)
 {
-	struct seed *s = (struct seed *)(void *)scan;
+	struct history_seed *s = (struct history_seed *)(void *)scan;
 	const int rc = states_fetch(scan->l, s->rows, s->n, e);
 
 	for (size_t i = 0; rc == 0 && i < s->n; i++) {
@@ -65,7 +65,7 @@ static int write_page(struct table_scan *scan, struct err *e)
 /* -- versions without a row ------------------------------------------------ */
 static void take_version(void *ctx, const struct reader_row *version)
 {
-	struct seed *s = ctx;
+	struct history_seed *s = ctx;
 	struct table_scan *scan = &s->scan;
 	const struct bytes key = states_key_of(scan->t, version->key);
 
@@ -86,7 +86,7 @@ static void keep_version(void *ctx, const struct reader_row *row)
 
 static int close_page(struct table_scan *scan, struct err *e)
 {
-	struct seed *s = (struct seed *)(void *)scan;
+	struct history_seed *s = (struct history_seed *)(void *)scan;
 	const struct reader_sink sink = {scan->t, keep_version};
 	const int rc = s->n ? states_read(scan->l, &s->finder, scan->t->states,
 					  &sink, e)
@@ -101,13 +101,13 @@ static int close_page(struct table_scan *scan, struct err *e)
 	return end_page(s, rc, e);
 }
 
-int seed_table(struct layer *l, struct tracked_table *t, struct err *e)
+int seed_table(struct layer *l, struct tracking_table *t, struct err *e)
 {
-	struct seed s = {.scan = {.l = l,
-				  .t = t,
-				  .row = take_version,
-				  .page = close_page},
-			 .finder.table = t->plain};
+	struct history_seed s = {.scan = {.l = l,
+					  .t = t,
+					  .row = take_version,
+					  .page = close_page},
+				 .finder.table = t->plain};
 	int rc = states_scan(&s.scan, t->history, e);
 
 	states_close_reader(l, s.finder.reader);

@@ -15,7 +15,7 @@ static struct row_state *state_in(struct bytes stored)
 	return state;
 }
 
-struct row_state *states_find(const struct tracked_table *t, struct bytes key)
+struct row_state *states_find(const struct tracking_table *t, struct bytes key)
 {
 	struct bytes stored;
 
@@ -23,7 +23,7 @@ struct row_state *states_find(const struct tracked_table *t, struct bytes key)
 							     : NULL;
 }
 
-struct row_state *states_add(struct layer *l, struct tracked_table *t,
+struct row_state *states_add(struct layer *l, struct tracking_table *t,
 			     struct bytes key)
 {
 	struct row_state *state = states_find(t, key);
@@ -38,7 +38,7 @@ struct row_state *states_add(struct layer *l, struct tracked_table *t,
 	return state;
 }
 
-struct row_state *states_next(const struct tracked_table *t, struct bytes *key)
+struct row_state *states_next(const struct tracking_table *t, struct bytes *key)
 {
 	struct bytes stored;
 
@@ -74,7 +74,7 @@ struct value states_copy_value(const struct value *v, struct arena *arena)
 	return out;
 }
 
-struct bytes states_key_of(const struct tracked_table *t, struct bytes key)
+struct bytes states_key_of(const struct tracking_table *t, struct bytes key)
 {
 	struct value_reader in = value_reader(key);
 	struct value v;
@@ -84,7 +84,7 @@ struct bytes states_key_of(const struct tracked_table *t, struct bytes key)
 	return (struct bytes){key.data, (size_t)(in.at - key.data)};
 }
 
-void states_take_version(const struct tracked_table *t,
+void states_take_version(const struct tracking_table *t,
 			 const struct reader_row *version,
 			 struct row_state *state, struct arena *arena)
 {
@@ -196,14 +196,14 @@ int states_scan(struct table_scan *scan, const struct connector_table *t,
 }
 
 /* -- fetching -------------------------------------------------------------- */
-struct fetch {
+struct state_fetch {
 	struct layer *l;
-	struct tracked_table *t;
+	struct tracking_table *t;
 	struct map *keys; /* in the table that is read, or NULL */
 	bool has_stranger;
 };
 
-static void want(struct fetch *f, struct bytes key)
+static void want(struct state_fetch *f, struct bytes key)
 {
 	if (key.len == 0 || states_find(f->t, key))
 		return;
@@ -219,7 +219,7 @@ static void want(struct fetch *f, struct bytes key)
 
 static void take_row(void *ctx, const struct reader_row *row)
 {
-	struct fetch *f = ctx;
+	struct state_fetch *f = ctx;
 	struct arena *arena = &f->l->state_arena;
 	struct bytes none;
 
@@ -242,9 +242,9 @@ static void take_row(void *ctx, const struct reader_row *row)
 	*state = (struct row_state){.is_live = true, .values = values};
 }
 
-static int fetch_table(struct fetch *f, struct err *e)
+static int fetch_table(struct state_fetch *f, struct err *e)
 {
-	struct tracked_table *t = f->t;
+	struct tracking_table *t = f->t;
 	const struct connector_table *from = t->finder.table;
 	const struct reader_sink sink = {f, take_row};
 	int rc = states_read(f->l, &t->finder, f->keys, &sink, e);
@@ -260,7 +260,7 @@ static int fetch_table(struct fetch *f, struct err *e)
 
 /* The marked row keeps its key, so the new one is a copy of it. A target of
  * events makes that copy itself. */
-static bool needs_old_row(const struct layer *l, const struct tracked_table *t,
+static bool needs_old_row(const struct layer *l, const struct tracking_table *t,
 			  const struct change *c)
 {
 	return t->has_marks && c->op == CHANGE_MOVE && !c->is_key_changed &&
@@ -270,12 +270,13 @@ static bool needs_old_row(const struct layer *l, const struct tracked_table *t,
 int states_fetch(struct layer *l, const struct apply_row *rows, size_t n,
 		 struct err *e)
 {
-	struct fetch *all = arena_zero(&l->out_arena, l->n_tables, sizeof *all);
+	struct state_fetch *all =
+		arena_zero(&l->out_arena, l->n_tables, sizeof *all);
 	int rc = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		const struct change *c = &rows[i].change;
-		struct fetch *f = &all[rows[i].table - l->first];
+		struct state_fetch *f = &all[rows[i].table - l->first];
 
 		f->l = l;
 		f->t = layer_table(l, rows[i].table);

@@ -19,7 +19,7 @@ struct bytes versions_key(struct bytes key, int64_t valid_to_us,
 	return value_buf_end(&buf, arena);
 }
 
-bool versions_is_current(const struct tracked_table *t,
+bool versions_is_current(const struct tracking_table *t,
 			 const struct reader_row *version)
 {
 	return version->values[t->n_keys].i64 == LAYOUT_FOREVER_US;
@@ -27,7 +27,7 @@ bool versions_is_current(const struct tracked_table *t,
 
 /* Gives a row of the history table its first n fields and its start. What is
  * not known becomes NULL. */
-static void fill_version(const struct tracked_table *t, struct apply_row *row,
+static void fill_version(const struct tracking_table *t, struct apply_row *row,
 			 const struct row_state *state, size_t n)
 {
 	struct value *values = layer_values(row);
@@ -45,7 +45,7 @@ static void fill_version(const struct tracked_table *t, struct apply_row *row,
 	values[t->n_keys + 1] = layer_time(state->valid_from_us);
 }
 
-void versions_close(struct layer *l, const struct tracked_table *t,
+void versions_close(struct layer *l, const struct tracking_table *t,
 		    struct bytes key, struct row_state *state)
 {
 	const int64_t now_us = l->clock.time.now_us;
@@ -76,7 +76,7 @@ void versions_close(struct layer *l, const struct tracked_table *t,
 						      : t->n_keys);
 }
 
-static bool differs(const struct tracked_table *t, const struct value *was,
+static bool differs(const struct tracking_table *t, const struct value *was,
 		    const struct value *now)
 {
 	for (size_t i = 0; i < t->n_fields; i++)
@@ -86,7 +86,7 @@ static bool differs(const struct tracked_table *t, const struct value *was,
 	return false;
 }
 
-void versions_write(struct layer *l, const struct tracked_table *t,
+void versions_write(struct layer *l, const struct tracking_table *t,
 		    struct bytes key, struct row_state *state,
 		    const struct value *values)
 {
@@ -110,7 +110,7 @@ void versions_write(struct layer *l, const struct tracked_table *t,
 void versions_close_scanned(void *scan, const struct reader_row *version)
 {
 	struct layer *l = ((struct table_scan *)scan)->l;
-	struct tracked_table *t = ((struct table_scan *)scan)->t;
+	struct tracking_table *t = ((struct table_scan *)scan)->t;
 	const struct bytes key = states_key_of(t, version->key);
 
 	if (!versions_is_current(t, version) || states_find(t, key))
@@ -124,7 +124,7 @@ void versions_close_scanned(void *scan, const struct reader_row *version)
 }
 
 /* -- erasure --------------------------------------------------------------- */
-static void erase_version(struct layer *l, const struct tracked_table *t,
+static void erase_version(struct layer *l, const struct tracking_table *t,
 			  struct bytes key)
 {
 	layer_add(l, t->history, CHANGE_DELETE, key)->change.is_erasure = true;
@@ -194,7 +194,7 @@ static int erase_stored(struct table_scan *scan, const struct apply_row *rows,
 /* Removes the versions that the open transaction has written. The current one
  * is erased even if it was closed long ago, because a target that never
  * overwrites its files still has it under that key. */
-static void erase_written(struct layer *l, struct tracked_table *t,
+static void erase_written(struct layer *l, struct tracking_table *t,
 			  struct bytes key)
 {
 	struct row_state *state = states_add(l, t, key);
@@ -211,7 +211,7 @@ static void erase_written(struct layer *l, struct tracked_table *t,
 int versions_erase(struct layer *l, const struct apply_row *rows, size_t n,
 		   struct err *e)
 {
-	struct tracked_table *t = layer_table(l, rows->table);
+	struct tracking_table *t = layer_table(l, rows->table);
 	struct table_scan scan = {
 		.l = l, .t = t, .row = erase_scanned, .keys = map_new()};
 

@@ -184,7 +184,7 @@ struct canonical {
 	bool wants_doubles, has_non_double;
 };
 
-struct member {
+struct json_pair {
 	struct bytes name; /* decoded */
 	struct bytes value;
 };
@@ -215,7 +215,7 @@ static void put_string(struct canonical *c, struct bytes text)
 /* By name, then by their place in the document. */
 static int compare_members(const void *a, const void *b)
 {
-	const struct member *x = a, *y = b;
+	const struct json_pair *x = a, *y = b;
 	const int order = bytes_compare(x->name, y->name);
 
 	return order ? order : x->value.data < y->value.data ? -1 : 1;
@@ -224,7 +224,7 @@ static int compare_members(const void *a, const void *b)
 /* NOLINTNEXTLINE(misc-no-recursion): at most JSON_DEPTH_MAX deep. */
 static bool put_object(struct canonical *c, struct bytes object)
 {
-	struct member *list = NULL;
+	struct json_pair *list = NULL;
 	size_t n = 0, cap = 0;
 	bool is_good = true;
 

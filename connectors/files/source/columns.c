@@ -18,7 +18,7 @@ struct drop_column {
 	bool is_missing;
 };
 
-static bool is_filled_member(const struct cell *c)
+static bool is_filled_member(const struct ingest_cell *c)
 {
 	return c->kind != CELL_MISSING &&
 	       bytes_compare(c->text, bytes_of_text("null")) != 0 &&

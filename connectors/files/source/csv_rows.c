@@ -274,10 +274,10 @@ int drop_sheet_decide(struct drop_sheet *s, struct err *e)
 	return drop_dialect_check(s, e);
 }
 
-static const struct cell null_cell = {CELL_JSON,
-				      .text = {(const uint8_t *)"null", 4}};
+static const struct ingest_cell null_cell = {
+	CELL_JSON, .text = {(const uint8_t *)"null", 4}};
 
-static struct cell own_cell(const struct drop_sheet *s, size_t i)
+static struct ingest_cell own_cell(const struct drop_sheet *s, size_t i)
 {
 	enum value_type type = s->table->fields[i].form.type;
 	bool is_quoted = s->text->cells[s->columns[i]].is_quoted;
@@ -289,10 +289,10 @@ static struct cell own_cell(const struct drop_sheet *s, size_t i)
 	if (!is_quoted &&
 	    (text_is_word(text, "true") || text_is_word(text, "false")) &&
 	    text.data[0] >= 'a')
-		return (struct cell){CELL_JSON, .text = text};
+		return (struct ingest_cell){CELL_JSON, .text = text};
 	if (s->has_guards && is_quoted && text.data[0] == '\'')
 		text = (struct bytes){text.data + 1, text.len - 1};
-	return (struct cell){CELL_TEXT, .text = text};
+	return (struct ingest_cell){CELL_TEXT, .text = text};
 }
 
 static bool is_null(const struct drop_sheet *s, size_t i, struct bytes text)
@@ -345,7 +345,7 @@ static const char *fill_cell(struct drop_sheet *s, size_t i)
 {
 	const struct row_field *f = &s->table->fields[i];
 	enum value_type type = f->form.type;
-	struct cell *c = &s->table->cells[i];
+	struct ingest_cell *c = &s->table->cells[i];
 	struct bytes text = text_of(s, i);
 
 	if (s->is_own) {
@@ -368,7 +368,7 @@ static const char *fill_cell(struct drop_sheet *s, size_t i)
 	}
 	if (is_loose(s, i))
 		(void)drop_cell_plain(&text, type, &s->habits, &s->in->scratch);
-	*c = (struct cell){CELL_TEXT, .text = text};
+	*c = (struct ingest_cell){CELL_TEXT, .text = text};
 	if ((type == VALUE_INT64 || type == VALUE_UINT64) &&
 	    memchr(text.data, 'e', text.len) && drop_cell_is_number(text))
 		return "an integer in scientific notation may have lost digits; "

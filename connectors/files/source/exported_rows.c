@@ -54,7 +54,7 @@ static bool mark_unchanged(struct drop_sheet *s, struct bytes list)
 
 		if (i == DROP_NONE || i < s->table->n_keys)
 			continue;
-		s->table->cells[i] = (struct cell){
+		s->table->cells[i] = (struct ingest_cell){
 			CELL_JSON, .text = bytes_of_text(UNCHANGED)};
 		has_any = true;
 	}
@@ -127,13 +127,13 @@ void drop_own_tell(struct drop_sheet *s, const struct drop_own_line *line,
 }
 
 /* Every string is the text of its value, also for a column of JSON. */
-static struct cell cell_of(struct bytes json, struct arena *arena)
+static struct ingest_cell cell_of(struct bytes json, struct arena *arena)
 {
 	struct bytes text;
 
 	if (json.data[0] == '"' && cell_unquote(json, arena, &text))
-		return (struct cell){CELL_TEXT, .text = text};
-	return (struct cell){CELL_JSON, .text = json};
+		return (struct ingest_cell){CELL_TEXT, .text = text};
+	return (struct ingest_cell){CELL_JSON, .text = json};
 }
 
 bool drop_own_tell_json(struct drop_sheet *s, const struct ingest_message *m,
@@ -149,7 +149,7 @@ bool drop_own_tell_json(struct drop_sheet *s, const struct ingest_message *m,
 	for (struct json_walk o = json_walk(json); json_walk_next(&o);) {
 		if (!cell_unquote(o.name, arena, &name))
 			continue;
-		const struct cell c = cell_of(o.value, arena);
+		const struct ingest_cell c = cell_of(o.value, arena);
 		size_t i = find_field(s->table, name);
 
 		if (i != DROP_NONE)

@@ -17,7 +17,7 @@
 enum { SLOTS = 2 * DROP_KNOWN_MAX, INDEX_DIGITS = 20, PARTITION_DEPTH = 2 };
 
 /* One listing of a folder. */
-struct listing {
+struct folder_listing {
 	struct drop_folder *folder;
 	struct drop_place *place;
 	uint16_t slots[SLOTS]; /* by key, the number of a record plus 1 */
@@ -136,7 +136,7 @@ static void describe(const struct drop_folder *f, const struct statx *s,
 	a->index = index_of(drop_entry_base(a->name));
 }
 
-static uint16_t *slot_of(struct listing *l, uint64_t key)
+static uint16_t *slot_of(struct folder_listing *l, uint64_t key)
 {
 	size_t at = key % SLOTS;
 
@@ -146,8 +146,8 @@ static uint16_t *slot_of(struct listing *l, uint64_t key)
 }
 
 /* A file that was told in part is finished first. */
-static bool is_before(const struct listing *l, const struct drop_entry *a,
-		      const struct drop_entry *b)
+static bool is_before(const struct folder_listing *l,
+		      const struct drop_entry *a, const struct drop_entry *b)
 {
 	const char *begun = l->place->begun.entry.name;
 
@@ -161,7 +161,7 @@ static bool is_before(const struct listing *l, const struct drop_entry *a,
 	return age ? age > 0 : drop_entry_compare(a, b) < 0;
 }
 
-static void add_waiting(struct listing *l, const struct drop_entry *a)
+static void add_waiting(struct folder_listing *l, const struct drop_entry *a)
 {
 	struct drop_folder *f = l->folder;
 	size_t at = f->n_waiting;
@@ -178,7 +178,7 @@ static void add_waiting(struct listing *l, const struct drop_entry *a)
 
 /* False: it must be opened. So must a file that has a record of version 1, to
  * get a digest that survives a touch. */
-static bool see_known(struct listing *l, struct drop_known *k,
+static bool see_known(struct folder_listing *l, struct drop_known *k,
 		      const struct drop_entry *a)
 {
 	memcpy(k->entry.name, a->name, sizeof a->name);
@@ -192,7 +192,7 @@ static bool see_known(struct listing *l, struct drop_known *k,
 	return k->is_present && (k->entry.written_ns || !a->written_ns);
 }
 
-static void see_file(struct listing *l, const struct drop_entry *a)
+static void see_file(struct folder_listing *l, const struct drop_entry *a)
 {
 	struct drop_folder *f = l->folder;
 	struct drop_place *p = l->place;
@@ -221,7 +221,7 @@ static bool is_partition(const struct drop_folder *f, const char *name,
 
 /* Returns an errno. below: "", or a partition folder with a slash at its end.
  * NOLINTNEXTLINE(misc-no-recursion): PARTITION_DEPTH limits it. */
-static int list_folder(struct listing *l, const char *below, int depth)
+static int list_folder(struct folder_listing *l, const char *below, int depth)
 {
 	char path[PATH_MAX + NAME_MAX + 2];
 
@@ -262,7 +262,7 @@ static int list_folder(struct listing *l, const char *below, int depth)
 	return code;
 }
 
-static int list_all(struct listing *l)
+static int list_all(struct folder_listing *l)
 {
 	struct drop_folder *f = l->folder;
 
@@ -312,7 +312,7 @@ void drop_folder_enter(struct drop_folder *f)
 int drop_folder_look(struct drop_folder *f, struct drop_place *p,
 		     int64_t until_ns, struct err *e)
 {
-	struct listing l = {.folder = f, .place = p};
+	struct folder_listing l = {.folder = f, .place = p};
 	bool is_held[2] = {0}; /* in each of the two orders */
 	size_t n = 0;
 

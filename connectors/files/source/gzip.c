@@ -9,7 +9,7 @@
 
 enum { GZIP_ONLY = 16, RAW_BYTES = 32 << 10 };
 
-struct gzip {
+struct gzip_reader {
 	z_stream z;
 	uint64_t offset;
 	bool is_between; /* members: the last one was complete */
@@ -18,7 +18,7 @@ struct gzip {
 
 static int open_gzip(struct drop_input *in, struct err *e)
 {
-	struct gzip *g = mem_zero(1, sizeof *g);
+	struct gzip_reader *g = mem_zero(1, sizeof *g);
 
 	CHECK(inflateInit2(&g->z, GZIP_ONLY + MAX_WBITS) == Z_OK);
 	in->state = g;
@@ -28,7 +28,7 @@ static int open_gzip(struct drop_input *in, struct err *e)
 
 static int rewind_gzip(struct drop_input *in, struct err *e)
 {
-	struct gzip *g = in->state;
+	struct gzip_reader *g = in->state;
 
 	CHECK(inflateReset(&g->z) == Z_OK);
 	g->z.avail_in = 0;
@@ -40,7 +40,7 @@ static int rewind_gzip(struct drop_input *in, struct err *e)
 /* 1: there is input; 0: the file ends after a complete member. */
 static int fill_raw(struct drop_input *in, struct err *e)
 {
-	struct gzip *g = in->state;
+	struct gzip_reader *g = in->state;
 
 	if (g->z.avail_in)
 		return 1;
@@ -63,7 +63,7 @@ static int fill_raw(struct drop_input *in, struct err *e)
 static int read_gzip(struct drop_input *in, uint8_t *buf, size_t cap,
 		     struct err *e)
 {
-	struct gzip *g = in->state;
+	struct gzip_reader *g = in->state;
 
 	g->z.next_out = buf;
 	g->z.avail_out = (uInt)cap;
@@ -87,7 +87,7 @@ static int read_gzip(struct drop_input *in, uint8_t *buf, size_t cap,
 
 static void close_gzip(struct drop_input *in)
 {
-	struct gzip *g = in->state;
+	struct gzip_reader *g = in->state;
 
 	(void)inflateEnd(&g->z);
 	free(g);

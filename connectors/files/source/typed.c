@@ -62,7 +62,7 @@ const char *drop_typed_fill(struct drop_sheet *s, size_t field)
 	if (type == VALUE_DATE)
 		(void)drop_cell_plain(&text, type, &(struct drop_habits){0},
 				      arena);
-	s->table->cells[field] = (struct cell){
+	s->table->cells[field] = (struct ingest_cell){
 		kind == DROP_JSON && text.len ? CELL_JSON : CELL_TEXT,
 		.text = text};
 	return flaw;

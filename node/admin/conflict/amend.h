@@ -38,7 +38,7 @@ struct amend_set {
 	size_t n;
 	/* A PATCH in any case: of the row only these fields count beside those
 	 * that are listed. NULL: all of them. */
-	const struct question *only;
+	const struct conflict_question *only;
 };
 /* A PUT of the whole row, or a PATCH of these fields where not all of it is
  * known. ERR_INVALID, ERR_DATA: a field that is not there, or of the

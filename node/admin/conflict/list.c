@@ -171,7 +171,7 @@ static void add_pick(struct conflicts_read *r, const struct ledger_conflict *c,
 static void add_now(struct conflicts_read *r, const struct ledger_conflict *c,
 		    Synod__Admin__ConflictInfo *out)
 {
-	static const struct question all = {.is_of_row = true};
+	static const struct conflict_question all = {.is_of_row = true};
 	const struct bytes was = question_outcome(c);
 	struct cells_row row = {.change = question_row(r->kv, c, r->arena),
 				.form = CELLS_SHORT};
@@ -194,7 +194,7 @@ static void add_advice(struct conflicts_read *r,
 {
 	struct open_walk walk = {.table_id = c->table_id, .key = c->key};
 	struct ledger_conflict *other = arena_alloc(r->arena, sizeof(*other));
-	struct question q;
+	struct conflict_question q;
 
 	out->has_moved = question_has_moved(r->kv, c->id);
 	if (c->kind != CONFLICT_UNIQUE)

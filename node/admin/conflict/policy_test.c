@@ -12,7 +12,7 @@
 enum { PIECE = 200, LIST_MAX = 1000 };
 
 /* One that would come out otherwise, with all that it says. */
-struct retained {
+struct retained_conflict {
 	struct arena arena;
 	Synod__Admin__ConflictTest *test; /* NULL: none yet */
 };
@@ -20,7 +20,7 @@ struct retained {
 struct admin_test {
 	struct catalog *other;
 	struct viewer *viewer;                      /* during the run */
-	struct retained ring[LIST_MAX];             /* the newest ones */
+	struct retained_conflict ring[LIST_MAX];    /* the newest ones */
 	Synod__Admin__ConflictTest *list[LIST_MAX]; /* the same, oldest first */
 	size_t n_tested, n_otherwise, n_passed_over;
 	int64_t since_us;
@@ -35,7 +35,7 @@ static void retain_test(struct admin_test *t, const struct kv *kv,
 		catalog_table(t->other, c->table_id);
 	const struct shown_table shown =
 		viewer_row(t->viewer, kv, table, c->key, c->index);
-	struct retained *place = &t->ring[t->n_otherwise % LIST_MAX];
+	struct retained_conflict *place = &t->ring[t->n_otherwise % LIST_MAX];
 	struct arena *arena = &place->arena;
 
 	if (place->test)

@@ -186,14 +186,13 @@ static struct bytes change_of_side(const struct ledger_conflict *c,
 /* The row that gets the values. The journal's may be older than what a third
  * side or another decision has made of other fields: these are not written
  * then. Gives those that are; NULL: all. */
-static const struct question *find_amended_row(const struct kv *kv,
-					       const struct resolve_amend *r,
-					       const struct ledger_conflict *c,
-					       struct bytes *out)
+static const struct conflict_question *
+find_amended_row(const struct kv *kv, const struct resolve_amend *r,
+		 const struct ledger_conflict *c, struct bytes *out)
 {
-	static const struct question none = {0};
+	static const struct conflict_question none = {0};
 	struct arena *arena = &r->admin->arena;
-	struct question *q = arena_alloc(arena, sizeof(*q));
+	struct conflict_question *q = arena_alloc(arena, sizeof(*q));
 	struct question_pick pick;
 
 	question_of(c, q);

@@ -47,7 +47,7 @@ static bool writes_to_source(const struct backlog *b,
 }
 
 static bool is_reversed(const struct backlog *b, const struct catalog *after,
-			const struct route *r)
+			const struct backlog_route *r)
 {
 	const Synod__Definition__Side *target =
 		catalog_side(r->table, r->target_id);
@@ -62,13 +62,13 @@ static bool is_reversed(const struct backlog *b, const struct catalog *after,
 	return false;
 }
 
-static uint32_t task_of(const struct route *r)
+static uint32_t task_of(const struct backlog_route *r)
 {
 	return task_apply_id(r->table->sync->id, r->target_id);
 }
 
 static void add_route(struct backlog *b, const struct catalog *after,
-		      struct route r)
+		      struct backlog_route r)
 {
 	const struct catalog_table *t = r.table;
 	const Synod__Definition__Sync *sync = catalog_sync(after, t->sync->id);
@@ -142,7 +142,7 @@ struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
 		for (connection_set rest = t->targets;
 		     rest && !write_gate_is_closed(t); rest &= rest - 1)
 			add_route(b, after,
-				  (struct route){
+				  (struct backlog_route){
 					  .table = t,
 					  .target_id = connection_first(rest)});
 	b->going_live = find_going_live(b->base->catalog, after);
@@ -173,15 +173,15 @@ static uint64_t route_key(uint32_t table_id, uint32_t target_id)
 
 static int compare_route(const void *key, const void *route)
 {
-	const struct route *r = route;
+	const struct backlog_route *r = route;
 	const uint64_t x = *(const uint64_t *)key;
 	const uint64_t y = route_key(r->table->table->id, r->target_id);
 
 	return (x > y) - (x < y);
 }
 
-static struct route *find_route(struct backlog *b, uint32_t table_id,
-				uint32_t target_id)
+static struct backlog_route *find_route(struct backlog *b, uint32_t table_id,
+					uint32_t target_id)
 {
 	const uint64_t key = route_key(table_id, target_id);
 
@@ -213,8 +213,8 @@ static void count_entry(struct backlog *b, const struct history_entry *entry,
 		int rc = delivery_begin(&reader, b->base->catalog, &source);
 
 		while (rc >= 0 && (rc = delivery_next(&reader, &d)) > 0) {
-			struct route *r = find_route(b, d.change.table_id,
-						     source.connection_id);
+			struct backlog_route *r = find_route(
+				b, d.change.table_id, source.connection_id);
 
 			if (r && entry->index > r->position)
 				r->n_changes++;
@@ -225,7 +225,8 @@ static void count_entry(struct backlog *b, const struct history_entry *entry,
 	command_view_clear(&v);
 }
 
-static uint64_t position_of(const struct backlog *b, const struct route *r)
+static uint64_t position_of(const struct backlog *b,
+			    const struct backlog_route *r)
 {
 	const struct task *t = tasks_find(&b->view->tasks, task_of(r));
 
@@ -246,7 +247,7 @@ void backlog_count_changes(struct backlog *b)
 	connection_set targets = 0;
 	uint64_t at = b->goal;
 
-	for (struct route *r = b->routes; r < b->routes + b->n; r++) {
+	for (struct backlog_route *r = b->routes; r < b->routes + b->n; r++) {
 		if (b->delivered && !r->is_reversed) {
 			r->position = UINT64_MAX;
 			continue;
@@ -285,8 +286,8 @@ static void count_letters(const struct kv *kv, void *ctx)
 		if (rest & catalog_bit(l.connection_id))
 			rest = catalog_bit(l.connection_id);
 		for (; rest; rest &= rest - 1) {
-			struct route *r = find_route(b, l.table_id,
-						     connection_first(rest));
+			struct backlog_route *r = find_route(
+				b, l.table_id, connection_first(rest));
 
 			if (r)
 				r->n_letters++;
@@ -318,7 +319,7 @@ static bool is_failing(const struct backlog *b, uint32_t task_id)
 }
 
 const char *backlog_capture_obstacle(const struct backlog *b,
-				     const struct route *r)
+				     const struct backlog_route *r)
 {
 	const struct tasks_pause *p = tasks_pause_of(
 		&b->view->tasks, r->table->sync->id, r->table->table->id);
@@ -332,7 +333,7 @@ const char *backlog_capture_obstacle(const struct backlog *b,
 }
 
 const char *backlog_apply_obstacle(const struct backlog *b,
-				   const struct route *r)
+				   const struct backlog_route *r)
 {
 	const struct tasks *tasks = &b->view->tasks;
 	const struct hold *h =
@@ -348,15 +349,15 @@ const char *backlog_apply_obstacle(const struct backlog *b,
 					 : NULL;
 }
 
-bool backlog_has_changes(const struct backlog *b, const struct route *r)
+bool backlog_has_changes(const struct backlog *b, const struct backlog_route *r)
 {
 	return r->n_changes || (b->is_cut && r->position < b->goal);
 }
 
 /* -- lines ----------------------------------------------------------------- */
 static struct line_counts route_counts(const struct backlog *b,
-				       const struct route *r, uint64_t n,
-				       enum line_accuracy accuracy)
+				       const struct backlog_route *r,
+				       uint64_t n, enum line_accuracy accuracy)
 {
 	return (struct line_counts){
 		.sync = r->table->sync->name,
@@ -367,8 +368,8 @@ static struct line_counts route_counts(const struct backlog *b,
 }
 
 /* The line begins with what the target lacks. */
-static void report_loss(struct backlog *b, const struct route *r,
-			const struct line_counts *counts, struct line *l,
+static void report_loss(struct backlog *b, const struct backlog_route *r,
+			const struct line_counts *counts, struct plan_text *l,
 			const char *remedy)
 {
 	if (r->is_reversed)
@@ -382,14 +383,14 @@ static void report_loss(struct backlog *b, const struct route *r,
 			counts, l->text);
 }
 
-static void report_changes(struct backlog *b, const struct route *r,
+static void report_changes(struct backlog *b, const struct backlog_route *r,
 			   bool is_final)
 {
 	/* A task reports its position a moment after it has written. */
 	const struct line_counts counts = route_counts(
 		b, r, r->n_changes, b->is_cut ? LINE_AT_LEAST : LINE_AT_MOST);
 	const char *why = backlog_apply_obstacle(b, r);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (b->delivered && r->is_reversed) {
 		line_put(&l, "new changes for %s are still being captured",
@@ -418,11 +419,11 @@ static void report_changes(struct backlog *b, const struct route *r,
 	line_add_counts(b->plan, LINE_UNWRITTEN, &counts, l.text);
 }
 
-static void report_letters(struct backlog *b, const struct route *r)
+static void report_letters(struct backlog *b, const struct backlog_route *r)
 {
 	const struct line_counts counts =
 		route_counts(b, r, r->n_letters, LINE_EXACT);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l, "%s lacks %" PRIu64 " change%s in the dead-letter queue",
 		 counts.target, r->n_letters, phrase_s(r->n_letters));
@@ -435,11 +436,11 @@ static void report_letters(struct backlog *b, const struct route *r)
 	line_add_counts(b->plan, LINE_DISCARDED, &counts, l.text);
 }
 
-static void report_uncaptured(struct backlog *b, const struct route *r)
+static void report_uncaptured(struct backlog *b, const struct backlog_route *r)
 {
 	const struct line_counts counts = route_counts(b, r, 0, LINE_UNKNOWN);
 	const char *why = backlog_capture_obstacle(b, r);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (!why && (b->unpassed & r->sources))
 		why = "capture did not catch up in time";
@@ -457,7 +458,8 @@ bool backlog_report_routes(struct backlog *b, bool is_final)
 	bool has_any = false;
 
 	b->log->state(b->log->ctx, count_letters, b);
-	for (const struct route *r = b->routes; r < b->routes + b->n; r++) {
+	for (const struct backlog_route *r = b->routes; r < b->routes + b->n;
+	     r++) {
 		has_any |= r->is_reversed && backlog_has_changes(b, r);
 		if (backlog_has_changes(b, r))
 			report_changes(b, r, is_final);

@@ -23,7 +23,7 @@ static void read_progress(const struct kv *kv, void *ctx)
 		if (b->token && ledger_barrier_of(kv, id).passed >= b->token)
 			b->unpassed &= ~catalog_bit(id);
 	}
-	for (struct route *r = b->routes; r < b->routes + b->n; r++)
+	for (struct backlog_route *r = b->routes; r < b->routes + b->n; r++)
 		r->is_incomplete =
 			r->is_reversed &&
 			resync_replica_requested(
@@ -44,7 +44,7 @@ static const struct connector *backlog_connector(void *ctx, const char *type)
 	return connectors_find(type);
 }
 
-static bool is_loading(struct backlog *b, const struct route *r)
+static bool is_loading(struct backlog *b, const struct backlog_route *r)
 {
 	const struct task_spec spec = {.catalog = b->base->catalog};
 	const struct task_ports ports = {.ctx = b,
@@ -80,7 +80,7 @@ static bool awaits_captures(struct backlog *b)
 	bool awaits = false;
 
 	b->log->state(b->log->ctx, read_progress, b);
-	for (struct route *r = b->routes; r < b->routes + b->n; r++) {
+	for (struct backlog_route *r = b->routes; r < b->routes + b->n; r++) {
 		r->is_incomplete |= r->is_reversed && is_loading(b, r);
 		if (!backlog_capture_obstacle(b, r))
 			awaits |= (b->token && (b->unpassed & r->sources)) ||
@@ -93,7 +93,8 @@ static bool awaits_captures(struct backlog *b)
 static bool awaits_targets(struct backlog *b)
 {
 	backlog_count_changes(b);
-	for (const struct route *r = b->routes; r < b->routes + b->n; r++)
+	for (const struct backlog_route *r = b->routes; r < b->routes + b->n;
+	     r++)
 		if (backlog_has_changes(b, r) && !backlog_apply_obstacle(b, r))
 			return !b->delivered;
 	return false;
@@ -112,7 +113,8 @@ static void wait_while(struct backlog *b, bool (*awaits)(struct backlog *b),
 
 static bool is_reversal_delivered(const struct backlog *b)
 {
-	for (const struct route *r = b->routes; r < b->routes + b->n; r++)
+	for (const struct backlog_route *r = b->routes; r < b->routes + b->n;
+	     r++)
 		if (r->is_reversed &&
 		    (backlog_has_changes(b, r) || r->is_incomplete ||
 		     (b->unpassed & r->sources)))

@@ -9,7 +9,7 @@
 enum { DELIVERY_S = 20 };
 
 /* One table on its way to one target. */
-struct route {
+struct backlog_route {
 	const struct catalog_table *table;
 	uint32_t target_id;
 	connection_set sources; /* whose capture for it ends */
@@ -28,8 +28,8 @@ struct backlog {
 	struct admin *admin;
 	struct define_plan *plan;
 	const struct history_log *log;
-	struct view *base, *view; /* that has the tables; the newest */
-	struct route *routes;     /* by table and target */
+	struct view *base, *view;     /* that has the tables; the newest */
+	struct backlog_route *routes; /* by table and target */
 	size_t n, cap;
 	connection_set sources;
 	connection_set going_live; /* of these: bidirectional, in shadow mode */
@@ -48,13 +48,14 @@ void backlog_refresh_view(struct backlog *b);
 /* The goal becomes the end of the log. */
 void backlog_set_goal(struct backlog *b);
 void backlog_count_changes(struct backlog *b);
-bool backlog_has_changes(const struct backlog *b, const struct route *r);
+bool backlog_has_changes(const struct backlog *b,
+			 const struct backlog_route *r);
 /* Why waiting for the route's captures is pointless, or NULL. */
 const char *backlog_capture_obstacle(const struct backlog *b,
-				     const struct route *r);
+				     const struct backlog_route *r);
 /* Likewise for its target. */
 const char *backlog_apply_obstacle(const struct backlog *b,
-				   const struct route *r);
+				   const struct backlog_route *r);
 /* Adds the plan's lines. True: a reversed route has unwritten changes. */
 bool backlog_report_routes(struct backlog *b, bool is_final);
 

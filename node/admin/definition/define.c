@@ -81,9 +81,9 @@ static void free_plan_job(struct plan_job *j)
 static void find_draining(struct plan_job *j)
 {
 	struct arena arena;
-	struct overview o = {.admin = j->admin,
-			     .arena = &arena,
-			     .view = j->admin->run->runner.view};
+	struct overview_builder o = {.admin = j->admin,
+				     .arena = &arena,
+				     .view = j->admin->run->runner.view};
 
 	arena_init(&arena, 16384);
 	j->draining_ids = mem_zero(j->current->n_syncs + 1, sizeof(uint32_t));

@@ -133,7 +133,7 @@ static struct line_counts counts_of(const struct overwrites *o,
 	return counts;
 }
 
-static void put_effect(struct line *l, const struct line_counts *counts,
+static void put_effect(struct plan_text *l, const struct line_counts *counts,
 		       const char *source)
 {
 	const char *bound = line_bound(counts->accuracy);
@@ -154,7 +154,7 @@ static void put_effect(struct line *l, const struct line_counts *counts,
 	line_put(l, " to match %s", source);
 }
 
-static void put_basis(struct line *l, const struct impact_result *found)
+static void put_basis(struct plan_text *l, const struct impact_result *found)
 {
 	if (!found->is_compared)
 		line_put(l, "; the rows could not be compared");
@@ -173,7 +173,7 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 {
 	struct line_counts counts = {.accuracy = LINE_UNKNOWN};
 	struct impact_result found = {0};
-	struct line l = {0};
+	struct plan_text l = {0};
 	struct err e = {0};
 	const int rc = impact_count(o->counter, r, &found, &e);
 
@@ -232,7 +232,7 @@ static void report_api_table(struct overwrites *o,
 					   .table = r->table->table->name,
 					   .target = total->connection->name,
 					   .accuracy = LINE_UNKNOWN};
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (is_resolved_by_rules(r) || r->target->wants_history)
 		return;
@@ -267,7 +267,7 @@ static void report_dependent(struct overwrites *o, struct target_total *total,
 							       ? LINE_AT_LEAST
 							       : LINE_EXACT};
 	const char *bound = line_bound(counts.accuracy);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l, "foreign keys in %s %s", counts.target,
 		 n ? "will"

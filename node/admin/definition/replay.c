@@ -107,7 +107,7 @@ static int take_replayed(void *ctx, const struct history_event *event,
 
 static int replay_page(struct replay *r, struct err *e)
 {
-	const struct history_walk walk = {
+	const struct log_walk walk = {
 		.ctx = r, .table = replayed_table, .visit = take_replayed};
 	int rc = history_read(r->scan.log, r->range, &r->page, e);
 

@@ -6,14 +6,14 @@
 #include "node/task/condition.h"
 #include "proto/level.h"
 
-int route_open(struct route *r, const struct task_spec *spec,
+int route_open(struct replay_route *r, const struct task_spec *spec,
 	       const struct catalog_table *table, struct arena *arena,
 	       struct err *e)
 {
 	const Synod__Definition__Side *side =
 		catalog_side(table, spec->target.connection->id);
 
-	*r = (struct route){
+	*r = (struct replay_route){
 		.table = table,
 		.side = {.table = mapping_table(table->table, side, arena),
 			 .side = side,
@@ -25,17 +25,17 @@ int route_open(struct route *r, const struct task_spec *spec,
 	return rc ? rc : quality_new(spec, &r->side, 1, &r->quality, e);
 }
 
-void route_close(struct route *r)
+void route_close(struct replay_route *r)
 {
 	if (!r->table)
 		return;
 	condition_close(&r->side);
 	convert_free(r->convert);
 	quality_free(r->quality);
-	*r = (struct route){0};
+	*r = (struct replay_route){0};
 }
 
-static struct convert_row row_on_route(const struct route *r,
+static struct convert_row row_on_route(const struct replay_route *r,
 				       const struct route_change *c)
 {
 	return (struct convert_row){.table_id = r->table->table->id,
@@ -47,7 +47,7 @@ static struct convert_row row_on_route(const struct route *r,
 /* A source's filter looks at the row as that source has it. */
 static int passes_source(const struct route_change *c)
 {
-	const struct route *s = c->source;
+	const struct replay_route *s = c->source;
 	const Synod__Definition__Side *side = s->side.side;
 	const struct convert_row row = row_on_route(s, c);
 	const struct value *own = c->values;
@@ -62,7 +62,7 @@ static int passes_source(const struct route_change *c)
 	return rc < 0 ? WHERE_UNKNOWN : rc;
 }
 
-static enum route_fate filter_on_route(const struct route *r,
+static enum route_fate filter_on_route(const struct replay_route *r,
 				       const struct route_change *c,
 				       struct err *why)
 {
@@ -81,7 +81,7 @@ static enum route_fate filter_on_route(const struct route *r,
 							  : ROUTE_UNKNOWN;
 }
 
-static enum route_fate write_on_route(const struct route *r,
+static enum route_fate write_on_route(const struct replay_route *r,
 				      const struct route_change *c,
 				      struct route_result *out)
 {
@@ -99,7 +99,7 @@ static enum route_fate write_on_route(const struct route *r,
 	return ROUTE_WRITTEN;
 }
 
-void route_follow(const struct route *r, const struct route_change *c,
+void route_follow(const struct replay_route *r, const struct route_change *c,
 		  struct route_result *out)
 {
 	out->fate = ROUTE_FILTERED;

@@ -7,7 +7,7 @@
 #include "node/task/column_limits.h"
 #include "node/task/quality.h"
 
-struct route {
+struct replay_route {
 	const struct catalog_table
 		*table; /* NULL: the side has no such table */
 	struct connector_table side;
@@ -18,10 +18,10 @@ struct route {
 
 /* spec has the catalog and the side's target. It lives in the arena, and is
  * closed in any case. ERR_INVALID: an expression does not compile. */
-int route_open(struct route *r, const struct task_spec *spec,
+int route_open(struct replay_route *r, const struct task_spec *spec,
 	       const struct catalog_table *table, struct arena *arena,
 	       struct err *e);
-void route_close(struct route *r);
+void route_close(struct replay_route *r);
 
 enum route_fate { ROUTE_WRITTEN, ROUTE_FILTERED, ROUTE_REFUSED, ROUTE_UNKNOWN };
 struct route_result {
@@ -33,10 +33,10 @@ struct route_change {
 	const struct change *change;
 	/* One for each field of the route's table; NULL: it has none. */
 	const struct value *values;
-	const struct route *source;
+	const struct replay_route *source;
 	struct arena *arena;
 };
-void route_follow(const struct route *r, const struct route_change *c,
+void route_follow(const struct replay_route *r, const struct route_change *c,
 		  struct route_result *out);
 
 #endif

@@ -55,7 +55,7 @@ static void add_replay_result(struct replay_table *t, struct replay_side *s,
 }
 
 static void describe_route(struct replay_table *t, struct replay_side *s,
-			   struct route *r,
+			   struct replay_route *r,
 			   const struct connector_target *target)
 {
 	const struct connector *k = connectors_find(target->connection->type);
@@ -257,8 +257,8 @@ static void compare_written(const struct replay_table *t,
 			    const struct route_result *results, char *text)
 {
 	static const struct value none = {.state = VALUE_ABSENT};
-	const struct route *old = &s->routes[REPLAY_OLD];
-	const struct route *planned = &s->routes[REPLAY_NEW];
+	const struct replay_route *old = &s->routes[REPLAY_OLD];
+	const struct replay_route *planned = &s->routes[REPLAY_NEW];
 	const Synod__Definition__Side *was = old->side.side;
 	const Synod__Definition__Side *side = planned->side.side;
 	char a[EXAMPLE_VALUE_BYTES], b[EXAMPLE_VALUE_BYTES];

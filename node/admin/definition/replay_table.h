@@ -11,7 +11,7 @@ enum { REPLAY_OLD, REPLAY_NEW, REPLAY__FORMS };
 
 struct replay_side {
 	uint32_t connection_id; /* in force; 0: the connection is new */
-	struct route routes[REPLAY__FORMS];
+	struct replay_route routes[REPLAY__FORMS];
 	Synod__Admin__ReplayTable *result; /* NULL: it is no target */
 };
 

@@ -33,7 +33,7 @@ enum life_phase {
 struct life {
 	struct log_scan scan; /* first */
 	struct history_lines lines;
-	struct history *history;
+	struct row_history *history;
 	const char *key, *scratch_folder;
 	struct arena scratch;
 	enum life_phase phase;

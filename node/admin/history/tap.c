@@ -303,7 +303,7 @@ static const struct catalog_table *tapped_table(void *ctx, uint32_t table_id)
 static void tap_page(const struct kv *kv, void *arg)
 {
 	struct tap *t = arg;
-	const struct history_walk walk = {
+	const struct log_walk walk = {
 		.ctx = t, .table = tapped_table, .visit = take_tapped};
 
 	t->kv = kv;

@@ -6,7 +6,7 @@
 #include "cluster/core/tasks/breaker.h"
 #include "node/admin/overview/overview.h"
 
-Synod__Admin__BreakerInfo *overview_breaker(struct overview *o,
+Synod__Admin__BreakerInfo *overview_breaker(struct overview_builder *o,
 					    const struct task *t)
 {
 	const Synod__Definition__Sync *sync =
@@ -33,7 +33,7 @@ Synod__Admin__BreakerInfo *overview_breaker(struct overview *o,
 }
 
 struct reading {
-	struct overview *o;
+	struct overview_builder *o;
 	const Synod__Definition__Sync *sync;
 	Synod__Admin__SyncInfo *out;
 };
@@ -66,7 +66,7 @@ static void add_webhook(const struct kv *kv, struct reading *r,
 			enum outbox_hook hook)
 {
 	Synod__Admin__WebhookInfo *info = overview_list(r->o, 1, sizeof *info);
-	struct outbox queue;
+	struct webhook_outbox queue;
 
 	outbox_read(kv, (struct outbox_id){r->sync->id, hook}, &queue);
 	synod__admin__webhook_info__init(info);
@@ -90,7 +90,8 @@ static void read_all(const struct kv *kv, void *ctx)
 			add_webhook(kv, r, hook);
 }
 
-void overview_alerts(struct overview *o, const Synod__Definition__Sync *sync,
+void overview_alerts(struct overview_builder *o,
+		     const Synod__Definition__Sync *sync,
 		     Synod__Admin__SyncInfo *out)
 {
 	if (!sync->alerts && !sync->breaker)

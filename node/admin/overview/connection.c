@@ -7,7 +7,7 @@
 /* -- connections ----------------------------------------------------------- */
 /* Where it is, without secrets: what the type's table calls secret, and what
  * refers to one, is left out. */
-static char *address_text(struct overview *o,
+static char *address_text(struct overview_builder *o,
 			  const Synod__Definition__Connection *c)
 {
 	static const char *const shown[] = {"path", "host",     "port",
@@ -30,7 +30,7 @@ static char *address_text(struct overview *o,
 }
 
 Synod__Admin__ConnectionInfo *
-overview_connection_info(struct overview *o,
+overview_connection_info(struct overview_builder *o,
 			 const Synod__Definition__Connection *c)
 {
 	const struct tasks *tasks = &o->view->tasks;

@@ -14,13 +14,14 @@
 enum { LOSSES_SHOWN = 200, SCHEMA_NOTES_SHOWN = 200 };
 
 struct reading {
-	struct overview *o;
+	struct overview_builder *o;
 	const Synod__Definition__Sync *sync;
 	Synod__Admin__SyncInfo *out;
 };
 
 /* An idle task reports its checkpoint seldom, but its owner knows better. */
-uint64_t overview_task_position(struct overview *o, const struct task *t)
+uint64_t overview_task_position(struct overview_builder *o,
+				const struct task *t)
 {
 	const uint64_t low = task_low_index(t);
 	struct runner_figures f;
@@ -200,7 +201,8 @@ static void read_delivery(const struct kv *kv, void *ctx)
 		add_loss(r, &loss);
 }
 
-void overview_delivery(struct overview *o, const Synod__Definition__Sync *sync,
+void overview_delivery(struct overview_builder *o,
+		       const Synod__Definition__Sync *sync,
 		       Synod__Admin__SyncInfo *out)
 {
 	struct reading r = {o, sync, out};

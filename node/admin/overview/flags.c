@@ -40,7 +40,7 @@ static void read_pending_copies(const struct kv *kv, void *ctx)
 }
 
 static Synod__Admin__TableFlags *
-flags_of_table(struct overview *o, const Synod__Definition__Table *t)
+flags_of_table(struct overview_builder *o, const Synod__Definition__Table *t)
 {
 	Synod__Admin__TableFlags *out = overview_list(o, 0, sizeof *out);
 	const Synod__Definition__Field *key = t->fields[0];
@@ -68,7 +68,8 @@ flags_of_table(struct overview *o, const Synod__Definition__Table *t)
 	return out;
 }
 
-void overview_flags(struct overview *o, const Synod__Definition__Sync *sync,
+void overview_flags(struct overview_builder *o,
+		    const Synod__Definition__Sync *sync,
 		    Synod__Admin__SyncInfo *out)
 {
 	const struct catalog *catalog = o->view->catalog;

@@ -6,14 +6,14 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/delivery/hold.h"
 
-static bool is_pending(const struct overview *o, const struct hold *h)
+static bool is_pending(const struct overview_builder *o, const struct hold *h)
 {
 	return hold_is_pending(h,
 			       tasks_find(&o->view->tasks, h->task_id)->upto);
 }
 
 /* An earlier definition of a table is shown as the table itself. */
-static bool is_of_table(const struct overview *o, const struct hold *h,
+static bool is_of_table(const struct overview_builder *o, const struct hold *h,
 			const struct catalog_table *table)
 {
 	const struct catalog_table *t =
@@ -27,7 +27,7 @@ static bool is_of_table(const struct overview *o, const struct hold *h,
 
 /* The hold that keeps this one from being released, which may be itself. NULL:
  * the table is catching up. */
-static const struct hold *find_cause(const struct overview *o,
+static const struct hold *find_cause(const struct overview_builder *o,
 				     const struct hold *h)
 {
 	const struct tasks *tasks = &o->view->tasks;
@@ -41,7 +41,7 @@ static const struct hold *find_cause(const struct overview *o,
 	return NULL;
 }
 
-bool overview_is_held(const struct overview *o, uint32_t table_id)
+bool overview_is_held(const struct overview_builder *o, uint32_t table_id)
 {
 	const struct tasks *tasks = &o->view->tasks;
 
@@ -53,7 +53,7 @@ bool overview_is_held(const struct overview *o, uint32_t table_id)
 	return false;
 }
 
-static char *next_step(struct overview *o, const struct hold *cause)
+static char *next_step(struct overview_builder *o, const struct hold *cause)
 {
 	const struct catalog_table *t =
 		catalog_table(o->view->catalog, cause->table_id);
@@ -71,7 +71,8 @@ static char *next_step(struct overview *o, const struct hold *cause)
 			     SHELL_Q(t->sync->name), SHELL_Q(t->table->name));
 }
 
-void overview_add_holds(struct overview *o, Synod__Admin__TableInfo *out)
+void overview_add_holds(struct overview_builder *o,
+			Synod__Admin__TableInfo *out)
 {
 	const struct catalog *catalog = o->view->catalog;
 	const struct catalog_table *table = catalog_table(catalog, out->id);
@@ -100,8 +101,8 @@ void overview_add_holds(struct overview *o, Synod__Admin__TableInfo *out)
 	}
 }
 
-uint64_t overview_release_position(const struct overview *o, uint32_t task_id,
-				   uint64_t index)
+uint64_t overview_release_position(const struct overview_builder *o,
+				   uint32_t task_id, uint64_t index)
 {
 	uint64_t low = index;
 	struct hold *list;

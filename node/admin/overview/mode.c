@@ -6,7 +6,7 @@
 #include "node/task/viewer/reason.h"
 
 struct mode_reading {
-	struct overview *o;
+	struct overview_builder *o;
 	const Synod__Definition__Sync *sync;
 	Synod__Admin__ModeInfo *out;
 	struct viewer viewer;
@@ -85,7 +85,7 @@ static void read_mode(const struct kv *kv, void *ctx)
 	}
 }
 
-Synod__Admin__ModeInfo *overview_mode(struct overview *o,
+Synod__Admin__ModeInfo *overview_mode(struct overview_builder *o,
 				      const Synod__Definition__Sync *sync)
 {
 	const struct write_gate_period mode =

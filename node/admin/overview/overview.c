@@ -10,7 +10,7 @@
 #include "connectors/common/value/raw_value.h"
 #include "node/admin/dlq_held.h"
 
-char *overview_text(struct overview *o, const char *fmt, ...)
+char *overview_text(struct overview_builder *o, const char *fmt, ...)
 {
 	char buf[1024];
 	va_list args;
@@ -21,7 +21,7 @@ char *overview_text(struct overview *o, const char *fmt, ...)
 	return arena_strdup(o->arena, buf);
 }
 
-void *overview_list(struct overview *o, size_t n, size_t size)
+void *overview_list(struct overview_builder *o, size_t n, size_t size)
 {
 	size_t bytes = (n + 1) * size;
 	void *p = arena_alloc(o->arena, bytes);
@@ -34,7 +34,7 @@ void *overview_list(struct overview *o, size_t n, size_t size)
 /* Enough for a screen; beyond it the counts are estimated. */
 enum { COUNT_MAX = LIMIT_LETTERS_COUNTED, SAMPLE_SIZE = 1000 };
 
-static size_t place_of_sync(const struct overview *o, uint32_t sync_id)
+static size_t place_of_sync(const struct overview_builder *o, uint32_t sync_id)
 {
 	size_t i = 0;
 
@@ -46,8 +46,8 @@ static size_t place_of_sync(const struct overview *o, uint32_t sync_id)
 /* A file or a message that could not be read has its place for a key, and its
  * text begins with that. The rest of the text may quote values, and stays out.
  */
-static void take_place(struct overview *o, const struct ledger_letter *l,
-		       size_t at)
+static void take_place(struct overview_builder *o,
+		       const struct ledger_letter *l, size_t at)
 {
 	struct change c;
 	struct value key;
@@ -79,7 +79,7 @@ static bool has_bad_text(const struct ledger_letter *l)
 	return has;
 }
 
-static size_t place_of_letter(const struct overview *o,
+static size_t place_of_letter(const struct overview_builder *o,
 			      const struct ledger_letter *l)
 {
 	const struct catalog_table *t =
@@ -90,7 +90,7 @@ static size_t place_of_letter(const struct overview *o,
 
 /* Divides the n dead letters from this ID on among the syncs, as a sample of
  * them is divided. */
-static void estimate_letters(const struct kv *kv, struct overview *o,
+static void estimate_letters(const struct kv *kv, struct overview_builder *o,
 			     uint64_t from, uint64_t n)
 {
 	struct ledger_letter *l = arena_alloc(o->arena, sizeof(*l));
@@ -109,7 +109,8 @@ static void estimate_letters(const struct kv *kv, struct overview *o,
 }
 
 /* Rows that wait for others are no work for a person. */
-static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
+static void count_letters(const struct kv *kv, struct overview_builder *o,
+			  uint64_t n)
 {
 	struct ledger_letter *l = arena_alloc(o->arena, sizeof(*l));
 	int64_t now_us = clock_wall_us(&o->admin->ground->clock);
@@ -132,7 +133,7 @@ static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 		estimate_letters(kv, o, from, n);
 }
 
-static void make_counts(struct overview *o)
+static void make_counts(struct overview_builder *o)
 {
 	size_t n_syncs = o->all ? o->all->n_syncs : 0;
 
@@ -154,13 +155,14 @@ static void count_only_letters(const struct kv *kv, void *ctx)
 	count_letters(kv, ctx, figures.n_letters);
 }
 
-void overview_count_letters(struct overview *o)
+void overview_count_letters(struct overview_builder *o)
 {
 	make_counts(o);
 	state_read(o->admin->ground->state, count_only_letters, o);
 }
 
-static void count_if_open(struct overview *o, const struct ledger_conflict *c)
+static void count_if_open(struct overview_builder *o,
+			  const struct ledger_conflict *c)
 {
 	struct conflict_counts *x = &o->admin->conflict_counts;
 
@@ -173,7 +175,7 @@ static void count_if_open(struct overview *o, const struct ledger_conflict *c)
 
 /* No conflict is opened again, so the ledger's total shows whether any has been
  * resolved since the last call. */
-static void count_conflicts(const struct kv *kv, struct overview *o,
+static void count_conflicts(const struct kv *kv, struct overview_builder *o,
 			    uint64_t n_open)
 {
 	struct conflict_counts *x = &o->admin->conflict_counts;
@@ -203,7 +205,7 @@ static void count_conflicts(const struct kv *kv, struct overview *o,
 
 static void count_ledger(const struct kv *kv, void *ctx)
 {
-	struct overview *o = ctx;
+	struct overview_builder *o = ctx;
 	const struct conflict_counts *x = &o->admin->conflict_counts;
 	struct ledger_figures figures;
 
@@ -226,7 +228,7 @@ static void count_ledger(const struct kv *kv, void *ctx)
 }
 
 /* -- the answer ------------------------------------------------------------ */
-static void list_consumers(struct overview *o,
+static void list_consumers(struct overview_builder *o,
 			   const Synod__Admin__OverviewResponse *body)
 {
 	const struct topology *g = catalog_topology(o->view->catalog);
@@ -244,8 +246,8 @@ static void list_consumers(struct overview *o,
 	}
 }
 
-static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
-		     const char *only)
+static void fill_all(struct overview_builder *o,
+		     Synod__Admin__OverviewResponse *body, const char *only)
 {
 	const struct tasks *tasks = &o->view->tasks;
 	size_t n_syncs = o->all ? o->all->n_syncs : 0;
@@ -285,7 +287,7 @@ static void admin_overview(struct admin *admin, struct door_request *request,
 {
 	const Synod__Admin__OverviewRequest *in = asked->overview;
 	Synod__Admin__OverviewResponse body;
-	struct overview o = {.admin = admin, .arena = &admin->arena};
+	struct overview_builder o = {.admin = admin, .arena = &admin->arena};
 
 	synod__admin__overview_response__init(&body);
 	if (in->sync[0] && !admin_find_sync(admin, request, in->sync))

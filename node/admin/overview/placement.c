@@ -12,7 +12,7 @@ struct why {
 	char *text;
 };
 
-static const struct placement_input *input_of(struct overview *o)
+static const struct placement_input *input_of(struct overview_builder *o)
 {
 	if (!o->placement.nodes) {
 		o->placement = assign_input(
@@ -25,14 +25,14 @@ static const struct placement_input *input_of(struct overview *o)
 	return &o->placement;
 }
 
-static const char *name_of(struct overview *o, uint64_t node_id)
+static const char *name_of(struct overview_builder *o, uint64_t node_id)
 {
 	return members_name(&o->admin->ground->members, node_id);
 }
 
 /* "n1=0.2ms" for each member that has measured it, by name. */
-static size_t list_round_trips(struct overview *o, uint32_t connection_id,
-			       char **out)
+static size_t list_round_trips(struct overview_builder *o,
+			       uint32_t connection_id, char **out)
 {
 	const struct members *m = &o->admin->ground->members;
 	size_t n = 0;
@@ -52,7 +52,7 @@ static size_t list_round_trips(struct overview *o, uint32_t connection_id,
 	return n;
 }
 
-void overview_place_connection(struct overview *o,
+void overview_place_connection(struct overview_builder *o,
 			       const Synod__Definition__Connection *c,
 			       Synod__Admin__ConnectionInfo *out)
 {
@@ -61,7 +61,8 @@ void overview_place_connection(struct overview *o,
 	out->n_round_trips = list_round_trips(o, c->id, out->round_trips);
 }
 
-static struct why explain_zone(struct overview *o, const struct proximity *p,
+static struct why explain_zone(struct overview_builder *o,
+			       const struct proximity *p,
 			       const struct placement_node *owner)
 {
 	if (proximity_is_in(owner, p->zone))
@@ -95,7 +96,7 @@ find_nearer(const struct placement_input *in, uint32_t connection_id,
 	return NULL;
 }
 
-static struct why explain_distance(struct overview *o,
+static struct why explain_distance(struct overview_builder *o,
 				   const struct proximity *p,
 				   const struct placement_node *owner)
 {
@@ -137,7 +138,7 @@ static struct why explain_distance(struct overview *o,
 			trips)};
 }
 
-static struct why explain_task(struct overview *o, const struct task *t,
+static struct why explain_task(struct overview_builder *o, const struct task *t,
 			       const struct placement_node *owner)
 {
 	const struct proximity p =
@@ -157,7 +158,7 @@ static struct why explain_task(struct overview *o, const struct task *t,
 		      : explain_distance(o, &p, owner);
 }
 
-void overview_place_task(struct overview *o, const struct task *t,
+void overview_place_task(struct overview_builder *o, const struct task *t,
 			 Synod__Admin__TaskInfo *out)
 {
 	if (!o->admin->ground->replica || !o->admin->run->runner.view)

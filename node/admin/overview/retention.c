@@ -31,13 +31,13 @@ static const struct {
 };
 
 struct retention_reading {
-	struct overview *o;
+	struct overview_builder *o;
 	Synod__Admin__RetentionInfo *out;
 	struct purge_status purge;
 };
 
 /* Each of these leaves `out` alone if there is nothing to report. */
-static void describe_old_records(struct overview *o,
+static void describe_old_records(struct overview_builder *o,
 				 const struct overdue_holder *h,
 				 Synod__Admin__RetentionInfo__Holder *out)
 {
@@ -57,8 +57,8 @@ static void describe_old_records(struct overview *o,
 		SHELL_Q(sync->name), OLD_RECORDS[h->kind].remark);
 }
 
-static const struct catalog_table *oldest_held_table(const struct overview *o,
-						     const struct task *task)
+static const struct catalog_table *
+oldest_held_table(const struct overview_builder *o, const struct task *task)
 {
 	const struct catalog_table *table = NULL;
 	struct hold *holds;
@@ -77,7 +77,7 @@ static const struct catalog_table *oldest_held_table(const struct overview *o,
 	return table;
 }
 
-static void describe_lagging_task(struct overview *o, uint32_t id,
+static void describe_lagging_task(struct overview_builder *o, uint32_t id,
 				  Synod__Admin__RetentionInfo__Holder *out)
 {
 	const struct tasks *tasks = &o->view->tasks;
@@ -110,11 +110,11 @@ static void describe_lagging_task(struct overview *o, uint32_t id,
 }
 
 /* A node that is still rewriting its files needs nothing from an operator. */
-static void describe_unpurged_node(struct overview *o,
+static void describe_unpurged_node(struct overview_builder *o,
 				   const struct purge_member *m,
 				   Synod__Admin__RetentionInfo__Holder *out)
 {
-	const struct member *peer =
+	const struct cluster_member *peer =
 		members_find(&o->admin->ground->members, m->id);
 
 	if (m->purged_us ||
@@ -133,7 +133,7 @@ static void describe_unpurged_node(struct overview *o,
 }
 
 static void
-describe_unfinished_erasure(struct overview *o, uint64_t id,
+describe_unfinished_erasure(struct overview_builder *o, uint64_t id,
 			    Synod__Admin__RetentionInfo__Holder *out)
 {
 	out->subject = overview_text(o, "erasure %" PRIu64, id);
@@ -187,7 +187,7 @@ static void read_retention(const struct kv *kv, void *ctx)
 			     r->purge.phase == PURGE_RUNNING;
 }
 
-Synod__Admin__RetentionInfo *overview_retention(struct overview *o)
+Synod__Admin__RetentionInfo *overview_retention(struct overview_builder *o)
 {
 	const struct overdue *overdue = expirer_overdue(o->admin->run);
 	struct retention_reading r = {

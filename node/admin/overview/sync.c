@@ -48,7 +48,8 @@ static size_t count_sites(const struct catalog *catalog,
 	return n;
 }
 
-static char *sides_text(struct overview *o, const Synod__Definition__Sync *sync)
+static char *sides_text(struct overview_builder *o,
+			const Synod__Definition__Sync *sync)
 {
 	char buf[1024] = "";
 
@@ -82,7 +83,7 @@ static bool is_task_of(const struct catalog *catalog,
 	return is_source(sync, task_connection(task_id));
 }
 
-static void add_owner(struct overview *o, Synod__Admin__SyncInfo *out,
+static void add_owner(struct overview_builder *o, Synod__Admin__SyncInfo *out,
 		      const char *node)
 {
 	if (!node[0] || strstr(out->owner, node))
@@ -93,7 +94,7 @@ static void add_owner(struct overview *o, Synod__Admin__SyncInfo *out,
 }
 
 /* A source lost our place, and all goes on meanwhile. */
-static bool take_gap(struct overview *o, Synod__Admin__SyncInfo *out,
+static bool take_gap(struct overview_builder *o, Synod__Admin__SyncInfo *out,
 		     const Synod__Admin__TaskInfo *t)
 {
 	bool is_stuck = strcmp(t->state, "gap") == 0;
@@ -111,7 +112,8 @@ static bool take_gap(struct overview *o, Synod__Admin__SyncInfo *out,
 }
 
 /* The worst that its tasks say decides. */
-static void judge_sync_state(struct overview *o, Synod__Admin__SyncInfo *out)
+static void judge_sync_state(struct overview_builder *o,
+			     Synod__Admin__SyncInfo *out)
 {
 	bool is_loading = false;
 
@@ -158,7 +160,7 @@ static const struct task *slowest_apply(const struct tasks *tasks)
 }
 
 /* Until the log refuses everything, the syncs of other sources still run. */
-static bool waits_for_log(const struct overview *o,
+static bool waits_for_log(const struct overview_builder *o,
 			  const Synod__Admin__SyncInfo *sync)
 {
 	struct running *run = o->admin->run;
@@ -169,7 +171,7 @@ static bool waits_for_log(const struct overview *o,
 }
 
 /* Captures wait, and one target is to blame, maybe of another sync. */
-static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
+static void add_full(struct overview_builder *o, Synod__Admin__SyncInfo *out)
 {
 	const struct task *t = slowest_apply(&o->view->tasks);
 
@@ -221,7 +223,7 @@ static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 				  SHELL_Q(info->sync));
 }
 
-static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
+static void add_letters(struct overview_builder *o, Synod__Admin__SyncInfo *out)
 {
 	unsigned long long n = out->letters, n_unread = out->unread;
 	const char *one = n == 1 ? "" : "s";
@@ -254,7 +256,7 @@ static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
 }
 
 /* The command that can be pasted is the one that discards the least. */
-static char *decision_hint(struct overview *o, uint32_t sync_id)
+static char *decision_hint(struct overview_builder *o, uint32_t sync_id)
 {
 	const struct catalog *catalog = o->view->catalog;
 	const Synod__Definition__Sync *sync = catalog_sync(catalog, sync_id);
@@ -276,7 +278,7 @@ static char *decision_hint(struct overview *o, uint32_t sync_id)
 		SHELL_Q(sync->name));
 }
 
-static void add_pause(struct overview *o, const char *reason,
+static void add_pause(struct overview_builder *o, const char *reason,
 		      Synod__Admin__SyncInfo *out)
 {
 	out->state = command_text("paused");
@@ -290,7 +292,8 @@ static void add_pause(struct overview *o, const char *reason,
 					    SHELL_Q(out->name));
 }
 
-static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
+static void add_problems(struct overview_builder *o,
+			 Synod__Admin__SyncInfo *out)
 {
 	const char *pause = overview_pause(o, out->id, 0);
 
@@ -338,7 +341,7 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 	}
 }
 
-static void add_left_out(struct overview *o,
+static void add_left_out(struct overview_builder *o,
 			 const Synod__Definition__Sync *sync,
 			 Synod__Admin__SyncInfo *out)
 {
@@ -355,7 +358,8 @@ static void add_left_out(struct overview *o,
 	}
 }
 
-static void add_tasks(struct overview *o, const Synod__Definition__Sync *sync,
+static void add_tasks(struct overview_builder *o,
+		      const Synod__Definition__Sync *sync,
 		      Synod__Admin__SyncInfo *out)
 {
 	const struct tasks *tasks = &o->view->tasks;
@@ -378,7 +382,7 @@ static void add_tasks(struct overview *o, const Synod__Definition__Sync *sync,
 	}
 }
 
-static Synod__Admin__BatchInfo *batch_info(struct overview *o,
+static Synod__Admin__BatchInfo *batch_info(struct overview_builder *o,
 					   const Synod__Definition__Sync *sync)
 {
 	const Synod__Definition__Batching *b = sync->batching;
@@ -396,7 +400,8 @@ static Synod__Admin__BatchInfo *batch_info(struct overview *o,
 	return out;
 }
 
-Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
+Synod__Admin__SyncInfo *overview_sync_info(struct overview_builder *o,
+					   size_t at)
 {
 	const Synod__Definition__Sync *sync = o->all->syncs[at];
 	Synod__Admin__SyncInfo *out = overview_list(o, 1, sizeof(*out));
@@ -443,7 +448,7 @@ Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
 }
 
 /* It may have thousands of tables, and one that is paused tells enough. */
-void overview_sync_brief(struct overview *o,
+void overview_sync_brief(struct overview_builder *o,
 			 const Synod__Definition__Sync *sync,
 			 Synod__Admin__SyncInfo *out)
 {
@@ -465,7 +470,8 @@ uint64_t admin_sync_lag_us(struct admin *admin, struct view *view,
 			   double *per_second)
 {
 	struct arena arena;
-	struct overview o = {.admin = admin, .arena = &arena, .view = view};
+	struct overview_builder o = {
+		.admin = admin, .arena = &arena, .view = view};
 	Synod__Admin__SyncInfo info;
 
 	arena_init(&arena, 4096);

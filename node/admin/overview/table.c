@@ -10,7 +10,7 @@
 #include "proto/lookup.h"
 
 /* -- tables ---------------------------------------------------------------- */
-const char *overview_pause(const struct overview *o, uint32_t sync_id,
+const char *overview_pause(const struct overview_builder *o, uint32_t sync_id,
 			   uint32_t table_id)
 {
 	const struct tasks *tasks = &o->view->tasks;
@@ -23,7 +23,8 @@ const char *overview_pause(const struct overview *o, uint32_t sync_id,
 	return NULL;
 }
 
-static const char *connection_name(const struct overview *o, uint32_t id)
+static const char *connection_name(const struct overview_builder *o,
+				   uint32_t id)
 {
 	const Synod__Definition__Connection *c =
 		catalog_connection(o->view->catalog, id);
@@ -62,7 +63,7 @@ static void fill_loading(const struct runner_figures *f, uint32_t table_id,
 	}
 }
 
-bool overview_is_loading(const struct overview *o,
+bool overview_is_loading(const struct overview_builder *o,
 			 const Synod__Definition__Table *t)
 {
 	Synod__Admin__TableProgress p;
@@ -100,7 +101,7 @@ static void fill_progress(const struct runner_figures *f, uint32_t table_id,
 		rate_left_us(out->n_done, out->n_estimate, out->per_second);
 }
 
-static void add_progress(struct overview *o, uint32_t connection_id,
+static void add_progress(struct overview_builder *o, uint32_t connection_id,
 			 Synod__Admin__TableInfo *out)
 {
 	const struct task *task =
@@ -127,7 +128,7 @@ static void add_progress(struct overview *o, uint32_t connection_id,
 }
 
 struct backfill_view {
-	struct overview *o;
+	struct overview_builder *o;
 	Synod__Admin__TableInfo *out;
 };
 
@@ -135,7 +136,7 @@ static void add_backfill(const struct kv *kv, void *ctx)
 {
 	const struct backfill_view *v = ctx;
 	Synod__Admin__TableInfo *out = v->out;
-	struct backfill b;
+	struct column_backfill b;
 
 	if (out->n_progress || !backfill_find(kv, out->id, v->o->arena, &b))
 		return;
@@ -166,7 +167,7 @@ static bool is_listed(const Synod__Admin__TableInfo *t, const char *column)
 }
 
 static Synod__Admin__WaitingColumn *
-waiting_column(struct overview *o, const Synod__Definition__Table *t,
+waiting_column(struct overview_builder *o, const Synod__Definition__Table *t,
 	       const Synod__Definition__Side *has, char *name)
 {
 	Synod__Admin__WaitingColumn *out = overview_list(o, 1, sizeof(*out));
@@ -186,8 +187,9 @@ waiting_column(struct overview *o, const Synod__Definition__Table *t,
 
 /* A column that is replicated between some sides, and has yet to be added to
  * others. */
-static void add_partial(struct overview *o, const Synod__Definition__Table *t,
-			size_t field, Synod__Admin__TableInfo *out)
+static void add_partial(struct overview_builder *o,
+			const Synod__Definition__Table *t, size_t field,
+			Synod__Admin__TableInfo *out)
 {
 	const Synod__Definition__Side *has = NULL;
 	bool is_lacked = false;
@@ -203,7 +205,8 @@ static void add_partial(struct overview *o, const Synod__Definition__Table *t,
 			waiting_column(o, t, has, has->columns[field]);
 }
 
-static void add_waiting(struct overview *o, const Synod__Definition__Table *t,
+static void add_waiting(struct overview_builder *o,
+			const Synod__Definition__Table *t,
 			Synod__Admin__TableInfo *out)
 {
 	size_t n = 0;
@@ -225,7 +228,8 @@ static void add_waiting(struct overview *o, const Synod__Definition__Table *t,
 	}
 }
 
-static void add_uneven(struct overview *o, const Synod__Definition__Table *t,
+static void add_uneven(struct overview_builder *o,
+		       const Synod__Definition__Table *t,
 		       Synod__Admin__TableInfo *out)
 {
 	struct reshaping_pending p;
@@ -244,7 +248,8 @@ static void add_uneven(struct overview *o, const Synod__Definition__Table *t,
 
 /* -- the whole ------------------------------------------------------------- */
 /* What a task met comes first, or it meets that again. */
-static char *pause_hint(struct overview *o, const Synod__Definition__Sync *sync,
+static char *pause_hint(struct overview_builder *o,
+			const Synod__Definition__Sync *sync,
 			const Synod__Definition__Table *t)
 {
 	const struct tasks_pause *p =
@@ -275,7 +280,7 @@ static char *pause_hint(struct overview *o, const Synod__Definition__Sync *sync,
 			     SHELL_Q(sync->name), SHELL_Q(t->name));
 }
 
-Synod__Admin__TableInfo *overview_table(struct overview *o,
+Synod__Admin__TableInfo *overview_table(struct overview_builder *o,
 					const Synod__Definition__Sync *sync,
 					const Synod__Definition__Table *t)
 {

@@ -20,7 +20,7 @@ static const char *running_word(struct admin *admin, const struct task *t)
 }
 
 /* A leader is missed for a moment in any election, and tasks go on. */
-bool overview_is_halted(const struct overview *o)
+bool overview_is_halted(const struct overview_builder *o)
 {
 	const struct ground *ground = o->admin->ground;
 
@@ -29,7 +29,8 @@ bool overview_is_halted(const struct overview *o)
 		       atomic_load(&o->admin->run->runner.owned_us);
 }
 
-const char *overview_task_state(const struct overview *o, const struct task *t)
+const char *overview_task_state(const struct overview_builder *o,
+				const struct task *t)
 {
 	if (task_sync(t->id) &&
 	    tasks_is_paused(&o->view->tasks, task_sync(t->id), 0))
@@ -50,7 +51,8 @@ const char *overview_task_state(const struct overview *o, const struct task *t)
 	}
 }
 
-static void fill_load(struct overview *o, const struct runner_figures *f,
+static void fill_load(struct overview_builder *o,
+		      const struct runner_figures *f,
 		      Synod__Admin__TaskInfo *out)
 {
 	const struct capture_figures *c = &f->capture;
@@ -81,7 +83,7 @@ static void fill_load(struct overview *o, const struct runner_figures *f,
 
 /* Until its next owner tells of it, a task that was stuck is so still; and so
  * is one of which its owner tells nothing. */
-static void fill_moving(struct overview *o, const struct task *t,
+static void fill_moving(struct overview_builder *o, const struct task *t,
 			Synod__Admin__TaskInfo *out)
 {
 	if (strcmp(out->state, "paused") == 0 || overview_is_halted(o))
@@ -94,7 +96,8 @@ static void fill_moving(struct overview *o, const struct task *t,
 		"its node has not started it or is not responding");
 }
 
-static void fill_usage(struct overview *o, const struct capture_requests *r,
+static void fill_usage(struct overview_builder *o,
+		       const struct capture_requests *r,
 		       Synod__Admin__TaskInfo *out)
 {
 	if (r->n_sent == 0)
@@ -104,7 +107,7 @@ static void fill_usage(struct overview *o, const struct capture_requests *r,
 			   out->api_usage);
 }
 
-static void fill_progress(struct overview *o, const struct task *t,
+static void fill_progress(struct overview_builder *o, const struct task *t,
 			  Synod__Admin__TaskInfo *out)
 {
 	uint64_t at = t->applied > t->upto ? t->applied : t->upto;
@@ -145,7 +148,7 @@ static void fill_progress(struct overview *o, const struct task *t,
 }
 
 /* Whatever it has reported last, a task without progress does not run. */
-static void fill_stall(struct overview *o, Synod__Admin__TaskInfo *out)
+static void fill_stall(struct overview_builder *o, Synod__Admin__TaskInfo *out)
 {
 	if (!out->stuck_us || strcmp(out->state, "running") != 0)
 		return;
@@ -189,7 +192,7 @@ static bool is_about_node(const char *text)
 	       strstr(text, "rebuild the node") || strstr(text, "node file");
 }
 
-Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
+Synod__Admin__TaskInfo *overview_task_info(struct overview_builder *o,
 					   const struct task *t)
 {
 	const struct catalog *c = o->view->catalog;

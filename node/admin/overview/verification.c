@@ -18,7 +18,7 @@
 #define RESULT(name) SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__##name
 
 struct reading {
-	struct overview *o;
+	struct overview_builder *o;
 	const Synod__Definition__Sync *sync;
 	struct verification_settings settings;
 	Synod__Admin__SyncVerification *out;
@@ -34,7 +34,8 @@ static Synod__Admin__TableVerification *add_entry(struct reading *r, char *name)
 	return v;
 }
 
-static void fill_unread(struct overview *o, const Synod__Definition__Table *t,
+static void fill_unread(struct overview_builder *o,
+			const Synod__Definition__Table *t,
 			connection_set left_out,
 			Synod__Admin__TableVerification *v)
 {
@@ -81,7 +82,7 @@ static void fill_obstacle(const struct reading *r,
 			  const struct verification_problem *problem,
 			  Synod__Admin__TableVerification *v)
 {
-	struct overview *o = r->o;
+	struct overview_builder *o = r->o;
 	const char *pause = overview_pause(o, r->sync->id, table->id);
 	const char *what = pause ? "table" : "sync";
 
@@ -234,7 +235,8 @@ static void add_not_synced(struct reading *r,
 }
 
 Synod__Admin__SyncVerification *
-overview_verification(struct overview *o, const Synod__Definition__Sync *sync)
+overview_verification(struct overview_builder *o,
+		      const Synod__Definition__Sync *sync)
 {
 	struct reading r = {o, sync, verification_settings_of(sync),
 			    overview_list(o, 0, sizeof *r.out)};

@@ -95,7 +95,8 @@ static void refuse_comparison(struct admin *admin, struct door_request *request,
 		snprintf(hint, sizeof hint, "synodctl connection test %s",
 			 c->name);
 	for (size_t i = 0; sync && c && i < admin->ground->members.n; i++) {
-		const struct member *m = &admin->ground->members.list[i];
+		const struct cluster_member *m =
+			&admin->ground->members.list[i];
 		if (i == admin->ground->members.self || !m->is_connected ||
 		    !reaches_all(view, sync, m->facts.id))
 			continue;
@@ -246,7 +247,7 @@ static void admin_diff(struct admin *admin, struct door_request *request,
 			admin, request, &(struct comparison_wish){.diff = in});
 	if (!id)
 		return;
-	struct diff *diff = comparison_diff(admin, id);
+	struct diff_run *diff = comparison_diff(admin, id);
 	const int rc =
 		diff ? diff_poll(diff, &body, &e)
 		     : err_set(&e, ERR_NOTFOUND,

@@ -10,7 +10,7 @@
 #include "node/ctl/security/secret.h"
 
 /* A new connection while it is asked for. */
-struct form {
+struct side_form {
 	struct draft *d;
 	struct draft_side *side;
 	const struct connector *kind;
@@ -41,7 +41,8 @@ static const char *name_secret(struct draft *d, const char *connection)
 	}
 }
 
-static int store_password(struct form *f, const char *setting, const char *url)
+static int store_password(struct side_form *f, const char *setting,
+			  const char *url)
 {
 	struct draft *d = f->d;
 
@@ -57,7 +58,7 @@ static int store_password(struct form *f, const char *setting, const char *url)
 }
 
 /* An empty answer keeps the one before. */
-static int ask_password(struct form *f, const char *setting)
+static int ask_password(struct side_form *f, const char *setting)
 {
 	struct draft *d = f->d;
 	const char *url = draft_setting(&f->was, setting);
@@ -112,7 +113,7 @@ static int ask_setting(struct draft *d, struct draft_side *side,
 	}
 }
 
-static int ask_host(struct form *f, const char *preset)
+static int ask_host(struct side_form *f, const char *preset)
 {
 	for (;;) {
 		const char *host = question_ask(f->d, "  host or URL", preset);
@@ -129,7 +130,7 @@ static int ask_host(struct form *f, const char *preset)
 
 /* Without an answer TLS is spoken where the server can, which gets past one
  * that demands it. Who answers matters only beyond the node's own host. */
-static int ask_ca(struct form *f, const struct connector_option *o)
+static int ask_ca(struct side_form *f, const struct connector_option *o)
 {
 	const char *tls = draft_setting(f->side, "tls");
 	const char *host = draft_setting(f->side, "host");
@@ -152,7 +153,7 @@ static int ask_ca(struct form *f, const struct connector_option *o)
 	return ask_setting(f->d, f->side, o, NULL);
 }
 
-static int ask_option(struct form *f, const struct connector_option *o)
+static int ask_option(struct side_form *f, const struct connector_option *o)
 {
 	const char *was = draft_setting(&f->was, o->name);
 	const char *preset = was ? was : o->preset;
@@ -189,7 +190,7 @@ static int ask_option(struct form *f, const struct connector_option *o)
 	return ask_setting(f->d, f->side, o, preset);
 }
 
-static int ask_options(struct form *f)
+static int ask_options(struct side_form *f)
 {
 	int rc = draft_set(f->d, f->side, "type", f->kind->type);
 
@@ -227,7 +228,7 @@ static int ask_side(struct draft *d, struct draft_side *side)
 	const char *question = side == d->sides
 				       ? "Name of the first connection"
 				       : "Name of the second connection";
-	struct form f = {.d = d, .side = side, .was = *side};
+	struct side_form f = {.d = d, .side = side, .was = *side};
 
 	*side = (struct draft_side){0};
 	while (!side->name || !config_value_name(side->name)) {
@@ -247,11 +248,12 @@ static int ask_side(struct draft *d, struct draft_side *side)
 
 static int ask_account(struct draft *d, struct draft_side *side)
 {
-	struct form f = {.d = d,
-			 .side = side,
-			 .kind = connectors_find(draft_setting(side, "type")),
-			 .was = *side,
-			 .is_of_account = true};
+	struct side_form f = {
+		.d = d,
+		.side = side,
+		.kind = connectors_find(draft_setting(side, "type")),
+		.was = *side,
+		.is_of_account = true};
 
 	question_say(d, "Enter the credentials for %s again\n", side->name);
 	side->n_settings = 0;

@@ -13,7 +13,7 @@
 #include "node/ctl/ctl.h"
 #include "node/ctl/stop.h"
 
-struct diff;
+struct diff_run;
 
 struct compare_observer {
 	void (*see)(void *ctx, const Synod__Admin__CompareResponse *answer);
@@ -26,7 +26,7 @@ struct diff_poller {
 	const ProtobufCMessage *request;
 	uint64_t *id;                /* in the request */
 	protobuf_c_boolean *is_over; /* likewise */
-	struct diff *local;          /* the caller's; NULL: a node compares */
+	struct diff_run *local;      /* the caller's; NULL: a node compares */
 	/* The answers are CompareResponses, as all releases expect for a sync.
 	 * The last one has all rows, and the caller prints them. Such a
 	 * comparison can therefore be retried, or start over on another node.

@@ -47,7 +47,7 @@ void reconcile_begin_shadow_rows(struct output *o)
 }
 
 /* A line compares two sides: in one field, or in whether they have the row. */
-struct line {
+struct row_line {
 	const struct reconcile_row *row;
 	const char *key, *note, *field;
 	const char *side, *value, *other_side, *other_value;
@@ -60,7 +60,7 @@ static uint64_t letter_of(const struct reconcile_row *row)
 	return row->current ? row->current->letter : row->recorded->letter;
 }
 
-static void put_line(struct output *o, const struct line *l)
+static void put_line(struct output *o, const struct row_line *l)
 {
 	const Synod__Admin__Difference *d = l->row->recorded;
 	struct cell cells[] = {
@@ -83,7 +83,7 @@ static void put_line(struct output *o, const struct line *l)
 }
 
 /* Masked and shortened values can look alike although they differ. */
-static void put_field(struct output *o, struct line l,
+static void put_field(struct output *o, struct row_line l,
 		      const Synod__Admin__DifferenceField *f)
 {
 	const size_t n =
@@ -105,7 +105,7 @@ static void put_field(struct output *o, struct line l,
 	}
 }
 
-static void put_absences(struct output *o, struct line l)
+static void put_absences(struct output *o, struct row_line l)
 {
 	const Synod__Admin__Difference *d = l.row->recorded;
 
@@ -131,7 +131,7 @@ void reconcile_put_row(struct output *o, const struct reconcile_row *row)
 	const Synod__Admin__Difference *d = row->recorded, *now = row->current;
 	const size_t n_before = o->n_rows;
 	char note[PARITY_REASON_MAX] = "";
-	struct line l = {
+	struct row_line l = {
 		.row = row, .key = now ? now->key : d->key, .note = note};
 
 	if (letter_of(row))

@@ -363,7 +363,8 @@ static void take_columns(struct chooser *k, struct table_choice *t,
 						    schema->columns[i].name)};
 }
 
-static int describe_missing(struct chooser *k, const struct translation *x)
+static int describe_missing(struct chooser *k,
+			    const struct schema_translation *x)
 {
 	struct replicate *r = k->r;
 	struct connector_look *looks =
@@ -395,7 +396,7 @@ static int describe_missing(struct chooser *k, const struct translation *x)
 	return 0;
 }
 
-int choice_run(struct replicate *r, const struct translation *x)
+int choice_run(struct replicate *r, const struct schema_translation *x)
 {
 	struct chooser k = {
 		.r = r,

@@ -45,7 +45,7 @@ enum cell_kind {
 	(CELLS(FLAG) | CELLS(SECONDS) | CELLS(MILLIS) | CELLS(INTEGER))
 #define CELLS_TEXTS (CELLS(UNFIT) - CELLS(NUL))
 
-struct survey {
+struct type_survey {
 	uint64_t counts[CELL__N];
 	unsigned kinds; /* a bit for each count that is not 0 */
 	uint64_t chars_max, bytes_max;
@@ -85,7 +85,7 @@ struct column_choice {
 	 * Both may be NULL. */
 	const char *preferred, *unfit;
 	int key_length; /* to which it was limited; or 0 */
-	struct survey values;
+	struct type_survey values;
 	struct column_rule rule;
 };
 
@@ -109,7 +109,7 @@ struct chooser {
 
 /* -- choice.c -------------------------------------------------------------- */
 /* Chooses and stores the rules of the tables that the target lacks. */
-int choice_run(struct replicate *r, const struct translation *x);
+int choice_run(struct replicate *r, const struct schema_translation *x);
 /* NULL: the table has no such column. */
 struct column_choice *choice_find(const struct table_choice *t,
 				  const char *column);

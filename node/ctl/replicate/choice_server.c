@@ -102,7 +102,7 @@ void choice_server_prefer(struct chooser *k, struct column_choice *c)
 
 void choice_server_pick(struct chooser *k, struct column_choice *c)
 {
-	const struct survey *s = &c->values;
+	const struct type_survey *s = &c->values;
 	struct column_rule *u = &c->rule;
 	const bool is_general =
 		c->meant == VALUE_UINT64 || c->meant == VALUE_BOOL ||

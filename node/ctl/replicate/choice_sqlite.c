@@ -12,7 +12,7 @@ enum { MYSQL_DIGITS = 65, MYSQL_SCALE = 30 };
 bool choice_sqlite_holds(const struct chooser *k, const struct column_choice *c,
 			 enum value_type type)
 {
-	const struct survey *s = &c->values;
+	const struct type_survey *s = &c->values;
 	const unsigned numbers = CELLS_INTEGERS | CELLS(REAL);
 	/* A rule must not make two unique values equal. */
 	const unsigned lossy =

@@ -367,7 +367,7 @@ static const char *find_inverse(struct chooser *k,
 static const char *why_unconvertible(struct chooser *k,
 				     const struct column_choice *c)
 {
-	const struct survey *s = &c->values;
+	const struct type_survey *s = &c->values;
 	const bool is_dynamic = is_dynamic_column(c);
 	const uint64_t bytes =
 		s->bytes_max * (is_dynamic && s->counts[CELL_BLOB] ? 4 : 2);

@@ -9,7 +9,7 @@
 
 struct dump {
 	struct replicate *r;
-	const struct translation *x;
+	const struct schema_translation *x;
 	struct sql_client source, target;
 	struct ddl_steps steps;
 	const char *method; /* for the plan, as "pg_dump 15" */

@@ -57,7 +57,7 @@ static int list_tables(struct dump_reader *p, struct name_list *excluded)
 /* -- the kinds of statements ----------------------------------------------- */
 /* The first row whose words begin a statement describes it. The name of its
  * table follows these words, or the word `before_table`. */
-static const struct statement_kind {
+static const struct dump_statement_kind {
 	const char *words, *before_table;
 	enum object_kind kind;
 	enum ddl_phase phase;
@@ -79,7 +79,7 @@ static const struct statement_kind {
 
 /* Sets the step's table, and returns what follows its name. */
 static const char *read_table(struct dump_reader *p,
-			      const struct statement_kind *kind,
+			      const struct dump_statement_kind *kind,
 			      struct ddl_step *step)
 {
 	const char *at = syntax_skip(step->sql, kind->words);
@@ -341,7 +341,7 @@ static void read_statement(struct dump_reader *p,
 			   const struct pg_statement *statement,
 			   bool is_continued)
 {
-	const struct statement_kind *kind = statement_kinds;
+	const struct dump_statement_kind *kind = statement_kinds;
 	struct ddl_step step = {
 		.sql = statement->sql, .table = "", .name = statement->tag};
 

@@ -114,7 +114,7 @@ static void note_counter(void *ctx, const char *status, const char *object,
 static int advance_counters(struct replicate *r)
 {
 	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
-	struct translation x;
+	struct schema_translation x;
 	struct err e = {0};
 
 	if (json_object_get(r->state, "has_counters"))
@@ -271,7 +271,7 @@ int replicate_finish(struct replicate *r, size_t *unready)
 {
 	const struct schema_query everything = {.wants_everything = true};
 	struct target_schema s;
-	struct translation x;
+	struct schema_translation x;
 	int rc = replicate_select_tables(r);
 
 	rc = rc ? rc : target_schema_refresh(r, &s);

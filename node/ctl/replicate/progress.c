@@ -26,7 +26,7 @@ enum {
 	TEXT_BYTES = 256,
 };
 
-struct monitor {
+struct progress_monitor {
 	struct replicate *r;
 	struct overview overview;
 	const Synod__Admin__SyncInfo *sync;
@@ -46,7 +46,7 @@ struct monitor {
 };
 
 /* Shows the problems of `synodctl status` once they have lasted a while. */
-static void report_problems(struct monitor *m)
+static void report_problems(struct progress_monitor *m)
 {
 	if (connector_now_us() < m->problems_due_us)
 		return;
@@ -74,7 +74,7 @@ static void report_problems(struct monitor *m)
 	free(h);
 }
 
-static int refresh(struct monitor *m)
+static int refresh(struct progress_monitor *m)
 {
 	overview_clear(&m->overview);
 	const int rc = overview_ask(m->r->c, OVERVIEW_ANYONE, &m->overview);
@@ -105,7 +105,7 @@ static const char *find_blocker(const Synod__Admin__SyncInfo *sync)
 }
 
 /* A script must not wait forever for something that needs a person. */
-static int check_blocked(struct monitor *m)
+static int check_blocked(struct progress_monitor *m)
 {
 	const char *why =
 		m->r->c->options.is_once ? find_blocker(m->sync) : NULL;
@@ -168,7 +168,7 @@ void replicate_show_phase(struct replicate *r, struct phase_meter *m,
 
 /* The node counts from its own start, so the state file carries the figures of
  * a load over to the next run. They only serve the display. */
-static void record_load(struct monitor *m, struct phase_state s)
+static void record_load(struct progress_monitor *m, struct phase_state s)
 {
 	if (connector_now_us() < m->record_due_us)
 		return;
@@ -181,7 +181,7 @@ static void record_load(struct monitor *m, struct phase_state s)
 }
 
 /* Only the node that writes the rows has their number. */
-static struct phase_state measure_load(const struct monitor *m,
+static struct phase_state measure_load(const struct progress_monitor *m,
 				       const Synod__Admin__TaskInfo *source,
 				       const Synod__Admin__TaskInfo *target)
 {
@@ -200,7 +200,7 @@ static struct phase_state measure_load(const struct monitor *m,
 
 /* The load lasts until the target has the rows that were read. Returns true
  * while the source is still being read. */
-static bool describe_load(struct monitor *m, char *text)
+static bool describe_load(struct progress_monitor *m, char *text)
 {
 	const Synod__Admin__TaskInfo *source =
 		overview_task(&m->overview, "source/capture");
@@ -222,7 +222,7 @@ static bool describe_load(struct monitor *m, char *text)
 	return source->n_tables_loading;
 }
 
-static bool describe_build(struct monitor *m, char *text)
+static bool describe_build(struct progress_monitor *m, char *text)
 {
 	if (m->n_to_build)
 		describe_phase(
@@ -234,7 +234,7 @@ static bool describe_build(struct monitor *m, char *text)
 }
 
 /* The source is usually read faster than the target is written. */
-static bool describe_backlog(struct monitor *m, char *text)
+static bool describe_backlog(struct progress_monitor *m, char *text)
 {
 	const Synod__Admin__TaskInfo *t =
 		overview_task(&m->overview, REPLICATE_SYNC "/target/apply");
@@ -259,7 +259,7 @@ static bool describe_backlog(struct monitor *m, char *text)
 }
 
 /* What a cutover would wait for; "" if nothing. */
-static const char *find_target_wait(struct monitor *m)
+static const char *find_target_wait(struct progress_monitor *m)
 {
 	static const struct ctl_due due = {
 		.body_case = SYNOD__ADMIN__RESPONSE__BODY_CUTOVER,
@@ -285,7 +285,7 @@ static const char *find_target_wait(struct monitor *m)
 }
 
 /* What the other direction adds to that. */
-static const char *find_two_way_wait(struct monitor *m)
+static const char *find_two_way_wait(struct progress_monitor *m)
 {
 	const Synod__Admin__SyncInfo *sync = m->sync;
 
@@ -304,7 +304,7 @@ static const char *find_two_way_wait(struct monitor *m)
 
 /* Rows in a cycle of foreign keys are written after the load, in rounds that
  * each add to the backlog. Rows whose parents never come are differences. */
-static bool are_orphans_moving(struct monitor *m)
+static bool are_orphans_moving(struct progress_monitor *m)
 {
 	if (m->sync->waiting != m->n_orphans) {
 		m->n_orphans = m->sync->waiting;
@@ -316,7 +316,7 @@ static bool are_orphans_moving(struct monitor *m)
 	       connector_now_us() - m->orphans_changed_us < BLOCKED_MAX_US;
 }
 
-static const char *find_wait(struct monitor *m)
+static const char *find_wait(struct progress_monitor *m)
 {
 	if (lake_is_target(m->r))
 		return lake_find_wait(m->r, &m->lake);
@@ -330,7 +330,7 @@ static const char *find_wait(struct monitor *m)
 }
 
 /* A move ends with the source's schema, so it does not wait for a person. */
-static bool follow_drop(struct monitor *m, bool is_last_chance)
+static bool follow_drop(struct progress_monitor *m, bool is_last_chance)
 {
 	if (!m->r->c->options.is_once ||
 	    (!is_last_chance && connector_now_us() < m->drops_due_us))
@@ -343,7 +343,7 @@ static bool follow_drop(struct monitor *m, bool is_last_chance)
 
 int replicate_catch_up(struct replicate *r)
 {
-	struct monitor m = {.r = r};
+	struct progress_monitor m = {.r = r};
 	int64_t poll_ms = FIRST_POLL_MS;
 	int rc;
 
@@ -381,7 +381,7 @@ int replicate_catch_up(struct replicate *r)
 /* -- streaming ------------------------------------------------------------- */
 int replicate_stream(struct replicate *r)
 {
-	struct monitor m = {.r = r};
+	struct progress_monitor m = {.r = r};
 	int rc = 0;
 
 	replicate_defer_signals(true);

@@ -118,7 +118,7 @@ int replicate_connect(struct replicate *r, const struct replicate_side *side,
 /* Reads both, and pairs the selected tables and their columns by name. A table
  * that the target lacks is paired with the name that it will get. */
 int replicate_read_schemas(struct replicate *r, struct schema_query query,
-			   struct translation *out);
+			   struct schema_translation *out);
 
 /* -- definition.c: the selected tables as a definition --------------------- */
 int replicate_select_tables(struct replicate *r);

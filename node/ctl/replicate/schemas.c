@@ -60,7 +60,8 @@ static const char *find_target(struct replicate *r, size_t i,
 		       : name;
 }
 
-static void pair_columns(struct replicate *r, const struct translation *x,
+static void pair_columns(struct replicate *r,
+			 const struct schema_translation *x,
 			 struct table_pair *pair)
 {
 	const struct object_span source = schema_span(x->source, pair->source);
@@ -91,14 +92,15 @@ static void pair_columns(struct replicate *r, const struct translation *x,
 }
 
 int replicate_read_schemas(struct replicate *r, struct schema_query query,
-			   struct translation *out)
+			   struct schema_translation *out)
 {
 	struct table_pair *pairs =
 		arena_zero(&r->arena, r->tables.n + 1, sizeof *pairs);
 	const struct replicate_side *target = &r->sides[REPLICATE_TARGET];
-	struct translation x = {.tables = pairs,
-				.n_tables = r->tables.n,
-				.takes_schemas = !replicate_names_tables(r)};
+	struct schema_translation x = {.tables = pairs,
+				       .n_tables = r->tables.n,
+				       .takes_schemas =
+					       !replicate_names_tables(r)};
 	int rc = read_model(r, target, &(struct schema_query){0}, &x.target);
 
 	query.wants_others = true;

@@ -368,7 +368,7 @@ static int check_repaired(struct setup *s)
 static void list_created(struct setup *s)
 {
 	const struct replicate_side *target = &s->r->sides[REPLICATE_TARGET];
-	const struct translation *x = &s->schema.x;
+	const struct schema_translation *x = &s->schema.x;
 	struct config_wanted *w = &s->wanted;
 
 	w->created_on = target->name;

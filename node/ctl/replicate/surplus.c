@@ -89,7 +89,7 @@ static size_t count_columns(struct object_span table)
 }
 
 /* Only the source's own DDL gives a column the same definition. */
-static bool is_outdated(struct replicate *r, const struct translation *x,
+static bool is_outdated(struct replicate *r, const struct schema_translation *x,
 			const struct table_pair *t)
 {
 	const struct object_span source = schema_span(x->source, t->source);
@@ -111,7 +111,8 @@ static bool is_outdated(struct replicate *r, const struct translation *x,
 	       count_columns(target) > count_columns(source);
 }
 
-bool surplus_drop_outdated(struct replicate *r, const struct translation *x)
+bool surplus_drop_outdated(struct replicate *r,
+			   const struct schema_translation *x)
 {
 	const struct replicate_side *side = &r->sides[REPLICATE_TARGET];
 	const json_t *copied = json_object_get(r->state, "copied_tables");
@@ -143,7 +144,8 @@ bool surplus_drop_outdated(struct replicate *r, const struct translation *x)
 	return is_any;
 }
 
-void surplus_show_columns(struct replicate *r, const struct translation *x)
+void surplus_show_columns(struct replicate *r,
+			  const struct schema_translation *x)
 {
 	for (size_t i = 0; i < x->n_tables; i++) {
 		const struct table_pair *t = &x->tables[i];

@@ -58,7 +58,8 @@ static struct bytes name_known(const struct grant_check *g, const char *kind,
 	return bytes_of_text(REPLICATE_TEXT(g->r, "%s %s", kind, name));
 }
 
-static void index_known(struct grant_check *g, const struct translation *x)
+static void index_known(struct grant_check *g,
+			const struct schema_translation *x)
 {
 	const struct sql_result source = g->grants[REPLICATE_SOURCE];
 	const struct bytes none = bytes_of_text("");
@@ -125,8 +126,8 @@ static const char *write_revoke(const struct grant_check *g, const char **row)
 	return sql;
 }
 
-static int revoke_surplus(struct grant_check *g, const struct translation *x,
-			  struct err *e)
+static int revoke_surplus(struct grant_check *g,
+			  const struct schema_translation *x, struct err *e)
 {
 	static const char roles_sql[] =
 		"SELECT oid::regrole::text FROM pg_roles UNION SELECT 'PUBLIC'";
@@ -159,7 +160,8 @@ static int revoke_surplus(struct grant_check *g, const struct translation *x,
 	return 0;
 }
 
-int surplus_revoke_grants(struct replicate *r, const struct translation *x)
+int surplus_revoke_grants(struct replicate *r,
+			  const struct schema_translation *x)
 {
 	struct grant_check g = {.r = r};
 	struct err e = {0};

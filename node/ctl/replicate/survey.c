@@ -54,7 +54,7 @@ static void measure_column(struct chooser *k, struct measures *m,
 	const enum value_type type = c->source->type;
 	const bool is_mysql = k->from->kind == NATIVE_MARIADB;
 	struct replicate *r = k->r;
-	struct survey *s = &c->values;
+	struct type_survey *s = &c->values;
 
 	if (c->unfit)
 		count_where(k, m, &s->counts[CELL_UNFIT], c->unfit);
@@ -111,7 +111,7 @@ static int survey_server(struct chooser *k, struct table_choice *t,
 }
 
 /* -- SQLite ---------------------------------------------------------------- */
-struct scan {
+struct survey_scan {
 	struct table_choice *table;
 	struct arena scratch;
 	locale_t unicode; /* or 0 */
@@ -128,7 +128,7 @@ static bool is_any_word(struct bytes text, const char *a, const char *b)
 	       bytes_compare(text, bytes_of_text(b)) == 0;
 }
 
-static void count_digits(struct survey *s, struct bytes text,
+static void count_digits(struct type_survey *s, struct bytes text,
 			 struct arena *arena)
 {
 	struct bytes plain;
@@ -157,7 +157,7 @@ static enum cell_kind classify_integer(struct bytes text)
 }
 
 /* The text begins with a date of the years 1 to 9999. */
-static enum cell_kind classify_moment(struct survey *s, struct bytes text)
+static enum cell_kind classify_moment(struct type_survey *s, struct bytes text)
 {
 	char cut[SHORT_TEXT_BYTES + 1];
 	int64_t us;
@@ -184,7 +184,7 @@ static enum cell_kind classify_moment(struct survey *s, struct bytes text)
 	return is_zoned ? CELL_ZONED : CELL_DATETIME;
 }
 
-static enum cell_kind classify_text(struct survey *s, struct bytes text)
+static enum cell_kind classify_text(struct type_survey *s, struct bytes text)
 {
 	uint8_t uuid[16];
 	int64_t n;
@@ -214,7 +214,8 @@ static enum cell_kind classify_text(struct survey *s, struct bytes text)
 }
 
 /* The connector finds a row again by the text that it would write. */
-static bool is_odd_key(struct scan *x, enum cell_kind kind, struct bytes text)
+static bool is_odd_key(struct survey_scan *x, enum cell_kind kind,
+		       struct bytes text)
 {
 	const enum value_type type = kind == CELL_DATE   ? VALUE_DATE
 				     : kind == CELL_TIME ? VALUE_TIME
@@ -233,7 +234,8 @@ static bool is_odd_key(struct scan *x, enum cell_kind kind, struct bytes text)
 }
 
 /* NOCASE only knows ASCII, and the other products know all letters. */
-static bool has_case_twin(struct scan *x, size_t column, struct bytes text)
+static bool has_case_twin(struct survey_scan *x, size_t column,
+			  struct bytes text)
 {
 	wchar_t *wide = arena_zero(&x->scratch, text.len + 1, sizeof *wide);
 	const locale_t before = uselocale(x->unicode);
@@ -270,11 +272,12 @@ static uint64_t count_chars(struct bytes text)
 
 /* The cell is the first letter of the storage class, and then the value, or the
  * length of a blob. */
-static void scan_cell(struct scan *x, size_t i, const char *cell, size_t len)
+static void scan_cell(struct survey_scan *x, size_t i, const char *cell,
+		      size_t len)
 {
 	struct column_choice *c = &x->table->columns[i];
 	const struct bytes text = {(const uint8_t *)cell + 1, len - 1};
-	struct survey *s = &c->values;
+	struct type_survey *s = &c->values;
 	const enum cell_kind kind = *cell == 't'        ? classify_text(s, text)
 				    : *cell == 'i'      ? classify_integer(text)
 				    : *cell == 'b'      ? CELL_BLOB
@@ -301,7 +304,7 @@ static void scan_cell(struct scan *x, size_t i, const char *cell, size_t len)
 
 static int scan_row(void *ctx, const struct sql_row *row, struct err *e)
 {
-	struct scan *x = ctx;
+	struct survey_scan *x = ctx;
 
 	(void)e;
 	arena_clear(&x->scratch);
@@ -322,10 +325,11 @@ static int survey_sqlite(struct chooser *k, struct table_choice *t,
 		schema_find(t->objects, OBJECT_TABLE, NULL);
 	const bool has_rowid = table && !strstr(table->definition, "ROWID") &&
 			       !choice_find(t, "_rowid_");
-	struct scan x = {.table = t,
-			 .unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", 0),
-			 .folded = map_new(),
-			 .rowid = INT64_MIN};
+	struct survey_scan x = {.table = t,
+				.unicode =
+					newlocale(LC_CTYPE_MASK, "C.UTF-8", 0),
+				.folded = map_new(),
+				.rowid = INT64_MIN};
 	struct sql s = {0};
 	int rc = 0;
 

@@ -167,7 +167,7 @@ static int copy_tables(struct copier *c, const struct table_pair *pairs,
  * sync does not preserve. So the streamed tables that have one are copied
  * again. They have been counted already, and get an entry only if that fails.
  */
-static int restore_rowids(struct copier *c, const struct translation *x,
+static int restore_rowids(struct copier *c, const struct schema_translation *x,
 			  struct name_list copied)
 {
 	struct table_pair *pairs =
@@ -313,7 +313,7 @@ static int recheck_source(struct copier *c, const struct copy_digest *objects)
 	return 0;
 }
 
-static int run_copier(struct copier c, const struct translation *x,
+static int run_copier(struct copier c, const struct schema_translation *x,
 		      struct name_list tables, struct copied_tables *out)
 {
 	struct table_pair *pairs =
@@ -342,13 +342,13 @@ static int run_copier(struct copier c, const struct translation *x,
 	return rc;
 }
 
-int table_copy_run(struct replicate *r, const struct translation *x,
+int table_copy_run(struct replicate *r, const struct schema_translation *x,
 		   struct name_list tables, struct copied_tables *out)
 {
 	return run_copier(copier_of(r), x, tables, out);
 }
 
-int table_copy_compare(struct replicate *r, const struct translation *x,
+int table_copy_compare(struct replicate *r, const struct schema_translation *x,
 		       struct name_list tables, struct copied_tables *out)
 {
 	struct copier c = copier_of(r);

@@ -24,11 +24,11 @@ struct copied_tables {
  * large objects and extension configuration tables, each with an entry of its
  * own. The failure of one is its `problem`, and does not stop the others.
  * Returns EXIT_CHANGED if the source's rows have changed meanwhile. */
-int table_copy_run(struct replicate *r, const struct translation *x,
+int table_copy_run(struct replicate *r, const struct schema_translation *x,
 		   struct name_list tables, struct copied_tables *out);
 /* As table_copy_run, but it only compares. The target may have its triggers by
  * now, and the application may be using it. */
-int table_copy_compare(struct replicate *r, const struct translation *x,
+int table_copy_compare(struct replicate *r, const struct schema_translation *x,
 		       struct name_list tables, struct copied_tables *out);
 /* What table_copy_run will copy besides tables, such as "virtual table diary"
  * or "12 large objects". It does not connect to the target. */

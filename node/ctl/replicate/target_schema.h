@@ -14,7 +14,7 @@
 
 struct target_schema {
 	struct replicate *r;
-	struct translation x;
+	struct schema_translation x;
 	struct ddl_steps steps;
 	const char
 		*method; /* of reading the source's own DDL; NULL: translated */
@@ -78,13 +78,16 @@ void target_schema_forget_steps(struct replicate *r);
 bool surplus_approve_drop(struct replicate *r);
 /* Drops those of the unstreamed tables that no longer have the source's
  * columns, so that they are created again. False: there was none. */
-bool surplus_drop_outdated(struct replicate *r, const struct translation *x);
+bool surplus_drop_outdated(struct replicate *r,
+			   const struct schema_translation *x);
 /* Warns of the columns that such tables still have beyond the source's. */
-void surplus_show_columns(struct replicate *r, const struct translation *x);
+void surplus_show_columns(struct replicate *r,
+			  const struct schema_translation *x);
 
 /* -- surplus_grants.c ------------------------------------------------------ */
 /* Revokes the privileges on copied relations that the source does not grant. */
-int surplus_revoke_grants(struct replicate *r, const struct translation *x);
+int surplus_revoke_grants(struct replicate *r,
+			  const struct schema_translation *x);
 
 /* -- schema_report.c ------------------------------------------------------- */
 int target_schema_show(struct target_schema *s);

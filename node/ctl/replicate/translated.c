@@ -11,7 +11,7 @@
 
 struct builder {
 	struct replicate *r;
-	const struct translation *x;
+	const struct schema_translation *x;
 	const struct connector *into;
 	struct schema_model wanted;
 	struct ddl_writer w; /* with the wanted objects of the current table */
@@ -329,7 +329,7 @@ static void add_table(struct builder *b, struct schema_model *separate)
 
 static void add_tables(struct builder *b)
 {
-	const struct translation *x = b->x;
+	const struct schema_translation *x = b->x;
 	struct schema_model *separate =
 		arena_zero(b->w.arena, x->n_tables + 1, sizeof *separate);
 
@@ -349,7 +349,7 @@ static void add_tables(struct builder *b)
 
 /* A copy of the target's model, with the types of the columns to be created. */
 static struct schema_model plan_target(struct replicate *r,
-				       const struct translation *x)
+				       const struct schema_translation *x)
 {
 	struct schema_model m = *x->target;
 
@@ -376,12 +376,12 @@ static struct schema_model plan_target(struct replicate *r,
 	return m;
 }
 
-int translated_steps(struct replicate *r, const struct translation *x,
+int translated_steps(struct replicate *r, const struct schema_translation *x,
 		     struct ddl_steps *out)
 {
 	const struct ctl_options *o = &r->c->options;
 
-	struct translation own = *x;
+	struct schema_translation own = *x;
 	struct builder b = {.r = r,
 			    .x = &own,
 			    .into = r->sides[REPLICATE_TARGET].url.kind,

@@ -12,12 +12,13 @@
 /* Adds the steps that create the selected tables that the target lacks, and
  * their objects. An object that cannot be translated gets a step without `sql`.
  * The steps of tables that an interrupted run has created are repeated. */
-int translated_steps(struct replicate *r, const struct translation *x,
+int translated_steps(struct replicate *r, const struct schema_translation *x,
 		     struct ddl_steps *out);
 
 /* -- translated_cutover.c -------------------------------------------------- */
 /* Adds the PHASE_AT_CUTOVER steps, from the catalogs as they are then. */
-int translated_cutover_steps(struct replicate *r, const struct translation *x,
+int translated_cutover_steps(struct replicate *r,
+			     const struct schema_translation *x,
 			     struct ddl_steps *out);
 
 /* Is this translated object a foreign key that only those steps add? */

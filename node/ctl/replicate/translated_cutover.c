@@ -14,7 +14,7 @@ enum { NAME_BYTES_MAX = 63, DIGEST_BYTES = 9, LABEL_BYTES = 1024 };
 /* One column on both sides. */
 struct finisher {
 	struct replicate *r;
-	const struct translation *x;
+	const struct schema_translation *x;
 	const struct ddl_writer *w;
 	const struct table_pair *pair;
 	const struct schema_object *source, *target;
@@ -305,7 +305,8 @@ bool translated_is_late_key(const struct replicate *r,
 	       r->sides[REPLICATE_TARGET].writer.dialect == NATIVE_POSTGRES;
 }
 
-static void add_late_keys(struct replicate *r, const struct translation *x,
+static void add_late_keys(struct replicate *r,
+			  const struct schema_translation *x,
 			  struct ddl_steps *out)
 {
 	struct schema_model wanted = {.arena = &r->arena};
@@ -359,7 +360,8 @@ static struct finisher *list_columns(struct finisher all, size_t *n)
 	return list;
 }
 
-int translated_cutover_steps(struct replicate *r, const struct translation *x,
+int translated_cutover_steps(struct replicate *r,
+			     const struct schema_translation *x,
 			     struct ddl_steps *out)
 {
 	size_t n = 0;

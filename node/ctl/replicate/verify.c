@@ -290,7 +290,7 @@ static int copy_unstreamed(void *ctx,
 {
 	struct final_copy *f = ctx;
 	struct replicate *r = f->r;
-	struct translation x;
+	struct schema_translation x;
 
 	f->copied = (struct copied_tables){0};
 	int rc = check_all_read(r);
@@ -439,7 +439,7 @@ int replicate_cut_over(struct replicate *r)
 int replicate_compare_again(struct replicate *r)
 {
 	struct copied_tables compared = {0};
-	struct translation x;
+	struct schema_translation x;
 
 	replicate_say(r,
 		      "The cutover was interrupted. Comparing all rows again.");

@@ -12,7 +12,7 @@
 
 enum { HEAD_TEXT_MAX = 24 + 2 * FINGERPRINT_BYTES };
 
-struct step {
+struct audit_step {
 	uint8_t hash[FINGERPRINT_BYTES];
 	uint64_t index;
 };
@@ -25,12 +25,12 @@ struct chain {
 	uint64_t first, applied_index;
 	uint64_t last; /* up to which it is found whole */
 	/* From first - 1 on: the oldest record says the hash at the cut. */
-	struct step *steps;
+	struct audit_step *steps;
 	char fault[ERR_TEXT_MAX];
 };
 
 /* NULL: it is not among those that were found whole. */
-static const struct step *step_at(const struct chain *ch, uint64_t number)
+static const struct audit_step *step_at(const struct chain *ch, uint64_t number)
 {
 	return ch->steps && number >= ch->first - 1 && number <= ch->last
 		       ? &ch->steps[number - (ch->first - 1)]
@@ -53,7 +53,7 @@ static bool is_same_hash(const uint8_t *a, const uint8_t *b)
 static void take_record(struct chain *ch, const Synod__Admin__AuditRecord *r)
 {
 	struct bytes stored = codec_bytes(r->stored);
-	struct step *before = &ch->steps[ch->last - (ch->first - 1)];
+	struct audit_step *before = &ch->steps[ch->last - (ch->first - 1)];
 	struct audit_link link = {0};
 
 	if (r->number != ch->last + 1) {
@@ -148,11 +148,11 @@ static void read_chain(struct ctl *c, size_t end, struct chain *ch)
 static void compare_chains(struct chain *ch, const struct chain *other)
 {
 	uint64_t upto = ch->last < other->last ? ch->last : other->last;
-	const struct step *beyond = step_at(other, ch->last + 1);
+	const struct audit_step *beyond = step_at(other, ch->last + 1);
 	char what[ERR_TEXT_MAX] = "";
 
 	for (uint64_t n = ch->first; n <= upto && !what[0]; n++) {
-		const struct step *theirs = step_at(other, n);
+		const struct audit_step *theirs = step_at(other, n);
 
 		if (!theirs || is_same_hash(theirs->hash, step_at(ch, n)->hash))
 			continue;
@@ -168,7 +168,7 @@ static void compare_chains(struct chain *ch, const struct chain *other)
 
 static void compare_head(struct chain *ch, const struct audit_head *noted)
 {
-	const struct step *step = step_at(ch, noted->number);
+	const struct audit_step *step = step_at(ch, noted->number);
 
 	if (noted->number > ch->last)
 		find_fault(

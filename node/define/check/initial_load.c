@@ -112,7 +112,7 @@ static enum rows rows_of_sync(const struct search *s,
 /* -- reporting ------------------------------------------------------------- */
 
 /* Lists the columns that have their own rules, and returns their number. */
-static size_t put_ruled_columns(struct line *l,
+static size_t put_ruled_columns(struct plan_text *l,
 				const Synod__Definition__Sync *s)
 {
 	enum { NAMED_MAX = 4 };
@@ -134,7 +134,8 @@ static size_t put_ruled_columns(struct line *l,
 	return n;
 }
 
-static void put_winner(struct line *l, const Synod__Definition__Definition *d,
+static void put_winner(struct plan_text *l,
+		       const Synod__Definition__Definition *d,
 		       const Synod__Definition__Sync *s)
 {
 	const bool prefers =
@@ -175,7 +176,7 @@ static bool has_api(const Synod__Definition__Definition *d,
 static void report_first_load(struct compile *c,
 			      const Synod__Definition__Sync *s, enum rows rows)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l,
 		 "%s sides %shave rows; where rows with the same key differ, ",

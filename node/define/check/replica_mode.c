@@ -208,7 +208,7 @@ static void survey_own_keys(struct mode_survey *s,
 	for (size_t i = 0; target && i < target->n_keys; i++) {
 		const struct foreign_key *key = &target->keys[i];
 		bool is_enforced = false;
-		struct line columns = {0};
+		struct plan_text columns = {0};
 
 		if (!find_parent(s, s->target, key))
 			continue;
@@ -321,7 +321,7 @@ static void describe_mode(const struct mode_survey *s)
 {
 	const bool is_replica = s->sync->is_replica_mode;
 	const bool is_safe = !is_replica && !s->obstacle;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l,
 		 is_replica ? "replica mode: %s skips its %s"

@@ -54,7 +54,7 @@ static bool has_finding(const struct connector_findings *all, size_t n,
 static const char *with_prefix(struct arena *arena, const char *prefix,
 			       const char *text)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l, "%s: %s", prefix, text);
 	return arena_strdup(arena, l.text);

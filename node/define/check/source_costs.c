@@ -137,7 +137,7 @@ static void sum_tables(struct source *s,
 }
 
 /* -- the lines ------------------------------------------------------------- */
-static void put_bytes(struct line *l, uint64_t bytes)
+static void put_bytes(struct plan_text *l, uint64_t bytes)
 {
 	static const char *const units[] = {"KiB", "MiB", "GiB", "TiB"};
 	double n = (double)bytes / 1024;
@@ -148,7 +148,7 @@ static void put_bytes(struct line *l, uint64_t bytes)
 	line_put(l, "%.*f %s", n < 10 && bytes, n, units[unit]);
 }
 
-static void put_interval(struct line *l, uint32_t s)
+static void put_interval(struct plan_text *l, uint32_t s)
 {
 	if (s % 3600 == 0)
 		line_put(l, "%uh", s / 3600);
@@ -158,7 +158,7 @@ static void put_interval(struct line *l, uint32_t s)
 		line_put(l, "%us", s);
 }
 
-static void put_total(struct line *l, const struct source *s,
+static void put_total(struct plan_text *l, const struct source *s,
 		      const struct table_total *total)
 {
 	line_put(l, "%zu table%s", total->n, total->n == 1 ? "" : "s");
@@ -170,7 +170,7 @@ static void put_total(struct line *l, const struct source *s,
 }
 
 static void add_line(const struct source *s, enum line_kind kind,
-		     const struct line *l)
+		     const struct plan_text *l)
 {
 	line_add(s->c->plan, kind, of_connection(s->k->definition->name), "%s",
 		 l->text);
@@ -178,7 +178,7 @@ static void add_line(const struct source *s, enum line_kind kind,
 
 static void report_sessions(const struct source *s)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l, "sessions: %u for capture", s->cost.n_sessions);
 	if (s->cost.n_standby_sessions)
@@ -201,7 +201,7 @@ static void report_sessions(const struct source *s)
 
 static void report_scans(const struct source *s)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(&l, "scans%s: ",
 		 s->cost.reads_standby ? " of the standby, while it is usable"
@@ -228,7 +228,7 @@ static void report_scans(const struct source *s)
 
 static void report_log(const struct source *s)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 	size_t n = 0;
 
 	for (size_t i = 0; i < s->cost.n_tables; i++)
@@ -285,7 +285,7 @@ static void report_large_rows(struct source *s)
 		n++;
 	if (n == 0)
 		return;
-	struct line l = {0}, ways = {0};
+	struct plan_text l = {0}, ways = {0};
 
 	line_put(
 		&l,

@@ -49,7 +49,7 @@ static bool mark_for_exclusion(struct orphans *o, uint32_t id, const char *why)
 static bool orphan_table(struct orphans *o, uint32_t id, const char *parent,
 			 const struct compile_connection *source)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(
 		&l,

@@ -8,7 +8,7 @@
 enum { COUNTED_LINES_MAX = 3 * LIMIT_TABLES };
 
 __attribute__((format(printf, 2, 0))) static void
-put_formatted(struct line *l, const char *fmt, va_list args)
+put_formatted(struct plan_text *l, const char *fmt, va_list args)
 {
 	size_t room = sizeof l->text - l->len;
 	int n = vsnprintf(l->text + l->len, room, fmt, args);
@@ -17,7 +17,7 @@ put_formatted(struct line *l, const char *fmt, va_list args)
 		l->len += (size_t)n < room ? (size_t)n : room - 1;
 }
 
-void line_put(struct line *l, const char *fmt, ...)
+void line_put(struct plan_text *l, const char *fmt, ...)
 {
 	va_list args;
 
@@ -26,7 +26,7 @@ void line_put(struct line *l, const char *fmt, ...)
 	va_end(args);
 }
 
-void line_put_item(struct line *l, const char *fmt, ...)
+void line_put_item(struct plan_text *l, const char *fmt, ...)
 {
 	va_list args;
 
@@ -39,7 +39,7 @@ void line_put_item(struct line *l, const char *fmt, ...)
 
 const char *line_format(struct define_plan *p, const char *fmt, ...)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 	va_list args;
 
 	va_start(args, fmt);
@@ -84,7 +84,7 @@ struct define_change *line_add(struct define_plan *p, enum line_kind kind,
 		[LINE_WARNING] = {'!', "warning"},
 		[LINE_FAILED] = {'!', "check failed"},
 	};
-	struct line l = {0};
+	struct plan_text l = {0};
 	va_list args;
 
 	va_start(args, fmt);

@@ -8,15 +8,15 @@
 enum { LINE_MAX_BYTES = 1024 };
 
 /* A string buffer that truncates what does not fit. */
-struct line {
+struct plan_text {
 	char text[LINE_MAX_BYTES];
 	size_t len;
 };
 
-__attribute__((format(printf, 2, 3))) void line_put(struct line *l,
+__attribute__((format(printf, 2, 3))) void line_put(struct plan_text *l,
 						    const char *fmt, ...);
 /* Appends a list item, after ", " unless it is the first. */
-__attribute__((format(printf, 2, 3))) void line_put_item(struct line *l,
+__attribute__((format(printf, 2, 3))) void line_put_item(struct plan_text *l,
 							 const char *fmt, ...);
 /* Formats a text in the plan's arena, truncated to the length of a line. */
 __attribute__((format(printf, 2, 3))) const char *

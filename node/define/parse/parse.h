@@ -456,7 +456,7 @@ struct use_constant {
 	bool is_key; /* also true while that is unknown */
 };
 /* One sync's use of a table. */
-struct table_use {
+struct declared_table_use {
 	const char *connection, *table, *sync;
 	bool is_source, is_target;
 	const struct use_constant *constants;
@@ -464,18 +464,20 @@ struct table_use {
 };
 /* Describes a side as the file declares it. The result borrows from the file
  * and the arena. */
-struct table_use use_of_text(const struct define_sync *s,
-			     const struct define_table *t, size_t side,
-			     struct arena *arena);
+struct declared_table_use use_of_text(const struct define_sync *s,
+				      const struct define_table *t, size_t side,
+				      struct arena *arena);
 /* Replaces the constants with those of a resolved side. */
-void use_take_constants(struct table_use *u,
+void use_take_constants(struct declared_table_use *u,
 			const Synod__Definition__Side *side,
 			struct arena *arena);
-bool use_may_share(const struct table_use *a, const struct table_use *b);
+bool use_may_share(const struct declared_table_use *a,
+		   const struct declared_table_use *b);
 /* Like use_may_share, but also reports a violation at `place`. `line` is that
  * of the first use, or 0 if it is not known. */
-bool use_check(struct config_problems *problems, const struct table_use *first,
-	       unsigned line, const struct table_use *second,
+bool use_check(struct config_problems *problems,
+	       const struct declared_table_use *first, unsigned line,
+	       const struct declared_table_use *second,
 	       struct config_place place);
 
 /* -- types.c --------------------------------------------------------------- */

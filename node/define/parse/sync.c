@@ -400,7 +400,7 @@ static void check_sync(struct check *c, struct define_sync *s)
 /* -- tables that several syncs have ---------------------------------------- */
 
 struct written {
-	struct table_use use;
+	struct declared_table_use use;
 	struct config_place place;
 };
 

@@ -10,16 +10,17 @@
 #include "node/define/parse/parse.h"
 #include "proto/limits.h"
 
-struct table_use use_of_text(const struct define_sync *s,
-			     const struct define_table *t, size_t side,
-			     struct arena *arena)
+struct declared_table_use use_of_text(const struct define_sync *s,
+				      const struct define_table *t, size_t side,
+				      struct arena *arena)
 {
 	const char *connection = s->members[side].text;
-	struct table_use u = {.connection = connection,
-			      .table = define_table_name(t, connection, NULL),
-			      .sync = s->name,
-			      .is_source = s->is_two_way || side == 0,
-			      .is_target = s->is_two_way || side > 0};
+	struct declared_table_use u = {
+		.connection = connection,
+		.table = define_table_name(t, connection, NULL),
+		.sync = s->name,
+		.is_source = s->is_two_way || side == 0,
+		.is_target = s->is_two_way || side > 0};
 	struct use_constant list[LIMIT_CONSTANTS];
 	struct define_constant c = {0};
 
@@ -33,7 +34,7 @@ struct table_use use_of_text(const struct define_sync *s,
 	return u;
 }
 
-void use_take_constants(struct table_use *u,
+void use_take_constants(struct declared_table_use *u,
 			const Synod__Definition__Side *side,
 			struct arena *arena)
 {
@@ -91,8 +92,8 @@ static bool are_alike(const char *a, const char *b)
  * Returns a constant whose value differs between the two uses, preferably one
  * in the key, or NULL.
  */
-static const struct use_constant *find_apart(const struct table_use *a,
-					     const struct table_use *b)
+static const struct use_constant *find_apart(const struct declared_table_use *a,
+					     const struct declared_table_use *b)
 {
 	const struct use_constant *found = NULL;
 
@@ -114,8 +115,9 @@ static const struct use_constant *find_apart(const struct table_use *a,
 
 /* -- advice ---------------------------------------------------------------- */
 
-static void advise_targets(const struct table_use *a, const struct table_use *b,
-			   char *out, size_t cap)
+static void advise_targets(const struct declared_table_use *a,
+			   const struct declared_table_use *b, char *out,
+			   size_t cap)
 {
 	const struct use_constant *c = find_apart(a, b);
 
@@ -137,8 +139,9 @@ static void advise_targets(const struct table_use *a, const struct table_use *b,
 			 a->connection);
 }
 
-static void advise_sharing(const struct table_use *a, const struct table_use *b,
-			   char *out, size_t cap)
+static void advise_sharing(const struct declared_table_use *a,
+			   const struct declared_table_use *b, char *out,
+			   size_t cap)
 {
 	if (strcmp(a->sync, b->sync) == 0)
 		snprintf(
@@ -153,7 +156,8 @@ static void advise_sharing(const struct table_use *a, const struct table_use *b,
 			"list all of its sides in one 'between'");
 }
 
-bool use_may_share(const struct table_use *a, const struct table_use *b)
+bool use_may_share(const struct declared_table_use *a,
+		   const struct declared_table_use *b)
 {
 	const struct use_constant *c = find_apart(a, b);
 
@@ -163,8 +167,9 @@ bool use_may_share(const struct table_use *a, const struct table_use *b)
 	       (a->is_source && b->is_source) || (c && c->is_key);
 }
 
-bool use_check(struct config_problems *problems, const struct table_use *first,
-	       unsigned line, const struct table_use *second,
+bool use_check(struct config_problems *problems,
+	       const struct declared_table_use *first, unsigned line,
+	       const struct declared_table_use *second,
 	       struct config_place place)
 {
 	char way[320], where[32] = "";

@@ -14,13 +14,13 @@
 #include "node/define/parse/parse.h"
 #include "proto/limits.h"
 
-struct scan {
+struct where_scanner {
 	const char *text, *at;
 	struct arena *arena;
 	struct err *e;
 };
 
-static void skip_blanks(struct scan *s)
+static void skip_blanks(struct where_scanner *s)
 {
 	while (isspace((unsigned char)*s->at))
 		s->at++;
@@ -32,7 +32,7 @@ static bool is_word_char(char c)
 }
 
 /* Consumes a keyword, ignoring case. */
-static bool take_word(struct scan *s, const char *word)
+static bool take_word(struct where_scanner *s, const char *word)
 {
 	size_t len = strlen(word);
 	skip_blanks(s);
@@ -42,7 +42,7 @@ static bool take_word(struct scan *s, const char *word)
 	return true;
 }
 
-static int fail_expected(struct scan *s, const char *what)
+static int fail_expected(struct where_scanner *s, const char *what)
 {
 	if (!*s->at)
 		return err_set(s->e, ERR_INVALID, "expected %s at the end",
@@ -55,7 +55,7 @@ static int fail_expected(struct scan *s, const char *what)
  * Consumes a quoted text, in which a doubled quote is a literal one. Returns
  * NULL if it is unterminated.
  */
-static const char *take_quoted(struct scan *s)
+static const char *take_quoted(struct where_scanner *s)
 {
 	char quote = *s->at;
 	char *copy = arena_alloc(s->arena, strlen(s->at) + 1);
@@ -74,7 +74,7 @@ static const char *take_quoted(struct scan *s)
 	return NULL;
 }
 
-static int take_column(struct scan *s, struct where *w)
+static int take_column(struct where_scanner *s, struct where *w)
 {
 	skip_blanks(s);
 	w->column_at = (size_t)(s->at - s->text);
@@ -92,7 +92,8 @@ static int take_column(struct scan *s, struct where *w)
 	return 0;
 }
 
-static bool take_op(struct scan *s, Synod__Definition__Comparison__Op *op)
+static bool take_op(struct where_scanner *s,
+		    Synod__Definition__Comparison__Op *op)
 {
 	/* Longer operators come first, so that "<=" is not read as "<". */
 	static const struct {
@@ -119,7 +120,7 @@ static bool take_op(struct scan *s, Synod__Definition__Comparison__Op *op)
 	return false;
 }
 
-static int take_number(struct scan *s, struct where *w)
+static int take_number(struct where_scanner *s, struct where *w)
 {
 	size_t n = strspn(s->at, "+-");
 	size_t digits = strspn(s->at + n, "0123456789.eE");
@@ -135,7 +136,7 @@ static int take_number(struct scan *s, struct where *w)
 	return 0;
 }
 
-static int take_literal(struct scan *s, struct where *w)
+static int take_literal(struct where_scanner *s, struct where *w)
 {
 	skip_blanks(s);
 	w->literal_at = (size_t)(s->at - s->text);
@@ -158,7 +159,7 @@ static int take_literal(struct scan *s, struct where *w)
 	return take_number(s, w);
 }
 
-static bool take_sign(struct scan *s, char sign)
+static bool take_sign(struct where_scanner *s, char sign)
 {
 	skip_blanks(s);
 	if (*s->at != sign)
@@ -167,7 +168,7 @@ static bool take_sign(struct scan *s, char sign)
 	return true;
 }
 
-static int take_list(struct scan *s, struct where *w)
+static int take_list(struct where_scanner *s, struct where *w)
 {
 	w->op = SYNOD__DEFINITION__COMPARISON__OP__IN;
 	if (!take_sign(s, '('))
@@ -183,7 +184,7 @@ static int take_list(struct scan *s, struct where *w)
 	return rc || take_sign(s, ')') ? rc : fail_expected(s, "',' or ')'");
 }
 
-static int take_comparison(struct scan *s, struct where *w)
+static int take_comparison(struct where_scanner *s, struct where *w)
 {
 	*w = (struct where){0};
 	int rc = take_column(s, w);
@@ -205,7 +206,7 @@ static int take_comparison(struct scan *s, struct where *w)
 }
 
 /* Is there a "(select" outside of quotes? */
-static bool has_subquery(struct scan s)
+static bool has_subquery(struct where_scanner s)
 {
 	s.at = s.text;
 	s.e = NULL;
@@ -223,7 +224,8 @@ static bool has_subquery(struct scan s)
 int where_parse(const char *text, struct arena *arena, struct where_text *out,
 		struct err *e)
 {
-	struct scan s = {.text = text, .at = text, .arena = arena, .e = e};
+	struct where_scanner s = {
+		.text = text, .at = text, .arena = arena, .e = e};
 	bool is_or = false;
 	int rc = 0;
 

@@ -5,7 +5,7 @@
 #include "node/define/plan/internal.h"
 
 /* Omits a duration of 0. */
-static void put_time(struct line *l, const char *name, uint32_t ms)
+static void put_time(struct plan_text *l, const char *name, uint32_t ms)
 {
 	char text[CONFIG_VALUE_TEXT_MAX];
 
@@ -15,13 +15,13 @@ static void put_time(struct line *l, const char *name, uint32_t ms)
 	line_put(l, "%s%s %s", l->text[0] ? ", " : "", name, text);
 }
 
-static void put_count(struct line *l, const char *name, uint32_t n)
+static void put_count(struct plan_text *l, const char *name, uint32_t n)
 {
 	if (n)
 		line_put(l, "%s%s %" PRIu32, l->text[0] ? ", " : "", name, n);
 }
 
-static void put_retry(struct line *l, const Synod__Definition__Sync *s)
+static void put_retry(struct plan_text *l, const Synod__Definition__Sync *s)
 {
 	if (!s->retry)
 		return;
@@ -29,7 +29,7 @@ static void put_retry(struct line *l, const Synod__Definition__Sync *s)
 	put_time(l, "max", s->retry->max_ms);
 }
 
-static void put_breaker(struct line *l, const Synod__Definition__Sync *s)
+static void put_breaker(struct plan_text *l, const Synod__Definition__Sync *s)
 {
 	const Synod__Definition__Breaker *b = s->breaker;
 
@@ -44,7 +44,7 @@ static void put_breaker(struct line *l, const Synod__Definition__Sync *s)
 	put_time(l, "fallback.batch_every", b->fallback->every_ms);
 }
 
-static void put_alerts(struct line *l, const Synod__Definition__Sync *s)
+static void put_alerts(struct plan_text *l, const Synod__Definition__Sync *s)
 {
 	const Synod__Definition__Alerts *a = s->alerts;
 
@@ -60,7 +60,7 @@ static void put_alerts(struct line *l, const Synod__Definition__Sync *s)
 	put_time(l, "recover_after", a->recover_after_ms);
 }
 
-static const char *webhook_text(struct compare *k,
+static const char *webhook_text(struct plan_comparison *k,
 				const Synod__Definition__Sync *s,
 				enum outbox_hook hook)
 {
@@ -73,18 +73,20 @@ static const char *webhook_text(struct compare *k,
 			    : w->url;
 }
 
-void compare_breaker(struct compare *k, const Synod__Definition__Sync *was,
+void compare_breaker(struct plan_comparison *k,
+		     const Synod__Definition__Sync *was,
 		     const Synod__Definition__Sync *s, struct line_subject what)
 {
 	static const struct {
 		const char *name, *absent;
-		void (*put)(struct line *l, const Synod__Definition__Sync *s);
+		void (*put)(struct plan_text *l,
+			    const Synod__Definition__Sync *s);
 	} keys[] = {{"retry", "default", put_retry},
 		    {"breaker", "none", put_breaker},
 		    {"alerts", "none", put_alerts}};
 
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-		struct line a = {0}, b = {0};
+		struct plan_text a = {0}, b = {0};
 
 		keys[i].put(&a, was);
 		keys[i].put(&b, s);

@@ -11,7 +11,8 @@
 /* -- texts ----------------------------------------------------------------- */
 
 /* "prefer crm", "last-write-wins by updated_at", "script resolve_status" */
-static void put_rule(struct line *l, const Synod__Definition__Definition *d,
+static void put_rule(struct plan_text *l,
+		     const Synod__Definition__Definition *d,
 		     const Synod__Definition__Policy *p)
 {
 	line_put(l, "%s", policy_rule_name(p->rule));
@@ -38,7 +39,7 @@ static const char *unit_name(const Synod__Definition__Policy *p)
 }
 
 /* Describes a table's own conflict settings. p is NULL if it has none. */
-static void put_own(struct line *l, const Synod__Definition__Definition *d,
+static void put_own(struct plan_text *l, const Synod__Definition__Definition *d,
 		    const Synod__Definition__Policy *p)
 {
 	if (!p) {
@@ -51,7 +52,7 @@ static void put_own(struct line *l, const Synod__Definition__Definition *d,
 		 delete_rule(p->key_vs_update, "as-delete"));
 }
 
-static void put_field_rule(struct line *l,
+static void put_field_rule(struct plan_text *l,
 			   const Synod__Definition__Definition *d,
 			   const Synod__Definition__Field *f)
 {
@@ -70,7 +71,7 @@ static void put_field_rule(struct line *l,
 }
 
 /* "mail: row.mail ~= nil (dlq), ..." */
-static void put_quality(struct line *l, const Synod__Definition__Table *t)
+static void put_quality(struct plan_text *l, const Synod__Definition__Table *t)
 {
 	static const char *const fails[] = {"dlq", "stop", "null"};
 
@@ -89,12 +90,13 @@ static void put_quality(struct line *l, const Synod__Definition__Table *t)
 
 /* -- a sync ---------------------------------------------------------------- */
 
-void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
+void compare_policies(struct plan_comparison *k,
+		      const Synod__Definition__Sync *was,
 		      const Synod__Definition__Sync *s,
 		      struct line_subject what)
 {
 	Synod__Definition__Policy preset;
-	struct line a = {0}, b = {0};
+	struct plan_text a = {0}, b = {0};
 
 	synod__definition__policy__init(&preset);
 	const Synod__Definition__Policy *old =
@@ -120,16 +122,16 @@ void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
 
 /* -- a table and its fields ------------------------------------------------ */
 
-void compare_table_rules(struct compare *k, struct line_subject what,
+void compare_table_rules(struct plan_comparison *k, struct line_subject what,
 			 const Synod__Definition__Table *was,
 			 const Synod__Definition__Table *t)
 {
-	struct line a = {0}, b = {0};
+	struct plan_text a = {0}, b = {0};
 
 	put_own(&a, k->old, was->policy);
 	put_own(&b, k->new, t->policy);
 	compare_setting(k, what, "conflicts", a.text, b.text);
-	a = b = (struct line){0};
+	a = b = (struct plan_text){0};
 	put_quality(&a, was);
 	put_quality(&b, t);
 	compare_setting(k, what, "quality", a.text, b.text);
@@ -137,9 +139,9 @@ void compare_table_rules(struct compare *k, struct line_subject what,
 		const Synod__Definition__Field *f = t->fields[i];
 		const Synod__Definition__Field *old =
 			lookup_field(was, f->name);
-		struct line setting = {0};
+		struct plan_text setting = {0};
 
-		a = b = (struct line){0};
+		a = b = (struct plan_text){0};
 		if (old)
 			put_field_rule(&a, k->old, old);
 		else
@@ -169,7 +171,7 @@ bool compare_same_field(const Synod__Definition__Field *a,
 	return definition_same(&x.base, &y.base);
 }
 
-static Synod__Definition__Table *bare_table(struct compare *k,
+static Synod__Definition__Table *bare_table(struct plan_comparison *k,
 					    const Synod__Definition__Table *t)
 {
 	struct arena *arena = &k->plan->arena;
@@ -188,7 +190,8 @@ static Synod__Definition__Table *bare_table(struct compare *k,
 	return out;
 }
 
-bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
+bool compare_same_table(struct plan_comparison *k,
+			const Synod__Definition__Table *a,
 			const Synod__Definition__Table *b)
 {
 	return definition_same(&bare_table(k, a)->base,
@@ -197,7 +200,7 @@ bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
 
 /* -- scripts --------------------------------------------------------------- */
 
-void compare_scripts(struct compare *k)
+void compare_scripts(struct plan_comparison *k)
 {
 	for (size_t i = 0; i < k->new->n_scripts; i++) {
 		const Synod__Definition__Script *s = k->new->scripts[i];

@@ -4,34 +4,37 @@
 
 #include "node/define/plan/plan.h"
 
-struct compare {
+struct plan_comparison {
 	struct define_plan *plan;
 	const struct compile *compile;
 	const Synod__Definition__Definition *old, *new;
 };
 
 /* -- breaker.c ------------------------------------------------------------- */
-void compare_breaker(struct compare *k, const Synod__Definition__Sync *was,
+void compare_breaker(struct plan_comparison *k,
+		     const Synod__Definition__Sync *was,
 		     const Synod__Definition__Sync *s,
 		     struct line_subject what);
 
 /* -- conflict_rules.c ------------------------------------------------------ */
-void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
+void compare_policies(struct plan_comparison *k,
+		      const Synod__Definition__Sync *was,
 		      const Synod__Definition__Sync *s,
 		      struct line_subject what);
-void compare_table_rules(struct compare *k, struct line_subject what,
+void compare_table_rules(struct plan_comparison *k, struct line_subject what,
 			 const Synod__Definition__Table *was,
 			 const Synod__Definition__Table *t);
 /* These two ignore conflict rules. */
 bool compare_same_field(const Synod__Definition__Field *a,
 			const Synod__Definition__Field *b);
-bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
+bool compare_same_table(struct plan_comparison *k,
+			const Synod__Definition__Table *a,
 			const Synod__Definition__Table *b);
-void compare_scripts(struct compare *k);
+void compare_scripts(struct plan_comparison *k);
 
 /* -- plan.c ---------------------------------------------------------------- */
 /* Adds the line "SETTING WAS -> NOW" if the values differ. */
-void compare_setting(struct compare *k, struct line_subject what,
+void compare_setting(struct plan_comparison *k, struct line_subject what,
 		     const char *setting, const char *was, const char *now);
 
 /* -- settings.c ------------------------------------------------------------ */
@@ -43,12 +46,14 @@ const char *compare_batching_text(struct define_plan *p,
 const char *compare_schema_text(struct define_plan *p,
 				const Synod__Definition__Definition *d,
 				const Synod__Definition__Sync *s);
-void compare_put_sensitive(struct line *l, const Synod__Definition__Table *was,
+void compare_put_sensitive(struct plan_text *l,
+			   const Synod__Definition__Table *was,
 			   const Synod__Definition__Table *t);
 
 /* -- shadow_mode.c --------------------------------------------------------- */
 /* `was` is NULL for a new sync. */
-void compare_shadow_mode(struct compare *k, const Synod__Definition__Sync *was,
+void compare_shadow_mode(struct plan_comparison *k,
+			 const Synod__Definition__Sync *was,
 			 const Synod__Definition__Sync *s);
 
 /* -- sites.c --------------------------------------------------------------- */
@@ -57,12 +62,13 @@ void compare_shadow_mode(struct compare *k, const Synod__Definition__Sync *was,
 const char *compare_member(const Synod__Definition__Definition *d,
 			   const Synod__Definition__Sync *s, size_t at);
 /* Appends a summary such as "+ 2 sites, - 1 site". */
-void compare_put_sites(struct line *l, const Synod__Definition__Table *was,
+void compare_put_sites(struct plan_text *l, const Synod__Definition__Table *was,
 		       const Synod__Definition__Table *t);
 
 /* -- tables.c -------------------------------------------------------------- */
 /* The sync must exist in both definitions. */
-void compare_tables(struct compare *k, const Synod__Definition__Sync *was,
+void compare_tables(struct plan_comparison *k,
+		    const Synod__Definition__Sync *was,
 		    const Synod__Definition__Sync *s);
 
 #endif

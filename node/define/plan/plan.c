@@ -17,7 +17,8 @@
 
 /* -- names ----------------------------------------------------------------- */
 
-static void put_members(struct line *l, const Synod__Definition__Definition *d,
+static void put_members(struct plan_text *l,
+			const Synod__Definition__Definition *d,
 			const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < s->n_connection_ids; i++)
@@ -64,7 +65,7 @@ options_of(const Synod__Definition__Connection *c, struct arena *arena)
 static const char *shown_value(struct define_plan *p,
 			       const struct connector_tree *t)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (!t)
 		return "(default)";
@@ -79,7 +80,7 @@ static const char *shown_value(struct define_plan *p,
 
 /* "path /a -> /b, tables.issues.changes.every (default) -> 1s".
  * NOLINTNEXTLINE(misc-no-recursion): as deep as a definition. */
-static void put_options(struct define_plan *p, struct line *l,
+static void put_options(struct define_plan *p, struct plan_text *l,
 			const char *above, const struct connector_tree *a,
 			const struct connector_tree *b)
 {
@@ -102,13 +103,13 @@ static void put_options(struct define_plan *p, struct line *l,
 				      shown_value(p, m));
 }
 
-static void compare_connection(struct compare *k,
+static void compare_connection(struct plan_comparison *k,
 			       const Synod__Definition__Connection *c)
 {
 	const Synod__Definition__Connection *was =
 		lookup_connection_named(k->old, c->name);
 	const struct line_subject what = of_connection(c->name);
-	struct line l = {0};
+	struct plan_text l = {0};
 	const struct connector_tree *options = options_of(c, &k->plan->arena);
 
 	if (!was) {
@@ -135,7 +136,7 @@ static void compare_connection(struct compare *k,
 
 /* -- syncs ----------------------------------------------------------------- */
 
-void compare_setting(struct compare *k, struct line_subject what,
+void compare_setting(struct plan_comparison *k, struct line_subject what,
 		     const char *setting, const char *was, const char *now)
 {
 	if (strcmp(was, now) != 0)
@@ -143,7 +144,7 @@ void compare_setting(struct compare *k, struct line_subject what,
 			 setting, was, now);
 }
 
-static const char *initial_text(struct compare *k,
+static const char *initial_text(struct plan_comparison *k,
 				const Synod__Definition__Definition *d,
 				const Synod__Definition__Initial *i)
 {
@@ -157,7 +158,7 @@ static const char *initial_text(struct compare *k,
 			   i->chunk);
 }
 
-static const char *refill_text(struct compare *k,
+static const char *refill_text(struct plan_comparison *k,
 			       const Synod__Definition__Refill *r)
 {
 	if (!r)
@@ -167,7 +168,7 @@ static const char *refill_text(struct compare *k,
 			   r->is_for_all ? "all" : "referred");
 }
 
-static const char *reconcile_text(struct compare *k,
+static const char *reconcile_text(struct plan_comparison *k,
 				  const Synod__Definition__Sync *s)
 {
 	static const char *const repairs[] = {"propose", "auto", "never"};
@@ -190,12 +191,12 @@ static const char *reconcile_text(struct compare *k,
 		batching_window_text(&v.window, window));
 }
 
-static void compare_settings(struct compare *k,
+static void compare_settings(struct plan_comparison *k,
 			     const Synod__Definition__Sync *was,
 			     const Synod__Definition__Sync *s,
 			     struct line_subject what)
 {
-	struct line a = {0}, b = {0};
+	struct plan_text a = {0}, b = {0};
 
 	put_members(&a, k->old, was);
 	put_members(&b, k->new, s);
@@ -238,7 +239,8 @@ static void compare_settings(struct compare *k,
  * replica of a whole database is often meant to replace it. The other databases
  * advance a table's counter with each insert.
  */
-static void note_sequences(struct compare *k, const Synod__Definition__Sync *s)
+static void note_sequences(struct plan_comparison *k,
+			   const Synod__Definition__Sync *s)
 {
 	if (s->is_two_way || !s->takes_tables || s->n_connection_ids != 2)
 		return;
@@ -258,11 +260,12 @@ static void note_sequences(struct compare *k, const Synod__Definition__Sync *s)
 			target->name);
 }
 
-static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
+static void compare_sync(struct plan_comparison *k,
+			 const Synod__Definition__Sync *s)
 {
 	const Synod__Definition__Sync *was = lookup_sync_named(k->old, s->name);
 	const struct line_subject what = of_sync(s->name);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (!was) {
 		put_members(&l, k->new, s);
@@ -301,7 +304,7 @@ static bool is_in_a_sync(const Synod__Definition__Definition *d, uint32_t id)
  * Lists the syncs and connections that stay active although the file omits
  * them.
  */
-static void add_kept(struct compare *k)
+static void add_kept(struct plan_comparison *k)
 {
 	static const char stays[] =
 		"stays active although it is not in this file (--prune removes it)";
@@ -325,7 +328,7 @@ static void add_kept(struct compare *k)
 	}
 }
 
-static void add_gone(struct compare *k)
+static void add_gone(struct plan_comparison *k)
 {
 	for (size_t i = 0; i < k->old->n_syncs; i++) {
 		const char *name = k->old->syncs[i]->name;
@@ -347,7 +350,7 @@ static void add_gone(struct compare *k)
 	}
 }
 
-static void add_purge(struct compare *k)
+static void add_purge(struct plan_comparison *k)
 {
 	const struct line_subject what = {"data", "of removed syncs"};
 
@@ -383,10 +386,11 @@ void plan_compare(struct compile *c)
 	CHECK(c->plan->definition == c->out);
 	Synod__Definition__Definition none;
 	synod__definition__definition__init(&none);
-	struct compare k = {.plan = c->plan,
-			    .compile = c,
-			    .old = c->env->current ? c->env->current : &none,
-			    .new = c->out};
+	struct plan_comparison k = {.plan = c->plan,
+				    .compile = c,
+				    .old = c->env->current ? c->env->current
+							   : &none,
+				    .new = c->out};
 	for (size_t i = 0; i < k.new->n_connections; i++)
 		compare_connection(&k, k.new->connections[i]);
 	for (size_t i = 0; i < k.new->n_syncs; i++)

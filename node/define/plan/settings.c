@@ -44,7 +44,8 @@ const char *compare_schema_text(struct define_plan *p,
 				     s->mirrors_code ? ", code allowed" : "");
 }
 
-void compare_put_sensitive(struct line *l, const Synod__Definition__Table *was,
+void compare_put_sensitive(struct plan_text *l,
+			   const Synod__Definition__Table *was,
 			   const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sensitive; i++)

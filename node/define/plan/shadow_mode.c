@@ -4,7 +4,7 @@
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 
-static void put_resynchronization(struct line *l,
+static void put_resynchronization(struct plan_text *l,
 				  const Synod__Definition__Sync *s)
 {
 	size_t n_keeping = 0, n_keyless = 0, n_filtered = 0;
@@ -33,9 +33,10 @@ static void put_resynchronization(struct line *l,
 		line_put(l, "; all rows of tables without a key are replaced");
 }
 
-static void add_cut_over(struct compare *k, const Synod__Definition__Sync *s)
+static void add_cut_over(struct plan_comparison *k,
+			 const Synod__Definition__Sync *s)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	line_put(
 		&l,
@@ -58,7 +59,8 @@ static void add_cut_over(struct compare *k, const Synod__Definition__Sync *s)
 }
 
 /* A live sync would refuse such a target table unless it is empty. */
-static void warn_keyless(struct compare *k, const Synod__Definition__Sync *was,
+static void warn_keyless(struct plan_comparison *k,
+			 const Synod__Definition__Sync *was,
 			 const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < s->n_tables; i++) {
@@ -72,7 +74,8 @@ static void warn_keyless(struct compare *k, const Synod__Definition__Sync *was,
 	}
 }
 
-void compare_shadow_mode(struct compare *k, const Synod__Definition__Sync *was,
+void compare_shadow_mode(struct plan_comparison *k,
+			 const Synod__Definition__Sync *was,
 			 const Synod__Definition__Sync *s)
 {
 	if (sync_is_shadow(s) && !catalog_is_load_off(s))

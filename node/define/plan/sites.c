@@ -49,7 +49,7 @@ static size_t count_own(const Synod__Definition__Table *t,
 	return n;
 }
 
-void compare_put_sites(struct line *l, const Synod__Definition__Table *was,
+void compare_put_sites(struct plan_text *l, const Synod__Definition__Table *was,
 		       const Synod__Definition__Table *t)
 {
 	const size_t n[] = {count_own(t, was), count_own(was, t)};
@@ -154,7 +154,7 @@ static bool is_next_site(struct about a, struct about b)
 static const char *name_all(struct define_plan *p, const char *what,
 			    const struct about *sites, size_t n)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 	size_t i = 0;
 
 	line_put(&l, "%.*s", (int)(sites[0].site - what), what);

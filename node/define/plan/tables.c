@@ -12,7 +12,7 @@
 #include "proto/resend.h"
 #include "proto/value.h"
 
-static void put_fields(struct line *l, const Synod__Definition__Table *t)
+static void put_fields(struct plan_text *l, const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_fields; i++)
 		line_put(l, "%s%s%s", i > 0 ? ", " : "", t->fields[i]->name,
@@ -33,7 +33,8 @@ find_former(const Synod__Definition__Sync *old,
 }
 
 /* "+ loyalty, - notes, qty int64 -> decimal" */
-static void put_differences(struct line *l, const Synod__Definition__Table *a,
+static void put_differences(struct plan_text *l,
+			    const Synod__Definition__Table *a,
 			    const Synod__Definition__Table *b)
 {
 	for (size_t i = 0; i < b->n_fields; i++) {
@@ -116,7 +117,7 @@ static bool has_other_names(const Synod__Definition__Table *a,
 	return false;
 }
 
-static void put_stated(struct line *l, const Synod__Definition__Side *was,
+static void put_stated(struct plan_text *l, const Synod__Definition__Side *was,
 		       const Synod__Definition__Side *s)
 {
 	for (size_t i = 0; i < was->n_declared && i < s->n_declared; i++) {
@@ -144,7 +145,7 @@ static void put_stated(struct line *l, const Synod__Definition__Side *was,
 }
 
 /* Lists the sides whose updates start or stop including old values. */
-static void put_before(struct line *l, const Synod__Definition__Table *a,
+static void put_before(struct plan_text *l, const Synod__Definition__Table *a,
 		       const Synod__Definition__Table *b)
 {
 	for (size_t i = 0; i < b->n_sides; i++) {
@@ -160,7 +161,7 @@ static void put_before(struct line *l, const Synod__Definition__Table *a,
 }
 
 /* Lists the sides whose table is renamed. */
-static void put_moved(struct line *l, const Synod__Definition__Table *a,
+static void put_moved(struct plan_text *l, const Synod__Definition__Table *a,
 		      const Synod__Definition__Table *b)
 {
 	for (size_t i = 0; i < b->n_sides; i++) {
@@ -173,7 +174,7 @@ static void put_moved(struct line *l, const Synod__Definition__Table *a,
 	}
 }
 
-static bool has_api_replica(const struct compare *k,
+static bool has_api_replica(const struct plan_comparison *k,
 			    const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++) {
@@ -186,7 +187,7 @@ static bool has_api_replica(const struct compare *k,
 	return false;
 }
 
-static void put_compared(const struct compare *k, struct line *l,
+static void put_compared(const struct plan_comparison *k, struct plan_text *l,
 			 const Synod__Definition__Table *t)
 {
 	line_put(
@@ -229,7 +230,7 @@ static bool lacks_field(const Synod__Definition__Table *was,
 }
 
 /* Describes what happens to the existing rows of a table that gets a new ID. */
-static void put_fate(const struct compare *k, struct line *l,
+static void put_fate(const struct plan_comparison *k, struct plan_text *l,
 		     const Synod__Definition__Sync *s,
 		     const Synod__Definition__Table *t)
 {
@@ -277,7 +278,7 @@ static const struct side_setting side_settings[] = {
  * Appends a text such as "holds of b and 2 more has changed; ". Returns false
  * if the setting has changed on no side.
  */
-static bool put_others(struct compare *k, struct line *l,
+static bool put_others(struct plan_comparison *k, struct plan_text *l,
 		       const struct side_setting *setting,
 		       const Synod__Definition__Table *was,
 		       const Synod__Definition__Table *t)
@@ -301,14 +302,15 @@ static bool put_others(struct compare *k, struct line *l,
 }
 
 /* Describes the changes to a table that keeps its ID. */
-static void compare_kept_table(struct compare *k, struct line_subject what,
+static void compare_kept_table(struct plan_comparison *k,
+			       struct line_subject what,
 			       const Synod__Definition__Sync *s,
 			       const Synod__Definition__Table *was,
 			       const Synod__Definition__Table *t)
 {
 	const bool is_off = s->initial && s->initial->is_off;
 	bool is_moved = false; /* sides are compared for a setting */
-	struct line l = {0};
+	struct plan_text l = {0};
 	compare_table_rules(k, what, was, t);
 	flags_put_changes(&l, was, t);
 	if (l.len == 0 && compare_same_table(k, was, t))
@@ -360,7 +362,7 @@ static void compare_kept_table(struct compare *k, struct line_subject what,
 }
 
 /* Notes that rows are left behind when a key constant changes or is removed. */
-static void put_left(struct line *l, const Synod__Definition__Table *a,
+static void put_left(struct plan_text *l, const Synod__Definition__Table *a,
 		     const Synod__Definition__Table *b, struct arena *arena)
 {
 	for (size_t i = 0; i < a->n_sides; i++) {
@@ -411,7 +413,7 @@ static bool has_other_form(const Synod__Definition__Table *was,
  * Warns if an expression changes under `deletes: keep`. A kept row is never
  * written again, so it may show a value that is now meant to be masked.
  */
-static void warn_kept(struct compare *k, struct line_subject what,
+static void warn_kept(struct plan_comparison *k, struct line_subject what,
 		      const Synod__Definition__Table *was,
 		      const Synod__Definition__Table *t)
 {
@@ -429,12 +431,13 @@ static void warn_kept(struct compare *k, struct line_subject what,
 	}
 }
 
-static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
+static void compare_table(struct plan_comparison *k,
+			  const Synod__Definition__Sync *was,
 			  const Synod__Definition__Sync *s,
 			  const Synod__Definition__Table *t)
 {
 	const Synod__Definition__Table *former = find_former(was, s, t);
-	struct line l = {0};
+	struct plan_text l = {0};
 	const struct line_subject what = of_table(k->plan, s->name, t->name);
 
 	warn_kept(k, what, former ? former : lookup_table(was, t->id), t);
@@ -464,7 +467,8 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 	line_add(k->plan, former ? LINE_RELOAD : LINE_NEW, what, "%s", l.text);
 }
 
-static void compare_gone(struct compare *k, const Synod__Definition__Sync *was,
+static void compare_gone(struct plan_comparison *k,
+			 const Synod__Definition__Sync *was,
 			 const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < was->n_tables; i++) {
@@ -484,7 +488,8 @@ static void compare_gone(struct compare *k, const Synod__Definition__Sync *was,
 	}
 }
 
-void compare_tables(struct compare *k, const Synod__Definition__Sync *was,
+void compare_tables(struct plan_comparison *k,
+		    const Synod__Definition__Sync *was,
 		    const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < s->n_tables; i++)

@@ -242,10 +242,10 @@ void rename_inherit(const Synod__Definition__Side *was, const char *written,
 /* -- selection/table_sharing.c --------------------------------------------- */
 /* Returns the use that keeps a pattern from taking a side's table, or NULL. The
  * name is canonical. */
-const struct table_use *resolve_find_use(struct compile *c,
-					 const struct define_sync *s,
-					 const struct define_table *pattern,
-					 size_t side, const char *table);
+const struct declared_table_use *
+resolve_find_use(struct compile *c, const struct define_sync *s,
+		 const struct define_table *pattern, size_t side,
+		 const char *table);
 
 /* -- sync/apply_mode.c ----------------------------------------------------- */
 void resolve_apply_mode(struct compile *c, const struct define_sync *s,

@@ -383,7 +383,7 @@ void flags_take(const struct compile *c, const struct define_sync *s,
 void flags_inherit(const Synod__Definition__Table *was,
 		   Synod__Definition__Table *t);
 /* Appends "flag points  off  ->  25%" for each flag that has changed. */
-void flags_put_changes(struct line *l, const Synod__Definition__Table *was,
+void flags_put_changes(struct plan_text *l, const Synod__Definition__Table *was,
 		       const Synod__Definition__Table *t);
 
 /* -- sync/quality_rules.c -------------------------------------------------- */

@@ -14,7 +14,7 @@
 
 enum { NUMBER_MASK = (1 << COLUMN_NUMBER_BITS) - 1 };
 
-struct matching {
+struct column_matching {
 	struct reshaping *r;
 	Synod__Definition__Side *side;
 	const struct connector_schema *schema;
@@ -73,7 +73,7 @@ bool reshaping_is_reused(const Synod__Definition__Table *t,
 
 /* -- matching -------------------------------------------------------------- */
 /* Returns the field that is matched with the column, or SIZE_MAX. */
-static size_t find_holder(const struct matching *m,
+static size_t find_holder(const struct column_matching *m,
 			  const struct connector_column *c)
 {
 	for (size_t i = 0; c && i < m->side->n_columns; i++)
@@ -82,7 +82,7 @@ static size_t find_holder(const struct matching *m,
 	return SIZE_MAX;
 }
 
-static void match_by_id(struct matching *m, size_t field)
+static void match_by_id(struct column_matching *m, size_t field)
 {
 	const uint32_t id = recorded_id(m->side, field);
 
@@ -99,7 +99,7 @@ static void match_by_id(struct matching *m, size_t field)
 	}
 }
 
-static void match_by_name(struct matching *m, size_t field)
+static void match_by_name(struct column_matching *m, size_t field)
 {
 	const struct connector_column *c =
 		resolve_find_column(m->schema, m->side->columns[field]);
@@ -108,7 +108,7 @@ static void match_by_name(struct matching *m, size_t field)
 		m->fields[field] = (struct reshaping_match){.column = c};
 }
 
-static bool had_name(const struct matching *m,
+static bool had_name(const struct column_matching *m,
 		     const Synod__Definition__Column *record, const char *name)
 {
 	for (size_t i = 0; record && i < record->n_formers; i++)
@@ -119,8 +119,8 @@ static bool had_name(const struct matching *m,
 
 /* The target's column with the name that the field has on its source. */
 static const struct connector_column *
-find_namesake(const struct matching *m, const Synod__Definition__Side *source,
-	      size_t field)
+find_namesake(const struct column_matching *m,
+	      const Synod__Definition__Side *source, size_t field)
 {
 	const char *name = source->columns[field];
 	const struct connector_column *c = resolve_find_column(m->schema, name);
@@ -134,7 +134,7 @@ find_namesake(const struct matching *m, const Synod__Definition__Side *source,
 
 /* The column to which the source's names move the field, or NULL. Names that
  * differ because the definition pairs them move nothing. */
-static const struct connector_column *find_move(const struct matching *m,
+static const struct connector_column *find_move(const struct column_matching *m,
 						size_t field)
 {
 	const Synod__Definition__Side *source = find_source(m->r->t, field);
@@ -163,7 +163,7 @@ static const struct connector_column *find_move(const struct matching *m,
 }
 
 /* Whether another field keeps the column to which this one would move. */
-static bool is_blocked(const struct matching *m,
+static bool is_blocked(const struct column_matching *m,
 		       const struct connector_column **moves, size_t field)
 {
 	const struct reshaping_match *own = &m->fields[field];
@@ -179,7 +179,7 @@ static bool is_blocked(const struct matching *m,
 	       !is_former_taken(find_source(m->r->t, field), field);
 }
 
-static void match_by_source(struct matching *m)
+static void match_by_source(struct column_matching *m)
 {
 	const size_t n = m->side->n_columns;
 	const struct connector_column **moves =
@@ -208,7 +208,7 @@ static void match_by_source(struct matching *m)
 }
 
 /* -- values that may be in the wrong column -------------------------------- */
-static bool is_doubtful(const struct matching *m, size_t field)
+static bool is_doubtful(const struct column_matching *m, size_t field)
 {
 	const struct connector_column *c = m->fields[field].column;
 	const struct connector_column *written =
@@ -243,8 +243,9 @@ struct reshaping_match *reshaping_match(struct reshaping *r, size_t side)
 	/* Without a catalog, every column would seem to be dropped. */
 	CHECK(!r->v->sides[side].is_down);
 	const size_t n = r->t->n_fields;
-	struct matching m = {r, r->t->sides[side], &r->v->sides[side].schema,
-			     arena_zero(r->arena, n, sizeof *m.fields)};
+	struct column_matching m = {r, r->t->sides[side],
+				    &r->v->sides[side].schema,
+				    arena_zero(r->arena, n, sizeof *m.fields)};
 
 	for (size_t i = 0; i < n; i++)
 		match_by_id(&m, i);

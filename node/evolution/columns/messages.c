@@ -131,7 +131,8 @@ void reshaping_list_pending(struct reshaping *r)
 }
 
 /* -- the message of the revision ------------------------------------------- */
-static void put_added(const struct reshaping *r, size_t field, struct line *l)
+static void put_added(const struct reshaping *r, size_t field,
+		      struct plan_text *l)
 {
 	const Synod__Definition__Column *record = NULL;
 
@@ -147,7 +148,7 @@ static void put_added(const struct reshaping *r, size_t field, struct line *l)
 }
 
 static void put_field_change(const struct reshaping *r, size_t field,
-			     struct line *l)
+			     struct plan_text *l)
 {
 	const Synod__Definition__Field *was = r->v->was->fields[field];
 
@@ -173,7 +174,8 @@ static void put_field_change(const struct reshaping *r, size_t field,
 	}
 }
 
-static void put_unsynced(const struct reshaping *r, size_t side, struct line *l)
+static void put_unsynced(const struct reshaping *r, size_t side,
+			 struct plan_text *l)
 {
 	const Synod__Definition__Side *s = r->t->sides[side];
 
@@ -214,7 +216,7 @@ void reshaping_write_message(struct reshaping *r)
 {
 	const Synod__Definition__Side *rowless = lookup_rowless(r->t);
 	const Synod__Definition__Table *was = r->v->was;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	for (size_t i = was->n_fields; i < r->t->n_fields; i++)
 		put_added(r, i, &l);

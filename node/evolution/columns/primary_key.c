@@ -252,7 +252,7 @@ static void put_key_first(struct reshaping *r)
 {
 	const struct connector_schema *schema = &r->rekeyed->schema;
 	size_t *to = arena_zero(r->arena, r->t->n_fields, sizeof *to), n = 0;
-	struct line key = {0};
+	struct plan_text key = {0};
 
 	for (size_t i = 0; i < schema->n; i++) {
 		if (!schema->columns[i].is_key)

@@ -89,7 +89,8 @@ void schema_note_attempt(struct schema_subject *s, struct schema_attempt a)
 	s->took_us = a.ended_us - a.begun_us;
 }
 
-int64_t controller_due_us(const struct schema_subject *s, struct pace pace)
+int64_t controller_due_us(const struct schema_subject *s,
+			  struct controller_pace pace)
 {
 	const int64_t rest_us = (s->ended_us - s->since_us) / REST_SHARE;
 
@@ -140,8 +141,8 @@ static struct schema_decision decide_report(const struct schema_facts *f,
 		.waits_for = "a revision of the definition",
 		.action = f->now_us >= offline_us ? ACTION_RECORD_REPORT
 						  : ACTION_FOLLOW_REPORT,
-		.due_us =
-			controller_due_us(&s, (struct pace){rest_us, rest_us})};
+		.due_us = controller_due_us(
+			&s, (struct controller_pace){rest_us, rest_us})};
 
 	if (!s.is_awaited || s.result == RESULT_FAILED ||
 	    (s.running & 1U << d.action)) {

@@ -7,7 +7,7 @@
 enum { CONTROLLER_MS = 1000, CONTROLLER_S = 1000 * 1000 };
 
 /* The limits of the rest between two attempts. */
-struct pace {
+struct controller_pace {
 	int64_t min_us, max_us;
 };
 
@@ -17,7 +17,8 @@ struct schema_subject controller_recall(const struct schema_subject *s,
 /* When an attempt is due: at once for new facts or after progress, and then the
  * less often the longer the facts stay the same. An attempt that found work but
  * was interrupted gets the shortest rest. */
-int64_t controller_due_us(const struct schema_subject *s, struct pace pace);
+int64_t controller_due_us(const struct schema_subject *s,
+			  struct controller_pace pace);
 /* A table that pauses again and again is resumed less often. */
 int64_t controller_resume_rest_us(const struct schema_subject *s);
 uint64_t controller_mix(uint64_t digest, uint64_t fact);

@@ -198,6 +198,7 @@ struct schema_decision controller_decide_sync(const struct schema_facts *f,
 	else if (s.result == RESULT_CONTINUE &&
 		 s.n_results % SCHEMA_RETRIES_MAX == 0)
 		s.result = RESULT_CHANGED;
-	d.due_us = controller_due_us(&s, (struct pace){rest_us, rest_us});
+	d.due_us = controller_due_us(
+		&s, (struct controller_pace){rest_us, rest_us});
 	return d;
 }

@@ -16,11 +16,15 @@
 enum { GRANT_US = 30 * CONTROLLER_S };
 
 /* Each ALTER asks for a lock. */
-static const struct pace altering_pace = {CONTROLLER_S / 2, 30L * CONTROLLER_S};
+static const struct controller_pace altering_pace = {CONTROLLER_S / 2,
+						     30L * CONTROLLER_S};
 /* A column that one side has for itself waits forever. */
-static const struct pace uneven_pace = {2L * CONTROLLER_S, 256L * CONTROLLER_S};
-static const struct pace reused_pace = {2L * CONTROLLER_S, 16L * CONTROLLER_S};
-static const struct pace paused_pace = {2L * CONTROLLER_S, 2L * CONTROLLER_S};
+static const struct controller_pace uneven_pace = {2L * CONTROLLER_S,
+						   256L * CONTROLLER_S};
+static const struct controller_pace reused_pace = {2L * CONTROLLER_S,
+						   16L * CONTROLLER_S};
+static const struct controller_pace paused_pace = {2L * CONTROLLER_S,
+						   2L * CONTROLLER_S};
 
 /* -- facts ----------------------------------------------------------------- */
 static uint64_t digest_table(const Synod__Definition__Table *t)
@@ -173,8 +177,9 @@ static struct schema_subject note_facts(struct table_case *c)
 	return controller_recall(c->subject, c->d.facts, c->f->now_us);
 }
 
-static struct schema_subject
-set_action(struct table_case *c, enum schema_action action, struct pace pace)
+static struct schema_subject set_action(struct table_case *c,
+					enum schema_action action,
+					struct controller_pace pace)
 {
 	const struct schema_subject s = note_facts(c);
 

@@ -21,7 +21,7 @@ enum {
 };
 
 /* -- FOLLOW_SIDES, CHECK_SIDES --------------------------------------------- */
-struct batch_item {
+struct table_batch_item {
 	struct queue_entry *entry;
 	enum schema_action action;
 	struct evolve_work *work; /* NULL: it is part of the revision */
@@ -30,7 +30,7 @@ struct batch_item {
 struct table_batch {
 	struct job job; /* first */
 	struct running *run;
-	struct batch_item items[BATCH_TABLES_MAX];
+	struct table_batch_item items[BATCH_TABLES_MAX];
 	size_t n, n_tried;
 	bool has_poll;
 	struct evolve_work *revision; /* or NULL */
@@ -58,7 +58,7 @@ static void run_batch(struct job *job)
 	struct table_batch *b = (struct table_batch *)job;
 
 	while (b->n_tried < b->n) {
-		struct batch_item *item = &b->items[b->n_tried++];
+		struct table_batch_item *item = &b->items[b->n_tried++];
 
 		if (!b->revision)
 			item->work->job.run(&item->work->job);
@@ -136,7 +136,7 @@ static void end_batch(struct table_batch *b, enum schema_result of_revision)
 	struct schema_queue *q = b->run->schema_queue;
 
 	for (size_t i = 0; q && i < b->n; i++) {
-		const struct batch_item *item = &b->items[i];
+		const struct table_batch_item *item = &b->items[i];
 
 		queue_end(q, item->entry, item->action,
 			  i >= b->n_tried ? RESULT_NONE
@@ -185,8 +185,8 @@ static void add_to_batch(struct schema_queue *q, struct table_batch *b,
 					   .is_look = is_check};
 
 	b->has_poll |= entry->decision.is_poll;
-	b->items[b->n++] = (struct batch_item){entry, action,
-					       evolve_work_new(q->run, &ask)};
+	b->items[b->n++] = (struct table_batch_item){
+		entry, action, evolve_work_new(q->run, &ask)};
 	queue_begin(q, entry);
 }
 

@@ -121,7 +121,7 @@ static bool is_replaced(const struct apply *a)
 
 bool announce_step(struct apply *a)
 {
-	struct proposal *x = &a->announcement;
+	struct apply_proposal *x = &a->announcement;
 
 	if (x->state == PROPOSAL_DONE)
 		return true;

@@ -52,7 +52,7 @@ struct dry_run {
 	/* The next report is not sent before this time. */
 	int64_t report_us;
 	bool is_reporting;
-	struct proposal proposal;
+	struct apply_proposal proposal;
 };
 
 struct position_read {
@@ -320,7 +320,7 @@ static void begin_report(struct apply *a, uint64_t position)
 	d->n_refusals = 0;
 	d->stamp_us = 0;
 	d->is_reporting = false;
-	d->proposal = (struct proposal){0};
+	d->proposal = (struct apply_proposal){0};
 	group_begin(&a->group, a->upto);
 }
 
@@ -341,7 +341,7 @@ static void count_lag(const struct apply *a)
 static int64_t await_report(struct apply *a)
 {
 	struct dry_run *d = a->dry_run;
-	struct proposal *p = &d->proposal;
+	struct apply_proposal *p = &d->proposal;
 	uint64_t position = 0;
 
 	if (p->state == PROPOSAL_SENT && p->due_us <= apply_now(a))

@@ -62,7 +62,7 @@ static void close_stages(struct apply *a)
 	write_stage_close(a);
 	dlq_clear(a);
 	dry_run_close(a);
-	a->announcement = (struct proposal){0};
+	a->announcement = (struct apply_proposal){0};
 }
 
 void apply_free(struct apply *a)
@@ -128,7 +128,7 @@ int64_t apply_fail(struct apply *a, const struct err *e)
 /* A write that failed may have committed a part of its group, or all of it. */
 static void count_committed(const struct apply *a, uint64_t applied)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	uint64_t n = 0;
 
 	if (apply_uses_adapter(a))

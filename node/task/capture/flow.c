@@ -31,7 +31,7 @@ enum {
 };
 
 /* A sync's use of one store. */
-struct share {
+struct flow_share {
 	uint64_t freed;   /* the entries up to this one need no space */
 	int64_t moved_us; /* when that last advanced, or nothing followed it */
 	uint64_t moved_bytes; /* the use of the store at that time */
@@ -44,7 +44,7 @@ struct sync_flow {
 	struct lane lane;
 	struct sync_progress progress;
 	int64_t read_us; /* of that progress */
-	struct share log, state;
+	struct flow_share log, state;
 	/* Earlier owners of the task logged at most so much, up to this entry.
 	 */
 	uint64_t inherited_bytes, inherited_index;
@@ -81,7 +81,7 @@ static uint64_t backlog_after(const struct sync_flow *s, uint64_t index)
 	       (index < s->inherited_index ? s->inherited_bytes : 0);
 }
 
-static void note_freed(const struct sync_flow *s, struct share *share,
+static void note_freed(const struct sync_flow *s, struct flow_share *share,
 		       uint64_t index, struct store_usage store)
 {
 	if (index != share->freed || backlog_after(s, index) == 0) {
@@ -93,7 +93,7 @@ static void note_freed(const struct sync_flow *s, struct share *share,
 
 static bool is_standing_still(const struct capture *c,
 			      const struct sync_flow *s,
-			      const struct share *share)
+			      const struct flow_share *share)
 {
 	return !s->progress.has_stopped &&
 	       capture_now(c) - share->moved_us >= DEADLOCK_US;
@@ -326,7 +326,7 @@ static bool is_in_small_transaction(const struct capture_flow *f,
 /* Targets that run and do not move may be waiting for what this source has yet
  * to log, so it gets an allowance beyond the backlog at which it was held. */
 static bool is_held(const struct capture *c, const struct sync_flow *s,
-		    struct share *share, struct store_usage store)
+		    struct flow_share *share, struct store_usage store)
 {
 	const uint64_t backlog = backlog_after(s, share->freed);
 

@@ -19,7 +19,7 @@ struct origin {
 	uint64_t seq; /* 0: there is none */
 };
 
-struct past {
+struct past_lookup {
 	struct value_buf key;
 	/* VALUE_UNCHANGED: not changed so far. VALUE_ABSENT: changed since, and
 	 * the old value is not known. */
@@ -36,9 +36,9 @@ struct past {
 };
 
 struct as_of {
-	struct history *h;
+	struct row_history *h;
 	size_t bucket; /* the next one */
-	struct past *list;
+	struct past_lookup *list;
 	size_t n, cap, next;
 	size_t n_fields;
 	const uint32_t *places; /* of the form at the point */
@@ -69,7 +69,7 @@ void as_of_free(struct as_of *a)
 	free(a);
 }
 
-static struct as_of *as_of_new(struct history *h)
+static struct as_of *as_of_new(struct row_history *h)
 {
 	const struct lineage *l = &h->lineage;
 	const struct history_point *at = &h->q.at;
@@ -90,7 +90,7 @@ static struct as_of *as_of_new(struct history *h)
 }
 
 /* -- following one key ----------------------------------------------------- */
-static void keep_row(struct as_of *a, struct past *p,
+static void keep_row(struct as_of *a, struct past_lookup *p,
 		     const struct history_row *row)
 {
 	p->presence = row->presence;
@@ -108,7 +108,7 @@ static void keep_row(struct as_of *a, struct past *p,
 	a->encoded = old;
 }
 
-static void give_up(struct past *p, enum history_unknown_reason why)
+static void give_up(struct past_lookup *p, enum history_unknown_reason why)
 {
 	p->presence = HISTORY_UNKNOWN;
 	p->why = why;
@@ -116,7 +116,7 @@ static void give_up(struct past *p, enum history_unknown_reason why)
 	p->is_changed = true;
 }
 
-static void note_origin(struct origin *o, const struct version *x)
+static void note_origin(struct origin *o, const struct walked_version *x)
 {
 	const struct change *c = &x->record->event.change;
 
@@ -137,8 +137,8 @@ static bool is_reading(const struct history_event *event)
 
 /* A value that the row at the point lacks is known once an event shows what the
  * field was, and is lost when one overwrites it. */
-static void fill_values(struct as_of *a, struct past *p,
-			const struct version *x)
+static void fill_values(struct as_of *a, struct past_lookup *p,
+			const struct walked_version *x)
 {
 	const struct value *was = x->v.was.values, *now = x->v.now.values;
 
@@ -156,8 +156,8 @@ static void fill_values(struct as_of *a, struct past *p,
 
 /* A row that was read shows how it is, not when it became so. True: that
  * settles the event. */
-static bool take_late_read(struct as_of *a, struct past *p,
-			   const struct version *x)
+static bool take_late_read(struct as_of *a, struct past_lookup *p,
+			   const struct walked_version *x)
 {
 	const struct history_version *v = &x->v;
 	const bool is_first = v->was.presence == HISTORY_UNKNOWN &&
@@ -182,8 +182,8 @@ static bool take_late_read(struct as_of *a, struct past *p,
 	return true;
 }
 
-static void take_first_change(struct as_of *a, struct past *p,
-			      const struct version *x)
+static void take_first_change(struct as_of *a, struct past_lookup *p,
+			      const struct walked_version *x)
 {
 	p->is_changed = true;
 	p->sent = x->was_sent;
@@ -195,7 +195,8 @@ static void take_first_change(struct as_of *a, struct past *p,
 		keep_row(a, p, &x->v.was);
 }
 
-static void take_later(struct as_of *a, struct past *p, const struct version *x)
+static void take_later(struct as_of *a, struct past_lookup *p,
+		       const struct walked_version *x)
 {
 	const struct history_event *event = x->v.event;
 
@@ -217,8 +218,8 @@ static void take_later(struct as_of *a, struct past *p, const struct version *x)
 }
 
 /* A slower capture brings a change from before the point, after a later one. */
-static void take_overtaken(struct as_of *a, struct past *p,
-			   const struct version *x)
+static void take_overtaken(struct as_of *a, struct past_lookup *p,
+			   const struct walked_version *x)
 {
 	const struct history_event *event = x->v.event;
 	const enum change_op op = event ? event->change.op : CHANGE_UNREAD;
@@ -244,14 +245,15 @@ static void take_overtaken(struct as_of *a, struct past *p,
 static int take_version(void *ctx, const struct history_version *v,
 			struct err *e)
 {
-	const struct version *x = (const struct version *)v;
+	const struct walked_version *x = (const struct walked_version *)v;
 	struct as_of *a = ctx;
 
 	while (a->n <= v->slot) {
 		a->list = mem_room(a->list, a->n, &a->cap, sizeof a->list[0]);
-		a->list[a->n++] = (struct past){.presence = HISTORY_UNKNOWN};
+		a->list[a->n++] =
+			(struct past_lookup){.presence = HISTORY_UNKNOWN};
 	}
-	struct past *p = &a->list[v->slot];
+	struct past_lookup *p = &a->list[v->slot];
 
 	if (p->key.len == 0)
 		value_buf_set(&p->key, v->key);
@@ -280,7 +282,7 @@ struct tracing {
 static int trace_version(void *ctx, const struct history_version *v,
 			 struct err *e)
 {
-	const struct version *x = (const struct version *)v;
+	const struct walked_version *x = (const struct walked_version *)v;
 	struct tracing *t = ctx;
 	struct as_of *a = t->a;
 
@@ -314,7 +316,8 @@ static bool lacks_values(const struct as_of *a)
 	return false;
 }
 
-static int trace_values(struct as_of *a, const struct past *p, struct err *e)
+static int trace_values(struct as_of *a, const struct past_lookup *p,
+			struct err *e)
 {
 	struct tracing t = {.a = a, .from.seq = p->origin.seq};
 	int rc = 0;
@@ -334,7 +337,7 @@ static int trace_values(struct as_of *a, const struct past *p, struct err *e)
 }
 
 /* -- the rows -------------------------------------------------------------- */
-static int finish_row(struct as_of *a, const struct past *p,
+static int finish_row(struct as_of *a, const struct past_lookup *p,
 		      struct history_row *out, struct err *e)
 {
 	struct err why = {0};
@@ -368,15 +371,15 @@ static int finish_row(struct as_of *a, const struct past *p,
 	return 0;
 }
 
-struct history_place history_row_place(const struct history *h)
+struct history_place history_row_place(const struct row_history *h)
 {
-	const struct past *p = &h->as_of->list[h->as_of->next - 1];
+	const struct past_lookup *p = &h->as_of->list[h->as_of->next - 1];
 
 	return (struct history_place){p->index, p->ordinal, p->is_changed};
 }
 
-int history_next(struct history *h, struct bytes *key, struct history_row *out,
-		 struct err *e)
+int history_next(struct row_history *h, struct bytes *key,
+		 struct history_row *out, struct err *e)
 {
 	if (!h->as_of && history_check(h, e))
 		return ERR_GAP;
@@ -394,7 +397,7 @@ int history_next(struct history *h, struct bytes *key, struct history_row *out,
 				return rc;
 			continue;
 		}
-		const struct past *p = &a->list[a->next++];
+		const struct past_lookup *p = &a->list[a->next++];
 
 		if (!p->is_changed &&
 		    !(h->q.wants_all && p->presence != HISTORY_ABSENT))

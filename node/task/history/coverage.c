@@ -6,12 +6,12 @@
 #include "node/task/history/inner.h"
 #include "proto/resend.h"
 
-static struct source *source_of_batch(struct history *h)
+static struct history_source *source_of_batch(struct row_history *h)
 {
 	return &h->coverage.sources[task_connection(h->batch->task_id)];
 }
 
-static bool is_late(const struct history *h, int64_t time_us)
+static bool is_late(const struct row_history *h, int64_t time_us)
 {
 	return h->q.at.index ? h->index > h->q.at.index
 			     : h->q.at.time_us && time_us > h->q.at.time_us;
@@ -24,12 +24,12 @@ void coverage_free(struct coverage *c)
 }
 
 /* -- marks ----------------------------------------------------------------- */
-static struct record record_here(struct history *h,
-				 const struct history_event *event)
+static struct history_record record_here(struct row_history *h,
+					 const struct history_event *event)
 {
 	struct coverage *c = &h->coverage;
 
-	return (struct record){
+	return (struct history_record){
 		.event = *event,
 		.seq = ++c->seq,
 		.seen = c->sources[event->connection_id].seen,
@@ -41,7 +41,7 @@ static struct record record_here(struct history *h,
 	};
 }
 
-static void add_mark(struct history *h, enum mark_kind kind,
+static void add_mark(struct row_history *h, enum mark_kind kind,
 		     const struct history_event *event)
 {
 	struct coverage *c = &h->coverage;
@@ -51,24 +51,24 @@ static void add_mark(struct history *h, enum mark_kind kind,
 
 	c->marks = mem_room(c->marks, c->n_marks, &c->marks_cap,
 			    sizeof c->marks[0]);
-	struct mark *m = &c->marks[c->n_marks++];
+	struct history_mark *m = &c->marks[c->n_marks++];
 
-	*m = (struct mark){.kind = kind,
-			   .record = record_here(h, event ? event : &none)};
+	*m = (struct history_mark){
+		.kind = kind, .record = record_here(h, event ? event : &none)};
 	m->record.event.change = (struct change){.op = CHANGE_TRUNCATE};
 	m->record.event.result = (struct bytes){0};
 	c->is_complete = kind != MARK_FORGET;
 }
 
 /* A later load completes the table again. */
-static void forget_rows(struct history *h)
+static void forget_rows(struct row_history *h)
 {
 	add_mark(h, MARK_FORGET, NULL);
 	for (size_t i = 0; i <= CATALOG_CONNECTIONS; i++)
 		h->coverage.sources[i].is_whole = false;
 }
 
-static void note_completion(struct history *h)
+static void note_completion(struct row_history *h)
 {
 	const struct coverage *c = &h->coverage;
 
@@ -76,7 +76,8 @@ static void note_completion(struct history *h)
 		return;
 	for (connection_set left = history_form(h)->table->sources; left;
 	     left &= left - 1) {
-		const struct source *s = &c->sources[connection_first(left)];
+		const struct history_source *s =
+			&c->sources[connection_first(left)];
 
 		if (s->is_loading || !s->is_whole)
 			return;
@@ -85,11 +86,11 @@ static void note_completion(struct history *h)
 }
 
 /* -- gaps ------------------------------------------------------------------ */
-static void open_gap(struct history *h, uint32_t id,
+static void open_gap(struct row_history *h, uint32_t id,
 		     enum history_gap_cause cause)
 {
 	struct coverage *c = &h->coverage;
-	struct source *s = &c->sources[id];
+	struct history_source *s = &c->sources[id];
 
 	if (s->gap)
 		return;
@@ -111,7 +112,7 @@ static void open_gap(struct history *h, uint32_t id,
 	c->n_open++;
 }
 
-static void close_gap(struct history *h, struct source *s)
+static void close_gap(struct row_history *h, struct history_source *s)
 {
 	struct history_gap *gap = &h->coverage.gaps[s->gap - 1];
 	const bool is_load = gap->cause == HISTORY_GAP_START ||
@@ -130,10 +131,10 @@ static void close_gap(struct history *h, struct source *s)
 	h->coverage.n_open--;
 }
 
-static const struct connector *connector_of_source(const struct history *h,
+static const struct connector *connector_of_source(const struct row_history *h,
 						   uint32_t id)
 {
-	const struct form *f = history_form(h);
+	const struct history_form *f = history_form(h);
 	const Synod__Definition__Connection *k =
 		catalog_connection(f->catalog ? f->catalog : h->q.catalog, id);
 
@@ -141,13 +142,13 @@ static const struct connector *connector_of_source(const struct history *h,
 }
 
 /* Reads from the source's position whether it loads or resynchronizes. */
-static void read_position(struct history *h, uint32_t id)
+static void read_position(struct row_history *h, uint32_t id)
 {
 	const struct catalog_table *t = history_form(h)->table;
 	const struct connector *k = connector_of_source(h, id);
 	const struct bytes at = value_buf_view(&h->positions.of[id]);
 	const uint32_t load = resend_stamp(catalog_side(t, id));
-	struct source *s = &h->coverage.sources[id];
+	struct history_source *s = &h->coverage.sources[id];
 
 	s->is_spared = false;
 	if (!k || !k->capture.has_loaded) {
@@ -166,9 +167,9 @@ static void read_position(struct history *h, uint32_t id)
 		s->is_loading = false;
 }
 
-static void settle_source(struct history *h, uint32_t id)
+static void settle_source(struct row_history *h, uint32_t id)
 {
-	struct source *s = &h->coverage.sources[id];
+	struct history_source *s = &h->coverage.sources[id];
 
 	if (s->gap)
 		close_gap(h, s);
@@ -184,9 +185,9 @@ static bool is_only_compared(const struct catalog_table *t)
 		       RESEND_COMPARISON;
 }
 
-static void begin_table(struct history *h)
+static void begin_table(struct row_history *h)
 {
-	const struct form *f = history_form(h);
+	const struct history_form *f = history_form(h);
 	const bool is_compared = is_only_compared(f->table);
 
 	if (h->form &&
@@ -195,7 +196,7 @@ static void begin_table(struct history *h)
 	h->coverage.is_paused = false;
 	for (connection_set left = f->table->sources; left; left &= left - 1) {
 		const uint32_t id = connection_first(left);
-		struct source *s = &h->coverage.sources[id];
+		struct history_source *s = &h->coverage.sources[id];
 
 		s->released_at = 0;
 		s->is_paused = s->is_healing = false;
@@ -211,14 +212,14 @@ static void begin_table(struct history *h)
 	}
 }
 
-static void follow_loads(struct history *h, const struct catalog_table *old)
+static void follow_loads(struct row_history *h, const struct catalog_table *old)
 {
 	const struct catalog_table *t = history_form(h)->table;
 
 	for (connection_set left = t->sources; left; left &= left - 1) {
 		const uint32_t id = connection_first(left);
 		const Synod__Definition__Side *was = catalog_side(old, id);
-		struct source *s = &h->coverage.sources[id];
+		struct history_source *s = &h->coverage.sources[id];
 
 		if (was &&
 		    resend_between(was, catalog_side(t, id)) != RESEND_RELOAD)
@@ -229,9 +230,9 @@ static void follow_loads(struct history *h, const struct catalog_table *old)
 	}
 }
 
-void coverage_form(struct history *h)
+void coverage_form(struct row_history *h)
 {
-	const struct form *f = history_form(h);
+	const struct history_form *f = history_form(h);
 	const connection_set sources = f->table->sources;
 
 	if (f->is_new || f->is_maybe_new)
@@ -239,7 +240,7 @@ void coverage_form(struct history *h)
 	else if (h->form)
 		follow_loads(h, f[-1].table);
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
-		struct source *s = &h->coverage.sources[id];
+		struct history_source *s = &h->coverage.sources[id];
 
 		if (!(sources & catalog_bit(id)))
 			s->is_paused = s->is_healing = s->is_loading = false;
@@ -249,7 +250,7 @@ void coverage_form(struct history *h)
 }
 
 /* The log begins within a pause. */
-static void open_from_start(struct history *h, uint32_t id)
+static void open_from_start(struct row_history *h, uint32_t id)
 {
 	struct coverage *c = &h->coverage;
 
@@ -261,7 +262,7 @@ static void open_from_start(struct history *h, uint32_t id)
 	gap->begins_after_point = false;
 }
 
-void coverage_pause(struct history *h, const Synod__Command__Pause *p)
+void coverage_pause(struct row_history *h, const Synod__Command__Pause *p)
 {
 	const struct catalog_table *t = history_form(h)->table;
 	struct coverage *c = &h->coverage;
@@ -278,7 +279,7 @@ void coverage_pause(struct history *h, const Synod__Command__Pause *p)
 	c->has_seen_pause = true;
 	for (connection_set left = t->sources; left; left &= left - 1) {
 		const uint32_t id = connection_first(left);
-		struct source *s = &c->sources[id];
+		struct history_source *s = &c->sources[id];
 
 		if (began_earlier)
 			open_from_start(h, id);
@@ -296,9 +297,10 @@ void coverage_pause(struct history *h, const Synod__Command__Pause *p)
 	}
 }
 
-void coverage_hold(struct history *h, const Synod__Command__Hold *hold)
+void coverage_hold(struct row_history *h, const Synod__Command__Hold *hold)
 {
-	struct source *s = &h->coverage.sources[task_connection(hold->task_id)];
+	struct history_source *s =
+		&h->coverage.sources[task_connection(hold->task_id)];
 	const bool is_last =
 		hold->step == SYNOD__COMMAND__HOLD__STEP__RELEASE_ALL;
 
@@ -308,25 +310,25 @@ void coverage_hold(struct history *h, const Synod__Command__Hold *hold)
 }
 
 /* -- batches --------------------------------------------------------------- */
-void coverage_entry(struct history *h)
+void coverage_entry(struct row_history *h)
 {
 	if (!h->coverage.late_index && is_late(h, h->time_us))
 		h->coverage.late_index = h->index;
 }
 
-static bool is_batch_of_table(const struct history *h)
+static bool is_batch_of_table(const struct row_history *h)
 {
-	const struct form *f = history_form(h);
+	const struct history_form *f = history_form(h);
 
 	return f->index < h->index &&
 	       (f->table->sources &
 		catalog_bit(task_connection(h->batch->task_id)));
 }
 
-void coverage_before_batch(struct history *h)
+void coverage_before_batch(struct row_history *h)
 {
 	const uint32_t id = task_connection(h->batch->task_id);
-	struct source *s = source_of_batch(h);
+	struct history_source *s = source_of_batch(h);
 
 	h->coverage.has_holds |= h->batch->revision != 0;
 	positions_advance(&h->positions, h->batch);
@@ -338,7 +340,7 @@ void coverage_before_batch(struct history *h)
 	s->has_healed |= s->is_healing;
 }
 
-void coverage_after_batch(struct history *h)
+void coverage_after_batch(struct row_history *h)
 {
 	if (is_batch_of_table(h))
 		settle_source(h, task_connection(h->batch->task_id));
@@ -346,10 +348,10 @@ void coverage_after_batch(struct history *h)
 
 /* The source applied an entry that was proposed after the point, so all that
  * it commits from here on is later, too. */
-static void take_echo(struct history *h, const struct change_txn *txn)
+static void take_echo(struct row_history *h, const struct change_txn *txn)
 {
 	const struct coverage *c = &h->coverage;
-	struct source *s = source_of_batch(h);
+	struct history_source *s = source_of_batch(h);
 
 	if (task_sync(txn->task_id) == history_form(h)->table->sync->id &&
 	    txn->applied_index > s->seen &&
@@ -359,9 +361,9 @@ static void take_echo(struct history *h, const struct change_txn *txn)
 		s->cut = s->cut_end = c->seq + 1;
 }
 
-void coverage_txn(struct history *h, const struct change_txn *txn)
+void coverage_txn(struct row_history *h, const struct change_txn *txn)
 {
-	struct source *s = source_of_batch(h);
+	struct history_source *s = source_of_batch(h);
 	const uint64_t next = h->coverage.seq + 1;
 
 	if (!s->is_in_segments && s->cut && !s->cut_end)
@@ -379,8 +381,8 @@ void coverage_txn(struct history *h, const struct change_txn *txn)
 		s->cut = s->txn_seq;
 }
 
-bool coverage_event(struct history *h, const struct history_event *event,
-		    struct record *out)
+bool coverage_event(struct row_history *h, const struct history_event *event,
+		    struct history_record *out)
 {
 	const enum change_op op = event->change.op;
 
@@ -400,14 +402,14 @@ bool coverage_event(struct history *h, const struct history_event *event,
 	return true;
 }
 
-void coverage_end(struct history *h)
+void coverage_end(struct row_history *h)
 {
 	struct coverage *c = &h->coverage;
 	size_t next_other = c->n_marks;
 
 	/* As of an index, a transaction that is not complete comes later. */
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
-		struct source *s = &c->sources[id];
+		struct history_source *s = &c->sources[id];
 
 		if (!s->cut &&
 		    (history_form(h)->table->sources & catalog_bit(id)))

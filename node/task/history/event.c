@@ -6,7 +6,7 @@
 #include "proto/codec.h"
 
 struct walking {
-	const struct history_walk *w;
+	const struct log_walk *w;
 	const struct command_view *v;
 	struct outcome_reader items;
 	struct history_event base; /* what the entry's events have in common */
@@ -277,8 +277,7 @@ static int walk_command(struct walking *x, const Synod__Command__Command *c)
 	}
 }
 
-int history_walk(const struct history_walk *w,
-		 const struct history_entry *entry,
+int history_walk(const struct log_walk *w, const struct history_entry *entry,
 		 const struct command_view *v, struct err *e)
 {
 	struct err why = {0};

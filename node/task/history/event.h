@@ -61,7 +61,7 @@ static inline bool history_is_captured(const struct history_event *event)
 	return event->cause <= HISTORY_RESYNC;
 }
 
-struct history_walk {
+struct log_walk {
 	void *ctx;
 	/* NULL: its events are not wanted. */
 	const struct catalog_table *(*table)(void *ctx, uint32_t table_id);
@@ -77,8 +77,7 @@ struct history_walk {
 int64_t history_command_time(const struct command_view *v, int64_t otherwise);
 /* Visits the events of an entry that history_open_entry has opened, in order.
  * ERR_CORRUPT, or what visit returns. */
-int history_walk(const struct history_walk *w,
-		 const struct history_entry *entry,
+int history_walk(const struct log_walk *w, const struct history_entry *entry,
 		 const struct command_view *v, struct err *e);
 
 #endif

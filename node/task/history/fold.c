@@ -18,8 +18,8 @@ struct key_state {
 	size_t mark;           /* the first one that it has not had */
 };
 
-struct fold {
-	struct history *h;
+struct history_fold {
+	struct row_history *h;
 	history_visit visit;
 	void *ctx;
 	struct map *slots; /* by key */
@@ -54,7 +54,7 @@ static bool has_row_values(enum change_op op)
 }
 
 /* Converts f->raw, which holds values of the change. */
-static void convert_raw(struct fold *f, const struct record *r,
+static void convert_raw(struct history_fold *f, const struct history_record *r,
 			const struct change *c, struct value *out)
 {
 	const struct lineage_values from = {.form = r->form,
@@ -67,7 +67,8 @@ static void convert_raw(struct fold *f, const struct record *r,
 	lineage_convert(&f->h->lineage, &from, &f->arena, out);
 }
 
-static void convert_change(struct fold *f, const struct record *r,
+static void convert_change(struct history_fold *f,
+			   const struct history_record *r,
 			   const struct change *c, struct value *out)
 {
 	CHECK(change_values(c, f->raw) == 0);
@@ -92,7 +93,7 @@ static bool leaves_values_unchanged(const struct change *c)
 }
 
 /* The row existed, and only its key is known. */
-static void assume_present(struct fold *f, struct version *x)
+static void assume_present(struct history_fold *f, struct walked_version *x)
 {
 	const Synod__Definition__Table *t =
 		f->h->lineage.forms[f->h->lineage.n - 1].table->table;
@@ -105,7 +106,8 @@ static void assume_present(struct fold *f, struct version *x)
 	x->v.was = (struct history_row){HISTORY_PRESENT, 0, f->was};
 }
 
-static void fill_from_before(struct fold *f, const struct record *r)
+static void fill_from_before(struct history_fold *f,
+			     const struct history_record *r)
 {
 	const struct change *c = &r->event.change;
 	struct value *before =
@@ -123,10 +125,10 @@ static void fill_from_before(struct fold *f, const struct record *r)
 }
 
 /* Adds what a source's change reveals about the row that it was made on. */
-static void learn_earlier(struct fold *f, const struct key_state *k,
-			  struct version *x)
+static void learn_earlier(struct history_fold *f, const struct key_state *k,
+			  struct walked_version *x)
 {
-	const struct record *r = x->record;
+	const struct history_record *r = x->record;
 	const struct change *c = &r->event.change;
 	const bool is_new = c->is_insert || r->is_new_key;
 
@@ -158,7 +160,8 @@ static struct history_row unknown_row(enum history_unknown_reason why)
 	return (struct history_row){HISTORY_UNKNOWN, why, NULL};
 }
 
-static struct history_row set_row(struct fold *f, const struct version *x,
+static struct history_row set_row(struct history_fold *f,
+				  const struct walked_version *x,
 				  const struct change *c)
 {
 	if (c->op == CHANGE_UNREAD)
@@ -173,7 +176,8 @@ static struct history_row set_row(struct fold *f, const struct version *x,
 	return (struct history_row){HISTORY_PRESENT, 0, f->now};
 }
 
-static struct history_row offer_row(struct fold *f, const struct version *x,
+static struct history_row offer_row(struct history_fold *f,
+				    const struct walked_version *x,
 				    const struct change *c)
 {
 	const struct history_row *was = &x->v.was;
@@ -193,10 +197,11 @@ static struct history_row offer_row(struct fold *f, const struct version *x,
 
 /* Only a change that was made without the winning version can lose. A site's
  * winners always go to the hub, unless the table is paused. */
-static struct history_row
-withhold_row(struct fold *f, const struct key_state *k, const struct version *x)
+static struct history_row withhold_row(struct history_fold *f,
+				       const struct key_state *k,
+				       const struct walked_version *x)
 {
-	const struct record *r = x->record;
+	const struct history_record *r = x->record;
 	const struct history_event *event = &r->event;
 	const connection_set source = catalog_bit(event->connection_id);
 	const bool is_site = event->table->parts & source;
@@ -215,8 +220,9 @@ withhold_row(struct fold *f, const struct key_state *k, const struct version *x)
 	return has_no_version(k) ? unknown_row(HISTORY_NO_VERSION) : x->v.was;
 }
 
-static struct history_row next_row(struct fold *f, const struct key_state *k,
-				   const struct version *x)
+static struct history_row next_row(struct history_fold *f,
+				   const struct key_state *k,
+				   const struct walked_version *x)
 {
 	const struct history_event *event = &x->record->event;
 	struct change c = event->change;
@@ -238,18 +244,18 @@ static struct history_row next_row(struct fold *f, const struct key_state *k,
 }
 
 /* -- one step of one key --------------------------------------------------- */
-static struct version begin_version(struct fold *f, size_t slot,
-				    const struct record *r)
+static struct walked_version begin_version(struct history_fold *f, size_t slot,
+					   const struct history_record *r)
 {
 	const struct key_state *k = &f->keys[slot];
-	struct version x = {.v = {.slot = slot,
-				  .key = value_buf_view(&k->key),
-				  .event = &r->event,
-				  .time_us = r->event.time_us,
-				  .was = {k->presence, k->why, NULL},
-				  .is_after = reach_is_after(f->h, r)},
-			    .record = r,
-			    .was_sent = k->sent};
+	struct walked_version x = {.v = {.slot = slot,
+					 .key = value_buf_view(&k->key),
+					 .event = &r->event,
+					 .time_us = r->event.time_us,
+					 .was = {k->presence, k->why, NULL},
+					 .is_after = reach_is_after(f->h, r)},
+				   .record = r,
+				   .was_sent = k->sent};
 
 	if (k->presence == HISTORY_PRESENT) {
 		fold_decode(&k->values, f->was, f->n_fields);
@@ -258,7 +264,7 @@ static struct version begin_version(struct fold *f, size_t slot,
 	return x;
 }
 
-static void note_sending(struct key_state *k, const struct version *x)
+static void note_sending(struct key_state *k, const struct walked_version *x)
 {
 	const struct history_event *event = &x->record->event;
 	const connection_set mask = event->targets | event->leavers;
@@ -280,7 +286,8 @@ static void note_sending(struct key_state *k, const struct version *x)
 					   UINT64_MAX};
 }
 
-static int end_version(struct fold *f, struct version *x, struct err *e)
+static int end_version(struct history_fold *f, struct walked_version *x,
+		       struct err *e)
 {
 	struct key_state *k = &f->keys[x->v.slot];
 	const struct history_row *was = &x->v.was, *now = &x->v.now;
@@ -308,8 +315,8 @@ static int end_version(struct fold *f, struct version *x, struct err *e)
 	return rc;
 }
 
-static int take_mark(struct fold *f, size_t slot, const struct mark *m,
-		     struct err *e)
+static int take_mark(struct history_fold *f, size_t slot,
+		     const struct history_mark *m, struct err *e)
 {
 	struct key_state *k = &f->keys[slot];
 
@@ -317,7 +324,7 @@ static int take_mark(struct fold *f, size_t slot, const struct mark *m,
 	    : m->kind == MARK_FORGET ? has_no_version(k)
 				     : k->presence == HISTORY_ABSENT)
 		return 0;
-	struct version x = begin_version(f, slot, &m->record);
+	struct walked_version x = begin_version(f, slot, &m->record);
 
 	x.mark = m->kind;
 	if (m->kind != MARK_TRUNCATE)
@@ -330,13 +337,14 @@ static int take_mark(struct fold *f, size_t slot, const struct mark *m,
 }
 
 /* A key gets the marks when it is next looked at. */
-static int catch_up(struct fold *f, size_t slot, size_t n_marks, struct err *e)
+static int catch_up(struct history_fold *f, size_t slot, size_t n_marks,
+		    struct err *e)
 {
 	struct key_state *k = &f->keys[slot];
 	int rc = 0;
 
 	while (rc == 0 && k->mark < n_marks) {
-		const struct mark *m = &f->h->coverage.marks[k->mark++];
+		const struct history_mark *m = &f->h->coverage.marks[k->mark++];
 
 		rc = take_mark(f, slot, m, e);
 		if (m->kind == MARK_TRUNCATE)
@@ -346,7 +354,7 @@ static int catch_up(struct fold *f, size_t slot, size_t n_marks, struct err *e)
 	return rc;
 }
 
-static size_t find_slot(struct fold *f, struct bytes key)
+static size_t find_slot(struct history_fold *f, struct bytes key)
 {
 	struct bytes found;
 	size_t slot = f->n;
@@ -366,9 +374,9 @@ static size_t find_slot(struct fold *f, struct bytes key)
 
 static int take_record(void *ctx, struct bytes encoded, struct err *e)
 {
-	struct fold *f = ctx;
+	struct history_fold *f = ctx;
 	const struct coverage *c = &f->h->coverage;
-	struct record r;
+	struct history_record r;
 	struct bytes key;
 
 	record_read(f->h, encoded, &key, &r);
@@ -380,7 +388,7 @@ static int take_record(void *ctx, struct bytes encoded, struct err *e)
 
 	if (rc)
 		return rc;
-	struct version x = begin_version(f, slot, &r);
+	struct walked_version x = begin_version(f, slot, &r);
 
 	if (has_row_values(r.event.change.op) &&
 	    bytes_compare(key, r.event.change.key) == 0) {
@@ -393,23 +401,23 @@ static int take_record(void *ctx, struct bytes encoded, struct err *e)
 	return end_version(f, &x, e);
 }
 
-int history_fold(struct history *h, size_t bucket, history_visit visit,
+int history_fold(struct row_history *h, size_t bucket, history_visit visit,
 		 void *ctx, struct err *e)
 {
 	CHECK(h->is_done);
 	const size_t n = h->lineage.n_fields;
 	struct value *values =
 		mem_alloc((4 * n + CHANGE_VALUES_MAX) * sizeof values[0]);
-	struct fold f = {.h = h,
-			 .visit = visit,
-			 .ctx = ctx,
-			 .slots = map_new(),
-			 .n_fields = n,
-			 .was = values,
-			 .now = values + n,
-			 .told = values + 2 * n,
-			 .other = values + 3 * n,
-			 .raw = values + 4 * n};
+	struct history_fold f = {.h = h,
+				 .visit = visit,
+				 .ctx = ctx,
+				 .slots = map_new(),
+				 .n_fields = n,
+				 .was = values,
+				 .now = values + n,
+				 .told = values + 2 * n,
+				 .other = values + 3 * n,
+				 .raw = values + 4 * n};
 
 	arena_init(&f.arena, FOLD_BLOCK_BYTES);
 	int rc = spool_walk(h->spool, bucket, take_record, &f, e);

@@ -45,19 +45,19 @@ struct history_query {
 	void *ctx;
 };
 
-struct history;
+struct row_history;
 
 /* ERR_NOTFOUND: the table is not in force. ERR_INVALID: it has no key. */
-int history_open(const struct history_query *q, struct history **out,
+int history_open(const struct history_query *q, struct row_history **out,
 		 struct err *e);
-void history_close(struct history *h); /* NULL is allowed */
+void history_close(struct row_history *h); /* NULL is allowed */
 /* Reads about a megabyte of the log, which ends for it where it ended at
  * history_open. 1: call it again; 0: done. ERR_NOTFOUND: retention has
  * overtaken it. ERR_CHANGED: a revision newer than the catalog replaced the
  * table. */
-int history_step(struct history *h, struct err *e);
+int history_step(struct row_history *h, struct err *e);
 /* Entries read so far, and in all. */
-void history_progress(const struct history *h, uint64_t *n_read,
+void history_progress(const struct row_history *h, uint64_t *n_read,
 		      uint64_t *n_total);
 
 /* -- what the log covers --------------------------------------------------- */
@@ -97,9 +97,9 @@ struct history_summary {
 	connection_set unconfirmed;
 };
 /* Lent until history_close. */
-const struct history_summary *history_summary(const struct history *h);
+const struct history_summary *history_summary(const struct row_history *h);
 /* "the replication position of berlin was lost". Returns buf. */
-const char *history_gap_text(const struct history *h,
+const char *history_gap_text(const struct row_history *h,
 			     const struct history_gap *gap, char *buf,
 			     size_t cap);
 
@@ -119,7 +119,7 @@ enum history_unknown_reason {
 	HISTORY__UNKNOWN_REASONS
 };
 /* For people; a literal. */
-const char *history_unknown_text(const struct history *h,
+const char *history_unknown_text(const struct row_history *h,
 				 enum history_unknown_reason why);
 
 struct history_row {
@@ -132,14 +132,14 @@ struct history_row {
 
 /* Can the log tell which rows changed after query.at? ERR_GAP: no; the message
  * names the table, the cause, and the times that work. */
-int history_check(const struct history *h, struct err *e);
+int history_check(const struct row_history *h, struct err *e);
 /* The next key that changed after query.at, in no particular order, with its
  * row as of then; both are lent until the next call. A key that changed back is
  * included. Here VALUE_UNCHANGED means that the field has not changed since,
  * and VALUE_ABSENT also that it did not exist yet. 1: a row; 0: that was all.
  * It fails like history_check. */
-int history_next(struct history *h, struct bytes *key, struct history_row *out,
-		 struct err *e);
+int history_next(struct row_history *h, struct bytes *key,
+		 struct history_row *out, struct err *e);
 
 /* Where the log has a version. index 0: before it begins. */
 struct history_place {
@@ -148,7 +148,7 @@ struct history_place {
 	bool is_changed; /* it has a later one, after query.at */
 };
 /* Of the row that history_next has just yielded. */
-struct history_place history_row_place(const struct history *h);
+struct history_place history_row_place(const struct row_history *h);
 
 /* One event of one key. A TRUNCATE is an event of each key that it deletes, and
  * a partial update that changes the key is one of both keys. */
@@ -171,7 +171,7 @@ typedef int (*history_visit)(void *ctx, const struct history_version *v,
 size_t history_bucket(struct bytes key);
 /* Visits each key's events in order; the keys interleave. Everything is lent
  * for the call. An error of visit ends it. */
-int history_fold(struct history *h, size_t bucket, history_visit visit,
+int history_fold(struct row_history *h, size_t bucket, history_visit visit,
 		 void *ctx, struct err *e);
 
 /* The definition of a revision entry, which the caller frees; otherwise NULL.
@@ -179,10 +179,10 @@ int history_fold(struct history *h, size_t bucket, history_visit visit,
 Synod__Definition__Definition *
 history_open_revision(const struct history_entry *entry);
 /* The event's table with the names and fields that it was captured with. */
-const struct catalog_table *history_table_of(const struct history *h,
+const struct catalog_table *history_table_of(const struct row_history *h,
 					     const struct history_event *event);
 /* For each current field its place in that table; UINT32_MAX: it has none. */
-const uint32_t *history_places_of(const struct history *h,
+const uint32_t *history_places_of(const struct row_history *h,
 				  const struct history_event *event);
 
 /* The value in another type, as a cast by way of text would make it;
@@ -191,7 +191,7 @@ struct value history_cast(const struct value *v, enum value_type type,
 			  struct arena *arena);
 /* Replaces a reference to a large value by its content, in the arena, and
  * leaves other values alone. ERR_NOTFOUND: the log no longer has it. */
-int history_content(struct history *h, struct value *v, struct arena *arena,
+int history_content(struct row_history *h, struct value *v, struct arena *arena,
 		    struct err *e);
 
 #endif

@@ -10,7 +10,7 @@
 #define LINEAGE_NONE UINT32_MAX
 
 /* The table as one revision declared it. */
-struct form {
+struct history_form {
 	uint32_t revision;
 	uint64_t index;
 	int64_t time_us;
@@ -30,7 +30,8 @@ struct initial_value {
 };
 
 struct lineage {
-	struct form *forms; /* oldest first; the last is the current one */
+	struct history_form
+		*forms; /* oldest first; the last is the current one */
 	size_t n, n_fields;
 	struct initial_value *initial; /* one for each current field */
 	struct arena stored;           /* the forms that come from the state */
@@ -76,7 +77,7 @@ void positions_free(struct positions *p);
 enum mark_kind { MARK_TRUNCATE, MARK_FORGET, MARK_COMPLETE };
 
 /* An event with what the scan knew at its place. */
-struct record {
+struct history_record {
 	struct history_event event;
 	uint64_t seq;
 	uint64_t seen; /* the last entry that its source had applied */
@@ -87,13 +88,13 @@ struct record {
 };
 
 /* Something that happened to all rows. */
-struct mark {
+struct history_mark {
 	enum mark_kind kind;
-	struct record record; /* its change has no bytes */
-	size_t next_other;    /* TRUNCATE: the next mark of another kind */
+	struct history_record record; /* its change has no bytes */
+	size_t next_other; /* TRUNCATE: the next mark of another kind */
 };
 
-struct source {
+struct history_source {
 	/* The first transaction after the point is [cut, cut_end); 0: none. */
 	uint64_t cut, cut_end;
 	uint64_t txn_seq; /* where the one at hand began */
@@ -112,10 +113,10 @@ struct source {
 };
 
 struct coverage {
-	struct source sources[CATALOG_CONNECTIONS + 1];
+	struct history_source sources[CATALOG_CONNECTIONS + 1];
 	struct history_gap *gaps;
 	size_t n_gaps, gaps_cap, n_open;
-	struct mark *marks;
+	struct history_mark *marks;
 	size_t n_marks, marks_cap;
 	uint64_t seq;
 	/* The newest form whose columns a change before the point had. */
@@ -126,7 +127,7 @@ struct coverage {
 	bool is_paused, has_seen_pause, is_complete;
 };
 
-struct history {
+struct row_history {
 	struct history_query q;
 	struct history_bounds bounds;
 	struct history_summary summary;
@@ -146,44 +147,47 @@ struct history {
 	struct as_of *as_of; /* NULL before history_next */
 };
 
-static inline const struct form *history_form(const struct history *h)
+static inline const struct history_form *
+history_form(const struct row_history *h)
 {
 	return &h->lineage.forms[h->form];
 }
 
 /* Each is called with h->index and h->time_us at the entry. */
-void coverage_entry(struct history *h);
-void coverage_form(struct history *h); /* h->form has come into force */
-void coverage_pause(struct history *h, const Synod__Command__Pause *p);
-void coverage_hold(struct history *h, const Synod__Command__Hold *hold);
-void coverage_before_batch(struct history *h);
-void coverage_txn(struct history *h, const struct change_txn *txn);
-void coverage_after_batch(struct history *h);
+void coverage_entry(struct row_history *h);
+void coverage_form(struct row_history *h); /* h->form has come into force */
+void coverage_pause(struct row_history *h, const Synod__Command__Pause *p);
+void coverage_hold(struct row_history *h, const Synod__Command__Hold *hold);
+void coverage_before_batch(struct row_history *h);
+void coverage_txn(struct row_history *h, const struct change_txn *txn);
+void coverage_after_batch(struct row_history *h);
 /* Numbers the event. False: it is about the whole table, and is dealt with. */
-bool coverage_event(struct history *h, const struct history_event *event,
-		    struct record *out);
-void coverage_end(struct history *h);
+bool coverage_event(struct row_history *h, const struct history_event *event,
+		    struct history_record *out);
+void coverage_end(struct row_history *h);
 void coverage_free(struct coverage *c);
 
 /* -- reach.c: after the scan ----------------------------------------------- */
-bool reach_is_after(const struct history *h, const struct record *r);
+bool reach_is_after(const struct row_history *h,
+		    const struct history_record *r);
 /* Is it part of a group of transactions that may have been committed on either
  * side of the point? */
-bool reach_is_undecided(const struct history *h, const struct record *r);
-void reach_summarize(struct history *h);
+bool reach_is_undecided(const struct row_history *h,
+			const struct history_record *r);
+void reach_summarize(struct row_history *h);
 
 /* -- record.c: records in the spool ---------------------------------------- */
 void record_write(struct value_buf *out, struct bytes key,
-		  const struct record *r);
+		  const struct history_record *r);
 /* Lends from `in`. */
-void record_read(const struct history *h, struct bytes in, struct bytes *key,
-		 struct record *out);
+void record_read(const struct row_history *h, struct bytes in,
+		 struct bytes *key, struct history_record *out);
 
 /* -- fold.c ---------------------------------------------------------------- */
 /* What history_fold lends: its first member is the public part. */
-struct version {
+struct walked_version {
 	struct history_version v;
-	const struct record *record;
+	const struct history_record *record;
 	enum mark_kind mark; /* if v.event is NULL */
 	/* Who was sent `was` and `now`, and by which entries. */
 	struct sending {
@@ -193,7 +197,8 @@ struct version {
 };
 
 /* Had the record's source received that version when it made its change? */
-static inline bool fold_has_seen(const struct record *r, struct sending sent)
+static inline bool fold_has_seen(const struct history_record *r,
+				 struct sending sent)
 {
 	return !(sent.mask & catalog_bit(r->event.connection_id)) ||
 	       r->seen >= sent.index;

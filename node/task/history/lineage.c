@@ -28,7 +28,7 @@ static void list_revisions(const struct kv *kv, void *arg)
 	r->n = revision_list(kv, r->list, LIMIT_REVISIONS);
 }
 
-static void free_form(struct form *f)
+static void free_form(struct history_form *f)
 {
 	free(f->places);
 	catalog_free(f->catalog);
@@ -174,9 +174,9 @@ static bool find_initial(const struct catalog_table *old,
 }
 
 /* l->forms is newest first while it is built. Takes f. */
-static void add_older(struct lineage *l, struct form *f)
+static void add_older(struct lineage *l, struct history_form *f)
 {
-	struct form *next = &l->forms[l->n - 1];
+	struct history_form *next = &l->forms[l->n - 1];
 	const Synod__Definition__Table *old = f->table->table;
 
 	if (definition_same(&old->base, &next->table->table->base)) {
@@ -218,16 +218,16 @@ history_open_revision(const struct history_entry *entry)
 
 /* out->definition stays NULL if the entry is no longer retained. */
 static int read_form(const struct history_log *log, const struct revision *r,
-		     struct form *out, struct err *e)
+		     struct history_form *out, struct err *e)
 {
 	struct history_page page = {0};
 	const int rc = history_read(
 		log, (struct history_range){r->index, r->index, false}, &page,
 		e);
 
-	*out = (struct form){.revision = r->number,
-			     .index = r->index,
-			     .time_us = r->time_us};
+	*out = (struct history_form){.revision = r->number,
+				     .index = r->index,
+				     .time_us = r->time_us};
 	if (rc == 0)
 		out->definition = history_open_revision(&page.list[0]);
 	history_page_free(&page);
@@ -242,7 +242,7 @@ static int read_older(struct lineage *l, const struct history_log *log,
 		      const struct revisions *r, struct err *e)
 {
 	for (size_t i = 0; i < r->n; i++) {
-		struct form *oldest = &l->forms[l->n - 1], f;
+		struct history_form *oldest = &l->forms[l->n - 1], f;
 		const int rc = read_form(log, &r->list[i], &f, e);
 
 		if (rc || !f.definition) {
@@ -271,7 +271,7 @@ struct stored {
 static void list_stored(const struct kv *kv, void *arg)
 {
 	struct stored *s = arg;
-	const struct form *oldest = &s->l->forms[s->l->n - 1];
+	const struct history_form *oldest = &s->l->forms[s->l->n - 1];
 	struct table_version v;
 
 	for (uint32_t r = 0; table_version_find(kv, oldest->table->table->id, r,
@@ -310,8 +310,8 @@ static void read_stored(struct lineage *l, const struct history_query *q)
 	l->forms = mem_grow(l->forms, (l->n + s.n) * sizeof l->forms[0]);
 	while (s.n > 0) {
 		const struct table_version *v = &s.list[--s.n];
-		struct form *next = &l->forms[l->n - 1];
-		struct form f = {
+		struct history_form *next = &l->forms[l->n - 1];
+		struct history_form f = {
 			.catalog = catalog_of_version(l, q->catalog, v->table)};
 
 		next->revision = v->last_revision + 1;
@@ -334,7 +334,7 @@ static void add_current(struct lineage *l, const struct history_query *q)
 	l->n_fields = t->table->n_fields;
 	l->initial = mem_zero(l->n_fields, sizeof l->initial[0]);
 	l->forms = mem_zero(LIMIT_REVISIONS + 1, sizeof l->forms[0]);
-	l->forms[0] = (struct form){
+	l->forms[0] = (struct history_form){
 		.revision = catalog_revision(q->catalog),
 		.index = t->order_at,
 		.table = t,
@@ -350,7 +350,7 @@ static void add_current(struct lineage *l, const struct history_query *q)
 /* The state knows since when the current id exists, however old that is. */
 static void settle_oldest(struct lineage *l)
 {
-	struct form *oldest = &l->forms[l->n - 1];
+	struct history_form *oldest = &l->forms[l->n - 1];
 	const struct catalog_table *now = l->forms[0].table;
 
 	if (!oldest->is_maybe_new)
@@ -371,7 +371,7 @@ static void settle_oldest(struct lineage *l)
 static void reverse_forms(struct lineage *l)
 {
 	for (size_t i = 0; i < l->n / 2; i++) {
-		const struct form f = l->forms[i];
+		const struct history_form f = l->forms[i];
 
 		l->forms[i] = l->forms[l->n - 1 - i];
 		l->forms[l->n - 1 - i] = f;
@@ -382,7 +382,7 @@ static void reverse_forms(struct lineage *l)
 static int check_newer(const struct history_query *q, const struct revision *r,
 		       struct err *e)
 {
-	struct form f;
+	struct history_form f;
 	int rc = read_form(q->log, r, &f, e);
 
 	if (rc == 0 && f.catalog && !catalog_table(f.catalog, q->table_id))
@@ -423,7 +423,7 @@ int lineage_read(struct lineage *l, const struct history_query *q,
 
 bool lineage_keeps_types(const struct lineage *l, size_t form)
 {
-	const struct form *f = &l->forms[form], *old = f - 1;
+	const struct history_form *f = &l->forms[form], *old = f - 1;
 
 	for (size_t i = 0; i < l->n_fields; i++) {
 		if (f->places[i] == LINEAGE_NONE ||
@@ -469,7 +469,7 @@ static uint32_t place_in_change(const Synod__Definition__Table *t,
 void lineage_convert(const struct lineage *l, const struct lineage_values *from,
 		     struct arena *arena, struct value *out)
 {
-	const struct form *f = &l->forms[from->form];
+	const struct history_form *f = &l->forms[from->form];
 	const Synod__Definition__Table *t = f->table->table;
 	const Synod__Definition__Table *now = l->forms[l->n - 1].table->table;
 	const uint32_t n =
@@ -501,10 +501,10 @@ void lineage_convert(const struct lineage *l, const struct lineage_values *from,
 
 /* -- as it was captured ---------------------------------------------------- */
 /* A batch may follow a revision that its capture had not seen yet. */
-static const struct form *form_of(const struct lineage *l,
-				  const struct history_event *event)
+static const struct history_form *form_of(const struct lineage *l,
+					  const struct history_event *event)
 {
-	const struct form *f = &l->forms[l->n - 1];
+	const struct history_form *f = &l->forms[l->n - 1];
 
 	while (f > l->forms &&
 	       (f->index > event->index ||
@@ -513,13 +513,13 @@ static const struct form *form_of(const struct lineage *l,
 	return f;
 }
 
-const struct catalog_table *history_table_of(const struct history *h,
+const struct catalog_table *history_table_of(const struct row_history *h,
 					     const struct history_event *event)
 {
 	return form_of(&h->lineage, event)->table;
 }
 
-const uint32_t *history_places_of(const struct history *h,
+const uint32_t *history_places_of(const struct row_history *h,
 				  const struct history_event *event)
 {
 	return form_of(&h->lineage, event)->places;

@@ -8,36 +8,39 @@
 
 enum { GAP_TEXT_MAX = 160 };
 
-bool reach_is_after(const struct history *h, const struct record *r)
+bool reach_is_after(const struct row_history *h, const struct history_record *r)
 {
-	const struct source *s = &h->coverage.sources[r->event.connection_id];
+	const struct history_source *s =
+		&h->coverage.sources[r->event.connection_id];
 
 	return r->is_late ||
 	       (history_is_captured(&r->event) && s->cut && r->seq >= s->cut);
 }
 
-bool reach_is_undecided(const struct history *h, const struct record *r)
+bool reach_is_undecided(const struct row_history *h,
+			const struct history_record *r)
 {
-	const struct source *s = &h->coverage.sources[r->event.connection_id];
+	const struct history_source *s =
+		&h->coverage.sources[r->event.connection_id];
 
 	return !h->q.at.index && r->event.cause == HISTORY_CHANGE && s->cut &&
 	       r->seq >= s->cut && (!s->cut_end || r->seq < s->cut_end) &&
 	       r->event.time_us <= h->q.at.time_us;
 }
 
-static bool has_point(const struct history *h)
+static bool has_point(const struct row_history *h)
 {
 	return h->q.at.index || h->q.at.time_us;
 }
 
 /* *is_emptied: a TRUNCATE after the point deleted rows that the log lacks. */
-static bool is_complete_at_point(const struct history *h, bool *is_emptied)
+static bool is_complete_at_point(const struct row_history *h, bool *is_emptied)
 {
 	bool is_complete = false, was_complete = false;
 
 	*is_emptied = false;
 	for (size_t i = 0; i < h->coverage.n_marks; i++) {
-		const struct mark *m = &h->coverage.marks[i];
+		const struct history_mark *m = &h->coverage.marks[i];
 		const bool is_after =
 			has_point(h) && reach_is_after(h, &m->record);
 
@@ -50,13 +53,13 @@ static bool is_complete_at_point(const struct history *h, bool *is_emptied)
 	return was_complete;
 }
 
-static int64_t last_blind_truncate_us(const struct history *h)
+static int64_t last_blind_truncate_us(const struct row_history *h)
 {
 	bool is_complete = false;
 	int64_t time_us = 0;
 
 	for (size_t i = 0; i < h->coverage.n_marks; i++) {
-		const struct mark *m = &h->coverage.marks[i];
+		const struct history_mark *m = &h->coverage.marks[i];
 
 		if (m->kind == MARK_TRUNCATE && !is_complete)
 			time_us = m->record.event.time_us;
@@ -65,7 +68,7 @@ static int64_t last_blind_truncate_us(const struct history *h)
 	return time_us;
 }
 
-void reach_summarize(struct history *h)
+void reach_summarize(struct row_history *h)
 {
 	struct history_summary *s = &h->summary;
 	bool is_emptied;
@@ -90,19 +93,19 @@ void reach_summarize(struct history *h)
 	}
 }
 
-const struct history_summary *history_summary(const struct history *h)
+const struct history_summary *history_summary(const struct row_history *h)
 {
 	return &h->summary;
 }
 
-static bool begins_with_key_change(const struct history *h)
+static bool begins_with_key_change(const struct row_history *h)
 {
-	const struct form *f = &h->lineage.forms[0];
+	const struct history_form *f = &h->lineage.forms[0];
 
 	return f->is_new && f->table->table->n_predecessor_ids;
 }
 
-const char *history_gap_text(const struct history *h,
+const char *history_gap_text(const struct row_history *h,
 			     const struct history_gap *gap, char *buf,
 			     size_t cap)
 {
@@ -130,9 +133,9 @@ const char *history_gap_text(const struct history *h,
 	return buf;
 }
 
-static const char *why_incomplete(const struct history *h)
+static const char *why_incomplete(const struct row_history *h)
 {
-	const struct form *f = &h->lineage.forms[h->lineage.n - 1];
+	const struct history_form *f = &h->lineage.forms[h->lineage.n - 1];
 
 	if (catalog_is_load_off(f->table->sync))
 		return "the log has no earlier version: the sync has `load: "
@@ -146,7 +149,7 @@ static const char *why_incomplete(const struct history *h)
 	return "the log has no earlier version: no complete load preceded that time";
 }
 
-const char *history_unknown_text(const struct history *h,
+const char *history_unknown_text(const struct row_history *h,
 				 enum history_unknown_reason why)
 {
 	static const char *const texts[HISTORY__UNKNOWN_REASONS] = {
@@ -170,12 +173,13 @@ const char *history_unknown_text(const struct history *h,
 }
 
 /* -- refusals -------------------------------------------------------------- */
-static const char *table_name(const struct history *h)
+static const char *table_name(const struct row_history *h)
 {
 	return h->lineage.forms[h->lineage.n - 1].table->table->name;
 }
 
-static bool covers_point(const struct history *h, const struct history_gap *gap)
+static bool covers_point(const struct row_history *h,
+			 const struct history_gap *gap)
 {
 	if (gap->begins_after_point)
 		return false;
@@ -183,8 +187,8 @@ static bool covers_point(const struct history *h, const struct history_gap *gap)
 			     : gap->end_us > h->q.at.time_us;
 }
 
-static int refuse_in_gap(const struct history *h, const struct history_gap *gap,
-			 struct err *e)
+static int refuse_in_gap(const struct row_history *h,
+			 const struct history_gap *gap, struct err *e)
 {
 	char why[GAP_TEXT_MAX], begin[CLOCK_TEXT_MAX], end[CLOCK_TEXT_MAX];
 
@@ -211,7 +215,7 @@ static int refuse_in_gap(const struct history *h, const struct history_gap *gap,
 		has_before ? begin : "", has_before ? " or " : "", end);
 }
 
-static int check_retention(const struct history *h, struct err *e)
+static int check_retention(const struct row_history *h, struct err *e)
 {
 	char first[CLOCK_TEXT_MAX];
 
@@ -229,7 +233,7 @@ static int check_retention(const struct history *h, struct err *e)
 		table_name(h), h->summary.first_index, first);
 }
 
-int history_check(const struct history *h, struct err *e)
+int history_check(const struct row_history *h, struct err *e)
 {
 	const struct history_gap *latest = NULL;
 	bool is_emptied;

@@ -11,7 +11,7 @@ enum {
 };
 
 void record_write(struct value_buf *out, struct bytes key,
-		  const struct record *r)
+		  const struct history_record *r)
 {
 	const struct history_event *event = &r->event;
 	const uint64_t numbers[] = {
@@ -42,8 +42,8 @@ void record_write(struct value_buf *out, struct bytes key,
 	value_buf_bytes(out, event->result);
 }
 
-void record_read(const struct history *h, struct bytes in, struct bytes *key,
-		 struct record *out)
+void record_read(const struct row_history *h, struct bytes in,
+		 struct bytes *key, struct history_record *out)
 {
 	struct value_reader r = value_reader(in);
 	struct history_event *event = &out->event;

@@ -13,7 +13,7 @@ size_t history_bucket(struct bytes key)
 	return digest64(key.data, key.len) % HISTORY_BUCKETS;
 }
 
-void history_close(struct history *h)
+void history_close(struct row_history *h)
 {
 	if (!h)
 		return;
@@ -29,7 +29,7 @@ void history_close(struct history *h)
 	free(h);
 }
 
-static void begin_at(struct history *h, uint64_t index)
+static void begin_at(struct row_history *h, uint64_t index)
 {
 	const struct lineage *l = &h->lineage;
 
@@ -41,7 +41,7 @@ static void begin_at(struct history *h, uint64_t index)
 
 /* Begins at the first entry with a known outcome. Large values and positions
  * from before the table was added still matter. */
-static void find_start(struct history *h)
+static void find_start(struct row_history *h)
 {
 	const struct lineage *l = &h->lineage;
 	connection_set sources = 0;
@@ -55,7 +55,7 @@ static void find_start(struct history *h)
 		positions_begin_rewind(&h->positions, h->q.log, sources);
 }
 
-int history_open(const struct history_query *q, struct history **out,
+int history_open(const struct history_query *q, struct row_history **out,
 		 struct err *e)
 {
 	const struct catalog_table *t =
@@ -70,7 +70,7 @@ int history_open(const struct history_query *q, struct history **out,
 			e, ERR_INVALID,
 			"table %.200s has no key, so its rows cannot be followed through the change log",
 			t->table->name);
-	struct history *h = mem_zero(1, sizeof *h);
+	struct row_history *h = mem_zero(1, sizeof *h);
 
 	h->q = *q;
 	h->content = content_new(q->log);
@@ -102,8 +102,8 @@ static void take_txn(void *ctx, const struct change_txn *txn)
 	coverage_txn(ctx, txn);
 }
 
-static int spool_record(struct history *h, struct bytes key,
-			const struct record *r, struct err *e)
+static int spool_record(struct row_history *h, struct bytes key,
+			const struct history_record *r, struct err *e)
 {
 	if (h->q.wants_key && !h->q.wants_key(h->q.ctx, key))
 		return 0;
@@ -116,8 +116,8 @@ static int take_event(void *ctx, const struct history_event *event,
 		      struct err *e)
 {
 	const struct change *c = &event->change;
-	struct history *h = ctx;
-	struct record r;
+	struct row_history *h = ctx;
+	struct history_record r;
 
 	if (!coverage_event(h, event, &r))
 		return 0;
@@ -134,7 +134,7 @@ static int take_event(void *ctx, const struct history_event *event,
 					  : spool_record(h, c->old_key, &r, e);
 }
 
-static void follow_forms(struct history *h)
+static void follow_forms(struct row_history *h)
 {
 	const struct lineage *l = &h->lineage;
 
@@ -144,11 +144,11 @@ static void follow_forms(struct history *h)
 		coverage_form(h);
 }
 
-static int take_command(struct history *h, const struct history_entry *entry,
+static int take_command(struct row_history *h,
+			const struct history_entry *entry,
 			const struct command_view *v, struct err *e)
 {
-	const struct history_walk walk = {h, table_in_force, take_txn,
-					  take_event};
+	const struct log_walk walk = {h, table_in_force, take_txn, take_event};
 	struct history_entry timed = *entry;
 
 	/* The clock of this node would give each node its own answer. */
@@ -176,7 +176,7 @@ static int take_command(struct history *h, const struct history_entry *entry,
 	return rc;
 }
 
-static int scan_page(struct history *h, struct err *e)
+static int scan_page(struct row_history *h, struct err *e)
 {
 	const struct history_range range = {h->index, h->bounds.last, true};
 	int rc = history_read(h->q.log, range, &h->page, e);
@@ -193,7 +193,7 @@ static int scan_page(struct history *h, struct err *e)
 }
 
 /* -- steps ----------------------------------------------------------------- */
-static int rewind_some(struct history *h, struct err *e)
+static int rewind_some(struct row_history *h, struct err *e)
 {
 	struct history_bounds now;
 	int rc = 1;
@@ -216,7 +216,7 @@ static int rewind_some(struct history *h, struct err *e)
 	return 1;
 }
 
-int history_step(struct history *h, struct err *e)
+int history_step(struct row_history *h, struct err *e)
 {
 	if (h->is_rewinding)
 		return rewind_some(h, e);
@@ -234,7 +234,7 @@ int history_step(struct history *h, struct err *e)
 	return 0;
 }
 
-void history_progress(const struct history *h, uint64_t *n_read,
+void history_progress(const struct row_history *h, uint64_t *n_read,
 		      uint64_t *n_total)
 {
 	const uint64_t end = h->bounds.last + 1, first = h->summary.first_index;
@@ -248,7 +248,7 @@ void history_progress(const struct history *h, uint64_t *n_read,
 		*n_read = n_back + h->index - first;
 }
 
-int history_content(struct history *h, struct value *v, struct arena *arena,
+int history_content(struct row_history *h, struct value *v, struct arena *arena,
 		    struct err *e)
 {
 	return content_fetch(h->content, v, arena, e);

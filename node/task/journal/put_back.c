@@ -18,7 +18,7 @@ enum {
 	FORCED_BYTES = 3 << 20
 };
 
-struct writing {
+struct put_back_writing {
 	struct put_back *page;
 	struct connector_table table;
 	struct repair_key *keys; /* one for each row */
@@ -47,7 +47,7 @@ static int fetch_value(void *ctx, const struct cargo *name, uint8_t *out,
 
 /* Names the columns in which the row differs from the image. The caller frees
  * the text; NULL if there are none. */
-static char *name_differences(const struct writing *x,
+static char *name_differences(const struct put_back_writing *x,
 			      const struct layout_row *row, struct bytes image)
 {
 	const struct change c = image_decode(image);
@@ -74,7 +74,7 @@ static struct bytes last_written(const struct repair_row *row)
 
 static void take_present_row(void *ctx, const struct reader_row *row)
 {
-	struct writing *x = ctx;
+	struct put_back_writing *x = ctx;
 	const struct put_back *p = x->page;
 
 	for (size_t i = 0; i < p->n; i++) {
@@ -103,7 +103,7 @@ static void take_present_row(void *ctx, const struct reader_row *row)
 
 static void take_scanned_row(void *ctx, const struct reader_row *row)
 {
-	struct writing *x = ctx;
+	struct put_back_writing *x = ctx;
 	const struct put_back *p = x->page;
 
 	arena_clear(&x->scratch);
@@ -125,8 +125,8 @@ static void take_scanned_row(void *ctx, const struct reader_row *row)
 
 /* Without a key, a row that has changed since cannot be found, even by force.
  */
-static int find_keyless_rows(struct writing *x, struct reader_handle *reader,
-			     struct err *e)
+static int find_keyless_rows(struct put_back_writing *x,
+			     struct reader_handle *reader, struct err *e)
 {
 	const struct put_back *p = x->page;
 	const struct reader_sink sink = {x, take_scanned_row};
@@ -151,7 +151,7 @@ static int find_keyless_rows(struct writing *x, struct reader_handle *reader,
 }
 
 /* Leaves REPAIR_PENDING as the outcome of the rows that are to be written. */
-static int choose_rows(struct writing *x, struct reader_handle *reader,
+static int choose_rows(struct put_back_writing *x, struct reader_handle *reader,
 		       struct err *e)
 {
 	const struct put_back *p = x->page;
@@ -220,7 +220,7 @@ static void limit_forced_rows(struct put_back *p)
 }
 
 /* The writer has read the rows back, and has kept those that differ. */
-static void report_trigger_changes(struct writing *x)
+static void report_trigger_changes(struct put_back_writing *x)
 {
 	const struct put_back *p = x->page;
 
@@ -245,7 +245,7 @@ static void report_trigger_changes(struct writing *x)
 int put_back_write(struct put_back *p, struct err *e)
 {
 	Synod__Definition__Side own = *p->table->sides[0];
-	struct writing x = {
+	struct put_back_writing x = {
 		.page = p,
 		.table = {.table = p->table, .side = &own, .may_odd = true}};
 	const struct task_spec task = {.connector = p->connector};

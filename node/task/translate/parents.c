@@ -268,7 +268,7 @@ void parents_explain(const struct parents_row *row, char *out, size_t cap)
 }
 
 /* -- lookups --------------------------------------------------------------- */
-struct fetch {
+struct parent_fetch {
 	struct parents *p;
 	struct parent_index *index;
 };
@@ -277,7 +277,7 @@ struct fetch {
  * for anything else would be read back as a change. */
 static void take_parent(void *ctx, const struct reader_row *row)
 {
-	const struct fetch *f = ctx;
+	const struct parent_fetch *f = ctx;
 	const struct bytes text = text_of(f->p, &row->values[0]);
 
 	if (text.len && row->values[1].state == VALUE_SET)
@@ -285,7 +285,7 @@ static void take_parent(void *ctx, const struct reader_row *row)
 			encode_value(f->p, &row->values[1]));
 }
 
-static int find_parents(struct fetch *f, enum parents_mode mode,
+static int find_parents(struct parent_fetch *f, enum parents_mode mode,
 			const struct bytes *keys, size_t n, struct err *e)
 {
 	const struct connector_read *read = f->p->read;
@@ -310,7 +310,7 @@ static int fetch_index(struct parents *p, struct parent_index *x,
 		       enum parents_mode mode, struct err *e)
 {
 	const size_t most = mode == PARENTS_SINGLY ? 1 : FIND_KEYS;
-	struct fetch f = {p, x};
+	struct parent_fetch f = {p, x};
 	struct bytes keys[FIND_KEYS], text = {0}, value, other;
 	size_t n = 0;
 	int rc = x->reader ? 0 : p->open(p->ctx, &x->table, &x->reader, e);

@@ -24,7 +24,7 @@ enum stage {
 	STAGE_PATCH, /* it has gone so, and the references are left */
 	STAGE_DONE
 };
-struct item {
+struct translated_item {
 	enum stage stage;
 	bool is_skipped; /* by the last wave, for a missing parent */
 	bool is_early;   /* it was in the first wave */
@@ -33,7 +33,7 @@ struct item {
 struct waves {
 	struct translate_apply *t;
 	const struct apply_group *g;
-	struct item *items; /* one for each row of g */
+	struct translated_item *items; /* one for each row of g */
 	size_t first, n_left;
 	/* Rows overtake only one whose parent comes after it. */
 	bool is_strict;
@@ -173,7 +173,7 @@ static void note_parents(struct waves *w, const struct apply_row *row)
 
 static void add_row(struct waves *w, size_t i, struct translate_row *x)
 {
-	struct item *item = &w->items[i];
+	struct translated_item *item = &w->items[i];
 	const bool is_loose = x->x.state == PARENT_MISSING && !x->is_void;
 
 	if (is_loose)
@@ -223,7 +223,7 @@ static void hold_row(struct waves *w, const struct change *c)
 static bool offer_row(struct waves *w, size_t i)
 {
 	const struct change *c = &w->g->rows[i].change;
-	struct item *item = &w->items[i];
+	struct translated_item *item = &w->items[i];
 	struct translate_row x;
 
 	if (w->held && !is_plain_write(c) &&
@@ -282,7 +282,7 @@ static bool escalate(struct waves *w)
 	bool has_loosened = false;
 
 	for (size_t i = w->first; i < w->g->n; i++) {
-		struct item *item = &w->items[i];
+		struct translated_item *item = &w->items[i];
 
 		if (item->is_skipped && item->stage == STAGE_WHOLE &&
 		    may_loosen(w, i)) {

@@ -9,15 +9,16 @@
 #include "proto/sensitive.h"
 
 /* With the name "", it stands for a table that has a withheld column. */
-struct column {
+struct viewer_column {
 	uint32_t connection_id;
 	const char *table, *name;
 };
 
 /* True ends a walk. */
-typedef bool column_visit(const struct column_set *set, struct column c);
+typedef bool column_visit(const struct column_set *set, struct viewer_column c);
 
-static uint64_t digest_of_column(const struct column_set *set, struct column c)
+static uint64_t digest_of_column(const struct column_set *set,
+				 struct viewer_column c)
 {
 	const Synod__Definition__Connection *k =
 		catalog_connection(set->catalog, c.connection_id);
@@ -33,7 +34,7 @@ static uint64_t digest_of_column(const struct column_set *set, struct column c)
 	return digest;
 }
 
-static bool has_column(const struct column_set *set, struct column c)
+static bool has_column(const struct column_set *set, struct viewer_column c)
 {
 	const uint64_t digest = digest_of_column(set, c);
 	struct bytes none;
@@ -43,7 +44,7 @@ static bool has_column(const struct column_set *set, struct column c)
 		       &none);
 }
 
-static bool put_column(const struct column_set *set, struct column c)
+static bool put_column(const struct column_set *set, struct viewer_column c)
 {
 	for (int i = 0; i < 2; i++, c.name = "") {
 		const uint64_t digest = digest_of_column(set, c);
@@ -65,8 +66,8 @@ static bool walk_table_names(const struct column_set *set,
 
 	for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
 		if (tables[i][0] &&
-		    visit(set, (struct column){side->connection_id, tables[i],
-					       name}))
+		    visit(set, (struct viewer_column){side->connection_id,
+						      tables[i], name}))
 			return true;
 	return false;
 }
@@ -89,8 +90,9 @@ static bool walk_columns(const struct column_set *set,
 				side->references[j];
 
 			if (r->field == field && r->by &&
-			    visit(set, (struct column){side->connection_id,
-						       r->table, r->by->name}))
+			    visit(set, (struct viewer_column){
+					       side->connection_id, r->table,
+					       r->by->name}))
 				return true;
 		}
 	}

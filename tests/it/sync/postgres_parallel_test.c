@@ -104,7 +104,7 @@ static void prepare(struct call *c)
 	}
 	c->group.group.from_index = sink.applied;
 	c->group.group.to_index = sink.applied + ROWS / entry;
-	sink.apply->parallel->pace = (struct pace){{1000000, 1000000}};
+	sink.apply->parallel->pace = (struct pg_pace){{1000000, 1000000}};
 	sink.apply->parallel->round_trip_us = 1;
 	sink.apply->parallel->n_serial = 0;
 }

@@ -64,18 +64,21 @@ static uint32_t table_of(const struct service_call *call)
 	return (uint32_t)call->table + 1;
 }
 
-static struct record record_of(struct world *w, const struct api_version *v,
-			       bool is_whole, struct arena *arena)
+static struct service_record record_of(struct world *w,
+				       const struct api_version *v,
+				       bool is_whole, struct arena *arena)
 {
 	const int64_t second = v->at_us / API_SECOND_US;
-	struct record r = {.state = is_whole ? RECORD_WHOLE : RECORD_NAMED,
-			   .id = text_of(v->id, arena),
-			   .sign = digest64(&second, sizeof second) | 1,
-			   .is_ripe = world_wall(w) / API_SECOND_US > second,
-			   .changed_us = second * API_SECOND_US};
+	struct service_record r = {
+		.state = is_whole ? RECORD_WHOLE : RECORD_NAMED,
+		.id = text_of(v->id, arena),
+		.sign = digest64(&second, sizeof second) | 1,
+		.is_ripe = world_wall(w) / API_SECOND_US > second,
+		.changed_us = second * API_SECOND_US};
 
 	if (v->is_deleted)
-		return (struct record){.state = RECORD_DELETED, .id = r.id};
+		return (struct service_record){.state = RECORD_DELETED,
+					       .id = r.id};
 	if (w->api->tables[0].is_guarded)
 		r.version = text_of(v - w->api->versions, arena);
 	if (!is_whole)
@@ -169,7 +172,7 @@ static int list_deleted(void *ctx, const struct service_call *call,
 }
 
 static int get(void *ctx, const struct service_call *call,
-	       struct record *records, size_t n, struct err *e)
+	       struct service_record *records, size_t n, struct err *e)
 {
 	struct world *w = ctx;
 

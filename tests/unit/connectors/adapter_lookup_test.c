@@ -22,15 +22,15 @@ static int list_currencies(void *ctx, const struct service_call *call,
 			   struct err *e)
 {
 	struct currencies *t = ctx;
-	struct record *r = arena_zero(call->arena, 1, sizeof *r);
+	struct service_record *r = arena_zero(call->arena, 1, sizeof *r);
 	struct value *values = arena_zero(call->arena, 2, sizeof *values);
 
 	values[1] = (struct value){.state = VALUE_SET,
 				   .type = VALUE_TEXT,
 				   .bytes = bytes_of_text("EUR")};
-	*r = (struct record){.state = RECORD_WHOLE,
-			     .id = bytes_of_text(t->id),
-			     .values = values};
+	*r = (struct service_record){.state = RECORD_WHOLE,
+				     .id = bytes_of_text(t->id),
+				     .values = values};
 	*out = (struct service_page){.records = r, .n = 1, .is_last = true};
 	t->now_us += t->listing_us;
 	t->n_listings++;

@@ -85,8 +85,8 @@ static void set(struct issue *issue, size_t field, const char *text)
 }
 
 /* -- the tracker ----------------------------------------------------------- */
-static struct record record_of(const struct rig *r, size_t at,
-			       struct arena *arena)
+static struct service_record record_of(const struct rig *r, size_t at,
+				       struct arena *arena)
 {
 	const char id[] = {(char)('0' + at), '\0'};
 	struct value *values = arena_zero(arena, N_FIELDS, sizeof *values);
@@ -94,9 +94,10 @@ static struct record record_of(const struct rig *r, size_t at,
 	for (size_t i = 0; i < N_FIELDS; i++)
 		values[i] = text_value(
 			arena_strdup(arena, r->issues[at].values[i]));
-	return (struct record){.state = RECORD_WHOLE,
-			       .id = bytes_of_text(arena_strdup(arena, id)),
-			       .values = values};
+	return (struct service_record){
+		.state = RECORD_WHOLE,
+		.id = bytes_of_text(arena_strdup(arena, id)),
+		.values = values};
 }
 
 /* The tracker has no users. */
@@ -116,7 +117,7 @@ static int list(void *ctx, const struct service_call *call, struct bytes cursor,
 }
 
 static int get(void *ctx, const struct service_call *call,
-	       struct record *records, size_t n, struct err *e)
+	       struct service_record *records, size_t n, struct err *e)
 {
 	for (size_t i = 0; i < n; i++)
 		records[i] =

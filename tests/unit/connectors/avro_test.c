@@ -60,7 +60,7 @@ static const char *decode(struct bytes schema, struct bytes datum)
 {
 	struct type_scope scope;
 	struct value_buf b = {0};
-	const struct type *t;
+	const struct avro_type *t;
 
 	type_scope_init(&scope);
 	const bool is_good = type_parse(&scope, schema, &t, &e) == 0 &&

@@ -142,7 +142,8 @@ static void test_position_is_read_whole_or_not_at_all(void **state)
 	kafka_position_clear(&p);
 }
 
-static void push(struct merge *m, int partition, int64_t offset, const char *id)
+static void push(struct partition_merge *m, int partition, int64_t offset,
+		 const char *id)
 {
 	/* Later ids have earlier times, as after a move to a slow clock. */
 	const struct merge_item item = {
@@ -155,7 +156,7 @@ static void push(struct merge *m, int partition, int64_t offset, const char *id)
 	kafka_merge_push(m, &item);
 }
 
-static void expect_ordinal(struct merge *m, uint32_t ordinal)
+static void expect_ordinal(struct partition_merge *m, uint32_t ordinal)
 {
 	struct merge_item item;
 
@@ -165,7 +166,7 @@ static void expect_ordinal(struct merge *m, uint32_t ordinal)
 
 static void test_record_waits_for_older_ones_of_other_partitions(void **state)
 {
-	struct merge m = {0};
+	struct partition_merge m = {0};
 	struct merge_item item;
 
 	for (int p = 0; p < 3; p++)
@@ -197,7 +198,7 @@ static void test_records_without_an_id_are_merged_by_time(void **state)
 	} records[] = {{6, "{}"},
 		       {5, "{\"source\":{\"ts_us\":1},\"ts_us\":5002}"},
 		       {5, "{\"payload\":{\"ts_us\":5001}}"}};
-	struct merge m = {0};
+	struct partition_merge m = {0};
 	struct merge_item item;
 
 	for (int p = 0; p < 3; p++) {

@@ -5,7 +5,7 @@
 
 static void test_parts_follow_the_target_and_the_link(void **state)
 {
-	struct pace pace = {0};
+	struct pg_pace pace = {0};
 
 	assert_false(pace_is_large(&pace, 100));
 	assert_true(pace_is_large(&pace, 4000));

@@ -63,11 +63,11 @@ static void open_postgres(struct fixture *f)
 /* The labels, each with "!" if it is essential, and with a semicolon. */
 static const char *subtract(struct fixture *f)
 {
-	const struct translation x = {.source = &f->source,
-				      .target = &f->target,
-				      .tables = &f->pair,
-				      .n_tables = 1,
-				      .takes_schemas = f->takes_schemas};
+	const struct schema_translation x = {.source = &f->source,
+					     .target = &f->target,
+					     .tables = &f->pair,
+					     .n_tables = 1,
+					     .takes_schemas = f->takes_schemas};
 	struct sql text;
 
 	schema_finish(&f->source);

@@ -205,10 +205,10 @@ static void test_an_index_keeps_the_name_that_it_has(void **state)
 	add_indexed_table(&source, "post_meta", "key");
 	add_indexed_table(&target, "post_meta", "post_meta_key");
 
-	translation_run(&(struct translation){.source = &source,
-					      .target = &target,
-					      .tables = pairs,
-					      .n_tables = 2},
+	translation_run(&(struct schema_translation){.source = &source,
+						     .target = &target,
+						     .tables = pairs,
+						     .n_tables = 2},
 			&wanted);
 
 	assert_non_null(schema_find(schema_span(&wanted, "post_meta"),

@@ -97,9 +97,9 @@ static void report(struct machine *m, uint64_t index, const char *problem)
 	machine_command(m, COMMAND(NOTIFIED, notified, &n));
 }
 
-static struct outbox queue_of(struct machine *m, struct outbox_id id)
+static struct webhook_outbox queue_of(struct machine *m, struct outbox_id id)
 {
-	struct outbox queue;
+	struct webhook_outbox queue;
 
 	outbox_read(&m->kv, id, &queue);
 	return queue;

@@ -389,7 +389,7 @@ static void report_end(uint32_t id)
 void read_next(uint32_t id)
 {
 	struct database *db = &m.sides[id];
-	struct backfill b;
+	struct column_backfill b;
 
 	if (!backfill_find(&m.rig.kv, 1, &m.rig.declare.arena, &b)) {
 		look_up_single_rows(id);

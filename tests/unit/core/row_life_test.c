@@ -7,7 +7,7 @@
 enum { MAKER = 1, OTHER = 2, THIRD = 100 };
 
 /* Large; the cases run one after the other. */
-static struct row row;
+static struct ledger_row row;
 
 /* "hspj": it has the head, was sent it, is spared, is judged. */
 static void assert_side(uint32_t id, const char *expected)

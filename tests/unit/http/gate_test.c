@@ -69,7 +69,8 @@ static void test_a_budget_is_shared_and_begins_empty(void **state)
 			  .limits = &(struct api_limit){"search", 1, SECOND},
 			  .n_limits = 1};
 	struct connector_target t = {.cluster = "one"};
-	struct gate *a = gate_open(&t, &api, 0), *b = gate_open(&t, &api, 0);
+	struct rate_gate *a = gate_open(&t, &api, 0),
+			 *b = gate_open(&t, &api, 0);
 	struct gate_pass search = {.path = "/search"}, other = {.path = "/x"};
 
 	assert_true(gate_begin(a, &search, 0, NULL) > SECOND);
@@ -87,7 +88,7 @@ static void test_a_budget_is_shared_and_begins_empty(void **state)
 	gate_close(a);
 }
 
-static bool sends(struct gate *g, enum request_rank rank, int64_t now_us)
+static bool sends(struct rate_gate *g, enum request_rank rank, int64_t now_us)
 {
 	struct gate_pass p = {.path = "/x", .rank = rank};
 
@@ -104,7 +105,7 @@ static void test_live_changes_go_first_and_no_rank_starves(void **state)
 			  .limits = &(struct api_limit){NULL, 600, 60 * SECOND},
 			  .n_limits = 1};
 	struct connector_target t = {.cluster = "ranks"};
-	struct gate *g = gate_open(&t, &api, 1);
+	struct rate_gate *g = gate_open(&t, &api, 1);
 	size_t n[RANK__N] = {0};
 
 	for (int64_t now = 1; now < 600 * SECOND; now += 10 * MS)

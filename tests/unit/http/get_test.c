@@ -6,14 +6,14 @@
 #include "tests/unit/http/scripted.h"
 
 static struct scripted *const s = &scripted;
-static struct record got[8];
+static struct service_record got[8];
 
-static struct record listed(const char *row)
+static struct service_record listed(const char *row)
 {
 	struct client_request q = {.date_us = s->date_us};
 	struct remote_source from = {
 		.remote = &s->remote, .shape = &s->table.shape, .request = &q};
-	struct record r;
+	struct service_record r;
 
 	assert_true(remote_record(&from, bytes_of_text(row), &s->arena, &r,
 				  &s->e) >= 0);
@@ -26,7 +26,8 @@ static int get(const char *ids)
 	size_t n = strlen(ids);
 
 	for (size_t i = 0; i < n; i++)
-		got[i] = (struct record){.id = {(const uint8_t *)ids + i, 1}};
+		got[i] = (struct service_record){
+			.id = {(const uint8_t *)ids + i, 1}};
 	return remote_get(&s->remote, &s->call, got, n, &s->e);
 }
 
@@ -46,7 +47,7 @@ static void test_record_is_whole_only_with_all_fields(void **state)
 
 	assert_int_equal(listed("{\"id\":1}").state, RECORD_NAMED);
 	assert_int_equal(listed("\"1\"").state, RECORD_NAMED);
-	struct record r = listed("{\"id\":1,\"owner\":null}");
+	struct service_record r = listed("{\"id\":1,\"owner\":null}");
 	assert_int_equal(r.state, RECORD_WHOLE);
 	assert_string_equal(scripted_text(r.values[0].bytes), "1");
 	assert_int_equal(r.values[1].state, VALUE_NULL);
@@ -116,7 +117,7 @@ static void test_record_loses_its_mark_and_nothing_else(void **state)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		snprintf(row, sizeof row, "{\"id\":1,\"name\":\"%s\"}",
 			 cases[i].json);
-		struct record r = listed(row);
+		struct service_record r = listed(row);
 		assert_string_equal(scripted_text(r.values[1].bytes),
 				    cases[i].text);
 		assert_int_equal(r.values[0].state,

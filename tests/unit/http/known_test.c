@@ -123,7 +123,7 @@ static void open_remote(const char *options, struct define_plan *plan)
 	config_problems_clear(&problems);
 }
 
-static void tell(const struct record *r)
+static void tell(const struct service_record *r)
 {
 	static const char *const states[] = {"unasked", "named", "whole",
 					     "missing", "deleted"};
@@ -148,7 +148,7 @@ static int list(void)
 
 static int get(const char *id)
 {
-	struct record r = {.id = bytes_of_text(id)};
+	struct service_record r = {.id = bytes_of_text(id)};
 	int rc = remote_get(&remote, &call, &r, 1, &e);
 	size_t n = remote.api.services[call.table].n_fields;
 	char text[TEXT_MAX];
@@ -244,8 +244,8 @@ static int hook(struct step *s)
 	    hook_read(t, &r, &arena, &news, &e))
 		return ERR_DATA;
 	assert_int_equal(news.n, 1);
-	tell(&(struct record){.state = RECORD_NAMED,
-			      .id = news.events[0].content});
+	tell(&(struct service_record){.state = RECORD_NAMED,
+				      .id = news.events[0].content});
 	r.body.len--;
 	assert_int_equal(hook_verify(&t->webhook, &secrets, &r, &e),
 			 ERR_IDENTITY);

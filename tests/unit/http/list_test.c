@@ -53,7 +53,7 @@ static int list(void)
 		assert_int_equal(rc, 1);
 		cursor = page.cursor;
 		for (size_t k = 0; k < page.n; k++, n++) {
-			const struct record *r = &page.records[k];
+			const struct service_record *r = &page.records[k];
 			m.seen_s[strtol(scripted_text(r->id), NULL, 10)] =
 				r->changed_us / SECOND_US;
 		}

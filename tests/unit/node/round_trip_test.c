@@ -5,7 +5,7 @@
 
 static void test_one_slow_sample_changes_nothing(void **state)
 {
-	struct round_trip r = {0};
+	struct round_trip_probe r = {0};
 
 	for (int i = 0; i < ROUND_TRIP_SAMPLES; i++) {
 		assert_int_equal(round_trip_estimate_us(&r), 0);
@@ -25,7 +25,7 @@ static void test_one_slow_sample_changes_nothing(void **state)
 
 static void test_failures_back_off_and_keep_the_estimate(void **state)
 {
-	struct round_trip r = {.samples_us = {300, 200, 400}};
+	struct round_trip_probe r = {.samples_us = {300, 200, 400}};
 
 	round_trip_note_failure(&r, ERR_NETWORK, 0);
 	const int64_t first_us = r.due_us;
@@ -38,7 +38,7 @@ static void test_failures_back_off_and_keep_the_estimate(void **state)
 
 static void test_a_rejected_login_is_not_repeated_soon(void **state)
 {
-	struct round_trip r = {0};
+	struct round_trip_probe r = {0};
 
 	round_trip_note_failure(&r, ERR_PERMISSION, 0);
 	assert_int_equal(r.due_us / 1000000, 3600);
@@ -46,7 +46,7 @@ static void test_a_rejected_login_is_not_repeated_soon(void **state)
 
 static void test_a_node_without_a_zone_measures_less_often(void **state)
 {
-	struct round_trip r = {.samples_us = {200, 200, 200}};
+	struct round_trip_probe r = {.samples_us = {200, 200, 200}};
 
 	round_trip_note(&r, 200, false, 0);
 	assert_int_equal(r.due_us, ROUND_TRIP_EVERY_US);

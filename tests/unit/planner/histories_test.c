@@ -119,8 +119,8 @@ static void test_a_cautious_plan_merges_nothing(void **state)
 }
 
 /* -- parts ----------------------------------------------------------------- */
-static bool write_part(struct trial *t, const struct parts *parts, size_t k,
-		       bool is_late)
+static bool write_part(struct trial *t, const struct plan_parts *parts,
+		       size_t k, bool is_late)
 {
 	struct apply_row *rows =
 		arena_alloc(&t->w->arena, t->group.n * sizeof *rows);
@@ -140,7 +140,7 @@ static bool write_in_parts(struct trial *t)
 	bool is_written = true;
 
 	assert_int_equal(parts_prepare(t->model, &t->group, &d, NULL), 1);
-	const struct parts parts =
+	const struct plan_parts parts =
 		parts_cut(&d, t->group.rows, 4, &t->w->arena);
 
 	dependencies_clear(&d);

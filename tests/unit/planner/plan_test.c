@@ -165,7 +165,8 @@ static void test_only_dependent_rows_are_late(void **state)
 	struct dependencies d;
 
 	assert_int_equal(parts_prepare(model, &g, &d, NULL), 1);
-	const struct parts parts = parts_cut(&d, rig.rows, 2, &rig.w->arena);
+	const struct plan_parts parts =
+		parts_cut(&d, rig.rows, 2, &rig.w->arena);
 
 	dependencies_clear(&d);
 	assert_int_equal(parts.ends[0], 4);

@@ -11,7 +11,7 @@ enum { STEPS = 150000, KEY_BYTES = 20 };
 
 struct world {
 	struct map *stored, *truth;
-	struct recent *recent;
+	struct recent_entries *recent;
 	struct kv kv;
 	struct rng rng;
 };

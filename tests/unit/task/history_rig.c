@@ -383,7 +383,7 @@ void rig_batch(struct rig *r, uint32_t source, int64_t now_s,
 }
 
 /* -- answers --------------------------------------------------------------- */
-struct history *rig_scan(struct rig *r, struct history_point at)
+struct row_history *rig_scan(struct rig *r, struct history_point at)
 {
 	const struct history_query q = {.log = &r->log,
 					.catalog = r->m->control.catalog,
@@ -392,7 +392,7 @@ struct history *rig_scan(struct rig *r, struct history_point at)
 					.at = at,
 					.wants_all = r->wants_all,
 					.wants_content = true};
-	struct history *h = NULL;
+	struct row_history *h = NULL;
 	struct err e = {0};
 	uint64_t n_read, n_total;
 	int rc = history_open(&q, &h, &e);
@@ -434,7 +434,7 @@ static void print_row(const struct rig *r, const struct history_row *row,
 
 const char *rig_rows(struct rig *r, struct history_point at)
 {
-	struct history *h = rig_scan(r, at);
+	struct row_history *h = rig_scan(r, at);
 	char rows[KEYS_MAX][FIELDS_MAX] = {""};
 	struct history_row row;
 	struct err e = {0};

@@ -49,7 +49,7 @@ void rig_pause(struct rig *r, int64_t now_s, bool is_paused);
 void rig_batch(struct rig *r, uint32_t source, int64_t now_s,
 	       const char *script);
 
-struct history *rig_scan(struct rig *r, struct history_point at);
+struct row_history *rig_scan(struct rig *r, struct history_point at);
 /* The rows that changed after the point, by key: "1=ab 2=- 3=?N", where - is
  * absent and N an enum history_unknown_reason. In a row, `.` is a field that
  * did not exist, `0` NULL and `#` a reference. Or the text of the refusal. */

@@ -117,7 +117,7 @@ static void test_a_time_within_the_initial_load_is_refused(void **state)
 	assert_contains(rig_as_of(r, 4), "not complete yet");
 	rig_batch(r, A, 5, "");
 	assert_contains(rig_as_of(r, 4), "use a time from 1970-01-01T00:00:05");
-	struct history *h =
+	struct row_history *h =
 		rig_scan(r, (struct history_point){.time_us = 9000000});
 
 	assert_int_equal(history_summary(h)->earliest_us, 5000000);

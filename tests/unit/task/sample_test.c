@@ -17,7 +17,7 @@ struct rig {
 	struct task_spec spec;
 	struct task_ports ports;
 	struct connector_table table;
-	struct sample sample;
+	struct replica_sample sample;
 	uint64_t rows[ROWS]; /* 0: not there */
 	uint64_t n_more, touch;
 	int n_finds, n_counts, error;

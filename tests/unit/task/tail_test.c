@@ -230,7 +230,7 @@ static void expect(struct world *w, enum txn_kind kind, const char *rows,
 {
 	const struct capture_healing table = {.table_id = TABLE,
 					      .lacks_tail = true};
-	struct tail *t = tail_read(&w->spec, &w->ports, &table, 1);
+	struct gap_tail *t = tail_read(&w->spec, &w->ports, &table, 1);
 	struct change_writer out;
 	struct change_reader r;
 	struct change_txn txn;

@@ -110,7 +110,7 @@ static bool has_row_in_flight(const struct side_revision *s, size_t field)
 {
 	struct row_key at =
 		backfill_key(KEY_ROW, s->table->table->id, (struct bytes){0});
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 	struct bytes record;
 	bool has_row = false;
 
@@ -129,7 +129,7 @@ static bool has_row_in_flight(const struct side_revision *s, size_t field)
 
 static bool has_backfill_in_flight(const struct side_revision *s, size_t field)
 {
-	struct backfill b = {0};
+	struct column_backfill b = {0};
 	struct arena arena;
 	bool is_receiver = false;
 

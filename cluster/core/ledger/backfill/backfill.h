@@ -44,7 +44,7 @@ struct backfill_reader {
 };
 
 /* A table has at most one, for all of its columns. */
-struct backfill {
+struct column_backfill {
 	uint64_t id;      /* the entry with which its readers last started */
 	uint64_t n_swept; /* grows while it ends, unless a target is behind */
 	struct backfill_request *requests;
@@ -54,14 +54,14 @@ struct backfill {
 
 /* Returns false if the table has no backfill. */
 bool backfill_find(const struct kv *kv, uint32_t table_id, struct arena *arena,
-		   struct backfill *out);
+		   struct column_backfill *out);
 bool backfill_is_running(const struct kv *kv, uint32_t table_id);
 /* The next table with a backfill, also of single rows; 0: there is none. */
 uint32_t backfill_next_table(const struct kv *kv, uint32_t after_id);
 /* Returns NULL if the connection is not a reader. */
-struct backfill_reader *backfill_reader_of(const struct backfill *b,
+struct backfill_reader *backfill_reader_of(const struct column_backfill *b,
 					   uint32_t connection_id);
-bool backfill_is_read(const struct backfill *b);
+bool backfill_is_read(const struct column_backfill *b);
 /* Column.initial of the side, lent by it; absent if that is unknown. */
 struct value backfill_initial(const Synod__Definition__Side *side,
 			      uint32_t field);

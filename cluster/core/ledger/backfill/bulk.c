@@ -52,8 +52,8 @@ void bulk_note_update(const struct cells *x, uint32_t field, uint32_t source_id)
 		record_finding(x, q, &q->has_bulk_update);
 }
 
-void bulk_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
-		  struct value lost)
+void bulk_journal(const struct cells *x, struct backfill_cell *c,
+		  uint32_t loser_id, struct value lost)
 {
 	struct backfill_request *q =
 		backfill_request_of(&x->backfill, c->field, c->owner_id);

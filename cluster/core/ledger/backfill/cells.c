@@ -8,7 +8,8 @@
 #include "cluster/core/ledger/row_filter/part.h"
 #include "proto/level.h"
 
-struct cell_value *cell_find(const struct cell *c, uint32_t connection_id)
+struct cell_value *cell_find(const struct backfill_cell *c,
+			     uint32_t connection_id)
 {
 	for (size_t i = 0; i < c->n_values; i++)
 		if (c->values[i].connection_id == connection_id)
@@ -16,7 +17,7 @@ struct cell_value *cell_find(const struct cell *c, uint32_t connection_id)
 	return NULL;
 }
 
-struct cell_value *cell_open(struct cell *c, uint32_t connection_id)
+struct cell_value *cell_open(struct backfill_cell *c, uint32_t connection_id)
 {
 	struct cell_value *v = cell_find(c, connection_id);
 
@@ -28,7 +29,7 @@ struct cell_value *cell_open(struct cell *c, uint32_t connection_id)
 }
 
 /* -- loading --------------------------------------------------------------- */
-static struct cell *find_cell(const struct cells *x, uint32_t field)
+static struct backfill_cell *find_cell(const struct cells *x, uint32_t field)
 {
 	for (size_t i = 0; i < x->n; i++)
 		if (x->list[i].field == field)
@@ -55,8 +56,9 @@ static bool is_current(const struct cells *x, uint32_t field,
 static void read_cell(struct cells *x, struct value_reader *in,
 		      struct value_reader *values)
 {
-	struct cell *known = find_cell(x, (uint32_t)value_read_varint(in));
-	struct cell dropped, *c = known ? known : &dropped;
+	struct backfill_cell *known =
+		find_cell(x, (uint32_t)value_read_varint(in));
+	struct backfill_cell dropped, *c = known ? known : &dropped;
 
 	c->index = value_read_varint(in);
 	c->owner_id = (uint32_t)value_read_varint(in);
@@ -112,7 +114,8 @@ static connection_set find_lagging(const struct cells *x, uint64_t index,
 	return sides;
 }
 
-connection_set cell_find_unrestored(const struct cells *x, const struct cell *c)
+connection_set cell_find_unrestored(const struct cells *x,
+				    const struct backfill_cell *c)
 {
 	connection_set sides = 0;
 
@@ -128,7 +131,7 @@ connection_set cell_find_unrestored(const struct cells *x, const struct cell *c)
 
 /* A version from before the request has the column. The log does not show
  * whether a side applied it before or after it gained that column. */
-static void note_copies(const struct cells *x, struct cell *c)
+static void note_copies(const struct cells *x, struct backfill_cell *c)
 {
 	const struct value head = cell_head(x, c);
 
@@ -141,7 +144,7 @@ static void note_copies(const struct cells *x, struct cell *c)
 }
 
 /* Updates a cell with the requests and echoes since it was saved. */
-static void refresh_cell(const struct cells *x, struct cell *c)
+static void refresh_cell(const struct cells *x, struct backfill_cell *c)
 {
 	const struct catalog_table *t = x->t->table;
 	const connection_set sides = absent_sides_with(t->table, c->field);
@@ -172,7 +175,7 @@ static void refresh_cell(const struct cells *x, struct cell *c)
 					 c->unread & sides & ~c->waiting);
 }
 
-bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
+bool cells_load(struct cells *x, struct ledger_turn *t, struct ledger_row *r,
 		struct bytes key)
 {
 	const Synod__Definition__Table *table = t->table->table;
@@ -186,7 +189,7 @@ bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
 	x->list = arena_zero(arena, x->backfill.n_requests, sizeof *x->list);
 	for (size_t i = 0; i < x->backfill.n_requests; i++)
 		if (!find_cell(x, x->backfill.requests[i].field))
-			x->list[x->n++] = (struct cell){
+			x->list[x->n++] = (struct backfill_cell){
 				.field = x->backfill.requests[i].field,
 				.values =
 					arena_zero(arena, table->n_sides + 1,
@@ -227,7 +230,8 @@ struct bytes cells_values(struct bytes record)
 
 /* -- saving ---------------------------------------------------------------- */
 /* Does the cell differ from what cells_load() assumes without a record? */
-static bool is_worth_saving(const struct cells *x, const struct cell *c)
+static bool is_worth_saving(const struct cells *x,
+			    const struct backfill_cell *c)
 {
 	for (size_t i = 0; i < c->n_values; i++) {
 		const struct cell_value *v = &c->values[i];
@@ -246,7 +250,7 @@ static bool is_worth_saving(const struct cells *x, const struct cell *c)
 	       value_is_told(&c->written);
 }
 
-static void write_cell(const struct cell *c, struct value_buf *out,
+static void write_cell(const struct backfill_cell *c, struct value_buf *out,
 		       struct value_buf *values)
 {
 	value_buf_varint(out, c->field);
@@ -279,7 +283,7 @@ void cells_note_sent(const struct cells *x)
 			skipped_note_patch(x->t, x->r, x->list[i].pending);
 }
 
-void cells_rest(struct ledger_turn *t, struct row *r)
+void cells_rest(struct ledger_turn *t, struct ledger_row *r)
 {
 	connection_set reached = 0;
 	struct cells x;
@@ -294,7 +298,7 @@ void cells_rest(struct ledger_turn *t, struct row *r)
 		cells_save(&x);
 }
 
-void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
+void cells_replay(struct ledger_turn *t, struct ledger_row *r, struct bytes key,
 		  uint32_t target_id)
 {
 	const connection_set bit = catalog_bit(target_id);
@@ -316,7 +320,7 @@ void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
 	/* The winning version may lack the column, or be skipped. The dead
 	 * letters may lack it too, because they keep only the first delivery of
 	 * a change. An uncertain cell goes to all sides later. */
-	for (struct cell *c = x.list; c < x.list + x.n; c++) {
+	for (struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
 		c->value = cell_current(&x, c);
 		if (!c->is_uncertain && c->index >= since &&
 		    value_is_told(&c->value))

@@ -20,15 +20,15 @@ struct column_change {
 	bool is_insert;
 };
 
-static bool is_counter(const struct cells *x, const struct cell *c)
+static bool is_counter(const struct cells *x, const struct backfill_cell *c)
 {
 	return counter_is(x->t->table->table->fields[c->field]);
 }
 
 /* The decided value replaces one on a side that has had a gap. Journals that
  * unless the log explains it. */
-static void journal_hidden(const struct cells *x, struct cell *c, uint32_t id,
-			   struct value found)
+static void journal_hidden(const struct cells *x, struct backfill_cell *c,
+			   uint32_t id, struct value found)
 {
 	const struct cell_value *own = cell_find(c, id);
 	const struct value current = cell_current(x, c);
@@ -40,7 +40,7 @@ static void journal_hidden(const struct cells *x, struct cell *c, uint32_t id,
 
 /* The cell is decided, but its value had not arrived at the source. Restates
  * the change as if it had. */
-static void rebase_column(struct cells *x, struct cell *c,
+static void rebase_column(struct cells *x, struct backfill_cell *c,
 			  struct column_change *u)
 {
 	struct cell_value *own = cell_open(c, u->source_id);
@@ -73,10 +73,10 @@ static void rebase_column(struct cells *x, struct cell *c,
 	} else if (!is_conflict && value_equal(&current, &c->value)) {
 		bulk_note_update(x, c->field, u->source_id);
 		bulk_journal(x,
-			     &(struct cell){.field = c->field,
-					    .value = u->now,
-					    .owner_id = u->source_id,
-					    .replaced = u->was},
+			     &(struct backfill_cell){.field = c->field,
+						     .value = u->now,
+						     .owner_id = u->source_id,
+						     .replaced = u->was},
 			     c->owner_id, current);
 		u->was = current;
 	}
@@ -86,7 +86,7 @@ static void rebase_column(struct cells *x, struct cell *c,
  * Is a delete pending for the side? It then loses its value, even if the row is
  * inserted again.
  */
-static bool awaits_delete(const struct row *r, uint32_t connection_id)
+static bool awaits_delete(const struct ledger_row *r, uint32_t connection_id)
 {
 	for (const struct row_side *s = r->sides; s < r->sides + r->n_sides;
 	     s++)
@@ -98,7 +98,7 @@ static bool awaits_delete(const struct row *r, uint32_t connection_id)
 }
 
 /* Records the source's value before the change in an undecided cell. */
-static struct cell_value *report_value(struct cells *x, struct cell *c,
+static struct cell_value *report_value(struct cells *x, struct backfill_cell *c,
 				       const struct column_change *u)
 {
 	const bool is_shared = !(c->waiting & catalog_bit(u->source_id));
@@ -122,7 +122,7 @@ static struct cell_value *report_value(struct cells *x, struct cell *c,
 
 /* A side has a value that its captured changes do not explain, as after a gap.
  * Its captured increments are still added to the decided value. */
-static void correct_value(const struct cells *x, const struct cell *c,
+static void correct_value(const struct cells *x, const struct backfill_cell *c,
 			  struct cell_value *v, struct value found)
 {
 	if (!is_counter(x, c) ||
@@ -132,8 +132,8 @@ static void correct_value(const struct cells *x, const struct cell *c,
 }
 
 /* Does the winning version have a value that none of its changes wrote? */
-static bool is_merely_carried(const struct cells *x, const struct cell *c,
-			      uint32_t source_id)
+static bool is_merely_carried(const struct cells *x,
+			      const struct backfill_cell *c, uint32_t source_id)
 {
 	const struct value head = cell_head(x, c);
 
@@ -145,7 +145,7 @@ static bool is_merely_carried(const struct cells *x, const struct cell *c,
  * An update decides the cell. The other sides' values are journaled now, or
  * when they become known. Conflict resolution handles those that are in flight.
  */
-static void replace_values(struct cells *x, struct cell *c,
+static void replace_values(struct cells *x, struct backfill_cell *c,
 			   const struct column_change *u,
 			   const struct cell_value *own)
 {
@@ -174,7 +174,7 @@ static void replace_values(struct cells *x, struct cell *c,
 }
 
 /* The first report of a side whose value a write is about to replace. */
-static void take_unread(const struct cells *x, struct cell *c,
+static void take_unread(const struct cells *x, struct backfill_cell *c,
 			const struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
@@ -188,7 +188,8 @@ static void take_unread(const struct cells *x, struct cell *c,
 }
 
 /* The side's value before the change, which may correct what `v` has. */
-static struct value find_old_value(const struct cells *x, const struct cell *c,
+static struct value find_old_value(const struct cells *x,
+				   const struct backfill_cell *c,
 				   const struct column_change *u,
 				   struct cell_value *v)
 {
@@ -208,7 +209,7 @@ static struct value find_old_value(const struct cells *x, const struct cell *c,
 	return v->now;
 }
 
-static void take_undecided(struct cells *x, struct cell *c,
+static void take_undecided(struct cells *x, struct backfill_cell *c,
 			   struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
@@ -239,7 +240,7 @@ static void take_undecided(struct cells *x, struct cell *c,
 	u->was = u->now = (struct value){.state = VALUE_ABSENT};
 }
 
-static void take_column(struct cells *x, struct cell *c,
+static void take_column(struct cells *x, struct backfill_cell *c,
 			struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
@@ -264,7 +265,7 @@ static void take_column(struct cells *x, struct cell *c,
 
 /* -- captured changes ------------------------------------------------------ */
 /* Does a row that was read merely still have the initial value? */
-static bool is_unfilled(const struct cells *x, const struct cell *c,
+static bool is_unfilled(const struct cells *x, const struct backfill_cell *c,
 			const struct ledger_claim *claim, const struct value *v)
 {
 	const struct value initial = cell_initial(x, c->field, claim->maker, v);
@@ -275,7 +276,7 @@ static bool is_unfilled(const struct cells *x, const struct cell *c,
 
 /* A resynchronization has read a side that awaits the backfill. As a version of
  * the row, its value would compete with the cell's, or be counted twice. */
-static void take_resynchronized(struct cells *x, struct cell *c,
+static void take_resynchronized(struct cells *x, struct backfill_cell *c,
 				struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
@@ -318,7 +319,7 @@ static void restate_claim(struct ledger_turn *t, struct ledger_claim *c,
 	c->told = arena_copy(arena, &told, sizeof told);
 }
 
-void backfill_prepare(struct ledger_turn *t, struct row *r,
+void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 		      struct ledger_claim *c)
 {
 	struct cells x;
@@ -342,7 +343,7 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 		if (!value_is_told(&before[i]))
 			before[i] = values[i];
 	for (size_t i = 0; i < x.n; i++) {
-		struct cell *cell = &x.list[i];
+		struct backfill_cell *cell = &x.list[i];
 		struct column_change u = {
 			c->maker, values[cell->field], before[cell->field],
 			arbitration_is_insert(t, c) || c->told->is_key_changed};
@@ -371,7 +372,8 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 
 /* The sides that waited get the winner's value separately, because they may
  * have applied that version before they had the column, or may skip it. */
-static void decide_written(struct cells *x, struct cell *c, uint32_t source_id)
+static void decide_written(struct cells *x, struct backfill_cell *c,
+			   uint32_t source_id)
 {
 	const struct value head = cell_head(x, c);
 	connection_set receivers =
@@ -398,13 +400,13 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 		     struct bytes key)
 {
 	const connection_set bit = catalog_bit(source_id);
-	struct row *r = verdict_load(t, key);
+	struct ledger_row *r = verdict_load(t, key);
 	bool is_overwritten = false;
 	struct cells x;
 
 	if (!cells_load(&x, t, r, key) || !x.is_stored)
 		return;
-	for (struct cell *cell = x.list; cell < x.list + x.n; cell++) {
+	for (struct backfill_cell *cell = x.list; cell < x.list + x.n; cell++) {
 		is_overwritten |=
 			(cell->pending & cell->overwritten & bit) != 0;
 		if (!value_is_told(&cell->written))
@@ -439,18 +441,19 @@ void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
 	const struct value *was = absent_values(t, existing);
 	const struct value *now = absent_values(t, change);
 
-	for (struct cell *c = x.list; c < x.list + x.n; c++) {
+	for (struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
 		take_unread(&x, c,
 			    &(struct column_change){.source_id = target_id,
 						    .now = was[c->field]});
 		/* The change is from before the side had gained the field. */
 		if ((c->waiting & catalog_bit(target_id)) &&
 		    !cell_find(c, target_id))
-			cell_journal(&x,
-				     &(struct cell){.field = c->field,
-						    .value = now[c->field],
-						    .owner_id = x.r->maker},
-				     target_id, was[c->field]);
+			cell_journal(
+				&x,
+				&(struct backfill_cell){.field = c->field,
+							.value = now[c->field],
+							.owner_id = x.r->maker},
+				target_id, was[c->field]);
 	}
 	cells_save(&x);
 }
@@ -466,7 +469,7 @@ void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
 	const struct value *was = absent_values(t, existing);
 	const struct value *now = absent_values(t, patch);
 
-	for (struct cell *c = x.list; c < x.list + x.n; c++)
+	for (struct backfill_cell *c = x.list; c < x.list + x.n; c++)
 		if (value_is_told(&now[c->field]))
 			journal_hidden(&x, c, target_id, was[c->field]);
 	cells_save(&x);
@@ -487,7 +490,7 @@ static struct bytes with_values(struct ledger_turn *t, struct bytes image,
 
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 {
-	struct backfill b;
+	struct column_backfill b;
 
 	if (image_is_delete(image) ||
 	    !backfill_find(t->w->kv, t->table->table->id, &t->m->arena, &b))
@@ -500,8 +503,8 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 	return with_values(t, image, values);
 }
 
-struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
-				     struct bytes image)
+struct bytes backfill_hide_undecided(struct ledger_turn *t,
+				     struct ledger_row *r, struct bytes image)
 {
 	struct cells x;
 
@@ -509,14 +512,14 @@ struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
 		return image;
 	struct value *values = absent_values(t, image);
 
-	for (const struct cell *c = x.list; c < x.list + x.n; c++)
+	for (const struct backfill_cell *c = x.list; c < x.list + x.n; c++)
 		if (c->waiting)
 			values[c->field] =
 				(struct value){.state = VALUE_ABSENT};
 	return with_values(t, image, values);
 }
 
-struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
+struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct ledger_row *r,
 				    uint32_t side_id, struct bytes image)
 {
 	struct cells x;
@@ -526,7 +529,7 @@ struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
 		return image;
 	struct value *values = absent_values(t, image);
 
-	for (struct cell *c = x.list; c < x.list + x.n; c++) {
+	for (struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
 		const struct cell_value *own = cell_find(c, side_id);
 		struct value *found = &values[c->field];
 		const struct value known =
@@ -541,7 +544,7 @@ struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
 	return with_values(t, image, values);
 }
 
-struct bytes backfill_keep_restated(struct ledger_turn *t, struct row *r,
+struct bytes backfill_keep_restated(struct ledger_turn *t, struct ledger_row *r,
 				    uint32_t side_id, struct bytes base,
 				    struct bytes recorded)
 {
@@ -553,7 +556,7 @@ struct bytes backfill_keep_restated(struct ledger_turn *t, struct row *r,
 	const struct value *restated = absent_values(t, base);
 	struct value *values = absent_values(t, recorded);
 
-	for (const struct cell *c = x.list; c < x.list + x.n; c++) {
+	for (const struct backfill_cell *c = x.list; c < x.list + x.n; c++) {
 		if (!is_counter(&x, c) || !(c->pending & catalog_bit(side_id)))
 			continue;
 		values[c->field] = restated[c->field];
@@ -565,7 +568,7 @@ struct bytes backfill_keep_restated(struct ledger_turn *t, struct row *r,
 /* -- rows of a reader ------------------------------------------------------ */
 static connection_set find_requesters(struct ledger_turn *t)
 {
-	struct backfill b = {0};
+	struct column_backfill b = {0};
 	connection_set receivers = 0;
 
 	arena_clear(&t->m->arena);
@@ -601,13 +604,13 @@ static void take_one_way(struct ledger_turn *t, const struct change *c)
 static void take_two_way(struct ledger_turn *t, uint32_t source_id,
 			 const struct change *c)
 {
-	struct row *r = verdict_load(t, c->key);
+	struct ledger_row *r = verdict_load(t, c->key);
 	const struct value *values = absent_values(t, c->whole);
 	struct cells x;
 
 	if (!cells_load(&x, t, r, c->key))
 		return;
-	for (struct cell *cell = x.list; cell < x.list + x.n; cell++) {
+	for (struct backfill_cell *cell = x.list; cell < x.list + x.n; cell++) {
 		struct column_change u = {source_id, values[cell->field],
 					  values[cell->field], false};
 

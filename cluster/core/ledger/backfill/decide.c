@@ -60,7 +60,7 @@ struct value cell_initial(const struct cells *x, uint32_t field,
 	return own;
 }
 
-struct value cell_head(const struct cells *x, const struct cell *c)
+struct value cell_head(const struct cells *x, const struct backfill_cell *c)
 {
 	if (!x->r->is_known)
 		return (struct value){.state = VALUE_ABSENT};
@@ -68,7 +68,7 @@ struct value cell_head(const struct cells *x, const struct cell *c)
 }
 
 /* A later version stays in flight at least as long as the cell is pending. */
-struct value cell_current(const struct cells *x, const struct cell *c)
+struct value cell_current(const struct cells *x, const struct backfill_cell *c)
 {
 	const struct value head = cell_head(x, c);
 
@@ -76,7 +76,7 @@ struct value cell_current(const struct cells *x, const struct cell *c)
 }
 
 connection_set cell_find_conflicting(const struct cells *x,
-				     const struct cell *c)
+				     const struct backfill_cell *c)
 {
 	const connection_set all = x->t->table->members;
 	struct credits credits;
@@ -92,7 +92,8 @@ connection_set cell_find_conflicting(const struct cells *x,
 	return all & ~c->waiting & (~c->pending | c->conflicting);
 }
 
-connection_set cell_sides_of(const struct cells *x, const struct cell *c,
+connection_set cell_sides_of(const struct cells *x,
+			     const struct backfill_cell *c,
 			     const struct cell_value *v)
 {
 	if (!value_is_told(&v->first))
@@ -102,7 +103,8 @@ connection_set cell_sides_of(const struct cells *x, const struct cell *c,
 	return absent_sides_with(x->t->table->table, c->field) & ~c->waiting;
 }
 
-connection_set cell_find_unread(const struct cells *x, const struct cell *c)
+connection_set cell_find_unread(const struct cells *x,
+				const struct backfill_cell *c)
 {
 	const struct catalog_table *t = x->t->table;
 	connection_set missing = absent_sides_with(t->table, c->field) &
@@ -172,7 +174,7 @@ bool backfill_is_own_value(const struct value *value,
 }
 
 static struct candidate make_candidate(const struct cells *x,
-				       const struct cell *c,
+				       const struct backfill_cell *c,
 				       const struct cell_value *v)
 {
 	const struct backfill_request *q =
@@ -261,8 +263,8 @@ static struct journal_record describe_conflict(const struct cells *x,
 	return j;
 }
 
-bool cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
-		  struct value lost)
+bool cell_journal(const struct cells *x, struct backfill_cell *c,
+		  uint32_t loser_id, struct value lost)
 {
 	const struct value initial = cell_initial(x, c->field, loser_id, &lost);
 
@@ -333,7 +335,8 @@ static struct candidate choose_between(const struct cells *x, uint32_t field,
 	return winner;
 }
 
-connection_set cell_find_reusing(const struct cells *x, const struct cell *c)
+connection_set cell_find_reusing(const struct cells *x,
+				 const struct backfill_cell *c)
 {
 	const Synod__Definition__Table *t = x->t->table->table;
 
@@ -348,7 +351,7 @@ connection_set cell_find_reusing(const struct cells *x, const struct cell *c)
 
 /* The sides that may have another value than this one. */
 static connection_set find_receivers(const struct cells *x,
-				     const struct cell *c,
+				     const struct backfill_cell *c,
 				     const struct value *value)
 {
 	const struct value head = cell_head(x, c);
@@ -379,7 +382,7 @@ static connection_set find_receivers(const struct cells *x,
 	return sides | cell_find_reusing(x, c);
 }
 
-void cell_decide(struct cells *x, struct cell *c)
+void cell_decide(struct cells *x, struct backfill_cell *c)
 {
 	struct candidate best = {0};
 
@@ -428,8 +431,8 @@ void cell_decide(struct cells *x, struct cell *c)
 }
 
 /* -- delivering ------------------------------------------------------------ */
-static struct bytes with_cell(const struct cells *x, const struct cell *c,
-			      struct bytes image)
+static struct bytes with_cell(const struct cells *x,
+			      const struct backfill_cell *c, struct bytes image)
 {
 	struct value_buf buf = {0};
 
@@ -441,9 +444,9 @@ static struct bytes with_cell(const struct cells *x, const struct cell *c,
  * Puts the decided value into the winning version or the kept base, because the
  * former may be sent again and the latter may be used in a merge.
  */
-static void update_row(struct cells *x, const struct cell *c)
+static void update_row(struct cells *x, const struct backfill_cell *c)
 {
-	struct row *r = x->r;
+	struct ledger_row *r = x->r;
 
 	if (r->is_known && c->receivers && !image_is_delete(r->image)) {
 		r->image = with_cell(x, c, r->image);
@@ -455,7 +458,7 @@ static void update_row(struct cells *x, const struct cell *c)
 }
 
 /* Until its echo, a side's own value shows whether an update changes it. */
-static void keep_pending_values(const struct cells *x, struct cell *c)
+static void keep_pending_values(const struct cells *x, struct backfill_cell *c)
 {
 	const struct cell_value *shared = cell_find(c, BACKFILL_SHARED);
 	size_t n = 0;
@@ -479,7 +482,7 @@ static void keep_pending_values(const struct cells *x, struct cell *c)
 	c->n_values = n;
 }
 
-void cell_set(struct cells *x, struct cell *c, struct value value,
+void cell_set(struct cells *x, struct backfill_cell *c, struct value value,
 	      connection_set receivers)
 {
 	const struct catalog_table *t = x->t->table;
@@ -512,7 +515,8 @@ void cells_send(struct cells *x)
 		const struct change_row patch = backfill_patch(
 			x->t->table->table, x->key, arena, &values);
 
-		for (struct cell *c = &x->list[i]; c < x->list + x->n; c++) {
+		for (struct backfill_cell *c = &x->list[i]; c < x->list + x->n;
+		     c++) {
 			if (c->receivers != receivers)
 				continue;
 			values[c->field] = c->value;

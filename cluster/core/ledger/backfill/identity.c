@@ -4,7 +4,7 @@
 
 #include "cluster/core/ledger/row/absent.h"
 
-void identity_leave_key(struct ledger_turn *t, const struct row *r,
+void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *claim)
 {
 	const bool is_moved = claim->told->is_key_changed;
@@ -19,16 +19,17 @@ void identity_leave_key(struct ledger_turn *t, const struct row *r,
 /* One backfilled column of a row that gets a key. */
 struct arrival {
 	uint32_t source_id;
-	const struct cell *old; /* under the previous key; NULL: a new row */
-	struct value now;       /* what the source has */
-	struct value known;     /* what it should have; absent: unknown */
+	const struct backfill_cell
+		*old;       /* under the previous key; NULL: a new row */
+	struct value now;   /* what the source has */
+	struct value known; /* what it should have; absent: unknown */
 };
 
 /* Has the source merely kept a value that is about to be replaced? */
 static bool is_outdated(const struct cells *x, const struct arrival *a)
 {
 	const connection_set bit = catalog_bit(a->source_id);
-	const struct cell *old = a->old;
+	const struct backfill_cell *old = a->old;
 	const struct cell_value *own = cell_find(old, a->source_id);
 	const struct value initial =
 		cell_initial(x, old->field, a->source_id, &a->now);
@@ -48,7 +49,7 @@ static bool is_outdated(const struct cells *x, const struct arrival *a)
 
 /* The scan may have passed the new key. The source may also get the value of
  * the key's previous row, which the cell keeps in order to recognize it. */
-static void move_undecided(struct cells *x, struct cell *c,
+static void move_undecided(struct cells *x, struct backfill_cell *c,
 			   const struct arrival *a)
 {
 	const struct value stray = c->pending ? c->value : a->old->value;
@@ -63,7 +64,8 @@ static void move_undecided(struct cells *x, struct cell *c,
 	reread_request(x->t->w, x->t->table->table->id, x->key, 0);
 }
 
-static void take_arrival(struct cells *x, struct cell *c, struct arrival *a)
+static void take_arrival(struct cells *x, struct backfill_cell *c,
+			 struct arrival *a)
 {
 	if (a->old && a->old->pending && !value_is_told(&a->known))
 		a->known = a->old->value;
@@ -76,7 +78,7 @@ static void take_arrival(struct cells *x, struct cell *c, struct arrival *a)
 		c->n_values = 0;
 		return;
 	}
-	*c = (struct cell){.field = c->field, .values = c->values};
+	*c = (struct backfill_cell){.field = c->field, .values = c->values};
 	cell_open(c, a->source_id)->now = a->now;
 	cell_set(x, c, a->known, catalog_bit(a->source_id));
 }

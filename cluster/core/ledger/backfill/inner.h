@@ -20,7 +20,7 @@ struct cell_value {
 };
 
 /* One column of one row in a bidirectional table. */
-struct cell {
+struct backfill_cell {
 	uint32_t field;
 	uint64_t index;         /* of the entry that decided it last; or 0 */
 	struct value value;     /* as decided then */
@@ -49,10 +49,10 @@ struct cell {
 
 struct cells {
 	struct ledger_turn *t;
-	struct row *r;
-	struct backfill backfill;
+	struct ledger_row *r;
+	struct column_backfill backfill;
 	struct bytes key;
-	struct cell *list; /* one for each field of the backfill */
+	struct backfill_cell *list; /* one for each field of the backfill */
 	size_t n;
 	/* The sides whose dead letters of the row were replayed, and when. */
 	connection_set replayed;
@@ -62,12 +62,12 @@ struct cells {
 
 /* -- job.c ----------------------------------------------------------------- */
 /* Returns NULL if the side has not gained the column. */
-struct backfill_request *backfill_request_of(const struct backfill *b,
+struct backfill_request *backfill_request_of(const struct column_backfill *b,
 					     uint32_t field,
 					     uint32_t connection_id);
 /* Stores the backfill, or deletes it if it has no requests. */
 void backfill_save(const struct kv *kv, uint32_t table_id,
-		   const struct backfill *b);
+		   const struct column_backfill *b);
 /* Walks the records of a table's rows under a letter. *at starts as
  * backfill_key() of an empty key. The record is lent by the kv. */
 struct row_key backfill_key(enum key_letter letter, uint32_t table_id,
@@ -80,7 +80,7 @@ uint32_t backfill_seek_table(const struct kv *kv, enum key_letter letter,
 
 /* -- cells.c --------------------------------------------------------------- */
 /* Returns false if the turn's table has no backfill. */
-bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
+bool cells_load(struct cells *x, struct ledger_turn *t, struct ledger_row *r,
 		struct bytes key);
 void cells_save(const struct cells *x);
 /*
@@ -90,20 +90,21 @@ void cells_save(const struct cells *x);
 void cells_note_sent(const struct cells *x);
 /* The row's dead letters at the target are replayed: after its winning version,
  * if any, was sent, and while the key is still parked. */
-void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
+void cells_replay(struct ledger_turn *t, struct ledger_row *r, struct bytes key,
 		  uint32_t target_id);
 /* The row is no longer in flight, and its winning version is about to be
  * forgotten. Its cells keep what that version may have brought. */
-void cells_rest(struct ledger_turn *t, struct row *r);
+void cells_rest(struct ledger_turn *t, struct ledger_row *r);
 /* A stored record's values, which may refer to large ones. */
 struct bytes cells_values(struct bytes record);
 /* Returns the side's reported value, or NULL if there is none. */
-struct cell_value *cell_find(const struct cell *c, uint32_t connection_id);
+struct cell_value *cell_find(const struct backfill_cell *c,
+			     uint32_t connection_id);
 /* The same, but adds one whose values are absent. */
-struct cell_value *cell_open(struct cell *c, uint32_t connection_id);
+struct cell_value *cell_open(struct backfill_cell *c, uint32_t connection_id);
 /* The sides that still await the row which restores their own write. */
 connection_set cell_find_unrestored(const struct cells *x,
-				    const struct cell *c);
+				    const struct backfill_cell *c);
 
 /* -- decide.c -------------------------------------------------------------- */
 /* Adds now - was to a counter, treating NULL as 0. Returns false on failure. */
@@ -115,34 +116,38 @@ bool backfill_add(struct arena *arena, const struct value *was,
 struct value cell_initial(const struct cells *x, uint32_t field,
 			  uint32_t connection_id, const struct value *value);
 /* The column in the winning version; absent if the row is not in flight. */
-struct value cell_head(const struct cells *x, const struct cell *c);
+struct value cell_head(const struct cells *x, const struct backfill_cell *c);
 /* The decided value, or a later one. */
-struct value cell_current(const struct cells *x, const struct cell *c);
+struct value cell_current(const struct cells *x, const struct backfill_cell *c);
 /* The sides for which the winning version's value counts as a captured write,
  * and not as one that its changes merely carry. The cell must be undecided. */
 connection_set cell_find_conflicting(const struct cells *x,
-				     const struct cell *c);
+				     const struct backfill_cell *c);
 /* The sides for which this reported value stands. */
-connection_set cell_sides_of(const struct cells *x, const struct cell *c,
+connection_set cell_sides_of(const struct cells *x,
+			     const struct backfill_cell *c,
 			     const struct cell_value *v);
 /* The sides on which the column has the name of a dropped one. A backfill of
  * that one may have overwritten any value that they report, also on the side
  * that had the new column first. */
-connection_set cell_find_reusing(const struct cells *x, const struct cell *c);
+connection_set cell_find_reusing(const struct cells *x,
+				 const struct backfill_cell *c);
 /* The sources whose values are not known. */
-connection_set cell_find_unread(const struct cells *x, const struct cell *c);
-static inline bool cell_is_complete(const struct cells *x, const struct cell *c)
+connection_set cell_find_unread(const struct cells *x,
+				const struct backfill_cell *c);
+static inline bool cell_is_complete(const struct cells *x,
+				    const struct backfill_cell *c)
 {
 	return !cell_find_unread(x, c);
 }
 /* c->value replaces a side's value, which its writer had not seen. Journals
  * that unless it is the side's initial value, and says whether it did. */
-bool cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
-		  struct value lost);
+bool cell_journal(const struct cells *x, struct backfill_cell *c,
+		  uint32_t loser_id, struct value lost);
 /* Chooses among the reported values, and journals those that lose. */
-void cell_decide(struct cells *x, struct cell *c);
+void cell_decide(struct cells *x, struct backfill_cell *c);
 /* Sets the decided value, and the sides to which cells_send() sends it. */
-void cell_set(struct cells *x, struct cell *c, struct value value,
+void cell_set(struct cells *x, struct backfill_cell *c, struct value value,
 	      connection_set receivers);
 void cells_send(struct cells *x);
 
@@ -153,12 +158,12 @@ void cells_send(struct cells *x);
 void bulk_note_update(const struct cells *x, uint32_t field,
 		      uint32_t source_id);
 /* As cell_journal, where c->value is that of such a write. */
-void bulk_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
-		  struct value lost);
+void bulk_journal(const struct cells *x, struct backfill_cell *c,
+		  uint32_t loser_id, struct value lost);
 
 /* -- change.c: changes of a table with a backfill -------------------------- */
 /* Corrects the candidate's outdated columns, before conflict resolution. */
-void backfill_prepare(struct ledger_turn *t, struct row *r,
+void backfill_prepare(struct ledger_turn *t, struct ledger_row *r,
 		      struct ledger_claim *c);
 /* Call this after conflict resolution. It loads the row again. */
 void backfill_finish(struct ledger_turn *t, uint32_t source_id,
@@ -177,20 +182,20 @@ void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
 /* An image of the row without the columns whose cells are undecided. */
-struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
-				     struct bytes image);
+struct bytes backfill_hide_undecided(struct ledger_turn *t,
+				     struct ledger_row *r, struct bytes image);
 /* A side's row without the columns that await their backfill there, unless an
  * uncaptured write has changed them. */
-struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct row *r,
+struct bytes backfill_hide_unfilled(struct ledger_turn *t, struct ledger_row *r,
 				    uint32_t side_id, struct bytes image);
 /* A side's recorded row, with the counters that backfill_prepare() has restated
  * in the base of its change. The recorded ones may be of a dropped column. */
-struct bytes backfill_keep_restated(struct ledger_turn *t, struct row *r,
+struct bytes backfill_keep_restated(struct ledger_turn *t, struct ledger_row *r,
 				    uint32_t side_id, struct bytes base,
 				    struct bytes recorded);
 
 /* -- identity.c: key changes and reused keys, before resolution ------------ */
-void identity_leave_key(struct ledger_turn *t, const struct row *r,
+void identity_leave_key(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *claim);
 /*
  * If the candidate gives the key to another row, that row's cells replace those
@@ -206,7 +211,8 @@ struct value *identity_take_key(struct cells *x,
  * Returns the side that creates the row, or on which it may be created again,
  * without some columns; or 0. Call it before conflict resolution.
  */
-uint32_t backfill_find_creator(const struct ledger_turn *t, const struct row *r,
+uint32_t backfill_find_creator(const struct ledger_turn *t,
+			       const struct ledger_row *r,
 			       const struct ledger_claim *c);
 /*
  * Requests the look-ups for such a row, after conflict resolution. The values
@@ -217,7 +223,7 @@ void backfill_request_row(struct ledger_turn *t, struct bytes key,
 /* A backfill starts. Its readers may miss a row that is yet to be created. */
 void backfill_request_rows_in_flight(const struct ledger_world *w,
 				     uint32_t table_id,
-				     const struct backfill *b);
+				     const struct column_backfill *b);
 /* All sides gain the field without a backfill. One that has yet to apply a key
  * change may write it under the old key, and alone move that value. */
 void backfill_request_moved_rows(const struct ledger_world *w,

@@ -74,7 +74,7 @@ bool backfill_is_running(const struct kv *kv, uint32_t table_id)
 }
 
 bool backfill_find(const struct kv *kv, uint32_t table_id, struct arena *arena,
-		   struct backfill *out)
+		   struct column_backfill *out)
 {
 	struct bytes record;
 
@@ -119,7 +119,7 @@ bool backfill_find(const struct kv *kv, uint32_t table_id, struct arena *arena,
 }
 
 void backfill_save(const struct kv *kv, uint32_t table_id,
-		   const struct backfill *b)
+		   const struct column_backfill *b)
 {
 	const struct row_key name =
 		backfill_key(KEY_BACKFILL, table_id, (struct bytes){0});
@@ -162,7 +162,7 @@ void backfill_save(const struct kv *kv, uint32_t table_id,
 	value_buf_free(&buf);
 }
 
-struct backfill_request *backfill_request_of(const struct backfill *b,
+struct backfill_request *backfill_request_of(const struct column_backfill *b,
 					     uint32_t field,
 					     uint32_t connection_id)
 {
@@ -173,7 +173,7 @@ struct backfill_request *backfill_request_of(const struct backfill *b,
 	return NULL;
 }
 
-struct backfill_reader *backfill_reader_of(const struct backfill *b,
+struct backfill_reader *backfill_reader_of(const struct column_backfill *b,
 					   uint32_t connection_id)
 {
 	for (size_t i = 0; i < b->n_readers; i++)
@@ -182,7 +182,7 @@ struct backfill_reader *backfill_reader_of(const struct backfill *b,
 	return NULL;
 }
 
-bool backfill_is_read(const struct backfill *b)
+bool backfill_is_read(const struct column_backfill *b)
 {
 	for (size_t i = 0; i < b->n_readers; i++)
 		if (!b->readers[i].is_read)
@@ -233,7 +233,7 @@ struct change_row backfill_patch(const Synod__Definition__Table *t,
  */
 static bool sweep_row(struct ledger_turn *t, struct bytes key)
 {
-	struct row *r = verdict_load(t, key);
+	struct ledger_row *r = verdict_load(t, key);
 	connection_set pending = 0, waiting = 0;
 	struct cells x;
 
@@ -257,7 +257,7 @@ static bool sweep_row(struct ledger_turn *t, struct bytes key)
 }
 
 /* Sweeps some rows. Returns true if no cell is left. */
-static bool sweep_cells(struct ledger_turn *t, struct backfill *b)
+static bool sweep_cells(struct ledger_turn *t, struct column_backfill *b)
 {
 	const struct outcome_writer *sent = &t->l->outcome;
 	struct row_key at = backfill_key(
@@ -286,7 +286,7 @@ static bool take_progress(struct ledger_turn *t,
 {
 	const Synod__Command__SnapshotProgress *p = c->progress;
 	const struct kv *kv = t->w->kv;
-	struct backfill b;
+	struct column_backfill b;
 
 	if (!p || task_kind(c->task_id) != TASK_CAPTURE ||
 	    !tasks_is_owner(t->w->tasks, c->task_id, c->epoch) ||

@@ -15,7 +15,7 @@ struct planner {
 	const struct ledger_world *w;
 	const struct catalog_table *was, *t;
 	struct arena *arena;
-	struct backfill b;
+	struct column_backfill b;
 	bool is_changed; /* the readers must start again */
 };
 
@@ -104,7 +104,7 @@ static bool have_one_initial(const struct planner *p, connection_set sides,
 
 static void add_request(struct planner *p, uint32_t id, uint32_t field)
 {
-	struct backfill *b = &p->b;
+	struct column_backfill *b = &p->b;
 	struct backfill_request *q = backfill_request_of(b, field, id);
 
 	if (!q) {
@@ -182,7 +182,8 @@ struct waiters {
 	connection_set all, pristine, reused, earliest;
 };
 
-static struct waiters find_waiters(const struct backfill *b, uint32_t field)
+static struct waiters find_waiters(const struct column_backfill *b,
+				   uint32_t field)
 {
 	struct waiters w = {0};
 	uint64_t earliest = UINT64_MAX;
@@ -358,6 +359,6 @@ void ledger_backfill_follow(const struct ledger_world *w,
 		delete_rows(w->kv, KEY_BACKFILL_CELLS, id);
 		delete_rows(w->kv, KEY_BACKFILL, id);
 		delete_rows(w->kv, KEY_REREAD, id);
-		backfill_save(w->kv, id, &(struct backfill){0});
+		backfill_save(w->kv, id, &(struct column_backfill){0});
 	}
 }

@@ -50,7 +50,7 @@ void reread_request(const struct ledger_world *w, uint32_t table_id,
 
 static connection_set find_readers(const struct kv *kv, uint32_t table_id)
 {
-	struct backfill b = {0};
+	struct column_backfill b = {0};
 	connection_set readers = 0;
 	struct arena arena;
 
@@ -68,7 +68,7 @@ static bool is_behind(const struct kv *kv, const struct backfill_lookup *q,
 {
 	const uint32_t id = q->table->table->id;
 	const struct row_key name = backfill_key(KEY_ROW, id, key);
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 
 	row_init(r);
 	row_load(r, kv, &name);

@@ -119,7 +119,7 @@ static void restart_single(const struct kv *kv, uint32_t table_id,
 }
 
 /* Chooses the next reader: the preferred side, unless it was already asked. */
-static void ask_next(struct ledger_turn *t, const struct row *r,
+static void ask_next(struct ledger_turn *t, const struct ledger_row *r,
 		     struct single *s, connection_set preferred)
 {
 	connection_set rest =
@@ -134,10 +134,10 @@ static void ask_next(struct ledger_turn *t, const struct row *r,
 
 void backfill_request_rows_in_flight(const struct ledger_world *w,
 				     uint32_t table_id,
-				     const struct backfill *b)
+				     const struct column_backfill *b)
 {
 	struct row_key at = backfill_key(KEY_ROW, table_id, (struct bytes){0});
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 	struct value_buf fields = {0};
 	struct single s = {.index = w->index};
 	struct bytes record;
@@ -168,7 +168,7 @@ void backfill_request_rows_in_flight(const struct ledger_world *w,
 
 /* The sides that may have yet to move the row to another key. A delivery shows
  * only whether its entry's last change of the row is a delete. */
-static connection_set find_movers(const struct row *r)
+static connection_set find_movers(const struct ledger_row *r)
 {
 	connection_set movers = 0;
 
@@ -189,7 +189,7 @@ void backfill_request_moved_rows(const struct ledger_world *w,
 	const struct row_key first =
 		backfill_key(KEY_ROW, t->table->id, (struct bytes){0});
 	struct row_key at = first;
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 	struct value_buf fields = {0};
 	connection_set movers = 0;
 	struct bytes record;
@@ -230,7 +230,8 @@ static bool lacks_values(const struct ledger_turn *t, struct bytes image)
 	       (c.n_values < t->table->table->n_fields || image_has_absent(&c));
 }
 
-uint32_t backfill_find_creator(const struct ledger_turn *t, const struct row *r,
+uint32_t backfill_find_creator(const struct ledger_turn *t,
+			       const struct ledger_row *r,
 			       const struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_COMPLETE_LOG || c->is_read)
@@ -250,7 +251,7 @@ void backfill_request_row(struct ledger_turn *t, struct bytes key,
 			  uint32_t weakest_id)
 {
 	const Synod__Definition__Table *table = t->table->table;
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 	struct value_buf fields = {0};
 
 	if (!r->is_known || !image_is_row(r->image))
@@ -289,7 +290,7 @@ static uint64_t digest_fields(struct ledger_turn *t, const struct single *s,
  * Sends the row as one that was only read, so that any concurrent change wins
  * over it without a conflict.
  */
-static void send_row(struct ledger_turn *t, struct row *r,
+static void send_row(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *read, connection_set holders)
 {
 	const connection_set others = holders & ~catalog_bit(read->maker);
@@ -315,7 +316,7 @@ void backfill_take_row(struct ledger_turn *t, uint32_t source_id,
 	const struct row_key name =
 		backfill_key(KEY_BACKFILL, c->table_id, c->key);
 	const struct kv *kv = t->w->kv;
-	struct row *r = verdict_load(t, c->key);
+	struct ledger_row *r = verdict_load(t, c->key);
 	struct bytes record;
 
 	if (backfill_is_running(kv, c->table_id) ||

@@ -31,7 +31,7 @@ static bool is_merging(const struct ledger_turn *t)
 
 /* -- what a claim was made from -------------------------------------------- */
 /* Returns the row that the candidate was derived from, or empty if unknown. */
-static struct bytes base_of(struct ledger_turn *t, const struct row *r,
+static struct bytes base_of(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c)
 {
 	connection_set bit = maker_bit(c->maker);
@@ -56,7 +56,8 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 }
 
 /* A whole row may have absent values, whose base must not be forgotten. */
-static struct bytes base_to_complete(struct ledger_turn *t, const struct row *r,
+static struct bytes base_to_complete(struct ledger_turn *t,
+				     const struct ledger_row *r,
 				     const struct ledger_claim *c)
 {
 	if (c->told->op == CHANGE_PATCH && !c->told->has_before)
@@ -67,7 +68,7 @@ static struct bytes base_to_complete(struct ledger_turn *t, const struct row *r,
 	return (struct bytes){0};
 }
 
-void arbitration_complete(struct ledger_turn *t, struct row *r,
+void arbitration_complete(struct ledger_turn *t, struct ledger_row *r,
 			  struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_PATCH_MERGE || r->is_known ||
@@ -87,7 +88,7 @@ void arbitration_complete(struct ledger_turn *t, struct row *r,
 }
 
 bool arbitration_may_be_completed(const struct ledger_turn *t,
-				  const struct row *r)
+				  const struct ledger_row *r)
 {
 	if (t->w->level < LEVEL_COMPLETE_LOG || !t->table->sync->keeps_base ||
 	    !is_merging(t) || !r->maker || r->is_read ||
@@ -141,7 +142,8 @@ static void drop_shares(struct credits *m)
 }
 
 /* Credits the candidate with each field in which it differs from its base. */
-static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
+static struct bytes credit_claim(struct ledger_turn *t,
+				 const struct ledger_row *r,
 				 const struct ledger_claim *c,
 				 struct bytes base)
 {
@@ -182,7 +184,7 @@ static struct value *values_of_image(struct ledger_turn *t, struct bytes image,
 }
 
 struct bytes arbitration_credit_answer(struct ledger_turn *t,
-				       const struct row *r,
+				       const struct ledger_row *r,
 				       const struct ledger_version *b,
 				       struct bytes answer)
 {
@@ -209,7 +211,7 @@ struct bytes arbitration_credit_answer(struct ledger_turn *t,
 /* -- the head changes ------------------------------------------------------ */
 /* Saves the winning version as an earlier one. This must precede its
  * replacement, which also resets the set of sides that have it. */
-static void remember_head(const struct ledger_turn *t, struct row *r,
+static void remember_head(const struct ledger_turn *t, struct ledger_row *r,
 			  connection_set successor)
 {
 	const connection_set tracked = uncaptured_tracked(t);
@@ -225,7 +227,7 @@ static void remember_head(const struct ledger_turn *t, struct row *r,
 }
 
 struct bytes arbitration_credit_change(struct ledger_turn *t,
-				       const struct row *r,
+				       const struct ledger_row *r,
 				       const struct ledger_claim *c)
 {
 	const struct bytes base = base_of(t, r, c);
@@ -233,7 +235,7 @@ struct bytes arbitration_credit_change(struct ledger_turn *t,
 	return base.len ? credit_claim(t, r, c, base) : base;
 }
 
-void arbitration_follow(struct ledger_turn *t, struct row *r,
+void arbitration_follow(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	const connection_set bit = maker_bit(c->maker);
@@ -252,7 +254,7 @@ void arbitration_follow(struct ledger_turn *t, struct row *r,
 }
 
 /* Remembers the row that the candidate's origin has instead of the winner. */
-static void remember_claim(struct ledger_turn *t, struct row *r,
+static void remember_claim(struct ledger_turn *t, struct ledger_row *r,
 			   const struct ledger_claim *c, struct bytes base)
 {
 	const bool is_of_all = t->w->level >= LEVEL_UNCAPTURED;
@@ -279,7 +281,8 @@ static void remember_claim(struct ledger_turn *t, struct row *r,
 }
 
 /* Credits each field of a merged row to the version that supplied it. */
-static struct bytes credit_both(struct ledger_turn *t, const struct row *r,
+static struct bytes credit_both(struct ledger_turn *t,
+				const struct ledger_row *r,
 				const struct ledger_claim *c,
 				const struct merge_outcome *out)
 {
@@ -302,7 +305,7 @@ static struct bytes credit_both(struct ledger_turn *t, const struct row *r,
 }
 
 /* Makes the merged row the winner. No side has it yet, so all receive it. */
-static void crown_both(struct ledger_turn *t, struct row *r,
+static void crown_both(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c,
 		       const struct merge_outcome *out)
 {
@@ -324,7 +327,8 @@ static void crown_both(struct ledger_turn *t, struct row *r,
 /* -- conflicts ------------------------------------------------------------- */
 /* Builds the candidate's version vector from the versions that its origin is
  * known to have seen, and the candidate itself. */
-static void claim_vector(const struct ledger_turn *t, const struct row *r,
+static void claim_vector(const struct ledger_turn *t,
+			 const struct ledger_row *r,
 			 const struct ledger_claim *c, struct vvec *out)
 {
 	uint64_t seen = turn_seen(t, c->maker);
@@ -366,7 +370,8 @@ static bool is_stronger(const struct ledger_turn *t, const struct credit *a,
  * a whole. That is normally the winning version. For a merged row it is the
  * strongest contribution of another side, because the origin's own contribution
  * preceded the candidate, possibly in the same transaction. */
-static struct credit rival_of(const struct ledger_turn *t, const struct row *r,
+static struct credit rival_of(const struct ledger_turn *t,
+			      const struct ledger_row *r,
 			      const struct credits *m,
 			      const struct ledger_claim *c)
 {
@@ -409,7 +414,8 @@ struct descent {
 	bool is_unmet;     /* resolve the row as a whole */
 };
 
-static struct descent descent_of(struct ledger_turn *t, const struct row *r,
+static struct descent descent_of(struct ledger_turn *t,
+				 const struct ledger_row *r,
 				 const struct ledger_claim *c)
 {
 	struct descent d = {.is_insert = arbitration_is_insert(t, c)};
@@ -425,7 +431,7 @@ static struct descent descent_of(struct ledger_turn *t, const struct row *r,
 
 /* Lets the delete win if an operator removed the row to resolve a unique
  * conflict before the candidate was captured. Returns true in that case. */
-static bool is_dismissed(struct ledger_turn *t, const struct row *r,
+static bool is_dismissed(struct ledger_turn *t, const struct ledger_row *r,
 			 const struct ledger_claim *c,
 			 struct merge_outcome *out)
 {
@@ -450,7 +456,8 @@ static bool is_dismissed(struct ledger_turn *t, const struct row *r,
 	return true;
 }
 
-static bool is_provisional(const struct ledger_turn *t, const struct row *r)
+static bool is_provisional(const struct ledger_turn *t,
+			   const struct ledger_row *r)
 {
 	return r->n_open && t->w->level >= LEVEL_STILL;
 }
@@ -459,7 +466,8 @@ static bool is_provisional(const struct ledger_turn *t, const struct row *r)
  * another side has just updated, so it has created the table again. Its counter
  * then repeats the old keys, and that needs no operator. Returns true in that
  * case. */
-static bool replaces_old_row(const struct ledger_turn *t, const struct row *r,
+static bool replaces_old_row(const struct ledger_turn *t,
+			     const struct ledger_row *r,
 			     const struct ledger_claim *c,
 			     const struct descent *d, struct merge_outcome *out)
 {
@@ -482,7 +490,7 @@ static bool replaces_old_row(const struct ledger_turn *t, const struct row *r,
 	return true;
 }
 
-static void decide_fight(struct ledger_turn *t, struct row *r,
+static void decide_fight(struct ledger_turn *t, struct ledger_row *r,
 			 const struct ledger_claim *c, const struct descent *d,
 			 struct merge_outcome *out)
 {
@@ -523,7 +531,7 @@ static void decide_fight(struct ledger_turn *t, struct row *r,
 
 /* Overrides a resolution that would move a row back into the row filter of a
  * side that merely has not removed it yet. The conflict is left open. */
-static void stay_handed_over(struct ledger_turn *t, const struct row *r,
+static void stay_handed_over(struct ledger_turn *t, const struct ledger_row *r,
 			     const struct ledger_claim *c, struct bytes base,
 			     struct merge_outcome *out)
 {
@@ -545,7 +553,7 @@ static void stay_handed_over(struct ledger_turn *t, const struct row *r,
 		.result = r->image};
 }
 
-void arbitration_head(struct ledger_turn *t, struct row *r,
+void arbitration_head(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	const struct descent d = descent_of(t, r, c);
@@ -581,7 +589,7 @@ void arbitration_head(struct ledger_turn *t, struct row *r,
 		remember_claim(t, r, c, base);
 }
 
-bool arbitration_is_sum(struct ledger_turn *t, const struct row *r,
+bool arbitration_is_sum(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	const Synod__Definition__Table *table = t->table->table;

@@ -13,9 +13,9 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
 
-struct put_back {
+struct authority_restore {
 	struct ledger_turn *t;
-	struct row *r;
+	struct ledger_row *r;
 	const struct ledger_claim *c;
 	struct change change;
 	struct value *values, *before, *head;
@@ -32,14 +32,15 @@ static bool has_authorities(const struct catalog_table *t)
 	return false;
 }
 
-static struct value *alloc_values(struct put_back *p)
+static struct value *alloc_values(struct authority_restore *p)
 {
 	return arena_alloc(&p->t->m->arena,
 			   (p->change.n_values + 1) * sizeof(struct value));
 }
 
 /* Returns the field's previous value, or NULL if it is unknown or unchanged. */
-static const struct value *old_value(const struct put_back *p, uint32_t i)
+static const struct value *old_value(const struct authority_restore *p,
+				     uint32_t i)
 {
 	if (p->before[i].state == VALUE_ABSENT)
 		return NULL;
@@ -48,7 +49,7 @@ static const struct value *old_value(const struct put_back *p, uint32_t i)
 	return &p->before[i];
 }
 
-static void judge_field(struct put_back *p, uint32_t i)
+static void judge_field(struct authority_restore *p, uint32_t i)
 {
 	const Synod__Definition__Table *t = p->t->table->table;
 	uint32_t id = i < t->n_fields ? t->fields[i]->authority_id : 0;
@@ -65,7 +66,7 @@ static void judge_field(struct put_back *p, uint32_t i)
 		.field = i, .from = LEDGER_A, .rule = "authority"};
 }
 
-static void open_change(struct put_back *p)
+static void open_change(struct authority_restore *p)
 {
 	p->values = alloc_values(p);
 	p->before = alloc_values(p);
@@ -82,7 +83,7 @@ static void open_change(struct put_back *p)
 		CHECK(!change_values(&head, p->head));
 }
 
-static struct bytes encode_put_back(struct put_back *p)
+static struct bytes encode_put_back(struct authority_restore *p)
 {
 	const struct change_row row = {.op = p->change.op,
 				       .table_id = p->change.table_id,
@@ -93,7 +94,7 @@ static struct bytes encode_put_back(struct put_back *p)
 	return image_encode(&row, &p->t->m->arena);
 }
 
-static void journal_put_back(struct put_back *p, struct bytes image)
+static void journal_put_back(struct authority_restore *p, struct bytes image)
 {
 	const struct policy_verdict v = {
 		.is_a_winner = true,
@@ -120,7 +121,8 @@ static void journal_put_back(struct put_back *p, struct bytes image)
 }
 
 /* Reverts the entire change. Only its origin needs the previous row. */
-static void put_all_back(struct put_back *p, struct row *r, struct bytes image)
+static void put_all_back(struct authority_restore *p, struct ledger_row *r,
+			 struct bytes image)
 {
 	connection_set bit = catalog_bit(p->c->maker);
 	connection_set peers = p->t->table->sources & p->t->table->targets;
@@ -141,7 +143,8 @@ static void put_all_back(struct put_back *p, struct row *r, struct bytes image)
 
 /* Replicates the accepted fields. The origin receives the result too, which
  * reverts the other fields there. */
-static void pass_on(struct put_back *p, struct row *r, struct bytes image)
+static void pass_on(struct authority_restore *p, struct ledger_row *r,
+		    struct bytes image)
 {
 	connection_set bit = catalog_bit(p->c->maker);
 	struct ledger_claim rest = *p->c;
@@ -156,10 +159,10 @@ static void pass_on(struct put_back *p, struct row *r, struct bytes image)
 	turn_save(p->t, r);
 }
 
-bool authority_take(struct ledger_turn *t, struct row *r,
+bool authority_take(struct ledger_turn *t, struct ledger_row *r,
 		    const struct ledger_claim *c)
 {
-	struct put_back p = {.t = t, .r = r, .c = c};
+	struct authority_restore p = {.t = t, .r = r, .c = c};
 
 	if (c->is_read || !c->told || !c->told->has_before || c->is_judged ||
 	    !has_authorities(t->table))

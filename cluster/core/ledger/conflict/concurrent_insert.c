@@ -30,7 +30,7 @@ static bool is_stranger(const struct credit *m)
 
 /* Moves the losing versions to the front of out->list and returns their
  * count. */
-static size_t read_strangers(struct ledger_turn *t, const struct row *r,
+static size_t read_strangers(struct ledger_turn *t, const struct ledger_row *r,
 			     struct credits *out)
 {
 	size_t n = 0;
@@ -44,7 +44,7 @@ static size_t read_strangers(struct ledger_turn *t, const struct row *r,
 	return n;
 }
 
-bool stranger_is(struct ledger_turn *t, const struct row *r,
+bool stranger_is(struct ledger_turn *t, const struct ledger_row *r,
 		 const struct ledger_claim *c, struct bytes base)
 {
 	struct value_buf buf = {0};
@@ -63,7 +63,7 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 	return false;
 }
 
-void stranger_depose(struct ledger_turn *t, struct row *r)
+void stranger_depose(struct ledger_turn *t, struct ledger_row *r)
 {
 	if (!image_is_delete(r->image))
 		credits_add(t, r,
@@ -71,7 +71,7 @@ void stranger_depose(struct ledger_turn *t, struct row *r)
 					     digest_of_values(r->image)});
 }
 
-void stranger_lose(struct ledger_turn *t, struct row *r,
+void stranger_lose(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c)
 {
 	credits_add(t, r,
@@ -88,7 +88,7 @@ static bool is_stranger_over(const struct credit *m,
 	       (m->field == CREDIT_LOST && m->connection_id == c->maker);
 }
 
-struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
+struct bytes stranger_carry(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c, struct bytes credits)
 {
 	struct credits was, m = {.rest = {0, c->maker, verdict_stamp(t, r, c)}};
@@ -107,7 +107,8 @@ struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
 	return credits_write(t, &m);
 }
 
-void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image)
+void stranger_choose(struct ledger_turn *t, struct ledger_row *r,
+		     struct bytes image)
 {
 	struct credits m;
 	size_t n = read_strangers(t, r, &m);

@@ -41,10 +41,10 @@ static bool is_target(const struct ledger_turn *t, uint32_t id)
 /* -- loading --------------------------------------------------------------- */
 /* If a TRUNCATE of the table is still in flight, initializes the row as deleted
  * by that entry. */
-static void become_emptied(struct ledger_turn *t, struct row *r,
+static void become_emptied(struct ledger_turn *t, struct ledger_row *r,
 			   struct bytes key)
 {
-	struct row *from = &t->m->table_row;
+	struct ledger_row *from = &t->m->table_row;
 	struct row_key name;
 
 	row_key_of(&name, t->table->table->id, (struct bytes){0});
@@ -66,9 +66,9 @@ static void become_emptied(struct ledger_turn *t, struct row *r,
 	row_copy_sides(r, from);
 }
 
-struct row *verdict_load(struct ledger_turn *t, struct bytes key)
+struct ledger_row *verdict_load(struct ledger_turn *t, struct bytes key)
 {
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct row_key name;
 
 	arena_clear(&t->m->arena);
@@ -83,7 +83,7 @@ struct row *verdict_load(struct ledger_turn *t, struct bytes key)
 }
 
 /* -- what happens to the head ---------------------------------------------- */
-static void note_delivery(struct ledger_turn *t, struct row *r,
+static void note_delivery(struct ledger_turn *t, struct ledger_row *r,
 			  connection_set mask, bool is_read)
 {
 	struct row_delivery d = {t->w->index, t->ordinal, is_read,
@@ -113,7 +113,7 @@ static void emit_claim(struct ledger_turn *t, const struct ledger_claim *c,
 
 /* Raises a new winner's timestamp above that of the version that it replaces,
  * so that a slow clock cannot reverse their order. */
-int64_t verdict_stamp(const struct ledger_turn *t, const struct row *r,
+int64_t verdict_stamp(const struct ledger_turn *t, const struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	if (!r->is_known || c->stamp_us == POLICY_NO_STAMP ||
@@ -131,7 +131,7 @@ static bool may_be_absent(const struct ledger_turn *t, struct bytes image)
 }
 
 static bool is_read_by_authority(const struct ledger_turn *t,
-				 const struct row *r)
+				 const struct ledger_row *r)
 {
 	const Synod__Definition__Initial *initial = t->table->sync->initial;
 
@@ -140,14 +140,15 @@ static bool is_read_by_authority(const struct ledger_turn *t,
 
 /* The authority's loaded rows overwrite what a side has. Once the head is
  * another version, only the deliveries can show that. */
-static void note_overwriting_load(const struct ledger_turn *t, struct row *r)
+static void note_overwriting_load(const struct ledger_turn *t,
+				  struct ledger_row *r)
 {
 	if (t->w->level >= LEVEL_COMPLETE_LOG && r->origin == ORIGIN_LOAD &&
 	    is_read_by_authority(t, r) && !initial_has_rules(t->table))
 		row_forget_reads(r);
 }
 
-void verdict_crown(struct ledger_turn *t, struct row *r,
+void verdict_crown(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c, connection_set mask)
 {
 	struct bytes image = c->image;
@@ -200,7 +201,8 @@ static void withhold_claim(struct ledger_turn *t, const struct ledger_claim *c)
 		turn_emit(t, 0, (struct bytes){0});
 }
 
-void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask)
+void verdict_send(struct ledger_turn *t, struct ledger_row *r,
+		  connection_set mask)
 {
 	const struct part_ways ways =
 		part_send(t, r->image, rival_offer(t, r, mask), PART_CHANGE);
@@ -210,7 +212,8 @@ void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask)
 	part_deliver(t, r, &ways);
 }
 
-void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask)
+void verdict_resend(struct ledger_turn *t, struct ledger_row *r,
+		    connection_set mask)
 {
 	verdict_send(t, r, mask);
 	t->l->figures.n_resent++;
@@ -220,7 +223,8 @@ void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask)
  * origin. A READ does so only if it comes from the authority or re-creates a
  * deleted row. Sending a side its own row needlessly is harmful, because it may
  * have changed the row again by then. */
-static bool is_overwritten(const struct ledger_turn *t, const struct row *r,
+static bool is_overwritten(const struct ledger_turn *t,
+			   const struct ledger_row *r,
 			   const struct ledger_claim *c)
 {
 	if (!row_last(r, c->maker))
@@ -232,7 +236,7 @@ static bool is_overwritten(const struct ledger_turn *t, const struct row *r,
 /* Returns the sides that must receive a winning candidate: all other targets,
  * and its origin if an older pending delivery would overwrite it there. */
 connection_set verdict_audience(const struct ledger_turn *t,
-				const struct row *r,
+				const struct ledger_row *r,
 				const struct ledger_claim *c)
 {
 	connection_set mask = t->table->targets & ~maker_bit(c->maker);
@@ -245,7 +249,8 @@ connection_set verdict_audience(const struct ledger_turn *t,
 /* Returns true if the candidate is an insert that may survive a pending delete.
  * The delete may have run before the insert but committed after it; see
  * proves_row(). */
-static bool may_outlive(const struct row *r, const struct ledger_claim *c)
+static bool may_outlive(const struct ledger_row *r,
+			const struct ledger_claim *c)
 {
 	return c->told && c->told->is_insert && row_ends_deleted(r, c->maker);
 }
@@ -254,7 +259,7 @@ static bool may_outlive(const struct row *r, const struct ledger_claim *c)
  * origin usually needs no new delivery, because its last pending one always
  * carries the winner. */
 static connection_set who_lacks_head(const struct ledger_turn *t,
-				     const struct row *r,
+				     const struct ledger_row *r,
 				     const struct ledger_claim *c)
 {
 	connection_set mask = t->table->targets & ~r->sent;
@@ -269,7 +274,7 @@ static connection_set who_lacks_head(const struct ledger_turn *t,
 /* Fills the winner's missing values from the loser, whose side already has
  * them. Otherwise the sides could not converge. Returns true if any was
  * added. */
-static bool complete_head(struct ledger_turn *t, struct row *r,
+static bool complete_head(struct ledger_turn *t, struct ledger_row *r,
 			  const struct ledger_claim *c)
 {
 	struct bytes image =
@@ -283,7 +288,7 @@ static bool complete_head(struct ledger_turn *t, struct row *r,
 
 /* Fills the head's absent values from the claim. Returns the sides that need
  * the head again: none if only the claim's maker has these columns. */
-static connection_set fill_head(struct ledger_turn *t, struct row *r,
+static connection_set fill_head(struct ledger_turn *t, struct ledger_row *r,
 				const struct ledger_claim *c)
 {
 	const connection_set gainers = absent_gainers(t, c->image, r->image);
@@ -293,7 +298,7 @@ static connection_set fill_head(struct ledger_turn *t, struct row *r,
 	return gainers & ~maker_bit(c->maker) ? gainers : 0;
 }
 
-void verdict_dismiss(struct ledger_turn *t, struct row *r,
+void verdict_dismiss(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *c)
 {
 	connection_set mask;
@@ -324,7 +329,7 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 
 /* -- real changes ---------------------------------------------------------- */
 /* Treats two identical concurrent changes as one version. */
-static void join_head(struct ledger_turn *t, struct row *r,
+static void join_head(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	if (r->n_open && image_is_delete(c->image) &&
@@ -349,7 +354,7 @@ static void join_head(struct ledger_turn *t, struct row *r,
 }
 
 /* -- rows of an initial load ----------------------------------------------- */
-static bool is_head(const struct ledger_turn *t, const struct row *r,
+static bool is_head(const struct ledger_turn *t, const struct ledger_row *r,
 		    const struct ledger_claim *read)
 {
 	return absent_is_same(t, r->image, read->image) ||
@@ -359,7 +364,8 @@ static bool is_head(const struct ledger_turn *t, const struct row *r,
 		image_is_shed(t->table->table, r->image, read->image));
 }
 
-static bool is_head_short(const struct ledger_turn *t, const struct row *r,
+static bool is_head_short(const struct ledger_turn *t,
+			  const struct ledger_row *r,
 			  const struct ledger_claim *read)
 {
 	struct change head, there;
@@ -374,7 +380,8 @@ static bool is_head_short(const struct ledger_turn *t, const struct row *r,
 /* Returns true if the winner, itself a READ, has already beaten the row of the
  * candidate's origin. It is then pending there as an ordinary change, so that
  * side will report no difference for it. */
-static bool has_lost_to_head(const struct ledger_turn *t, const struct row *r,
+static bool has_lost_to_head(const struct ledger_turn *t,
+			     const struct ledger_row *r,
 			     const struct ledger_claim *c)
 {
 	return t->w->level >= LEVEL_REREAD &&
@@ -385,7 +392,7 @@ static bool has_lost_to_head(const struct ledger_turn *t, const struct row *r,
 /* Drops a READ in favor of the winning version. If the side read a different
  * row, it is sent the winner again: a pending delivery may already have been
  * applied and overwritten, and its echo lost with the replication position. */
-static void drop_read(struct ledger_turn *t, struct row *r,
+static void drop_read(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	connection_set mask = who_lacks_head(t, r, c);
@@ -411,7 +418,7 @@ static void drop_read(struct ledger_turn *t, struct row *r,
 
 /* Returns true if one loaded row (the winner if is_head, otherwise the
  * candidate) has values in newly added columns where the other has none. */
-static bool is_fuller(const struct ledger_turn *t, const struct row *r,
+static bool is_fuller(const struct ledger_turn *t, const struct ledger_row *r,
 		      const struct ledger_claim *c, bool is_head)
 {
 	return t->w->level >= LEVEL_FILLED && r->origin == ORIGIN_LOAD &&
@@ -422,7 +429,8 @@ static bool is_fuller(const struct ledger_turn *t, const struct row *r,
 
 /* Returns true if both sides generated this key for new rows while the table
  * was not being replicated. */
-static bool is_one_number(const struct ledger_turn *t, const struct row *r,
+static bool is_one_number(const struct ledger_turn *t,
+			  const struct ledger_row *r,
 			  const struct ledger_claim *c)
 {
 	struct change there;
@@ -434,7 +442,8 @@ static bool is_one_number(const struct ledger_turn *t, const struct row *r,
 }
 
 /* Returns true if a side reports as absent a row that its filter excludes. */
-static bool is_rightly_lacking(struct ledger_turn *t, const struct row *r,
+static bool is_rightly_lacking(struct ledger_turn *t,
+			       const struct ledger_row *r,
 			       const struct ledger_claim *c)
 {
 	if (!(t->table->parts & maker_bit(c->maker)) ||
@@ -446,7 +455,7 @@ static bool is_rightly_lacking(struct ledger_turn *t, const struct row *r,
 	return !((homes.in | homes.unknown) & maker_bit(c->maker));
 }
 
-enum initial_winner verdict_initial(struct ledger_turn *t, struct row *r,
+enum initial_winner verdict_initial(struct ledger_turn *t, struct ledger_row *r,
 				    const struct ledger_claim *c)
 {
 	struct policy_read head = {r->maker, r->origin,
@@ -483,7 +492,7 @@ enum initial_winner verdict_initial(struct ledger_turn *t, struct row *r,
  * then overwritten without being captured, either before capture began or while
  * the replication position was lost. */
 static bool is_unwatched_change(const struct ledger_turn *t,
-				const struct row *r,
+				const struct ledger_row *r,
 				const struct ledger_claim *c)
 {
 	return (r->has & maker_bit(c->maker)) && image_is_whole(r->image) &&
@@ -492,13 +501,14 @@ static bool is_unwatched_change(const struct ledger_turn *t,
 
 /* A standby that never had the head may have deleted the row. No other side has
  * that version either, so none can report it when the delete replaces it. */
-static bool is_only_in_log(const struct row *r, const struct ledger_claim *c)
+static bool is_only_in_log(const struct ledger_row *r,
+			   const struct ledger_claim *c)
 {
 	return c->origin == ORIGIN_HEAL && image_is_delete(c->image) &&
 	       !r->is_read && r->has == maker_bit(c->maker);
 }
 
-static void rank_reads(struct ledger_turn *t, struct row *r,
+static void rank_reads(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c)
 {
 	const enum initial_winner winner = verdict_initial(t, r, c);
@@ -521,7 +531,7 @@ static void rank_reads(struct ledger_turn *t, struct row *r,
 
 /* Resolves a row of a load or a resynchronization against the winner in
  * flight. */
-static void claim_read(struct ledger_turn *t, struct row *r,
+static void claim_read(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c)
 {
 	connection_set bit = maker_bit(c->maker);
@@ -578,8 +588,8 @@ static bool is_parked_here(const struct ledger_turn *t,
 /* Returns true if the key is parked on every side. With for_parent, at least
  * one side must lack the parent row, and any other must be blocked by the
  * delete of a row that is still referenced. */
-static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
-			      bool for_parent)
+static bool is_refused_by_all(const struct ledger_turn *t,
+			      const struct ledger_row *r, bool for_parent)
 {
 	const struct change head = image_decode(r->image);
 	struct ledger_letter letter;
@@ -604,7 +614,7 @@ static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
  * it, typically for a missing parent. A row that a side has instead replaces it
  * at once. An absence does so only after all sides have been judged, which this
  * function records. */
-static bool is_nowhere(struct ledger_turn *t, struct row *r,
+static bool is_nowhere(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_WAITS || !r->is_known || r->is_read ||
@@ -621,7 +631,7 @@ static bool is_nowhere(struct ledger_turn *t, struct row *r,
 /* A row that was read can lose its parent before it is delivered. If the side
  * that read it has lost it too, every side must report whether it has a row, as
  * for a captured change. */
-static void note_lost_read(const struct ledger_turn *t, struct row *r,
+static void note_lost_read(const struct ledger_turn *t, struct ledger_row *r,
 			   const struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_READ_BUDGET || !r->is_known || !r->is_read ||
@@ -632,7 +642,7 @@ static void note_lost_read(const struct ledger_turn *t, struct row *r,
 	row_note(r, ROW_UNJUDGED, r->judged);
 }
 
-static void claim_parked(struct ledger_turn *t, struct row *r,
+static void claim_parked(struct ledger_turn *t, struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	struct ledger_claim there = *c;
@@ -676,7 +686,8 @@ static bool proves_row(const struct ledger_turn *t,
 
 /* Its maker had the head, has reported no delete, and yet inserts the row: a
  * cascade of a delete that we applied took the head along. */
-static bool has_vanished(const struct ledger_turn *t, const struct row *r,
+static bool has_vanished(const struct ledger_turn *t,
+			 const struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	if (!r->is_known || !(r->has & maker_bit(c->maker)) || c->is_read ||
@@ -688,7 +699,7 @@ static bool has_vanished(const struct ledger_turn *t, const struct row *r,
 }
 
 /* Handles a change that is concurrent with a winner that was only read. */
-static void replace_read(struct ledger_turn *t, struct row *r,
+static void replace_read(struct ledger_turn *t, struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	if (!r->is_uncaptured && r->origin != ORIGIN_LOAD &&
@@ -701,7 +712,7 @@ static void replace_read(struct ledger_turn *t, struct row *r,
 }
 
 /* -- a claim --------------------------------------------------------------- */
-void verdict_claim(struct ledger_turn *t, struct row *r,
+void verdict_claim(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c)
 {
 	cascade_note_change(t, c);

@@ -29,7 +29,7 @@ static int64_t find_stamp(struct ledger_turn *t, struct forwarded_txn *txn,
 		catalog_table(t->w->catalog, other->table_id);
 	const uint32_t id = other->side->connection_id,
 		       task_id = task_apply_id(table->sync->id, id);
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct row_key name;
 
 	row_key_of(&name, other->table_id, key);

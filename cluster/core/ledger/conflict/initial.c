@@ -20,7 +20,7 @@ enum rule_scope { SCOPE_AUTHORITY, SCOPE_AUTOMATIC, SCOPE_ALL };
 
 struct initial {
 	struct ledger_turn *t;
-	struct row *r;
+	struct ledger_row *r;
 	const struct ledger_claim *c;
 	struct policy_verdict verdict; /* starts as that of the winning row */
 	enum rule_scope scope;
@@ -261,7 +261,7 @@ static struct value *values_padded(struct initial *m, struct bytes image)
 	return values;
 }
 
-static bool rules_apply(const struct ledger_turn *t, const struct row *r,
+static bool rules_apply(const struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	return t->w->level >= LEVEL_INITIAL_RULES &&
@@ -323,7 +323,7 @@ static void record_conflict(struct initial *m, struct bytes result)
  * winning row, against which the rows of further sides are ranked. */
 static void crown_merged(struct initial *m)
 {
-	struct row *r = m->r;
+	struct ledger_row *r = m->r;
 	const struct ledger_claim *c = m->c;
 	const struct change claimed = image_decode(c->image);
 	const struct change_row row = {.op = CHANGE_PUT,
@@ -358,7 +358,7 @@ static bool merge_columns(struct initial *m)
 	return m->is_overruled;
 }
 
-bool initial_merge(struct ledger_turn *t, struct row *r,
+bool initial_merge(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c,
 		   const struct policy_verdict *winner)
 {
@@ -374,7 +374,7 @@ bool initial_merge(struct ledger_turn *t, struct row *r,
  * them answered first. */
 static void rank_link(struct initial *m)
 {
-	const struct row *r = m->r;
+	const struct ledger_row *r = m->r;
 	const Synod__Definition__Sync *sync = m->t->table->sync;
 	const struct policy_read record = {
 		.connection_id = m->c->maker,
@@ -395,7 +395,7 @@ static void rank_link(struct initial *m)
 	}
 }
 
-void initial_link(struct ledger_turn *t, struct row *r,
+void initial_link(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c, struct bytes linked)
 {
 	const connection_set bit = catalog_bit(c->maker);
@@ -430,7 +430,7 @@ static bool merge_keeping_credits(struct initial *m, struct bytes credits)
 
 /* What the maker of a change had before it, in the columns that it has not
  * written. Empty: that is unknown. */
-static struct bytes find_own_row(const struct row *r,
+static struct bytes find_own_row(const struct ledger_row *r,
 				 const struct ledger_claim *c)
 {
 	if (c->told->has_before)
@@ -442,7 +442,7 @@ static struct bytes find_own_row(const struct row *r,
 	return (struct bytes){0};
 }
 
-bool initial_merge_change(struct ledger_turn *t, struct row *r,
+bool initial_merge_change(struct ledger_turn *t, struct ledger_row *r,
 			  const struct ledger_claim *c)
 {
 	struct initial m = {
@@ -477,7 +477,8 @@ bool initial_merge_change(struct ledger_turn *t, struct row *r,
 
 /* Would the claim have won as a row against each side that the head is made of?
  */
-static bool outranks_head(const struct ledger_turn *t, const struct row *r,
+static bool outranks_head(const struct ledger_turn *t,
+			  const struct ledger_row *r,
 			  const struct ledger_claim *c)
 {
 	const struct policy_read late = {.connection_id = c->maker};
@@ -499,7 +500,7 @@ static bool outranks_head(const struct ledger_turn *t, const struct row *r,
 	return has_any;
 }
 
-bool initial_merge_late(struct ledger_turn *t, struct row *r,
+bool initial_merge_late(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c, bool is_certain)
 {
 	struct initial m = {.t = t,

@@ -25,7 +25,7 @@
 
 struct ledger_claim;
 struct ledger_turn;
-struct row;
+struct ledger_row;
 struct value;
 
 /* Whether the rule of this column can overrule the winning row. */
@@ -42,20 +42,20 @@ bool initial_is_empty(const struct value *v);
  * journaled and is the head now; the caller saves the row. ------------------
  */
 /* Both versions are initial rows. winner: which of them wins as a row. */
-bool initial_merge(struct ledger_turn *t, struct row *r,
+bool initial_merge(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c,
 		   const struct policy_verdict *winner);
 /* The claim is an existing record, and the head was `linked` when an API linked
  * the two. That is a conflict of initial rows even if the head is a change, and
  * it is journaled even with an authority. */
-void initial_link(struct ledger_turn *t, struct row *r,
+void initial_link(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c, struct bytes linked);
 /* The head is an initial row, and the claim a change made without it. */
-bool initial_merge_change(struct ledger_turn *t, struct row *r,
+bool initial_merge_change(struct ledger_turn *t, struct ledger_row *r,
 			  const struct ledger_claim *c);
 /* The claim is an initial row, and the head a change made without it.
  * is_certain: the row is older than anything that we wrote to its side. */
-bool initial_merge_late(struct ledger_turn *t, struct row *r,
+bool initial_merge_late(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c, bool is_certain);
 
 #endif

@@ -223,7 +223,7 @@ void journal_own(struct journal_record *j, struct arena *arena)
 	own_bytes(arena, &j->c.choices);
 }
 
-bool journal_is_head(const struct journal_record *j, const struct row *r)
+bool journal_is_head(const struct journal_record *j, const struct ledger_row *r)
 {
 	const struct ledger_version *winner =
 		j->c.is_a_winner ? &j->c.a : &j->c.b;
@@ -398,7 +398,7 @@ void journal_set_vector(struct ledger_version *out, const struct vvec *v)
 			v->items[i].connection_id, v->items[i].index};
 }
 
-static enum conflict_kind kind_of_conflict(const struct row *r,
+static enum conflict_kind kind_of_conflict(const struct ledger_row *r,
 					   const struct ledger_claim *c)
 {
 	bool is_key_changed = c->told && c->told->is_key_changed;
@@ -432,7 +432,7 @@ static void tell_crossed(const struct ledger_turn *t, uint32_t maker,
 }
 
 /* Explains why the versions are concurrent and why the winner won. */
-static void tell_reason(const struct ledger_turn *t, const struct row *r,
+static void tell_reason(const struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c,
 			const struct policy_verdict *v, char *out)
 {
@@ -495,7 +495,7 @@ void journal_insert(struct ledger_turn *t, struct journal_record *j)
 		open_put(t->w->kv, &place, 0);
 }
 
-void journal_add(struct ledger_turn *t, const struct row *r,
+void journal_add(struct ledger_turn *t, const struct ledger_row *r,
 		 const struct ledger_claim *c,
 		 const struct journal_verdict *verdict)
 {

@@ -8,11 +8,11 @@
 
 enum { DEPTH_MAX = 32 }; /* deeper ones are values like any other */
 
-struct member {
+struct object_member {
 	struct bytes name, value; /* with its quotes */
 };
 struct object {
-	struct member *list;
+	struct object_member *list;
 	size_t n;
 };
 
@@ -31,7 +31,7 @@ static size_t name_end(struct bytes b)
 	return at + 1;
 }
 
-static bool read_member(struct bytes b, struct member *out)
+static bool read_member(struct bytes b, struct object_member *out)
 {
 	size_t end = b.len && b.data[0] == '"' ? name_end(b) : b.len;
 

@@ -128,7 +128,8 @@ bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,
 /* -- the migrated side's row wins ------------------------------------------ */
 /* If the version's own side rejects the row that has its unique value, both
  * sides have the constraint, and an operator must choose. */
-static bool is_ordinary_clash(const struct ledger_turn *t, const struct row *r,
+static bool is_ordinary_clash(const struct ledger_turn *t,
+			      const struct ledger_row *r,
 			      const struct ledger_letter *letter)
 {
 	struct open_walk walk = {.table_id = letter->table_id,
@@ -144,7 +145,8 @@ static bool is_ordinary_clash(const struct ledger_turn *t, const struct row *r,
 }
 
 /* Has the winner brought back a row that the migrated side had deleted? */
-static bool is_revived(const struct row *r, const struct ledger_claim *read)
+static bool is_revived(const struct ledger_row *r,
+		       const struct ledger_claim *read)
 {
 	return image_is_delete(read->image) &&
 	       vvec_get(&r->vector, read->maker);
@@ -153,7 +155,8 @@ static bool is_revived(const struct row *r, const struct ledger_claim *read)
 /* A later winner than the rejected one is queued after it, and is not even
  * tried while its parent row is missing. So the first error is held against the
  * winner's own values, which may fit. False: the winner is yet to be tried. */
-static bool find_rejection(const struct ledger_turn *t, const struct row *r,
+static bool find_rejection(const struct ledger_turn *t,
+			   const struct ledger_row *r,
 			   struct ledger_letter *letter)
 {
 	const struct ledger_place end = {.connection_id = letter->connection_id,
@@ -176,7 +179,8 @@ static bool find_rejection(const struct ledger_turn *t, const struct row *r,
 
 /* A data migration often replaces rows by others with the same unique values.
  * An update that has won against such a delete needs no operator. */
-static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
+static bool has_winner_lost(const struct ledger_turn *t,
+			    const struct ledger_row *r,
 			    const struct ledger_claim *read,
 			    struct ledger_letter letter)
 {
@@ -189,7 +193,7 @@ static bool has_winner_lost(const struct ledger_turn *t, const struct row *r,
 	       !is_ordinary_clash(t, r, &letter);
 }
 
-static void journal_loser(struct ledger_turn *t, const struct row *r,
+static void journal_loser(struct ledger_turn *t, const struct ledger_row *r,
 			  const struct ledger_claim *c, const char *why)
 {
 	struct policy_verdict v = {.rule = "migration"};
@@ -204,7 +208,7 @@ static void journal_loser(struct ledger_turn *t, const struct row *r,
 		&(struct journal_verdict){.verdict = &v, .vector = &vector});
 }
 
-static void crown_row(struct ledger_turn *t, struct row *r,
+static void crown_row(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *read,
 		      const struct ledger_letter *letter)
 {
@@ -224,7 +228,7 @@ static void crown_row(struct ledger_turn *t, struct row *r,
 	(void)verdict_load(t, letter->key);
 }
 
-bool migrated_take(struct ledger_turn *t, struct row *r,
+bool migrated_take(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c)
 {
 	struct value_buf buf = {0};
@@ -248,8 +252,8 @@ bool migrated_take(struct ledger_turn *t, struct row *r,
 
 /* -- converted values ------------------------------------------------------ */
 /* May another side have written the column under its former type? */
-static bool has_written_former(struct ledger_turn *t, const struct row *r,
-			       uint32_t field)
+static bool has_written_former(struct ledger_turn *t,
+			       const struct ledger_row *r, uint32_t field)
 {
 	struct credits credits;
 
@@ -263,7 +267,7 @@ static bool has_written_former(struct ledger_turn *t, const struct row *r,
 	       !migrated_is_side(t->table, credits.rest.connection_id);
 }
 
-void migrated_note_converted(struct ledger_turn *t, const struct row *r,
+void migrated_note_converted(struct ledger_turn *t, const struct ledger_row *r,
 			     const struct ledger_claim *c)
 {
 	const Synod__Definition__Table *table = t->table->table;
@@ -285,7 +289,8 @@ void migrated_note_converted(struct ledger_turn *t, const struct row *r,
 }
 
 /* -- made-up keys ---------------------------------------------------------- */
-void migrated_watch_keys(const struct ledger_turn *t, const struct row *r,
+void migrated_watch_keys(const struct ledger_turn *t,
+			 const struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	const Synod__Definition__Side *side = catalog_side(t->table, c->maker);

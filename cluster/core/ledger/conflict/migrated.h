@@ -15,7 +15,7 @@
 
 struct ledger_claim;
 struct ledger_turn;
-struct row;
+struct ledger_row;
 
 /* Returns true if the table is bidirectional and mirrored from this connection.
  * The table may be NULL. */
@@ -28,11 +28,12 @@ bool migrated_may_lose(const struct kv *kv, const struct catalog_table *table,
 		       const struct ledger_letter *letter, int64_t now_us);
 /* Takes a row that was read on a side where its key is parked. Returns true if
  * it has replaced the winner, and was saved. */
-bool migrated_take(struct ledger_turn *t, struct row *r,
+bool migrated_take(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c);
 /* Raises a notice if the change may update a row under the key that a rebuild
  * has made up for it. That adds a row to the migrated side. */
-void migrated_watch_keys(const struct ledger_turn *t, const struct row *r,
+void migrated_watch_keys(const struct ledger_turn *t,
+			 const struct ledger_row *r,
 			 const struct ledger_claim *c);
 /* Returns true if this side is the migrated one, and has given the field's
  * column another type. Its values then win a backfill. */
@@ -42,7 +43,7 @@ bool migrated_has_converted(const struct ledger_turn *t, uint32_t connection_id,
  * journals that version if such a converted value replaces one that it has
  * written under the former type, and that the migrated side has yet to accept.
  */
-void migrated_note_converted(struct ledger_turn *t, const struct row *r,
+void migrated_note_converted(struct ledger_turn *t, const struct ledger_row *r,
 			     const struct ledger_claim *c);
 
 #endif

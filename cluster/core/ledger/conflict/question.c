@@ -10,18 +10,18 @@
 #include "cluster/core/ledger/row/image.h"
 
 /* -- what is asked --------------------------------------------------------- */
-void question_of(const struct ledger_conflict *c, struct question *out)
+void question_of(const struct ledger_conflict *c, struct conflict_question *out)
 {
 	struct bytes choices = c->choices;
 	struct ledger_choice choice;
 
-	*out = (struct question){.is_of_row = choices.len == 0};
+	*out = (struct conflict_question){.is_of_row = choices.len == 0};
 	while (ledger_next_choice(&choices, &choice))
 		if (choice.field < CHANGE_VALUES_MAX)
 			out->fields[choice.field] = choice.is_open;
 }
 
-void question_widen(struct question *q, struct bytes image)
+void question_widen(struct conflict_question *q, struct bytes image)
 {
 	const struct change c = image_decode(image);
 	struct value v;
@@ -44,7 +44,7 @@ bool question_is_narrowed(const struct ledger_conflict *c)
 }
 
 /* -- what is settled with it ----------------------------------------------- */
-static enum question_share share_of_fields(const struct question *q,
+static enum question_share share_of_fields(const struct conflict_question *q,
 					   struct bytes choices)
 {
 	struct ledger_choice c;
@@ -61,7 +61,7 @@ static enum question_share share_of_fields(const struct question *q,
 
 /* A whole-row conflict cannot be settled in part. It is settled only if q
  * covers every field in which its versions differ. */
-static enum question_share share_of_rows(const struct question *q,
+static enum question_share share_of_rows(const struct conflict_question *q,
 					 const struct ledger_conflict *other)
 {
 	const struct change a = image_decode(other->a.change);
@@ -80,7 +80,7 @@ static enum question_share share_of_rows(const struct question *q,
 	return QUESTION_ALL;
 }
 
-enum question_share question_share(const struct question *q,
+enum question_share question_share(const struct conflict_question *q,
 				   const struct ledger_conflict *other)
 {
 	if (clash_is(other))
@@ -110,7 +110,7 @@ static struct bytes copy_image(struct arena *arena, struct bytes b)
 	return (struct bytes){arena_copy(arena, b.data, b.len), b.len};
 }
 
-struct bytes question_cut(const struct question *q, struct bytes image,
+struct bytes question_cut(const struct conflict_question *q, struct bytes image,
 			  struct arena *arena)
 {
 	if (q->is_of_row || image_is_delete(image))
@@ -152,7 +152,7 @@ static struct bytes own_part(const struct ledger_conflict *c,
 			     const struct ledger_conflict *other,
 			     struct arena *arena)
 {
-	struct question q;
+	struct conflict_question q;
 
 	if (image_is_delete(question_outcome(c)))
 		return other->b.change;
@@ -179,7 +179,7 @@ bool question_pick(const struct kv *kv, const struct ledger_conflict *c,
 	struct open_walk walk = {.table_id = c->table_id, .key = c->key};
 	struct question_pick p = {.id = c->id};
 	struct ledger_conflict other;
-	struct question q;
+	struct conflict_question q;
 
 	question_of(c, &q);
 	/* b, when both are of one connection: its latest. */
@@ -203,7 +203,7 @@ bool question_pick(const struct kv *kv, const struct ledger_conflict *c,
 
 /* -- the row --------------------------------------------------------------- */
 /* A value that `now` omits, such as a large value, counts as unchanged. */
-bool question_is_changed(const struct question *q, struct bytes was,
+bool question_is_changed(const struct conflict_question *q, struct bytes was,
 			 struct bytes now)
 {
 	if (image_is_delete(was) || image_is_delete(now))
@@ -223,9 +223,10 @@ bool question_is_changed(const struct question *q, struct bytes was,
 	return false;
 }
 
-bool question_has_left(const struct row *r, const struct journal_record *j)
+bool question_has_left(const struct ledger_row *r,
+		       const struct journal_record *j)
 {
-	struct question q;
+	struct conflict_question q;
 
 	question_of(&j->c, &q);
 	if (q.is_of_row || !r->is_known)
@@ -233,9 +234,10 @@ bool question_has_left(const struct row *r, const struct journal_record *j)
 	return question_is_changed(&q, question_outcome(&j->c), r->image);
 }
 
-static struct row *new_row(const struct kv *kv, const struct ledger_conflict *c)
+static struct ledger_row *new_row(const struct kv *kv,
+				  const struct ledger_conflict *c)
 {
-	struct row *r = mem_zero(1, sizeof *r);
+	struct ledger_row *r = mem_zero(1, sizeof *r);
 	struct row_key name;
 
 	row_init(r);
@@ -244,7 +246,7 @@ static struct row *new_row(const struct kv *kv, const struct ledger_conflict *c)
 	return r;
 }
 
-static void free_row(struct row *r)
+static void free_row(struct ledger_row *r)
 {
 	row_free(r);
 	free(r);
@@ -256,7 +258,7 @@ bool question_has_moved(const struct kv *kv, uint64_t id)
 
 	if (!journal_read(kv, id, &j) || clash_is(&j.c))
 		return false;
-	struct row *r = new_row(kv, &j.c);
+	struct ledger_row *r = new_row(kv, &j.c);
 	bool is_moved = question_has_left(r, &j);
 	free_row(r);
 	return is_moved;
@@ -284,7 +286,7 @@ struct question_now question_now(const struct kv *kv,
 				 const struct ledger_conflict *c,
 				 struct arena *arena)
 {
-	struct row *r = new_row(kv, c);
+	struct ledger_row *r = new_row(kv, c);
 	struct question_now now = {0};
 
 	if (r->is_known) {

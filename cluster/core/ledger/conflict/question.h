@@ -33,17 +33,18 @@
 #define QUESTION_STALE \
 	"the row has changed, so the conflict script will run again"
 
-struct question {
+struct conflict_question {
 	bool is_of_row;
 	bool fields[CHANGE_VALUES_MAX]; /* the scope unless is_of_row */
 };
-void question_of(const struct ledger_conflict *c, struct question *out);
+void question_of(const struct ledger_conflict *c,
+		 struct conflict_question *out);
 /* Extends the scope to every field that the image writes. */
-void question_widen(struct question *q, struct bytes image);
+void question_widen(struct conflict_question *q, struct bytes image);
 
 enum question_share { QUESTION_NONE, QUESTION_SOME, QUESTION_ALL };
 /* How much of the other conflict of the row is settled with q. */
-enum question_share question_share(const struct question *q,
+enum question_share question_share(const struct conflict_question *q,
 				   const struct ledger_conflict *other);
 /* Returns true if another resolution has settled some of its fields. */
 bool question_is_narrowed(const struct ledger_conflict *c);
@@ -52,7 +53,7 @@ bool question_is_narrowed(const struct ledger_conflict *c);
 struct bytes question_outcome(const struct ledger_conflict *c);
 /* Restricts a version to the scope. Returns it whole, or a PATCH in the
  * arena. */
-struct bytes question_cut(const struct question *q, struct bytes image,
+struct bytes question_cut(const struct conflict_question *q, struct bytes image,
 			  struct arena *arena);
 /* Returns true if the row already has the image's values. */
 bool question_is_there(struct bytes row, struct bytes image);
@@ -69,14 +70,15 @@ bool question_pick(const struct kv *kv, const struct ledger_conflict *c,
 		   struct question_pick *out);
 
 /* Returns true if `was` and `now` differ within the scope. */
-bool question_is_changed(const struct question *q, struct bytes was,
+bool question_is_changed(const struct conflict_question *q, struct bytes was,
 			 struct bytes now);
 /* Returns true if the row has changed within the scope since the conflict. */
 bool question_has_moved(const struct kv *kv, uint64_t id);
 /* The same, within the ledger, which has the row at hand. */
-struct row;
+struct ledger_row;
 struct journal_record;
-bool question_has_left(const struct row *r, const struct journal_record *j);
+bool question_has_left(const struct ledger_row *r,
+		       const struct journal_record *j);
 /* Returns the current winning version in the arena, or empty if unknown. */
 struct bytes question_row(const struct kv *kv, const struct ledger_conflict *c,
 			  struct arena *arena);

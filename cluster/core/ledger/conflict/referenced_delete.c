@@ -10,7 +10,7 @@
 #include "proto/codec.h"
 #include "proto/level.h"
 
-void refuge_write_down(struct ledger_turn *t, const struct row *r,
+void refuge_write_down(struct ledger_turn *t, const struct ledger_row *r,
 		       const struct ledger_claim *c, const char *reason)
 {
 	struct policy_verdict v = {.rule = "reference"};
@@ -27,7 +27,7 @@ void refuge_write_down(struct ledger_turn *t, const struct row *r,
 			    .vector = &vector});
 }
 
-static bool is_removal_head(const struct row *r)
+static bool is_removal_head(const struct ledger_row *r)
 {
 	const struct change head = image_decode(r->image);
 
@@ -56,7 +56,7 @@ void refuge_take(struct ledger *l, const struct ledger_world *w,
 		return;
 	t.others = t.table->targets & ~catalog_bit(claim.maker);
 	claim.image = image_of(&image, &there);
-	struct row *r = verdict_load(&t, there.key);
+	struct ledger_row *r = verdict_load(&t, there.key);
 	/* If the row has been re-inserted, that version already follows the
 	 * delete. A removal by a repair or a restore stays a dead letter. */
 	if (!r->is_known ||

@@ -77,7 +77,7 @@ static bool take_answer(struct resolution *r, const struct change *c)
 	const size_t size = (c->n_values + 1) * sizeof(struct value);
 	struct value *said = arena_alloc(&r->arena, size);
 	struct value *seen = arena_alloc(&r->arena, size);
-	struct question q;
+	struct conflict_question q;
 
 	if (c->op != CHANGE_PATCH || change_values(c, said) ||
 	    change_before(c, seen))
@@ -118,7 +118,7 @@ static bool take_given_change(struct resolution *r)
 
 /* -- the row --------------------------------------------------------------- */
 /* The row has these values already. */
-static bool has_values(const struct row *r, struct bytes image)
+static bool has_values(const struct ledger_row *r, struct bytes image)
 {
 	return r->is_known && question_is_there(r->image, image);
 }
@@ -126,7 +126,8 @@ static bool has_values(const struct row *r, struct bytes image)
 /* A verdict that an echo brings about has the same index and ordinal as the
  * next change of that entry. Only the values tell the two apart. */
 static bool is_outcome(const struct resolution *r,
-		       const struct journal_record *j, const struct row *row)
+		       const struct journal_record *j,
+		       const struct ledger_row *row)
 {
 	return journal_is_head(j, row) &&
 	       (r->turn.w->level < LEVEL_RECONCILE ||
@@ -136,7 +137,7 @@ static bool is_outcome(const struct resolution *r,
 
 /* Returns true if the row is unchanged since the conflict. If a merged conflict
  * takes its version from another conflict, that one's outcome is compared. */
-static bool is_still(const struct resolution *r, const struct row *row)
+static bool is_still(const struct resolution *r, const struct ledger_row *row)
 {
 	struct journal_record from;
 
@@ -146,7 +147,7 @@ static bool is_still(const struct resolution *r, const struct row *row)
 	return is_outcome(r, &from, row);
 }
 
-static bool is_gone(const struct row *row)
+static bool is_gone(const struct ledger_row *row)
 {
 	return row->is_known && image_is_delete(row->image);
 }
@@ -154,7 +155,7 @@ static bool is_gone(const struct row *row)
 /* Returns true if the chosen version was deleted after the conflict, by a
  * delete that left the winner unchanged: it lost, or a delete had already won.
  */
-static bool is_deleted_again(struct resolution *r, const struct row *row)
+static bool is_deleted_again(struct resolution *r, const struct ledger_row *row)
 {
 	struct journal_record from;
 	struct credits credits;
@@ -171,9 +172,10 @@ static bool is_deleted_again(struct resolution *r, const struct row *row)
 }
 
 /* Returns true if a field that the choice writes changed after the conflict. */
-static bool writes_over(const struct resolution *r, const struct row *row)
+static bool writes_over(const struct resolution *r,
+			const struct ledger_row *row)
 {
-	struct question q = {0};
+	struct conflict_question q = {0};
 
 	question_widen(&q, r->image);
 	return row->is_known &&
@@ -183,7 +185,7 @@ static bool writes_over(const struct resolution *r, const struct row *row)
 /* Returns true if the choice would overwrite a change made after the conflict.
  * The ledger cannot check a row that is not in flight, so an undo relies on its
  * proposer having checked a database. */
-static bool is_overtaken(struct resolution *r, const struct row *row)
+static bool is_overtaken(struct resolution *r, const struct ledger_row *row)
 {
 	bool is_patch = image_op(r->image) == CHANGE_PATCH;
 
@@ -210,7 +212,7 @@ static void complete_choice(struct resolution *r)
 	value_buf_free(&buf);
 }
 
-static void crown_choice(struct resolution *r, struct row *row)
+static void crown_choice(struct resolution *r, struct ledger_row *row)
 {
 	struct ledger_claim claim = {.stamp_us = r->command->time_us,
 				     .image = r->image};
@@ -225,8 +227,8 @@ static void crown_choice(struct resolution *r, struct row *row)
 /* -- a script -------------------------------------------------------------- */
 /* Replaces version a with the values that the script judged. Otherwise a later
  * value that loses here would be recorded nowhere. */
-static void show_judged(struct resolution *r, const struct question *q,
-			const struct row *row)
+static void show_judged(struct resolution *r, const struct conflict_question *q,
+			const struct ledger_row *row)
 {
 	const struct credit *made = credits_of_fields(row, &r->arena);
 	struct ledger_version *a = &r->j.c.a;
@@ -249,9 +251,9 @@ static void show_judged(struct resolution *r, const struct question *q,
 
 /* Applies a script's answer. Answers must follow the order of the row's
  * conflicts, so that none overwrites a value that the script has not seen. */
-static bool write_answer(struct resolution *r, struct row *row)
+static bool write_answer(struct resolution *r, struct ledger_row *row)
 {
-	struct question q;
+	struct conflict_question q;
 
 	if (!row->is_known || is_gone(row))
 		return refuse(r, QUESTION_DELETED);
@@ -313,7 +315,7 @@ static void close_it(struct resolution *r)
  * answer settles none, because it has seen only two versions. */
 static void settle_others(struct resolution *r)
 {
-	struct question q;
+	struct conflict_question q;
 
 	if (r->j.c.state != CONFLICT_OPEN)
 		return;
@@ -342,7 +344,8 @@ static bool leave_to_person(struct resolution *r)
 
 /* -- the command ----------------------------------------------------------- */
 /* Can the row become what was chosen? */
-static bool is_possible(const struct resolution *r, const struct row *row)
+static bool is_possible(const struct resolution *r,
+			const struct ledger_row *row)
 {
 	bool is_given = r->command->change.len > 0;
 
@@ -356,7 +359,7 @@ static bool is_possible(const struct resolution *r, const struct row *row)
 }
 
 /* Applies the choice to the row. Returns false if it is rejected. */
-static bool write_choice(struct resolution *r, struct row *row)
+static bool write_choice(struct resolution *r, struct ledger_row *row)
 {
 	const Synod__Command__Resolve *c = r->command;
 
@@ -386,7 +389,7 @@ static bool write_choice(struct resolution *r, struct row *row)
 
 static bool decide_row(struct resolution *r)
 {
-	struct row *row = verdict_load(&r->turn, r->j.c.key);
+	struct ledger_row *row = verdict_load(&r->turn, r->j.c.key);
 
 	if (!write_choice(r, row))
 		return false;

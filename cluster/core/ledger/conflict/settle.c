@@ -95,7 +95,7 @@ void settle_row(struct ledger_turn *t, const struct settle *in)
 
 	if (t->w->level < LEVEL_SITES)
 		return;
-	struct row *r = verdict_load(t, in->key);
+	struct ledger_row *r = verdict_load(t, in->key);
 	if (r->is_known)
 		value_buf_put(&s.head, r->image.data, r->image.len);
 	uint32_t n = settle_versions(&s);

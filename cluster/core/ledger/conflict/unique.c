@@ -78,14 +78,14 @@ static bool is_known_clash(struct ledger_turn *t, struct bytes x,
 
 /* Returns true if only this side had the winner, and has yet to get it back
  * after reverting to an older state (resync/gap/undelivered.h). */
-static bool may_have_lost(const struct row *r, uint32_t side_id)
+static bool may_have_lost(const struct ledger_row *r, uint32_t side_id)
 {
 	const connection_set bit = maker_bit(side_id);
 
 	return r->has == bit && (!(r->sent & bit) || row_last(r, side_id));
 }
 
-bool clash_spares(const struct ledger_turn *t, const struct row *r,
+bool clash_spares(const struct ledger_turn *t, const struct ledger_row *r,
 		  const struct ledger_claim *c)
 {
 	struct ledger_conflict found;
@@ -107,7 +107,7 @@ bool clash_spares(const struct ledger_turn *t, const struct row *r,
 static bool has_moved(struct ledger_turn *t, const struct ledger_version *v,
 		      struct bytes key)
 {
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 
 	return r->is_known && r->index != v->index &&
 	       (t->w->level < LEVEL_SITES ||
@@ -139,7 +139,7 @@ static void journal_clash(struct ledger_turn *t, struct journal_record *j,
 
 /* Keeps the row's record while the conflict is open, to detect later
  * changes. */
-static void pin_row(struct ledger_turn *t, struct row *r)
+static void pin_row(struct ledger_turn *t, struct ledger_row *r)
 {
 	r->n_open++;
 	turn_save(t, r);
@@ -147,7 +147,7 @@ static void pin_row(struct ledger_turn *t, struct row *r)
 
 static void release_row(struct ledger_turn *t, struct bytes key)
 {
-	struct row *r = verdict_load(t, key);
+	struct ledger_row *r = verdict_load(t, key);
 
 	if (!r->is_known || !r->n_open)
 		return;
@@ -157,7 +157,7 @@ static void release_row(struct ledger_turn *t, struct bytes key)
 
 /* Describes the version that the target saw at `index`. If the row has changed
  * since, v gets the older index, so that a resolution notices the change. */
-static void take_met_row(struct ledger_turn *t, const struct row *r,
+static void take_met_row(struct ledger_turn *t, const struct ledger_row *r,
 			 uint64_t index, struct ledger_version *v)
 {
 	if (r->is_known) { /* it is still in flight, with its maker */
@@ -178,7 +178,7 @@ static void take_met_row(struct ledger_turn *t, const struct row *r,
 static bool is_outdated(struct ledger_turn *t, const struct change *met,
 			const Synod__Command__DeadLetter *c)
 {
-	const struct row *r = verdict_load(t, met->key);
+	const struct ledger_row *r = verdict_load(t, met->key);
 	uint32_t target_id = task_connection(c->task_id);
 
 	if (!r->is_known || r->index <= c->index ||
@@ -198,7 +198,7 @@ static void open_clash(struct ledger_turn *t,
 	struct value_buf there = {0};
 
 	j.c.a.change = image_of(&there, rival);
-	struct row *r = verdict_load(t, rival->key);
+	struct ledger_row *r = verdict_load(t, rival->key);
 	/* If the blocking row's delete is pending, a replay is enough. */
 	bool is_over = r->is_known && image_is_delete(r->image);
 	take_met_row(t, r, c->index, &j.c.a);

@@ -44,7 +44,7 @@ static void journal_other_version(struct ledger_turn *t, struct bytes recorded,
 
 	if (t->w->level < LEVEL_JOURNAL)
 		return;
-	const struct row *r = verdict_load(t, loser.key);
+	const struct ledger_row *r = verdict_load(t, loser.key);
 
 	if (!r->is_known || image_is_delete(r->image) ||
 	    rewound_is_alike(t, r->image, recorded))
@@ -85,7 +85,7 @@ static void give_values(struct ledger_turn *t, struct bytes key,
 			const Synod__Command__Resolve *c)
 {
 	const struct bytes image = codec_bytes(c->change);
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 	bool is_gone = r->is_known && image_is_delete(r->image);
 
 	if (!is_gone || image_op(image) != CHANGE_PATCH)
@@ -105,7 +105,7 @@ static bool is_of_row(const struct change *c, const struct ledger_conflict *of)
  * because a dead letter was discarded. */
 static void unpin_row(struct ledger_turn *t, struct bytes key, bool is_pinned)
 {
-	struct row *r = verdict_load(t, key);
+	struct ledger_row *r = verdict_load(t, key);
 	connection_set mask = 0;
 
 	if (!r->is_known)
@@ -143,7 +143,7 @@ static struct bytes loser_of(const struct ledger_conflict *c)
 /* Closes all other conflicts of the row that a pick has deleted. */
 static void settle_loser(struct ledger_turn *t, const struct ledger_conflict *c)
 {
-	static const struct question all = {.is_of_row = true};
+	static const struct conflict_question all = {.is_of_row = true};
 
 	settle_row(t, &(struct settle){.id = c->id,
 				       .key = loser_of(c),
@@ -283,7 +283,7 @@ bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
 static bool is_current_there(struct ledger_turn *t, struct bytes key,
 			     uint64_t index)
 {
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 
 	return !r->is_known ||
 	       (r->index <= index && !image_is_delete(r->image));
@@ -307,7 +307,7 @@ static void note_loser(struct ledger_turn *t, struct journal_record *j,
 {
 	struct journal_record now = *j;
 	struct ledger_version *v = now.c.is_a_winner ? &now.c.b : &now.c.a;
-	const struct row *r = verdict_load(t, loser_of(&j->c));
+	const struct ledger_row *r = verdict_load(t, loser_of(&j->c));
 
 	t->m->image.len = 0;
 	if (bytes_compare(rival->key, loser_of(&j->c)) == 0)

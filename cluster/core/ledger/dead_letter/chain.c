@@ -49,14 +49,14 @@ uint32_t chain_table(const struct chain_key *k)
 
 /* -- records --------------------------------------------------------------- */
 bool chain_read(const struct kv *kv, const struct chain_key *key,
-		struct chain *out)
+		struct letter_chain *out)
 {
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, (struct bytes){key->data, CHAIN_KEY}, &v))
 		return false;
 	CHECK(v.len == CHAIN_VALUE);
-	*out = (struct chain){
+	*out = (struct letter_chain){
 		.first_id = get_u64(v.data),
 		.first_index = get_u64(v.data + 8),
 		.replay_at = get_u64(v.data + 16),
@@ -69,7 +69,7 @@ bool chain_read(const struct kv *kv, const struct chain_key *key,
 }
 
 void chain_write(const struct kv *kv, const struct chain_key *key,
-		 const struct chain *c)
+		 const struct letter_chain *c)
 {
 	uint8_t buf[CHAIN_VALUE];
 
@@ -210,7 +210,7 @@ uint64_t chain_forget_expected(const struct kv *kv)
 	uint8_t at[PASSED_KEY] = {KEY_CHAIN_PASSED};
 	uint64_t n = 0;
 	struct bytes found, v;
-	struct chain c;
+	struct letter_chain c;
 	size_t len = 1;
 
 	while (kv->seek(kv->ctx, (struct bytes){at, len}, len > 1, &found,
@@ -233,11 +233,11 @@ enum ledger_parking ledger_parking(const struct kv *kv,
 {
 	struct chain_key key = chain_of(p->connection_id, p->table_id, p->key);
 	struct chain_key link = chain_link(&key, p->index, p->ordinal);
-	struct chain c;
+	struct letter_chain c;
 	struct bytes v;
 
 	if (!chain_read(kv, &key, &c))
-		c = (struct chain){0};
+		c = (struct letter_chain){0};
 	else if (kv->get(kv->ctx, chain_bytes(&link), &v))
 		return PARKING_TAKEN;
 	if (c.first_id == 0)
@@ -257,7 +257,7 @@ uint64_t ledger_parked(const struct kv *kv, uint32_t connection_id,
 		       uint32_t table_id, struct bytes key)
 {
 	struct chain_key name = chain_of(connection_id, table_id, key);
-	struct chain c;
+	struct letter_chain c;
 
 	return chain_read(kv, &name, &c) ? c.first_id : 0;
 }

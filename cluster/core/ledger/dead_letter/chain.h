@@ -50,7 +50,7 @@ uint32_t chain_link_ordinal(const struct chain_key *link);
 uint32_t chain_connection(const struct chain_key *k);
 uint32_t chain_table(const struct chain_key *k);
 
-struct chain {
+struct letter_chain {
 	uint64_t first_id, first_index; /* first dead letter, or 0 */
 	uint64_t replay_at;             /* R; 0: it is not replayed */
 	uint64_t stubs_upto;            /* log index of the last end, or 0 */
@@ -59,9 +59,9 @@ struct chain {
 	uint32_t again_ordinal;
 };
 bool chain_read(const struct kv *kv, const struct chain_key *key,
-		struct chain *out);
+		struct letter_chain *out);
 void chain_write(const struct kv *kv, const struct chain_key *key,
-		 const struct chain *c);
+		 const struct letter_chain *c);
 void chain_delete(const struct kv *kv, const struct chain_key *key);
 
 /* Advances *at to the next dead letter or stub. Start with the chain's key. */

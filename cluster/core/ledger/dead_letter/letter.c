@@ -25,7 +25,7 @@ uint64_t letter_parked_at(const struct kv *kv, uint32_t connection_id,
 			  uint32_t table_id, struct bytes key)
 {
 	struct chain_key name = chain_of(connection_id, table_id, key);
-	struct chain c;
+	struct letter_chain c;
 
 	return chain_read(kv, &name, &c) && c.first_id ? c.first_index : 0;
 }
@@ -217,7 +217,7 @@ static bool has_replay_from(const struct kv *kv, uint32_t task_id,
 {
 	for (;; index++) {
 		struct chain_key key = {0};
-		struct chain c;
+		struct letter_chain c;
 
 		if (!chain_passed(kv, task_id, UINT64_MAX, &index, &key))
 			return false;
@@ -232,7 +232,7 @@ static bool has_replay_from(const struct kv *kv, uint32_t task_id,
 static bool has_room_for_letter(const struct ledger *l,
 				const struct ledger_world *w,
 				const Synod__Command__DeadLetter *c,
-				const struct chain *chain)
+				const struct letter_chain *chain)
 {
 	const struct bytes whole = codec_bytes(c->change);
 	const struct bytes origin = codec_bytes(c->origin);
@@ -293,7 +293,7 @@ static void mark_row_uncertain(struct ledger *l, const struct ledger_world *w,
 	t.table = catalog_table(w->catalog, c->table_id);
 	if (!t.table->is_two_way || !t.table->is_current)
 		return;
-	struct row *r = verdict_load(&t, c->key);
+	struct ledger_row *r = verdict_load(&t, c->key);
 	if (!r->is_known || !r->is_stored)
 		return;
 	row_mark_uncertain(r, task_connection(letter->task_id), letter->index,
@@ -303,7 +303,7 @@ static void mark_row_uncertain(struct ledger *l, const struct ledger_world *w,
 
 /* Adds the dead letter to the chain. Returns the ID of the one that blocks it,
  * which is the first of the chain, or 0. */
-static uint64_t join_chain(struct chain *c, uint64_t id,
+static uint64_t join_chain(struct letter_chain *c, uint64_t id,
 			   const Synod__Command__DeadLetter *letter)
 {
 	uint64_t behind_id = c->first_id;
@@ -327,7 +327,7 @@ static uint64_t join_chain(struct chain *c, uint64_t id,
 static bool dead_letter(struct ledger *l, const struct ledger_world *w,
 			const Synod__Command__DeadLetter *c)
 {
-	struct chain chain = {0};
+	struct letter_chain chain = {0};
 	struct change change;
 
 	if (!is_letter_valid(l, w, c, &change))

@@ -12,7 +12,7 @@
 enum { STEPS_AHEAD = 256 };
 
 /* A delete, or with an heir a key change. Without a key it is left out. */
-struct step {
+struct linked_step {
 	uint64_t index, id;
 	uint32_t ordinal;
 	struct bytes key, heir;
@@ -26,7 +26,7 @@ struct linked {
 	uint32_t target_id, table_id;
 	struct arena arena; /* of the keys */
 	struct bytes *keys;
-	struct step *steps;
+	struct linked_step *steps;
 	size_t n_keys, cap_keys, n_steps, cap_steps;
 };
 
@@ -117,7 +117,7 @@ static void follow_key(struct linked *x, struct bytes key)
 			continue;
 		x->steps = mem_room(x->steps, x->n_steps, &x->cap_steps,
 				    sizeof *x->steps);
-		x->steps[x->n_steps++] = (struct step){
+		x->steps[x->n_steps++] = (struct linked_step){
 			l.index,   id, l.ordinal, key, copy_key(x, c.heir),
 			c.is_early};
 		if (c.heir.len)
@@ -151,7 +151,7 @@ static bool is_ready(const struct linked *x)
 /* -- the steps ------------------------------------------------------------- */
 static int by_place(const void *a, const void *b)
 {
-	const struct step *x = a, *y = b;
+	const struct linked_step *x = a, *y = b;
 
 	if (x->index != y->index)
 		return x->index < y->index ? -1 : 1;
@@ -168,7 +168,7 @@ static void drop_idle_steps(struct linked *x)
 	size_t n = 0;
 
 	for (size_t i = 0; i < x->n_steps; i++) {
-		const struct step s = x->steps[i];
+		const struct linked_step s = x->steps[i];
 
 		if (map_get(vacated, s.key, &found))
 			continue;
@@ -182,8 +182,8 @@ static void drop_idle_steps(struct linked *x)
 }
 
 /* The next step after s that involves the key, or NULL. */
-static struct step *find_step(const struct linked *x, struct step *s,
-			      struct bytes key)
+static struct linked_step *find_step(const struct linked *x,
+				     struct linked_step *s, struct bytes key)
 {
 	for (size_t n = 0; n < STEPS_AHEAD && ++s < x->steps + x->n_steps; n++)
 		if (s->key.len && (bytes_compare(s->key, key) == 0 ||
@@ -193,9 +193,9 @@ static struct step *find_step(const struct linked *x, struct step *s,
 }
 
 /* A row skips the keys on its way where it can: the target may reject one. */
-static void shorten_step(const struct linked *x, struct step *s)
+static void shorten_step(const struct linked *x, struct linked_step *s)
 {
-	struct step *next;
+	struct linked_step *next;
 
 	while (s->key.len && s->heir.len && (next = find_step(x, s, s->heir)) &&
 	       bytes_compare(next->key, s->heir) == 0 &&
@@ -211,7 +211,7 @@ static void send_steps(struct linked *x)
 {
 	qsort(x->steps, x->n_steps, sizeof *x->steps, by_place);
 	drop_idle_steps(x);
-	for (struct step *s = x->steps; s < x->steps + x->n_steps; s++) {
+	for (struct linked_step *s = x->steps; s < x->steps + x->n_steps; s++) {
 		shorten_step(x, s);
 		const struct change_row row = {.op = CHANGE_DELETE,
 					       .table_id = x->table_id,
@@ -234,7 +234,7 @@ static bool needs_steps(const struct linked *x)
 {
 	if (x->n_keys != 1 || x->n_steps == 0)
 		return x->n_steps > 0;
-	const struct row *r = verdict_load(x->t, x->keys[0]);
+	const struct ledger_row *r = verdict_load(x->t, x->keys[0]);
 
 	return r->is_known && !image_is_delete(r->image) &&
 	       r->maker != x->target_id;

@@ -25,7 +25,7 @@ static void prune_rejected_row(struct ledger_turn *t,
 {
 	const struct kv *kv = t->w->kv;
 	struct chain_key link = *key;
-	struct chain c;
+	struct letter_chain c;
 	uint64_t id;
 
 	CHECK(chain_read(kv, key, &c));
@@ -33,7 +33,7 @@ static void prune_rejected_row(struct ledger_turn *t,
 		c.first_id && is_only_copy(t->w->catalog, spec, key);
 	/* A replay may have written the dead letters before it, but not those
 	 * that were rejected again. */
-	const struct chain rest = {
+	const struct letter_chain rest = {
 		.first_id = c.replay_at ? c.again_id : c.first_id,
 		.first_index = c.replay_at ? c.again_index : c.first_index};
 	const bool is_kept = is_needed && !spec->is_backup && rest.first_id;

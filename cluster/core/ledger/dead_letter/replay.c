@@ -186,7 +186,7 @@ static void remove_links(struct ledger *l, const struct kv *kv,
 static void remove_chain(struct ledger *l, const struct kv *kv,
 			 const struct chain_key *key)
 {
-	struct chain c;
+	struct letter_chain c;
 
 	CHECK(chain_read(kv, key, &c));
 	remove_links(l, kv, key, UINT64_MAX, REMOVE_STUBS | REMOVE_LETTERS);
@@ -207,7 +207,7 @@ static void expect_passing(struct ledger *l, const struct ledger_world *w,
 /* Ends the chain now. Stubs remain until the target has passed this entry, so
  * that it cannot apply those changes after a restart. */
 static void end_chain(struct ledger_turn *t, const struct chain_key *key,
-		      struct chain *c)
+		      struct letter_chain *c)
 {
 	if (!t->table) { /* nobody can meet its rows any more */
 		remove_chain(t->l, t->w->kv, key);
@@ -215,7 +215,7 @@ static void end_chain(struct ledger_turn *t, const struct chain_key *key,
 	}
 	remove_links(t->l, t->w->kv, key, UINT64_MAX,
 		     REMOVE_LETTERS | LEAVE_STUBS);
-	*c = (struct chain){.stubs_upto = t->w->index};
+	*c = (struct letter_chain){.stubs_upto = t->w->index};
 	chain_write(t->w->kv, key, c);
 	expect_passing(t->l, t->w, t->table, key);
 	t->l->figures.n_parked_keys--;
@@ -223,7 +223,7 @@ static void end_chain(struct ledger_turn *t, const struct chain_key *key,
 
 /* Withdraws the chain's changes from the row's pending deliveries, so that an
  * echo does not count them as applied. */
-static void withdraw_chain(struct ledger_turn *t, struct row *r,
+static void withdraw_chain(struct ledger_turn *t, struct ledger_row *r,
 			   uint32_t target_id, const struct chain_key *chain)
 {
 	struct chain_key at = *chain;
@@ -234,7 +234,7 @@ static void withdraw_chain(struct ledger_turn *t, struct row *r,
 			row_withdraw(r, target_id, chain_link_index(&at));
 }
 
-void replay_withdraw(struct ledger_turn *t, struct row *r,
+void replay_withdraw(struct ledger_turn *t, struct ledger_row *r,
 		     uint32_t connection_id, struct bytes key)
 {
 	struct chain_key name =
@@ -247,7 +247,7 @@ void replay_end(struct ledger_turn *t, uint32_t connection_id, struct bytes key)
 {
 	struct chain_key name =
 		chain_of(connection_id, t->table->table->id, key);
-	struct chain c;
+	struct letter_chain c;
 
 	if (chain_read(t->w->kv, &name, &c) && c.first_id)
 		end_chain(t, &name, &c);
@@ -256,7 +256,7 @@ void replay_end(struct ledger_turn *t, uint32_t connection_id, struct bytes key)
 /* A TRUNCATE that a target writes row by row may leave letters of which no row
  * in flight knows. They would outlive the row's next version, and delete it on
  * that side alone. */
-void replay_overtake(struct ledger_turn *t, const struct row *r,
+void replay_overtake(struct ledger_turn *t, const struct ledger_row *r,
 		     uint32_t connection_id, struct bytes key)
 {
 	struct ledger_letter letter;
@@ -305,7 +305,7 @@ static bool emit_chain(struct ledger_turn *t, const struct chain_key *key)
 }
 
 static void begin_replay(struct ledger_turn *t, const struct chain_key *key,
-			 struct chain *c)
+			 struct letter_chain *c)
 {
 	c->replay_at = t->w->index;
 	chain_write(t->w->kv, key, c);
@@ -314,7 +314,7 @@ static void begin_replay(struct ledger_turn *t, const struct chain_key *key,
 
 /* Releases a bidirectional row. A replay sends its winning version instead of
  * the chain's contents, unless they are the undo of a repair. */
-static void release_head(struct ledger_turn *t, struct row *r,
+static void release_head(struct ledger_turn *t, struct ledger_row *r,
 			 const struct chain_key *key,
 			 const struct ledger_letter *letter, bool is_replay)
 {
@@ -335,8 +335,8 @@ static bool release_chain(struct ledger_turn *t,
 {
 	struct chain_key key =
 		chain_of(letter->connection_id, letter->table_id, letter->key);
-	struct row *r = &t->m->row;
-	struct chain c;
+	struct ledger_row *r = &t->m->row;
+	struct letter_chain c;
 
 	CHECK(chain_read(t->w->kv, &key, &c));
 	if (c.replay_at)
@@ -450,7 +450,7 @@ static bool discard_front(struct ledger_turn *t,
 		chain_of(letter->connection_id, letter->table_id, letter->key);
 	struct chain_key rest = key, at = key;
 	uint64_t rest_id = 0, id;
-	struct chain c;
+	struct letter_chain c;
 
 	t->table = catalog_table(t->w->catalog, letter->table_id);
 	if (named->is_replay ||
@@ -561,7 +561,7 @@ static void pass_chain(struct ledger *l, const struct kv *kv, uint64_t index,
 		       const struct chain_key *key)
 {
 	unsigned what = REMOVE_STUBS;
-	struct chain c;
+	struct letter_chain c;
 
 	if (!chain_read(kv, key, &c))
 		return; /* gone with its table */
@@ -624,7 +624,7 @@ void replay_forget(struct ledger *l, const struct ledger_world *w)
 	while (chain_walk(w->kv, &at)) {
 		const struct catalog_table *table =
 			catalog_table(w->catalog, chain_table(&at));
-		struct chain c;
+		struct letter_chain c;
 
 		if (!table && chain_read(w->kv, &at, &c) && c.first_id)
 			rekeyed_replace_letter(w, c.first_id);

@@ -49,7 +49,7 @@ static bool is_superseded(const struct kv *kv,
 	const struct change own = image_decode(letter->change);
 	struct chain_key at = chain_link(&name, letter->index, letter->ordinal);
 	struct ledger_letter later;
-	struct chain chain;
+	struct letter_chain chain;
 	uint64_t id;
 
 	if (!keeps_its_key(&own) || !chain_read(kv, &name, &chain) ||

@@ -168,7 +168,7 @@ bool unread_end(struct ledger_turn *t, uint32_t connection_id,
 static bool has_waiting_chain(const struct kv *kv, const struct chain_key *name)
 {
 	struct chain_key chain = *name;
-	struct chain c;
+	struct letter_chain c;
 
 	chain.data[0] = KEY_CHAIN;
 	return chain_read(kv, &chain, &c) && c.first_id;

@@ -25,7 +25,7 @@ static void forget_provenance(struct ledger_turn *t, struct bytes key)
 {
 	struct takeover_state stored = takeover_state_of(t->w->kv);
 	struct ledger_turn turn = *t;
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 
 	if (!stored.index)
 		return;

@@ -80,7 +80,7 @@ static void replace_record(const struct ledger_turn *t, const struct swept *s,
 
 /* -- records under a row's key --------------------------------------------- */
 /* The entry of the oldest version that a row in flight has; 0: unknown. */
-static uint64_t find_oldest_version(struct row *r, const struct swept *s)
+static uint64_t find_oldest_version(struct ledger_row *r, const struct swept *s)
 {
 	struct row_key key = {.len = s->name.len};
 
@@ -364,7 +364,7 @@ static void scrub_verified(struct ledger_turn *t, const struct swept *s)
 	struct value_reader in = value_reader(s->value);
 	const struct bytes key = value_read_bytes(&in);
 	const uint64_t id = erasure_id_of(t->w->kv, table_id, key);
-	struct record r;
+	struct verification_record r;
 
 	if (!id)
 		return;

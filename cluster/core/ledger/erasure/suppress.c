@@ -177,7 +177,7 @@ static void track_delete(const struct late_change *q)
 
 	if (!is_before(q, d.index))
 		return;
-	struct row *r = verdict_load(t, q->c->key);
+	struct ledger_row *r = verdict_load(t, q->c->key);
 
 	if (row_last(r, q->source_id))
 		return;

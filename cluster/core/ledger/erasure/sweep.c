@@ -8,7 +8,7 @@
  */
 enum { STEP_BYTES = 1 << 20, RECORD_BYTES = 128, HEAD_BYTES = 2 };
 
-struct sweep {
+struct erasure_sweep {
 	uint8_t stage;
 	bool is_full;
 	struct value_buf cursor; /* the last key; empty: the stage begins */
@@ -21,11 +21,11 @@ bool erasure_is_sweeping(const struct kv *kv)
 	return key_get(kv, erasure_key(ERASURE_SWEEP, 0), &v);
 }
 
-static bool load_sweep(const struct kv *kv, struct sweep *s)
+static bool load_sweep(const struct kv *kv, struct erasure_sweep *s)
 {
 	struct bytes v;
 
-	*s = (struct sweep){0};
+	*s = (struct erasure_sweep){0};
 	if (!key_get(kv, erasure_key(ERASURE_SWEEP, 0), &v))
 		return false;
 	CHECK(v.len >= HEAD_BYTES);
@@ -35,7 +35,7 @@ static bool load_sweep(const struct kv *kv, struct sweep *s)
 	return true;
 }
 
-static void save_sweep(const struct kv *kv, const struct sweep *s)
+static void save_sweep(const struct kv *kv, const struct erasure_sweep *s)
 {
 	const uint8_t head[HEAD_BYTES] = {s->stage, s->is_full};
 	struct value_buf buf = {0};
@@ -48,10 +48,11 @@ static void save_sweep(const struct kv *kv, const struct sweep *s)
 
 static void restart_sweep(const struct kv *kv, bool is_full)
 {
-	struct sweep old;
+	struct erasure_sweep old;
 
 	(void)load_sweep(kv, &old);
-	save_sweep(kv, &(struct sweep){.is_full = is_full || old.is_full});
+	save_sweep(kv,
+		   &(struct erasure_sweep){.is_full = is_full || old.is_full});
 	value_buf_free(&old.cursor);
 }
 
@@ -133,7 +134,7 @@ void erasure_sweep_step(struct ledger_turn *t)
 	struct value_buf copy = {0};
 	const struct scrubber *how;
 	size_t n_bytes = 0;
-	struct sweep s;
+	struct erasure_sweep s;
 
 	if (!load_sweep(t->w->kv, &s))
 		return;

@@ -16,7 +16,7 @@
 /* Notes a change that a side has captured. */
 void cascade_note_change(struct ledger_turn *t, const struct ledger_claim *c);
 /* Notes that the row's winning version is sent to these sides. */
-void cascade_note_delivery(struct ledger_turn *t, const struct row *r,
+void cascade_note_delivery(struct ledger_turn *t, const struct ledger_row *r,
 			   connection_set mask, bool is_read);
 /* Notes that a row leaves only these sides, which may keep its children. */
 void cascade_note_departure(struct ledger_turn *t, connection_set mask);
@@ -53,7 +53,7 @@ void difference_note_gap(struct ledger_turn *t, uint32_t connection_id);
 /* A capture that lags delivers changes from before a waiting report's read.
  * Advances the report's read index past such a change, so that the report can
  * still reveal uncaptured increments. Call it before the change is resolved. */
-void difference_note_change(struct ledger_turn *t, const struct row *r,
+void difference_note_change(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c);
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id);
 void difference_images(struct bytes record, image_visit visit, void *ctx);
@@ -72,7 +72,7 @@ void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,
 /* Sends an undo's write again, if that is what the letter's row r waits with.
  * Its winning version is the other sides' row, which would cancel the undo.
  * Returns false for any other row, or if it has changed since. */
-bool repair_write_replay(struct ledger_turn *t, struct row *r,
+bool repair_write_replay(struct ledger_turn *t, struct ledger_row *r,
 			 const struct ledger_letter *letter);
 
 /* -- takeover/takeover.c --------------------------------------------------- */

@@ -11,14 +11,14 @@
 #include "proto/level.h"
 
 /* Returns the key of the row's record, with the prefix KEY_BASE. */
-static struct bytes base_key(const struct row *r, uint8_t *out)
+static struct bytes base_key(const struct ledger_row *r, uint8_t *out)
 {
 	memcpy(out, r->key.data, r->key.len);
 	out[0] = KEY_BASE;
 	return (struct bytes){out, r->key.len};
 }
 
-void base_put(struct ledger_turn *t, const struct row *r,
+void base_put(struct ledger_turn *t, const struct ledger_row *r,
 	      const struct row_old *base)
 {
 	const struct kv *kv = t->w->kv;
@@ -32,7 +32,7 @@ void base_put(struct ledger_turn *t, const struct row *r,
 	kv->put(kv->ctx, base_key(r, name), value_buf_view(buf));
 }
 
-void base_keep(struct ledger_turn *t, const struct row *r)
+void base_keep(struct ledger_turn *t, const struct ledger_row *r)
 {
 	const struct kv *kv = t->w->kv;
 	uint8_t name[LIMIT_KEY_BYTES];
@@ -55,7 +55,7 @@ void base_images(struct bytes record, image_visit visit, void *ctx)
 	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
 }
 
-void base_load(struct ledger_turn *t, struct row *r)
+void base_load(struct ledger_turn *t, struct ledger_row *r)
 {
 	uint8_t name[LIMIT_KEY_BYTES];
 	struct bytes value;

@@ -33,21 +33,22 @@ void credits_open(struct ledger_turn *t, struct bytes from, size_t more,
 /*
  * Returns the winner's writer, or none if the row is unknown or was only read.
  */
-static struct credit credit_of_head(const struct row *r)
+static struct credit credit_of_head(const struct ledger_row *r)
 {
 	if (r->is_known && !r->is_read)
 		return (struct credit){0, r->maker, r->stamp_us};
 	return (struct credit){0, 0, POLICY_NO_STAMP};
 }
 
-void credits_read(struct ledger_turn *t, const struct row *r, size_t more,
-		  struct credits *out)
+void credits_read(struct ledger_turn *t, const struct ledger_row *r,
+		  size_t more, struct credits *out)
 {
 	*out = (struct credits){.rest = credit_of_head(r)};
 	credits_open(t, r->credits, more, out);
 }
 
-struct credit *credits_of_fields(const struct row *r, struct arena *arena)
+struct credit *credits_of_fields(const struct ledger_row *r,
+				 struct arena *arena)
 {
 	const uint32_t n = image_decode(r->image).n_values;
 	struct credit *made = arena_alloc(arena, (n + 1) * sizeof *made);
@@ -100,7 +101,7 @@ void credits_set(struct credits *m, const struct credit *credit)
 	*at = *credit;
 }
 
-void credits_add(struct ledger_turn *t, struct row *r,
+void credits_add(struct ledger_turn *t, struct ledger_row *r,
 		 const struct credit *credit)
 {
 	struct credits m;

@@ -39,27 +39,28 @@ struct credits {
 };
 
 /* Reads the row's credits, with room for `more` further ones. */
-void credits_read(struct ledger_turn *t, const struct row *r, size_t more,
-		  struct credits *out);
+void credits_read(struct ledger_turn *t, const struct ledger_row *r,
+		  size_t more, struct credits *out);
 /* Decodes credits. If `from` is empty, m->rest is left unchanged. */
 void credits_open(struct ledger_turn *t, struct bytes from, size_t more,
 		  struct credits *m);
 /* Returns one credit for each value of the winner. Any thread may call it. */
-struct credit *credits_of_fields(const struct row *r, struct arena *arena);
+struct credit *credits_of_fields(const struct ledger_row *r,
+				 struct arena *arena);
 struct bytes credits_write(struct ledger_turn *t, const struct credits *m);
 /* Returns the connection's one credit with this number, or NULL. */
 struct credit *credits_find(struct credits *m, uint32_t number,
 			    uint32_t connection_id);
 void credits_set(struct credits *m, const struct credit *credit);
 /* Like credits_set(), but updates the credits in the row. */
-void credits_add(struct ledger_turn *t, struct row *r,
+void credits_add(struct ledger_turn *t, struct ledger_row *r,
 		 const struct credit *credit);
 /*
  * conflict/arbitrate.c: the row's credits with those of the fields that the
  * candidate has written. Empty if these are unknown.
  */
 struct bytes arbitration_credit_change(struct ledger_turn *t,
-				       const struct row *r,
+				       const struct ledger_row *r,
 				       const struct ledger_claim *c);
 
 /* -- conflict/concurrent_insert.c: other rows with the same key ------------ */
@@ -67,23 +68,24 @@ struct bytes arbitration_credit_change(struct ledger_turn *t,
  * Does the candidate update such a row (a "stranger")? `base` is the row from
  * which it was made, and must not be empty.
  */
-bool stranger_is(struct ledger_turn *t, const struct row *r,
+bool stranger_is(struct ledger_turn *t, const struct ledger_row *r,
 		 const struct ledger_claim *c, struct bytes base);
 /* Marks the winner as a stranger. Call it before the winner is replaced. */
-void stranger_depose(struct ledger_turn *t, struct row *r);
+void stranger_depose(struct ledger_turn *t, struct ledger_row *r);
 /* Records that the candidate is a stranger and has lost. */
-void stranger_lose(struct ledger_turn *t, struct row *r,
+void stranger_lose(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c);
 /*
  * Returns the credits of a candidate that becomes the winner: the given ones,
  * which may be empty, plus those of the row's remaining strangers.
  */
-struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
+struct bytes stranger_carry(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c, struct bytes credits);
 /*
  * Call this when an operator makes the image the winner. If it is a stranger,
  * it changes places with the current winner.
  */
-void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image);
+void stranger_choose(struct ledger_turn *t, struct ledger_row *r,
+		     struct bytes image);
 
 #endif

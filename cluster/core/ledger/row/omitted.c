@@ -19,7 +19,7 @@ static void take_omitted_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 			     struct bytes key)
 {
 	connection_set bit = catalog_bit(id);
-	struct row *r = verdict_load(t, key);
+	struct ledger_row *r = verdict_load(t, key);
 
 	/* Deliveries from this entry on wait in the dead-letter queue. */
 	uint64_t parked =
@@ -140,7 +140,7 @@ void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id)
 		    !t->table->is_current || e.index >= t->w->index ||
 		    letter_parked_at(t->w->kv, source_id, e.table_id, e.key))
 			continue;
-		struct row *r = verdict_load(t, e.key);
+		struct ledger_row *r = verdict_load(t, e.key);
 
 		if (!r->is_known || !row_last(r, source_id))
 			continue;
@@ -151,7 +151,8 @@ void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id)
 }
 
 /* Does the winner include a change that the side made after this entry? */
-static bool is_overtaken(const struct row *r, const struct ledger_place *p)
+static bool is_overtaken(const struct ledger_row *r,
+			 const struct ledger_place *p)
 {
 	return r->is_known && !r->is_read && r->index > p->index &&
 	       vvec_get(&r->vector, p->connection_id) > p->index;
@@ -160,7 +161,7 @@ static bool is_overtaken(const struct row *r, const struct ledger_place *p)
 void ledger_overtaken(const struct kv *kv, const struct ledger_place *places,
 		      size_t n, bool *out)
 {
-	struct row *r = mem_alloc(sizeof(*r));
+	struct ledger_row *r = mem_alloc(sizeof(*r));
 	struct row_key name;
 
 	row_init(r);

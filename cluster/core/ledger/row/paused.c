@@ -119,7 +119,7 @@ bool paused_is_on(const struct ledger_turn *t)
  * Will the side have the winner once its pending deliveries are applied? A
  * delivery of an older version would overwrite the winner.
  */
-static bool ends_with_head(const struct row *r, uint32_t id)
+static bool ends_with_head(const struct ledger_row *r, uint32_t id)
 {
 	uint64_t last = row_last(r, id);
 
@@ -135,7 +135,7 @@ static bool ends_with_head(const struct row *r, uint32_t id)
  * only a target, nothing is known except what was sent.
  */
 static connection_set who_still_lacks(const struct catalog_table *table,
-				      const struct row *r)
+				      const struct ledger_row *r)
 {
 	connection_set mask = table->targets & ~r->sent;
 
@@ -146,12 +146,12 @@ static connection_set who_still_lacks(const struct catalog_table *table,
 	return mask;
 }
 
-static bool is_waiting(const struct row *r)
+static bool is_waiting(const struct ledger_row *r)
 {
 	return r->is_known && !r->is_read && r->key.len > ROW_KEY_HEAD;
 }
 
-bool paused_retains(const struct ledger_turn *t, const struct row *r)
+bool paused_retains(const struct ledger_turn *t, const struct ledger_row *r)
 {
 	/* Use the catalog's table, since t->table has no targets in a pause. */
 	uint32_t table_id = t->table->table->id;
@@ -164,7 +164,7 @@ bool paused_retains(const struct ledger_turn *t, const struct row *r)
 /* -- after the pause ------------------------------------------------------- */
 static void release_row(struct ledger_turn *t, const struct row_key *name)
 {
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 
 	row_load(r, t->w->kv, name);
 	if (!r->is_known)

@@ -35,7 +35,7 @@ uint32_t row_step_from(const struct row_side *s, uint64_t index)
 
 /* -- earlier versions ------------------------------------------------------ */
 /* Is any delivery from an entry in [from, to) still pending? */
-static bool is_coming(const struct row *r, uint64_t from, uint64_t to)
+static bool is_coming(const struct ledger_row *r, uint64_t from, uint64_t to)
 {
 	for (size_t i = 0; i < r->n_sides; i++) {
 		const struct row_side *s = &r->sides[i];
@@ -46,14 +46,14 @@ static bool is_coming(const struct row *r, uint64_t from, uint64_t to)
 	return false;
 }
 
-static void drop_old(struct row *r, size_t i)
+static void drop_old(struct ledger_row *r, size_t i)
 {
 	memmove(&r->olds[i], &r->olds[i + 1],
 		(--r->n_olds - i) * sizeof(r->olds[0]));
 }
 
 /* Drops the earlier versions that no side has or is about to receive. */
-static void drop_olds(struct row *r)
+static void drop_olds(struct ledger_row *r)
 {
 	uint64_t next = r->index;
 
@@ -72,7 +72,7 @@ static void drop_olds(struct row *r)
 	}
 }
 
-static size_t least_wanted(const struct row *r)
+static size_t least_wanted(const struct ledger_row *r)
 {
 	for (size_t i = 0; i < r->n_olds; i++)
 		if (r->olds[i].mask == 0)
@@ -80,7 +80,7 @@ static size_t least_wanted(const struct row *r)
 	return 0;
 }
 
-void row_remember(struct row *r, const struct row_old *old)
+void row_remember(struct ledger_row *r, const struct row_old *old)
 {
 	for (size_t i = 0; i < r->n_olds; i++)
 		r->olds[i].mask &= ~old->mask;
@@ -93,7 +93,7 @@ void row_remember(struct row *r, const struct row_old *old)
 	r->olds[r->n_olds++] = *old;
 }
 
-void row_remember_exactly(struct row *r, const struct row_old *old)
+void row_remember_exactly(struct ledger_row *r, const struct row_old *old)
 {
 	row_remember(r, &(struct row_old){.mask = old->mask});
 	if (old->image.len && r->n_olds == ROW_OLDS)
@@ -109,7 +109,7 @@ void row_remember_exactly(struct row *r, const struct row_old *old)
 	row_remember(r, old);
 }
 
-void row_recall(struct row *r, connection_set bit, uint64_t index)
+void row_recall(struct ledger_row *r, connection_set bit, uint64_t index)
 {
 	row_remember(r, &(struct row_old){.mask = bit});
 	for (size_t i = r->n_olds; i-- > 0;)
@@ -120,7 +120,7 @@ void row_recall(struct row *r, connection_set bit, uint64_t index)
 }
 
 /* -- records --------------------------------------------------------------- */
-void row_init(struct row *r)
+void row_init(struct ledger_row *r)
 {
 	r->buf = (struct value_buf){0};
 	r->is_known = false;
@@ -128,12 +128,12 @@ void row_init(struct row *r)
 	r->vector.n = 0;
 }
 
-void row_free(struct row *r)
+void row_free(struct ledger_row *r)
 {
 	value_buf_free(&r->buf);
 }
 
-static void row_clear(struct row *r)
+static void row_clear(struct ledger_row *r)
 {
 	r->is_known = r->is_read = false;
 	r->origin = ORIGIN_LOAD;
@@ -167,7 +167,7 @@ static void read_side(struct value_reader *in, struct row_side *s)
 	}
 }
 
-static void read_olds(struct value_reader *in, struct row *r)
+static void read_olds(struct value_reader *in, struct ledger_row *r)
 {
 	r->n_olds = (size_t)value_take_varint(in);
 	CHECK(r->n_olds <= ROW_OLDS);
@@ -179,7 +179,7 @@ static void read_olds(struct value_reader *in, struct row *r)
 }
 
 /* The record is trusted: row_save() wrote it, and the store verified it. */
-static void read_row_record(struct row *r, struct bytes value)
+static void read_row_record(struct ledger_row *r, struct bytes value)
 {
 	struct value_reader in = value_scan_begin(value);
 
@@ -248,7 +248,7 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 /*
  * Detects a collision of key digests. The other row's record is then ignored.
  */
-static bool is_row_of_key(const struct row *r, const struct row_key *key)
+static bool is_row_of_key(const struct ledger_row *r, const struct row_key *key)
 {
 	struct change c;
 
@@ -258,7 +258,7 @@ static bool is_row_of_key(const struct row *r, const struct row_key *key)
 	       bytes_compare(c.key, key->whole) == 0;
 }
 
-static void row_begin(struct row *r, const struct row_key *key)
+static void row_begin(struct ledger_row *r, const struct row_key *key)
 {
 	memcpy(r->key.data, key->data, key->len);
 	r->key.len = key->len;
@@ -267,7 +267,8 @@ static void row_begin(struct row *r, const struct row_key *key)
 	r->is_stored = false;
 }
 
-void row_load(struct row *r, const struct kv *kv, const struct row_key *key)
+void row_load(struct ledger_row *r, const struct kv *kv,
+	      const struct row_key *key)
 {
 	struct bytes value;
 
@@ -276,7 +277,8 @@ void row_load(struct row *r, const struct kv *kv, const struct row_key *key)
 		row_found(r, key, value);
 }
 
-void row_found(struct row *r, const struct row_key *key, struct bytes value)
+void row_found(struct ledger_row *r, const struct row_key *key,
+	       struct bytes value)
 {
 	row_begin(r, key);
 	value_buf_set(&r->buf, value);
@@ -307,7 +309,7 @@ static void write_side(struct value_buf *buf, const struct row_side *s)
 	}
 }
 
-static uint8_t flags_of(const struct row *r)
+static uint8_t flags_of(const struct ledger_row *r)
 {
 	unsigned flags = r->is_insert ? FLAG_INSERT : 0;
 
@@ -320,7 +322,7 @@ static uint8_t flags_of(const struct row *r)
 	return (uint8_t)flags;
 }
 
-static void write_olds(struct value_buf *buf, const struct row *r)
+static void write_olds(struct value_buf *buf, const struct ledger_row *r)
 {
 	value_add_varint(buf, r->n_olds);
 	for (size_t i = 0; i < r->n_olds; i++) {
@@ -330,7 +332,7 @@ static void write_olds(struct value_buf *buf, const struct row *r)
 	}
 }
 
-void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
+void row_save(struct ledger_row *r, const struct kv *kv, struct value_buf *buf)
 {
 	uint8_t flags = flags_of(r);
 

@@ -93,7 +93,7 @@ struct row_old {
  */
 enum { ROW_OLDS = 8 };
 
-struct row {
+struct ledger_row {
 	struct row_key key;
 	bool is_known;             /* there is a head */
 	bool is_stored;            /* the kv has a record under the key */
@@ -134,22 +134,24 @@ static inline connection_set maker_bit(uint32_t maker)
 }
 
 /* Was the winner written on a rewound side, so that it is only offered? */
-static inline bool row_is_edit(const struct row *r)
+static inline bool row_is_edit(const struct ledger_row *r)
 {
 	return r->is_known && r->is_read && r->origin == ORIGIN_EDIT;
 }
 
-void row_init(struct row *r);
-void row_free(struct row *r);
+void row_init(struct ledger_row *r);
+void row_free(struct ledger_row *r);
 /*
  * Loads the key's record, or an empty row with is_known false. The row owns a
  * copy, so r->image is valid until the next load.
  */
-void row_load(struct row *r, const struct kv *kv, const struct row_key *key);
+void row_load(struct ledger_row *r, const struct kv *kv,
+	      const struct row_key *key);
 /* Like row_load(), for a record that a seek has found. */
-void row_found(struct row *r, const struct row_key *key, struct bytes value);
+void row_found(struct ledger_row *r, const struct row_key *key,
+	       struct bytes value);
 /* Stores the row. buf is scratch space that the caller can reuse. */
-void row_save(struct row *r, const struct kv *kv, struct value_buf *buf);
+void row_save(struct ledger_row *r, const struct kv *kv, struct value_buf *buf);
 
 /* Calls visit for each image in a stored record. */
 void row_images(struct bytes record, image_visit visit, void *ctx);
@@ -158,42 +160,42 @@ void row_images(struct bytes record, image_visit visit, void *ctx);
  * Removes the deliveries up to the entry that the connection has echoed.
  * Returns true if it then has the winner.
  */
-bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen);
+bool row_consume(struct ledger_row *r, uint32_t connection_id, uint64_t seen);
 /* The same for the deliveries up to one within an entry. If that entry has the
  * row several times, the connection's version is unknown afterward. */
-void row_consume_through(struct row *r, uint32_t connection_id, uint64_t index,
-			 uint32_t ordinal);
+void row_consume_through(struct ledger_row *r, uint32_t connection_id,
+			 uint64_t index, uint32_t ordinal);
 /*
  * Removes the deliveries up to this entry, which the connection has skipped, so
  * its row is unchanged. Returns the index of the last one, or 0 if there was
  * none.
  */
-uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto);
+uint64_t row_forgo(struct ledger_row *r, uint32_t connection_id, uint64_t upto);
 /*
  * Records that the sides in old->mask now have this version. An empty image
  * means the winner or an unknown version. The image is borrowed until the row
  * is saved.
  */
-void row_remember(struct row *r, const struct row_old *old);
+void row_remember(struct ledger_row *r, const struct row_old *old);
 /* The same, but when a version has to be forgotten for it, a connection that
  * gets that one later has an unknown version instead of an earlier one. */
-void row_remember_exactly(struct row *r, const struct row_old *old);
+void row_remember_exactly(struct ledger_row *r, const struct row_old *old);
 /*
  * Call this when a change shows that the row existed on the connection. If the
  * last write there was a delete, it must have missed the row, so the connection
  * kept its version.
  */
-void row_outlived(struct row *r, uint32_t connection_id);
+void row_outlived(struct ledger_row *r, uint32_t connection_id);
 /* Records that the side has the version which was the winner at this entry. */
-void row_recall(struct row *r, connection_set bit, uint64_t index);
+void row_recall(struct ledger_row *r, connection_set bit, uint64_t index);
 /* Returns the index of the first step at or after this entry, or s->n. */
 uint32_t row_step_from(const struct row_side *s, uint64_t index);
 /* Returns the entry of the last pending delivery to the connection, or 0. */
-uint64_t row_last(const struct row *r, uint32_t connection_id);
+uint64_t row_last(const struct ledger_row *r, uint32_t connection_id);
 /* Are all its pending deliveries READs, which do not change an existing row? */
-bool row_is_only_read(const struct row *r, uint32_t connection_id);
+bool row_is_only_read(const struct ledger_row *r, uint32_t connection_id);
 /* Treats the pending READs as changes from now on. */
-void row_forget_reads(struct row *r);
+void row_forget_reads(struct ledger_row *r);
 struct row_delivery {
 	uint64_t index;
 	uint32_t ordinal;
@@ -201,31 +203,32 @@ struct row_delivery {
 	bool is_delete; /* of this row, not of the whole table */
 };
 /* Is the last pending delivery a delete? It is false if none is pending. */
-bool row_ends_deleted(const struct row *r, uint32_t connection_id);
+bool row_ends_deleted(const struct ledger_row *r, uint32_t connection_id);
 /* Adds a pending delivery to each side in the mask. */
-void row_deliver_all(struct row *r, connection_set mask,
+void row_deliver_all(struct ledger_row *r, connection_set mask,
 		     const struct row_delivery *d);
 /*
  * Withdraws this entry's delivery, which will not be applied, unless the entry
  * is applied in part.
  */
-void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index);
+void row_withdraw(struct ledger_row *r, uint32_t connection_id, uint64_t index);
 
 /* Copies the pending deliveries of one row to another. */
-void row_copy_sides(struct row *to, const struct row *from);
+void row_copy_sides(struct ledger_row *to, const struct ledger_row *from);
 
 /* The entry will be applied up to this ordinal and not further: when it brings
  * the row in several versions, the connection gets an older one. */
-void row_mark_uncertain(struct row *r, uint32_t connection_id, uint64_t index,
-			uint32_t ordinal);
+void row_mark_uncertain(struct ledger_row *r, uint32_t connection_id,
+			uint64_t index, uint32_t ordinal);
 /* Notes that the last pending delivery may result in another version. */
-void row_mark_last_uncertain(struct row *r, uint32_t connection_id);
-bool row_is_uncertain(const struct row *r, uint32_t connection_id);
+void row_mark_last_uncertain(struct ledger_row *r, uint32_t connection_id);
+bool row_is_uncertain(const struct ledger_row *r, uint32_t connection_id);
 /* Notes that the winner is not sent, so its entry delivers an older version. */
-void row_withhold(struct row *r);
+void row_withhold(struct ledger_row *r);
 /*
  * Handles the echo of a partly applied entry, even if the row has dead letters.
  */
-void row_consume_partly(struct row *r, uint32_t connection_id, uint64_t seen);
+void row_consume_partly(struct ledger_row *r, uint32_t connection_id,
+			uint64_t seen);
 
 #endif

@@ -44,7 +44,7 @@ static connection_set take_effect(enum effect effect, connection_set known,
 	return known;
 }
 
-void row_note(struct row *r, enum row_event event, connection_set sides)
+void row_note(struct ledger_row *r, enum row_event event, connection_set sides)
 {
 	CHECK(event < ROW__EVENTS);
 	r->has = take_effect(effects[event].has, r->has, sides);
@@ -53,7 +53,7 @@ void row_note(struct row *r, enum row_event event, connection_set sides)
 	r->judged = take_effect(effects[event].judged, r->judged, sides);
 }
 
-void row_crown(struct row *r, const struct row_head *head)
+void row_crown(struct ledger_row *r, const struct row_head *head)
 {
 	/* Sides stay judged only while one read row replaces another. */
 	if (!r->is_known || !r->is_read || !head->is_read)
@@ -73,7 +73,7 @@ void row_crown(struct row *r, const struct row_head *head)
 	r->spared = 0;
 }
 
-void row_confirm(struct row *r)
+void row_confirm(struct ledger_row *r)
 {
 	r->is_read = false;
 }
@@ -90,7 +90,7 @@ static void check_row_side(const struct row_side *s)
 	CHECK(s->gap_from <= s->gap_to);
 }
 
-void row_check(const struct row *r)
+void row_check(const struct ledger_row *r)
 {
 	connection_set listed = 0;
 

@@ -32,9 +32,9 @@ struct row_head {
  * Makes this version the winner. Its origin has it, and all other sides are
  * owed it. Sides stay judged only while one read row replaces another.
  */
-void row_crown(struct row *r, const struct row_head *head);
+void row_crown(struct ledger_row *r, const struct row_head *head);
 /* Treats a winner that was only read as a captured change from now on. */
-void row_confirm(struct row *r);
+void row_confirm(struct ledger_row *r);
 
 enum row_event {
 	ROW_SENT,      /* the head is on its way to them */
@@ -52,9 +52,9 @@ enum row_event {
 	ROW__EVENTS
 };
 /* Applies the event to these sides. */
-void row_note(struct row *r, enum row_event event, connection_set sides);
+void row_note(struct ledger_row *r, enum row_event event, connection_set sides);
 
 /* Asserts the row's invariants. */
-void row_check(const struct row *r);
+void row_check(const struct ledger_row *r);
 
 #endif

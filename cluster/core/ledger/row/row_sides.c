@@ -10,7 +10,8 @@
  * Returns NULL if nothing is pending for the connection. As with strchr(), the
  * result may be modified only if the row may.
  */
-static struct row_side *side_of_row(const struct row *r, uint32_t connection_id)
+static struct row_side *side_of_row(const struct ledger_row *r,
+				    uint32_t connection_id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == connection_id)
@@ -27,12 +28,12 @@ static void copy_side(struct row_side *to, const struct row_side *from)
 			       from->n * sizeof(from->list[0]));
 }
 
-static void drop_side(struct row *r, struct row_side *s)
+static void drop_side(struct ledger_row *r, struct row_side *s)
 {
 	copy_side(s, &r->sides[--r->n_sides]);
 }
 
-void row_copy_sides(struct row *to, const struct row *from)
+void row_copy_sides(struct ledger_row *to, const struct ledger_row *from)
 {
 	to->n_sides = from->n_sides;
 	for (size_t i = 0; i < from->n_sides; i++)
@@ -43,7 +44,7 @@ void row_copy_sides(struct row *to, const struct row *from)
  * Handles an echo within the omitted part of the list. It is unknown which of
  * those deliveries were applied, so the side counts as lacking the winner.
  */
-static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
+static void consume_gap(struct ledger_row *r, struct row_side *s, uint64_t seen)
 {
 	if (seen >= s->gap_to)
 		s->gap_from = s->gap_to = 0;
@@ -54,7 +55,8 @@ static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
 }
 
 /* Updates the side's version after its first n deliveries were applied. */
-static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
+static void take_applied(struct ledger_row *r, const struct row_side *s,
+			 uint32_t n)
 {
 	connection_set bit = catalog_bit(s->connection_id);
 	uint64_t last = s->list[n - 1].index;
@@ -74,7 +76,7 @@ static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 		row_recall(r, bit, last);
 }
 
-bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
+bool row_consume(struct ledger_row *r, uint32_t connection_id, uint64_t seen)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 	connection_set bit = catalog_bit(connection_id);
@@ -94,8 +96,8 @@ bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
 	return (r->has & bit) != 0;
 }
 
-void row_consume_through(struct row *r, uint32_t connection_id, uint64_t index,
-			 uint32_t ordinal)
+void row_consume_through(struct ledger_row *r, uint32_t connection_id,
+			 uint64_t index, uint32_t ordinal)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 	const uint32_t i = s ? row_step_from(s, index) : 0;
@@ -109,7 +111,7 @@ void row_consume_through(struct row *r, uint32_t connection_id, uint64_t index,
 	row_consume(r, connection_id, index);
 }
 
-uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto)
+uint64_t row_forgo(struct ledger_row *r, uint32_t connection_id, uint64_t upto)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 	uint32_t n = s ? row_step_from(s, upto + 1) : 0;
@@ -130,7 +132,7 @@ uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto)
 	return last;
 }
 
-void row_outlived(struct row *r, uint32_t connection_id)
+void row_outlived(struct ledger_row *r, uint32_t connection_id)
 {
 	connection_set bit = catalog_bit(connection_id);
 
@@ -140,21 +142,21 @@ void row_outlived(struct row *r, uint32_t connection_id)
 		row_note(r, ROW_LACKS, bit);
 }
 
-uint64_t row_last(const struct row *r, uint32_t connection_id)
+uint64_t row_last(const struct ledger_row *r, uint32_t connection_id)
 {
 	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s ? s->list[s->n - 1].index : 0;
 }
 
-bool row_ends_deleted(const struct row *r, uint32_t connection_id)
+bool row_ends_deleted(const struct ledger_row *r, uint32_t connection_id)
 {
 	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s && s->list[s->n - 1].is_delete;
 }
 
-void row_forget_reads(struct row *r)
+void row_forget_reads(struct ledger_row *r)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		r->sides[i].read_upto = 0;
@@ -164,7 +166,7 @@ void row_forget_reads(struct row *r)
  * A READ is sent only while no other kind of delivery is pending, so it is
  * enough to check the last one.
  */
-bool row_is_only_read(const struct row *r, uint32_t connection_id)
+bool row_is_only_read(const struct ledger_row *r, uint32_t connection_id)
 {
 	uint64_t last = row_last(r, connection_id);
 	const struct row_side *s = side_of_row(r, connection_id);
@@ -172,7 +174,7 @@ bool row_is_only_read(const struct row *r, uint32_t connection_id)
 	return s && last && last <= s->read_upto;
 }
 
-static struct row_side *open_side(struct row *r, uint32_t connection_id)
+static struct row_side *open_side(struct ledger_row *r, uint32_t connection_id)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 
@@ -203,7 +205,7 @@ static void append_step(struct row_side *s, const struct row_delivery *d)
 	s->list[s->n - 1] = step;
 }
 
-static void deliver_to_side(struct row *r, uint32_t connection_id,
+static void deliver_to_side(struct ledger_row *r, uint32_t connection_id,
 			    const struct row_delivery *d)
 {
 	struct row_side *s = open_side(r, connection_id);
@@ -221,14 +223,14 @@ static void deliver_to_side(struct row *r, uint32_t connection_id,
 	}
 }
 
-void row_deliver_all(struct row *r, connection_set mask,
+void row_deliver_all(struct ledger_row *r, connection_set mask,
 		     const struct row_delivery *d)
 {
 	for (; mask; mask &= mask - 1)
 		deliver_to_side(r, connection_first(mask), d);
 }
 
-void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
+void row_withdraw(struct ledger_row *r, uint32_t connection_id, uint64_t index)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 	uint32_t i = s ? row_step_from(s, index) : 0;
@@ -242,8 +244,8 @@ void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
 		drop_side(r, s);
 }
 
-void row_mark_uncertain(struct row *r, uint32_t connection_id, uint64_t index,
-			uint32_t ordinal)
+void row_mark_uncertain(struct ledger_row *r, uint32_t connection_id,
+			uint64_t index, uint32_t ordinal)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 
@@ -255,7 +257,7 @@ void row_mark_uncertain(struct row *r, uint32_t connection_id, uint64_t index,
 	}
 }
 
-void row_mark_last_uncertain(struct row *r, uint32_t connection_id)
+void row_mark_last_uncertain(struct ledger_row *r, uint32_t connection_id)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 
@@ -263,14 +265,14 @@ void row_mark_last_uncertain(struct row *r, uint32_t connection_id)
 		s->partly_at = s->list[s->n - 1].index;
 }
 
-bool row_is_uncertain(const struct row *r, uint32_t connection_id)
+bool row_is_uncertain(const struct ledger_row *r, uint32_t connection_id)
 {
 	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s && s->partly_at == s->list[s->n - 1].index;
 }
 
-void row_withhold(struct row *r)
+void row_withhold(struct ledger_row *r)
 {
 	for (size_t i = 0; i < r->n_sides; i++) {
 		struct row_side *s = &r->sides[i];
@@ -279,7 +281,8 @@ void row_withhold(struct row *r)
 	}
 }
 
-void row_consume_partly(struct row *r, uint32_t connection_id, uint64_t seen)
+void row_consume_partly(struct ledger_row *r, uint32_t connection_id,
+			uint64_t seen)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 

@@ -217,7 +217,7 @@ static void compact_side(struct row_side *side, uint64_t after)
 	side->n = first + 2;
 }
 
-uint32_t skipped_compact(const struct ledger_turn *t, struct row *r)
+uint32_t skipped_compact(const struct ledger_turn *t, struct ledger_row *r)
 {
 	uint32_t away_id = 0;
 	struct skip s;
@@ -238,7 +238,7 @@ uint32_t skipped_compact(const struct ledger_turn *t, struct row *r)
 	return away_id;
 }
 
-void skipped_note_patch(struct ledger_turn *t, struct row *r,
+void skipped_note_patch(struct ledger_turn *t, struct ledger_row *r,
 			connection_set sides)
 {
 	const struct row_delivery d = {.index = t->w->index,
@@ -263,7 +263,7 @@ void skipped_note_patch(struct ledger_turn *t, struct row *r,
 	}
 }
 
-static struct row_side *find_side(struct row *r, const struct skip *s)
+static struct row_side *find_side(struct ledger_row *r, const struct skip *s)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == s->connection_id)
@@ -271,13 +271,13 @@ static struct row_side *find_side(struct row *r, const struct skip *s)
 	return NULL;
 }
 
-static bool is_owed(const struct row *r, const struct skip *s)
+static bool is_owed(const struct ledger_row *r, const struct skip *s)
 {
 	return find_range(s, row_last(r, s->connection_id)) != NULL;
 }
 
 /* The row must have a later delivery if any was skipped. */
-static void withdraw_skipped(struct row *r, const struct skip *s)
+static void withdraw_skipped(struct ledger_row *r, const struct skip *s)
 {
 	struct row_side *side = find_side(r, s);
 	uint32_t n = 0;
@@ -331,7 +331,7 @@ void skipped_begin(struct ledger_turn *t, uint32_t connection_id,
 static void resend_truncate(struct ledger_turn *t, const struct skip *s)
 {
 	const connection_set side = catalog_bit(s->connection_id);
-	struct row *r = verdict_load(t, (struct bytes){0});
+	struct ledger_row *r = verdict_load(t, (struct bytes){0});
 
 	if (!r->is_known)
 		return;
@@ -371,9 +371,10 @@ struct resend {
 	uint64_t n, n_max; /* rows examined, for all tasks */
 };
 
-static struct row *load_row(struct ledger_turn *t, const struct row_key *name)
+static struct ledger_row *load_row(struct ledger_turn *t,
+				   const struct row_key *name)
 {
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 
 	arena_clear(&t->m->arena);
 	row_load(r, t->w->kv, name);
@@ -387,7 +388,7 @@ static struct row *load_row(struct ledger_turn *t, const struct row_key *name)
  * Queues a row at the position of its first skipped change, so that it precedes
  * the rows that refer to it. A delete keeps its own position, after theirs.
  */
-static void enqueue_row(const struct resend *x, struct row *r,
+static void enqueue_row(const struct resend *x, struct ledger_row *r,
 			const struct skip *s)
 {
 	const struct ledger_world *w = x->t->w;
@@ -425,7 +426,7 @@ static void enqueue_rows(struct resend *x, struct skip *s)
 		}
 		memcpy(s->cursor.data, found.data, found.len);
 		s->cursor.len = found.len;
-		struct row *r = load_row(x->t, &s->cursor);
+		struct ledger_row *r = load_row(x->t, &s->cursor);
 
 		if (is_owed(r, s)) {
 			enqueue_row(x, r, s);
@@ -481,7 +482,7 @@ static bool dequeue_row(const struct resend *x, struct row_key *name)
  * written as an update, so the side keeps the deleted row's values in the
  * columns that the winning version lacks.
  */
-static void report_reused_key(struct ledger_turn *t, struct row *r,
+static void report_reused_key(struct ledger_turn *t, struct ledger_row *r,
 			      const struct skip *s)
 {
 	const struct row_side *side = find_side(r, s);
@@ -527,7 +528,7 @@ static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
 	if (!t->table || !read_skip(t->w->kv, table_id, connection_id, &s) ||
 	    s.is_away)
 		return false;
-	struct row *r = load_row(t, name);
+	struct ledger_row *r = load_row(t, name);
 
 	if (!r->is_known)
 		return false;
@@ -553,7 +554,7 @@ static bool follow_key_changes(struct ledger_turn *t,
 				   key_get_u32(row_key_bytes(name), 1));
 	if (!t->table)
 		return false;
-	struct row *r = load_row(t, name);
+	struct ledger_row *r = load_row(t, name);
 	struct row_step last = {0};
 	size_t n = 0;
 

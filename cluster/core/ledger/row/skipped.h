@@ -13,7 +13,7 @@
 #include "cluster/core/ledger/ledger.h"
 
 struct ledger_turn;
-struct row;
+struct ledger_row;
 struct row_side;
 
 /* The position of a side that has not reported its checkpoint yet. */
@@ -58,9 +58,9 @@ uint64_t skipped_seen(const struct ledger_turn *t, const struct row_side *side,
  * Call this before the row is saved. It keeps the record from growing with each
  * skipped change. Returns a side that is away and lacks the row, or 0.
  */
-uint32_t skipped_compact(const struct ledger_turn *t, struct row *r);
+uint32_t skipped_compact(const struct ledger_turn *t, struct ledger_row *r);
 /* This entry sends these sides a backfilled value. May save the row. */
-void skipped_note_patch(struct ledger_turn *t, struct row *r,
+void skipped_note_patch(struct ledger_turn *t, struct ledger_row *r,
 			connection_set sides);
 
 #endif

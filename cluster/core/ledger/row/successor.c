@@ -35,7 +35,7 @@ static struct bytes version_under(const struct key_change *k, struct bytes key,
 }
 
 static void convert_credits(struct ledger_turn *t, const struct key_change *k,
-			    struct row *r)
+			    struct ledger_row *r)
 {
 	struct credits m;
 	size_t n = 0;
@@ -55,7 +55,7 @@ static void convert_credits(struct ledger_turn *t, const struct key_change *k,
 /* Turns a record of `old` into an unsaved one of t->table. */
 static bool convert_record(struct ledger_turn *t,
 			   const struct catalog_table *old, struct bytes key,
-			   struct row *r)
+			   struct ledger_row *r)
 {
 	const struct key_change k = {old->table, t->table->table, &t->m->arena};
 
@@ -80,16 +80,16 @@ static bool convert_record(struct ledger_turn *t,
  * Loads the row's record under the old table ID, or returns NULL if it is not
  * in flight. `was` is the source's row in the form of `old`.
  */
-static struct row *load_old(struct ledger_turn *t,
-			    const struct catalog_table *old, uint32_t source_id,
-			    struct bytes was)
+static struct ledger_row *load_old(struct ledger_turn *t,
+				   const struct catalog_table *old,
+				   uint32_t source_id, struct bytes was)
 {
 	const struct catalog_table *table = t->table;
 	const struct change c = image_decode(was);
 	struct value_buf buf = {0};
 
 	t->table = old;
-	struct row *r = verdict_load(t, c.key);
+	struct ledger_row *r = verdict_load(t, c.key);
 
 	/* This names the new key, in case the source skips a delete. */
 	if (image_is_whole(was) && row_last(r, source_id) &&
@@ -129,7 +129,7 @@ static bool may_be_concurrent(struct ledger_turn *t,
 	const struct key_change k = {old->table, t->table->table, &t->m->arena};
 	const uint64_t seen = turn_seen(t, source_id);
 	const struct kv *kv = t->w->kv;
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct bytes found, value;
 	struct row_key at;
 
@@ -165,7 +165,8 @@ static bool inherit_record(struct ledger_turn *t,
 	const struct key_change back = {t->table->table, old->table, &arena};
 	const struct bytes was = convert_image(
 		&back, c->has_before ? image_before(c, &arena) : c->whole);
-	struct row *r = was.len ? load_old(t, old, source_id, was) : NULL;
+	struct ledger_row *r =
+		was.len ? load_old(t, old, source_id, was) : NULL;
 	const bool is_inherited = r && convert_record(t, old, c->key, r);
 
 	if (!is_inherited && c->op != CHANGE_READ && c->op != CHANGE_ABSENT &&
@@ -176,11 +177,11 @@ static bool inherit_record(struct ledger_turn *t,
 	return is_inherited;
 }
 
-struct row *successor_load(struct ledger_turn *t, uint32_t source_id,
-			   const struct change *c)
+struct ledger_row *successor_load(struct ledger_turn *t, uint32_t source_id,
+				  const struct change *c)
 {
 	const Synod__Definition__Table *table = t->table->table;
-	struct row *r = verdict_load(t, c->key);
+	struct ledger_row *r = verdict_load(t, c->key);
 
 	for (size_t i = table->n_predecessor_ids; !r->is_known && i-- > 0;) {
 		const struct catalog_table *old =
@@ -197,7 +198,7 @@ void successor_list_skipped(struct ledger_turn *t, uint32_t id,
 			    struct bytes key, struct value_buf *keys)
 {
 	const struct catalog_table *old = t->table;
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 	const bool is_pending = r->is_known && row_last(r, id);
 	const struct bytes own = uncaptured_recorded(t, r, id);
 	struct value_buf images = {0};
@@ -217,7 +218,7 @@ void successor_list_skipped(struct ledger_turn *t, uint32_t id,
 	for (struct value_reader in = value_reader(value_buf_view(&images));
 	     in.at != in.end;) {
 		const struct change c = image_decode(value_read_bytes(&in));
-		struct row *next = successor_load(t, id, &c);
+		struct ledger_row *next = successor_load(t, id, &c);
 
 		if (next->is_known)
 			turn_save(t, next);

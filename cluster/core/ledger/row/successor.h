@@ -10,8 +10,8 @@
 #include "cluster/core/ledger/internal.h"
 
 /* verdict_load for the row of a change of that source. */
-struct row *successor_load(struct ledger_turn *t, uint32_t source_id,
-			   const struct change *c);
+struct ledger_row *successor_load(struct ledger_turn *t, uint32_t source_id,
+				  const struct change *c);
 /* The side has skipped a row of t->table, which has a successor. Moves the turn
  * to that table, and appends the row's keys there, each with its length. */
 void successor_list_skipped(struct ledger_turn *t, uint32_t id,

@@ -115,13 +115,13 @@ static void write_emptied(struct ledger_turn *t, const struct ledger_claim *c)
 	t->m->emptied.table_id = 0;
 }
 
-static bool is_older(const struct row *r, const struct ledger_emptied *e)
+static bool is_older(const struct ledger_row *r, const struct ledger_emptied *e)
 {
 	return r->is_known && r->key.len > ROW_KEY_HEAD &&
 	       r->saved_index < e->index;
 }
 
-static void deliver_emptying(struct row *r, connection_set mask,
+static void deliver_emptying(struct ledger_row *r, connection_set mask,
 			     const struct ledger_emptying *e)
 {
 	const struct row_delivery d = {.index = e->index,
@@ -134,7 +134,7 @@ static void deliver_emptying(struct row *r, connection_set mask,
  * Makes the TRUNCATE the row's winner, as of its own entry. The echoes since
  * then are consumed afterward, which gives the same result.
  */
-void emptied_catch_up(struct ledger_turn *t, struct row *r)
+void emptied_catch_up(struct ledger_turn *t, struct ledger_row *r)
 {
 	const struct ledger_emptied *e = emptied_of(t);
 	struct value_buf *key = &t->m->emptied_key;
@@ -189,7 +189,8 @@ static bool is_parked_anywhere(const struct ledger_turn *t, struct bytes key)
  * Does the TRUNCATE simply supersede the row? It does if it is later, its
  * origin had the winner, and no conflict or dead letter is involved.
  */
-static bool goes_with_truncate(const struct ledger_turn *t, const struct row *r,
+static bool goes_with_truncate(const struct ledger_turn *t,
+			       const struct ledger_row *r,
 			       const struct ledger_claim *c, struct bytes key)
 {
 	return (r->has & catalog_bit(c->maker)) && !row_last(r, c->maker) &&
@@ -201,7 +202,7 @@ static void empty_row(struct ledger_turn *t, struct bytes key,
 		      const struct ledger_claim *emptied)
 {
 	struct ledger_claim c = *emptied;
-	struct row *r = verdict_load(t, key);
+	struct ledger_row *r = verdict_load(t, key);
 
 	t->m->image.len = 0;
 	c.image = image_delete(&t->m->image, t->table->table->id, key);
@@ -213,7 +214,7 @@ static void empty_row(struct ledger_turn *t, struct bytes key,
  * May the record be left as it is? It must later catch up with every TRUNCATE
  * that is still in flight, and only EARLIER_MAX earlier ones are remembered.
  */
-static bool may_stay(struct ledger_turn *t, const struct row *r,
+static bool may_stay(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct ledger_claim *c)
 {
 	const struct ledger_emptied *before = emptied_of(t);
@@ -228,7 +229,7 @@ static bool may_stay(struct ledger_turn *t, const struct row *r,
 static void look_at_row(struct ledger_turn *t, struct value_buf *key,
 			const struct ledger_claim *c)
 {
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	bool stays = may_stay(t, r, c);
 
 	emptied_catch_up(t, r);
@@ -263,7 +264,7 @@ static void empty_rows(struct ledger_turn *t, const struct ledger_claim *c)
 
 void emptied_take(struct ledger_turn *t, const struct ledger_claim *c)
 {
-	struct row *r = verdict_load(t, (struct bytes){0});
+	struct ledger_row *r = verdict_load(t, (struct bytes){0});
 	struct ledger_claim emptied = *c;
 
 	/*

@@ -8,7 +8,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/resync/hooks.h"
 
-static void forget_side(struct row *r, uint32_t id)
+static void forget_side(struct ledger_row *r, uint32_t id)
 {
 	row_forgo(r, id, UINT64_MAX - 1);
 	row_remember(r, &(struct row_old){.mask = catalog_bit(id)});
@@ -18,7 +18,7 @@ static void forget_side(struct row *r, uint32_t id)
 /* Removes the departed sides from the currently loaded row. */
 static void part_row(struct ledger_turn *t, const struct catalog_table *was)
 {
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct change c;
 
 	/* turn_save_until() queued this row for a side that remains. */

@@ -98,7 +98,7 @@ bool ledger_join_is_ended_by(const struct catalog_table *t,
 	       (t->parts || from->n_where || from->condition[0]);
 }
 
-static bool is_under_way(const struct row *r, connection_set mask)
+static bool is_under_way(const struct ledger_row *r, connection_set mask)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (mask & catalog_bit(r->sides[i].connection_id))
@@ -111,7 +111,7 @@ bool ledger_join_under_way(const struct kv *kv, struct ledger_join_walk *walk,
 			   void *ctx)
 {
 	const struct key table = key_of_u32(KEY_ROW, walk->table_id);
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 	struct row_key at = {.len = walk->at_len ? walk->at_len : table.len};
 	size_t bytes = 0;
 	struct bytes found, value;

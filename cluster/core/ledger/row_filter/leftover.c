@@ -21,7 +21,7 @@ static bool is_foreign(struct ledger_turn *t, struct bytes image,
 /* Returns true if the candidate changes a leftover. A winner that was only read
  * may be stale, so the register must agree in that case. For a row that is not
  * in flight, the hub is consulted instead (rival.c). */
-static bool is_leftover(struct ledger_turn *t, const struct row *r,
+static bool is_leftover(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	if (!t->table->parts || c->is_read || t->is_emptied || !r->is_known ||
@@ -36,7 +36,7 @@ static bool is_leftover(struct ledger_turn *t, const struct row *r,
 }
 
 /* -- it is deleted --------------------------------------------------------- */
-void leftover_write_down(struct ledger_turn *t, const struct row *r,
+void leftover_write_down(struct ledger_turn *t, const struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	const struct policy_verdict v = {
@@ -58,7 +58,7 @@ void leftover_write_down(struct ledger_turn *t, const struct row *r,
 
 /* Ends a parked removal and sends it again, because an older pending version
  * may have been applied after the side's own delete. */
-static void end_removal(struct ledger_turn *t, struct row *r,
+static void end_removal(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	const struct bytes key = c->told->key;
@@ -71,20 +71,20 @@ static void end_removal(struct ledger_turn *t, struct row *r,
 	replay_end(t, c->maker, key);
 }
 
-bool leftover_is_deleted(struct ledger_turn *t, const struct row *r,
+bool leftover_is_deleted(struct ledger_turn *t, const struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	return image_is_delete(c->image) && is_leftover(t, r, c);
 }
 
-void leftover_dismiss(struct ledger_turn *t, struct row *r,
+void leftover_dismiss(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	leftover_write_down(t, r, c);
 	verdict_dismiss(t, r, c);
 }
 
-bool leftover_delete(struct ledger_turn *t, struct row *r,
+bool leftover_delete(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *c)
 {
 	if (!leftover_is_deleted(t, r, c))
@@ -102,7 +102,7 @@ bool leftover_delete(struct ledger_turn *t, struct row *r,
 /* A side whose filter excludes a row counts as having every version of it. If
  * it changes the row anyway, it really has an older version, because it was
  * restored or the removal was discarded. */
-void leftover_distrust(struct ledger_turn *t, struct row *r,
+void leftover_distrust(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c)
 {
 	const connection_set bit = catalog_bit(c->maker);
@@ -116,7 +116,7 @@ void leftover_distrust(struct ledger_turn *t, struct row *r,
 			r->olds[i].mask &= ~bit;
 }
 
-bool leftover_returns(struct ledger_turn *t, const struct row *r,
+bool leftover_returns(struct ledger_turn *t, const struct ledger_row *r,
 		      const struct ledger_claim *c, struct bytes base,
 		      struct bytes result)
 {

@@ -131,7 +131,7 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 	return ways;
 }
 
-void part_deliver(struct ledger_turn *t, struct row *r,
+void part_deliver(struct ledger_turn *t, struct ledger_row *r,
 		  const struct part_ways *ways)
 {
 	const connection_set sent = ways->joined | ways->left;
@@ -150,7 +150,8 @@ void part_deliver(struct ledger_turn *t, struct row *r,
 	row_note(r, ROW_AGREES, ways->spared);
 }
 
-void part_offer(struct ledger_turn *t, struct row *r, connection_set mask)
+void part_offer(struct ledger_turn *t, struct ledger_row *r,
+		connection_set mask)
 {
 	const struct row_delivery d = {
 		.index = t->w->index, .ordinal = t->ordinal, .is_read = true};
@@ -194,7 +195,7 @@ void part_find_old(struct ledger_turn *t, uint32_t source_id, struct bytes key)
 	register_put(t, key, &h);
 }
 
-void part_rest(struct ledger_turn *t, const struct row *r)
+void part_rest(struct ledger_turn *t, const struct ledger_row *r)
 {
 	struct change c;
 

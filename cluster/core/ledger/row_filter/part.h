@@ -65,11 +65,12 @@ enum part_way part_way_of(const struct ledger_turn *t,
  * ways.in, and call part_deliver() once the image is the winning version. */
 struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 			   connection_set mask, enum part_way how);
-void part_deliver(struct ledger_turn *t, struct row *r,
+void part_deliver(struct ledger_turn *t, struct ledger_row *r,
 		  const struct part_ways *ways);
 /* Sends the winner as a READ or ABSENT, which overwrites nothing and makes a
  * side report a differing row. The table need not have row filters. */
-void part_offer(struct ledger_turn *t, struct row *r, connection_set mask);
+void part_offer(struct ledger_turn *t, struct ledger_row *r,
+		connection_set mask);
 /* Registers a row that was read but is not delivered. A row of the hub is
  * assumed to exist on the sites whose filters it matches. */
 void part_find(struct ledger_turn *t, uint32_t source_id,
@@ -78,47 +79,47 @@ void part_find(struct ledger_turn *t, uint32_t source_id,
  * the row's current version or its removal. */
 void part_find_old(struct ledger_turn *t, uint32_t source_id, struct bytes key);
 /* Cleans up the register when the row is no longer in flight. */
-void part_rest(struct ledger_turn *t, const struct row *r);
+void part_rest(struct ledger_turn *t, const struct ledger_row *r);
 /* Routes a change of a one-way table, which needs no conflict resolution. */
 void part_pass(struct ledger_turn *t, const struct change *c,
 	       enum txn_kind kind);
 
 /* -- rival.c: changes of bidirectional tables with row filters ------------- */
 /* Replaces batch_claim() for a table with row filters. */
-void rival_claim(struct ledger_turn *t, struct row *r,
+void rival_claim(struct ledger_turn *t, struct ledger_row *r,
 		 const struct ledger_claim *c);
 /* Converts a site's TRUNCATE into deletes of the rows that it holds. */
 void rival_empty(struct ledger_turn *t, const struct ledger_claim *c);
 /* If the winner is an offered rival, sends it as an offer. Returns the sides in
  * the mask that still need an ordinary delivery. */
-connection_set rival_offer(struct ledger_turn *t, struct row *r,
+connection_set rival_offer(struct ledger_turn *t, struct ledger_row *r,
 			   connection_set mask);
 /* Handles a side's row that differs from the winner. Returns true if the winner
  * was an offered rival, in which case the candidate is fully processed. */
-bool rival_refute(struct ledger_turn *t, struct row *r,
+bool rival_refute(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c);
 
 /* -- leftover.c: a side writes a row that it no longer holds --------------- */
 /* If the candidate deletes a leftover, journals it without replicating it and
  * returns true. */
-bool leftover_delete(struct ledger_turn *t, struct row *r,
+bool leftover_delete(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *c);
 /* Is the claim a delete of such a row? */
-bool leftover_is_deleted(struct ledger_turn *t, const struct row *r,
+bool leftover_is_deleted(struct ledger_turn *t, const struct ledger_row *r,
 			 const struct ledger_claim *c);
 /* Such a delete was offered, and loses: the head goes to those that lack it. */
-void leftover_dismiss(struct ledger_turn *t, struct row *r,
+void leftover_dismiss(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c);
 /* If the claim changes such a row, the ledger forgets which version it took the
  * maker to have. */
-void leftover_distrust(struct ledger_turn *t, struct row *r,
+void leftover_distrust(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c);
 /* Journals the delete of a leftover as the loser. It may be either version. */
-void leftover_write_down(struct ledger_turn *t, const struct row *r,
+void leftover_write_down(struct ledger_turn *t, const struct ledger_row *r,
 			 const struct ledger_claim *c);
 /* Returns true if `result` would unintentionally move a leftover back to the
  * candidate's origin. `base` is the candidate's base, or empty. */
-bool leftover_returns(struct ledger_turn *t, const struct row *r,
+bool leftover_returns(struct ledger_turn *t, const struct ledger_row *r,
 		      const struct ledger_claim *c, struct bytes base,
 		      struct bytes result);
 

@@ -15,7 +15,7 @@
 /* A candidate version, with its row's record and register entry. */
 struct hearing {
 	struct ledger_turn *t;
-	struct row *r;
+	struct ledger_row *r;
 	struct ledger_claim claim;
 	connection_set bit; /* of its maker */
 	struct holding holding;
@@ -40,7 +40,7 @@ static bool is_new(const struct hearing *h)
 }
 
 /* -- two rows of one key --------------------------------------------------- */
-static void write_down(struct ledger_turn *t, struct row *r,
+static void write_down(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c, struct policy_verdict *v)
 {
 	struct vvec vector = {.n = 0};
@@ -59,13 +59,13 @@ static void write_down(struct ledger_turn *t, struct row *r,
 					      .vector = &vector});
 }
 
-static bool is_offered(const struct row *r)
+static bool is_offered(const struct ledger_row *r)
 {
 	return r->is_known && r->is_read && r->is_insert && !row_is_edit(r);
 }
 
 static connection_set rivals_of(const struct ledger_turn *t,
-				const struct row *r)
+				const struct ledger_row *r)
 {
 	struct change head;
 
@@ -73,7 +73,7 @@ static connection_set rivals_of(const struct ledger_turn *t,
 	return register_get(t, head.key).rivals;
 }
 
-connection_set rival_offer(struct ledger_turn *t, struct row *r,
+connection_set rival_offer(struct ledger_turn *t, struct ledger_row *r,
 			   connection_set mask)
 {
 	if (!t->table->parts || !is_offered(r))
@@ -97,7 +97,7 @@ static void offer(struct hearing *h)
 	verdict_send(h->t, h->r, audience);
 }
 
-bool rival_refute(struct ledger_turn *t, struct row *r,
+bool rival_refute(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c)
 {
 	const uint32_t rival = r->maker;
@@ -125,7 +125,7 @@ bool rival_refute(struct ledger_turn *t, struct row *r,
  * a rewound side are resolved separately (gap/rewound.c). */
 static bool is_only_found(const struct hearing *h)
 {
-	const struct row *r = h->r;
+	const struct ledger_row *r = h->r;
 
 	return r->is_read && (r->origin == ORIGIN_HEAL ||
 			      (r->origin == ORIGIN_LOAD && !r->is_insert &&
@@ -157,7 +157,7 @@ static void lose(struct hearing *h)
 }
 
 /* Returns true if nothing is in flight except a restored side's ABSENT. */
-static bool is_at_rest(const struct row *r)
+static bool is_at_rest(const struct ledger_row *r)
 {
 	return !r->is_known || (r->is_read && r->origin == ORIGIN_RESTORE &&
 				image_is_delete(r->image));
@@ -186,7 +186,7 @@ static bool is_unheld(const struct hearing *h)
 static bool is_leftover_edit(const struct hearing *h)
 {
 	const struct ledger_claim *c = &h->claim;
-	const struct row *r = h->r;
+	const struct ledger_row *r = h->r;
 
 	if (c->is_read || !c->told->has_before || is_new(h) ||
 	    image_is_delete(c->image) || !image_is_whole(c->image))
@@ -199,7 +199,7 @@ static bool is_leftover_edit(const struct hearing *h)
 static bool is_rival(const struct hearing *h)
 {
 	const struct ledger_claim *c = &h->claim;
-	const struct row *r = h->r;
+	const struct ledger_row *r = h->r;
 	const bool is_holder = h->holding.holders & h->bit;
 
 	if (!(h->t->table->parts & h->bit))
@@ -262,7 +262,7 @@ static void discount_read(struct hearing *h)
  * that was only read may be stale, so it removes nothing from other sides. */
 static connection_set find_astray(const struct hearing *h)
 {
-	const struct row *r = h->r;
+	const struct ledger_row *r = h->r;
 
 	if (!r->is_known || image_is_delete(r->image))
 		return 0;
@@ -290,7 +290,7 @@ static bool settle(struct hearing *h)
 	return astray != 0;
 }
 
-void rival_claim(struct ledger_turn *t, struct row *r,
+void rival_claim(struct ledger_turn *t, struct ledger_row *r,
 		 const struct ledger_claim *c)
 {
 	struct hearing h = {.t = t,
@@ -340,7 +340,7 @@ void rival_empty(struct ledger_turn *t, const struct ledger_claim *c)
 	gone.told = NULL;
 	while (register_next(t, c->maker, &key)) {
 		const struct bytes name = {key.data, key.len};
-		struct row *r = verdict_load(t, name);
+		struct ledger_row *r = verdict_load(t, name);
 
 		t->m->image.len = 0;
 		gone.image =

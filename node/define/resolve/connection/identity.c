@@ -13,18 +13,18 @@
 #include "proto/level.h"
 #include "proto/lookup.h"
 
-struct member {
+struct identity_member {
 	struct compile_connection *k;
 	const char *first_sync; /* NULL: none uses it */
 	bool has_more_syncs, is_target;
 };
 
-static void note_sync(struct compile *c, struct member *members,
+static void note_sync(struct compile *c, struct identity_member *members,
 		      const char *name, connection_set all,
 		      connection_set targets)
 {
 	for (size_t i = 0; i < c->out->n_connections; i++) {
-		struct member *m = &members[i];
+		struct identity_member *m = &members[i];
 		const connection_set bit = catalog_bit(m->k->definition->id);
 
 		if (!(all & bit))
@@ -36,10 +36,10 @@ static void note_sync(struct compile *c, struct member *members,
 	}
 }
 
-static struct member *list_members(struct compile *c)
+static struct identity_member *list_members(struct compile *c)
 {
 	const Synod__Definition__Definition *old = c->env->current;
-	struct member *members =
+	struct identity_member *members =
 		arena_zero(c->arena, c->out->n_connections, sizeof *members);
 
 	for (size_t i = 0; i < c->out->n_connections; i++)
@@ -85,7 +85,8 @@ static const char *find_option(const struct compile_connection *k,
  * Could the two be the same database, and would that matter? Two zones can have
  * different files at one path, and sites are different by definition.
  */
-static bool may_meet(const struct member *a, const struct member *b)
+static bool may_meet(const struct identity_member *a,
+		     const struct identity_member *b)
 {
 	const struct connector *x = a->k->connector, *y = b->k->connector;
 
@@ -139,7 +140,8 @@ static bool identify(struct compile *c, struct compile_connection *k)
  * Returns the database ID that the active definition records, or 0 if the
  * connection is new or has another address.
  */
-static uint32_t find_recorded(const struct compile *c, const struct member *m)
+static uint32_t find_recorded(const struct compile *c,
+			      const struct identity_member *m)
 {
 	const Synod__Definition__Connection *now = m->k->definition,
 					    *was = lookup_connection(
@@ -151,7 +153,8 @@ static uint32_t find_recorded(const struct compile *c, const struct member *m)
 	return was->same_as ? was->same_as : was->id;
 }
 
-static bool is_same(struct compile *c, struct member *a, struct member *b)
+static bool is_same(struct compile *c, struct identity_member *a,
+		    struct identity_member *b)
 {
 	if (define_is_same_address(a->k->connector, a->k->definition,
 				   b->k->definition))
@@ -214,13 +217,14 @@ const char *graph_path(struct compile *c, uint32_t database_id,
 
 void graph_identify(struct compile *c)
 {
-	struct member *members = list_members(c);
+	struct identity_member *members = list_members(c);
 	const size_t n = c->out->n_connections;
 
 	for (size_t i = 0; i < n; i++)
 		members[i].k->database_id = members[i].k->definition->id;
 	for (size_t i = 0; i < n * n; i++) {
-		struct member *a = &members[i / n], *b = &members[i % n];
+		struct identity_member *a = &members[i / n],
+				       *b = &members[i % n];
 		const uint32_t low = a->k->database_id,
 			       high = b->k->database_id;
 

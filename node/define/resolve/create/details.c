@@ -112,7 +112,7 @@ static struct schema_model *read_target(struct compile *c,
 
 /* The new tables, and the existing ones that they may reference. */
 static void list_pairs(struct compile *c, const struct missing_table *first,
-		       struct translation *x)
+		       struct schema_translation *x)
 {
 	struct table_pair *pairs = arena_zero(
 		c->arena, c->n_missing + first->from->n_tables, sizeof *pairs);
@@ -218,7 +218,7 @@ static void prepare_route(struct compile *c, struct missing_table *first,
 	struct schema_model *target = read_target(c, first->into);
 	struct schema_model *wanted =
 		source ? arena_zero(c->arena, 1, sizeof *wanted) : NULL;
-	struct translation x = {.source = source, .target = target};
+	struct schema_translation x = {.source = source, .target = target};
 	const struct missing_table *end = c->missing + c->n_missing;
 
 	for (struct missing_table *l = first; l < end; l++) {

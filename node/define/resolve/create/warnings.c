@@ -142,7 +142,7 @@ void create_warn_of_reference(struct compile *c,
 	const struct line_subject what =
 		of_connection(u->into->definition->name);
 	const char *flaw = flaw_of(u, r);
-	struct line columns = {0};
+	struct plan_text columns = {0};
 	struct define_change *change;
 
 	if (!r->parent_name || (!flaw && kind_of(u->from) != NATIVE_SQLITE))
@@ -209,7 +209,7 @@ static void warn_of_unstorable(struct compile *c,
 			       const struct create_warnings *u)
 {
 	for (size_t i = 0; i < sizeof strays / sizeof *strays; i++) {
-		struct line columns = {0};
+		struct plan_text columns = {0};
 		for (size_t j = 0; j < u->source->n; j++)
 			if (strays[i].applies(u, u->source->columns[j].type))
 				line_put_item(&columns, "%s", u->made[j].name);

@@ -78,7 +78,7 @@ source_of(const Synod__Definition__Table *t)
 static void name_slice(struct arena *arena, const Synod__Definition__Side *into,
 		       Synod__Definition__Copy *copy)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	for (size_t i = 0; i < into->n_constants && into->constants[i]->is_key;
 	     i++)

@@ -269,7 +269,7 @@ static bool is_copy_of(const char *name, const char *original)
 
 	for (size_t i = 0;
 	     strstr(name, original) && i < sizeof forms / sizeof *forms; i++) {
-		struct line l = {0};
+		struct plan_text l = {0};
 
 		line_put(&l, "%s%s%s", forms[i][0], original, forms[i][1]);
 		if (names_match(l.text, name))
@@ -304,7 +304,7 @@ const char *excluded_why(struct compile *c, const struct sync_work *w,
 			 const char *table)
 {
 	const Synod__Definition__Excluded *x = find_record(w->out, table);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (!x || strcmp(x->listed_as, table) == 0)
 		return NULL;

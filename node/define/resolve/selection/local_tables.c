@@ -137,7 +137,7 @@ const char *local_table_stored_reason(struct arena *arena, const char *why)
 {
 	static const char *const reasons[] = {migrations, schedules, numbers,
 					      outboxes};
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
 		if (why == reasons[i])

@@ -74,7 +74,7 @@ void absent_leave_out(struct compile *c, Synod__Definition__Sync *s,
 		k->is_down ? absent_find_left_out(c->only_sync, table) : NULL;
 	const Synod__Definition__Sync *old =
 		lookup_sync_named(c->env->current, s->name);
-	struct line why = {0};
+	struct plan_text why = {0};
 
 	if (!is_recorded(c, s->is_two_way) || absent_find_left_out(s, table))
 		return;
@@ -109,7 +109,7 @@ void absent_forget_taken(Synod__Definition__Sync *s)
 const char *absent_name(struct compile *c, const struct compile_connection *k,
 			const char *table)
 {
-	struct line name = {0};
+	struct plan_text name = {0};
 
 	if (k->connector->kind != NATIVE_POSTGRES || strchr(table, '.'))
 		return table;

@@ -72,7 +72,7 @@ static const char *candidate_key(struct search *q, size_t side,
 }
 
 static void report_used_table(struct search *q, size_t side,
-			      const struct table_use *use)
+			      const struct declared_table_use *use)
 {
 	const char *way =
 		"; it can still be replicated one-way from there to other replicas";
@@ -99,7 +99,7 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	if (excluded_is_listed(q->sync, table) ||
 	    (pattern && !names_match_table(pattern, table)))
 		return;
-	const struct table_use *use =
+	const struct declared_table_use *use =
 		resolve_find_use(q->c, q->sync, q->item, side, name);
 	if (use) {
 		report_used_table(q, side, use);
@@ -133,7 +133,7 @@ static const char *name_there(struct search *q, const struct candidate *from,
 	const char *pattern = pattern_of(q->sync, q->item, side);
 	const char *star = pattern ? strchr(pattern, '*') : NULL;
 	const char *here = pattern_of(q->sync, q->item, from->side);
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (star && q->item->sides.n > 0) {
 		if (strchr(star + 1, '*') || !strchr(here, '*'))
@@ -383,7 +383,7 @@ static const char *describe_exclusion(struct arena *arena,
 			  tail[] = "' has ";
 	const char *of = strstr(p->text, middle);
 	const char *has = of ? strstr(of + strlen(middle), tail) : NULL;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (has && strncmp(p->text, head, strlen(head)) == 0) {
 		of += strlen(middle);
@@ -505,7 +505,7 @@ static void add_lone(struct compile *c, const struct define_sync *s,
 }
 
 /* "crm has a, b; shop has c" */
-static size_t put_lone(struct line *l, const struct define_sync *s,
+static size_t put_lone(struct plan_text *l, const struct define_sync *s,
 		       const struct found *f, bool is_ambiguous)
 {
 	size_t n = 0, n_shown = 0;
@@ -538,7 +538,7 @@ static void report_unpaired_tables(struct compile *c, struct sync_work *w,
 				   const struct found *f)
 {
 	const struct line_subject what = of_sync(w->text->name);
-	struct line lone = {0}, doubtful = {0};
+	struct plan_text lone = {0}, doubtful = {0};
 
 	if (put_lone(&lone, w->text, f, false))
 		line_add(
@@ -559,7 +559,7 @@ static void report_none(struct compile *c, struct sync_work *w,
 			const struct define_table *item, const struct found *f)
 {
 	const Synod__Definition__Sync *out = w->out;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	config_problem_add(
 		c->problems, item->node->place, PROBLEM_REFERENCE,
@@ -599,7 +599,7 @@ static void try_new_table(struct compile *c, struct sync_work *w,
 	const size_t n = catalog_count_tables(c->env->current) -
 			 c->only_sync->n_tables + w->out->n_tables +
 			 c->n_missing;
-	struct line why = {0};
+	struct plan_text why = {0};
 
 	if (n < LIMIT_TABLES) {
 		try_table(c, w, t);

@@ -261,7 +261,7 @@ void rename_take_matched(struct compile *c, struct sync_work *w)
 const char *rename_why_reserved(struct compile *c, const struct sync_work *w,
 				const char *table)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	for (size_t i = 0; i < w->out->n_tables; i++) {
 		const Synod__Definition__Table *t = w->out->tables[i];

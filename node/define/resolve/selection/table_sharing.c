@@ -11,7 +11,7 @@
 #include "proto/lookup.h"
 
 struct used {
-	struct table_use use;
+	struct declared_table_use use;
 	const struct used *next;  /* of the same table */
 	const struct used *sides; /* all of its table in the sync */
 	size_t n_sides;
@@ -115,7 +115,7 @@ bool define_is_same_address(const struct connector *connector,
 }
 
 static bool may_use(struct table_work *w, const struct table_side *s,
-		    const struct table_use *use)
+		    const struct declared_table_use *use)
 {
 	for (const struct used *u =
 		     find_used(w->c, use->connection, use->table);
@@ -159,7 +159,8 @@ static bool is_brought(struct compile *c, const struct define_sync *s,
 	const char *plain = names_plain(c->arena, u->use.table);
 
 	for (size_t i = 0; i < u->n_sides * s->n_members; i++) {
-		const struct table_use *other = &u->sides[i % u->n_sides].use;
+		const struct declared_table_use *other =
+			&u->sides[i % u->n_sides].use;
 
 		if (other != &u->use && other->table &&
 		    strcmp(other->connection,
@@ -187,7 +188,7 @@ find_active(const Synod__Definition__Sync *s, uint32_t connection_id,
 /* May a pattern of s write the table that another sync reads? Earlier releases
  * left such a table out, so an active pattern does not take it now. */
 static bool may_feed(struct compile *c, const struct define_sync *s,
-		     const struct table_use *u)
+		     const struct declared_table_use *u)
 {
 	const struct compile_connection *k =
 		compile_connection(c, u->connection);
@@ -206,10 +207,10 @@ static bool may_feed(struct compile *c, const struct define_sync *s,
 	       !read || read->has_joined || find_active(own, id, u->table);
 }
 
-const struct table_use *resolve_find_use(struct compile *c,
-					 const struct define_sync *s,
-					 const struct define_table *pattern,
-					 size_t side, const char *table)
+const struct declared_table_use *
+resolve_find_use(struct compile *c, const struct define_sync *s,
+		 const struct define_table *pattern, size_t side,
+		 const char *table)
 {
 	struct define_constant constant = {0};
 	bool is_open =

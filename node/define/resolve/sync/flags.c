@@ -75,7 +75,7 @@ void flags_take(const struct compile *c, const struct define_sync *s,
 	}
 }
 
-static void put_change(struct line *l, const char *field, uint32_t was,
+static void put_change(struct plan_text *l, const char *field, uint32_t was,
 		       uint32_t now)
 {
 	char a[FLAG_TEXT_BYTES], b[FLAG_TEXT_BYTES];
@@ -85,7 +85,7 @@ static void put_change(struct line *l, const char *field, uint32_t was,
 			      field, flag_text(was, a), flag_text(now, b));
 }
 
-void flags_put_changes(struct line *l, const Synod__Definition__Table *was,
+void flags_put_changes(struct plan_text *l, const Synod__Definition__Table *was,
 		       const Synod__Definition__Table *t)
 {
 	if (!flag_has_any(was) && !flag_has_any(t))
@@ -373,7 +373,7 @@ static void note_new_table(struct compile *c,
 			   const Synod__Definition__Table *t)
 {
 	Synod__Definition__Table all_on;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (lookup_table_named(lookup_sync_named(c->env->current, out->name),
 			       t->name))

@@ -130,11 +130,12 @@ static const char *describe_write(struct compile *c, const struct end *to)
 }
 
 /* -- two syncs at one vertex ----------------------------------------------- */
-static struct table_use use_of_end(struct compile *c, const struct end *e)
+static struct declared_table_use use_of_end(struct compile *c,
+					    const struct end *e)
 {
-	struct table_use u = {.sync = e->sync->name,
-			      .is_source = e->side->is_source,
-			      .is_target = e->side->is_target};
+	struct declared_table_use u = {.sync = e->sync->name,
+				       .is_source = e->side->is_source,
+				       .is_target = e->side->is_target};
 
 	use_take_constants(&u, e->side, c->arena);
 	return u;
@@ -235,7 +236,8 @@ static void warn_counters(struct compile *c, const struct end *a,
 static const char *find_obstacle(struct compile *c, const struct end *a,
 				 const struct end *b)
 {
-	const struct table_use x = use_of_end(c, a), y = use_of_end(c, b);
+	const struct declared_table_use x = use_of_end(c, a),
+					y = use_of_end(c, b);
 
 	/* A directory takes any writer's files, and its reader gets them all.
 	 */

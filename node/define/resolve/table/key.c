@@ -231,7 +231,7 @@ static bool is_keyless(const struct table_work *w)
 	       w->text->n_keys == 0 && !find_key_user(w);
 }
 
-static void put_yaml_name(struct line *l, const char *name)
+static void put_yaml_name(struct plan_text *l, const char *name)
 {
 	const bool is_plain = name[strspn(name, "abcdefghijklmnopqrstuvwxyz"
 						"ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -244,7 +244,7 @@ static void put_yaml_name(struct line *l, const char *name)
 }
 
 /* Formats a one-way sync of this table, from the first side to the others. */
-static void put_one_way(struct line *l, const struct table_work *w)
+static void put_one_way(struct plan_text *l, const struct table_work *w)
 {
 	line_put(l, "{ from: %s, to: [", w->sides[0].name);
 	for (size_t i = 1; i < w->n_sides; i++)
@@ -259,7 +259,7 @@ static void put_one_way(struct line *l, const struct table_work *w)
 	line_put(l, " }] }");
 }
 
-static void put_way_out(struct line *l, const struct table_work *w)
+static void put_way_out(struct plan_text *l, const struct table_work *w)
 {
 	const struct table_side *user = find_key_user(w);
 
@@ -282,7 +282,7 @@ static void put_way_out(struct line *l, const struct table_work *w)
 
 bool table_may_lack_key(struct table_work *w, const struct table_side *s)
 {
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	if (is_keyless(w))
 		return true;

@@ -185,7 +185,7 @@ static const struct connector_column *column_of(const struct place *p,
 }
 
 /* A field that refers to the key of a table. */
-struct link {
+struct range_link {
 	Synod__Definition__Table *child, *parent;
 	size_t field;
 	int64_t max;       /* the largest value that fits on all sides */
@@ -193,7 +193,7 @@ struct link {
 };
 
 struct links {
-	struct link *list;
+	struct range_link *list;
 	size_t n, cap;
 };
 
@@ -201,10 +201,10 @@ static void add_link(const struct places *all, const struct place *child,
 		     const struct place *parent, size_t field,
 		     struct links *out)
 {
-	struct link link = {.child = child->table,
-			    .parent = parent->table,
-			    .field = field,
-			    .max = INT64_MAX};
+	struct range_link link = {.child = child->table,
+				  .parent = parent->table,
+				  .field = field,
+				  .max = INT64_MAX};
 	const struct place *end = all->list + all->n;
 
 	for (const struct place *p = &all->list[child->first];
@@ -351,7 +351,7 @@ static void add_places(struct compile *c, Synod__Definition__Table *t,
  * Limits the parent's key to what the child can hold, and returns true if that
  * narrowed it. A child column that is itself a key passes on its own limit.
  */
-static bool narrow_parent(const struct link *l)
+static bool narrow_parent(const struct range_link *l)
 {
 	Synod__Definition__Field *key = l->parent->fields[0];
 	const Synod__Definition__Field *own = l->child->fields[l->field];

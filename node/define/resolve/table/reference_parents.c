@@ -30,7 +30,7 @@ struct side_view {
 	size_t field; /* MEANS_FIELD */
 };
 
-struct view {
+struct parent_view {
 	struct compile *c;
 	const struct field_reference *link;
 	struct side_view *sides;
@@ -73,7 +73,7 @@ static bool is_on(const Synod__Definition__Table *t,
  * Finds the synced table of the side's parent. If several syncs have it,
  * prefers the one that has most of the reference's other sides.
  */
-static void find_parent(const struct view *v, struct side_view *s)
+static void find_parent(const struct parent_view *v, struct side_view *s)
 {
 	const Synod__Definition__Definition *d = v->c->out;
 	size_t best = 0;
@@ -126,7 +126,8 @@ static bool is_primary_key(const struct reference_side *s, const char *table,
 	return key && strcasecmp(key->name, column) == 0;
 }
 
-static enum meaning find_meaning(const struct view *v, struct side_view *s)
+static enum meaning find_meaning(const struct parent_view *v,
+				 struct side_view *s)
 {
 	const struct reference_side *side = s->side;
 
@@ -156,7 +157,7 @@ static bool means_key(const struct side_view *s)
  * another side refers to a parent whose primary key here is not replicated.
  * Returns that parent's name, or NULL.
  */
-static const char *find_undeclared(const struct view *v,
+static const char *find_undeclared(const struct parent_view *v,
 				   const struct side_view *s)
 {
 	if (s->meaning != MEANS_NOTHING || !is_database(s->side) ||
@@ -186,7 +187,7 @@ static const char *find_undeclared(const struct view *v,
 /* -- findings ---------------------------------------------------------------
  */
 /* Rejects a reference, or only warns if it is active. Always returns true. */
-static bool refuse_link(const struct view *v, const char *text,
+static bool refuse_link(const struct parent_view *v, const char *text,
 			const char *advice)
 {
 	const struct field_reference *l = v->link;
@@ -208,7 +209,7 @@ static bool refuse_link(const struct view *v, const char *text,
 	return true;
 }
 
-static const char *advise_line(const struct view *v, const char *setting)
+static const char *advise_line(const struct parent_view *v, const char *setting)
 {
 	const struct field_reference *l = v->link;
 
@@ -220,18 +221,18 @@ static const char *advise_line(const struct view *v, const char *setting)
 		l->sides[0].column.name, setting);
 }
 
-static const char *advise_by(const struct view *v, const struct side_view *s,
-			     const char *column)
+static const char *advise_by(const struct parent_view *v,
+			     const struct side_view *s, const char *column)
 {
 	return advise_line(
 		v, line_format(v->c->plan, "by: { %s: %s }", s->name, column));
 }
 
-static bool check_own_ids(const struct view *v)
+static bool check_own_ids(const struct parent_view *v)
 {
 	const struct side_view *first = NULL;
 	const char *first_parent = NULL;
-	struct line l = {0};
+	struct plan_text l = {0};
 
 	for (size_t i = 0; i < v->n; i++) {
 		const struct side_view *s = &v->sides[i];
@@ -267,7 +268,8 @@ static bool check_own_ids(const struct view *v)
 }
 
 /* `references` without `by` promises the sync key. */
-static bool check_sync_key(const struct view *v, const struct side_view *s)
+static bool check_sync_key(const struct parent_view *v,
+			   const struct side_view *s)
 {
 	const struct reference_side *side = s->side;
 
@@ -290,7 +292,7 @@ static bool check_sync_key(const struct view *v, const struct side_view *s)
 				  : "UNIQUE_COLUMN"));
 }
 
-static const char *describe_meaning(const struct view *v,
+static const char *describe_meaning(const struct parent_view *v,
 				    const struct side_view *s)
 {
 	const struct reference_side *side = s->side;
@@ -317,7 +319,8 @@ static bool lacks_api_parent(const struct side_view *s)
 }
 
 /* Different syncs may copy both parents from the same column of one side. */
-static bool have_one_origin(const struct view *v, const struct side_view *a,
+static bool have_one_origin(const struct parent_view *v,
+			    const struct side_view *a,
 			    const struct side_view *b)
 {
 	for (size_t i = 0; i < v->n; i++) {
@@ -333,7 +336,7 @@ static bool have_one_origin(const struct view *v, const struct side_view *a,
 	return false;
 }
 
-static bool check_pair(const struct view *v, const struct side_view *a,
+static bool check_pair(const struct parent_view *v, const struct side_view *a,
 		       const struct side_view *b)
 {
 	const bool are_paired = a->parent && is_on(a->parent, b->side);
@@ -373,7 +376,8 @@ static bool check_pair(const struct view *v, const struct side_view *a,
 
 /* The delete of a row whose key refers to a deleted parent cannot be translated
  * (node/task/translate/capture.c). The parent's delete has to stand for it. */
-static bool check_cascade(const struct view *v, const struct side_view *s)
+static bool check_cascade(const struct parent_view *v,
+			  const struct side_view *s)
 {
 	const struct reference_side *side = s->side;
 
@@ -405,7 +409,8 @@ static bool check_cascade(const struct view *v, const struct side_view *s)
 	return false;
 }
 
-static void warn_of_reuse(const struct view *v, const struct side_view *s)
+static void warn_of_reuse(const struct parent_view *v,
+			  const struct side_view *s)
 {
 	const struct reference_side *side = s->side;
 	const struct connector_schema *parent =
@@ -426,7 +431,8 @@ static void warn_of_reuse(const struct view *v, const struct side_view *s)
 
 /* Capture looks a natural key up after the fact. It cannot tell that the key
  * has changed unless the parent is captured with its old values. */
-static void note_natural_key(const struct view *v, const struct side_view *s)
+static void note_natural_key(const struct parent_view *v,
+			     const struct side_view *s)
 {
 	const struct reference_side *side = s->side;
 
@@ -444,7 +450,7 @@ static void note_natural_key(const struct view *v, const struct side_view *s)
 	note->shape = note->text;
 }
 
-static bool lacks_parent(const struct view *v)
+static bool lacks_parent(const struct parent_view *v)
 {
 	for (size_t i = 0; i < v->n; i++)
 		if (v->sides[i].side->parent && !v->sides[i].is_synced)
@@ -456,7 +462,7 @@ static bool lacks_parent(const struct view *v)
 static void check_link(struct compile *c, const struct field_reference *l,
 		       bool is_partial)
 {
-	struct view v = {.c = c, .link = l, .n = l->n_sides};
+	struct parent_view v = {.c = c, .link = l, .n = l->n_sides};
 
 	v.sides = arena_zero(c->arena, v.n, sizeof *v.sides);
 	for (size_t i = 0; i < v.n; i++) {

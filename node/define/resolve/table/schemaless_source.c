@@ -5,7 +5,7 @@
 
 #include "node/define/resolve/table/table.h"
 
-struct fit {
+struct source_fit {
 	struct table_work *w;
 	struct table_side *source;
 	const char *target; /* the connection of `like`; NULL: there is none */
@@ -14,7 +14,7 @@ struct fit {
 
 /* -- declared types -------------------------------------------------------- */
 
-static const struct define_named *find_declared(const struct fit *f,
+static const struct define_named *find_declared(const struct source_fit *f,
 						const char *name)
 {
 	const struct define_table *t = f->w->text;
@@ -53,7 +53,7 @@ static struct connector_column column_like(const struct connector_column *there)
  * Adds a column to the source. `there` is the target's column, or NULL. Pairing
  * reports a target that lacks a required column.
  */
-static void add_column(struct fit *f, const char *name,
+static void add_column(struct source_fit *f, const char *name,
 		       const struct connector_column *there, bool is_key)
 {
 	struct connector_schema *s = &f->source->schema;
@@ -82,7 +82,7 @@ static void add_column(struct fit *f, const char *name,
 	s->columns[s->n++] = c;
 }
 
-static const struct connector_column *column_there(const struct fit *f,
+static const struct connector_column *column_there(const struct source_fit *f,
 						   const struct define_field *d)
 {
 	const char *name = f->target && !d->is_all
@@ -98,7 +98,7 @@ static const struct define_field *written_at(const struct define_table *t,
 	return i < t->n_keys ? &t->keys[i] : &t->fields[i - t->n_keys];
 }
 
-static void add_written(struct fit *f)
+static void add_written(struct source_fit *f)
 {
 	const struct define_table *t = f->w->text;
 
@@ -116,7 +116,8 @@ static void add_written(struct fit *f)
  * Does this column of the target become a field without being listed? A key
  * that the target generates in addition to the sync's key does not.
  */
-static bool is_meant(const struct fit *f, const struct connector_column *c)
+static bool is_meant(const struct source_fit *f,
+		     const struct connector_column *c)
 {
 	const struct define_table *t = f->w->text;
 
@@ -134,7 +135,7 @@ static bool is_meant(const struct fit *f, const struct connector_column *c)
 	return define_takes_unlisted(t);
 }
 
-static void add_others(struct fit *f)
+static void add_others(struct source_fit *f)
 {
 	const struct define_table *t = f->w->text;
 
@@ -185,7 +186,7 @@ bool table_find_like(const struct table_work *w, struct table_like *out)
 	return true;
 }
 
-static void report_unknown(struct fit *f, const char *table)
+static void report_unknown(struct source_fit *f, const char *table)
 {
 	table_report(f->w, f->source->node->place, PROBLEM_KEY,
 		     "the key of '%.64s' cannot be determined", table);
@@ -202,7 +203,7 @@ static void report_unknown(struct fit *f, const char *table)
 void table_fit_columns(struct table_work *w, struct table_side *s,
 		       const struct table_like *like)
 {
-	struct fit f = {w, s, like->connection, like->schema};
+	struct source_fit f = {w, s, like->connection, like->schema};
 	const struct define_table *t = w->text;
 
 	s->schema.columns =

@@ -55,7 +55,7 @@ struct monitor_table {
 	struct apply_sight seen;             /* stamp 0: nothing yet */
 	struct apply_sight last; /* even if its ends were not verified */
 	bool has_rows, is_cleared, must_clear_again;
-	struct sample sample;
+	struct replica_sample sample;
 	uint64_t revision; /* under which the sample was read */
 	uint64_t digest;   /* of its definition, during a handover */
 	struct suspicion suspicion;

@@ -11,7 +11,7 @@ enum {
 	ANCHOR_CANDIDATES = 16,
 };
 
-static struct sample_row *recent_row(struct sample *s, size_t i)
+static struct sample_row *recent_row(struct replica_sample *s, size_t i)
 {
 	return i < SAMPLE_RING_ROWS ? &s->written.rows[i]
 				    : &s->deleted.rows[i - SAMPLE_RING_ROWS];
@@ -22,7 +22,7 @@ static bool holds_key(const struct value_buf *buf, struct bytes key)
 	return key.len && bytes_compare(value_buf_view(buf), key) == 0;
 }
 
-void sample_free(struct sample *s)
+void sample_free(struct replica_sample *s)
 {
 	for (size_t i = 0; i < RECENT_ROWS; i++)
 		value_buf_free(&recent_row(s, i)->key);
@@ -30,7 +30,7 @@ void sample_free(struct sample *s)
 		value_buf_free(&s->anchors[i]);
 }
 
-void sample_forget_recent(struct sample *s)
+void sample_forget_recent(struct replica_sample *s)
 {
 	for (size_t i = 0; i < RECENT_ROWS; i++)
 		recent_row(s, i)->is_read = false;
@@ -38,7 +38,7 @@ void sample_forget_recent(struct sample *s)
 	s->is_written = s->wants_count = true;
 }
 
-void sample_forget(struct sample *s)
+void sample_forget(struct replica_sample *s)
 {
 	sample_forget_recent(s);
 	for (size_t i = 0; i < ANCHOR__N; i++)
@@ -73,7 +73,7 @@ static void add_to_ring(struct sample_ring *ring, struct bytes key)
 	value_buf_set(&ring->rows[ring->newest].key, key);
 }
 
-void sample_send(struct sample *s, const struct change *c)
+void sample_send(struct replica_sample *s, const struct change *c)
 {
 	const bool is_delete = c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT;
 	const struct bytes removed = is_delete ? c->key : c->old_key;
@@ -102,7 +102,7 @@ void sample_send(struct sample *s, const struct change *c)
 		value_buf_set(&s->anchors[ANCHOR_UNCOMMITTED], written);
 }
 
-void sample_end(struct sample *s, bool is_committed)
+void sample_end(struct replica_sample *s, bool is_committed)
 {
 	const struct bytes key =
 		value_buf_view(&s->anchors[ANCHOR_UNCOMMITTED]);
@@ -115,12 +115,12 @@ void sample_end(struct sample *s, bool is_committed)
 	s->anchors[ANCHOR_UNCOMMITTED].len = 0;
 }
 
-bool sample_has_anchor(const struct sample *s)
+bool sample_has_anchor(const struct replica_sample *s)
 {
 	return s->anchors[ANCHOR_OLD].len || s->anchors[ANCHOR_NEWEST].len;
 }
 
-bool sample_is_overwritten_by(struct sample *s, const struct change *c)
+bool sample_is_overwritten_by(struct replica_sample *s, const struct change *c)
 {
 	if (c->op != CHANGE_READ && c->op != CHANGE_ABSENT)
 		return false;
@@ -150,8 +150,8 @@ static int read_row_digest(struct apply *a, size_t place,
 				      a->handle, wide, digest, &e);
 }
 
-static int read_recent_rows(struct sample *s, struct apply *a, size_t place,
-			    bool reads_all)
+static int read_recent_rows(struct replica_sample *s, struct apply *a,
+			    size_t place, bool reads_all)
 {
 	size_t n_changed = 0;
 
@@ -181,12 +181,13 @@ static int read_recent_rows(struct sample *s, struct apply *a, size_t place,
 	return n_changed > 1 ? SAMPLE_REPLACED : SAMPLE_EDITED;
 }
 
-int sample_read_back(struct sample *s, struct apply *a, size_t place)
+int sample_read_back(struct replica_sample *s, struct apply *a, size_t place)
 {
 	return read_recent_rows(s, a, place, false);
 }
 
-static int find_anchors(const struct sample *s, struct apply *a, size_t place)
+static int find_anchors(const struct replica_sample *s, struct apply *a,
+			size_t place)
 {
 	for (size_t i = ANCHOR_OLD; i <= ANCHOR_NEWEST; i++) {
 		uint64_t digest = 0;
@@ -201,7 +202,7 @@ static int find_anchors(const struct sample *s, struct apply *a, size_t place)
 	return SAMPLE_INTACT;
 }
 
-static bool is_less_than_half(const struct sample *s, uint64_t n)
+static bool is_less_than_half(const struct replica_sample *s, uint64_t n)
 {
 	const uint64_t n_expected = s->n_counted ? s->n_counted : s->n_sent;
 
@@ -209,7 +210,8 @@ static bool is_less_than_half(const struct sample *s, uint64_t n)
 }
 
 /* Counting delays our writes, so it is done less often while there are any. */
-static int check_row_count(struct sample *s, struct apply *a, size_t place)
+static int check_row_count(struct replica_sample *s, struct apply *a,
+			   size_t place)
 {
 	const int64_t row_us =
 		s->is_written ? LIMIT_COUNT_BUSY_US : LIMIT_COUNT_REST_US;
@@ -234,7 +236,7 @@ static int check_row_count(struct sample *s, struct apply *a, size_t place)
 	return has_lost ? SAMPLE_EDITED : SAMPLE_INTACT;
 }
 
-bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
+bool sample_is_mostly_lost(const struct replica_sample *s, struct apply *a,
 			   size_t place)
 {
 	struct err e = {0};
@@ -245,7 +247,7 @@ bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
 	       is_less_than_half(s, n);
 }
 
-int sample_check(struct sample *s, struct apply *a, size_t place,
+int sample_check(struct replica_sample *s, struct apply *a, size_t place,
 		 uint64_t touch)
 {
 	const bool is_touched = s->is_written || s->touch != touch;
@@ -304,8 +306,8 @@ static int choose_anchor(struct value_buf *anchor, struct apply *a,
 	return rc < 0 ? rc : 0;
 }
 
-int sample_check_anchors(struct sample *s, struct apply *a, size_t place,
-			 struct reader_handle **reader)
+int sample_check_anchors(struct replica_sample *s, struct apply *a,
+			 size_t place, struct reader_handle **reader)
 {
 	const int rc = find_anchors(s, a, place);
 

@@ -30,7 +30,7 @@ struct sample_ring {
 	bool has_advanced; /* since the last check */
 };
 
-struct sample {
+struct replica_sample {
 	struct value_buf anchors[ANCHOR__N]; /* keys; empty: none */
 	struct sample_ring written, deleted;
 	uint64_t touch;  /* apply_sight.touch at the last check */
@@ -54,35 +54,35 @@ enum sample_verdict {
 	SAMPLE_REVIVED   /* a deleted row is back */
 };
 
-void sample_free(struct sample *s);
+void sample_free(struct replica_sample *s);
 /* Expects nothing of the recent rows and the count until they are read again.
  */
-void sample_forget_recent(struct sample *s);
+void sample_forget_recent(struct replica_sample *s);
 /* Likewise, and drops the anchors. */
-void sample_forget(struct sample *s);
+void sample_forget(struct replica_sample *s);
 
 /* The change is about to be written. */
-void sample_send(struct sample *s, const struct change *c);
+void sample_send(struct replica_sample *s, const struct change *c);
 /* Ends the transaction of those changes. */
-void sample_end(struct sample *s, bool is_committed);
-bool sample_has_anchor(const struct sample *s);
+void sample_end(struct replica_sample *s, bool is_committed);
+bool sample_has_anchor(const struct replica_sample *s);
 /* Does this repair overwrite a row that was read back? If it is meant for
  * another replica with the same dump, it would destroy the evidence here. */
-bool sample_is_overwritten_by(struct sample *s, const struct change *c);
+bool sample_is_overwritten_by(struct replica_sample *s, const struct change *c);
 
 /* The following ask the table at this place of the task. Each returns a verdict
  * or a connector's error, after which it may be called again. */
 /* Reads only the rows that we have just written. */
-int sample_read_back(struct sample *s, struct apply *a, size_t place);
+int sample_read_back(struct replica_sample *s, struct apply *a, size_t place);
 /* Checks the recent rows and the count, unless nobody has touched the table. */
-int sample_check(struct sample *s, struct apply *a, size_t place,
+int sample_check(struct replica_sample *s, struct apply *a, size_t place,
 		 uint64_t touch);
 /* Has the table lost more than half of its rows? False after an error. */
-bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
+bool sample_is_mostly_lost(const struct replica_sample *s, struct apply *a,
 			   size_t place);
 /* SAMPLE_REPLACED if an anchor is gone. Without an old anchor it takes one with
  * *reader, which it opens if that is NULL; the caller closes it. */
-int sample_check_anchors(struct sample *s, struct apply *a, size_t place,
-			 struct reader_handle **reader);
+int sample_check_anchors(struct replica_sample *s, struct apply *a,
+			 size_t place, struct reader_handle **reader);
 
 #endif

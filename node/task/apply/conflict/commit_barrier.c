@@ -51,7 +51,7 @@ bool commit_barrier_is_stalled(const struct apply *a)
 
 bool commit_barrier_is_needed(const struct apply *a)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 
 	if (!a->spec->connector->apply.local_changes.is_captured ||
 	    !a->ports->told || !omit_is_on(a) || is_capture_stalled(a))
@@ -72,7 +72,7 @@ void commit_barrier_begin(struct apply *a, int64_t from_us)
 /* -- which rows ------------------------------------------------------------ */
 static void index_locked_rows(struct locked_rows *l, struct apply *a)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 
 	*l = (struct locked_rows){.a = a};
 	l->list = arena_alloc(&g->arena, g->n_complete * sizeof *l->list);
@@ -106,7 +106,7 @@ static void meet_row(struct locked_rows *l, uint32_t table_id, struct bytes key)
 /* A TRUNCATE changes every row of its table. */
 static void meet_all(struct locked_rows *l, uint32_t table_id)
 {
-	const struct group *g = &l->a->group;
+	const struct target_group *g = &l->a->group;
 
 	for (size_t i = 0; i < l->n; i++)
 		if (g->rows[l->list[i].row].change.table_id == table_id)

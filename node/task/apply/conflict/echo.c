@@ -62,7 +62,7 @@ static bool is_locked_and_checked(const struct apply_row *row)
 
 static void note_blind_writes(struct apply *a)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	struct blind_write write = {.index = g->complete_index};
 
 	if (detects_local_changes(a))

@@ -235,7 +235,7 @@ static const struct apply_expected *expect_row(struct apply *a,
 
 void guard_expect(struct apply *a)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct arena *arena = &a->conflict->guard.arena;
 	bool follows_delete = false;
 	struct digest_set written;

@@ -129,7 +129,7 @@ static bool may_omit_again(struct apply *a, const struct apply_row *row)
 static bool has_only_changes(const struct apply *a, const struct apply_row *row,
 			     bool is_newer)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 
 	for (size_t i = 0; i < g->n_complete; i++) {
 		const struct apply_row *r = &g->rows[i];
@@ -151,7 +151,7 @@ static bool has_only_changes(const struct apply *a, const struct apply_row *row,
 static bool omit_row(struct apply *a, const struct apply_row *row,
 		     bool is_newer)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 
 	if (!omit_may(a, row) || g->mark.len > MARK_MAX ||
 	    !has_only_changes(a, row, is_newer) || !may_omit_again(a, row))
@@ -204,7 +204,7 @@ static bool is_behind_log(const struct apply *a)
  * make it. */
 static void find_separable_key_changes(struct apply *a)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	const struct connector_table *asked = NULL;
 	bool was_referred = false;
 
@@ -238,7 +238,7 @@ static void omit_unsaved(struct apply *a, uint64_t saved)
 
 void omit_known(struct apply *a)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 
 	/* A new session takes every earlier writer as known, and the target has
 	 * learned those of the entries that were cut from the group. */
@@ -332,7 +332,7 @@ static bool has_newer(const struct apply_rejects *rejects)
 	return false;
 }
 
-static void omit_nothing(struct group *g)
+static void omit_nothing(struct target_group *g)
 {
 	while (g->n_omitted)
 		g->is_excluded[g->omitted[--g->n_omitted]] = false;
@@ -342,7 +342,7 @@ static void omit_nothing(struct group *g)
 
 bool omit_rows(struct apply *a, const size_t *rows, size_t n)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 
 	if (n == 0)
 		return false;
@@ -359,7 +359,7 @@ bool omit_rows(struct apply *a, const size_t *rows, size_t n)
  * writes every row. */
 bool omit_retry(struct apply *a, const struct apply_rejects *rejects)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	bool had_omitted = g->n_omitted > 0;
 
 	if (!are_newer(rejects)) {

@@ -342,7 +342,7 @@ enum overwrite_risk overwrite_risk_of_row(struct overwrite_check *c,
 
 static bool is_at_risk(struct overwrite_check *c, size_t i)
 {
-	const struct group *g = &c->a->group;
+	const struct target_group *g = &c->a->group;
 
 	return is_suspect(c->a, i) ||
 	       (!g->is_excluded[i] &&
@@ -381,7 +381,7 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 
 static void choose_rows(struct overwrite_check *c)
 {
-	const struct group *g = &c->a->group;
+	const struct target_group *g = &c->a->group;
 
 	for (size_t i = c->first; i < g->n_complete; i++) {
 		const struct apply_row *row = &g->rows[i];
@@ -557,7 +557,7 @@ origin_of_report(struct overwrite_check *c, const struct apply_row *row,
 static void report_rows(struct overwrite_check *c)
 {
 	struct apply *a = c->a;
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const struct overwrite_found **found = mem_zero(c->n, sizeof(void *));
 	bool *is_overtaken = find_overtaken(c);
 	size_t first = 0;
@@ -619,7 +619,7 @@ static int read_rows(struct overwrite_check *c, struct err *e)
 /* -- a step ---------------------------------------------------------------- */
 static int check_group(struct apply *a, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct large *l = &a->large;
 	struct overwrite_check c = {
 		.a = a,

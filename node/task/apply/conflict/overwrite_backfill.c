@@ -21,7 +21,7 @@ static void read_backfilled_columns(const struct kv *kv, void *arg)
 
 	arena_init(&arena, 4096);
 	for (uint32_t id = 0; (id = backfill_next_table(kv, id));) {
-		struct backfill b = {0};
+		struct column_backfill b = {0};
 
 		(void)backfill_find(kv, id, &arena, &b);
 		for (size_t i = 0; i < b.n_requests; i++)
@@ -182,7 +182,7 @@ struct bytes overwrite_hide_columns(struct apply *a,
 				    struct bytes existing,
 				    const bool *is_hidden)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct value_buf out = {0};
 	struct change found;
 

@@ -62,7 +62,7 @@ bool overwrite_is_capture_unproven(struct apply *a)
 bool overwrite_awaits_echo(struct apply *a)
 {
 	const struct task_ports *p = a->ports;
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	struct overwrite *o = &a->conflict->overwrite;
 	size_t i = 0;
 

@@ -226,7 +226,7 @@ static bool may_have_risk(const struct overwrite_check *c)
 
 static bool has_risky_delete(struct overwrite_check *c)
 {
-	const struct group *g = &c->a->group;
+	const struct target_group *g = &c->a->group;
 	size_t i = c->first;
 
 	while (i < g->n_complete &&
@@ -241,7 +241,7 @@ static bool has_risky_delete(struct overwrite_check *c)
 
 static bool has_risky_truncate(struct overwrite_check *c)
 {
-	const struct group *g = &c->a->group;
+	const struct target_group *g = &c->a->group;
 
 	for (size_t i = c->first; c->has_truncate && i < g->n_complete; i++)
 		if (!g->is_excluded[i] && is_risky_truncate(c, &g->rows[i]))
@@ -254,7 +254,7 @@ static enum overwrite_risk list_writes(struct overwrite_check *c,
 				       struct indirect *x)
 {
 	const struct task_tables *tables = &c->a->tables;
-	const struct group *g = &c->a->group;
+	const struct target_group *g = &c->a->group;
 	enum overwrite_risk most = RISK_NONE;
 
 	x->writes = mem_zero(g->n_complete, sizeof *x->writes);

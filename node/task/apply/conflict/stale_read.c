@@ -10,7 +10,7 @@
 
 /* The read rows of the group. */
 struct stale_reads {
-	struct group *g;
+	struct target_group *g;
 	struct ledger_place *places;
 	size_t *rows, n;
 	/* Rows that the target deleted in entries which the state lacks. */
@@ -90,7 +90,7 @@ static void exclude_stale(struct stale_reads *p, const struct task_ports *ports)
 
 void stale_read_exclude(struct apply *a)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct stale_reads p = {.g = g};
 
 	if (!a->ports->overtaken || a->large.is_on || g->n_changes >= g->n)

@@ -48,7 +48,7 @@ struct apply {
 	uint64_t span_index; /* a capture waits to hear that this was passed */
 
 	/* The current transaction. */
-	struct group group;
+	struct target_group group;
 	struct large large;
 	struct apply_row *sent; /* the group's rows as the target gets them */
 	size_t *sent_row;       /* for each of them, its place in the group */
@@ -61,7 +61,7 @@ struct apply {
 
 	/* The log entry that began this session with the target. Dead letters
 	 * and holds name it, and the ledger ignores those of older sessions. */
-	struct proposal announcement;
+	struct apply_proposal announcement;
 	uint64_t last_ticket;
 
 	/* Private state. Only its owner sees the definition. */

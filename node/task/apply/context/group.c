@@ -12,27 +12,27 @@ enum {
 	ROWS_LEAST = 20,  /* however slow the target is */
 };
 
-void group_init(struct group *g)
+void group_init(struct target_group *g)
 {
-	*g = (struct group){.rows_max = ROWS_FIRST};
+	*g = (struct target_group){.rows_max = ROWS_FIRST};
 	arena_init(&g->arena, BLOCK_BYTES);
 }
 
-void group_free(struct group *g)
+void group_free(struct target_group *g)
 {
 	arena_free(&g->arena);
 	free(g->rows);
 	free(g->is_excluded);
 	free(g->attempts);
 	value_buf_free(&g->mark);
-	*g = (struct group){0};
+	*g = (struct target_group){0};
 }
 
-void group_begin(struct group *g, uint64_t after)
+void group_begin(struct target_group *g, uint64_t after)
 {
 	arena_clear(&g->arena);
 	g->mark.len = 0;
-	*g = (struct group){
+	*g = (struct target_group){
 		.arena = g->arena,
 		.mark = g->mark,
 		.rows = g->rows,
@@ -46,7 +46,7 @@ void group_begin(struct group *g, uint64_t after)
 	};
 }
 
-static void reserve_rows(struct group *g, size_t n)
+static void reserve_rows(struct target_group *g, size_t n)
 {
 	if (g->n + n <= g->cap)
 		return;
@@ -57,7 +57,7 @@ static void reserve_rows(struct group *g, size_t n)
 	g->attempts = mem_grow(g->attempts, g->cap * sizeof *g->attempts);
 }
 
-struct apply_row *group_push(struct group *g)
+struct apply_row *group_push(struct target_group *g)
 {
 	reserve_rows(g, 1);
 	g->is_excluded[g->n] = false;
@@ -65,7 +65,7 @@ struct apply_row *group_push(struct group *g)
 	return &g->rows[g->n++];
 }
 
-void group_make_room(struct group *g, size_t at, size_t n)
+void group_make_room(struct target_group *g, size_t at, size_t n)
 {
 	CHECK(at <= g->n && g->n == g->n_complete);
 	reserve_rows(g, n);
@@ -84,17 +84,17 @@ void group_make_room(struct group *g, size_t at, size_t n)
 	g->omitted = omitted;
 }
 
-size_t group_bytes(const struct group *g)
+size_t group_bytes(const struct target_group *g)
 {
 	return g->arena.used_bytes + g->n * sizeof *g->rows;
 }
 
-static size_t scale_limit(const struct group *g, size_t limit)
+static size_t scale_limit(const struct target_group *g, size_t limit)
 {
 	return g->scale ? g->scale * limit : limit;
 }
 
-void group_pace(struct group *g, size_t n, int64_t took_us)
+void group_pace(struct target_group *g, size_t n, int64_t took_us)
 {
 	const int64_t most_us = (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
 
@@ -108,13 +108,13 @@ void group_pace(struct group *g, size_t n, int64_t took_us)
 		g->rows_max = scale_limit(g, LIMIT_APPLY_LOAD_ROWS);
 }
 
-bool group_is_full(const struct group *g)
+bool group_is_full(const struct target_group *g)
 {
 	return g->n_changes >= LIMIT_APPLY_GROUP_ROWS || g->n >= g->rows_max ||
 	       group_bytes(g) >= scale_limit(g, LIMIT_APPLY_GROUP_BYTES);
 }
 
-static bool is_written_later(const struct group *g, size_t at)
+static bool is_written_later(const struct target_group *g, size_t at)
 {
 	for (size_t i = at + 1; i < g->n_complete; i++)
 		if (g->attempts[i].is_written &&
@@ -125,7 +125,7 @@ static bool is_written_later(const struct group *g, size_t at)
 
 void group_exclude_written(struct apply *a, const bool *is_written, size_t n)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	bool *is_sent = mem_zero(g->n_complete + 1, sizeof *is_sent);
 
 	for (size_t i = 0; i < n; i++) {

@@ -16,7 +16,7 @@ struct row_attempts {
 	bool is_apart;   /* this DELETE does not wait for its new key */
 };
 
-struct group {
+struct target_group {
 	struct arena arena; /* holds what the rows point to */
 	struct apply_row *rows;
 	bool *is_excluded; /* for each row: it is not sent to the target */
@@ -64,20 +64,20 @@ struct group {
 	bool writes_over;           /* no row is omitted any more */
 };
 
-void group_init(struct group *g);
-void group_free(struct group *g);
+void group_init(struct target_group *g);
+void group_free(struct target_group *g);
 /* Empties the group, which continues with the entry after `after`. */
-void group_begin(struct group *g, uint64_t after);
+void group_begin(struct target_group *g, uint64_t after);
 /* Appends an uninitialized row. */
-struct apply_row *group_push(struct group *g);
+struct apply_row *group_push(struct target_group *g);
 /* Inserts n uninitialized rows before row `at` of a complete group. */
-void group_make_room(struct group *g, size_t at, size_t n);
-size_t group_bytes(const struct group *g);
+void group_make_room(struct target_group *g, size_t at, size_t n);
+size_t group_bytes(const struct target_group *g);
 /* Returns true if the group has enough rows for one call to the target. */
-bool group_is_full(const struct group *g);
+bool group_is_full(const struct target_group *g);
 /* Sizes the next groups to take at most LIMIT_APPLY_GROUP_MS, given that n rows
  * took took_us. Applications wait that long for the rows that a group locks. */
-void group_pace(struct group *g, size_t n, int64_t took_us);
+void group_pace(struct target_group *g, size_t n, int64_t took_us);
 /* Excludes those of the n rows in apply.sent that a target without transactions
  * has written although it rejected others. */
 void group_exclude_written(struct apply *a, const bool *is_written, size_t n);

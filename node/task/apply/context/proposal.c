@@ -12,7 +12,7 @@ static int64_t result_timeout_us(unsigned n_sent)
 	return backoff_delay(FIRST_MS, LIMIT_PROPOSAL_MS, n_sent) * 1000;
 }
 
-bool proposal_send(struct apply *a, struct proposal *p,
+bool proposal_send(struct apply *a, struct apply_proposal *p,
 		   const ProtobufCMessage *body)
 {
 	if (task_propose(a->ports, body, ++a->last_ticket))
@@ -23,7 +23,7 @@ bool proposal_send(struct apply *a, struct proposal *p,
 	return true;
 }
 
-void proposal_fate(struct proposal *p, const struct task_fate *fate)
+void proposal_fate(struct apply_proposal *p, const struct task_fate *fate)
 {
 	if (p->state != PROPOSAL_SENT || p->ticket != fate->ticket)
 		return;

@@ -11,7 +11,7 @@
 
 struct apply;
 
-struct proposal {
+struct apply_proposal {
 	enum {
 		PROPOSAL_WANTED,
 		PROPOSAL_SENT,
@@ -25,9 +25,9 @@ struct proposal {
 };
 
 /* Proposes the command. Returns false if the node cannot accept it now. */
-bool proposal_send(struct apply *a, struct proposal *p,
+bool proposal_send(struct apply *a, struct apply_proposal *p,
 		   const ProtobufCMessage *body);
 /* Records the result, unless it belongs to another proposal. */
-void proposal_fate(struct proposal *p, const struct task_fate *fate);
+void proposal_fate(struct apply_proposal *p, const struct task_fate *fate);
 
 #endif

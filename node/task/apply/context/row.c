@@ -213,7 +213,7 @@ int apply_row_decode(struct apply *a, const struct connector_table *table,
 		     const struct change *change, struct apply_row *out,
 		     struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct change c = *change;
 
 	if (c.n_values > table->table->n_fields)

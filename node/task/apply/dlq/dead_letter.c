@@ -213,7 +213,7 @@ static void check_key(struct apply *a, size_t i, bool is_replayed)
  * the row without the values that it lacks. */
 static void refuse_arrivals(struct apply *a)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	bool *has = NULL;
 
 	for (size_t i = 0; i < g->n_complete; i++) {
@@ -261,7 +261,7 @@ void dlq_check_group(struct apply *a)
 /* A key change makes its new key wait for the dead letters of the old one. */
 void dlq_recheck_moves(struct apply *a)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const struct connector_table *asked = NULL;
 	bool has_move = false;
 
@@ -413,7 +413,7 @@ static bool has_failed_again(const struct apply *a, const struct apply_row *row)
 static bool collides_with_kept_row(const struct apply *a,
 				   const struct apply_reject *r)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	size_t place = a->sent_row[r->row];
 	const struct apply_row *row = &g->rows[place];
 

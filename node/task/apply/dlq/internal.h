@@ -15,7 +15,7 @@ enum dlq_entry_kind {
 /* A proposal about one row of the group. */
 struct dlq_entry {
 	enum dlq_entry_kind kind;
-	struct proposal proposal;
+	struct apply_proposal proposal;
 	size_t row;
 	int code;
 	char text[CONNECTOR_TEXT_MAX];
@@ -45,7 +45,7 @@ struct auto_replay {
 	int64_t due_us, interval_us;
 	int64_t busy_due_us; /* the latest due_us after a write; 0: no limit */
 	uint64_t applied;    /* the checkpoint at the last scan */
-	struct proposal replay; /* the replay in flight */
+	struct apply_proposal replay; /* the replay in flight */
 	/* For ERR_UNFIT and ERR_REFERRED: the number of dead letters at their
 	 * last replay, and the delay until the next one. */
 	size_t n_unfit;

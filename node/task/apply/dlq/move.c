@@ -29,7 +29,8 @@ bool move_can_split(const struct apply *a, const struct apply_row *row)
 }
 
 /* Were this row and the one before it made of one change in the log? */
-static bool shares_change(const struct group *g, const struct apply_row *row)
+static bool shares_change(const struct target_group *g,
+			  const struct apply_row *row)
 {
 	return row > g->rows && row < g->rows + g->n &&
 	       apply_row_log_index(row - 1) == apply_row_log_index(row) &&
@@ -111,7 +112,7 @@ bool move_is_linked(const struct apply *a, const struct apply_row *row)
 
 size_t move_find_arrival(const struct apply *a, size_t at)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const struct apply_row *half = &g->rows[at];
 
 	for (size_t i = at + 1;

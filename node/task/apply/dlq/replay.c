@@ -38,7 +38,7 @@ static int read_letter(struct apply *a, struct value_reader *in,
 static int expand_chain(struct apply *a, size_t at, struct bytes list,
 			size_t *n, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	const struct apply_row stand_in = g->rows[at];
 	const struct row_notes held = apply_row_notes(&stand_in);
 	struct value_reader in = value_reader(list);

@@ -17,7 +17,7 @@ enum {
 };
 
 /* The last replay of a row. */
-struct attempt {
+struct retry_attempt {
 	uint64_t letter_id, values;
 	uint64_t number; /* the order of the attempts */
 	uint64_t look;   /* the last one that saw the row */
@@ -38,7 +38,7 @@ static struct bytes key_of(const uint64_t *row)
 }
 
 static bool get_attempt(const struct retry_sample *b, uint64_t row,
-			struct attempt *out)
+			struct retry_attempt *out)
 {
 	struct bytes value;
 
@@ -49,7 +49,7 @@ static bool get_attempt(const struct retry_sample *b, uint64_t row,
 }
 
 static void put_attempt(struct retry_sample *b, uint64_t row,
-			const struct attempt *a)
+			const struct retry_attempt *a)
 {
 	if (!b->attempts)
 		b->attempts = map_new();
@@ -60,7 +60,7 @@ static void put_attempt(struct retry_sample *b, uint64_t row,
 void retry_sample_note(struct retry_sample *b,
 		       const struct retry_sample_row *row, int64_t now_us)
 {
-	struct attempt a = {0};
+	struct retry_attempt a = {0};
 
 	get_attempt(b, row->row, &a);
 	a.is_sample |= a.is_refused;
@@ -84,7 +84,7 @@ void retry_sample_free(struct retry_sample *b)
 /* A row with a visible obstacle, or with new values, starts afresh. */
 static void see_row(struct retry_sample *b, const struct retry_sample_row *row)
 {
-	struct attempt a;
+	struct retry_attempt a;
 
 	if (!get_attempt(b, row->row, &a))
 		return;
@@ -108,7 +108,7 @@ static size_t forget_written(struct retry_sample *b,
 	uint64_t row = 0;
 
 	while (b->attempts && map_seek(b->attempts, from, true, &key, &value)) {
-		struct attempt a;
+		struct retry_attempt a;
 
 		memcpy(&row, key.data, sizeof row);
 		memcpy(&a, value.data, sizeof a);
@@ -201,7 +201,7 @@ void retry_sample_choose(struct retry_sample *b,
 
 	for (size_t i = 0; i < look->n; i++) {
 		const struct retry_sample_row *row = &look->rows[i];
-		struct attempt a;
+		struct retry_attempt a;
 
 		is_wanted[i] = row->is_ready;
 		if (!get_attempt(b, row->row, &a) || !a.is_refused)

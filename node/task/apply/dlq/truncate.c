@@ -70,7 +70,7 @@ static int read_target_keys(struct reading *x,
  * that a target without transactions has already written after it. */
 static void add_written(struct reading *x, size_t at)
 {
-	const struct group *g = &x->a->group;
+	const struct target_group *g = &x->a->group;
 
 	for (size_t i = 0; i < at; i++) {
 		const struct change *c = &g->rows[i].change;
@@ -89,7 +89,7 @@ static void add_written(struct reading *x, size_t at)
 static int put_delete(struct apply *a, const struct apply_row *whole,
 		      struct bytes key, size_t at, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	const struct row_notes held = apply_row_notes(whole);
 	struct value_buf buf = {0};
 	struct change c;

@@ -89,7 +89,7 @@ static void order_messages(const struct task_entry *entry,
 static void push_placeholder(struct apply *a, const struct task_entry *entry,
 			     const struct selection *s, bool is_leading)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	const size_t len = synod__ddl__changes__get_packed_size(&s->changes);
 	uint8_t *packed = arena_alloc(&g->arena, len);
 
@@ -134,7 +134,7 @@ static bool is_placeholder(const struct apply_row *row)
 
 void ddl_fill(struct apply *a, struct apply_group *out)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	size_t n = 0;
 
 	for (size_t i = 0; i < g->n_complete; i++)

@@ -52,7 +52,7 @@ static const struct connector_table *table_of_delivery(const struct apply *a,
 static void find_txn(struct apply *a, const struct task_entry *entry,
 		     const struct delivery *d, struct apply_row *row)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	uint32_t *txn = &g->txns[entry->source_id];
 	bool is_rest = d->txn == 0 && (g->open & catalog_bit(entry->source_id));
 
@@ -152,7 +152,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 			 const struct delivery *d,
 			 struct origin_reader *origins, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct apply_row row = {.table = table_of_delivery(a, d),
 				.revision = entry->revision};
 
@@ -213,7 +213,7 @@ int gather_add_delivery(struct apply *a, const struct task_entry *entry,
 static void follow_segment(struct apply *a, const struct task_entry *entry,
 			   const struct delivery_reader *r, bool has_rows)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	connection_set bit = catalog_bit(entry->source_id);
 	bool was_open = g->open & bit;
 
@@ -234,7 +234,7 @@ static void follow_segment(struct apply *a, const struct task_entry *entry,
 }
 
 /* Rows that only queue up after an unfinished transaction are no progress. */
-static void note_heard(struct group *g, const struct task_entry *entry,
+static void note_heard(struct target_group *g, const struct task_entry *entry,
 		       bool has_rows)
 {
 	if (!g->silent && !has_rows)
@@ -264,7 +264,7 @@ static bool keyless_is_skipped(const struct apply *a,
 static int take_deliveries(struct apply *a, const struct task_entry *entry,
 			   struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	bool stores_rows = !a->large.is_on || a->large.end;
 	struct delivery_reader r;
 	struct origin_reader origins;
@@ -316,9 +316,9 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
  */
 static int take_release(struct apply *a, uint64_t index, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct held_reader in = holding_open_release(a, index);
-	const struct group outer = *g;
+	const struct target_group outer = *g;
 	struct task_entry entry;
 	int n = 0, rc;
 
@@ -334,7 +334,7 @@ static int take_release(struct apply *a, uint64_t index, struct err *e)
 int gather_add_entry(struct apply *a, const struct task_entry *entry,
 		     struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	const int n = entry->is_release ? take_release(a, entry->index, e)
 					: take_deliveries(a, entry, e);
 

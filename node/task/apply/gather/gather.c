@@ -88,7 +88,7 @@ bool gather_must_continue(const struct apply *a, uint64_t index)
 bool gather_extend(struct apply *a, const struct apply_rejects *rejects,
 		   int64_t took_us)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	bool has_orphan = false;
 
 	for (size_t i = 0; i < rejects->n; i++)
@@ -114,7 +114,7 @@ bool gather_extend(struct apply *a, const struct apply_rejects *rejects,
 static bool lacks_entries(const struct apply *a)
 {
 	const struct connector_apply *target = &a->spec->connector->apply;
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 
 	return target->pacing.count_sessions && a->handle &&
 	       g->n_ends < target->pacing.count_sessions(a->handle) &&
@@ -134,7 +134,7 @@ static bool is_done(const struct apply *a)
  * is going to complete. */
 static void end_load(struct apply *a, uint64_t upto)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 
 	if (g->open || g->last <= a->upto || gather_must_continue(a, upto))
 		return;
@@ -158,7 +158,7 @@ static uint64_t end_of_window(const struct apply *a)
 static int gather_entry(struct apply *a, const struct task_entry *entry,
 			struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	const struct connector *c = a->spec->connector;
 	bool is_span = apply_entry_is_span(entry);
 
@@ -195,7 +195,7 @@ static size_t look_max(const struct apply *a)
 
 int gather_group(struct apply *a, bool *has_more, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct task_entry entry;
 	uint64_t upto;
 	int rc;

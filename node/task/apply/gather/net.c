@@ -249,7 +249,8 @@ static int read_entries(struct apply *a, struct err *e)
 /* A piece ends between two entries if it can, so that a connector may reorder
  * the rows of one source transaction. The halves of a key change stay together.
  */
-static bool ends_piece(const struct group *g, const struct net_change *next)
+static bool ends_piece(const struct target_group *g,
+		       const struct net_change *next)
 {
 	if (g->n == 0 || !group_is_full(g) ||
 	    apply_is_first_half(&g->rows[g->n - 1]))
@@ -261,7 +262,7 @@ static bool ends_piece(const struct group *g, const struct net_change *next)
 static int next_piece(struct apply *a, struct err *e)
 {
 	struct net *n = &a->gather->net;
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct net_change c;
 
 	for (; n->next < n->n_rows; n->next++) {

@@ -120,7 +120,7 @@ void oversize_clear(struct apply *a)
 bool oversize_step(struct apply *a)
 {
 	struct oversize *o = &a->gather->oversize;
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const struct task_stores stores = task_stores(a->ports);
 	const enum store_kind store =
 		g->open && !g->n_complete && !a->large.end && apply_sync(a)

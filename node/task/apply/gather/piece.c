@@ -16,7 +16,7 @@ enum {
 };
 
 /* Empties the group, but remembers its unfinished source transactions. */
-static void next_piece(struct group *g)
+static void next_piece(struct target_group *g)
 {
 	const connection_set open = g->open, silent = g->silent;
 	const uint64_t heard_index = g->heard_index, last = g->last;
@@ -85,7 +85,7 @@ static bool add_exclusion(struct exclusions *l, const struct exclusion *row)
 }
 
 /* A piece holds whole entries, so a row has the same place in every pass. */
-static struct exclusion place_in_piece(const struct group *g, size_t row,
+static struct exclusion place_in_piece(const struct target_group *g, size_t row,
 				       const struct exclusion *before)
 {
 	const struct apply_row *r = &g->rows[row];
@@ -97,7 +97,7 @@ static struct exclusion place_in_piece(const struct group *g, size_t row,
 
 static void exclude_dead_letters(struct apply *a)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct exclusion at = {0};
 
 	for (size_t i = 0; i < g->n; i++) {
@@ -112,7 +112,7 @@ static void exclude_dead_letters(struct apply *a)
  * instead. */
 static int record_exclusions(struct apply *a, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct exclusions *l = exclusions_of(a);
 	struct exclusion at = {0};
 	size_t n = l->n;
@@ -136,7 +136,7 @@ static int record_exclusions(struct apply *a, struct err *e)
 /* -- pieces ---------------------------------------------------------------- */
 int piece_read(struct apply *a, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct task_entry entry;
 	uint64_t upto;
 	/* The target ends a transaction that is idle for 10 s. Where few rows
@@ -200,7 +200,7 @@ static void report_progress(struct apply *a)
 
 int piece_written(struct apply *a, size_t n, struct err *e)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct large *l = &a->large;
 	/* A net batch never starts again as a large transaction. */
 	int rc = a->gather->net.phase == NET_OFF ? record_exclusions(a, e) : 0;

@@ -19,7 +19,7 @@
 
 enum { ASK_US = 500 * 1000 };
 
-enum content {
+enum batch_content {
 	CONTENT_NONE,
 	CONTENT_CHANGES, /* of the source's users, or an automatic replay */
 	CONTENT_URGENT   /* a load, a repair or a replay that somebody awaits */
@@ -56,9 +56,9 @@ bool schedule_has_fallback(const struct apply *a)
 }
 
 /* An entry that cannot be read is urgent, so that its error is reported. */
-static enum content content_of(struct apply *a, const struct task_entry *entry)
+static enum batch_content content_of(struct apply *a, const struct task_entry *entry)
 {
-	enum content content = CONTENT_NONE;
+	enum batch_content content = CONTENT_NONE;
 	struct delivery_reader r;
 	struct delivery d;
 	int rc = group_deliveries(a, entry, &r);

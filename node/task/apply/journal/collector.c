@@ -19,7 +19,7 @@
 static ProtobufCBinaryData encode_image(struct apply *a, struct collected *out,
 					const struct layout_row *row)
 {
-	struct collector *c = &a->recorder->collector;
+	struct journal_collector *c = &a->recorder->collector;
 	struct value_buf buf = {0};
 
 	layout_row_encode(out->table->layout.table, row, &buf);
@@ -37,7 +37,8 @@ static uint64_t digest_written(const struct survey_table *t,
 
 /* Numbers the identical rows of a table without a key. Each foreign key and
  * each TRUNCATE finds all of them, so each counts from 1. */
-static uint32_t count_copy(struct collector *c, const struct cascade_row *found)
+static uint32_t count_copy(struct journal_collector *c,
+			   const struct cascade_row *found)
 {
 	const void *finder = found->edge ? (const void *)found->edge
 					 : &c->writes[found->write];
@@ -56,7 +57,7 @@ static uint32_t count_copy(struct collector *c, const struct cascade_row *found)
 
 /* A row without a key is put back by a delete and an insert, which needs all
  * its columns and must not cascade. */
-static bool can_replace(const struct survey *s, size_t table)
+static bool can_replace(const struct journal_survey *s, size_t table)
 {
 	for (size_t i = 0; i < s->graph.edges.n; i++)
 		if (s->graph.edges.list[i].parent == table)
@@ -72,7 +73,7 @@ static struct collected *add_row(struct apply *a, size_t table,
 {
 	struct recorder *r = a->recorder;
 	struct survey_table *t = &r->survey.tables[table];
-	struct collector *c = &r->collector;
+	struct journal_collector *c = &r->collector;
 	const bool is_keyless = keyless_is(t->layout.table);
 	const struct layout_row after = {
 		.key = before.key,
@@ -163,7 +164,7 @@ static bool wants_insert(const struct apply *a, const struct apply_row *write)
 
 static void check_write(struct apply *a, const struct cascade_row *found)
 {
-	struct collector *c = &a->recorder->collector;
+	struct journal_collector *c = &a->recorder->collector;
 	const struct apply_row *write = &c->writes[found->write];
 	const struct layout_row old =
 		found->before.values
@@ -210,7 +211,7 @@ static void take_adopted(void *ctx, const struct reader_row *row)
 static int check_adoption(struct apply *a, const struct cascade_row *found,
 			  struct err *e)
 {
-	struct survey *s = &a->recorder->survey;
+	struct journal_survey *s = &a->recorder->survey;
 	const struct apply_row *write =
 		&a->recorder->collector.writes[found->write];
 	const struct reader_row row = {write->change.key, write->values,
@@ -271,7 +272,7 @@ void collector_offer(struct apply *a, const struct apply_row *write,
 /* -- cascades and whole tables --------------------------------------------- */
 static void begin_truncate(struct apply *a, const struct apply_row *write)
 {
-	struct collector *c = &a->recorder->collector;
+	struct journal_collector *c = &a->recorder->collector;
 
 	c->has_foreign_rows = true;
 	census_close(c->census);
@@ -293,7 +294,7 @@ static struct value *copy_after(const struct cascade_row *found,
 /* Adds a row that a TRUNCATE or a foreign key reaches. */
 static void add_unnamed(struct apply *a, const struct cascade_row *found)
 {
-	struct collector *c = &a->recorder->collector;
+	struct journal_collector *c = &a->recorder->collector;
 	const struct survey_table *t =
 		&a->recorder->survey.tables[found->table];
 	const struct layout_row old =
@@ -332,8 +333,8 @@ static struct cascade_write describe_write(const struct apply *a,
 
 static void begin_walk(struct apply *a)
 {
-	struct survey *s = &a->recorder->survey;
-	struct collector *c = &a->recorder->collector;
+	struct journal_survey *s = &a->recorder->survey;
+	struct journal_collector *c = &a->recorder->collector;
 	/* An open transaction can lock an SQLite file against other sessions.
 	 */
 	const bool is_inside = a->spec->connector->kind == NATIVE_SQLITE &&
@@ -357,7 +358,7 @@ static void begin_walk(struct apply *a)
  * database. */
 static int handle_failure(struct apply *a, size_t table, struct err *e)
 {
-	struct survey *s = &a->recorder->survey;
+	struct journal_survey *s = &a->recorder->survey;
 	struct connector_table *read = &s->graph.tables[table].read;
 	const bool is_synced = table < a->tables.n;
 	const bool is_wide =
@@ -395,7 +396,7 @@ static int take_row(struct apply *a, const struct cascade_row *found,
 
 int collector_step(struct apply *a, struct err *e)
 {
-	struct collector *c = &a->recorder->collector;
+	struct journal_collector *c = &a->recorder->collector;
 	struct cascade_row found;
 
 	if (!c->walk)
@@ -417,7 +418,7 @@ int collector_step(struct apply *a, struct err *e)
 	return rc < 0 ? rc : 1;
 }
 
-void collector_drop_rows(struct collector *c)
+void collector_drop_rows(struct journal_collector *c)
 {
 	for (size_t i = 0; i < c->n_rows; i++)
 		cargo_list_free(&c->rows[i].cargo);
@@ -427,7 +428,7 @@ void collector_drop_rows(struct collector *c)
 
 void collector_clear(struct apply *a)
 {
-	struct collector *c = &a->recorder->collector;
+	struct journal_collector *c = &a->recorder->collector;
 
 	cascade_walk_free(c->walk);
 	census_close(c->census);
@@ -439,7 +440,7 @@ void collector_clear(struct apply *a)
 	free(c->walked);
 	free(c->writes);
 	free(c->rows);
-	*c = (struct collector){0};
+	*c = (struct journal_collector){0};
 	arena_init(&c->scratch, 65536);
 	arena_init(&c->images, 65536);
 	arena_init(&c->keys, 4096);

@@ -10,7 +10,7 @@
 
 /* -- scope.c --------------------------------------------------------------- */
 struct scope_table {
-	struct baseline baseline;
+	struct replaced_baseline baseline;
 	/* It had rows before its first load or a cut-over, and no verification
 	 * has shown yet which of them are left. A streamed change may replace
 	 * one. */
@@ -31,13 +31,13 @@ struct scope_table {
 };
 
 /* The load or resynchronization that a group belongs to. */
-struct action {
+struct journal_action {
 	uint64_t id;
 	enum repair_cause cause;
 	bool is_confirmed; /* by a plan */
 };
 
-struct scope {
+struct journal_scope {
 	struct scope_table *tables; /* one for each table of the task */
 	size_t n_guarded;
 	int64_t refresh_us;
@@ -66,8 +66,8 @@ void scope_read_baselines(struct apply *a);
 void scope_refresh(struct apply *a);
 /* Call before the writes of a group are chosen. */
 void scope_prepare_replay(struct apply *a);
-struct action scope_action(struct apply *a, const struct apply_row *rows,
-			   size_t n);
+struct journal_action scope_action(struct apply *a,
+				   const struct apply_row *rows, size_t n);
 /* May this row of the task's table be one that Synod did not write? */
 bool scope_may_be_foreign(const struct apply *a, size_t place,
 			  struct bytes key);
@@ -96,7 +96,7 @@ struct survey_table {
 	uint32_t n_updated;  /* with those that the database then sets */
 };
 
-struct survey {
+struct journal_survey {
 	struct cascade_graph graph;
 	/* These have an element for each table of the graph, and are NULL until
 	 * it is read. The flags say whether the current group empties the
@@ -137,7 +137,7 @@ struct collected {
 	struct cargo_list cargo;
 };
 
-struct collector {
+struct journal_collector {
 	/* The writes to check, ordered by table. */
 	struct apply_row *writes;
 	size_t n_writes, cap_writes;
@@ -162,7 +162,7 @@ int collector_step(struct apply *a, struct err *e);
 /* Collects a record that an API is about to replace by this write. */
 void collector_offer(struct apply *a, const struct apply_row *write,
 		     struct bytes offer);
-void collector_drop_rows(struct collector *c);
+void collector_drop_rows(struct journal_collector *c);
 /* Ends the work on the group, and frees its memory. */
 void collector_clear(struct apply *a);
 
@@ -185,11 +185,11 @@ struct recorder {
 	bool adopts;    /* records without a key, by the option `match` */
 	bool has_baselines;
 	bool needs_survey; /* before a large transaction begins */
-	struct scope scope;
-	struct survey survey;
-	struct collector collector;
+	struct journal_scope scope;
+	struct journal_survey survey;
+	struct journal_collector collector;
 
-	struct action action;
+	struct journal_action action;
 	enum receipt_result result; /* the latest one of that action */
 	bool has_replaced;          /* it has journaled more than inserts */
 	int64_t held_us; /* until then, a full journal is not asked again */
@@ -198,11 +198,11 @@ struct recorder {
 	/* The command in flight, which lives in the arena; token 0: none. */
 	Synod__Command__Repair command;
 	struct arena arena;
-	struct proposal proposal;
+	struct apply_proposal proposal;
 	struct cargo_list cargo;
 	size_t n_brought; /* of the large values */
 	size_t n_sent;    /* of the collected rows */
-	struct receipt receipt;
+	struct replaced_receipt receipt;
 };
 
 #endif

@@ -24,7 +24,7 @@ enum {
 static void end_command(struct recorder *r)
 {
 	synod__command__repair__init(&r->command);
-	r->proposal = (struct proposal){0};
+	r->proposal = (struct apply_proposal){0};
 	r->n_brought = 0;
 	cargo_list_free(&r->cargo);
 	arena_free(&r->arena);
@@ -125,7 +125,7 @@ static void send_command(struct apply *a)
 static bool is_accepted(struct apply *a)
 {
 	struct recorder *r = a->recorder;
-	const struct proposal *p = &r->proposal;
+	const struct apply_proposal *p = &r->proposal;
 
 	if (p->state == PROPOSAL_COMMITTED) {
 		const uint64_t upto =
@@ -330,7 +330,7 @@ static void choose_action(struct apply *a, const struct apply_row *writes,
 			  size_t n)
 {
 	struct recorder *r = a->recorder;
-	const struct action action = scope_action(a, writes, n);
+	const struct journal_action action = scope_action(a, writes, n);
 
 	if (action.id != r->action.id ||
 	    action.is_confirmed != r->action.is_confirmed) {
@@ -345,7 +345,7 @@ static void choose_action(struct apply *a, const struct apply_row *writes,
 static void choose_writes(struct apply *a, size_t n)
 {
 	struct recorder *r = a->recorder;
-	struct collector *c = &r->collector;
+	struct journal_collector *c = &r->collector;
 
 	for (size_t i = 0; i < n; i++) {
 		if (!recorder_covers(a, &a->sent[i]))

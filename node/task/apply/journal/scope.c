@@ -52,7 +52,8 @@ static void add_bounded(struct map **set, uint64_t digest)
 		(void)scope_add_digest(set, digest);
 }
 
-static void add_suspect(struct scope *s, uint32_t table_id, struct bytes key)
+static void add_suspect(struct journal_scope *s, uint32_t table_id,
+			struct bytes key)
 {
 	const uint64_t digest = task_row_digest(table_id, key);
 	const size_t len = sizeof table_id + key.len;
@@ -113,7 +114,7 @@ static uint64_t resync_index(const struct kv *kv, const struct apply *a,
 
 static bool is_verified_since(const struct apply *a,
 			      const struct verification_table *v,
-			      const struct baseline *baseline)
+			      const struct replaced_baseline *baseline)
 {
 	return v->result.begun_index >= baseline->index &&
 	       (v->result.sides & catalog_bit(apply_connection(a)));
@@ -190,7 +191,7 @@ static void read_suspects(const struct kv *kv, const struct apply *a,
 			  size_t place)
 {
 	const uint32_t id = a->tables.list[place].table->id;
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 	struct verification_walk walk = {0};
 	struct verification_difference d;
 
@@ -204,7 +205,7 @@ static void read_suspects(const struct kv *kv, const struct apply *a,
 static void read_baselines(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 
 	s->n_guarded = 0;
 	s->refresh_us = 0;
@@ -285,8 +286,8 @@ static int find_baseline(struct apply *a, size_t place,
 	const Synod__Definition__Table *table = a->tables.list[place].table;
 	const struct catalog_table *t =
 		catalog_current(a->spec->catalog, table->id);
-	struct scope *s = &a->recorder->scope;
-	const struct baseline *old = &s->tables[place].baseline;
+	struct journal_scope *s = &a->recorder->scope;
+	const struct replaced_baseline *old = &s->tables[place].baseline;
 	struct err why = {0};
 	bool has_rows = false;
 
@@ -403,7 +404,7 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 static void read_verifications(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 
 	for (size_t i = 0; i < a->tables.n; i++) {
 		const uint32_t id = a->tables.list[i].table->id;
@@ -440,7 +441,7 @@ static bool has_guard_expired(struct apply *a, size_t place)
 
 void scope_refresh(struct apply *a)
 {
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 
 	if ((!s->n_guarded && !s->has_gap && !follows_rewind(a)) ||
 	    apply_now(a) < s->refresh_us)
@@ -483,7 +484,7 @@ void recorder_see_entry(struct apply *a, const struct task_entry *entry)
 {
 	if (!a->recorder || apply_sync(a)->is_two_way)
 		return;
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 
 	if (entry->is_rewind ||
 	    (entry->is_after_rewind && !s->rewind_end_index))
@@ -496,7 +497,7 @@ void recorder_see(struct apply *a, const struct delivery *d)
 {
 	if (!a->recorder || !d->table->is_two_way)
 		return;
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 
 	if (d->kind == TXN_HEAL || d->kind == TXN_RESTORE ||
 	    (d->kind == TXN_LOAD && loses_to_loads(a))) {
@@ -515,7 +516,7 @@ void recorder_see(struct apply *a, const struct delivery *d)
 static void suspect_queued_rows(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 	struct ledger_letter l = {0};
 
 	while (ledger_next_letter(kv, s->letter_id + 1, &l)) {
@@ -571,7 +572,7 @@ bool recorder_is_undecided(const struct apply *a, const struct apply_row *row)
 
 bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
 {
-	const struct scope *s = &a->recorder->scope;
+	const struct journal_scope *s = &a->recorder->scope;
 	const struct scope_table *t = &s->tables[place];
 	const uint32_t id = a->tables.list[place].table->id;
 
@@ -587,7 +588,7 @@ bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
 
 bool scope_covers_row(const struct apply *a, const struct apply_row *row)
 {
-	const struct scope *s = &a->recorder->scope;
+	const struct journal_scope *s = &a->recorder->scope;
 	const struct scope_table *t = &s->tables[place_of(a, row)];
 	const enum change_op op = row->change.op;
 
@@ -624,7 +625,7 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 {
 	if (!a->recorder || place_of(a, row) >= a->tables.n)
 		return false;
-	const struct scope *s = &a->recorder->scope;
+	const struct journal_scope *s = &a->recorder->scope;
 
 	if (scope_covers_row(a, row) || scope_may_adopt(a, row))
 		return true;
@@ -665,7 +666,7 @@ void scope_follow_edges(struct apply *a)
 void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled)
 {
-	struct scope *s = &a->recorder->scope;
+	struct journal_scope *s = &a->recorder->scope;
 	const struct scope_table *t = &s->tables[place_of(a, row)];
 	const uint64_t digest = apply_row_digest(row);
 
@@ -704,39 +705,42 @@ static bool is_planned(const struct kv *kv, uint64_t index)
 				 digest64(text.data, text.len) != digest);
 }
 
-static struct action load_action(const struct kv *kv, const struct apply *a,
-				 const struct apply_row *row)
+static struct journal_action load_action(const struct kv *kv,
+					 const struct apply *a,
+					 const struct apply_row *row)
 {
-	const struct baseline *b =
+	const struct replaced_baseline *b =
 		&a->recorder->scope.tables[place_of(a, row)].baseline;
 	const uint64_t index =
 		replaced_baseline(kv, row->change.table_id, apply_connection(a))
 			.revision_index;
 
 	/* Earlier rows belong to a load that this revision did not start. */
-	return (struct action){b->index, REPAIR_CAUSE_LOAD,
-			       row->index > index && is_planned(kv, index)};
+	return (struct journal_action){b->index, REPAIR_CAUSE_LOAD,
+				       row->index > index &&
+					       is_planned(kv, index)};
 }
 
-static struct action action_of(const struct kv *kv, const struct apply *a,
-			       const struct apply_row *row)
+static struct journal_action action_of(const struct kv *kv,
+				       const struct apply *a,
+				       const struct apply_row *row)
 {
-	const struct scope *s = &a->recorder->scope;
+	const struct journal_scope *s = &a->recorder->scope;
 	const struct scope_table *t = &s->tables[place_of(a, row)];
 	const struct resync_replica copy = {row->change.table_id,
 					    apply_connection(a), 0};
 	const struct repair_table repair =
 		repair_journal_table(kv, copy.table_id);
 	const uint64_t asked = resync_replica_requested(kv, copy);
-	struct action action = load_action(kv, a, row);
+	struct journal_action action = load_action(kv, a, row);
 	struct repair_record entry;
 	struct verification_table v;
 
 	verification_table_read(kv, copy.table_id, &v);
 	/* Its revision has outdated the table's verification. */
 	if (row->kind == TXN_BACKFILL)
-		return (struct action){v.stale_index, REPAIR_CAUSE_LOAD,
-				       is_planned(kv, v.stale_index)};
+		return (struct journal_action){v.stale_index, REPAIR_CAUSE_LOAD,
+					       is_planned(kv, v.stale_index)};
 	if (row->table->is_two_way
 		    ? s->is_resolving_load || !scope_covers_row(a, row)
 		    : !is_resync(a, row) &&
@@ -765,7 +769,7 @@ struct action_search {
 	const struct apply *a;
 	const struct apply_row *rows;
 	size_t n;
-	struct action found;
+	struct journal_action found;
 };
 
 /* If a group has several actions, one that nobody has confirmed decides. */
@@ -780,8 +784,8 @@ static void read_action(const struct kv *kv, void *arg)
 			x->found = action_of(kv, x->a, &x->rows[i]);
 }
 
-struct action scope_action(struct apply *a, const struct apply_row *rows,
-			   size_t n)
+struct journal_action scope_action(struct apply *a,
+				   const struct apply_row *rows, size_t n)
 {
 	struct action_search x = {.a = a, .rows = rows, .n = n};
 

@@ -68,7 +68,7 @@ static void lay_out_other(struct apply *a, size_t place)
 int survey_read(struct apply *a, struct err *e)
 {
 	const struct connector *k = a->spec->connector;
-	struct survey *s = &a->recorder->survey;
+	struct journal_survey *s = &a->recorder->survey;
 	struct cascade_graph *g = &s->graph;
 
 	survey_clear(a);
@@ -95,10 +95,10 @@ int survey_read(struct apply *a, struct err *e)
 
 void survey_clear(struct apply *a)
 {
-	struct survey *s = &a->recorder->survey;
+	struct journal_survey *s = &a->recorder->survey;
 
 	CHECK(!a->recorder->collector.walk);
 	reader_cache_close(&s->readers);
 	cascade_graph_clear(&s->graph);
-	*s = (struct survey){0};
+	*s = (struct journal_survey){0};
 }

@@ -4,14 +4,14 @@
 
 #include "node/task/apply/journal/internal.h"
 
-static bool is_fired(const struct survey *s, const struct cascade_edge *edge,
-		     size_t child)
+static bool is_fired(const struct journal_survey *s,
+		     const struct cascade_edge *edge, size_t child)
 {
 	return edge->child == child && s->is_emptied[edge->parent] &&
 	       !edge->is_on_update;
 }
 
-static bool is_affected(const struct survey *s, size_t table)
+static bool is_affected(const struct journal_survey *s, size_t table)
 {
 	for (size_t i = 0; i < s->graph.edges.n; i++)
 		if (is_fired(s, &s->graph.edges.list[i], table))
@@ -27,8 +27,8 @@ static bool is_narrowable(const struct apply *a, const struct apply_row *write)
 
 static void add_suspects(struct apply *a, const struct apply_row *first)
 {
-	const struct survey *s = &a->recorder->survey;
-	struct collector *c = &a->recorder->collector;
+	const struct journal_survey *s = &a->recorder->survey;
+	struct journal_collector *c = &a->recorder->collector;
 	const struct connector_table *table;
 	struct bytes at = {0}, key;
 
@@ -54,8 +54,8 @@ static void add_suspects(struct apply *a, const struct apply_row *first)
 
 bool truncate_narrow(struct apply *a)
 {
-	struct survey *s = &a->recorder->survey;
-	struct collector *c = &a->recorder->collector;
+	struct journal_survey *s = &a->recorder->survey;
+	struct journal_collector *c = &a->recorder->collector;
 	struct apply_row first = {0};
 	size_t n = 0;
 

@@ -31,7 +31,7 @@ enum {
 static void read_holds(const struct tasks *tasks, void *arg)
 {
 	struct apply *a = arg;
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 	struct hold *list;
 	const size_t n = holds_of_task(tasks, a->spec->id, &list);
 
@@ -62,7 +62,7 @@ void holding_refresh(struct apply *a, uint64_t index)
 
 struct held_table *holding_table(struct apply *a, uint32_t table_id)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 	size_t at = 0;
 
 	for (size_t end = h->n; at < end;) {
@@ -144,7 +144,7 @@ static bool skip_former_tables(struct apply *a, const struct err *e)
 
 static void schedule_retry(struct apply *a)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 	const int64_t now_us = apply_now(a);
 
 	if (!h->failed_us)
@@ -244,7 +244,7 @@ bool holding_is_retry_due(const struct apply *a)
 
 int holding_retry(struct apply *a, struct err *e)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 
 	for (size_t i = 0; i < h->n; i++) {
 		if (h->tables[i].code)
@@ -269,13 +269,13 @@ bool holding_has_reopened(const struct apply *a)
 /* -- proposals ------------------------------------------------------------- */
 bool holding_may_propose(struct apply *a)
 {
-	struct holding *h = &a->read->holding;
-	struct proposal *p = &h->proposal;
+	struct table_holding *h = &a->read->holding;
+	struct apply_proposal *p = &h->proposal;
 
 	if (p->state == PROPOSAL_SENT && p->due_us <= apply_now(a))
 		p->state = PROPOSAL_WANTED;
 	if (p->state == PROPOSAL_COMMITTED && p->index <= h->known_index) {
-		*p = (struct proposal){0};
+		*p = (struct apply_proposal){0};
 		/* A late announcement may have replaced the one that it named.
 		 */
 		if (holds_version(&h->known, a->spec->id) == h->base_version) {
@@ -288,7 +288,7 @@ bool holding_may_propose(struct apply *a)
 
 void holding_propose(struct apply *a, Synod__Command__Hold *body)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 
 	h->base_version = holds_version(&h->known, a->spec->id);
 	body->task_id = a->spec->id;
@@ -303,11 +303,11 @@ void holding_propose(struct apply *a, Synod__Command__Hold *body)
  * committed, so after a crash the next owner discards them again. */
 static void commit_notice(struct apply *a, struct held_table *t)
 {
-	struct proposal *p = &a->read->holding.proposal;
+	struct apply_proposal *p = &a->read->holding.proposal;
 	Synod__Command__Loss loss;
 
 	if (p->state == PROPOSAL_COMMITTED && p->ticket == t->notice_ticket) {
-		*p = (struct proposal){0};
+		*p = (struct apply_proposal){0};
 		t->needs_notice = false;
 	} else if (holding_may_propose(a)) {
 		synod__command__loss__init(&loss);
@@ -393,7 +393,7 @@ static bool is_drained(const struct apply *a, const struct held_table *t)
 
 int holding_step(struct apply *a, const uint64_t *floor, struct err *e)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 
 	holding_refresh(a, apply_decided(a));
 	for (size_t i = 0; i < h->n; i++) {

@@ -78,7 +78,7 @@ static void check_row(struct check *c, const struct apply_row *row,
 static void check_rows(struct check *c, const struct apply_rejects *rejects)
 {
 	const struct apply *a = c->a;
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const size_t place = (size_t)(c->table - a->tables.list);
 
 	c->is_child = mem_zero(2 * count_tables(a), sizeof *c->is_child);
@@ -109,7 +109,7 @@ static void assume_skipped_changes(const struct kv *kv, void *arg)
 int holding_check_order(struct apply *a, const struct apply_rejects *rejects,
 			struct err *e)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 	struct check c = {.a = a};
 
 	for (size_t i = 0; a->upto < h->end && i < h->known.n_holds; i++) {

@@ -31,7 +31,7 @@ struct held_table {
 	uint64_t notice_ticket;
 };
 
-struct holding {
+struct table_holding {
 	struct tasks known; /* only the holds, and only the task's own */
 	uint64_t known_index;
 	uint64_t end;     /* no later entry is held or is a release */
@@ -41,7 +41,7 @@ struct holding {
 	uint64_t read_index; /* `tables` is complete for this apply.upto */
 	bool is_open;        /* there was a step since the target was opened */
 	struct fk_graph foreign_keys; /* also of the tables that are held */
-	struct proposal proposal;
+	struct apply_proposal proposal;
 	uint64_t base_version;
 	int64_t propose_us;                     /* the earliest next proposal */
 	int64_t failed_us, retry_us, closed_us; /* 0: there is none */
@@ -59,7 +59,7 @@ struct flags {
 
 struct read_stage {
 	struct apply_gate gate;
-	struct holding holding;
+	struct table_holding holding;
 	struct flags flags;
 	struct value_buf erased; /* the last delete that erased.c has made */
 };

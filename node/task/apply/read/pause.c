@@ -19,7 +19,8 @@ static const struct connector_table *find_named(const struct apply *a,
 
 /* The number of rows in the whole transactions before the table's version first
  * changes; 0 if it does not, or if none of these rows is of the table. */
-static size_t count_before_alter(const struct group *g, uint32_t table_id)
+static size_t count_before_alter(const struct target_group *g,
+				 uint32_t table_id)
 {
 	const struct apply_row *first = NULL;
 	size_t n = 0;

@@ -18,9 +18,9 @@ void read_stage_open(struct apply *a)
 
 void read_stage_close(struct apply *a)
 {
-	struct holding *h = &a->read->holding;
+	struct table_holding *h = &a->read->holding;
 
-	h->proposal = (struct proposal){0};
+	h->proposal = (struct apply_proposal){0};
 	h->is_open = false;
 	fk_graph_free(&h->foreign_keys);
 	flags_end(&a->read->flags);

@@ -12,7 +12,7 @@ static struct bytes keep_text(struct arena *arena, struct bytes text,
 	return (struct bytes){arena_copy(arena, text.data, text.len), text.len};
 }
 
-static const struct origin_place *keep_place(struct group *g,
+static const struct origin_place *keep_place(struct target_group *g,
 					     const struct origin_place *place)
 {
 	static const struct origin_place none;
@@ -182,7 +182,7 @@ static int push_halves(struct apply *a, const struct change_origin *origin,
 int event_push(struct apply *a, const struct change_origin *origin,
 	       struct apply_row *row, struct err *e)
 {
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const struct apply_row *last = g->n ? &g->rows[g->n - 1] : NULL;
 
 	if (last && last->index == row->index && last->ordinal == row->ordinal)

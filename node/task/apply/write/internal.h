@@ -22,8 +22,8 @@ struct speculation {
 };
 
 struct pipeline {
-	int64_t until_us;   /* when it must drain */
-	struct group other; /* the group after the unconfirmed one */
+	int64_t until_us;          /* when it must drain */
+	struct target_group other; /* the group after the unconfirmed one */
 };
 
 struct span_progress {

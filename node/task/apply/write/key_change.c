@@ -100,7 +100,7 @@ static bool moves_on(const struct apply *a, size_t place)
 static struct bytes find_new_key(struct puts *x, size_t at)
 {
 	const struct apply *a = x->a;
-	const struct group *g = &a->group;
+	const struct target_group *g = &a->group;
 	const struct apply_row *row = &a->sent[at];
 	size_t place = a->sent_row[at];
 

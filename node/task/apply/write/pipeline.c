@@ -58,7 +58,7 @@ int pipeline_begin(struct apply *a, struct err *e)
 /* The other phases know only a->group. */
 static void swap_groups(struct apply *a)
 {
-	const struct group other = a->write->pipeline.other;
+	const struct target_group other = a->write->pipeline.other;
 
 	a->write->pipeline.other = a->group;
 	a->group = other;
@@ -69,7 +69,7 @@ static void swap_groups(struct apply *a)
 /* Returns false if no rows follow, or if they are not plain. */
 static bool read_next_group(struct apply *a, uint64_t after)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 	struct task_entry entry;
 	struct err e = {0};
 	uint64_t upto = 0;

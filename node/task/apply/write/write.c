@@ -71,7 +71,7 @@ bool write_take_shrink(struct apply *a)
  * so the group remains intact for dead letters and for another attempt. */
 static void fill_sent(struct apply *a, struct apply_group *out)
 {
-	struct group *g = &a->group;
+	struct target_group *g = &a->group;
 
 	apply_reserve_sent(a, g->n_complete);
 	*out = (struct apply_group){

@@ -11,7 +11,7 @@
 enum { LACKING_SLOTS = 1 << 20 };
 
 /* How a field is compared. */
-enum way {
+enum canonical_method {
 	WAY_BOTH, /* each side's value is brought into the log's form first */
 	WAY_TO,   /* copies have what `to` made, and are taken as they are */
 	WAY_NONE  /* a side lacks it, or forms differ with no way back */
@@ -23,8 +23,8 @@ struct fields {
 };
 
 struct canonical_form {
-	enum way *ways;    /* one a field */
-	bool *is_streamed; /* likewise: by some side */
+	enum canonical_method *ways; /* one a field */
+	bool *is_streamed;           /* likewise: by some side */
 	const struct compare_side *sides;
 	size_t n;
 	bool drops_empty;          /* all copies do */
@@ -64,7 +64,8 @@ static bool is_uneven(const struct compare_side *sides, size_t n, size_t field)
 
 /* Chooses how to compare a field. A replica's value without a reverse mapping
  * must not be mapped again, because that could, for example, hash a hash. */
-static enum way way_of(const struct canonical_form *a, uint32_t field)
+static enum canonical_method way_of(const struct canonical_form *a,
+				    uint32_t field)
 {
 	const Synod__Definition__Mapping *first = NULL;
 	bool is_final = false, is_one = true;

@@ -5,7 +5,7 @@
 #include "base/endian.h"
 #include "base/map.h"
 
-struct scan {
+struct keyless_scan {
 	const struct compare_search *search;
 	struct map *places; /* by key */
 };
@@ -19,7 +19,7 @@ struct bytes compare_keyless_key(uint64_t digest,
 
 static void take_row(void *ctx, const struct reader_row *row)
 {
-	const struct scan *x = ctx;
+	const struct keyless_scan *x = ctx;
 	const struct compare_search *s = x->search;
 	uint8_t buf[COMPARE_KEYLESS_BYTES];
 	struct bytes value;
@@ -36,7 +36,7 @@ static void take_row(void *ctx, const struct reader_row *row)
 int compare_keyless_find(const struct connector *k, struct reader_handle *h,
 			 const struct compare_search *search, struct err *e)
 {
-	struct scan x = {search, map_new()};
+	struct keyless_scan x = {search, map_new()};
 	const struct reader_sink sink = {&x, take_row};
 	int rc = 1;
 

@@ -25,7 +25,7 @@ struct version {
 };
 
 /* Rows that are read together. */
-struct batch {
+struct describe_batch {
 	struct describe *d;
 	const Synod__Definition__Table *table;
 	const struct bytes *keys;
@@ -120,7 +120,7 @@ void describe_interrupt(struct describe *d)
 }
 
 /* -- reading --------------------------------------------------------------- */
-static const char *print_value(const struct batch *b, size_t field,
+static const char *print_value(const struct describe_batch *b, size_t field,
 			       const struct value *v, char buf[TEXT_MAX])
 {
 	const struct value bare =
@@ -129,7 +129,7 @@ static const char *print_value(const struct batch *b, size_t field,
 	return shown_value(&b->d->shown, field, &bare, buf, TEXT_MAX);
 }
 
-static struct reader_row comparable(const struct batch *b,
+static struct reader_row comparable(const struct describe_batch *b,
 				    const struct reader_row *row)
 {
 	struct reader_row alike = *row;
@@ -141,7 +141,7 @@ static struct reader_row comparable(const struct batch *b,
 
 static uint64_t row_digest(void *ctx, const struct reader_row *row)
 {
-	struct batch *b = ctx;
+	struct describe_batch *b = ctx;
 	const struct reader_row alike = comparable(b, row);
 
 	return compare_digest(b->d->sides.tables[b->side].table, &alike,
@@ -150,7 +150,7 @@ static uint64_t row_digest(void *ctx, const struct reader_row *row)
 
 static void keep_version(void *ctx, size_t place, const struct reader_row *row)
 {
-	struct batch *b = ctx;
+	struct describe_batch *b = ctx;
 	const struct describe *d = b->d;
 	struct version *v = &b->versions[place * d->sides.n + b->side];
 	char buf[TEXT_MAX];
@@ -184,7 +184,7 @@ static void keep_version(void *ctx, size_t place, const struct reader_row *row)
 
 static void keep_found(void *ctx, const struct reader_row *row)
 {
-	const struct batch *b = ctx;
+	const struct describe_batch *b = ctx;
 
 	for (size_t i = 0; i < b->n; i++) {
 		if (bytes_compare(b->keys[i], row->key) != 0)
@@ -226,7 +226,7 @@ int describe_find(struct describe *d, size_t side,
 	return rc ? err_wrap(e, s->target.connection->name) : 0;
 }
 
-static int find_keyless(struct batch *b, struct err *e)
+static int find_keyless(struct describe_batch *b, struct err *e)
 {
 	const struct compare_side *s = &b->d->sides.list[b->side];
 	const struct compare_search search = {b->keys, b->n, b, row_digest,
@@ -239,7 +239,7 @@ static int find_keyless(struct batch *b, struct err *e)
 	return rc ? err_wrap(e, s->target.connection->name) : 0;
 }
 
-static int read_versions(struct batch *b, size_t side, struct err *e)
+static int read_versions(struct describe_batch *b, size_t side, struct err *e)
 {
 	const struct reader_sink sink = {.ctx = b, .row = keep_found};
 	const struct describe_request r = {.keys = b->keys, .n = b->n};
@@ -264,8 +264,9 @@ static bool has_version(const struct version *row, size_t side)
 }
 
 /* Appends "CONNECTION: text" to the field, which is added if it is new. */
-static void add_value(const struct batch *b, Synod__Admin__CompareRow *out,
-		      const char *field, size_t side, const char *text)
+static void add_value(const struct describe_batch *b,
+		      Synod__Admin__CompareRow *out, const char *field,
+		      size_t side, const char *text)
 {
 	Synod__Admin__CompareField *f =
 		out->n_fields ? out->fields[out->n_fields - 1] : NULL;
@@ -283,7 +284,7 @@ static void add_value(const struct batch *b, Synod__Admin__CompareRow *out,
 	f->values[f->n_values++] = arena_strdup(b->out, line);
 }
 
-static void add_field_if_different(const struct batch *b,
+static void add_field_if_different(const struct describe_batch *b,
 				   const struct version *row, size_t field,
 				   Synod__Admin__CompareRow *out)
 {
@@ -304,7 +305,7 @@ static void add_field_if_different(const struct batch *b,
 }
 
 /* "id=7 region=\"EU\""; without a key, all values of the row. */
-static char *print_key(const struct batch *b, const struct version *v)
+static char *print_key(const struct describe_batch *b, const struct version *v)
 {
 	struct value values[KEY_FIELDS_MAX];
 	char buf[TEXT_MAX], text[4 * TEXT_MAX] = "";
@@ -326,7 +327,7 @@ static char *print_key(const struct batch *b, const struct version *v)
 	return arena_strdup(b->out, text);
 }
 
-static Synod__Admin__CompareRow *print_row(const struct batch *b,
+static Synod__Admin__CompareRow *print_row(const struct describe_batch *b,
 					   const struct version *row)
 {
 	const struct compare_sides *s = &b->d->sides;
@@ -366,7 +367,8 @@ static Synod__Admin__CompareRow *print_row(const struct batch *b,
 }
 
 /* Result `at` of the request. */
-static void describe_row(const struct batch *b, const struct version *row,
+static void describe_row(const struct describe_batch *b,
+			 const struct version *row,
 			 const struct describe_request *r, size_t at)
 {
 	const struct compare_sides *s = &b->d->sides;
@@ -392,7 +394,8 @@ static void describe_row(const struct batch *b, const struct version *row,
 int describe_rows(struct describe *d, const struct describe_request *r,
 		  struct err *e)
 {
-	struct batch b = {.d = d, .table = d->table->table, .out = r->arena};
+	struct describe_batch b = {
+		.d = d, .table = d->table->table, .out = r->arena};
 	const size_t n_sides = d->sides.n;
 	int rc = 0;
 
@@ -417,7 +420,8 @@ Synod__Admin__CompareRow *describe_given(struct describe *d,
 					 const struct reader_row *const *rows,
 					 struct arena *arena)
 {
-	struct batch b = {.d = d, .table = d->table->table, .out = arena};
+	struct describe_batch b = {
+		.d = d, .table = d->table->table, .out = arena};
 	Synod__Admin__CompareRow *out = NULL;
 
 	arena_init(&b.arena, 4096);
@@ -434,7 +438,8 @@ Synod__Admin__CompareRow *describe_given(struct describe *d,
 
 char *describe_key(struct describe *d, struct bytes key, struct arena *arena)
 {
-	const struct batch b = {.d = d, .table = d->table->table, .out = arena};
+	const struct describe_batch b = {
+		.d = d, .table = d->table->table, .out = arena};
 
 	CHECK(!keyless_is(b.table));
 	return print_key(&b, &(struct version){.key = key});

@@ -299,7 +299,7 @@ static int take_event(void *ctx, const struct history_event *event,
 static int take_entry(struct cascade_trace *t,
 		      const struct history_entry *entry, struct err *e)
 {
-	const struct history_walk walk = {t, table_in_trace, NULL, take_event};
+	const struct log_walk walk = {t, table_in_trace, NULL, take_event};
 	struct command_view v;
 
 	if (!history_open_entry(entry, &v))

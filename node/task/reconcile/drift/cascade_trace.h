@@ -17,7 +17,7 @@
 /* What it points to must outlive the trace. */
 struct cascade_trace_spec {
 	const struct reconcile_context *context;
-	const struct fk_graph *graph;
+	const struct table_graph *graph;
 	const struct fk_assessment *risks;
 	connection_set sides; /* that are compared, with this one */
 	/* The entries are those after `after`, up to `upto`. If `after` is 0,

@@ -59,7 +59,7 @@ enum job_state {
 /* What a state's step returns, besides an error of the source. */
 enum { STEP_WAIT, STEP_YES, STEP_NO, STEP_FAILED };
 
-struct job {
+struct engine_job {
 	struct reconcile_job shared; /* first: causes only know this part */
 	enum job_state state;
 	int64_t active_us; /* of the last transition */
@@ -83,12 +83,13 @@ struct job {
 
 struct engine {
 	struct reconcile_context *context;
-	struct job jobs[N_CAUSES];
-	const struct job *exclusive; /* whose keys the source has; or NULL */
-	bool has_shared_keys;        /* those of other jobs may still wait */
+	struct engine_job jobs[N_CAUSES];
+	const struct engine_job
+		*exclusive;   /* whose keys the source has; or NULL */
+	bool has_shared_keys; /* those of other jobs may still wait */
 };
 
-static bool job_obeys(const struct job *j, enum reconcile_rule rule)
+static bool job_obeys(const struct engine_job *j, enum reconcile_rule rule)
 {
 	return reconcile_obeys(j->shared.context->spec, rule);
 }
@@ -107,18 +108,18 @@ bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index)
 
 bool reconcile_owns_answers(const struct reconcile_job *j)
 {
-	return j->context->engine->exclusive == (const struct job *)j;
+	return j->context->engine->exclusive == (const struct engine_job *)j;
 }
 
 void reconcile_add(struct reconcile_job *j, struct reconcile_item item)
 {
-	order_add(&((struct job *)j)->order, item);
-	((struct job *)j)->wants_keys[item.table->is_two_way] = true;
+	order_add(&((struct engine_job *)j)->order, item);
+	((struct engine_job *)j)->wants_keys[item.table->is_two_way] = true;
 	j->n_listed++;
 }
 
 /* -- rounds ---------------------------------------------------------------- */
-static void forget_foreign_keys(struct job *j)
+static void forget_foreign_keys(struct engine_job *j)
 {
 	for (size_t i = 0; i < 2; i++) {
 		fk_graph_close(j->shared.foreign_keys[i]);
@@ -126,7 +127,7 @@ static void forget_foreign_keys(struct job *j)
 	}
 }
 
-static int end_round(struct job *j)
+static int end_round(struct engine_job *j)
 {
 	struct reconcile_job *s = &j->shared;
 	const int64_t now_us = context_now(s->context);
@@ -147,7 +148,7 @@ static int end_round(struct job *j)
 	return STEP_NO;
 }
 
-static int step_idle(struct job *j, struct err *e)
+static int step_idle(struct engine_job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
@@ -166,14 +167,14 @@ static int step_idle(struct job *j, struct err *e)
 	return STEP_WAIT;
 }
 
-static bool lacks_foreign_keys(const struct job *j, size_t kind)
+static bool lacks_foreign_keys(const struct engine_job *j, size_t kind)
 {
 	return j->wants_keys[kind] && !j->shared.foreign_keys[kind];
 }
 
 static int read_foreign_keys(void *ctx, int64_t *wait_us, struct err *e)
 {
-	struct job *j = ctx;
+	struct engine_job *j = ctx;
 	const struct reconcile_context *c = j->shared.context;
 	int rc = 0;
 
@@ -187,7 +188,7 @@ static int read_foreign_keys(void *ctx, int64_t *wait_us, struct err *e)
 
 /* Without the foreign keys, one-way rows wait for each other as dead letters.
  * A two-way delete that is refused would bring its row back. */
-static int step_relate(struct job *j, struct err *e)
+static int step_relate(struct engine_job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 	const struct reconcile_context *c = s->context;
@@ -222,7 +223,7 @@ static int step_relate(struct job *j, struct err *e)
 	return end_round(j);
 }
 
-static int step_prepare(struct job *j, struct err *e)
+static int step_prepare(struct engine_job *j, struct err *e)
 {
 	const struct reconcile_cause *cause = j->shared.cause;
 	const int rc = cause->prepare ? cause->prepare(&j->shared) : 0;
@@ -231,13 +232,13 @@ static int step_prepare(struct job *j, struct err *e)
 }
 
 /* -- requests -------------------------------------------------------------- */
-static void end_exclusion(const struct job *j)
+static void end_exclusion(const struct engine_job *j)
 {
 	if (reconcile_owns_answers(&j->shared))
 		j->shared.context->engine->exclusive = NULL;
 }
 
-static void end_request(struct job *j, enum reconcile_outcome outcome)
+static void end_request(struct engine_job *j, enum reconcile_outcome outcome)
 {
 	struct reconcile_job *s = &j->shared;
 
@@ -255,7 +256,7 @@ static void end_request(struct job *j, enum reconcile_outcome outcome)
 
 /* A table without a key is repaired as a whole: any key makes its capture load
  * it again (capture.probe). */
-static void complete_request(struct job *j)
+static void complete_request(struct engine_job *j)
 {
 	struct reconcile_request *q = &j->shared.request;
 
@@ -275,7 +276,7 @@ static void complete_request(struct job *j)
 	j->has_deferred = j->has_probed = false;
 }
 
-static int step_choose(struct job *j, struct err *e)
+static int step_choose(struct engine_job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 	struct reconcile_item item;
@@ -301,7 +302,7 @@ static int step_choose(struct job *j, struct err *e)
 	return end_round(j);
 }
 
-static int step_compare(struct job *j, struct err *e)
+static int step_compare(struct engine_job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
@@ -329,7 +330,7 @@ static bool must_wait_for_targets(const struct reconcile_job *s)
 		       BULK_GO;
 }
 
-static int step_decide(struct job *j, struct err *e)
+static int step_decide(struct engine_job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
@@ -344,7 +345,7 @@ static int step_decide(struct job *j, struct err *e)
 	return j->batch.is_deferred ? STEP_NO : STEP_YES;
 }
 
-static int probe_source(struct job *j, const struct capture_probe *probe,
+static int probe_source(struct engine_job *j, const struct capture_probe *probe,
 			struct err *e)
 {
 	const struct reconcile_context *c = j->shared.context;
@@ -360,7 +361,7 @@ static int probe_source(struct job *j, const struct capture_probe *probe,
 	return STEP_FAILED;
 }
 
-static void count_repaired(struct job *j, uint64_t n)
+static void count_repaired(struct engine_job *j, uint64_t n)
 {
 	j->shared.n_repaired += n;
 	if (n && !j->shared.request.is_uncounted)
@@ -369,7 +370,7 @@ static void count_repaired(struct job *j, uint64_t n)
 
 /* Hands keys to the source. Those of an exclusive request never wait there
  * together with others. */
-static int probe_keys(struct job *j, const struct capture_probe *probe,
+static int probe_keys(struct engine_job *j, const struct capture_probe *probe,
 		      struct err *e)
 {
 	struct engine *r = j->shared.context->engine;
@@ -390,7 +391,7 @@ static int probe_keys(struct job *j, const struct capture_probe *probe,
 	return rc;
 }
 
-static int step_repair(struct job *j, struct err *e)
+static int step_repair(struct engine_job *j, struct err *e)
 {
 	/* The source would take a probe without keys for a flush. */
 	CHECK(j->batch.n > 0);
@@ -418,22 +419,22 @@ bool reconcile_look_up(struct reconcile_job *j, const struct bytes *keys,
 		       size_t n)
 {
 	/* Only step_flush reports look_up_error. */
-	CHECK(((struct job *)j)->state == JOB_FLUSH);
+	CHECK(((struct engine_job *)j)->state == JOB_FLUSH);
 	const struct capture_probe probe = {
 		.table_id = j->request.item.table->table->id,
 		.keys = keys,
 		.n = n};
 	struct err e = {0};
-	const int rc = probe_keys((struct job *)j, &probe, &e);
+	const int rc = probe_keys((struct engine_job *)j, &probe, &e);
 
-	((struct job *)j)->has_probed |= rc == STEP_YES;
+	((struct engine_job *)j)->has_probed |= rc == STEP_YES;
 	if (rc != STEP_YES && rc != STEP_WAIT)
-		((struct job *)j)->look_up_error = e;
+		((struct engine_job *)j)->look_up_error = e;
 	return rc == STEP_YES;
 }
 
 /* A probe without keys is accepted when no earlier key waits. */
-static int step_flush(struct job *j, struct err *e)
+static int step_flush(struct engine_job *j, struct err *e)
 {
 	const struct reconcile_request *q = &j->shared.request;
 	const struct capture_probe probe = {
@@ -458,7 +459,7 @@ static int step_flush(struct job *j, struct err *e)
 }
 
 /* A batch that the log refuses restarts the source, and the engine with it. */
-static int step_commit(struct job *j, struct err *e)
+static int step_commit(struct engine_job *j, struct err *e)
 {
 	struct reconcile_context *c = j->shared.context;
 
@@ -470,7 +471,7 @@ static int step_commit(struct job *j, struct err *e)
 	return STEP_YES;
 }
 
-static int step_arrive(struct job *j, struct err *e)
+static int step_arrive(struct engine_job *j, struct err *e)
 {
 	if (j->shared.request.awaits_arrival && j->has_probed &&
 	    !reconcile_has_arrived(&j->shared, j->watermark))
@@ -483,7 +484,7 @@ static int step_arrive(struct job *j, struct err *e)
 /* -- the state table ------------------------------------------------------- */
 /* clang-format off */
 static const struct {
-	int (*step)(struct job *j, struct err *e);
+	int (*step)(struct engine_job *j, struct err *e);
 	enum job_state yes, no; /* JOB__N: there is no such edge */
 } job_states[JOB__N] = {
 	/* Is a table due? */
@@ -509,7 +510,7 @@ static const struct {
 };
 /* clang-format on */
 
-static int run_job(struct job *j, struct err *e)
+static int run_job(struct engine_job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
@@ -565,7 +566,7 @@ struct engine *engine_new(struct reconcile_context *c)
 void engine_free(struct engine *r)
 {
 	for (size_t i = 0; r && i < N_CAUSES; i++) {
-		struct job *j = &r->jobs[i];
+		struct engine_job *j = &r->jobs[i];
 
 		background_stop(j->relating);
 		scan_free(j->scan);
@@ -610,7 +611,7 @@ static uint64_t count_loaded(const struct reconcile_context *c,
 void engine_polled(struct engine *r)
 {
 	for (size_t i = 0; i < N_CAUSES; i++) {
-		struct job *j = &r->jobs[i];
+		struct engine_job *j = &r->jobs[i];
 		const struct connector_table *t = j->shared.request.item.table;
 
 		if (t && j->has_probed && keyless_is(t->table))

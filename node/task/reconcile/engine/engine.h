@@ -146,10 +146,10 @@ struct reconcile_job {
 	struct reconcile_context *context;
 	const struct reconcile_cause *cause;
 	void *data;
-	int64_t due_us;                   /* of the next round */
-	size_t n_listed, n_left;          /* items of this round */
-	struct fk_graph *foreign_keys[2]; /* [is_two_way]; NULL: not known */
-	struct err error;                 /* the last one of this round */
+	int64_t due_us;                      /* of the next round */
+	size_t n_listed, n_left;             /* items of this round */
+	struct table_graph *foreign_keys[2]; /* [is_two_way]; NULL: not known */
+	struct err error;                    /* the last one of this round */
 
 	/* The remaining fields describe the request in progress. Without one,
 	 * request.item.table is NULL. */

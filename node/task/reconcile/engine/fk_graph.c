@@ -5,7 +5,7 @@
 
 #include "node/task/table_keys.h"
 
-struct fk_graph {
+struct table_graph {
 	const struct task_tables *tables;
 	bool is_two_way; /* which of them */
 	struct fk_tie *ties;
@@ -43,7 +43,7 @@ static void locate_references(struct fk_tie *tie, const struct foreign_key *r,
 	}
 }
 
-static void add_tie(struct fk_graph *f, struct foreign_key r)
+static void add_tie(struct table_graph *f, struct foreign_key r)
 {
 	const struct connector_table *list = f->tables->list;
 	struct row_deps_key key;
@@ -68,7 +68,7 @@ static void add_tie(struct fk_graph *f, struct foreign_key r)
 	f->ties[f->n++] = tie;
 }
 
-static int read_ties(struct fk_graph *f, const struct task_spec *spec,
+static int read_ties(struct table_graph *f, const struct task_spec *spec,
 		     struct arena *arena, struct err *e)
 {
 	const struct task_tables *t = f->tables;
@@ -89,7 +89,7 @@ static int read_ties(struct fk_graph *f, const struct task_spec *spec,
 
 /* Finds foreign key cycles by repeatedly removing unreferenced tables. A
  * self-reference does not count as a cycle. */
-static void find_circles(struct fk_graph *f)
+static void find_circles(struct table_graph *f)
 {
 	const size_t n = f->tables->n;
 	bool *is_referred = mem_zero(n + 1, sizeof *is_referred);
@@ -111,9 +111,9 @@ static void find_circles(struct fk_graph *f)
 
 int fk_graph_open(const struct task_spec *spec,
 		  const struct task_tables *tables, bool is_two_way,
-		  struct fk_graph **out, struct err *e)
+		  struct table_graph **out, struct err *e)
 {
-	struct fk_graph *f = mem_zero(1, sizeof *f);
+	struct table_graph *f = mem_zero(1, sizeof *f);
 	struct arena arena;
 
 	f->tables = tables;
@@ -134,7 +134,7 @@ int fk_graph_open(const struct task_spec *spec,
 	return rc;
 }
 
-void fk_graph_close(struct fk_graph *f)
+void fk_graph_close(struct table_graph *f)
 {
 	if (!f)
 		return;
@@ -146,22 +146,22 @@ void fk_graph_close(struct fk_graph *f)
 	free(f);
 }
 
-size_t fk_graph_count(const struct fk_graph *f)
+size_t fk_graph_count(const struct table_graph *f)
 {
 	return f->n;
 }
 
-const struct fk_tie *fk_graph_tie(const struct fk_graph *f, size_t i)
+const struct fk_tie *fk_graph_tie(const struct table_graph *f, size_t i)
 {
 	return &f->ties[i];
 }
 
-const bool *fk_graph_refers(const struct fk_graph *f, size_t table)
+const bool *fk_graph_refers(const struct table_graph *f, size_t table)
 {
 	return f->refers[table];
 }
 
-bool fk_graph_refers_to(const struct fk_graph *f,
+bool fk_graph_refers_to(const struct table_graph *f,
 			const struct connector_table *child_table,
 			const struct connector_table *parent_table)
 {
@@ -192,7 +192,7 @@ static unsigned hand_down(const struct fk_tie *tie, unsigned parent)
 	return child ? child | (parent & CROSSED) : 0;
 }
 
-struct fk_assessment fk_graph_assess(const struct fk_graph *f,
+struct fk_assessment fk_graph_assess(const struct table_graph *f,
 				     const struct cascade_risk *risks,
 				     const struct ledger_review *last)
 {

@@ -11,7 +11,7 @@
 #include "connectors/common/constraint/foreign_key.h"
 #include "node/task/task.h"
 
-struct fk_graph;
+struct table_graph;
 
 /* A foreign key, with the indexes of its tables among the capture's. */
 struct fk_tie {
@@ -34,16 +34,16 @@ static inline bool fk_tie_removes(const struct fk_tie *tie)
 /* Reads the database's catalog, and may block. */
 int fk_graph_open(const struct task_spec *spec,
 		  const struct task_tables *tables, bool is_two_way,
-		  struct fk_graph **out, struct err *e);
-void fk_graph_close(struct fk_graph *f); /* NULL is allowed */
+		  struct table_graph **out, struct err *e);
+void fk_graph_close(struct table_graph *f); /* NULL is allowed */
 
-size_t fk_graph_count(const struct fk_graph *f); /* of its ties */
-const struct fk_tie *fk_graph_tie(const struct fk_graph *f, size_t i);
+size_t fk_graph_count(const struct table_graph *f); /* of its ties */
+const struct fk_tie *fk_graph_tie(const struct table_graph *f, size_t i);
 /* Returns a flag for each field of the table: whether it references a row. */
-const bool *fk_graph_refers(const struct fk_graph *f, size_t table);
+const bool *fk_graph_refers(const struct table_graph *f, size_t table);
 /* Must rows of the child be deleted before those of the parent? Never true for
  * tables that would then wait for each other. */
-bool fk_graph_refers_to(const struct fk_graph *f,
+bool fk_graph_refers_to(const struct table_graph *f,
 			const struct connector_table *child_table,
 			const struct connector_table *parent_table);
 enum fk_risk {
@@ -59,7 +59,7 @@ struct fk_assessment {
  * if, since the last review, a delete may have cascaded to it, and changes
  * crossed in it or in a table on the path of that cascade. The caller clears
  * the result. */
-struct fk_assessment fk_graph_assess(const struct fk_graph *f,
+struct fk_assessment fk_graph_assess(const struct table_graph *f,
 				     const struct cascade_risk *risks,
 				     const struct ledger_review *last);
 void fk_assessment_clear(struct fk_assessment *a);

@@ -53,7 +53,7 @@ static bool is_item_ready(struct reconcile_job *j, const struct order_entry *x)
 static bool may_begin(const struct order *o, struct reconcile_job *j,
 		      const struct reconcile_item *item, bool *has_children)
 {
-	const struct fk_graph *f = j->foreign_keys[item->table->is_two_way];
+	const struct table_graph *f = j->foreign_keys[item->table->is_two_way];
 
 	*has_children = false;
 	for (size_t i = 0; f && i < o->n; i++) {

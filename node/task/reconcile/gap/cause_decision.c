@@ -14,14 +14,14 @@
 enum { DECISION_BARRIER_US = 50 * 1000 };
 
 /* An item's tag is the state of the decision, and its index is the ID. */
-struct table_work {
+struct decision_work {
 	struct reconcile_item due; /* without a table, nothing is due */
 	bool is_finished, is_uncounted;
 	uint64_t n_missing, n_extra, n_changed, n_sent;
 };
 
 struct decisions {
-	struct table_work *tables; /* one for each table of the capture */
+	struct decision_work *tables; /* one for each table of the capture */
 	/* Waits until the rows of this decision have replaced all others. */
 	struct barrier barrier;
 	uint64_t barrier_id, barrier_index;
@@ -36,8 +36,8 @@ static const struct catalog_table *table_of(const struct reconcile_job *j,
 	return catalog_table(j->context->spec->catalog, item->table->table->id);
 }
 
-static struct table_work *work_of(const struct reconcile_job *j,
-				  const struct connector_table *t)
+static struct decision_work *work_of(const struct reconcile_job *j,
+				     const struct connector_table *t)
 {
 	const struct decisions *x = j->data;
 
@@ -67,20 +67,20 @@ static void add_due_tables(const struct kv *kv, void *arg)
 
 	for (size_t i = 0; i < c->host.tables->n; i++) {
 		const struct connector_table *t = &c->host.tables->list[i];
-		struct table_work *w = work_of(j, t);
+		struct decision_work *w = work_of(j, t);
 
 		if (context_sync_of(c, t) != sync_id) {
 			sync_id = context_sync_of(c, t);
 			d = gap_decision_of(kv, sync_id);
 		}
 		if (!is_own_turn(&d, context_connection(c))) {
-			*w = (struct table_work){0};
+			*w = (struct decision_work){0};
 			continue;
 		}
 		if (w->due.index != d.id || w->due.tag != d.state)
-			*w = (struct table_work){.due = {.table = t,
-							 .tag = d.state,
-							 .index = d.id}};
+			*w = (struct decision_work){.due = {.table = t,
+							    .tag = d.state,
+							    .index = d.id}};
 		/* A one-way table has only one possible winner. */
 		w->is_finished |= !is_counting(&w->due) && !t->is_two_way;
 		if (!w->is_finished)
@@ -136,9 +136,9 @@ static bool begin_decision(struct reconcile_job *j)
 {
 	struct reconcile_request *q = &j->request;
 	const struct catalog_table *t = table_of(j, &q->item);
-	struct table_work *w = work_of(j, q->item.table);
+	struct decision_work *w = work_of(j, q->item.table);
 
-	*w = (struct table_work){.due = w->due, .n_sent = w->n_sent};
+	*w = (struct decision_work){.due = w->due, .n_sent = w->n_sent};
 	if (is_counting(&q->item)) {
 		q->without = find_unreadable(j->context, t);
 		q->is_skipped = q->without == t->targets;
@@ -203,7 +203,7 @@ static bool count_differences(struct reconcile_job *j,
 			      struct reconcile_batch *batch)
 {
 	const connection_set self = catalog_bit(context_connection(j->context));
-	struct table_work *w = work_of(j, j->request.item.table);
+	struct decision_work *w = work_of(j, j->request.item.table);
 
 	for (size_t i = 0; is_counting(&w->due) && i < batch->n; i++) {
 		const struct compare_difference *d =
@@ -224,7 +224,7 @@ static bool count_differences(struct reconcile_job *j,
 static void end_decision(struct reconcile_job *j,
 			 enum reconcile_outcome outcome)
 {
-	struct table_work *w = work_of(j, j->request.item.table);
+	struct decision_work *w = work_of(j, j->request.item.table);
 	struct err e = {0};
 
 	w->n_sent += j->n_repaired;
@@ -238,14 +238,14 @@ static void end_decision(struct reconcile_job *j,
 
 /* -- results --------------------------------------------------------------- */
 /* Adds up the tables of a sync. The sum is finished if all of them are. */
-static struct table_work sum_sync(const struct reconcile_job *j,
-				  uint32_t sync_id, uint32_t *n_uncounted)
+static struct decision_work sum_sync(const struct reconcile_job *j,
+				     uint32_t sync_id, uint32_t *n_uncounted)
 {
 	const struct decisions *x = j->data;
-	struct table_work sum = {.is_finished = true};
+	struct decision_work sum = {.is_finished = true};
 
 	for (size_t i = 0; i < j->context->host.tables->n; i++) {
-		const struct table_work *w = &x->tables[i];
+		const struct decision_work *w = &x->tables[i];
 
 		if (!w->due.table || table_of(j, &w->due)->sync->id != sync_id)
 			continue;
@@ -264,7 +264,8 @@ static struct table_work sum_sync(const struct reconcile_job *j,
 
 /* A row replaces another one only after that side's echo. If the side began its
  * own resynchronization earlier, it would send the losing row. */
-static bool have_rows_won(struct reconcile_job *j, const struct table_work *sum)
+static bool have_rows_won(struct reconcile_job *j,
+			  const struct decision_work *sum)
 {
 	struct reconcile_context *c = j->context;
 	const struct catalog_table *t = table_of(j, &sum->due);
@@ -317,7 +318,7 @@ static void end_decision_round(struct reconcile_job *j)
 
 	for (size_t i = 0; i < d->n_syncs; i++) {
 		Synod__Command__Recovery body = SYNOD__COMMAND__RECOVERY__INIT;
-		const struct table_work sum =
+		const struct decision_work sum =
 			sum_sync(j, d->syncs[i]->id, &body.n_uncounted);
 		const bool is_sending = sum.due.table && !is_counting(&sum.due);
 

@@ -28,8 +28,8 @@ struct reconcile_gap {
 	struct capture_healing *list;
 	bool *is_finished; /* One for each table of the list. */
 	size_t n;
-	struct tail *tail;  /* NULL unless a standby lacks transactions. */
-	struct swap *swaps; /* NULL unless a copy has replaced a table. */
+	struct gap_tail *tail; /* NULL unless a standby lacks transactions. */
+	struct swap *swaps;    /* NULL unless a copy has replaced a table. */
 	uint64_t begun_index;
 	int64_t begun_us;
 };

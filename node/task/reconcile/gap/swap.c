@@ -270,7 +270,7 @@ static void take_own_batch(struct swap *s, const Synod__Command__Batch *b)
 
 static void take_swap_entry(struct swap *s, const struct history_entry *entry)
 {
-	const struct history_walk walk = {
+	const struct log_walk walk = {
 		.ctx = s, .table = find_swap_table, .visit = take_swap_event};
 	struct command_view v;
 

@@ -17,7 +17,7 @@ static struct bytes name_of_row(uint8_t name[8], uint32_t table_id,
 	return (struct bytes){name, 8};
 }
 
-struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
+struct tail_row tail_row_of(const struct gap_tail *t, uint32_t table_id,
 			    struct bytes key)
 {
 	struct tail_row row = {0};
@@ -29,12 +29,12 @@ struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
 	return row;
 }
 
-unsigned tail_table_facts(const struct tail *t, uint32_t table_id)
+unsigned tail_table_facts(const struct gap_tail *t, uint32_t table_id)
 {
 	return tail_row_of(t, table_id, (struct bytes){0}).facts;
 }
 
-static void put_tail_row(struct tail *t, const struct change *c,
+static void put_tail_row(struct gap_tail *t, const struct change *c,
 			 const struct tail_row *row)
 {
 	uint8_t name[8];
@@ -49,7 +49,7 @@ static bool finds_row(const struct change *c)
 	       (c->op == CHANGE_PUT && !c->is_insert && !c->is_key_changed);
 }
 
-void tail_note(struct tail *t, const struct change *c, unsigned what)
+void tail_note(struct gap_tail *t, const struct change *c, unsigned what)
 {
 	const unsigned table = tail_table_facts(t, c->table_id);
 	const bool is_news = what & (ROW_LOST | ROW_REDONE);
@@ -71,7 +71,7 @@ void tail_note(struct tail *t, const struct change *c, unsigned what)
 	put_tail_row(t, c, &(struct tail_row){.facts = facts | what});
 }
 
-void tail_note_echo(struct tail *t, const struct change_txn *txn)
+void tail_note_echo(struct gap_tail *t, const struct change_txn *txn)
 {
 	t->is_seen |=
 		t->is_sent && txn->kind == TXN_ECHO &&
@@ -79,7 +79,7 @@ void tail_note_echo(struct tail *t, const struct change_txn *txn)
 		txn->applied_index >= t->ends[0];
 }
 
-static void note_version(struct tail *t, const struct change *c,
+static void note_version(struct gap_tail *t, const struct change *c,
 			 uint32_t ordinal)
 {
 	const unsigned facts = tail_row_of(t, c->table_id, c->key).facts;
@@ -92,7 +92,7 @@ static void note_version(struct tail *t, const struct change *c,
 /* -- from the log ---------------------------------------------------------- */
 static void take_tail_place(void *arg, const Synod__Command__Batch *b)
 {
-	struct tail *t = arg;
+	struct gap_tail *t = arg;
 	struct tail_place *place = &t->places[t->n];
 
 	if (b->task_id != t->spec->id ||
@@ -106,7 +106,8 @@ static void take_tail_place(void *arg, const Synod__Command__Batch *b)
 /* Returns the ROW_ flag that a transaction of the current entry gives its rows,
  * or -1 to ignore it. An incomplete transaction is better reverted than sent to
  * a source that has none of it. */
-static int meaning_of_txn(const struct tail *t, bool is_own, enum txn_kind kind)
+static int meaning_of_txn(const struct gap_tail *t, bool is_own,
+			  enum txn_kind kind)
 {
 	for (size_t i = 0; i < t->n && kind != TXN_OVERWRITTEN &&
 			   kind != TXN_BACKFILL && kind != TXN_STALE;
@@ -128,7 +129,7 @@ static int meaning_of_txn(const struct tail *t, bool is_own, enum txn_kind kind)
 
 static void note_batch(void *arg, const Synod__Command__Batch *b)
 {
-	struct tail *t = arg;
+	struct gap_tail *t = arg;
 	const bool is_own = b->task_id == t->spec->id;
 	struct change_reader r;
 	struct change_txn txn;
@@ -153,7 +154,7 @@ static void note_batch(void *arg, const Synod__Command__Batch *b)
 	}
 }
 
-void tail_follow(struct tail *t)
+void tail_follow(struct gap_tail *t)
 {
 	const struct task_ports *p = t->ports;
 	const uint64_t last = p->decided(p->ctx);
@@ -167,7 +168,7 @@ void tail_follow(struct tail *t)
 
 /* Finds the tails and leaves t->index before the oldest. Returns false if the
  * log no longer has one, or there are more than TAILS_MAX. */
-static bool find_tails(struct tail *t)
+static bool find_tails(struct gap_tail *t)
 {
 	const struct task_ports *p = t->ports;
 
@@ -181,18 +182,18 @@ static bool find_tails(struct tail *t)
 	return true;
 }
 
-bool tail_is_partial(const struct tail *t)
+bool tail_is_partial(const struct gap_tail *t)
 {
 	return t->n == 1 && t->places[0].is_partial;
 }
 
-struct tail *tail_read(const struct task_spec *spec,
-		       const struct task_ports *ports,
-		       const struct capture_healing *tables, size_t n)
+struct gap_tail *tail_read(const struct task_spec *spec,
+			   const struct task_ports *ports,
+			   const struct capture_healing *tables, size_t n)
 {
-	struct tail *t = mem_zero(1, sizeof *t);
+	struct gap_tail *t = mem_zero(1, sizeof *t);
 
-	*t = (struct tail){.spec = spec, .ports = ports, .rows = map_new()};
+	*t = (struct gap_tail){.spec = spec, .ports = ports, .rows = map_new()};
 	for (size_t i = 0; i < n; i++) {
 		const struct change table = {.table_id = tables[i].table_id};
 		const unsigned numbered =
@@ -218,7 +219,7 @@ struct tail *tail_read(const struct task_spec *spec,
 	return t;
 }
 
-void tail_free(struct tail *t)
+void tail_free(struct gap_tail *t)
 {
 	if (!t)
 		return;
@@ -226,7 +227,7 @@ void tail_free(struct tail *t)
 	free(t);
 }
 
-uint64_t tail_writer(const struct tail *t)
+uint64_t tail_writer(const struct gap_tail *t)
 {
 	for (size_t i = 0; t && t->is_known && i < t->n; i++)
 		if (t->places[i].writer)

@@ -61,21 +61,21 @@ bool tail_again(const struct tail_question *q, const struct tail_place *place,
 		struct change_writer *out);
 
 /* -- tail.c: which rows are in it ------------------------------------------ */
-struct tail;
+struct gap_tail;
 
 /* Reads the tail of the bidirectional tables that lost one, or returns NULL if
  * none did. If the log no longer has it, all their rows count as lost. */
-struct tail *tail_read(const struct task_spec *spec,
-		       const struct task_ports *ports,
-		       const struct capture_healing *tables, size_t n);
-void tail_free(struct tail *t); /* NULL is allowed */
-uint64_t tail_writer(const struct tail *t);
+struct gap_tail *tail_read(const struct task_spec *spec,
+			   const struct task_ports *ports,
+			   const struct capture_healing *tables, size_t n);
+void tail_free(struct gap_tail *t); /* NULL is allowed */
+uint64_t tail_writer(const struct gap_tail *t);
 
 /* -- tail_judge.c ---------------------------------------------------------- */
 /* Rewrites a poll's changes, and must see every poll. Rows that were looked up
  * become TXN_RESTORE if they are lost, and TXN_HEAL otherwise. A change to a
  * lost row is preceded by the lost version as TXN_LOST, so that the two
  * conflict. */
-void tail_judge(struct tail *t, struct change_writer *w);
+void tail_judge(struct gap_tail *t, struct change_writer *w);
 
 #endif

@@ -27,7 +27,7 @@ struct tail_row {
 
 enum { TAILS_MAX = 16 }; /* successive failovers */
 
-struct tail {
+struct gap_tail {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
 	struct map *rows; /* digest of table and key -> tail_row */
@@ -43,16 +43,16 @@ struct tail {
 	bool is_cut;    /* the last of them ends within a transaction */
 };
 
-struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
+struct tail_row tail_row_of(const struct gap_tail *t, uint32_t table_id,
 			    struct bytes key);
-unsigned tail_table_facts(const struct tail *t, uint32_t table_id);
+unsigned tail_table_facts(const struct gap_tail *t, uint32_t table_id);
 /* tail_place.is_partial, of the only tail. */
-bool tail_is_partial(const struct tail *t);
+bool tail_is_partial(const struct gap_tail *t);
 /* Records a change. `what` is ROW_LOST, ROW_REDONE or ROW_TOLD, or 0 if the row
  * reaches the source in another way. */
-void tail_note(struct tail *t, const struct change *c, unsigned what);
-void tail_note_echo(struct tail *t, const struct change_txn *txn);
+void tail_note(struct gap_tail *t, const struct change *c, unsigned what);
+void tail_note_echo(struct gap_tail *t, const struct change_txn *txn);
 /* Catches up with the log entries that were decided since the last call. */
-void tail_follow(struct tail *t);
+void tail_follow(struct gap_tail *t);
 
 #endif

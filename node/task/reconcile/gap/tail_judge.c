@@ -7,7 +7,7 @@
 #include "proto/limits.h"
 
 struct telling {
-	struct tail *tail;
+	struct gap_tail *tail;
 	struct change_writer out;
 	size_t room; /* for rows of the tail */
 	struct tail_row rival;
@@ -86,7 +86,7 @@ enum verdict {
 };
 
 /* kind: as the source gave it, see capture_probe.writer. */
-static bool is_lost(const struct tail *t, const struct change *c,
+static bool is_lost(const struct gap_tail *t, const struct change *c,
 		    enum txn_kind kind, unsigned facts)
 {
 	if (c->op == CHANGE_READ && kind == TXN_RESTORE && (facts & ROW_REDONE))
@@ -100,7 +100,7 @@ static bool is_lost(const struct tail *t, const struct change *c,
 	return !(facts & ROW_WAS_THERE) || tail_is_partial(t);
 }
 
-static enum verdict judge_row(const struct tail *t, const struct change *c,
+static enum verdict judge_row(const struct gap_tail *t, const struct change *c,
 			      enum txn_kind kind)
 {
 	const unsigned table = tail_table_facts(t, c->table_id);
@@ -182,7 +182,7 @@ static void take_txn(struct telling *x, struct change_reader *r,
 		change_end(&x->out);
 }
 
-void tail_judge(struct tail *t, struct change_writer *w)
+void tail_judge(struct gap_tail *t, struct change_writer *w)
 {
 	const size_t most = LIMIT_LOST_BYTES;
 	struct telling x = {.tail = t,

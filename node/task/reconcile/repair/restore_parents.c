@@ -23,7 +23,7 @@ struct removal {
 };
 
 /* One foreign key, with the columns that both tables replicate. */
-struct parent {
+struct restored_parent {
 	const struct foreign_key *key;
 	const struct catalog_table *table;
 	size_t n, fields[ROW_DEPS_COLUMNS], parent_fields[ROW_DEPS_COLUMNS];
@@ -36,9 +36,9 @@ struct parent {
 struct restore_parents {
 	struct compare_side side;
 	struct history_query query;
-	struct parent *list;
+	struct restored_parent *list;
 	size_t n, n_done;
-	struct history *history; /* of list[n_done] */
+	struct row_history *history; /* of list[n_done] */
 	size_t bucket;
 	struct value_buf loose, exact;
 	struct arena arena;
@@ -87,7 +87,8 @@ static const struct catalog_table *find_parent(const struct restore_parents *p,
 	return best;
 }
 
-static void match_columns(const struct restore_parents *p, struct parent *x)
+static void match_columns(const struct restore_parents *p,
+			  struct restored_parent *x)
 {
 	const Synod__Definition__Table *t = x->table->table;
 	const Synod__Definition__Side *own = p->side.table->side;
@@ -124,7 +125,7 @@ struct restore_parents *restore_parents_new(const struct compare_side *side,
 	p->list = mem_zero(cascades->n + 1, sizeof *p->list);
 	arena_init(&p->arena, 16384);
 	for (size_t i = 0; i < cascades->n; i++) {
-		struct parent *x = &p->list[p->n];
+		struct restored_parent *x = &p->list[p->n];
 
 		x->key = &cascades->list[i];
 		x->table = find_parent(p, x->key->parent_name);
@@ -188,7 +189,7 @@ static bool is_place_before(struct history_place a, struct history_place b)
 	return a.index != b.index ? a.index < b.index : a.ordinal < b.ordinal;
 }
 
-static bool get_removal(const struct parent *x, uint64_t loose,
+static bool get_removal(const struct restored_parent *x, uint64_t loose,
 			struct removal *out)
 {
 	struct bytes found;
@@ -201,7 +202,7 @@ static bool get_removal(const struct parent *x, uint64_t loose,
 	return true;
 }
 
-static void put_removal(struct parent *x, uint64_t loose,
+static void put_removal(struct restored_parent *x, uint64_t loose,
 			const struct removal *r)
 {
 	map_put(x->removals,
@@ -210,7 +211,8 @@ static void put_removal(struct parent *x, uint64_t loose,
 }
 
 /* False: the referenced values of the row before the event are not known. */
-static bool digest_earlier(struct restore_parents *p, const struct parent *x,
+static bool digest_earlier(struct restore_parents *p,
+			   const struct restored_parent *x,
 			   const struct history_version *v,
 			   struct parent_digests *out)
 {
@@ -229,7 +231,8 @@ static bool digest_earlier(struct restore_parents *p, const struct parent *x,
 	return digest_fields(p, values, x->parent_fields, x->n, out);
 }
 
-static void note_removal(struct parent *x, const struct history_version *v,
+static void note_removal(struct restored_parent *x,
+			 const struct history_version *v,
 			 const struct parent_digests *was)
 {
 	const struct change *c = &v->event->change;
@@ -251,7 +254,7 @@ static void note_removal(struct parent *x, const struct history_version *v,
 
 /* A one-way table's inserts are not marked, so only old values prove an update.
  */
-static bool may_be_inserted(const struct parent *x,
+static bool may_be_inserted(const struct restored_parent *x,
 			    const struct history_version *v)
 {
 	return v->is_new || (v->event && !x->table->is_two_way &&
@@ -264,7 +267,7 @@ static int take_parent_version(void *ctx, const struct history_version *v,
 			       struct err *e)
 {
 	struct restore_parents *p = ctx;
-	struct parent *x = &p->list[p->n_done];
+	struct restored_parent *x = &p->list[p->n_done];
 	/* A cascade deleted it at an unknown time, maybe before the point. */
 	const bool had_vanished =
 		x->is_child && may_be_inserted(x, v) && v->was.values;
@@ -291,7 +294,7 @@ static int take_parent_version(void *ctx, const struct history_version *v,
 	return 0;
 }
 
-static int open_parent(struct restore_parents *p, struct parent *x,
+static int open_parent(struct restore_parents *p, struct restored_parent *x,
 		       struct err *e)
 {
 	const struct connector_table table = {.table = x->table->table,
@@ -331,7 +334,7 @@ int restore_parents_step(struct restore_parents *p, struct err *e)
 
 /* -- a row of the child ---------------------------------------------------- */
 static enum restore_version judge_by_parent(struct restore_parents *p,
-					    const struct parent *x,
+					    const struct restored_parent *x,
 					    const struct value *values,
 					    struct history_place place)
 {

@@ -12,7 +12,7 @@ enum { PAST_PAGE_KEYS = 2000, PAST_PAGE_BYTES = 8 << 20 };
 
 struct restore_past {
 	const struct catalog_table *table;
-	struct history *history;
+	struct row_history *history;
 	bool is_scanned;
 	struct cascade_keys cascades; /* that a source does not log */
 	struct arena schema;          /* of those */

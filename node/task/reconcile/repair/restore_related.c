@@ -21,7 +21,7 @@ struct restore_related {
 	size_t n;
 	struct table_keys found;
 
-	struct history *history; /* of the table at `at`, or NULL */
+	struct row_history *history; /* of the table at `at`, or NULL */
 	size_t at;
 	bool is_taken;
 };

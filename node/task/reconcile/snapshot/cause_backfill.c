@@ -47,7 +47,7 @@ struct backfills {
 	bool has_arena, is_failure_reported;
 	/* These describe the table that was last read from the state. */
 	uint32_t table_id;
-	struct backfill stored; /* id 0: it has only single rows */
+	struct column_backfill stored; /* id 0: it has only single rows */
 	/* The last table that was read to its end, which the state may not show
 	 * yet; and the one after which the next search for work begins. */
 	uint32_t finished_table_id, resume_id;
@@ -86,7 +86,7 @@ static void read_next_backfill(const struct kv *kv, void *arg)
 	struct backfills *x = arg;
 
 	arena_clear(&x->arena);
-	x->stored = (struct backfill){0};
+	x->stored = (struct column_backfill){0};
 	x->table_id = backfill_next_table(kv, x->table_id);
 	(void)backfill_find(kv, x->table_id, &x->arena, &x->stored);
 }
@@ -145,7 +145,8 @@ static void end_backfills(struct reconcile_job *j)
 /* How far the fastest target of x->stored is; 0: none of them runs. */
 static uint64_t find_reached(const struct reconcile_job *j, uint32_t sync_id)
 {
-	const struct backfill *b = &((struct backfills *)j->data)->stored;
+	const struct column_backfill *b =
+		&((struct backfills *)j->data)->stored;
 	const struct task_ports *p = j->context->ports;
 	uint64_t most = 0;
 

@@ -123,7 +123,7 @@ void cascade_note_replay(struct ledger_turn *t)
 	raise_slot(t->w->kv, side_key(t->notes.sync_id, 0), GONE, t->w->index);
 }
 
-void cascade_note_delivery(struct ledger_turn *t, const struct row *r,
+void cascade_note_delivery(struct ledger_turn *t, const struct ledger_row *r,
 			   connection_set mask, bool is_read)
 {
 	struct cascade_notes *n = notes_of(t);

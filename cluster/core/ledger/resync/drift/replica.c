@@ -18,7 +18,11 @@ enum {
 };
 
 /* The last byte of a request. */
-enum request_kind { REQUEST_PLAIN, REQUEST_KEEP_EXTRA, REQUEST_CUT_OVER };
+enum replica_request_kind {
+	REQUEST_PLAIN,
+	REQUEST_KEEP_EXTRA,
+	REQUEST_CUT_OVER
+};
 
 static struct key copy_key(enum key_letter letter, struct resync_replica copy)
 {
@@ -107,7 +111,8 @@ uint64_t resync_replica_next(const struct kv *kv, struct resync_replica *copy)
 
 /* -- commands -------------------------------------------------------------- */
 static void store_request(const struct ledger_world *w,
-			  struct resync_replica copy, enum request_kind kind)
+			  struct resync_replica copy,
+			  enum replica_request_kind kind)
 {
 	const struct key key = copy_key(KEY_COPY_ASKED, copy);
 	uint8_t v[ASKED_BYTES];

@@ -40,7 +40,7 @@ static uint32_t guess_maker(const struct ledger_turn *t, uint32_t target_id)
 
 /* Journals the target's previous row, or its absence, which was overwritten
  * without any resolution recording it. */
-static void journal_replaced(struct ledger_turn *t, const struct row *r,
+static void journal_replaced(struct ledger_turn *t, const struct ledger_row *r,
 			     uint32_t target_id, const struct difference *d)
 {
 	const struct change came = image_decode(d->came);
@@ -108,7 +108,7 @@ static void journal_cascaded(struct ledger_turn *t, uint32_t target_id,
 
 /* The target changed the row before it got what a rewound side had read, and
  * that change now replaces the rewound side's version. */
-static void journal_overtaken(struct ledger_turn *t, const struct row *r,
+static void journal_overtaken(struct ledger_turn *t, const struct ledger_row *r,
 			      uint32_t target_id, const struct difference *d)
 {
 	const struct change came = image_decode(d->came);
@@ -151,8 +151,8 @@ static bool may_be_own_write(const struct ledger_turn *t, uint32_t target_id,
 		catalog_tells_inserts(t->w->catalog, target_id));
 }
 
-static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
-		       const struct difference *d)
+static void revive_row(struct ledger_turn *t, struct ledger_row *r,
+		       uint32_t target_id, const struct difference *d)
 {
 	const uint32_t maker = guess_maker(t, target_id);
 
@@ -175,7 +175,7 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 				     .ordinal = t->ordinal,
 				     .is_read = true,
 				     .image = d->existing};
-	struct row *r = verdict_load(t, image_decode(d->existing).key);
+	struct ledger_row *r = verdict_load(t, image_decode(d->existing).key);
 
 	if (!r->is_known)
 		revive_row(t, r, target_id, d);
@@ -235,7 +235,7 @@ static void decide_link(struct ledger_turn *t, uint32_t target_id,
 			struct difference d)
 {
 	const connection_set bit = catalog_bit(target_id);
-	struct row *r = verdict_load(t, image_decode(d.existing).key);
+	struct ledger_row *r = verdict_load(t, image_decode(d.existing).key);
 
 	d.origin = ORIGIN_LOAD;
 	if (!r->is_known)
@@ -261,7 +261,7 @@ static void decide_link(struct ledger_turn *t, uint32_t target_id,
 /* The row was missing because of a change that was captured after the report.
  * That change is resolved like any other. A rewound target that applies the
  * entry again may have lost such a change. */
-static bool is_explained(struct ledger_turn *t, const struct row *r,
+static bool is_explained(struct ledger_turn *t, const struct ledger_row *r,
 			 uint32_t target_id, const struct difference *d)
 {
 	if (t->w->level >= LEVEL_JOURNAL && d->index <= turn_seen(t, target_id))
@@ -276,7 +276,7 @@ static bool is_explained(struct ledger_turn *t, const struct row *r,
 static bool has_other_writer(struct ledger_turn *t, uint32_t target_id,
 			     const struct difference *d)
 {
-	const struct row *r = verdict_load(t, image_decode(d->came).key);
+	const struct ledger_row *r = verdict_load(t, image_decode(d->came).key);
 
 	return r->is_known && !r->is_read &&
 	       (vvec_get(&r->vector, target_id) || r->vector.n > 1);
@@ -314,7 +314,7 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 		backfill_take_replaced(t, target_id, d->existing, d->came);
 		return;
 	}
-	struct row *r = verdict_load(t, came.key);
+	struct ledger_row *r = verdict_load(t, came.key);
 
 	if (!is_possible && d->origin == ORIGIN_UNEXPECTED) {
 		uncaptured_take_untraced(t, r, &found);

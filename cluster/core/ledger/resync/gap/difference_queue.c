@@ -374,7 +374,7 @@ bool ledger_difference(struct ledger *l, const struct ledger_world *w,
 }
 
 /* -- changes that are captured after a report ------------------------------ */
-static void update_read_index(struct ledger_turn *t, const struct row *r,
+static void update_read_index(struct ledger_turn *t, const struct ledger_row *r,
 			      const struct ledger_claim *c, uint64_t index)
 {
 	Synod__Command__Difference report = {
@@ -403,7 +403,7 @@ static void update_read_index(struct ledger_turn *t, const struct row *r,
 	value_buf_free(&buf);
 }
 
-void difference_note_change(struct ledger_turn *t, const struct row *r,
+void difference_note_change(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c)
 {
 	if (t->m->counts.n_waiting == 0 || t->w->level < LEVEL_COMPLETE_LOG ||

@@ -24,7 +24,7 @@ void failover_take_lost(struct ledger_turn *t, uint32_t source_id,
 		.ordinal = t->ordinal,
 		.stamp_us = t->is_clock_off ? POLICY_NO_STAMP : c->stamp_us,
 		.image = image_of(&t->m->image, c)};
-	struct row *r = verdict_load(t, c->key);
+	struct ledger_row *r = verdict_load(t, c->key);
 	/*
 	 * If the row is in flight, its winner is this version or a later one,
 	 * so resend that. This does not hold if the winner is an earlier

@@ -100,7 +100,7 @@ static struct edit edit_of_claim(struct ledger_turn *t,
 			     .is_new = arbitration_is_insert(t, c)};
 }
 
-static struct edit edit_of_head(const struct row *r)
+static struct edit edit_of_head(const struct ledger_row *r)
 {
 	struct edit e = {.maker = r->maker,
 			 .stamp_us = r->stamp_us,
@@ -144,7 +144,7 @@ static connection_set find_asked(const struct ledger_turn *t,
 	       t->table->targets & ~catalog_bit(c->maker);
 }
 
-static void journal_rewound(struct ledger_turn *t, struct row *r,
+static void journal_rewound(struct ledger_turn *t, struct ledger_row *r,
 			    const struct ledger_claim *c,
 			    struct journal_verdict j)
 {
@@ -158,7 +158,7 @@ static void journal_rewound(struct ledger_turn *t, struct row *r,
 
 /* Ensures that this entry sends the winner to the origin. An earlier delivery
  * may have been reapplied over its change without the ledger learning of it. */
-static void send_back(struct ledger_turn *t, struct row *r,
+static void send_back(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	const connection_set bit = catalog_bit(c->maker) & t->table->targets;
@@ -173,13 +173,14 @@ static void send_back(struct ledger_turn *t, struct row *r,
 }
 
 /* -- resolving against a winner that the origin may have lost -------------- */
-void rewound_note_rival(struct row *r, uint32_t maker, struct bytes image)
+void rewound_note_rival(struct ledger_row *r, uint32_t maker,
+			struct bytes image)
 {
 	row_remember(r,
 		     &(struct row_old){ROW_RIVAL, catalog_bit(maker), image});
 }
 
-static bool has_rival(const struct row *r, uint32_t maker)
+static bool has_rival(const struct ledger_row *r, uint32_t maker)
 {
 	for (size_t i = 0; i < r->n_olds; i++)
 		if (r->olds[i].index == ROW_RIVAL &&
@@ -188,14 +189,14 @@ static bool has_rival(const struct row *r, uint32_t maker)
 	return false;
 }
 
-static void dismiss_rival(struct ledger_turn *t, struct row *r,
+static void dismiss_rival(struct ledger_turn *t, struct ledger_row *r,
 			  const struct ledger_claim *c)
 {
 	verdict_dismiss(t, r, c);
 	rewound_note_rival(r, c->maker, c->image);
 }
 
-static void lose_key(struct ledger_turn *t, struct row *r,
+static void lose_key(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *c, bool is_asked)
 {
 	struct policy_verdict v = {.is_a_winner = true,
@@ -217,7 +218,7 @@ static void lose_key(struct ledger_turn *t, struct row *r,
 
 /* Handles a further change to a losing row without asking the operator
  * again. */
-static void lose_again(struct ledger_turn *t, struct row *r,
+static void lose_again(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *c)
 {
 	const bool is_new = arbitration_is_insert(t, c);
@@ -231,7 +232,7 @@ static void lose_again(struct ledger_turn *t, struct row *r,
 /* Lets a delete, or an update without a before image, win without consulting
  * the rules. It probably started from the winner, but that is not certain, so
  * the replaced version is journaled. */
-static void prevail(struct ledger_turn *t, struct row *r,
+static void prevail(struct ledger_turn *t, struct ledger_row *r,
 		    const struct ledger_claim *c)
 {
 	const struct policy_verdict v = {
@@ -247,7 +248,7 @@ static void prevail(struct ledger_turn *t, struct row *r,
 	send_back(t, r, c);
 }
 
-static void arbitration(struct ledger_turn *t, struct row *r,
+static void arbitration(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	row_confirm(r);
@@ -275,7 +276,7 @@ static bool encode_edit(struct ledger_turn *t, const struct edit *e,
 
 /* Installs a side's reported row as a winner that has not been delivered
  * yet. */
-static void set_head(struct ledger_turn *t, struct row *r,
+static void set_head(struct ledger_turn *t, struct ledger_row *r,
 		     const struct ledger_claim *there)
 {
 	struct bytes image =
@@ -295,7 +296,7 @@ static void set_head(struct ledger_turn *t, struct row *r,
 
 /* Resolves an offered change against the row that another side has. may_be_own
  * means that an earlier offer may have inserted that row. */
-static void decide(struct ledger_turn *t, struct row *r,
+static void decide(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *there, bool may_be_own)
 {
 	const bool has_own = r->has & catalog_bit(r->maker);
@@ -334,7 +335,7 @@ static void decide(struct ledger_turn *t, struct row *r,
 
 /* -- offers ---------------------------------------------------------------- */
 /* Sends an ABSENT, which writes nothing and makes each side report its row. */
-static void ask(struct ledger_turn *t, struct row *r,
+static void ask(struct ledger_turn *t, struct ledger_row *r,
 		const struct ledger_claim *c, connection_set mask)
 {
 	const struct row_delivery d = {
@@ -362,7 +363,7 @@ static connection_set find_unoffered(struct ledger_turn *t,
 	return find_asked(t, c) & t->table->parts & ~part_homes(t, &offered).in;
 }
 
-static void offer(struct ledger_turn *t, struct row *r,
+static void offer(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c, const struct edit *e)
 {
 	const connection_set others =
@@ -384,7 +385,7 @@ static void offer(struct ledger_turn *t, struct row *r,
 
 /* Merges the candidate with the offer. This is needed if an older delivery
  * overwrote the offered row and the candidate started from that. */
-static struct bytes combine(struct ledger_turn *t, struct row *r,
+static struct bytes combine(struct ledger_turn *t, struct ledger_row *r,
 			    const struct ledger_claim *c, struct bytes base)
 {
 	const struct merge_input in = {
@@ -407,7 +408,7 @@ static struct bytes combine(struct ledger_turn *t, struct row *r,
 }
 
 /* Extends an offer whose row was changed again before any side answered. */
-static void offer_again(struct ledger_turn *t, struct row *r,
+static void offer_again(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	const connection_set bit = catalog_bit(c->maker);
@@ -428,13 +429,13 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 		row_note(r, ROW_LACKS, bit);
 }
 
-void rewound_ask(struct ledger_turn *t, struct row *r,
+void rewound_ask(struct ledger_turn *t, struct ledger_row *r,
 		 const struct ledger_claim *c)
 {
 	ask(t, r, c, find_asked(t, c));
 }
 
-void rewound_offer(struct ledger_turn *t, struct row *r,
+void rewound_offer(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c)
 {
 	const struct edit e = edit_of_claim(t, c);
@@ -447,7 +448,7 @@ void rewound_offer(struct ledger_turn *t, struct row *r,
 	offer(t, r, c, &e);
 }
 
-bool rewound_answer(struct ledger_turn *t, struct row *r,
+bool rewound_answer(struct ledger_turn *t, struct ledger_row *r,
 		    const struct ledger_claim *there, bool may_be_own)
 {
 	if (!row_is_edit(r))
@@ -468,7 +469,7 @@ bool rewound_may_offer(const struct ledger_turn *t,
 		 (t->table->parts & catalog_bit(c->maker)));
 }
 
-static bool take_at_rest(struct ledger_turn *t, struct row *r,
+static bool take_at_rest(struct ledger_turn *t, struct ledger_row *r,
 			 const struct ledger_claim *c)
 {
 	if (!rewound_may_offer(t, c))
@@ -481,7 +482,8 @@ static bool take_at_rest(struct ledger_turn *t, struct row *r,
  * Does only its origin have the winner? If the rewind has undone it there, no
  * side is left that could report it.
  */
-static bool is_undelivered(const struct ledger_turn *t, const struct row *r)
+static bool is_undelivered(const struct ledger_turn *t,
+			   const struct ledger_row *r)
 {
 	return t->w->level >= LEVEL_JOURNAL && !r->is_read &&
 	       r->has == maker_bit(r->maker);
@@ -489,7 +491,7 @@ static bool is_undelivered(const struct ledger_turn *t, const struct row *r)
 
 /* Compares the change's base with the winner, because the recorded fact that a
  * rewound side has the winner cannot be trusted. */
-static bool take_in_flight(struct ledger_turn *t, struct row *r,
+static bool take_in_flight(struct ledger_turn *t, struct ledger_row *r,
 			   const struct ledger_claim *c)
 {
 	const struct edit e = edit_of_claim(t, c);
@@ -514,7 +516,7 @@ static bool take_in_flight(struct ledger_turn *t, struct row *r,
 
 /* Returns true if nothing is in flight except the origin's own resynchronized
  * row. */
-static bool is_at_rest(const struct row *r, uint32_t maker)
+static bool is_at_rest(const struct ledger_row *r, uint32_t maker)
 {
 	return !r->is_known ||
 	       (r->is_read && r->origin == ORIGIN_RESTORE && r->maker == maker);
@@ -523,7 +525,8 @@ static bool is_at_rest(const struct row *r, uint32_t maker)
 /* Returns true if the candidate continues an offer that no unfiltered side has
  * yet. It comes from the offer's origin, or from a site that received the
  * offer. */
-static bool continues_offer(const struct ledger_turn *t, const struct row *r,
+static bool continues_offer(const struct ledger_turn *t,
+			    const struct ledger_row *r,
 			    const struct ledger_claim *c)
 {
 	const connection_set whole = witnesses(t, r->maker);
@@ -533,13 +536,13 @@ static bool continues_offer(const struct ledger_turn *t, const struct row *r,
 
 /* Returns true if the candidate's origin began the offer that another site has
  * continued. Its row is then not an answer. */
-static bool has_offered(const struct ledger_turn *t, const struct row *r,
+static bool has_offered(const struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	return continues_offer(t, r, c) && vvec_get(&r->vector, c->maker) != 0;
 }
 
-bool rewound_take(struct ledger_turn *t, struct row *r,
+bool rewound_take(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c)
 {
 	if (c->is_read || !c->told || t->is_emptied)

@@ -20,27 +20,28 @@
 
 /* Processes a candidate that comes from a rewound side or meets an offer.
  * Returns true if it was handled. The caller saves the row. */
-bool rewound_take(struct ledger_turn *t, struct row *r,
+bool rewound_take(struct ledger_turn *t, struct ledger_row *r,
 		  const struct ledger_claim *c);
 /* Offers a full row that may derive from an outdated one. It is sent as a READ,
  * and is resolved when a side answers. */
-void rewound_offer(struct ledger_turn *t, struct row *r,
+void rewound_offer(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *c);
 /* Handles a side's report of a differing row. Returns true if the winner was an
  * offer, which is now resolved. may_be_own means that an earlier offer may have
  * inserted that row. The caller saves the row. */
-bool rewound_answer(struct ledger_turn *t, struct row *r,
+bool rewound_answer(struct ledger_turn *t, struct ledger_row *r,
 		    const struct ledger_claim *there, bool may_be_own);
 /* Records that a side's insert lost its key to the winner. Until the winner is
  * applied there, that side's changes to the key concern the losing row. */
-void rewound_note_rival(struct row *r, uint32_t maker, struct bytes image);
+void rewound_note_rival(struct ledger_row *r, uint32_t maker,
+			struct bytes image);
 
 /* Can the claim be offered, and is there a side to answer? */
 bool rewound_may_offer(const struct ledger_turn *t,
 		       const struct ledger_claim *c);
 /* Asks the other sides to report their version of the row, even if it is
  * equal. */
-void rewound_ask(struct ledger_turn *t, struct row *r,
+void rewound_ask(struct ledger_turn *t, struct ledger_row *r,
 		 const struct ledger_claim *c);
 /* Reconstructs the candidate's base from its before image, or returns empty. */
 struct bytes rewound_base(struct ledger_turn *t, const struct ledger_claim *c);

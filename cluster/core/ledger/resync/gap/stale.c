@@ -3,7 +3,7 @@
 #include "cluster/core/ledger/resync/gap/rewound.h"
 #include "cluster/core/ledger/resync/gap/uncaptured.h"
 
-static void take_latest(struct ledger_turn *t, struct row *r,
+static void take_latest(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	const connection_set bit = catalog_bit(c->maker);
@@ -19,7 +19,7 @@ static void take_latest(struct ledger_turn *t, struct row *r,
 /*
  * Journals the outdated row, whose values a migration may have set on purpose.
  */
-static void journal_outdated(struct ledger_turn *t, struct row *r,
+static void journal_outdated(struct ledger_turn *t, struct ledger_row *r,
 			     const struct ledger_claim *c)
 {
 	const struct policy_verdict verdict = {
@@ -37,7 +37,7 @@ static void journal_outdated(struct ledger_turn *t, struct row *r,
 					      .vector = &vector});
 }
 
-static void take_outdated(struct ledger_turn *t, struct row *r,
+static void take_outdated(struct ledger_turn *t, struct ledger_row *r,
 			  struct ledger_claim *c)
 {
 	const connection_set bit = catalog_bit(c->maker);
@@ -72,7 +72,7 @@ void stale_take(struct ledger_turn *t, uint32_t source_id,
 				     .ordinal = t->ordinal,
 				     .stamp_us = c->stamp_us,
 				     .image = image_of(&t->m->image, c)};
-	struct row *r = verdict_load(t, c->key);
+	struct ledger_row *r = verdict_load(t, c->key);
 
 	if (is_latest && !r->is_known)
 		take_latest(t, r, &claim);

@@ -73,7 +73,7 @@ static struct bytes row_before(struct ledger_turn *t,
 	return arbitration_is_insert(t, c) ? no_row(t, c->told) : base;
 }
 
-void uncaptured_track(struct ledger_turn *t, struct row *r,
+void uncaptured_track(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c, struct bytes base)
 {
 	const bool is_paused = t->table->targets == 0;
@@ -91,7 +91,8 @@ void uncaptured_track(struct ledger_turn *t, struct row *r,
 						  before});
 }
 
-const struct row_side *uncaptured_deliveries(const struct row *r, uint32_t id)
+const struct row_side *uncaptured_deliveries(const struct ledger_row *r,
+					     uint32_t id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == id)
@@ -100,7 +101,7 @@ const struct row_side *uncaptured_deliveries(const struct row *r, uint32_t id)
 }
 
 struct bytes uncaptured_recorded(const struct ledger_turn *t,
-				 const struct row *r, uint32_t id)
+				 const struct ledger_row *r, uint32_t id)
 {
 	const connection_set bit = catalog_bit(id);
 	const struct row_side *s = uncaptured_deliveries(r, id);
@@ -125,7 +126,7 @@ struct bytes uncaptured_recorded(const struct ledger_turn *t,
 	return (struct bytes){0};
 }
 
-static bool has_later_change(const struct row *r,
+static bool has_later_change(const struct ledger_row *r,
 			     const struct uncaptured_row *found)
 {
 	return found->change &&
@@ -133,7 +134,7 @@ static bool has_later_change(const struct row *r,
 }
 
 /* The apply task may have read the row before a later change of its side. */
-static bool is_superseded(const struct row *r,
+static bool is_superseded(const struct ledger_row *r,
 			  const struct uncaptured_row *found)
 {
 	return has_later_change(r, found) &&
@@ -141,7 +142,8 @@ static bool is_superseded(const struct row *r,
 }
 
 /* The row that a change was made from, as far as the change says. */
-static struct bytes row_told_by(struct ledger_turn *t, const struct row *r,
+static struct bytes row_told_by(struct ledger_turn *t,
+				const struct ledger_row *r,
 				const struct change *c)
 {
 	const struct ledger_claim claim = {
@@ -151,7 +153,8 @@ static struct bytes row_told_by(struct ledger_turn *t, const struct row *r,
 						: rewound_base(t, &claim);
 }
 
-static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
+static struct bytes expected_row(struct ledger_turn *t,
+				 const struct ledger_row *r,
 				 const struct uncaptured_row *found)
 {
 	const struct row_side *s =
@@ -179,7 +182,7 @@ static bool are_equal(struct ledger_turn *t, struct bytes a, struct bytes b)
 	return rewound_is_alike(t, a, b);
 }
 
-static bool is_known_version(struct ledger_turn *t, const struct row *r,
+static bool is_known_version(struct ledger_turn *t, const struct ledger_row *r,
 			     struct bytes image)
 {
 	for (size_t i = 0; i < r->n_olds; i++)
@@ -225,7 +228,7 @@ static bool do_counters_differ(struct ledger_turn *t, struct bytes a,
 	return false;
 }
 
-bool uncaptured_precedes_read(struct ledger_turn *t, const struct row *r,
+bool uncaptured_precedes_read(struct ledger_turn *t, const struct ledger_row *r,
 			      const struct ledger_claim *c, struct bytes read)
 {
 	/* Reports are resolved in the order of their reads. */
@@ -248,8 +251,9 @@ bool uncaptured_precedes_read(struct ledger_turn *t, const struct row *r,
 
 /* The row with the reported values. A PATCH has only counters. Any other report
  * may lack columns during a backfill, which a deleted winner cannot supply. */
-static struct bytes complete_row(struct ledger_turn *t, const struct row *r,
-				 struct bytes row, struct bytes report)
+static struct bytes complete_row(struct ledger_turn *t,
+				 const struct ledger_row *r, struct bytes row,
+				 struct bytes report)
 {
 	const bool may_restore = t->w->level >= LEVEL_COMPLETE_LOG &&
 				 image_is_delete(r->image) &&
@@ -299,7 +303,8 @@ static struct change change_between(struct ledger_turn *t, struct bytes from,
 }
 
 /* -- resolving ------------------------------------------------------------- */
-static void record_overwritten(struct ledger_turn *t, const struct row *r,
+static void record_overwritten(struct ledger_turn *t,
+			       const struct ledger_row *r,
 			       const struct ledger_claim *c)
 {
 	const struct policy_verdict verdict = {
@@ -317,7 +322,7 @@ static void record_overwritten(struct ledger_turn *t, const struct row *r,
 					      .vector = &vector});
 }
 
-void uncaptured_journal(struct ledger_turn *t, const struct row *r,
+void uncaptured_journal(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c, bool is_head_winner)
 {
 	struct policy_verdict verdict = {.is_a_winner = is_head_winner,
@@ -344,7 +349,7 @@ void uncaptured_journal(struct ledger_turn *t, const struct row *r,
  * of that may be lost in the same gap that hid the write. The side would then
  * keep the losing version.
  */
-static void send_winner(struct ledger_turn *t, struct row *r,
+static void send_winner(struct ledger_turn *t, struct ledger_row *r,
 			const struct uncaptured_row *found)
 {
 	const connection_set bit = catalog_bit(found->connection_id);
@@ -361,7 +366,7 @@ static void send_winner(struct ledger_turn *t, struct row *r,
  * unless it is the side's own.
  */
 static bool may_be_deleted_since(const struct ledger_turn *t,
-				 const struct row *r,
+				 const struct ledger_row *r,
 				 const struct uncaptured_row *found)
 {
 	if (t->w->level < LEVEL_RECONCILE || !has_later_change(r, found) ||
@@ -377,7 +382,7 @@ static bool may_be_deleted_since(const struct ledger_turn *t,
  * Journals the overwritten row and keeps the winner. The row is remembered, so
  * that a second report of it is not journaled again.
  */
-static void keep_in_journal(struct ledger_turn *t, struct row *r,
+static void keep_in_journal(struct ledger_turn *t, struct ledger_row *r,
 			    const struct ledger_claim *c,
 			    const struct uncaptured_row *found)
 {
@@ -400,7 +405,7 @@ static void keep_in_journal(struct ledger_turn *t, struct row *r,
 	send_winner(t, r, found);
 }
 
-bool uncaptured_take(struct ledger_turn *t, struct row *r,
+bool uncaptured_take(struct ledger_turn *t, struct ledger_row *r,
 		     const struct uncaptured_row *found)
 {
 	const uint32_t id = found->connection_id;
@@ -447,7 +452,7 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
+void uncaptured_take_untraced(struct ledger_turn *t, const struct ledger_row *r,
 			      const struct uncaptured_row *found)
 {
 	const uint32_t id = found->connection_id;
@@ -477,7 +482,7 @@ void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
 		record_overwritten(t, r, &claim);
 }
 
-bool uncaptured_widen(struct ledger_turn *t, struct row *r,
+bool uncaptured_widen(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c, struct change *out)
 {
 	if (!r->is_known ||
@@ -497,7 +502,7 @@ bool uncaptured_widen(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-void uncaptured_resolve(struct ledger_turn *t, struct row *r,
+void uncaptured_resolve(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	/* The pending delivery is a READ, which overwrites nothing. */

@@ -39,45 +39,46 @@ bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id);
 /* The sides for which a row in flight records the version that they have. */
 connection_set uncaptured_tracked(const struct ledger_turn *t);
 /* Returns the pending deliveries to the side, or NULL if there are none. */
-const struct row_side *uncaptured_deliveries(const struct row *r, uint32_t id);
+const struct row_side *uncaptured_deliveries(const struct ledger_row *r,
+					     uint32_t id);
 /* Returns the side's row as far as the ledger knows it, or else nothing. */
 struct bytes uncaptured_recorded(const struct ledger_turn *t,
-				 const struct row *r, uint32_t id);
+				 const struct ledger_row *r, uint32_t id);
 /*
  * Call this before the candidate becomes the winner. `base` is the row from
  * which the candidate was made, or empty.
  */
-void uncaptured_track(struct ledger_turn *t, struct row *r,
+void uncaptured_track(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c, struct bytes base);
 
 /* Returns true if a change was certainly made before its side's row was read,
  * given that all earlier changes were. The first change after the read starts
  * from the counters that were read. */
-bool uncaptured_precedes_read(struct ledger_turn *t, const struct row *r,
+bool uncaptured_precedes_read(struct ledger_turn *t, const struct ledger_row *r,
 			      const struct ledger_claim *c, struct bytes read);
 
 /* Returns true if the row became a candidate, and was resolved and saved. */
-bool uncaptured_take(struct ledger_turn *t, struct row *r,
+bool uncaptured_take(struct ledger_turn *t, struct ledger_row *r,
 		     const struct uncaptured_row *found);
 /* For a side whose capture knows of no missed writes. Journals the row if only
  * a write that left no trace in the side's log explains it. Such a write may
  * have been hidden from replication on purpose, so it is not merged. */
-void uncaptured_take_untraced(struct ledger_turn *t, const struct row *r,
+void uncaptured_take_untraced(struct ledger_turn *t, const struct ledger_row *r,
 			      const struct uncaptured_row *found);
 /* A captured update may be made on top of an uncaptured one. Then *out is the
  * same update with both of them as its changed columns, and the result is true.
  * It lives in the arena of the row. */
-bool uncaptured_widen(struct ledger_turn *t, struct row *r,
+bool uncaptured_widen(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c, struct change *out);
 /* Journals the candidate and the winner when neither descends from the other,
  * yet one is about to replace the other without a conflict rule. */
-void uncaptured_journal(struct ledger_turn *t, const struct row *r,
+void uncaptured_journal(struct ledger_turn *t, const struct ledger_row *r,
 			const struct ledger_claim *c, bool is_head_winner);
 /*
  * Resolves a change against a winner that a resynchronization has read, and
  * that the change's origin had not received.
  */
-void uncaptured_resolve(struct ledger_turn *t, struct row *r,
+void uncaptured_resolve(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c);
 
 #endif

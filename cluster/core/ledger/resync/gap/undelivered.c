@@ -75,7 +75,7 @@ static void journal_write(struct ledger_turn *t, uint32_t source_id,
 	journal_insert(t, &j);
 }
 
-static void journal_offer(struct ledger_turn *t, const struct row *r)
+static void journal_offer(struct ledger_turn *t, const struct ledger_row *r)
 {
 	struct provenance x = {.last_us = r->stamp_us,
 			       .is_new = r->is_insert,
@@ -91,7 +91,7 @@ static void journal_offer(struct ledger_turn *t, const struct row *r)
  * can then find the sides equal, so if that version later wins a conflict, it
  * must be sent to the rewound side too. clash_spares() needs this for every row
  * of an open conflict, even a loaded one or after a failover. */
-static void mark_unsent(struct ledger_turn *t, struct row *r,
+static void mark_unsent(struct ledger_turn *t, struct ledger_row *r,
 			uint32_t source_id, bool is_rewound)
 {
 	const connection_set bit = catalog_bit(source_id);
@@ -112,7 +112,7 @@ static void visit_rows(struct ledger_turn *t, uint32_t source_id,
 	const struct key table = key_of_u32(KEY_ROW, t->table->table->id);
 	const struct kv *kv = t->w->kv;
 	struct row_key at = {.len = table.len};
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct bytes found, record;
 
 	memcpy(at.data, table.data, table.len);

@@ -32,22 +32,24 @@ static struct key baseline_key(uint32_t table_id, uint32_t connection_id)
 	return key;
 }
 
-struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
-				  uint32_t connection_id)
+struct replaced_baseline replaced_baseline(const struct kv *kv,
+					   uint32_t table_id,
+					   uint32_t connection_id)
 {
 	struct bytes v;
 
 	if (!key_get(kv, baseline_key(table_id, connection_id), &v))
-		return (struct baseline){0};
+		return (struct replaced_baseline){0};
 	CHECK(v.len == BASELINE_BYTES);
-	return (struct baseline){.index = get_u64(v.data),
-				 .load = get_u32(v.data + 8),
-				 .content = (enum baseline_content)v.data[12],
-				 .revision_index = get_u64(v.data + 13)};
+	return (struct replaced_baseline){
+		.index = get_u64(v.data),
+		.load = get_u32(v.data + 8),
+		.content = (enum baseline_content)v.data[12],
+		.revision_index = get_u64(v.data + 13)};
 }
 
 static void store_baseline(const struct kv *kv, struct key key,
-			   const struct baseline *b)
+			   const struct replaced_baseline *b)
 {
 	uint8_t v[BASELINE_BYTES];
 
@@ -70,12 +72,12 @@ uint32_t replaced_load_of(const Synod__Definition__Table *t)
 static void put_baseline(const struct ledger_world *w, uint32_t connection_id,
 			 const Synod__Command__Repair__Baseline *in)
 {
-	const struct baseline old =
+	const struct replaced_baseline old =
 		replaced_baseline(w->kv, in->table_id, connection_id);
 	const bool is_same_load = old.content && old.load == in->load;
 	const bool ends_guard = old.content == BASELINE_FOREIGN &&
 				in->content == BASELINE_WRITTEN;
-	const struct baseline now = {
+	const struct replaced_baseline now = {
 		.content = (enum baseline_content)in->content,
 		.load = in->load,
 		.index = is_same_load ? old.index : w->index,
@@ -86,19 +88,19 @@ static void put_baseline(const struct ledger_world *w, uint32_t connection_id,
 			       &now);
 }
 
-struct receipt replaced_receipt(const struct kv *kv, uint32_t task_id)
+struct replaced_receipt replaced_receipt(const struct kv *kv, uint32_t task_id)
 {
 	struct bytes v;
 
 	if (!key_get(kv, key_of_u32(KEY_REPAIR_RECEIPT, task_id), &v))
-		return (struct receipt){0};
+		return (struct replaced_receipt){0};
 	CHECK(v.len == RECEIPT_BYTES);
-	return (struct receipt){get_u64(v.data), get_u64(v.data + 8),
-				(enum receipt_result)v.data[16]};
+	return (struct replaced_receipt){get_u64(v.data), get_u64(v.data + 8),
+					 (enum receipt_result)v.data[16]};
 }
 
 static void put_receipt(const struct kv *kv, uint32_t task_id,
-			const struct receipt *r)
+			const struct replaced_receipt *r)
 {
 	uint8_t v[RECEIPT_BYTES];
 
@@ -118,7 +120,8 @@ void replaced_release(const struct ledger_world *w,
 
 	while (!resume->is_paused && resume->author[0] &&
 	       key_next(w->kv, &at, RECEIPT_KEY_BYTES, &v)) {
-		struct receipt receipt = replaced_receipt(w->kv, key_id(&at));
+		struct replaced_receipt receipt =
+			replaced_receipt(w->kv, key_id(&at));
 
 		if (task_sync(key_id(&at)) != resume->sync_id ||
 		    receipt.result != RECEIPT_HELD ||
@@ -156,7 +159,7 @@ static void follow_target(const struct ledger_world *w,
 	    (!is_new &&
 	     replaced_load_of(old->table) == replaced_load_of(t->table)))
 		return;
-	struct baseline b = replaced_baseline(w->kv, id, target_id);
+	struct replaced_baseline b = replaced_baseline(w->kv, id, target_id);
 
 	b.revision_index = is_new || t->table->n_fields > old->table->n_fields
 				   ? w->index
@@ -231,7 +234,7 @@ static bool has_same_layouts(const struct kv *kv, uint64_t id,
 static bool is_continued_by(const struct kv *kv, const struct repair_record *r,
 			    const Synod__Command__Repair *c)
 {
-	const struct receipt last = replaced_receipt(kv, c->task_id);
+	const struct replaced_receipt last = replaced_receipt(kv, c->task_id);
 	const bool is_waiting =
 		last.entry_id == r->id && last.result >= RECEIPT_HELD;
 
@@ -337,7 +340,8 @@ static bool record_row(const struct ledger_world *w, struct repair_record *r,
 }
 
 static void take_record(const struct ledger_world *w,
-			const Synod__Command__Repair *c, struct receipt *out)
+			const Synod__Command__Repair *c,
+			struct replaced_receipt *out)
 {
 	struct repair_record r;
 	const char *problem = "";
@@ -462,7 +466,7 @@ int replaced_take(const struct ledger_world *w, const Synod__Command__Repair *c,
 		  struct err *e)
 {
 	const bool is_record = c->step == SYNOD__COMMAND__REPAIR__STEP__RECORD;
-	struct receipt receipt = replaced_receipt(w->kv, c->task_id);
+	struct replaced_receipt receipt = replaced_receipt(w->kv, c->task_id);
 
 	if (c->step == SYNOD__COMMAND__REPAIR__STEP__PUT_BACK)
 		return take_put_back(w, c, e);

@@ -24,7 +24,7 @@ enum baseline_content {
 };
 
 /* What a target's table held when its latest load began. */
-struct baseline {
+struct replaced_baseline {
 	enum baseline_content content;
 	uint32_t load;  /* as replaced_load_of */
 	uint64_t index; /* of the entry that reported it */
@@ -39,8 +39,9 @@ uint64_t replaced_row_name(uint32_t table_id, struct bytes key, uint32_t copy);
 /* The `copy` with which a row was named. */
 struct repair_row;
 uint32_t replaced_row_copy(const struct repair_row *row);
-struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
-				  uint32_t connection_id);
+struct replaced_baseline replaced_baseline(const struct kv *kv,
+					   uint32_t table_id,
+					   uint32_t connection_id);
 
 enum receipt_result {
 	RECEIPT_STORED,
@@ -52,11 +53,11 @@ enum receipt_result {
 };
 
 /* The result of the last command that was accepted from an apply task. */
-struct receipt {
+struct replaced_receipt {
 	uint64_t token, entry_id;
 	enum receipt_result result;
 };
-struct receipt replaced_receipt(const struct kv *kv, uint32_t task_id);
+struct replaced_receipt replaced_receipt(const struct kv *kv, uint32_t task_id);
 
 /* Takes one of the three steps. After an error nothing has changed. */
 int replaced_take(const struct ledger_world *w, const Synod__Command__Repair *c,

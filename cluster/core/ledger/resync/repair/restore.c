@@ -33,7 +33,7 @@ struct restore_move restore_move_of(const struct repair_row *row, bool is_undo)
 bool restore_is_in_flight(const struct kv *kv, struct bytes image)
 {
 	const struct change c = image_decode(image);
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 	struct row_key name;
 
 	row_init(r);

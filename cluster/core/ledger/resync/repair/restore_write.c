@@ -109,14 +109,14 @@ static enum repair_outcome judge_restored(struct ledger_turn *t,
 		return reported;
 	if (!repair_watch_has(t->w->kv, t->table->table->id, key))
 		return REPAIR_CHANGED;
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 
 	return r->is_known && r->n_sides ? REPAIR_BUSY : REPAIR_DONE;
 }
 
 static void send_restored(struct ledger_turn *t, struct bytes image)
 {
-	struct row *r = verdict_load(t, image_decode(image).key);
+	struct ledger_row *r = verdict_load(t, image_decode(image).key);
 	const struct part_ways ways =
 		part_send(t, image, t->table->targets, PART_CHANGE);
 

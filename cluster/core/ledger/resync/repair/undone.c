@@ -119,7 +119,7 @@ bool repair_undone_find_parked(const struct kv *kv,
 bool repair_undone_is_replaying(const struct kv *kv,
 				const struct repair_row *write)
 {
-	struct row *r = mem_alloc(sizeof *r);
+	struct ledger_row *r = mem_alloc(sizeof *r);
 	struct row_key name;
 
 	row_init(r);

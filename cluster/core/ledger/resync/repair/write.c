@@ -71,7 +71,7 @@ static enum repair_outcome find_obstacle(struct ledger_turn *t,
 		return REPAIR_BUSY;
 	if (!t->table->is_two_way)
 		return REPAIR_DONE;
-	const struct row *r = verdict_load(t, key);
+	const struct ledger_row *r = verdict_load(t, key);
 
 	return r->is_known && r->index < watch_index &&
 			       (r->n_sides || r->n_open)
@@ -116,7 +116,7 @@ static void note_holder(struct ledger_turn *t, connection_set side,
 	register_put(t, key, &h);
 }
 
-void repair_write_crown(struct ledger_turn *t, struct row *r,
+void repair_write_crown(struct ledger_turn *t, struct ledger_row *r,
 			connection_set sources, struct bytes image)
 {
 	row_crown(r, &(struct row_head){.index = t->w->index,
@@ -130,7 +130,7 @@ void repair_write_crown(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, r->maker, t->w->index);
 }
 
-static void expect_repaired(const struct ledger_turn *t, struct row *r,
+static void expect_repaired(const struct ledger_turn *t, struct ledger_row *r,
 			    const struct repair_row *row)
 {
 	const connection_set side = catalog_bit(row->connection_id);
@@ -148,7 +148,7 @@ static void track_repaired(struct ledger_turn *t, const struct repair_row *row,
 			   struct bytes common, uint64_t watch_index)
 {
 	const connection_set side = catalog_bit(row->connection_id);
-	struct row *r = verdict_load(t, image_decode(common).key);
+	struct ledger_row *r = verdict_load(t, image_decode(common).key);
 
 	if (!r->is_known || r->index < watch_index) {
 		repair_write_crown(t, r, t->table->sources & ~side, common);
@@ -223,7 +223,7 @@ static void undo_row(struct ledger_turn *t, struct repair_record *r,
 	value_buf_free(&after);
 }
 
-bool repair_write_replay(struct ledger_turn *t, struct row *r,
+bool repair_write_replay(struct ledger_turn *t, struct ledger_row *r,
 			 const struct ledger_letter *letter)
 {
 	struct repair_row row;

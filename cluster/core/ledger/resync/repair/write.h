@@ -34,7 +34,7 @@ void repair_write_emit(struct ledger_turn *t, connection_set sides,
  * So a concurrent change from any side wins over it, whatever the sync's rules,
  * and is sent back to its own side if the repair overwrites it there. A delete
  * stays a removal, because a replayed dead letter is sent this version. */
-void repair_write_crown(struct ledger_turn *t, struct row *r,
+void repair_write_crown(struct ledger_turn *t, struct ledger_row *r,
 			connection_set sources, struct bytes image);
 
 #endif

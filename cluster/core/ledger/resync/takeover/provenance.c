@@ -29,7 +29,7 @@ struct name {
 
 /* -- records --------------------------------------------------------------- */
 /* r: NULL for the table itself. */
-static struct name name_of(uint32_t table_id, const struct row *r,
+static struct name name_of(uint32_t table_id, const struct ledger_row *r,
 			   uint32_t connection_id)
 {
 	struct name name = {{KEY_TAKEOVER, TAKEOVER_KEY_PROVENANCE},
@@ -143,13 +143,13 @@ static void forget_from(const struct kv *kv, struct name at, size_t shared,
 	}
 }
 
-void provenance_forget(struct ledger_turn *t, const struct row *r)
+void provenance_forget(struct ledger_turn *t, const struct ledger_row *r)
 {
 	forget_from(t->w->kv, name_of(t->table->table->id, r, 0), OF_ROW,
 		    t->takeover);
 }
 
-void provenance_forget_side(struct ledger_turn *t, const struct row *r,
+void provenance_forget_side(struct ledger_turn *t, const struct ledger_row *r,
 			    uint32_t connection_id)
 {
 	const struct name name = name_of(t->table->table->id, r, connection_id);
@@ -215,7 +215,7 @@ static bool goes_on_from(struct ledger_turn *t, const struct provenance *x,
 	       (!base.len || rewound_is_alike(t, base, x->image));
 }
 
-void provenance_take(struct ledger_turn *t, const struct row *r,
+void provenance_take(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct ledger_claim *c)
 {
 	const struct name name = name_of(t->table->table->id, r, c->maker);
@@ -239,7 +239,7 @@ void provenance_take(struct ledger_turn *t, const struct row *r,
 	save(t, &name, &x, old_bytes);
 }
 
-void provenance_join(struct ledger_turn *t, const struct row *r,
+void provenance_join(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct provenance_version *first,
 		     const struct provenance_version *second)
 {
@@ -262,7 +262,7 @@ void provenance_join(struct ledger_turn *t, const struct row *r,
 	save(t, &name, &x, old_bytes);
 }
 
-void provenance_follow_head(struct ledger_turn *t, const struct row *r,
+void provenance_follow_head(struct ledger_turn *t, const struct ledger_row *r,
 			    uint32_t except_id)
 {
 	struct name at = name_of(t->table->table->id, r, 0), found = {0};
@@ -296,7 +296,7 @@ void provenance_take_emptied(struct ledger_turn *t,
 	save(t, &name, &x, old_bytes);
 }
 
-static void take_head(struct ledger_turn *t, const struct row *r)
+static void take_head(struct ledger_turn *t, const struct ledger_row *r)
 {
 	const struct name name = name_of(t->table->table->id, r, r->maker);
 	struct provenance x;
@@ -314,7 +314,7 @@ void provenance_take_heads(struct ledger_turn *t)
 	const struct key table = key_of_u32(KEY_ROW, t->table->table->id);
 	const struct kv *kv = t->w->kv;
 	struct row_key at = {.len = table.len};
-	struct row *r = &t->m->row;
+	struct ledger_row *r = &t->m->row;
 	struct bytes found, record;
 
 	memcpy(at.data, table.data, table.len);
@@ -338,7 +338,7 @@ void provenance_take_heads(struct ledger_turn *t)
 }
 
 /* -- queries --------------------------------------------------------------- */
-bool provenance_find(struct ledger_turn *t, const struct row *r,
+bool provenance_find(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct ledger_claim *c, struct provenance *out)
 {
 	const uint32_t table_id = t->table->table->id;
@@ -366,7 +366,7 @@ bool provenance_has_passed(struct ledger_turn *t, const struct provenance *x,
 	return rewound_is_alike(t, x->base, image);
 }
 
-bool provenance_is_there(struct ledger_turn *t, const struct row *r,
+bool provenance_is_there(struct ledger_turn *t, const struct ledger_row *r,
 			 uint32_t connection_id)
 {
 	const struct name name = name_of(t->table->table->id, r, connection_id);
@@ -375,7 +375,7 @@ bool provenance_is_there(struct ledger_turn *t, const struct row *r,
 	return t->w->kv->get(t->w->kv->ctx, name_bytes(&name), &record);
 }
 
-bool provenance_is_outdated(struct ledger_turn *t, const struct row *r,
+bool provenance_is_outdated(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c)
 {
 	struct name at = name_of(t->table->table->id, r, 0);
@@ -391,7 +391,7 @@ bool provenance_is_outdated(struct ledger_turn *t, const struct row *r,
 	return false;
 }
 
-bool provenance_is_contested(struct ledger_turn *t, const struct row *r,
+bool provenance_is_contested(struct ledger_turn *t, const struct ledger_row *r,
 			     uint32_t connection_id)
 {
 	struct name at = name_of(t->table->table->id, r, 0);

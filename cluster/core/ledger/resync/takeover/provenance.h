@@ -25,7 +25,7 @@ struct provenance {
 
 /* -- provenance.c ---------------------------------------------------------- */
 /* Records a captured change to the row. */
-void provenance_take(struct ledger_turn *t, const struct row *r,
+void provenance_take(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct ledger_claim *c);
 /* Records a TRUNCATE, which accounts for every row that its side lacks. */
 void provenance_take_emptied(struct ledger_turn *t,
@@ -33,16 +33,16 @@ void provenance_take_emptied(struct ledger_turn *t,
 /* Records the winning versions of all rows in flight. */
 void provenance_take_heads(struct ledger_turn *t);
 /* Finds the provenance that ends with the version c, or returns false. */
-bool provenance_find(struct ledger_turn *t, const struct row *r,
+bool provenance_find(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct ledger_claim *c, struct provenance *out);
 /* Returns true if one of the recorded changes started from this image. */
 bool provenance_has_passed(struct ledger_turn *t, const struct provenance *x,
 			   struct bytes image);
 /* Has another side than this one written the row? */
-bool provenance_is_contested(struct ledger_turn *t, const struct row *r,
+bool provenance_is_contested(struct ledger_turn *t, const struct ledger_row *r,
 			     uint32_t connection_id);
 /* Returns true if another side has moved on from the version c. */
-bool provenance_is_outdated(struct ledger_turn *t, const struct row *r,
+bool provenance_is_outdated(struct ledger_turn *t, const struct ledger_row *r,
 			    const struct ledger_claim *c);
 /* One side's row, and what is known of it. */
 struct provenance_version {
@@ -52,14 +52,14 @@ struct provenance_version {
 };
 /* Gives a merged winner the provenance of both versions, as if one side had
  * made all of their changes, starting from the first one's base. */
-void provenance_join(struct ledger_turn *t, const struct row *r,
+void provenance_join(struct ledger_turn *t, const struct ledger_row *r,
 		     const struct provenance_version *first,
 		     const struct provenance_version *second);
 /* Extends a resolution's provenance to the current winner, which descends from
  * it by ordinary changes. The provenance of except_id is ignored. */
-void provenance_follow_head(struct ledger_turn *t, const struct row *r,
+void provenance_follow_head(struct ledger_turn *t, const struct ledger_row *r,
 			    uint32_t except_id);
-bool provenance_is_there(struct ledger_turn *t, const struct row *r,
+bool provenance_is_there(struct ledger_turn *t, const struct ledger_row *r,
 			 uint32_t connection_id);
 /* Visits the provenance of each row that the side's applications wrote,
  * skipping resolutions and TRUNCATE. The arena is cleared before each row. */
@@ -67,25 +67,25 @@ typedef void (*provenance_visit)(struct ledger_turn *t, uint32_t connection_id,
 				 const struct provenance *x);
 void provenance_visit_side(struct ledger_turn *t, uint32_t connection_id,
 			   provenance_visit visit);
-void provenance_forget_side(struct ledger_turn *t, const struct row *r,
+void provenance_forget_side(struct ledger_turn *t, const struct ledger_row *r,
 			    uint32_t connection_id);
 /* The image in a stored record. */
 struct bytes provenance_image(struct bytes record);
 /* Deletes the row's provenance for all sides. */
-void provenance_forget(struct ledger_turn *t, const struct row *r);
+void provenance_forget(struct ledger_turn *t, const struct ledger_row *r);
 void provenance_forget_table(const struct kv *kv, uint32_t table_id,
 			     struct takeover_state *x);
 
 /* -- resolution.c ---------------------------------------------------------- */
 /* Returns true if the takeover has dealt with the version. The caller then
  * saves the row. */
-bool provenance_claim(struct ledger_turn *t, struct row *r,
+bool provenance_claim(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c);
 /* Does the same for a side that answers a re-read row with a different one. */
-bool provenance_answer(struct ledger_turn *t, struct row *r,
+bool provenance_answer(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *there);
 /* Does the same if a third side has answered first. */
-bool provenance_answer_late(struct ledger_turn *t, struct row *r,
+bool provenance_answer_late(struct ledger_turn *t, struct ledger_row *r,
 			    const struct ledger_claim *there);
 
 #endif

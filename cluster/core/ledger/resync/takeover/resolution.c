@@ -8,8 +8,8 @@
 #include "cluster/core/ledger/row_filter/part.h"
 
 static struct provenance_version version_of(struct ledger_turn *t,
-					    const struct row *r, uint32_t maker,
-					    struct bytes image)
+					    const struct ledger_row *r,
+					    uint32_t maker, struct bytes image)
 {
 	/* Copy the image, which is invalid once the winner is replaced. */
 	struct provenance_version v = {
@@ -30,7 +30,7 @@ static bool is_absent(const struct provenance_version *v)
 }
 
 /* Installs the version as a winning change that has not been delivered yet. */
-static void set_head(struct ledger_turn *t, struct row *r,
+static void set_head(struct ledger_turn *t, struct ledger_row *r,
 		     const struct provenance_version *v)
 {
 	row_crown(r,
@@ -65,7 +65,7 @@ static const struct policy_verdict ordered = {
 
 /* Delivers the winner and journals the loser. `why` is NULL, and nothing is
  * journaled, if the winner descends from the loser. */
-static void prevail(struct ledger_turn *t, struct row *r,
+static void prevail(struct ledger_turn *t, struct ledger_row *r,
 		    const struct provenance_version *winner,
 		    const struct provenance_version *loser,
 		    const struct policy_verdict *why)
@@ -86,7 +86,7 @@ static void prevail(struct ledger_turn *t, struct row *r,
 
 /* Resolves a row that only one side has. If the backup knew the key, the other
  * side has deleted it, unless the row is known to be a new insert. */
-static void settle_absence(struct ledger_turn *t, struct row *r,
+static void settle_absence(struct ledger_turn *t, struct ledger_row *r,
 			   const struct provenance_version *gone,
 			   const struct provenance_version *there)
 {
@@ -101,7 +101,7 @@ static void settle_absence(struct ledger_turn *t, struct row *r,
 		prevail(t, r, there, gone, &kept);
 }
 
-static void follow_writer(struct ledger_turn *t, struct row *r,
+static void follow_writer(struct ledger_turn *t, struct ledger_row *r,
 			  const struct provenance_version *writer,
 			  const struct provenance_version *other)
 {
@@ -160,7 +160,7 @@ static bool combine_side_changes(struct ledger_turn *t,
 	       !change_decode(image_encode(&row, &t->m->arena), out);
 }
 
-static void arbitration(struct ledger_turn *t, struct row *r,
+static void arbitration(struct ledger_turn *t, struct ledger_row *r,
 			const struct provenance_version *early,
 			const struct provenance_version *late)
 {
@@ -205,7 +205,7 @@ static bool has_third_side(const struct ledger_turn *t)
 
 /* Discards the resolved provenance. If a third side may still answer, the
  * result's provenance is kept for comparison with that answer. */
-static void discard_provenance(struct ledger_turn *t, struct row *r,
+static void discard_provenance(struct ledger_turn *t, struct ledger_row *r,
 			       const struct provenance_version *first,
 			       const struct provenance_version *second)
 {
@@ -222,7 +222,7 @@ static void discard_provenance(struct ledger_turn *t, struct row *r,
 
 /* Resolves the winner against another side's row. Returns false if they are
  * equal and nothing needs merging. */
-static bool decide(struct ledger_turn *t, struct row *r,
+static bool decide(struct ledger_turn *t, struct ledger_row *r,
 		   const struct ledger_claim *there)
 {
 	const struct provenance_version head =
@@ -268,13 +268,13 @@ static bool is_taken_over(const struct ledger_turn *t,
 	       takeover_table(t->w->kv, t->table->table->id, out);
 }
 
-static bool awaits_answer(const struct row *r)
+static bool awaits_answer(const struct ledger_row *r)
 {
 	return r->is_known && r->is_read && r->origin == ORIGIN_HEAL &&
 	       !r->judged;
 }
 
-bool provenance_answer(struct ledger_turn *t, struct row *r,
+bool provenance_answer(struct ledger_turn *t, struct ledger_row *r,
 		       const struct ledger_claim *there)
 {
 	struct takeover_table table;
@@ -285,7 +285,7 @@ bool provenance_answer(struct ledger_turn *t, struct row *r,
 
 /* Journals a late version without merging it. The winner has no provenance, so
  * it is unknown which of the late changes it already includes. */
-static void note_overtaken(struct ledger_turn *t, struct row *r,
+static void note_overtaken(struct ledger_turn *t, struct ledger_row *r,
 			   const struct provenance_version *late)
 {
 	static const struct policy_verdict overtaken = {
@@ -308,7 +308,7 @@ static void note_overtaken(struct ledger_turn *t, struct row *r,
 
 /* Sends the winner to all sides, because the previous resolution may have
  * overwritten any side's row, including the one that has now won. */
-static void send_to_all(struct ledger_turn *t, struct row *r)
+static void send_to_all(struct ledger_turn *t, struct ledger_row *r)
 {
 	connection_set mask = 0;
 
@@ -322,7 +322,7 @@ static void send_to_all(struct ledger_turn *t, struct row *r)
 }
 
 /* Returns true if the winner may derive from a resolution without this side. */
-static bool may_be_late(const struct ledger_turn *t, const struct row *r,
+static bool may_be_late(const struct ledger_turn *t, const struct ledger_row *r,
 			uint32_t id)
 {
 	struct takeover_table table;
@@ -331,7 +331,7 @@ static bool may_be_late(const struct ledger_turn *t, const struct row *r,
 	       has_third_side(t) && is_taken_over(t, &table);
 }
 
-static bool is_head_told(struct ledger_turn *t, const struct row *r,
+static bool is_head_told(struct ledger_turn *t, const struct ledger_row *r,
 			 uint32_t late_id)
 {
 	if (!version_of(t, r, r->maker, r->image).is_told)
@@ -339,7 +339,7 @@ static bool is_head_told(struct ledger_turn *t, const struct row *r,
 	return version_of(t, r, r->maker, r->image).is_told;
 }
 
-static bool decide_late(struct ledger_turn *t, struct row *r,
+static bool decide_late(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *there)
 {
 	if (!decide(t, r, there))
@@ -348,7 +348,7 @@ static bool decide_late(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-bool provenance_answer_late(struct ledger_turn *t, struct row *r,
+bool provenance_answer_late(struct ledger_turn *t, struct ledger_row *r,
 			    const struct ledger_claim *there)
 {
 	if (!may_be_late(t, r, there->maker))
@@ -373,7 +373,7 @@ bool provenance_answer_late(struct ledger_turn *t, struct row *r,
 
 /* Returns true if the side has not echoed the READ, so that no later delivery
  * is known to have been applied there. */
-static bool owes_answer(const struct row *r, uint32_t id)
+static bool owes_answer(const struct ledger_row *r, uint32_t id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == id)
@@ -384,7 +384,7 @@ static bool owes_answer(const struct row *r, uint32_t id)
 
 /* Treats a new change from a side that has not answered yet as its answer. The
  * real answer would be a row without provenance. */
-static bool take_late_change(struct ledger_turn *t, struct row *r,
+static bool take_late_change(struct ledger_turn *t, struct ledger_row *r,
 			     const struct ledger_claim *c)
 {
 	if (!c->told || c->is_read || !may_be_late(t, r, c->maker) ||
@@ -398,7 +398,7 @@ static bool take_late_change(struct ledger_turn *t, struct row *r,
 
 /* Resolves or offers a change instead of delivering it, because it could
  * overwrite changes on other sides that its origin has not seen. */
-static bool take_change(struct ledger_turn *t, struct row *r,
+static bool take_change(struct ledger_turn *t, struct ledger_row *r,
 			const struct ledger_claim *c)
 {
 	provenance_take(t, r, c);
@@ -412,7 +412,7 @@ static bool take_change(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-bool provenance_claim(struct ledger_turn *t, struct row *r,
+bool provenance_claim(struct ledger_turn *t, struct ledger_row *r,
 		      const struct ledger_claim *c)
 {
 	struct takeover_table table;

@@ -163,7 +163,7 @@ static uint64_t bytes_of_table(const struct verification_table *t)
 	return t->result.listed_bytes + t->run.listed_bytes;
 }
 
-static uint64_t bytes_of_other_tables(const struct record *r)
+static uint64_t bytes_of_other_tables(const struct verification_record *r)
 {
 	struct bytes value;
 
@@ -174,7 +174,7 @@ static uint64_t bytes_of_other_tables(const struct record *r)
 	return get_u64(value.data) - r->bytes_before;
 }
 
-static void save_total(const struct record *r)
+static void save_total(const struct verification_record *r)
 {
 	const struct key key = key_of_u32(KEY_VERIFICATION, TOTAL_ID);
 	uint8_t value[8];
@@ -191,20 +191,21 @@ static void save_total(const struct record *r)
 		key_del(r->kv, key);
 }
 
-void record_open(struct record *r, const struct kv *kv, uint32_t table_id)
+void record_open(struct verification_record *r, const struct kv *kv,
+		 uint32_t table_id)
 {
-	*r = (struct record){.kv = kv, .table_id = table_id};
+	*r = (struct verification_record){.kv = kv, .table_id = table_id};
 	verification_table_read(kv, table_id, &r->table);
 	record_set_cursor(r, r->table.cursor);
 	r->bytes_before = bytes_of_table(&r->table);
 }
 
-void record_close(struct record *r)
+void record_close(struct verification_record *r)
 {
 	value_buf_free(&r->cursor);
 }
 
-void record_save(struct record *r)
+void record_save(struct verification_record *r)
 {
 	struct value_buf buf = {0};
 
@@ -216,7 +217,7 @@ void record_save(struct record *r)
 	record_close(r);
 }
 
-void record_delete(struct record *r)
+void record_delete(struct verification_record *r)
 {
 	record_drop_run(r);
 	record_drop_result(r);
@@ -225,7 +226,7 @@ void record_delete(struct record *r)
 	record_close(r);
 }
 
-void record_set_cursor(struct record *r, struct bytes cursor)
+void record_set_cursor(struct verification_record *r, struct bytes cursor)
 {
 	value_buf_set(&r->cursor, cursor);
 	r->table.cursor = value_buf_view(&r->cursor);
@@ -359,7 +360,8 @@ bool verification_are_differences(struct bytes items)
  * Can another difference be stored? Each table has a minimum allowance, so that
  * other tables cannot keep it from listing its first rows.
  */
-static bool has_room(const struct record *r, uint64_t other_bytes, size_t len)
+static bool has_room(const struct verification_record *r, uint64_t other_bytes,
+		     size_t len)
 {
 	const struct verification_run *run = &r->table.run;
 	const uint64_t bytes = run->listed_bytes + len;
@@ -370,8 +372,9 @@ static bool has_room(const struct record *r, uint64_t other_bytes, size_t len)
 		other_bytes + bytes <= LIMIT_DIFFERENCES_BYTES_ALL);
 }
 
-static void add_difference(struct record *r, struct verification_difference *d,
-			   struct bytes item, struct value_buf *buf)
+static void add_difference(struct verification_record *r,
+			   struct verification_difference *d, struct bytes item,
+			   struct value_buf *buf)
 {
 	const uint8_t visible = r->table.generation;
 	const struct difference_key old_key =
@@ -398,7 +401,7 @@ static void add_difference(struct record *r, struct verification_difference *d,
 	run->digest ^= digest64(item.data, item.len);
 }
 
-void record_add_differences(struct record *r, struct bytes items)
+void record_add_differences(struct verification_record *r, struct bytes items)
 {
 	const uint64_t other_bytes = bytes_of_other_tables(r);
 	struct value_reader in = value_reader(items);
@@ -417,7 +420,7 @@ void record_add_differences(struct record *r, struct bytes items)
 	value_buf_free(&buf);
 }
 
-static void unlist_row(struct record *r, uint8_t generation,
+static void unlist_row(struct verification_record *r, uint8_t generation,
 		       struct verification_run *run, struct bytes row_key)
 {
 	const struct difference_key key =
@@ -438,13 +441,13 @@ static void unlist_row(struct record *r, uint8_t generation,
 	r->kv->del(r->kv->ctx, whole_key(&key));
 }
 
-void record_unlist(struct record *r, struct bytes key)
+void record_unlist(struct verification_record *r, struct bytes key)
 {
 	unlist_row(r, r->table.generation, &r->table.result, key);
 	unlist_row(r, !r->table.generation, &r->table.run, key);
 }
 
-static void drop_generation(struct record *r, uint8_t generation,
+static void drop_generation(struct verification_record *r, uint8_t generation,
 			    struct verification_run *run)
 {
 	const struct difference_key key = prefix_of(r->table_id, generation);
@@ -461,18 +464,18 @@ static void drop_generation(struct record *r, uint8_t generation,
 	*run = (struct verification_run){0};
 }
 
-void record_drop_run(struct record *r)
+void record_drop_run(struct verification_record *r)
 {
 	drop_generation(r, !r->table.generation, &r->table.run);
 	record_set_cursor(r, (struct bytes){0});
 }
 
-void record_drop_result(struct record *r)
+void record_drop_result(struct verification_record *r)
 {
 	drop_generation(r, r->table.generation, &r->table.result);
 }
 
-void record_finish_run(struct record *r)
+void record_finish_run(struct verification_record *r)
 {
 	record_drop_result(r);
 	r->table.result = r->table.run;

@@ -10,7 +10,7 @@
 #include "cluster/core/ledger/resync/verify/verification.h"
 
 /* A table's record while a command changes it. */
-struct record {
+struct verification_record {
 	const struct kv *kv;
 	uint32_t table_id;
 	struct verification_table table;
@@ -18,21 +18,22 @@ struct record {
 	uint64_t bytes_before;   /* of its differences, when it was opened */
 };
 
-void record_open(struct record *r, const struct kv *kv, uint32_t table_id);
+void record_open(struct verification_record *r, const struct kv *kv,
+		 uint32_t table_id);
 /* Each of these closes it. */
-void record_save(struct record *r);
-void record_delete(struct record *r);
-void record_close(struct record *r);
+void record_save(struct verification_record *r);
+void record_delete(struct verification_record *r);
+void record_close(struct verification_record *r);
 
-void record_set_cursor(struct record *r, struct bytes cursor);
+void record_set_cursor(struct verification_record *r, struct bytes cursor);
 /* Adds such items to the run in progress, with its time and index, as far as
  * the limits allow. */
-void record_add_differences(struct record *r, struct bytes items);
+void record_add_differences(struct verification_record *r, struct bytes items);
 /* Takes the row out of the result and of the run in progress. */
-void record_unlist(struct record *r, struct bytes key);
+void record_unlist(struct verification_record *r, struct bytes key);
 /* The run in progress becomes the result. */
-void record_finish_run(struct record *r);
-void record_drop_run(struct record *r);
-void record_drop_result(struct record *r);
+void record_finish_run(struct verification_record *r);
+void record_drop_run(struct verification_record *r);
+void record_drop_result(struct verification_record *r);
 
 #endif

@@ -171,7 +171,7 @@ static void copy_text(char *out, size_t cap, const char *text)
  * Marks the result as outdated, and drops the run in progress, which would
  * report rows that have changed since.
  */
-static void outdate(const struct ledger_world *w, struct record *r)
+static void outdate(const struct ledger_world *w, struct verification_record *r)
 {
 	record_drop_run(r);
 	continuity_break(w, r->table_id, CONTINUITY_OUTDATED);
@@ -214,7 +214,7 @@ int verification_take_request(const struct ledger_world *w,
 			"the sync or table no longer exists, so it was not verified; "
 			"see synodctl sync list");
 	for (size_t i = 0; i < sync->n_tables; i++) {
-		struct record r;
+		struct verification_record r;
 
 		if (in->table_id && in->table_id != sync->tables[i]->id)
 			continue;
@@ -249,7 +249,8 @@ static bool is_well_formed(const Synod__Command__Verified__Table *in)
 	       verification_are_differences(codec_bytes(in->differences));
 }
 
-static void note_progress(struct record *r, const struct catalog_table *t,
+static void note_progress(struct verification_record *r,
+			  const struct catalog_table *t,
 			  const Synod__Command__Verified__Table *in)
 {
 	struct verification_run *run = &r->table.run;
@@ -273,7 +274,8 @@ static void note_progress(struct record *r, const struct catalog_table *t,
 	record_add_differences(r, codec_bytes(in->differences));
 }
 
-static void note_attempt(struct record *r, const struct catalog_table *t,
+static void note_attempt(struct verification_record *r,
+			 const struct catalog_table *t,
 			 const Synod__Command__Verified__Table *in)
 {
 	struct verification_problem *p = &r->table.problem;
@@ -300,7 +302,8 @@ static void tally(struct verification_tally *sum, uint32_t table_id,
 	sum->n_rows += n_rows;
 }
 
-static void announce(struct record *r, const struct verification_run *before,
+static void announce(struct verification_record *r,
+		     const struct verification_run *before,
 		     struct verification_news *news)
 {
 	struct verification_table *t = &r->table;
@@ -330,7 +333,8 @@ static bool only_checks_repair(const struct verification_table *t)
 	       t->request_index <= t->repaired_index;
 }
 
-static void finish_run(struct record *r, const struct catalog_table *t,
+static void finish_run(struct verification_record *r,
+		       const struct catalog_table *t,
 		       struct verification_news *news)
 {
 	const struct verification_run before = r->table.result;
@@ -353,7 +357,7 @@ static void take_report(const struct ledger_world *w,
 			const Synod__Command__Verified__Table *in,
 			struct verification_news *news)
 {
-	struct record r;
+	struct verification_record r;
 
 	record_open(&r, w->kv, in->table_id);
 	if (r.table.version != in->base_version) {
@@ -413,7 +417,7 @@ int verification_take_verified(const struct ledger_world *w,
 /* -- what outdates a result ------------------------------------------------ */
 void verification_outdate(const struct ledger_world *w, uint32_t table_id)
 {
-	struct record r;
+	struct verification_record r;
 
 	if (w->level < LEVEL_RECONCILE ||
 	    !catalog_current(w->catalog, table_id))
@@ -447,7 +451,7 @@ static int64_t rest_us_of(const struct verification_table *t, uint32_t n)
 void verification_suspect(const struct ledger_world *w, uint32_t table_id,
 			  int64_t time_us)
 {
-	struct record r;
+	struct verification_record r;
 	struct verification_table *t = &r.table;
 
 	if (w->level < LEVEL_RECONCILE ||
@@ -472,7 +476,7 @@ void verification_suspect(const struct ledger_world *w, uint32_t table_id,
 void verification_note_replay(const struct ledger_world *w, uint32_t table_id,
 			      bool is_reported, int64_t time_us)
 {
-	struct record r;
+	struct verification_record r;
 
 	if (is_reported)
 		verification_suspect(w, table_id, time_us);
@@ -490,7 +494,7 @@ void verification_note_replay(const struct ledger_world *w, uint32_t table_id,
 void verification_note_repair(const struct ledger_world *w, uint32_t table_id,
 			      uint64_t n_rows, bool is_automatic)
 {
-	struct record r;
+	struct verification_record r;
 
 	if (!catalog_current(w->catalog, table_id))
 		return;
@@ -550,7 +554,8 @@ static bool has_altered_filter(const struct catalog_table *was,
 	return has_filter && is_altered;
 }
 
-static void follow_sides(struct record *r, const struct catalog_table *was,
+static void follow_sides(struct verification_record *r,
+			 const struct catalog_table *was,
 			 const struct catalog_table *t)
 {
 	struct verification_problem *p = &r->table.problem;
@@ -577,7 +582,7 @@ static void follow_table(const struct ledger_world *w,
 {
 	const struct catalog_table *was = catalog_current(before, table_id);
 	const struct catalog_table *t = catalog_current(w->catalog, table_id);
-	struct record r;
+	struct verification_record r;
 
 	record_open(&r, w->kv, table_id);
 	if (!t || !was) {
