@@ -1,4 +1,5 @@
 /* The kinds that this program was built with: connectors/CMakeLists.txt. */
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 
 const struct connector *connectors_at(size_t i)

@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "connectors/interface/connector.h"
 #include "node/config/environment.h"
 #include "node/define/define.h"
 #include "node/loop/access_config.h"

@@ -21,5 +21,5 @@ target_include_directories(synod_proto_generated SYSTEM PUBLIC
 synod_module(synod_proto
   SOURCES codec.c comparison.c compression.c value.c value_compare.c value_print.c change.c change_origin.c change_read.c change_room.c change_times.c
           cargo.c cargo_intake.c decimal.c delta.c calendar.c level.c ids.c lookup.c omitted.c echo_history.c connector_state.c
-          audit_chain.c batching.c role.c sensitive.c flag.c flow.c parity.c stored_definition.c unpack.c
+          audit_chain.c batching.c role.c sensitive.c flag.c flow.c parity.c resend.c stored_definition.c unpack.c
   NEEDS synod_base synod_proto_generated PkgConfig::ZSTD)

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 #define US_PER_S INT64_C(1000000)
 #define DAY_US (BATCHING_DAY_S * US_PER_S)
 

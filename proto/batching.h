@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* The type of the event by which an operator asks for a batch. The apply tasks
  * of its sync find it in the change log. */

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 static inline bool capture_mask_is_on(const Synod__Definition__Side *s,
 				      size_t field)

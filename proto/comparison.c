@@ -1,6 +1,7 @@
 #include "proto/comparison.h"
 
 #include "base/err.h"
+#include "proto/definition.pb-c.h"
 
 /* What both sides have a value for. */
 static bool is_met(Synod__Definition__Comparison__Op op, int order)

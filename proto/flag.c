@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 uint32_t flag_off_percent(const Synod__Definition__Table *t, size_t field)
 {
 	const uint32_t own =

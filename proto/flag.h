@@ -12,6 +12,7 @@
 #include <stdbool.h>
 
 #include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 enum { FLAG_BUCKETS = 100, FLAG_TEXT_BYTES = 16 };
 

@@ -1,6 +1,7 @@
 #include "proto/ids.h"
 
 #include "base/endian.h"
+#include "proto/definition.pb-c.h"
 #include "proto/value_scan.h"
 
 enum { HAS_UPPER = 1 };

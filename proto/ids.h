@@ -6,7 +6,7 @@
 #ifndef PROTO_IDS_H
 #define PROTO_IDS_H
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/value.h"
 
 /* -- sets of connections: bit id ------------------------------------------- */

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 
 #include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* The fields of a key come first. */
 static inline bool keyless_is(const Synod__Definition__Table *t)

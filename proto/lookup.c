@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 const Synod__Definition__Connection *
 lookup_connection(const Synod__Definition__Definition *d, uint32_t id)
 {

@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* -- in a definition ------------------------------------------------------- */
 const Synod__Definition__Connection *

@@ -3,6 +3,7 @@
 #ifndef PROTO_REBUILT_H
 #define PROTO_REBUILT_H
 
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
 /* Can the sync rebuild a table? One of its two sides must follow the other. */

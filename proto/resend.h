@@ -14,7 +14,7 @@
 #include <stdbool.h>
 
 #include "proto/definition.pb-c.h"
-#include "proto/level.h"
+#include "proto/definition_types.h"
 
 enum resend_request {
 	RESEND_NOTHING,
@@ -72,23 +72,8 @@ static inline bool resend_is_one_reload(const Synod__Definition__Side *was,
 }
 
 /* These two write the request in the form that the cluster's level allows. */
-static inline void resend_request_reload(Synod__Definition__Side *side,
-					 uint32_t level)
-{
-	if (level >= LEVEL_COMPLETE_LOG)
-		side->n_reloads++;
-	else
-		side->load++;
-}
-
-static inline void resend_request_comparison(Synod__Definition__Side *side,
-					     uint32_t level)
-{
-	if (level >= LEVEL_COMPLETE_LOG)
-		side->n_comparisons++;
-	else
-		side->load += RESEND_COMPARISON_STEP;
-}
+void resend_request_reload(Synod__Definition__Side *side, uint32_t level);
+void resend_request_comparison(Synod__Definition__Side *side, uint32_t level);
 
 /* The side gets the requests of its previous revision. */
 static inline void resend_inherit(Synod__Definition__Side *side,

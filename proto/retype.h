@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 static inline void retype_mark(Synod__Definition__Field *retired)
 {

@@ -1,6 +1,7 @@
 #include "proto/sensitive.h"
 
 #include "base/phrase.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 const char *sensitive_name_at(const Synod__Definition__Table *t,

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* The names that a field has or had on this side, numbered from 0. Some are
  * empty or repeated. NULL: there are no more. */

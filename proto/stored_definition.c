@@ -5,6 +5,7 @@
 #include "base/advice.h"
 #include "proto/codec.h"
 #include "proto/compression.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/unpack.h"

@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* Returns the stored form, whatever its size. The caller owns the blob. */
 struct blob *stored_definition_pack(const Synod__Definition__Definition *d);

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"
 #include "proto/value.h"

@@ -69,10 +69,13 @@ set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
 add_test(NAME tidy COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/tidy.sh)
 set_tests_properties(tidy PROPERTIES LABELS unit
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+add_test(NAME tidy.structure
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)
+set_tests_properties(tidy.structure PROPERTIES LABELS unit)
 add_test(NAME tidy.lint
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${PROJECT_BINARY_DIR} --changed)
 add_test(NAME tidy.lint_all
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${PROJECT_BINARY_DIR})
 # COST: the longest begin first, also in a clone that has never run them.
 set_tests_properties(tidy.lint tidy.lint_all PROPERTIES LABELS lint COST 250)
-synod_spare(tidy tidy.lint tidy.lint_all)
+synod_spare(tidy tidy.structure tidy.lint tidy.lint_all)

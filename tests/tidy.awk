@@ -232,7 +232,8 @@ function check_layout(was_comment) {
 		finding(FNR, "spaces where a tab belongs")
 	if (has_line_comment)
 		finding(FNR, "a // comment; the house writes /* */")
-	if (code ~ /^typedef/ && code !~ /\(|__int128/)
+	if (code ~ /^typedef/ && code !~ /\(|__int128/ &&
+	    FILENAME != "proto/definition_types.h")
 		finding(FNR, "typedef hides what it is; only callbacks have one")
 }
 

@@ -9,6 +9,7 @@
 #include "base/advice.h"
 #include "connectors/duckdb/duckdb.h"
 #include "connectors/interface/row_deps.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 
 enum {

@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include "connectors/common/event/kind.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 
 enum {

@@ -5,6 +5,7 @@
 #define CONNECTORS_DUCKDB_DUCKDB_H
 
 #include "connectors/duckdb/mirror.h"
+#include "connectors/interface/read.h"
 
 /* Their names begin otherwise than those of the library. */
 struct option_source mart_options(const struct connector_target *t);

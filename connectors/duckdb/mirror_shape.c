@@ -4,6 +4,7 @@
 
 #include "connectors/common/schema/kept.h"
 #include "connectors/duckdb/mirror.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"

@@ -8,6 +8,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/common/value/text.h"
 #include "connectors/duckdb/duckdb.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* Without an index each page costs a look at all keys, so they grow. */

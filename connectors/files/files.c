@@ -8,6 +8,7 @@
 #include "connectors/common/warehouse/warehouse.h"
 #include "connectors/files/source/source.h"
 #include "connectors/files/target.h"
+#include "connectors/interface/connector.h"
 
 static const char *const formats[] = {"ndjson", "csv", "parquet", NULL};
 static const char *const partitions[] = {"none", "date", "hour", NULL};

@@ -16,6 +16,7 @@
 #define CONNECTORS_FILES_HANDOUT_H
 
 #include "connectors/common/store/store.h"
+#include "connectors/interface/apply.h"
 
 enum { HANDOUT_WRITER_BYTES = 32 };
 

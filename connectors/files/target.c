@@ -10,6 +10,7 @@
 #include "connectors/files/files.h"
 #include "connectors/files/handout.h"
 #include "connectors/files/target_plan.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* Of all files that are being made. Beyond: the largest one is ended,

@@ -4,7 +4,8 @@
 #ifndef CONNECTORS_FILES_TARGET_H
 #define CONNECTORS_FILES_TARGET_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/describe.h"
 
 /* Of those tables that are written there. */
 void lake_check(const struct connector_target *t,

@@ -9,6 +9,7 @@
 #include "connectors/common/store/store.h"
 #include "connectors/files/files.h"
 #include "connectors/files/target.h"
+#include "proto/definition.pb-c.h"
 
 enum { FOLDER_BYTES_MAX = 200 };
 

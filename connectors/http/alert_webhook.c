@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/thread.h"
 #include "connectors/http/client.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 struct webhook_call {

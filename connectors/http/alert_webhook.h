@@ -6,7 +6,7 @@
 #define CONNECTORS_HTTP_ALERT_WEBHOOK_H
 
 #include "connectors/http/signature.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 struct webhook_call;
 

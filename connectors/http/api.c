@@ -7,6 +7,7 @@
 #include "connectors/common/session/option.h"
 #include "connectors/http/api_draft.h"
 #include "connectors/interface/declared_types.h"
+#include "proto/definition.pb-c.h"
 
 /* Digits of the number of requests in a limit. */
 enum { RATE_DIGITS_MAX = 9 };

@@ -10,6 +10,11 @@
 #define CONNECTORS_HTTP_API_H
 
 #include "connectors/common/adapter/service.h"
+#include "connectors/interface/option.h"
+#include "connectors/interface/option_tree.h"
+
+struct connector_findings; /* interface/describe.h */
+struct connector_schema;   /* interface/describe.h */
 
 struct api_header {
 	const char *name, *value;

@@ -5,6 +5,7 @@
 #include "base/phrase.h"
 #include "connectors/http/api_draft.h"
 #include "connectors/interface/link.h"
+#include "proto/definition.pb-c.h"
 
 struct use {
 	const struct connector_table *on;

@@ -4,6 +4,7 @@
 
 #include "base/phrase.h"
 #include "connectors/http/api_draft.h"
+#include "proto/definition.pb-c.h"
 
 struct check {
 	const struct api *api;

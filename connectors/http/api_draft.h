@@ -7,6 +7,7 @@
 #define CONNECTORS_HTTP_API_DRAFT_H
 
 #include "connectors/http/api.h"
+#include "connectors/interface/describe.h"
 
 /* connector_option.how; in brackets what stands at its place. */
 enum api_how {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/http/api_draft.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 size_t api_find_field(const struct service_table *s, const char *name)

@@ -10,6 +10,7 @@
 #define CONNECTORS_HTTP_CLIENT_H
 
 #include "connectors/http/api.h"
+#include "connectors/interface/login.h"
 #include "proto/cargo_intake.h"
 
 enum { CLIENT_AT_ONCE = 4, CLIENT_HEADERS_MAX = 8, CLIENT_COOKIES_MAX = 12 };

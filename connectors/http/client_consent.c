@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "connectors/http/jwt.h"
 #include "connectors/http/oauth_tokens.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A client notices a new login or a logout within this time. */

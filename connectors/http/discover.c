@@ -9,6 +9,7 @@
 #include "connectors/http/discover_inner.h"
 #include "connectors/http/path.h"
 #include "connectors/http/template.h"
+#include "proto/definition.pb-c.h"
 
 /* No request starts after the first limit, and none takes longer than the
  * second. Their sum is below the 30 s for which synodctl waits. */

@@ -6,6 +6,7 @@
 
 #include "connectors/http/discover_inner.h"
 #include "connectors/http/path.h"
+#include "proto/definition.pb-c.h"
 
 #define OBJECT_BYTES \
 	"0123456789_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-. "

@@ -6,6 +6,7 @@
 #include "connectors/common/adapter/adapter.h"
 #include "connectors/http/api_draft.h"
 #include "connectors/http/estimate_inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"

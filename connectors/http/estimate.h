@@ -5,6 +5,7 @@
 #define CONNECTORS_HTTP_ESTIMATE_H
 
 #include "connectors/http/remote.h"
+#include "connectors/interface/describe.h"
 
 /* No request of an estimate starts later, and none should take longer. */
 enum { ESTIMATE_WITHIN_US = 10 * 1000 * 1000 };

@@ -9,6 +9,8 @@
 #include "connectors/http/oauth_tokens.h"
 #include "connectors/http/preflight.h"
 #include "connectors/http/webhook_receive.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BLOCK_BYTES = 16384 };
 

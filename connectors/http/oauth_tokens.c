@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/shell.h"
 #include "connectors/http/client.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* For the holder to commit the result of its request. */

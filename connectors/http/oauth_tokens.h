@@ -8,6 +8,7 @@
 #define CONNECTORS_HTTP_OAUTH_TOKENS_H
 
 #include "connectors/http/api.h"
+#include "connectors/interface/login.h"
 #include "proto/limits.h"
 
 enum {

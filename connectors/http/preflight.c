@@ -6,6 +6,7 @@
 #include "connectors/http/discover_inner.h"
 #include "connectors/http/path.h"
 #include "connectors/http/template.h"
+#include "proto/definition.pb-c.h"
 
 /* No request starts later, so that a low `limit` does not stall the plan. */
 enum { START_WITHIN_US = 6 * 1000 * 1000 };

@@ -8,6 +8,7 @@
 #include "base/thread.h"
 #include "connectors/http/budget.h"
 #include "connectors/http/retry_after.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A rank goes first once it has waited for this many requests. */

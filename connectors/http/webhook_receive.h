@@ -6,6 +6,7 @@
 #define CONNECTORS_HTTP_WEBHOOK_RECEIVE_H
 
 #include "connectors/http/api.h"
+#include "connectors/interface/hook.h"
 
 int hook_open(const struct connector_target *t, void **out, struct err *e);
 const char *hook_table(void *hook, size_t i);

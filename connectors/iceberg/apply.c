@@ -9,6 +9,7 @@
 #include "connectors/iceberg/compact.h"
 #include "connectors/iceberg/deletes.h"
 #include "connectors/iceberg/takeover.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 
 /* The changes of all tables together may take this much memory. */

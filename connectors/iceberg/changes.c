@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "connectors/iceberg/key.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 64 << 10, FIRST_SLOTS = 64 };
 

@@ -6,6 +6,7 @@
 #include "connectors/common/schema/model.h"
 #include "connectors/iceberg/reader.h"
 #include "connectors/iceberg/takeover.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 

@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_ICEBERG_CHECK_H
 #define CONNECTORS_ICEBERG_CHECK_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 int ice_check(const struct connector_target *t,
 	      const struct connector_table *tables, size_t n,

@@ -6,7 +6,9 @@
 #include "connectors/iceberg/apply.h"
 #include "connectors/iceberg/check.h"
 #include "connectors/iceberg/reader.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/row_deps.h"
+#include "proto/definition.pb-c.h"
 
 static const char *const write_modes[] = {"merge-on-read", "copy-on-write",
 					  NULL};

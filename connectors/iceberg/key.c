@@ -1,6 +1,7 @@
 #include "connectors/iceberg/key.h"
 
 #include "connectors/iceberg/bytes.h"
+#include "proto/definition.pb-c.h"
 
 enum { TAG_NULL, TAG_SET, SIGN_BIT = 0x80, ESCAPED_ZERO = 0xff };
 

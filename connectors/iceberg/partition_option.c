@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/common/schema/model.h"
+#include "proto/definition.pb-c.h"
 
 enum { FIRST_PARTITION_ID = 1000, ARENA_BYTES = 1024 };
 

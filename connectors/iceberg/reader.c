@@ -13,6 +13,7 @@
 #include "connectors/iceberg/key.h"
 #include "connectors/iceberg/scan.h"
 #include "connectors/iceberg/takeover.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 16384, PAGE_BYTES = 8 << 20 };
 

@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_ICEBERG_READER_H
 #define CONNECTORS_ICEBERG_READER_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 
 int ice_reader_open(const struct connector_target *t,
 		    const struct connector_table *table,

@@ -6,6 +6,7 @@
 #include "connectors/common/schema/model.h"
 #include "connectors/common/tracking/tracking.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

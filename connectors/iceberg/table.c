@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/rng.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 4096, PREFIX_BYTES = 32 };
 

@@ -7,6 +7,7 @@
 #include "connectors/iceberg/commit.h"
 #include "connectors/iceberg/compact.h"
 #include "connectors/iceberg/deletes.h"
+#include "proto/definition.pb-c.h"
 
 /* A former owner or another engine may commit during a takeover. */
 enum { TAKEOVER_ATTEMPTS = 3 };

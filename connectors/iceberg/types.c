@@ -5,6 +5,7 @@
 
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 enum { INT32_DIGITS = 10, INT64_DIGITS = 19, UINT64_DIGITS = 20 };
 

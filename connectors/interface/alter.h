@@ -4,9 +4,11 @@
 #define CONNECTORS_INTERFACE_ALTER_H
 
 #include "connectors/common/value/native_type.h"
-#include "connectors/interface/describe.h"
+#include "connectors/interface/target.h"
 
-struct schema_model; /* connectors/common/schema/model.h */
+struct connector_column;   /* interface/describe.h */
+struct connector_findings; /* interface/describe.h */
+struct schema_model;       /* connectors/common/schema/model.h */
 struct schema_query;
 
 /* What happens to the values of a column that gets another type. */

@@ -9,9 +9,7 @@
 
 #include "connectors/interface/target.h"
 
-struct apply_handle; /* each connector defines its own */
 struct apply_row;
-struct reader_handle;
 struct row_deps;
 
 /* For a target whose commits are not durable at once, or are not atomic. */

@@ -26,6 +26,7 @@
 #define CONNECTORS_INTERFACE_APPLY_ROW_H
 
 #include "connectors/interface/target.h"
+#include "proto/change.h"
 
 /* What a guarded write expects the target to have under its key. */
 struct apply_expected {
@@ -116,11 +117,7 @@ apply_row_version(const struct apply_row *row)
 /* Could an application on the target have deleted this loaded row since it was
  * read? A target that detects such a delete rejects the row as APPLY_NEWER,
  * even in a group with writes_over. */
-static inline bool apply_row_may_be_past(const struct apply_row *row)
-{
-	return row->change.op == CHANGE_READ && !row->is_authority &&
-	       row->table->is_two_way && row->table->side->is_source;
-}
+bool apply_row_may_be_past(const struct apply_row *row);
 
 /* The schema changes of one log entry, for a target of events. */
 struct apply_ddl {

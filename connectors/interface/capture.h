@@ -5,7 +5,7 @@
 
 #include "connectors/interface/target.h"
 
-struct capture_handle;
+struct change_writer;     /* proto/change.h */
 struct connector_exports; /* export.h */
 struct capture_shape;     /* shape.h */
 

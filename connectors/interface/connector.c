@@ -11,7 +11,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "connectors/common/value/raw_value.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 #include "proto/retype.h"
 
 /* A slower answer is no measurement. */
@@ -485,4 +487,29 @@ bool connector_may_have_key(const struct connector *k, struct bytes key)
 {
 	return raw_value_may_be_key(
 		key, k->traits.has_zero_date_keys ? NATIVE_MARIADB : k->kind);
+}
+
+bool connector_is_put_back(const struct connector_table *t)
+{
+	return !t->is_two_way && t->wants_load &&
+	       resend_since(0, t->side) == RESEND_COMPARISON;
+}
+
+bool connector_has_parts(const struct connector_table *t)
+{
+	for (size_t i = 0; i < t->table->n_sides; i++)
+		if (t->table->sides[i]->n_holds)
+			return true;
+	return false;
+}
+
+bool connector_is_only_read(const struct connector_table *t)
+{
+	return !t->side->is_source && !t->side->is_target;
+}
+
+bool apply_row_may_be_past(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_READ && !row->is_authority &&
+	       row->table->is_two_way && row->table->side->is_source;
 }

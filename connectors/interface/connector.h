@@ -31,7 +31,9 @@
 #include "connectors/interface/capture.h"
 #include "connectors/interface/describe.h"
 #include "connectors/interface/hook.h"
+#include "connectors/interface/list.h"
 #include "connectors/interface/login.h"
+#include "connectors/interface/option.h"
 #include "connectors/interface/option_tree.h"
 #include "connectors/interface/read.h"
 #include "connectors/kinds.h" /* written by kinds.cmake */
@@ -44,41 +46,6 @@ struct connector_sql;   /* interface/sql_client.h */
 struct contract_row;
 struct discovery;
 struct source_cost; /* interface/source_cost.h */
-
-struct connector_option {
-	const char *name; /* NULL ends the list */
-	const char *doc;
-	const char *preset; /* NULL: none */
-	bool is_required, is_secret, is_number;
-	int64_t max;  /* of a number, which is at least 1 then; 0: any */
-	bool is_path; /* of a file; relative to base_dir */
-	/* Connections that agree in all such options are one database. */
-	bool is_address;
-	const char *const *words; /* allowed values; NULL: any */
-	uint32_t level; /* of a cluster whose nodes all know it; 0: any */
-
-	/* -- of a kind with connector_trees -- */
-	bool is_tree;  /* it may be a mapping, and is stored as JSON then */
-	bool is_whole; /* it replaces that of a known text, and is not merged */
-	/* A built-in description loses this key in a cluster below `level`. If
-	 * it is essential, the enclosing table or field is omitted with it. */
-	bool is_essential;
-	/* It restates the keys next to it, so a built-in description loses it
-	 * if the definition overrides one of those but not this key. */
-	bool is_variant;
-	/* Overriding it does not change the request that a variant restates. */
-	bool keeps_variants;
-	/* A built-in description loses it if the definition sets this key next
-	 * to it. NULL: there is no such key. */
-	const char *yields_to;
-	/* The first word of a mapping, whose value may stand in its place. */
-	bool is_main;
-	const char *form; /* how it is written, for people: "DURATION" */
-	/* The words of its mapping; "*" stands for names that people choose. */
-	const struct connector_option *below;
-	unsigned how; /* these two are for the kind's own reader */
-	size_t place;
-};
 
 /* What a kind of system is like. Nobody outside of its folder asks for its
  * name: who has to tell kinds apart adds a trait. Only code that writes SQL
@@ -279,14 +246,6 @@ bool connector_streams(const struct connector *k,
 		       const Synod__Definition__Connection *connection,
 		       const struct connector_table *t, size_t field);
 
-/* The kinds that there are, from 0 on; NULL behind the last. connectors_at, or
- * what a test puts in its place. */
-typedef const struct connector *(*connector_list)(size_t i);
-/* NULL: the list has none of this type. */
-const struct connector *connector_in(connector_list list, const char *type);
-/* Their types for people, with `between` between them; cut to cap. */
-void connector_types(connector_list list, const char *between, char *buf,
-		     size_t cap);
 /* NULL: its table is in order. Else the name of a group that is there in part,
  * or without another one that it needs; or the list of required members, if
  * one of them is missing. */

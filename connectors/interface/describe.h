@@ -99,10 +99,7 @@ int connector_looked(struct connector_look *l, struct arena *arena,
 
 /* A check gets the target of a sync in shadow mode as a side that is neither
  * captured nor written: it only has to be readable. */
-static inline bool connector_is_only_read(const struct connector_table *t)
-{
-	return !t->side->is_source && !t->side->is_target;
-}
+bool connector_is_only_read(const struct connector_table *t);
 
 /* Something that stands in the way of a sync, or that will hurt. */
 struct connector_finding {

@@ -9,8 +9,8 @@
 #ifndef CONNECTORS_INTERFACE_EXPORT_H
 #define CONNECTORS_INTERFACE_EXPORT_H
 
-#include "connectors/interface/capture.h"
 #include "connectors/interface/read.h"
+#include "proto/change.h"
 
 enum { EXPORT_NAME_BYTES = 256 };
 

@@ -1,5 +1,7 @@
 #include "connectors/interface/features.h"
 
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 

@@ -4,7 +4,8 @@
 #ifndef CONNECTORS_INTERFACE_FEATURES_H
 #define CONNECTORS_INTERFACE_FEATURES_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/list.h"
+#include "proto/definition_types.h"
 
 enum feature {
 	FEATURE_SOURCE,

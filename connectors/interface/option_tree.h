@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/value.h"
 
 enum connector_tree_kind {

@@ -6,7 +6,6 @@
 #include "connectors/interface/target.h"
 
 struct apply_referrers;
-struct reader_handle;
 /* One row, lent for the call: its key (change_key) and the values in the order
  * of the fields; is_in: it takes part (`where`). */
 struct reader_row {

@@ -12,7 +12,12 @@
 #ifndef CONNECTORS_INTERFACE_ROW_DEPS_H
 #define CONNECTORS_INTERFACE_ROW_DEPS_H
 
-#include "connectors/interface/connector.h"
+#include "proto/definition_types.h"
+#include "proto/value.h"
+
+struct apply_group;   /* interface/apply.h */
+struct apply_rejects; /* interface/apply.h */
+struct apply_row;     /* interface/apply_row.h */
 
 enum { ROW_DEPS_COLUMNS = 16 };
 

@@ -1,6 +1,7 @@
 #include "connectors/interface/sql_client.h"
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 
 struct collector {
 	struct arena *arena;

@@ -7,7 +7,6 @@
 #ifndef CONNECTORS_INTERFACE_SQL_CLIENT_H
 #define CONNECTORS_INTERFACE_SQL_CLIENT_H
 
-#include "connectors/interface/connector.h"
 #include "connectors/interface/sql_codec.h"
 
 /* Values are in the server's text form and end with a NUL, which `lengths` does

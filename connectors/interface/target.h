@@ -7,10 +7,8 @@
 #include "connectors/interface/meter.h"
 #include "connectors/interface/node.h"
 #include "connectors/interface/origin.h"
-#include "proto/change.h"
 #include "proto/echo_filter.h"
 #include "proto/ids.h"
-#include "proto/resend.h"
 
 enum {
 	CONNECTOR_CALL_MS =
@@ -26,6 +24,13 @@ enum {
 int64_t connector_now_us(void);
 int64_t connector_wall_us(void);
 
+/* Each connector defines these three for itself. */
+struct apply_handle;
+struct capture_handle;
+struct reader_handle;
+
+struct cargo_list;            /* proto/cargo.h */
+struct connector;             /* connector.h */
 struct connector_store;       /* login.h */
 struct capture_export;        /* export.h */
 struct connector_expressions; /* expression.h */
@@ -145,20 +150,10 @@ struct connector_table {
 
 /* Of a table that no position names yet: its copies have their rows from
  * before. It counts as loaded, and the task compares them with it. */
-static inline bool connector_is_put_back(const struct connector_table *t)
-{
-	return !t->is_two_way && t->wants_load &&
-	       resend_since(0, t->side) == RESEND_COMPARISON;
-}
+bool connector_is_put_back(const struct connector_table *t);
 
 /* Does one of its sides hold only a part of the rows? */
-static inline bool connector_has_parts(const struct connector_table *t)
-{
-	for (size_t i = 0; i < t->table->n_sides; i++)
-		if (t->table->sides[i]->n_holds)
-			return true;
-	return false;
-}
+bool connector_has_parts(const struct connector_table *t);
 
 /* ERR_SCHEMA: the system has no such table any more. */
 int connector_table_gone(const struct connector_table *t, struct err *e);

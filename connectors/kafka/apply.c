@@ -5,6 +5,7 @@
 
 #include "base/advice.h"
 #include "connectors/common/session/wait.h"
+#include "proto/definition.pb-c.h"
 
 /* Quick: so often the checkpoint follows the messages. */
 enum { STORE_MS = 1000 };

@@ -13,6 +13,7 @@
 
 #include "base/advice.h"
 #include "connectors/kafka/apply.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	ARENA_BYTES = 64 << 10,

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "connectors/kafka/apply.h"
+#include "proto/definition.pb-c.h"
 
 enum { IDLE_MS = 60 * 1000 };
 

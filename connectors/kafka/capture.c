@@ -21,6 +21,7 @@
 #include "connectors/kafka/group.h"
 #include "connectors/kafka/landmark.h"
 #include "connectors/kafka/position.h"
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
 enum {

@@ -11,6 +11,7 @@
 #include "connectors/kafka/check_meta.h"
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 16 << 10, SHOWN_BYTES = 60, SHOWN_BEFORE = 20 };
 /* Of the newest keys of a partition, so many say how they were placed. */

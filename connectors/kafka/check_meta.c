@@ -4,6 +4,7 @@
 #include "connectors/kafka/check_creation.h"
 #include "connectors/kafka/kafka.h"
 #include "connectors/kafka/topic.h"
+#include "proto/definition.pb-c.h"
 
 /* NULL: nothing else uses the topic. */
 static const char *other_use(const struct kafka_client *asker,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "connectors/kafka/cluster.h"
+#include "proto/definition.pb-c.h"
 
 #define CODE(name) RD_KAFKA_RESP_ERR_##name
 

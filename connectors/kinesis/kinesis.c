@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/event/kind.h"
+#include "proto/definition.pb-c.h"
 
 enum { NAME_LEN_MAX = 128, TARGET_BYTES = 64 };
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "connectors/interface/row_deps.h"
 #include "connectors/ldap/clears.h"
+#include "proto/definition.pb-c.h"
 #include "proto/held.h"
 
 /* As those of an API, docs/connectors/http.md. */

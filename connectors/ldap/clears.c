@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "connectors/ldap/adopt.h"
+#include "proto/definition.pb-c.h"
 #include "proto/held.h"
 
 enum { CLEARS_HOUR_MS = 3600 * 1000 };

@@ -11,6 +11,8 @@
 
 #include "base/map.h"
 #include "connectors/common/socket/socket.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/describe.h"
 #include "connectors/interface/link.h"
 #include "connectors/ldap/name.h"
 

@@ -8,6 +8,7 @@
 
 #include "base/advice.h"
 #include "base/base64.h"
+#include "connectors/interface/option_tree.h"
 #include "connectors/ldap/row_inner.h"
 
 enum {

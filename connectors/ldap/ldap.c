@@ -3,9 +3,11 @@
 #include <strings.h>
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/reference_column.h"
 #include "connectors/interface/spare_columns.h"
 #include "connectors/ldap/directory.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 #define PPOLICY_LOCK "pwdAccountLockedTime"

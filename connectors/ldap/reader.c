@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "proto/definition.pb-c.h"
+
 enum value_type directory_type_of(const struct entry_shape *s, size_t field)
 {
 	const Synod__Definition__Side *side = s->table->side;

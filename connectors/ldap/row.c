@@ -4,6 +4,7 @@
 
 #include "base/advice.h"
 #include "connectors/ldap/adopt.h"
+#include "proto/definition.pb-c.h"
 
 int row_refresh(struct entry_work *w, struct err *e)
 {

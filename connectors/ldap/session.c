@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "connectors/common/value/text.h"
 #include "connectors/ldap/directory.h"
+#include "proto/definition.pb-c.h"
 
 #include <openldap.h>
 

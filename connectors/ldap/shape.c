@@ -6,6 +6,7 @@
 #include "connectors/interface/reference_column.h"
 #include "connectors/interface/spare_columns.h"
 #include "connectors/ldap/directory.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum { NOTE_DIGEST_BYTES = 20, MORE_ATTRIBUTES = 4 };

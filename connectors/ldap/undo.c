@@ -1,5 +1,7 @@
 #include "connectors/ldap/undo.h"
 
+#include "proto/definition.pb-c.h"
+
 /* A larger value may not be in the journal's row itself. */
 enum { UNDO_VALUE_BYTES = 32 << 10 };
 

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "connectors/lines/lines.h"
+#include "proto/definition.pb-c.h"
 
 /* Of a value, and of what it may take when it is printed. */
 enum { VALUE_BYTES_MAX = 200, PRINTED_BYTES = 8 * VALUE_BYTES_MAX };

@@ -10,6 +10,7 @@
 
 #include "connectors/common/table/before_image.h"
 #include "connectors/lines/lines.h"
+#include "proto/definition.pb-c.h"
 
 /* A line is shorter than READ_BYTES; the format of sscanf repeats WORD_BYTES.
  */

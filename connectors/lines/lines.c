@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 static const struct connector_option options[] = {
 	{.name = "path",

@@ -11,7 +11,8 @@
 #ifndef CONNECTORS_LINES_LINES_H
 #define CONNECTORS_LINES_LINES_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/capture.h"
 
 /* A descriptor of the file, which the caller closes; or an error. */
 int lines_open(const struct connector_target *t, int flags, struct err *e);

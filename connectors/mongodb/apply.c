@@ -7,6 +7,7 @@
 #include "connectors/mongodb/batch.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* How long one call retries after write conflicts, or looks for more

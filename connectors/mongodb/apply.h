@@ -4,7 +4,7 @@
 #ifndef CONNECTORS_MONGODB_APPLY_H
 #define CONNECTORS_MONGODB_APPLY_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
 
 int mongodb_apply_open(const struct apply_setup *setup,
 		       struct apply_handle **out, uint64_t *applied_index,

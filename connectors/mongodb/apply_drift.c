@@ -6,6 +6,7 @@
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/reader.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 int mongodb_apply_checkpoint(struct apply_handle *h, uint64_t *out,

@@ -3,6 +3,7 @@
 #include "connectors/mongodb/apply.h"
 #include "connectors/mongodb/batch.h"
 #include "connectors/mongodb/reader.h"
+#include "proto/definition.pb-c.h"
 
 /* A partial index, or one with a collation, may not serve the query. */
 enum { SEARCH_MS = 1000 };

@@ -7,6 +7,7 @@
 #include "connectors/common/value/canonical.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/reader.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 64 << 10, ROW_BYTES = 4096 };
 

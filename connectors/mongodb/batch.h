@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "connectors/common/fence/fence.h"
 #include "connectors/common/schema/kept.h"
+#include "connectors/interface/apply.h"
 #include "connectors/interface/row_deps.h"
 #include "connectors/mongodb/client.h"
 #include "connectors/mongodb/indexes.h"

@@ -4,6 +4,7 @@
 #include "connectors/mongodb/batch.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/reader.h"
+#include "proto/definition.pb-c.h"
 
 enum { LIST_BYTES = 64 << 10, ARENA_BYTES = 1024 };
 

@@ -7,6 +7,7 @@
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/stream.h"
+#include "proto/definition.pb-c.h"
 
 /* The oplog has no index, so it is searched in growing windows. None is begun
  * after SEARCH_MS. */

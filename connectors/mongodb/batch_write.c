@@ -9,6 +9,7 @@
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/merge.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	DOCUMENT_BYTES_MAX = 16 << 20,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "connectors/mongodb/capture_inner.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	ARENA_BYTES = 64 << 10,

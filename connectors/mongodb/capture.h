@@ -4,8 +4,11 @@
 #ifndef CONNECTORS_MONGODB_CAPTURE_H
 #define CONNECTORS_MONGODB_CAPTURE_H
 
+#include "connectors/interface/capture.h"
+#include "connectors/interface/describe.h"
 #include "connectors/mongodb/client.h"
 #include "connectors/mongodb/position.h"
+#include "proto/change.h"
 
 /* Adds what prevents the capture of those tables that are sources, on a
  * server that is a member of a replica set. */

@@ -6,6 +6,7 @@
 #include "connectors/mongodb/path.h"
 #include "connectors/mongodb/sample.h"
 #include "connectors/mongodb/stream.h"
+#include "proto/definition.pb-c.h"
 
 enum { UNKNOWN_STAGE = 40324 };
 

@@ -7,6 +7,7 @@
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/extjson.h"
 #include "connectors/mongodb/indexes.h"
+#include "proto/definition.pb-c.h"
 #include "proto/omitted.h"
 
 /* The poll ends before the event. */

@@ -3,6 +3,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/mongodb/capture_inner.h"
 #include "connectors/mongodb/element.h"
+#include "proto/definition.pb-c.h"
 
 /* A chunk is one batch, so it is smaller than those of load.h by this factor.
  */

@@ -3,6 +3,7 @@
 #include "connectors/mongodb/capture_inner.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
+#include "proto/definition.pb-c.h"
 
 int mongodb_capture_reopen(struct capture_handle *h, struct err *e)
 {

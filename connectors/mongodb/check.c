@@ -6,11 +6,13 @@
 
 #include "connectors/common/table/before_image.h"
 #include "connectors/common/value/json.h"
+#include "connectors/interface/connector.h"
 #include "connectors/mongodb/capture.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/document.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/indexes.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	MAJOR_VERSION_MIN = 6, /* the first with pre- and post-images */

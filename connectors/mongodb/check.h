@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_MONGODB_CHECK_H
 #define CONNECTORS_MONGODB_CHECK_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 int mongodb_test(const struct connector_target *t, char *text, size_t cap,
 		 struct err *e);

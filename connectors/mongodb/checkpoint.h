@@ -9,6 +9,7 @@
 #define CONNECTORS_MONGODB_CHECKPOINT_H
 
 #include "connectors/common/fence/fence.h"
+#include "connectors/interface/apply.h"
 #include "connectors/mongodb/client.h"
 
 #define MONGODB_LOCK_FIELD "_synod_lock"

@@ -10,6 +10,7 @@
 #include "connectors/mongodb/extjson.h"
 #include "connectors/mongodb/merge.h"
 #include "connectors/mongodb/path.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 1024, PATH_DEPTH_MAX = 100 };
 /* A buffer that one large document has grown is given back. */

@@ -10,7 +10,7 @@
 #ifndef CONNECTORS_MONGODB_DOCUMENT_H
 #define CONNECTORS_MONGODB_DOCUMENT_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "connectors/mongodb/field.h"
 
 struct mongodb_mapping {

@@ -2,6 +2,7 @@
 
 #include "connectors/common/value/text.h"
 #include "connectors/mongodb/element.h"
+#include "proto/definition.pb-c.h"
 
 #define OP(name) SYNOD__DEFINITION__COMPARISON__OP__##name
 

@@ -1,6 +1,7 @@
 #include "connectors/mongodb/indexes.h"
 
 #include "connectors/mongodb/element.h"
+#include "proto/definition.pb-c.h"
 
 enum { NAMESPACE_NOT_FOUND = 26, CLOCK_SKEW_S = 5 };
 

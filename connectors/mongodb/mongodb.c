@@ -1,4 +1,5 @@
 /* The connector for MongoDB replica sets: its options and its functions. */
+#include "connectors/interface/connector.h"
 #include "connectors/mongodb/apply.h"
 #include "connectors/mongodb/capture.h"
 #include "connectors/mongodb/check.h"

@@ -8,6 +8,7 @@
 #include "connectors/mongodb/extjson.h"
 #include "connectors/mongodb/filter.h"
 #include "connectors/mongodb/indexes.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 16 << 10, LOOKUP_KEYS = 2000, LOOKUP_BYTES = 1 << 20 };
 

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_MONGODB_READER_H
 #define CONNECTORS_MONGODB_READER_H
 
+#include "connectors/interface/read.h"
 #include "connectors/mongodb/client.h"
 #include "connectors/mongodb/document.h"
 

@@ -4,6 +4,7 @@
 #define CONNECTORS_MONGODB_SCHEMA_H
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/describe.h"
 
 enum { MONGODB_N_TYPES = 24 };
 extern const struct contract_row mongodb_types[MONGODB_N_TYPES];

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/progress.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 /* Differs from the driver's own stream types. */
 enum { STREAM_TYPE = 100, IOV_BATCH_MAX = 64 };

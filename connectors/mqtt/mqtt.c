@@ -7,6 +7,7 @@
 #include "connectors/common/event/kind.h"
 #include "connectors/common/ingest/ingest.h"
 #include "connectors/mqtt/checkpoint.h"
+#include "proto/definition.pb-c.h"
 
 enum { SYNC_S_MAX = 86400 };
 

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+
 static const struct {
 	uint8_t reason;
 	int code;

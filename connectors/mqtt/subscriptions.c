@@ -2,6 +2,7 @@
 
 #include "base/digest.h"
 #include "connectors/common/ingest/topic.h"
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
 enum { ARENA_BYTES = 4096 };

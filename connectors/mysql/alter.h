@@ -3,7 +3,8 @@
 #ifndef CONNECTORS_MYSQL_ALTER_H
 #define CONNECTORS_MYSQL_ALTER_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/alter.h"
+#include "connectors/interface/describe.h"
 #include "connectors/mysql/session.h"
 
 int my_alter_type(const struct connector_column *column, enum native_kind kind,

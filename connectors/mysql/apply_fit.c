@@ -6,6 +6,7 @@
 
 #include "connectors/common/constraint/not_null.h"
 #include "connectors/mysql/apply.h"
+#include "proto/definition.pb-c.h"
 
 /* What the handle remembers of the table stays as it is: whoever writes the row
  * opens the target anew for it. */

@@ -8,6 +8,7 @@
 
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/preflight.h"
+#include "proto/definition.pb-c.h"
 
 struct my_apply_reference {
 	const char *table; /* in the same database */

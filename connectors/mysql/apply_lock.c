@@ -8,6 +8,7 @@
 #include "connectors/common/planner/plan.h"
 #include "connectors/common/value/fold_key.h"
 #include "connectors/mysql/apply.h"
+#include "proto/definition.pb-c.h"
 
 enum { LOCK_KEYS_MAX = 500 }; /* in one statement */
 

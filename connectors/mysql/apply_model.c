@@ -8,6 +8,7 @@
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/preflight.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

@@ -9,6 +9,7 @@
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/rows.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 
 /* Rows that are looked for. */
 struct looking {

@@ -9,6 +9,7 @@
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 
 enum { REFS_ASK_ROWS = 200 }; /* of one question */
 

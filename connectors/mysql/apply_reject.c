@@ -9,6 +9,7 @@
 #include "connectors/common/planner/isolate.h"
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/failure.h"
+#include "proto/definition.pb-c.h"
 
 enum { PLANNED_ROWS_MIN = 16 }; /* of a batch */
 

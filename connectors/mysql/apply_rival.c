@@ -2,6 +2,7 @@
  */
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* "SELECT ... FROM t WHERE email = 'x' LIMIT 1"; false: no column holds it. */

@@ -6,6 +6,7 @@
 #include "connectors/common/planner/model.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

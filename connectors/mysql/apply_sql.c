@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "connectors/mysql/json_spell.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static const char *column_name(const struct my_apply_target *t, size_t i)

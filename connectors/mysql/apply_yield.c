@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/mysql/apply.h"
+#include "proto/definition.pb-c.h"
 
 /* The unique columns that are not of the key, each with such a value; for other
  * types there is none, and the row is refused as ever. */

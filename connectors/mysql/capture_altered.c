@@ -7,6 +7,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/reshape.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 

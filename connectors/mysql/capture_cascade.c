@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "connectors/mysql/capture.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum {

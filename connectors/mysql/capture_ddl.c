@@ -9,6 +9,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/sql.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 /* position_table.described. Statements about a stale table were missed. */
 enum { DESCRIBED_CURRENT = 1, DESCRIBED_STALE = 2 };

@@ -5,6 +5,7 @@
  * its rows are read into memory. */
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/reader.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A READ lock makes nobody wait while it is asked for, but writers that

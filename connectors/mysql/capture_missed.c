@@ -6,6 +6,7 @@
  * it, a gap is reported, and they are compared with the other sides
  * (capture_resync.c). */
 #include "connectors/mysql/capture.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

@@ -4,6 +4,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/statement.h"
+#include "proto/definition.pb-c.h"
 
 /* On some servers names have no case; a table too much is no harm. */
 static bool is_text(struct bytes b, const char *text)

@@ -7,6 +7,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* -- after a lost position ------------------------------------------------- */
 /* A missing GTID domain was deleted, which says nothing about the others. */

@@ -11,6 +11,7 @@
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* One that is being replaced may be away for a moment. No longer: whoever drops

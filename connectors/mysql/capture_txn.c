@@ -4,6 +4,7 @@
 
 #include "base/endian.h"
 #include "connectors/mysql/capture.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/limits.h"

@@ -8,6 +8,7 @@
 #include "base/digest.h"
 #include "base/map.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	TABLES_MIN = 16,

@@ -7,6 +7,7 @@
 #define CONNECTORS_MYSQL_CHECKPOINT_H
 
 #include "connectors/common/fence/fence.h"
+#include "connectors/interface/apply.h"
 #include "connectors/mysql/session.h"
 #include "connectors/mysql/sql.h"
 

@@ -5,6 +5,7 @@
 
 #include "connectors/common/value/fold_key.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* Numbers of four hexadecimal digits, on servers of every version. */
 static void add_digits(struct sql *sql, const char *name)

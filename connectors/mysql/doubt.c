@@ -1,6 +1,7 @@
 #include "connectors/mysql/doubt.h"
 
 #include "connectors/common/value/fold_key.h"
+#include "proto/definition.pb-c.h"
 
 void my_doubt_clear(struct doubt *d)
 {

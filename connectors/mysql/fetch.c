@@ -13,6 +13,7 @@
 #include "connectors/common/value/text.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 
 enum { FETCH_KEYS_MAX = 32 };
 

@@ -4,6 +4,7 @@
 #define CONNECTORS_MYSQL_FETCH_H
 
 #include "base/arena.h"
+#include "connectors/interface/read.h"
 #include "connectors/mysql/position.h"
 #include "connectors/mysql/rows.h"
 #include "connectors/mysql/schema.h"

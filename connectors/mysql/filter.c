@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 
 static bool is_native(const struct my_schema_column *c, const char *name)
 {

@@ -5,6 +5,7 @@
 #define CONNECTORS_MYSQL_FOREIGN_H
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/apply_abilities.h"
 #include "connectors/mysql/schema.h"
 
 struct my_foreign_spec {

@@ -7,6 +7,7 @@
 #include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/load_ahead.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { LOOKUP_KEYS_MAX = 100, RESULT_ARENA_BYTES = 1024 };

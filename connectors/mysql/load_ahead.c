@@ -6,6 +6,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/connections.h"
 #include "connectors/mysql/primary.h"
+#include "proto/definition.pb-c.h"
 
 enum { AHEAD_ARENA_BYTES = 4096 };
 

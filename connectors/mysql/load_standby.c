@@ -1,6 +1,7 @@
 #include "connectors/mysql/load_standby.h"
 
 #include "connectors/mysql/capture.h"
+#include "proto/definition.pb-c.h"
 
 void my_load_forget_marks(struct my_load_standby *s)
 {

@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
 

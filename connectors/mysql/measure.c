@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "connectors/mysql/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* The server opens only the tables of the databases that are named. */
 static int query_sizes(struct my_session *s, const struct sql_path *paths,

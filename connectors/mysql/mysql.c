@@ -24,6 +24,7 @@
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/standby.h"
 #include "connectors/mysql/swap.h"
+#include "proto/definition.pb-c.h"
 
 /* A session for one call. */
 struct visit {

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_MYSQL_OBJECTS_H
 #define CONNECTORS_MYSQL_OBJECTS_H
 
+#include "connectors/common/schema/model.h"
 #include "connectors/mysql/session.h"
 
 int my_objects_read(struct my_session *s, const struct schema_query *q,

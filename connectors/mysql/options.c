@@ -12,6 +12,7 @@
 #include "connectors/common/sql/dead_letter_table.h"
 #include "connectors/common/stream/after.h"
 #include "connectors/common/tracking/options.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 static const char *const tls_words[] = {"disable",   "prefer",      "require",

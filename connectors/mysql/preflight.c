@@ -3,6 +3,7 @@
 #include "connectors/common/constraint/replica_mode.h"
 #include "connectors/mysql/after.h"
 #include "connectors/mysql/foreign.h"
+#include "proto/definition.pb-c.h"
 
 bool my_preflight_is_source(const struct my_preflight *p)
 {

@@ -4,6 +4,7 @@
 
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/preflight.h"
+#include "proto/definition.pb-c.h"
 
 /* -- the account ----------------------------------------------------------- */
 void my_preflight_put_account(const struct my_preflight *p, struct sql *out)

@@ -11,6 +11,7 @@
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/key.h"
 #include "connectors/mysql/numbers.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* "ALTER TABLE t " of a repair. */

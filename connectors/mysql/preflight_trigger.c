@@ -10,6 +10,7 @@
 #include "connectors/common/sql/online.h"
 #include "connectors/mysql/code.h"
 #include "connectors/mysql/preflight.h"
+#include "proto/definition.pb-c.h"
 
 enum trigger_column {
 	TRIGGER_NAME,

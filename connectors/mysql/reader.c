@@ -14,6 +14,7 @@
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/session_pool.h"
 #include "connectors/mysql/standby.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

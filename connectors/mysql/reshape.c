@@ -5,6 +5,7 @@
 #include "connectors/common/types/contract.h"
 #include "connectors/mysql/charset.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 
 static const char charset_words[] = " character set ";
 static const char text_types[] =

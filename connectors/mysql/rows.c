@@ -1,6 +1,7 @@
 #include "connectors/mysql/rows.h"
 
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 
 /* Apart from those that succeed: an error takes its time to be made. */
 static __attribute__((noinline)) void say_unread(const struct rows_source *s,

@@ -9,6 +9,7 @@
 #include "connectors/mysql/catalog_cache.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static char *copy_cell(struct arena *arena, const char *text)

@@ -8,6 +8,7 @@
 #include "base/backoff.h"
 #include "connectors/mysql/fetch.h"
 #include "connectors/mysql/gtid.h"
+#include "proto/definition.pb-c.h"
 
 enum { STANDBY_ARENA_BYTES = 4096 };
 

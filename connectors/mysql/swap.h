@@ -7,7 +7,7 @@
 #ifndef CONNECTORS_MYSQL_SWAP_H
 #define CONNECTORS_MYSQL_SWAP_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/alter.h"
 #include "connectors/mysql/session.h"
 
 /* The options name the host of s. */

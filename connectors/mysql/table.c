@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 enum { TABLE_ARENA_BYTES = 4096 };
 
 static void table_free(struct table *t)

@@ -5,7 +5,6 @@
 #define CONNECTORS_MYSQL_TABLE_H
 
 #include "connectors/common/stream/tracker.h"
-#include "connectors/interface/connector.h"
 #include "connectors/mysql/cell.h"
 
 /* One planned table on it. */

@@ -4,7 +4,6 @@
 #define CONNECTORS_MYSQL_TYPES_H
 
 #include "base/arena.h"
-#include "connectors/interface/connector.h"
 #include "connectors/mysql/sql.h"
 
 /* Of its own: data_type and column_type as in information_schema. */

@@ -6,6 +6,7 @@
 #include "connectors/common/event/kind.h"
 #include "connectors/common/ingest/ingest.h"
 #include "connectors/nats/checkpoint.h"
+#include "proto/definition.pb-c.h"
 
 enum { REPLICAS_MAX = 5, SYNC_S_MAX = 3600 };
 

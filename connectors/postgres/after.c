@@ -8,6 +8,7 @@
 #include "connectors/common/stream/after.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* -- may we ---------------------------------------------------------------- */
 static int look_theirs(struct session *s, const struct options *o,

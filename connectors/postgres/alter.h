@@ -3,6 +3,8 @@
 #ifndef CONNECTORS_POSTGRES_ALTER_H
 #define CONNECTORS_POSTGRES_ALTER_H
 
+#include "connectors/interface/alter.h"
+#include "connectors/interface/describe.h"
 #include "connectors/postgres/session.h"
 
 /* As connector.alter.column_type. Pure. */

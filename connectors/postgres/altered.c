@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* -- our own labels ----------------------------------------------------------
  * An ALTER of ours makes a column wider, and every row is written anew as if

@@ -18,6 +18,7 @@
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/replica_mode.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* -- opening --------------------------------------------------------------- */

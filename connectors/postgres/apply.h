@@ -32,11 +32,13 @@
 #include "connectors/common/constraint/key_cache.h"
 #include "connectors/common/fence/fence.h"
 #include "connectors/common/types/limit.h"
+#include "connectors/interface/apply.h"
 #include "connectors/postgres/heir.h"
 #include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/watchdog.h"
 #include "connectors/postgres/writers.h"
+#include "proto/definition.pb-c.h"
 
 enum apply_op {
 	APPLY_PUT,

@@ -3,6 +3,7 @@
  * its serial for each update, and does not find a row in another partition.
  * Nobody else writes such rows. */
 #include "connectors/postgres/apply.h"
+#include "proto/definition.pb-c.h"
 
 /* Of the fields that are written. */
 enum which { ALL, KEY, SET };

@@ -5,6 +5,7 @@
 #include "connectors/common/value/canonical.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/types.h"
+#include "proto/definition.pb-c.h"
 
 /* Lookups in one round trip. */
 enum { COMPARE_ROWS = 500 };

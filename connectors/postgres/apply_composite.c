@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "proto/definition.pb-c.h"
 
 /* 0: the value is not of a composite type. */
 static size_t count_attributes(const struct schema_column *c,

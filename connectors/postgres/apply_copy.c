@@ -3,6 +3,7 @@
 #include "base/advice.h"
 #include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
+#include "proto/definition.pb-c.h"
 
 /* Handed to libpq at once: the server writes while the next rows are made. */
 #define APPLY_COPY_BYTES ((size_t)32 << 10)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/postgres/apply.h"
+#include "proto/definition.pb-c.h"
 
 /* Of several things whose name the server may have meant, the last and longest.
  */

@@ -6,6 +6,7 @@
 
 #include "connectors/common/constraint/not_null.h"
 #include "connectors/postgres/apply_pipe.h"
+#include "proto/definition.pb-c.h"
 
 /* Does each value stand as it is in the columns that `now` has? Large ones that
  * are only named stay where they are: nobody has looked at them. */

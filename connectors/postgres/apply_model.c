@@ -5,6 +5,7 @@
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/binary.h"
 #include "connectors/postgres/foreign.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* The unique indexes and exclusion constraints of the tables $1 and of their

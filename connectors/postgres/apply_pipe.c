@@ -9,6 +9,7 @@
 #include "connectors/postgres/apply_count.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/checkpoint.h"
+#include "proto/definition.pb-c.h"
 
 /* Rows handed to libpq between two looks at the socket. */
 enum { APPLY_FLUSH_ROWS = 128 };

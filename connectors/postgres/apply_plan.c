@@ -1,5 +1,6 @@
 #include "connectors/postgres/apply_plan.h"
 
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 /* The encoded changes of one set. */

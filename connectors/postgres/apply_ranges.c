@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* With fewer rows for each range, the probes cost about what they save. */
 enum { ROWS_PER_RANGE_MIN = 3 };

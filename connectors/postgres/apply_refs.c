@@ -10,6 +10,7 @@
 #include "connectors/postgres/apply_pipe.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/reader.h"
+#include "proto/definition.pb-c.h"
 
 enum { REFS_ASK_ROWS = 1000 }; /* of one question */
 

@@ -2,6 +2,7 @@
  */
 
 #include "connectors/postgres/apply.h"
+#include "proto/definition.pb-c.h"
 
 struct wanted {
 	struct apply_handle *h;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "connectors/postgres/apply_pipe.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A table is screened before so many calls after its last violation. */

@@ -7,6 +7,7 @@
 
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
 

@@ -5,6 +5,7 @@
 #include "base/advice.h"
 #include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
+#include "proto/definition.pb-c.h"
 
 /* A column of the rows on their way, an array. */
 struct member {

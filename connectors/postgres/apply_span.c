@@ -21,6 +21,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/connections.h"
 #include "connectors/postgres/span_worker.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	WORKERS_MIN = 2,

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_pipe.h"
+#include "proto/definition.pb-c.h"
 
 /* Also in the statement below. */
 enum { IDLE_MS = 250 };

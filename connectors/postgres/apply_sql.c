@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "connectors/postgres/keyless.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static bool is_key_field(const struct apply_target *t, size_t i)

@@ -9,6 +9,7 @@
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_pipe.h"
 #include "connectors/postgres/apply_speculate.h"
+#include "proto/definition.pb-c.h"
 
 /* -- the end --------------------------------------------------------------- */
 /* A deferred constraint does not hold at the end of several calls: its row may

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "connectors/postgres/apply.h"
+#include "proto/definition.pb-c.h"
 
 /* The unique columns that are not of the primary key, each with such a value;
  * for other types there is none, and the row is refused as ever. */

@@ -6,6 +6,7 @@
 #include "connectors/common/session/heartbeat.h"
 #include "connectors/postgres/session_pool.h"
 #include "connectors/postgres/slot.h"
+#include "proto/definition.pb-c.h"
 
 int pg_capture_side(struct capture_handle *h, struct err *e)
 {

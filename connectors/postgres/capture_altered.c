@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 static struct altered_spec altered_of(const struct capture_handle *h)

@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/types.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static bool carries(const struct connector_column *c,

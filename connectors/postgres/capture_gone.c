@@ -14,6 +14,7 @@
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* The table of position_table.member. */

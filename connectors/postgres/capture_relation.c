@@ -7,6 +7,7 @@
 #include "connectors/common/table/reshape.h"
 #include "connectors/postgres/attnum.h"
 #include "connectors/postgres/capture.h"
+#include "proto/definition.pb-c.h"
 
 /* The layout that a message is being turned into. */
 struct relation_draft {

@@ -6,6 +6,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/gap.h"
 #include "connectors/postgres/slot.h"
+#include "proto/definition.pb-c.h"
 
 /* -- after a lost position ------------------------------------------------- */
 /* The position is intact, but some tables were missing from the publication. */

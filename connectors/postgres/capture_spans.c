@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/span.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
 

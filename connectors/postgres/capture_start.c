@@ -15,6 +15,7 @@
 #include "connectors/postgres/session_pool.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 

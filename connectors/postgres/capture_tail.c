@@ -3,6 +3,7 @@
  * given once more: only those in front of it tell old rows from new ones. */
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/gap.h"
+#include "proto/definition.pb-c.h"
 
 struct branch {
 	const struct position *at;

@@ -9,6 +9,7 @@
 #include "connectors/postgres/capture_keyless.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/generated.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/omitted.h"

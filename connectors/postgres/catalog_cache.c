@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "connectors/postgres/catalog_batch.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	TABLES_MIN = 16,

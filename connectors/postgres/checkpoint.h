@@ -5,6 +5,7 @@
 #ifndef CONNECTORS_POSTGRES_CHECKPOINT_H
 #define CONNECTORS_POSTGRES_CHECKPOINT_H
 
+#include "connectors/interface/apply.h"
 #include "connectors/postgres/session.h"
 
 #define CHECKPOINT_TABLE "checkpoint"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "connectors/common/value/fold_key.h"
+#include "proto/definition.pb-c.h"
 
 /* It compares what lower() gives. */
 static int make_fold(struct session *s, const char *collation, struct err *e)

@@ -14,6 +14,7 @@
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
+#include "proto/definition.pb-c.h"
 
 /* Columns in front of the fields: the snapshot, and whether there is a row. */
 enum { FETCH_SNAPSHOT, FETCH_IS_ROW, FETCH_FIELDS };

@@ -6,6 +6,7 @@
 #define CONNECTORS_POSTGRES_FETCH_H
 
 #include "base/arena.h"
+#include "connectors/interface/read.h"
 #include "connectors/postgres/history.h"
 #include "connectors/postgres/schema.h"
 

@@ -6,6 +6,8 @@
 #include "base/advice.h"
 #include "connectors/common/value/text.h"
 #include "connectors/postgres/sql.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 
 static int key_values(struct bytes key, struct value values[FETCH_KEYS_MAX],
 		      struct err *e)

@@ -4,6 +4,7 @@
 
 #include "connectors/common/value/text.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* The columns whose values the server orders as Synod does, or as bytes. */
 static const struct {

@@ -6,6 +6,7 @@
 #include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* 0 oid, 1 and 2 the table that refers, 3 and 4 the one that is meant, 5 name,
  * 6 and 7 a column of each, 8 on delete, 9 on update, 10 the parent's column is

@@ -3,6 +3,8 @@
 #define CONNECTORS_POSTGRES_FOREIGN_H
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/apply_abilities.h"
+#include "connectors/interface/describe.h"
 #include "connectors/postgres/session.h"
 
 struct foreign_spec {

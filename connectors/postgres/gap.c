@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/postgres/upgrade.h"
+#include "proto/definition.pb-c.h"
 
 /* What stands behind our last transaction on the old timeline was none of ours.
  */

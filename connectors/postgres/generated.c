@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/generated_sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

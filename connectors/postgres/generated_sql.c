@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* The catalog entry that records an expression's inputs differs between server
  * versions, so they are taken from its tree. */

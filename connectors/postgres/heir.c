@@ -1,6 +1,7 @@
 #include "connectors/postgres/heir.h"
 
 #include "connectors/postgres/catalog_cache.h"
+#include "proto/definition.pb-c.h"
 #include <string.h>
 
 /* One row a column; those of a foreign key together. A partition repeats those

@@ -4,6 +4,7 @@
 
 #include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 int pg_identity_has_column_list(struct session *s, const struct schema_table *t,
 				struct err *e)

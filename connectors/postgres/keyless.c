@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "proto/definition.pb-c.h"
+
 /* The value as the column stores it: rounded and padded as by the INSERT. */
 static const char *stored_type(const struct schema_column *c)
 {

@@ -7,6 +7,7 @@
 #include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/load_ahead.h"
+#include "proto/definition.pb-c.h"
 
 /* The first look-up is small, because the size of the rows is not known. */
 enum { LOOKUP_KEYS_FIRST = 4, LOOKUP_KEYS_MAX = 500 };

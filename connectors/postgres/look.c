@@ -7,6 +7,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/keyless.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
 

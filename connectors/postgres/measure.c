@@ -5,6 +5,7 @@
 #include "connectors/postgres/span.h"
 #include "connectors/postgres/sql.h"
 #include "proto/comparison.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { SIZE_PLACE, SIZE_ROWS, SIZE_HEAP, SIZE_TOAST, SIZE_FULL, SIZE_EXTENDED };

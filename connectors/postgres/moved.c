@@ -1,6 +1,7 @@
 #include "connectors/postgres/moved.h"
 
 #include "base/bytes.h"
+#include "proto/definition.pb-c.h"
 
 void pg_moved_note(struct moved *m, const struct pgoutput_message *gone,
 		   size_t from, const struct change_writer *w)

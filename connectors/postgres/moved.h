@@ -9,6 +9,7 @@
 #define CONNECTORS_POSTGRES_MOVED_H
 
 #include "connectors/postgres/relation.h"
+#include "proto/change.h"
 
 struct moved {
 	uint32_t relation;    /* of the last row, if it was deleted; else 0 */

@@ -7,6 +7,7 @@
 #define CONNECTORS_POSTGRES_NUMBERS_H
 
 #include "connectors/common/constraint/key_ranges.h"
+#include "connectors/interface/describe.h"
 #include "connectors/postgres/session.h"
 
 struct pg_numbers_place {

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_OBJECTS_H
 #define CONNECTORS_POSTGRES_OBJECTS_H
 
+#include "connectors/common/schema/model.h"
 #include "connectors/postgres/session.h"
 
 int pg_objects_read(struct session *s, const struct options *o,

@@ -15,6 +15,7 @@
 #include "connectors/common/stream/after.h"
 #include "connectors/common/tracking/options.h"
 #include "connectors/postgres/pace.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum { APPLY_SESSIONS_LEVEL = 4 };

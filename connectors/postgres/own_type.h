@@ -4,6 +4,7 @@
 #ifndef CONNECTORS_POSTGRES_OWN_TYPE_H
 #define CONNECTORS_POSTGRES_OWN_TYPE_H
 
+#include "connectors/interface/describe.h"
 #include "connectors/postgres/session.h"
 
 /* connector_column.make_type of the columns of one table. */

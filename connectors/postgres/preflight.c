@@ -1,6 +1,4 @@
 #include "connectors/postgres/preflight.h"
-#include "connectors/postgres/dead_letters.h"
-#include "proto/comparison.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +10,7 @@
 #include "connectors/common/types/contract.h"
 #include "connectors/postgres/after.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/dead_letters.h"
 #include "connectors/postgres/identity.h"
 #include "connectors/postgres/key.h"
 #include "connectors/postgres/numbers.h"
@@ -20,6 +19,8 @@
 #include "connectors/postgres/replica_mode.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
+#include "proto/comparison.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* Without tables, everything that a server may be wanted for. */

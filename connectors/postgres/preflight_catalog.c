@@ -9,6 +9,7 @@
 #include "connectors/postgres/replica_mode.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/watch.h"
+#include "proto/definition.pb-c.h"
 
 const char *pg_preflight_key_name(const struct preflight *p,
 				  const struct schema_table *t)

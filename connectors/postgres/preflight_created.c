@@ -9,6 +9,7 @@
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/writable.h"
+#include "proto/definition.pb-c.h"
 
 /* 1 if the table gets no key range. */
 static uint64_t first_key(const struct connector_table *t)

@@ -4,6 +4,7 @@
 
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* Each returns a name and a repair. They read t (nsp, name, is_target). */
 /* clang-format off */

@@ -8,6 +8,7 @@
 #include "connectors/common/schema/model.h"
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* It runs as the user who creates the sequence, and never fails
  * the statement. */

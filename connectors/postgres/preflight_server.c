@@ -4,6 +4,7 @@
 
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 enum { PREFLIGHT_VERSION_MIN = 130000 };
 

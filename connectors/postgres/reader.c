@@ -13,6 +13,7 @@
 #include "connectors/postgres/session_pool.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/standby.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

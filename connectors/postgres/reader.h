@@ -3,7 +3,8 @@
 #ifndef CONNECTORS_POSTGRES_READER_H
 #define CONNECTORS_POSTGRES_READER_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_abilities.h"
+#include "connectors/interface/read.h"
 
 int pg_reader_open(const struct connector_target *t,
 		   const struct connector_table *table,

@@ -5,6 +5,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/postgres/generated.h"
 #include "connectors/postgres/types.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static struct pgoutput_value *split_tuple(const struct rows_source *s,

@@ -10,6 +10,7 @@
 #include "connectors/postgres/pgoutput_decode.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
+#include "proto/definition.pb-c.h"
 
 /* The name as it stands wins over the same in small letters, and public over
  * other schemas. */

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_SCHEMA_H
 #define CONNECTORS_POSTGRES_SCHEMA_H
 
+#include "connectors/interface/describe.h"
 #include "connectors/postgres/session.h"
 
 /* SQL for the ids of the constraints that depend on a table: "= its oid" has to

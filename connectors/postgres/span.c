@@ -2,6 +2,7 @@
 
 #include "base/advice.h"
 #include "connectors/postgres/fetch.h"
+#include "proto/definition.pb-c.h"
 
 void pg_span_write(const struct span *s, struct value_buf *buf)
 {

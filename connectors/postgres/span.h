@@ -9,7 +9,6 @@
 #ifndef CONNECTORS_POSTGRES_SPAN_H
 #define CONNECTORS_POSTGRES_SPAN_H
 
-#include "connectors/interface/connector.h"
 #include "connectors/postgres/sql.h"
 
 /* A target copies at most so many spans at once, each on its own sessions. */

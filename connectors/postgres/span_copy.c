@@ -5,6 +5,7 @@
 
 #include "connectors/postgres/binary.h"
 #include "connectors/postgres/fetch.h"
+#include "proto/definition.pb-c.h"
 
 #define SPAN_TEMP "pg_temp.synod_span"
 enum {

@@ -5,6 +5,7 @@
 
 #include "connectors/common/stream/load.h"
 #include "connectors/postgres/sql.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	SAMPLE_ROWS = 100,

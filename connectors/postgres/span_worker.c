@@ -2,6 +2,7 @@
 
 #include "base/progress.h"
 #include "connectors/postgres/connections.h"
+#include "proto/definition.pb-c.h"
 
 static void close_source(struct span_worker *w)
 {

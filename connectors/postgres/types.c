@@ -4,6 +4,7 @@
 #include "connectors/common/types/contract.h"
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 /* The oids of built-in types never change (catalog/pg_type.dat). */
 static const struct {

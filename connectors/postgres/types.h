@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_TYPES_H
 #define CONNECTORS_POSTGRES_TYPES_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 /* Of a base type, domains already resolved. kind is pg_type.typtype ('b', 'e',
  * ...); what we do not know is VALUE_NATIVE. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "connectors/common/event/kind.h"
+#include "proto/definition.pb-c.h"
 
 enum { SYNC_S_MAX = 86400 };
 

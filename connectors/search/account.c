@@ -2,6 +2,7 @@
 #include "connectors/common/httpclient/httpclient.h"
 #include "connectors/search/client.h"
 #include "connectors/search/search.h"
+#include "proto/definition.pb-c.h"
 
 #define ROLE "synod"
 

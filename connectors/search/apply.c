@@ -7,6 +7,7 @@
 #include "connectors/search/batch.h"
 #include "connectors/search/fetch.h"
 #include "connectors/search/search.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 64 << 10 };
 

@@ -4,6 +4,7 @@
 #ifndef CONNECTORS_SEARCH_BATCH_H
 #define CONNECTORS_SEARCH_BATCH_H
 
+#include "connectors/interface/apply.h"
 #include "connectors/search/bulk.h"
 
 /* One target for each table of the apply task, in the same order. */

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "connectors/search/document.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* More than an entry has changes. The gap also absorbs the increments

@@ -17,6 +17,7 @@
 #define CONNECTORS_SEARCH_BULK_H
 
 #include "base/map.h"
+#include "connectors/interface/apply_row.h"
 #include "connectors/search/index.h"
 #include "connectors/search/state.h"
 

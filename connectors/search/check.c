@@ -4,6 +4,7 @@
 #include "connectors/search/index.h"
 #include "connectors/search/search.h"
 #include "connectors/search/state.h"
+#include "proto/definition.pb-c.h"
 
 struct checking {
 	const struct connector_target *target;

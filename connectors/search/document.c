@@ -9,6 +9,7 @@
 #include "connectors/search/array.h"
 #include "connectors/search/client.h"
 #include "connectors/search/unwrap.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	ID_BYTES_MAX = 512, /* the servers' limit */

@@ -4,6 +4,7 @@
 #ifndef CONNECTORS_SEARCH_DOCUMENT_H
 #define CONNECTORS_SEARCH_DOCUMENT_H
 
+#include "connectors/interface/apply_row.h"
 #include "connectors/search/table.h"
 
 /* A hash follows it, so no key has this prefix alone as its ID. */

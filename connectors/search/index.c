@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/digest.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	GC_DELETES_DEFAULT_US = 60 * 1000 * 1000,

@@ -9,6 +9,7 @@
 #include "connectors/search/index.h"
 #include "connectors/search/search.h"
 #include "connectors/search/unwrap.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 16 << 10 };
 

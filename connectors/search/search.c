@@ -4,6 +4,7 @@
 
 #include "connectors/common/aws/credentials.h"
 #include "connectors/common/event/kind.h"
+#include "connectors/interface/connector.h"
 #include "connectors/search/state.h"
 #include "connectors/search/table.h"
 

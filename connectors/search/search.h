@@ -3,7 +3,9 @@
 #ifndef CONNECTORS_SEARCH_SEARCH_H
 #define CONNECTORS_SEARCH_SEARCH_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/describe.h"
+#include "connectors/interface/read.h"
 
 /* -- apply.c --------------------------------------------------------------- */
 int search_apply_open(const struct apply_setup *setup,

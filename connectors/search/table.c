@@ -2,6 +2,7 @@
 
 #include "connectors/interface/declared_types.h"
 #include "connectors/search/client.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum { NAME_BYTES_MAX = 255 };

@@ -4,7 +4,6 @@
 #define CONNECTORS_SEARCH_TABLE_H
 
 #include "connectors/common/schema/kept.h"
-#include "connectors/interface/connector.h"
 
 /* Synod writes to a concrete index through an alias with this suffix. */
 #define SEARCH_ALIAS_SUFFIX ".synod"

@@ -3,7 +3,8 @@
 #ifndef CONNECTORS_SQLITE_ALTER_H
 #define CONNECTORS_SQLITE_ALTER_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/alter.h"
+#include "connectors/interface/describe.h"
 
 int sqlite_alter_type(const struct connector_column *other,
 		      enum native_kind kind, char *buf, size_t cap,

@@ -5,6 +5,7 @@
 #include "base/advice.h"
 #include "connectors/common/value/canonical.h"
 #include "connectors/sqlite/applied_sql.h"
+#include "proto/definition.pb-c.h"
 
 enum { STATEMENT_KEY_MAX = 8 + CHANGE_VALUES_MAX / 8 };
 

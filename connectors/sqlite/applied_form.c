@@ -2,6 +2,7 @@
  * table tell. Until they do, they are looked at again now and then. */
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 enum { FORM_ROWS = 64, FORM_LOOK_US = 1000 * 1000 };
 

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 static const char *column_name(const struct applied *t, uint32_t i)
 {

@@ -9,6 +9,7 @@
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/reader.h"
+#include "proto/definition.pb-c.h"
 
 /* -- tables ---------------------------------------------------------------- */
 static bool is_key_name(const struct applied *t, const char *name)

@@ -7,6 +7,7 @@
 #include "connectors/common/planner/plan.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/foreign.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { PLAN_ROWS_MIN = 16 };

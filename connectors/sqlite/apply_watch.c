@@ -10,6 +10,7 @@
 
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/triggers.h"
+#include "proto/definition.pb-c.h"
 
 /* A table that was renamed away has taken its triggers along. */
 static bool has_triggers(const struct triggers *g, const struct applied *t)

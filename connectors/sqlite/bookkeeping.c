@@ -4,6 +4,7 @@
 
 #include "base/advice.h"
 #include "base/rng.h"
+#include "proto/definition.pb-c.h"
 
 static const char schema[] = BOOKKEEPING_STATE_SQL
 	"CREATE TABLE IF NOT EXISTS \"_synod_checkpoint\"("

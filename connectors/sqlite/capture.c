@@ -8,6 +8,7 @@
 #include "connectors/sqlite/columns.h"
 #include "connectors/sqlite/rekey.h"
 #include "connectors/sqlite/replaced.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* How long a file rests after a migration; and how long at the most one

@@ -9,6 +9,7 @@
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/triggers.h"
+#include "proto/definition.pb-c.h"
 
 int sqlite_captured_changed(const struct captured *t, struct err *e,
 			    const char *what, const char *name)

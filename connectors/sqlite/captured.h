@@ -6,7 +6,6 @@
 
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/types.h"
-#include "proto/change.h"
 
 struct captured {
 	struct connector_table ct;

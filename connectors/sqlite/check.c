@@ -16,6 +16,7 @@
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/triggers.h"
 #include "connectors/sqlite/types.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 struct checking {

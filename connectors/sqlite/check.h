@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_SQLITE_CHECK_H
 #define CONNECTORS_SQLITE_CHECK_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "connectors/sqlite/db.h"
 
 int sqlite_check(const struct connector_target *t,

@@ -8,6 +8,7 @@
 #include "connectors/common/value/sql_token.h"
 #include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* CREATE TRIGGER ... [WHEN ...] BEGIN ...; END */
 struct places {

@@ -15,6 +15,7 @@
 #ifndef CONNECTORS_SQLITE_COLUMNS_H
 #define CONNECTORS_SQLITE_COLUMNS_H
 
+#include "connectors/interface/describe.h"
 #include "connectors/sqlite/capture.h"
 
 struct connector_column sqlite_columns_describe(const struct table_column *c);

@@ -16,6 +16,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	BUSY_STEP_MS = 10,

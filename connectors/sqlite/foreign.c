@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* 0 number, 1 parent, 2 column, 3 the parent's: where it is not said, of its
  * primary key, 4 and 5 on delete and update, 6 the parent numbers its rows, 7

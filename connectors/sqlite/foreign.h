@@ -4,6 +4,8 @@
 #define CONNECTORS_SQLITE_FOREIGN_H
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/apply_abilities.h"
+#include "connectors/interface/describe.h"
 #include "connectors/sqlite/db.h"
 #include "connectors/sqlite/table.h"
 

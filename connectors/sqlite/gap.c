@@ -13,6 +13,7 @@
  * Before level 5, a table without a load is paused instead. */
 #include "connectors/common/stream/resync.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 static enum position_resync worse(enum position_resync a,

@@ -3,6 +3,7 @@
 #include "connectors/sqlite/applied_sql.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* -- what refers to a table ------------------------------------------------ */
 static uint32_t place_in_key(const struct applied *t, const char *name)

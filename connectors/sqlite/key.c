@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/common/constraint/unique.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static struct unique unique_of(const struct table *t,

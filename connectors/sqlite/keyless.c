@@ -2,6 +2,7 @@
 
 #include "connectors/common/value/fold_key.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/definition.pb-c.h"
 
 int sqlite_keyless_copy(const struct keyless_copy *c, int64_t *seq,
 			sqlite3_stmt **out, struct err *e)

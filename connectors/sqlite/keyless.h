@@ -10,6 +10,7 @@
 
 #include "connectors/sqlite/captured.h"
 #include "connectors/sqlite/position.h"
+#include "proto/change.h"
 
 /* Zeroed, no load is under way. */
 struct sqlite_keyless {

@@ -5,6 +5,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/foreign.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static struct captured *captured_of(const struct capture_handle *h,

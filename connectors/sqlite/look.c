@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 enum { TURN_MS = 100, COLUMNS = 4 };

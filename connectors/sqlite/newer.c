@@ -13,6 +13,7 @@
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/triggers.h"
 #include "connectors/sqlite/triggers_text.h"
+#include "proto/definition.pb-c.h"
 
 /* A capture that is so far behind is not asked: what is in doubt is written. */
 enum { NEWER_RECORDS = 500 };

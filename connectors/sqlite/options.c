@@ -7,6 +7,7 @@
 #include "connectors/common/session/url_option.h"
 #include "connectors/common/sql/dead_letter_table.h"
 #include "connectors/common/tracking/options.h"
+#include "proto/definition.pb-c.h"
 
 enum { BUSY_MS = 5000 };
 

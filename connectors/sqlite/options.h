@@ -2,7 +2,8 @@
 #ifndef CONNECTORS_SQLITE_OPTIONS_H
 #define CONNECTORS_SQLITE_OPTIONS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/option.h"
+#include "connectors/interface/target.h"
 
 enum { OPTIONS_PATH_MAX = 1024 };
 

@@ -5,6 +5,7 @@
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 /* As key_cache.read. */
 static int read_table_keys(void *ctx, size_t i, struct foreign_keys *out,

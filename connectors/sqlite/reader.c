@@ -9,6 +9,7 @@
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/keyless.h"
 #include "connectors/sqlite/writer.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 struct reader_handle {

@@ -1,5 +1,7 @@
 #include "connectors/sqlite/rekey.h"
 
+#include "proto/definition.pb-c.h"
+
 struct conversion {
 	struct capture_handle *h;
 	const struct connector_table *table;

@@ -8,6 +8,7 @@
  * after two steps that no created, dropped or altered object accounts for. */
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/objects.h"
+#include "proto/definition.pb-c.h"
 
 enum { CHANGES = 2 }; /* one drops, one makes */
 enum { FLUSH_BUSY_MS = 20, FLUSH_RETRY_US = 1000000 };

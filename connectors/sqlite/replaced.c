@@ -6,6 +6,7 @@
 
 #include "base/digest.h"
 #include "connectors/common/stream/dropped.h"
+#include "proto/definition.pb-c.h"
 
 /* A table's row in sqlite_schema; at is NULL if it is of no interest. */
 struct schema_entry {

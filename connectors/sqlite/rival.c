@@ -3,6 +3,7 @@
 #include "connectors/common/value/fold_key.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/definition.pb-c.h"
 
 static void build_rival_sql(struct sql *s, const struct applied *t,
 			    const struct row_deps_key *key)

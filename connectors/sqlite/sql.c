@@ -1,5 +1,7 @@
 #include "connectors/sqlite/sql.h"
 
+#include "proto/definition.pb-c.h"
+
 /* A column without affinity tells a number from its text. */
 const struct sql_dialect sqlite_sql_dialect = {'"', " AND ", sqlite_sql_literal,
 					       1u << VALUE_INT64};

@@ -4,6 +4,7 @@
 
 #include "connectors/common/constraint/check_constraint.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "connectors/sqlite/alter.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/capture.h"

@@ -5,6 +5,7 @@
 #include "connectors/common/stream/dropped.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/replaced.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/resend.h"
 

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "connectors/sqlite/triggers_text.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { NAME_MAX_BYTES = 80 };

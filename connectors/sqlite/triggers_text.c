@@ -7,6 +7,7 @@
 #include "connectors/common/constraint/unique.h"
 #include "connectors/sqlite/columns.h"
 #include "connectors/sqlite/key.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* What one table's triggers are made of. */

@@ -11,6 +11,7 @@
 #include "connectors/common/types/contract.h"
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/describe.h"
 
 enum { UUID_DIGITS = 32 };
 

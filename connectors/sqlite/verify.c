@@ -8,6 +8,7 @@
 #include "connectors/common/table/origin.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/columns.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 static bool has_table(struct capture_handle *h, const char *name,

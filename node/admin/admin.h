@@ -17,7 +17,6 @@
 #include "node/run/running.h"
 #include "proto/admin.pb-c.h"
 #include "proto/command.pb-c.h"
-#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 /* Requests that wait. The door holds back what is beyond its own limit; on its

@@ -11,6 +11,8 @@
 #include "cluster/wire/door.h"
 #include "connectors/common/value/native_type.h"
 #include "connectors/common/value/text.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { CELL_TEXT_MAX = 256, KEY_TEXT_MAX = 1024, KEY_FIELDS_MAX = 64 };

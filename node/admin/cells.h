@@ -7,7 +7,6 @@
 #include "cluster/core/definitions/catalog.h"
 #include "node/task/viewer/viewer.h"
 #include "proto/admin.pb-c.h"
-#include "proto/change.h"
 
 struct door_request;
 

@@ -10,6 +10,7 @@
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/discovery.h"
 #include "node/admin/admin.h"
 #include "node/define/check/check.h"

@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/tasks/task_reached.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/open_writers.h"
 #include "node/evolution/controller/controller.h"
 #include "node/run/schema/migration_pass.h"

@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row_filter/join.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/admin.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/compare/compare_sides.h"

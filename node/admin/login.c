@@ -6,6 +6,7 @@
 
 #include "base/shell.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/admin.h"
 #include "node/define/define.h"
 #include "proto/level.h"

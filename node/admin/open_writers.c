@@ -1,7 +1,9 @@
 #include "node/admin/open_writers.h"
 
 #include "connectors/common/schema/writer.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/sql_client.h"
+#include "proto/definition.pb-c.h"
 
 /* The server does not say which tables a transaction has written. A prepared
  * one may have no connection. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/rng.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/admin.h"
 #include "node/config/value.h"
 #include "node/run/external_secrets.h"

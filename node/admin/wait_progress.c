@@ -19,6 +19,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/tasks/task_reached.h"
 #include "connectors/common/tracking/unlogged_cascade.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "node/evolution/controller/controller.h"
 #include "node/evolution/evolution.h"

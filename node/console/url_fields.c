@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/ctl/output.h"
 #include "node/define/common/db_url.h"
 #include "node/define/define.h"

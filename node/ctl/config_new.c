@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/option_tree.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_file.h"
 #include "node/ctl/draft/draft.h"

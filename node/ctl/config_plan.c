@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/phrase.h"
+#include "connectors/interface/describe.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/plan_findings.h"
 #include "node/define/define.h"

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/describe.h"
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 #include "node/define/define.h"

@@ -8,6 +8,8 @@
 
 #include "base/check.h"
 #include "connectors/common/sql/script.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_file.h"

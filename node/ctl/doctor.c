@@ -7,6 +7,7 @@
 
 #include "base/phrase.h"
 #include "base/shell.h"
+#include "connectors/interface/describe.h"
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"

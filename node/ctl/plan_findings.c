@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/describe.h"
 #include "node/define/define.h"
 
 /* Similar findings may name different columns or triggers. If more words than

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/describe.h"
 #include "node/ctl/config_plan.h"
 #include "node/ctl/plan_findings.h"
 #include "node/define/define.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
 #include "node/config/config.h"
 #include "node/config/nearest.h"
 #include "node/define/define.h"

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/option_tree.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
 #include "node/define/define.h"

@@ -22,9 +22,13 @@
 
 #include "base/arena.h"
 #include "cluster/core/definitions/catalog.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/list.h"
+#include "connectors/interface/option.h"
+#include "connectors/interface/target.h"
 #include "node/config/field.h"
 #include "node/config/problem.h"
+
+struct connector_known; /* interface/option_tree.h */
 
 /* Ends a failed check of a connection that no node reaches over the network.
  * synodctl looks for it to choose its hint. */

@@ -6,6 +6,7 @@
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/remote_check.h"
 #include "node/define/plan/plan.h"

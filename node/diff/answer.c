@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/control/command.h"
+#include "proto/definition.pb-c.h"
 
 static bool is_lacking(const Synod__Admin__CompareRow *row, const char *name)
 {

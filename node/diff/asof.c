@@ -8,6 +8,7 @@
 #include "connectors/common/value/canonical.h"
 #include "node/diff/answer.h"
 #include "node/task/reconcile/compare/compare_part.h"
+#include "proto/definition.pb-c.h"
 
 enum { ASOF_NOTE_BYTES = 256 };
 

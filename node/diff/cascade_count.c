@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "node/task/cascade/cascade_walk.h"
 #include "node/task/journal/layout.h"

@@ -4,9 +4,12 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "node/define/define.h"
 #include "node/diff/answer.h"
 #include "node/diff/unenforced_key.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 

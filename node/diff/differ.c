@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "connectors/interface/read.h"
 #include "node/diff/structure.h"
 #include "node/task/viewer/reason.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A side that fails is tried this often in a row. */

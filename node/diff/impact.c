@@ -5,11 +5,13 @@
 #include "base/thread.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "node/task/condition.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/compare/compare_set.h"
 #include "node/task/reconcile/compare/compare_sides.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 

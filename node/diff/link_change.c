@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "node/diff/link_inner.h"
 #include "node/task/viewer/reason.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	COMMAND_ITEMS = 500,

@@ -6,7 +6,9 @@
 #include "base/phrase.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
 #include "node/diff/link_inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { PROBLEMS_MAX = 50, FIND_RECORDS = 100, KEY_ATTEMPTS = 64 };
 

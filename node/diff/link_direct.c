@@ -2,6 +2,7 @@
  * state, so an undo takes the old values from the repair journal. */
 #include "base/check.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/diff/link_inner.h"
 
 enum { DIRECT_ARENA_BYTES = 4096 };

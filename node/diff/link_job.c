@@ -7,10 +7,12 @@
 
 #include "base/check.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "node/diff/differ.h"
 #include "node/diff/link_inner.h"
 #include "node/task/viewer/reason.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 struct link_job {

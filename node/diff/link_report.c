@@ -7,12 +7,14 @@
 #include "base/phrase.h"
 #include "cluster/core/control/command.h"
 #include "connectors/common/value/match.h"
+#include "connectors/interface/connector.h"
 #include "node/diff/link_inner.h"
 #include "node/diff/link_pairs.h"
 #include "node/task/reconcile/compare/canonical.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "node/task/spool.h"
 #include "node/task/viewer/viewer.h"
+#include "proto/definition.pb-c.h"
 
 enum { LIST_ITEMS = 256, SHOWN_BYTES = 256 };
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "node/task/spool.h"
+#include "proto/definition.pb-c.h"
 
 /* When a bucket takes more memory than this, rows with more versions than that
  * become unknown. */

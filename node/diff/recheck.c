@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/phrase.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/task/history/event.h"
 #include "proto/keyless.h"
 

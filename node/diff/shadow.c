@@ -11,6 +11,7 @@
 #include "node/diff/answer.h"
 #include "node/task/background.h"
 #include "node/task/viewer/reason.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 

@@ -5,8 +5,10 @@
 
 #include "base/map.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/read.h"
 #include "node/task/reconcile/compare/compare.h"
 #include "proto/capture_mask.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

@@ -1,8 +1,10 @@
 #include "node/diff/structure.h"
 
 #include "connectors/common/schema/lacking.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/table_pair.h"
 #include "node/task/reconcile/compare/compare.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 struct mirror_comparison {

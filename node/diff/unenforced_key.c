@@ -7,7 +7,11 @@
 #include "base/map.h"
 #include "base/phrase.h"
 #include "connectors/common/value/fold_key.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/task/spool.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 
 enum { KEY_BUCKETS = 512, KEY_TEXT_MAX = 200 };
 

@@ -2,6 +2,7 @@
 
 #include "connectors/common/value/canonical.h"
 #include "node/diff/asof.h"
+#include "proto/definition.pb-c.h"
 
 const char unlogged_doubt[] =
 	"a foreign key cascade may have changed the row, and the source does not log cascades";

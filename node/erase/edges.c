@@ -2,6 +2,7 @@
 #include "connectors/common/constraint/replica_mode.h"
 #include "connectors/common/constraint/slice.h"
 #include "node/erase/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* By name, because a later revision can reuse a connection's ID. */

@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/endian.h"
 #include "node/erase/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { LINE_BYTES = 10000 * ERASURE_DIGEST_BYTES, CURSOR_BYTES = 13 };
 

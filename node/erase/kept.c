@@ -5,10 +5,12 @@
 
 #include "base/siphash.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/erase/inner.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "node/task/reconcile/compare/compare_sides.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 static const Synod__Definition__Connection *
 connection_of(const struct erase_side *s)

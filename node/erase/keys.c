@@ -6,6 +6,7 @@
 #include "connectors/common/value/fold_key.h"
 #include "connectors/common/value/text.h"
 #include "node/erase/inner.h"
+#include "proto/definition.pb-c.h"
 
 struct bytes erase_value_text(const Synod__Definition__Field *f,
 			      const struct value *v, struct arena *arena)

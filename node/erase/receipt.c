@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/ledger.h"
 #include "cluster/core/storage/purge.h"
 #include "node/erase/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/unpack.h"
 
 #define VERIFIED_GONE "verified gone"

@@ -6,6 +6,7 @@
  */
 #include "connectors/common/constraint/slice.h"
 #include "node/erase/inner.h"
+#include "proto/definition.pb-c.h"
 
 struct erase_row *erase_find_row(const struct erase_table *t, struct bytes key)
 {

@@ -5,7 +5,9 @@
 #include "base/check.h"
 #include "connectors/common/table/recovery.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/erase/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { FIND_KEYS = 200, SCAN_ROWS = 1000 };
 

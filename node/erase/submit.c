@@ -3,6 +3,7 @@
 #include "base/rng.h"
 #include "node/erase/inner.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 struct erasure_submission {
 	struct erase_work *w;

@@ -6,6 +6,7 @@
 #include "connectors/common/value/fold_key.h"
 #include "node/erase/inner.h"
 #include "node/task/history/history.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 struct revision_listing {

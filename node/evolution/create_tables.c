@@ -6,6 +6,7 @@
 
 #include "base/digest.h"
 #include "connectors/common/schema/writer.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"

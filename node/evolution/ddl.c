@@ -7,6 +7,7 @@
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/types/column_default.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/evolution/internal.h"
 #include "proto/level.h"

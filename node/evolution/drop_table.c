@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/schema/writer.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/internal.h"
 
 /* If the table is the sync's last one, it stays in the definition. */

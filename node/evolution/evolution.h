@@ -22,6 +22,8 @@
 #define NODE_EVOLUTION_EVOLUTION_H
 
 #include "cluster/core/tasks/tasks.h"
+#include "connectors/interface/alter.h"
+#include "connectors/interface/capture.h"
 #include "node/define/define.h"
 #include "proto/limits.h"
 

@@ -8,6 +8,7 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

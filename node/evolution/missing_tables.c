@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/shape.h"
 #include "node/evolution/join.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 

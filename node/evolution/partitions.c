@@ -4,6 +4,7 @@
  * its former parent would delete its rows there. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
 

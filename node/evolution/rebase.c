@@ -1,6 +1,7 @@
 #include "node/evolution/rebase.h"
 
 #include "cluster/core/definitions/definition.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum version { VERSION_BASE, VERSION_OURS, VERSION_THEIRS, VERSIONS };

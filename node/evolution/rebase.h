@@ -5,7 +5,7 @@
 #define NODE_EVOLUTION_REBASE_H
 
 #include "base/arena.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* `ours` and `theirs` were both derived from `base`. */
 struct rebase {

@@ -9,6 +9,7 @@
 #include "connectors/common/constraint/key_ranges.h"
 #include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/define/check/check.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/internal.h"

@@ -5,6 +5,7 @@
 
 #include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/internal.h"

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/definitions/definition.h"
 #include "connectors/common/types/column_default.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/internal.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"

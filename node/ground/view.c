@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/row_filter/join.h"
+#include "proto/definition.pb-c.h"
 
 struct view_catalog *view_catalog_new(struct catalog *c, uint64_t since)
 {

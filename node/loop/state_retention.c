@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/conflict/expire.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "node/node.h"
+#include "proto/level.h"
 
 enum { TURN_US = 200 * 1000, REPORT_US = 30 * 60 * 1000 * 1000 };
 /* Rows of a few kilobytes take twice their size in the state, so the two

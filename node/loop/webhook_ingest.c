@@ -5,10 +5,12 @@
 
 #include "base/log.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "node/ground/ground.h"
 #include "node/loop/webhook_listener.h"
 #include "node/run/external_secrets.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	POST_ARENA_BYTES = 4096,

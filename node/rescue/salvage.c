@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/delivery/outcome.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 enum { LOOK_MS = 5 };
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/connector.h"
 #include "node/run/running.h"
 
 enum { LOOK_US = 1000 * 1000 };

@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/digest.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "node/run/running.h"
 #include "proto/level.h"

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 #include "node/run/task_metrics.h"
 

@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "cluster/core/definitions/topology.h"
 #include "cluster/core/delivery/write_gate.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"

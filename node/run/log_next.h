@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/shell.h"
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 
 #define LOG_NEXT_GAP                                                           \
 	"synodctl gap list  # Synod resynchronizes the tables automatically; " \

@@ -1,6 +1,7 @@
 #include "node/run/pending.h"
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"

@@ -11,6 +11,7 @@
 #include "cluster/core/control/command.h"
 #include "connectors/common/session/option.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/run/external_secrets.h"
 #include "node/run/runner_cleanup.h"
 #include "node/run/runner_task.h"

@@ -18,7 +18,7 @@
 #include <stdatomic.h>
 
 #include "base/mailbox.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/capture.h"
 #include "node/define/define.h"
 #include "node/run/desired_tasks.h"
 #include "node/run/secret_store.h"

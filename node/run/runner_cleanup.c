@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "base/log.h"
 #include "cluster/core/delivery/write_gate.h"
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 
 enum {

@@ -2,6 +2,7 @@
  * showing a capture task the apply tasks of its connection. */
 #include "cluster/core/control/command.h"
 #include "cluster/core/storage/connector_state.h"
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 #include "proto/codec.h"
 

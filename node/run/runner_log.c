@@ -7,6 +7,7 @@
 #include "cluster/core/delivery/outcome.h"
 #include "cluster/core/delivery/sync_hold.h"
 #include "cluster/core/ledger/erasure/erasure.h"
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 #include "proto/batching.h"
 #include "proto/codec.h"

@@ -10,6 +10,7 @@
 #include "cluster/core/ledger/row/skipped.h"
 #include "cluster/core/security/scrub.h"
 #include "cluster/core/storage/purge.h"
+#include "connectors/interface/connector.h"
 #include "node/run/log_next.h"
 #include "node/run/runner_task.h"
 #include "node/task/apply/apply.h"

@@ -10,6 +10,7 @@
 
 #include "base/advice.h"
 #include "base/shell.h"
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 
 enum {

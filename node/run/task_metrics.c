@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/delivery/hold.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/evolution.h"
 #include "node/run/runner_task.h"
 #include "node/run/running.h"

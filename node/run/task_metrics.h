@@ -4,7 +4,7 @@
 #define NODE_RUN_TASK_METRICS_H
 
 #include "node/ground/stats.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 struct runner_figures;
 struct runner_meters;

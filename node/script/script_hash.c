@@ -6,7 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "node/script/script_inner.h"
 #include "proto/limits.h"
 

@@ -8,7 +8,6 @@
 
 #include "base/secret_file.h"
 #include "node/config/secret_stores.h"
-#include "proto/limits.h"
 
 enum { BACKEND_LOCATION_BYTES = 2 * SECRET_STORE_TEXT_MAX + 80 };
 

@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "base/log.h"
 #include "base/thread.h"
+#include "proto/limits.h"
 
 enum {
 	SECOND_US = 1000 * 1000,

@@ -4,7 +4,10 @@
 
 #include "base/check.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "node/task/reconcile/compare/compare.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 4096 };
 

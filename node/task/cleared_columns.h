@@ -7,7 +7,8 @@
 #ifndef NODE_TASK_CLEARED_COLUMNS_H
 #define NODE_TASK_CLEARED_COLUMNS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_row.h"
+#include "connectors/interface/read.h"
 
 /* Appends a field for each cleared column that the target still has. It may
  * query the target, and changes nothing that *t points to. */

@@ -5,6 +5,7 @@
 
 #include "connectors/common/types/contract.h"
 #include "connectors/common/types/limit.h"
+#include "proto/definition.pb-c.h"
 
 struct fit_column {
 	const struct connector_column *column; /* NULL: it does not exist */

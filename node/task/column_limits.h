@@ -8,7 +8,7 @@
 #ifndef NODE_TASK_COLUMN_LIMITS_H
 #define NODE_TASK_COLUMN_LIMITS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 struct fit;
 

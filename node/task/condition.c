@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "node/script/script.h"
 #include "node/task/row_names.h"
+#include "proto/definition.pb-c.h"
 
 struct condition {
 	struct connector_condition base; /* first */

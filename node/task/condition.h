@@ -10,7 +10,7 @@
 #ifndef NODE_TASK_CONDITION_H
 #define NODE_TASK_CONDITION_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "node/script/script.h"
 
 /* Give the table its condition; nothing where the side has none. The table may

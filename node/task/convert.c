@@ -11,6 +11,7 @@
 #include "node/script/script.h"
 #include "node/task/uncast.h"
 #include "proto/capture_mask.h"
+#include "proto/definition.pb-c.h"
 
 /* The expressions of a mapped field; -1: as it is. */
 struct converted_field {

@@ -7,6 +7,7 @@
 #include "connectors/common/value/text.h"
 #include "node/task/viewer/reason.h"
 #include "proto/comparison.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* A site must not learn of the rows of other sites. */

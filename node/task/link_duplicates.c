@@ -5,7 +5,9 @@
 #include "base/map.h"
 #include "cluster/core/security/scrub.h"
 #include "connectors/common/value/match.h"
+#include "connectors/interface/connector.h"
 #include "node/task/link_reader.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	SCAN_FRESH_US = 5 * 1000 * 1000,

@@ -5,8 +5,10 @@
 #include "base/thread.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/value/match.h"
+#include "connectors/interface/connector.h"
 #include "node/task/condition.h"
 #include "node/task/translate/translate.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum { LINK_PAGE_ROWS = 1000, LINK_KEY_FIELDS = 64 };

@@ -4,6 +4,7 @@
 
 #include "base/cpus.h"
 #include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 static inline size_t load_workers_of(const Synod__Definition__Sync *sync)
 {

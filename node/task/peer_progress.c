@@ -7,6 +7,7 @@
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "node/task/task.h"
+#include "proto/definition.pb-c.h"
 
 static bool is_running(const struct task *task)
 {

@@ -5,6 +5,7 @@
 
 #include "node/script/script.h"
 #include "node/task/row_names.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 struct rule {

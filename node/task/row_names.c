@@ -1,5 +1,6 @@
 #include "node/task/row_names.h"
 
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 /* A retired field keeps a name that no other field has, and is absent. */

@@ -4,7 +4,7 @@
 #define NODE_TASK_ROW_NAMES_H
 
 #include "node/script/script.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* Both return what script_names does. */
 int row_names_of_table(struct script *s, const Synod__Definition__Table *t,

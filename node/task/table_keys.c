@@ -1,5 +1,9 @@
 #include "node/task/table_keys.h"
 
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
+
 static bool is_wanted(const struct table_keys_request *request, size_t i)
 {
 	return !request->is_skipped || !request->is_skipped[i];

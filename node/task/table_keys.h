@@ -5,6 +5,8 @@
 #define NODE_TASK_TABLE_KEYS_H
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/apply_abilities.h"
+#include "connectors/interface/describe.h"
 #include "node/task/task.h"
 
 struct table_keys_request {

@@ -8,6 +8,7 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/tasks/breaker.h"
 #include "connectors/common/tracking/tracking.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 

@@ -20,7 +20,8 @@
 #include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/ledger.h"
 #include "cluster/core/tasks/tasks.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/shape.h"
+#include "connectors/interface/target.h"
 #include "node/script/script.h"
 #include "node/task/stores.h"
 

@@ -3,6 +3,7 @@
 
 #include "base/shell.h"
 #include "node/task/task.h"
+#include "proto/definition.pb-c.h"
 
 /* "connection test NAME" -> "connection test paris": word, where it stands
  * behind before. */

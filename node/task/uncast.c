@@ -2,6 +2,7 @@
 
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 bool uncast_is_kept(const struct task_spec *spec, uint32_t table_id)

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "connectors/interface/connector.h"
 #include "connectors/interface/features.h"
 #include "node/config/config.h"
 #include "node/console/api/openapi.h"

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
+#include "proto/definition.pb-c.h"
 #include "tests/e2e/acts.h"
 
 #include <jansson.h>

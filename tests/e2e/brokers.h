@@ -3,7 +3,7 @@
 #ifndef TESTS_E2E_BROKERS_H
 #define TESTS_E2E_BROKERS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/list.h"
 #include "tests/e2e/rig.h"
 
 struct broker {

@@ -4,7 +4,8 @@
 #define TESTS_E2E_KAFKA_RIG_H
 
 #include "bench/kafka_reader.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
+#include "proto/definition.pb-c.h"
 
 enum { KAFKA_RIG_OPTIONS_MAX = 12, KAFKA_RIG_TEXT_BYTES = 4096 };
 

@@ -9,6 +9,8 @@
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/e2e/kafka_operator.h"
 #include "tests/e2e/kafka_peer.h"
 #include "tests/e2e/kafka_rig.h"

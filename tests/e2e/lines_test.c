@@ -2,7 +2,7 @@
  * no checkpoint, no transactions and no schema, and cannot be compared. */
 #include <string.h>
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/lines_file.h"
 

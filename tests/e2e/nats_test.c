@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/kinds.h"
 #include "connectors/nats/stream.h"
 #include "connectors/nats/words_decode.h"
 #include "tests/e2e/acts.h"

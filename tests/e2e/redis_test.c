@@ -2,7 +2,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/kinds.h"
 #include "connectors/redis/session.h"
+#include "proto/definition.pb-c.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/brokers.h"
 #include "tests/e2e/ordeal.h"

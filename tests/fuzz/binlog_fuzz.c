@@ -12,6 +12,7 @@
 #include "connectors/mysql/json_spell.h"
 #include "connectors/mysql/position.h"
 #include "connectors/mysql/reshape.h"
+#include "proto/definition.pb-c.h"
 
 enum { FUZZ_ROWS_MAX = 64 };
 

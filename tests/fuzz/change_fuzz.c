@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "cluster/core/delivery/outcome.h"
+#include "proto/definition.pb-c.h"
 
 static void write_again(struct change_writer *w, const struct change *c)
 {

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 
 static const char *const words[] = {"disable", "require", NULL};

@@ -9,6 +9,7 @@
 #include "connectors/common/value/text.h"
 #include "connectors/http/discover_inner.h"
 #include "node/config/yaml_tree.h"
+#include "proto/definition.pb-c.h"
 
 static const char description[] =
 	"{\"fields\":{\"f\":{\"call\":\"GET /f\",\"label\":\"label\","

@@ -20,6 +20,7 @@
 #include "connectors/common/schema/writer.h"
 #include "connectors/mysql/objects.h"
 #include "connectors/sqlite/catalog.h"
+#include "proto/definition.pb-c.h"
 
 static const char *tables[] = {"p", "t"};
 enum { N_TABLES = sizeof tables / sizeof *tables };

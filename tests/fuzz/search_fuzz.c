@@ -7,6 +7,7 @@
 #include "connectors/search/array.h"
 #include "connectors/search/document.h"
 #include "connectors/search/response_decode.h"
+#include "proto/definition.pb-c.h"
 
 enum { N_KEYS = 2, N_COLUMNS = N_KEYS + VALUE__N + 1 };
 

@@ -13,6 +13,7 @@
 #include "connectors/common/sql/online.h"
 #include "connectors/common/sql/script.h"
 #include "connectors/common/sql/sql.h"
+#include "proto/definition.pb-c.h"
 
 static const char *columns[] = {"id", "a", "b"};
 

@@ -1,6 +1,7 @@
 #include "cluster/core/alerts/alert.h"
 
 #include "cluster/core/control/key.h"
+#include "proto/definition.pb-c.h"
 
 enum { ALERT_KEY = 9, ALERT_HEAD = 20 };
 

@@ -2,6 +2,7 @@
 
 #include "cluster/core/control/key.h"
 #include "cluster/core/tasks/tasks_internal.h"
+#include "proto/definition.pb-c.h"
 
 enum { OUTBOX_KEY = 17, OUTBOX_PREFIX = 9, QUEUE_HEAD = 20, NOTICE_TEXTS = 5 };
 

@@ -9,6 +9,7 @@
 #include "cluster/core/alerts/webhook_queue.h"
 #include "cluster/core/control/control_internal.h"
 #include "cluster/core/tasks/breaker.h"
+#include "proto/definition.pb-c.h"
 
 static void refuse_outdated(struct control_turn *t)
 {

@@ -8,6 +8,7 @@
 #include "cluster/core/definitions/topology.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "proto/comparison.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 #include "proto/stored_definition.h"
 
@@ -354,4 +355,14 @@ const Synod__Definition__Sync *catalog_sync_named(const struct catalog *c,
 						  const char *name)
 {
 	return lookup_sync_named(c->d, name);
+}
+
+bool catalog_is_load_off(const Synod__Definition__Sync *sync)
+{
+	return sync->initial && sync->initial->is_off;
+}
+
+bool catalog_skips_load(const struct catalog_table *t)
+{
+	return catalog_is_load_off(t->sync) && !t->table->has_joined;
 }

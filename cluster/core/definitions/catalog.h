@@ -83,16 +83,10 @@ const struct write_gates *catalog_write_gates(const struct catalog *c);
 size_t catalog_old_tables(const struct catalog *c);
 
 /* Was the sync begun without a load? */
-static inline bool catalog_is_load_off(const Synod__Definition__Sync *sync)
-{
-	return sync->initial && sync->initial->is_off;
-}
+bool catalog_is_load_off(const Synod__Definition__Sync *sync);
 
 /* Was the table? Its sides may then differ on purpose. */
-static inline bool catalog_skips_load(const struct catalog_table *t)
-{
-	return catalog_is_load_off(t->sync) && !t->table->has_joined;
-}
+bool catalog_skips_load(const struct catalog_table *t);
 
 static inline connection_set catalog_bit(uint32_t connection_id)
 {

@@ -8,6 +8,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "cluster/core/definitions/definition.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
 #include "proto/value.h"

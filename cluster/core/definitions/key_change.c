@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/ledger/row/image.h"
+#include "proto/definition.pb-c.h"
 
 static bool has_alias(const Synod__Definition__Field *f, const char *name)
 {

@@ -6,7 +6,7 @@
 #define CLUSTER_CORE_DEFINITIONS_KEY_CHANGE_H
 
 #include "proto/change.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 struct key_change {
 	const Synod__Definition__Table *from, *to;

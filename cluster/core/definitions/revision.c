@@ -8,6 +8,7 @@
 #include "cluster/core/control/key.h"
 #include "cluster/core/definitions/definition.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/stored_definition.h"

@@ -9,6 +9,7 @@
 #include "cluster/core/control/key.h"
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/ledger.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 #include "proto/unpack.h"
 

@@ -5,6 +5,7 @@
 
 #include "base/digest.h"
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 struct topology {

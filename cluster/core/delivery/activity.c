@@ -3,6 +3,7 @@
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/delivery/delivery_key.h"
 #include "cluster/core/delivery/outcome.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 bool activity_is_after(const struct kv *kv, uint32_t table_id, uint64_t index)

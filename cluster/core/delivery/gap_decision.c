@@ -6,6 +6,7 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/control/control_internal.h"
 #include "cluster/core/delivery/write_gate.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/value.h"

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster/core/control/control_internal.h"
+#include "proto/definition.pb-c.h"
 
 enum { HEAD_BYTES = 25, KEY_BYTES = 5 };
 

@@ -6,6 +6,7 @@
 #include "cluster/core/control/key.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/tasks/tasks_internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/value.h"
 
 enum { HOLD_KEY = 9, IS_RELEASE = 1, IS_PART = 2, IS_HELD = 4 };

@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/key_set.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/resend.h"

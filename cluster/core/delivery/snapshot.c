@@ -5,6 +5,7 @@
 #include "base/phrase.h"
 #include "cluster/core/control/control_internal.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { KEY_BYTES = 13 };

@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "cluster/core/control/key.h"
+#include "proto/definition.pb-c.h"
 
 enum { GATE_KEY_BYTES = 1 + 4 + 8, GATE_HEAD_BYTES = 8 };
 

@@ -15,6 +15,7 @@
 #define CLUSTER_CORE_DELIVERY_WRITE_GATE_H
 
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 
 /* The entries after `from`, up to and including `end`. */

@@ -4,6 +4,7 @@
 #include "cluster/core/storage/connector_state.h"
 #include "cluster/core/expiry/pass.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	API_KEY_HEAD = 5, /* a letter, and for most letters a table's digest */

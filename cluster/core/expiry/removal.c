@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/storage/connector_state.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 /* -- the record ------------------------------------------------------------ */
 /* Reads what every batch needs. False: there is no record. */

@@ -5,7 +5,6 @@
 #define CLUSTER_CORE_LEDGER_CARGO_H
 
 #include "cluster/core/storage/depot.h"
-#include "proto/change.h"
 
 struct ledger_watch {
 	struct depot *depot;

@@ -6,6 +6,7 @@
 #include "base/advice.h"
 #include "base/phrase.h"
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 
 #define WITHHELD_NOTE "(details withheld)"
 

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/kv.h"
 #include "proto/command.pb-c.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/limits.h"
 
 enum {

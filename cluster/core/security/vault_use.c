@@ -6,6 +6,7 @@
 
 #include "cluster/core/alerts/webhook_queue.h"
 #include "cluster/core/security/vault.h"
+#include "proto/definition.pb-c.h"
 
 struct search {
 	vault_visit *visit;

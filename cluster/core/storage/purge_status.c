@@ -4,6 +4,7 @@
 #include "cluster/core/control/control_internal.h"
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/storage/purge.h"
+#include "proto/definition.pb-c.h"
 
 _Static_assert((int)PURGE_MEMBERS == (int)CONTROL_MEMBERS, "room for all");
 

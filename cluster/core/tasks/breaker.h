@@ -4,6 +4,7 @@
 #define CLUSTER_CORE_TASKS_BREAKER_H
 
 #include "cluster/core/delivery/write_gate.h"
+#include "proto/definition.pb-c.h"
 
 /* NULL: the sync, which may be NULL, has none. It has none in shadow mode,
  * because a breaker that closes tells the old job that Synod writes again. */

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 /* A margin is this time or this part of the shortest round trip, if longer. */
 enum { NEAR_US = 2000, NEAR_DIVISOR = 4, FAR_US = 5000, FAR_DIVISOR = 2 };
 

@@ -9,6 +9,7 @@
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/delivery/sync_hold.h"
 #include "cluster/core/tasks/tasks_internal.h"
+#include "proto/definition.pb-c.h"
 
 /* Value of "t": u64 node, u64 epoch, i64 assigned_us, u32 state, i32 code,
  * i64 reported_us, u64 applied, u64 upto, u64 lag p50, u64 lag p99, u64 rows,

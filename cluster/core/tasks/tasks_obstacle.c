@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/control/key.h"
 #include "cluster/core/tasks/tasks_internal.h"
+#include "proto/definition.pb-c.h"
 
 /* Values:
  *   "h"  i64 time_us

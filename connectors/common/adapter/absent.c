@@ -1,6 +1,7 @@
 #include "connectors/common/adapter/absent.h"
 
 #include "connectors/common/adapter/link_state.h"
+#include "proto/definition.pb-c.h"
 
 static const struct value absent = {.state = VALUE_ABSENT};
 

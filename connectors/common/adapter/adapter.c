@@ -10,6 +10,7 @@
 #include "connectors/common/adapter/link.h"
 #include "connectors/common/adapter/polling.h"
 #include "connectors/common/stream/resync.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A poll ends after this many turns, or after this time. */

@@ -33,6 +33,8 @@
 #define CONNECTORS_COMMON_ADAPTER_ADAPTER_H
 
 #include "connectors/common/adapter/service.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/read.h"
 
 /* Both functions take ownership of the service, even if they fail. */
 int adapter_open(const struct capture_setup *setup,

@@ -3,6 +3,7 @@
  * row filter. */
 #include "base/endian.h"
 #include "connectors/common/adapter/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { INDEX_WALK_MAX = 500 }; /* parents of one turn */
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "connectors/common/adapter/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/omitted.h"
 
 /*

@@ -7,6 +7,7 @@
 #include "connectors/common/adapter/normalized.h"
 #include "connectors/common/adapter/original.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 
 /*
  * Each of the two maps of recent keys holds at most this many. The apply task

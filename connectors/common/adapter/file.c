@@ -10,6 +10,7 @@
 #include "base/backoff.h"
 #include "connectors/common/adapter/ids.h"
 #include "connectors/common/adapter/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	ATTEMPTS_REPORTED = 3,

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "connectors/common/adapter/referrers.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 struct adapter_job *adapter_job_new(size_t n_mutations)

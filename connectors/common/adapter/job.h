@@ -14,6 +14,7 @@
 #define CONNECTORS_COMMON_ADAPTER_JOB_H
 
 #include "connectors/common/adapter/id_map.h"
+#include "connectors/interface/apply.h"
 
 struct referrers;
 struct resource;

@@ -2,6 +2,7 @@
 
 #include "base/thread.h"
 #include "connectors/common/adapter/job.h"
+#include "proto/definition.pb-c.h"
 
 struct job_queue {
 	/* These four fields are protected by queues_lock. */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "connectors/common/adapter/link.h"
 #include "connectors/common/stream/resync.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 struct probe {

@@ -2,6 +2,7 @@
  * the target's row. An undecided record has no key, and so cannot be a dead
  * letter: it is left uncaptured, and the task shows a warning. */
 #include "connectors/common/adapter/link.h"
+#include "proto/definition.pb-c.h"
 
 static struct link_row describe_record(struct adapter *c,
 				       const struct resource *s,

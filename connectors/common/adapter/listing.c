@@ -13,6 +13,7 @@
 #include "connectors/common/adapter/delete_queue.h"
 #include "connectors/common/adapter/link.h"
 #include "connectors/common/adapter/polling.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A cursor that has found nothing is stored only this often, to save

@@ -1,5 +1,7 @@
 #include "connectors/common/adapter/original.h"
 
+#include "proto/definition.pb-c.h"
+
 enum {
 	ORIGINAL_BYTES_MAX = 256 << 10,
 	/*

@@ -15,6 +15,7 @@
 #include "connectors/common/adapter/link_state.h"
 #include "connectors/common/adapter/normalized.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	KNOCK_HEARD_US = 500 * 1000, /* until the owner notices */

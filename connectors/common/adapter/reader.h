@@ -4,6 +4,7 @@
 
 #include "connectors/common/adapter/id_set.h"
 #include "connectors/common/adapter/inner.h"
+#include "connectors/interface/read.h"
 
 struct reader_handle {
 	const struct connector_node *node;

@@ -9,6 +9,7 @@
 #include "connectors/common/adapter/link.h"
 #include "connectors/common/adapter/reader.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 
 static void read_rules(struct reader_handle *h, struct link_rules *out)
 {

@@ -9,6 +9,7 @@
 #include "connectors/common/adapter/dangling.h"
 #include "connectors/common/adapter/delete_queue.h"
 #include "connectors/common/adapter/link.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 

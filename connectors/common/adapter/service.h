@@ -15,8 +15,9 @@
 #define CONNECTORS_COMMON_ADAPTER_SERVICE_H
 
 #include "connectors/common/richtext/richtext.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/capture.h"
 #include "proto/cargo_intake.h"
+#include "proto/change.h"
 
 /* Longer ids and keys are refused. */
 enum { SERVICE_ID_MAX = 400, SERVICE_KEY_PARTS_MAX = 4 };

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "proto/definition.pb-c.h"
 
 enum { BATCH_BYTES = 8 };
 

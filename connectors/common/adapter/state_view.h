@@ -14,7 +14,7 @@
 #define CONNECTORS_COMMON_ADAPTER_STATE_VIEW_H
 
 #include "base/map.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "proto/connector_state.h"
 
 enum state_key_prefix {

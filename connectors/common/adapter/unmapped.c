@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "connectors/common/adapter/absent.h"
 #include "connectors/common/adapter/link.h"
+#include "proto/definition.pb-c.h"
 
 uint64_t *unmapped_digests(struct adapter *c, const struct resource *s,
 			   const struct service_record *record)

@@ -10,6 +10,7 @@
 #include "connectors/common/adapter/field.h"
 #include "connectors/common/adapter/translator.h"
 #include "connectors/interface/row_deps.h"
+#include "proto/definition.pb-c.h"
 
 struct waiting {
 	struct translator translator; /* only for its ID maps */

@@ -3,6 +3,7 @@
 #include "connectors/common/avro/serializer.h"
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 
 static void report_unregistered(const struct avro_check *c, const char *table,
 				const struct registry_entry *entry)

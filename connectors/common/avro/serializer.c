@@ -9,6 +9,7 @@
 #include "connectors/common/avro/translate.h"
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 16 << 10 };
 

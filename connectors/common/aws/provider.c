@@ -11,6 +11,7 @@
 #include "base/secret_file.h"
 #include "connectors/common/httpclient/httpclient.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/option_tree.h"
 
 enum {
 	SERVICE_TIMEOUT_MS = 5000,

@@ -6,7 +6,7 @@
 #ifndef CONNECTORS_COMMON_CONSTRAINT_CHECK_CONSTRAINT_H
 #define CONNECTORS_COMMON_CONSTRAINT_CHECK_CONSTRAINT_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 /* Sets connector_column.tie from each CHECK (...) in the SQL text. */
 void check_constraint_read(struct connector_schema *schema, const char *sql);

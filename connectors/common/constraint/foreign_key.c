@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/constraint/trigger.h"
+#include "proto/definition.pb-c.h"
 
 static const char *const actions[] = {"NO ACTION", "CASCADE", "SET NULL",
 				      "SET DEFAULT"};

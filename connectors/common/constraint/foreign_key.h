@@ -7,6 +7,9 @@
 #define CONNECTORS_COMMON_CONSTRAINT_FOREIGN_KEY_H
 
 #include "connectors/interface/row_deps.h"
+#include "connectors/interface/target.h"
+
+struct connector_findings; /* interface/describe.h */
 
 /* What becomes of rows that refer to one that is deleted, or gets another key.
  * In the order of fact texts: add at the end only. */

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/interface/apply_row.h"
+#include "proto/definition.pb-c.h"
 
 int key_cache_fill(struct key_cache *c, struct err *e)
 {

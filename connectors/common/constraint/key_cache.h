@@ -5,6 +5,8 @@
 
 #include "connectors/common/constraint/foreign_key.h"
 
+struct apply_row; /* interface/apply_row.h */
+
 struct key_cache {
 	const struct connector_table *tables;
 	size_t n_tables;

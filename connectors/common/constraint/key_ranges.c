@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 enum {

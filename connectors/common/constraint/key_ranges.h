@@ -19,7 +19,7 @@
 #ifndef CONNECTORS_COMMON_CONSTRAINT_KEY_RANGES_H
 #define CONNECTORS_COMMON_CONSTRAINT_KEY_RANGES_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_row.h"
 
 struct numbers {
 	uint64_t max; /* the largest that is given */

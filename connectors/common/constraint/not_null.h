@@ -2,7 +2,8 @@
 #ifndef CONNECTORS_COMMON_CONSTRAINT_NOT_NULL_H
 #define CONNECTORS_COMMON_CONSTRAINT_NOT_NULL_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_row.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 /* The row has a value for each field. The column need not be replicated.

@@ -2,6 +2,9 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
+
 bool replica_mode_is_on(const Synod__Definition__Sync *sync,
 			const struct connector *k)
 {

@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_COMMON_CONSTRAINT_REPLICA_MODE_H
 #define CONNECTORS_COMMON_CONSTRAINT_REPLICA_MODE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 /* A finding with this fact is a foreign key. Its table is the child, and its
  * text is the parent. */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 struct value slice_value(const Synod__Definition__Constant *c)
 {

@@ -12,7 +12,8 @@
 #ifndef CONNECTORS_COMMON_CONSTRAINT_SLICE_H
 #define CONNECTORS_COMMON_CONSTRAINT_SLICE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_row.h"
+#include "connectors/interface/describe.h"
 
 /* Set; lends from c. */
 struct value slice_value(const Synod__Definition__Constant *c);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/value/sql_token.h"
+#include "proto/definition.pb-c.h"
 
 enum { READ_MAX = 8 };
 

@@ -8,7 +8,7 @@
 #define CONNECTORS_COMMON_CONSTRAINT_TRIGGER_H
 
 #include "connectors/common/value/sql_token.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 enum trigger_kind {
 	TRIGGER_QUIET,  /* writes nothing */

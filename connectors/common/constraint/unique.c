@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "connectors/common/constraint/slice.h"
+#include "proto/definition.pb-c.h"
 
 static int compare_names(const void *a, const void *b)
 {

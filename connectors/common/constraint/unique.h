@@ -10,7 +10,7 @@
 #ifndef CONNECTORS_COMMON_CONSTRAINT_UNIQUE_H
 #define CONNECTORS_COMMON_CONSTRAINT_UNIQUE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 struct unique {
 	const char *name; /* of the index; or NULL */

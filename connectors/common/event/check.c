@@ -2,6 +2,7 @@
 #include "connectors/common/event/cell.h"
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { NAMES_MAX = 5 };

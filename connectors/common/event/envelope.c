@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 
 enum { STEPS_MAX = 96 + STYLE_ITEMS_MAX };
 

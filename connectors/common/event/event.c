@@ -8,6 +8,7 @@
 #include "connectors/common/event/maker.h"
 #include "connectors/common/value/text.h"
 #include "connectors/common/value/text_scan.h"
+#include "proto/definition.pb-c.h"
 
 enum { ARENA_BYTES = 16384 };
 /* A buffer that one large row has blown up is given back. */

@@ -12,6 +12,7 @@
 
 #include "connectors/common/event/options.h"
 #include "connectors/common/session/option.h"
+#include "connectors/interface/connector.h"
 
 #define EVENT_ID_HEADER "synod-id"
 /* A JSON list of the columns that a message does not have, where their values

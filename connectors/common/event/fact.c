@@ -1,6 +1,7 @@
 #include "connectors/common/event/fact.h"
 
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 
 /* The release whose records these are, and who has written them. */
 #define VERSION "3.7.1.Synod"

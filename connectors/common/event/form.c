@@ -1,6 +1,7 @@
 #include "connectors/common/event/form.h"
 
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 
 #define DATA "io.debezium.data."
 #define TIME "io.debezium.time."

@@ -8,6 +8,7 @@
 #define CONNECTORS_COMMON_EVENT_KIND_H
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/describe.h"
 
 /* Any name is a table, which has no columns. */
 int event_describe(const struct connector_target *t, const char *name,

@@ -7,6 +7,7 @@
 
 #include "connectors/common/event/pattern.h"
 #include "connectors/common/session/option.h"
+#include "connectors/interface/option_tree.h"
 
 /* The mapping of an option, or the first one of its list; `next` links the
  * others. NULL: the option is not set. */

@@ -5,6 +5,7 @@
 #include "connectors/common/event/put.h"
 #include "connectors/common/value/json.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 #define CONNECT "org.apache.kafka.connect.data."
 #define LOG_EVERY_US INT64_C(60000000)

@@ -7,6 +7,7 @@
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/outbox.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 const struct event_form *route_column(const struct envelope_layout *l,

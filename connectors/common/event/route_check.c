@@ -2,6 +2,7 @@
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/outbox.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 
 static const char *end_text(struct value_buf *b, struct arena *arena)
 {

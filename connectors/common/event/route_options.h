@@ -4,7 +4,7 @@
 #ifndef CONNECTORS_COMMON_EVENT_ROUTE_OPTIONS_H
 #define CONNECTORS_COMMON_EVENT_ROUTE_OPTIONS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/option.h"
 
 extern const struct connector_option route_rule_keys[], route_key_keys[],
 	route_outbox_keys[];

@@ -4,6 +4,7 @@
 #include "base/advice.h"
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/put.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* The old and the new row of a change, as far as they are known. */

@@ -6,6 +6,7 @@
 #include "connectors/common/event/put.h"
 #include "connectors/common/event/truncate.h"
 #include "connectors/common/value/json.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* The other key, four of the context, a second __op, the id, and either the

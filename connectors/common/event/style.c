@@ -1,6 +1,7 @@
 #include "connectors/common/event/style.h"
 
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 const char *const event_words_format[] = {"debezium", "row", "cloudevents",
 					  NULL};

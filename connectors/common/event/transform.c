@@ -7,6 +7,7 @@
 #include "connectors/common/event/maker.h"
 #include "connectors/common/event/put.h"
 #include "connectors/common/value/json_walk.h"
+#include "proto/definition.pb-c.h"
 
 struct transform_plan {
 	const char *problem; /* why the transform does not fit; or NULL */

@@ -5,6 +5,7 @@
 
 #include "base/advice.h"
 #include "connectors/common/event/maker.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 /* The wait cannot be interrupted, so it is short. */

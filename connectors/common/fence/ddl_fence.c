@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/advice.h"
+#include "proto/definition.pb-c.h"
 
 static _Thread_local const struct ddl_fence *thread_fence;
 

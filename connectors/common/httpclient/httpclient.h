@@ -10,7 +10,6 @@
 #include <stdatomic.h>
 
 #include "connectors/common/httpclient/transfer.h"
-#include "connectors/interface/connector.h"
 
 enum {
 	HTTPCLIENT_HOST_BYTES = 300,

@@ -3,6 +3,7 @@
 
 #include "connectors/common/ingest/row.h"
 #include "connectors/common/value/text_scan.h"
+#include "proto/definition.pb-c.h"
 
 enum { NAMES_BYTES = 280, MORE_BYTES = 32 };
 

@@ -10,6 +10,7 @@
 #include "connectors/common/ingest/misspelled.h"
 #include "connectors/common/ingest/row.h"
 #include "connectors/common/value/json_walk.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 /* A list of more rows than ROWS_MAX is a dead letter: all of a message has to

@@ -18,6 +18,9 @@
 #define CONNECTORS_COMMON_INGEST_INGEST_H
 
 #include "connectors/common/session/option.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/describe.h"
+#include "proto/change.h"
 
 extern const char *const ingest_missings[],
 	*const ingest_epochs[], *const ingest_formats[],

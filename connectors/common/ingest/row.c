@@ -7,6 +7,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "connectors/common/value/json_walk.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 #include "proto/held.h"
 #include "proto/limits.h"
 

@@ -33,6 +33,7 @@
 
 #include "connectors/common/planner/graph.h"
 #include "connectors/common/planner/model.h"
+#include "proto/change.h"
 
 /* Only the first mode merges. In the others, every edge leads to a higher node,
  * and the edges are listed in the order of the nodes that they lead to. */

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "connectors/common/planner/isolate_scan.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
 

@@ -42,6 +42,7 @@
 #define CONNECTORS_COMMON_PLANNER_ISOLATE_H
 
 #include "connectors/common/planner/model.h"
+#include "connectors/interface/apply.h"
 
 enum { ISOLATE_FAILED = 1 };
 

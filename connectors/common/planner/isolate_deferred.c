@@ -12,6 +12,7 @@
 
 #include "base/digest.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	GUESSES_MAX = 8,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	FIRST_BATCH_ROWS = 128, /* of a scan for new rows */

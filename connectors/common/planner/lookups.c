@@ -8,7 +8,9 @@
 #include "connectors/common/value/fold_key.h"
 #include "connectors/common/value/native_type.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/apply.h"
 #include "connectors/interface/row_deps.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 struct tie {

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 struct building {

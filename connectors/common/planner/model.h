@@ -9,6 +9,7 @@
 #define CONNECTORS_COMMON_PLANNER_MODEL_H
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/apply_abilities.h"
 
 /* What a connector states about one table. */
 struct model_facts {

@@ -13,6 +13,7 @@
 #define CONNECTORS_COMMON_PLANNER_PARTS_H
 
 #include "connectors/common/planner/dependencies.h"
+#include "connectors/interface/apply.h"
 
 enum { PARTS_MAX = 16 };
 

@@ -5,6 +5,7 @@
 #include "base/advice.h"
 #include "connectors/common/planner/order.h"
 #include "connectors/common/planner/transition.h"
+#include "proto/definition.pb-c.h"
 
 struct planning {
 	const struct plan_request *request;

@@ -17,6 +17,7 @@
 #define CONNECTORS_COMMON_PLANNER_PLAN_H
 
 #include "connectors/common/planner/dependencies.h"
+#include "connectors/interface/apply_row.h"
 
 /* Rows of one table with the same operation and the same fields, each key at
  * most once. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
+#include "proto/definition.pb-c.h"
 
 void transition_scratch_clear(struct transition_scratch *s)
 {

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/schema/writer.h"
+#include "connectors/interface/connector.h"
 
 enum { COUNTERS_ARENA_BYTES = 16384 };
 

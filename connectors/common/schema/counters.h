@@ -5,7 +5,6 @@
 #define CONNECTORS_COMMON_SCHEMA_COUNTERS_H
 
 #include "connectors/common/schema/translate.h"
-#include "connectors/interface/connector.h"
 
 /* It is called once for each counter. The status is "advanced" or "failed", and
  * the texts are valid during the call. */

@@ -5,7 +5,6 @@
 #define CONNECTORS_COMMON_SCHEMA_KEPT_H
 
 #include "connectors/common/schema/model.h"
-#include "connectors/interface/connector.h"
 
 /* A document shows by itself whether its value has moved. Every write gives it
  * all spare fields: the first one that it lacks gets the stored value of

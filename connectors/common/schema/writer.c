@@ -7,6 +7,7 @@
 #include "base/digest.h"
 #include "connectors/common/schema/defaults.h"
 #include "connectors/common/schema/writer_dialect.h"
+#include "connectors/interface/connector.h"
 
 static const struct writer_dialect *dialect_of(const struct ddl_writer *w)
 {

@@ -8,6 +8,7 @@
 
 #include "connectors/common/schema/model.h"
 #include "connectors/common/sql/sql.h"
+#include "connectors/interface/alter.h"
 
 /* The name of a constraint that exists only during a change. */
 #define WRITER_TEMPORARY_NAME "synod_temporary"

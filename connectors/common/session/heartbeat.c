@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/thread.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	INTERVAL_MAX_MS = 7 * 24 * 3600 * 1000,

@@ -7,6 +7,7 @@
 
 #include "connectors/common/session/option.h"
 #include "connectors/common/session/wait.h"
+#include "connectors/interface/capture.h"
 
 /* clang-format off */
 #define HEARTBEAT_QUERY_OPTIONS \

@@ -6,7 +6,7 @@
 
 #include "base/digest.h"
 #include "base/thread.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 enum {
 	RETRY_MS = 250,

@@ -6,6 +6,7 @@
 #define CONNECTORS_COMMON_SESSION_LOGIN_H
 
 #include "connectors/common/session/option.h"
+#include "proto/level.h"
 
 /* clang-format off */
 #define SQL_LOGIN_CERT_OPTIONS \

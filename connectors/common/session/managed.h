@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_COMMON_SESSION_MANAGED_H
 #define CONNECTORS_COMMON_SESSION_MANAGED_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 enum managed {
 	MANAGED_NOT,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/secret_file.h"
+#include "proto/definition.pb-c.h"
 
 const char *option_find(const struct option_source *s, const char *name)
 {

@@ -3,7 +3,8 @@
 #ifndef CONNECTORS_COMMON_SESSION_OPTION_H
 #define CONNECTORS_COMMON_SESSION_OPTION_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/option.h"
+#include "connectors/interface/target.h"
 
 struct option_source {
 	const struct connector_target *target;

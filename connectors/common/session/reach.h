@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include "base/err.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/node.h"
 
 struct reach_place {
 	const char *host; /* as a URL has it: IPv6 in brackets */

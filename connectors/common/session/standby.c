@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/thread.h"
 #include "connectors/common/session/wait.h"
+#include "connectors/interface/capture.h"
 
 /* Beyond this many, the rest that would end first is cut short. */
 enum { STANDBY_RESTS_MAX = 32 };

@@ -8,6 +8,8 @@
 
 #include "connectors/common/session/option.h"
 
+struct capture_callbacks; /* interface/capture.h */
+
 enum {
 	/* A standby that needs longer to reach a mark is too far behind. */
 	STANDBY_LAG_MS = 10000,

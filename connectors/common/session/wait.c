@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/progress.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 int64_t wait_now_ms(void)
 {

@@ -8,6 +8,7 @@
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/sql/sql.h"
 #include "connectors/common/types/column_default.h"
+#include "connectors/interface/connector.h"
 
 enum { NATIVE_BYTES = 1024, PRESET_BYTES = 200 };
 

@@ -6,7 +6,8 @@
 #define CONNECTORS_COMMON_SQL_CREATE_H
 
 #include "connectors/common/constraint/foreign_key.h"
-#include "connectors/interface/connector.h"
+#include "connectors/common/schema/model.h"
+#include "connectors/interface/describe.h"
 
 /* A table of a system of the kind `from`, as `into` shall have it:
  * types and defaults become those of `into`. NULL: e names the column for which

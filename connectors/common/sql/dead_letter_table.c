@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 /* Transactions are small, because in SQLite the application waits for them. */
 enum { TRANSACTION_ROWS = 200, TRANSACTION_BYTES = 256 * 1024 };

@@ -1,5 +1,7 @@
 #include "connectors/common/sql/filter.h"
 
+#include "proto/definition.pb-c.h"
+
 #define OP(name) SYNOD__DEFINITION__COMPARISON__OP__##name
 
 /* NULL: it is none that compares with a value. */

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "connectors/common/constraint/slice.h"
+#include "proto/definition.pb-c.h"
 
 void sql_reserve(struct sql *s, size_t more)
 {

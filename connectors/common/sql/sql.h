@@ -7,7 +7,7 @@
 #include <stdarg.h>
 
 #include "base/arena.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 /* A zeroed one may be written to, and has no text until then. */
 struct sql {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/common/sql/ddl.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 static bool redesigns_table(const char *repair)

@@ -1,5 +1,7 @@
 #include "connectors/common/stream/after.h"
 
+#include "proto/definition.pb-c.h"
+
 int after_check_tables(const struct connector_table *tables, size_t n,
 		       struct connector_findings *findings, struct err *e)
 {

@@ -4,7 +4,7 @@
 #ifndef CONNECTORS_COMMON_STREAM_AFTER_H
 #define CONNECTORS_COMMON_STREAM_AFTER_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 /* Of a cluster whose nodes all know these options (proto/level.h). */
 enum { AFTER_LEVEL = 3 };

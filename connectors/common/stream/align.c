@@ -1,5 +1,6 @@
 #include "connectors/common/stream/align.h"
 
+#include "connectors/interface/capture.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/rebuilt.h"

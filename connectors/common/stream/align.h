@@ -4,7 +4,8 @@
 #define CONNECTORS_COMMON_STREAM_ALIGN_H
 
 #include "connectors/common/stream/position.h"
-#include "connectors/interface/connector.h"
+
+struct capture_setup; /* interface/capture.h */
 
 /* Among the tables of the setup; n_tables: it is none of them. */
 size_t align_place(const struct capture_setup *setup, uint32_t table_id);

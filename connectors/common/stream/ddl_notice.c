@@ -1,5 +1,6 @@
 #include "connectors/common/stream/ddl_notice.h"
 
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 static bool is_followed(const Synod__Definition__Sync *sync, uint32_t id)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
+#include "proto/definition.pb-c.h"
 
 size_t describe_report(const struct capture_setup *setup,
 		       Synod__Ddl__Change *change)

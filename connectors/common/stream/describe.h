@@ -8,8 +8,9 @@
 #define CONNECTORS_COMMON_STREAM_DESCRIBE_H
 
 #include "connectors/common/stream/position.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/capture.h"
 #include "proto/ddl.pb-c.h"
+#include "proto/definition.pb-c.h"
 
 /* Descriptions beyond this size wait for the next batch. */
 enum { DESCRIBE_BYTES = 256 << 10 };

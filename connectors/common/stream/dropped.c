@@ -1,5 +1,6 @@
 #include "connectors/common/stream/dropped.h"
 
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "connectors/common/stream/keyless.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 int key_lookup_busy(struct err *e)

@@ -6,6 +6,8 @@
 #define CONNECTORS_COMMON_STREAM_KEY_LOOKUP_H
 
 #include "connectors/common/stream/align.h"
+#include "connectors/interface/capture.h"
+#include "proto/change.h"
 
 struct key_lookup {
 	const struct connector_table *table; /* NULL if there is no request */

@@ -4,6 +4,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { QUEUE_BLOCK_BYTES = 64 << 10 };

@@ -18,6 +18,9 @@
 #define CONNECTORS_COMMON_STREAM_KEYLESS_H
 
 #include "connectors/common/stream/load.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/read.h"
+#include "proto/change.h"
 
 struct keyless_queue {
 	struct arena arena;

@@ -5,6 +5,7 @@
 #include "connectors/common/table/origin.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 

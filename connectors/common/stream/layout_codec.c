@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "connectors/common/stream/layout.h"
 #include "connectors/common/table/lineage.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	FLAG_NULLABLE = 1 << 0,

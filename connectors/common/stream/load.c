@@ -2,6 +2,10 @@
 
 #include <inttypes.h>
 
+#include "connectors/interface/capture.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
+
 size_t load_next_table(const struct position_tables *p,
 		       const struct capture_setup *setup, const size_t *order)
 {

@@ -5,6 +5,11 @@
 #define CONNECTORS_COMMON_STREAM_LOAD_H
 
 #include "connectors/common/stream/align.h"
+#include "connectors/interface/target.h"
+
+struct capture_figures; /* interface/capture.h */
+struct capture_setup;   /* interface/capture.h */
+struct change_writer;   /* proto/change.h */
 
 enum {
 	LOAD_CHUNK_DEFAULT = 1000,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "connectors/common/stream/load_read.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "connectors/common/stream/load_read.h"
 #include "connectors/common/stream/rows.h"
+#include "proto/definition.pb-c.h"
 
 int loader_lookup_begin(struct loader *l, const struct capture_probe *probe,
 			struct err *e)

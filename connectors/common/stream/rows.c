@@ -4,6 +4,7 @@
 #include "connectors/common/table/before_image.h"
 #include "connectors/common/table/row_filter.h"
 #include "connectors/common/value/fold_key.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 int rows_refuse_partial(const struct rows_table *t, struct err *e)

@@ -5,7 +5,8 @@
 #ifndef CONNECTORS_COMMON_STREAM_ROWS_H
 #define CONNECTORS_COMMON_STREAM_ROWS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
+#include "proto/change.h"
 
 struct rows_table {
 	const struct connector_table *table;

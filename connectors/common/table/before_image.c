@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 

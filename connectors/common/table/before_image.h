@@ -6,7 +6,7 @@
 #ifndef CONNECTORS_COMMON_TABLE_BEFORE_IMAGE_H
 #define CONNECTORS_COMMON_TABLE_BEFORE_IMAGE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_row.h"
 
 /* The row was this: row->n_values of them, borrowed as long as row->values. It
  * stays untold where a value of the change is not known there, and where an

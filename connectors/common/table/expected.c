@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "connectors/common/value/canonical.h"
+#include "proto/definition.pb-c.h"
 
 bool expected_matches(const struct apply_expected *expected,
 		      const Synod__Definition__Table *table,

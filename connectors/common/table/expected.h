@@ -7,7 +7,7 @@
 #ifndef CONNECTORS_COMMON_TABLE_EXPECTED_H
 #define CONNECTORS_COMMON_TABLE_EXPECTED_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
 
 /* The rows of one call that were not as expected. Zero is an empty list. */
 struct expected_misses {

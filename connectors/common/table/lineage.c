@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "connectors/interface/capture.h"
 #include "connectors/interface/shape.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 bool lineage_succeeds(const Synod__Definition__Table *t, uint32_t table_id)

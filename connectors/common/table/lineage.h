@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_COMMON_TABLE_LINEAGE_H
 #define CONNECTORS_COMMON_TABLE_LINEAGE_H
 
-#include "connectors/interface/capture.h"
+#include "proto/definition_types.h"
 
 /* Did the table have that ID before a change of its key? */
 bool lineage_succeeds(const Synod__Definition__Table *t, uint32_t table_id);

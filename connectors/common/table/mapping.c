@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 static bool lacks_field(const Synod__Definition__Table *t,
 			const Synod__Definition__Side *s, size_t field)

@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/value.h"
 
 /* The table as that side has it: the fields have its types, and those that it

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 static const struct origin_column *
 list_columns(const Synod__Definition__Table *t,
 	     const Synod__Definition__Side *source, struct arena *arena)

@@ -2,6 +2,8 @@
 
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* An API table that wants history is sent messages, and the reader of a

@@ -4,7 +4,7 @@
 #ifndef CONNECTORS_COMMON_TABLE_RECOVERY_H
 #define CONNECTORS_COMMON_TABLE_RECOVERY_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 enum recovery_kind {
 	RECOVERY_FULL,    /* the target ends equal to the source */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "connectors/common/table/mapping.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"
 

@@ -9,6 +9,7 @@
 #define CONNECTORS_COMMON_TABLE_RESHAPE_H
 
 #include "connectors/interface/shape.h"
+#include "proto/definition.pb-c.h"
 
 #define COLUMN_STATE(name) SYNOD__DEFINITION__COLUMN__STATE__##name
 #define COLUMN_PENDING(name) SYNOD__DEFINITION__COLUMN__PENDING__##name

@@ -1,6 +1,7 @@
 #include "connectors/common/table/row_filter.h"
 
 #include "base/err.h"
+#include "proto/definition.pb-c.h"
 
 /* Nobody knows whether the row takes part: it is said that it cannot be read.
  */

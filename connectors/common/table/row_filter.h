@@ -5,7 +5,7 @@
 #ifndef CONNECTORS_COMMON_TABLE_ROW_FILTER_H
 #define CONNECTORS_COMMON_TABLE_ROW_FILTER_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "proto/comparison.h"
 
 /* values: n of them, in the order of the table's fields. A where_verdict, or

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/common/schema/model.h"
+#include "connectors/interface/connector.h"
 
 static struct tracking_options options_of(const struct connector_target *t)
 {

@@ -5,6 +5,7 @@
 #ifndef CONNECTORS_COMMON_TRACKING_CATALOG_H
 #define CONNECTORS_COMMON_TRACKING_CATALOG_H
 
+#include "connectors/common/schema/model.h"
 #include "connectors/common/tracking/tracking.h"
 
 /* Returns the wrapped connector of this target. */

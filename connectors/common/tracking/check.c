@@ -7,6 +7,9 @@
 #include "connectors/common/tracking/catalog.h"
 #include "connectors/common/tracking/ddl.h"
 #include "connectors/common/tracking/layout.h"
+#include "connectors/interface/connector.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static void check_names(const struct tracking_options *o,

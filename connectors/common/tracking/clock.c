@@ -12,6 +12,8 @@
 
 #include "connectors/common/schema/kept.h"
 #include "connectors/common/tracking/layer.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/lookup.h"
 

@@ -9,6 +9,8 @@
 #include "connectors/common/sql/create.h"
 #include "connectors/common/tracking/layout.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 

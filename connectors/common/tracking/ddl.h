@@ -8,6 +8,7 @@
 #define CONNECTORS_COMMON_TRACKING_DDL_H
 
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/alter.h"
 
 struct tracking_step {
 	const char *table; /* the replicated table that needs it, or NULL */

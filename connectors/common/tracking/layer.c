@@ -7,6 +7,8 @@
 #include "connectors/common/schema/model.h"
 #include "connectors/common/tracking/catalog.h"
 #include "connectors/common/tracking/ddl.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

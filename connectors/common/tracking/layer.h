@@ -16,6 +16,7 @@
 #include "base/map.h"
 #include "connectors/common/tracking/layout.h"
 #include "connectors/common/tracking/reader.h"
+#include "connectors/interface/apply.h"
 
 enum { LAYER_PAGE_ROWS = 2000 };
 

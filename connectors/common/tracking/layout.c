@@ -7,6 +7,8 @@
 #include "connectors/common/schema/kept.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/session/option.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 

@@ -6,6 +6,8 @@
 #include <strings.h>
 
 #include "connectors/common/schema/model.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 enum { TABLE_NAME_BYTES = 512 };
 

@@ -4,7 +4,8 @@
 #ifndef CONNECTORS_COMMON_TRACKING_OPTIONS_H
 #define CONNECTORS_COMMON_TRACKING_OPTIONS_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
+#include "connectors/interface/option.h"
 #include "proto/level.h"
 
 #define TRACKING_VALID_FROM "_synod_valid_from"

@@ -3,6 +3,9 @@
 #include <stdlib.h>
 
 #include "connectors/common/tracking/layout.h"
+#include "connectors/interface/apply_abilities.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 struct live_reader {
 	const struct connector_read *read;

@@ -3,6 +3,7 @@
 #define CONNECTORS_COMMON_TRACKING_READER_H
 
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/read.h"
 
 /* Where the readers of the wrapped connector are opened. */
 struct reader_source {

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "connectors/common/tracking/layer.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum flagging { FLAG_KEEP, FLAG_LIVE, FLAG_DELETED };

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "connectors/common/tracking/layer.h"
+#include "proto/definition.pb-c.h"
 
 struct history_seed {
 	struct table_scan scan; /* comes first, for the callbacks */

@@ -3,6 +3,8 @@
 
 #include "base/progress.h"
 #include "connectors/common/tracking/layer.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 enum { FIND_KEYS_MAX = 1000 };
 

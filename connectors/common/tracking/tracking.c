@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "connectors/common/tracking/catalog.h"
 #include "connectors/common/tracking/layer.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { WRAPPERS_MAX = 16 };

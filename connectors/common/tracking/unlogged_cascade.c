@@ -1,6 +1,7 @@
 #include "connectors/common/tracking/unlogged_cascade.h"
 
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 
 bool unlogged_cascade_may_occur(const struct connector *source)
 {

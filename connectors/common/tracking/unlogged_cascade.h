@@ -4,7 +4,8 @@
 #ifndef CONNECTORS_COMMON_TRACKING_UNLOGGED_CASCADE_H
 #define CONNECTORS_COMMON_TRACKING_UNLOGGED_CASCADE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/list.h"
+#include "proto/definition_types.h"
 
 /* Can the source have foreign keys whose effects it does not log? It may be
  * NULL. */

@@ -5,6 +5,8 @@
 
 #include "connectors/common/tracking/layer.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 enum { ERASE_PAGE_ROWS = 10000 };
 

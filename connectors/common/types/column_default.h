@@ -5,7 +5,7 @@
 #ifndef CONNECTORS_COMMON_TYPES_COLUMN_DEFAULT_H
 #define CONNECTORS_COMMON_TYPES_COLUMN_DEFAULT_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 /* Is there one, other than NULL? */
 bool preset_is(const struct connector_column *c);

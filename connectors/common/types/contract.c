@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/interface/describe.h"
+
 const char *contract_verdict_name(enum contract_verdict verdict)
 {
 	static const char *const names[] = {"lossless", "condition", "lossy",

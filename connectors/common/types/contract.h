@@ -11,7 +11,8 @@
 #include <stdio.h>
 
 #include "connectors/common/types/limit.h"
-#include "connectors/interface/connector.h"
+
+struct connector_column; /* interface/describe.h */
 
 enum contract_verdict {
 	CONTRACT_LOSSLESS,  /* every value */

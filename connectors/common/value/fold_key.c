@@ -10,6 +10,7 @@
 #include "base/endian.h"
 #include "base/map.h"
 #include "proto/change.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* The characters that a character becomes, in the pool. */

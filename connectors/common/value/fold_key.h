@@ -14,7 +14,7 @@
 #define CONNECTORS_COMMON_VALUE_FOLD_KEY_H
 
 #include "base/arena.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/value.h"
 
 /* Those that are asked about; beyond are signs that are equal to themselves. */

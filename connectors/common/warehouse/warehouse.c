@@ -9,6 +9,7 @@
 #include "connectors/common/types/limit.h"
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "proto/definition.pb-c.h"
 
 #define DAY_US INT64_C(86400000000)
 

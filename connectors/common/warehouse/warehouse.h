@@ -6,6 +6,8 @@
 #define CONNECTORS_COMMON_WAREHOUSE_WAREHOUSE_H
 
 #include "connectors/common/session/option.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/describe.h"
 
 enum { WAREHOUSE_DIGITS_MAX = 38, WAREHOUSE_DECIMAL_BYTES = 16 };
 

@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "connectors/files/source/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 /* A column is nearly empty if no more than this share of its values is left.

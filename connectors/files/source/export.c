@@ -9,6 +9,7 @@
 #include "connectors/common/value/text_scan.h"
 #include "connectors/files/files.h"
 #include "connectors/files/source/inner.h"
+#include "proto/definition.pb-c.h"
 
 /* A later year is taken for some other number, unless the date is written as
  * 9999-12-31 or 31.12.9999. */

@@ -4,6 +4,7 @@
 
 #include "connectors/common/value/json_walk.h"
 #include "connectors/files/source/inner.h"
+#include "proto/definition.pb-c.h"
 
 /* cell_read takes this for a value that stays as it is. */
 #define UNCHANGED "\"__debezium_unavailable_value\""

@@ -13,6 +13,7 @@
 #include "connectors/duckdb/scan.h"
 #include "connectors/files/files.h"
 #include "connectors/files/source/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
 /* A poll starts no step after WORK_US. A step of a workbook or a Parquet file

@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/conflict/question.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 /* What becomes of a field. */
 struct amend_effect {

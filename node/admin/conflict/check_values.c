@@ -4,6 +4,7 @@
  * definer. One that does not answer holds no decision up. */
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "node/admin/conflict/resolve.h"
 #include "node/define/define.h"
 

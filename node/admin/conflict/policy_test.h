@@ -3,7 +3,7 @@
 #define NODE_ADMIN_CONFLICT_POLICY_TEST_H
 
 #include "proto/admin.pb-c.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 struct state_store;
 struct viewer;

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #include "base/advice.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/admin/cells.h"
 #include "node/admin/conflict/resolve.h"
 #include "node/define/define.h"

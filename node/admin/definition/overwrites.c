@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/security/scrub.h"
 #include "connectors/common/constraint/replica_mode.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/admin.h"
 #include "node/define/common/plan_line.h"
 #include "node/diff/cascade_count.h"

@@ -4,6 +4,7 @@
 #include "connectors/common/table/row_filter.h"
 #include "node/task/apply/rules.h"
 #include "node/task/condition.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 int route_open(struct replay_route *r, const struct task_spec *spec,

@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "cluster/core/definitions/definition.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/cells.h"
 #include "node/task/history/history.h"
 #include "node/task/viewer/reason.h"

@@ -3,8 +3,10 @@
 #include "cluster/core/definitions/migration.h"
 #include "cluster/store/state.h"
 #include "connectors/common/schema/baseline.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/plan_line.h"
 #include "node/evolution/controller/controller.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 struct unfinished_search {

@@ -5,6 +5,7 @@
 #include "cluster/core/delivery/outcome.h"
 #include "cluster/core/delivery/outcome_archive.h"
 #include "node/admin/cells.h"
+#include "proto/definition.pb-c.h"
 #include "proto/ids.h"
 #include "proto/keyless.h"
 

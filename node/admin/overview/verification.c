@@ -7,6 +7,7 @@
 #include "cluster/core/definitions/migration.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/admin/overview/overview.h"
 #include "node/define/define.h"
 #include "proto/batching.h"

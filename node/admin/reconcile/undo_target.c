@@ -5,6 +5,7 @@
 #include "base/phrase.h"
 #include "base/shell.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 
 static void print_address(const Synod__Definition__Connection *k,

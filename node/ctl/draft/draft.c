@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "connectors/interface/connector.h"
 #include "node/config/value.h"
 #include "proto/level.h"
 

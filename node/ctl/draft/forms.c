@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "connectors/interface/features.h"
+#include "connectors/interface/option_tree.h"
 #include "node/config/yaml_tree.h"
 #include "node/ctl/draft/draft.h"
 #include "node/ctl/templates.h"

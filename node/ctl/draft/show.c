@@ -1,6 +1,7 @@
 /* What there is to choose from, for people and for programs. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/ctl/draft/draft.h"
 
 /* -- before a look --------------------------------------------------------- */

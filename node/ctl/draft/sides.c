@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
 #include "node/config/value.h"
 #include "node/ctl/draft/question.h"
 #include "node/ctl/security/secret.h"

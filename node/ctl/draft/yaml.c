@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "node/config/combine.h"
 #include "node/config/scalar.h"
 #include "node/ctl/draft/draft.h"

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/option_tree.h"
 #include "node/ctl/json_schema/json_schema.h"
 #include "node/define/common/db_url.h"
 

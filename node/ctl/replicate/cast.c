@@ -8,6 +8,7 @@
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/types/limit.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/ctl/replicate/choice.h"
 #include "node/define/common/names.h"

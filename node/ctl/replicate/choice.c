@@ -8,6 +8,7 @@
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/names.h"
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/choice.h"
 
 /* SQLite compares numbers as such only if they have at most 15 digits. */

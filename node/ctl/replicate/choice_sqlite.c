@@ -1,5 +1,6 @@
 /* Picks the types for a SQLite source, where a column can hold any value. */
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/ctl/replicate/choice.h"
 

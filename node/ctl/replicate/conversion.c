@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/choice.h"
 #include "proto/limits.h"
 

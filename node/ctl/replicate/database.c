@@ -6,10 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "connectors/interface/connector.h"
 #include "node/ctl/draft/draft.h"
 #include "node/ctl/replicate/lake.h"
 #include "node/ctl/security/secret.h"
 #include "node/define/define.h"
+#include "proto/definition.pb-c.h"
 
 static const char url_forms[] =
 	"use postgres://USER:PASSWORD@HOST:PORT/DATABASE, "

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/config/scalar.h"
 #include "node/config/splice.h"
 #include "node/ctl/replicate/lake.h"
@@ -12,6 +13,7 @@
 #include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/replicate/translated.h"
 #include "node/define/common/names.h"
+#include "proto/definition.pb-c.h"
 
 enum { TABLES_LISTED_MAX = 65536 };
 

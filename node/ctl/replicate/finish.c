@@ -5,6 +5,7 @@
 #include "connectors/common/schema/counters.h"
 #include "connectors/common/schema/missing.h"
 #include "connectors/common/schema/syntax.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/finish_file.h"
 #include "node/ctl/replicate/target_schema.h"
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/target_schema.h"
 
 /* In the state: the label of each violated key, with its number of rows. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/common/httpclient/url.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/lake.h"
 #include "node/define/define.h"
 

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/replicate/lake.h"
+#include "proto/definition.pb-c.h"
 
 enum { RELEASE_ATTEMPTS = 10, RELEASE_PAUSE_MS = 300 };
 

@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "connectors/common/sql/ddl.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/draft/draft.h"
 #include "node/ctl/replicate/target_schema.h"
 

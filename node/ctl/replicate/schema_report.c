@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/table_copy.h"
 #include "node/ctl/replicate/target_schema.h"
 #include "node/ctl/replicate/translated.h"

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/replicate.h"
 #include "node/define/common/names.h"
 

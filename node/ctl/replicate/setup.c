@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/common/sql/ddl.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/connection_setup.h"
 #include "node/ctl/replicate/lake.h"
 #include "node/ctl/replicate/source_sql.h"

@@ -12,6 +12,7 @@
 #include "base/map.h"
 #include "connectors/common/value/json.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/choice.h"
 
 enum {

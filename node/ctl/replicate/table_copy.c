@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/choice.h"
 #include "node/ctl/replicate/copy_job.h"
 #include "node/ctl/replicate/large_objects.h"

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/dump.h"
 #include "node/ctl/replicate/translated.h"
 

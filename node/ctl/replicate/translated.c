@@ -6,6 +6,7 @@
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/schema/writer_dialect.h"
 #include "connectors/common/sql/create.h"
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/choice.h"
 #include "node/ctl/replicate/target_schema.h"
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/ctl/replicate/table_kinds.h"
 
 /* The columns of the queries below. */

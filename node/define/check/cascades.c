@@ -11,6 +11,7 @@
 #include "connectors/common/sql/online.h"
 #include "connectors/common/tracking/tracking.h"
 #include "connectors/common/tracking/unlogged_cascade.h"
+#include "connectors/interface/connector.h"
 #include "node/define/check/internal.h"
 #include "proto/keyless.h"
 #include "proto/level.h"

@@ -5,6 +5,7 @@
 
 #include "connectors/common/sql/online.h"
 #include "connectors/common/sql/unfit.h"
+#include "connectors/interface/connector.h"
 #include "node/define/check/internal.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

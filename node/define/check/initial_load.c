@@ -3,6 +3,8 @@
  * Nothing is reported if at most one side is known to have rows. */
 #include "base/clock.h"
 #include "cluster/core/ledger/conflict/initial.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/define/check/internal.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"

@@ -13,6 +13,8 @@
 #include "base/digest.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/define/check/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -1,6 +1,7 @@
 /* Checks that Synod's account may create the tables that a side lacks. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/check/internal.h"
 #include "node/define/common/lend.h"
 

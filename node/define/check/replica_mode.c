@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/constraint/replica_mode.h"
+#include "connectors/interface/connector.h"
 #include "node/define/check/internal.h"
 #include "proto/flag.h"
 #include "proto/level.h"

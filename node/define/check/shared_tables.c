@@ -7,6 +7,7 @@
 #include "cluster/core/definitions/definition.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/constraint/slice.h"
+#include "connectors/interface/connector.h"
 #include "node/define/check/internal.h"
 #include "node/define/common/remote_check.h"
 #include "proto/lookup.h"

@@ -3,6 +3,7 @@
  * options. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/check/internal.h"
 #include "proto/lookup.h"
 

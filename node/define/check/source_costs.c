@@ -5,6 +5,7 @@
 
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/source_cost.h"
 #include "node/define/check/internal.h"
 #include "proto/comparison.h"

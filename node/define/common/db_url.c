@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 
 enum { SCHEME_LETTERS_MIN = 4, PARAMETER_NAME_MAX = 48 };

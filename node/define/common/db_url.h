@@ -5,7 +5,8 @@
 #define NODE_DEFINE_COMMON_DB_URL_H
 
 #include "base/arena.h"
-#include "connectors/interface/connector.h"
+#include "base/err.h"
+#include "connectors/interface/list.h"
 
 enum { DB_URL_OPTIONS_MAX = 48, DB_URL_IGNORED_BYTES = 200 };
 /* The public certificate authorities of a node's system. */

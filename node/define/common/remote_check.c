@@ -4,6 +4,8 @@
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/table/origin.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/script/script_expression.h"
 

@@ -4,10 +4,14 @@
 #ifndef NODE_DEFINE_COMMON_REMOTE_CHECK_H
 #define NODE_DEFINE_COMMON_REMOTE_CHECK_H
 
-#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "proto/limits.h"
 #include "proto/peer.pb-c.h"
+
+struct connector_findings;  /* interface/describe.h */
+struct connector_look;      /* interface/describe.h */
+struct connector_schema;    /* interface/describe.h */
+struct connector_statement; /* interface/alter.h */
 
 /* A longer list of tables is truncated. */
 enum { REMOTE_CHECK_NAMES_MAX = 4 * LIMIT_TABLES };

@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "base/secret_file.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/option_tree.h"
 #include "node/config/value.h"
 #include "node/define/define.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 static const char prefix[] = "secret://";

@@ -5,6 +5,7 @@
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/tracking/tracking.h"
 #include "node/define/common/names.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 

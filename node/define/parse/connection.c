@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/config/nearest.h"
 #include "node/define/parse/internal.h"
 

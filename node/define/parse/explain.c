@@ -1,6 +1,7 @@
 /* `synodctl explain` for definition keys and connection options. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/parse/parse.h"
 #include "proto/limits.h"
 

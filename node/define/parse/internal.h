@@ -3,6 +3,7 @@
 #ifndef NODE_DEFINE_PARSE_INTERNAL_H
 #define NODE_DEFINE_PARSE_INTERNAL_H
 
+#include "connectors/interface/option_tree.h"
 #include "node/define/parse/parse.h"
 
 /* -- api_additions.c ------------------------------------------------------- */

@@ -1,6 +1,7 @@
 /* Accessors for a parsed definition file. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/common/names.h"
 #include "node/define/parse/internal.h"
 

@@ -1,4 +1,5 @@
 /* The sections of the manual page that describe definitions. */
+#include "connectors/interface/connector.h"
 #include "node/config/man.h"
 #include "node/define/define.h"
 

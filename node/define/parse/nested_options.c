@@ -3,6 +3,7 @@
  * connector validates the result, which the cluster then stores. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/config/nearest.h"
 #include "node/config/value.h"
 #include "node/define/parse/internal.h"

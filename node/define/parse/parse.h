@@ -28,6 +28,9 @@
 #include "node/config/yaml_tree.h"
 #include "node/define/define.h"
 #include "node/script/script.h"
+#include "proto/definition.pb-c.h"
+
+struct connector_tree; /* interface/option_tree.h */
 
 /* An item of a list, and an entry of a mapping. */
 struct define_name {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/parse/internal.h"
 
 /* A file that is being copied, with some values replaced along the way. */

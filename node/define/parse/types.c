@@ -1,6 +1,7 @@
 /* `types`, which declares the columns of a side without a schema. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/parse/internal.h"
 
 enum value_type define_storage_type(const char *word)

@@ -1,6 +1,7 @@
 /* The key `url` of database connections in a definition. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/config/yaml_tree.h"
 #include "node/define/common/db_url.h"
 #include "node/define/define.h"

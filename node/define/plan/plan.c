@@ -10,6 +10,8 @@
 #include "base/digest.h"
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/option_tree.h"
 #include "node/define/plan/internal.h"
 #include "proto/batching.h"
 #include "proto/level.h"

@@ -4,6 +4,7 @@
 #define NODE_DEFINE_RESOLVE_INTERNAL_H
 
 #include "connectors/interface/features.h"
+#include "connectors/interface/option_tree.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/resolve.h"
 

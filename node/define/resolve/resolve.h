@@ -22,6 +22,7 @@
 #include "base/map.h"
 #include "connectors/common/schema/translate.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/describe.h"
 #include "node/define/common/plan_line.h"
 #include "node/define/parse/parse.h"
 

@@ -13,6 +13,7 @@
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/schema/writer_column.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/capture_mask.h"
 #include "proto/level.h"

@@ -6,6 +6,7 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"

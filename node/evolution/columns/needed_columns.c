@@ -8,6 +8,7 @@
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/codec.h"

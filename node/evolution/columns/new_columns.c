@@ -6,6 +6,7 @@
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"

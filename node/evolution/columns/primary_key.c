@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cluster/core/definitions/catalog.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/columns/columns.h"

@@ -4,6 +4,7 @@
 #include "cluster/core/definitions/catalog.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/codec.h"

@@ -5,6 +5,7 @@
  *
  * Unlike other leftovers, it is not in Side.ignored until it has been seen. */
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/evolution/columns/columns.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/tasks/task_reached.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/resolve.h"
 #include "node/evolution/controller/internal.h"
 #include "proto/level.h"

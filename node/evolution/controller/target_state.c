@@ -12,6 +12,7 @@
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/tasks/task_reached.h"
 #include "node/evolution/controller/internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum {

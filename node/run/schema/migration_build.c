@@ -9,9 +9,11 @@
 
 #include "base/check.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/run/schema/fenced_job.h"
 #include "node/run/schema/migration_record.h"
 #include "node/task/load_workers.h"
+#include "proto/definition.pb-c.h"
 
 struct build_item {
 	const struct diff_step *step; /* NULL: it gathers statistics */

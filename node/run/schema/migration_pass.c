@@ -16,6 +16,7 @@
 #include "cluster/core/security/scrub.h"
 #include "connectors/common/constraint/key_ranges.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/table_pair.h"
 #include "node/define/resolve/resolve.h"
 #include "node/evolution/controller/controller.h"

@@ -3,6 +3,7 @@
 #include "cluster/core/control/command.h"
 #include "node/evolution/evolution.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum {

@@ -13,6 +13,7 @@
 #include "base/phrase.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/tasks/task_reached.h"
+#include "connectors/interface/connector.h"
 #include "node/run/runner_task.h"
 #include "node/run/schema/fenced_job.h"
 #include "node/run/schema/internal.h"

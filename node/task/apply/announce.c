@@ -4,6 +4,7 @@
 #include "cluster/core/delivery/backlog.h"
 #include "node/task/apply/driver.h"
 #include "node/task/table_keys.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 struct skip_query {

@@ -1,6 +1,7 @@
 #include "node/task/apply/apply.h"
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/dlq/dlq.h"

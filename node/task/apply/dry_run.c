@@ -4,10 +4,12 @@
 
 #include "base/advice.h"
 #include "cluster/core/delivery/dry_run.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/driver.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/column_limits.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/withheld.h"
 

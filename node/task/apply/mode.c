@@ -4,6 +4,7 @@
  *
  *   live ─all its entries are durable in the target─▶ shadow (dry_run.h)
  *     ▲──────────── all its entries are reported ───────┘ */
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/driver.h"

@@ -3,7 +3,9 @@
 #ifndef NODE_TASK_APPLY_RULES_H
 #define NODE_TASK_APPLY_RULES_H
 
+#include "connectors/interface/connector.h"
 #include "node/task/task.h"
+#include "proto/definition.pb-c.h"
 
 /* A speculative transaction locks its rows for at most this long. */
 enum { SPECULATION_WAIT_US = 20 * 1000 };

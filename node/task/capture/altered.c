@@ -7,6 +7,7 @@
 
 #include "cluster/core/delivery/snapshot.h"
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 

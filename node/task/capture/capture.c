@@ -5,7 +5,9 @@
 #include "base/advice.h"
 #include "base/backoff.h"
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* -- what reconciliation needs of the capture ------------------------------ */

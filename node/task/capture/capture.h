@@ -9,6 +9,7 @@
 
 #include "node/task/task.h"
 
+struct capture_figures; /* interface/capture.h */
 struct capture;
 
 struct capture *capture_new(const struct task_spec *spec,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { CLOCK_OFF_US = LIMIT_CLOCK_MS * 1000 };
 

@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peer_progress.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* -- reports --------------------------------------------------------------- */

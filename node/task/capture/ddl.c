@@ -1,5 +1,6 @@
 /* Schema changes that the source has reported, until a batch takes them. */
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 
 void capture_ddl_note(void *ctx, uint32_t table_id, struct bytes packed)
 {

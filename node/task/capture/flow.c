@@ -6,6 +6,7 @@
 #include "node/task/capture/inner.h"
 #include "node/task/capture/lane.h"
 #include "node/task/peer_progress.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* The record of a bidirectional row takes this, beside its values. */

@@ -5,6 +5,7 @@
 
 #include "node/task/capture/inner.h"
 
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 /* It has that column; or has not heard of it, and stops at what is new. */

@@ -4,6 +4,7 @@
 #include "base/advice.h"
 #include "connectors/interface/shape.h"
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum { FOLLOW_TIMES = 12 };

@@ -6,6 +6,7 @@
 
 #include "cluster/core/ledger/foreign_echo.h"
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 

@@ -5,11 +5,13 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/capture/capture.h"
 #include "node/task/capture/window.h"
 #include "node/task/convert.h"
 #include "node/task/reconcile/reconcile.h"
 #include "node/task/translate/translate.h"
+#include "proto/definition.pb-c.h"
 
 /* A pause that the task wants and that is not in the state yet. */
 struct capture_pause {

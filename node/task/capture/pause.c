@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/hold.h"
 #include "node/task/capture/inner.h"
 #include "node/task/viewer/reason.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 static void propose_pause(struct capture *c, const struct capture_pause *p)

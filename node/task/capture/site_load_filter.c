@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/ledger/row_filter/join.h"
+#include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
 #include "node/task/reconcile/compare/inventory.h"
 #include "proto/comparison.h"

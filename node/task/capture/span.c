@@ -1,7 +1,9 @@
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peer_progress.h"
+#include "proto/definition.pb-c.h"
 
 /* What a target refuses may be void by now, and it has not said so yet. */
 enum { REFUSED_US = 1000 * 1000 };

@@ -3,7 +3,9 @@
  * shows that the source has nothing either. One that has not been well for
  * LIMIT_STUCK_MS is stuck, whatever the cause. */
 #include "base/metrics.h"
+#include "connectors/interface/connector.h"
 #include "node/task/capture/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	US_PER_MS = 1000,

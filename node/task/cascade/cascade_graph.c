@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/journal/layout.h"
 
 static void add_table(struct cascade_graph *g, const char *name,

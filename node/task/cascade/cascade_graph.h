@@ -16,7 +16,7 @@
 #define NODE_TASK_CASCADE_CASCADE_GRAPH_H
 
 #include "connectors/common/constraint/foreign_key.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 
 struct cascade_table {
 	/* The columns that are read. By default these are the replicated ones,

@@ -6,6 +6,7 @@
 #include "base/endian.h"
 #include "connectors/common/value/canonical.h"
 #include "connectors/common/value/raw_value.h"
+#include "connectors/interface/connector.h"
 #include "node/task/cascade/internal.h"
 #include "node/task/task.h"
 

@@ -7,6 +7,7 @@
 #include "connectors/common/value/canonical.h"
 #include "node/task/cascade/internal.h"
 #include "node/task/task.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	PAGE_BYTES = 8 << 20,

@@ -30,6 +30,7 @@
 #ifndef NODE_TASK_CASCADE_CASCADE_WALK_H
 #define NODE_TASK_CASCADE_CASCADE_WALK_H
 
+#include "connectors/interface/read.h"
 #include "node/task/cascade/cascade_graph.h"
 #include "node/task/cascade/reader_cache.h"
 

@@ -1,6 +1,7 @@
 #include "node/task/cascade/reader_cache.h"
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 
 static void close_last(struct reader_cache *c)
 {

@@ -9,7 +9,7 @@
 #ifndef NODE_TASK_CASCADE_READER_CACHE_H
 #define NODE_TASK_CASCADE_READER_CACHE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 
 enum { READER_CACHE_TABLES = 16 };
 

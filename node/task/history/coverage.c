@@ -3,7 +3,9 @@
  * every row. */
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/history/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
 static struct history_source *source_of_batch(struct row_history *h)

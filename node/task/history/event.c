@@ -4,6 +4,7 @@
 
 #include "cluster/core/delivery/outcome.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 struct walking {
 	const struct log_walk *w;

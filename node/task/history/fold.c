@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "node/task/history/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { FOLD_BLOCK_BYTES = 64 << 10 };
 

@@ -8,7 +8,8 @@
 #include "base/err.h"
 #include "base/kv.h"
 #include "cluster/core/control/command.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/list.h"
+#include "proto/value.h"
 
 /* A decided entry. */
 struct history_entry {

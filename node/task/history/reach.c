@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "node/task/history/inner.h"
+#include "proto/definition.pb-c.h"
 
 enum { GAP_TEXT_MAX = 160 };
 

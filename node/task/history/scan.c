@@ -3,6 +3,7 @@
 
 #include "base/digest.h"
 #include "node/task/history/inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* Steps of the rewind are small; so many make one of the scan. */

@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "connectors/interface/row_deps.h"
 
 enum { SCAN_ROWS = 1000, SEARCH_ROWS = 100000 };

@@ -7,7 +7,8 @@
 #define NODE_TASK_JOURNAL_LAYOUT_H
 
 #include "cluster/core/ledger/resync/resync.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
+#include "connectors/interface/read.h"
 #include "node/task/viewer/shown.h"
 
 /* The layout of a replicated table. Its Side.ignored names the columns that the

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/phrase.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/connector.h"
 #include "node/task/journal/copies.h"
 #include "node/task/journal/layout.h"
 #include "node/task/reconcile/repair/restore_source.h"

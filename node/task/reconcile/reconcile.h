@@ -28,6 +28,8 @@
 #ifndef NODE_TASK_RECONCILE_RECONCILE_H
 #define NODE_TASK_RECONCILE_RECONCILE_H
 
+#include "connectors/interface/capture.h"
+#include "connectors/interface/connector.h"
 #include "node/task/task.h"
 
 struct reconcile_context;

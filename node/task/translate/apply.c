@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
+
 static int open_reader(void *ctx, const struct connector_table *table,
 		       struct reader_handle **out, struct err *e)
 {

@@ -3,6 +3,7 @@
 #ifndef NODE_TASK_TRANSLATE_APPLY_H
 #define NODE_TASK_TRANSLATE_APPLY_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/translate/parents.h"
 #include "node/task/translate/translate.h"
 

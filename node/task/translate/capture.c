@@ -15,8 +15,12 @@
 
 #include "base/advice.h"
 #include "connectors/common/session/wait.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/connector.h"
 #include "node/task/translate/parents.h"
 #include "node/task/translate/translate.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	VISIBLE_WAIT_MS = 2,

@@ -7,6 +7,8 @@
 #include "base/digest.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/value/text.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 
 enum { FIND_KEYS = 500 }; /* in one call of a reader */
 

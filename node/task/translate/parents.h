@@ -8,6 +8,7 @@
 #define NODE_TASK_TRANSLATE_PARENTS_H
 
 #include "base/map.h"
+#include "connectors/interface/read.h"
 #include "connectors/interface/row_deps.h"
 
 enum parents_way { PARENTS_TO_SIDE, PARENTS_TO_LOG, PARENTS__N };

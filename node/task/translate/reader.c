@@ -5,8 +5,10 @@
 
 #include "base/check.h"
 #include "cluster/core/definitions/catalog.h"
+#include "connectors/interface/connector.h"
 #include "node/task/translate/parents.h"
 #include "node/task/translate/translate.h"
+#include "proto/definition.pb-c.h"
 
 enum { KINDS_MAX = 8 }; /* of connectors that support references */
 

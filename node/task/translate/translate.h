@@ -7,8 +7,17 @@
 #ifndef NODE_TASK_TRANSLATE_TRANSLATE_H
 #define NODE_TASK_TRANSLATE_TRANSLATE_H
 
-#include "connectors/interface/connector.h"
+#include "base/err.h"
+#include "connectors/interface/target.h"
+#include "proto/definition_types.h"
 
+struct apply_group;   /* interface/apply.h */
+struct apply_rejects; /* interface/apply.h */
+struct apply_setup;   /* interface/apply.h */
+struct apply_row;     /* interface/apply_row.h */
+struct capture_probe; /* interface/capture.h */
+struct capture_setup; /* interface/capture.h */
+struct change_writer; /* proto/change.h */
 struct catalog;
 
 /* -- reader.c: tables as they stand -----------------------------------------

@@ -13,8 +13,10 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "connectors/interface/connector.h"
 #include "node/task/task.h"
 #include "node/task/translate/apply.h"
+#include "proto/definition.pb-c.h"
 
 enum { LOOK_AHEAD_ROWS = 256 }; /* after the known parents were forgotten */
 

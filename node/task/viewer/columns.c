@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/option_tree.h"
 #include "node/task/viewer/masked.h"
+#include "proto/definition.pb-c.h"
 #include "proto/sensitive.h"
 
 /* With the name "", it stands for a table that has a withheld column. */

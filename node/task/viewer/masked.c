@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/script/script.h"
+#include "proto/definition.pb-c.h"
 
 /* A one-way source has an expression only if it is masked at capture. */
 static bool is_hiding(const Synod__Definition__Side *side,

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* Never true of a key field: a definition with an expression on one is refused.
  */

@@ -5,6 +5,7 @@
 
 #include "cluster/core/control/control.h"
 #include "cluster/core/security/scrub.h"
+#include "proto/definition.pb-c.h"
 
 static bool withholds_any(struct viewer *v, uint32_t connection_id)
 {

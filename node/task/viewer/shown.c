@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
 #include "proto/sensitive.h"
 
 bool shown_is_withheld(const struct shown_table *s, size_t field)

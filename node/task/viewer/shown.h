@@ -3,7 +3,7 @@
 #ifndef NODE_TASK_VIEWER_SHOWN_H
 #define NODE_TASK_VIEWER_SHOWN_H
 
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/limits.h"
 #include "proto/value.h"
 

@@ -8,6 +8,7 @@
 #include "cluster/core/expiry/removal.h"
 #include "cluster/core/ledger/erasure/erasure.h"
 #include "node/task/viewer/columns.h"
+#include "proto/definition.pb-c.h"
 
 void viewer_clear(struct viewer *v)
 {

@@ -8,7 +8,8 @@
 
 #include "cluster/core/definitions/catalog.h"
 #include "node/task/viewer/shown.h"
-#include "proto/change.h"
+
+struct change; /* proto/change.h */
 
 /* Set the first two members, and zero the rest. */
 struct viewer {

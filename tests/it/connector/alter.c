@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
+
 static uint64_t epoch;
 static int last_id;
 

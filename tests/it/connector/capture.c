@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "proto/level.h"
 
 static const char table[] = "create table t(id bigint primary key, a text)";

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/cascade/cascade_walk.h"
 #include "node/task/table_keys.h"
 #include "tests/it/connector/rig.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 
 /* A newer owner comes; the sink goes on with the one that it has. */
 static struct apply_handle *take_over(uint64_t epoch)

@@ -1,5 +1,6 @@
 /* Gaps: a source that lost what was not read says so, goes on at once, and
  * heals by rows that are looked up. */
+#include "connectors/interface/connector.h"
 #include "proto/level.h"
 #include "tests/it/connector/suite.h"
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "tests/it/connector/sink.h"
 
 /* The table has the rows 1 to ROWS. The planner merges a group of MANY rows. */

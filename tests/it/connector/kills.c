@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "connectors/interface/connector.h"
 
 enum {
 	KILLS = 8,

@@ -6,6 +6,7 @@
 
 #include <mysql.h>
 
+#include "connectors/kinds.h"
 #include "connectors/mysql/flavour.h"
 
 static struct my_server *shared;

@@ -7,6 +7,7 @@
 
 #include "base/metrics.h"
 #include "connectors/common/sql/sql.h"
+#include "connectors/interface/connector.h"
 #include "tests/it/connector/suite.h"
 #include "tests/unit/planner/world.h"
 

@@ -6,6 +6,8 @@
 #include <libpq-fe.h>
 
 #include "base/clock.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 
 static struct pg_server *shared;
 

@@ -1,5 +1,7 @@
 /* A table as it stands, for a comparison: in the order of its key, and rows of
  * it by their keys. */
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "tests/it/connector/suite.h"
 
 #include <stdio.h>

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/connector.h"
 
 static const char cluster[] = "0123456789abcdef0123456789abcdef";
 

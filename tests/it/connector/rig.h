@@ -15,7 +15,10 @@
 #include <cmocka.h>
 
 #include "base/arena.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/describe.h"
+#include "proto/definition.pb-c.h"
 
 enum { RIG_TABLES = 8, RIG_WAIT_MS = 120000, RIG_BATCH = 256 << 10 };
 

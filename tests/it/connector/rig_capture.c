@@ -1,3 +1,4 @@
+#include "connectors/interface/connector.h"
 #include "proto/keyless.h"
 #include "tests/it/connector/rig.h"
 

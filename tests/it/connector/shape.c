@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "connectors/interface/shape.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/it/connector/suite.h"
 #include "tests/unit/applicable.h"
 

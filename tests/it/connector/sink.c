@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+
 struct sink sink;
 
 static struct value_buf key;

@@ -8,6 +8,7 @@
 
 #include <sqlite3.h>
 
+#include "connectors/kinds.h"
 #include "proto/level.h"
 
 static char dir[] = "/tmp/synod-rig-XXXXXX";

@@ -1,6 +1,8 @@
 /* Every type: the column that a kind offers for one of another system takes its
  * values, and gives them back in the load and in the stream. Values at the
  * edges, and all pairs of columns, are in tests/it/types. */
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
 #include "tests/it/connector/suite.h"
 
 #include <stdio.h>

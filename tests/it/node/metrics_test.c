@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "bench/side.h"
 #include "bench/work.h"
+#include "connectors/interface/connector.h"
 #include "node/ground/metric_table.h"
 #include "node/run/runner_task.h"
 #include "node/run/task_metrics.h"

@@ -14,6 +14,8 @@
 #include "base/clock.h"
 #include "base/thread.h"
 #include "connectors/common/planner/model.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/mysql/apply.h"
 
 /* To empty a table takes as long as it is large: longer than any other call may

@@ -8,6 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
+#include "connectors/kinds.h"
 #include "tests/unit/applicable.h"
 
 static struct rig rig;

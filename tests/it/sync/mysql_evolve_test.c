@@ -1,6 +1,9 @@
 /* Columns come and grow: the MariaDB connector gives its tables the columns of
  * other systems, and its capture stops in front of what nobody has told it of,
  * with everything before given. */
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>

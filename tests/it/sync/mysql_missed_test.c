@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "proto/level.h"
 #include "tests/unit/applicable.h"
 

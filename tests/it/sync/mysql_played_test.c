@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/mysql/stream.h"
 
 enum { HEAD_BYTES = 4, PACKET_BYTES = 1 << 16, COMMAND_QUERY = 3 };

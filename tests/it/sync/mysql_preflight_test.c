@@ -7,6 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/unit/applicable.h"
 
 static struct rig rig;

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/mysql/flavour.h"
 #include "tests/unit/applicable.h"
 

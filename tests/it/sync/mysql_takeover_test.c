@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/mysql/session.h"
 
 static struct rig rig;

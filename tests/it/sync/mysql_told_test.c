@@ -1,5 +1,7 @@
 /* A group that is written and not committed yet: does the log have what others
  * had committed there by then? */
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/mysql_rig.h"
 #include "tests/it/connector/sink.h"
 

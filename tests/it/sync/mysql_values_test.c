@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/unit/applicable.h"
 
 static struct rig rig;

@@ -10,6 +10,8 @@
 #include <libpq-fe.h>
 
 #include "base/clock.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/postgres/apply.h"
 
 static void test_apply_names_rows_of_deferred_constraints(void **state)

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "proto/ddl.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/applicable.h"

@@ -1,5 +1,7 @@
 /* Rows that are read first of all go in by COPY, and the result is that of any
  * other way: the same tables, the same rejects, all or nothing. */
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"
 

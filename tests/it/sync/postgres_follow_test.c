@@ -1,5 +1,7 @@
 /* From one PostgreSQL into another, through capture and apply: every type, and
  * every kind of change. */
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"
 

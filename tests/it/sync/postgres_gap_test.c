@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/unit/applicable.h"
 
 static struct rig gap_rig;

@@ -1,5 +1,7 @@
 /* The load of the PostgreSQL connector, beyond the suite: transactions that
  * readers do not see yet. */
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 
 #include <string.h>

@@ -1,6 +1,8 @@
 /* The PostgreSQL connector does not write over what somebody has just changed
  * and the log does not have; and what an apply task keeps for that comes back
  * with the capture. */
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/guard.h"
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"

@@ -1,5 +1,8 @@
 /* Tables that change while they are captured: where the stream stops, what it
  * says of rows of the past, and columns that come from other systems. */
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>

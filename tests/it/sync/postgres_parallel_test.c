@@ -9,6 +9,8 @@
 
 #include "base/metrics.h"
 #include "base/rng.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/postgres/apply_parallel.h"
 
 enum { ENTRY = 100, ENTRIES = 4, ROWS = ENTRY * ENTRIES };

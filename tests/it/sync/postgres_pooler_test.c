@@ -5,6 +5,8 @@
 #include <libpq-fe.h>
 
 #include "bench/service.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 
 static struct rig rig;

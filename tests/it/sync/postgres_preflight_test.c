@@ -1,6 +1,8 @@
 /* The PostgreSQL connector looks before it leaps: what stands in the way, that
  * the SQL it names repairs it, and that a plain role can then do everything. */
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>

@@ -1,4 +1,7 @@
 /* A table read in the order of its key, and rows of it found. */
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>

@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/postgres/session.h"
 #include "tests/unit/applicable.h"
 

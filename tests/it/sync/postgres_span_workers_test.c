@@ -9,6 +9,8 @@
 #include <time.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/span_plan.h"
 #include "connectors/postgres/span_worker.h"

@@ -1,6 +1,8 @@
 /* Rows of a large load go from one server to the other, and the log has only
  * which ones: all of them arrive, and where that is not possible they come
  * through the log. */
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"
 

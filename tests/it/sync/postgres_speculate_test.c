@@ -1,5 +1,6 @@
 /* A speculative transaction shows nothing before its commit, leaves nothing
  * after a rollback, and is not begun where a rollback could leave something. */
+#include "connectors/interface/connector.h"
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"
 

@@ -15,6 +15,8 @@
 #include "base/clock.h"
 #include "bench/process.h"
 #include "bench/work.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "tests/unit/wire/certs.h"
 
 #ifndef SYNODD_PATH

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/rng.h"
+#include "connectors/interface/connector.h"
 
 enum { ACCOUNTS = 20, BALANCE = 1000, TRANSFERS = 400, KILLS = 36 };
 

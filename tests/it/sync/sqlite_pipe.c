@@ -9,6 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "connectors/interface/connector.h"
+
 static const char log_schema[] =
 	"PRAGMA journal_mode=WAL;"
 	"CREATE TABLE entry(idx INTEGER PRIMARY KEY, position BLOB,"

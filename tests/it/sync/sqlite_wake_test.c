@@ -1,4 +1,5 @@
 /* How soon a commit of another process is seen: no wake-up is ever missed. */
+#include "connectors/interface/connector.h"
 #include "sqlite_pipe.h"
 
 #include <signal.h>

@@ -18,6 +18,8 @@
 #include "bench/my_server.h"
 #include "bench/pg_server.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 
 static const char cluster[] = "0123456789abcdef0123456789abcdef";
 static struct pg_server *postgres;

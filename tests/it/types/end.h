@@ -7,6 +7,8 @@
 
 #include "base/arena.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/describe.h"
+#include "proto/definition.pb-c.h"
 
 struct end {
 	enum native_kind kind;

@@ -15,6 +15,9 @@
 #include "bench/my_server.h"
 #include "connectors/common/value/json.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/connector.h"
 
 enum {
 	BATCH_ROWS = 250,

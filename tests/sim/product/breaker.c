@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/alerts/webhook_queue.h"
 #include "node/task/apply/apply.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/api.h"
 
 enum {

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/endian.h"
+#include "proto/definition.pb-c.h"
 #include "proto/omitted.h"
 #include "tests/sim/product/link.h"
 

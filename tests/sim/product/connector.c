@@ -1,4 +1,5 @@
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/link.h"
 
 int link_open(struct link *l, const struct connector_target *t, struct err *e)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/speculation.h"
 
 static struct proposal *push(struct world *w)

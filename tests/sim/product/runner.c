@@ -7,6 +7,7 @@
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/resync/verify/barrier.h"
 #include "cluster/core/ledger/row/skipped.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"

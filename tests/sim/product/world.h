@@ -11,6 +11,7 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/control/control.h"
 #include "cluster/core/tasks/placement.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/apply.h"
 #include "node/task/capture/capture.h"
 #include "node/task/history/log.h"

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "connectors/common/adapter/adapter.h"
 #include "proto/connector_state.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/describe.h"
 #include "tests/unit/unit.h"
 
 #ifndef SYNOD_DOCS

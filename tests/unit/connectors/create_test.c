@@ -2,6 +2,9 @@
 #include <stdio.h>
 
 #include "connectors/common/sql/create.h"
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "sqlite_fixture.h"
 #include "tests/unit/unit.h"
 

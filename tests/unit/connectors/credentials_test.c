@@ -6,6 +6,7 @@
 
 #include "connectors/common/aws/aws.h"
 #include "connectors/common/session/login.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 /* Each read of a secret gives a new value. */

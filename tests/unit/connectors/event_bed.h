@@ -3,6 +3,7 @@
 #define TESTS_UNIT_CONNECTORS_EVENT_BED_H
 
 #include "connectors/common/event/event.h"
+#include "proto/definition.pb-c.h"
 
 enum { N_FIELDS = 2, OPTIONS_MAX = 8 };
 

@@ -2,6 +2,7 @@
  * have it. */
 #include "connectors/common/value/fold_key.h"
 
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -5,6 +5,7 @@
 #define TESTS_UNIT_CONNECTORS_ICEBERG_RIG_H
 
 #include "connectors/iceberg/table.h"
+#include "proto/definition.pb-c.h"
 
 enum { RIG_FIELDS_MAX = 8 };
 

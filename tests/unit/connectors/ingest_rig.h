@@ -3,6 +3,7 @@
 #define TESTS_UNIT_CONNECTORS_INGEST_RIG_H
 
 #include "connectors/common/ingest/ingest.h"
+#include "proto/definition.pb-c.h"
 
 struct rig {
 	struct arena arena;

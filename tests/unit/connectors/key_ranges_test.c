@@ -1,6 +1,7 @@
 /* Which numbers a side gives its new rows. */
 #include "connectors/common/constraint/key_ranges.h"
 
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
 

@@ -15,6 +15,7 @@
 #include <glob.h>
 
 #include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 #define LIBRARY BUILD_DIR "/duckdb/lib/libduckdb.so"
 #define OURS "_synod/01234567-7/"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/common/table/reshape.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum { NAMES_MAX = 8, REPORT_BYTES = 200 };

@@ -1,4 +1,6 @@
 #include "mongodb_bed.h"
+#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 const struct connector_table *
 mongodb_bed_table(const struct bed_column *columns, struct arena *arena)

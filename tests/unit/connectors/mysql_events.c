@@ -5,6 +5,8 @@
 
 #include "base/endian.h"
 #include "connectors/mysql/reshape.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum {

@@ -6,9 +6,12 @@
 #include <string.h>
 
 #include "base/rng.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/position.h"
 #include "proto/change.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

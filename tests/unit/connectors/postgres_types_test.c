@@ -10,6 +10,7 @@
 #include "connectors/postgres/history.h"
 #include "connectors/postgres/options.h"
 #include "connectors/postgres/position.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -6,6 +6,8 @@
 
 #include "base/arena.h"
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/apply_row.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

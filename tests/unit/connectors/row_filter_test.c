@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum {

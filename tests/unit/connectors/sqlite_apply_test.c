@@ -1,4 +1,6 @@
 /* Rows that the log has for a SQLite file. */
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
 #include "sqlite_fixture.h"
 
 #include <math.h>

@@ -1,4 +1,5 @@
 /* What was changed comes out of a SQLite file as well, for two-way tables. */
+#include "connectors/interface/connector.h"
 #include "sqlite_fixture.h"
 
 static const char people[] =

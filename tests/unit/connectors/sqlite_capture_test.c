@@ -5,7 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/definition.pb-c.h"
 
 static const char people[] = "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT,"
 			     " email TEXT UNIQUE)";

@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #include "base/thread.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/sqlite/check.h"
 
 static struct connector_findings check(struct fixture *f)

@@ -1,5 +1,6 @@
 /* Columns that are dropped, renamed or made again while our triggers name them:
  * no statement is refused, and nothing is lost behind it. */
+#include "connectors/interface/connector.h"
 #include "sqlite_heal.h"
 
 static struct capture_handle *begin(struct fixture *f, bool is_two_way)

@@ -6,7 +6,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
+#include "connectors/kinds.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/proto/told.h"
 

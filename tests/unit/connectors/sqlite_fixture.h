@@ -9,7 +9,9 @@
 #include <sqlite3.h>
 
 #include "base/arena.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply_row.h"
+#include "connectors/interface/capture.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -1,5 +1,8 @@
 /* Tables that get a column in place: what was recorded before our triggers knew
  * it, and columns that other systems have. */
+#include "connectors/interface/alter.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition_types.h"
 #include "sqlite_fixture.h"
 
 #include <string.h>

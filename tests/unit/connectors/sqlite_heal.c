@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "connectors/interface/connector.h"
+
 const char heal_schema[] = "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT);"
 			   "CREATE TABLE q(id INTEGER PRIMARY KEY, name TEXT)";
 

@@ -1,5 +1,6 @@
 /* Triggers that were lost: how that is noticed, where the capture goes on, and
  * which tables heal. */
+#include "connectors/interface/connector.h"
 #include "sqlite_heal.h"
 
 static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)

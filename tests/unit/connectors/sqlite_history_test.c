@@ -1,5 +1,7 @@
 /* What lasts: schema changes, owners that are replaced, what is purged and
  * forgotten, histories that end. */
+#include "connectors/interface/connector.h"
+#include "proto/definition_types.h"
 #include "sqlite_fixture.h"
 
 #include <stdio.h>

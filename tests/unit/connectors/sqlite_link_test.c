@@ -1,5 +1,6 @@
 /* A path that is a link: SQLite has its -wal beside the file, and so must we.
  */
+#include "connectors/interface/connector.h"
 #include "sqlite_fixture.h"
 
 #include <stdio.h>

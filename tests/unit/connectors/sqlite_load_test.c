@@ -1,4 +1,5 @@
 /* Rows that were there before a sync began. */
+#include "connectors/interface/connector.h"
 #include "sqlite_fixture.h"
 
 #include <stdio.h>

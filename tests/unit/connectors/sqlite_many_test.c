@@ -1,5 +1,6 @@
 /* A file with many tables: what is done for each does not go through all, and
  * the application gets its turn while they are set up. */
+#include "connectors/interface/connector.h"
 #include "sqlite_fixture.h"
 
 #include <stdio.h>

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
 #include "proto/omitted.h"
 
 static const char people[] =

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "proto/limits.h"
 
 /* A gap of p that was left. */

@@ -1,4 +1,6 @@
 /* A table read for a comparison. */
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "sqlite_fixture.h"
 
 #include <pthread.h>

@@ -5,6 +5,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "connectors/sqlite/db.h"
 
 /* All of a file into another one, which others may have open. */

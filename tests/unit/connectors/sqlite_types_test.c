@@ -12,6 +12,10 @@
 #include "connectors/common/value/native_type.h"
 #include "connectors/common/value/raw_value.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
+#include "connectors/kinds.h"
 #include "connectors/sqlite/types.h"
 
 struct sample {

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 
 #include "base/thread.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "connectors/kinds.h"
 #include "sqlite_fixture.h"
 
 static const char stock[] =

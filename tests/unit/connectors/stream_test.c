@@ -7,6 +7,7 @@
 #include "connectors/common/stream/resync.h"
 #include "connectors/common/stream/rows.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum { TABLE = 7, PAUSED = 8, GONE = 9 };

@@ -4,6 +4,7 @@
 
 #include "connectors/common/constraint/trigger.h"
 #include "connectors/common/value/sql_token.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 static char id[] = "id", title[] = "title", updated_at[] = "updated_at";

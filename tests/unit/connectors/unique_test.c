@@ -1,6 +1,7 @@
 /* Which unique index is the key of a table. */
 #include "connectors/common/constraint/unique.h"
 
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum { COLUMNS = 3 };

@@ -8,6 +8,7 @@
 #include "cluster/core/security/vault.h"
 #include "commands.h"
 #include "entries.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

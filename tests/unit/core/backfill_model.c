@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "commands.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

@@ -4,6 +4,7 @@
 #define TESTS_UNIT_CORE_BACKFILL_MODEL_H
 
 #include "ledger_pair.h"
+#include "proto/definition_types.h"
 
 enum { NORTH = 3, N_SIDES = 3, N_ROWS = 4, STREAM_MAX = 512, SEEDS = 300 };
 enum { ID, VISITS, LABEL, POINTS, N_FIELDS };

@@ -10,6 +10,7 @@
 #include "draw.h"
 #include "entries.h"
 #include "proto/codec.h"
+#include "proto/definition_types.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/control/command.h"
+#include "proto/definition_types.h"
 #include "proto/value.h"
 
 void declare_init(struct declare *a)

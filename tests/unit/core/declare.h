@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 
 struct declare {
 	struct arena arena;

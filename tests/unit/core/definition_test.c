@@ -6,6 +6,7 @@
 
 #include "cluster/core/control/command.h"
 #include "declare.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 #include "proto/value.h"
 #include "tests/unit/unit.h"

@@ -10,6 +10,7 @@
 #include "declare.h"
 #include "entries.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

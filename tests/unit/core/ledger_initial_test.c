@@ -5,6 +5,7 @@
 #include "commands.h"
 #include "ledger_pair.h"
 #include "proto/codec.h"
+#include "proto/definition_types.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

@@ -5,6 +5,7 @@
 #include "cluster/core/ledger/row_filter/join.h"
 #include "commands.h"
 #include "ledger_pair.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum { HUB = WEST, NORTH = 3, SOUTH = 4, NOTHING = -1 };

@@ -4,6 +4,7 @@
 
 #include "cluster/core/control/key.h"
 #include "ledger_pair.h"
+#include "proto/definition_types.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

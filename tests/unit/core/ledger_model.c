@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/control/command.h"
 #include "ledger_model_inner.h"
+#include "proto/definition_types.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

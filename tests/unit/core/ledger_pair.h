@@ -4,6 +4,7 @@
 #define TESTS_UNIT_CORE_LEDGER_PAIR_H
 
 #include "ledger_rig.h"
+#include "proto/definition_types.h"
 
 enum { WEST = 1, EAST = 2 };
 

@@ -2,6 +2,7 @@
 
 #include "cluster/core/ledger/conflict/dropped.h"
 #include "ledger_pair.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

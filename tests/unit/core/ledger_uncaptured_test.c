@@ -4,6 +4,7 @@
 #include "commands.h"
 #include "ledger_pair.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

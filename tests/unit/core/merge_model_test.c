@@ -10,6 +10,7 @@
 
 #include "base/rng.h"
 #include "ledger_rig.h"
+#include "proto/definition_types.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

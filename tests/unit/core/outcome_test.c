@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/delivery/outcome_archive.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -5,6 +5,7 @@
 #include "base/rng.h"
 #include "cluster/core/members/membership.h"
 #include "cluster/core/tasks/proximity.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 #define NOW ((int64_t)1000000000000)

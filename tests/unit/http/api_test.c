@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/http/api.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
 #include "tests/unit/unit.h"
 

@@ -14,7 +14,9 @@
 
 #include "connectors/http/client.h"
 #include "connectors/http/discover_inner.h"
+#include "connectors/interface/connector.h"
 #include "node/define/define.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "connectors/http/remote.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/http/peer.h"
 #include "tests/unit/unit.h"
 

@@ -7,6 +7,7 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/definitions/catalog.h"
 #include "cluster/core/ledger/ledger.h"
+#include "proto/definition.pb-c.h"
 
 enum { RIG_ID, RIG_NAME, RIG_QTY, RIG_FIELDS };
 enum { RIG_BERLIN = 1, RIG_PARIS };

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "connectors/interface/describe.h"
 #include "ctl_fixture.h"
 #include "node/define/define.h"
 #include "tests/unit/unit.h"

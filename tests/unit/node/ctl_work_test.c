@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/advice.h"
-#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "ctl_work_node.h"
 #include "tests/unit/unit.h"
 

@@ -5,6 +5,7 @@
 #include "define_fake.h"
 #include "node/define/common/names.h"
 #include "node/evolution/evolution.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 #include "tests/unit/unit.h"

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "connectors/http/api.h"
+#include "connectors/interface/connector.h"
 #include "define_fake.h"
 #include "node/config/combine.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

@@ -2,10 +2,11 @@
 #include <stdio.h>
 
 #include "base/bytes.h"
-#include "connectors/interface/connector.h"
 #include "define_fake.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/resend.h"
+#include "proto/value.h"
 #include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "define_fake.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

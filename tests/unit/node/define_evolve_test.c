@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "define_items.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/resend.h"
 #include "tests/unit/unit.h"

@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/types/contract.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

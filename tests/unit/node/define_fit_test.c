@@ -2,7 +2,10 @@
  */
 #include <stdio.h>
 
+#include "connectors/interface/connector.h"
 #include "define_fake.h"
+#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

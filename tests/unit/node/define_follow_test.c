@@ -7,6 +7,7 @@
 
 #include "cluster/core/definitions/definition.h"
 #include "define_items.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/resend.h"
 #include "tests/unit/unit.h"

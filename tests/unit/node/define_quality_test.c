@@ -2,6 +2,8 @@
  * and what a plan says when they change. */
 
 #include "define_fake.h"
+#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "tests/unit/unit.h"
 
 #define COLUMN(table, name, type, key)                       \

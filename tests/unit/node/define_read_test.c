@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "define_fake.h"
 #include "node/define/parse/parse.h"
 #include "tests/unit/unit.h"

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "define_fake.h"
+#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "tests/unit/unit.h"
 
 #define BOTH(name, native, type)                                      \

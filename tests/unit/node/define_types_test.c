@@ -3,6 +3,8 @@
  * lossy: allow. */
 
 #include "define_fake.h"
+#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 #include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {

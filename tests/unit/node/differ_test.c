@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "heal_sides.h"
 #include "tests/unit/unit.h"

@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/resolve.h"
 
 enum { CONNECTIONS = 6, AT_ONCE = 4, WAIT_US = 30 * 1000 * 1000 };

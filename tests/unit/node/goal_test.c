@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "cluster/core/control/command.h"
+#include "proto/definition.pb-c.h"
 #include "proto/value.h"
 #include "tests/unit/unit.h"
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/config/config.h"
 #include "node/config/man.h"
 #include "node/ctl/command.h"

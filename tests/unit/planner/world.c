@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -6,6 +6,7 @@
 
 #include "base/rng.h"
 #include "connectors/common/planner/model.h"
+#include "connectors/interface/apply.h"
 
 enum { WORLD_TABLES = 4, WORLD_IDS = 40, WORLD_KEYS = 2 * WORLD_TABLES };
 /* Every table has these integer columns, in which 0 stands for NULL. */

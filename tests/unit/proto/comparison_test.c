@@ -1,5 +1,6 @@
 #include "base/err.h"
 #include "proto/comparison.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -1,5 +1,6 @@
 #include "proto/flag.h"
 
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 static void test_texts(void **state)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "script_fixture.h"
 #include "tests/unit/unit.h"
 

@@ -2,8 +2,10 @@
  */
 #include "node/task/reconcile/compare/canonical.h"
 
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "node/task/reconcile/compare/compare_row.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -2,6 +2,7 @@
 #ifndef TESTS_UNIT_TASK_APPLY_RIG_H
 #define TESTS_UNIT_TASK_APPLY_RIG_H
 
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "node/task/apply/apply.h"
 

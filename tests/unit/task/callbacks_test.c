@@ -2,6 +2,7 @@
  * task. */
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "node/task/capture/capture.h"
 #include "ports.h"

@@ -2,6 +2,7 @@
  * reports when the log does not accept them. */
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "node/task/capture/capture.h"
 #include "ports.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/control/command.h"
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "ports.h"
 #include "proto/level.h"

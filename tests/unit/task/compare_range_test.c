@@ -9,6 +9,8 @@
 #include "base/digest.h"
 #include "base/rng.h"
 #include "cluster/core/definitions/catalog.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

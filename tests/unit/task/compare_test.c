@@ -8,9 +8,11 @@
 
 #include "base/check.h"
 #include "cluster/core/definitions/catalog.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/compare/compare_row.h"
 #include "node/task/spool.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 
 #include "connectors/common/table/mapping.h"
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "node/task/reconcile/compare/canonical.h"
 #include "node/task/reconcile/compare/compare_row.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

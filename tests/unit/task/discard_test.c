@@ -5,9 +5,11 @@
 #include "apply_rig.h"
 #include "cluster/core/alerts/loss.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/connector.h"
 #include "entries.h"
 #include "node/task/apply/target/internal.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

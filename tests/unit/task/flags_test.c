@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/apply.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

@@ -8,8 +8,10 @@
 
 #include "base/metrics.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "ports.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 enum { STEP_US = 1000 };

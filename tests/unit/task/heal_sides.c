@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

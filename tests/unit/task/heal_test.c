@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/core/control/command.h"
+#include "connectors/interface/capture.h"
 #include "declare.h"
 #include "heal_sides.h"
 #include "node/task/capture/capture.h"

@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "cluster/core/delivery/outcome_archive.h"
+#include "connectors/interface/connector.h"
 #include "proto/codec.h"
 #include "proto/delta.h"
 #include "proto/level.h"

@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/outcome_archive.h"
 #include "history_rig.h"
 #include "proto/codec.h"
+#include "proto/definition_types.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

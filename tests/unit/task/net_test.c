@@ -3,6 +3,7 @@
 
 #include "apply_rig.h"
 #include "proto/batching.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 

@@ -3,6 +3,7 @@
 #include "apply_rig.h"
 
 #include "cluster/core/control/command.h"
+#include "proto/definition_types.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

@@ -7,6 +7,7 @@
 #include "apply_rig.h"
 #include "connectors/common/table/row_filter.h"
 #include "node/task/condition.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/task/references_rig.h"
 #include "tests/unit/unit.h"

@@ -1,6 +1,7 @@
 /* What follows from an error, and when it is tried again. */
 
 #include "node/task/task.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/unit.h"
 
 static enum task_state after(int code)

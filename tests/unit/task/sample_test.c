@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
 

@@ -2,6 +2,7 @@
  * is decided as assumed. */
 #include "apply_rig.h"
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/rules.h"
 #include "tests/unit/unit.h"
 

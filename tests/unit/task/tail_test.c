@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/gap/tail.h"
 #include "proto/delta.h"
 #include "proto/limits.h"

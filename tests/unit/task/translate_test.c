@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 #include "tests/unit/task/references_rig.h"
 #include "tests/unit/unit.h"
 

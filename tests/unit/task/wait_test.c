@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "connectors/interface/row_deps.h"
 #include "node/task/apply/context/context.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

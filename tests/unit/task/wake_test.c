@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "declare.h"
 #include "node/task/apply/apply.h"
 #include "node/task/capture/capture.h"

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "cluster/core/control/key.h"
+#include "proto/definition.pb-c.h"
 #include "proto/unpack.h"
 
 enum { DROPPED_KEY_BYTES = 5 };

@@ -21,6 +21,7 @@
 #define CLUSTER_CORE_LEDGER_CONFLICT_POLICY_H
 
 #include "cluster/core/definitions/catalog.h"
+#include "proto/definition.pb-c.h"
 #include "proto/value.h"
 
 enum { POLICY_REASON_MAX = 160 };

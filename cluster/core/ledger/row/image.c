@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "proto/change_form.h"
 #include "proto/change_view.h"
+#include "proto/definition.pb-c.h"
 #include "proto/value_scan.h"
 
 struct change image_decode(struct bytes image)

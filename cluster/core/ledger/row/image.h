@@ -5,7 +5,7 @@
 #define CLUSTER_CORE_LEDGER_ROW_IMAGE_H
 
 #include "proto/change.h"
-#include "proto/definition.pb-c.h"
+#include "proto/definition_types.h"
 
 /* This is called for each image in a record of the ledger. */
 typedef void (*image_visit)(void *ctx, struct bytes image);

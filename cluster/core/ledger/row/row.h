@@ -28,7 +28,6 @@
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/vvec.h"
-#include "proto/change.h"
 #include "proto/ids.h"
 #include "proto/limits.h"
 

@@ -1,5 +1,6 @@
 /* Calls a connection's connector, on this node or through another node that can
  * reach the database. */
+#include "connectors/interface/connector.h"
 #include "node/define/common/remote_check.h"
 #include "node/define/resolve/internal.h"
 #include "node/script/script_expression.h"

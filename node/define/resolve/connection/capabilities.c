@@ -1,5 +1,6 @@
 /* Compares what a sync requires with what its connectors support. */
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/export.h"
 #include "connectors/interface/features.h"
 #include "node/define/resolve/internal.h"

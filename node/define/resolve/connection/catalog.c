@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/common/remote_check.h"
 #include "node/define/resolve/internal.h"
 

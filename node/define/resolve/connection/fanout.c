@@ -2,6 +2,7 @@
  * because a plan spends most of its time waiting for their catalogs. */
 #include "base/arena.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/resolve.h"
 
 enum { THREADS_MAX = 4, BLOCK_BYTES = 16 << 10 };

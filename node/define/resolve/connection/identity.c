@@ -9,6 +9,7 @@
 
 #include "cluster/core/definitions/catalog.h"
 #include "connectors/common/schema/model.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

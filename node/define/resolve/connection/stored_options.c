@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 #include "proto/lookup.h"
 

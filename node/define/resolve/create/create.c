@@ -11,6 +11,7 @@
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/table_pair.h"

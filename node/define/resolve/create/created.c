@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "connectors/common/schema/writer.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/create/create.h"
 
 static const char *quote_path(const struct define_env *env,

@@ -7,6 +7,7 @@
 #include "connectors/common/schema/syntax.h"
 #include "connectors/common/schema/writer.h"
 #include "connectors/common/sql/create.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/table_pair.h"
 #include "node/define/resolve/create/create.h"
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "connectors/common/schema/syntax.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/source_cost.h"
 #include "node/define/resolve/create/create.h"
 #include "proto/level.h"

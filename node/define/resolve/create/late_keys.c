@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/create/create.h"
 #include "proto/lookup.h"
 

@@ -6,6 +6,7 @@
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/schema/translate.h"
 #include "connectors/common/tracking/unlogged_cascade.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/create/create.h"
 
 static enum native_kind kind_of(const struct compile_connection *k)

@@ -10,6 +10,7 @@
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/reshape.h"
 #include "connectors/common/types/column_default.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/codec.h"

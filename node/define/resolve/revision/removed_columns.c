@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "connectors/interface/reference_column.h"
 #include "connectors/interface/spare_columns.h"

@@ -5,6 +5,7 @@
 
 #include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"

@@ -2,6 +2,7 @@
  * that seems new may then be an excluded or masked one under another name. */
 #include "cluster/core/definitions/definition.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

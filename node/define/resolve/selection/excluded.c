@@ -8,6 +8,7 @@
 #include "base/digest.h"
 #include "connectors/common/schema/rebuild.h"
 #include "connectors/common/table/lineage.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/internal.h"

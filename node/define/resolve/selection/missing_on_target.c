@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/core/delivery/backlog.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

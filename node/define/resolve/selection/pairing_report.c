@@ -6,6 +6,8 @@
 #include "base/clock.h"
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/conflict/policy.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/admin.pb-c.h"

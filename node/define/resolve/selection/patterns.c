@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/definitions/catalog.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/internal.h"

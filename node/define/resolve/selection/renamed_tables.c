@@ -4,6 +4,7 @@
 
 #include "connectors/common/table/lineage.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/internal.h"

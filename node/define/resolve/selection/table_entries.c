@@ -2,6 +2,7 @@
  * on each side, and the entry that an active table belongs to. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/internal.h"
 #include "proto/lookup.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/common/names.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/level.h"

@@ -5,6 +5,7 @@
 #include "base/phrase.h"
 #include "connectors/common/table/recovery.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -1,5 +1,6 @@
 /* Decides whether a source has to report the old values of updated rows. */
 #include "connectors/common/table/before_image.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/plan_line.h"
 #include "node/define/resolve/internal.h"
 

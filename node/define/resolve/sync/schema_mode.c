@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/delivery/write_gate.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 

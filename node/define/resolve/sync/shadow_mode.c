@@ -1,6 +1,7 @@
 /* Resolves `mode: shadow`: which targets support it, and how a table catches up
  * when the sync goes live. */
 #include "cluster/core/delivery/write_gate.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/export.h"
 #include "connectors/interface/features.h"
 #include "node/define/resolve/internal.h"

@@ -7,6 +7,7 @@
 #include "connectors/common/schema/model.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

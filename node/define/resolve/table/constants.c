@@ -7,6 +7,7 @@
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
 #include "node/config/nearest.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"

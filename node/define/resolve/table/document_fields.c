@@ -6,6 +6,7 @@
 
 #include "connectors/common/types/column_default.h"
 #include "connectors/common/value/text.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/discovery.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"

@@ -4,6 +4,7 @@
  * how each one is stored. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"

@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "connectors/common/schema/model.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"

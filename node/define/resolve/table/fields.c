@@ -10,6 +10,7 @@
 #include "connectors/common/sql/create.h"
 #include "connectors/common/sql/online.h"
 #include "connectors/common/types/limit.h"
+#include "connectors/interface/connector.h"
 #include "node/config/nearest.h"
 #include "node/define/common/lend.h"
 #include "node/define/common/names.h"

@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/parse/parse.h"
 #include "node/define/resolve/resolve.h"
 

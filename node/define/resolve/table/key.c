@@ -7,6 +7,7 @@
 
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/features.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/keyless.h"

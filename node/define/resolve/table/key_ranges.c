@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"
 #include "proto/capture_mask.h"

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/common/constraint/foreign_key.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/features.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/table/table.h"

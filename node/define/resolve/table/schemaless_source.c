@@ -3,6 +3,7 @@
  * first target that has columns. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/table/table.h"
 
 struct source_fit {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/shell.h"
 #include "connectors/common/table/reshape.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/declared_types.h"
 #include "node/config/nearest.h"
 #include "node/define/common/lend.h"

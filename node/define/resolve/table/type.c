@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "connectors/interface/connector.h"
 #include "node/define/common/lend.h"
 #include "node/define/resolve/internal.h"
 

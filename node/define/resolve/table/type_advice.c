@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/define/resolve/internal.h"
 
 enum { NATIVE_MAX = 256, CHOICES_MAX = 3 };

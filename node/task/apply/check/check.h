@@ -16,6 +16,7 @@
 #ifndef NODE_TASK_APPLY_CHECK_CHECK_H
 #define NODE_TASK_APPLY_CHECK_CHECK_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void check_stage_new(struct apply *a);

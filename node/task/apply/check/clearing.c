@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/row/image.h"
 #include "connectors/common/sql/create.h"
 #include "connectors/common/value/unmapped_id.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/internal.h"
 #include "node/task/apply/read/read.h"
 #include "proto/flag.h"

@@ -3,6 +3,7 @@
  * them, which would otherwise go unnoticed until two keys collide. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/internal.h"
 
 enum {

@@ -11,6 +11,7 @@
 
 #include "base/backoff.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/internal.h"
 #include "node/task/apply/check/sample.h"
 #include "node/task/apply/check/suspicion.h"

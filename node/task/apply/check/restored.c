@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "cluster/core/delivery/gap_decision.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/peer_progress.h"

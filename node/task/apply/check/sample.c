@@ -1,5 +1,7 @@
 #include "node/task/apply/check/sample.h"
 
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/task/apply/check/internal.h"
 #include "node/task/apply/target/target.h"
 #include "proto/keyless.h"

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/internal.h"
 #include "proto/level.h"
 

@@ -13,6 +13,7 @@
 
 #include "base/digest.h"
 #include "base/log.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/internal.h"
 
 enum {

@@ -17,6 +17,7 @@
 #ifndef NODE_TASK_APPLY_CONFLICT_CONFLICT_H
 #define NODE_TASK_APPLY_CONFLICT_CONFLICT_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void conflict_stage_new(struct apply *a);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/internal.h"
 #include "node/task/apply/target/target.h"
 #include "proto/codec.h"

@@ -12,8 +12,10 @@
 #include "base/digest_set.h"
 #include "base/map.h"
 #include "connectors/common/table/expected.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "proto/cargo.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 

@@ -11,9 +11,11 @@
  * nothing is omitted from a group that has any other problem. */
 #include "base/digest.h"
 #include "base/digest_set.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/internal.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/target/target.h"
+#include "proto/definition.pb-c.h"
 #include "proto/omitted.h"
 
 enum {

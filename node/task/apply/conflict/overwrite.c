@@ -27,6 +27,8 @@
 #include "cluster/core/delivery/gap_decision.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/gather.h"
 #include "node/task/apply/refill/refill.h"

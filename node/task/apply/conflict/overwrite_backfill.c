@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "node/task/apply/conflict/overwrite.h"
+#include "proto/definition.pb-c.h"
 
 enum { BACKFILL_READ_US = 1000 * 1000 };
 

@@ -11,12 +11,14 @@
 
 #include "base/check.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/cascade/cascade_walk.h"
 #include "node/task/convert.h"
 #include "node/task/reconcile/rules.h"
 #include "node/task/table_keys.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum {

@@ -2,6 +2,8 @@
  * replace values that the log has never seen. Such rows are read first, so that
  * the ledger can merge them (cluster/core/ledger/conflict/initial.h). */
 #include "cluster/core/ledger/conflict/initial.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/overwrite.h"
 
 static bool is_unread_table(const struct overwrite_check *c,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/overwrite.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/cascade/cascade_walk.h"

@@ -1,6 +1,8 @@
 #include "node/task/apply/context/context.h"
 
 #include "base/check.h"
+#include "connectors/interface/apply_row.h"
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 
 /* Each question reads the source's whole position. So a source is asked once

@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/apply/context/group.h"
 #include "node/task/apply/context/large.h"
 #include "node/task/apply/context/proposal.h"
@@ -17,6 +18,8 @@
 #include "node/task/apply/rules.h"
 #include "node/task/quality.h"
 #include "node/task/translate/translate.h"
+
+struct apply_row; /* interface/apply_row.h */
 
 enum {
 	APPLY_LOOK_ENTRIES = 4096,  /* log entries that one step reads */

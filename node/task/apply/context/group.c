@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/apply_row.h"
 #include "node/task/apply/context/context.h"
 
 enum {

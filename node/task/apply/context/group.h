@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/outcome.h"
 #include "node/task/task.h"
 
+struct apply_row; /* interface/apply_row.h */
 struct apply;
 
 /* What earlier attempts to write the group have shown about a row. */

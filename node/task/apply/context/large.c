@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/context/context.h"
 
 void large_clear(struct apply *a)

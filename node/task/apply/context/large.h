@@ -21,6 +21,8 @@
 
 #include "node/task/apply/context/group.h"
 
+struct apply_rejects; /* interface/apply.h */
+
 struct large {
 	/* This changes with every large_clear(). A stage keeps it beside what
 	 * it has learned about the transaction, which must outlive the group.

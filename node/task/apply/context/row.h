@@ -5,8 +5,10 @@
 
 #include "base/digest_entry.h"
 #include "cluster/core/delivery/outcome.h"
+#include "connectors/interface/apply_row.h"
 #include "node/task/task.h"
 
+struct apply_row; /* interface/apply_row.h */
 struct apply;
 
 /* A refill's deletes sort after every change of their entry. */

@@ -21,11 +21,13 @@
 #include "base/check.h"
 #include "cluster/core/control/command.h"
 #include "cluster/core/ledger/row/skipped.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/row_deps.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/convert.h"
 #include "node/task/dlq_retryable.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 

@@ -8,8 +8,10 @@
 #include "base/digest.h"
 #include "cluster/core/ledger/dead_letter/last.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/read/read.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 static struct dlq_entry *letter_add(struct dlq_entries *l,

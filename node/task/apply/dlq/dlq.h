@@ -20,6 +20,7 @@
 #ifndef NODE_TASK_APPLY_DLQ_DLQ_H
 #define NODE_TASK_APPLY_DLQ_DLQ_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void dlq_stage_new(struct apply *a);

@@ -3,9 +3,12 @@
  * rejected then become ordinary dead letters. */
 #include "base/check.h"
 #include "base/map.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/task/apply/dlq/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/convert.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { READ_ROWS = 1000 };

@@ -3,10 +3,12 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/features.h"
 #include "node/task/apply/gather/internal.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/table_keys.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { FRESH_US = 2 * 1000 * 1000, BLOCK_BYTES = 16 * 1024 };

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/initial.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/gather/internal.h"
 #include "node/task/apply/journal/recorder.h"

@@ -21,6 +21,7 @@
 #ifndef NODE_TASK_APPLY_GATHER_GATHER_H
 #define NODE_TASK_APPLY_GATHER_GATHER_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void gather_stage_new(struct apply *a);

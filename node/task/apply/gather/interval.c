@@ -2,6 +2,7 @@
  * group does not end before the interval does, and is then one transaction, a
  * large one if necessary. */
 #include "cluster/core/delivery/sync_hold.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/internal.h"
 

@@ -8,6 +8,7 @@
  * After that failure, chunks are used again, and rejected rows become dead
  * letters. */
 #include "node/task/apply/gather/internal.h"
+#include "proto/definition.pb-c.h"
 
 static uint64_t end_of_table(const struct apply *a,
 			     const struct connector_table *t)

@@ -18,6 +18,7 @@
 #include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A target that cannot get through a long transaction may still get

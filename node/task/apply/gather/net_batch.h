@@ -8,6 +8,7 @@
 #define NODE_TASK_APPLY_GATHER_NET_BATCH_H
 
 #include "connectors/common/planner/model.h"
+#include "proto/change.h"
 
 /* A table of the task. */
 struct net_table {

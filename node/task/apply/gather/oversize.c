@@ -4,8 +4,10 @@
 #include <stdio.h>
 
 #include "cluster/core/delivery/backlog.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/gather/internal.h"
 #include "node/task/apply/read/read.h"
+#include "proto/definition.pb-c.h"
 
 /* Longer than flow control needs to let a smaller transaction end. */
 enum { REPORT_US = 5 * 1000 * 1000 };

@@ -9,6 +9,7 @@
 #include "node/task/apply/gather/internal.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	PROGRESS_REPORT_US = 1000 * 1000,

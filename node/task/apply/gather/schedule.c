@@ -56,7 +56,8 @@ bool schedule_has_fallback(const struct apply *a)
 }
 
 /* An entry that cannot be read is urgent, so that its error is reported. */
-static enum batch_content content_of(struct apply *a, const struct task_entry *entry)
+static enum batch_content content_of(struct apply *a,
+				     const struct task_entry *entry)
 {
 	enum batch_content content = CONTENT_NONE;
 	struct delivery_reader r;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "connectors/common/table/mapping.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/condition.h"
 #include "node/task/convert.h"

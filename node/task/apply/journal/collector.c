@@ -8,6 +8,7 @@
 #include "cluster/core/security/scrub.h"
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/spare_columns.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/apply/target/target.h"

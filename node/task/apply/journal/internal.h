@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/apply_row.h"
 #include "node/task/apply/context/context.h"
 #include "node/task/cascade/cascade_walk.h"
 #include "node/task/journal/layout.h"

@@ -4,6 +4,7 @@
 
 #include "base/shell.h"
 #include "connectors/common/session/option.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"

@@ -13,6 +13,7 @@
 #ifndef NODE_TASK_APPLY_JOURNAL_RECORDER_H
 #define NODE_TASK_APPLY_JOURNAL_RECORDER_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 /* The target was opened, or is about to be closed. */

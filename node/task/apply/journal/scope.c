@@ -5,6 +5,7 @@
 #include "cluster/core/definitions/revision.h"
 #include "cluster/core/delivery/gap_decision.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/script/bucket.h"
 #include "node/task/apply/journal/internal.h"
 #include "node/task/apply/journal/recorder.h"

@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/context/context.h"
 #include "node/task/apply/journal/internal.h"

@@ -11,6 +11,7 @@
 #include "cluster/core/ledger/row/skipped.h"
 #include "node/task/apply/read/internal.h"
 #include "node/task/apply/target/target.h"
+#include "proto/definition.pb-c.h"
 
 enum { FOREIGN_KEYS_US = 5 * 1000 * 1000 };
 

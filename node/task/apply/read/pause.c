@@ -5,8 +5,10 @@
 #include <stdio.h>
 
 #include "base/advice.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/read/internal.h"
 #include "node/task/viewer/reason.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 static const struct connector_table *find_named(const struct apply *a,

@@ -23,6 +23,7 @@
 #define NODE_TASK_APPLY_READ_READ_H
 
 #include "cluster/core/delivery/write_gate.h"
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void read_stage_new(struct apply *a);

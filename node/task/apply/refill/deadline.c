@@ -10,8 +10,10 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/refill/internal.h"
 #include "node/task/apply/target/target.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* Counting takes at most this fraction of the task's time. */

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "node/task/apply/refill/internal.h"
 #include "node/task/apply/target/target.h"
+#include "proto/definition.pb-c.h"
 
 /* A child has more ancestors than its parent, so this orders the tables. */
 static size_t count_ancestors(const struct apply *a, size_t place)

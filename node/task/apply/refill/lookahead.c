@@ -9,8 +9,10 @@
  * recover, and the ledger sees no state that the write will not replace. */
 #include <stdlib.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { STEP_ENTRIES = 64 };

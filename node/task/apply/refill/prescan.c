@@ -2,6 +2,8 @@
  * counts each table's changes. The second reads the target's keys of the tables
  * that were opened, and the third records what the window does to those
  * keys. */
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/internal.h"
 #include "proto/keyless.h"

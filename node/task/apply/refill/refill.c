@@ -6,10 +6,12 @@
 
 #include "base/check.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/internal.h"
 #include "node/task/apply/target/target.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 #include "proto/level.h"
 

@@ -25,6 +25,7 @@
 #ifndef NODE_TASK_APPLY_REFILL_REFILL_H
 #define NODE_TASK_APPLY_REFILL_REFILL_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void refill_stage_new(struct apply *a);

@@ -3,6 +3,7 @@
 
 #include "cluster/core/definitions/definition.h"
 #include "node/task/apply/refill/internal.h"
+#include "proto/definition.pb-c.h"
 
 bool refill_is_enabled(const struct apply *a)
 {

@@ -11,6 +11,7 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/security/scrub.h"
 #include "node/task/apply/target/internal.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	LOOK_US = 100 * 1000,    /* for the result of a proposal */

@@ -4,6 +4,7 @@
  * it is still there. */
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
 
 void durability_init(struct apply *a)

@@ -1,6 +1,8 @@
 /* Adds the old values and the source position to the rows for an event target,
  * and splits each key change into two events. */
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
+#include "proto/definition.pb-c.h"
 
 static struct bytes keep_text(struct arena *arena, struct bytes text,
 			      struct bytes last)

@@ -5,8 +5,10 @@
 
 #include "base/check.h"
 #include "connectors/common/constraint/slice.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
 #include "node/task/cleared_columns.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 
 /* Adds the cleared columns for a target that is cleared row by row. */

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
 #include "node/task/table_keys.h"
+#include "proto/definition.pb-c.h"
 
 enum { FK_GRAPH_FRESH_US = 2 * 1000 * 1000 };
 

@@ -2,7 +2,9 @@
  * sources of the sync are captured without a problem, and it is sent by the
  * same task and connection as the rows. So they stop when anything between the
  * source and the target does. */
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
+#include "proto/definition.pb-c.h"
 
 static int64_t interval_us(const struct apply *a)
 {

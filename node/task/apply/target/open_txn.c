@@ -1,6 +1,7 @@
 /* Looks after the target's transaction between two pieces of a large one. The
  * servers end a transaction that is idle for 10 s, so that a frozen node
  * releases its locks. */
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/target.h"
 
 enum {

@@ -7,7 +7,9 @@
 #include "cluster/core/alerts/loss.h"
 #include "cluster/core/control/command.h"
 #include "connectors/common/constraint/replica_mode.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 void target_stage_new(struct apply *a)

@@ -14,6 +14,7 @@
 #ifndef NODE_TASK_APPLY_TARGET_TARGET_H
 #define NODE_TASK_APPLY_TARGET_TARGET_H
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/context/context.h"
 
 void target_stage_new(struct apply *a);

@@ -6,7 +6,9 @@
 #include "base/advice.h"
 #include "connectors/common/value/native_type.h"
 #include "connectors/common/value/raw_value.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
+#include "proto/definition.pb-c.h"
 
 static void reject_row(struct apply_rejects *rejects, size_t row,
 		       const struct err *e)

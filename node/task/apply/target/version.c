@@ -14,9 +14,11 @@
 #include "connectors/common/constraint/slice.h"
 #include "connectors/common/table/mapping.h"
 #include "connectors/common/table/origin.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/target/internal.h"
 #include "node/task/history/log.h"
 #include "node/task/viewer/masked.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum { BLOCK_BYTES = 4096 };

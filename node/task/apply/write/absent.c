@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "cluster/core/ledger/backfill/backfill.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/dlq/dlq.h"
@@ -12,6 +13,7 @@
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 
 /* -- a commit -------------------------------------------------------------- */
 static void count_applied(struct apply *a, struct task_count *count,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "connectors/interface/apply.h"
 #include "node/task/apply/write/write.h"
 
 /* One attempt to write a group. */

@@ -20,11 +20,13 @@
 
 #include "base/digest.h"
 #include "connectors/common/tracking/tracking.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/dlq/dlq.h"
 #include "node/task/apply/gather/gather.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* A hash table of the last PUT of each key. Its places in apply.sent count from

@@ -1,6 +1,7 @@
 /* Links the two events that a key change becomes in an event target. */
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 
 static bool lacks_values(const struct apply_row *row)
 {

@@ -12,6 +12,7 @@
  * This needs no knowledge of the target's foreign keys. It also holds where
  * Synod moves the references itself. If the parent was in an earlier piece of a
  * large transaction, it is too late, and the table is reloaded. */
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 
 enum session_state { SESSION_BUSY, SESSION_IDLE, SESSION_FAILED };
 

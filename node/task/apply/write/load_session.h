@@ -9,7 +9,7 @@
 #ifndef NODE_TASK_APPLY_WRITE_LOAD_SESSION_H
 #define NODE_TASK_APPLY_WRITE_LOAD_SESSION_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/apply.h"
 
 struct load_session;
 

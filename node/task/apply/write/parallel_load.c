@@ -13,11 +13,13 @@
 #include "base/check.h"
 #include "base/digest_set.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
 #include "node/task/apply/write/load_session.h"
 #include "node/task/load_workers.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A smaller load is over before further sessions have connected. */

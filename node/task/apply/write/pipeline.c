@@ -10,12 +10,14 @@
  * only when it is confirmed. A failed one goes through WRITE again. For the
  * task's thread. */
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/gather/gather.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/*

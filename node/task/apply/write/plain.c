@@ -1,6 +1,7 @@
 /* A *plain* change is one that the stages would pass to the target as it is,
  * without asking the target or the ledger anything first. Only plain changes
  * may be sent ahead of their turn, by speculation.c and pipeline.c. */
+#include "connectors/interface/connector.h"
 #include "node/task/apply/conflict/conflict.h"
 #include "node/task/apply/gather/gather.h"
 #include "node/task/apply/journal/recorder.h"
@@ -8,6 +9,7 @@
 #include "node/task/apply/refill/refill.h"
 #include "node/task/apply/target/target.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 
 bool plain_is_task(const struct apply *a)
 {

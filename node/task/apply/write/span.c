@@ -4,10 +4,13 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/capture.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/journal/recorder.h"
 #include "node/task/apply/read/read.h"
 #include "node/task/apply/write/internal.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	SPAN_LOOK_US = 20 * 1000,

@@ -8,6 +8,7 @@
  *
  * Until the entry is decided, the task's only trace of it is its group. */
 #include "base/backoff.h"
+#include "connectors/interface/connector.h"
 #include "node/task/apply/check/check.h"
 #include "node/task/apply/gather/gather.h"
 #include "node/task/apply/read/read.h"

@@ -5,8 +5,10 @@
 
 #include "base/digest.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "proto/capture_mask.h"
+#include "proto/definition.pb-c.h"
 
 enum { LACKING_SLOTS = 1 << 20 };
 

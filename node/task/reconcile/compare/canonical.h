@@ -14,6 +14,7 @@
 #include "node/task/convert.h"
 #include "node/task/reconcile/compare/compare.h"
 
+struct reader_row; /* interface/read.h */
 struct canonical_form;
 
 /* Creates a form that borrows its arguments. *out is NULL if the rows can be

@@ -8,9 +8,11 @@
 #include "base/endian.h"
 #include "cluster/core/definitions/catalog.h"
 #include "connectors/common/value/unmapped_id.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/compare/compare_inner.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/spool.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum {

@@ -25,9 +25,11 @@
 #ifndef NODE_TASK_RECONCILE_COMPARE_COMPARE_H
 #define NODE_TASK_RECONCILE_COMPARE_COMPARE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/target.h"
 #include "node/task/reconcile/compare/read_budget.h"
 #include "node/task/reconcile/compare/referrer_cache.h"
+
+struct reader_row; /* interface/read.h */
 
 enum {
 	COMPARE_ROUNDS = 3,

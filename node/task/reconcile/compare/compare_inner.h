@@ -11,6 +11,7 @@
 
 #include <pthread.h>
 
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/compare/compare.h"
 #include "node/task/reconcile/compare/compare_keyless.h"
 #include "node/task/reconcile/compare/compare_set.h"

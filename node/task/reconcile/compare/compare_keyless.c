@@ -4,6 +4,7 @@
 
 #include "base/endian.h"
 #include "base/map.h"
+#include "connectors/interface/connector.h"
 
 struct keyless_scan {
 	const struct compare_search *search;

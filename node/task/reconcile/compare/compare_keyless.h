@@ -4,6 +4,7 @@
 #ifndef NODE_TASK_RECONCILE_COMPARE_COMPARE_KEYLESS_H
 #define NODE_TASK_RECONCILE_COMPARE_COMPARE_KEYLESS_H
 
+#include "connectors/interface/read.h"
 #include "node/task/reconcile/compare/compare.h"
 
 enum { COMPARE_KEYLESS_BYTES = 8 };

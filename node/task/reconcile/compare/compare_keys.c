@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/journal/layout.h"
 #include "node/task/reconcile/compare/compare_inner.h"
 #include "proto/lookup.h"

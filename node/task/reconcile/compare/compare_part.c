@@ -3,6 +3,7 @@
 #include "cluster/core/definitions/catalog.h"
 #include "node/script/bucket.h"
 #include "proto/comparison.h"
+#include "proto/definition.pb-c.h"
 #include "proto/flag.h"
 
 connection_set compare_foreign(const struct compare_side *side,

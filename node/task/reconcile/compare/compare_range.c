@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "node/task/reconcile/compare/inventory.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	STEP_BUDGET_US = 200 * 1000,

@@ -1,7 +1,9 @@
 #include "node/task/reconcile/compare/compare_inner.h"
 
+#include "connectors/interface/connector.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_part.h"
+#include "proto/definition.pb-c.h"
 
 enum { FIND_KEYS = 500 }; /* in one call */
 

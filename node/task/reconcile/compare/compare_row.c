@@ -6,6 +6,8 @@
 #include "base/endian.h"
 #include "connectors/common/value/canonical.h"
 #include "connectors/interface/spare_columns.h"
+#include "proto/change.h"
+#include "proto/definition.pb-c.h"
 
 static void put_worth(struct value_buf *buf, const struct value *value)
 {

@@ -3,7 +3,7 @@
 #ifndef NODE_TASK_RECONCILE_COMPARE_COMPARE_ROW_H
 #define NODE_TASK_RECONCILE_COMPARE_COMPARE_ROW_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 
 /* A row on one side. */
 struct compare_cell {

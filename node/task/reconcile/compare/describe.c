@@ -7,9 +7,11 @@
 #include "base/thread.h"
 #include "cluster/core/control/command.h"
 #include "connectors/common/value/native_type.h"
+#include "connectors/interface/connector.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_keyless.h"
 #include "node/task/reconcile/compare/compare_part.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { BATCH_ROWS = 200, TEXT_MAX = 256, KEY_FIELDS_MAX = 64 };

@@ -13,6 +13,9 @@
 #include "node/task/viewer/viewer.h"
 #include "proto/admin.pb-c.h"
 
+struct reader_row;  /* interface/read.h */
+struct reader_sink; /* interface/read.h */
+
 struct describe {
 	const struct catalog_table *table;
 	struct shown_table shown;

@@ -4,6 +4,9 @@
 
 #include "cluster/core/delivery/key_index.h"
 #include "cluster/core/security/key_hasher.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
+#include "proto/definition.pb-c.h"
 
 struct indexed_table {
 	struct connector_table table; /* first: read.open is given only this */

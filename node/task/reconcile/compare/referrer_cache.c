@@ -7,6 +7,9 @@
 #include "base/map.h"
 #include "base/thread.h"
 #include "cluster/core/definitions/catalog.h"
+#include "connectors/interface/apply_abilities.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 enum { REUSE_FACTOR = 20 };
 

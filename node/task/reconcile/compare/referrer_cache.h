@@ -4,7 +4,9 @@
 #ifndef NODE_TASK_RECONCILE_COMPARE_REFERRER_CACHE_H
 #define NODE_TASK_RECONCILE_COMPARE_REFERRER_CACHE_H
 
-#include "connectors/interface/connector.h"
+#include "connectors/interface/list.h"
+#include "proto/definition_types.h"
+#include "proto/value.h"
 
 struct referrer_cache;
 

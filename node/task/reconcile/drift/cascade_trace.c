@@ -4,6 +4,8 @@
 
 #include "base/map.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/task/background.h"
 #include "node/task/history/event.h"
 

@@ -15,6 +15,7 @@
 #include "cluster/core/definitions/definition.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/drift/cascade_checks.h"
 #include "node/task/reconcile/drift/cascade_trace.h"

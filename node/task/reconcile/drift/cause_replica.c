@@ -10,6 +10,7 @@
 #include "cluster/core/delivery/backlog.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/task/journal/edits.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"

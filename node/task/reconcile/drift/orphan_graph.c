@@ -6,7 +6,9 @@
 #include "cluster/core/delivery/write_gate.h"
 #include "connectors/common/types/contract.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/connector.h"
 #include "node/task/table_keys.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 

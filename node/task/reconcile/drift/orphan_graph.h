@@ -6,6 +6,7 @@
 
 #include "connectors/common/constraint/foreign_key.h"
 #include "connectors/common/value/fold_key.h"
+#include "connectors/interface/read.h"
 #include "node/task/reconcile/engine/context.h"
 
 struct orphan_tie {

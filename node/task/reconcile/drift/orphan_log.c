@@ -4,6 +4,7 @@
 
 #include "node/task/reconcile/drift/orphan_inner.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 /* One change of a table that is a parent. */

@@ -5,9 +5,11 @@
 
 #include "base/check.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/task/background.h"
 #include "node/task/reconcile/drift/orphan_inner.h"
 #include "node/task/spool.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	SEARCH_SCAN_ROWS = 10 * 1000, /* of one step */

@@ -2,6 +2,7 @@
 
 #include "cluster/core/control/key.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/rules.h"

@@ -1,6 +1,8 @@
 #include "node/task/reconcile/engine/context.h"
 
 #include "cluster/core/definitions/definition.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 bool reconcile_can_resync(const struct reconcile_context *c)
 {

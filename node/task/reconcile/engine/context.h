@@ -6,6 +6,7 @@
 #include "node/task/reconcile/engine/barrier.h"
 #include "node/task/reconcile/engine/engine.h"
 #include "node/task/reconcile/reconcile.h"
+#include "proto/definition.pb-c.h"
 
 /* An idle cause checks the state for new work at this interval. */
 enum { RECONCILE_CHECK_US = 1000 * 1000 };

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/interface/connector.h"
 #include "node/task/background.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"

@@ -5,6 +5,7 @@
 #include "cluster/core/control/command.h"
 #include "cluster/core/delivery/key_index.h"
 #include "node/task/reconcile/engine/context.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 /* A notice that the state does not show by then was lost. */

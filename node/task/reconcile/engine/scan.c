@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/export.h"
 #include "node/task/background.h"
 #include "node/task/reconcile/engine/context.h"

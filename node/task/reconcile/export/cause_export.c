@@ -18,9 +18,11 @@
 #include "base/phrase.h"
 #include "cluster/core/delivery/held_export.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/export.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/sweep.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum {

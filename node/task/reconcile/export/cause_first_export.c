@@ -4,10 +4,12 @@
  * that cannot be read is skipped, because it must not hold up the others. */
 #include "base/log.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "connectors/interface/export.h"
 #include "node/task/background.h"
 #include "node/task/link_reader.h"
 #include "node/task/reconcile/engine/context.h"
+#include "proto/definition.pb-c.h"
 #include "proto/held.h"
 #include "proto/level.h"
 

@@ -2,6 +2,7 @@
 
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/gap/gap.h"
+#include "proto/definition.pb-c.h"
 
 struct decision_query {
 	uint32_t sync_id;

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 #include "cluster/core/delivery/gap_decision.h"
+#include "connectors/interface/connector.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/gap/gap.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum { DECISION_BARRIER_US = 50 * 1000 };

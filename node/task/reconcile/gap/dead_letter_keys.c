@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "node/task/reconcile/engine/context.h"
+#include "proto/definition.pb-c.h"
 #include "proto/keyless.h"
 
 enum { PARKED_PAGE = 256 }; /* keys in one look-up */

@@ -6,8 +6,10 @@
 
 #include "base/check.h"
 #include "cluster/core/definitions/definition.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/gap/swap.h"
 #include "node/task/reconcile/gap/tail.h"
+#include "proto/definition.pb-c.h"
 #include "proto/echo_history.h"
 #include "proto/level.h"
 

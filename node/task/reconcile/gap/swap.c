@@ -5,9 +5,11 @@
 #include "base/endian.h"
 #include "cluster/core/definitions/key_change.h"
 #include "cluster/core/ledger/row/image.h"
+#include "connectors/interface/connector.h"
 #include "node/task/history/event.h"
 #include "node/task/reconcile/gap/swap_inner.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* Beyond these limits, writes are not tracked. */

@@ -7,6 +7,7 @@
 #ifndef NODE_TASK_RECONCILE_GAP_SWAP_H
 #define NODE_TASK_RECONCILE_GAP_SWAP_H
 
+#include "connectors/interface/capture.h"
 #include "node/task/task.h"
 
 struct swap;

@@ -4,6 +4,7 @@
 #include "base/endian.h"
 #include "cluster/core/ledger/row/image.h"
 #include "node/task/reconcile/gap/swap_inner.h"
+#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
 /* This leaves room for the headers of the transactions that one report adds. */

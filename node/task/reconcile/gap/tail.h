@@ -14,6 +14,7 @@
 #ifndef NODE_TASK_RECONCILE_GAP_TAIL_H
 #define NODE_TASK_RECONCILE_GAP_TAIL_H
 
+#include "connectors/interface/capture.h"
 #include "node/task/task.h"
 
 /* -- tail_find.c: where it is ---------------------------------------------- */

@@ -4,6 +4,7 @@
 
 #include "base/endian.h"
 #include "base/map.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/gap/tail.h"
 #include "proto/codec.h"
 #include "proto/delta.h"

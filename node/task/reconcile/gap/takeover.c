@@ -3,6 +3,7 @@
  * cluster/core/ledger/resync/takeover/takeover.h. */
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/gap/gap.h"
 #include "proto/counter.h"
 

@@ -2,6 +2,7 @@
  * differences each may report. The side that resynchronizes a row wins, so the
  * order must not depend on timing. */
 #include "cluster/core/ledger/resync/resync.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/gap/gap.h"
 
 /* Returns true if a side in the mask has yet to resynchronize the table. */

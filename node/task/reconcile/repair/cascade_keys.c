@@ -2,6 +2,10 @@
 
 #include <strings.h>
 
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
+#include "proto/definition.pb-c.h"
+
 int cascade_keys_find(const struct compare_side *side, struct arena *arena,
 		      struct cascade_keys *out, struct err *e)
 {

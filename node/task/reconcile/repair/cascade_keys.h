@@ -5,6 +5,7 @@
 
 #include "connectors/common/constraint/foreign_key.h"
 #include "node/task/reconcile/compare/compare.h"
+#include "proto/definition.pb-c.h"
 
 struct cascade_keys {
 	struct foreign_key *list;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
 #include "node/task/cleared_columns.h"
 #include "node/task/reconcile/compare/compare_part.h"
 #include "node/task/reconcile/repair/repair_rows_inner.h"

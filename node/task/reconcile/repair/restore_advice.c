@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "connectors/interface/connector.h"
+#include "proto/definition.pb-c.h"
 
 enum { ADVICE_SQL_MAX = 320, ADVICE_VALUE_MAX = 128 };
 

@@ -7,6 +7,7 @@
 
 #include "base/digest.h"
 #include "base/map.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* Further removals of a parent table count for all of its rows. */

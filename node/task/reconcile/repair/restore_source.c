@@ -6,6 +6,9 @@
 
 #include "base/check.h"
 #include "connectors/common/value/canonical.h"
+#include "connectors/interface/apply.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/describe.h"
 #include "node/task/reconcile/repair/restore_advice.h"
 #include "proto/keyless.h"
 

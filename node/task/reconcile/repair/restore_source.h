@@ -10,6 +10,7 @@
 #ifndef NODE_TASK_RECONCILE_REPAIR_RESTORE_SOURCE_H
 #define NODE_TASK_RECONCILE_REPAIR_RESTORE_SOURCE_H
 
+#include "connectors/interface/read.h"
 #include "node/task/reconcile/repair/repair_rows.h"
 
 struct restore_source;

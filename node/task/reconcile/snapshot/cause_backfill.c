@@ -12,6 +12,7 @@
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/snapshot/snapshot_page.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum {

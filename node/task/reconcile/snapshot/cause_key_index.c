@@ -6,10 +6,12 @@
 
 #include "cluster/core/delivery/key_index.h"
 #include "cluster/core/security/scrub.h"
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/engine/missed.h"
 #include "node/task/reconcile/snapshot/key_scan.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum {

@@ -14,6 +14,7 @@
 #include "node/task/reconcile/snapshot/snapshot_page.h"
 #include "node/task/viewer/reason.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "proto/level.h"
 
 enum {

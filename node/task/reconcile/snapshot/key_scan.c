@@ -5,9 +5,12 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "base/thread.h"
+#include "connectors/interface/connector.h"
+#include "connectors/interface/read.h"
 #include "node/task/background.h"
 #include "node/task/condition.h"
 #include "node/task/translate/translate.h"
+#include "proto/definition.pb-c.h"
 
 enum {
 	/* A page ends with the call that reaches one of these. */

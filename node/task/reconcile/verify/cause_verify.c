@@ -3,6 +3,7 @@
  * counts only if it stays different across a barrier, so rows in flight never
  * do. A side that fails or stays behind is left out, and the run starts again
  * with the others. */
+#include "connectors/interface/connector.h"
 #include "node/task/reconcile/engine/context.h"
 #include "node/task/reconcile/engine/engine.h"
 #include "node/task/reconcile/verify/verify.h"

@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/resync/resync.h"
 #include "connectors/common/table/recovery.h"
+#include "connectors/interface/connector.h"
 #include "node/task/peer_progress.h"
 #include "node/task/reconcile/engine/context.h"
 #include "proto/flag.h"

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "connectors/common/schema/syntax.h"
+#include "proto/definition.pb-c.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

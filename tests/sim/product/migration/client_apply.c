@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "connectors/interface/row_deps.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/migration/client.h"
 
 struct sink {

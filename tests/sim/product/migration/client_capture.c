@@ -10,6 +10,7 @@
 #include "connectors/common/stream/resync.h"
 #include "connectors/common/stream/rows.h"
 #include "connectors/common/table/row_filter.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 #include "proto/omitted.h"
 #include "tests/sim/product/migration/client.h"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/migration/client.h"
 
 struct scan {

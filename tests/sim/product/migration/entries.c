@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/migration/migration.h"
 
 enum { HEAD_BYTES = 64, TEXT_BYTES = SITE_FIELDS_MAX * (SITE_NAME_BYTES + 2) };

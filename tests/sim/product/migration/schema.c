@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/migration/migration.h"
 
 static const struct site_layout first_layout = {.columns = {{1, "id", 0},

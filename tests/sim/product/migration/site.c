@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/migration/migration.h"
 
 const char *site_table_name(uint32_t table)

@@ -5,6 +5,7 @@
 #include "cluster/core/delivery/hold.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/row/skipped.h"
+#include "proto/definition.pb-c.h"
 #include "proto/resend.h"
 #include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/place.h"

@@ -8,6 +8,7 @@
 #include "cluster/core/delivery/dry_run.h"
 #include "cluster/core/delivery/write_gate.h"
 #include "proto/codec.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 enum { MODES_MS_US = 1000, MODES_PATIENCE = 100 };

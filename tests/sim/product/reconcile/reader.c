@@ -2,6 +2,7 @@
  * time, so that writers get in between. */
 #include <stdlib.h>
 
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/reconcile/session.h"
 
 struct reader {

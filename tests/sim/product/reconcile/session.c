@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/definition.pb-c.h"
+
 int session_open(struct session *s, const struct connector_target *t,
 		 struct err *e)
 {

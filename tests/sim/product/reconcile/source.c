@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "connectors/common/stream/load.h"
 #include "connectors/common/stream/resync.h"
+#include "proto/definition.pb-c.h"
 #include "proto/omitted.h"
 #include "tests/sim/product/reconcile/session.h"
 

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "connectors/common/planner/model.h"
+#include "proto/definition.pb-c.h"
 #include "tests/sim/product/reconcile/session.h"
 #include "tests/sim/product/speculation.h"
 

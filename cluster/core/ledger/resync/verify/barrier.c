@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "cluster/core/control/key.h"
 #include "cluster/core/ledger/resync/lifecycle.h"
+#include "proto/definition.pb-c.h"
 #include "proto/lookup.h"
 
 enum { BARRIER_KEY_BYTES = 1 + 4, BARRIER_BYTES = 3 * 8 };

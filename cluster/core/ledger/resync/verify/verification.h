@@ -12,6 +12,7 @@
 #define CLUSTER_CORE_LEDGER_RESYNC_VERIFY_VERIFICATION_H
 
 #include "cluster/core/ledger/ledger.h"
+#include "proto/definition.pb-c.h"
 
 /* -- settings: Sync.reconcile with its defaults ---------------------------- */
 struct verification_settings {

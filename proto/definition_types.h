@@ -1,0 +1,39 @@
+/* Declares the messages of definition.proto without their members. A header
+ * that only passes pointers to them includes this file, so that a change of
+ * definition.proto recompiles only the code that reads the messages. */
+#ifndef PROTO_DEFINITION_TYPES_H
+#define PROTO_DEFINITION_TYPES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct ProtobufCMessage ProtobufCMessage;
+
+typedef struct Synod__Definition__Alerts Synod__Definition__Alerts;
+typedef struct Synod__Definition__Batching Synod__Definition__Batching;
+typedef struct Synod__Definition__Breaker Synod__Definition__Breaker;
+typedef struct Synod__Definition__Column Synod__Definition__Column;
+typedef struct Synod__Definition__Comparison Synod__Definition__Comparison;
+typedef struct Synod__Definition__Connection Synod__Definition__Connection;
+typedef struct Synod__Definition__Constant Synod__Definition__Constant;
+typedef struct Synod__Definition__Creation Synod__Definition__Creation;
+typedef struct Synod__Definition__Declared Synod__Definition__Declared;
+typedef struct Synod__Definition__Definition Synod__Definition__Definition;
+typedef struct Synod__Definition__Fallback Synod__Definition__Fallback;
+typedef struct Synod__Definition__Field Synod__Definition__Field;
+typedef struct Synod__Definition__Initial Synod__Definition__Initial;
+typedef struct Synod__Definition__LeftOut Synod__Definition__LeftOut;
+typedef struct Synod__Definition__Mapping Synod__Definition__Mapping;
+typedef struct Synod__Definition__Option Synod__Definition__Option;
+typedef struct Synod__Definition__Policy Synod__Definition__Policy;
+typedef struct Synod__Definition__Quality Synod__Definition__Quality;
+typedef struct Synod__Definition__Reference Synod__Definition__Reference;
+typedef struct Synod__Definition__Script Synod__Definition__Script;
+typedef struct Synod__Definition__Side Synod__Definition__Side;
+typedef struct Synod__Definition__Sync Synod__Definition__Sync;
+typedef struct Synod__Definition__Table Synod__Definition__Table;
+typedef struct Synod__Definition__Webhook Synod__Definition__Webhook;
+typedef struct Synod__Definition__WriteGate Synod__Definition__WriteGate;
+
+#endif
