@@ -62,7 +62,12 @@ enum { COMMAND_EXAMPLES_MAX = 5 };
 
 struct ctl_command {
 	const char *noun;
-	const char *verb;    /* NULL if the noun is the whole name. */
+	const char *verb; /* NULL if the noun is the whole name. */
+	/* The name under which a renamed command was released. It still runs
+	 * the command, and programs still see it: see command_id. */
+	struct {
+		const char *noun, *verb;
+	} former;
 	const char *args;    /* For help, such as "[VALUE... | -]", or "". */
 	const char *summary; /* One line without a period. */
 	const char *detail;  /* A paragraph, or NULL. */
@@ -102,14 +107,26 @@ extern const struct ctl_command command_check_cluster, command_config_apply,
 	command_doctor, command_help, command_log_rows, command_restore,
 	command_secret_set;
 
-/* verb may be NULL. NULL: no such command. */
+/* These three accept former names too. verb may be NULL. The result is NULL if
+ * there is no such command. */
 const struct ctl_command *command_find(const char *noun, const char *verb);
 bool command_is_noun(const char *noun);
+/* Returns the verb that selects the command after this noun, or NULL. */
+const char *command_verb_after(const struct ctl_command *command,
+			       const char *noun);
+/* Returns whether help and completion list the command under this noun. A
+ * former noun counts only if no current name begins with it. */
+bool command_is_listed_under(const struct ctl_command *command,
+			     const char *noun);
 /* The nearest noun, or verb of a noun; NULL when nothing is near. */
 const char *command_nearest(const char *noun, const char *verb);
-/* "node.list", as json calls it; buf has COMMAND_NAME_MAX. */
-enum { COMMAND_NAME_MAX = 64 };
+
+enum { COMMAND_NAME_MAX = 64 }; /* The size of buf in the next two functions. */
+/* Writes the name that people read and type, such as "verify run". */
 void command_name(const struct ctl_command *command, char separator, char *buf);
+/* Writes the name that programs read in JSON output, in the HTTP API and in the
+ * audit log, such as "reconcile.run". Renaming a command does not change it. */
+void command_id(const struct ctl_command *command, char separator, char *buf);
 
 /* Returns the required role, or ROLE_NONE for an offline command. */
 enum role command_role(const struct ctl_command *command);

@@ -59,6 +59,8 @@ static void put_names(const struct ctl_flag *table, bool wants_valued,
 		if (wants_valued && (f->kind == FLAG_SWITCH || f->preset))
 			continue;
 		fprintf(out, " --%s", f->name);
+		if (wants_valued && f->former)
+			fprintf(out, " --%s", f->former);
 		if (wants_valued && f->letter)
 			fprintf(out, " -%c", f->letter);
 	}
@@ -76,9 +78,23 @@ static void put_verbs(const char *noun, FILE *out)
 {
 	fprintf(out, "\t%s) verbs='", noun);
 	for (size_t i = 0; commands[i]; i++)
-		if (strcmp(commands[i]->noun, noun) == 0)
-			fprintf(out, " %s", commands[i]->verb);
+		if (command_is_listed_under(commands[i], noun))
+			fprintf(out, " %s",
+				command_verb_after(commands[i], noun));
 	fputs("' ;;\n", out);
+}
+
+/* A former noun is not offered, but it is completed further once typed. */
+static void put_former_verbs(size_t index, FILE *out)
+{
+	const char *noun = commands[index]->former.noun;
+
+	if (!noun || !command_is_listed_under(commands[index], noun))
+		return;
+	for (size_t i = 0; i < index; i++)
+		if (command_is_listed_under(commands[i], noun))
+			return;
+	put_verbs(noun, out);
 }
 
 static void put_table(FILE *out)
@@ -97,8 +113,13 @@ static void put_table(FILE *out)
 
 		if (commands[i]->verb && is_first_of_noun(i))
 			put_verbs(commands[i]->noun, out);
+		put_former_verbs(i, out);
 		command_name(commands[i], ' ', name);
-		fprintf(out, "\t'%s') flags+='", name);
+		fprintf(out, "\t'%s'", name);
+		command_id(commands[i], ' ', name);
+		if (commands[i]->former.noun)
+			fprintf(out, " | '%s'", name);
+		fputs(") flags+='", out);
 		put_names(commands[i]->flags, false, out);
 		fputs("' valued+='", out);
 		put_names(commands[i]->flags, true, out);

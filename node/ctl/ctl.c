@@ -552,7 +552,7 @@ static int finish_run(struct ctl *c, int rc)
 		return hand_over_outcome(c, rc, outcome_of(c));
 	char name[COMMAND_NAME_MAX] = "";
 	if (c->command)
-		command_name(c->command, '.', name);
+		command_id(c->command, '.', name);
 	const struct ctl_failure *f = &c->failure;
 	struct output_error error = {f->code, f->text,
 				     f->hint[0] ? f->hint : NULL};

@@ -143,7 +143,7 @@ void help_noun(const char *noun, FILE *out)
 {
 	fprintf(out, "Usage: synodctl %s VERB\n\nCommands:\n", noun);
 	for (size_t i = 0; commands[i]; i++)
-		if (strcmp(commands[i]->noun, noun) == 0)
+		if (command_is_listed_under(commands[i], noun))
 			put_summary(commands[i], out);
 	fprintf(out, "\nHelp on one command: synodctl help %s VERB\n", noun);
 }

@@ -151,7 +151,7 @@ static void show_life(struct ctl *c, const Synod__Admin__HistoryResponse *r)
 			 "the change log has no event of a row with this key; "
 			 "write a key as 7, as '7 EU' or as 'id=7 region=EU'");
 	if (r->n_omitted)
-		ctl_note(c, "%" PRIu64 " older event%s not shown; see --count",
+		ctl_note(c, "%" PRIu64 " older event%s not shown; see --limit",
 			 r->n_omitted, r->n_omitted == 1 ? " is" : "s are");
 	if (r->first_us)
 		ctl_note(c, "the history of %s reaches back to %s", r->table,

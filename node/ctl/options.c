@@ -69,9 +69,9 @@ const struct ctl_flag options_global[] = {
 /* Both tables as getopt_long wants them. */
 struct scan {
 	const struct ctl_flag *flags[FLAGS_MAX];
-	struct option longs[FLAGS_MAX + 1];
+	struct option longs[2 * FLAGS_MAX + 1];
 	char letters[FLAGS_MAX * 3 + 3];
-	int n;
+	int n, n_longs;
 };
 
 static bool scan_has(const struct scan *s, const char *name)
@@ -91,10 +91,14 @@ static void scan_add(struct scan *s, const struct ctl_flag *table)
 		int has_arg = f->kind == FLAG_SWITCH ? no_argument
 			      : f->preset            ? optional_argument
 						     : required_argument;
+		const int value = LONG_ONLY + s->n;
+
 		s->flags[s->n] = f;
-		s->longs[s->n] = (struct option){.name = f->name,
-						 .has_arg = has_arg,
-						 .val = LONG_ONLY + s->n};
+		s->longs[s->n_longs++] =
+			(struct option){f->name, has_arg, NULL, value};
+		if (f->former)
+			s->longs[s->n_longs++] = (struct option){
+				f->former, has_arg, NULL, value};
 		s->n++;
 		if (!f->letter)
 			continue;

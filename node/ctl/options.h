@@ -30,6 +30,9 @@ struct ctl_flag {
 	const char *doc;
 	size_t offset; /* in struct ctl_options */
 	const char *const *words;
+	/* The name under which a renamed flag was released, or NULL. It still
+	 * works, and the HTTP API keeps it as the name of the parameter. */
+	const char *former;
 };
 
 enum { CTL_TEXTS_MAX = 64 };
@@ -124,9 +127,10 @@ struct ctl_options {
 /* Rows of a table of flags: name, letter or 0, what help calls the value, the
  * member of struct ctl_options that gets it, and the help. */
 #define OPTION_AT(member) offsetof(struct ctl_options, member)
-#define OPTION(kind, name, letter, value, member, doc)                        \
-	{                                                                     \
-		name, letter, kind, value, NULL, doc, OPTION_AT(member), NULL \
+#define OPTION(kind, name, letter, value, member, doc)                         \
+	{                                                                      \
+		name, letter, kind, value, NULL, doc, OPTION_AT(member), NULL, \
+			NULL                                                   \
 	}
 #define OPTION_SWITCH(name, letter, member, doc) \
 	OPTION(FLAG_SWITCH, name, letter, NULL, member, doc)
@@ -137,7 +141,14 @@ struct ctl_options {
 #define OPTION_AGE(...) OPTION(FLAG_AGE, __VA_ARGS__)
 
 /* Flags that the commands of several nouns have. */
-#define OPTION_COUNT(doc) OPTION_NUMBER("count", 'n', "COUNT", count, doc)
+#define OPTION_LIMIT(doc) OPTION_NUMBER("limit", 'n', "N", limit, doc)
+/* The same flag in the commands that were released with --count. */
+#define OPTION_COUNT(text)                                               \
+	{                                                                \
+		.name = "limit", .letter = 'n', .kind = FLAG_NUMBER,     \
+		.value = "N", .doc = (text), .offset = OPTION_AT(count), \
+		.former = "count"                                        \
+	}
 #define OPTION_REVEAL                                                        \
 	OPTION_SWITCH("reveal", 0, is_revealing,                             \
 		      "show masked and sensitive values; requires the role " \

@@ -22,7 +22,7 @@ struct pages_kind {
 	size_t n_columns;
 };
 
-/* The whole of a command that lists: reads the newest that --count (100 without
+/* The whole of a command that lists: reads the newest that --limit (100 without
  * it) or --all ask for, shows them, and says none when there is nothing. 0, or
  * the exit code. */
 int pages_list(struct ctl *c, const struct pages_kind *kind, const char *none);

@@ -108,7 +108,7 @@ static int run_sync_tap(struct ctl *c)
 	if (c->output.format == OUTPUT_JSON && !c->options.count)
 		return ctl_usage(
 			c,
-			"-o json needs --count: use -o jsonl to watch until Ctrl-C");
+			"-o json needs --limit: use -o jsonl to watch until Ctrl-C");
 	if (stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
 	const int rc = follow_tap(c, &stop);

@@ -59,7 +59,7 @@ static void tick_screen(struct ctl *c, int (*draw)(struct ctl *c))
 static void tick_plain(struct ctl *c, int (*draw)(struct ctl *c))
 {
 	char name[COMMAND_NAME_MAX];
-	command_name(c->command, '.', name);
+	command_id(c->command, '.', name);
 	if (draw(c) == 0 || !c->failure.is_set)
 		output_end(&c->output, name, NULL);
 	put_failure(c, c->world->err);

@@ -31,16 +31,16 @@ conflict resolve 1 --pick a; conflict resolve 1 --set pay=1; conflict undo 2 --d
 dlq list; dlq show {letter}; dlq list --search zq7; log rows --from 1; gap show src
 history --table person --key zq7-ann; history --table member --sync plain --key 2
 history --table member --sync masked --key 1; config plan {other} --replay 1h
-sync compare plain; reconcile run plain; reconcile report; reconcile diff dry -f {file}
-reconcile repair plain --dry-run; reconcile journal {repair}
+verify paused plain; verify run plain; verify report; verify diff dry -f {file}
+repair run plain --dry-run; repair journal {repair}
 shadow report dry --as-of {now}
-reconcile undo {repair} -y; link report pair; link report plain
-restore --table person --at {start} --dry-run --where "mail = 'zq7-cy'"; reconcile journal
+repair undo {repair} -y; link report pair; link report plain
+restore --table person --at {start} --dry-run --where "mail = 'zq7-cy'"; repair journal
 """
 # These succeed.
 OTHERS = """
-status; doctor; events; metrics; page token; sync list; sync show dry; sync show pair
-sync lag; sync stats pair; flag list; flag owner plain member 1; reconcile status; gap list
+status; doctor; events; metrics; console token; sync list; sync show dry; sync show pair
+sync lag; sync stats pair; flag list; flag owner plain member 1; verify status; gap list
 schema pending; config history; config export; config new --choices
 connection list; connection test src; connection schema a person; connection setup a
 secret set s; secret list; secret remove s -y; node list; token create t; token list
@@ -65,7 +65,7 @@ node demote n1; node drain n1; node transfer-leader; cluster recover
 # The tap has a check of its own, and a backup has to contain the values.
 SPECIAL = {"sync tap", "backup create"}
 # These wait for seconds, or need one that does.
-SLOW = re.compile("sync compare|sync cutover|restore|reconcile (?!diff|status)")
+SLOW = re.compile("sync cutover|restore|repair |verify (?!diff|status)")
 
 
 def now():
@@ -132,10 +132,10 @@ class Withheld(Story):
     def plant_repair(self):
         self.arrive("copy", "SELECT count(*) FROM member", 1)
         self.db["copy"].sql("UPDATE member SET fixed = 'zq7-wrong'")
-        self.output("reconcile run plain")
-        self.rows("reconcile repair plain -y")
+        self.output("verify run plain")
+        self.rows("repair run plain -y")
         self.db["copy"].sql("UPDATE member SET hashed = 'zq7-wrong'")
-        return self.rows("reconcile journal")[-1]["id"]
+        return self.rows("repair journal")[-1]["id"]
 
     def check_tap(self):
         taps = [subprocess.Popen([SYNODCTL, self.endpoint, "sync", "tap", "plain", "-n1", *flags],

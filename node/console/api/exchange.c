@@ -82,7 +82,7 @@ static void record_denial(const struct exchange *x)
 				       .needed = routes_role(x->op.command)};
 
 	_Static_assert(sizeof denial.request >= COMMAND_NAME_MAX, "it fits");
-	command_name(x->op.command, ' ', denial.request);
+	command_id(x->op.command, ' ', denial.request);
 	denials_push(x->spec.denials, &denial);
 }
 

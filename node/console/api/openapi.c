@@ -159,14 +159,16 @@ static json_t *list_responses(const struct ctl_command *c, json_t *named)
 static json_t *describe_operation(const struct ctl_command *c, json_t *named)
 {
 	const char *role = role_name(routes_role(c));
+	/* Generated clients name their classes after the tags. */
+	const char *noun = c->former.noun ? c->former.noun : c->noun;
 	char name[COMMAND_NAME_MAX];
 	bool is_required = false;
 	json_t *body = schemas_of_request(c, named, &is_required);
 
-	command_name(c, '.', name);
+	command_id(c, '.', name);
 	return json_pack("{s:s,s:[s],s:o,s:o,s:s,s:s,s:o,s:o*,s:o}",
 			 "operationId", name, "tags",
-			 c->verb ? c->noun : "cluster", "summary",
+			 c->verb ? noun : "cluster", "summary",
 			 schemas_sentence(c->summary), "description",
 			 json_sprintf("Required role: %s.%s%s", role,
 				      c->detail ? "\n\n" : "",
@@ -234,23 +236,25 @@ static json_t *list_arguments(const struct ctl_command *c)
 json_t *openapi_index(void)
 {
 	json_t *operations = json_object(), *local = json_object();
-	char name[COMMAND_NAME_MAX];
+	char name[COMMAND_NAME_MAX], typed[COMMAND_NAME_MAX];
 
 	for (size_t i = 0; commands_in_api_order[i]; i++) {
 		const struct ctl_command *c = commands_in_api_order[i];
 
-		command_name(c, '.', name);
+		command_id(c, '.', name);
 		if (!c->route.path) {
 			json_object_set_new(local, name,
 					    json_string(c->without_route));
 			continue;
 		}
+		command_name(c, ' ', typed);
 		json_object_set_new(operations, name,
-				    json_pack("{s:s,s:s+,s:s,s:o}", "method",
-					      c->route.method, "path",
+				    json_pack("{s:s,s:s+,s:s,s:o,s:s}",
+					      "method", c->route.method, "path",
 					      ROUTES_PREFIX, c->route.path,
 					      "role", role_name(routes_role(c)),
-					      "arguments", list_arguments(c)));
+					      "arguments", list_arguments(c),
+					      "command", typed));
 	}
 	return json_pack("{s:s,s:o,s:o}", "openapi",
 			 ROUTES_PREFIX "/openapi.json", "operations",

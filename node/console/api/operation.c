@@ -19,7 +19,7 @@ static json_t *name_of(const struct operation *op)
 {
 	char name[COMMAND_NAME_MAX];
 
-	command_name(op->command, '.', name);
+	command_id(op->command, '.', name);
 	return json_string(name);
 }
 
@@ -27,7 +27,7 @@ static json_t *usage_problem(const struct operation *op, const char *detail)
 {
 	char name[COMMAND_NAME_MAX], hint[2 * COMMAND_NAME_MAX];
 
-	command_name(op->command, '.', name);
+	command_id(op->command, '.', name);
 	(void)snprintf(hint, sizeof hint,
 		       "see the operation %s in " ROUTES_PREFIX "/openapi.json",
 		       name);
@@ -129,7 +129,7 @@ static unsigned refuse_role(const struct operation *op,
 	const char *needed = role_name(routes_role(op->command));
 	char name[COMMAND_NAME_MAX], detail[ERR_TEXT_MAX], hint[ERR_TEXT_MAX];
 
-	command_name(op->command, ' ', name);
+	command_id(op->command, ' ', name);
 	(void)snprintf(
 		detail, sizeof detail,
 		"%.200s has the role %s, but \"%s\" requires the role %s",

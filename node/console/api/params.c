@@ -80,9 +80,14 @@ static struct params_entry *add_named(struct params *all, const char *word,
 	return &all->list[all->n++];
 }
 
+static const char *parameter_of(const struct ctl_flag *f)
+{
+	return f->former ? f->former : f->name;
+}
+
 static void add_flag(struct params *all, const struct ctl_flag *f)
 {
-	struct params_entry *p = add_named(all, f->name, PARAMS_FLAG);
+	struct params_entry *p = add_named(all, parameter_of(f), PARAMS_FLAG);
 
 	for (char *dash = p->name; (dash = strchr(dash, '-'));)
 		*dash = '_';
@@ -99,7 +104,7 @@ static bool is_offered(const struct ctl_command *c, const struct ctl_flag *f)
 {
 	if (f->value && has_word("FILE DIR PATH URL", f->value))
 		return false;
-	if (paging_applies(c) && has_word("count cursor all", f->name))
+	if (paging_applies(c) && has_word("count cursor all", parameter_of(f)))
 		return false;
 	if (strcmp(f->name, "follow") == 0)
 		return c->route.traits & API_STREAMS;

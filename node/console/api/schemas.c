@@ -50,7 +50,7 @@ static json_t *add_for_route(json_t *named, const struct ctl_command *c,
 {
 	char name[COMMAND_NAME_MAX];
 
-	command_name(c, ' ', name);
+	command_id(c, ' ', name);
 	return add_named(named, name, suffix, schema);
 }
 

@@ -60,7 +60,7 @@ export async function useToken(token) {
   sessionStorage.setItem('token', token);
 }
 
-let operations = null; // by name: {method, path, role, arguments}
+let operations = null; // by name: {method, path, role, arguments, command}
 
 async function readOperations() {
   operations ??= (await read('api/v1')).operations;
@@ -177,7 +177,7 @@ function wordsOf(operation, parameters) {
   if (operation === 'secret.set') delete rest.value;
   const args = names.flatMap(name => rest[name] ?? []);
   const flags = Object.entries(rest).filter(([name]) => !names.includes(name)).flatMap(([name, value]) => {
-    const flag = `--${name.replaceAll('_', '-')}`;
+    const flag = name === 'count' ? '--limit' : `--${name.replaceAll('_', '-')}`;
     if (value === true) return flag;
     // The value of --wait is optional, so it must be attached.
     return [value].flat().flatMap(item => name === 'wait' ? `${flag}=${item}` : [flag, item]);
@@ -185,7 +185,8 @@ function wordsOf(operation, parameters) {
   if (definition) flags.unshift('-f', 'FILE');
   if (confirm) flags.push('--yes');
   const hasDash = args.some(word => String(word).startsWith('-'));
-  return [...operation.split('.'), ...hasDash ? [...flags, '--', ...args] : [...args, ...flags]];
+  const command = operations?.[operation]?.command ?? operation;
+  return [...command.split(/[. ]/), ...hasDash ? [...flags, '--', ...args] : [...args, ...flags]];
 }
 
 // The same as call(operation, parameters), to be typed into a shell. It also takes a list of words.

@@ -12,7 +12,7 @@ const PLACES = [
   [/^conflict /, 'conflicts', name => href(['conflicts'], { sync: name, state: 'open' })],
   [/^dlq /, 'dead letters', name => href(['dead-letters'], { sync: name })],
   [/^schema /, 'schema changes', () => href(['schema-changes'])],
-  [/^reconcile /, 'verification', name => name && href(['syncs', name, 'verification'])],
+  [/^(verify|repair|reconcile) /, 'verification', name => name && href(['syncs', name, 'verification'])],
   [/^sync /, 'sync', name => name && href(['syncs', name])],
   [/^node list/, 'nodes', () => href(['nodes'])],
 ];

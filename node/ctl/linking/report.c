@@ -248,8 +248,7 @@ static const struct ctl_flag link_report_flags[] = {
 	OPTION_TEXT("file", 'f', "FILE", file,
 		    "a definition that is not applied; - is standard input"),
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show at most N records per status (default: all)"),
+	OPTION_LIMIT("show at most N records per status (default: all)"),
 	OPTION_REVEAL,
 	{0},
 };

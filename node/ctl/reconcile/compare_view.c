@@ -308,7 +308,7 @@ int compare_view_fetch(struct ctl *c, Synod__Admin__CompareRequest request,
 	return rc;
 }
 
-static int run_sync_compare(struct ctl *c)
+static int run_verify_paused(struct ctl *c)
 {
 	Synod__Admin__CompareRequest request;
 	struct link_answer answer = {0};
@@ -335,8 +335,7 @@ static int run_sync_compare(struct ctl *c)
 
 static const struct ctl_flag flags[] = {
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show at most N rows (default 100) and count the rest"),
+	OPTION_LIMIT("show at most N rows (default 100) and count the rest"),
 	OPTION_REVEAL,
 	{0},
 };
@@ -346,9 +345,10 @@ static const struct result_member sync_compare_summary[] = {
 	{0},
 };
 
-const struct ctl_command command_sync_compare = {
-	.noun = "sync",
-	.verb = "compare",
+const struct ctl_command command_verify_paused = {
+	.noun = "verify",
+	.verb = "paused",
+	.former = {"sync", "compare"},
 	.args = "NAME",
 	.summary = "compare the sides of a sync and list differences",
 	.detail =
@@ -361,8 +361,8 @@ const struct ctl_command command_sync_compare = {
 		"or if a mirror lacks a column or a unique constraint, 6 if rows differ, "
 		"and 7 if rows changed too often to compare.",
 	.flags = flags,
-	.examples = {"synodctl sync compare stock",
-		     "synodctl sync compare stock --table items -o json"},
+	.examples = {"synodctl verify paused stock",
+		     "synodctl verify paused stock --table items -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "missing argument NAME; see synodctl sync list",
@@ -374,5 +374,5 @@ const struct ctl_command command_sync_compare = {
 	.result = {.rows = {&shape_compared_row},
 		   .summary = sync_compare_summary},
 	.order = 100,
-	.run = run_sync_compare,
+	.run = run_verify_paused,
 };

@@ -127,7 +127,7 @@ static int follow_diff(struct diffing *d, struct stop *stop)
 	return diff_poller_conclude(p, "the tables are equal");
 }
 
-static int run_reconcile_diff(struct ctl *c)
+static int run_verify_diff(struct ctl *c)
 {
 	struct diffing d = {.poller = {.c = c,
 				       .request = &d.request.base,
@@ -166,8 +166,7 @@ static const struct ctl_flag flags[] = {
 	OPTION_TEXT("file", 'f', "FILE", file,
 		    "definition file; - is standard input"),
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show at most N rows (default: all)"),
+	OPTION_LIMIT("show at most N rows (default: all)"),
 	OPTION_SWITCH("local", 0, is_local,
 		      "compare on this host even if an endpoint is set"),
 	OPTION_REVEAL,
@@ -182,9 +181,10 @@ static const struct result_member diff_summary[] = {
 	{0},
 };
 
-const struct ctl_command command_reconcile_diff = {
-	.noun = "reconcile",
+const struct ctl_command command_verify_diff = {
+	.noun = "verify",
 	.verb = "diff",
+	.former = {"reconcile", "diff"},
 	.args = "[SYNC]",
 	.summary = "compare tables without replicating them",
 	.detail =
@@ -198,10 +198,9 @@ const struct ctl_command command_reconcile_diff = {
 		"Exits with 0 if the tables are equal, 6 if rows differ, 1 if a table could not be compared, "
 		"and 7 if rows changed too often to compare.",
 	.flags = flags,
-	.examples =
-		{"synodctl reconcile diff -f totals.yaml",
-		 "synodctl reconcile diff -f totals.yaml -o csv",
-		 "synodctl reconcile diff -f shop.yaml stock --table items"},
+	.examples = {"synodctl verify diff -f totals.yaml",
+		     "synodctl verify diff -f totals.yaml -o csv",
+		     "synodctl verify diff -f shop.yaml stock --table items"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.role = ROLE_ADMIN,
@@ -213,5 +212,5 @@ const struct ctl_command command_reconcile_diff = {
 		  .traits = API_WAITS | API_STREAMS},
 	.result = {.rows = {&shape_difference}, .summary = diff_summary},
 	.order = 300,
-	.run = run_reconcile_diff,
+	.run = run_verify_diff,
 };

@@ -185,7 +185,7 @@ int repair_put_rows(struct ctl *c, Synod__Admin__RepairRequest body,
 }
 
 /* -- the command ----------------------------------------------------------- */
-static int run_reconcile_journal(struct ctl *c)
+static int run_repair_journal(struct ctl *c)
 {
 	Synod__Admin__RepairRequest body;
 	uint64_t n = 0;
@@ -228,8 +228,7 @@ static int run_reconcile_journal(struct ctl *c)
 
 static const struct ctl_flag flags[] = {
 	OPTION_TEXT("sync", 0, "SYNC", sync, "only repairs of this sync"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show the last N repairs, or the first N rows of one"),
+	OPTION_LIMIT("show the last N repairs, or the first N rows of one"),
 	OPTION_REVEAL,
 	{0},
 };
@@ -239,9 +238,10 @@ static const struct result_member journal_summary[] = {
 	{0},
 };
 
-const struct ctl_command command_reconcile_journal = {
-	.noun = "reconcile",
+const struct ctl_command command_repair_journal = {
+	.noun = "repair",
 	.verb = "journal",
+	.former = {"reconcile", "journal"},
 	.args = "[ID]",
 	.summary = "list the rows that repairs and loads replaced",
 	.detail =
@@ -250,8 +250,8 @@ const struct ctl_command command_reconcile_journal = {
 		"With an ID, lists each row that was written to each side, with its values before and after. "
 		"Values of masked or hashed columns are withheld.",
 	.flags = flags,
-	.examples = {"synodctl reconcile journal",
-		     "synodctl reconcile journal 4711 -o csv"},
+	.examples = {"synodctl repair journal",
+		     "synodctl repair journal 4711 -o csv"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.role = ROLE_OPERATOR,
@@ -262,5 +262,5 @@ const struct ctl_command command_reconcile_journal = {
 	.result = {.rows = {&shape_repair, &shape_repaired_row},
 		   .summary = journal_summary},
 	.order = 280,
-	.run = run_reconcile_journal,
+	.run = run_repair_journal,
 };

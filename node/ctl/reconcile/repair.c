@@ -260,11 +260,9 @@ int repair_report_outcome(struct repair *r)
 			 kind, r->id, info->problem);
 }
 
-int repair_run(struct ctl *c, int (*run)(struct repair *r))
+int repair_run(struct ctl *c, const char *kind, int (*run)(struct repair *r))
 {
-	struct repair r = {.c = c,
-			   .kind = c->command->verb ? c->command->verb
-						    : c->command->noun};
+	struct repair r = {.c = c, .kind = kind};
 	struct err e = {0};
 
 	c->output.has_whole_lines = true;
@@ -452,9 +450,9 @@ static int repair_sync(struct repair *r)
 	return rc;
 }
 
-static int run_reconcile_repair(struct ctl *c)
+static int run_repair(struct ctl *c)
 {
-	return repair_run(c, repair_sync);
+	return repair_run(c, "repair", repair_sync);
 }
 
 #define OPTION_DRY_RUN                          \
@@ -486,9 +484,10 @@ static const struct result_member repair_summary[] = {
 	{0},
 };
 
-const struct ctl_command command_reconcile_repair = {
-	.noun = "reconcile",
-	.verb = "repair",
+const struct ctl_command command_repair_run = {
+	.noun = "repair",
+	.verb = "run",
+	.former = {"reconcile", "repair"},
 	.args = "SYNC",
 	.summary = "repair the rows that differ between the sides",
 	.detail =
@@ -504,9 +503,9 @@ const struct ctl_command command_reconcile_repair = {
 		"Exits with 0 if no row differs afterwards, 6 if some do, "
 		"and 1 if a table is paused or a side could not be verified.",
 	.flags = repair_flags,
-	.examples = {"synodctl reconcile repair stock",
-		     "synodctl reconcile repair stock --dry-run",
-		     "synodctl reconcile repair stock --from paris --yes"},
+	.examples = {"synodctl repair run stock",
+		     "synodctl repair run stock --dry-run",
+		     "synodctl repair run stock --from paris --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
 	.without_args = "missing argument SYNC; see synodctl sync list",
@@ -517,7 +516,7 @@ const struct ctl_command command_reconcile_repair = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_difference}, .summary = repair_summary},
 	.order = 270,
-	.run = run_reconcile_repair,
+	.run = run_repair,
 };
 
 /* -- undo ------------------------------------------------------------------ */
@@ -665,9 +664,9 @@ static int undo_repair(struct repair *r)
 	return rc || !r->is_restore ? rc : restore_judge(r);
 }
 
-static int run_reconcile_undo(struct ctl *c)
+static int run_repair_undo(struct ctl *c)
 {
-	return repair_run(c, undo_repair);
+	return repair_run(c, "undo", undo_repair);
 }
 
 static const struct ctl_flag undo_flags[] = {
@@ -691,9 +690,10 @@ static const struct result_member undo_summary[] = {
 	{0},
 };
 
-const struct ctl_command command_reconcile_undo = {
-	.noun = "reconcile",
+const struct ctl_command command_repair_undo = {
+	.noun = "repair",
 	.verb = "undo",
+	.former = {"reconcile", "undo"},
 	.args = "ID",
 	.summary = "write back the rows of an entry in the repair journal",
 	.detail =
@@ -708,8 +708,8 @@ const struct ctl_command command_reconcile_undo = {
 		"The undo is journaled too, "
 		"and `repair: auto` does not repair these tables while the rows differ.",
 	.flags = undo_flags,
-	.examples = {"synodctl reconcile undo 4711",
-		     "synodctl reconcile undo 4711 --yes"},
+	.examples = {"synodctl repair undo 4711",
+		     "synodctl repair undo 4711 --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
 	.without_args = "missing argument ID; see synodctl reconcile journal",
@@ -720,5 +720,5 @@ const struct ctl_command command_reconcile_undo = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_repaired_row}, .summary = undo_summary},
 	.order = 290,
-	.run = run_reconcile_undo,
+	.run = run_repair_undo,
 };

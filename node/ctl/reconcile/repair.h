@@ -49,7 +49,7 @@ struct repair {
 	char hint[LINK_HINT_MAX];
 };
 
-int repair_run(struct ctl *c, int (*run)(struct repair *r));
+int repair_run(struct ctl *c, const char *kind, int (*run)(struct repair *r));
 /* A list aside; adds the lines to r->total. */
 void repair_put_plan(struct repair *r,
 		     const Synod__Admin__RepairResponse *plan);

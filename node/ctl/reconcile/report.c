@@ -348,7 +348,7 @@ static int conclude_report(struct ctl *c, const struct reconcile_tables *t,
 	return EXIT_DONE;
 }
 
-static int run_reconcile_report(struct ctl *c)
+static int run_verify_report(struct ctl *c)
 {
 	struct reconcile_report r = {
 		.limit = c->options.limit ? c->options.limit : UINT64_MAX};
@@ -371,15 +371,15 @@ static int run_reconcile_report(struct ctl *c)
 
 static const struct ctl_flag flags[] = {
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show at most N rows (default: all)"),
+	OPTION_LIMIT("show at most N rows (default: all)"),
 	OPTION_REVEAL,
 	{0},
 };
 
-const struct ctl_command command_reconcile_report = {
-	.noun = "reconcile",
+const struct ctl_command command_verify_report = {
+	.noun = "verify",
 	.verb = "report",
+	.former = {"reconcile", "report"},
 	.args = "[SYNC]",
 	.summary = "show the rows that differ between the sides",
 	.detail =
@@ -391,9 +391,9 @@ const struct ctl_command command_reconcile_report = {
 		"In csv output, a table that is not verified has a line without a key. "
 		"Exits with 0 whether or not rows differ.",
 	.flags = flags,
-	.examples = {"synodctl reconcile report stock",
-		     "synodctl reconcile report stock --table items -o csv",
-		     "synodctl reconcile report -o json"},
+	.examples = {"synodctl verify report stock",
+		     "synodctl verify report stock --table items -o csv",
+		     "synodctl verify report -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.role = ROLE_OPERATOR,
@@ -404,7 +404,7 @@ const struct ctl_command command_reconcile_report = {
 	.result = {.rows = {&shape_difference},
 		   .summary = reconcile_report_summary},
 	.order = 260,
-	.run = run_reconcile_report,
+	.run = run_verify_report,
 };
 
 const struct result_member reconcile_report_summary[] = {

@@ -526,7 +526,7 @@ static int restore_tables(struct repair *r)
 
 static int run_restore(struct ctl *c)
 {
-	return repair_run(c, restore_tables);
+	return repair_run(c, "restore", restore_tables);
 }
 
 static const struct ctl_flag restore_flags[] = {
@@ -545,7 +545,7 @@ static const struct ctl_flag restore_flags[] = {
 	OPTION_SWITCH("dry-run", 0, is_dry_run,
 		      "show the plan without writing to any side"),
 	/* A text, because a number cannot tell 0 from a missing flag. */
-	OPTION_TEXT("limit", 0, "N", row,
+	OPTION_TEXT("limit", 'n', "N", row,
 		    "show N rows of the plan (default 10)"),
 	OPTION_TEXT(
 		"plan", 0, "ID", plan,

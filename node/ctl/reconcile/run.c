@@ -290,7 +290,7 @@ static int judge_run(struct run *r, const struct reconcile_report *report)
 	return EXIT_DONE;
 }
 
-static int run_reconcile_run(struct ctl *c)
+static int run_verify_run(struct ctl *c)
 {
 	struct run r = {.c = c};
 	struct reconcile_report report = {
@@ -320,8 +320,7 @@ static int run_reconcile_run(struct ctl *c)
 
 static const struct ctl_flag flags[] = {
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show at most N differing rows (default 20)"),
+	OPTION_LIMIT("show at most N differing rows (default 20)"),
 	OPTION_DURATION(
 		"wait", 0, "TIME", wait_ms,
 		"wait at most TIME for the result (default: "
@@ -330,9 +329,10 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-const struct ctl_command command_reconcile_run = {
-	.noun = "reconcile",
+const struct ctl_command command_verify_run = {
+	.noun = "verify",
 	.verb = "run",
+	.former = {"reconcile", "run"},
 	.args = "SYNC",
 	.summary = "verify now that all sides are equal",
 	.detail =
@@ -343,8 +343,8 @@ const struct ctl_command command_reconcile_run = {
 		"1 if a table could not be verified or is not replicated, "
 		"and 7 if the wait timed out or rows changed too often to compare.",
 	.flags = flags,
-	.examples = {"synodctl reconcile run stock",
-		     "synodctl reconcile run stock --table items -o json"},
+	.examples = {"synodctl verify run stock",
+		     "synodctl verify run stock --table items -o json"},
 	.risk = RISK_SAFE,
 	.args_max = 1,
 	.without_args = "missing argument SYNC; see synodctl sync list",
@@ -355,5 +355,5 @@ const struct ctl_command command_reconcile_run = {
 	.result = {.rows = {&shape_difference},
 		   .summary = reconcile_report_summary},
 	.order = 240,
-	.run = run_reconcile_run,
+	.run = run_verify_run,
 };

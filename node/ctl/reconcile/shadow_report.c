@@ -226,8 +226,7 @@ static const struct ctl_flag shadow_report_flags[] = {
 		    "when the job read the source, or START..END (default: "
 		    "inferred)"),
 	OPTION_TEXT("table", 0, "T", table, "only this table"),
-	OPTION_NUMBER("limit", 0, "N", limit,
-		      "show at most N rows (default: all)"),
+	OPTION_LIMIT("show at most N rows (default: all)"),
 	OPTION_REVEAL,
 	{0},
 };

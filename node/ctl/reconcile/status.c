@@ -235,7 +235,7 @@ static int draw_reconcile_status(struct ctl *c)
 	return rc;
 }
 
-static int run_reconcile_status(struct ctl *c)
+static int run_verify_status(struct ctl *c)
 {
 	return watch_run(c, draw_reconcile_status);
 }
@@ -246,9 +246,10 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-const struct ctl_command command_reconcile_status = {
-	.noun = "reconcile",
+const struct ctl_command command_verify_status = {
+	.noun = "verify",
 	.verb = "status",
+	.former = {"reconcile", "status"},
 	.args = "[SYNC]",
 	.summary = "show the last verification of each table",
 	.detail =
@@ -262,13 +263,13 @@ const struct ctl_command command_reconcile_status = {
 		"and CHANGED rows with different values. "
 		"This command does not query the databases.",
 	.flags = flags,
-	.examples = {"synodctl reconcile status",
-		     "synodctl reconcile status stock --watch"},
+	.examples = {"synodctl verify status",
+		     "synodctl verify status stock --watch"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/verifications", .args = "sync?"},
 	.result = {.rows = {&shape_table_verification}},
 	.order = 250,
-	.run = run_reconcile_status,
+	.run = run_verify_status,
 };

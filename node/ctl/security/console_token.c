@@ -45,7 +45,7 @@ static int show_links(struct ctl *c, struct link_answer *answers)
 		       : 0;
 }
 
-static int run_page_token(struct ctl *c)
+static int run_console_token(struct ctl *c)
 {
 	Synod__Admin__PageRequest body = SYNOD__ADMIN__PAGE_REQUEST__INIT;
 	struct link_answer answers[LIMIT_NODES] = {0};
@@ -60,9 +60,10 @@ static int run_page_token(struct ctl *c)
 	return rc;
 }
 
-const struct ctl_command command_page_token = {
-	.noun = "page",
+const struct ctl_command command_console_token = {
+	.noun = "console",
 	.verb = "token",
+	.former = {"page", "token"},
 	.args = "",
 	.summary = "print a login link for the console",
 	.detail =
@@ -72,12 +73,13 @@ const struct ctl_command command_page_token = {
 		"A token is valid only on the node that issued it, for 12 hours or until that node restarts. "
 		"The node file must have a `page` section. "
 		"This command works without a leader.",
-	.examples = {"synodctl page token", "synodctl page token -o name"},
+	.examples = {"synodctl console token",
+		     "synodctl console token -o name"},
 	.risk = RISK_SAFE,
 	.role = ROLE_VIEWER,
 	.without_route =
 		"turns the caller's local account or certificate into a token; "
 		"an API client already has one, which also opens the console",
 	.order = 40,
-	.run = run_page_token,
+	.run = run_console_token,
 };

@@ -35,10 +35,13 @@ endforeach()
 synod_test(node.ctl_moment LABELS unit SOURCES ctl_moment_test.c NEEDS synod_ctl)
 synod_test(node.finish_file LABELS unit SOURCES finish_file_test.c NEEDS synod_ctl)
 # Whole runs of synodctl. It asks several endpoints by threads, and follows.
-foreach(test ctl_context ctl_line ctl_status ctl_node ctl_config ctl_plan)
+foreach(test ctl_context ctl_line ctl_status ctl_node ctl_config ctl_plan
+    ctl_released)
   synod_test(node.${test} LABELS unit threads
     SOURCES ${test}_test.c ctl_fixture.c NEEDS synod_ctl)
 endforeach()
+target_compile_definitions(test_node_ctl_released PRIVATE
+  SYNOD_CTL_RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/ctl_released.txt")
 foreach(test ctl_work ctl_flow ctl_journal ctl_keys ctl_gap ctl_compare
     ctl_reconcile)
   synod_test(node.${test} LABELS unit threads

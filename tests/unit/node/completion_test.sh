@@ -34,6 +34,10 @@ offers() {
 
 offers doctor doc
 offers 'show' sync sh
+offers 'repair' repa
+offers '' reconc
+offers 'report repair' reconcile rep
+offers '--dry-run' reconcile repair stock --dry
 offers '--role' cert user alice --ro
 offers '--join' init --j
 offers '' status --j

@@ -176,7 +176,7 @@ static void call_line(const struct ctl_command *command, const char *file,
 	char name[COMMAND_NAME_MAX];
 	const char *args = "";
 
-	command_name(command, ' ', name);
+	command_id(command, ' ', name);
 	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
 		if (strcmp(calls[i].name, name) == 0)
 			args = calls[i].args;
@@ -271,7 +271,7 @@ static void describe(const struct ctl_command *command, const char *file,
 	add_flags(&w, command);
 	fake_init(&f, work_answer);
 	f.ctx = &w;
-	command_name(command, '.', name);
+	command_id(command, '.', name);
 	call_line(command, file, line, sizeof line);
 	int rc = fake_run_with_answer(&f, line, input_of(command));
 	if (!has_answered(command, rc))
@@ -349,6 +349,52 @@ static void test_every_command_keeps_its_keys(void **state)
 	free(promise);
 }
 
+/* The caller frees the result. */
+static char *transcript_of(const struct ctl_command *command, const char *line)
+{
+	struct work w;
+	struct fake f;
+	char *text = NULL;
+
+	init_told(&w);
+	fake_init(&f, work_answer);
+	f.ctx = &w;
+	const int rc = fake_run(&f, line);
+
+	assert_true(has_answered(command, rc));
+	assert_true(asprintf(&text, "%d\n%s\n%s", rc, f.out, f.err) > 0);
+	fake_clear(&f);
+	work_clear(&w);
+	return text;
+}
+
+static void test_both_names_of_a_command_give_the_same_result(void **state)
+{
+	const char *file = write_definition();
+
+	for (size_t i = 0; commands[i]; i++) {
+		char id[COMMAND_NAME_MAX], name[COMMAND_NAME_MAX];
+		char former[512], current[sizeof former + sizeof name];
+
+		if (!commands[i]->former.noun || !is_covered(commands[i]))
+			continue;
+		command_id(commands[i], ' ', id);
+		command_name(commands[i], ' ', name);
+		call_line(commands[i], file, former, sizeof former);
+		const char *at = strstr(former, id);
+
+		snprintf(current, sizeof current, "%.*s%s%s",
+			 (int)(at - former), former, name, at + strlen(id));
+		char *before = transcript_of(commands[i], former);
+		char *after = transcript_of(commands[i], current);
+
+		assert_string_equal(before, after);
+		free(before);
+		free(after);
+	}
+	unlink(file);
+}
+
 /* jsonl says the same, a line each. */
 static void test_every_command_has_jsonl(void **state)
 {
@@ -418,6 +464,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			test_every_command_keeps_its_keys, enter_folder,
 			leave_folder),
+		cmocka_unit_test_setup_teardown(
+			test_both_names_of_a_command_give_the_same_result,
+			enter_folder, leave_folder),
 		cmocka_unit_test_setup_teardown(test_every_command_has_jsonl,
 						enter_folder, leave_folder),
 	};

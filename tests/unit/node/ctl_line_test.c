@@ -64,7 +64,7 @@ static void test_a_wrong_value_says_what_is_right(void **state)
 		   "to 1h, such as 500ms or 5s  [usage]\n"
 		   "hint: synodctl help status\n");
 	assert_run("log tail -n x", EXIT_USAGE,
-		   "synodctl: error: --count: 'x' is not a whole number  "
+		   "synodctl: error: --limit: 'x' is not a whole number  "
 		   "[usage]\nhint: synodctl help log tail\n");
 	assert_run("log tail -n", EXIT_USAGE,
 		   "synodctl: error: -n needs a value  [usage]\n"
