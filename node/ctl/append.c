@@ -284,6 +284,7 @@ const struct ctl_command command_log_append = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "POST", .path = "/log", .args = "values"},
 	.result = {.rows = {&shape_appended_value}, .summary = append_summary},
+	.group = GROUP_OTHER,
 	.order = 1180,
 	.run = run_log_append,
 };

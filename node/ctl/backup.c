@@ -391,6 +391,8 @@ const struct ctl_command command_backup_create = {
 		  .without = "force keep",
 		  .media_type = API_BYTES,
 		  .file_name = "synod.backup"},
+	.group = GROUP_CLUSTER,
+	.task = "Back up the cluster",
 	.order = 880,
 	.run = run_create,
 };
@@ -469,6 +471,7 @@ const struct ctl_command command_backup_verify = {
 	.without_args = "missing argument FILE: the backup to verify",
 	.is_offline = true,
 	.without_route = "reads a backup file on the caller's machine",
+	.group = GROUP_CLUSTER,
 	.order = 890,
 	.run = run_verify,
 };

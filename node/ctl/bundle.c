@@ -384,6 +384,7 @@ const struct ctl_command command_debug_bundle = {
 		  .args = "-",
 		  .media_type = API_BYTES,
 		  .file_name = "synod-bundle.tar"},
+	.group = GROUP_HEALTH,
 	.order = 1130,
 	.api_order = 881,
 	.run = run_debug_bundle,

@@ -451,11 +451,16 @@ static const struct ctl_flag flags[] = {
 	" Prints one line in the Nagios plugin format and exits with 0 (OK), " \
 	"1 (WARNING), 2 (CRITICAL) or 3 (UNKNOWN)."
 
+static const char for_monitoring[] =
+	"This command is for monitoring systems. "
+	"To see the health of a cluster yourself, use `status`.";
+
 const struct ctl_command command_check_cluster = {
 	.noun = "check",
 	.verb = "cluster",
 	.args = "",
 	.summary = "monitoring check: leader and missing nodes",
+	.when = for_monitoring,
 	.detail =
 		"The thresholds are the number of nodes that may be missing; "
 		"by default any missing node is a warning. "
@@ -467,6 +472,7 @@ const struct ctl_command command_check_cluster = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/checks/cluster"},
 	.result = {.rows = {&shape_check}},
+	.group = GROUP_HEALTH,
 	.order = 1060,
 	.run = run_check_cluster,
 };
@@ -476,6 +482,7 @@ const struct ctl_command command_check_sync = {
 	.verb = "sync",
 	.args = "[NAME]",
 	.summary = "monitoring check: replication lag and errors",
+	.when = for_monitoring,
 	.detail =
 		"The thresholds are the replication lag. "
 		"They default to `lag_warn` and `lag_crit` of a sync that has one of them in its `alerts`, "
@@ -489,6 +496,7 @@ const struct ctl_command command_check_sync = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/checks/sync", .args = "name?"},
 	.result = {.rows = {&shape_check}},
+	.group = GROUP_HEALTH,
 	.order = 1070,
 	.run = run_check_sync,
 };
@@ -498,6 +506,7 @@ const struct ctl_command command_check_cert = {
 	.verb = "cert",
 	.args = "",
 	.summary = "monitoring check: certificate expiry",
+	.when = for_monitoring,
 	.detail =
 		"Checks the certificates in use on all nodes. "
 		"The thresholds are the remaining validity, by default 30d and 7d." CHECK_EXITS,
@@ -507,6 +516,7 @@ const struct ctl_command command_check_cert = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/checks/cert"},
 	.result = {.rows = {&shape_check}},
+	.group = GROUP_HEALTH,
 	.order = 1080,
 	.run = run_check_cert,
 };
@@ -516,6 +526,7 @@ const struct ctl_command command_check_disk = {
 	.verb = "disk",
 	.args = "",
 	.summary = "monitoring check: disk space and storage limits",
+	.when = for_monitoring,
 	.detail =
 		"The thresholds are either the percentage of a disk or storage limit that may be used, "
 		"by default 80% and 90%, "
@@ -528,6 +539,7 @@ const struct ctl_command command_check_disk = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/checks/disk"},
 	.result = {.rows = {&shape_check}},
+	.group = GROUP_HEALTH,
 	.order = 1090,
 	.run = run_check_disk,
 };

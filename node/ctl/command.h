@@ -58,6 +58,20 @@ struct api_route {
 	const char *media_type, *file_name;
 };
 
+/* The sections of help, in their order. All verbs of a noun share one. */
+enum ctl_group {
+	GROUP_SETUP = 1,
+	GROUP_HEALTH,
+	GROUP_SYNC,
+	GROUP_VERIFY,
+	GROUP_DECIDE,
+	GROUP_TAKEOVER,
+	GROUP_CLUSTER,
+	GROUP_SECURITY,
+	GROUP_OTHER,
+	GROUP__END
+};
+
 enum { COMMAND_EXAMPLES_MAX = 5 };
 
 struct ctl_command {
@@ -70,7 +84,10 @@ struct ctl_command {
 	} former;
 	const char *args;    /* For help, such as "[VALUE... | -]", or "". */
 	const char *summary; /* One line without a period. */
-	const char *detail;  /* A paragraph, or NULL. */
+	/* For a command that resembles others: when to use it, and what to use
+	 * otherwise. */
+	const char *when;
+	const char *detail;           /* A paragraph, or NULL. */
 	const struct ctl_flag *flags; /* NULL if it has only global flags. */
 	const char *examples[COMMAND_EXAMPLES_MAX + 1]; /* At least one. */
 	enum ctl_risk risk;
@@ -89,7 +106,13 @@ struct ctl_command {
 	const char *without_route;
 	struct result_type result;
 
-	/* Help lists the commands by ascending `order`, and those without one
+	enum ctl_group group;
+	/* Only the commands of a first week have a task, such as "Back up the
+	 * cluster". They make up the short help, which must fit a screen, and
+	 * the first table of the reference. */
+	const char *task;
+
+	/* Help lists a group by ascending `order`, and commands without one
 	 * last. `api_order` overrides it in the API's documents. The build
 	 * reads both from the source, so they must be plain numbers. */
 	unsigned order, api_order;
@@ -134,6 +157,8 @@ enum role command_role(const struct ctl_command *command);
 const char *command_role_sentence(const struct ctl_command *command);
 
 /* -- help.c ---------------------------------------------------------------- */
+const char *help_group_title(enum ctl_group group);
+/* The commands of a first week. */
 void help_overview(FILE *out);
 void help_command(const struct ctl_command *command, FILE *out);
 /* The verbs of a noun. */

@@ -199,6 +199,7 @@ const struct ctl_command command_completion = {
 	.without_args = "missing argument: bash or zsh",
 	.is_offline = true,
 	.without_route = "prints a script for the caller's shell",
+	.group = GROUP_OTHER,
 	.order = 1210,
 	.run = run_completion,
 };

@@ -149,6 +149,7 @@ const struct ctl_command command_config_validate = {
 		  .path = "/config/validate",
 		  .input = "definition"},
 	.result = {.rows = {&shape_validation}, .summary = validate_summary},
+	.group = GROUP_SETUP,
 	.order = 610,
 	.run = run_validate,
 };
@@ -231,6 +232,7 @@ const struct ctl_command command_config_history = {
 		  .path = "/config/revisions",
 		  .paging = {.key = "revision"}},
 	.result = {.rows = {&shape_revision}},
+	.group = GROUP_SETUP,
 	.order = 650,
 	.run = run_history,
 };
@@ -488,6 +490,7 @@ const struct ctl_command command_config_export = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/config", .args = "revision?"},
 	.result = {.rows = {&shape_revision, &shape_combined_definition}},
+	.group = GROUP_SETUP,
 	.order = 660,
 	.run = run_export,
 };

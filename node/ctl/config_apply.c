@@ -283,6 +283,8 @@ const struct ctl_command command_config_plan = {
 		  .path = "/config/plan",
 		  .input = "definition"},
 	.result = {.rows = {&shape_plan_change}, .summary = plan_summary},
+	.group = GROUP_SETUP,
+	.task = "See what a definition file would change",
 	.order = 620,
 	.run = run_plan,
 };
@@ -474,6 +476,8 @@ const struct ctl_command command_config_apply = {
 		  .input = "definition"},
 	.result = {.rows = {&shape_plan_change},
 		   .summary = config_apply_summary},
+	.group = GROUP_SETUP,
+	.task = "Create or change a sync",
 	.order = 630,
 	.run = run_apply,
 };
@@ -498,6 +502,8 @@ const struct ctl_command command_config_rollback = {
 	.verb = "rollback",
 	.args = "REVISION",
 	.summary = "apply an earlier revision again",
+	.when = "This command undoes a change to the definition, not to rows. "
+		"To put rows back, use `repair undo` after a repair or a load, and `restore` otherwise.",
 	.detail =
 		"The earlier definition file is applied as a new revision; the "
 		"history is never rewritten. Connections and syncs that are "
@@ -516,6 +522,7 @@ const struct ctl_command command_config_rollback = {
 		  .args = "revision"},
 	.result = {.rows = {&shape_plan_change},
 		   .summary = config_apply_summary},
+	.group = GROUP_SETUP,
 	.order = 640,
 	.run = run_rollback,
 };

@@ -210,6 +210,7 @@ const struct ctl_command command_config_import_debezium = {
 	.is_offline = true,
 	.without_route =
 		"reads files on the caller's machine, whose passwords no node should receive",
+	.group = GROUP_SETUP,
 	.order = 600,
 	.api_order = 891,
 	.run = run_import,

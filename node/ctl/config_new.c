@@ -390,6 +390,8 @@ const struct ctl_command command_config_new = {
 	.result = {.rows = {&shape_draft, &shape_draft_table,
 			    &shape_draft_connection},
 		   .summary = draft_summary},
+	.group = GROUP_SETUP,
+	.task = "Write a definition file",
 	.order = 590,
 	.run = run_new,
 };

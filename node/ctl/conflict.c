@@ -169,6 +169,8 @@ const struct ctl_command command_conflict_list = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "GET", .path = "/conflicts"},
 	.result = {.rows = {&shape_conflict}, .summary = pages_summary},
+	.group = GROUP_DECIDE,
+	.task = "Review conflicts",
 	.order = 410,
 	.run = run_conflict_list,
 };

@@ -193,6 +193,7 @@ const struct ctl_command command_conflict_export = {
 		  .path = "/conflicts/export",
 		  .media_type = API_JSON_LINES,
 		  .file_name = "conflicts.jsonl"},
+	.group = GROUP_DECIDE,
 	.order = 450,
 	.run = run_conflict_export,
 };

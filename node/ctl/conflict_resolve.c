@@ -356,6 +356,8 @@ const struct ctl_command command_conflict_resolve = {
 		  .path = "/conflicts/resolve",
 		  .args = "ids"},
 	.result = {.rows = {&shape_action}, .summary = resolve_summary},
+	.group = GROUP_DECIDE,
+	.task = "Decide an open conflict",
 	.order = 430,
 	.api_order = 451,
 	.run = run_resolve,
@@ -432,6 +434,8 @@ const struct ctl_command command_conflict_undo = {
 	.verb = "undo",
 	.args = "ID",
 	.summary = "undo the resolution of a conflict",
+	.when = "Use this command if the wrong version won a conflict. "
+		"To undo any other change to rows, use `restore`.",
 	.detail = "Restores the losing values of the fields that the "
 		  "resolution changed, on all sides. If the resolution deleted "
 		  "the row, the row is restored. Fields that have been changed "
@@ -449,6 +453,7 @@ const struct ctl_command command_conflict_undo = {
 		  .args = "id"},
 	.result = {.rows = {&shape_action, &shape_undone_field},
 		   .summary = conflict_undo_summary},
+	.group = GROUP_DECIDE,
 	.order = 440,
 	.api_order = 462,
 	.run = run_undo,

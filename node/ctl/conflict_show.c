@@ -384,6 +384,7 @@ const struct ctl_command command_conflict_show = {
 	.route = {.method = "GET", .path = "/conflicts/{id}", .args = "id"},
 	.result = {.rows = {&shape_conflict_field},
 		   .summary = conflict_summary},
+	.group = GROUP_DECIDE,
 	.order = 420,
 	.api_order = 461,
 	.run = run_conflict_show,

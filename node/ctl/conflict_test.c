@@ -140,6 +140,7 @@ const struct ctl_command command_conflict_policy_test = {
 		  .input = "definition"},
 	.result = {.rows = {&shape_retested_conflict},
 		   .summary = policy_test_summary},
+	.group = GROUP_DECIDE,
 	.order = 460,
 	.run = run_conflict_policy_test,
 };

@@ -71,6 +71,7 @@ const struct ctl_command command_connection_list = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/connections"},
 	.result = {.rows = {&shape_connection}},
+	.group = GROUP_SETUP,
 	.order = 680,
 	.run = run_connection_list,
 };
@@ -210,6 +211,7 @@ const struct ctl_command command_connection_test = {
 		  .args = "name"},
 	.result = {.rows = {&shape_connection_test},
 		   .summary = connection_test_summary},
+	.group = GROUP_SETUP,
 	.order = 690,
 	.run = run_test,
 };

@@ -186,6 +186,7 @@ const struct ctl_command command_connection_login = {
 		  .input = "definition?",
 		  .without = "wait no-wait"},
 	.result = {.rows = {&shape_consent, &shape_login}},
+	.group = GROUP_SETUP,
 	.order = 700,
 	.run = run_login,
 };

@@ -387,6 +387,7 @@ const struct ctl_command command_connection_schema = {
 		  .args = "name table? columns?"},
 	.result = {.rows = {&shape_connection_table, &shape_connection_column},
 		   .summary = connection_schema_summary},
+	.group = GROUP_SETUP,
 	.order = 710,
 	.run = run_schema,
 };

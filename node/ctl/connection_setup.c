@@ -502,6 +502,8 @@ const struct ctl_command command_connection_setup = {
 		  .args = "name",
 		  .input = "definition?"},
 	.result = {.rows = {&shape_setup_step}, .summary = setup_summary},
+	.group = GROUP_SETUP,
+	.task = "Prepare a database for Synod",
 	.order = 720,
 	.run = run_connection_setup,
 };

@@ -223,6 +223,8 @@ const struct ctl_command command_context_add = {
 	.without_args = "missing argument NAME: the name of the new context",
 	.is_offline = true,
 	.without_route = CONTEXT_WITHOUT_ROUTE,
+	.group = GROUP_CLUSTER,
+	.task = "Save how to connect to a cluster",
 	.order = 1140,
 	.run = run_context_add,
 };
@@ -236,6 +238,7 @@ const struct ctl_command command_context_list = {
 	.risk = RISK_READ,
 	.is_offline = true,
 	.without_route = CONTEXT_WITHOUT_ROUTE,
+	.group = GROUP_CLUSTER,
 	.order = 1150,
 	.run = run_context_list,
 };
@@ -251,6 +254,7 @@ const struct ctl_command command_context_use = {
 	.without_args = "missing argument NAME; see synodctl context list",
 	.is_offline = true,
 	.without_route = CONTEXT_WITHOUT_ROUTE,
+	.group = GROUP_CLUSTER,
 	.order = 1160,
 	.run = run_context_use,
 };
@@ -269,6 +273,7 @@ const struct ctl_command command_context_remove = {
 	.without_args = "missing argument NAME; see synodctl context list",
 	.is_offline = true,
 	.without_route = CONTEXT_WITHOUT_ROUTE,
+	.group = GROUP_CLUSTER,
 	.order = 1170,
 	.run = run_context_remove,
 };

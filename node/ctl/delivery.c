@@ -361,6 +361,7 @@ const struct ctl_command command_sync_acknowledge = {
 		  .path = "/syncs/{name}/acknowledge",
 		  .args = "name"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_SYNC,
 	.order = 140,
 	.run = run_acknowledge,
 };

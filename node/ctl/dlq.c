@@ -141,6 +141,8 @@ const struct ctl_command command_dlq_list = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "GET", .path = "/dead-letters", .args = "sync?"},
 	.result = {.rows = {&shape_dead_letter}, .summary = pages_summary},
+	.group = GROUP_DECIDE,
+	.task = "See the changes that a target rejected",
 	.order = 490,
 	.run = run_dlq_list,
 };
@@ -390,6 +392,7 @@ const struct ctl_command command_dlq_show = {
 	.route = {.method = "GET", .path = "/dead-letters/{id}", .args = "id"},
 	.result = {.rows = {&shape_dead_letter_field},
 		   .summary = dlq_show_summary},
+	.group = GROUP_DECIDE,
 	.order = 500,
 	.api_order = 521,
 	.run = run_dlq_show,
@@ -678,6 +681,8 @@ const struct ctl_command command_dlq_replay = {
 	.verb = "replay",
 	.args = "[ID...]",
 	.summary = "retry dead letters after fixing the cause",
+	.when = "Use this command for changes that a target rejected. "
+		"For rows that differ without a dead letter, use `repair run`.",
 	.detail = "Replays each dead letter together with the later changes to "
 		  "its row. The command waits a few seconds and reports the "
 		  "outcome: written, queued, or refused again (which creates a "
@@ -697,6 +702,8 @@ const struct ctl_command command_dlq_replay = {
 		  .path = "/dead-letters/replay",
 		  .args = "ids?"},
 	.result = {.rows = {&shape_action}, .summary = dlq_replay_summary},
+	.group = GROUP_DECIDE,
+	.task = "Retry rejected changes",
 	.order = 510,
 	.run = run_act,
 };
@@ -721,6 +728,7 @@ const struct ctl_command command_dlq_discard = {
 		  .path = "/dead-letters/discard",
 		  .args = "ids?"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_DECIDE,
 	.order = 520,
 	.run = run_act,
 };

@@ -470,6 +470,8 @@ const struct ctl_command command_doctor = {
 	.noun = "doctor",
 	.args = "",
 	.summary = "run active checks and suggest fixes",
+	.when = "Use this command to find the cause of a problem, or to test a new installation. "
+		"For everyday health, use `status`.",
 	.detail = "Queries every endpoint, has each of those nodes log in to "
 		  "each connection, and compares the nodes' log digests, "
 		  "versions and clocks. Nothing is changed. Exits with 5 if a "
@@ -482,6 +484,8 @@ const struct ctl_command command_doctor = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/doctor", .traits = API_WAITS},
 	.result = {.rows = {&shape_doctor_check}, .summary = doctor_summary},
+	.group = GROUP_HEALTH,
+	.task = "Find the cause of a problem",
 	.order = 30,
 	.run = run_doctor,
 };

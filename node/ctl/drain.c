@@ -182,6 +182,7 @@ const struct ctl_command command_node_drain = {
 		  .path = "/nodes/{name}/drain",
 		  .args = "name"},
 	.result = {.rows = {&shape_task_move}, .summary = moves_summary},
+	.group = GROUP_CLUSTER,
 	.order = 840,
 	.run = run_drain,
 };
@@ -214,6 +215,7 @@ const struct ctl_command command_node_undrain = {
 		  .path = "/nodes/{name}/undrain",
 		  .args = "name"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_CLUSTER,
 	.order = 850,
 	.run = run_undrain,
 };

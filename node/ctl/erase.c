@@ -467,6 +467,7 @@ const struct ctl_command command_erase = {
 		  .input = "text?",
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_erase_item}, .summary = erase_summary},
+	.group = GROUP_SECURITY,
 	.order = 330,
 	.run = run_erase,
 };
@@ -492,6 +493,7 @@ const struct ctl_command command_erasure_show = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_erase_item, &shape_erasure},
 		   .summary = erase_summary},
+	.group = GROUP_SECURITY,
 	.order = 340,
 	.run = run_erasure_show,
 };
@@ -512,6 +514,7 @@ const struct ctl_command command_erasure_export = {
 		  .path = "/erasures/export",
 		  .media_type = API_JSON_LINES,
 		  .file_name = "erasures.jsonl"},
+	.group = GROUP_SECURITY,
 	.order = 350,
 	.run = run_erasure_export,
 };

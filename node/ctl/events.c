@@ -200,6 +200,7 @@ const struct ctl_command command_events = {
 		  .paging = {.key = "index"},
 		  .traits = API_STREAMS},
 	.result = {.rows = {&shape_event}},
+	.group = GROUP_HEALTH,
 	.order = 1040,
 	.run = run_events,
 };

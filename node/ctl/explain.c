@@ -130,6 +130,7 @@ const struct ctl_command command_explain = {
 	.is_offline = true,
 	.route = {.method = "GET", .path = "/explain", .args = "topic?"},
 	.result = {.rows = {&shape_explanation}},
+	.group = GROUP_HEALTH,
 	.order = 1220,
 	.run = run_explain,
 };

@@ -51,6 +51,7 @@ const struct ctl_command command_export_accept = {
 		  .path = "/held-exports/{id}/accept",
 		  .args = "id"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_DECIDE,
 	.order = 530,
 	.run = run_export_accept,
 };
@@ -72,6 +73,7 @@ const struct ctl_command command_export_reject = {
 		  .path = "/held-exports/{id}/reject",
 		  .args = "id"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_DECIDE,
 	.order = 540,
 	.run = run_export_reject,
 };

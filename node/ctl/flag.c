@@ -194,6 +194,7 @@ const struct ctl_command command_flag_list = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/flags", .args = "sync?"},
 	.result = {.rows = {&shape_flag}},
+	.group = GROUP_TAKEOVER,
 	.order = 210,
 	.run = run_flag_list,
 };
@@ -328,6 +329,7 @@ const struct ctl_command command_flag_owner = {
 		  .path = "/syncs/{sync}/owners",
 		  .args = "sync target keys"},
 	.result = {.rows = {&shape_key_owner}},
+	.group = GROUP_TAKEOVER,
 	.order = 230,
 	.run = run_flag_owner,
 };
@@ -497,6 +499,8 @@ const struct ctl_command command_flag_set = {
 	.verb = "set",
 	.args = "SYNC TABLE[.FIELD] on|off|NN%",
 	.summary = "switch a table, a field or a share of the keys on or off",
+	.when = "Use this command to take over from an existing job step by step. "
+		"To stop writing for a while, use `sync pause`.",
 	.detail =
 		"Edits `flags` in the active definition and applies it as a new revision, "
 		"so make the same change in your definition file. "
@@ -517,6 +521,7 @@ const struct ctl_command command_flag_set = {
 		  .args = "sync target value"},
 	.result = {.rows = {&shape_plan_change},
 		   .summary = config_apply_summary},
+	.group = GROUP_TAKEOVER,
 	.order = 220,
 	.run = run_flag_set,
 };

@@ -292,6 +292,7 @@ const struct ctl_command command_gap_list = {
 		  .args = "connection?",
 		  .paging = {.key = "index"}},
 	.result = {.rows = {&shape_gap}},
+	.group = GROUP_DECIDE,
 	.order = 470,
 	.run = run_gap_list,
 };
@@ -481,6 +482,7 @@ const struct ctl_command command_gap_show = {
 		  .args = "connection",
 		  .traits = API_STREAMS},
 	.result = {.rows = {&shape_gap_row}},
+	.group = GROUP_DECIDE,
 	.order = 480,
 	.run = run_gap_show,
 };

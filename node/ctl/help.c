@@ -6,6 +6,23 @@
 #include "node/ctl/command.h"
 
 enum { NAME_WIDTH = 28, TEXT_COLUMN = NAME_WIDTH + 3, LINE_WIDTH = 80 };
+enum { OVERVIEW_NAME_WIDTH = 18 };
+
+const char *help_group_title(enum ctl_group group)
+{
+	static const char *const titles[GROUP__END] = {
+		[GROUP_SETUP] = "Set up replication",
+		[GROUP_HEALTH] = "Check health",
+		[GROUP_SYNC] = "Inspect and control a sync",
+		[GROUP_VERIFY] = "Verify and repair data",
+		[GROUP_DECIDE] = "Handle conflicts and held changes",
+		[GROUP_TAKEOVER] = "Take over from an existing integration",
+		[GROUP_CLUSTER] = "Run a cluster",
+		[GROUP_SECURITY] = "Control access and protect data",
+		[GROUP_OTHER] = "Other commands"};
+
+	return titles[group];
+}
 
 const struct help_exit help_exits[] = {
 	{EXIT_DONE, "success: done, healthy or no differences"},
@@ -97,19 +114,87 @@ static void put_summary(const struct ctl_command *command, FILE *out)
 	put_help_entry(line, command->summary, out);
 }
 
+static void put_short_summary(const struct ctl_command *command, FILE *out)
+{
+	char name[COMMAND_NAME_MAX];
+
+	command_name(command, ' ', name);
+	fprintf(out, "  %-*s %s\n", OVERVIEW_NAME_WIDTH, name,
+		command->summary);
+}
+
+static void put_group(enum ctl_group group, bool wants_all, FILE *out)
+{
+	bool has_title = false;
+
+	for (size_t i = 0; commands[i]; i++) {
+		const struct ctl_command *command = commands[i];
+
+		if (command->group != group || (!wants_all && !command->task))
+			continue;
+		if (!has_title)
+			fprintf(out, "\n%s:\n", help_group_title(group));
+		has_title = true;
+		if (wants_all)
+			put_summary(command, out);
+		else
+			put_short_summary(command, out);
+	}
+}
+
+static void put_commands(bool wants_all, FILE *out)
+{
+	fputs("synodctl sets up, monitors and manages replication with Synod.\n"
+	      "Usage: synodctl [FLAGS] NOUN [VERB] [FLAGS] [ARGS]\n",
+	      out);
+	for (enum ctl_group g = GROUP_SETUP; g < GROUP__END; g++)
+		put_group(g, wants_all, out);
+}
+
+static void put_global_flags(FILE *out)
+{
+	fputs("Global flags:\n", out);
+	for (const struct ctl_flag *f = options_global; f->name; f++)
+		put_flag(f, out);
+	fputs("\nA global flag that takes a value can also be set with "
+	      "an environment variable,\n"
+	      "such as SYNODCTL_ENDPOINT or SYNODCTL_CA.\n",
+	      out);
+}
+
 void help_overview(FILE *out)
 {
-	fprintf(out, "synodctl monitors and manages a Synod cluster.\n\n"
-		     "Usage: synodctl [FLAGS] NOUN [VERB] [FLAGS] [ARGS]\n\n"
-		     "Commands:\n");
-	for (size_t i = 0; commands[i]; i++)
-		put_summary(commands[i], out);
-	put_flags("Global flags", options_global, out);
-	fprintf(out, "\nA global flag that takes a value can also be set with "
-		     "an environment variable,\n"
-		     "such as SYNODCTL_ENDPOINT or SYNODCTL_CA.\n\n");
+	put_commands(false, out);
+	fputs("\n`synodctl help NOUN [VERB]` explains a command, with examples.\n"
+	      "`synodctl help --all` lists all commands, the global flags and the exit codes.\n",
+	      out);
+}
+
+static void put_everything(FILE *out)
+{
+	put_commands(true, out);
+	fputc('\n', out);
+	put_global_flags(out);
+	fputc('\n', out);
 	put_exits(out);
 	fputs("\nHelp on one command: synodctl help NOUN [VERB]\n", out);
+}
+
+static void put_paragraph(const char *text, FILE *out)
+{
+	if (!text)
+		return;
+	fputc('\n', out);
+	put_words(text, 0, 0, out);
+}
+
+static void put_former_name(const struct ctl_command *command, FILE *out)
+{
+	char id[COMMAND_NAME_MAX];
+
+	command_id(command, ' ', id);
+	if (command->former.noun)
+		fprintf(out, "\nThe former name, `%s`, still works.\n", id);
 }
 
 void help_command(const struct ctl_command *command, FILE *out)
@@ -119,10 +204,8 @@ void help_command(const struct ctl_command *command, FILE *out)
 	fprintf(out, "synodctl %s: %s\n\nUsage: synodctl %s%s%s%s\n", name,
 		command->summary, name, command->flags ? " [FLAGS]" : "",
 		command->args[0] ? " " : "", command->args);
-	if (command->detail) {
-		fputc('\n', out);
-		put_words(command->detail, 0, 0, out);
-	}
+	put_paragraph(command->when, out);
+	put_paragraph(command->detail, out);
 	fprintf(out, "\n%s\n", command_role_sentence(command));
 	if (command->risk == RISK_DISRUPTIVE)
 		fprintf(out, "\nDisruptive: asks for confirmation unless you "
@@ -136,7 +219,8 @@ void help_command(const struct ctl_command *command, FILE *out)
 	fprintf(out, "\nExamples:\n");
 	for (size_t i = 0; command->examples[i]; i++)
 		fprintf(out, "  %s\n", command->examples[i]);
-	fprintf(out, "\nGlobal flags: synodctl help\n");
+	put_former_name(command, out);
+	fprintf(out, "\nGlobal flags: synodctl help flags\n");
 }
 
 void help_noun(const char *noun, FILE *out)
@@ -162,7 +246,14 @@ static int run_help(struct ctl *c)
 	const char *noun = c->n_args > 0 ? c->args[0] : NULL;
 	const char *verb = c->n_args > 1 ? c->args[1] : NULL;
 	if (!noun) {
-		help_overview(out);
+		if (c->options.is_all)
+			put_everything(out);
+		else
+			help_overview(out);
+		return EXIT_DONE;
+	}
+	if (!verb && strcmp(noun, "flags") == 0) {
+		put_global_flags(out);
 		return EXIT_DONE;
 	}
 	if (!verb && strcmp(noun, "exit-codes") == 0) {
@@ -180,17 +271,29 @@ static int run_help(struct ctl *c)
 	return EXIT_DONE;
 }
 
+static const struct ctl_flag help_flags[] = {
+	OPTION_SWITCH("all", 'a', is_all,
+		      "list all commands, the global flags and the exit codes"),
+	{0},
+};
+
 const struct ctl_command command_help = {
 	.noun = "help",
 	.args = "[NOUN [VERB]]",
 	.summary = "show help for a command",
-	.examples = {"synodctl help", "synodctl help node transfer-leader",
+	.detail =
+		"Without arguments, lists the most common commands. "
+		"`help flags` lists the global flags, and `help exit-codes` the exit codes.",
+	.flags = help_flags,
+	.examples = {"synodctl help --all",
+		     "synodctl help node transfer-leader",
 		     "synodctl help exit-codes"},
 	.risk = RISK_READ,
 	.args_max = 2,
 	.is_offline = true,
 	.without_route = "describes the caller's synodctl; the API has its "
 			 "OpenAPI document",
+	.group = GROUP_OTHER,
 	.order = 1230,
 	.run = run_help,
 };

@@ -224,6 +224,7 @@ const struct ctl_command command_history = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "GET", .path = "/history", .traits = API_WAITS},
 	.result = {.rows = {&shape_row_event}, .summary = history_summary},
+	.group = GROUP_SYNC,
 	.order = 320,
 	.run = run_history,
 };

@@ -620,6 +620,9 @@ const struct ctl_command command_init = {
 		"missing argument FOLDER: the directory created by `synodctl cert node`",
 	.is_offline = true,
 	.without_route = "sets up the caller's machine as a node",
-	.order = 1010,
+	.group = GROUP_CLUSTER,
+	.task = "Set up a host as a node",
+	.order = 767,
+	.api_order = 1010,
 	.run = run_init,
 };

@@ -199,6 +199,7 @@ const struct ctl_command command_limit_list = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/limits"},
 	.result = {.rows = {&shape_store_usage}, .summary = limit_summary},
+	.group = GROUP_CLUSTER,
 	.order = 1100,
 	.run = run_limit_list,
 };
@@ -230,6 +231,7 @@ const struct ctl_command command_limit_set = {
 		  .path = "/limits/{store}",
 		  .args = "store size"},
 	.result = {.rows = {&shape_store_usage}, .summary = limit_summary},
+	.group = GROUP_CLUSTER,
 	.order = 1110,
 	.api_order = 1121,
 	.run = run_limit_set,
@@ -248,6 +250,7 @@ const struct ctl_command command_limit_reset = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "POST", .path = "/limits/reset", .args = "store?"},
 	.result = {.rows = {&shape_store_usage}, .summary = limit_summary},
+	.group = GROUP_CLUSTER,
 	.order = 1120,
 	.run = run_limit_reset,
 };

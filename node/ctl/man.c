@@ -32,6 +32,14 @@ static void put_flags(const struct ctl_flag *f, FILE *out)
 	fputs(".El\n", out);
 }
 
+static void put_paragraph(const char *text, FILE *out)
+{
+	if (!text)
+		return;
+	fputs(".Pp\n", out);
+	config_man_text(text, out);
+}
+
 static void put_command(const struct ctl_command *command, FILE *out)
 {
 	char name[COMMAND_NAME_MAX];
@@ -47,10 +55,8 @@ static void put_command(const struct ctl_command *command, FILE *out)
 	}
 	fputs(".Pp\n", out);
 	config_man_text(command->summary, out);
-	if (command->detail) {
-		fputs(".Pp\n", out);
-		config_man_text(command->detail, out);
-	}
+	put_paragraph(command->when, out);
+	put_paragraph(command->detail, out);
 	config_man_text(command_role_sentence(command), out);
 	if (command->risk == RISK_DISRUPTIVE)
 		config_man_text("This command is disruptive. It asks for "
@@ -64,6 +70,17 @@ static void put_command(const struct ctl_command *command, FILE *out)
 	if (command->flags)
 		put_flags(command->flags, out);
 	config_man_lines(command->examples, out);
+}
+
+static void put_group(enum ctl_group group, FILE *out)
+{
+	fputs(".Sh ", out);
+	for (const char *c = help_group_title(group); *c; c++)
+		fputc(toupper((unsigned char)*c), out);
+	fputc('\n', out);
+	for (size_t i = 0; commands[i]; i++)
+		if (commands[i]->group == group)
+			put_command(commands[i], out);
 }
 
 static void put_environment(FILE *out)
@@ -110,9 +127,8 @@ static void put_program(FILE *out)
 	      "Global flags:\n",
 	      out);
 	put_flags(options_global, out);
-	fputs(".Sh COMMANDS\n", out);
-	for (size_t i = 0; commands[i]; i++)
-		put_command(commands[i], out);
+	for (enum ctl_group g = GROUP_SETUP; g < GROUP__END; g++)
+		put_group(g, out);
 	put_environment(out);
 	put_exits(out);
 	fputs(".Sh SEE ALSO\n.Xr synod-node.yaml 5 ,\n.Xr synod.yaml 5 ,\n"

@@ -366,6 +366,7 @@ const struct ctl_command command_node_add = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "POST", .path = "/nodes", .args = "name address"},
 	.result = {.rows = {&shape_member_change}},
+	.group = GROUP_CLUSTER,
 	.order = 780,
 	.run = run_add,
 };
@@ -387,6 +388,7 @@ const struct ctl_command command_node_remove = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "DELETE", .path = "/nodes/{name}", .args = "name"},
 	.result = {.rows = {&shape_member_change}},
+	.group = GROUP_CLUSTER,
 	.order = 790,
 	.run = run_remove,
 };
@@ -410,6 +412,8 @@ const struct ctl_command command_node_replace = {
 		  .path = "/nodes/{name}/replace",
 		  .args = "name new_name address"},
 	.result = {.rows = {&shape_member_change}},
+	.group = GROUP_CLUSTER,
+	.task = "Replace a dead node",
 	.order = 800,
 	.run = run_replace,
 };
@@ -432,6 +436,7 @@ const struct ctl_command command_node_promote = {
 		  .path = "/nodes/{name}/promote",
 		  .args = "name"},
 	.result = {.rows = {&shape_member_change}},
+	.group = GROUP_CLUSTER,
 	.order = 820,
 	.run = run_promote,
 };
@@ -455,6 +460,7 @@ const struct ctl_command command_node_demote = {
 		  .path = "/nodes/{name}/demote",
 		  .args = "name"},
 	.result = {.rows = {&shape_member_change}},
+	.group = GROUP_CLUSTER,
 	.order = 830,
 	.run = run_demote,
 };

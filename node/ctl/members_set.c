@@ -404,6 +404,7 @@ const struct ctl_command command_node_set = {
 		  .args = "members",
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_member_set}},
+	.group = GROUP_CLUSTER,
 	.order = 810,
 	.api_order = 781,
 	.run = run_set,

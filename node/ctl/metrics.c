@@ -79,6 +79,7 @@ const struct ctl_command command_metrics = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/metrics"},
 	.result = {.rows = {&shape_metric}},
+	.group = GROUP_HEALTH,
 	.order = 1050,
 	.run = run_metrics,
 };

@@ -51,6 +51,7 @@ const struct ctl_command command_node_list = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/nodes"},
 	.result = {.rows = {&shape_node}},
+	.group = GROUP_CLUSTER,
 	.order = 770,
 	.run = run_node_list,
 };
@@ -147,6 +148,7 @@ const struct ctl_command command_node_transfer_leader = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "POST", .path = "/cluster/transfer-leader"},
 	.result = {.rows = {&shape_leader}},
+	.group = GROUP_CLUSTER,
 	.order = 860,
 	.run = run_transfer,
 };

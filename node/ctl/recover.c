@@ -34,6 +34,7 @@ const struct ctl_command command_cluster_recover = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "POST", .path = "/cluster/recover"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_CLUSTER,
 	.order = 870,
 	.run = run_recover,
 };

@@ -148,6 +148,7 @@ const struct ctl_command command_schema_pending = {
 	.route = {.method = "GET", .path = "/schema-changes"},
 	.result = {.rows = {&shape_schema_change},
 		   .summary = schema_pending_summary},
+	.group = GROUP_DECIDE,
 	.order = 550,
 	.run = run_pending,
 };
@@ -283,6 +284,7 @@ const struct ctl_command command_schema_show = {
 		  .args = "id"},
 	.result = {.rows = {&shape_schema_step},
 		   .summary = schema_show_summary},
+	.group = GROUP_DECIDE,
 	.order = 560,
 	.run = run_schema_show,
 };
@@ -388,6 +390,7 @@ const struct ctl_command command_schema_approve = {
 		  .path = "/schema-changes/{id}/approve",
 		  .args = "id"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_DECIDE,
 	.order = 570,
 	.run = run_approve,
 };
@@ -409,6 +412,7 @@ const struct ctl_command command_schema_reject = {
 		  .path = "/schema-changes/{id}/reject",
 		  .args = "id"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_DECIDE,
 	.order = 580,
 	.run = run_reject,
 };

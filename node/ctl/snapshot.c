@@ -290,6 +290,8 @@ const struct ctl_command command_sync_snapshot = {
 	.verb = "snapshot",
 	.args = "NAME",
 	.summary = "send the current rows of tables to a target again",
+	.when = "Use this command to send rows again to a broker or to files. "
+		"To correct a database, use `repair run`, which writes only the rows that differ.",
 	.detail =
 		"Starts an incremental snapshot of one-way tables that have a key, "
 		"and prints its ID. "
@@ -309,6 +311,7 @@ const struct ctl_command command_sync_snapshot = {
 		  .path = "/syncs/{name}/snapshot",
 		  .args = "name"},
 	.result = {.rows = {&shape_snapshot}},
+	.group = GROUP_SYNC,
 	.order = 170,
 	.run = run_sync_snapshot,
 };
@@ -350,6 +353,7 @@ const struct ctl_command command_snapshot_list = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "GET", .path = "/snapshots", .args = "sync?"},
 	.result = {.rows = {&shape_snapshot}},
+	.group = GROUP_SYNC,
 	.order = 180,
 	.run = run_snapshot_list,
 };
@@ -404,6 +408,7 @@ const struct ctl_command command_snapshot_wait = {
 		  .path = "/snapshots/{id}/result",
 		  .args = "id"},
 	.result = {.rows = {&shape_snapshot}},
+	.group = GROUP_SYNC,
 	.order = 190,
 	.run = run_snapshot_wait,
 };
@@ -434,6 +439,7 @@ const struct ctl_command command_snapshot_cancel = {
 		  .path = "/snapshots/{id}/cancel",
 		  .args = "id"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_SYNC,
 	.order = 200,
 	.run = run_snapshot_cancel,
 };

@@ -400,6 +400,9 @@ const struct ctl_command command_status = {
 	.noun = "status",
 	.args = "",
 	.summary = "show cluster health, problems and next steps",
+	.when = "Start with this command. "
+		"If it does not show the cause of a problem, run `doctor`. "
+		"Monitoring systems use the `check` commands.",
 	.detail =
 		"Each node has only limited information about the others, so "
 		"pass several endpoints to query each node directly. NODES are "
@@ -415,6 +418,8 @@ const struct ctl_command command_status = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/status"},
 	.result = {.rows = {&shape_node}, .summary = status_summary},
+	.group = GROUP_HEALTH,
+	.task = "See whether replication is healthy",
 	.order = 20,
 	.run = run_status,
 };

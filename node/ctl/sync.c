@@ -67,6 +67,7 @@ const struct ctl_command command_sync_list = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/syncs"},
 	.result = {.rows = {&shape_sync}},
+	.group = GROUP_SYNC,
 	.order = 50,
 	.run = run_sync_list,
 };
@@ -296,6 +297,8 @@ const struct ctl_command command_sync_show = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/syncs/{name}", .args = "name"},
 	.result = {.rows = {&shape_task}, .summary = sync_show_summary},
+	.group = GROUP_SYNC,
+	.task = "See the tables and tasks of one sync",
 	.order = 60,
 	.run = run_sync_show,
 };
@@ -363,6 +366,7 @@ const struct ctl_command command_sync_lag = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/lag", .args = "name?"},
 	.result = {.rows = {&shape_lag}},
+	.group = GROUP_SYNC,
 	.order = 70,
 	.run = run_lag,
 };

@@ -92,6 +92,8 @@ const struct ctl_command command_sync_pause = {
 	.verb = "pause",
 	.args = "NAME",
 	.summary = "pause replication of a sync or a table",
+	.when = "This is the recommended way to stop writing for a while, because no change is skipped. "
+		"To leave a table or a field to another job, use `flag set`.",
 	.detail = "While a sync is paused, capture continues and the changes "
 		  "accumulate in the change log, so the sources are not "
 		  "affected. The same applies to a single table, while the "
@@ -109,6 +111,8 @@ const struct ctl_command command_sync_pause = {
 		  .path = "/syncs/{name}/pause",
 		  .args = "name"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_SYNC,
+	.task = "Stop writing for a while",
 	.order = 110,
 	.run = run_pause,
 };
@@ -135,6 +139,8 @@ const struct ctl_command command_sync_resume = {
 		  .path = "/syncs/{name}/resume",
 		  .args = "name"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_SYNC,
+	.task = "Continue after a pause",
 	.order = 120,
 	.run = run_resume,
 };
@@ -167,6 +173,7 @@ const struct ctl_command command_sync_batch = {
 		  .path = "/syncs/{name}/batch",
 		  .args = "name"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_SYNC,
 	.order = 150,
 	.run = run_batch,
 };
@@ -281,6 +288,7 @@ const struct ctl_command command_sync_move = {
 	.route = {.method = "POST", .path = "/tasks/move", .args = "task"},
 	.result = {.rows = {&shape_action, &shape_task_move},
 		   .summary = moves_summary},
+	.group = GROUP_SYNC,
 	.order = 160,
 	.run = run_move,
 };

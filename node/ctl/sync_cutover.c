@@ -354,6 +354,7 @@ const struct ctl_command command_sync_cutover = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_cutover_item},
 		   .summary = config_apply_summary},
+	.group = GROUP_SYNC,
 	.order = 130,
 	.run = run_cutover,
 };

@@ -77,6 +77,7 @@ const struct ctl_command command_sync_stats = {
 		  .args = "name"},
 	.result = {.rows = {&shape_sync_interval},
 		   .summary = sync_stats_summary},
+	.group = GROUP_SYNC,
 	.order = 80,
 	.run = run_sync_stats,
 };

@@ -152,6 +152,7 @@ const struct ctl_command command_sync_tap = {
 		  .args = "name",
 		  .traits = API_WAITS | API_STREAMS | API_ENDLESS},
 	.result = {.rows = {&shape_tapped_change}},
+	.group = GROUP_SYNC,
 	.order = 90,
 	.run = run_sync_tap,
 };

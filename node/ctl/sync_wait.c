@@ -410,6 +410,7 @@ const struct ctl_command command_sync_wait = {
 		  .without = "hold",
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_sync_wait}},
+	.group = GROUP_SYNC,
 	.order = 155,
 	.run = run_sync_wait,
 };

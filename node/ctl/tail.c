@@ -286,6 +286,7 @@ const struct ctl_command command_log_tail = {
 		  .paging = {"index", "first_index", "commit_index"},
 		  .traits = API_STREAMS},
 	.result = {.rows = {&shape_log_entry}, .summary = log_summary},
+	.group = GROUP_OTHER,
 	.order = 1190,
 	.run = run_log_tail,
 };
@@ -308,6 +309,7 @@ const struct ctl_command command_log_rows = {
 		  .paging = {"index", "first_index", "commit_index"},
 		  .traits = API_STREAMS},
 	.result = {.rows = {&shape_log_row}, .summary = log_summary},
+	.group = GROUP_OTHER,
 	.order = 1200,
 	.run = run_log_tail,
 };

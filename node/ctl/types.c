@@ -139,6 +139,7 @@ const struct ctl_command command_connection_types = {
 		  .path = "/connection-types",
 		  .args = "name?"},
 	.result = {.rows = {&shape_type_mapping}},
+	.group = GROUP_SETUP,
 	.order = 730,
 	.run = run_connection_types,
 };

@@ -7,6 +7,10 @@ import manual
 
 TABLES = manual.output_of(sys.argv[1])
 COMMANDS = {(c["noun"], c["verb"]): c for c in TABLES["commands"]}
+# The former name of a command is its ID.
+FORMER = {tuple(c["id"].split(".")): c for c in TABLES["commands"]
+          if "." in c["id"] and c["id"] != f"{c['noun']}.{c['verb']}"}
+COMMANDS |= FORMER
 NOUNS = {noun for noun, _ in COMMANDS}
 
 CALL = re.compile(r"(?<![\w-])synodctl +(?=-|[a-z][a-z-]*\b(?![./]))(?!synod)(?=(.*))")
@@ -21,6 +25,8 @@ def flags_of(flags):
     found = {}
     for flag in flags:
         found["--" + flag["name"]] = bool(flag["value"]) and not flag["preset"]
+        if flag["former"]:
+            found["--" + flag["former"]] = found["--" + flag["name"]]
         if flag["letter"]:
             found["-" + flag["letter"]] = found["--" + flag["name"]]
     return found

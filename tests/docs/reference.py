@@ -51,9 +51,14 @@ def spell_flag(flag):
     return code([f"-{flag['letter']}"] * bool(flag["letter"]) + [f"--{flag['name']}{value}"])
 
 
+def name_of(command):
+    return " ".join(filter(None, (command["noun"], command["verb"])))
+
+
 def command_rows(command):
-    name = " ".join(filter(None, (command["noun"], command["verb"])))
-    text = [sentence(command["summary"]), escape(command["detail"] or "")]
+    name = name_of(command)
+    text = [sentence(command["summary"])]
+    text += [escape(command[part] or "") for part in ("when", "detail")]
     examples = [e for e in command["examples"] if e != f"synodctl {name}"]
     text += [f"Example: `{example}`" for example in examples[:1]]
     role = ", ".join(filter(None, (command["role"], command["risk"])))
@@ -63,21 +68,40 @@ def command_rows(command):
         yield spell_flag(flag), "", sentence(flag["doc"])
 
 
+def former_names():
+    for command in TABLES["commands"]:
+        if (former := command["id"].replace(".", " ")) != name_of(command):
+            yield f"`{former}`", f"`{name_of(command)}`"
+    yield from sorted({(f"`--{flag['former']}`", f"`--{flag['name']}`")
+                       for command in TABLES["commands"]
+                       for flag in command["flags"] if flag["former"]})
+
+
 def commands_page():
+    yield "## Common tasks"
+    yield table(("Task", "Command"), [(c["task"], f"[`{name_of(c)}`](#{c['noun']})")
+                                      for c in TABLES["commands"] if c["task"]])
+    groups = {}
+    for command in TABLES["commands"]:
+        nouns = groups.setdefault(command["group"], {})
+        nouns.setdefault(command["noun"], []).extend(command_rows(command))
+    for title, nouns in groups.items():
+        yield f"## {title}"
+        for noun, rows in nouns.items():
+            yield f"### {noun}"
+            yield table(("Command and flags", "Role", "Description"), rows)
     yield "## Global flags"
+    yield ("A global flag that takes a value can also be set in the environment, for example\n"
+           "`SYNODCTL_ENDPOINT`. The command line takes precedence.")
     flags = [(spell_flag(flag), sentence(flag["doc"])) for flag in TABLES["flags"]]
     yield table(("Flag", "Description"), flags)
     yield "## Exit codes"
     yield table(("Code", "Meaning"), [(str(n), sentence(text)) for n, text in TABLES["exits"]])
     yield escape(TABLES["interrupted"])
-    # Commands without a verb share one section.
-    sections = {}
-    for command in TABLES["commands"]:
-        title = command["noun"] if command["verb"] else "General commands"
-        sections.setdefault(title, []).extend(command_rows(command))
-    for title, rows in sections.items():
-        yield f"## {title}"
-        yield table(("Command and flags", "Role", "Description"), rows)
+    yield "## Former names"
+    yield ("These spellings still work. JSON output and the HTTP API use them whichever spelling\n"
+           "you type, as in `\"command\": \"reconcile.run\"`, and so does the audit log.")
+    yield table(("Former name", "Current name"), former_names())
 
 
 # -- api.md --------------------------------------------------------------------------------------
@@ -106,8 +130,9 @@ def api_page():
     yield table(("Operation", "Request", "Role", "Parameters"), rows)
     yield "## Commands without an operation"
     reasons = {}
+    names = {command["id"]: name_of(command) for command in TABLES["commands"]}
     for name, reason in TABLES["api"]["local"].items():
-        reasons.setdefault(reason, []).append(name.replace(".", " "))
+        reasons.setdefault(reason, []).append(names[name])
     yield table(("Command", "Reason"), [(code(names), sentence(r)) for r, names in reasons.items()])
 
 

@@ -28,12 +28,12 @@ static json_t *list_flags(const struct ctl_flag *f)
 	json_t *out = json_array();
 
 	for (; f && f->name; f++)
-		json_array_append_new(out,
-				      json_pack("{s:s, s:s, s:s?, s:s?, s:s}",
-						"name", f->name, "letter",
-						(char[]){f->letter, 0}, "value",
-						f->value, "preset", f->preset,
-						"doc", f->doc));
+		json_array_append_new(
+			out,
+			json_pack("{s:s, s:s, s:s?, s:s?, s:s, s:s?}", "name",
+				  f->name, "letter", (char[]){f->letter, 0},
+				  "value", f->value, "preset", f->preset, "doc",
+				  f->doc, "former", f->former));
 	return out;
 }
 
@@ -42,21 +42,28 @@ static json_t *describe_command(const struct ctl_command *c)
 	static const char *const risks[] = {[RISK_DISRUPTIVE] = "disruptive",
 					    [RISK_DESTRUCTIVE] = "destructive"};
 	const enum role role = command_role(c);
+	char id[COMMAND_NAME_MAX];
 
-	return json_pack("{s:s, s:s?, s:s, s:s, s:s?, s:s, s:s?, s:o, s:o}",
-			 "noun", c->noun, "verb", c->verb, "args", c->args,
-			 "summary", c->summary, "detail", c->detail, "role",
-			 role == ROLE_NONE ? "none" : role_name(role), "risk",
-			 risks[c->risk], "flags", list_flags(c->flags),
-			 "examples", list_words(c->examples));
+	command_id(c, '.', id);
+	return json_pack(
+		"{s:s, s:s, s:s?, s:s?, s:s, s:s?, s:s, s:s, s:s?, s:s, s:s?, s:o, s:o}",
+		"id", id, "group", help_group_title(c->group), "task", c->task,
+		"when", c->when, "noun", c->noun, "verb", c->verb, "args",
+		c->args, "summary", c->summary, "detail", c->detail, "role",
+		role == ROLE_NONE ? "none" : role_name(role), "risk",
+		risks[c->risk], "flags", list_flags(c->flags), "examples",
+		list_words(c->examples));
 }
 
 static json_t *list_commands(void)
 {
 	json_t *out = json_array();
 
-	for (size_t i = 0; commands[i]; i++)
-		json_array_append_new(out, describe_command(commands[i]));
+	for (enum ctl_group g = GROUP_SETUP; g < GROUP__END; g++)
+		for (size_t i = 0; commands[i]; i++)
+			if (commands[i]->group == g)
+				json_array_append_new(
+					out, describe_command(commands[i]));
 	return out;
 }
 

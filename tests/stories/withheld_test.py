@@ -148,7 +148,7 @@ class Withheld(Story):
         self.assertEqual([MARKER in tap.communicate(timeout=60)[0] for tap in taps], [False, True])
 
     def check_all_commands_are_listed(self):
-        table = self.output("help").split("Commands:\n")[1].split("\n\n")[0]
+        table = self.output("help --all").split("Global flags:\n")[0]
         names = re.findall(r"(?m)^  ([a-z-]+(?: [a-z-]+(?= |$))?)", table)
         self.assertGreater(len(names), 100)
         for name in set(names) - SPECIAL - {"completion bash"}:

@@ -55,6 +55,7 @@ const struct ctl_command command_config_schema = {
 		  .path = "/config/schema",
 		  .args = "document?"},
 	.result = {.rows = {&shape_json_schema}},
+	.group = GROUP_SETUP,
 	.order = 670,
 	.run = run_schema,
 };

@@ -341,6 +341,7 @@ const struct ctl_command command_link_set = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_link_change},
 		   .summary = link_change_summary},
+	.group = GROUP_TAKEOVER,
 	.order = 380,
 	.run = run_link_set,
 };
@@ -372,6 +373,7 @@ const struct ctl_command command_link_import = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_link_change},
 		   .summary = link_change_summary},
+	.group = GROUP_TAKEOVER,
 	.order = 390,
 	.run = run_link_import,
 };
@@ -381,6 +383,8 @@ const struct ctl_command command_link_remove = {
 	.verb = "remove",
 	.args = "SYNC [SIDE=ID...]",
 	.summary = "separate linked records",
+	.when = "Use this command if the wrong records were linked. "
+		"To undo any other change to rows, use `restore`.",
 	.detail =
 		"Name either record of each link. "
 		"Nothing is deleted, and the records are not replicated until they are linked again. "
@@ -400,6 +404,7 @@ const struct ctl_command command_link_remove = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_link_change},
 		   .summary = link_change_summary},
+	.group = GROUP_TAKEOVER,
 	.order = 400,
 	.run = run_link_remove,
 };

@@ -285,6 +285,7 @@ const struct ctl_command command_link_report = {
 		  .input = "definition?",
 		  .traits = API_WAITS | API_STREAMS},
 	.result = {.rows = {&shape_link_line}, .summary = link_report_summary},
+	.group = GROUP_TAKEOVER,
 	.order = 370,
 	.run = run_link_report,
 };

@@ -349,8 +349,10 @@ const struct ctl_command command_verify_paused = {
 	.noun = "verify",
 	.verb = "paused",
 	.former = {"sync", "compare"},
-	.args = "NAME",
-	.summary = "compare the sides of a sync and list differences",
+	.args = "SYNC",
+	.summary = "compare the sides while a sync is paused",
+	.when = "Use this command while a sync or a table is paused. "
+		"Otherwise use `verify run`, which also records the result for `repair run`.",
 	.detail =
 		"Reads every table on every side while applications keep writing; "
 		"a row with changes in flight does not count as a difference. "
@@ -365,7 +367,7 @@ const struct ctl_command command_verify_paused = {
 		     "synodctl verify paused stock --table items -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.without_args = "missing argument NAME; see synodctl sync list",
+	.without_args = "missing argument SYNC; see synodctl sync list",
 	.role = ROLE_OPERATOR,
 	.route = {.method = "POST",
 		  .path = "/syncs/{name}/compare",
@@ -373,6 +375,8 @@ const struct ctl_command command_verify_paused = {
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_compared_row},
 		   .summary = sync_compare_summary},
-	.order = 100,
+	.group = GROUP_VERIFY,
+	.order = 305,
+	.api_order = 100,
 	.run = run_verify_paused,
 };

@@ -187,6 +187,8 @@ const struct ctl_command command_verify_diff = {
 	.former = {"reconcile", "diff"},
 	.args = "[SYNC]",
 	.summary = "compare tables without replicating them",
+	.when = "Use this command for tables that Synod does not replicate. "
+		"To verify a sync, use `verify run`.",
 	.detail =
 		"FILE is a definition file whose syncs pair up the tables to compare; "
 		"it is never applied. "
@@ -211,6 +213,7 @@ const struct ctl_command command_verify_diff = {
 		  .without = "local",
 		  .traits = API_WAITS | API_STREAMS},
 	.result = {.rows = {&shape_difference}, .summary = diff_summary},
+	.group = GROUP_VERIFY,
 	.order = 300,
 	.run = run_verify_diff,
 };

@@ -261,6 +261,7 @@ const struct ctl_command command_repair_journal = {
 		  .traits = API_STREAMS},
 	.result = {.rows = {&shape_repair, &shape_repaired_row},
 		   .summary = journal_summary},
+	.group = GROUP_VERIFY,
 	.order = 280,
 	.run = run_repair_journal,
 };

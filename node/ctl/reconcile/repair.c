@@ -490,6 +490,8 @@ const struct ctl_command command_repair_run = {
 	.former = {"reconcile", "repair"},
 	.args = "SYNC",
 	.summary = "repair the rows that differ between the sides",
+	.when = "This is the recommended way to correct a target. "
+		"Brokers and files cannot be read back, so send rows to them again with `sync snapshot`.",
 	.detail =
 		"Shows sample rows and the number of inserts, "
 		"updates and deletes on each side, then asks for confirmation. "
@@ -515,6 +517,8 @@ const struct ctl_command command_repair_run = {
 		  .args = "sync",
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_difference}, .summary = repair_summary},
+	.group = GROUP_VERIFY,
+	.task = "Repair the rows that differ",
 	.order = 270,
 	.run = run_repair,
 };
@@ -696,6 +700,8 @@ const struct ctl_command command_repair_undo = {
 	.former = {"reconcile", "undo"},
 	.args = "ID",
 	.summary = "write back the rows of an entry in the repair journal",
+	.when = "Use this command to undo what a repair, a restore or a load wrote. "
+		"To undo what an application wrote, use `restore`.",
 	.detail =
 		"Writes the journaled rows back to the sides that the repair changed, "
 		"so the sides differ again; "
@@ -719,6 +725,7 @@ const struct ctl_command command_repair_undo = {
 		  .args = "id",
 		  .traits = API_WAITS},
 	.result = {.rows = {&shape_repaired_row}, .summary = undo_summary},
+	.group = GROUP_VERIFY,
 	.order = 290,
 	.run = run_repair_undo,
 };

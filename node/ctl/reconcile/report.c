@@ -382,6 +382,8 @@ const struct ctl_command command_verify_report = {
 	.former = {"reconcile", "report"},
 	.args = "[SYNC]",
 	.summary = "show the rows that differ between the sides",
+	.when = "This command lists the differences that the last verification recorded. "
+		"To verify now, use `verify run`.",
 	.detail =
 		"Prints one line for each differing field and for each side on which a row is missing. "
 		"Values are read again from the databases; "
@@ -403,6 +405,7 @@ const struct ctl_command command_verify_report = {
 		  .traits = API_WAITS | API_STREAMS},
 	.result = {.rows = {&shape_difference},
 		   .summary = reconcile_report_summary},
+	.group = GROUP_VERIFY,
 	.order = 260,
 	.run = run_verify_report,
 };

@@ -569,6 +569,8 @@ const struct ctl_command command_restore = {
 	.noun = "restore",
 	.args = "",
 	.summary = "restore rows to an earlier time, on all sides",
+	.when = "Use this command to undo what an application or a person wrote, such as a mistaken DELETE. "
+		"To undo a repair or a load, use `repair undo`.",
 	.detail =
 		"Finds in the change log what each row was at that time, shows the inserts, "
 		"updates and deletes that lead there, "
@@ -590,6 +592,7 @@ const struct ctl_command command_restore = {
 	.role = ROLE_OPERATOR,
 	.route = {.method = "POST", .path = "/restore", .traits = API_WAITS},
 	.result = {.rows = {&shape_repaired_row}, .summary = restore_summary},
+	.group = GROUP_VERIFY,
 	.order = 310,
 	.run = run_restore,
 };

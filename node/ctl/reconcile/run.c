@@ -335,6 +335,8 @@ const struct ctl_command command_verify_run = {
 	.former = {"reconcile", "run"},
 	.args = "SYNC",
 	.summary = "verify now that all sides are equal",
+	.when = "This is the recommended way to verify a sync. "
+		"For a paused sync, use `verify paused`, and for tables that Synod does not replicate, use `verify diff`.",
 	.detail =
 		"Verifies the sync while applications keep writing, and waits for the result. "
 		"The verification runs in the cluster, "
@@ -354,6 +356,8 @@ const struct ctl_command command_verify_run = {
 		  .args = "sync"},
 	.result = {.rows = {&shape_difference},
 		   .summary = reconcile_report_summary},
+	.group = GROUP_VERIFY,
+	.task = "Verify that the sides are equal",
 	.order = 240,
 	.run = run_verify_run,
 };

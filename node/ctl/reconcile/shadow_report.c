@@ -247,6 +247,8 @@ const struct ctl_command command_shadow_report = {
 	.verb = "report",
 	.args = "SYNC",
 	.summary = "compare the old job's result with the source",
+	.when = "Use this command to check an existing job that still writes the target. "
+		"To verify what Synod writes, use `verify run`.",
 	.detail =
 		"Covers what the sync does not write because of `mode: shadow` or `flags`. "
 		"Counts the changes that would have been written or refused, "
@@ -271,6 +273,7 @@ const struct ctl_command command_shadow_report = {
 		  .traits = API_WAITS | API_STREAMS},
 	.result = {.rows = {&shape_shadow_difference},
 		   .summary = shadow_summary},
+	.group = GROUP_TAKEOVER,
 	.order = 360,
 	.api_order = 401,
 	.run = run_shadow_report,

@@ -252,6 +252,8 @@ const struct ctl_command command_verify_status = {
 	.former = {"reconcile", "status"},
 	.args = "[SYNC]",
 	.summary = "show the last verification of each table",
+	.when = "This command shows recorded results and reads no database. "
+		"To verify now, use `verify run`.",
 	.detail =
 		"STATE is equal, differs, partial (no differences, "
 		"but rows or sides were skipped, or a mirror lacks a column or unique constraint), "
@@ -270,6 +272,7 @@ const struct ctl_command command_verify_status = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/verifications", .args = "sync?"},
 	.result = {.rows = {&shape_table_verification}},
+	.group = GROUP_VERIFY,
 	.order = 250,
 	.run = run_verify_status,
 };

@@ -165,6 +165,7 @@ const struct ctl_command command_audit_list = {
 		  .paging = {"number", "first", "last"},
 		  .traits = API_STREAMS},
 	.result = {.rows = {&shape_audit_record}, .summary = audit_summary},
+	.group = GROUP_SECURITY,
 	.order = 1020,
 	.run = run_list,
 };

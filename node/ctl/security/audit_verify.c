@@ -302,6 +302,7 @@ const struct ctl_command command_audit_verify = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/audit/verify"},
 	.result = {.rows = {&shape_audit_chain}},
+	.group = GROUP_SECURITY,
 	.order = 1030,
 	.run = run_verify,
 };

@@ -446,7 +446,10 @@ const struct ctl_command command_cert_ca = {
 	.args_max = 1,
 	.is_offline = true,
 	.without_route = CERT_WITHOUT_ROUTE,
-	.order = 930,
+	.group = GROUP_CLUSTER,
+	.task = "Begin to create the certificates of a cluster",
+	.order = 761,
+	.api_order = 930,
 	.run = run_cert_ca,
 };
 
@@ -469,7 +472,9 @@ const struct ctl_command command_cert_node = {
 	.without_args = "missing argument NAME[=HOST]: one or more nodes",
 	.is_offline = true,
 	.without_route = CERT_WITHOUT_ROUTE,
-	.order = 940,
+	.group = GROUP_CLUSTER,
+	.order = 762,
+	.api_order = 940,
 	.run = run_cert_node,
 };
 
@@ -489,6 +494,8 @@ const struct ctl_command command_cert_user = {
 	.without_args = "missing argument NAME: the name of the user",
 	.is_offline = true,
 	.without_route = CERT_WITHOUT_ROUTE,
-	.order = 950,
+	.group = GROUP_CLUSTER,
+	.order = 763,
+	.api_order = 950,
 	.run = run_cert_user,
 };

@@ -250,6 +250,8 @@ const struct ctl_command command_cert_check = {
 	.args_max = 1,
 	.is_offline = true,
 	.without_route = "reads certificate files on the caller's machine",
-	.order = 960,
+	.group = GROUP_CLUSTER,
+	.order = 764,
+	.api_order = 960,
 	.run = run_cert_check,
 };

@@ -105,7 +105,8 @@ const struct ctl_command command_cert_revoke = {
 		  .path = "/revoked-certificates",
 		  .args = "serial"},
 	.result = {.rows = {&shape_action}},
-	.order = 970,
+	.group = GROUP_CLUSTER,
+	.order = 765,
 	.api_order = 981,
 	.run = run_revoke,
 };
@@ -156,6 +157,8 @@ const struct ctl_command command_cert_revoked = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/revoked-certificates"},
 	.result = {.rows = {&shape_revoked_certificate}},
-	.order = 980,
+	.group = GROUP_CLUSTER,
+	.order = 766,
+	.api_order = 980,
 	.run = run_revoked,
 };

@@ -80,6 +80,8 @@ const struct ctl_command command_console_token = {
 	.without_route =
 		"turns the caller's local account or certificate into a token; "
 		"an API client already has one, which also opens the console",
+	.group = GROUP_HEALTH,
+	.task = "Open the console",
 	.order = 40,
 	.run = run_console_token,
 };

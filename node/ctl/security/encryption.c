@@ -203,6 +203,7 @@ const struct ctl_command command_encryption_status = {
 	.role = ROLE_VIEWER,
 	.route = {.method = "GET", .path = "/encryption"},
 	.result = {.rows = {&shape_node_keys}},
+	.group = GROUP_SECURITY,
 	.order = 990,
 	.run = run_status,
 };
@@ -276,6 +277,7 @@ const struct ctl_command command_encryption_keygen = {
 	.without_args = "missing argument FILE: the new file for the key",
 	.is_offline = true,
 	.without_route = "writes a key file on the caller's machine",
+	.group = GROUP_SECURITY,
 	.order = 1000,
 	.run = run_keygen,
 };

@@ -155,6 +155,7 @@ const struct ctl_command command_secret_list = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "GET", .path = "/secrets"},
 	.result = {.rows = {&shape_secret}},
+	.group = GROUP_SETUP,
 	.order = 750,
 	.run = run_secret_list,
 };
@@ -373,6 +374,8 @@ const struct ctl_command command_secret_set = {
 		  .args = "name",
 		  .input = "value"},
 	.result = {.rows = {&shape_secret}},
+	.group = GROUP_SETUP,
+	.task = "Set or rotate a password",
 	.order = 740,
 	.api_order = 751,
 	.run = run_secret_set,
@@ -437,6 +440,7 @@ const struct ctl_command command_secret_remove = {
 		  .path = "/secrets/{name}",
 		  .args = "name"},
 	.result = {.rows = {&shape_removed_secret}},
+	.group = GROUP_SETUP,
 	.order = 760,
 	.run = run_secret_remove,
 };

@@ -89,6 +89,7 @@ const struct ctl_command command_token_create = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "POST", .path = "/tokens", .args = "name"},
 	.result = {.rows = {&shape_new_token}},
+	.group = GROUP_SECURITY,
 	.order = 900,
 	.api_order = 911,
 	.run = run_token_create,
@@ -157,6 +158,7 @@ const struct ctl_command command_token_list = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "GET", .path = "/tokens"},
 	.result = {.rows = {&shape_token}},
+	.group = GROUP_SECURITY,
 	.order = 910,
 	.run = run_token_list,
 };
@@ -257,6 +259,7 @@ const struct ctl_command command_token_revoke = {
 	.role = ROLE_ADMIN,
 	.route = {.method = "DELETE", .path = "/tokens/{name}", .args = "name"},
 	.result = {.rows = {&shape_action}},
+	.group = GROUP_SECURITY,
 	.order = 920,
 	.run = run_token_revoke,
 };

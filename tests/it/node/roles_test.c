@@ -136,9 +136,11 @@ static size_t read_commands(struct fleet *f, struct command *all)
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyz-";
 	size_t n = 0;
 
-	assert_int_equal(operator_run(f, 0, "help"), 0);
-	const char *at = strstr(operator_seen(), "Commands:\n");
-	while (at && (at = strchr(at + 1, '\n')) && at[1] == ' ') {
+	assert_int_equal(operator_run(f, 0, "help --all"), 0);
+	const char *at = operator_seen();
+	const char *end = strstr(at, "\nGlobal flags:\n");
+	assert_non_null(end);
+	while ((at = strstr(at + 1, "\n  ")) && at < end) {
 		const char *name = at + strlen("\n  ");
 		size_t len = strspn(name, letters);
 

@@ -142,8 +142,10 @@ static void test_help_goes_to_out_and_a_bare_call_to_err(void **state)
 	assert_done(&f, "--help");
 	assert_contains(f.out, "Usage: synodctl");
 	assert_err(&f, "");
-	assert_done(&f, "help");
+	assert_done(&f, "help -a");
 	assert_contains(f.out, "node transfer-leader");
+	assert_done(&f, "help flags");
+	assert_contains(f.out, "--endpoint URL");
 	assert_done(&f, "node --help");
 	assert_contains(f.out, "Usage: synodctl node VERB");
 	assert_done(&f, "help exit-codes");
@@ -164,6 +166,52 @@ static void assert_narrow(const char *text)
 		assert_true(len <= 80);
 		line += len + (line[len] ? 1 : 0);
 	}
+}
+
+static void test_the_short_help_fits_a_screen(void **state)
+{
+	struct fake f;
+	size_t n_lines = 0;
+
+	fake_init(&f, no_node);
+	assert_done(&f, "--help");
+	assert_narrow(f.out);
+	for (const char *at = f.out; (at = strchr(at, '\n')); at++)
+		n_lines++;
+	assert_in_range(n_lines, 20, 40);
+	assert_contains(f.out, "\nVerify and repair data:\n  verify run ");
+	assert_contains(f.out, "synodctl help --all");
+	assert_lacks(f.out, "transfer-leader");
+	fake_clear(&f);
+}
+
+static void test_the_full_help_lists_each_command_in_its_group(void **state)
+{
+	struct fake f;
+
+	fake_init(&f, no_node);
+	assert_done(&f, "help --all");
+	assert_contains(f.out, "\nGlobal flags:\n");
+	assert_contains(f.out, "\nExit codes:\n");
+	for (size_t i = 0; commands[i]; i++) {
+		const struct ctl_command *c = commands[i];
+		char name[COMMAND_NAME_MAX], entry[COMMAND_NAME_MAX + 8];
+
+		command_name(c, ' ', name);
+		if (!c->group)
+			fail_msg("`%s` needs .group", name);
+		const char *section = strstr(f.out, help_group_title(c->group));
+
+		assert_non_null(section);
+		snprintf(entry, sizeof entry, "\n  %s ", name);
+		const char *at = strstr(section, entry);
+
+		assert_true(at && at < strstr(section, "\n\n"));
+		for (size_t j = 0; j < i; j++)
+			if (strcmp(commands[j]->noun, c->noun) == 0)
+				assert_int_equal(commands[j]->group, c->group);
+	}
+	fake_clear(&f);
 }
 
 static void test_every_command_has_help_with_an_example(void **state)
@@ -343,6 +391,9 @@ int main(void)
 			test_json_gets_an_envelope_even_for_a_wrong_line),
 		cmocka_unit_test(test_the_environment_stands_in_for_flags),
 		cmocka_unit_test(test_help_goes_to_out_and_a_bare_call_to_err),
+		cmocka_unit_test(test_the_short_help_fits_a_screen),
+		cmocka_unit_test(
+			test_the_full_help_lists_each_command_in_its_group),
 		cmocka_unit_test(test_every_command_has_help_with_an_example),
 		cmocka_unit_test(test_every_flag_has_a_text_and_a_place),
 		cmocka_unit_test(test_a_row_key_is_not_a_certificate_key),

@@ -123,7 +123,7 @@ static void test_each_command_is_there_with_its_flags(void **state)
 
 		command_name(commands[i], ' ', name);
 		snprintf(line, sizeof line, "\n.Ss %s\n", name);
-		const char *at = strstr(p.at, line);
+		const char *at = strstr(p.text, line);
 		if (!at)
 			fail_msg("no command '%s'", name);
 		p.at = at + 1;
@@ -136,6 +136,7 @@ static void test_each_command_is_there_with_its_flags(void **state)
 				fail_msg("no --%s of '%s'", f->name, name);
 		}
 	}
+	assert_contains(p.text, ".Sh VERIFY AND REPAIR DATA\n.Ss verify run\n");
 	assert_contains(p.text, ".It Ev SYNODCTL_SERVER_NAME\n");
 	free(p.text);
 }
